@@ -18,8 +18,8 @@ enum resolve_kind {
     RESOLVE_BATCH_TO_JOIN, /* A worker that runs one of its members may also use it. */
 };
 
-/* Resolves the job or batch on which a command acts. An unknown id is replaced too, because another team could create it before
- * the command is applied. */
+/* Resolves the job or batch on which a command acts. An unknown id is replaced too, because another
+ * team could create a job or batch with that id before the command is applied. */
 enum kth_status resolve_target(const struct authorization *auth, enum resolve_kind kind,
                                uint8_t verbs, struct kth_id *id_inout, struct error *err);
 

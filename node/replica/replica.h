@@ -47,8 +47,9 @@ struct replica_options {
     uint32_t heartbeat_ms;        /* Default 100. */
     uint64_t seed;                /* Seeds the election jitter and the cluster id. */
     /* Maximum number of log entries that the leader has submitted but not yet applied. The default
-     * is 4, and 1 is no faster. The proposer does not delay commands to fill an entry, because that
-     * would lower peak throughput, although it would make jobs cheaper at half load. */
+     * is 4. Lowering the limit to 1 does not improve performance. The proposer does not delay
+     * commands to fill an entry, because that would lower peak throughput, although it would make
+     * jobs cheaper at half load. */
     uint32_t unapplied_entries_max;
     /* Maximum number of unacknowledged entries per follower. Default 4096. */
     uint32_t inflight_entries_max;

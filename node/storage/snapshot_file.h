@@ -89,7 +89,8 @@ void snapshot_receiver_abort(struct snapshot_receiver *receiver); /* Accepts NUL
 enum kth_status snapshot_receiver_read(struct snapshot_receiver *receiver,
                                        struct snapshot_reader **reader_out, struct error *err);
 
-/* Removes the snapshots older than @keep_index. A file that is already gone is not an error. */
+/* Removes the snapshots older than @keep_index, at most 64 per call. A file that is already gone is
+ * not an error. */
 enum kth_status snapshot_remove_older(struct disk *disk, uint64_t keep_index, struct error *err);
 
 #endif

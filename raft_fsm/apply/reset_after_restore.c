@@ -1,8 +1,8 @@
 /* reset_after_restore.c - Prepares a restored backup to be the initial state of a new cluster.
  *
  * The old cluster may still be running, and its workers may connect to the new one. Their sessions
- * and lease tokens must not be valid here. So all sessions are ended, and the token counter jumps
- * past any token that the old cluster could issue. */
+ * and lease tokens must not be valid here. The reset therefore ends all sessions, and the lease
+ * token counter jumps past any token that the old cluster could issue. */
 #include "raft_fsm/state/transition.h"
 #include "raft_fsm/state/transition_session.h"
 

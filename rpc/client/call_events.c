@@ -13,7 +13,7 @@
 #define REDIRECTS_MAX 3u   /* After this many redirects, stay with the node and let it forward. */
 #define OVERLOADS_MAX 2u   /* Overload errors per call before trying another node. */
 #define DRAIN_MS      250u /* How long a draining connection waits for outstanding responses. */
-#define LATE_MS       900u /* Switch away from a node that has answered no call for this long. */
+#define LATE_MS       900u /* Switch nodes after this long without a response to any call. */
 
 /* ---- Finishing calls ---- */
 
@@ -40,7 +40,8 @@ static void finish_rejected(struct calls *calls, struct call *call, enum kth_sta
 
 /* ---- Connections ---- */
 
-/* Records the node error "HOST:PORT" + @verb + @why, using @otherwise if @why is empty. Keeps the
+/* Stores an error message about the current node in calls->node_error. The message consists of the
+ * node's address, @verb and the reason @why. If @why is empty, @otherwise is the reason. Keeps the
  * existing error if it came from another node and is more informative. */
 static void set_node_error(struct calls *calls, enum node_error_rank rank, const char *verb,
                            struct slice why, const char *otherwise)

@@ -15,8 +15,9 @@ void calls_disconnect(struct calls *calls, uint64_t now_ms, bool failed);
 /* Handles a lost connection. Losing an idle connection does not count as a node failure. */
 void calls_connection_lost(struct calls *calls, uint64_t now_ms, const char *why);
 
-/* Records that a call timed out. If the node has answered no call for a while, switches to another
- * node. Pings cannot detect this case, because a partitioned node still answers them. */
+/* Records that a call timed out. If the node has not responded to any call for a while, switches to
+ * another node. Pings cannot detect this case, because a partitioned node still responds to
+ * pings. */
 void calls_record_timeout(struct calls *calls, uint64_t now_ms);
 
 /* Switches to another node. Returns false if only one node is listed. */

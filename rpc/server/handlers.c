@@ -77,7 +77,8 @@ static void start_request(struct connection *connection, const struct frame *fra
     }
 }
 
-/* Returns true if this node answers from memory. A backup waits for the disk, even a stale one. */
+/* Returns true if this node responds directly from memory. A backup request always waits for the
+ * disk, even if it has FRAME_FLAG_STALE. */
 static bool is_served_locally(const struct frame *frame, uint16_t type)
 {
     if ((frame->flags & FRAME_FLAG_STALE) != 0) return type != QUERY_BACKUP;

@@ -164,7 +164,8 @@ static void members_print(const struct kth_member_list *list, const uint64_t *la
 #define LEVEL_TIMEOUT_MS 2000u /* Keeps an unresponsive node from delaying the output. */
 
 /* Finds the cluster's current feature level and the highest level that all nodes support. They
- * differ only after all nodes have been upgraded. Both are 0 if the responding node cannot tell. */
+ * differ only after all nodes have been upgraded. Both are 0 if the responding node does not know
+ * the levels. */
 static void levels_find(const struct tool *tool, const struct kth_member_list *list,
                         uint32_t *level_out, uint32_t *possible_out)
 {

@@ -130,8 +130,8 @@ static void print_last_attempt(const struct kth_id *id)
         text, text);
 }
 
-/* Cancels a failed job that has just been restored. The job was scheduled for IMPORTED_JOB_NEVER_MS, so
- * no worker can have claimed it. Returns the status. */
+/* Cancels a failed job that has just been restored. The job was scheduled for
+ * IMPORTED_JOB_NEVER_MS, so no worker can have claimed it. */
 static enum kth_status cancel_restored(struct load *load, size_t index)
 {
     struct dump_line *line = &load->lines[index];
@@ -335,7 +335,7 @@ static enum kth_status load_line(struct load *load, struct slice text)
     return group_send(load);
 }
 
-/* Loads every line from the current position of @file. Returns the status. */
+/* Loads every line from the current position of @file. */
 static enum kth_status load_file(struct load *load, FILE *file)
 {
     struct line_reader in;
@@ -366,8 +366,8 @@ static enum kth_status load_temporary(struct load *load, FILE *file)
     return status;
 }
 
-/* Restores the failed jobs that are still needed, then retries the deferred jobs for as long as
- * that makes progress. Returns the status. */
+/* Restores the failed jobs that other jobs depend on, and the jobs that were running their last
+ * attempt. Then retries the deferred jobs until a round makes no progress. */
 static enum kth_status load_deferred(struct load *load)
 {
     if (load->awaited.failed) return KTH_ERR_NOMEM;

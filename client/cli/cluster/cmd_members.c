@@ -40,7 +40,8 @@ static const struct tool_flag wait_flags[] = {
 
 /* Waits until node @id is a voter, and returns the exit code. There is no timeout, because the
  * state can be large, and interrupting the wait is harmless. The wait also ends if the node is a
- * standby, unless @given says that its promotion was just requested and may not be visible yet. */
+ * standby, unless @given is true. @given means that the node's promotion was just requested and may
+ * not be visible yet. */
 static int wait_for_vote(const struct tool *tool, uint64_t id, bool given)
 {
     const struct timespec pause = {.tv_nsec = POLL_MS * 1000000L};

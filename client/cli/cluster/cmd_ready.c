@@ -13,11 +13,11 @@
 
 #define WAIT_MS        600000u
 #define WAIT_MS_MAX    (24u * 3600 * 1000)
-#define POLL_MS        200u  /* Poll interval. */
-#define REQUEST_MS_MAX 2000u /* Request timeout. A hung node must not use up the whole wait. */
-#define REQUEST_MS_MIN 500u  /* Minimum request timeout, so that the last poll yields a reason. */
-#define MESSAGE_MS     3000u /* Delay before the first progress message. */
-#define GONE_MS        10000u /* A node that is being replaced briefly drops out of the member list. */
+#define POLL_MS        200u   /* Poll interval. */
+#define REQUEST_MS_MAX 2000u  /* Request timeout. A hung node must not use up the whole wait. */
+#define REQUEST_MS_MIN 500u   /* Minimum request timeout, so that the last poll yields a reason. */
+#define MESSAGE_MS     3000u  /* Delay before the first progress message. */
+#define GONE_MS        10000u /* A node briefly leaves the member list while being replaced. */
 
 static uint64_t wait_ms = WAIT_MS;
 
@@ -26,8 +26,8 @@ static const struct tool_flag ready_flags[] = {{"for", "DURATION",
                                                 .ms = {INTO(wait_ms), 0, WAIT_MS_MAX}},
                                                TOOL_FLAGS_END};
 
-/* The state of a wait for node @id, for the node at @address, or for all members if neither is
- * set. */
+/* The progress of `kathikon cluster wait`. Either @id or @address selects the node to wait for. If
+ * neither is set, the command waits for all members. */
 struct wait {
     struct kth_client *client;
     uint64_t id;

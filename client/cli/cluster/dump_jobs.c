@@ -17,8 +17,9 @@
 
 /* ---- Writing one job ---- */
 
-/* Drops a unique key that the job no longer holds, and shortens a span to what is left of it. This
- * matches the cluster, except for a job that was retried without resetting its attempts. */
+/* Drops a unique key that the job no longer holds, and subtracts the job's age from the key's time
+ * span. This matches the cluster, except for a job that was retried without resetting its
+ * attempts. */
 static void trim_unique(const struct kth_job *job, uint64_t wall_ms, struct job_unique *unique)
 {
     bool waits = job->state == KTH_JOB_SCHEDULED || job->state == KTH_JOB_AVAILABLE;

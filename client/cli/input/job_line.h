@@ -12,7 +12,7 @@ struct job_line {
     struct line line;
     const char *tags[KTH_JOB_TAGS_MAX];
     struct kth_id after[KTH_AFTER];
-    const char *trace; /* NULL if the job has none. Only a dump can have one. */
+    const char *trace; /* NULL if the job has no trace. Only jobs from a dump have traces. */
 };
 
 /* Opens @text and reads it into @job, which holds the defaults. On failure, sets @err and returns

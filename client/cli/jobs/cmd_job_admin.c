@@ -110,7 +110,7 @@ const struct tool_command command_delete = {"delete", "ID...", "delete finished 
 
 /* Reads the cluster's clock, which decides when jobs are due and may differ from the local clock.
  * The statistics only hold the time of the last command, so this first deletes a random id to
- * refresh that time. Returns the status. */
+ * refresh that time. */
 static enum kth_status cluster_time_fetch(struct tool *tool, uint64_t *now_ms_out)
 {
     struct kth_id unused_id;

@@ -20,7 +20,7 @@ typedef enum kth_status job_pages_fn(struct kth_client *client, const void *filt
                                      const char *cursor, struct kth_job_list **list_out);
 
 /* Fetches pages from found_inout->cursor (NULL for the start) until it has @limit jobs or reaches
- * the end. Shows the progress on a terminal. Returns the status. After KTH_OK, the caller must call
+ * the end. Shows the progress on a terminal. After KTH_OK, the caller must call
  * job_pages_free(). */
 enum kth_status job_pages_fetch(const struct tool *tool, job_pages_fn *page, const void *filter,
                                 uint32_t limit, struct job_pages *found_inout);

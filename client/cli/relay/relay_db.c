@@ -251,7 +251,7 @@ static PGconn *connect_to(const struct relay_db *db)
     return db->pq->PQconnectdbParams(keys, values, 1);
 }
 
-/* Rejects a read-only replica, and a server that is too old for the schema. Returns the status. */
+/* Rejects a read-only replica, and a server that is too old for the schema. */
 static enum kth_status server_check(struct relay_db *db, struct error *err)
 {
     PGresult *result = NULL;
@@ -394,7 +394,7 @@ static void delete_put(const struct relay_db *db, const struct relay_outcome *ou
     put(to, "}')");
 }
 
-/* Moves a row to the table of rejected rows, with the reason. Returns the status. */
+/* Moves a row to the table of rejected rows, with the reason. */
 static enum kth_status row_reject(struct relay_db *db, const struct relay_row *row, const char *why,
                                   struct error *err)
 {

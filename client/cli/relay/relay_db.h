@@ -41,11 +41,10 @@ void relay_db_release(struct relay_db *db);
 bool relay_db_shows_password(const struct relay_db *db);
 
 /* Connects if necessary, and repeats any DELETE that a lost connection interrupted. Sets *@new_out
- * if it opened a new connection. Returns the status. */
+ * if it opened a new connection. */
 enum kth_status relay_db_open(struct relay_db *db, bool *new_out, struct error *err);
 
-/* Stores the sequence number of the first row after @from in *@first_out, or 0 if there is none.
- * Returns the status. */
+/* Stores the sequence number of the first row after @from in *@first_out, or 0 if there is none. */
 enum kth_status relay_db_peek(struct relay_db *db, uint64_t from, uint64_t *first_out,
                               struct error *err);
 
@@ -68,7 +67,7 @@ struct relay_unreadable {
 };
 
 /* Rejects those of the next rows that cannot be converted to UTF-8. A database with a legacy
- * encoding can hold arbitrary bytes. Returns the status. */
+ * encoding can hold arbitrary bytes. */
 enum kth_status relay_db_reject_unreadable(struct relay_db *db, uint64_t from,
                                            struct relay_unreadable *sifted_out, struct error *err);
 

@@ -132,8 +132,7 @@ static uint64_t age_s(const char *name)
 }
 
 /* Counts the job files in the spool's subdirectory @name and finds the age of the oldest. Unless
- * @collector is NULL, also collects their names there and removes abandoned temporary files. Returns
- * the status. */
+ * @collector is NULL, also collects their names there and removes abandoned temporary files. */
 static enum kth_status directory_scan(const struct relay_spool *spool, const char *name,
                                       struct relay_spool *collector, struct relay_status *found,
                                       struct error *err)
@@ -244,8 +243,7 @@ static enum kth_status file_take(struct relay_spool *spool, const char *name, st
 }
 
 /* Saves rejected jobs in the "refused" directory: @lines, or the whole file @name if @lines is
- * NULL. The file with the reasons is written first, so that no rejected job lacks one. Returns the
- * status. */
+ * NULL. The file with the reasons is written first, so that no rejected job lacks one. */
 static enum kth_status save_rejected(const struct relay_spool *spool, const char *name,
                                      const struct buffer *lines, struct slice why,
                                      struct error *err)
@@ -270,7 +268,7 @@ static enum kth_status save_rejected(const struct relay_spool *spool, const char
     return status;
 }
 
-/* Sets aside an unreadable file, with the reason in @err. Returns the status. */
+/* Sets aside an unreadable file, with the reason in @err. */
 static enum kth_status file_reject(const struct relay_spool *spool, const char *name,
                                    struct relay_round *round_out, struct error *err)
 {
@@ -345,7 +343,7 @@ static void line_put(struct buffer *to, struct slice line)
 
 /* Sets the file's rejected lines aside, and rewrites the file with only the lines to retry, or
  * deletes it. Delivered jobs must not be resent indefinitely, because the cluster eventually
- * forgets their ids. Returns the status. */
+ * forgets their ids. */
 static enum kth_status file_settle(const struct relay_spool *spool,
                                    const struct relay_spool_file *file,
                                    const struct relay_outcome *outcomes, struct error *err)

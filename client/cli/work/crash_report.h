@@ -8,8 +8,8 @@
 /* Fails the one job whose id and lease token are in the environment. See watchdog.h. */
 #define CRASH_REPORT_FLAG "--worker-died"
 
-/* Handles the hidden flags. If the command line has one, runs it, stores the exit code in
- * *@code_out and returns true. */
+/* Handles the hidden flags. If the command line has such a flag, performs its action, stores the
+ * exit code in *@code_out and returns true. */
 bool crash_report(struct tool *tool, int *code_out);
 
 #endif

@@ -1,6 +1,6 @@
 /* spool.h - A local directory that stores jobs while the cluster is unreachable or full. `kathikon
- * relay --spool` enqueues them later. docs/guides/spool.md describes the file format for programs in any
- * language. */
+ * relay --spool` enqueues them later. docs/guides/spool.md describes the file format for programs
+ * in any language. */
 #ifndef KTH_CLIENT_LIB_CORE_SPOOL_H
 #define KTH_CLIENT_LIB_CORE_SPOOL_H
 

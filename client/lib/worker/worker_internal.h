@@ -32,7 +32,7 @@
 #define WORKER_TASKS_MAX       (2 * WORKER_CONCURRENCY_MAX)
 #define WORKER_RETRY_MS        200u  /* Retry delay while the cluster is unreachable. */
 #define WORKER_FINAL_REPORT_MS 2000u /* Time for final reports after the grace period. */
-/* How long to tolerate rejections, or all slots being hung. */
+/* The worker gives up if its requests are rejected, or all its slots are hung, for this long. */
 #define WORKER_GIVE_UP_MS        60000u
 #define WORKER_REJECTED_RETRY_MS 5000u /* Retry delay after a rejection. */
 #define WORKER_UNKNOWN_MAX       64u

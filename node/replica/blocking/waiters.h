@@ -48,7 +48,7 @@ struct waiter_queue {
     bool hot;                                     /* The queue is in the list of woken queues. */
     STAILQ_ENTRY(waiter_queue) hots;
     uint64_t enqueue;      /* Sequence number of the last enqueue that added jobs here. */
-    uint64_t spare_claims; /* How many more jobs of that enqueue the proposed claims can take. */
+    uint64_t spare_claims; /* Further jobs of that enqueue that the last proposed claim can take. */
     uint64_t hash;
     uint8_t name_size;
     uint8_t name[KTH_QUEUE_NAME_MAX];

@@ -8,9 +8,9 @@
  * - All voters have the previous configuration in their logs (guard f), because libraft does not
  *   vote until it knows that it is a voter.
  *
- * A removal does not wait for voters that are down or have lost their data, because its purpose
- * may be to remove them one by one. The reachable voters must still be a majority of those that
- * remain. */
+ * A removal does not wait for voters that are down or have lost their data, because the operator
+ * may be removing those voters one by one. A majority of the voters in the new configuration must
+ * still be reachable. */
 #include "node/replica/replica_internal.h"
 #include "raft_fsm/base/assert.h"
 

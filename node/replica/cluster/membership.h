@@ -14,8 +14,8 @@ struct membership {
 /* Returns true if the leader may propose a new configuration now. Otherwise stores the reason in
  * @why. @leaving is the node that would lose its vote, or 0. */
 bool membership_can_change(struct replica *r, uint64_t leaving, struct error *why);
-/* Proposes @next as the new configuration. Requires membership_can_change(). Returns KTH_ERR_NOSPACE
- * if the entry cannot be submitted, or an error from members_encode(). */
+/* Proposes @next as the new configuration. Requires membership_can_change(). Returns
+ * KTH_ERR_NOSPACE if the entry cannot be submitted, or an error from members_encode(). */
 enum kth_status membership_submit(struct replica *r, struct members *next);
 void membership_promote(struct replica *r);
 

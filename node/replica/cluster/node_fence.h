@@ -27,7 +27,7 @@ struct replica;
 
 struct node_fence {
     uint64_t by;       /* Id of the new cluster, or 0 if the node is not fenced off. */
-    uint64_t old_peer; /* The old peer whose hello is answered next, or 0. */
+    uint64_t old_peer; /* The old cluster's peer that gets the next hello response, or 0. */
     uint64_t retry_ms; /* Earliest time to retry writing the identity file. */
     bool persisted;    /* The identity file records the fence. */
     bool active;       /* The node has stopped voting and serving. */

@@ -7,8 +7,9 @@
  *
  * Until then, a job may exist on only one other node, and the damaged node's vote could elect a
  * leader that lacks the job. To prevent this, each node remembers the highest commit index that a
- * leader has reported. It neither votes for a shorter log nor leads with one. A node that truncated
- * its log also waits briefly for a leader to report that index.
+ * leader has reported. The node does not vote for a candidate whose log ends before that index, and
+ * does not act as leader if its own log ends before that index. A node that truncated its log also
+ * waits briefly for a leader to report that index.
  *
  * The index is kept only in memory, so after all nodes lose power, the best surviving log wins. */
 #include "node/replica/replica_internal.h"

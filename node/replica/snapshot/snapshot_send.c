@@ -10,9 +10,9 @@
  * needs this follower for a majority. */
 #include "node/replica/replica_internal.h"
 
-#define PROBE_MS              500u /* Initial probe interval. */
-#define PROBE_MS_MAX          8000u /* The interval grows to twice the response time, up to this limit. */
-#define BACKOFF_MS            1000u /* Backoff after a rejection. It doubles with each further one. */
+#define PROBE_MS              500u  /* Initial probe interval. */
+#define PROBE_MS_MAX          8000u /* Caps the interval, which grows to twice the response time. */
+#define BACKOFF_MS            1000u /* Backoff after a rejection. Doubles with each rejection. */
 #define BACKOFF_DOUBLINGS_MAX 6u    /* Maximum number of doublings. */
 
 void snapshot_send_stop(struct replica *r, struct peer *peer)

@@ -217,7 +217,8 @@ static enum kth_status open_restored(struct replica *r, struct error *err)
                 memcmp(members.base, r->snapshot.configuration, members.len) == 0;
     raft_free(members.base);
     r->backup_digest = r->snapshot.digest;
-    /* Initial members have instance id 0, so avoid matching one in another cluster. */
+    /* Choose a nonzero instance id. Every cluster's initial members have instance id 0, so with 0
+     * another cluster could mistake this node for its own member. */
     while (r->instance == 0) {
         r->instance = replica_random(r);
     }

@@ -2,8 +2,9 @@
  *
  * Occurrences can be missed while there is no leader or the cluster is stopped. The schedule's
  * policy then decides whether to skip them, run only the latest, or run the latest
- * KTH_SCHEDULE_CATCH_UP_MAX one by one. One proposal covers at most PLAN_OCCURRENCES_MAX occurrences, and
- * any others are due again immediately. This module does no I/O except through the planner. */
+ * KTH_SCHEDULE_CATCH_UP_MAX one by one. One proposal covers at most PLAN_OCCURRENCES_MAX
+ * occurrences. If more occurrences remain, the schedule is due again immediately. This module does
+ * no I/O except through the planner. */
 #ifndef KTH_NODE_REPLICA_TIME_SCHEDULE_PLAN_H
 #define KTH_NODE_REPLICA_TIME_SCHEDULE_PLAN_H
 

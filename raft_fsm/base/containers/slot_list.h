@@ -23,7 +23,8 @@ struct slot_list {
     uint32_t last;
 };
 
-/* Locates the links for one kind of list, at @offset bytes into each item of the array @side. */
+/* Describes where a list stores its links. @side is an array with one item per slot, and the struct
+ * slot_link is at byte @offset of each item. */
 struct slot_links {
     const struct chunks *side;
     uint32_t offset;

@@ -33,11 +33,11 @@ enum session_end_rule {
     SESSION_END_LOST = 2, /* End the session and fail its jobs. */
 };
 
-/* COMMAND_SESSION_WISH sets the control request of a session. The result is the session's u8 wish
- * after the command. */
+/* COMMAND_SESSION_WISH sets the control request of a session. The result is the session's control
+ * request after the command, as a u8. */
 struct command_session_wish {
     struct kth_id session;
-    uint8_t wish; /* The wish can only increase. A lower value just reads the current wish. */
+    uint8_t wish; /* The control request. It can only increase; a lower value changes nothing. */
 };
 #define FIELDS_command_session_wish(F) F(id, session), F(u8, wish)
 

@@ -165,10 +165,11 @@ static const struct list_kind of_one = {.name = "jobs",
 
 /* ---- Listing across all queues ----
  *
- * The cursor is {slice16 cursor in the queue list, slice16 current queue's name, cursor in that
- * queue}. If the name is empty, the list searches a page of queues for the next queue with jobs in
- * the requested state. It then repeats that query with a limit that ends at the queue, to get the
- * cursor after the queue. */
+ * The cursor has three parts: the position in the list of queues (slice16), the name of the current
+ * queue (slice16), and the position among that queue's jobs (the remaining bytes). If the name is
+ * empty, the handler searches a page of queues for the next queue with jobs in the requested state.
+ * The handler then fetches the page again, shortened to end at that queue, so that the returned
+ * position is just after the queue. */
 
 struct scan_position {
     struct slice queues;

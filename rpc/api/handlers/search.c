@@ -238,7 +238,7 @@ static void on_queues(struct api_request *request)
     if (api_reject_if_call_failed(request)) return;
     if (search->filter.by.queue.size == 0) {
         buffer_put(&search->page, call->body.data, call->body.size);
-    } else if (queue_result_decode(call->body, &one) == KTH_OK) { /* As a one-row page. */
+    } else if (queue_result_decode(call->body, &one) == KTH_OK) { /* Make a one-row page. */
         buffer_put_u16(&search->page, 1);
         queue_row_encode(&search->page, &one.row);
         buffer_put_slice16(&search->page, slice_of(NULL, 0));

@@ -43,7 +43,7 @@ bool new_job_read(struct slice object, struct buffer *texts, struct buffer *memo
 
 enum state { SCHEDULED, RETRYABLE, AVAILABLE, EXECUTING };
 
-/* How far a job had come in the other cluster. */
+/* The state of an imported job in its source cluster. */
 struct progress {
     size_t state; /* enum state; a higher number for a finished job. */
     uint64_t age_ms;
