@@ -1,4 +1,4 @@
-# A program that was written for one release works with every later one.
+# Releases are backward compatible, so accept a request for this version or any earlier one.
 set(PACKAGE_VERSION @VERSION@)
 if(NOT PACKAGE_FIND_VERSION VERSION_GREATER PACKAGE_VERSION)
   set(PACKAGE_VERSION_COMPATIBLE TRUE)

@@ -1,5 +1,5 @@
-# find_package(kathikon) gives two targets: kathikon::kathikon, the shared library, and kathikon::static.
-# `make install` writes the place of the headers, seen from this folder.
+# find_package(kathikon) defines two targets: kathikon::kathikon (the shared library) and
+# kathikon::static. `make install` fills in the path of the headers, relative to this directory.
 get_filename_component(_kathikon_here "${CMAKE_CURRENT_LIST_DIR}" REALPATH)
 get_filename_component(_kathikon_lib "${_kathikon_here}/../.." ABSOLUTE)
 get_filename_component(_kathikon_include "${_kathikon_here}/@INCLUDE@" ABSOLUTE)

@@ -1,10 +1,12 @@
-// Package kathikon enqueues jobs in a Kathikon cluster, and does them. A [Task] is a kind of job, which producers and workers share:
+// Package kathikon enqueues and processes jobs in a Kathikon cluster. A [Task] defines a kind of
+// job, and producers and workers share that definition:
 //
 //	var SendMail = kathikon.NewTask[Mail, string]("mail.send", kathikon.Options{Queue: "mail"})
 //	job, err := SendMail.Enqueue(ctx, client, Mail{To: "you@example.org"})
 //	SendMail.Handle(worker, func(ctx context.Context, mail Mail) (string, error) { ... })
 //
-// If a worker dies before it has said how a job ended, the job runs again. So make handlers safe to repeat.
+// Delivery is at least once: if a worker dies before it reports a job's outcome, the job runs
+// again. Handlers should therefore be idempotent.
 package kathikon
 
 import (
@@ -20,48 +22,52 @@ import (
 	"time"
 )
 
-// Client asks the cluster. Any number of goroutines may use one. Each call is sent again, to any node, until it is answered, or its
-// context or [Config.Timeout] ends; so nobody notices when a node dies.
+// Client sends requests to the cluster. It is safe for concurrent use. Each call retries across the
+// nodes until a node responds, the context is done or [Config.Timeout] expires, so callers do not
+// normally notice a node failure. A failed request returns an *[Error].
 type Client struct {
 	config Config
 	nodes  []string
-	first  atomic.Int32 // the node that is asked: the same one while it answers
+	first  atomic.Int32 // index of the node to use; changes only when that node fails
 	http   http.Client
-	token  atomic.Value // the last good one: its file may hold none for a moment
+	token  atomic.Value // last valid access token, in case the token file is briefly empty
 }
 
-// NewClient makes a client; Config{} takes all from the environment. It does not connect yet.
+// NewClient returns a client without connecting. Empty fields of config are read from the
+// environment. An invalid setting returns [ErrInvalid].
 func NewClient(config Config) (*Client, error) {
 	config, err := config.withEnvironment()
 	if err != nil {
 		return nil, err
 	}
 	c := &Client{config: config, nodes: strings.Split(config.URL, ",")}
-	if _, err = c.authorization(); err != nil { // so that whoever gives it hears what is wrong
+	if _, err = c.authorization(); err != nil { // report an invalid access token now, not on first use
 		return nil, err
 	}
 	secure, err := config.tls()
-	c.first.Store(int32(time.Now().UnixNano() % int64(len(c.nodes)))) // clients spread over the nodes
+	c.first.Store(int32(time.Now().UnixNano() % int64(len(c.nodes)))) // spread clients over the nodes
 	c.http.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
 	c.http.Transport = config.HTTP
-	if config.HTTP == nil { // nodes are reached directly: HTTP_PROXY is for the world outside
+	if config.HTTP == nil { // connect to the nodes directly, ignoring HTTP_PROXY
 		c.http.Transport = &http.Transport{TLSClientConfig: secure, MaxIdleConnsPerHost: 32, IdleConnTimeout: time.Minute, DialContext: dial}
 	}
 	return c, err
 }
 
-// Close closes the connections that are kept for the next call. A client that is used after that opens new ones.
+// Close closes idle connections. The client remains usable and reconnects when needed.
 func (c *Client) Close() { c.http.CloseIdleConnections() }
 
-// Job is one that the cluster has, whose handler returns an R.
+// Job refers to an enqueued job whose handler returns an R.
 type Job[R any] struct {
 	ID      string
 	State   string
-	Outcome string // new; exists, if it was sent before; duplicate: this is the job that has the unique text
+	Outcome string // "new", "exists" (same id sent before) or "duplicate" (ID is the job holding the unique key)
 	client  *Client
 }
 
-// Enqueue stores a job: it is on the disks of most nodes when this returns. With a [Task] at hand, use [Task.Enqueue].
+// Enqueue stores a job and returns once a majority of nodes have written it to disk. After
+// [ErrOutcomeUnknown], enqueue the Job field of the [Error] again, which never creates a second
+// job. Prefer [Task.Enqueue] if you have a [Task].
 func (c *Client) Enqueue(ctx context.Context, job NewJob) (*Job[json.RawMessage], error) {
 	return enqueue[json.RawMessage](ctx, c, job)
 }
@@ -79,20 +85,23 @@ func enqueue[R any](ctx context.Context, c *Client, job NewJob) (*Job[R], error)
 	return made, err
 }
 
-// Made is what became of many jobs.
+// Made summarizes a bulk enqueue. New counts the jobs that were created, and Exists counts the jobs
+// that had been sent before.
 type Made struct {
 	New, Exists int
-	Duplicates  map[string]string // by the id of the job that was not made: the job that has its unique text
+	Duplicates  map[string]string // maps the id of each skipped job to the id of the job holding its unique key
 }
 
-// EnqueueMany stores any number of jobs, in few requests. If some are refused, the error names the first, and the others of its request
-// are stored. Jobs with ids, such as [Task.Job] makes, can be sent again.
+// EnqueueMany stores any number of jobs, up to 1,000 per request. If the cluster rejects a job, the
+// other jobs in that request are still stored, no further requests are sent, and the error names
+// the first rejected job. Jobs that have ids, such as those from [Task.Job], are safe to send
+// again.
 func (c *Client) EnqueueMany(ctx context.Context, jobs []NewJob) (Made, error) {
 	made := Made{Duplicates: map[string]string{}}
-	jobs = append([]NewJob(nil), jobs...) // for their ids
+	jobs = append([]NewJob(nil), jobs...) // copy, because ids are assigned below
 	for len(jobs) > 0 {
 		var lines bytes.Buffer
-		count := 0 // of a request
+		count := 0 // jobs in this request
 		for ; count < len(jobs) && count < 1000 && lines.Len() < 4<<20; count++ {
 			jobs[count] = jobs[count].withID()
 			line, err := encode(jobs[count])
@@ -124,27 +133,28 @@ func (c *Client) EnqueueMany(ctx context.Context, jobs []NewJob) (Made, error) {
 
 func jobPath(id, verb string) string { return "/v1/jobs/" + url.PathEscape(id) + verb }
 
-// Get tells all that is known of a job.
+// Get returns the full record of a job, or [ErrNotFound].
 func (c *Client) Get(ctx context.Context, id string) (*Info, error) {
 	found := &Info{}
 	return found, c.Request(ctx, http.MethodGet, jobPath(id, ""), nil, found)
 }
 
-// Wait gives a job once it has ended. If its context ends before, that is ErrNotEnded.
+// Wait blocks until a job has finished and returns its record. It returns [ErrNotEnded] if the
+// context is done first.
 func (c *Client) Wait(ctx context.Context, id string) (*Info, error) {
 	found := &Info{}
 	return found, c.untilEnded(ctx, jobPath(id, ""), found, &found.State)
 }
 
 func (c *Client) untilEnded(ctx context.Context, path string, found any, state *string) error {
-	wait := 30 * time.Second // proxies bear that
+	wait := 30 * time.Second // short enough for the idle timeouts of proxies
 	if len(c.nodes) > 1 {
-		wait = silence / 2 // a node that hangs is noticed after that and its silence
+		wait = silence / 2 // a hung node is detected only after this wait plus nodeTimeout
 	}
 	for {
 		err := c.call(ctx, request{method: http.MethodGet, path: path, wait: wait}, found)
 		switch *state {
-		case "completed", "cancelled", "discarded", "succeeded", "failed": // the last two are of batches
+		case "completed", "cancelled", "discarded", "succeeded", "failed": // the last two are batch states
 			return err
 		}
 		if ctx.Err() != nil {
@@ -155,7 +165,8 @@ func (c *Client) untilEnded(ctx context.Context, path string, found any, state *
 	}
 }
 
-// Result waits until the job has ended, and gives what its handler returned. If it was discarded or cancelled, that is a *[JobError].
+// Result waits for the job to finish and returns its handler's result. It returns a *[JobError] if
+// the job was discarded or cancelled, and [ErrNotEnded] if the context is done first.
 func (j *Job[R]) Result(ctx context.Context) (result R, err error) {
 	found, err := j.client.Wait(ctx, j.ID)
 	if err == nil && found.State != "completed" {
@@ -167,76 +178,80 @@ func (j *Job[R]) Result(ctx context.Context) (result R, err error) {
 	return result, err
 }
 
-// JobError says that a job has ended without a result: it was discarded or cancelled.
+// JobError reports that a job was discarded or cancelled, and so has no result.
 type JobError struct{ Job *Info }
 
 func (e *JobError) Error() string {
 	return fmt.Sprintf("kathikon: job %s was %s: %s", e.Job.ID, e.Job.State, e.Job.LastError())
 }
 
-// Cancel has a job not run, or asks it to stop if it does. One that has ended stays as it is: ErrConflict.
+// Cancel prevents a job from running, or asks its worker to stop it if it is running. It returns
+// [ErrConflict] if the job has already finished.
 func (c *Client) Cancel(ctx context.Context, id string) error {
 	return c.Request(ctx, http.MethodPost, jobPath(id, "/cancel"), words{"request": true}, nil)
 }
 
-// Retry has a job that was discarded or cancelled run again now.
+// Retry makes a discarded or cancelled job available to run again immediately.
 func (c *Client) Retry(ctx context.Context, id string) error {
 	return c.Request(ctx, http.MethodPost, jobPath(id, "/retry"), nil, nil)
 }
 
-// Delete removes a job that has ended.
+// Delete removes a finished job. Deleting a job that does not exist is not an error.
 func (c *Client) Delete(ctx context.Context, id string) error {
 	err := c.Request(ctx, http.MethodDelete, jobPath(id, ""), nil, nil)
 	if errors.Is(err, ErrNotFound) {
-		return nil // that is as good, and what a second try finds
+		return nil // an earlier try of this request may have deleted the job
 	}
 	return err
 }
 
-// Schedule is the calendar of a job that the cluster makes by itself.
+// Schedule describes a recurring job that the cluster enqueues on a cron schedule.
 type Schedule struct {
 	Cron        string `json:"cron"`             // minute, hour, day, month, weekday: "0 6 * * *"
-	Zone        string `json:"zone,omitempty"`   // "Asia/Tokyo"; else UTC
-	Missed      string `json:"missed,omitempty"` // times that no node saw: "skip", "once" (as usual) or "all"
+	Zone        string `json:"zone,omitempty"`   // time zone, such as "Asia/Tokyo"; default UTC
+	Missed      string `json:"missed,omitempty"` // runs missed during an outage: "skip", "once" (default) or "all"
 	SkipOverlap bool   `json:"skip_overlap,omitempty"`
 	Job         NewJob `json:"job"`
 }
 
-// Schedule sets one; the same name changes it.
+// Schedule creates the named schedule, or updates it if it exists.
 func (c *Client) Schedule(ctx context.Context, name string, schedule Schedule) error {
-	schedule.Job.ID = "" // each job gets its own
+	schedule.Job.ID = "" // the cluster assigns an id to each run
 	return c.Request(ctx, http.MethodPut, "/v1/schedules/"+url.PathEscape(name), schedule, nil)
 }
 
-// Request calls any other route of the API (/openapi.yaml at each node), with the same deadline, tries and errors. body and answer are as
-// for encoding/json, or nil; a *[]byte takes the answer as it is.
+// Request calls any route of the HTTP API, with the same timeout, retries and errors as the other
+// methods. Every node lists the routes at /openapi.yaml. Request encodes body and decodes response
+// with encoding/json, and either may be nil. Pass a *[]byte as response to get the raw body.
 func (c *Client) Request(ctx context.Context, method, path string, body, answer any) error {
 	return c.call(ctx, request{method: method, path: path, body: body}, answer)
 }
 
-// Batch has jobs that belong together: those with its id in [Options.Batch].
+// Batch is a group of jobs that are tracked together. To add a job, put the batch's ID in
+// [Options.Batch].
 type Batch struct {
-	ID, State                                string // open, closed; ended: succeeded, failed
+	ID, State                                string // State is open, closed, succeeded or failed
 	Members, Completed, Cancelled, Discarded int
 	client                                   *Client
 }
 
-// NewBatch is what a batch is to do.
+// NewBatch holds the options for creating a batch.
 type NewBatch struct {
-	ID       string  `json:"id"` // else a new one
+	ID       string  `json:"id"` // default: a random id
 	Note     string  `json:"note,omitempty"`
-	Then     *NewJob `json:"job,omitempty"`       // runs when all have ended, also if some failed, unless
-	When     string  `json:"when,omitempty"`      // is "succeeded" (only if none did) or "failed"
-	IfFailed string  `json:"if_failed,omitempty"` // "wait": the batch does not end while jobs that failed can be retried
+	Then     *NewJob `json:"job,omitempty"`       // callback job, run after all jobs finish, even if some failed
+	When     string  `json:"when,omitempty"`      // run Then only if the batch has "succeeded" or "failed"
+	IfFailed string  `json:"if_failed,omitempty"` // "wait" keeps the batch unfinished so failed jobs can be retried
 }
 
-// Batch opens one, calls fill, which enqueues its jobs, and closes it. If fill fails, the jobs are cancelled, and none follows. Without
-// fill it stays open until [Batch.Close].
+// Batch opens a batch, calls fill to enqueue its jobs, and closes the batch. If fill returns an
+// error, the batch is cancelled and its callback job does not run. If fill is nil, the batch stays
+// open until you call [Batch.Close].
 func (c *Client) Batch(ctx context.Context, batch NewBatch, fill func(*Batch) error) (*Batch, error) {
 	batch.ID = or(batch.ID, newID())
 	if batch.Then != nil {
 		then := *batch.Then
-		then.ID = "" // the batch has one for it
+		then.ID = "" // the cluster assigns the callback job's id
 		batch.Then = &then
 	}
 	made := c.FindBatch(batch.ID)
@@ -252,27 +267,29 @@ func (c *Client) Batch(ctx context.Context, batch NewBatch, fill func(*Batch) er
 	return made, made.Close(ctx)
 }
 
-// FindBatch gives a batch by its id.
+// FindBatch returns a reference to the batch with this id. It sends no request.
 func (c *Client) FindBatch(id string) *Batch { return &Batch{ID: id, client: c} }
 
 func (b *Batch) path(verb string) string { return "/v1/batches/" + url.PathEscape(b.ID) + verb }
 
-// Close says that no more jobs come. When those that it has have ended, so has the batch.
+// Close marks the batch as closed to new jobs. The batch finishes when all its jobs have finished.
 func (b *Batch) Close(ctx context.Context) error {
 	return b.client.Request(ctx, http.MethodPost, b.path("/close"), nil, b)
 }
 
-// Cancel cancels its jobs that have not ended, and asks those that run to stop.
+// Cancel cancels the batch's unfinished jobs and asks workers to stop the running ones.
 func (b *Batch) Cancel(ctx context.Context) error {
 	return b.client.Request(ctx, http.MethodPost, b.path("/cancel"), nil, nil)
 }
 
-// Wait waits until it is closed and all its jobs have ended; then State and the counts say how.
+// Wait blocks until the batch is closed and all its jobs have finished, and updates State and the
+// counts. It returns [ErrNotEnded] if the context is done first.
 func (b *Batch) Wait(ctx context.Context) error {
 	return b.client.untilEnded(ctx, b.path(""), b, &b.State)
 }
 
-// Results calls each with the jobs of the batch. Members also counts those that were removed, or that you may not see.
+// Results calls each for every job in the batch, and stops at the first error. It skips jobs that
+// were removed or that the user may not inspect, although Members counts them.
 func (b *Batch) Results(ctx context.Context, each func(*Info) error) error {
 	_, err := b.client.pages(ctx, "/v1/jobs?whole=true&limit=1000&batch="+url.QueryEscape(b.ID), each)
 	return err
@@ -285,7 +302,7 @@ type page struct {
 	Cursor *string
 }
 
-// pages calls each with every job of a list, and gives the last page.
+// pages calls each for every job in a paginated list and returns the last page.
 func (c *Client) pages(ctx context.Context, path string, each func(*Info) error) (page, error) {
 	for at := ""; ; {
 		var got page

@@ -14,31 +14,34 @@ import (
 	"time"
 )
 
-const aboveClientPort = 80 // HTTP, unless it was set
+const aboveClientPort = 80 // default offset of a node's HTTP port from its client port
 
-// Config says where the cluster is, and who asks. What is left empty comes from the environment.
+// Config holds the cluster's addresses and the client's credentials. An empty field is read from
+// the environment variable named next to it. Without URL or KATHIKON_URL, the addresses are derived
+// from KATHIKON_NODES, which defaults to 127.0.0.1.
 type Config struct {
-	URL       string        // HTTP addresses of nodes, http://queue1:7680,http://queue2:7680; KATHIKON_URL, or made of KATHIKON_NODES
-	Timeout   time.Duration // of a call whose context does not end before; KATHIKON_TIMEOUT, or 10 s
-	Token     string        // of a user; KATHIKON_TOKEN
-	TokenFile string        // has the token, and is read for each request; KATHIKON_TOKEN_FILE
-	CA        string        // a file with the cluster's authority; KATHIKON_TLS_CA
-	Cert, Key string        // files with the client's own certificate and key; KATHIKON_TLS_CERT, KATHIKON_TLS_KEY
-	// HTTP sends the requests in place of net/http: for tests. See package kathikontest.
+	URL       string        // comma-separated HTTP addresses, such as http://queue1:7680; KATHIKON_URL
+	Timeout   time.Duration // limit for each call, including retries; KATHIKON_TIMEOUT, default 10 s
+	Token     string        // access token; KATHIKON_TOKEN
+	TokenFile string        // file with the access token, read on each request; KATHIKON_TOKEN_FILE
+	CA        string        // PEM file of the cluster's certificate authority; KATHIKON_TLS_CA
+	Cert, Key string        // PEM files for mutual TLS; KATHIKON_TLS_CERT, KATHIKON_TLS_KEY
+	// HTTP replaces the network transport in tests. See package kathikontest.
 	HTTP http.RoundTripper `json:"-"`
 }
 
 func (c Config) withEnvironment() (_ Config, err error) {
 	if c.Timeout <= 0 {
-		text := or(os.Getenv("KATHIKON_TIMEOUT"), "10s") // longer than a fail-over, shorter than a web server's patience
+		text := or(os.Getenv("KATHIKON_TIMEOUT"), "10s") // outlasts a failover, but not a web server's timeout
 		if c.Timeout, err = time.ParseDuration(text); err != nil || c.Timeout <= 0 {
 			return c, wrong("KATHIKON_TIMEOUT", "%q is no time such as 30s or 500ms", text)
 		}
 	}
 	c.CA, c.Cert = or(c.CA, os.Getenv("KATHIKON_TLS_CA")), or(c.Cert, os.Getenv("KATHIKON_TLS_CERT"))
 	c.Key = or(c.Key, os.Getenv("KATHIKON_TLS_KEY"), c.Cert)
-	// Digits are the number of a lease, which `kathikon work` gives to its commands under the same name. The token of its own user is
-	// then in KATHIKON_USER_TOKEN, which is read last: what a command sets by itself counts.
+	// A numeric KATHIKON_TOKEN is a lease token, which `kathikon work` sets for the commands that
+	// it runs. The CLI then passes its access token in KATHIKON_USER_TOKEN. That variable is read
+	// last so that a command can override it.
 	switch named := strings.TrimSpace(os.Getenv("KATHIKON_TOKEN")); {
 	case c.Token != "" || c.TokenFile != "":
 	case strings.Trim(named, "0123456789") != "":
@@ -57,7 +60,7 @@ func wrong(field, format string, about ...any) error {
 	return &Error{Kind: ErrInvalid, Field: field, Detail: fmt.Sprintf(field+": "+format, about...)}
 }
 
-// or gives the first value that is not empty.
+// or returns the first nonzero value.
 func or[T comparable](values ...T) T {
 	var none T
 	for _, one := range values {
@@ -68,7 +71,8 @@ func or[T comparable](values ...T) T {
 	return none
 }
 
-// nodes gives the HTTP addresses: those of the URL, else 80 above the client ports in KATHIKON_NODES.
+// nodes returns the comma-separated HTTP addresses from c.URL. If c.URL is empty, it adds 80 to
+// each client port in KATHIKON_NODES.
 func (c Config) nodes() (string, error) {
 	name, list, port, above, scheme := "URL", c.URL, 7680, 0, "http://"
 	if list == "" {
@@ -102,7 +106,8 @@ func (c Config) nodes() (string, error) {
 	return strings.Join(nodes, ","), nil
 }
 
-// tls: certificates of the cluster's own authority need no host names, as in libkathikon; their purpose counts.
+// tls returns the TLS configuration. As in libkathikon, a certificate signed by the cluster's CA is
+// checked for its key usage, not for its host name.
 func (c Config) tls() (*tls.Config, error) {
 	found := &tls.Config{MinVersion: tls.VersionTLS12}
 	if c.CA != "" {
@@ -111,14 +116,14 @@ func (c Config) tls() (*tls.Config, error) {
 		if err != nil || !roots.AppendCertsFromPEM(text) {
 			return nil, wrong("CA", "%s has no certificate: %v", c.CA, err)
 		}
-		found.InsecureSkipVerify = true // of the name; the rest is done here
+		found.InsecureSkipVerify = true // skips the host name; VerifyConnection checks the rest
 		found.VerifyConnection = func(state tls.ConnectionState) error {
 			between := x509.NewCertPool()
 			for _, one := range state.PeerCertificates[1:] {
 				between.AddCert(one)
 			}
 			_, err := state.PeerCertificates[0].Verify(x509.VerifyOptions{Roots: roots, Intermediates: between})
-			return err // without KeyUsages it has to be that of a server
+			return err // with no KeyUsages, Verify requires a server certificate
 		}
 	}
 	if c.Cert != "" {
@@ -133,18 +138,19 @@ func (c Config) tls() (*tls.Config, error) {
 
 var tokenForm = regexp.MustCompile(`^kth[!-~]{1,509}$`)
 
-// authorization is the user's token, in a header of each request, and nowhere else.
+// authorization returns the value of the Authorization header, or nil if there is no access token.
+// The token is sent only in this header.
 func (c *Client) authorization() ([]string, error) {
 	good, _ := c.token.Load().([]string)
 	text, file := c.config.Token, c.config.TokenFile
-	if about, err := os.Stat(file); text == "" && err == nil && about.Mode().IsRegular() { // a pipe could be read once
+	if about, err := os.Stat(file); text == "" && err == nil && about.Mode().IsRegular() { // a pipe could be read only once
 		bytes, _ := os.ReadFile(file)
 		text = strings.TrimPrefix(string(bytes), "\ufeff")
 	}
 	if text = strings.TrimSpace(text); tokenForm.MatchString(text) {
 		good = []string{"Bearer " + text}
 		c.token.Store(good)
-	} else if good == nil && c.config.Token+file != "" { // what else is there, perhaps by mistake, is no node's business
+	} else if good == nil && c.config.Token+file != "" { // never send other content, which may be another secret
 		return nil, wrong("Token", "%s holds no token of Kathikon", or(file, "it"))
 	}
 	return good, nil

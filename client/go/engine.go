@@ -11,64 +11,66 @@ import (
 )
 
 const (
-	beatMost     = 20 * time.Second       // at least so often the cluster hears of a worker
-	turnPause    = 100 * time.Millisecond // after a turn that failed; doubles
+	beatMost     = 20 * time.Second       // longest interval between heartbeats
+	turnPause    = 100 * time.Millisecond // first delay after a failed request; doubles
 	turnPauseMax = 5 * time.Second
-	claimWait    = 1500 * time.Millisecond // so long a claim waits for a job, and so long then for its answer
-	lastWord     = time.Second             // for what nobody waits for
+	claimWait    = 1500 * time.Millisecond // long-poll time of a claim, and its response timeout
+	lastWord     = time.Second             // timeout for best-effort requests
 	forEver      = time.Duration(1 << 62)
 )
 
-// engine is a worker at work: the one table of the jobs that it holds. Each answer to a heartbeat is compared with that, in both directions,
-// so that neither side forgets a job. What stands below mu is read and changed under it alone.
+// engine is the state of a running worker, including the table of jobs that it holds. Each
+// heartbeat response is reconciled with that table in both directions, so neither the worker nor
+// the cluster can lose track of a job. mu guards all fields below it.
 type engine struct {
 	*Worker
-	lasts  bool            // a refusal does not end it
-	works  context.Context // until the very end
+	lasts  bool            // keep running even if the cluster rejects the worker
+	works  context.Context // cancelled only at the end of the shutdown
 	over   context.CancelFunc
 	keeper keeper
-	missed int // claims without an answer, one after the other
+	missed int // consecutive claims without a response
 
 	mu       sync.Mutex
 	changed  *sync.Cond
-	session  string // "": none is open
-	number   int    // of the session: another one is another session
-	claim    int    // the number of the claim that is not answered yet,
-	asked    int    // and how many jobs it asks for
-	careful  int    // so many claims ask for one job
+	session  string // empty if no session is open
+	number   int    // the cluster's number for the session; changes if it was recreated
+	claim    int    // sequence number of the pending claim
+	asked    int    // number of jobs that the pending claim requests
+	careful  int    // number of upcoming claims that request only one job
 	cutClaim context.CancelFunc
-	held     map[string]*Running  // by token
-	busy     int                  // places
-	hung     int                  // handlers that go on after their time limit
-	strange  map[string]int       // by token: jobs that the cluster alone knows, and the claim that may bring them
-	unread   *verdict             // on jobs that came, and cannot be read
-	since    map[string]time.Time // by trouble, or unknown name
-	beaten   time.Time            // when the last heartbeat that was answered had been sent
-	wished   time.Time            // when an operator's wish was asked for
+	held     map[string]*Running  // by lease token
+	busy     int                  // slots in use
+	hung     int                  // handlers still running after their time limit
+	strange  map[string]int       // by lease token: jobs that only the cluster lists, with the claim that may deliver them
+	unread   *verdict             // outcome to report for claimed jobs that could not be decoded
+	since    map[string]time.Time // timestamps by kind of problem or unknown task name
+	beaten   time.Time            // when the last successful heartbeat was sent
+	wished   time.Time            // when the worker last polled for a control request
 	wish     string
-	quiet    bool // nothing more is claimed; what runs goes on
+	quiet    bool // claim no more jobs, but let running jobs continue
 	stopping bool
-	hurries  bool // no grace
+	hurries  bool // skip the grace period
 	err      error
 }
 
-// lastWill is what the keeper has to know; it gets the whole each time, in a line.
+// watchdogState is what the watchdog process needs to clean up after a crash. Each update sends the
+// full state as one line of JSON.
 type lastWill struct {
 	Config  Config
 	Session string
-	Groups  map[int]bool // of the programs that handlers have started
-	Bye     bool         // the worker ends in order
+	Groups  map[int]bool // process groups started by handlers
+	Bye     bool         // the worker shut down gracefully
 }
 
 func newEngine(ctx context.Context, w *Worker) *engine {
 	e := &engine{Worker: w, cutClaim: func() {}, held: map[string]*Running{}, strange: map[string]int{}}
-	e.since = map[string]time.Time{"refused": time.Unix(0, 0)} // until a claim is answered: a worker that is refused at the start ends
+	e.since = map[string]time.Time{"refused": time.Unix(0, 0)} // a rejection before the first successful claim is fatal
 	e.works, e.over = context.WithCancel(detached{ctx})
 	e.changed = sync.NewCond(&e.mu)
 	return e
 }
 
-// set changes the table, and wakes whoever waits for that.
+// set calls change with the lock held, then wakes all waiters.
 func (e *engine) set(change func()) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -76,7 +78,8 @@ func (e *engine) set(change func()) {
 	e.changed.Broadcast()
 }
 
-// until waits for a condition, or so long. The caller has the lock.
+// until waits until the condition holds, the timeout expires or the engine stops. The caller must
+// hold the lock.
 func (e *engine) until(most time.Duration, condition func() bool) {
 	late := false
 	timer := time.AfterFunc(most, func() { e.set(func() { late = true }) })
@@ -95,7 +98,7 @@ func (e *engine) run() error {
 		return errors.New("kathikon: the worker has no handlers: call Handle first")
 	}
 	e.keeper.tell(func(will *lastWill) { will.Groups = map[int]bool{} })
-	if e.client.config.HTTP == nil { // else there is no cluster, but a test
+	if e.client.config.HTTP == nil { // tests with a fake transport need no watchdog
 		if err := e.keeper.start(e.works, e.client.config); err != nil {
 			e.Log.Warn("kathikon: if this process is killed, its jobs wait until their leases end", "error", err)
 		}
@@ -108,7 +111,7 @@ func (e *engine) run() error {
 	e.cutClaim()
 	e.Log.Info("kathikon: the worker ends", "jobs", len(e.held))
 	idle := func() bool { return len(e.held) == 0 || e.hurries }
-	tidy := shortest(2*time.Second, e.Grace/2) // for handlers that are told to stop
+	tidy := shortest(2*time.Second, e.Grace/2) // time for cancelled handlers to clean up
 	e.until(e.Grace-tidy, idle)
 	for _, one := range e.held {
 		one.stop("shutdown")
@@ -131,13 +134,15 @@ func (e *engine) run() error {
 	return err
 }
 
-// isNoAnswer is whether no node has said what becomes of a request.
+// isTransient reports whether the request got no definite response from a node, and so can be
+// retried.
 func isNoAnswer(err error) bool {
 	var why *Error
 	return !errors.As(err, &why) || why.Kind == nil || errors.Is(err, ErrUnavailable) || errors.Is(err, ErrOutcomeUnknown)
 }
 
-// forever takes turn after turn. No fault ends what a worker lives by, and none makes it run hot.
+// forever calls step repeatedly until the engine stops. It backs off after errors, so a failure
+// neither ends the loop nor makes it spin.
 func (e *engine) forever(turn func() error) {
 	for pause := turnPause; e.works.Err() == nil; {
 		var why *Error
@@ -149,7 +154,7 @@ func (e *engine) forever(turn func() error) {
 			e.set(e.loseSession)
 		case isNoAnswer(err):
 			e.trouble("no answer", 5*time.Second, err)
-		default: // the cluster answers, and does not want us. Later on that may be over soon: a token is being replaced
+		default: // rejected; after startup this may be temporary, for example during token rotation
 			if !e.lasts && time.Since(e.first("refused")) > time.Minute {
 				e.stop(err)
 			} else if e.trouble("the cluster refuses this worker", time.Minute, err) {
@@ -162,7 +167,7 @@ func (e *engine) forever(turn func() error) {
 	}
 }
 
-// first is when it was asked for the first time.
+// firstSeen returns the time of the first call with this key.
 func (e *engine) first(what string) time.Time {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -175,7 +180,8 @@ func (e *engine) first(what string) time.Time {
 	return e.since[what]
 }
 
-// trouble is told no more often than that.
+// warnEvery logs a warning at most once per interval for each message. It reports whether it
+// logged.
 func (e *engine) trouble(what string, often time.Duration, err error) bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -187,7 +193,8 @@ func (e *engine) trouble(what string, often time.Duration, err error) bool {
 	return true
 }
 
-// open asks for the session, which is a sign of life, too, and hears what an operator wants of this worker.
+// open creates or renews the session and applies any control request (quiet or stop) in the
+// response.
 func (e *engine) open(id string) error {
 	host, _ := os.Hostname()
 	who := words{"name": cut(e.Name, 64), "host": cut(host, 64), "pid": os.Getpid()}
@@ -215,7 +222,8 @@ func (e *engine) open(id string) error {
 	return nil
 }
 
-// loseSession: its jobs are somebody else's. The caller has the lock.
+// loseSession forgets the session and stops its jobs, which other workers may now hold. The caller
+// must hold the lock.
 func (e *engine) loseSession() {
 	e.Log.Warn("kathikon: the cluster had not heard of this worker for too long", "lost", len(e.held))
 	e.session, e.strange = "", map[string]int{}
@@ -225,7 +233,8 @@ func (e *engine) loseSession() {
 	}
 }
 
-// claimJobs is one claim. It keeps its number and its count until it is answered: what a lost answer had comes again.
+// claimJobs sends one claim and starts the jobs that it returns. A retried claim keeps its sequence
+// number and count, so the cluster resends the jobs from a lost response.
 func (e *engine) claimJobs() error {
 	ctx, cut := context.WithCancel(e.works)
 	defer cut()
@@ -248,10 +257,10 @@ func (e *engine) claimJobs() error {
 	body := words{"queues": e.queues(), "count": e.asked, "session": e.session, "number": e.claim, "wait_ms": wait.Milliseconds()}
 	e.mu.Unlock()
 	var answer page
-	patience := shortest(claimWait*time.Duration(1+e.missed), 10*time.Second) // perhaps all nodes are slow
+	patience := shortest(claimWait*time.Duration(1+e.missed), 10*time.Second) // all nodes may be slow
 	err := e.client.call(ctx, request{method: http.MethodPost, path: "/v1/jobs/claim", body: body, wait: wait, timeout: patience, once: true}, &answer)
 	if ctx.Err() != nil {
-		return nil // it is asked again at once, or the worker has ended
+		return nil // retry immediately, unless the worker has stopped
 	}
 	isUnread := errors.Is(err, errUnreadable)
 	if err != nil && !isUnread {
@@ -259,7 +268,7 @@ func (e *engine) claimJobs() error {
 		return err
 	}
 	e.set(func() {
-		if isUnread { // the next heartbeat says which jobs came: they go back, to come one by one; one that came alone fails
+		if isUnread { // after the next heartbeat, release the jobs and claim them singly; fail a lone job
 			e.unread, e.careful = &verdict{"release", nil, err}, 2*e.Concurrency
 			if e.asked == 1 {
 				e.unread = forGood(fmt.Errorf("its worker cannot read it: %w", err))
@@ -277,7 +286,7 @@ func (e *engine) claimJobs() error {
 	return nil
 }
 
-// queues are those of the tasks, if none were given.
+// queues returns the configured queues, or the tasks' queues if none are configured.
 func (e *engine) queues() []string {
 	found, seen := e.Queues, map[string]bool{}
 	for _, one := range e.handlers {
@@ -291,14 +300,15 @@ func (e *engine) queues() []string {
 
 func (r *Running) lease() time.Duration { return time.Duration(r.LeaseMS) * time.Millisecond }
 
-// beat opens the session, and sends a heartbeat if it is time: three times within the shortest lease.
+// heartbeat opens the session if necessary and sends a heartbeat when one is due. Heartbeats are
+// due three times per shortest lease.
 func (e *engine) beat() error {
 	e.mu.Lock()
 	often := beatMost
 	for _, one := range e.held {
 		often = shortest(often, one.lease()/3)
 		if time.Since(one.since) > one.lease() && time.Since(e.beaten) > one.lease() {
-			one.stop("lost") // no node for a whole lease. What it finishes is reported all the same: the token decides
+			one.stop("lost") // no response for a whole lease; still report, as the cluster checks the lease token
 		}
 	}
 	session, isDue, asks := e.session, time.Since(e.beaten) >= often || e.unread != nil, time.Since(e.wished) >= beatMost
@@ -321,7 +331,8 @@ func (e *engine) beat() error {
 	return err
 }
 
-// compare sets a heartbeat's answer against the table. A claim may have overtaken it, either way. The caller has the lock.
+// reconcile compares the jobs in a heartbeat response with the jobs that the worker holds.
+// Responses to claims and heartbeats can arrive in either order. The caller must hold the lock.
 func (e *engine) compare(theirs []Info) {
 	known, strange := map[string]bool{}, map[string]int{}
 	for _, one := range theirs {
@@ -334,7 +345,7 @@ func (e *engine) compare(theirs []Info) {
 			}
 			continue
 		} else if e.unread == nil && (!isOld || claim == e.claim && e.asked > 0) {
-			if !isOld { // perhaps its answer was lost: then it comes again with the same claim, which is asked again at once
+			if !isOld { // the claim's response may have been lost, so resend the claim now
 				e.cutClaim()
 			}
 			strange[one.Token] = e.claim

@@ -13,26 +13,27 @@ import (
 	"time"
 )
 
-// Options of a job. What is left empty is as the queue has it. The tags are their names in the API.
+// Options configures a job. An empty field uses the queue's setting or the default. The struct tags
+// give the field names in the HTTP API.
 type Options struct {
-	ID          string        `api:"id"`             // 32 hexadecimal digits; without it and Key a new one
-	Key         string        `api:""`               // the same key makes one job, however often it is sent
-	Queue       string        `api:"queue"`          // else "default"
-	Delay       time.Duration `api:"schedule_in_ms"` // it runs after that time,
-	At          time.Time     `api:"schedule_at_ms"` // or then
-	Unique      string        `api:"unique_key"`     // while a job has this text, another one with it is a duplicate,
-	UniqueUntil string        `api:"unique_until"`   // until it is claimed ("start") or has ended ("done", as usual),
-	UniqueFor   time.Duration `api:"unique_until"`   // or for so long
-	Replace     bool          `api:"unique_replace"` // takes the unique text from a job that was never claimed
-	After       []string      `api:"after"`          // ids of up to 64 jobs that have to be completed before
-	IfFailed    string        `api:"if_failed"`      // if one of those fails: "cancel" this one (as usual), "run" it, or "wait"
-	Batch       string        `api:"batch"`          // the id of the batch that it belongs to
-	Priority    int           `api:"priority"`       // 0 to 65535; higher ones go first in their queue
-	MaxAttempts int           `api:"max_attempts"`   // until it is discarded
-	Lease       time.Duration `api:"lease_ms"`       // a worker that is silent for so long has lost it
-	Tags        []string      `api:"tags"`           // up to 16, to find it by
-	Meta        any           `api:"meta"`           // up to 4 KiB, kept with the job
-	Trace       string        `api:"trace"`          // a W3C traceparent, which the handler finds in Running.Trace
+	ID          string        `api:"id"`             // 32 hex digits; default: derived from Key, or random
+	Key         string        `api:""`               // idempotency key: the same key never creates a second job
+	Queue       string        `api:"queue"`          // default "default"
+	Delay       time.Duration `api:"schedule_in_ms"` // run after this delay
+	At          time.Time     `api:"schedule_at_ms"` // run at this time
+	Unique      string        `api:"unique_key"`     // unique key: no duplicate is created while a job holds it
+	UniqueUntil string        `api:"unique_until"`   // hold the key until "start" or "done" (default)
+	UniqueFor   time.Duration `api:"unique_until"`   // hold the key for this duration instead
+	Replace     bool          `api:"unique_replace"` // replace the key's holder if it was never claimed
+	After       []string      `api:"after"`          // dependencies: ids of up to 64 jobs that must complete first
+	IfFailed    string        `api:"if_failed"`      // if a dependency fails: "cancel" (default), "run" or "wait"
+	Batch       string        `api:"batch"`          // id of the batch to join
+	Priority    int           `api:"priority"`       // 0 to 65535; higher priorities run first within a queue
+	MaxAttempts int           `api:"max_attempts"`   // attempts before the job is discarded
+	Lease       time.Duration `api:"lease_ms"`       // a worker loses the job after this long without a heartbeat
+	Tags        []string      `api:"tags"`           // up to 16 labels for searching
+	Meta        any           `api:"meta"`           // up to 4 KiB of JSON stored with the job
+	Trace       string        `api:"trace"`          // W3C traceparent, passed to the handler in Running.Trace
 }
 
 func (o Options) with(further []Options) Options {
@@ -47,14 +48,15 @@ func (o Options) with(further []Options) Options {
 	return o
 }
 
-// NewJob is a job that was not sent yet; [Task.Job] makes one.
+// NewJob is a job that has not been sent yet. Create one with [Task.Job].
 type NewJob struct {
-	Task string // its name, by which workers know what to do
-	Args any    // anything that is JSON
+	Task string // task name, which selects the handler
+	Args any    // any value that encodes as JSON
 	Options
 }
 
-// withID gives it one. That of a key is what a node makes of an Idempotency-Key: 16 bytes of its SHA-256, as a UUIDv8.
+// withID returns the job with an id. The id for a Key matches the id that a node derives from an
+// Idempotency-Key header: the first 16 bytes of the key's SHA-256, as a UUIDv8.
 func (j NewJob) withID() NewJob {
 	if j.ID == "" && j.Key != "" {
 		hash := sha256.Sum256([]byte(j.Key))
@@ -65,7 +67,7 @@ func (j NewJob) withID() NewJob {
 	return j
 }
 
-// MarshalJSON gives the body of the API.
+// MarshalJSON encodes the job as a request body for the HTTP API.
 func (j NewJob) MarshalJSON() ([]byte, error) {
 	body := words{"worker": j.Task, "args": j.Args}
 	if j.Args == nil {
@@ -93,30 +95,31 @@ func (j NewJob) MarshalJSON() ([]byte, error) {
 	return text, err
 }
 
-// Info is what the cluster knows of a job.
+// Info is the cluster's record of a job.
 type Info struct {
 	ID          string
 	Task        string `json:"worker"`
 	Queue       string
-	State       string // scheduled, waiting, available, executing, retryable; ended: completed, cancelled, discarded
-	Attempt     int    // the number of this attempt, from 1: in a handler
-	Attempts    int    // those that have ended
+	State       string // scheduled, waiting, available, executing, retryable, completed, cancelled or discarded
+	Attempt     int    // number of the current attempt, starting at 1; set only in a handler
+	Attempts    int    // number of finished attempts
 	MaxAttempts int    `json:"max_attempts"`
 	Priority    int
 	Tags        []string
 	Batch       string
 	Trace       string
-	Errors      []struct { // the last 16
+	Errors      []struct { // the 16 most recent errors
 		Attempt int
 		Reason  string
 	}
 	Args, Result, Meta json.RawMessage
-	Token              string // of its lease, while a worker has it
+	Token              string // lease token, while a worker holds the job
 	LeaseMS            int64  `json:"lease_ms"`
 	CancelRequested    bool   `json:"cancel_requested"`
 }
 
-// LastError is why the last attempt failed that did.
+// LastError returns the reason for the most recent failed attempt, or a placeholder if no attempt
+// has failed.
 func (i *Info) LastError() string {
 	if len(i.Errors) == 0 {
 		return "no error was reported"
@@ -124,13 +127,15 @@ func (i *Info) LastError() string {
 	return i.Errors[len(i.Errors)-1].Reason
 }
 
-// UnmarshalJSON reads what nodes say of a job. JSON that a shell has sent with white space or a byte-order mark around it comes as a text,
-// and other bytes in base64, which encoding/json reads into a []byte.
+// UnmarshalJSON decodes a job from a node's response. Nodes return a payload as a string if its
+// JSON is surrounded by whitespace or a byte order mark, as often happens in shell scripts. Such a
+// payload is converted back to JSON. Binary payloads stay in base64, which encoding/json can decode
+// into a []byte.
 func (i *Info) UnmarshalJSON(text []byte) error {
-	type plain Info // without this function
+	type plain Info // drops this method, to avoid recursion
 	err := json.Unmarshal(text, (*plain)(i))
 	var all map[string]json.RawMessage
-	_ = json.Unmarshal(text, &all) // as well as before
+	_ = json.Unmarshal(text, &all) // the call above already reports syntax errors
 	for name, to := range map[string]*json.RawMessage{"args": &i.Args, "result": &i.Result, "meta": &i.Meta} {
 		var bare string
 		if written, isText := all[name+"_text"]; isText && json.Unmarshal(written, &bare) == nil {
@@ -145,42 +150,52 @@ func (i *Info) UnmarshalJSON(text []byte) error {
 	return err
 }
 
-// Task is a kind of job, with the types of its arguments and of its result. Producers and workers share it.
+// Task defines a kind of job, with the types of its arguments and result. Producers and workers
+// share the definition.
 type Task[Args, Result any] struct {
 	Name    string
 	Options Options
 }
 
-// NewTask defines one. If its result is of no interest, take `any` for that.
+// NewTask returns a task whose jobs use the given options by default. Use any as the Result type if
+// you do not need a result.
 func NewTask[Args, Result any](name string, options ...Options) Task[Args, Result] {
 	return Task[Args, Result]{name, Options{}.with(options)}
 }
 
-// Job makes a job that is not sent yet. It has its id: store that beside what it belongs to, and you can send the job again.
+// Job builds a job without sending it. The job already has its id, so you can store the id in your
+// database first and safely send the job more than once. The options override those of the task.
 func (t Task[A, R]) Job(args A, options ...Options) NewJob {
 	return NewJob{Task: t.Name, Args: args, Options: t.Options.with(options)}.withID()
 }
 
-// Enqueue stores a job: it is on the disks of most nodes when this returns.
+// Enqueue stores a job and returns once a majority of nodes have written it to disk. The options
+// override those of the task. Errors are the same as for [Client.Enqueue].
 func (t Task[A, R]) Enqueue(ctx context.Context, client *Client, args A, options ...Options) (*Job[R], error) {
 	return enqueue[R](ctx, client, t.Job(args, options...))
 }
 
-// Find gives a job by its id, for its result.
+// Find returns a reference to the job with this id, so that you can call [Job.Result]. It sends no
+// request.
 func (t Task[A, R]) Find(client *Client, id string) *Job[R] { return &Job[R]{ID: id, client: client} }
 
-// Manner is how a worker treats the jobs of a task.
+// Manner holds the options for a handler.
 type Manner struct {
-	TimeLimit time.Duration                   // the job fails after so long, whatever its handler does
-	Backoff   func(attempt int) time.Duration // until the next attempt; else the queue says
+	TimeLimit time.Duration                   // fail the attempt after this long; default: no limit
+	Backoff   func(attempt int) time.Duration // delay before a retry; default: the queue's backoff
 }
 
-// Handle has this worker do the jobs of the task. An error fails the attempt, and the job is tried again later: see [Discard],
-// [RetryAfter] and [Snooze]. The context ends when the handler should stop; [Current] finds the job in it.
+// Handle registers do as the worker's handler for this task. Call it before the worker starts. If
+// the handler returns an error or panics, the attempt fails and the job is retried later. To change
+// that, return [Discard], [RetryAfter] or [Snooze]. A job whose arguments cannot be decoded is
+// discarded.
+//
+// The handler's context is cancelled when the handler should stop. Pass the context to [Current] to
+// get the running job.
 func (t Task[A, R]) Handle(worker *Worker, do func(context.Context, A) (R, error), manner ...Manner) {
 	one := handler{queue: or(t.Options.Queue, "default"), do: func(ctx context.Context, text json.RawMessage) (any, error) {
 		var args A
-		if len(text) > 0 && string(text) != `""` { // else there are none, as of `kathikon enqueue report`
+		if len(text) > 0 && string(text) != `""` { // `kathikon enqueue report` sends no arguments
 			if err := json.Unmarshal(text, &args); err != nil {
 				return nil, Discard(fmt.Errorf("the arguments are none of %s: %w", t.Name, err))
 			}
@@ -196,7 +211,7 @@ func (t Task[A, R]) Handle(worker *Worker, do func(context.Context, A) (R, error
 func newID() string {
 	var id [16]byte
 	if _, err := rand.Read(id[:]); err != nil {
-		panic(err) // the system has no random numbers
+		panic(err) // the system's random source is unavailable
 	}
 	id[6], id[8] = id[6]&0x0f|0x40, id[8]&0x3f|0x80
 	return hex.EncodeToString(id[:])

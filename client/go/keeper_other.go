@@ -4,7 +4,8 @@ package kathikon
 
 import "context"
 
-// Without processes as Unix has them there is no keeper: if the worker's process dies, its jobs wait until their leases end.
+// watchdog does nothing on non-Unix systems. If the worker process dies there, its jobs are retried
+// only after their leases expire.
 type keeper struct{}
 
 func (*keeper) start(context.Context, Config) error { return nil }

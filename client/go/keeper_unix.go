@@ -16,8 +16,9 @@ import (
 	"time"
 )
 
-// mark is in the environment of the keeper. That is this program once more, beside the worker: it has the last word when the worker's
-// process dies. It never gets to main, nor to the variables of that package: the init below comes before, and does not return there.
+// watchdogEnv is the environment variable that marks the watchdog process. The watchdog is a second
+// copy of the worker's binary, which reports the worker's jobs as failed if the worker crashes. In
+// that copy, the init function below never returns, so package main is neither initialized nor run.
 const mark = "KTH_GO_KEEPER"
 
 func init() {
@@ -28,20 +29,22 @@ func init() {
 	}
 }
 
-// keep reads until the worker's process is gone, and executes its will. What no node hears of waits until the leases end.
+// runWatchdog reads state updates until the worker process exits. After a crash, it kills the
+// handlers' process groups, fails the worker's jobs and closes the session. If no node is
+// reachable, the jobs are retried after their leases expire.
 func keep() {
 	var will lastWill
 	for lines := json.NewDecoder(os.Stdin); ; {
 		var next lastWill
 		if err := lines.Decode(&next); err == io.EOF || err == io.ErrUnexpectedEOF {
 			break
-		} else if err != nil || next.Bye { // half a line says nothing about the worker's process, which starts another keeper
+		} else if err != nil || next.Bye { // a corrupt line is not a crash; the worker starts a new watchdog
 			return
 		}
 		will = next
 	}
 	for group := range will.Groups {
-		_ = syscall.Kill(-group, syscall.SIGKILL) // it may have ended
+		_ = syscall.Kill(-group, syscall.SIGKILL) // the group may already have exited
 	}
 	will.Config.Timeout = 30 * time.Second
 	client, err := NewClient(will.Config)
@@ -60,12 +63,12 @@ func keep() {
 type keeper struct {
 	mu   sync.Mutex
 	will lastWill
-	pipe *os.File // nil: there is none
+	pipe *os.File // nil until the watchdog has started
 }
 
-// start starts the process, and again if it dies.
+// start launches the watchdog process, and relaunches it 5 s after it dies.
 func (k *keeper) start(works context.Context, config Config) error {
-	self := "/proc/self/exe" // also if the file was replaced by a newer one
+	self := "/proc/self/exe" // works even if a deploy has replaced the file
 	if runtime.GOOS != "linux" {
 		self, _ = os.Executable()
 	}
@@ -74,7 +77,7 @@ func (k *keeper) start(works context.Context, config Config) error {
 		return err
 	}
 	defer theirs.Close()
-	// A session of its own, so that a signal to the worker's group does not reach it.
+	// A separate session keeps signals for the worker's process group away from the watchdog.
 	one := &exec.Cmd{Path: self, Args: []string{"keeper"}, Env: append(os.Environ(), mark+"=1"), Stdin: theirs,
 		SysProcAttr: &syscall.SysProcAttr{Setsid: true}}
 	if err = one.Start(); err != nil {
@@ -96,17 +99,19 @@ func (k *keeper) tell(change func(*lastWill)) {
 	defer k.mu.Unlock()
 	if change(&k.will); k.pipe != nil {
 		line, _ := json.Marshal(k.will)
-		_ = k.pipe.SetWriteDeadline(time.Now().Add(time.Second)) // one that is stopped is no reason to wait
-		_, _ = k.pipe.Write(append(line, '\n'))                  // nor is one that is dead
+		_ = k.pipe.SetWriteDeadline(time.Now().Add(time.Second)) // do not block on a suspended watchdog
+		_, _ = k.pipe.Write(append(line, '\n'))                  // a dead watchdog is restarted elsewhere
 	}
 }
 
-// Run runs a program as a part of this job, in a process group of its own: it is killed with all that it has started when it ends, when
-// the job is to stop, and when the worker's process dies.
+// Run runs a subprocess for this job in a new process group and returns the error from
+// [exec.Cmd.Wait]. The whole group is killed when the subprocess exits, when the job is asked to
+// stop, or when the worker process dies. Run is available only on Unix.
 func (r *Running) Run(program *exec.Cmd) error {
 	program.SysProcAttr = or(program.SysProcAttr, &syscall.SysProcAttr{})
 	program.SysProcAttr.Setpgid = true
-	// Linux has the program itself end with the thread that started it. So there is no moment in which the keeper does not know of it yet.
+	// On Linux, Pdeathsig kills the subprocess when the thread that started it exits. This covers a
+	// crash before the watchdog learns about the new process group.
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
 	if field := reflect.ValueOf(program.SysProcAttr).Elem().FieldByName("Pdeathsig"); field.IsValid() {
@@ -125,6 +130,6 @@ func (r *Running) Run(program *exec.Cmd) error {
 	defer end()
 	go func() { <-over.Done(); kill() }()
 	err := program.Wait()
-	kill() // what it has left behind; no new process gets this number so soon
+	kill() // kill leftover children; the id cannot have been reused this quickly
 	return err
 }

@@ -6,7 +6,7 @@ import "log"
 
 func usualLog() Logger { return printer{} }
 
-// printer stands in for slog, which came with Go 1.21.
+// printer replaces log/slog, which requires Go 1.21.
 type printer struct{}
 
 func (printer) Info(text string, about ...any)  { write("INFO", text, about) }

@@ -11,9 +11,10 @@ import (
 	"time"
 )
 
-const resultBytes = 65536 // the cluster takes no more
+const resultBytes = 65536 // largest result that the cluster accepts
 
-// verdict is what becomes of a job: a verb of the API and its words. As an error a handler returns it.
+// outcome is the request that ends an attempt: an API verb and its body fields. It implements error
+// so that a handler can return it.
 type verdict struct {
 	verb  string
 	words words
@@ -25,35 +26,39 @@ type words map[string]any
 func (v *verdict) Error() string { return v.cause.Error() }
 func (v *verdict) Unwrap() error { return v.cause }
 
-// Discard is returned by a handler whose job failed for good: it is not tried again.
+// Discard wraps err so that, when a handler returns it, the job fails permanently and is not
+// retried.
 func Discard(err error) error { return forGood(err) }
 
 func forGood(err error) *verdict { return &verdict{"fail", words{"permanent": true}, err} }
 
-// RetryAfter is returned by a handler whose job failed, and is to be tried again after that time.
+// RetryAfter wraps err so that, when a handler returns it, the attempt fails and the job is retried
+// after delay.
 func RetryAfter(delay time.Duration, err error) error {
 	return &verdict{"fail", words{"retry_in_ms": delay.Milliseconds()}, err}
 }
 
-// Snooze is returned by a handler whose job is to run later. This attempt does not count.
+// Snooze returns an error that a handler can return to run its job again after delay. The attempt
+// does not count toward the job's limit.
 func Snooze(delay time.Duration) error {
 	return &verdict{"snooze", words{"delay_ms": delay.Milliseconds() + 1}, fmt.Errorf("snoozed for %s", delay)}
 }
 
-// Running is a job in its handler.
+// Running is the job that a handler is processing. Get it with [Current].
 type Running struct {
 	Info
 	ctx    context.Context
 	cancel context.CancelFunc
-	engine *engine // nil in a test
+	engine *engine // nil in tests
 	since  time.Time
 	reason atomic.Value
-	word   atomic.Pointer[words] // the newest on its progress, if it was not sent yet
+	word   atomic.Pointer[words] // latest progress update that has not been sent
 }
 
 type runningKey struct{}
 
-// Current finds the job whose handler got this context. Elsewhere, as in a test, it gives an empty one.
+// Current returns the job that belongs to a handler's context. For any other context, such as in a
+// test, it returns an empty job.
 func Current(ctx context.Context) *Running {
 	if found, ok := ctx.Value(runningKey{}).(*Running); ok {
 		return found
@@ -67,7 +72,8 @@ func newRunning(ctx context.Context, info Info, e *engine) *Running {
 	return r
 }
 
-// StopReason says why the context of the handler has ended: "cancelled", "lost" (somebody else has the job), "time limit" or "shutdown".
+// StopReason returns why the handler's context was cancelled: "cancelled", "lost" (the lease
+// expired), "time limit" or "shutdown". It returns "" if the handler has not been asked to stop.
 func (r *Running) StopReason() string {
 	reason, _ := r.reason.Load().(string)
 	return reason
@@ -78,13 +84,16 @@ func (r *Running) stop(reason string) {
 	r.cancel()
 }
 
-// Progress tells people who look how far the job is. It never waits, and never fails.
+// Progress reports how far the job has come, as a percentage and a note of up to 255 bytes. It
+// never blocks or fails. The worker sends the latest update in the background.
 func (r *Running) Progress(percent int, note string) {
 	r.word.Store(&words{"token": r.Token, "percent": percent, "note": cut(note, 255)})
 }
 
-// Before calls each with the jobs that came before this one: those of the batch that it follows, or those in its option After. Their
-// Result is what they returned, and LastError says why one failed. If some were removed, it ends with ErrResultsGone.
+// Before calls each for every upstream job: the jobs of the batch if this is a callback job, or the
+// dependencies in [Options.After]. Use Result for a job's return value and [Info.LastError] for its
+// failure reason. After the last job, Before returns [ErrResultsGone] if some jobs were removed or
+// the user may not inspect them.
 func (r *Running) Before(each func(*Info) error) error {
 	if r.engine == nil {
 		return errors.New("kathikon: Before needs a cluster; kathikontest.Node starts one")
@@ -96,10 +105,10 @@ func (r *Running) Before(each func(*Info) error) error {
 	return err
 }
 
-// job is one, from its claim until the cluster knows how it ended. Its place is free before that.
+// job runs a claimed job and reports its outcome. It frees the job's slot before it reports.
 func (e *engine) job(r *Running, isLate bool) {
 	defer r.cancel()
-	said := &verdict{verb: "release"} // of a claim whose answer came when nothing was wanted any more
+	said := &verdict{verb: "release"} // used if the job arrived after the worker went quiet
 	if one, isKnown := e.handlers[r.Task]; !isKnown {
 		said = e.nobody(r)
 	} else if !isLate {
@@ -110,7 +119,8 @@ func (e *engine) job(r *Running, isLate bool) {
 	e.set(func() { delete(e.held, r.Token) })
 }
 
-// attempt says how it ended: at its time limit at the latest, whatever its handler does.
+// attempt runs the handler and returns the outcome. It returns at the time limit even if the
+// handler is still running.
 func (e *engine) attempt(r *Running, manner Manner) (said *verdict) {
 	done := make(chan *verdict, 1)
 	go func() { done <- r.verdict(e.do(r)) }()
@@ -142,7 +152,7 @@ func (e *engine) attempt(r *Running, manner Manner) (said *verdict) {
 	}
 	how := map[string]string{"fail": "failed", "snooze": "runs later", "release": "goes back"}[said.verb]
 	e.Log.Warn("kathikon: job "+how, append(about, "error", said.cause)...)
-	if said.verb == "fail" && said.words == nil { // by itself, and not as its handler wants it
+	if said.verb == "fail" && said.words == nil { // an ordinary failure, not Discard or RetryAfter
 		e.hear(said.cause, r)
 		if manner.Backoff != nil {
 			said.words = words{"retry_in_ms": manner.Backoff(r.Attempt).Milliseconds()}
@@ -151,12 +161,13 @@ func (e *engine) attempt(r *Running, manner Manner) (said *verdict) {
 	return said
 }
 
-// Try does a job here, without a cluster, and gives what its handler returned: for tests.
+// Try runs a job's handler in this process without a cluster and returns the handler's result. It
+// is intended for tests.
 func (w *Worker) Try(ctx context.Context, job Info) (any, error) {
 	return w.do(newRunning(ctx, job, nil))
 }
 
-// do calls the handler. A panic fails the job, and not the program.
+// do calls the handler through Around and converts a panic into an error.
 func (w *Worker) do(r *Running) (result any, err error) {
 	defer func() {
 		if found := recover(); found != nil {
@@ -176,12 +187,12 @@ func (w *Worker) do(r *Running) (result any, err error) {
 		return failed
 	})
 	if err == nil {
-		err = failed // also if Around has swallowed it
+		err = failed // even if Around ignored the error
 	}
 	return result, err
 }
 
-// hear calls OnError, whose own trouble is not the worker's.
+// notifyError calls OnError, and logs any panic in that callback.
 func (e *engine) hear(err error, r *Running) {
 	defer func() {
 		if found := recover(); found != nil {
@@ -193,7 +204,8 @@ func (e *engine) hear(err error, r *Running) {
 	}
 }
 
-// mind counts a handler that goes on after its time limit. Nobody can end it from outside: when there are too many, the program has to.
+// trackHung counts a handler that is still running after its time limit. A goroutine cannot be
+// killed, so the worker stops when there are too many of them.
 func (e *engine) mind(done <-chan *verdict) {
 	e.set(func() {
 		if e.hung++; e.hung > e.Concurrency {
@@ -203,7 +215,8 @@ func (e *engine) mind(done <-chan *verdict) {
 	go func() { <-done; e.set(func() { e.hung-- }) }()
 }
 
-// nobody here knows the name. During a deploy new kinds of jobs come before the workers that know them.
+// unknownTask returns the outcome for a job that has no handler. During a deploy, new tasks can
+// arrive before the workers that handle them, so such jobs are snoozed for the first 10 minutes.
 func (e *engine) nobody(r *Running) *verdict {
 	why := fmt.Errorf("no handler for %s here", r.Task)
 	if time.Since(e.first("name "+r.Task)) > 10*time.Minute {
@@ -213,7 +226,8 @@ func (e *engine) nobody(r *Running) *verdict {
 	return &verdict{"snooze", words{"delay_ms": 10_000}, why}
 }
 
-// report says how a job ended, until that is answered. What is refused is said once more, as a failure that quotes the refusal.
+// report sends a job's outcome and retries until a node responds. If the cluster rejects the
+// outcome as invalid, report fails the job permanently with that error as the reason.
 func (e *engine) report(r *Running, said *verdict) {
 	isRefused := false
 	for pause := turnPause; e.works.Err() == nil; pause = shortest(2*pause, turnPauseMax) {
@@ -222,7 +236,7 @@ func (e *engine) report(r *Running, said *verdict) {
 			body[name] = value
 		}
 		if said.verb == "fail" {
-			body["reason"] = cut(said.cause.Error(), 4096) // no more is kept
+			body["reason"] = cut(said.cause.Error(), 4096) // the cluster stores no more than this
 		}
 		err := e.client.Request(e.works, http.MethodPost, jobPath(r.ID, "/"+said.verb), body, nil)
 		if err == nil {
@@ -239,15 +253,15 @@ func (e *engine) report(r *Running, said *verdict) {
 	}
 }
 
-// verdict says what becomes of a job by how its handler ended.
+// outcome converts a handler's return values into the outcome to report.
 func (r *Running) verdict(result any, err error) *verdict {
 	var said *verdict
-	switch why := r.StopReason(); { // what was told to stop fails in many ways: "signal: killed" is as good as context.Canceled
+	switch why := r.StopReason(); { // a stopped handler may return any error, such as "signal: killed"
 	case errors.As(err, &said):
 		return &verdict{said.verb, said.words, err}
 	case err != nil && why == "cancelled":
 		return &verdict{"fail", words{"confirm_cancel": true}, err}
-	case err != nil && (why == "shutdown" || why == "lost"): // if it was not lost after all, it goes back
+	case err != nil && (why == "shutdown" || why == "lost"): // requeue the job if the lease is still valid
 		return &verdict{"release", nil, err}
 	case err != nil:
 		return &verdict{"fail", nil, err}
@@ -258,13 +272,13 @@ func (r *Running) verdict(result any, err error) *verdict {
 	if err == nil && len(text) > resultBytes {
 		err = fmt.Errorf("the result has %d bytes; %d can be kept", len(text), resultBytes)
 	}
-	if err != nil { // it would be the same again
+	if err != nil { // a retry would fail in the same way
 		return forGood(err)
 	}
 	return &verdict{"complete", words{"result": result}, nil}
 }
 
-// cut gives at most so many bytes, all of them UTF-8.
+// truncate returns text as valid UTF-8 of at most the given number of bytes.
 func cut(text string, bytes int) string {
 	if text = strings.ToValidUTF8(text, "\ufffd"); len(text) > bytes {
 		text = strings.ToValidUTF8(text[:bytes], "")

@@ -16,41 +16,42 @@ import (
 	"time"
 )
 
-const silence = 4 * time.Second // so long a node may be silent before another one is asked; more when all were
+const silence = 4 * time.Second // wait before trying another node; grows after each round
 
-// What can be wrong with a call, for errors.Is. The error itself is an *[Error], which has the details.
+// Kinds of errors, for use with errors.Is. The returned error is an *[Error], which holds the
+// details.
 var (
-	ErrUnavailable    = errors.New("unavailable")          // nothing was done, since no node answered in time: try later, or do without
-	ErrFull           = errors.New("full")                 // nothing was done, since the cluster takes no new jobs; is an ErrUnavailable, too
-	ErrOutcomeUnknown = errors.New("outcome unknown")      // it may have been done: Error.Job again finds out, and makes no second one
-	ErrInvalid        = errors.New("invalid")              // the request is wrong, and will be the next time
-	ErrRefused        = errors.New("refused")              // this client may not do that, or its token is wrong
-	ErrNotFound       = errors.New("not found")            // there is no such job, batch or other object
-	ErrConflict       = errors.New("conflict")             // the state does not allow it; Error.Type says how
-	ErrResultsGone    = errors.New("results are missing")  // jobs were removed, or this client may not inspect their queues
-	ErrNotEnded       = errors.New("it has not ended yet") // when the context ended that waited for it
+	ErrUnavailable    = errors.New("unavailable")          // no node responded in time and nothing changed; retry later
+	ErrFull           = errors.New("full")                 // the cluster accepts no new jobs; also matches ErrUnavailable
+	ErrOutcomeUnknown = errors.New("outcome unknown")      // the call may have taken effect; Error.Job is safe to resend
+	ErrInvalid        = errors.New("invalid")              // the request is invalid, so a retry will not help
+	ErrRefused        = errors.New("refused")              // the access token is invalid or lacks a permission
+	ErrNotFound       = errors.New("not found")            // the job, batch or other object does not exist
+	ErrConflict       = errors.New("conflict")             // the current state forbids the call; see Error.Type
+	ErrResultsGone    = errors.New("results are missing")  // jobs were removed, or the user may not inspect them
+	ErrNotEnded       = errors.New("it has not ended yet") // the context was done before the job or batch finished
 )
 
-// Error is any trouble with a call: find it with errors.As.
+// Error describes a failed call. Extract it with errors.As.
 type Error struct {
-	Kind   error  // one of the Err... of this package; nil for an unforeseen answer of a node
-	Type   string // the API's word for it, such as "duplicate"
-	Status int    // the HTTP status, if a node answered
-	Detail string // for people
-	Field  string // the field of the request that is wrong
-	Holder string // the job that holds the unique text
-	Job    NewJob // that was not enqueued, or perhaps was: [Client.Enqueue] can send it again
+	Kind   error  // one of this package's Err values, or nil for an unexpected response
+	Type   string // the API's error type, such as "duplicate"
+	Status int    // HTTP status, or 0 if no node responded
+	Detail string // human-readable message
+	Field  string // name of the invalid field
+	Holder string // id of the job holding the unique key
+	Job    NewJob // the job whose enqueue failed; safe to pass to [Client.Enqueue] again
 	cause  error
 }
 
 func (e *Error) Error() string { return "kathikon: " + e.Detail }
 
-// Is makes errors.Is(err, ErrInvalid) and the like work.
+// Is reports whether the error is of the target kind, as in errors.Is(err, ErrInvalid).
 func (e *Error) Is(target error) bool {
 	return e.Kind == target || e.Kind == ErrFull && target == ErrUnavailable
 }
 
-// Unwrap gives what ended the call on this side, such as context.Canceled.
+// Unwrap returns the client-side cause, such as context.Canceled, or nil.
 func (e *Error) Unwrap() error { return e.cause }
 
 type problem struct {
@@ -68,10 +69,12 @@ func (p problem) error() *Error {
 		Field: p.Field, Holder: p.Holder}
 }
 
-// inClear is whether a request shows a token without TLS, in its context.
+// plaintextToken is the context key that marks a request that sends an access token without TLS.
 type inClear struct{}
 
-// dial connects. Before a token goes out in clear text, a node answers without it on the same connection, and a port that speaks TLS does not.
+// dial opens a connection. If the request would send an access token in plain text, dial first
+// sends a probe without the token. A TLS port fails the probe, so a mistyped http:// URL does not
+// leak the token.
 func dial(ctx context.Context, network, address string) (net.Conn, error) {
 	var dialer net.Dialer
 	conn, err := dialer.DialContext(ctx, network, address)
@@ -90,31 +93,35 @@ func dial(ctx context.Context, network, address string) (net.Conn, error) {
 		conn.Close()
 		return nil, fmt.Errorf("%s does not answer over plain HTTP as a node does, so the token was not sent; if it speaks TLS, write https:// (%w)", address, err)
 	}
-	if answer.Close { // a proxy ends each connection
+	if answer.Close { // some proxies close the connection after each response
 		conn.Close()
 		return dialer.DialContext(ctx, network, address)
 	}
 	return conn, conn.SetDeadline(time.Time{})
 }
 
-// isJSON: as the API of a node speaks it, and pages of a proxy do not.
+// isJSON reports whether the response has the API's content type, which a proxy's error page does
+// not.
 func isJSON(answer *http.Response) bool {
 	kind, _, _ := strings.Cut(answer.Header.Get("Content-Type"), ";")
 	return answer.StatusCode < 300 && kind == "application/json" || answer.StatusCode >= 300 && kind == "application/problem+json"
 }
 
-// request may be sent again: the cluster knows what is made by its id, a claim by its number, and the end of an attempt by its token.
+// request is an idempotent API call. The cluster recognizes a repeated creation by its id, a
+// repeated claim by its sequence number, and a repeated outcome by its lease token.
 type request struct {
 	method, path string
-	body         any           // JSON, or lines of it as []byte
-	wait         time.Duration // so long a node may hold it until there is something to tell
-	timeout      time.Duration // for all else; 0 is the client's own
-	once         bool          // whoever asks repeats it, and the next node is asked then
+	body         any           // a value to encode as JSON, or NDJSON as []byte
+	wait         time.Duration // how long the node may hold a long poll
+	timeout      time.Duration // time allowed in addition to wait; 0 uses Config.Timeout
+	once         bool          // do not retry; the caller's own retry goes to the next node
 }
 
-// call sends a request until it is answered, and gives `answer` what the cluster says.
+// call sends a request, retries until a node responds or time runs out, and decodes the body into
+// response.
 func (c *Client) call(ctx context.Context, r request, answer any) (err error) {
-	// The key is for what is made without an id. It also has net/http send the request again, if the node had closed a kept connection.
+	// The idempotency key covers objects that are created without an id. It also lets net/http
+	// resend the request if the node has closed an idle connection.
 	header := http.Header{"Content-Type": {"application/json"}, "Idempotency-Key": {newID()}}
 	body, isLines := r.body.([]byte)
 	if isLines {
@@ -133,7 +140,7 @@ func (c *Client) call(ctx context.Context, r request, answer any) (err error) {
 		left := time.Until(until)
 		patience := shortest(left, r.timeout)
 		held := left - patience
-		if len(c.nodes) > 1 && !r.once { // it may hang, and there is another one
+		if len(c.nodes) > 1 && !r.once { // this node may hang, so leave time for another
 			patience = shortest(patience/2, silence*time.Duration(1+failed/len(c.nodes)))
 		}
 		text, sent, err := c.try(ctx, c.nodes[at], r, header, body, held, patience)
@@ -143,7 +150,7 @@ func (c *Client) call(ctx context.Context, r request, answer any) (err error) {
 		} else if errors.As(err, &why) && why.Status != 503 && why.Status != 504 {
 			return err
 		}
-		if last == nil || !errors.Is(err, context.DeadlineExceeded) { // silence says less than what was heard before
+		if last == nil || !errors.Is(err, context.DeadlineExceeded) { // an earlier error is more useful than a timeout
 			last = err
 		}
 		c.first.CompareAndSwap(at, (at+1)%int32(len(c.nodes)))
@@ -159,20 +166,22 @@ func (c *Client) call(ctx context.Context, r request, answer any) (err error) {
 	}
 }
 
-// try sends it to this node, which may hold it, and then be silent for so long. An error that is no *Error: no node has answered.
+// try sends the request to one node and returns the response body. The node has held plus
+// tryTimeout to respond. sent reports whether the node may have received the request. Any error
+// other than an *Error means that no node responded.
 func (c *Client) try(ctx context.Context, node string, r request, header http.Header, body []byte, held, patience time.Duration) (
 	text []byte, sent bool, err error) {
 	who, err := c.authorization()
 	if err != nil {
 		return nil, false, err
 	}
-	onTheWay := time.Duration(len(body)/1000) * time.Millisecond // of a large request, over a slow line
+	onTheWay := time.Duration(len(body)/1000) * time.Millisecond // allow for a large body on a slow link
 	ctx, cancel := context.WithTimeout(ctx, held+patience+onTheWay)
 	defer cancel()
 	var connected atomic.Bool
 	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { connected.Store(true) }})
 	ctx = context.WithValue(ctx, inClear{}, who != nil && strings.HasPrefix(node, "http:"))
-	// The node gives up a little earlier, and can still say that nothing was done.
+	// Give the node a slightly shorter timeout, so that it can still report that nothing changed.
 	query := fmt.Sprintf("?timeout_ms=%d", (patience*7/8 + time.Millisecond).Milliseconds())
 	if held > 0 && r.method == http.MethodGet {
 		query += fmt.Sprintf("&wait_ms=%d", held.Milliseconds())
@@ -187,7 +196,7 @@ func (c *Client) try(ctx context.Context, node string, r request, header http.He
 	response, err := c.http.Do(message)
 	if err == nil {
 		defer response.Body.Close()
-		text, err = io.ReadAll(io.LimitReader(response.Body, 1<<28)) // more is no answer
+		text, err = io.ReadAll(io.LimitReader(response.Body, 1<<28)) // limit responses to 256 MiB
 	}
 	if err != nil {
 		if strings.Contains(err.Error(), "malformed HTTP response") {
@@ -195,7 +204,8 @@ func (c *Client) try(ctx context.Context, node string, r request, header http.He
 		}
 		return nil, connected.Load(), err
 	}
-	// Only a node says these; a proxy on the way has pages. The API speaks JSON, but for a backup; metrics and probes do not.
+	// Use the content type to distinguish a node's response from a proxy's page. Every /v1 route
+	// except the backup returns JSON. Metrics and health checks do not.
 	if response.StatusCode >= 300 && isJSON(response) {
 		why := problem{Status: response.StatusCode}
 		if err = json.Unmarshal(text, &why); err == nil {
@@ -221,7 +231,7 @@ func decode(text []byte, answer any) error {
 	return nil
 }
 
-// encode writes JSON as it would be typed: `<` stays `<`.
+// encode returns value as JSON without escaping HTML characters such as `<`.
 func encode(value any) ([]byte, error) {
 	var text bytes.Buffer
 	encoder := json.NewEncoder(&text)
@@ -230,7 +240,7 @@ func encode(value any) ([]byte, error) {
 	return bytes.TrimSpace(text.Bytes()), err
 }
 
-// sleep is false if the context ended before.
+// sleep waits for the duration and returns false if the context is done first.
 func sleep(ctx context.Context, most time.Duration) bool {
 	over, cancel := context.WithTimeout(ctx, most)
 	defer cancel()

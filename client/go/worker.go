@@ -10,28 +10,31 @@ import (
 	"time"
 )
 
-// Logger is where a worker's words go: a *slog.Logger is one.
+// Logger receives a worker's log messages. *slog.Logger implements it.
 type Logger interface {
 	Info(text string, about ...any)
 	Warn(text string, about ...any)
 	Error(text string, about ...any)
 }
 
-// WorkerConfig says how a worker works. What is left empty is as usual.
+// WorkerConfig configures a worker. Empty fields use their defaults.
 type WorkerConfig struct {
-	Queues      []string      // "mail=5", "default=1": five jobs to one; else those of its tasks
-	Concurrency int           // so many jobs at once; else 4
-	Grace       time.Duration // for what runs when the worker is to end; else 8 s: `docker stop` kills after 10
-	Name        string        // for operators; else that of the program
-	Log         Logger        // else slog.Default(); before Go 1.21 package log
-	// Around is called for each job, and calls do: for a transaction, connections, or a span of a trace. An error of either
-	// fails the job, so a commit that fails does, too.
+	Queues      []string      // names with optional weights, such as "mail=5"; default: the tasks' queues
+	Concurrency int           // maximum number of jobs running at once; default 4
+	Grace       time.Duration // time for running jobs at shutdown; default 8 s (`docker stop` allows 10 s)
+	Name        string        // name shown to operators; default: the program's name
+	Log         Logger        // default slog.Default(), or package log before Go 1.21
+	// Around is middleware that wraps each job, for example in a transaction or a trace span. It
+	// must call do. The job fails if either Around or do returns an error, so a failed commit fails
+	// the job.
 	Around func(ctx context.Context, do func(context.Context) error) error
-	// OnError hears of each attempt that failed, but for Discard and RetryAfter; job is nil for trouble of the worker's own.
+	// OnError is called for each failed attempt, unless the handler returned Discard or RetryAfter.
+	// For an error in the worker itself, job is nil.
 	OnError func(err error, job *Running)
 }
 
-// Worker does jobs. Tell it which by [Task.Handle], before it runs.
+// Worker claims and runs jobs. Register handlers with [Task.Handle], then call [Worker.Run] or
+// [Worker.Main].
 type Worker struct {
 	WorkerConfig
 	client   *Client
@@ -44,7 +47,7 @@ type handler struct {
 	manner Manner
 }
 
-// NewWorker makes a worker, which does nothing yet.
+// NewWorker returns a worker without starting it.
 func NewWorker(client *Client, config WorkerConfig) *Worker {
 	if config.Concurrency <= 0 {
 		config.Concurrency = 4
@@ -57,8 +60,10 @@ func NewWorker(client *Client, config WorkerConfig) *Worker {
 	return &Worker{config, client, map[string]handler{}}
 }
 
-// Run works inside a program until its context ends, or an operator stops the worker. What runs then has the grace time, and goes back to
-// its queue after that. Run ends with an error only if more handlers hang than it has places.
+// Run processes jobs until the context is done or an operator stops the worker. Use it to embed a
+// worker in a larger program. At shutdown, running jobs have the grace period to finish and are
+// then requeued. Run returns an error only if the worker has no handlers, or if more than
+// Concurrency handlers are still running after their time limit.
 func (w *Worker) Run(ctx context.Context) error {
 	e := newEngine(ctx, w)
 	e.lasts = true
@@ -68,19 +73,21 @@ func (w *Worker) Run(ctx context.Context) error {
 	return e.run()
 }
 
-// Main works as a program of its own, until SIGTERM, SIGINT, SIGHUP or an operator's stop: as Run, but a second signal ends it at once.
-// If the cluster refuses this worker, the program ends with exit code 1.
+// Main runs the worker as a standalone program. It shuts down gracefully on SIGTERM, SIGINT, SIGHUP
+// or an operator's stop request. A second SIGTERM or SIGINT skips the grace period. If the cluster
+// rejects the worker, or on any error that [Worker.Run] would return, the process exits with code
+// 1.
 func (w *Worker) Main() {
 	e := newEngine(context.Background(), w)
 	signals := make(chan os.Signal, 8)
 	for _, one := range []os.Signal{syscall.SIGTERM, syscall.SIGINT, syscall.SIGHUP} {
-		if !signal.Ignored(one) { // as after `nohup`
+		if !signal.Ignored(one) { // respect nohup
 			signal.Notify(signals, one)
 		}
 	}
 	go func() {
 		for one := range signals {
-			// A terminal that is closed says so more than once.
+			// Closing a terminal can send SIGHUP more than once.
 			e.set(func() { e.stopping, e.hurries = true, e.hurries || e.stopping && one != syscall.SIGHUP })
 		}
 	}()
@@ -90,7 +97,7 @@ func (w *Worker) Main() {
 	}
 }
 
-// detached has the values of a context, and lives on when that ends.
+// detached is a context that keeps its parent's values but is never cancelled.
 type detached struct{ context.Context }
 
 func (detached) Deadline() (time.Time, bool) { return time.Time{}, false }

@@ -1,18 +1,19 @@
 defmodule Kathikon do
   @moduledoc """
-  Enqueues jobs in a Kathikon cluster, asks for them, and works on them; the README has more examples.
+  Enqueues, inspects and processes jobs in a Kathikon cluster.
 
       {:ok, job} = Kathikon.insert(Shop.Mail, %{"to" => "ada@example.org"})
 
-  Times are in seconds. Calls give `{:error, %Kathikon.Error{}}` when they fail, and take `client:
-  Kathikon.Client.new(...)` among their options, if the cluster is another one than the configuration names.
+  All durations are in seconds. Each call retries across the nodes until one responds or the
+  client's timeout expires. A failed call returns `{:error, %Kathikon.Error{}}`. To use a cluster
+  other than the configured one, pass the option `client: Kathikon.Client.new(...)`.
   """
   alias Kathikon.{Client, Engine, Error, Job, JSON, Results, Transport}
 
   @type id() :: String.t() | Job.t()
   @type error() :: {:error, Error.t()}
 
-  # of a request
+  # Limits for one bulk request.
   @group_jobs 1000
   @group_bytes 4_194_304
   @outcomes %{"new" => :new, "exists" => :exists}
@@ -20,16 +21,32 @@ defmodule Kathikon do
   # ---- Jobs ----
 
   @doc """
-  Stores a job, for the module that does it. When this returns, the job is on the disks of most nodes. Options:
+  Enqueues a job for the `worker` module. Returns `{:ok, job}` once a majority of nodes have
+  written the job to disk. Raises `ArgumentError` for an unknown option, or for arguments that
+  cannot be encoded as JSON.
 
-  - `:queue` (an atom), `:priority`, `:max_attempts`, `:lease` (seconds), `:tags`, `:meta` (any JSON of yours)
-  - `:schedule_in` (seconds) or `:schedule_at` (a `DateTime`): when it runs
-  - `:key`, a text, or `:id`: names this job, which is stored once, however often you send it
-  - `:unique`, a text: while another job has it, this gives the id of the other one, and the outcome `:duplicate`.
-    `:unique_until` is `:start`, `:done` or seconds; with `replace: true` it takes the place of a job that was never
-    claimed
-  - `:after`: up to 64 jobs that it follows; `:if_failed` is `:cancel`, `:run` or `:wait`
-  - `:batch`: see `batch/2`
+  ## Options
+
+    * `:queue` - the queue name. Defaults to `:default`.
+    * `:priority` - 0 (default) to 65535. Higher priorities run first within a queue.
+    * `:max_attempts` - the number of attempts before the job is discarded. Defaults to the
+      queue's setting.
+    * `:lease` - a worker loses the job after this many seconds without a heartbeat.
+    * `:tags` - a list of labels for searching.
+    * `:meta` - any JSON value to store with the job.
+    * `:schedule_in` - runs the job after this many seconds.
+    * `:schedule_at` - runs the job at this `DateTime`.
+    * `:key` - an idempotency key. The same key never creates a second job.
+    * `:id` - the job's id. By default it is derived from `:key`, or is random.
+    * `:unique` - a unique key. If another job holds the key, the returned job has that job's id
+      and `outcome: :duplicate`.
+    * `:unique_until` - how long the job holds the key: `:done` (default), `:start` or a number of
+      seconds.
+    * `:replace` - if `true`, replaces the key's holder if that job was never claimed.
+    * `:after` - up to 64 dependencies, as jobs or ids, that must complete first.
+    * `:if_failed` - what this job does if a dependency fails: `:cancel` (default), `:run` or
+      `:wait`.
+    * `:batch` - the id of the batch to join. See `batch/2`.
   """
   @spec insert(module(), map(), keyword()) :: {:ok, Job.t()} | error()
   def insert(worker, args, opts) do
@@ -37,7 +54,10 @@ defmodule Kathikon do
     insert(Job.build(worker, args, opts), client: client)
   end
 
-  @doc "The same without options. Or stores a job of `Kathikon.Job.build/3`."
+  @doc """
+  Enqueues a job built with `Kathikon.Job.build/3`, or a new job from a worker module and
+  arguments. See `insert/3`.
+  """
   @spec insert(module() | Job.t(), map() | keyword()) :: {:ok, Job.t()} | error()
   def insert(%Job{} = job, opts) do
     case call(opts, "POST", "/v1/jobs", Job.body(job)) do
@@ -53,9 +73,15 @@ defmodule Kathikon do
   def insert(%Job{} = job), do: insert(job, [])
 
   @doc """
-  Stores any number of jobs of `Kathikon.Job.build/3`, 1,000 with each request. If one is refused, the others are stored
-  all the same, up to the end of its request; then the error names it. `duplicates` are those whose `:unique` text
-  another job has, with the id of that one.
+  Enqueues any number of jobs built with `Kathikon.Job.build/3`, up to 1,000 per request. The
+  `:batch` option adds the jobs to a batch.
+
+  In the result, `new` counts the jobs that were created and `exists` counts the jobs that had
+  been sent before. `duplicates` maps the id of each skipped job to the id of the job holding its
+  unique key.
+
+  If the cluster rejects a job, the other jobs in that request are still stored. No further
+  requests are sent, and the error names the rejected job.
   """
   @spec insert_all(Enumerable.t(), keyword()) ::
           {:ok, %{new: integer(), exists: integer(), duplicates: map()}} | error()
@@ -69,7 +95,7 @@ defmodule Kathikon do
     |> Enum.reduce_while({:ok, %{new: 0, exists: 0, duplicates: %{}}}, &insert_group(&1, &2, opts))
   end
 
-  # As much as goes into a request.
+  # Collects jobs into groups that each fit in one request.
   defp group({_, line} = one, {group, size}) do
     is_full = length(group) == @group_jobs or (group != [] and size + byte_size(line) > @group_bytes)
     if is_full, do: {:cont, group, {[one], byte_size(line)}}, else: {:cont, {[one | group], size + byte_size(line)}}
@@ -100,19 +126,22 @@ defmodule Kathikon do
     if error.type == "duplicate", do: {:cont, {:ok, put_in(made.duplicates[job.id], error.holder)}}, else: refused
   end
 
-  @doc "All that is known of a job."
+  @doc "Returns the full record of a job, or an error with the reason `:not_found`."
   @spec fetch(id(), keyword()) :: {:ok, Job.t()} | error()
   def fetch(job, opts \\ []), do: with({:ok, facts} <- call(opts, "GET", path(job)), do: {:ok, Job.of_answer(facts)})
 
-  @doc "The job does not run, or is asked to stop if it does. One that has ended stays as it is: `:conflict`."
+  @doc """
+  Cancels a job, or asks its worker to stop it if it is running. Returns an error with the reason
+  `:conflict` if the job has already finished.
+  """
   @spec cancel(id(), keyword()) :: :ok | error()
   def cancel(job, opts \\ []), do: done(call(opts, "POST", path(job) <> "/cancel", %{request: true}))
 
-  @doc "A job that failed or was cancelled runs again now."
+  @doc "Makes a failed or cancelled job available to run again immediately."
   @spec retry(id(), keyword()) :: :ok | error()
   def retry(job, opts \\ []), do: done(call(opts, "POST", path(job) <> "/retry"))
 
-  @doc "Removes a job that has ended. One that is not there is as good."
+  @doc "Deletes a finished job. Returns `:ok` even if the job does not exist."
   @spec delete(id(), keyword()) :: :ok | error()
   def delete(job, opts \\ []),
     do: with({:error, %{reason: :not_found}} <- done(call(opts, "DELETE", path(job))), do: :ok)
@@ -121,7 +150,12 @@ defmodule Kathikon do
   defp path(%{id: id}), do: path(id)
   defp path(id), do: "/v1/jobs/" <> URI.encode_www_form(id)
 
-  @doc "What `perform/1` returned, once the job has ended. Waits for `:timeout` seconds, or for as long as it takes."
+  @doc """
+  Waits for a job to finish and returns `{:ok, result}` with the result of its `perform/1`.
+
+  The error reason is `:failed` if the job was discarded or cancelled, and `:timeout` if the job
+  is unfinished after `:timeout` seconds. By default this function waits indefinitely.
+  """
   @spec result(id(), keyword()) :: {:ok, term()} | error()
   def result(job, opts \\ []) do
     with {:ok, facts, ended} <- when_ended(path(job), opts) do
@@ -135,8 +169,9 @@ defmodule Kathikon do
     end
   end
 
-  # A job or a batch once it has ended, or as it is when the time is over. Proxies bear answers that wait for 30 s. With
-  # several nodes another one is asked sooner, for this one may hang.
+  # Returns the record of a job or batch once it has finished, or its current record at the timeout.
+  # Proxies tolerate long polls of 30 s. With several nodes the polls are shorter, so that a hung
+  # node is detected sooner.
   defp when_ended(path, opts, began \\ Transport.now()) do
     client = opts[:client] || Client.new()
     most = if tl(client.nodes) == [], do: 30_000, else: 5000
@@ -151,10 +186,17 @@ defmodule Kathikon do
   # ---- Batches and schedules ----
 
   @doc """
-  Jobs that belong together, and one that follows them when all have ended. Gives the id of the batch. The README has the
-  options.
+  Opens a batch, calls `fill` with the batch's id, closes the batch and returns `{:ok, id}`. If
+  `fill` raises or returns `{:error, reason}`, the batch is cancelled and the error is passed on.
 
       Kathikon.batch([then: Kathikon.Job.build(Publish, %{})], fn batch -> Kathikon.insert_all(jobs, batch: batch) end)
+
+  ## Options
+
+    * `:then` - a callback job to run after all jobs finish, even if some failed.
+    * `:when` - `:succeeded` or `:failed`, to run the callback job only in that case.
+    * `:if_failed` - `:wait` keeps the batch unfinished so that failed jobs can be retried.
+    * `:note` - a description for operators.
   """
   @spec batch(keyword(), (String.t() -> any())) :: {:ok, String.t()} | error()
   def batch(opts, fill) do
@@ -177,7 +219,10 @@ defmodule Kathikon do
     end
   end
 
-  @doc "State and counts of a batch once all its jobs have ended, as the HTTP API has them. Waits as `result/2` does."
+  @doc """
+  Waits for a batch to finish and returns its state and counts, as a map in the format of the HTTP
+  API. The `:timeout` option works as in `result/2`.
+  """
   @spec wait(String.t(), keyword()) :: {:ok, map()} | error()
   def wait(batch, opts \\ []) do
     with {:ok, found, ended} <- when_ended("/v1/batches/#{batch}", opts) do
@@ -187,19 +232,34 @@ defmodule Kathikon do
   end
 
   @doc """
-  What became of the jobs of a batch: a stream of `%{id:, worker:, state:, result:, error:}`. It raises `Kathikon.Error`
-  if some are missing, unless you say `partial: true`.
+  Returns a stream with one `%{id:, worker:, state:, result:, error:}` map for each job in a
+  batch.
+
+  The stream raises `Kathikon.Error` if jobs were removed or the user may not inspect them. Pass
+  `partial: true` to skip missing jobs instead.
   """
   @spec results(String.t(), keyword()) :: Enumerable.t()
   def results(batch, opts \\ []), do: Results.members(opts[:client] || Client.new(), batch, opts[:partial] == true)
 
-  @doc "The same of the jobs before this one: those of the batch that it follows, or those in its option `:after`."
+  @doc """
+  Returns a stream of a job's upstream results, in the same format as `results/2`. The upstream
+  jobs are the jobs of the batch for a callback job, or the dependencies in the `:after` option.
+  """
   @spec before(Job.t(), keyword()) :: Enumerable.t()
   def before(%Job{id: id}, opts \\ []), do: Results.before(opts[:client] || Client.new(), id, opts[:partial] == true)
 
   @doc """
-  Has the cluster make such a job by the calendar: `Kathikon.schedule("daily", "0 6 * * *", job, zone: "Asia/Tokyo")`.
-  The same name changes the schedule. Further options are `missed: :skip`, `:once` or `:all`, and `skip_overlap: true`.
+  Creates or updates the named schedule, which enqueues `job` at the times given by a cron
+  expression.
+
+      Kathikon.schedule("daily", "0 6 * * *", job, zone: "Asia/Tokyo")
+
+  ## Options
+
+    * `:zone` - the time zone. Defaults to UTC.
+    * `:missed` - how to handle runs missed during an outage: `:skip`, `:once` (default) or
+      `:all`.
+    * `:skip_overlap` - if `true`, skips a run while the previous job is unfinished.
   """
   @spec schedule(String.t(), String.t(), Job.t(), keyword()) :: :ok | error()
   def schedule(name, cron, job, opts \\ []) do
@@ -208,7 +268,12 @@ defmodule Kathikon do
     done(call(opts, "PUT", "/v1/schedules/" <> URI.encode_www_form(name), body))
   end
 
-  @doc ~S|Any other route of the HTTP API, with the same tries and errors: `Kathikon.request("POST", "/v1/queues/mail/pause")`.|
+  @doc """
+  Calls any route of the HTTP API and returns the decoded response. Retries and errors are the
+  same as for other functions. Pass query parameters in the `:query` option.
+
+      Kathikon.request("POST", "/v1/queues/mail/pause")
+  """
   @spec request(String.t(), String.t(), term(), keyword()) :: {:ok, term()} | error()
   def request(method, path, body \\ nil, opts \\ []), do: call(opts, method, path, body)
 
@@ -219,7 +284,10 @@ defmodule Kathikon do
 
   # ---- Workers ----
 
-  @doc "In `perform/1`: how far the job is, for people who look."
+  @doc """
+  Reports a job's progress from `perform/1`, as a percentage and a note of up to 255 bytes. The
+  update is sent in the background, so this function never blocks or fails.
+  """
   @spec progress(Job.t(), 0..100, String.t()) :: :ok
   def progress(%Job{lease: lease}, percent, note \\ "") do
     word = %{percent: percent, note: JSON.valid(note, 255)}
@@ -227,7 +295,8 @@ defmodule Kathikon do
     :ok
   end
 
-  # All that the program has started is in a session of its own, as erl_child_setup.c makes one for each port.
+  # Runs a program, and kills its process group when the program exits or the port closes. This is
+  # safe because the VM (erl_child_setup.c) starts each port in a separate session.
   @guard ~S"""
   exec 3<&0
   { cat <&3 >/dev/null; kill -KILL -$$; } &
@@ -237,8 +306,8 @@ defmodule Kathikon do
   """
 
   @doc """
-  In `perform/1`: runs a program, and gives `{output, status}`, as `System.cmd/2` does. It ends with the job, and so
-  does all that it has started.
+  Runs an external program from `perform/1` and returns `{output, status}`, like `System.cmd/2`.
+  The output includes stderr. The program and its child processes are killed when the job stops.
   """
   @spec cmd(String.t(), [String.t()]) :: {binary(), non_neg_integer()}
   def cmd(program, args) do
@@ -248,8 +317,18 @@ defmodule Kathikon do
   end
 
   @doc """
-  A worker, as a child of a supervisor, with the options `:workers` (the modules whose jobs it does), `:queues`,
-  `:concurrency`, `:grace` and `:name`, which the README explains.
+  Returns the child specification for running a worker under a supervisor. Raises `ArgumentError`
+  for an unknown option or a module that does not use `Kathikon.Worker`.
+
+  ## Options
+
+    * `:workers` - the modules whose jobs to run. Required.
+    * `:queues` - the queues to claim from, with optional weights such as `[mail: 5, default: 1]`.
+      Defaults to the modules' queues.
+    * `:concurrency` - the maximum number of jobs running at once. Defaults to 10.
+    * `:grace` - the seconds that running jobs have to finish at shutdown. Defaults to 8.
+    * `:name` - the name shown to operators. Defaults to `"elixir"`.
+    * `:client` - the `Kathikon.Client` to use. Defaults to the configured cluster.
   """
   @spec child_spec(keyword()) :: Supervisor.child_spec()
   def child_spec(options) do
@@ -275,7 +354,7 @@ defmodule Kathikon do
       lasts: options[:lasts]
     ]
 
-    # :transient, for an operator may end it
+    # The worker is :transient so that it is not restarted after an operator stops it.
     %{
       id: {Kathikon, name},
       start: {Engine, :start_link, [settings]},
@@ -285,15 +364,17 @@ defmodule Kathikon do
   end
 
   @doc """
-  Works until SIGTERM, SIGHUP or an operator's wish: for scripts that do nothing else. Takes the options of
-  `child_spec/1`, and raises `Kathikon.Error` if the cluster refuses this worker.
+  Runs a worker and blocks until SIGTERM, SIGHUP or an operator's stop request. Use it in scripts
+  that only process jobs. Takes the options of `child_spec/1`, and raises `Kathikon.Error` if the
+  cluster rejects the worker.
   """
   @spec run(keyword()) :: :ok
   def run(options) do
     spec = %{child_spec(Keyword.put(options, :lasts, false)) | restart: :temporary, id: make_ref()}
     {:ok, engine} = Supervisor.start_child(Kathikon.Supervisor, spec)
     {:ok, _} = System.trap_signal(:sigterm, fn -> with :signal <- send(engine, :signal), do: :ok end)
-    # What was ignored at the start stays so, as after `nohup`: the first bit.
+    # Leave SIGHUP ignored if it was ignored at startup, as with nohup. SIGHUP is the lowest bit of
+    # the SigIgn mask.
     with {:ok, status} <- File.read("/proc/self/status"), true <- status =~ ~r/^SigIgn:.*[13579bdf]$/m do
       :ok
     else

@@ -1,4 +1,5 @@
-// Package kathikontest is for the tests of programs that use kathikon: jobs that are written down, and a real node.
+// Package kathikontest helps test programs that use kathikon. It can record enqueued jobs without a
+// cluster, or start a real node.
 package kathikontest
 
 import (
@@ -21,15 +22,16 @@ import (
 	"kathikon"
 )
 
-// Recorder has what a program asked for, while there is no cluster.
+// Recorder collects the jobs and other requests that a program sends through a [Recorded] client.
 type Recorder struct {
 	mu    sync.Mutex
 	jobs  []kathikon.Info
 	calls []string
 }
 
-// Recorded gives a client for a test without a cluster: what it enqueues is written down, and so is what else would change the cluster.
-// What needs a real answer is refused.
+// Recorded returns a client that needs no cluster, and the Recorder that collects its jobs and
+// other write requests. Calls that need a real response, such as reading a result, return
+// [kathikon.ErrInvalid].
 func Recorded(t testing.TB) (*kathikon.Client, *Recorder) {
 	t.Helper()
 	recorder := &Recorder{}
@@ -40,21 +42,22 @@ func Recorded(t testing.TB) (*kathikon.Client, *Recorder) {
 	return client, recorder
 }
 
-// Jobs are those that were enqueued, as a worker would get them.
+// Jobs returns the enqueued jobs in order, as a worker would receive them.
 func (r *Recorder) Jobs() []kathikon.Info {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return append([]kathikon.Info(nil), r.jobs...)
 }
 
-// Calls are the others, such as "PUT /v1/schedules/daily".
+// Calls returns the recorded requests other than enqueues, such as "PUT /v1/schedules/daily".
 func (r *Recorder) Calls() []string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return append([]string(nil), r.calls...)
 }
 
-// Run does the jobs, and those that they enqueue meanwhile, by the handlers of this worker, until one fails.
+// Run processes the recorded jobs with the worker's handlers, including jobs that those handlers
+// enqueue. It stops at the first failure and returns that error.
 func (r *Recorder) Run(ctx context.Context, worker *kathikon.Worker) error {
 	for i := 0; i < len(r.Jobs()); i++ {
 		job := r.Jobs()[i]
@@ -67,7 +70,7 @@ func (r *Recorder) Run(ctx context.Context, worker *kathikon.Worker) error {
 
 var mute = regexp.MustCompile(`^(POST /v1/batches(/[^/]+/(close|cancel))?|PUT /v1/schedules/[^/]+|POST /v1/jobs/[^/]+/(cancel|retry)|DELETE /v1/jobs/[^/]+)$`)
 
-// RoundTrip answers in place of a node.
+// RoundTrip implements [http.RoundTripper] by recording the request and faking a node's response.
 func (r *Recorder) RoundTrip(request *http.Request) (*http.Response, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -95,15 +98,17 @@ func (r *Recorder) RoundTrip(request *http.Request) (*http.Response, error) {
 	return answer.Result(), nil
 }
 
-// Node starts a cluster of one for this test, and gives its URL. It runs $KATHIKOND, else the kathikond of the PATH, and goes away with the
-// test, also if that is killed.
+// Node starts a single-node cluster for this test and returns its URL. It runs $KATHIKOND, or
+// kathikond from the PATH. The node exits when the test ends, even if the test process is killed.
+// The test fails if the node is not ready within a minute.
 func Node(t testing.TB) string {
 	t.Helper()
 	program := os.Getenv("KATHIKOND")
 	if program == "" {
 		program = "kathikond"
 	}
-	// The shell becomes the node. What it leaves behind ends that when our end of the pipe is closed.
+	// The shell execs the node. A background subshell kills the node when our end of the pipe
+	// closes.
 	script := `exec 3<&0; (cat <&3; kill -KILL $$) >/dev/null 2>&1 & exec "$@" </dev/null 3<&-`
 	node := exec.Command("/bin/sh", "-c", script, "sh", program, "--data", filepath.Join(t.TempDir(), "data"),
 		"--election_timeout", "100", "--listen_client", "127.0.0.1:0", "--listen_http", "127.0.0.1:0")
@@ -128,7 +133,7 @@ func Node(t testing.TB) string {
 		alive.Close()
 		_ = node.Wait()
 	})
-	late := time.AfterFunc(time.Minute, func() { alive.Close() }) // which ends the node
+	late := time.AfterFunc(time.Minute, func() { alive.Close() }) // closing the pipe kills the node
 	port := regexp.MustCompile(` event=ready .*http_port=(\d+)`)
 	url, last, leads := "", "", false
 	for lines := bufio.NewScanner(says); lines.Scan(); {
@@ -137,7 +142,7 @@ func Node(t testing.TB) string {
 			url = "http://127.0.0.1:" + found[1]
 		}
 		if leads = leads || strings.Contains(last, "event=leader_ready"); leads && url != "" && late.Stop() {
-			go func() { _, _ = io.Copy(io.Discard, says) }() // so that the node can go on speaking
+			go func() { _, _ = io.Copy(io.Discard, says) }() // drain the log so that the node never blocks
 			return url
 		}
 	}

@@ -4,17 +4,17 @@ require "logger"
 require_relative "kathikon/attempt"
 require_relative "kathikon/task"
 
-# Jobs for a replicated queue, and workers that do them.
+# Client and worker library for Kathikon, a replicated job queue.
 module Kathikon
   VERSION = "0.4.0.dev"
 
   class << self
     attr_writer :logger, :client
 
-    # Where it writes what people should know. Warnings go to stderr, unless the program sets it.
+    # Returns the library's logger. The default logger writes warnings and errors to stderr.
     def logger = @logger ||= Logger.new($stderr, level: Logger::WARN, progname: "kathikon")
 
-    # The client that the environment describes, for all tasks of the program.
+    # Returns the client that all tasks share. By default it is configured from the environment.
     def client = @client ||= Client.new
   end
 end

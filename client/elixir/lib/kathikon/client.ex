@@ -1,7 +1,10 @@
 defmodule Kathikon.Client do
   @moduledoc """
-  Where the nodes are and how they are reached. Most programs need none of this: their configuration and the environment
-  say it. A program with two clusters gives `client: Kathikon.Client.new(url: ...)` to its calls.
+  Connection settings for a cluster.
+
+  Most applications do not need this module, because `config :kathikon` and the environment
+  provide the settings. To use a second cluster, pass `client: Kathikon.Client.new(url: ...)` to
+  each call.
   """
   import Kathikon.Error, only: [new: 2]
 
@@ -10,17 +13,27 @@ defmodule Kathikon.Client do
   @type t() :: %Kathikon.Client{}
 
   @client_port 7600
-  # HTTP, unless it was set
+  # The default offset of a node's HTTP port from its client port.
   @above 80
-  # longer than a fail-over, shorter than the 30 s after which web servers end a request
+  # Outlasts a failover, but not the 30 s request timeout of typical web servers.
   @timeout_ms 10_000
   @units %{"ms" => 1, "s" => 1000, "m" => 60_000, "h" => 3_600_000, "d" => 86_400_000}
   @settings [:url, :timeout, :token, :token_file, :tls_ca, :tls_cert, :tls_key]
 
   @doc """
-  With `:url` (one or more, with a comma between them), `:timeout` in seconds, `:token` or `:token_file`, `:tls_ca`,
-  `:tls_cert` and `:tls_key` (names of files). What is missing comes from `config :kathikon`, then from the environment.
-  Raises if a setting is wrong.
+  Returns a client without connecting. Raises `Kathikon.Error` if a setting is invalid.
+
+  An omitted option is read from `config :kathikon`, then from an environment variable such as
+  `KATHIKON_URL` or `KATHIKON_TLS_CA`.
+
+  ## Options
+
+    * `:url` - comma-separated HTTP addresses of the nodes. The default is derived from
+      `KATHIKON_NODES`, or is `http://127.0.0.1:7680`.
+    * `:timeout` - the seconds allowed for each call, including retries. Defaults to 10.
+    * `:token` - the access token.
+    * `:token_file` - a file with the access token, read on each request.
+    * `:tls_ca`, `:tls_cert`, `:tls_key` - the paths of PEM files.
   """
   @spec new(keyword()) :: t()
   def new(options \\ []) do
@@ -34,13 +47,13 @@ defmodule Kathikon.Client do
     if nodes == [], do: raise(new(:invalid, "the url names no node"))
     timeout = timeout(options[:timeout] || variable(:timeout))
     client = %__MODULE__{nodes: nodes, timeout: timeout, secret: secret(options), tls: files, turns: turns}
-    # so that a wrong token is heard of here
+    # Report an invalid access token now, not on first use.
     _ = authorization(client)
     client
   end
 
   @doc false
-  # The node of a test stands in for those of clients that have no url of their own.
+  # Redirects a client without an explicit URL to the test node, if Kathikon.Testing started one.
   def turned(client) do
     instead = client.turns && Application.get_env(:kathikon, :instead)
     if instead, do: %{client | nodes: instead.nodes, secret: nil}, else: client
@@ -58,7 +71,8 @@ defmodule Kathikon.Client do
     end
   end
 
-  # Without a scheme it is plain HTTP, at the usual port if it has none either.
+  # Parses a list of addresses. An address without a scheme uses plain HTTP and the given default
+  # port.
   defp nodes(text, usual) do
     for part <- String.split(text, ",", trim: true), part = String.trim(part) do
       bare = not String.contains?(part, "://")
@@ -73,7 +87,7 @@ defmodule Kathikon.Client do
     end
   end
 
-  # KATHIKON_NODES names client ports.
+  # Returns the HTTP addresses for KATHIKON_NODES, which lists client ports.
   defp native(text, tls), do: for(node <- nodes(text, @client_port), do: %{node | port: node.port + @above, tls: tls})
 
   defp secret(options) do
@@ -82,7 +96,7 @@ defmodule Kathikon.Client do
     cond do
       options[:token] -> {:token, options[:token]}
       options[:token_file] -> {:file, options[:token_file]}
-      # Digits are the number of a lease, which `kathikon work` gives to its commands under the same name.
+      # A numeric KATHIKON_TOKEN is a lease token, which `kathikon work` sets for its commands.
       token =~ ~r/\D/ -> {:token, token}
       file = variable(:token_file) -> {:file, file}
       token = variable(:user_token) -> {:token, token}
@@ -91,8 +105,9 @@ defmodule Kathikon.Client do
   end
 
   @doc false
-  # The header that says who the client is. A file is read each time, so that it may be replaced; while it holds no
-  # token, the last good one serves.
+  # Returns the Authorization header as a list, which is empty without an access token. A token file
+  # is read on each call, so that the token can be rotated. While the file holds no valid token, the
+  # last valid token is used.
   def authorization(%{secret: nil}), do: []
 
   def authorization(%{secret: {:token, text}}),
@@ -100,13 +115,14 @@ defmodule Kathikon.Client do
 
   def authorization(%{secret: {:file, file}}) do
     known = :persistent_term.get({__MODULE__, file}, nil)
-    # a pipe could be read once
+    # Require a regular file, because a pipe could be read only once.
     found = with true <- File.regular?(file), {:ok, text} <- File.read(file), do: bearer(text), else: (_ -> nil)
     if found && found != known, do: :persistent_term.put({__MODULE__, file}, found)
     found || known || raise new(:invalid, "#{file} holds no token of Kathikon")
   end
 
-  # Whatever else is there, perhaps by mistake, is no node's business.
+  # Returns nil unless the text is an access token. Other content is never sent, because it may be
+  # an unrelated secret.
   defp bearer(text) do
     text = text |> String.trim_leading("\uFEFF") |> String.trim()
     if text =~ ~r/\Akth[!-~]{1,509}\z/, do: [{"Authorization", "Bearer " <> text}]

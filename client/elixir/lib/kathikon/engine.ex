@@ -1,36 +1,45 @@
 defmodule Kathikon.Engine do
   @moduledoc false
-  # A worker: one process, and one table of the jobs that it holds. Each heartbeat is compared with that, in both
-  # directions, so that no job is forgotten. Handlers and requests run in processes of their own, linked to this one.
+  # The GenServer behind a worker. It keeps a table of the jobs that the worker holds. Each
+  # heartbeat response is reconciled with that table in both directions, so neither the worker nor
+  # the cluster can lose track of a job. Handlers and requests run in separate, linked processes.
   use GenServer
   require Logger
   alias Kathikon.{Error, Job, Keeper, Outcome, Transport}
   import Transport, only: [now: 0]
 
-  # so long a claim waits for jobs: one that is lost costs little more; less where there have just been some, perhaps
-  # with short leases
+  # Long-poll times for claims, kept short so that a lost claim is noticed quickly. The shorter time
+  # applies after a claim that returned jobs, because more jobs with short leases may follow.
   @wait_ms 2000
   @busy_wait_ms 1000
-  # after that a heartbeat renews, and names, what a lost answer may have had; and so much longer a claim may take
+  # When a claim is @overdue_ms late, a heartbeat renews and lists any jobs from its lost response.
+  # The claim times out when it is @hung_ms late.
   @overdue_ms 300
   @hung_ms 2000
-  # so often the cluster hears of a worker at least, and of one that may have lost an answer
+  # The longest interval between heartbeats, and the interval while a claim response may be lost.
   @beat_ms 20_000
   @strange_ms 600
   @pause_ms 100
   @pause_ms_max 5000
-  # so long a program of its own asks a cluster that refuses it
+  # A standalone worker exits after the cluster has rejected it for this long.
   @refused_ms 60_000
-  # so long a job that nobody here knows goes back, for newer workers
+  # Jobs with an unknown task name are snoozed for this long, in case a newer worker can run them.
   @unknown_ms 600_000
-  # for handlers that are told to stop
+  # The time that handlers have to clean up after they are asked to stop.
   @tidy_ms 2000
   @names_max 1000
 
-  # seat: the session's number in the cluster, once it is open; count: of the claim that has no answer yet; careful: so
-  # many claims ask for one job alone; lasts: a refusal does not end it; over: why it ends. tasks: what runs beside, by
-  # what it is for. By token: held, the jobs, and strange, since when the cluster says that a job is ours which is not
-  # here. By name: unknown, since when such jobs come.
+  # Fields that need explanation:
+  #
+  # - session_number: the cluster's number for the session, or nil until the session is open
+  # - count: the number of jobs that the pending claim requests
+  # - single_claims: counts down the claims that request only one job
+  # - lasts: keep running even if the cluster rejects the worker
+  # - exit_reason: set when the worker should exit
+  # - tasks: the linked processes, by purpose
+  # - held: the jobs that the worker holds, by lease token
+  # - untracked: when each job that only the cluster lists was first seen, by lease token
+  # - unknown: when each unknown task name was first seen
   defstruct [:client, :who, :workers, :queues, :concurrency, :grace_ms, :lasts, :session, :seat, :beat_timer, :over] ++
               [number: 1, count: 0, careful: 0, wait_ms: @busy_wait_ms, pause_ms: @pause_ms, refused_at: :first] ++
               [pauses: false, overdue: false, quiet: false, signals: 0, tasks: %{}, held: %{}, strange: %{}] ++
@@ -55,7 +64,7 @@ defmodule Kathikon.Engine do
     end
   end
 
-  # ---- What runs beside ----
+  # ---- Linked processes ----
 
   defp start(s, tag, does) do
     engine = self()
@@ -67,7 +76,7 @@ defmodule Kathikon.Engine do
     start(s, tag, fn -> Transport.call(client, method, path, body, options) end)
   end
 
-  # What was given up, or is somebody else's, is passed over.
+  # Ignores results from processes that were abandoned or replaced.
   @impl true
   def handle_info({:done, tag, pid, result}, s) do
     if s.tasks[tag] == pid, do: next(done(tag, result, %{s | tasks: Map.delete(s.tasks, tag)})), else: {:noreply, s}
@@ -97,7 +106,7 @@ defmodule Kathikon.Engine do
 
   def handle_info(_, s), do: {:noreply, s}
 
-  # The same trouble is told now and then.
+  # Logs a problem and emits a telemetry event, at most once per interval for each subject.
   defp trouble(s, about, error, every_ms \\ @pause_ms_max, level \\ :warning) do
     if now() < Map.get(s.told, about, now() - every_ms) + every_ms do
       s
@@ -118,7 +127,7 @@ defmodule Kathikon.Engine do
 
     cond do
       s.seat == nil -> if s.quiet or is_map_key(tasks, :open), do: s, else: open(s)
-      # a lost answer may have had jobs
+      # Resend the pending claim, because a lost response may have contained jobs.
       s.count > 0 and (not s.quiet or s.strange != %{}) -> claim(s)
       s.count == 0 and not s.quiet and free > 0 and map_size(s.held) < 2 * s.concurrency -> claim(careful(s, free))
       true -> s
@@ -129,7 +138,7 @@ defmodule Kathikon.Engine do
 
   defp running(s), do: Enum.count(s.tasks, &match?({{:job, _}, _}, &1))
 
-  # Asking is a sign of life, and tells what an operator wishes.
+  # Creates or renews the session. The response carries any control request (quiet or stop).
   defp open(s) do
     Keeper.will(s.client, s.session, :fail)
     {client, path, who} = {s.client, "/v1/sessions/#{s.session}", s.who}
@@ -142,7 +151,8 @@ defmodule Kathikon.Engine do
   defp careful(%{careful: careful} = s, free),
     do: %{s | count: if(careful > 1, do: 1, else: free), careful: max(0, careful - 1)}
 
-  # It keeps its number and its count until it is answered: what a lost answer had comes again, and has its places.
+  # Sends a claim. A retried claim keeps its sequence number and count, so the cluster resends the
+  # jobs from a lost response and their slots are still free.
   defp claim(s) do
     wait_ms = if s.quiet, do: 0, else: s.wait_ms
     hung_ms = if tl(s.client.nodes) == [], do: @hung_ms, else: 2 * @hung_ms
@@ -152,7 +162,7 @@ defmodule Kathikon.Engine do
     s
   end
 
-  # It is asked again, under the same number.
+  # Abandons the request in flight. The claim is resent with the same sequence number.
   defp drop_claim(s) do
     {pid, tasks} = Map.pop(s.tasks, :claim)
     if pid, do: Process.exit(pid, :kill)
@@ -174,8 +184,8 @@ defmodule Kathikon.Engine do
   defp done(:claim, {:ok, %{"jobs" => jobs}}, s),
     do: Enum.reduce(jobs, %{answered(s) | wait_ms: if(jobs == [], do: @wait_ms, else: @busy_wait_ms)}, &take/2)
 
-  # Jobs have come, and cannot be read. A heartbeat tells which they are: they go back, to come one by one; one that
-  # came alone fails.
+  # The claim response could not be decoded. A heartbeat identifies the claimed jobs, which are
+  # released and then claimed one at a time. A job that is undecodable on its own fails permanently.
   defp done(:claim, {:error, %{reason: :unreadable, message: why}}, s) do
     {client, path} = {s.client, "/v1/sessions/#{s.session}/heartbeat"}
     which = fn -> with {:ok, %{"jobs" => jobs}} <- Transport.call(client, "POST", path, %{}), do: {why, jobs} end
@@ -202,14 +212,14 @@ defmodule Kathikon.Engine do
   defp done({:word, token}, {:error, error}, s), do: s |> trouble("progress is not stored", error) |> speak(token)
   defp done({:word, token}, _, s), do: speak(s, token)
 
-  # No answer, or a refusal.
+  # The request timed out or was rejected.
   defp done(tag, {:error, error}, s) do
     cond do
       error.reason == :not_found or error.type == "session" ->
         lose(s)
 
       match?({:beat, _}, tag) ->
-        # no node for a whole lease
+        # Stop the jobs whose leases have expired without a successful heartbeat.
         late = for {token, %{until: until}} <- s.held, until < elem(tag, 1), do: token
         s = Enum.reduce(late, trouble(s, "no heartbeat", error), &stop(&1, &2, :lost))
         beat_in(s, every_ms(s))
@@ -233,13 +243,13 @@ defmodule Kathikon.Engine do
 
   defp lose(s) do
     s = trouble(s, "the cluster had not heard of this worker for too long", "its jobs are somebody else's", 0)
-    # what was asked in that session counts no longer
+    # Ignore pending claims and heartbeats from the lost session.
     tasks = Map.filter(s.tasks, fn {tag, _} -> is_tuple(tag) and elem(tag, 0) != :beat end)
     s = %{s | tasks: tasks, session: Job.new_id(), seat: nil, strange: %{}}
     Enum.reduce(Map.keys(s.held), s, &stop(&1, &2, :lost))
   end
 
-  # Claims nothing more; what runs goes on.
+  # Stops claiming jobs. Running jobs continue.
   defp rest(s), do: if(s.quiet, do: s, else: %{drop_claim(s) | quiet: true})
 
   # ---- Heartbeats ----
@@ -252,13 +262,13 @@ defmodule Kathikon.Engine do
     ask(%{s | beat_timer: nil}, {:beat, now()}, "POST", path, %{}, timeout: max(every_ms(s), 1000))
   end
 
-  # The shortest lease says how often the cluster has to hear of this worker.
+  # Returns the heartbeat interval, which is at most a third of the shortest lease.
   defp every_ms(%{strange: strange, held: held}) do
     most = if strange == %{}, do: @beat_ms, else: @strange_ms
     Enum.min([most | for({_, one} <- held, do: div(one.lease_ms, 3))])
   end
 
-  # The next one, unless it comes sooner.
+  # Schedules a heartbeat, unless one is already due sooner.
   defp beat_in(%{beat_timer: timer} = s, ms) do
     if timer && (Process.read_timer(timer) || 0) <= ms do
       s
@@ -275,7 +285,8 @@ defmodule Kathikon.Engine do
     if theirs["cancel_requested"], do: stop(token, s, :cancelled), else: s
   end
 
-  # Perhaps the answer that had it was lost. Then it comes again with the same claim, which is asked again at once.
+  # Handles a job that the cluster lists but the worker does not hold. The claim response may have
+  # been lost, so an overdue claim is resent. If the job still does not arrive, it fails.
   defp strange({token, %{"id" => id}}, s, sent) do
     cond do
       not is_map_key(s.strange, token) ->
@@ -308,7 +319,8 @@ defmodule Kathikon.Engine do
     end
   end
 
-  # Perhaps a newer worker knows it: during a deploy jobs go back, and no attempt counts.
+  # Handles a job that has no handler. During a deploy a newer worker may have one, so at first the
+  # job is snoozed without using an attempt.
   defp unknown(s, job, token, since) do
     name = Job.name(job.worker)
     s = %{s | unknown: s.unknown |> bounded() |> Map.put(name, since)}
@@ -317,7 +329,8 @@ defmodule Kathikon.Engine do
     report(s, job.id, token, if(now() < since + @unknown_ms, do: {:snooze, %{delay_ms: 10_000}}, else: why))
   end
 
-  # By a signal that a handler may trap, to tidy up; then for good.
+  # Stops a handler with an exit signal that it can trap to clean up, and kills it after
+  # @cleanup_ms.
   defp stop(token, s, why) do
     pid = s.tasks[{:job, token}]
 
@@ -330,7 +343,8 @@ defmodule Kathikon.Engine do
     end
   end
 
-  # Its place is free; it is held until a node has heard how it ended.
+  # Handles the end of a handler. The slot is free, but the worker holds the job until a node has
+  # received the outcome.
   defp ended(s, token, %{job: job, stop: nil} = held, {:exit, reason}),
     do: ended(s, token, held, Outcome.of_exit(job, reason))
 
@@ -348,7 +362,7 @@ defmodule Kathikon.Engine do
     start(s, {:report, token}, fn -> Outcome.report(outcome, client, engine, "/v1/jobs/#{id}/", token, word) end)
   end
 
-  # For people who look: the newest word, twice a second at most.
+  # Sends the job's latest progress, at most twice per second.
   defp speak(%{held: held, tasks: tasks} = s, token) do
     with %{^token => %{word: %{} = word, job: job}} <- held, false <- is_map_key(tasks, {:word, token}) do
       {client, body} = {s.client, Map.put(word, :token, token)}
@@ -362,9 +376,10 @@ defmodule Kathikon.Engine do
     end
   end
 
-  # ---- The end ----
+  # ---- Shutdown ----
 
-  # What runs has its time; then it goes back, and the attempt does not count. A second signal ends it at once.
+  # Gives running jobs the grace period to finish, then requeues them without using an attempt. A
+  # second SIGTERM skips the wait.
   @impl true
   def terminate(_, s) do
     Logger.info("kathikon: the worker ends; jobs that run: #{running(s)}")

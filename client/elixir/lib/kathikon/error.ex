@@ -1,8 +1,26 @@
 defmodule Kathikon.Error do
-  @moduledoc "Why a call has no result. The README tells what to do for each `reason`."
+  @moduledoc """
+  The error that a failed call returns or raises.
 
-  # type: the API's word; field: the wrong key; holder: the id of the job that has the unique text; job: what was sent,
-  # or had failed
+  `reason` is one of:
+
+    * `:unavailable` - no node responded in time and nothing changed. Retry later.
+    * `:full` - the cluster has no capacity for new jobs. Retry later.
+    * `:unknown` - the call may have taken effect. The `job` field is safe to insert again.
+    * `:invalid` - the request or a setting is invalid.
+    * `:refused` - the access token is invalid or lacks a permission.
+    * `:not_found` - the job, batch or other object does not exist.
+    * `:conflict` - the current state forbids the call.
+    * `:unreadable` - the response could not be decoded.
+    * `:failed` - the awaited job was discarded or cancelled.
+    * `:timeout` - the awaited job or batch has not finished yet.
+    * `:gone` - some results are missing.
+
+  `type` is the API's error type, and `status` is the HTTP status or 0. `field` names the invalid
+  field, and `holder` is the id of the job holding the unique key. `job` holds the job or jobs
+  that were sent or awaited.
+  """
+
   defexception [:reason, :message, :field, :holder, :job, type: "", status: 0]
 
   @type refusal() :: :invalid | :refused | :not_found | :conflict | :full
@@ -22,7 +40,7 @@ defmodule Kathikon.Error do
   def new(reason, message), do: %__MODULE__{reason: reason, message: message}
 
   @doc false
-  # The error for a refusal (application/problem+json).
+  # Builds the error for an error response (application/problem+json).
   def of_answer(status, problem) do
     %__MODULE__{
       reason: @reasons[status] || if(status >= 500, do: :unavailable, else: :invalid),

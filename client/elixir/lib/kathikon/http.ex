@@ -1,7 +1,7 @@
 defmodule Kathikon.HTTP do
   @moduledoc false
-  # One request on a connection, which is kept for the next one. httpc would have a request wait behind another one on such
-  # a connection, and a claim takes seconds.
+  # A minimal HTTP/1.1 client with keep-alive connections. httpc is unsuitable because it queues
+  # requests on a busy keep-alive connection, and a claim can long-poll for seconds.
   alias Kathikon.{Error, Pool}
 
   @headers_max 100
@@ -9,8 +9,9 @@ defmodule Kathikon.HTTP do
   @connect_ms 4000
   @not_plain " does not answer over plain HTTP as a node does, so the token was not sent; if it speaks TLS, write https://"
 
-  # {:ok, status, type, headers, body} if a node has answered, or {:error, words, whether it may have got the request}.
-  # who: the header with the token, or []. ms: so long the node may be silent.
+  # Sends one request. Returns {:ok, status, type, headers, body} if a node responded. Otherwise
+  # returns {:error, message, sent}, where `sent` is true if the node may have received the request.
+  # `auth` is the list with the Authorization header, and `ms` is the timeout for each read.
   def request(client, node, [method, target, headers, body] = request, who, ms) do
     if target =~ ~r/[^!-~]/, do: raise(Error.new(:invalid, "#{inspect(target)} is no path: it has odd letters"))
     headers = [{"Host", "#{node.host}:#{node.port}"}, {"Content-Length", "#{byte_size(body)}"} | headers ++ who]
@@ -19,7 +20,7 @@ defmodule Kathikon.HTTP do
     home = {node, node.tls && client.tls}
 
     if link = Pool.take(home) do
-      # in place of one that the node has closed there is a new one at once
+      # If the node has closed the pooled connection, retry immediately on another one.
       with :closed <- exchange(link, home, target, text, ms), do: request(client, node, request, who, ms)
     else
       with {:ok, link} <- open(client, node, home, who, ms),
@@ -28,7 +29,9 @@ defmodule Kathikon.HTTP do
     end
   end
 
-  # Before a token goes out in clear text the node has to answer without it, as no port does that speaks TLS.
+  # Opens a connection. If the request would send an access token in plain text, first sends a probe
+  # without the token. A TLS port fails the probe, so a mistyped http:// URL does not leak the
+  # token.
   defp open(client, %{tls: tls} = node, _, who, ms) when who == [] or tls, do: connect(client, node, :inet, ms)
 
   defp open(client, node, home, _, ms) do
@@ -50,8 +53,9 @@ defmodule Kathikon.HTTP do
     end
   end
 
-  # With the cluster's own authority the purpose of a node's certificate counts and not its name: these certificates
-  # need no host names, and ssl checks none if it sends none. Else it is the system's authorities, and names.
+  # Returns the TLS options. A certificate signed by the cluster's CA is checked for its purpose,
+  # not for its host name. Disabling SNI also disables the host name check in :ssl. Without a
+  # cluster CA, the system's CAs and host name verification apply.
   defp trust(%{tls_ca: ca, tls_cert: cert, tls_key: key}) do
     match = {:customize_hostname_check, [match_fun: :public_key.pkix_verify_hostname_match_fun(:https)]}
     who = if ca, do: [cacertfile: ca, server_name_indication: :disable], else: [match | authorities()]
@@ -59,7 +63,7 @@ defmodule Kathikon.HTTP do
     [verify: :verify_peer, log_level: :none] ++ who ++ own
   end
 
-  # OTP 24 does not know where the system has them.
+  # OTP 24 cannot locate the system's CA certificates, so fall back to a common path.
   defp authorities do
     if function_exported?(:public_key, :cacerts_get, 0),
       do: [cacerts: apply(:public_key, :cacerts_get, [])],
@@ -72,7 +76,8 @@ defmodule Kathikon.HTTP do
   defp words(reason) when is_atom(reason), do: "#{:inet.format_error(reason)}"
   defp words(reason), do: inspect(reason)
 
-  # :closed if that happened before the first byte of an answer.
+  # Sends the request and reads the response. Returns :closed if the connection closed before the
+  # response began.
   defp exchange({kind, socket} = link, home, target, text, ms) do
     with :ok <- kind.send(socket, text), {:ok, first} <- read(link, :raw, 5, ms) do
       status = status(first, link, ms)
@@ -93,8 +98,8 @@ defmodule Kathikon.HTTP do
     {words, sent} -> with :ok <- kind.close(socket), do: {:error, words, sent}
   end
 
-  # An answer counts only if a node gave it, and no proxy on the way: the API speaks JSON, but for a backup; metrics and
-  # probes do not.
+  # Uses the content type to distinguish a node's response from a proxy's page. Every /v1 route
+  # except the backup returns JSON. Metrics and health checks do not.
   defp of_node(status, headers, body, target) do
     type = headers |> Map.get("content-type", "") |> String.split(";") |> hd()
     usual = if status < 300, do: "application/json", else: "application/problem+json"
@@ -105,7 +110,7 @@ defmodule Kathikon.HTTP do
       else: {:error, "HTTP status #{status}, which no node has said", true}
   end
 
-  # OTP takes lines and headers apart.
+  # Reads from the socket, using OTP's packet modes to parse lines and headers.
   defp read({kind, socket}, packet, size, ms) do
     options = if kind == :ssl, do: :ssl, else: :inet
     with :ok <- options.setopts(socket, packet: packet), do: kind.recv(socket, size, ms)
@@ -120,7 +125,8 @@ defmodule Kathikon.HTTP do
     String.to_integer(status)
   end
 
-  # The answers of a client port begin with their size, 1 KiB at most (rpc/README.md).
+  # Detects a node's client port, whose responses start with a length of at most 1 KiB (see
+  # rpc/README.md).
   defp status(<<size::little-32, _>>, _, _) when size <= 1024,
     do: throw({"this is a node's client port; its HTTP port is 80 above, unless it was set", false})
 

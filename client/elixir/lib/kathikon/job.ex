@@ -1,16 +1,16 @@
 defmodule Kathikon.Job do
   @moduledoc """
-  Represents a durable job obligation in Kathikon.
+  A durable job in a Kathikon cluster.
 
-  Jobs move through explicit states:
+  A job is in one of these states:
 
-    * `:scheduled` — waiting until `scheduled_at` (enqueue delay or `{:sleep, seconds}`)
-    * `:available` — ready for a worker to claim
-    * `:executing` — currently being processed
-    * `:retryable` — failed but will be retried after backoff
-    * `:completed` — successfully finished
-    * `:cancelled` — explicitly cancelled
-    * `:discarded` — exhausted retries or permanently failed
+    * `:scheduled` - waiting until `scheduled_at`, after an enqueue delay or `{:sleep, seconds}`
+    * `:available` - ready for a worker to claim
+    * `:executing` - currently being processed
+    * `:retryable` - failed, and will be retried after the backoff
+    * `:completed` - finished successfully
+    * `:cancelled` - explicitly cancelled
+    * `:discarded` - out of attempts, or failed permanently
 
   ## Example
 
@@ -24,8 +24,8 @@ defmodule Kathikon.Job do
       iex> job.args
       %{"key" => "value"}
 
-  Names of queues and workers are atoms here, and texts in the cluster. So that nobody can fill the table of atoms, a
-  name that this program does not know stays a text once the table is half full.
+  The cluster stores queue and worker names as strings, and this struct holds them as atoms. To
+  prevent atom exhaustion, a new name stays a string once the atom table is half full.
   """
 
   defstruct [:id, :worker, :available_at, :cancelled_at, :completed_at, :inserted_at, :scheduled_at, :started_at] ++
@@ -33,9 +33,9 @@ defmodule Kathikon.Job do
               [queue: :default, state: :available, tags: [], options: %{}]
 
   @typedoc """
-  `attempts` counts those that have ended. `result` is what `perform/1` returned, `meta` any JSON of yours, `outcome`
-  what became of an insert; `lease` and `options` are the package's own. The state `:gone` is that of a job which has
-  ended and was removed.
+  A job. `attempts` counts finished attempts, and `result` is the result of `perform/1`. `meta` is
+  any JSON value stored with the job, and `outcome` is set by `Kathikon.insert/3`. The state
+  `:gone` means that the job has finished and was removed. `lease` and `options` are internal.
   """
   @type t() :: %Kathikon.Job{
           args: map(),
@@ -66,10 +66,10 @@ defmodule Kathikon.Job do
   @times [:available_at, :cancelled_at, :completed_at, :inserted_at, :scheduled_at, :started_at]
 
   @doc """
-  Computes exponential backoff in seconds for the given attempt number.
+  Returns the default backoff in seconds after the given attempt.
 
-  Formula: `min(attempt² × 5, 86400)` seconds (minimum 1 for `attempt ≤ 0`). The cluster waits for so long, too, unless
-  the queue has settings of its own.
+  The formula is `min(attempt² × 5, 86400)`, or 1 if `attempt ≤ 0`. The cluster uses the same
+  backoff unless the queue overrides it.
 
   ## Examples
 
@@ -85,14 +85,16 @@ defmodule Kathikon.Job do
   def backoff_seconds(attempt), do: min(attempt * attempt * 5, 86_400)
 
   @doc """
-  Builds a new job from worker module, args, and options.
+  Builds a job from a worker module, arguments and options, without enqueuing it.
 
-  Prefer `Kathikon.insert/3` for enqueueing — it stores the job. A job that was built has its id, so a program can store
-  that beside what the job belongs to, and `Kathikon.insert/1` the job later, more than once if need be.
+  The job already has its id, so you can store the id in your database first and safely insert the
+  job more than once with `Kathikon.insert/2`. To build and enqueue in one step, use
+  `Kathikon.insert/3`.
 
   ## Options
 
-  Same as `Kathikon.insert/3`: `:queue`, `:priority`, `:max_attempts`, `:schedule_in`, `:schedule_at`, and the others.
+  Takes the options of `Kathikon.insert/3`, which override those of the worker module. Raises
+  `ArgumentError` for an unknown option.
 
   ## Example
 
@@ -106,7 +108,8 @@ defmodule Kathikon.Job do
     own |> Keyword.merge(opts) |> Enum.reduce(%__MODULE__{id: new_id(), worker: worker, args: args}, &option/2)
   end
 
-  # To look for a module that is not there takes long, so that is done once for each name.
+  # Returns whether the module defines job options. Searching for a missing module is slow, so the
+  # result of the search is cached.
   defp has_own?(worker) do
     with false <- function_exported?(worker, :__job__, 0), true <- :persistent_term.get({__MODULE__, worker}, true) do
       :persistent_term.put({__MODULE__, worker}, Code.ensure_loaded?(worker))
@@ -124,7 +127,8 @@ defmodule Kathikon.Job do
     job |> later(DateTime.add(DateTime.utc_now(), ms(seconds), :millisecond)) |> send_with(:schedule_in_ms, ms(seconds))
   end
 
-  # The id that a node makes of an `Idempotency-Key`: the first 16 bytes of its SHA-256, as a UUIDv8.
+  # Derives the id as a node does from an `Idempotency-Key`: the first 16 bytes of the key's
+  # SHA-256, as a UUIDv8.
   defp option({:key, key}, job) do
     <<a::48, _::4, b::12, _::2, c::62, _::binary>> = :crypto.hash(:sha256, key)
     %{job | id: Base.encode16(<<a::48, 8::4, b::12, 2::2, c::62>>, case: :lower)}
@@ -175,7 +179,7 @@ defmodule Kathikon.Job do
   end
 
   @doc """
-  The job as bytes, for a table or a file of the program.
+  Serializes the job to a binary, for storage in a database or file. See `decode_payload/1`.
 
       iex> job = Kathikon.Job.build(MyWorker, %{"x" => 1}, queue: :default)
       iex> job |> Kathikon.Job.to_record() |> Kathikon.Job.decode_payload() == job
@@ -185,9 +189,10 @@ defmodule Kathikon.Job do
   def to_record(%__MODULE__{} = job), do: :erlang.term_to_binary(%{job | lease: nil})
 
   @doc """
-  Deserializes a job payload written by `to_record/1`.
+  Deserializes a job written by `to_record/1`.
 
-  Uses `:erlang.binary_to_term/2` with `[:safe]`. Raises ArgumentError if the bytes are no job.
+  Uses `:erlang.binary_to_term/2` with `[:safe]`. Raises `ArgumentError` if the binary does not
+  contain a job.
   """
   @spec decode_payload(binary()) :: t()
   def decode_payload(binary) do
@@ -197,22 +202,23 @@ defmodule Kathikon.Job do
     end
   end
 
-  # ---- As the API has it ----
+  # ---- Conversion to and from the HTTP API ----
 
   @doc false
-  # What a job is called there: a module by its name, `Shop.Mail`; anything else as it is.
+  # Returns the task name for a worker. Module names lose their `Elixir.` prefix, as in `Shop.Mail`.
   def name(worker) when is_binary(worker), do: worker
   def name(worker) when is_atom(worker), do: worker |> Atom.to_string() |> String.replace_prefix("Elixir.", "")
 
   @doc false
-  # The body of a job that the cluster makes later by itself, under an id of its own.
+  # Returns the request body without an id, for schedules and callback jobs. The cluster assigns
+  # their ids.
   def later_body(job) do
     optional =
       for {name, value} when value not in [nil, []] <- [meta: job.meta, tags: job.tags],
           into: job.options,
           do: {name, value}
 
-    # without it that of the queue
+    # Omit the default, so that the queue's setting applies.
     optional = if job.max_attempts == 20, do: optional, else: Map.put(optional, :max_attempts, job.max_attempts)
     Map.merge(optional, %{worker: name(job.worker), queue: job.queue, args: job.args, priority: job.priority})
   end
@@ -224,7 +230,7 @@ defmodule Kathikon.Job do
   def state(text), do: Map.fetch!(@state_of, text)
 
   @doc false
-  # A job of an answer: one that is shown, or one that was claimed.
+  # Builds a job from the response to a lookup or a claim.
   def of_answer(facts) do
     times = for name <- @times, into: %{}, do: {name, time(facts["#{name}_ms"])}
 
@@ -233,7 +239,7 @@ defmodule Kathikon.Job do
       worker: worker(facts["worker"]),
       queue: atom(facts["queue"]),
       state: state(facts["state"] || "executing"),
-      # no bytes, if it was made by `kathikon enqueue report`
+      # A job from `kathikon enqueue report` has empty arguments.
       args: with(nothing when nothing in [nil, ""] <- payload(facts, "args"), do: %{}),
       meta: payload(facts, "meta"),
       result: payload(facts, "result"),
@@ -254,13 +260,14 @@ defmodule Kathikon.Job do
     if bytes, do: Base.decode64!(bytes), else: facts[name <> "_text"] || facts[name]
   end
 
-  # `Shop.Mail` is that module; any other name is that of a module, too: `defmodule :"mail.send"`.
+  # Returns the module for a task name. `Shop.Mail` becomes an Elixir alias, and `mail.send` becomes
+  # the atom `:"mail.send"`.
   defp worker(name), do: if(name =~ ~r/\A[A-Z]\w*(\.[A-Z]\w*)*\z/, do: atom("Elixir." <> name), else: atom(name))
 
   defp atom(text) do
     String.to_existing_atom(text)
   rescue
-    # there is none yet, or the text is too long for one
+    # The atom does not exist yet, or the name is too long for an atom.
     _ in [ArgumentError, SystemLimitError] ->
       has_room = 2 * :erlang.system_info(:atom_count) < :erlang.system_info(:atom_limit)
       if has_room and String.length(text) < 256, do: String.to_atom(text), else: text

@@ -1,9 +1,9 @@
 defmodule Kathikon.JSON do
   @moduledoc false
-  # JSON, which OTP lacks before 27. Integers keep each digit, floats come back as they were, and what JSON cannot tell
-  # is refused with its place.
+  # A JSON encoder and decoder, because OTP has none before version 27. Integers keep full precision
+  # and floats round-trip exactly. Encoding errors include the path of the offending value.
 
-  @doc "The text of a value. Raises ArgumentError for what is no JSON."
+  @doc "Encodes a value as JSON. Raises `ArgumentError` if JSON cannot represent it."
   def encode!(value, name \\ "args"), do: value |> text(name) |> IO.iodata_to_binary()
 
   defp text(nil, _), do: "null"
@@ -33,19 +33,19 @@ defmodule Kathikon.JSON do
 
   defp refuse(path, what), do: raise(ArgumentError, "#{path} is no JSON, but #{what}")
 
-  # `size` bytes of `all` from `from` on need no escape.
+  # Escapes a string. The `size` bytes of `all` that start at `from` need no escaping.
   defp escape(<<byte, rest::binary>>, all, from, size) when byte < 0x20 or byte in [?", ?\\],
     do: [binary_part(all, from, size), "\\u00", Base.encode16(<<byte>>) | escape(rest, all, from + size + 1, 0)]
 
   defp escape(<<_, rest::binary>>, all, from, size), do: escape(rest, all, from, size + 1)
   defp escape("", all, from, size), do: binary_part(all, from, size)
 
-  @doc "{:ok, value} or {:error, words}. Keys stay texts."
+  @doc "Decodes JSON. Returns `{:ok, value}` or `{:error, message}`. Keys stay strings."
   def decode(text) do
     {value, rest} = value(blank(text))
     if blank(rest) == "", do: {:ok, value}, else: wrong(rest)
   rescue
-    # 1e999 is no float, and \uwxyz no letter
+    # Raised for a float such as 1e999 or an escape such as \uwxyz.
     ArgumentError -> {:error, "no JSON: a number or a letter is out of range"}
   catch
     {:no_json, rest} -> {:error, "no JSON at byte #{byte_size(text) - byte_size(rest)}"}
@@ -114,7 +114,7 @@ defmodule Kathikon.JSON do
 
   @escapes %{?" => "\"", ?\\ => "\\", ?/ => "/", ?b => "\b", ?f => "\f", ?n => "\n", ?r => "\r", ?t => "\t"}
 
-  # Letters beyond 16 bits are two halves. A half alone is no letter: a mark takes its place.
+  # Code points above U+FFFF are escaped as surrogate pairs. A lone surrogate becomes U+FFFD.
   defp unescape(<<?u, hex::binary-4, rest::binary>>, found) do
     {both, others} =
       with(<<"\\u", low::binary-4, others::binary>> <- rest, do: {utf16(hex <> low), others}, else: (_ -> {nil, rest}))
@@ -136,7 +136,7 @@ defmodule Kathikon.JSON do
     if is_binary(letter), do: letter
   end
 
-  @doc "At most so many bytes of the text, with marks in place of what is no UTF-8."
+  @doc "Replaces invalid UTF-8 with U+FFFD and truncates the text to at most `bytes` bytes."
   def valid(text, bytes) do
     text = text |> String.chunk(:valid) |> Enum.map_join(&if(String.valid?(&1), do: &1, else: "\uFFFD"))
 

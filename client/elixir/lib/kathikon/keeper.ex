@@ -1,31 +1,32 @@
 defmodule Kathikon.Keeper do
   @moduledoc false
-  # Speaks for workers whose program was killed: a second, small Erlang system, which is started with the first worker. It
-  # hears by the end of its stdin that the program is gone.
+  # Reports the jobs of crashed workers as failed. The first worker starts a small watchdog VM,
+  # which detects that the main VM has died when its stdin closes.
   use GenServer
   require Logger
   alias Kathikon.{Client, Error, HTTP, JSON, Pool, Testing, Transport}
 
-  # so long a worker waits for it
+  # How long a worker waits for the watchdog VM to start.
   @start_ms 15_000
-  # by then the cluster has ended the session itself
+  # Stop reporting a crash after this long, when the session has expired anyway.
   @last_words_ms 60_000
-  # of a request
+  # Jobs per request.
   @jobs_max 1000
-  # one scheduler, and deaf to Ctrl-C
+  # Use one scheduler and ignore Ctrl-C.
   @flags ~w(+S 1:1 +SDcpu 1:1 +SDio 1 +A 1 +Bi -noinput -kernel logger_level none)
-  # what the last words need is loaded before: on a busy machine leases could end meanwhile
+  # Preload the modules for a crash report. On a busy machine, leases could expire while they load.
   @needs [Client, Error, HTTP, JSON, Testing, Transport, Access, Application, Enum, List, Map, Process, Regex, String] ++
            [String.Unicode, System, Task, Task.Supervised, URI, :gen_tcp, :inet_tcp]
 
   def start_link(_), do: GenServer.start_link(__MODULE__, nil, name: __MODULE__)
 
-  # What becomes of the jobs in that session if the caller dies: :fail, :release, or :nothing, since it has ended. A worker
-  # says it now and then: a second system that has died is started again.
+  # Sets what happens to the session's jobs if the caller dies: :fail, :release, or :nothing after a
+  # graceful shutdown. Workers call this periodically, which also restarts a dead watchdog VM.
   def will(client, session, what),
     do: GenServer.cast(__MODULE__, {self(), {Client.turned(client), "/v1/sessions/#{session}", what}})
 
-  # Returns when the second system listens, or there is none: a job may kill a worker as soon as it has begun.
+  # Waits until the watchdog VM is listening or has failed to start. A worker must wait before it
+  # claims, because its first job could crash the VM.
   def ready do
     GenServer.call(__MODULE__, :ready, @start_ms)
   catch
@@ -56,7 +57,7 @@ defmodule Kathikon.Keeper do
     {:noreply, tell(%{s | wills: wills})}
   end
 
-  # an empty line, or what is wrong
+  # The watchdog VM prints an empty line when it is ready. Any other output is an error message.
   def handle_info({port, {:data, text}}, %{port: port} = s), do: {:noreply, heard(%{s | said: s.said <> text})}
 
   def handle_info({:EXIT, port, reason}, %{port: port} = s) do
@@ -69,7 +70,7 @@ defmodule Kathikon.Keeper do
 
   def handle_info(_, s), do: {:noreply, s}
 
-  # The end of this process is not that of the workers.
+  # The workers can outlive this process, so clear the state before the port closes.
   @impl true
   def terminate(_, s), do: tell(%{s | wills: %{}})
 
@@ -84,28 +85,29 @@ defmodule Kathikon.Keeper do
     s
   end
 
-  # A release has its own files to start from. The folders of the code are in the environment, so that `pkill -f` with the
-  # name of the program does not find this.
+  # Starts the watchdog VM and returns its port. A Mix release has its own boot files. The code
+  # paths go in the environment, so that `pkill -f` with the application's name does not match the
+  # watchdog.
   defp open do
     root = :code.root_dir()
     boot = with {:ok, [[boot] | _]} <- :init.get_argument(:boot), do: Path.dirname(boot), else: (_ -> "#{root}/bin")
     variables = for {:boot_var, words} <- :init.get_arguments(), word <- [~c"-boot_var" | words], do: word
     args = @flags ++ ["-boot", boot <> "/start_clean"] ++ variables ++ ["-s", "#{__MODULE__}", "keep"]
     code = Enum.map_join([:elixir, :kathikon], ":", &Path.dirname(Application.app_dir(&1)))
-    # no flags of the program's own system, and no file with a token in it if this one crashes
+    # Do not inherit the main VM's flags. Disable crash dumps, which could contain an access token.
     without = for name <- [~c"ERL_FLAGS", ~c"ERL_AFLAGS", ~c"ERL_ZFLAGS"], do: {name, false}
     env = [{~c"ERL_LIBS", to_charlist(code)}, {~c"ERL_CRASH_DUMP_SECONDS", ~c"0"} | without]
     program = "#{root}/erts-#{:erlang.system_info(:version)}/bin/erl"
     Port.open({:spawn_executable, program}, [:binary, :stderr_to_stdout, args: args, env: env])
   rescue
-    # there is no such program, or no process can be had
+    # The executable is missing, or the system cannot create a process.
     error -> with {:EXIT, port, _} <- send(self(), {:EXIT, make_ref(), error}), do: port
   end
 
-  # ---- In the second system ----
+  # ---- Code that runs in the watchdog VM ----
 
   def keep do
-    # these are sent to all of a service; the workers decide
+    # Service managers signal every process, but the watchdog must outlive the workers.
     for signal <- [:sigterm, :sighup], do: :os.set_signal(signal, :ignore)
     {:ok, _} = Pool.start_link(nil)
     port = Port.open({:fd, 0, 0}, [:in, :binary, :eof, packet: 4])

@@ -1,14 +1,14 @@
 defmodule Kathikon.Outcome do
   @moduledoc false
-  # What becomes of a job, by how its attempt ended: a verb of the API and its words.
+  # Converts the result of an attempt into an outcome, {API verb, body fields}, and reports it.
   require Logger
   alias Kathikon.{Job, JSON, Transport}
 
-  # the cluster keeps no more of a reason, and takes no larger result
+  # The cluster's limits for a failure reason and a result.
   @reason_bytes 4096
   @result_bytes 65_536
 
-  # Runs `perform/1`, in a process of its own.
+  # Runs `perform/1` and returns the outcome. The engine calls this in a separate process.
   def of_attempt(module, job) do
     event([:job, :start], %{system_time: System.system_time()}, %{job: job})
     began = System.monotonic_time()
@@ -28,19 +28,20 @@ defmodule Kathikon.Outcome do
     outcome |> delayed(module, job.attempts + 1) |> said(job, System.convert_time_unit(took, :native, :millisecond))
   end
 
-  # Its process was ended, by a link for instance.
+  # Returns the outcome for a handler process that was killed, for example by a linked process.
   def of_exit(job, reason) do
     event([:job, :exception], %{}, %{job: job, kind: :exit, reason: reason, stacktrace: []})
     said(fail("its process ended: " <> Exception.format_exit(reason)), job, 0)
   end
 
-  # How one ends that was told to stop. nil: nothing is to be said, the job is not ours any more.
+  # Returns the outcome for a handler that was asked to stop, or nil if the worker has lost the job.
   def of_stop(:cancelled), do: {:fail, %{reason: "cancelled", confirm_cancel: true}}
   def of_stop(:time_limit), do: {:fail, %{reason: "time limit"}}
   def of_stop(:shutdown), do: {:release, %{}}
   def of_stop(:lost), do: nil
 
-  # To the handlers of :telemetry. Whoever has attached one has loaded it.
+  # Emits a :telemetry event if that library is loaded, which it is once a handler has been
+  # attached.
   def event(name, measured, about) do
     if function_exported?(:telemetry, :execute, 3),
       do: apply(:telemetry, :execute, [[:kathikon | name], measured, about])
@@ -65,12 +66,13 @@ defmodule Kathikon.Outcome do
   defp of_return({:sleep, seconds}) when is_number(seconds), do: {:snooze, %{delay_ms: max(1, ms(seconds))}}
   defp of_return(:discard), do: fail("discarded", %{permanent: true})
   defp of_return({:discard, reason}), do: fail(reason, %{permanent: true})
-  # The work may have been done, so it is not done again.
+  # Do not retry, because the handler may already have done its work.
   defp of_return(other), do: fail("perform/1 returned #{inspect(other)}; see Kathikon.Worker", %{permanent: true})
 
   defp ms(seconds), do: max(0, round(seconds * 1000))
 
-  # What cannot be stored fails for good: it would be the same again.
+  # A result that cannot be stored fails the job permanently, because a retry would fail in the same
+  # way.
   defp of_result(result) do
     size = byte_size(JSON.encode!(result, "the result"))
     if size > @result_bytes, do: raise(ArgumentError, "the result has #{size} bytes; #{@result_bytes} can be kept")
@@ -93,7 +95,7 @@ defmodule Kathikon.Outcome do
 
   defp delayed(outcome, _, _), do: outcome
 
-  # Says it until a node has answered. word: the last progress, which goes first.
+  # Sends the last progress update, if any, and then the outcome. Retries until a node responds.
   def report(outcome, client, engine, path, token, word, pause_ms \\ 100) do
     if word, do: Transport.call(client, "POST", path <> "progress", Map.put(word, :token, token), timeout: 2000)
     {verb, words} = outcome
@@ -101,7 +103,7 @@ defmodule Kathikon.Outcome do
     with {:error, error} <- result, do: send(engine, {:trouble, "how an attempt ended is not stored", error})
 
     case result do
-      # What cannot be stored fails for good, with the refusal as its reason.
+      # If the outcome is invalid, fail the job permanently with that error as the reason.
       {:error, %{reason: :invalid, message: why}} when not is_map_key(words, :permanent) ->
         report(fail("its end was refused: #{why}", %{permanent: true}), client, engine, path, token, nil)
 
@@ -109,7 +111,7 @@ defmodule Kathikon.Outcome do
         Process.sleep(pause_ms)
         report(outcome, client, engine, path, token, nil, min(2 * pause_ms, 5000))
 
-      # stored, or somebody else's
+      # The outcome was stored, or the worker has lost the job.
       _ ->
         :ok
     end

@@ -1,14 +1,14 @@
 defmodule Kathikon.Pool do
   @moduledoc false
-  # Connections that nobody uses at the moment. A connection belongs to the process that uses it, and is closed if that
-  # is killed.
+  # A pool of idle connections. A process owns a connection while using it, so the connection closes
+  # if that process is killed.
   use GenServer
 
   @idle_max 32
 
   def start_link(_), do: GenServer.start_link(__MODULE__, nil, name: __MODULE__)
 
-  # {module, socket}, or nil if there is none; home: where it leads.
+  # Returns an idle {module, socket} for the destination, or nil if there is none.
   def take(home), do: GenServer.call(__MODULE__, {:take, home}, :infinity)
 
   def put(home, {kind, socket} = link) do

@@ -1,7 +1,7 @@
 defmodule Kathikon.Results do
   @moduledoc false
-  # What became of jobs, page by page, as a stream of %{id, worker, state, result, error}. It raises what the cluster
-  # refuses.
+  # Streams job outcomes page by page, as %{id, worker, state, result, error} maps. The streams
+  # raise Kathikon.Error if a request fails.
   alias Kathikon.{Error, Job, Transport}
 
   def before(client, id, partial) do
@@ -11,7 +11,8 @@ defmodule Kathikon.Results do
     end)
   end
 
-  # Batches within this one are members, too, and no jobs.
+  # Streams the jobs of a batch. Nested batches count as members but are not jobs, so they are not
+  # reported as missing.
   def members(client, batch, partial) do
     for_each(client, "/v1/jobs", %{batch: batch, whole: true}, fn page, seen ->
       if page["cursor"] == nil and not partial do
@@ -56,7 +57,7 @@ defmodule Kathikon.Results do
     %{id: job.id, worker: job.worker, state: job.state, result: job.result, error: error(job)}
   end
 
-  # The last reason, unless the job was completed after all.
+  # Returns the job's last failure reason, or nil if the job completed.
   def error(%{state: :completed}), do: nil
   def error(%{errors: errors}), do: List.last(errors)[:reason]
 end

@@ -1,10 +1,11 @@
 defmodule Kathikon.Testing do
-  @moduledoc "For the tests of programs that use this: inserts that are written down, and a real node."
+  @moduledoc "Test helpers that record inserted jobs or start a real node."
   alias Kathikon.{Client, Error, Job, JSON}
 
   @doc """
-  Runs the function, and gives the jobs that it and its tasks insert, as a worker would get them. Nothing reaches a
-  cluster, and what wants an answer from one raises.
+  Calls the function and returns the jobs that it inserted, as a worker would receive them. Jobs
+  inserted by a `Task` that the function starts are included. No request reaches a cluster, and
+  calls that need a real response raise an exception.
 
       iex> [job] = Kathikon.Testing.recorded(fn -> Kathikon.insert(MyWorker, %{to: "ada"}) end)
       iex> {job.worker, job.args}
@@ -32,7 +33,7 @@ defmodule Kathikon.Testing do
   end
 
   @doc false
-  # Of this process, or of one that it works for.
+  # Returns the recorder of this process or of one of its callers, or nil.
   def recorder do
     Process.get(__MODULE__) ||
       Enum.find_value(Process.get(:"$callers", []), fn caller ->
@@ -55,7 +56,8 @@ defmodule Kathikon.Testing do
     {:ok, %{"new" => length(lines), "exists" => 0, "errors" => [], "state" => "available", "outcome" => "new"}}
   end
 
-  # The node ends when this program does, or the process that started it: then its input ends.
+  # The script kills the node when its stdin closes, which happens when the port's owner or the VM
+  # exits.
   @script """
   env -i PATH="$PATH:/usr/local/sbin:/usr/sbin" "$0" --config "$1/conf" --data "$1/data" --listen_client 127.0.0.1:0 \\
     --listen_http 127.0.0.1:0 >"$1/log" 2>&1 </dev/null &
@@ -66,9 +68,17 @@ defmodule Kathikon.Testing do
   """
 
   @doc """
-  Starts a cluster of one, on a port that the system chooses, and gives its URL. It ends with the process that calls
-  this: in `setup_all` that is after the last test of the module. Whatever has no `:url` of its own uses it. `:program`
-  is `kathikond`, else `$KATHIKOND`, or the one of the PATH; `:settings` are lines for its configuration.
+  Starts a single-node cluster on a free port and returns its URL. Every client without an
+  explicit `:url` then uses this node. Raises `Kathikon.Error` if the node does not start.
+
+  The node stops when the calling process exits. If you call this function in `setup_all`, the
+  node stops after the module's last test.
+
+  ## Options
+
+    * `:program` - the path of `kathikond`. Defaults to `$KATHIKOND`, or `kathikond` from the
+      `PATH`.
+    * `:settings` - extra lines for the node's configuration file.
   """
   @spec node(keyword()) :: String.t()
   def node(options \\ []) do

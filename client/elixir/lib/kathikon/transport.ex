@@ -1,23 +1,25 @@
 defmodule Kathikon.Transport do
   @moduledoc false
-  # One request, sent until it is answered: which node is asked, and what is sent again. Every request may be, since the
-  # cluster knows it again: what is made by its id, a claim by its number, the end of an attempt by its token.
+  # Retries and failover: sends a request to one node after another until a node responds. Every
+  # request is idempotent. The cluster recognizes a repeated creation by its id, a repeated claim by
+  # its sequence number, and a repeated outcome by its lease token.
   alias Kathikon.{Client, Error, HTTP, JSON, Testing}
 
-  # before the second try; doubles up to a second
+  # The delay before a retry, which doubles up to the maximum.
   @pause_ms 50
   @pause_ms_max 1000
-  # so long a node may be silent before another one is asked; doubles when all were asked
+  # How long to wait before trying another node. This doubles after each round.
   @silence_ms 4000
-  # so long a node takes at most, whatever it is told
+  # The longest timeout that a node accepts.
   @longest_ms 600_000
-  # so much earlier than we the node gives up, and can still say that nothing was done
+  # The node times out this much earlier, so that it can still report that nothing changed.
   @for_the_way_ms 500
 
   def now, do: System.monotonic_time(:millisecond)
 
-  # {:ok, what the cluster answers} or {:error, %Error{}}. body: a value, {type, text}, or nil. Options: query; headers;
-  # wait: so many ms the node may hold the request until there is something to tell; timeout: ms for all else.
+  # Sends a request and returns {:ok, decoded response} or {:error, %Error{}}. `body` is a JSON
+  # value, {content type, text} or nil. The options are :query, :headers, :wait (the long-poll time
+  # in ms) and :timeout (the time allowed in addition, in ms).
   def call(client, method, path, body \\ nil, options \\ []) do
     wait_until = now() + Keyword.get(options, :wait, 0)
     call = %{client: client, method: method, path: path, body: body, options: options, failed: 0, maybe_done: false}
@@ -28,23 +30,23 @@ defmodule Kathikon.Transport do
     if recorder, do: Testing.record(recorder, method, path, body), else: try_on(call, nil)
   end
 
-  # The last one that worked.
+  # Returns the last node that responded, or a random node.
   defp first(nodes), do: :persistent_term.get({__MODULE__, nodes}, nil) || Enum.random(nodes)
 
-  # On the node behind the one that failed.
+  # Tries the node that follows the failed node in the list.
   defp try_on(%{options: options} = call, failed) do
     %{nodes: nodes} = client = Client.turned(call.client)
     at = Enum.find_index(nodes, &(&1 == failed))
     node = if at, do: Enum.at(nodes, at + 1, hd(nodes)), else: first(nodes)
     held = max(0, call.wait_until - now())
     left = (call.until - max(now(), call.wait_until)) |> max(1) |> min(@longest_ms)
-    # It may hang: if there is another node, that is asked soon.
+    # This node may hang, so leave time for other nodes if there are any.
     patience =
       if tl(nodes) == [], do: left, else: min(div(left + 1, 2), @silence_ms * 2 ** div(call.failed, length(nodes)))
 
     query = [{:timeout_ms, max(patience - @for_the_way_ms, div(patience, 2))} | options[:query] || []]
 
-    # A claim has the time that it waits in its body.
+    # A GET sends its long-poll time in the query, and a claim sends it in the body.
     {query, body} =
       cond do
         options[:wait] == nil -> {query, call.body}
@@ -79,10 +81,11 @@ defmodule Kathikon.Transport do
 
   defp judge({:ok, _, _, _, body}, _, _), do: {:ok, body}
 
-  # A node's wish counts when all were asked.
+  # Retries on the next node if time remains. Retry-After applies only after every node has been
+  # tried.
   defp again(%{client: %{nodes: nodes}, failed: failed} = call, node, words, sent, wish_ms) do
     words = "#{node.host}:#{node.port}#{if words =~ ~r/^ does not/, do: "", else: ": "}#{words}"
-    # Silence says less than an earlier error.
+    # An earlier error is more useful than a timeout.
     heard = if call.heard && now() >= call.silent_at, do: call.heard, else: words
     call = %{call | failed: failed + 1, maybe_done: call.maybe_done or sent, heard: heard}
     pause = round(min(@pause_ms * 2 ** min(failed, 10), @pause_ms_max) * (0.5 + :rand.uniform() / 2))

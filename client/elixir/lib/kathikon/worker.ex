@@ -1,17 +1,33 @@
 defmodule Kathikon.Worker do
   @moduledoc """
-  What does the jobs of one kind: a module with `perform/1`. The README tells what becomes of a job by what that returns.
+  The behaviour for a module that handles one kind of job.
 
-  The options after `use` hold for all its jobs: those of `Kathikon.insert/3`, and `:time_limit`, after which a job
-  fails, in seconds. Jobs of programs in other languages have names such as `mail.send`. Their module is called so:
-  `defmodule :"mail.send"`.
+  The options to `use Kathikon.Worker` are defaults for all the module's jobs. They are the
+  options of `Kathikon.insert/3` plus `:time_limit`, which fails an attempt after that many
+  seconds.
+
+  `perform/1` receives a `Kathikon.Job` and returns one of:
+
+    * `:ok` or `{:ok, result}` - completes the job. The result must encode as at most 64 KiB of
+      JSON.
+    * `{:error, reason}` - fails the attempt, as does an exception. The job is retried after the
+      backoff.
+    * `{:error, reason, seconds}` - fails the attempt and retries after that delay.
+    * `{:sleep, seconds}` - runs the job again later without using an attempt.
+    * `:discard` or `{:discard, reason}` - fails the job permanently, as does any other value.
+
+  Programs in other languages use task names such as `mail.send`. To handle those jobs, give the
+  module the same name: `defmodule :"mail.send"`.
   """
 
   @type result() :: :ok | :discard | {:ok | :error | :discard, term()} | {:error, term(), number()} | {:sleep, number()}
 
   @callback perform(Kathikon.Job.t()) :: result()
 
-  @doc "How many seconds a job waits after so many failed attempts. Without it the queue's settings say so."
+  @doc """
+  Returns the seconds to wait before retrying after the given attempt fails. Without this
+  callback, the queue's backoff applies.
+  """
   @callback backoff(attempt :: pos_integer()) :: number()
   @optional_callbacks backoff: 1
 

@@ -5,15 +5,16 @@ require_relative "rails_queues"
 require_relative "task"
 
 module Kathikon
-  # Runs the jobs of Rails in a worker.
+  # Runs Active Job jobs in a Kathikon worker.
   module ActiveJobs
-    # Marks exceptions after which Rails does not try again.
+    # Marks an exception after which Rails does not retry the job.
     module Final; end
 
     ANY = Task::Manner.new(owner: name, discard_on: [Final])
     Task.others = ->(attempt) { ANY if attempt.args.is_a?(Hash) && attempt.args.key?("job_class") }
 
-    # What Rails makes of an exception it says in events alone, in the thread of the job.
+    # Rails reports how it handled an exception only through these notifications, which fire in the
+    # job's thread.
     ActiveSupport::Notifications.subscribe(/\A(discard|retry_stopped|enqueue_retry)\.active_job\z/) do |name, *, words|
       Thread.current.thread_variable_set(:kathikon_event, [words[:job].job_id, name[/\w+/].to_sym, words[:error]])
     end
@@ -21,18 +22,19 @@ module Kathikon
     class << self
       def handle(data)
         attempt = Kathikon.current
-        before = data["executions"].to_i + attempt.attempt - 1 # those by the cluster follow what Rails does not handle, and deaths of workers
+        before = data["executions"].to_i + attempt.attempt - 1 # include the cluster's retries after crashes and unhandled errors
         Thread.current.thread_variable_set(:kathikon_event, nil)
         ActiveJob::Base.execute({ **data, "provider_job_id" => attempt.id, "executions" => before })
         what, error = event_of(data)
         raise error.extend(Final) if what == :discard && error
         "tried again after #{error.class}: #{error.message}" if what == :enqueue_retry && error
       rescue StandardError => e
-        raise Unknown if e.is_a?(NameError) && data["job_class"].safe_constantize.nil? # perhaps a newer release knows the class
+        raise Unknown if e.is_a?(NameError) && data["job_class"].safe_constantize.nil? # a newer deploy may define the class
         raise event_of(data).first == :retry_stopped ? e.extend(Final) : e
       end
 
-      # Has a worker serve the application: its jobs and tasks are known, and each runs as a request does.
+      # Loads the Rails application's jobs and tasks, and sets the worker options so that each job
+      # runs inside the Rails reloader, like a web request.
       def prepare(options)
         application = ::Rails.application
         application.eager_load!
@@ -45,7 +47,7 @@ module Kathikon
 
       private
 
-      # What Rails last made of an exception of this job, and that.
+      # Returns the last notification for this job as [event, exception], or an empty array.
       def event_of(data)
         id, *event = Thread.current.thread_variable_get(:kathikon_event)
         id == data["job_id"] ? event : []
@@ -56,10 +58,12 @@ end
 
 module ActiveJob
   module QueueAdapters
-    # `config.active_job.queue_adapter = :kathikon`. In the cluster a job has the id that it has in Rails. What `retry_on` enqueues again is
-    # another job there, with the same id for Rails.
+    # The Active Job adapter. Enable it with `config.active_job.queue_adapter = :kathikon`.
+    #
+    # A job's id in the cluster is its Rails `job_id`. Each retry by `retry_on` is a new job in the
+    # cluster, with a new id but the same Rails `job_id`.
     class KathikonAdapter
-      USUAL = 1000 # the priority in the cluster of 0 or none in Rails, where a lower number goes first
+      USUAL = 1000 # the cluster priority for Rails priority 0 or nil; Rails runs lower numbers first
 
       def enqueue(job) = enqueue_at(job, nil)
 
@@ -68,10 +72,10 @@ module ActiveJob
         job.provider_job_id = new.id
         Kathikon.client.enqueue(new)
       rescue Kathikon::Conflict
-        raise unless retries?(job) # else its worker had come so far before it died
+        raise unless retries?(job) # an earlier attempt enqueued this retry before its worker died
       end
 
-      # For `perform_all_later`.
+      # Enqueues jobs in bulk for `perform_all_later`. Returns the number of jobs.
       def enqueue_all(jobs)
         many = jobs.map { |job| made(job, job.scheduled_at) }
         Kathikon.client.enqueue_many(many)
@@ -79,10 +83,11 @@ module ActiveJob
         jobs.size
       end
 
-      # Jobs live outside of the application's database: they wait for its commit.
+      # Tells Rails to enqueue only after the transaction commits, because jobs are stored outside
+      # the application's database.
       def enqueue_after_transaction_commit? = true
 
-      # For jobs that can be continued.
+      # Returns whether the current job should stop. Active Job continuations call this.
       def stopping? = !Kathikon.current&.stop_reason.nil?
 
       private

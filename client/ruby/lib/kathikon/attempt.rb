@@ -4,16 +4,17 @@ require_relative "outcome"
 require_relative "results"
 
 module Kathikon
-  # The job that this handler works on; nil outside of a handler.
+  # Returns the Attempt that the current thread is running, or nil outside a handler.
   def self.current = Thread.current.thread_variable_get(:kathikon_attempt)
 
-  # One try of a job while a worker of this process holds it: what its handler can ask and say.
+  # One attempt at a job, as its handler sees it. Get it with `Kathikon.current`.
   #
-  # id is the same in each run. stop_reason: nil, or why the handler should stop: "cancelled" by somebody, "lost" to another worker,
-  # "time limit", "shutdown".
+  # `id` is the job id, which is the same in every attempt. `worker` is the task name, `attempt`
+  # counts from 1, and `token` is the lease token. `stop_reason` is nil until the handler should
+  # stop. It then becomes "cancelled", "lost" (the lease expired), "time limit" or "shutdown".
   class Attempt
     attr_reader :id, :worker, :queue, :attempt, :max_attempts, :tags, :batch, :token, :args, :meta, :stop_reason
-    attr_reader :lease, :since, :word # for the engine; the word is the newest progress
+    attr_reader :lease, :since, :word # internal to the engine
     attr_accessor :limit_at, :told
     attr_writer :say
 
@@ -25,22 +26,27 @@ module Kathikon
       @client = client
     end
 
-    # Raises Stopped if the handler should stop. The handler may tidy up, and lets the exception pass.
+    # Raises Stopped if the handler should stop. The handler may clean up, but should let the
+    # exception propagate.
     def check = @stop_reason && raise(Stopped, @stop_reason)
 
-    # Tells people who look at the job how far it is. This waits for nothing and never fails: the next call says it again.
+    # Reports the job's progress as a percentage and a note of up to 255 bytes. The update is sent
+    # in the background on a best-effort basis, so this method neither waits for the cluster nor
+    # fails.
     def progress(percent, note = "")
       @word = [percent.to_i, Ends.cut(note, 255)]
       @say&.call(@word)
     end
 
-    # What came before this job: the jobs of the batch that it follows, or those in its option `after`. If some are missing, `each` raises
-    # ResultsGone, unless `partial` is true.
+    # Returns the upstream Results: the jobs of the batch if this is a callback job, or the
+    # dependencies in the `after` option. If some jobs are missing, iterating raises ResultsGone
+    # unless `partial` is true.
     def before(partial: false)
       @client ? @client.before(@id, partial: partial) : raise("before needs a cluster; Kathikon::Testing.node starts one")
     end
 
-    # Tells the handler to stop. `lost` comes after all others, since nothing that it says counts any more.
+    # Asks the handler to stop. "lost" overrides any earlier reason, because the cluster no longer
+    # accepts this attempt's outcome.
     def stop(reason)
       @stop_reason = reason if @stop_reason.nil? || reason == "lost"
     end

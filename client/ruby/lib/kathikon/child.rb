@@ -5,22 +5,25 @@ require_relative "outcome"
 require_relative "signals"
 
 module Kathikon
-  # The process of one job: a fork that leads a session, so that what it starts ends with it.
+  # A forked process that runs one job. The process leads a new session, so that its descendants can
+  # be killed with it.
   class Child
-    LOOK = 0.1 # so often it is looked whether the job should stop, and whether a silent process lives
+    LOOK = 0.1 # seconds between checks for a stop request or a dead child
     WORDS_MAX = 2 * Ends::RESULT_BYTES
 
-    attr_reader :pid, :how # it ended; known after `run`
+    attr_reader :pid, :how # `how` describes the exit status, and is set by `run`
 
-    # The block does the job there, and gives what has become of it, as JSON can have it.
+    # Forks the child. The block runs the job in the child and must return a JSON-compatible
+    # outcome.
     def initialize(attempt, &work)
       @attempt = attempt
-      @pipe, theirs = UNIXSocket.pair(:SEQPACKET) # what is sent at once comes at once
+      @pipe, theirs = UNIXSocket.pair(:SEQPACKET) # preserves message boundaries
       @pid = fork { serve(theirs, work) }
       theirs.close
     end
 
-    # What the block has given, or nil if the process has died or had to stop. It does not begin before.
+    # Lets the child start the job. Returns the block's value, or nil if the child died or was
+    # stopped.
     def run
       @pipe.send("begin", 0)
       while (said = listen)
@@ -29,7 +32,7 @@ module Kathikon
         @attempt.progress(*said[:progress])
       end
     rescue SystemCallError
-      nil # it has ended
+      nil # the child has exited
     ensure
       Keeper.end_session(@pid)
       @pipe.close
@@ -38,7 +41,9 @@ module Kathikon
 
     private
 
-    # Its side of the pipe may live on, in a fork of it. A dead one is not waited for here, so that its number stays its own.
+    # Returns the child's next message, or nil if the child died or should stop. A grandchild can
+    # keep the socket open, so this method also polls the process state. It does not reap a dead
+    # child, so that the process id cannot be reused yet.
     def listen
       dead = false
       until @pipe.wait_readable(LOOK)
@@ -57,7 +62,7 @@ module Kathikon
     end
 
     def serve(pipe, work)
-      Signals.catch { nil } # a service manager signals all processes of a service, and the worker decides when this one exits
+      Signals.catch { nil } # service managers signal every process, but the worker decides when the child exits
       Process.setsid
       pipe.recv(WORDS_MAX).to_s.empty? && exit!(0)
       @attempt.say = ->(word) { pipe.send(JSON.generate(progress: word), 0) }

@@ -5,7 +5,7 @@ module Kathikon
   # is skipped with a warning. A required queue is never skipped.
   class ClaimQueues
     NAME = %r{\A[A-Za-z0-9._:/-]{1,128}\z}
-    COUNT_MAX = 64 # in one claim
+    COUNT_MAX = 64 # queues per claim
 
     def initialize(required, optional)
       @required, @optional = required, optional - required
@@ -16,8 +16,9 @@ module Kathikon
     def to_a = @required + @optional
     def optional? = @optional.any?
 
-    # Skips the optional queues that `user`, the response of /v1/whoami, may not claim from. Returns whether there were any. If no queue
-    # would remain, it skips none, so that the worker fails with the cluster's error.
+    # Skips the optional queues that `user` (the response from /v1/whoami) may not claim from.
+    # Returns whether any queue was skipped. If no queue would remain, it skips none, so that the
+    # worker fails with the cluster's error.
     def skip_forbidden(user)
       forbidden = @optional.reject { |queue| user["rights"].any? { |right| allows_claim?(right, queue) } }
       return false if forbidden.empty? || forbidden == to_a

@@ -5,15 +5,25 @@ require_relative "results"
 require_relative "transport"
 
 module Kathikon
-  # The way to the cluster. Any number of threads may share a client, and a forked process may go on with its parent's.
+  # A client for a Kathikon cluster. It is thread-safe and remains usable after a fork. Each call
+  # retries across the nodes until one responds or the timeout expires. A failed call raises a
+  # subclass of Kathikon::Error.
   #
-  # url, timeout, token, token_file: see the README. tls_ca, tls_cert, tls_key: files in PEM. What is not given comes from the environment:
-  # KATHIKON_URL, KATHIKON_TLS_CA and so on.
+  # An omitted setting is read from the environment variable in parentheses:
+  #
+  # - `url`: comma-separated HTTP addresses of the nodes (KATHIKON_URL). The default is derived from
+  #   KATHIKON_NODES, or is http://127.0.0.1:7680.
+  # - `timeout`: seconds allowed for each call, including retries (KATHIKON_TIMEOUT). The default is
+  #   10.
+  # - `token`: the access token (KATHIKON_TOKEN).
+  # - `token_file`: a file with the access token, read on each request (KATHIKON_TOKEN_FILE).
+  # - `tls_ca`, `tls_cert`, `tls_key`: PEM files (KATHIKON_TLS_CA, KATHIKON_TLS_CERT,
+  #   KATHIKON_TLS_KEY).
   class Client
-    GROUP = 1000 # jobs of a request
+    GROUP = 1000 # jobs per bulk request
     GROUP_BYTES = 4 << 20
-    ENDED = %w[completed cancelled discarded succeeded failed].freeze # jobs and batches
-    WAIT = 5.0 # so long an answer may wait: a node that dies meanwhile costs no more than that and 4 s
+    ENDED = %w[completed cancelled discarded succeeded failed].freeze # final states of jobs and batches
+    WAIT = 5.0 # long-poll time in seconds; a hung node delays a call by at most this plus 4 s
 
     attr_reader :transport
 
@@ -21,11 +31,12 @@ module Kathikon
       @transport = Transport.new(Settings.new(url: url, **settings))
     end
 
-    # Closes the connections that are kept.
+    # Closes idle connections. The client reconnects when needed.
     def close = @transport.close
 
-    # Stores a job: a NewJob, or the name of a worker, the arguments in braces, and options. When this returns, the job is on the disks of
-    # most nodes. The same job sent again makes no second one.
+    # Enqueues a job and returns a Job once a majority of nodes have written it to disk. Pass either
+    # a NewJob, or a task name, a Hash of arguments in braces and the options of NewJob. After
+    # OutcomeUnknown, enqueue `error.job` again, which never creates a second job.
     def enqueue(job, args = {}, **options)
       job = NewJob.new(job, args, **options) unless job.is_a?(NewJob)
       Job.new(*@transport.call("POST", "/v1/jobs", job.body).values_at("id", "state", "outcome"), self)
@@ -36,8 +47,9 @@ module Kathikon
       raise
     end
 
-    # Stores any number of NewJobs, 1,000 with each request. If the cluster refuses a job, it stores the others of that request all the same;
-    # then this raises an error that names the job, and sends no further requests.
+    # Enqueues any number of NewJobs, up to 1,000 per request, and returns a Made summary. If the
+    # cluster rejects a job, the other jobs in that request are still stored. This method then
+    # raises an error that names the rejected job, and sends no further requests.
     def enqueue_many(jobs)
       made = Made.new(0, 0, {})
       groups(jobs).each do |pairs|
@@ -57,10 +69,11 @@ module Kathikon
       made
     end
 
-    # Everything that the cluster knows about a job.
+    # Returns the full record of a job as a Hash. Raises NotFound if the job does not exist.
     def get(id) = @transport.call("GET", path(:jobs, id))
 
-    # Waits until a job has ended, and returns what its handler returned. Without a `timeout` it waits for as long as that takes.
+    # Waits for a job to finish and returns its handler's result. Raises JobFailed if the job was
+    # discarded or cancelled, and NotYet after `timeout` seconds. By default it waits indefinitely.
     def result(id, timeout: nil)
       job = when_ended(path(:jobs, id), timeout)
       return Kathikon.payload(job, "result") if job["state"] == "completed"
@@ -68,26 +81,39 @@ module Kathikon
       raise JobFailed.new("job #{id} was #{job["state"]}: #{job["errors"].last&.fetch("reason") || "no error was reported"}", job: job)
     end
 
-    # Cancels a job. A running job is asked to stop. If the job has ended already, it stays as it is, and this raises Conflict.
+    # Cancels a job, or asks its worker to stop it if it is running. Raises Conflict if the job has
+    # already finished.
     def cancel(id) = @transport.call("POST", path(:jobs, id, :cancel), { request: true })
 
-    # Runs a job again, now, that failed or was cancelled.
+    # Makes a failed or cancelled job available to run again immediately.
     def retry(id) = @transport.call("POST", path(:jobs, id, :retry))
 
-    # Removes a job that has ended.
+    # Deletes a finished job. Deleting a job that does not exist is not an error.
     def delete(id)
       @transport.call("DELETE", path(:jobs, id))
     rescue NotFound
-      nil # as good, and what a second try finds
+      nil # an earlier try of this request may have deleted the job
     end
 
-    # Has the cluster make such a job by the calendar: "0 6 * * *" in `zone: "Asia/Tokyo"`. An existing schedule of this name is changed.
-    # Further options are `missed` and `skip_overlap`.
+    # Creates or updates the named schedule, which enqueues `job` at the times given by a cron
+    # expression such as "0 6 * * *". Options:
+    #
+    # - `zone`: a time zone such as "Asia/Tokyo". The default is UTC.
+    # - `missed`: how to handle runs missed during an outage: "skip", "once" (default) or "all".
+    # - `skip_overlap`: if true, skips a run while the previous job is unfinished.
     def schedule(name, cron, job, **options)
       @transport.call("PUT", path(:schedules, name), { cron: cron, **options, job: job.later })
     end
 
-    # Opens a batch, to which the block adds jobs; without a block you close it yourself. The README has the options.
+    # Opens a batch and returns it. With a block, the batch is closed when the block returns, or
+    # cancelled if the block raises. Without a block, call Batch#close yourself. Options:
+    #
+    # - `then`: a NewJob to run as the callback job after all jobs finish, even if some failed.
+    # - `when`: "succeeded" or "failed", to run the callback job only in that case.
+    # - `if_failed`: "wait" keeps the batch unfinished so that failed jobs can be retried.
+    # - `note`: a description for operators.
+    #
+    # Example:
     #
     #     client.batch(then: Publish.job) { |batch| batch.enqueue_many(paths.map { |path| Resize.job(path: path) }) }
     def batch(**options)
@@ -102,20 +128,22 @@ module Kathikon
       batch.tap(&:close)
     end
 
-    # What came before a job: its handler has this as `Kathikon.current.before`.
+    # Returns the upstream Results of a job. In a handler, use `Kathikon.current.before` instead.
     def before(id, partial: false)
       Results.new(partial) do |cursor|
         @transport.call("GET", path(:jobs, id, :before), query: { limit: Results::PAGE, cursor: cursor }.compact)
       end
     end
 
-    # Calls any other route of the API (each node lists them under `/openapi.yaml`), with the same deadline, tries and errors. What is no
-    # letter in the segments of `path` has to be quoted.
+    # Calls any route of the HTTP API and returns the parsed response. The timeout, retries and
+    # errors are the same as for other methods. Every node lists the routes at `/openapi.yaml`. The
+    # caller must percent-encode the segments of `path`.
     def request(method, path, body = nil, query: {})
       @transport.call(method, path, body, query: query, headers: method == "POST" ? { "Idempotency-Key" => NewJob.new_id } : {})
     end
 
-    # A job or a batch once it has ended, or as it is when the time is over.
+    # Returns the record of a job or batch once it has finished, or its current record after
+    # `timeout` seconds.
     def when_ended(path, timeout)
       limit = Kathikon.now + (timeout ? Settings.seconds(timeout, "timeout") : Float::INFINITY)
       loop do
@@ -128,7 +156,7 @@ module Kathikon
 
     def path(*segments) = "/v1/#{segments.map { |segment| URI.encode_www_form_component(segment) }.join("/")}"
 
-    # Jobs and their lines, as much as goes into a request.
+    # Splits jobs into groups of [job, JSON line] pairs that each fit in one request.
     def groups(jobs)
       count = bytes = 0
       jobs.lazy.map { |job| [job, "#{Kathikon.to_json(job.body)}\n"] }.slice_before do |_, line|
@@ -138,7 +166,7 @@ module Kathikon
     end
   end
 
-  # An open batch.
+  # A group of jobs that are tracked together. Create one with Client#batch.
   class Batch
     attr_reader :id
 
@@ -150,7 +178,7 @@ module Kathikon
       call("POST", "/v1/batches", { id: @id, **options, job: follower&.later }.compact)
     end
 
-    # The same as of a client; the jobs belong to the batch.
+    # Works like Client#enqueue, but adds the job to this batch. The same applies to `enqueue_many`.
     def enqueue(job, args = {}, **options)
       job = NewJob.new(job, args, **options) unless job.is_a?(NewJob)
       @client.enqueue(job.with(batch: @id))
@@ -158,28 +186,32 @@ module Kathikon
 
     def enqueue_many(jobs) = @client.enqueue_many(jobs.lazy.map { |job| job.with(batch: @id) })
 
-    # Lets no more jobs join. The batch ends when all its jobs have ended.
+    # Closes the batch to new jobs. The batch finishes when all its jobs have finished.
     def close = call("POST", "/v1/batches/#{@id}/close")
 
-    # Cancels the jobs of the batch that have not ended, and asks running ones to stop. The job in `then` does not run.
+    # Cancels the batch's unfinished jobs and asks workers to stop the running ones. The callback
+    # job does not run.
     def cancel = call("POST", "/v1/batches/#{@id}/cancel")
 
-    # The same after an exception, which says more than the trouble with that.
+    # Cancels the batch after an exception. A failure to cancel is only logged, so that it does not
+    # hide the original exception.
     def abandon
       cancel
     rescue Error => e
       Kathikon.logger.warn("batch #{@id} stays open: #{e.message}")
     end
 
-    # Waits until the batch is closed and all its jobs have ended. Returns its "state", which is "succeeded" or "failed", and how many of its
-    # "members" were "completed", "cancelled" and "discarded". Raises NotYet if it has not ended after `timeout` seconds.
+    # Waits until the batch is closed and all its jobs have finished. Returns a Hash with the
+    # "state" ("succeeded" or "failed") and the counts "members", "completed", "cancelled" and
+    # "discarded". Raises NotYet after `timeout` seconds. By default it waits indefinitely.
     def wait(timeout: nil)
       found = @client.when_ended("/v1/batches/#{@id}", timeout)
       return found if Client::ENDED.include?(found["state"])
       raise NotYet, "batch #{@id} has not ended yet: it is #{found["state"]}, and #{found["completed"]} of #{found["members"]} jobs are completed"
     end
 
-    # What became of the jobs of the batch, as far as they are. If some are missing, `each` raises ResultsGone, unless `partial` is true.
+    # Returns the current Results of the batch's jobs, without waiting for them to finish. If some
+    # jobs are missing, iterating raises ResultsGone unless `partial` is true.
     def results(partial: false)
       left = nil
       Results.new(partial) do |cursor|
@@ -195,7 +227,7 @@ module Kathikon
 
     def call(...) = @client.transport.call(...)
 
-    # They are members, too, and no jobs.
+    # Counts nested batches, which are members of this batch but do not appear in the job list.
     def batches_inside(cursor = nil)
       page = call("GET", "/v1/batches", query: { limit: Results::PAGE, cursor: cursor }.compact)
       page["batches"].count { |batch| batch["outer"] == @id } + (page["cursor"] ? batches_inside(page["cursor"]) : 0)

@@ -1,32 +1,37 @@
 # frozen_string_literal: true
 
 require "monitor"
-require "openssl" # net/http loads it at its first trouble, which may be that a claim is cut
+require "openssl" # net/http autoloads this on its first error, which could be an interrupted claim
 require_relative "attempt"
 require_relative "claim_queues"
 require_relative "keeper"
 require_relative "task"
 
 module Kathikon
-  # The engine of a worker: the one table of what the worker holds, under one lock. Each answer to a heartbeat is compared with it, both ways:
-  # so neither side can forget a job. `forever` and `work_on` catch all that may go wrong; there is no other place for an exception to go.
+  # The core of a worker. It claims jobs, runs them and reports their outcomes. One lock guards the
+  # table of jobs that the worker holds. Each heartbeat response is reconciled with that table in
+  # both directions, so neither the worker nor the cluster can lose track of a job.
+  #
+  # `forever` and `work_on` are the top frames of their threads, so they rescue every exception. All
+  # durations are in seconds.
   class Engine
-    WAIT = 1.5 # so long a claim waits for a job, and so long then for its answer: a node that hangs costs 3 s
-    SILENCE = 4.0 # so long any other answer may take, before it is asked again
-    BEAT = 20.0 # at least so often the cluster hears of a worker
-    PAUSE, PAUSE_MAX = 0.1, 5.0 # after a turn that failed; doubles
-    PATIENCE = 60.0 # so long a program works on whom the cluster refuses
-    AGAIN = 10.0 # an unknown kind of job goes back for so long, ...
-    GIVE_UP = 600.0 # ... until this worker has known of it for so long: perhaps a release that knows it is on its way
-    TO_TIDY_UP = 2.0 # at the end of the grace time, for handlers that are told to stop
-    LAST_WORD = 1.0 # so long the program waits for the cluster at its end
-    SOON = 0.5 # so often progress is told; and the last moment of handlers when somebody wants the end at once
+    WAIT = 1.5 # long-poll time of a claim, and its response timeout, so a hung node costs 3 s
+    SILENCE = 4.0 # timeout for all other requests
+    BEAT = 20.0 # longest interval between heartbeats
+    PAUSE, PAUSE_MAX = 0.1, 5.0 # delay after a failed iteration; doubles up to the maximum
+    PATIENCE = 60.0 # a standalone worker exits after being rejected for this long
+    AGAIN = 10.0 # snooze time for a job with an unknown task name
+    GIVE_UP = 600.0 # fail such jobs after this long; until then, a deploy may add the handler
+    TO_TIDY_UP = 2.0 # final part of the grace period, after handlers are asked to stop
+    LAST_WORD = 1.0 # how long to wait for the cluster at exit
+    SOON = 0.5 # interval of progress updates, and the time that handlers get in a forced shutdown
 
-    class Cut < Exception; end # of a claim that waits
+    class Cut < Exception; end # interrupts a claim that is long-polling
 
-    attr_reader :error # why it ended by itself
+    attr_reader :error # the error that made the worker stop, if any
 
-    # `embedded`: in a program that does more than this, and so goes on whatever the cluster says.
+    # An `embedded` worker runs inside a larger program, so it keeps running even if the cluster
+    # rejects it.
     def initialize(worker, embedded)
       @worker, @embedded, settings = worker, embedded, worker.client.transport.settings
       @secret = settings.secret.kept
@@ -39,7 +44,7 @@ module Kathikon
       @busy, @careful, @heard_at, @every = 0, 0, 0.0, BEAT
     end
 
-    # ---- From the first claim to the last word ----
+    # ---- Startup and shutdown ----
 
     def run
       log.info("works on #{@queues.to_a.join(", ")}, #{@worker.concurrency} at once")
@@ -61,7 +66,8 @@ module Kathikon
       cut
     end
 
-    # That process ends with the worker.
+    # Registers the child with the watchdog while the block runs, so that the child is killed if the
+    # worker crashes.
     def with_process(child)
       change { @groups += [child.pid] }
       tell
@@ -78,7 +84,7 @@ module Kathikon
     def cut = @claimer&.raise(Cut)
     def ask(method, path, body = nil, timeout: SILENCE, wait: 0.0) = @transport.call(method, path, body, timeout: timeout, wait: wait)
 
-    def tell_people(error, attempt = nil) = Thread.new { @worker.tell(error, attempt) } # which may take long
+    def tell_people(error, attempt = nil) = Thread.new { @worker.tell(error, attempt) } # the callback may be slow
 
     def wait(seconds = Float::INFINITY)
       limit = Kathikon.now + seconds
@@ -105,9 +111,10 @@ module Kathikon
       @transport.close
     end
 
-    # ---- What goes wrong ----
+    # ---- Error handling ----
 
-    # No fault ends what a worker lives by, and none makes it run hot.
+    # Calls the named method in an endless loop. It backs off after errors, so a failure neither
+    # ends the loop nor makes it spin.
     def forever(turn)
       pause = PAUSE
       loop do
@@ -136,7 +143,8 @@ module Kathikon
 
     def no_answer?(error) = !error.is_a?(Error) || error.is_a?(Unavailable) || error.is_a?(OutcomeUnknown) || error.status >= 500
 
-    # The cluster answers, and does not want us. Later on that may be over soon: a token is being replaced.
+    # Handles a rejection by the cluster. At startup this is fatal for a standalone worker. Later it
+    # may be temporary, for example during token rotation.
     def refuse(error)
       @refused_at ||= Kathikon.now
       return end_with(error) if !@embedded && (!@served || Kathikon.now >= @refused_at + PATIENCE)
@@ -145,7 +153,7 @@ module Kathikon
 
     def end_with(error)
       @error ||= error
-      log.error("ends: #{error.message}") if @embedded # else run raises it
+      log.error("ends: #{error.message}") if @embedded # otherwise Worker#run raises the error
       stop
     end
 
@@ -158,9 +166,10 @@ module Kathikon
       log.warn(text)
     end
 
-    # ---- Getting jobs ----
+    # ---- Claiming jobs ----
 
-    # One claim. It keeps its number and its count until it is answered: what a lost answer had comes again.
+    # Sends one claim and starts the jobs that it returns. A retried claim keeps its sequence number
+    # and count, so the cluster resends the jobs from a lost response.
     def claim
       open_session unless @opened
       session = @session
@@ -171,11 +180,11 @@ module Kathikon
           ask("POST", "/v1/jobs/claim", words, timeout: WAIT, wait: @quiet ? 0.0 : WAIT)["jobs"]
         end
         attempts = jobs.map { |job| Attempt.new(job, @worker.client) }
-      rescue Cut # it is asked again at once
+      rescue Cut # the loop resends the claim immediately
         return
-      rescue Refused # the next claim goes without the optional queues that the user has no permission for
+      rescue Refused # drop the optional queues that the user may not claim from, then retry
         return @queues.optional? && @queues.skip_forbidden(ask("GET", "/v1/whoami")) ? nil : raise
-      rescue StandardError => e # whatever a reader may raise
+      rescue StandardError => e # decoding can raise any kind of error
         return e.is_a?(Error) ? raise : part(e)
       end
       @number, @asked, @served, @refused_at = @number + 1, nil, true, nil
@@ -189,7 +198,8 @@ module Kathikon
       tell
     end
 
-    # How many jobs to ask for; nil if something has changed meanwhile.
+    # Returns the number of jobs to claim. If the worker cannot claim now, waits for a state change
+    # and returns nil.
     def places
       @lock.synchronize do
         free = @worker.concurrency - @busy
@@ -199,7 +209,9 @@ module Kathikon
       end
     end
 
-    # Jobs have come, and cannot be read. The heartbeat says which they are: they go back, and come one by one.
+    # Recovers from a claim response that could not be decoded. A heartbeat identifies the claimed
+    # jobs, which are released and then claimed one at a time. A job that is undecodable on its own
+    # fails permanently.
     def part(error)
       found = ask("POST", "/v1/sessions/#{@session}/heartbeat")["jobs"]
       strange = @lock.synchronize { found.reject { |job| @held.key?(job["token"]) } }
@@ -216,18 +228,19 @@ module Kathikon
         attempt.limit_at = limit && (attempt.since + limit)
         change { @held[attempt.token], @busy = attempt, @busy + 1 }
       end
-      # Before the first handler begins, and perhaps never lets go of the interpreter.
+      # Update the watchdog before any handler starts, because a handler may never release the
+      # global VM lock.
       tell if attempts.any? { |attempt| attempt.limit_at || attempt.lease / 3 < @every }
       attempts.each do |attempt|
         Thread.new { work_on(attempt) }
-      rescue ThreadError # there are too many: the next heartbeats find the job, and it fails
+      rescue ThreadError # too many threads; later heartbeats find the untracked job and fail it
         change { @busy -= 1 if @held.delete(attempt.token) }
       end
     end
 
-    # ---- A job ----
+    # ---- Running a job ----
 
-    # From its claim until the cluster knows how it ended. Its place is free before that.
+    # Runs a claimed job and reports its outcome. Frees the job's slot before reporting.
     def work_on(attempt)
       ending = begin
         ending_of(attempt)
@@ -244,7 +257,7 @@ module Kathikon
     end
 
     def ending_of(attempt)
-      return ["release", {}] if @quiet # of a claim whose answer came late
+      return ["release", {}] if @quiet # the job arrived after the worker went quiet
       task = Task.find(attempt) or return nobody(attempt.worker)
       work = Thread.new { @worker.perform(task, attempt, self) }
       if work.join(task.time_limit)
@@ -258,13 +271,15 @@ module Kathikon
       ending == :unknown ? nobody(attempt.worker) : with_backoff(task, attempt, ending)
     end
 
-    # Until it heeds that: its place is taken by another thread.
+    # Tracks a handler that is still running after its time limit. Its slot is reused, but too many
+    # such handlers stop the worker.
     def hang(work)
       count = @lock.synchronize { (@hung = @hung.select(&:alive?) << work).size }
       end_with(Error.new("#{count} handlers hang: their time limit is over, and they go on")) if count > @worker.concurrency
     end
 
-    # How that attempt ended, and when the next one comes, unless the handler has said so.
+    # Returns the ending with the task's backoff added, unless the handler chose a delay or
+    # discarded the job.
     def with_backoff(task, attempt, ending)
       backoff, number = task.backoff, attempt.attempt
       return ending unless backoff && ending&.first == "fail" && ending.last.keys == [:reason]
@@ -275,7 +290,8 @@ module Kathikon
       ending
     end
 
-    # During a deploy new kinds of jobs come before the workers that know them.
+    # Returns the ending for a job that has no handler. During a deploy, new tasks can arrive before
+    # the workers that handle them, so such jobs are snoozed at first.
     def nobody(name)
       @unknown.clear if @unknown.size >= 1000
       why = "no task #{name.inspect} here#{Task.names.keys.sort.join(", ").sub(/\A(?=.)/, "; there are: ")}"
@@ -284,7 +300,8 @@ module Kathikon
       ["snooze", { delay_ms: (AGAIN * 1000).round }]
     end
 
-    # How a job ended, until that is answered. What is refused is said once more, as a failure that quotes the refusal.
+    # Sends a job's outcome and retries until a node responds. If the cluster rejects the outcome as
+    # invalid, fails the job permanently with that error as the reason.
     def say(id, token, verb, words, refused: false)
       pause = PAUSE
       begin
@@ -326,7 +343,8 @@ module Kathikon
 
     # ---- Leases ----
 
-    # One line of the keeper. Each is answered, so that it sees whether anything moves here.
+    # Handles one message from the watchdog. The worker replies to every message, so that the
+    # watchdog can detect a blocked worker.
     def listen
       said = @beside.listen
       tell
@@ -342,7 +360,7 @@ module Kathikon
       end
     end
 
-    # The keeper hears the whole each time, so that no line depends on another one.
+    # Sends the full state to the watchdog, so that no message depends on an earlier one.
     def tell
       @lock.synchronize do
         @every = [BEAT, *@held.each_value.map { |attempt| attempt.lease / 3 }].min
@@ -352,13 +370,14 @@ module Kathikon
       end
     end
 
-    # What the cluster says that we hold, with what we know. A claim may have overtaken the heartbeat, either way.
+    # Compares the jobs in a heartbeat response with the jobs that the worker holds. Responses to
+    # claims and heartbeats can arrive in either order.
     def compare(at, jobs)
       @heard_at, theirs, ours = at, jobs.to_h { |job| [job["token"], job] }, @lock.synchronize { @held.dup }
       ours.each { |token, attempt| attempt.stop("cancelled") if theirs.dig(token, "cancel_requested") }
       lose("its lease had ended") { |attempt| !theirs.key?(attempt.token) && attempt.since < at }
       strange = theirs.except(*ours.keys)
-      cut if (strange.keys - @strange.keys).any? # perhaps its answer was on the way
+      cut if (strange.keys - @strange.keys).any? # the claim's response may have been lost, so resend the claim
       strange.each do |token, job|
         next unless @strange[token] && (@strange[token] < @number || !@asked)
         log.error("job #{job["id"]}: the cluster says that it runs here, and it does not")
@@ -367,7 +386,8 @@ module Kathikon
       @strange = strange.to_h { |token, _| [token, @strange[token] || @number] }
     end
 
-    # Somebody else may have these: their handlers are told.
+    # Stops the handlers of the jobs that the block selects, because other workers may now hold
+    # those jobs.
     def lose(why, &which)
       @lock.synchronize { @held.values }.select(&which).each do |attempt|
         next if attempt.stop_reason == "lost"

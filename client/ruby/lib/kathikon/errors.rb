@@ -1,9 +1,14 @@
 # frozen_string_literal: true
 
 module Kathikon
-  # Any error of a call. `type` is the API's word for it, `status` the HTTP status, or 0 if there was no answer; `field` names the key
-  # that is wrong, and `holder` the job that holds the unique key. `job`: with OutcomeUnknown what may have been stored, with JobFailed
-  # all that is known of the job.
+  # Base class for the errors of client calls.
+  #
+  # - `type`: the API's error type.
+  # - `status`: the HTTP status, or 0 if no node responded.
+  # - `field`: the name of the invalid field.
+  # - `holder`: the id of the job holding the unique key.
+  # - `job`: for OutcomeUnknown, the job or jobs that may have been stored. For JobFailed, the job's
+  #   full record.
   class Error < StandardError
     attr_reader :type, :status, :field, :holder
     attr_accessor :job
@@ -14,20 +19,22 @@ module Kathikon
     end
   end
 
-  # The README says what to do about each of these.
+  # No node responded in time and nothing changed. Retry later.
   class Unavailable < Error; end
-  class Full < Unavailable; end # the cluster has no room for new jobs; workers can still finish those that it has
-  class OutcomeUnknown < Error; end
-  class Invalid < Error; end
-  class Refused < Error; end # this client has no right to do that
-  class NotFound < Error; end
-  class Conflict < Error; end # the state of the cluster does not allow the call; `type` says why
-  class NotYet < Error; end
-  class JobFailed < Error; end
-  # Results are missing: their jobs were removed, or this client may not inspect their queues.
+  class Full < Unavailable; end # the cluster has no capacity for new jobs, but workers can still finish existing ones
+  class OutcomeUnknown < Error; end # the call may have taken effect; `job` is safe to enqueue again
+  class Invalid < Error; end # the request or a setting is invalid, so a retry will not help
+  class Refused < Error; end # the access token is invalid or lacks a permission
+  class NotFound < Error; end # the job, batch or other object does not exist
+  class Conflict < Error; end # the current state forbids the call; see `type`
+  class NotYet < Error; end # the job or batch did not finish within the timeout
+  class JobFailed < Error; end # the job was discarded or cancelled
+  # Some results are missing because their jobs were removed or the user may not inspect their
+  # queues.
   class ResultsGone < Error; end
 
-  # A handler raises this if its attempt failed. The job runs again `after` so many seconds, or when the queue's settings say.
+  # Raise this in a handler to fail the attempt and retry the job in `after` seconds. Without
+  # `after`, the usual backoff applies.
   class Retry < StandardError
     attr_reader :after
 
@@ -37,7 +44,8 @@ module Kathikon
     end
   end
 
-  # A handler raises this to have its job run later, after `delay` seconds. The attempt does not count.
+  # Raise this in a handler to run the job again in `delay` seconds. The attempt does not count
+  # toward the job's limit.
   class Snooze < StandardError
     attr_reader :delay
 
@@ -47,18 +55,19 @@ module Kathikon
     end
   end
 
-  # A handler raises this if its job failed and is not to be tried again.
+  # Raise this in a handler to fail the job permanently, without a retry.
   class Discard < StandardError; end
-  # This program does not know what to do. Perhaps another worker does.
+  # This worker has no handler for the job, but another worker may have one.
   class Unknown < StandardError; end
-  # `Kathikon.current.check` raises this in a handler that should stop. A plain `rescue` lets it pass.
+  # Raised by `Kathikon.current.check` when the handler should stop. It is not a StandardError, so a
+  # bare `rescue` does not catch it.
   class Stopped < Exception; end
 
   REFUSALS = { 401 => Refused, 403 => Refused, 404 => NotFound, 409 => Conflict, 503 => Unavailable, 504 => OutcomeUnknown,
                507 => Full }.freeze
   private_constant :REFUSALS
 
-  # The error for a refusal (application/problem+json).
+  # Returns the exception for an error response (application/problem+json).
   def self.refusal(status, problem)
     kind = REFUSALS.fetch(status) { status >= 500 ? Error : Invalid }
     kind.new(problem["detail"] || problem["title"] || "HTTP status #{status}", status: status, field: problem["field"],

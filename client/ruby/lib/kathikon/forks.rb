@@ -1,11 +1,13 @@
 # frozen_string_literal: true
 
 module Kathikon
-  # Ends a handler's fork when it leaves the handler. After `fork` without a block, both processes return through the worker's code, where
-  # the child would commit or roll back the job's transaction, or report on the job.
+  # Terminates a process that a handler forked when that process leaves the handler. After `fork`
+  # without a block, both processes would return into the worker's code. The child could then commit
+  # or roll back the job's transaction, or report the job's outcome.
   module Forks
     class << self
-      # Returns the value of the block, but only in the process that called this. A fork exits instead.
+      # Returns the block's value in the calling process. A process forked inside the block exits
+      # instead.
       def boundary
         pid = Process.pid
         yield
@@ -15,7 +17,7 @@ module Kathikon
 
       private
 
-      # Exits as Ruby does after this exception, but without the at_exit blocks, which belong to the worker.
+      # Exits as Ruby would after this exception, but skips the worker's at_exit blocks.
       def leave(error)
         warn error.full_message if error && !error.is_a?(SystemExit) && !error.is_a?(SignalException)
         [$stdout, $stderr].each(&:flush)

@@ -12,16 +12,16 @@ module Kathikon
     def content = body.empty? ? nil : JSON.parse(body)
   end
 
-  # The request has not reached the node, so nothing was done.
+  # The request did not reach the node, so nothing changed.
   class Unreached < StandardError; end
-  # The node has not answered, or something else did in its place: the request may have been done.
+  # The node did not respond, or a proxy responded instead. The request may have taken effect.
   class Unanswered < StandardError; end
 
-  # A moment, in seconds, by a clock that nobody sets.
+  # Returns the time of the monotonic clock in seconds.
   def self.now = Process.clock_gettime(Process::CLOCK_MONOTONIC)
 
-  # Net::HTTP connects again by itself when a connection has ended. One that was kept does not: who has started on that port since may speak
-  # TLS, and the request may have a token.
+  # Stops Net::HTTP from silently reconnecting a pooled connection. The port may now belong to a TLS
+  # server, so a new connection must be probed before it carries an access token in plain text.
   module Kept
     class Ended < StandardError; end
     attr_writer :kept
@@ -31,19 +31,21 @@ module Kathikon
     def connect = @kept ? raise(Ended) : super
   end
 
-  # Connections to nodes, which are kept. Any number of threads may use them, and forks: those have connections of their own.
+  # A pool of keep-alive connections to the nodes. It is thread-safe, and a forked process opens new
+  # connections.
   class Connections
-    BODY_MAX = 1 << 28 # of an answer
-    KEPT = 8 # connections for each node
-    GREET = 4.0 # so long a node may take to say that it speaks plain HTTP
+    BODY_MAX = 1 << 28 # largest response, in bytes
+    KEPT = 8 # idle connections per node
+    GREET = 4.0 # seconds allowed for the plain HTTP probe
 
-    # `tls`: the names of files in PEM, {authority:, certificate:, key:}.
+    # `tls` holds the paths of PEM files as {authority:, certificate:, key:}.
     def initialize(tls)
       @tls, @lock = tls, Mutex.new
       close
     end
 
-    # One answer of this node, which may be silent for so many seconds.
+    # Sends one request to the node and returns its Response. `seconds` is the timeout for
+    # connecting and for each read or write.
     def ask(node, method, target, headers, body, seconds)
       close if @pid != Process.pid
       http = @lock.synchronize { @idle[node].pop } || opened(node, headers.key?("Authorization"), seconds)
@@ -54,10 +56,11 @@ module Kathikon
     rescue Kept::Ended # nothing was sent
       retry
     ensure
-      finish(http) if http # whatever has gone wrong, the next answer on it could be that of this request
+      finish(http) if http # after an error, a late response could be mistaken for the next one
     end
 
-    # Forgets all connections. Those of a parent go on there.
+    # Empties the pool. Connections inherited from a parent process are left open, because the
+    # parent still uses them.
     def close
       @lock.synchronize do
         @idle.values.flatten.each { |http| finish(http) } if @pid == Process.pid
@@ -67,7 +70,9 @@ module Kathikon
 
     private
 
-    # Before a token goes out in clear text a node has to answer without it, which a port that speaks TLS does not.
+    # Opens and returns a connection. If the request would send an access token in plain text, first
+    # sends a probe without the token. A TLS port fails the probe, so a mistyped http:// URL does
+    # not leak the token.
     def opened(node, shows, seconds)
       http = connection(node)
       http.open_timeout = seconds
@@ -83,14 +88,15 @@ module Kathikon
     def finish(http)
       http.finish if http&.started?
     rescue IOError, SystemCallError
-      nil # it is closed
+      nil # already closed
     end
 
-    # With the cluster's own authority the purpose of a node's certificate counts and not its name, as in libkathikon: those
-    # certificates need no host names. Else it is the system's authorities, and names.
+    # Returns an unopened connection. As in libkathikon, a certificate signed by the cluster's CA is
+    # checked for its purpose, not for its host name. Without a cluster CA, the system's CAs and
+    # host name verification apply.
     def connection(node)
-      http = Net::HTTP.new(node.host, node.port, nil).extend(Kept) # nil: no proxy of the environment
-      http.max_retries, http.keep_alive_timeout, http.use_ssl = 0, 30, node.tls # the caller knows what may be sent again
+      http = Net::HTTP.new(node.host, node.port, nil).extend(Kept) # nil ignores the proxy environment variables
+      http.max_retries, http.keep_alive_timeout, http.use_ssl = 0, 30, node.tls # Transport decides what to retry
       return http unless node.tls
       http.ca_file, http.verify_hostname = @tls[:authority], @tls[:authority].nil?
       if @tls[:certificate]
@@ -106,7 +112,8 @@ module Kathikon
       request
     end
 
-    # An answer counts only if a node gave it, and no proxy on the way: the API speaks JSON.
+    # Performs the request and returns the Response. Raises Unanswered if the content type is not
+    # the API's JSON, because such a response comes from a proxy.
     def exchange(http, request, seconds)
       late, text = Kathikon.now + (2 * seconds), +""
       http.read_timeout = http.write_timeout = seconds
@@ -115,7 +122,7 @@ module Kathikon
           raise IOError, "its answer does not end" if Kathikon.now > late || (text << part).bytesize > BODY_MAX
         end
       end
-      raise EOFError, "half an answer" if text.bytesize < response.content_length.to_i # Ruby 3.1 takes that for the whole
+      raise EOFError, "half an answer" if text.bytesize < response.content_length.to_i # Ruby 3.1 does not detect truncation
       status = response.code.to_i
       if response.content_type != (status < 300 ? "application/json" : "application/problem+json")
         raise Unanswered, "HTTP status #{status} (#{response.message}), which no node has said"

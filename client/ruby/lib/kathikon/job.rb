@@ -5,18 +5,26 @@ require "securerandom"
 require_relative "settings"
 
 module Kathikon
-  # A job that is not sent yet. It has its id already, so you can store that beside what the job belongs to, and send the job again. For
-  # an option that is not given the settings of the queue count, or those of the cluster:
+  # A job that has not been sent yet. It already has its id, so you can store the id in your
+  # database first and safely send the job more than once. An omitted option uses the queue's
+  # setting or the cluster's default.
   #
-  # queue, priority (a higher one goes first), max_attempts, tags, meta: as they are called.
-  # delay, at: the job does not run before this time: seconds from now, or a Time.
-  # lease: if the cluster does not hear of a worker for so many seconds, the worker loses the job.
-  # unique: while a job holds this text, no other job with the same text is made. The job holds the text until it is done, or until it has
-  # started (`unique_until: "start"`), or until so many seconds have passed. `replace: true` replaces a holder that still waits.
-  # key: a name for this job alone, such as "welcome-4711". A job that is sent twice under one name is done once.
-  # after: jobs that have to be completed first, or their ids; 64 at most. If one of them is not, `if_failed` says what happens: "cancel"
-  # this job, "run" it, or let it "wait".
-  # batch: the id of its batch. id: its own, a UUID.
+  # - `queue`: the queue name. The default is "default".
+  # - `priority`: 0 to 65535. Higher priorities run first within a queue.
+  # - `max_attempts`: the number of attempts before the job is discarded.
+  # - `tags`: labels for searching.
+  # - `meta`: any JSON value to store with the job.
+  # - `delay`, `at`: the earliest time to run, as seconds from now or as a Time.
+  # - `lease`: a worker loses the job after this many seconds without a heartbeat.
+  # - `unique`: a unique key. No duplicate is created while a job holds the key.
+  # - `unique_until`: how long the job holds the key: "done" (default), "start" or a number of
+  #   seconds.
+  # - `replace`: if true, replaces the key's holder if that job is still waiting.
+  # - `key`: an idempotency key, such as "welcome-4711". The same key never creates a second job.
+  # - `after`: up to 64 dependencies, as jobs or ids, that must complete first.
+  # - `if_failed`: what this job does if a dependency fails: "cancel" (default), "run" or "wait".
+  # - `batch`: the id of the batch to join.
+  # - `id`: the job's id, a UUID. By default it is derived from `key`, or is random.
   class NewJob
     OPTIONS = { queue: "queue", priority: "priority", max_attempts: "max_attempts", lease: "lease_ms", delay: "schedule_in_ms",
                 at: "schedule_at_ms", tags: "tags", meta: "meta", unique: "unique_key", unique_until: "unique_until",
@@ -33,7 +41,8 @@ module Kathikon
 
     def self.new_id = SecureRandom.uuid.delete("-")
 
-    # The id that a node makes of an `Idempotency-Key`: the first 16 bytes of its SHA-256, as a UUIDv8.
+    # Returns the id that a node derives from an `Idempotency-Key`: the first 16 bytes of the key's
+    # SHA-256, as a UUIDv8.
     def self.id_of(key)
       raise ArgumentError, "key: 1 to 255 bytes, not #{key.bytesize}" unless key.bytesize.between?(1, 255)
       Digest::SHA256.hexdigest(key)[0, 32].tap do |id|
@@ -42,12 +51,14 @@ module Kathikon
       end
     end
 
-    # The same job with other options. It keeps its id, unless the options have a `key`.
+    # Returns a copy with the given options merged in. The copy keeps the id unless you pass `key`
+    # or `id`.
     def with(**options) = NewJob.new(@worker, @args, **@options, id: options[:key] ? nil : @id, **options)
 
     def body = { "id" => @id, **later }
 
-    # For a job that the cluster makes later by itself, under an id of its own.
+    # Returns the request body without an id, for schedules and callback jobs. The cluster assigns
+    # their ids.
     def later
       options = @options.except(:key, :id).compact
       { "worker" => @worker, **options.to_h { |name, value| [OPTIONS[name], in_words_of_api(name, value)] }, "args" => @args }
@@ -66,20 +77,21 @@ module Kathikon
     end
   end
 
-  # A job in the cluster. `outcome` is "new"; "exists" if the job had been sent before; or "duplicate": then this is the other job, which
-  # holds the unique key.
+  # A reference to an enqueued job. `outcome` is "new", "exists" if the same job was sent before, or
+  # "duplicate". For "duplicate", `id` identifies the job that holds the unique key.
   Job = Struct.new(:id, :state, :outcome, :client) do
-    # Waits until the job has ended, and returns what its handler returned. Raises JobFailed if the job was discarded or cancelled, and
-    # NotYet if it has not ended after `timeout` seconds.
+    # Waits for the job to finish and returns its handler's result. Raises JobFailed if the job was
+    # discarded or cancelled, and NotYet after `timeout` seconds. By default it waits indefinitely.
     def result(timeout: nil) = client.result(id, timeout: timeout)
 
-    # Cancels the job. If it runs, it is asked to stop.
+    # Cancels the job, or asks its worker to stop it if it is running.
     def cancel = client.cancel(id)
 
     def inspect = "#<#{self.class} #{id} #{outcome}>"
   end
 
-  # What became of many jobs: how many were `new`, and how many `exists` had been sent before. `duplicates` has the id of each job
-  # that was not made, and the id of the job that holds its unique key.
+  # The summary of a bulk enqueue. `new` counts the jobs that were created, and `exists` counts the
+  # jobs that had been sent before. `duplicates` maps the id of each skipped job to the id of the
+  # job holding its unique key.
   Made = Struct.new(:new, :exists, :duplicates)
 end

@@ -4,16 +4,20 @@ require "rbconfig"
 require_relative "transport"
 
 module Kathikon
-  # The process beside a worker: it renews leases also while a handler holds the interpreter, and speaks for a worker that cannot. Each line
-  # of the worker has all there is to know. Each line to the worker is answered by one of these, so that the keeper sees when it is held up.
+  # The watchdog process that runs next to a worker. It renews leases even while a handler holds the
+  # global VM lock, and fails the worker's jobs if the worker crashes or hangs.
+  #
+  # The two processes exchange lines of JSON. Each line from the worker carries its full state. The
+  # worker replies to every line from the watchdog, so a missing reply means that the worker is
+  # blocked. All durations are in seconds.
   class Keeper
-    LOOK = 0.5 # so often it looks whether the worker lives
-    SILENCE = 4.0 # so long nodes may be silent
-    HELD_UP = 5.0 # then people are told
-    HANGS = 600.0 # and then none of its jobs can be said to move
-    LAST_WORDS = 60.0 # by then the cluster has ended the session itself
+    LOOK = 0.5 # interval between checks that the worker is alive
+    SILENCE = 4.0 # longest timeout for a request
+    HELD_UP = 5.0 # warn when the worker has been blocked for this long
+    HANGS = 600.0 # fail all jobs when the worker has been blocked for this long
+    LAST_WORDS = 60.0 # stop reporting a crash after this long, when the session has expired anyway
 
-    # `ask`: so often an operator's wish is asked for.
+    # `control_interval` is the time between polls for a control request (quiet or stop).
     def initialize(parent, ask, settings)
       @parent, @ask, @worker, @heard, @sent_at, @asked_at = parent, ask, {}, +"", 0.0, 0.0
       @transport = Transport.new(Settings.new(**settings, environment: {}), self)
@@ -22,32 +26,34 @@ module Kathikon
     def headers = @worker["headers"]
 
     def run
-      %w[INT TERM HUP].each { |name| trap(name, "IGNORE") } # sent to all of a service; the worker decides
+      %w[INT TERM HUP].each { |name| trap(name, "IGNORE") } # service managers signal every process; the worker decides
       say(ready: true)
-      while Process.ppid == @parent # a fork of the worker may hold the pipe open
+      while Process.ppid == @parent # EOF is not enough, because a fork of the worker may hold the pipe open
         if $stdin.wait_readable((due - Kathikon.now).clamp(0.0, LOOK))
           data = $stdin.read_nonblock(1 << 16, exception: false) or break
           hear(data) unless data == :wait_readable
         end
-        beat if Kathikon.now >= due && !Keeper.state(@parent).match?(/\A[Tt]/) # by SIGSTOP or a debugger: others shall have its jobs
+        beat if Kathikon.now >= due && !Keeper.state(@parent).match?(/\A[Tt]/) # let a suspended worker's leases expire
       end
       speak_for_the_dead
     end
 
-    # What the system says of a process, from its state on.
+    # Returns the fields of /proc/PID/stat starting with the process state, or "" if they are
+    # unavailable.
     def self.state(process)
       File.read("/proc/#{process}/stat").rpartition(") ").last
     rescue SystemCallError
       ""
     end
 
-    # Kills what this process has started, and itself: its group, then those who have a group of their own in its session.
+    # Kills a session leader and its descendants: first the leader's process group, then all other
+    # processes in the session.
     def self.end_session(leader)
       others = Dir.glob("[0-9]*", base: "/proc").select { |process| state(process).split[3] == leader.to_s }
       [-leader, *others.map(&:to_i)].each do |process|
         Process.kill(:KILL, process)
       rescue SystemCallError
-        nil # it is over
+        nil # already exited
       end
     end
 
@@ -66,7 +72,7 @@ module Kathikon
       @unheard = Kathikon.now
       $stdout.write(JSON.generate(words), "\n")
     rescue Errno::EPIPE
-      nil # the loop finds out
+      nil # the main loop detects that the worker has exited
     end
 
     def due = @worker["session"] ? @sent_at + [@worker["every"], @ask].min : Float::INFINITY
@@ -86,7 +92,7 @@ module Kathikon
     rescue NotFound, Conflict
       say(over: @worker["session"])
     rescue StandardError => e
-      @sent_at = Kathikon.now - [0, @worker["every"] - 1].max # again in a second
+      @sent_at = Kathikon.now - [0, @worker["every"] - 1].max # retry in one second
       say(trouble: e.message)
     end
 
@@ -119,10 +125,12 @@ module Kathikon
     end
   end
 
-  # The worker's side of it: starts the process, and again if it dies.
+  # The worker's handle on the watchdog process. It starts the process, and restarts the process if
+  # it dies.
   class Beside
-    ASK = 20.0 # so often an operator's wish is asked for
-    # Its command line names nothing that `pkill -f` looks for.
+    ASK = 20.0 # seconds between polls for a control request
+    # The command line omits the application's name, so that `pkill -f` aimed at the worker does not
+    # match the watchdog.
     START = "Process.setsid; $stdout.sync = true; require 'json'; file, given = JSON.parse($stdin.gets, symbolize_names: true); " \
             "require file; Kathikon::Keeper.new(*given).run"
 
@@ -142,7 +150,8 @@ module Kathikon
       listen
     end
 
-    # Nobody waits for it: of several words that it has not read yet the newest counts.
+    # Sends the worker's state without blocking. If the pipe is full, only the newest unsent state
+    # is kept.
     def tell(words)
       @next = "#{JSON.generate(words)}\n"
       while @to
@@ -152,17 +161,19 @@ module Kathikon
         @out = @out.byteslice(written..)
       end
     rescue SystemCallError, IOError
-      nil # listen finds out
+      nil # `listen` detects a dead watchdog
     end
 
-    # Else it says the last word by itself. Until it is waited for, its number stays its own.
+    # Closes the pipes and kills the watchdog. With `at_once: false`, the watchdog stays alive to
+    # close the session itself. The kill is safe because a process id is not reused until the
+    # process is reaped.
     def close(at_once: true)
       return unless @process
       Process.kill(:KILL, @process) if at_once
-      [@to, @from].compact.each(&:close) # another thread may be about to start it
+      [@to, @from].compact.each(&:close) # another thread may be starting the watchdog
       at_once ? Process.wait(@process) : Process.detach(@process)
     rescue Errno::ESRCH, Errno::ECHILD
-      nil # the program waits for all of its processes
+      nil # the application has already reaped the process
     ensure
       @to = @from = @process = nil
     end

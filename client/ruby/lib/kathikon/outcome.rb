@@ -4,7 +4,8 @@ require_relative "errors"
 require_relative "transport"
 
 module Kathikon
-  # Something else than an exception of its handler has said how a job ended. `meant`: nothing is wrong.
+  # Carries an ending that did not come from a handler's exception in this process. `meant` is true
+  # if the ending was intentional, so `on_error` is not called.
   class Failed < StandardError
     attr_reader :ending, :meant
 
@@ -14,18 +15,20 @@ module Kathikon
     end
   end
 
-  # What becomes of a job, by how its handler ended: a verb of the API and its words. Nil: there is nothing to say, since the job is not
-  # ours any more.
+  # Converts a handler's result or exception into an ending: the [API verb, body fields] pair that
+  # reports the attempt's outcome. A nil ending means that the worker has lost the job and has
+  # nothing to report.
   module Ends
-    REASON_BYTES = 4096 # the cluster keeps no more
-    RESULT_BYTES = 65_536 # and takes no more
-    MEANT = [Retry, Snooze, Discard, Unknown, Stopped].freeze # a handler says by these what it wants, and nothing is wrong
+    REASON_BYTES = 4096 # longest failure reason that the cluster stores
+    RESULT_BYTES = 65_536 # largest result that the cluster accepts
+    MEANT = [Retry, Snooze, Discard, Unknown, Stopped].freeze # control flow, not errors
 
     module_function
 
     def failed(reason, **words) = ["fail", { reason: cut(reason), **words }]
 
-    # What cannot be stored fails for good: it would be the same again.
+    # Returns the ending for a handler's result. A result that cannot be stored fails the job
+    # permanently, because a retry would fail in the same way.
     def of_result(value)
       return ["complete", {}] if value.nil?
       size = Kathikon.to_json(value).bytesize
@@ -54,17 +57,19 @@ module Kathikon
       { "cancelled" => failed("cancelled", confirm_cancel: true), "time limit" => failed("time limit"), "shutdown" => ["release", {}] }[reason]
     end
 
-    # `KeyError: text`, by which failures are grouped, then where it was, the innermost place first.
+    # Returns the failure reason for an exception. The first line, such as `KeyError: message`, is
+    # used to group failures. The backtrace follows, innermost frame first.
     def reason_of(error)
       text = begin
         cut(error.message)
-      rescue StandardError => e # error_highlight of Ruby 3.1 may fail for a NoMethodError
+      rescue StandardError => e # error_highlight in Ruby 3.1 can raise for a NoMethodError
         "without a text, since that has failed: #{e.class}"
       end
       ["#{error.class}: #{text}", *error.backtrace&.reject { |place| place.start_with?(__dir__) }].join("\n  ")
     end
 
-    # Whole letters in at most so many bytes of UTF-8. What is no letter, as in names of files with another encoding, becomes `?`.
+    # Returns `text` as valid UTF-8, cut at a character boundary to fit the byte limit. Invalid
+    # bytes, such as those in file names with another encoding, become `?`.
     def cut(text, most = REASON_BYTES)
       text = text.to_s
       text = text.encoding == Encoding::BINARY ? text.dup.force_encoding("UTF-8") : text.encode("UTF-8", undef: :replace, replace: "?")

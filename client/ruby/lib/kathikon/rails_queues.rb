@@ -3,7 +3,8 @@
 module Kathikon
   # Finds the queues that an eager-loaded Rails application enqueues to. Rails computes each name, with its prefix and delimiter.
   module RailsQueues
-    # Eager loading can miss these: Active Record loads its job on first use, and the classic autoloader leaves out engines.
+    # Eager loading can miss these jobs, because Active Record loads its job on first use and the
+    # classic autoloader skips engines.
     FRAMEWORK_JOBS = %w[ActiveRecord::DestroyAssociationAsyncJob ActiveStorage::AnalyzeJob ActiveStorage::MirrorJob ActiveStorage::PurgeJob
                         ActionMailbox::IncinerationJob ActionMailbox::RoutingJob].freeze
 
@@ -23,7 +24,8 @@ module Kathikon
 
       def delivers_mail?(job, mailers) = mailers.any? { |mailer| mailer.delivery_job <= job }
 
-      # A block that reads the arguments would compute a wrong name from missing ones.
+      # Returns the queue of a job class, or nil if it is unknown. Reading the arguments raises,
+      # because a `queue_as` block would compute the wrong name without real arguments.
       def of_job(job_class)
         job = job_class.new
         job.define_singleton_method(:arguments) { raise "it depends on the job's arguments" }
@@ -32,7 +34,8 @@ module Kathikon
         unknown(job_class, e)
       end
 
-      # The first argument of a delivery job is the name of its mailer, which can have its own deliver_later_queue_name.
+      # Returns the queue of a mailer, or nil if it is unknown. The delivery job takes the mailer's
+      # name as its first argument, because each mailer can set deliver_later_queue_name.
       def of_mailer(mailer)
         mailer.delivery_job.new(mailer.name).queue_name.to_s
       rescue StandardError, NotImplementedError => e

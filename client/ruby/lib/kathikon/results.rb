@@ -3,26 +3,29 @@
 require_relative "errors"
 
 module Kathikon
-  # What became of a job. `result` is what its handler returned; `error` is the text of its last error, unless it was completed.
+  # The outcome of one job. `result` is the handler's return value. `error` is the last failure
+  # reason, or nil if the job completed.
   Outcome = Struct.new(:id, :worker, :state, :result, :error)
 
-  # `args`, `result` or `meta` of an answer: JSON, a text, bytes, or nil.
+  # Returns a job's `args`, `result` or `meta` from a response, as parsed JSON, a text String, a
+  # binary String or nil.
   def self.payload(job, name)
     job.fetch(name) { job["#{name}_text"] || job["#{name}_base64"]&.unpack1("m") }
   end
 
-  # What became of some jobs: `each` gives an Outcome for each, and asks for the next page when it gets there.
+  # An Enumerable of Outcome objects that fetches further pages on demand.
   #
-  # counts: of the batch, if they are of one: its "state", "succeeded" or "failed", and how many jobs were "completed", "cancelled" and
-  # "discarded". gone: how many jobs are missing; known for sure once the last one has come.
+  # If the jobs belong to a batch, `counts` is a Hash with the batch's "state" and its "completed",
+  # "cancelled" and "discarded" counts. `gone` is the number of missing jobs, which is final only
+  # after the last page.
   class Results
     include Enumerable
 
-    PAGE = 1000 # jobs; a node ends a page before, if their results are large
+    PAGE = 1000 # jobs per page; a node returns fewer if the results are large
 
     attr_reader :counts, :gone
 
-    # The block gives the page at a cursor, nil for the first.
+    # The block returns the page for a cursor. The first page has a nil cursor.
     def initialize(partial, &pages)
       @partial, @pages, @first = partial, pages, pages.call(nil)
       @counts, @gone = @first.values_at("batch", "gone")
@@ -32,7 +35,7 @@ module Kathikon
       return enum_for(:each) unless block
       page = @first
       loop do
-        check(page) if page.equal?(@first) || page["cursor"].nil? # in between it also counts what was removed after it had been given
+        check(page) if page.equal?(@first) || page["cursor"].nil? # middle pages also count jobs removed after they were read
         page["jobs"].each { |job| block.call(outcome(job)) }
         page["cursor"] ? page = @pages.call(page["cursor"]) : (return self)
       end

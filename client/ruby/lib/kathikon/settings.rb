@@ -5,14 +5,14 @@ require_relative "errors"
 require_relative "http"
 
 module Kathikon
-  # Where the nodes are and how they are reached: from arguments, else from the environment.
+  # Connection settings, read from arguments and then from the environment.
   class Settings
     CLIENT_PORT = 7600
-    ABOVE_CLIENT_PORT = 80 # HTTP, unless it was set
-    TIMEOUT = 10.0 # longer than a fail-over, shorter than the time after which web servers give up
+    ABOVE_CLIENT_PORT = 80 # default offset of a node's HTTP port from its client port
+    TIMEOUT = 10.0 # seconds; outlasts a failover, but not a web server's request timeout
     UNITS = { "ms" => 0.001, "s" => 1.0, "sec" => 1.0, "m" => 60.0, "min" => 60.0, "h" => 3600.0, "d" => 86_400.0, "w" => 604_800.0 }.freeze
 
-    # `named`: the program has named the nodes, and not its environment.
+    # `named` is true if the URL came from an argument instead of the environment.
     attr_reader :nodes, :timeout, :tls, :secret, :named
 
     def initialize(url: nil, timeout: nil, token: nil, token_file: nil, tls_ca: nil, tls_cert: nil, tls_key: nil, environment: ENV)
@@ -29,14 +29,14 @@ module Kathikon
       raise Invalid.new("this file for TLS cannot be read: #{unread}", field: "tls") if unread
     end
 
-    # A duration in seconds: a number, or one of ActiveSupport's.
+    # Validates a number or an ActiveSupport::Duration and returns it as seconds.
     def self.seconds(value, name)
       raise TypeError, "#{name}: seconds are wanted, not #{value.inspect}" unless value.is_a?(Numeric)
       return value.to_f if value.to_f.between?(0, 315_360_000)
       raise ArgumentError, "#{name}: 0 seconds to 10 years, not #{value.inspect}"
     end
 
-    # The same, as the API wants it; what is not zero stays more than that.
+    # Converts seconds to whole milliseconds for the API. A positive duration never rounds to zero.
     def self.milliseconds(value, name)
       exact = seconds(value, name) * 1000
       [exact.round, exact.positive? ? 1 : 0].max
@@ -51,7 +51,8 @@ module Kathikon
       raise Invalid.new("KATHIKON_TIMEOUT: a number with ms, s, m, h or d, such as 30s, not #{text.inspect}", field: "timeout")
     end
 
-    # `http://a:7680,http://b:7680`. What has no scheme is plain HTTP, at `port` if it has none either.
+    # Parses a list such as `http://a:7680,http://b:7680`. An address without a scheme uses plain
+    # HTTP and defaults to `port`.
     def nodes_of(text, port)
       nodes = Secret.plain(text).split(/[\s,;]+/).reject(&:empty?).map { |part| node_of(part, port) }
       nodes.empty? ? raise(Invalid.new("the url names no node", field: "url")) : nodes
@@ -63,11 +64,11 @@ module Kathikon
       good = url.is_a?(URI::HTTP) && !url.hostname.to_s.empty? && ["", "/"].include?(url.path) && !url.query && !url.userinfo
       raise URI::InvalidURIError unless good
       Node.new(url.hostname, bare && !part.match?(%r{:\d+/?\z}) ? port : url.port, url.scheme == "https")
-    rescue URI::InvalidURIError # its words would show a password
+    rescue URI::InvalidURIError # the original message could reveal a password
       raise Invalid.new("#{part.rpartition("@").last.inspect} is no address of a node, such as http://queue1:7680", field: "url")
     end
 
-    # The HTTP addresses of the nodes in KATHIKON_NODES, which names their client ports.
+    # Returns the HTTP addresses for KATHIKON_NODES, which lists client ports.
     def native(text)
       nodes = nodes_of(text, CLIENT_PORT).map { |node| Node.new(node.host, node.port + ABOVE_CLIENT_PORT, !@tls[:authority].nil?) }
       return nodes if nodes.all? { |node| node.port <= 65_535 }
@@ -75,13 +76,14 @@ module Kathikon
     end
   end
 
-  # Who a client says it is: a user's token, in a header of each request, and nowhere else. Its file is read for each request: it may
-  # be replaced while the program runs.
+  # The client's access token, which is sent only in the Authorization header. A token file is read
+  # on each request, so the token can be rotated while the program runs.
   class Secret
     UNSEEN = "[ \t\r\n\v\f\u00a0\u200b\ufeff]*"
     QUOTED = /\A#{UNSEEN}(?:"([^"]*)"|'([^']*)'|“([^”]*)”|‘([^’]*)’|(.*?))#{UNSEEN}\z/m.freeze
 
-    # What is meant by a setting: without quotes and what nobody sees around it, as nodes read them.
+    # Returns a setting without surrounding quotes and invisible characters, as nodes parse their
+    # settings.
     def self.plain(text)
       text = text.to_s.dup.force_encoding(Encoding::UTF_8).scrub("?")
       found = QUOTED.match(text).captures.compact.first
@@ -89,37 +91,39 @@ module Kathikon
     end
 
     def initialize(token, file, environment)
-      # Digits are the number of a lease, which `kathikon work` gives to its commands under the same name. Its own user's token is then
-      # in KATHIKON_USER_TOKEN, which is read last: what a command sets by itself counts.
+      # A numeric KATHIKON_TOKEN is a lease token, which `kathikon work` sets for the commands that
+      # it runs. The CLI then passes its access token in KATHIKON_USER_TOKEN. That variable is read
+      # last so that a command can override it.
       environment = environment.reject { |name, text| name == "KATHIKON_TOKEN" && text.match?(/\A\d+\z/) }
       given = { "token" => token, "file" => file, **environment.slice("KATHIKON_TOKEN", "KATHIKON_TOKEN_FILE", "KATHIKON_USER_TOKEN") }
       @where, @token = given.find { |_, text| text }
       @where = @file = @token if @where&.match?(/file/i)
-      headers # so that whoever gives it hears what is wrong
+      headers # report an invalid token now, not on first use
     end
 
-    # The same for what runs for long: while the file has no token, the last one counts.
+    # Returns a copy for long-running use, which falls back to the last valid token while the file
+    # holds none.
     def kept = dup.tap { |same| same.instance_variable_set(:@keep, true) }
 
     def headers
       return {} unless @token
-      token = Secret.plain(Secret.plain(@file ? read : @token).sub(/\A(export\s+)?[A-Z_]+=/, "")) # a line for systemd or a shell
-      # Whatever else is there, perhaps by mistake, is no node's business.
+      token = Secret.plain(Secret.plain(@file ? read : @token).sub(/\A(export\s+)?[A-Z_]+=/, "")) # accept NAME=token lines
+      # Never send other content to a node, because it may be an unrelated secret.
       raise Invalid.new("#{@where} holds no token of Kathikon", field: "token") unless token.match?(/\Akth[!-~]{1,509}\z/)
       @good = { "Authorization" => "Bearer #{token}" }
     rescue Invalid
       (@keep && @good) || raise
     end
 
-    # Nobody finds a token in a log.
+    # Hides the token, so that it cannot end up in a log.
     def inspect = "#<#{self.class}>"
 
     private
 
     def read
-      # An error about the file would show it.
+      # If the path is really a token, the errors below would reveal it.
       raise Invalid.new("the name of a file is wanted here, and not the token itself", field: "token_file") if @file.match?(/\Akthn?_/)
-      raise Invalid.new("#{@file} is no regular file", field: "token_file") unless File.file?(@file) # a pipe could be read once
+      raise Invalid.new("#{@file} is no regular file", field: "token_file") unless File.file?(@file) # a pipe could be read only once
       File.read(@file, mode: "rb:BOM|UTF-8")
     rescue SystemCallError => e
       raise Invalid.new("#{@file} cannot be read: #{e.message}", field: "token_file")

@@ -1,12 +1,14 @@
 # frozen_string_literal: true
 
 module Kathikon
-  # Traps the shutdown signals for one process, without passing that on to its forks.
+  # Traps the shutdown signals in one process without affecting its forks.
   module Signals
-    # Calls the block with the name of each SIGTERM, SIGINT and SIGHUP that this process receives. Returns the previous handlers by name.
+    # Calls the block with the name of each SIGTERM, SIGINT and SIGHUP that this process receives.
+    # Returns the previous handlers by name.
     #
-    # A fork inherits the traps, and would survive the SIGTERM with which a task stops it. So in a fork a trap restores the previous handler
-    # and sends the signal again. Unlike a reset after the fork, this also covers a signal that arrives first.
+    # A fork inherits the traps, so it would survive a SIGTERM from the task that started it. In a
+    # fork, the trap therefore restores the previous handler and sends the signal again. Resetting
+    # the traps after the fork would miss a signal that arrives before the reset.
     def self.catch
       owner = Process.pid
       %w[TERM INT HUP].to_h do |name|
@@ -15,7 +17,7 @@ module Kathikon
           trap(name, previous || "DEFAULT")
           Process.kill(name, Process.pid)
         end
-        trap(name, previous) if name == "HUP" && previous == "IGNORE" # nohup
+        trap(name, previous) if name == "HUP" && previous == "IGNORE" # respect nohup
         [name, previous || "DEFAULT"]
       end
     end

@@ -3,7 +3,8 @@
 require_relative "client"
 
 module Kathikon
-  # A class whose `perform` is done by workers. Producers and workers share its name:
+  # Include this module to define a task, which is a kind of job. Workers call `perform` with the
+  # job's arguments. Producers and workers identify the task by its name:
   #
   #     class SendMail
   #       include Kathikon::Task
@@ -12,7 +13,8 @@ module Kathikon
   #       def perform(to:, template: "hello") = "#{template} sent to #{to}"
   #     end
   module Task
-    # How a worker of ours runs a task; no other has to know. `owner` is the name of its class, which may be loaded again meanwhile.
+    # The options for running a task, which are local to this worker. `owner` is the class name
+    # instead of the class, because the class may be reloaded.
     Manner = Struct.new(:owner, :queue, :time_limit, :discard_on, :process, :backoff, keyword_init: true) do
       def do(attempt) = Object.const_get(owner).handle(attempt.args)
     end
@@ -20,40 +22,51 @@ module Kathikon
     @names = {}
 
     class << self
-      attr_reader :names # of all tasks, with their manners
-      attr_accessor :others # finds the manner of a job that is no task's
+      attr_reader :names # maps each task name to its HandlerOptions
+      attr_accessor :others # fallback lookup for other jobs, such as those of Active Job
 
       def included(owner) = owner.extend(Definition)
       def find(attempt) = names[attempt.worker] || others&.call(attempt)
     end
 
-    # What such a class can do.
+    # The class methods of a task.
     module Definition
       attr_reader :task_name, :defaults
 
-      # time_limit: after so many seconds a job fails. discard_on: exceptions after which a job is not tried again. process: each job has a
-      # process of its own, which is killed if the job should stop, with all that it has started. backoff: how long a job waits after its
-      # attempts, `[10, 60, 600]`, of which the last one counts for all further ones, or a lambda that gets the number of the attempt. All
-      # others are the options of NewJob, for all jobs of the task.
+      # Registers this class under `task_name`. Raises ArgumentError if the name is taken or an
+      # option is unknown.
+      #
+      # - `time_limit`: fails an attempt after this many seconds. By default there is no limit.
+      # - `discard_on`: exception classes that fail the job permanently.
+      # - `process`: if true, runs each job in a forked process. That process and its descendants
+      #   are killed when the job should stop.
+      # - `backoff`: the seconds to wait before each retry. Pass an Array such as `[10, 60, 600]`,
+      #   whose last value repeats, or a lambda that takes the attempt number. The default is the
+      #   queue's backoff.
+      #
+      # All other options are those of NewJob, and become defaults for the task's jobs.
       def task(task_name, time_limit: nil, discard_on: [], process: false, backoff: nil, **defaults)
         known = Task.names[task_name]&.owner || name
         raise ArgumentError, "task #{task_name}: #{known || "a class without a name"} has it already" unless name && known == name
-        NewJob.new(task_name, {}, **defaults) # so that who writes it hears what is wrong
+        NewJob.new(task_name, {}, **defaults) # reject unknown options when the task is defined
         @task_name, @defaults = task_name, defaults
         Task.names[task_name] = Manner.new(owner: name, queue: defaults.fetch(:queue, "default"), time_limit: time_limit,
                                            discard_on: Array(discard_on), process: process, backoff: backoff)
       end
 
-      # The same task with other options: `SendMail.set(delay: 3600).enqueue(to: "you@example.org")`.
+      # Returns a copy of the task with different job options: `SendMail.set(delay:
+      # 3600).enqueue(to: "you@example.org")`.
       def set(**options) = dup.tap { |same| same.instance_variable_set(:@defaults, { **@defaults, **options }) }
 
-      # Makes a job with its id, and does not send it yet.
+      # Returns a NewJob with its id assigned, without sending it.
       def job(**args) = NewJob.new(task_name, args, **defaults)
 
-      # Stores a job, by the client that the environment describes. When this returns, the job is on the disks of most nodes.
+      # Enqueues a job through `Kathikon.client`. Returns a Job once a majority of nodes have
+      # written it to disk.
       def enqueue(**args) = Kathikon.client.enqueue(job(**args))
 
-      # Does a job here and now. It has no arguments if `kathikon enqueue report` has made it.
+      # Calls `perform` with a job's arguments and returns the result. The arguments may be empty,
+      # as after `kathikon enqueue report`.
       def handle(args)
         args = {} if [nil, ""].include?(args)
         raise Discard, "its arguments are no JSON object with the names of parameters" unless args.is_a?(Hash)

@@ -4,17 +4,18 @@ require "tmpdir"
 require_relative "../kathikon"
 
 module Kathikon
-  # For the tests of your program: a list of the jobs that it enqueues, and a real node.
+  # Test helpers that record enqueued jobs or start a real node.
   module Testing
-    # The jobs in the order in which they were enqueued. Their arguments went through JSON, as a worker would get them. `calls` has what else
-    # the program asked for, such as batches, schedules and cancels: a method, a path and a body each.
+    # The recorded jobs, in the order in which they were enqueued. Their arguments have been
+    # converted to JSON and back, as a worker would receive them. `calls` lists all other requests,
+    # such as batches, schedules and cancellations, as [method, path, body].
     class Recorded < Array
       def calls = @calls ||= []
 
-      # Runs the jobs, and further ones that they enqueue.
+      # Runs the recorded jobs, including jobs that their handlers enqueue.
       def run = each { |job| job.run { Task.find(job).do(job) } }
 
-      # What a client gets in place of a cluster's answer.
+      # Records a request and returns a fake response.
       def call(method, path, body)
         raise "#{method} #{path} needs an answer; Kathikon::Testing.node starts a cluster" if method == "GET" || path == "/v1/jobs/claim"
         return { "new" => body.each_line { |line| take(JSON.parse(line)) }.lines.size, "exists" => 0, "errors" => [] } if body.is_a?(String)
@@ -32,23 +33,29 @@ module Kathikon
 
     module_function
 
-    # In this block no client of the program reaches a cluster. The jobs go into the list that the block gets, and other calls into its `calls`.
-    # What needs a real answer, such as a job's result, raises an exception.
+    # Yields a Recorded list that collects the requests of all clients while the block runs. No
+    # request reaches a cluster. Calls that need a real response, such as reading a job's result,
+    # raise an exception.
     def recorded
       yield Transport.recorder = Recorded.new
     ensure
       Transport.recorder = nil
     end
 
-    # Starts a cluster of one node, and gives its URL. Inside the block it serves all clients that were given no url. At the end the node and
-    # its folder are removed, also if this program is killed. `program`: the path of kathikond; else $KATHIKOND, or the one in the PATH.
+    # Starts a single-node cluster and yields its URL. Inside the block, every client without an
+    # explicit `url` uses this node. The node and its directory are removed afterward, even if this
+    # process is killed.
+    #
+    # - `program`: the path of kathikond. The default is $KATHIKOND, or kathikond from the PATH.
+    # - `settings`: extra lines for the node's configuration file.
+    # - `timeout`: the seconds to wait for the node to become ready.
     def node(program: ENV.fetch("KATHIKOND", "kathikond"), settings: "", timeout: 30)
       folder = Dir.mktmpdir("kathikon-node-")
       File.write("#{folder}/conf", "election_timeout = 100\n#{settings}\n")
       environment = { **ENV.keys.grep(/\AKATHIKON_/).to_h { |name| [name, nil] }, "PATH" => "#{ENV["PATH"]}:/usr/local/sbin:/usr/sbin" }
       process = Process.detach(spawn(environment, program, "--config", "#{folder}/conf", "--data", "#{folder}/data", "--listen_client",
                                      "127.0.0.1:0", "--listen_http", "127.0.0.1:0", in: File::NULL, err: "#{folder}/log"))
-      # Ends the node when this process does, however that was: then its input ends.
+      # This shell kills the node when its stdin closes, which happens however this process exits.
       end_it = 'cat >/dev/null; kill -KILL "$0" 2>/dev/null; rm -rf -- "$1"'
       guard = IO.popen(["/bin/sh", "-c", end_it, process.pid.to_s, folder, { pgroup: true }], "w")
       before, ENV["KATHIKON_URL"] = ENV["KATHIKON_URL"], url = "http://127.0.0.1:#{port(process, "#{folder}/log", Kathikon.now + timeout)}"

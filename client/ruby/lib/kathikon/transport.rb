@@ -3,7 +3,8 @@
 require_relative "settings"
 
 module Kathikon
-  # JSON without blanks, as other languages write it. TypeError for what is no JSON: it shall not become a text in silence.
+  # Returns compact JSON. Raises TypeError for a value that JSON cannot represent, instead of
+  # silently converting it to a string.
   def self.to_json(value)
     JSON.generate(check_json(value))
   rescue JSON::JSONError => e
@@ -23,29 +24,32 @@ module Kathikon
   end
   private_class_method :check_json
 
-  # One request, sent until it is answered: which node is asked, and what is sent again. Every request may be sent again, since the
-  # cluster knows it again: what is made by its id, a claim by its number, the end of an attempt by its token.
+  # Retries and failover: sends a request to one node after another until a node responds. Every
+  # request is idempotent. The cluster recognizes a repeated creation by its id, a repeated claim by
+  # its sequence number, and a repeated outcome by its lease token. All durations are in seconds.
   class Transport
-    FOR_THE_WAY = 0.5 # so much earlier than we the node gives up, and can still say that nothing was done
-    SILENCE = 4.0 # so long a node may be silent before another one is asked; doubles when all were asked
-    LONGEST = 600.0 # so long a node takes at most, whatever it is told
-    PAUSE, PAUSE_MAX = 0.05, 1.0 # before the second try; doubles
+    FOR_THE_WAY = 0.5 # the node times out this much earlier, so it can still report that nothing changed
+    SILENCE = 4.0 # wait before trying another node; doubles after each round
+    LONGEST = 600.0 # the longest timeout that a node accepts
+    PAUSE, PAUSE_MAX = 0.05, 1.0 # delay before a retry; doubles up to the maximum
 
     class << self
-      # For tests: who answers in place of all clusters; and the settings of clients that name no node.
+      # Test hooks. `recorder` handles all requests instead of a cluster. `override` holds the
+      # settings for clients without an explicit URL.
       attr_accessor :recorder, :instead
     end
 
     def initialize(settings, secret = settings.secret)
       @settings, @secret, @connections = settings, secret, Connections.new(settings.tls)
-      @first = rand(settings.nodes.size) # stays while that works
+      @first = rand(settings.nodes.size) # changes only when that node fails
     end
 
     def settings = (@settings.named ? nil : Transport.instead) || @settings
     def close = @connections.close
 
-    # What the cluster answers. `body`: anything that is JSON, or a String of lines as they are. `wait`: the node may hold the request for
-    # so long until there is something to tell; `timeout` is for all else.
+    # Sends a request and returns the parsed response. `body` is a JSON-compatible value or a String
+    # of NDJSON. `wait` is how long the node may hold a long poll, and `timeout` is the time allowed
+    # in addition.
     def call(method, path, body = nil, query: {}, headers: {}, timeout: settings.timeout, wait: 0.0)
       return Transport.recorder.call(method, path, body) if Transport.recorder
       nodes, failed, maybe_done, heard, wait_until = settings.nodes, 0, false, nil, Kathikon.now + wait
@@ -65,7 +69,7 @@ module Kathikon
           trouble = "#{node}: #{e.message}"
           maybe_done ||= e.is_a?(Unanswered)
         end
-        heard = trouble if heard.nil? || Kathikon.now - began < held + patience # silence says less than an earlier error
+        heard = trouble if heard.nil? || Kathikon.now - began < held + patience # an earlier error is more useful than a timeout
         failed += 1
         pause = pause(failed, wish)
         next sleep(pause) if Kathikon.now + pause < wait_until + timeout
@@ -75,19 +79,22 @@ module Kathikon
 
     private
 
-    # So long a node may be silent. It may hang: if there is another one, that is asked soon.
+    # Returns the timeout for one try. A node may hang, so this leaves time for other nodes if there
+    # are any.
     def patience(left, failed)
       nodes, left = settings.nodes.size, [left, 0.001].max
       nodes == 1 ? [left, LONGEST].min : [left / 2, SILENCE * (2.0**(failed / nodes))].min
     end
 
-    # Before the next try. A node's wish counts when all were asked.
+    # Returns the delay before the next try. Retry-After applies only after every node has been
+    # tried.
     def pause(failed, wish)
       pause = [PAUSE * (2**[failed - 1, 10].min), PAUSE_MAX].min * (0.5 + (rand / 2))
       (failed % settings.nodes.size).zero? ? [pause, [wish, PAUSE_MAX].min].max : pause
     end
 
-    # `held`: so long the node may hold the request.
+    # Sends the request to one node and returns its Response. `held` is the remaining long-poll
+    # time.
     def ask(node, method, path, body, query, headers, held, patience)
       query = { **query, timeout_ms: ([patience - FOR_THE_WAY, patience / 2].max * 1000).round }
       if held.positive?

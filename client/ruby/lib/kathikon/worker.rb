@@ -7,12 +7,18 @@ require_relative "forks"
 require_relative "signals"
 
 module Kathikon
-  # Runs the jobs of all tasks that this program defines.
+  # Claims and runs jobs for all tasks that this program defines. Options:
   #
-  # queues: where the jobs come from; without it, the queues that the tasks name. `["mail=5", "default=1"]` takes five jobs of mail for each one
-  # of default. concurrency: how many jobs run at once. grace: how many seconds running jobs have to end when the worker stops. around, on_error:
-  # see the README; on_error does not hear of Retry, Snooze and Discard. optional_queues: further queue names, after `queues`; the worker skips
-  # those that its user may not claim from.
+  # - `queues`: the queues to claim from. The default is the tasks' queues. With weights such as
+  #   `["mail=5", "default=1"]`, the worker takes five mail jobs for each default job.
+  # - `optional_queues`: additional queues, which are skipped if the user may not claim from them.
+  # - `concurrency`: the maximum number of jobs running at once. The default is 4.
+  # - `grace`: the seconds that running jobs have to finish at shutdown. The default is 8.
+  # - `around`: middleware that wraps each job, as `->(job, &work) { work.call }`. An exception in
+  #   the middleware fails the job.
+  # - `on_error`: a callback for errors, as `->(error, job) { ... }`. `job` is nil for an error in
+  #   the worker itself. It is not called for Retry, Snooze or Discard.
+  # - `name`: the name shown to operators. The default is the program's name.
   class Worker
     attr_reader :client, :queues, :optional_queues, :concurrency, :grace, :name
 
@@ -25,13 +31,15 @@ module Kathikon
       raise ArgumentError, "there are no tasks: load the files that define them first" if @queues.empty? && optional_queues.empty?
     end
 
-    # Works until SIGTERM, SIGINT or SIGHUP, as a program of its own. A second SIGTERM or SIGINT ends the worker at once.
+    # Runs the worker as a standalone program, and shuts down gracefully on SIGTERM, SIGINT, SIGHUP
+    # or an operator's stop request. A second SIGTERM or SIGINT skips the grace period. Raises a
+    # Kathikon::Error if the cluster rejects the worker or too many handlers hang.
     def run
-      engine, signals = Engine.new(self, false), Thread::Queue.new # what a signal interrupts may hold any lock
+      engine, signals = Engine.new(self, false), Thread::Queue.new # a trap handler must not take locks
       before = Signals.catch { |name| signals << name }
       listener = Thread.new do
         engine.stop if signals.pop
-        engine.stop(at_once: signals.pop != "HUP") while true # a terminal that is closed says so more than once
+        engine.stop(at_once: signals.pop != "HUP") while true # closing a terminal can send SIGHUP more than once
       end
       engine.run
       raise engine.error if engine.error
@@ -40,7 +48,9 @@ module Kathikon
       before&.each { |name, old| trap(name, old) }
     end
 
-    # Works in threads of this program, and leaves signals alone: until the block has ended, or until `stop`.
+    # Starts the worker in background threads without trapping signals. With a block, stops the
+    # worker when the block ends. Without a block, returns the worker, which runs until you call
+    # `stop`.
     def start
       @engine = Engine.new(self, true)
       @thread = Thread.new(@engine, &:run)
@@ -52,34 +62,36 @@ module Kathikon
       end
     end
 
-    # Ends what `start` began: the worker takes no more jobs, and running ones have the grace time.
+    # Gracefully shuts down a worker started with `start`, and waits for it. Running jobs have the
+    # grace period to finish and are then requeued.
     def stop
       @engine&.stop
       @thread&.join
     end
 
-    # Takes no more jobs; running ones go on.
+    # Stops claiming jobs in a worker started with `start`. Running jobs continue.
     def quiet = @engine&.quiet
 
-    # For the engine, in a thread of the job: does it, and gives what becomes of it. What the handler raised counts also if `around` swallows it.
+    # Runs the handler in the job's thread and returns the ending to report. The handler's exception
+    # fails the job even if `around` rescues it. Internal to the engine.
     def perform(task, attempt, engine)
       ending, raised = Ends.failed("what is around it has not run it"), nil
       begin
-        work = proc do # and no lambda: ActiveRecord gives it a transaction
+        work = proc do # not a lambda, because Active Record passes a transaction argument
           ending = task.process ? in_process(task, attempt, engine) : Ends.of_result(Forks.boundary { task.do(attempt) })
         rescue Exception => e
           raise raised = e
         end
         attempt.run { @around.call(attempt, &work) }
       rescue Exception => e
-        raised ||= e # else of `around`
+        raised ||= e # keep the handler's exception if there is one
       end
       return ending unless raised
       tell(raised, attempt) unless Ends.meant?(raised)
       Ends.of_error(raised, attempt, task.discard_on)
     end
 
-    # For the engine: what people should know.
+    # Calls the `on_error` callback. Internal to the engine.
     def tell(error, attempt)
       @on_error&.call(error, attempt)
     rescue StandardError => e
