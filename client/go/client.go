@@ -26,11 +26,11 @@ import (
 // nodes until a node responds, the context is done or [Config.Timeout] expires, so callers do not
 // normally notice a node failure. A failed request returns an *[Error].
 type Client struct {
-	config Config
-	nodes  []string
-	first  atomic.Int32 // index of the node to use; changes only when that node fails
-	http   http.Client
-	token  atomic.Value // last valid access token, in case the token file is briefly empty
+	config    Config
+	nodes     []string
+	nodeIndex atomic.Int32 // index of the node to use; changes only when that node fails
+	http      http.Client
+	token     atomic.Value // last valid access token, in case the token file is briefly empty
 }
 
 // NewClient returns a client without connecting. Empty fields of config are read from the
@@ -45,7 +45,7 @@ func NewClient(config Config) (*Client, error) {
 		return nil, err
 	}
 	secure, err := config.tls()
-	c.first.Store(int32(time.Now().UnixNano() % int64(len(c.nodes)))) // spread clients over the nodes
+	c.nodeIndex.Store(int32(time.Now().UnixNano() % int64(len(c.nodes)))) // spread clients over the nodes
 	c.http.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
 	c.http.Transport = config.HTTP
 	if config.HTTP == nil { // connect to the nodes directly, ignoring HTTP_PROXY
@@ -76,11 +76,11 @@ func enqueue[R any](ctx context.Context, c *Client, job NewJob) (*Job[R], error)
 	made := &Job[R]{client: c}
 	job = job.withID()
 	err := c.Request(ctx, http.MethodPost, "/v1/jobs", job, made)
-	var why *Error
-	if errors.As(err, &why) && why.Type == "duplicate" {
-		made.ID, made.Outcome, err = why.Holder, why.Type, nil
-	} else if why != nil {
-		why.Job = job
+	var apiErr *Error
+	if errors.As(err, &apiErr) && apiErr.Type == "duplicate" {
+		made.ID, made.Outcome, err = apiErr.Holder, apiErr.Type, nil
+	} else if apiErr != nil {
+		apiErr.Job = job
 	}
 	return made, err
 }
@@ -110,21 +110,21 @@ func (c *Client) EnqueueMany(ctx context.Context, jobs []NewJob) (Made, error) {
 			}
 			lines.Write(append(line, '\n'))
 		}
-		var answer struct {
+		var response struct {
 			New, Exists int
 			Errors      []problem
 		}
-		if err := c.Request(ctx, http.MethodPost, "/v1/jobs", lines.Bytes(), &answer); err != nil {
+		if err := c.Request(ctx, http.MethodPost, "/v1/jobs", lines.Bytes(), &response); err != nil {
 			return made, err
 		}
-		made.New, made.Exists = made.New+answer.New, made.Exists+answer.Exists
-		for _, one := range answer.Errors {
-			job, why := jobs[one.Line-1], one.error()
-			if why.Type != "duplicate" {
-				why.Detail = fmt.Sprintf("job %s (%s): %s", job.ID, job.Task, why.Detail)
-				return made, why
+		made.New, made.Exists = made.New+response.New, made.Exists+response.Exists
+		for _, one := range response.Errors {
+			job, apiErr := jobs[one.Line-1], one.error()
+			if apiErr.Type != "duplicate" {
+				apiErr.Detail = fmt.Sprintf("job %s (%s): %s", job.ID, job.Task, apiErr.Detail)
+				return made, apiErr
 			}
-			made.Duplicates[job.ID] = why.Holder
+			made.Duplicates[job.ID] = apiErr.Holder
 		}
 		jobs = jobs[count:]
 	}
@@ -143,13 +143,13 @@ func (c *Client) Get(ctx context.Context, id string) (*Info, error) {
 // context is done first.
 func (c *Client) Wait(ctx context.Context, id string) (*Info, error) {
 	found := &Info{}
-	return found, c.untilEnded(ctx, jobPath(id, ""), found, &found.State)
+	return found, c.waitUntilFinished(ctx, jobPath(id, ""), found, &found.State)
 }
 
-func (c *Client) untilEnded(ctx context.Context, path string, found any, state *string) error {
+func (c *Client) waitUntilFinished(ctx context.Context, path string, found any, state *string) error {
 	wait := 30 * time.Second // short enough for the idle timeouts of proxies
 	if len(c.nodes) > 1 {
-		wait = silence / 2 // a hung node is detected only after this wait plus nodeTimeout
+		wait = nodeTimeout / 2 // a hung node is detected only after this wait plus nodeTimeout
 	}
 	for {
 		err := c.call(ctx, request{method: http.MethodGet, path: path, wait: wait}, found)
@@ -188,7 +188,7 @@ func (e *JobError) Error() string {
 // Cancel prevents a job from running, or asks its worker to stop it if it is running. It returns
 // [ErrConflict] if the job has already finished.
 func (c *Client) Cancel(ctx context.Context, id string) error {
-	return c.Request(ctx, http.MethodPost, jobPath(id, "/cancel"), words{"request": true}, nil)
+	return c.Request(ctx, http.MethodPost, jobPath(id, "/cancel"), fields{"request": true}, nil)
 }
 
 // Retry makes a discarded or cancelled job available to run again immediately.
@@ -223,8 +223,8 @@ func (c *Client) Schedule(ctx context.Context, name string, schedule Schedule) e
 // Request calls any route of the HTTP API, with the same timeout, retries and errors as the other
 // methods. Every node lists the routes at /openapi.yaml. Request encodes body and decodes response
 // with encoding/json, and either may be nil. Pass a *[]byte as response to get the raw body.
-func (c *Client) Request(ctx context.Context, method, path string, body, answer any) error {
-	return c.call(ctx, request{method: method, path: path, body: body}, answer)
+func (c *Client) Request(ctx context.Context, method, path string, body, response any) error {
+	return c.call(ctx, request{method: method, path: path, body: body}, response)
 }
 
 // Batch is a group of jobs that are tracked together. To add a job, put the batch's ID in
@@ -259,8 +259,8 @@ func (c *Client) Batch(ctx context.Context, batch NewBatch, fill func(*Batch) er
 		return made, err
 	}
 	if err := fill(made); err != nil {
-		if trouble := made.Cancel(detached{ctx}); trouble != nil {
-			err = fmt.Errorf("%w (and batch %s stays open: %v)", err, made.ID, trouble)
+		if cancelErr := made.Cancel(detached{ctx}); cancelErr != nil {
+			err = fmt.Errorf("%w (and batch %s stays open: %v)", err, made.ID, cancelErr)
 		}
 		return made, err
 	}
@@ -285,7 +285,7 @@ func (b *Batch) Cancel(ctx context.Context) error {
 // Wait blocks until the batch is closed and all its jobs have finished, and updates State and the
 // counts. It returns [ErrNotEnded] if the context is done first.
 func (b *Batch) Wait(ctx context.Context) error {
-	return b.client.untilEnded(ctx, b.path(""), b, &b.State)
+	return b.client.waitUntilFinished(ctx, b.path(""), b, &b.State)
 }
 
 // Results calls each for every job in the batch, and stops at the first error. It skips jobs that

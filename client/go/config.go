@@ -14,7 +14,7 @@ import (
 	"time"
 )
 
-const aboveClientPort = 80 // default offset of a node's HTTP port from its client port
+const httpPortOffset = 80 // default offset of a node's HTTP port from its client port
 
 // Config holds the cluster's addresses and the client's credentials. An empty field is read from
 // the environment variable named next to it. Without URL or KATHIKON_URL, the addresses are derived
@@ -34,7 +34,7 @@ func (c Config) withEnvironment() (_ Config, err error) {
 	if c.Timeout <= 0 {
 		text := or(os.Getenv("KATHIKON_TIMEOUT"), "10s") // outlasts a failover, but not a web server's timeout
 		if c.Timeout, err = time.ParseDuration(text); err != nil || c.Timeout <= 0 {
-			return c, wrong("KATHIKON_TIMEOUT", "%q is no time such as 30s or 500ms", text)
+			return c, invalid("KATHIKON_TIMEOUT", "%q is no time such as 30s or 500ms", text)
 		}
 	}
 	c.CA, c.Cert = or(c.CA, os.Getenv("KATHIKON_TLS_CA")), or(c.Cert, os.Getenv("KATHIKON_TLS_CERT"))
@@ -56,8 +56,8 @@ func (c Config) withEnvironment() (_ Config, err error) {
 	return c, err
 }
 
-func wrong(field, format string, about ...any) error {
-	return &Error{Kind: ErrInvalid, Field: field, Detail: fmt.Sprintf(field+": "+format, about...)}
+func invalid(field, format string, args ...any) error {
+	return &Error{Kind: ErrInvalid, Field: field, Detail: fmt.Sprintf(field+": "+format, args...)}
 }
 
 // or returns the first nonzero value.
@@ -76,7 +76,7 @@ func or[T comparable](values ...T) T {
 func (c Config) nodes() (string, error) {
 	name, list, port, above, scheme := "URL", c.URL, 7680, 0, "http://"
 	if list == "" {
-		name, list, port, above = "KATHIKON_NODES", or(os.Getenv("KATHIKON_NODES"), "127.0.0.1"), 7600, aboveClientPort
+		name, list, port, above = "KATHIKON_NODES", or(os.Getenv("KATHIKON_NODES"), "127.0.0.1"), 7600, httpPortOffset
 		if c.CA != "" {
 			scheme = "https://"
 		}
@@ -89,11 +89,11 @@ func (c Config) nodes() (string, error) {
 		}
 		at, err := url.Parse(part)
 		if err != nil || at.Hostname() == "" || !strings.HasPrefix(at.Scheme, "http") || strings.Trim(at.Path, "/") != "" || at.User != nil {
-			return "", wrong(name, "%s is no address of a node, such as queue1:%d", part, port)
+			return "", invalid(name, "%s is no address of a node, such as queue1:%d", part, port)
 		}
 		number, err := strconv.Atoi(or(at.Port(), strconv.Itoa(port)))
 		if err != nil || number+above > 65535 {
-			return "", wrong(name, "%s: no port is %d above this; set KATHIKON_URL", part, above)
+			return "", invalid(name, "%s: no port is %d above this; set KATHIKON_URL", part, above)
 		}
 		if isBare || at.Port() != "" {
 			at.Host = net.JoinHostPort(at.Hostname(), strconv.Itoa(number+above))
@@ -101,7 +101,7 @@ func (c Config) nodes() (string, error) {
 		nodes = append(nodes, at.Scheme+"://"+at.Host)
 	}
 	if len(nodes) == 0 {
-		return "", wrong(name, "it names no node")
+		return "", invalid(name, "it names no node")
 	}
 	return strings.Join(nodes, ","), nil
 }
@@ -114,22 +114,22 @@ func (c Config) tls() (*tls.Config, error) {
 		text, err := os.ReadFile(c.CA)
 		roots := x509.NewCertPool()
 		if err != nil || !roots.AppendCertsFromPEM(text) {
-			return nil, wrong("CA", "%s has no certificate: %v", c.CA, err)
+			return nil, invalid("CA", "%s has no certificate: %v", c.CA, err)
 		}
 		found.InsecureSkipVerify = true // skips the host name; VerifyConnection checks the rest
 		found.VerifyConnection = func(state tls.ConnectionState) error {
-			between := x509.NewCertPool()
+			intermediates := x509.NewCertPool()
 			for _, one := range state.PeerCertificates[1:] {
-				between.AddCert(one)
+				intermediates.AddCert(one)
 			}
-			_, err := state.PeerCertificates[0].Verify(x509.VerifyOptions{Roots: roots, Intermediates: between})
+			_, err := state.PeerCertificates[0].Verify(x509.VerifyOptions{Roots: roots, Intermediates: intermediates})
 			return err // with no KeyUsages, Verify requires a server certificate
 		}
 	}
 	if c.Cert != "" {
 		pair, err := tls.LoadX509KeyPair(c.Cert, c.Key)
 		if err != nil {
-			return nil, wrong("Cert", "%s: %v", c.Cert, err)
+			return nil, invalid("Cert", "%s: %v", c.Cert, err)
 		}
 		found.Certificates = []tls.Certificate{pair}
 	}
@@ -143,7 +143,7 @@ var tokenForm = regexp.MustCompile(`^kth[!-~]{1,509}$`)
 func (c *Client) authorization() ([]string, error) {
 	good, _ := c.token.Load().([]string)
 	text, file := c.config.Token, c.config.TokenFile
-	if about, err := os.Stat(file); text == "" && err == nil && about.Mode().IsRegular() { // a pipe could be read only once
+	if info, err := os.Stat(file); text == "" && err == nil && info.Mode().IsRegular() { // a pipe could be read only once
 		bytes, _ := os.ReadFile(file)
 		text = strings.TrimPrefix(string(bytes), "\ufeff")
 	}
@@ -151,7 +151,7 @@ func (c *Client) authorization() ([]string, error) {
 		good = []string{"Bearer " + text}
 		c.token.Store(good)
 	} else if good == nil && c.config.Token+file != "" { // never send other content, which may be another secret
-		return nil, wrong("Token", "%s holds no token of Kathikon", or(file, "it"))
+		return nil, invalid("Token", "%s holds no token of Kathikon", or(file, "it"))
 	}
 	return good, nil
 }

@@ -11,12 +11,12 @@ import (
 )
 
 const (
-	beatMost     = 20 * time.Second       // longest interval between heartbeats
-	turnPause    = 100 * time.Millisecond // first delay after a failed request; doubles
-	turnPauseMax = 5 * time.Second
-	claimWait    = 1500 * time.Millisecond // long-poll time of a claim, and its response timeout
-	lastWord     = time.Second             // timeout for best-effort requests
-	forEver      = time.Duration(1 << 62)
+	maxHeartbeatInterval = 20 * time.Second       // longest interval between heartbeats
+	minBackoff           = 100 * time.Millisecond // first delay after a failed request; doubles
+	maxBackoff           = 5 * time.Second
+	claimWait            = 1500 * time.Millisecond // long-poll time of a claim, and its response timeout
+	bestEffortTimeout    = time.Second             // timeout for best-effort requests
+	noTimeout            = time.Duration(1 << 62)
 )
 
 // engine is the state of a running worker, including the table of jobs that it holds. Each
@@ -24,48 +24,48 @@ const (
 // the cluster can lose track of a job. mu guards all fields below it.
 type engine struct {
 	*Worker
-	lasts  bool            // keep running even if the cluster rejects the worker
-	works  context.Context // cancelled only at the end of the shutdown
-	over   context.CancelFunc
-	keeper keeper
-	missed int // consecutive claims without a response
+	embedded       bool            // keep running even if the cluster rejects the worker
+	lifetime       context.Context // cancelled only at the end of the shutdown
+	cancelLifetime context.CancelFunc
+	watchdog       watchdog
+	missed         int // consecutive claims without a response
 
-	mu       sync.Mutex
-	changed  *sync.Cond
-	session  string // empty if no session is open
-	number   int    // the cluster's number for the session; changes if it was recreated
-	claim    int    // sequence number of the pending claim
-	asked    int    // number of jobs that the pending claim requests
-	careful  int    // number of upcoming claims that request only one job
-	cutClaim context.CancelFunc
-	held     map[string]*Running  // by lease token
-	busy     int                  // slots in use
-	hung     int                  // handlers still running after their time limit
-	strange  map[string]int       // by lease token: jobs that only the cluster lists, with the claim that may deliver them
-	unread   *verdict             // outcome to report for claimed jobs that could not be decoded
-	since    map[string]time.Time // timestamps by kind of problem or unknown task name
-	beaten   time.Time            // when the last successful heartbeat was sent
-	wished   time.Time            // when the worker last polled for a control request
-	wish     string
-	quiet    bool // claim no more jobs, but let running jobs continue
-	stopping bool
-	hurries  bool // skip the grace period
-	err      error
+	mu              sync.Mutex
+	changed         *sync.Cond
+	session         string // empty if no session is open
+	number          int    // the cluster's number for the session; changes if it was recreated
+	claim           int    // sequence number of the pending claim
+	requested       int    // number of jobs that the pending claim requests
+	singleClaims    int    // number of upcoming claims that request only one job
+	cancelClaim     context.CancelFunc
+	held            map[string]*Running  // by lease token
+	busy            int                  // slots in use
+	hung            int                  // handlers still running after their time limit
+	untracked       map[string]int       // by lease token: jobs that only the cluster lists, with the claim that may deliver them
+	undecodable     *outcome             // outcome to report for claimed jobs that could not be decoded
+	since           map[string]time.Time // timestamps by kind of problem or unknown task name
+	lastHeartbeat   time.Time            // when the last successful heartbeat was sent
+	lastControlPoll time.Time            // when the worker last polled for a control request
+	control         string
+	quiet           bool // claim no more jobs, but let running jobs continue
+	stopping        bool
+	forced          bool // skip the grace period
+	err             error
 }
 
 // watchdogState is what the watchdog process needs to clean up after a crash. Each update sends the
 // full state as one line of JSON.
-type lastWill struct {
-	Config  Config
-	Session string
-	Groups  map[int]bool // process groups started by handlers
-	Bye     bool         // the worker shut down gracefully
+type watchdogState struct {
+	Config   Config
+	Session  string
+	Groups   map[int]bool // process groups started by handlers
+	Graceful bool         // the worker shut down gracefully
 }
 
 func newEngine(ctx context.Context, w *Worker) *engine {
-	e := &engine{Worker: w, cutClaim: func() {}, held: map[string]*Running{}, strange: map[string]int{}}
+	e := &engine{Worker: w, cancelClaim: func() {}, held: map[string]*Running{}, untracked: map[string]int{}}
 	e.since = map[string]time.Time{"refused": time.Unix(0, 0)} // a rejection before the first successful claim is fatal
-	e.works, e.over = context.WithCancel(detached{ctx})
+	e.lifetime, e.cancelLifetime = context.WithCancel(detached{ctx})
 	e.changed = sync.NewCond(&e.mu)
 	return e
 }
@@ -80,11 +80,11 @@ func (e *engine) set(change func()) {
 
 // until waits until the condition holds, the timeout expires or the engine stops. The caller must
 // hold the lock.
-func (e *engine) until(most time.Duration, condition func() bool) {
+func (e *engine) until(limit time.Duration, condition func() bool) {
 	late := false
-	timer := time.AfterFunc(most, func() { e.set(func() { late = true }) })
+	timer := time.AfterFunc(limit, func() { e.set(func() { late = true }) })
 	defer timer.Stop()
-	for !condition() && !late && e.works.Err() == nil {
+	for !condition() && !late && e.lifetime.Err() == nil {
 		e.changed.Wait()
 	}
 }
@@ -97,78 +97,78 @@ func (e *engine) run() error {
 	if len(e.handlers) == 0 {
 		return errors.New("kathikon: the worker has no handlers: call Handle first")
 	}
-	e.keeper.tell(func(will *lastWill) { will.Groups = map[int]bool{} })
+	e.watchdog.update(func(state *watchdogState) { state.Groups = map[int]bool{} })
 	if e.client.config.HTTP == nil { // tests with a fake transport need no watchdog
-		if err := e.keeper.start(e.works, e.client.config); err != nil {
+		if err := e.watchdog.start(e.lifetime, e.client.config); err != nil {
 			e.Log.Warn("kathikon: if this process is killed, its jobs wait until their leases end", "error", err)
 		}
 	}
 	go e.forever(e.claimJobs)
-	go e.forever(e.beat)
+	go e.forever(e.heartbeat)
 	e.mu.Lock()
-	e.until(forEver, func() bool { return e.stopping })
+	e.until(noTimeout, func() bool { return e.stopping })
 	e.quiet = true
-	e.cutClaim()
+	e.cancelClaim()
 	e.Log.Info("kathikon: the worker ends", "jobs", len(e.held))
-	idle := func() bool { return len(e.held) == 0 || e.hurries }
-	tidy := shortest(2*time.Second, e.Grace/2) // time for cancelled handlers to clean up
-	e.until(e.Grace-tidy, idle)
+	idle := func() bool { return len(e.held) == 0 || e.forced }
+	cleanup := shortest(2*time.Second, e.Grace/2) // time for cancelled handlers to clean up
+	e.until(e.Grace-cleanup, idle)
 	for _, one := range e.held {
 		one.stop("shutdown")
 	}
-	e.until(tidy, idle)
-	if e.hurries {
+	e.until(cleanup, idle)
+	if e.forced {
 		e.until(time.Second/2, func() bool { return len(e.held) == 0 })
 	}
 	session, left, err := e.session, len(e.held), e.err
 	e.mu.Unlock()
-	e.set(e.over)
+	e.set(e.cancelLifetime)
 	if session != "" {
-		last := request{method: http.MethodDelete, path: "/v1/sessions/" + session, timeout: lastWord}
-		if trouble := e.client.call(context.Background(), last, nil); trouble != nil {
-			e.Log.Warn("kathikon: the jobs at hand go back when their leases end", "error", trouble)
+		last := request{method: http.MethodDelete, path: "/v1/sessions/" + session, timeout: bestEffortTimeout}
+		if closeErr := e.client.call(context.Background(), last, nil); closeErr != nil {
+			e.Log.Warn("kathikon: the jobs at hand go back when their leases end", "error", closeErr)
 		}
 	}
-	e.keeper.tell(func(will *lastWill) { will.Bye = true })
+	e.watchdog.update(func(state *watchdogState) { state.Graceful = true })
 	e.Log.Info("kathikon: the worker has ended", "released", left)
 	return err
 }
 
 // isTransient reports whether the request got no definite response from a node, and so can be
 // retried.
-func isNoAnswer(err error) bool {
-	var why *Error
-	return !errors.As(err, &why) || why.Kind == nil || errors.Is(err, ErrUnavailable) || errors.Is(err, ErrOutcomeUnknown)
+func isTransient(err error) bool {
+	var apiErr *Error
+	return !errors.As(err, &apiErr) || apiErr.Kind == nil || errors.Is(err, ErrUnavailable) || errors.Is(err, ErrOutcomeUnknown)
 }
 
 // forever calls step repeatedly until the engine stops. It backs off after errors, so a failure
 // neither ends the loop nor makes it spin.
-func (e *engine) forever(turn func() error) {
-	for pause := turnPause; e.works.Err() == nil; {
-		var why *Error
-		switch err := turn(); {
+func (e *engine) forever(step func() error) {
+	for pause := minBackoff; e.lifetime.Err() == nil; {
+		var apiErr *Error
+		switch err := step(); {
 		case err == nil:
-			pause = turnPause
+			pause = minBackoff
 			continue
-		case errors.Is(err, ErrNotFound) || errors.As(err, &why) && why.Type == "session":
+		case errors.Is(err, ErrNotFound) || errors.As(err, &apiErr) && apiErr.Type == "session":
 			e.set(e.loseSession)
-		case isNoAnswer(err):
-			e.trouble("no answer", 5*time.Second, err)
+		case isTransient(err):
+			e.warnEvery("no answer", 5*time.Second, err)
 		default: // rejected; after startup this may be temporary, for example during token rotation
-			if !e.lasts && time.Since(e.first("refused")) > time.Minute {
+			if !e.embedded && time.Since(e.firstSeen("refused")) > time.Minute {
 				e.stop(err)
-			} else if e.trouble("the cluster refuses this worker", time.Minute, err) {
-				e.hear(err, nil)
+			} else if e.warnEvery("the cluster refuses this worker", time.Minute, err) {
+				e.notifyError(err, nil)
 			}
-			pause = turnPauseMax
+			pause = maxBackoff
 		}
-		sleep(e.works, pause)
-		pause = shortest(2*pause, turnPauseMax)
+		sleep(e.lifetime, pause)
+		pause = shortest(2*pause, maxBackoff)
 	}
 }
 
 // firstSeen returns the time of the first call with this key.
-func (e *engine) first(what string) time.Time {
+func (e *engine) firstSeen(what string) time.Time {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if len(e.since) >= 1000 {
@@ -182,10 +182,10 @@ func (e *engine) first(what string) time.Time {
 
 // warnEvery logs a warning at most once per interval for each message. It reports whether it
 // logged.
-func (e *engine) trouble(what string, often time.Duration, err error) bool {
+func (e *engine) warnEvery(what string, interval time.Duration, err error) bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if time.Since(e.since[what]) < often || e.works.Err() != nil {
+	if time.Since(e.since[what]) < interval || e.lifetime.Err() != nil {
 		return false
 	}
 	e.since[what] = time.Now()
@@ -197,26 +197,26 @@ func (e *engine) trouble(what string, often time.Duration, err error) bool {
 // response.
 func (e *engine) open(id string) error {
 	host, _ := os.Hostname()
-	who := words{"name": cut(e.Name, 64), "host": cut(host, 64), "pid": os.Getpid()}
-	var answer struct {
+	identity := fields{"name": truncate(e.Name, 64), "host": truncate(host, 64), "pid": os.Getpid()}
+	var response struct {
 		Number int
 		Wish   string
 	}
-	if err := e.client.Request(e.works, http.MethodPut, "/v1/sessions/"+id, who, &answer); err != nil {
+	if err := e.client.Request(e.lifetime, http.MethodPut, "/v1/sessions/"+id, identity, &response); err != nil {
 		return err
 	}
 	e.set(func() {
-		e.wished = time.Now()
+		e.lastControlPoll = time.Now()
 		if e.session == "" {
-			e.session, e.number, e.claim, e.asked, e.beaten = id, answer.Number, 1, 0, e.wished
-			e.keeper.tell(func(will *lastWill) { will.Session = id })
-		} else if e.number != answer.Number {
+			e.session, e.number, e.claim, e.requested, e.lastHeartbeat = id, response.Number, 1, 0, e.lastControlPoll
+			e.watchdog.update(func(state *watchdogState) { state.Session = id })
+		} else if e.number != response.Number {
 			e.loseSession()
 		}
-		if answer.Wish != "" && answer.Wish != e.wish {
-			e.Log.Info("kathikon: an operator's wish", "wish", answer.Wish)
-			e.wish, e.quiet, e.stopping = answer.Wish, true, e.stopping || answer.Wish == "stop"
-			e.cutClaim()
+		if response.Wish != "" && response.Wish != e.control {
+			e.Log.Info("kathikon: an operator's wish", "wish", response.Wish)
+			e.control, e.quiet, e.stopping = response.Wish, true, e.stopping || response.Wish == "stop"
+			e.cancelClaim()
 		}
 	})
 	return nil
@@ -226,8 +226,8 @@ func (e *engine) open(id string) error {
 // must hold the lock.
 func (e *engine) loseSession() {
 	e.Log.Warn("kathikon: the cluster had not heard of this worker for too long", "lost", len(e.held))
-	e.session, e.strange = "", map[string]int{}
-	e.cutClaim()
+	e.session, e.untracked = "", map[string]int{}
+	e.cancelClaim()
 	for _, one := range e.held {
 		one.stop("lost")
 	}
@@ -236,48 +236,48 @@ func (e *engine) loseSession() {
 // claimJobs sends one claim and starts the jobs that it returns. A retried claim keeps its sequence
 // number and count, so the cluster resends the jobs from a lost response.
 func (e *engine) claimJobs() error {
-	ctx, cut := context.WithCancel(e.works)
-	defer cut()
+	ctx, cancel := context.WithCancel(e.lifetime)
+	defer cancel()
 	e.mu.Lock()
-	e.until(forEver, func() bool {
-		isFree := e.busy < e.Concurrency && len(e.held) < 2*e.Concurrency && e.unread == nil && !e.quiet
-		return e.session != "" && (e.asked > 0 || isFree)
+	e.until(noTimeout, func() bool {
+		isFree := e.busy < e.Concurrency && len(e.held) < 2*e.Concurrency && e.undecodable == nil && !e.quiet
+		return e.session != "" && (e.requested > 0 || isFree)
 	})
-	if e.asked == 0 {
-		e.asked = e.Concurrency - e.busy
-		if e.careful > 0 {
-			e.asked, e.careful = 1, e.careful-1
+	if e.requested == 0 {
+		e.requested = e.Concurrency - e.busy
+		if e.singleClaims > 0 {
+			e.requested, e.singleClaims = 1, e.singleClaims-1
 		}
 	}
 	wait := claimWait
 	if e.quiet {
 		wait = 0
 	}
-	e.cutClaim = cut
-	body := words{"queues": e.queues(), "count": e.asked, "session": e.session, "number": e.claim, "wait_ms": wait.Milliseconds()}
+	e.cancelClaim = cancel
+	body := fields{"queues": e.queues(), "count": e.requested, "session": e.session, "number": e.claim, "wait_ms": wait.Milliseconds()}
 	e.mu.Unlock()
-	var answer page
-	patience := shortest(claimWait*time.Duration(1+e.missed), 10*time.Second) // all nodes may be slow
-	err := e.client.call(ctx, request{method: http.MethodPost, path: "/v1/jobs/claim", body: body, wait: wait, timeout: patience, once: true}, &answer)
+	var response page
+	tryTimeout := shortest(claimWait*time.Duration(1+e.missed), 10*time.Second) // all nodes may be slow
+	err := e.client.call(ctx, request{method: http.MethodPost, path: "/v1/jobs/claim", body: body, wait: wait, timeout: tryTimeout, once: true}, &response)
 	if ctx.Err() != nil {
 		return nil // retry immediately, unless the worker has stopped
 	}
-	isUnread := errors.Is(err, errUnreadable)
-	if err != nil && !isUnread {
+	isUndecodable := errors.Is(err, errUndecodable)
+	if err != nil && !isUndecodable {
 		e.missed++
 		return err
 	}
 	e.set(func() {
-		if isUnread { // after the next heartbeat, release the jobs and claim them singly; fail a lone job
-			e.unread, e.careful = &verdict{"release", nil, err}, 2*e.Concurrency
-			if e.asked == 1 {
-				e.unread = forGood(fmt.Errorf("its worker cannot read it: %w", err))
+		if isUndecodable { // after the next heartbeat, release the jobs and claim them singly; fail a lone job
+			e.undecodable, e.singleClaims = &outcome{"release", nil, err}, 2*e.Concurrency
+			if e.requested == 1 {
+				e.undecodable = permanentFailure(fmt.Errorf("its worker cannot read it: %w", err))
 			}
 		}
-		e.claim, e.asked, e.missed = e.claim+1, 0, 0
+		e.claim, e.requested, e.missed = e.claim+1, 0, 0
 		delete(e.since, "refused")
-		for _, one := range answer.Jobs {
-			running := newRunning(e.works, one, e)
+		for _, one := range response.Jobs {
+			running := newRunning(e.lifetime, one, e)
 			e.held[one.Token] = running
 			e.busy++
 			go e.job(running, e.quiet)
@@ -302,30 +302,30 @@ func (r *Running) lease() time.Duration { return time.Duration(r.LeaseMS) * time
 
 // heartbeat opens the session if necessary and sends a heartbeat when one is due. Heartbeats are
 // due three times per shortest lease.
-func (e *engine) beat() error {
+func (e *engine) heartbeat() error {
 	e.mu.Lock()
-	often := beatMost
+	interval := maxHeartbeatInterval
 	for _, one := range e.held {
-		often = shortest(often, one.lease()/3)
-		if time.Since(one.since) > one.lease() && time.Since(e.beaten) > one.lease() {
+		interval = shortest(interval, one.lease()/3)
+		if time.Since(one.since) > one.lease() && time.Since(e.lastHeartbeat) > one.lease() {
 			one.stop("lost") // no response for a whole lease; still report, as the cluster checks the lease token
 		}
 	}
-	session, isDue, asks := e.session, time.Since(e.beaten) >= often || e.unread != nil, time.Since(e.wished) >= beatMost
+	session, isDue, pollsControl := e.session, time.Since(e.lastHeartbeat) >= interval || e.undecodable != nil, time.Since(e.lastControlPoll) >= maxHeartbeatInterval
 	e.mu.Unlock()
-	if session == "" || asks {
+	if session == "" || pollsControl {
 		return e.open(or(session, newID()))
 	}
-	sleep(e.works, turnPause)
+	sleep(e.lifetime, minBackoff)
 	if !isDue {
 		return nil
 	}
-	sent, answer := time.Now(), page{}
-	err := e.client.call(e.works, request{method: http.MethodPost, path: "/v1/sessions/" + session + "/heartbeat", timeout: silence}, &answer)
+	sent, response := time.Now(), page{}
+	err := e.client.call(e.lifetime, request{method: http.MethodPost, path: "/v1/sessions/" + session + "/heartbeat", timeout: nodeTimeout}, &response)
 	e.set(func() {
 		if err == nil && e.session == session {
-			e.beaten = sent
-			e.compare(answer.Jobs)
+			e.lastHeartbeat = sent
+			e.reconcile(response.Jobs)
 		}
 	})
 	return err
@@ -333,31 +333,31 @@ func (e *engine) beat() error {
 
 // reconcile compares the jobs in a heartbeat response with the jobs that the worker holds.
 // Responses to claims and heartbeats can arrive in either order. The caller must hold the lock.
-func (e *engine) compare(theirs []Info) {
-	known, strange := map[string]bool{}, map[string]int{}
+func (e *engine) reconcile(theirs []Info) {
+	known, untracked := map[string]bool{}, map[string]int{}
 	for _, one := range theirs {
 		known[one.Token] = true
-		claim, isOld := e.strange[one.Token]
-		said := or(e.unread, &verdict{"fail", nil, errors.New("its worker has lost sight of it")})
+		claim, isOld := e.untracked[one.Token]
+		ending := or(e.undecodable, &outcome{"fail", nil, errors.New("its worker has lost sight of it")})
 		if held := e.held[one.Token]; held != nil {
 			if one.CancelRequested {
 				held.stop("cancelled")
 			}
 			continue
-		} else if e.unread == nil && (!isOld || claim == e.claim && e.asked > 0) {
+		} else if e.undecodable == nil && (!isOld || claim == e.claim && e.requested > 0) {
 			if !isOld { // the claim's response may have been lost, so resend the claim now
-				e.cutClaim()
+				e.cancelClaim()
 			}
-			strange[one.Token] = e.claim
+			untracked[one.Token] = e.claim
 			continue
 		}
-		e.Log.Error("kathikon: a job came, and does not run", "job", one.ID, "error", said.cause)
-		go e.report(&Running{Info: one}, said)
+		e.Log.Error("kathikon: a job came, and does not run", "job", one.ID, "error", ending.cause)
+		go e.report(&Running{Info: one}, ending)
 	}
 	for token, one := range e.held {
-		if !known[token] && one.since.Before(e.beaten) {
+		if !known[token] && one.since.Before(e.lastHeartbeat) {
 			one.stop("lost")
 		}
 	}
-	e.strange, e.unread = strange, nil
+	e.untracked, e.undecodable = untracked, nil
 }

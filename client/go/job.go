@@ -69,9 +69,9 @@ func (j NewJob) withID() NewJob {
 
 // MarshalJSON encodes the job as a request body for the HTTP API.
 func (j NewJob) MarshalJSON() ([]byte, error) {
-	body := words{"worker": j.Task, "args": j.Args}
+	body := fields{"worker": j.Task, "args": j.Args}
 	if j.Args == nil {
-		body["args"] = words{}
+		body["args"] = fields{}
 	}
 	options := reflect.ValueOf(j.Options)
 	for i := 0; i < options.NumField(); i++ {

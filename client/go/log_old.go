@@ -4,13 +4,13 @@ package kathikon
 
 import "log"
 
-func usualLog() Logger { return printer{} }
+func defaultLogger() Logger { return printer{} }
 
 // printer replaces log/slog, which requires Go 1.21.
 type printer struct{}
 
-func (printer) Info(text string, about ...any)  { write("INFO", text, about) }
-func (printer) Warn(text string, about ...any)  { write("WARN", text, about) }
-func (printer) Error(text string, about ...any) { write("ERROR", text, about) }
+func (printer) Info(text string, args ...any)  { write("INFO", text, args) }
+func (printer) Warn(text string, args ...any)  { write("WARN", text, args) }
+func (printer) Error(text string, args ...any) { write("ERROR", text, args) }
 
-func write(level, text string, about []any) { log.Println(append([]any{level, text}, about...)...) }
+func write(level, text string, args []any) { log.Println(append([]any{level, text}, args...)...) }

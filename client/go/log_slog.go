@@ -4,4 +4,4 @@ package kathikon
 
 import "log/slog"
 
-func usualLog() Logger { return slog.Default() }
+func defaultLogger() Logger { return slog.Default() }

@@ -15,44 +15,44 @@ const resultBytes = 65536 // largest result that the cluster accepts
 
 // outcome is the request that ends an attempt: an API verb and its body fields. It implements error
 // so that a handler can return it.
-type verdict struct {
-	verb  string
-	words words
-	cause error
+type outcome struct {
+	verb   string
+	fields fields
+	cause  error
 }
 
-type words map[string]any
+type fields map[string]any
 
-func (v *verdict) Error() string { return v.cause.Error() }
-func (v *verdict) Unwrap() error { return v.cause }
+func (v *outcome) Error() string { return v.cause.Error() }
+func (v *outcome) Unwrap() error { return v.cause }
 
 // Discard wraps err so that, when a handler returns it, the job fails permanently and is not
 // retried.
-func Discard(err error) error { return forGood(err) }
+func Discard(err error) error { return permanentFailure(err) }
 
-func forGood(err error) *verdict { return &verdict{"fail", words{"permanent": true}, err} }
+func permanentFailure(err error) *outcome { return &outcome{"fail", fields{"permanent": true}, err} }
 
 // RetryAfter wraps err so that, when a handler returns it, the attempt fails and the job is retried
 // after delay.
 func RetryAfter(delay time.Duration, err error) error {
-	return &verdict{"fail", words{"retry_in_ms": delay.Milliseconds()}, err}
+	return &outcome{"fail", fields{"retry_in_ms": delay.Milliseconds()}, err}
 }
 
 // Snooze returns an error that a handler can return to run its job again after delay. The attempt
 // does not count toward the job's limit.
 func Snooze(delay time.Duration) error {
-	return &verdict{"snooze", words{"delay_ms": delay.Milliseconds() + 1}, fmt.Errorf("snoozed for %s", delay)}
+	return &outcome{"snooze", fields{"delay_ms": delay.Milliseconds() + 1}, fmt.Errorf("snoozed for %s", delay)}
 }
 
 // Running is the job that a handler is processing. Get it with [Current].
 type Running struct {
 	Info
-	ctx    context.Context
-	cancel context.CancelFunc
-	engine *engine // nil in tests
-	since  time.Time
-	reason atomic.Value
-	word   atomic.Pointer[words] // latest progress update that has not been sent
+	ctx      context.Context
+	cancel   context.CancelFunc
+	engine   *engine // nil in tests
+	since    time.Time
+	reason   atomic.Value
+	progress atomic.Pointer[fields] // latest progress update that has not been sent
 }
 
 type runningKey struct{}
@@ -87,7 +87,7 @@ func (r *Running) stop(reason string) {
 // Progress reports how far the job has come, as a percentage and a note of up to 255 bytes. It
 // never blocks or fails. The worker sends the latest update in the background.
 func (r *Running) Progress(percent int, note string) {
-	r.word.Store(&words{"token": r.Token, "percent": percent, "note": cut(note, 255)})
+	r.progress.Store(&fields{"token": r.Token, "percent": percent, "note": truncate(note, 255)})
 }
 
 // Before calls each for every upstream job: the jobs of the batch if this is a callback job, or the
@@ -108,57 +108,57 @@ func (r *Running) Before(each func(*Info) error) error {
 // job runs a claimed job and reports its outcome. It frees the job's slot before it reports.
 func (e *engine) job(r *Running, isLate bool) {
 	defer r.cancel()
-	said := &verdict{verb: "release"} // used if the job arrived after the worker went quiet
+	ending := &outcome{verb: "release"} // used if the job arrived after the worker went quiet
 	if one, isKnown := e.handlers[r.Task]; !isKnown {
-		said = e.nobody(r)
+		ending = e.unknownTask(r)
 	} else if !isLate {
-		said = e.attempt(r, one.manner)
+		ending = e.attempt(r, one.manner)
 	}
 	e.set(func() { e.busy-- })
-	e.report(r, said)
+	e.report(r, ending)
 	e.set(func() { delete(e.held, r.Token) })
 }
 
 // attempt runs the handler and returns the outcome. It returns at the time limit even if the
 // handler is still running.
-func (e *engine) attempt(r *Running, manner Manner) (said *verdict) {
-	done := make(chan *verdict, 1)
-	go func() { done <- r.verdict(e.do(r)) }()
+func (e *engine) attempt(r *Running, manner Manner) (ending *outcome) {
+	done := make(chan *outcome, 1)
+	go func() { done <- r.outcome(e.do(r)) }()
 	tick, limit := time.NewTicker(500*time.Millisecond), time.NewTimer(manner.TimeLimit)
 	defer tick.Stop()
 	defer limit.Stop()
-	for said == nil {
+	for ending == nil {
 		select {
-		case said = <-done:
+		case ending = <-done:
 		case <-tick.C:
 		case <-limit.C:
 			if manner.TimeLimit > 0 {
-				said = &verdict{"fail", nil, errors.New("time limit")}
+				ending = &outcome{"fail", nil, errors.New("time limit")}
 				r.stop("time limit")
-				e.mind(done)
+				e.trackHung(done)
 			}
 		}
-		if word := r.word.Swap(nil); word != nil {
-			news := request{method: http.MethodPost, path: jobPath(r.ID, "/progress"), body: word, timeout: lastWord}
-			if err := e.client.call(e.works, news, nil); err != nil {
+		if progress := r.progress.Swap(nil); progress != nil {
+			progressRequest := request{method: http.MethodPost, path: jobPath(r.ID, "/progress"), body: progress, timeout: bestEffortTimeout}
+			if err := e.client.call(e.lifetime, progressRequest, nil); err != nil {
 				e.Log.Info("kathikon: progress was not stored", "job", r.ID, "error", err)
 			}
 		}
 	}
-	about := []any{"job", r.ID, "task", r.Task, "attempt", r.Attempt, "took", time.Since(r.since).Round(time.Millisecond)}
-	if said.verb == "complete" {
-		e.Log.Info("kathikon: job done", about...)
-		return said
+	attrs := []any{"job", r.ID, "task", r.Task, "attempt", r.Attempt, "took", time.Since(r.since).Round(time.Millisecond)}
+	if ending.verb == "complete" {
+		e.Log.Info("kathikon: job done", attrs...)
+		return ending
 	}
-	how := map[string]string{"fail": "failed", "snooze": "runs later", "release": "goes back"}[said.verb]
-	e.Log.Warn("kathikon: job "+how, append(about, "error", said.cause)...)
-	if said.verb == "fail" && said.words == nil { // an ordinary failure, not Discard or RetryAfter
-		e.hear(said.cause, r)
+	how := map[string]string{"fail": "failed", "snooze": "runs later", "release": "goes back"}[ending.verb]
+	e.Log.Warn("kathikon: job "+how, append(attrs, "error", ending.cause)...)
+	if ending.verb == "fail" && ending.fields == nil { // an ordinary failure, not Discard or RetryAfter
+		e.notifyError(ending.cause, r)
 		if manner.Backoff != nil {
-			said.words = words{"retry_in_ms": manner.Backoff(r.Attempt).Milliseconds()}
+			ending.fields = fields{"retry_in_ms": manner.Backoff(r.Attempt).Milliseconds()}
 		}
 	}
-	return said
+	return ending
 }
 
 // Try runs a job's handler in this process without a cluster and returns the handler's result. It
@@ -193,7 +193,7 @@ func (w *Worker) do(r *Running) (result any, err error) {
 }
 
 // notifyError calls OnError, and logs any panic in that callback.
-func (e *engine) hear(err error, r *Running) {
+func (e *engine) notifyError(err error, r *Running) {
 	defer func() {
 		if found := recover(); found != nil {
 			e.Log.Error("kathikon: OnError failed", "error", found)
@@ -206,7 +206,7 @@ func (e *engine) hear(err error, r *Running) {
 
 // trackHung counts a handler that is still running after its time limit. A goroutine cannot be
 // killed, so the worker stops when there are too many of them.
-func (e *engine) mind(done <-chan *verdict) {
+func (e *engine) trackHung(done <-chan *outcome) {
 	e.set(func() {
 		if e.hung++; e.hung > e.Concurrency {
 			e.stopping, e.err = true, fmt.Errorf("kathikon: %d handlers hang: their time limit is over, and they go on", e.hung)
@@ -217,69 +217,69 @@ func (e *engine) mind(done <-chan *verdict) {
 
 // unknownTask returns the outcome for a job that has no handler. During a deploy, new tasks can
 // arrive before the workers that handle them, so such jobs are snoozed for the first 10 minutes.
-func (e *engine) nobody(r *Running) *verdict {
+func (e *engine) unknownTask(r *Running) *outcome {
 	why := fmt.Errorf("no handler for %s here", r.Task)
-	if time.Since(e.first("name "+r.Task)) > 10*time.Minute {
-		return &verdict{"fail", nil, why}
+	if time.Since(e.firstSeen("name "+r.Task)) > 10*time.Minute {
+		return &outcome{"fail", nil, why}
 	}
-	e.trouble("jobs go back, for another worker: "+r.Task, time.Minute, why)
-	return &verdict{"snooze", words{"delay_ms": 10_000}, why}
+	e.warnEvery("jobs go back, for another worker: "+r.Task, time.Minute, why)
+	return &outcome{"snooze", fields{"delay_ms": 10_000}, why}
 }
 
 // report sends a job's outcome and retries until a node responds. If the cluster rejects the
 // outcome as invalid, report fails the job permanently with that error as the reason.
-func (e *engine) report(r *Running, said *verdict) {
-	isRefused := false
-	for pause := turnPause; e.works.Err() == nil; pause = shortest(2*pause, turnPauseMax) {
-		body := words{"token": r.Token}
-		for name, value := range said.words {
+func (e *engine) report(r *Running, ending *outcome) {
+	wasRejected := false
+	for pause := minBackoff; e.lifetime.Err() == nil; pause = shortest(2*pause, maxBackoff) {
+		body := fields{"token": r.Token}
+		for name, value := range ending.fields {
 			body[name] = value
 		}
-		if said.verb == "fail" {
-			body["reason"] = cut(said.cause.Error(), 4096) // the cluster stores no more than this
+		if ending.verb == "fail" {
+			body["reason"] = truncate(ending.cause.Error(), 4096) // the cluster stores no more than this
 		}
-		err := e.client.Request(e.works, http.MethodPost, jobPath(r.ID, "/"+said.verb), body, nil)
+		err := e.client.Request(e.lifetime, http.MethodPost, jobPath(r.ID, "/"+ending.verb), body, nil)
 		if err == nil {
 			return
-		} else if errors.Is(err, ErrInvalid) && !isRefused {
-			isRefused = true
-			said = forGood(fmt.Errorf("its end was refused: %w", err))
-		} else if !isNoAnswer(err) && !errors.Is(err, ErrRefused) {
+		} else if errors.Is(err, ErrInvalid) && !wasRejected {
+			wasRejected = true
+			ending = permanentFailure(fmt.Errorf("its end was refused: %w", err))
+		} else if !isTransient(err) && !errors.Is(err, ErrRefused) {
 			e.Log.Warn("kathikon: how a job ended does not count", "job", r.ID, "error", err)
 			return
 		}
-		e.trouble("how a job ended is not stored yet", 5*time.Second, err)
-		sleep(e.works, pause)
+		e.warnEvery("how a job ended is not stored yet", 5*time.Second, err)
+		sleep(e.lifetime, pause)
 	}
 }
 
 // outcome converts a handler's return values into the outcome to report.
-func (r *Running) verdict(result any, err error) *verdict {
-	var said *verdict
+func (r *Running) outcome(result any, err error) *outcome {
+	var ending *outcome
 	switch why := r.StopReason(); { // a stopped handler may return any error, such as "signal: killed"
-	case errors.As(err, &said):
-		return &verdict{said.verb, said.words, err}
+	case errors.As(err, &ending):
+		return &outcome{ending.verb, ending.fields, err}
 	case err != nil && why == "cancelled":
-		return &verdict{"fail", words{"confirm_cancel": true}, err}
+		return &outcome{"fail", fields{"confirm_cancel": true}, err}
 	case err != nil && (why == "shutdown" || why == "lost"): // requeue the job if the lease is still valid
-		return &verdict{"release", nil, err}
+		return &outcome{"release", nil, err}
 	case err != nil:
-		return &verdict{"fail", nil, err}
+		return &outcome{"fail", nil, err}
 	case result == nil:
-		return &verdict{verb: "complete"}
+		return &outcome{verb: "complete"}
 	}
 	text, err := encode(result)
 	if err == nil && len(text) > resultBytes {
 		err = fmt.Errorf("the result has %d bytes; %d can be kept", len(text), resultBytes)
 	}
 	if err != nil { // a retry would fail in the same way
-		return forGood(err)
+		return permanentFailure(err)
 	}
-	return &verdict{"complete", words{"result": result}, nil}
+	return &outcome{"complete", fields{"result": result}, nil}
 }
 
 // truncate returns text as valid UTF-8 of at most the given number of bytes.
-func cut(text string, bytes int) string {
+func truncate(text string, bytes int) string {
 	if text = strings.ToValidUTF8(text, "\ufffd"); len(text) > bytes {
 		text = strings.ToValidUTF8(text[:bytes], "")
 	}

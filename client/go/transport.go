@@ -16,7 +16,7 @@ import (
 	"time"
 )
 
-const silence = 4 * time.Second // wait before trying another node; grows after each round
+const nodeTimeout = 4 * time.Second // wait before trying another node; grows after each round
 
 // Kinds of errors, for use with errors.Is. The returned error is an *[Error], which holds the
 // details.
@@ -70,7 +70,7 @@ func (p problem) error() *Error {
 }
 
 // plaintextToken is the context key that marks a request that sends an access token without TLS.
-type inClear struct{}
+type plaintextToken struct{}
 
 // dial opens a connection. If the request would send an access token in plain text, dial first
 // sends a probe without the token. A TLS port fails the probe, so a mistyped http:// URL does not
@@ -78,22 +78,22 @@ type inClear struct{}
 func dial(ctx context.Context, network, address string) (net.Conn, error) {
 	var dialer net.Dialer
 	conn, err := dialer.DialContext(ctx, network, address)
-	if err != nil || ctx.Value(inClear{}) != true {
+	if err != nil || ctx.Value(plaintextToken{}) != true {
 		return conn, err
 	}
-	_ = conn.SetDeadline(time.Now().Add(silence))
+	_ = conn.SetDeadline(time.Now().Add(nodeTimeout))
 	_, _ = fmt.Fprintf(conn, "GET /v1 HTTP/1.1\r\nHost: %s\r\n\r\n", address)
-	answer, err := http.ReadResponse(bufio.NewReader(conn), nil)
-	if err == nil && !isJSON(answer) {
-		err = fmt.Errorf("HTTP status %s", answer.Status)
+	response, err := http.ReadResponse(bufio.NewReader(conn), nil)
+	if err == nil && !isJSON(response) {
+		err = fmt.Errorf("HTTP status %s", response.Status)
 	} else if err == nil {
-		_, err = io.Copy(io.Discard, answer.Body)
+		_, err = io.Copy(io.Discard, response.Body)
 	}
 	if err != nil {
 		conn.Close()
 		return nil, fmt.Errorf("%s does not answer over plain HTTP as a node does, so the token was not sent; if it speaks TLS, write https:// (%w)", address, err)
 	}
-	if answer.Close { // some proxies close the connection after each response
+	if response.Close { // some proxies close the connection after each response
 		conn.Close()
 		return dialer.DialContext(ctx, network, address)
 	}
@@ -102,9 +102,9 @@ func dial(ctx context.Context, network, address string) (net.Conn, error) {
 
 // isJSON reports whether the response has the API's content type, which a proxy's error page does
 // not.
-func isJSON(answer *http.Response) bool {
-	kind, _, _ := strings.Cut(answer.Header.Get("Content-Type"), ";")
-	return answer.StatusCode < 300 && kind == "application/json" || answer.StatusCode >= 300 && kind == "application/problem+json"
+func isJSON(response *http.Response) bool {
+	kind, _, _ := strings.Cut(response.Header.Get("Content-Type"), ";")
+	return response.StatusCode < 300 && kind == "application/json" || response.StatusCode >= 300 && kind == "application/problem+json"
 }
 
 // request is an idempotent API call. The cluster recognizes a repeated creation by its id, a
@@ -119,7 +119,7 @@ type request struct {
 
 // call sends a request, retries until a node responds or time runs out, and decodes the body into
 // response.
-func (c *Client) call(ctx context.Context, r request, answer any) (err error) {
+func (c *Client) call(ctx context.Context, r request, response any) (err error) {
 	// The idempotency key covers objects that are created without an id. It also lets net/http
 	// resend the request if the node has closed an idle connection.
 	header := http.Header{"Content-Type": {"application/json"}, "Idempotency-Key": {newID()}}
@@ -136,24 +136,24 @@ func (c *Client) call(ctx context.Context, r request, answer any) (err error) {
 	var last error
 	maybeDone := false
 	for failed, pause := 0, 50*time.Millisecond; ; failed, pause = failed+1, shortest(2*pause, time.Second) {
-		at := c.first.Load()
+		at := c.nodeIndex.Load()
 		left := time.Until(until)
-		patience := shortest(left, r.timeout)
-		held := left - patience
+		tryTimeout := shortest(left, r.timeout)
+		held := left - tryTimeout
 		if len(c.nodes) > 1 && !r.once { // this node may hang, so leave time for another
-			patience = shortest(patience/2, silence*time.Duration(1+failed/len(c.nodes)))
+			tryTimeout = shortest(tryTimeout/2, nodeTimeout*time.Duration(1+failed/len(c.nodes)))
 		}
-		text, sent, err := c.try(ctx, c.nodes[at], r, header, body, held, patience)
-		var why *Error
+		text, sent, err := c.try(ctx, c.nodes[at], r, header, body, held, tryTimeout)
+		var apiErr *Error
 		if err == nil {
-			return decode(text, answer)
-		} else if errors.As(err, &why) && why.Status != 503 && why.Status != 504 {
+			return decode(text, response)
+		} else if errors.As(err, &apiErr) && apiErr.Status != 503 && apiErr.Status != 504 {
 			return err
 		}
 		if last == nil || !errors.Is(err, context.DeadlineExceeded) { // an earlier error is more useful than a timeout
 			last = err
 		}
-		c.first.CompareAndSwap(at, (at+1)%int32(len(c.nodes)))
+		c.nodeIndex.CompareAndSwap(at, (at+1)%int32(len(c.nodes)))
 		maybeDone = maybeDone || sent && !errors.Is(err, ErrUnavailable)
 		if !r.once && time.Now().Add(pause).Before(until) && sleep(ctx, pause) {
 			continue
@@ -169,30 +169,30 @@ func (c *Client) call(ctx context.Context, r request, answer any) (err error) {
 // try sends the request to one node and returns the response body. The node has held plus
 // tryTimeout to respond. sent reports whether the node may have received the request. Any error
 // other than an *Error means that no node responded.
-func (c *Client) try(ctx context.Context, node string, r request, header http.Header, body []byte, held, patience time.Duration) (
+func (c *Client) try(ctx context.Context, node string, r request, header http.Header, body []byte, held, tryTimeout time.Duration) (
 	text []byte, sent bool, err error) {
-	who, err := c.authorization()
+	auth, err := c.authorization()
 	if err != nil {
 		return nil, false, err
 	}
-	onTheWay := time.Duration(len(body)/1000) * time.Millisecond // allow for a large body on a slow link
-	ctx, cancel := context.WithTimeout(ctx, held+patience+onTheWay)
+	uploadTime := time.Duration(len(body)/1000) * time.Millisecond // allow for a large body on a slow link
+	ctx, cancel := context.WithTimeout(ctx, held+tryTimeout+uploadTime)
 	defer cancel()
 	var connected atomic.Bool
 	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { connected.Store(true) }})
-	ctx = context.WithValue(ctx, inClear{}, who != nil && strings.HasPrefix(node, "http:"))
+	ctx = context.WithValue(ctx, plaintextToken{}, auth != nil && strings.HasPrefix(node, "http:"))
 	// Give the node a slightly shorter timeout, so that it can still report that nothing changed.
-	query := fmt.Sprintf("?timeout_ms=%d", (patience*7/8 + time.Millisecond).Milliseconds())
+	query := fmt.Sprintf("?timeout_ms=%d", (tryTimeout*7/8 + time.Millisecond).Milliseconds())
 	if held > 0 && r.method == http.MethodGet {
 		query += fmt.Sprintf("&wait_ms=%d", held.Milliseconds())
 	}
 	path, own, _ := strings.Cut(r.path, "?")
 	message, err := http.NewRequestWithContext(ctx, r.method, node+path+query+"&"+own, bytes.NewReader(body))
 	if err != nil {
-		return nil, false, wrong("path", "%v", err)
+		return nil, false, invalid("path", "%v", err)
 	}
 	message.Header = header.Clone()
-	message.Header["Authorization"] = who
+	message.Header["Authorization"] = auth
 	response, err := c.http.Do(message)
 	if err == nil {
 		defer response.Body.Close()
@@ -200,16 +200,16 @@ func (c *Client) try(ctx context.Context, node string, r request, header http.He
 	}
 	if err != nil {
 		if strings.Contains(err.Error(), "malformed HTTP response") {
-			err = fmt.Errorf("%w (perhaps the client port of a node; HTTP is usually %d above it)", err, aboveClientPort)
+			err = fmt.Errorf("%w (perhaps the client port of a node; HTTP is usually %d above it)", err, httpPortOffset)
 		}
 		return nil, connected.Load(), err
 	}
 	// Use the content type to distinguish a node's response from a proxy's page. Every /v1 route
 	// except the backup returns JSON. Metrics and health checks do not.
 	if response.StatusCode >= 300 && isJSON(response) {
-		why := problem{Status: response.StatusCode}
-		if err = json.Unmarshal(text, &why); err == nil {
-			err = why.error()
+		apiErr := problem{Status: response.StatusCode}
+		if err = json.Unmarshal(text, &apiErr); err == nil {
+			err = apiErr.error()
 		}
 		return nil, true, err
 	} else if response.StatusCode < 300 && (isJSON(response) || !strings.HasPrefix(path, "/v1/") || path == "/v1/cluster/backup") {
@@ -218,14 +218,14 @@ func (c *Client) try(ctx context.Context, node string, r request, header http.He
 	return nil, true, fmt.Errorf("%s: HTTP status %s, which no node has said", node, response.Status)
 }
 
-var errUnreadable = errors.New("an answer that cannot be read")
+var errUndecodable = errors.New("an answer that cannot be read")
 
-func decode(text []byte, answer any) error {
-	if raw, isRaw := answer.(*[]byte); isRaw {
+func decode(text []byte, response any) error {
+	if raw, isRaw := response.(*[]byte); isRaw {
 		*raw = text
-	} else if answer != nil {
-		if err := json.Unmarshal(text, answer); err != nil {
-			return fmt.Errorf("kathikon: %w: %v", errUnreadable, err)
+	} else if response != nil {
+		if err := json.Unmarshal(text, response); err != nil {
+			return fmt.Errorf("kathikon: %w: %v", errUndecodable, err)
 		}
 	}
 	return nil
@@ -241,8 +241,8 @@ func encode(value any) ([]byte, error) {
 }
 
 // sleep waits for the duration and returns false if the context is done first.
-func sleep(ctx context.Context, most time.Duration) bool {
-	over, cancel := context.WithTimeout(ctx, most)
+func sleep(ctx context.Context, limit time.Duration) bool {
+	over, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	<-over.Done()
 	return ctx.Err() == nil

@@ -12,9 +12,9 @@ import (
 
 // Logger receives a worker's log messages. *slog.Logger implements it.
 type Logger interface {
-	Info(text string, about ...any)
-	Warn(text string, about ...any)
-	Error(text string, about ...any)
+	Info(text string, args ...any)
+	Warn(text string, args ...any)
+	Error(text string, args ...any)
 }
 
 // WorkerConfig configures a worker. Empty fields use their defaults.
@@ -53,7 +53,7 @@ func NewWorker(client *Client, config WorkerConfig) *Worker {
 		config.Concurrency = 4
 	}
 	if config.Log == nil {
-		config.Log = usualLog()
+		config.Log = defaultLogger()
 	}
 	config.Grace = or(config.Grace, 8*time.Second)
 	config.Name = or(config.Name, filepath.Base(os.Args[0]))
@@ -66,7 +66,7 @@ func NewWorker(client *Client, config WorkerConfig) *Worker {
 // Concurrency handlers are still running after their time limit.
 func (w *Worker) Run(ctx context.Context) error {
 	e := newEngine(ctx, w)
-	e.lasts = true
+	e.embedded = true
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	go func() { <-ctx.Done(); e.stop(nil) }()
@@ -88,7 +88,7 @@ func (w *Worker) Main() {
 	go func() {
 		for one := range signals {
 			// Closing a terminal can send SIGHUP more than once.
-			e.set(func() { e.stopping, e.hurries = true, e.hurries || e.stopping && one != syscall.SIGHUP })
+			e.set(func() { e.stopping, e.forced = true, e.forced || e.stopping && one != syscall.SIGHUP })
 		}
 	}()
 	if err := e.run(); err != nil {

@@ -107,9 +107,9 @@ defmodule Kathikon do
     {jobs, lines} = group |> Enum.reverse() |> Enum.unzip()
 
     case call(opts, "POST", "/v1/jobs", {"application/x-ndjson", Enum.join(lines, "\n")}) do
-      {:ok, answer} ->
-        made = %{made | new: made.new + answer["new"], exists: made.exists + answer["exists"]}
-        made = Enum.reduce_while(answer["errors"], {:ok, made}, &judge_line(&1, &2, jobs))
+      {:ok, response} ->
+        made = %{made | new: made.new + response["new"], exists: made.exists + response["exists"]}
+        made = Enum.reduce_while(response["errors"], {:ok, made}, &handle_line_error(&1, &2, jobs))
         if elem(made, 0) == :ok, do: {:cont, made}, else: {:halt, made}
 
       {:error, error} ->
@@ -117,18 +117,19 @@ defmodule Kathikon do
     end
   end
 
-  defp judge_line(problem, {:ok, made}, jobs) do
+  defp handle_line_error(problem, {:ok, made}, jobs) do
     job = Enum.at(jobs, problem["line"] - 1)
-    error = Error.of_answer(problem["status"], problem)
-    words = "job #{job.id} (#{Job.name(job.worker)}): #{error.message}"
+    error = Error.from_response(problem["status"], problem)
+    message = "job #{job.id} (#{Job.name(job.worker)}): #{error.message}"
 
-    refused = {:halt, {:error, %{error | message: words, job: job}}}
+    refused = {:halt, {:error, %{error | message: message, job: job}}}
     if error.type == "duplicate", do: {:cont, {:ok, put_in(made.duplicates[job.id], error.holder)}}, else: refused
   end
 
   @doc "Returns the full record of a job, or an error with the reason `:not_found`."
   @spec fetch(id(), keyword()) :: {:ok, Job.t()} | error()
-  def fetch(job, opts \\ []), do: with({:ok, facts} <- call(opts, "GET", path(job)), do: {:ok, Job.of_answer(facts)})
+  def fetch(job, opts \\ []),
+    do: with({:ok, fields} <- call(opts, "GET", path(job)), do: {:ok, Job.from_response(fields)})
 
   @doc """
   Cancels a job, or asks its worker to stop it if it is running. Returns an error with the reason
@@ -158,8 +159,8 @@ defmodule Kathikon do
   """
   @spec result(id(), keyword()) :: {:ok, term()} | error()
   def result(job, opts \\ []) do
-    with {:ok, facts, ended} <- when_ended(path(job), opts) do
-      job = Job.of_answer(facts)
+    with {:ok, fields, ended} <- wait_until_finished(path(job), opts) do
+      job = Job.from_response(fields)
 
       cond do
         job.state == :completed -> {:ok, job.result}
@@ -172,14 +173,14 @@ defmodule Kathikon do
   # Returns the record of a job or batch once it has finished, or its current record at the timeout.
   # Proxies tolerate long polls of 30 s. With several nodes the polls are shorter, so that a hung
   # node is detected sooner.
-  defp when_ended(path, opts, began \\ Transport.now()) do
+  defp wait_until_finished(path, opts, began \\ Transport.now()) do
     client = opts[:client] || Client.new()
     most = if tl(client.nodes) == [], do: 30_000, else: 5000
     left = if opts[:timeout], do: max(0, began + round(opts[:timeout] * 1000) - Transport.now()), else: most
 
     with {:ok, found} <- Transport.call(client, "GET", path, nil, wait: min(most, left)) do
       ended = found["state"] in ~w(completed cancelled discarded succeeded failed)
-      if ended or left == 0, do: {:ok, found, ended}, else: when_ended(path, opts, began)
+      if ended or left == 0, do: {:ok, found, ended}, else: wait_until_finished(path, opts, began)
     end
   end
 
@@ -225,9 +226,9 @@ defmodule Kathikon do
   """
   @spec wait(String.t(), keyword()) :: {:ok, map()} | error()
   def wait(batch, opts \\ []) do
-    with {:ok, found, ended} <- when_ended("/v1/batches/#{batch}", opts) do
-      words = "batch #{batch} has not ended yet: #{found["completed"]} of #{found["members"]} jobs are completed"
-      if ended, do: {:ok, found}, else: {:error, Error.new(:timeout, words)}
+    with {:ok, found, ended} <- wait_until_finished("/v1/batches/#{batch}", opts) do
+      message = "batch #{batch} has not ended yet: #{found["completed"]} of #{found["members"]} jobs are completed"
+      if ended, do: {:ok, found}, else: {:error, Error.new(:timeout, message)}
     end
   end
 
@@ -290,8 +291,8 @@ defmodule Kathikon do
   """
   @spec progress(Job.t(), 0..100, String.t()) :: :ok
   def progress(%Job{lease: lease}, percent, note \\ "") do
-    word = %{percent: percent, note: JSON.valid(note, 255)}
-    with {engine, token} <- lease, do: send(engine, {:progress, token, word})
+    progress = %{percent: percent, note: JSON.valid(note, 255)}
+    with {engine, token} <- lease, do: send(engine, {:progress, token, progress})
     :ok
   end
 
@@ -311,8 +312,8 @@ defmodule Kathikon do
   """
   @spec cmd(String.t(), [String.t()]) :: {binary(), non_neg_integer()}
   def cmd(program, args) do
-    {said, _} = System.cmd("/bin/sh", ["-c", @guard, "sh", program | args])
-    [_, output, status] = Regex.run(~r/\A(.*)\n(\d+)\z/s, said)
+    {raw, _} = System.cmd("/bin/sh", ["-c", @guard, "sh", program | args])
+    [_, output, status] = Regex.run(~r/\A(.*)\n(\d+)\z/s, raw)
     {output, String.to_integer(status)}
   end
 

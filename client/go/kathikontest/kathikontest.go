@@ -68,14 +68,14 @@ func (r *Recorder) Run(ctx context.Context, worker *kathikon.Worker) error {
 	return nil
 }
 
-var mute = regexp.MustCompile(`^(POST /v1/batches(/[^/]+/(close|cancel))?|PUT /v1/schedules/[^/]+|POST /v1/jobs/[^/]+/(cancel|retry)|DELETE /v1/jobs/[^/]+)$`)
+var recordable = regexp.MustCompile(`^(POST /v1/batches(/[^/]+/(close|cancel))?|PUT /v1/schedules/[^/]+|POST /v1/jobs/[^/]+/(cancel|retry)|DELETE /v1/jobs/[^/]+)$`)
 
 // RoundTrip implements [http.RoundTripper] by recording the request and faking a node's response.
 func (r *Recorder) RoundTrip(request *http.Request) (*http.Response, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	call, answer := request.Method+" "+request.URL.Path, httptest.NewRecorder()
-	answer.Header().Set("Content-Type", "application/json")
+	call, response := request.Method+" "+request.URL.Path, httptest.NewRecorder()
+	response.Header().Set("Content-Type", "application/json")
 	if call == "POST /v1/jobs" {
 		before := len(r.jobs)
 		for lines := json.NewDecoder(request.Body); lines.More(); {
@@ -86,16 +86,16 @@ func (r *Recorder) RoundTrip(request *http.Request) (*http.Response, error) {
 			r.jobs = append(r.jobs, job)
 		}
 		last := r.jobs[len(r.jobs)-1]
-		fmt.Fprintf(answer, `{"id":%q,"state":"available","outcome":"new","new":%d}`, last.ID, len(r.jobs)-before)
-	} else if mute.MatchString(call) {
+		fmt.Fprintf(response, `{"id":%q,"state":"available","outcome":"new","new":%d}`, last.ID, len(r.jobs)-before)
+	} else if recordable.MatchString(call) {
 		r.calls = append(r.calls, call)
-		fmt.Fprint(answer, "{}")
+		fmt.Fprint(response, "{}")
 	} else {
-		answer.Header().Set("Content-Type", "application/problem+json")
-		answer.WriteHeader(http.StatusBadRequest)
-		fmt.Fprintf(answer, `{"title":%q}`, "Recorded has no answer to "+call+"; use Node")
+		response.Header().Set("Content-Type", "application/problem+json")
+		response.WriteHeader(http.StatusBadRequest)
+		fmt.Fprintf(response, `{"title":%q}`, "Recorded has no answer to "+call+"; use Node")
 	}
-	return answer.Result(), nil
+	return response.Result(), nil
 }
 
 // Node starts a single-node cluster for this test and returns its URL. It runs $KATHIKOND, or
@@ -119,7 +119,7 @@ func Node(t testing.TB) string {
 	}
 	input, alive := io.Pipe()
 	node.Stdin = input
-	says, err := node.StderrPipe()
+	stderr, err := node.StderrPipe()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -135,14 +135,14 @@ func Node(t testing.TB) string {
 	})
 	late := time.AfterFunc(time.Minute, func() { alive.Close() }) // closing the pipe kills the node
 	port := regexp.MustCompile(` event=ready .*http_port=(\d+)`)
-	url, last, leads := "", "", false
-	for lines := bufio.NewScanner(says); lines.Scan(); {
+	url, last, isLeader := "", "", false
+	for lines := bufio.NewScanner(stderr); lines.Scan(); {
 		last = lines.Text()
 		if found := port.FindStringSubmatch(last); found != nil {
 			url = "http://127.0.0.1:" + found[1]
 		}
-		if leads = leads || strings.Contains(last, "event=leader_ready"); leads && url != "" && late.Stop() {
-			go func() { _, _ = io.Copy(io.Discard, says) }() // drain the log so that the node never blocks
+		if isLeader = isLeader || strings.Contains(last, "event=leader_ready"); isLeader && url != "" && late.Stop() {
+			go func() { _, _ = io.Copy(io.Discard, stderr) }() // drain the log so that the node never blocks
 			return url
 		}
 	}

@@ -7,10 +7,12 @@ require "kathikon/testing"
 require "kathikon/worker"
 
 # Ruby needs public methods for calls between the package's own classes, so each module names those that programs do not use.
+# The lists include names from earlier releases, because this script also runs against those.
 MODULES = {
-  "Kathikon::Attempt" => %i[initialize lease limit_at limit_at= run say= since stop token told told= word],
+  "Kathikon::Attempt" => %i[initialize latest_progress lease limit_at limit_at= on_progress= run say= sent_progress sent_progress= since stop
+                            token told told= word],
   "Kathikon::Batch" => %i[abandon initialize],
-  "Kathikon::Client" => %i[transport when_ended],
+  "Kathikon::Client" => %i[transport wait_until_finished when_ended],
   "Kathikon::Job" => %i[client client=],
   "Kathikon::Made" => [],
   "Kathikon::NewJob" => %i[body later],
@@ -19,7 +21,7 @@ MODULES = {
   "Kathikon::Task::Definition" => %i[defaults handle],
   "Kathikon::Testing" => [],
   "Kathikon::Testing::Recorded" => %i[call],
-  "Kathikon::Worker" => %i[perform tell],
+  "Kathikon::Worker" => %i[notify_error perform tell],
   "ActiveJob::QueueAdapters::KathikonAdapter" => [],
 }.freeze
 

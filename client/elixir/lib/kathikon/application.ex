@@ -4,5 +4,5 @@ defmodule Kathikon.Application do
 
   @impl true
   def start(_, _),
-    do: Supervisor.start_link([Kathikon.Pool, Kathikon.Keeper], strategy: :one_for_one, name: Kathikon.Supervisor)
+    do: Supervisor.start_link([Kathikon.Pool, Kathikon.Watchdog], strategy: :one_for_one, name: Kathikon.Supervisor)
 end

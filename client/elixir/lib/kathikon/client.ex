@@ -14,7 +14,7 @@ defmodule Kathikon.Client do
 
   @client_port 7600
   # The default offset of a node's HTTP port from its client port.
-  @above 80
+  @http_port_offset 80
   # Outlasts a failover, but not the 30 s request timeout of typical web servers.
   @timeout_ms 10_000
   @units %{"ms" => 1, "s" => 1000, "m" => 60_000, "h" => 3_600_000, "d" => 86_400_000}
@@ -43,7 +43,7 @@ defmodule Kathikon.Client do
     files = Map.new([:tls_ca, :tls_cert, :tls_key], &{&1, options[&1] || variable(&1)})
     for {key, file} <- files, file && !File.regular?(file), do: raise(new(:invalid, "#{key}: there is no file #{file}"))
     url = options[:url] || variable(:url)
-    nodes = if url, do: nodes(url, 7680), else: native(variable(:nodes) || "127.0.0.1", files.tls_ca != nil)
+    nodes = if url, do: nodes(url, 7680), else: from_client_ports(variable(:nodes) || "127.0.0.1", files.tls_ca != nil)
     if nodes == [], do: raise(new(:invalid, "the url names no node"))
     timeout = timeout(options[:timeout] || variable(:timeout))
     client = %__MODULE__{nodes: nodes, timeout: timeout, secret: secret(options), tls: files, turns: turns}
@@ -54,7 +54,7 @@ defmodule Kathikon.Client do
 
   @doc false
   # Redirects a client without an explicit URL to the test node, if Kathikon.Testing started one.
-  def turned(client) do
+  def redirect_for_test(client) do
     instead = client.turns && Application.get_env(:kathikon, :instead)
     if instead, do: %{client | nodes: instead.nodes, secret: nil}, else: client
   end
@@ -73,7 +73,7 @@ defmodule Kathikon.Client do
 
   # Parses a list of addresses. An address without a scheme uses plain HTTP and the given default
   # port.
-  defp nodes(text, usual) do
+  defp nodes(text, default_port) do
     for part <- String.split(text, ",", trim: true), part = String.trim(part) do
       bare = not String.contains?(part, "://")
       uri = URI.parse(if bare, do: "http://" <> part, else: part)
@@ -82,13 +82,14 @@ defmodule Kathikon.Client do
         raise new(:invalid, "#{part} is no address of a node, such as http://queue1:7680")
       end
 
-      port = if bare and not (part =~ ~r/:\d+$/), do: usual, else: uri.port
+      port = if bare and not (part =~ ~r/:\d+$/), do: default_port, else: uri.port
       %{host: uri.host, port: port, tls: uri.scheme == "https"}
     end
   end
 
   # Returns the HTTP addresses for KATHIKON_NODES, which lists client ports.
-  defp native(text, tls), do: for(node <- nodes(text, @client_port), do: %{node | port: node.port + @above, tls: tls})
+  defp from_client_ports(text, tls),
+    do: for(node <- nodes(text, @client_port), do: %{node | port: node.port + @http_port_offset, tls: tls})
 
   defp secret(options) do
     token = variable(:token) || ""

@@ -41,7 +41,7 @@ defmodule Kathikon.Error do
 
   @doc false
   # Builds the error for an error response (application/problem+json).
-  def of_answer(status, problem) do
+  def from_response(status, problem) do
     %__MODULE__{
       reason: @reasons[status] || if(status >= 500, do: :unavailable, else: :invalid),
       message: problem["detail"] || problem["title"] || "HTTP status #{status}",

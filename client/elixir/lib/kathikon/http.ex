@@ -12,55 +12,55 @@ defmodule Kathikon.HTTP do
   # Sends one request. Returns {:ok, status, type, headers, body} if a node responded. Otherwise
   # returns {:error, message, sent}, where `sent` is true if the node may have received the request.
   # `auth` is the list with the Authorization header, and `ms` is the timeout for each read.
-  def request(client, node, [method, target, headers, body] = request, who, ms) do
+  def request(client, node, [method, target, headers, body] = request, auth, ms) do
     if target =~ ~r/[^!-~]/, do: raise(Error.new(:invalid, "#{inspect(target)} is no path: it has odd letters"))
-    headers = [{"Host", "#{node.host}:#{node.port}"}, {"Content-Length", "#{byte_size(body)}"} | headers ++ who]
+    headers = [{"Host", "#{node.host}:#{node.port}"}, {"Content-Length", "#{byte_size(body)}"} | headers ++ auth]
     lines = Enum.map_join(headers, fn {name, value} -> "#{name}: #{value}\r\n" end)
     text = ["#{method} #{target} HTTP/1.1\r\n#{lines}\r\n", body]
-    home = {node, node.tls && client.tls}
+    destination = {node, node.tls && client.tls}
 
-    if link = Pool.take(home) do
+    if conn = Pool.take(destination) do
       # If the node has closed the pooled connection, retry immediately on another one.
-      with :closed <- exchange(link, home, target, text, ms), do: request(client, node, request, who, ms)
+      with :closed <- exchange(conn, destination, target, text, ms), do: request(client, node, request, auth, ms)
     else
-      with {:ok, link} <- open(client, node, home, who, ms),
-           :closed <- exchange(link, home, target, text, ms),
-           do: {:error, words(:closed), true}
+      with {:ok, conn} <- open(client, node, destination, auth, ms),
+           :closed <- exchange(conn, destination, target, text, ms),
+           do: {:error, describe(:closed), true}
     end
   end
 
   # Opens a connection. If the request would send an access token in plain text, first sends a probe
   # without the token. A TLS port fails the probe, so a mistyped http:// URL does not leak the
   # token.
-  defp open(client, %{tls: tls} = node, _, who, ms) when who == [] or tls, do: connect(client, node, :inet, ms)
+  defp open(client, %{tls: tls} = node, _, auth, ms) when auth == [] or tls, do: connect(client, node, :inet, ms)
 
-  defp open(client, node, home, _, ms) do
+  defp open(client, node, destination, _, ms) do
     case request(client, node, ["GET", "/v1", [], ""], [], min(ms, @connect_ms)) do
       {:error, _, false} = error -> error
       {:error, _, true} -> {:error, @not_plain, false}
-      _ -> if link = Pool.take(home), do: {:ok, link}, else: connect(client, node, :inet, ms)
+      _ -> if conn = Pool.take(destination), do: {:ok, conn}, else: connect(client, node, :inet, ms)
     end
   end
 
   defp connect(client, node, family, ms) do
-    {kind, options} = if node.tls, do: {:ssl, trust(client.tls)}, else: {:gen_tcp, []}
+    {kind, options} = if node.tls, do: {:ssl, tls_options(client.tls)}, else: {:gen_tcp, []}
     options = [:binary, family, active: false, nodelay: true, buffer: @piece, send_timeout: 60_000] ++ options
 
     case kind.connect(String.to_charlist(node.host), node.port, options, min(ms, @connect_ms)) do
       {:ok, socket} -> {:ok, {kind, socket}}
       {:error, :nxdomain} when family == :inet -> connect(client, node, :inet6, ms)
-      {:error, reason} -> {:error, words(reason), false}
+      {:error, reason} -> {:error, describe(reason), false}
     end
   end
 
   # Returns the TLS options. A certificate signed by the cluster's CA is checked for its purpose,
   # not for its host name. Disabling SNI also disables the host name check in :ssl. Without a
   # cluster CA, the system's CAs and host name verification apply.
-  defp trust(%{tls_ca: ca, tls_cert: cert, tls_key: key}) do
+  defp tls_options(%{tls_ca: ca, tls_cert: cert, tls_key: key}) do
     match = {:customize_hostname_check, [match_fun: :public_key.pkix_verify_hostname_match_fun(:https)]}
-    who = if ca, do: [cacertfile: ca, server_name_indication: :disable], else: [match | authorities()]
+    trusted = if ca, do: [cacertfile: ca, server_name_indication: :disable], else: [match | authorities()]
     own = if cert, do: [certfile: cert, keyfile: key || cert], else: []
-    [verify: :verify_peer, log_level: :none] ++ who ++ own
+    [verify: :verify_peer, log_level: :none] ++ trusted ++ own
   end
 
   # OTP 24 cannot locate the system's CA certificates, so fall back to a common path.
@@ -70,37 +70,37 @@ defmodule Kathikon.HTTP do
       else: [cacertfile: "/etc/ssl/certs/ca-certificates.crt"]
   end
 
-  defp words(:closed), do: "it closed the connection"
-  defp words(:timeout), do: "no answer"
-  defp words({:tls_alert, {_, text}}), do: "#{text}"
-  defp words(reason) when is_atom(reason), do: "#{:inet.format_error(reason)}"
-  defp words(reason), do: inspect(reason)
+  defp describe(:closed), do: "it closed the connection"
+  defp describe(:timeout), do: "no answer"
+  defp describe({:tls_alert, {_, text}}), do: "#{text}"
+  defp describe(reason) when is_atom(reason), do: "#{:inet.format_error(reason)}"
+  defp describe(reason), do: inspect(reason)
 
   # Sends the request and reads the response. Returns :closed if the connection closed before the
   # response began.
-  defp exchange({kind, socket} = link, home, target, text, ms) do
-    with :ok <- kind.send(socket, text), {:ok, first} <- read(link, :raw, 5, ms) do
-      status = status(first, link, ms)
-      headers = headers(link, @headers_max, ms)
-      answer = of_node(status, headers, body(link, headers, ms), target)
-      keep = headers["connection"] != "close" and elem(answer, 0) == :ok
-      if keep, do: Pool.put(home, link), else: kind.close(socket)
-      answer
+  defp exchange({kind, socket} = conn, destination, target, text, ms) do
+    with :ok <- kind.send(socket, text), {:ok, first} <- read(conn, :raw, 5, ms) do
+      status = status(first, conn, ms)
+      headers = headers(conn, @headers_max, ms)
+      response = check_content_type(status, headers, body(conn, headers, ms), target)
+      keep = headers["connection"] != "close" and elem(response, 0) == :ok
+      if keep, do: Pool.put(destination, conn), else: kind.close(socket)
+      response
     else
       {:error, reason} ->
         kind.close(socket)
-        if reason == :timeout, do: {:error, words(reason), true}, else: :closed
+        if reason == :timeout, do: {:error, describe(reason), true}, else: :closed
     end
   rescue
     _ in [ArgumentError, FunctionClauseError, MatchError, WithClauseError] ->
       with :ok <- kind.close(socket), do: {:error, "this is no HTTP", true}
   catch
-    {words, sent} -> with :ok <- kind.close(socket), do: {:error, words, sent}
+    {message, sent} -> with :ok <- kind.close(socket), do: {:error, message, sent}
   end
 
   # Uses the content type to distinguish a node's response from a proxy's page. Every /v1 route
   # except the backup returns JSON. Metrics and health checks do not.
-  defp of_node(status, headers, body, target) do
+  defp check_content_type(status, headers, body, target) do
     type = headers |> Map.get("content-type", "") |> String.split(";") |> hd()
     usual = if status < 300, do: "application/json", else: "application/problem+json"
     is_other = String.starts_with?(target, "/v1/cluster/backup?") or not String.starts_with?(target, "/v1")
@@ -116,12 +116,12 @@ defmodule Kathikon.HTTP do
     with :ok <- options.setopts(socket, packet: packet), do: kind.recv(socket, size, ms)
   end
 
-  defp more(link, packet, size, ms) do
-    with {:error, reason} <- read(link, packet, size, ms), do: throw({"in its answer: #{words(reason)}", true})
+  defp more(conn, packet, size, ms) do
+    with {:error, reason} <- read(conn, packet, size, ms), do: throw({"in its answer: #{describe(reason)}", true})
   end
 
-  defp status("HTTP/", link, ms) do
-    {:ok, <<"1.", _, " ", status::binary-3, _::binary>>} = more(link, :line, 0, ms)
+  defp status("HTTP/", conn, ms) do
+    {:ok, <<"1.", _, " ", status::binary-3, _::binary>>} = more(conn, :line, 0, ms)
     String.to_integer(status)
   end
 
@@ -130,27 +130,27 @@ defmodule Kathikon.HTTP do
   defp status(<<size::little-32, _>>, _, _) when size <= 1024,
     do: throw({"this is a node's client port; its HTTP port is 80 above, unless it was set", false})
 
-  defp headers(link, left, ms) when left > 0 do
-    with {:ok, {:http_header, _, name, _, value}} <- more(link, :httph_bin, 0, ms),
-         do: link |> headers(left - 1, ms) |> Map.put(String.downcase("#{name}", :ascii), String.trim(value)),
+  defp headers(conn, left, ms) when left > 0 do
+    with {:ok, {:http_header, _, name, _, value}} <- more(conn, :httph_bin, 0, ms),
+         do: conn |> headers(left - 1, ms) |> Map.put(String.downcase("#{name}", :ascii), String.trim(value)),
          else: ({:ok, :http_eoh} -> %{})
   end
 
-  defp body(link, %{"transfer-encoding" => "chunked"}, ms), do: chunks(link, [], ms)
-  defp body(link, %{"content-length" => size}, ms), do: exactly(link, String.to_integer(size), [], ms)
+  defp body(conn, %{"transfer-encoding" => "chunked"}, ms), do: chunks(conn, [], ms)
+  defp body(conn, %{"content-length" => size}, ms), do: exactly(conn, String.to_integer(size), [], ms)
   defp body(_, _, _), do: throw({"an answer without a length", true})
 
-  defp chunks(link, found, ms) do
-    {:ok, line} = more(link, :line, 0, ms)
+  defp chunks(conn, found, ms) do
+    {:ok, line} = more(conn, :line, 0, ms)
     {size, _} = Integer.parse(line, 16)
-    chunk = exactly(link, size + 2, [], ms)
-    if size == 0, do: IO.iodata_to_binary(found), else: chunks(link, [found | binary_part(chunk, 0, size)], ms)
+    chunk = exactly(conn, size + 2, [], ms)
+    if size == 0, do: IO.iodata_to_binary(found), else: chunks(conn, [found | binary_part(chunk, 0, size)], ms)
   end
 
   defp exactly(_, 0, found, _), do: IO.iodata_to_binary(found)
 
-  defp exactly(link, left, found, ms) do
-    {:ok, piece} = more(link, :raw, min(left, @piece), ms)
-    exactly(link, left - byte_size(piece), [found | piece], ms)
+  defp exactly(conn, left, found, ms) do
+    {:ok, piece} = more(conn, :raw, min(left, @piece), ms)
+    exactly(conn, left - byte_size(piece), [found | piece], ms)
   end
 end

@@ -104,13 +104,13 @@ defmodule Kathikon.Job do
   """
   @spec build(module(), map(), keyword()) :: t()
   def build(worker, args, opts \\ []) do
-    own = if is_atom(worker) and has_own?(worker), do: worker.__job__(), else: []
+    own = if is_atom(worker) and has_options?(worker), do: worker.__job__(), else: []
     own |> Keyword.merge(opts) |> Enum.reduce(%__MODULE__{id: new_id(), worker: worker, args: args}, &option/2)
   end
 
   # Returns whether the module defines job options. Searching for a missing module is slow, so the
   # result of the search is cached.
-  defp has_own?(worker) do
+  defp has_options?(worker) do
     with false <- function_exported?(worker, :__job__, 0), true <- :persistent_term.get({__MODULE__, worker}, true) do
       :persistent_term.put({__MODULE__, worker}, Code.ensure_loaded?(worker))
       function_exported?(worker, :__job__, 0)
@@ -231,33 +231,36 @@ defmodule Kathikon.Job do
 
   @doc false
   # Builds a job from the response to a lookup or a claim.
-  def of_answer(facts) do
-    times = for name <- @times, into: %{}, do: {name, time(facts["#{name}_ms"])}
+  def from_response(fields) do
+    times = for name <- @times, into: %{}, do: {name, time(fields["#{name}_ms"])}
 
     Map.merge(struct!(__MODULE__, times), %{
-      id: facts["id"],
-      worker: worker(facts["worker"]),
-      queue: atom(facts["queue"]),
-      state: state(facts["state"] || "executing"),
+      id: fields["id"],
+      worker: worker(fields["worker"]),
+      queue: atom(fields["queue"]),
+      state: state(fields["state"] || "executing"),
       # A job from `kathikon enqueue report` has empty arguments.
-      args: with(nothing when nothing in [nil, ""] <- payload(facts, "args"), do: %{}),
-      meta: payload(facts, "meta"),
-      result: payload(facts, "result"),
-      attempts: facts["attempts"] || facts["attempt"] - 1,
-      max_attempts: facts["max_attempts"],
-      priority: facts["priority"],
-      tags: facts["tags"],
+      args: with(nothing when nothing in [nil, ""] <- payload(fields, "args"), do: %{}),
+      meta: payload(fields, "meta"),
+      result: payload(fields, "result"),
+      attempts: fields["attempts"] || fields["attempt"] - 1,
+      max_attempts: fields["max_attempts"],
+      priority: fields["priority"],
+      tags: fields["tags"],
       errors:
-        for(one <- facts["errors"] || [], do: %{at: time(one["at_ms"]), attempt: one["attempt"], reason: one["reason"]})
+        for(
+          one <- fields["errors"] || [],
+          do: %{at: time(one["at_ms"]), attempt: one["attempt"], reason: one["reason"]}
+        )
     })
   end
 
   defp time(nil), do: nil
   defp time(ms), do: DateTime.from_unix!(ms, :millisecond)
 
-  defp payload(facts, name) do
-    bytes = facts[name <> "_base64"]
-    if bytes, do: Base.decode64!(bytes), else: facts[name <> "_text"] || facts[name]
+  defp payload(fields, name) do
+    bytes = fields[name <> "_base64"]
+    if bytes, do: Base.decode64!(bytes), else: fields[name <> "_text"] || fields[name]
   end
 
   # Returns the module for a task name. `Shop.Mail` becomes an Elixir alias, and `mail.send` becomes

@@ -13,12 +13,12 @@ defmodule Kathikon.JSON do
   defp text(value, path) when is_atom(value), do: text(Atom.to_string(value), path)
 
   defp text(value, path) when is_binary(value) do
-    unless String.valid?(value), do: refuse(path, "bytes that are no UTF-8; Base.encode64/1 makes text of them")
+    unless String.valid?(value), do: reject(path, "bytes that are no UTF-8; Base.encode64/1 makes text of them")
     [?", escape(value, value, 0, 0), ?"]
   end
 
   defp text(value, path) when is_list(value) do
-    if List.improper?(value), do: refuse(path, inspect(value, limit: 5))
+    if List.improper?(value), do: reject(path, inspect(value, limit: 5))
     [?[, Enum.map_intersperse(value, ?,, &text(&1, [path, "[]"])), ?]]
   end
 
@@ -26,12 +26,12 @@ defmodule Kathikon.JSON do
     [?{, Enum.map_intersperse(value, ?,, fn {key, item} -> [key(key, path), ?:, text(item, [path, ".#{key}"])] end), ?}]
   end
 
-  defp text(value, path), do: refuse(path, inspect(value, limit: 5))
+  defp text(value, path), do: reject(path, inspect(value, limit: 5))
 
   defp key(key, path) when is_binary(key) or is_atom(key), do: text("#{key}", path)
-  defp key(key, path), do: refuse(path, "a map with the key #{inspect(key, limit: 5)}")
+  defp key(key, path), do: reject(path, "a map with the key #{inspect(key, limit: 5)}")
 
-  defp refuse(path, what), do: raise(ArgumentError, "#{path} is no JSON, but #{what}")
+  defp reject(path, what), do: raise(ArgumentError, "#{path} is no JSON, but #{what}")
 
   # Escapes a string. The `size` bytes of `all` that start at `from` need no escaping.
   defp escape(<<byte, rest::binary>>, all, from, size) when byte < 0x20 or byte in [?", ?\\],
@@ -42,8 +42,8 @@ defmodule Kathikon.JSON do
 
   @doc "Decodes JSON. Returns `{:ok, value}` or `{:error, message}`. Keys stay strings."
   def decode(text) do
-    {value, rest} = value(blank(text))
-    if blank(rest) == "", do: {:ok, value}, else: wrong(rest)
+    {value, rest} = value(skip_space(text))
+    if skip_space(rest) == "", do: {:ok, value}, else: syntax_error(rest)
   rescue
     # Raised for a float such as 1e999 or an escape such as \uwxyz.
     ArgumentError -> {:error, "no JSON: a number or a letter is out of range"}
@@ -51,14 +51,14 @@ defmodule Kathikon.JSON do
     {:no_json, rest} -> {:error, "no JSON at byte #{byte_size(text) - byte_size(rest)}"}
   end
 
-  defp wrong(rest), do: throw({:no_json, rest})
+  defp syntax_error(rest), do: throw({:no_json, rest})
 
-  defp blank(<<byte, rest::binary>>) when byte in ~c" \t\r\n", do: blank(rest)
-  defp blank(rest), do: rest
+  defp skip_space(<<byte, rest::binary>>) when byte in ~c" \t\r\n", do: skip_space(rest)
+  defp skip_space(rest), do: rest
 
   defp value("\"" <> rest), do: string(rest, [])
-  defp value("{" <> rest), do: many(blank(rest), "}", &pair/1, &Map.new/1)
-  defp value("[" <> rest), do: many(blank(rest), "]", &value/1, & &1)
+  defp value("{" <> rest), do: many(skip_space(rest), "}", &pair/1, &Map.new/1)
+  defp value("[" <> rest), do: many(skip_space(rest), "]", &value/1, & &1)
   defp value("true" <> rest), do: {true, rest}
   defp value("false" <> rest), do: {false, rest}
   defp value("null" <> rest), do: {nil, rest}
@@ -70,22 +70,22 @@ defmodule Kathikon.JSON do
   defp many(rest, last, one, made, found) do
     {item, rest} = one.(rest)
 
-    case blank(rest) do
-      "," <> rest -> many(blank(rest), last, one, made, [item | found])
+    case skip_space(rest) do
+      "," <> rest -> many(skip_space(rest), last, one, made, [item | found])
       <<^last::binary-1, rest::binary>> -> {made.(Enum.reverse([item | found])), rest}
-      rest -> wrong(rest)
+      rest -> syntax_error(rest)
     end
   end
 
   defp pair("\"" <> rest) do
-    with {key, rest} <- string(rest, []), ":" <> rest <- blank(rest), {value, rest} <- value(blank(rest)) do
+    with {key, rest} <- string(rest, []), ":" <> rest <- skip_space(rest), {value, rest} <- value(skip_space(rest)) do
       {{key, value}, rest}
     else
-      rest -> wrong(rest)
+      rest -> syntax_error(rest)
     end
   end
 
-  defp pair(rest), do: wrong(rest)
+  defp pair(rest), do: syntax_error(rest)
 
   defp span(<<byte, rest::binary>>, size) when byte in ~c"+-.0123456789eE", do: span(rest, size + 1)
   defp span(_, size), do: size
@@ -97,7 +97,7 @@ defmodule Kathikon.JSON do
       [_] -> {String.to_integer(found), rest}
       [_, "" | _] -> {String.to_float(String.replace(found, ~r/e/i, ".0e")), rest}
       [_ | _] -> {String.to_float(found), rest}
-      nil -> wrong(text)
+      nil -> syntax_error(text)
     end
   end
 
@@ -105,12 +105,12 @@ defmodule Kathikon.JSON do
 
   defp string(<<?", rest::binary>>, all, size, found) do
     text = IO.iodata_to_binary([found | binary_part(all, 0, size)])
-    if String.valid?(text), do: {text, rest}, else: wrong(all)
+    if String.valid?(text), do: {text, rest}, else: syntax_error(all)
   end
 
   defp string(<<?\\, rest::binary>>, all, size, found), do: unescape(rest, [found | binary_part(all, 0, size)])
   defp string(<<_, rest::binary>>, all, size, found), do: string(rest, all, size + 1, found)
-  defp string("", all, _, _), do: wrong(all)
+  defp string("", all, _, _), do: syntax_error(all)
 
   @escapes %{?" => "\"", ?\\ => "\\", ?/ => "/", ?b => "\b", ?f => "\f", ?n => "\n", ?r => "\r", ?t => "\t"}
 
@@ -120,7 +120,7 @@ defmodule Kathikon.JSON do
       with(<<"\\u", low::binary-4, others::binary>> <- rest, do: {utf16(hex <> low), others}, else: (_ -> {nil, rest}))
 
     cond do
-      letter = utf16(hex) -> string(rest, [found | letter])
+      char = utf16(hex) -> string(rest, [found | char])
       both -> string(others, [found | both])
       true -> string(rest, [found | "\uFFFD"])
     end
@@ -129,11 +129,11 @@ defmodule Kathikon.JSON do
   defp unescape(<<byte, rest::binary>>, found) when is_map_key(@escapes, byte),
     do: string(rest, [found | @escapes[byte]])
 
-  defp unescape(rest, _), do: wrong(rest)
+  defp unescape(rest, _), do: syntax_error(rest)
 
   defp utf16(hex) do
-    letter = :unicode.characters_to_binary(Base.decode16!(hex, case: :mixed), {:utf16, :big})
-    if is_binary(letter), do: letter
+    char = :unicode.characters_to_binary(Base.decode16!(hex, case: :mixed), {:utf16, :big})
+    if is_binary(char), do: char
   end
 
   @doc "Replaces invalid UTF-8 with U+FFFD and truncates the text to at most `bytes` bytes."

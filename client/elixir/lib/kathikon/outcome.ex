@@ -25,13 +25,16 @@ defmodule Kathikon.Outcome do
 
     took = System.monotonic_time() - began
     event([:job, name], %{duration: took}, Map.put(more, :job, job))
-    outcome |> delayed(module, job.attempts + 1) |> said(job, System.convert_time_unit(took, :native, :millisecond))
+
+    outcome
+    |> with_backoff(module, job.attempts + 1)
+    |> log_outcome(job, System.convert_time_unit(took, :native, :millisecond))
   end
 
   # Returns the outcome for a handler process that was killed, for example by a linked process.
   def of_exit(job, reason) do
     event([:job, :exception], %{}, %{job: job, kind: :exit, reason: reason, stacktrace: []})
-    said(fail("its process ended: " <> Exception.format_exit(reason)), job, 0)
+    log_outcome(fail("its process ended: " <> Exception.format_exit(reason)), job, 0)
   end
 
   # Returns the outcome for a handler that was asked to stop, or nil if the worker has lost the job.
@@ -47,12 +50,12 @@ defmodule Kathikon.Outcome do
       do: apply(:telemetry, :execute, [[:kathikon | name], measured, about])
   end
 
-  defp said({verb, words} = outcome, job, took_ms) do
+  defp log_outcome({verb, fields} = outcome, job, took_ms) do
     what = "kathikon: job #{job.id} (#{Job.name(job.worker)})"
 
     case verb do
       :complete -> Logger.info("#{what} done in #{took_ms / 1000} s")
-      :fail -> Logger.warning("#{what} failed, attempt #{job.attempts + 1} of #{job.max_attempts}: #{words.reason}")
+      :fail -> Logger.warning("#{what} failed, attempt #{job.attempts + 1} of #{job.max_attempts}: #{fields.reason}")
       :snooze -> Logger.info("#{what} runs later")
     end
 
@@ -87,24 +90,24 @@ defmodule Kathikon.Outcome do
     {:fail, Map.put(more, :reason, JSON.valid(text, @reason_bytes))}
   end
 
-  defp delayed({:fail, words}, module, attempt)
-       when not is_map_key(words, :permanent) and not is_map_key(words, :retry_in_ms) do
+  defp with_backoff({:fail, fields}, module, attempt)
+       when not is_map_key(fields, :permanent) and not is_map_key(fields, :retry_in_ms) do
     own = if function_exported?(module, :backoff, 1), do: %{retry_in_ms: ms(module.backoff(attempt))}, else: %{}
-    {:fail, Map.merge(words, own)}
+    {:fail, Map.merge(fields, own)}
   end
 
-  defp delayed(outcome, _, _), do: outcome
+  defp with_backoff(outcome, _, _), do: outcome
 
   # Sends the last progress update, if any, and then the outcome. Retries until a node responds.
-  def report(outcome, client, engine, path, token, word, pause_ms \\ 100) do
-    if word, do: Transport.call(client, "POST", path <> "progress", Map.put(word, :token, token), timeout: 2000)
-    {verb, words} = outcome
-    result = Transport.call(client, "POST", "#{path}#{verb}", Map.put(words, :token, token))
+  def report(outcome, client, engine, path, token, progress, pause_ms \\ 100) do
+    if progress, do: Transport.call(client, "POST", path <> "progress", Map.put(progress, :token, token), timeout: 2000)
+    {verb, fields} = outcome
+    result = Transport.call(client, "POST", "#{path}#{verb}", Map.put(fields, :token, token))
     with {:error, error} <- result, do: send(engine, {:trouble, "how an attempt ended is not stored", error})
 
     case result do
       # If the outcome is invalid, fail the job permanently with that error as the reason.
-      {:error, %{reason: :invalid, message: why}} when not is_map_key(words, :permanent) ->
+      {:error, %{reason: :invalid, message: why}} when not is_map_key(fields, :permanent) ->
         report(fail("its end was refused: #{why}", %{permanent: true}), client, engine, path, token, nil)
 
       {:error, %{reason: reason}} when reason in [:unavailable, :unknown, :unreadable, :refused] ->

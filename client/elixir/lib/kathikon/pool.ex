@@ -9,22 +9,22 @@ defmodule Kathikon.Pool do
   def start_link(_), do: GenServer.start_link(__MODULE__, nil, name: __MODULE__)
 
   # Returns an idle {module, socket} for the destination, or nil if there is none.
-  def take(home), do: GenServer.call(__MODULE__, {:take, home}, :infinity)
+  def take(destination), do: GenServer.call(__MODULE__, {:take, destination}, :infinity)
 
-  def put(home, {kind, socket} = link) do
+  def put(destination, {kind, socket} = conn) do
     given = kind.controlling_process(socket, Process.whereis(__MODULE__))
-    if given == :ok, do: GenServer.cast(__MODULE__, {:put, home, link})
+    if given == :ok, do: GenServer.cast(__MODULE__, {:put, destination, conn})
   end
 
   @impl true
   def init(_), do: {:ok, %{}}
 
   @impl true
-  def handle_call({:take, home}, {caller, _}, idle) do
+  def handle_call({:take, destination}, {caller, _}, idle) do
     case idle do
-      %{^home => [{kind, socket} = link | rest]} ->
-        link = if kind.controlling_process(socket, caller) == :ok, do: link
-        {:reply, link, %{idle | home => rest}}
+      %{^destination => [{kind, socket} = conn | rest]} ->
+        conn = if kind.controlling_process(socket, caller) == :ok, do: conn
+        {:reply, conn, %{idle | destination => rest}}
 
       _ ->
         {:reply, nil, idle}
@@ -32,10 +32,10 @@ defmodule Kathikon.Pool do
   end
 
   @impl true
-  def handle_cast({:put, home, {kind, socket} = link}, idle) do
-    links = Map.get(idle, home, [])
-    full = length(links) == @idle_max
+  def handle_cast({:put, destination, {kind, socket} = conn}, idle) do
+    conns = Map.get(idle, destination, [])
+    full = length(conns) == @idle_max
     if full, do: kind.close(socket)
-    {:noreply, if(full, do: idle, else: Map.put(idle, home, [link | links]))}
+    {:noreply, if(full, do: idle, else: Map.put(idle, destination, [conn | conns]))}
   end
 end

@@ -29,7 +29,7 @@ defmodule Kathikon.Results do
     gone("missing jobs: #{count}. They were removed, or you may not inspect their queues; see `:partial`")
   end
 
-  defp gone(words), do: raise(Error.new(:gone, words))
+  defp gone(message), do: raise(Error.new(:gone, message))
 
   defp for_each(client, path, query, check) do
     Stream.transform(pages(client, path, query), 0, fn %{"jobs" => jobs} = page, seen ->
@@ -52,8 +52,8 @@ defmodule Kathikon.Results do
     end
   end
 
-  defp outcome(facts) do
-    job = Job.of_answer(facts)
+  defp outcome(fields) do
+    job = Job.from_response(fields)
     %{id: job.id, worker: job.worker, state: job.state, result: job.result, error: error(job)}
   end
 

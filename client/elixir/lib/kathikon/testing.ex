@@ -37,7 +37,7 @@ defmodule Kathikon.Testing do
   def recorder do
     Process.get(__MODULE__) ||
       Enum.find_value(Process.get(:"$callers", []), fn caller ->
-        with {:dictionary, words} <- Process.info(caller, :dictionary), do: words[__MODULE__]
+        with {:dictionary, dictionary} <- Process.info(caller, :dictionary), do: dictionary[__MODULE__]
       end)
   end
 
@@ -50,7 +50,7 @@ defmodule Kathikon.Testing do
   defp take({pid, ref}, lines) do
     for line <- lines do
       {:ok, body} = JSON.decode(line)
-      send(pid, {ref, Job.of_answer(Map.merge(%{"attempt" => 1, "max_attempts" => 20, "tags" => []}, body))})
+      send(pid, {ref, Job.from_response(Map.merge(%{"attempt" => 1, "max_attempts" => 20, "tags" => []}, body))})
     end
 
     {:ok, %{"new" => length(lines), "exists" => 0, "errors" => [], "state" => "available", "outcome" => "new"}}
@@ -83,26 +83,26 @@ defmodule Kathikon.Testing do
   @spec node(keyword()) :: String.t()
   def node(options \\ []) do
     program = options[:program] || System.get_env("KATHIKOND", "kathikond")
-    folder = Path.join(System.tmp_dir!(), "kathikon-node-#{Job.new_id()}")
-    File.mkdir_p!(folder)
-    File.write!("#{folder}/conf", "election_timeout = 100\n#{options[:settings]}\n")
-    port = Port.open({:spawn_executable, "/bin/sh"}, args: ["-c", @script, program, folder])
-    url = ready("#{folder}/log", port, 3000)
+    directory = Path.join(System.tmp_dir!(), "kathikon-node-#{Job.new_id()}")
+    File.mkdir_p!(directory)
+    File.write!("#{directory}/conf", "election_timeout = 100\n#{options[:settings]}\n")
+    port = Port.open({:spawn_executable, "/bin/sh"}, args: ["-c", @script, program, directory])
+    url = ready("#{directory}/log", port, 3000)
     Application.put_env(:kathikon, :instead, Client.new(url: url))
     url
   end
 
   defp ready(log, port, tries) do
-    said = with {:ok, text} <- File.read(log), do: text, else: (_ -> "")
-    found = said =~ "event=leader_ready" && Regex.run(~r/ event=ready .*http_port=(\d+)/, said)
+    output = with {:ok, text} <- File.read(log), do: text, else: (_ -> "")
+    found = output =~ "event=leader_ready" && Regex.run(~r/ event=ready .*http_port=(\d+)/, output)
 
     cond do
       found ->
         "http://127.0.0.1:#{tl(found)}"
 
-      tries == 0 or said =~ "not found" ->
+      tries == 0 or output =~ "not found" ->
         Port.close(port)
-        raise Error.new(:unavailable, "kathikond does not run: #{said}")
+        raise Error.new(:unavailable, "kathikond does not run: #{output}")
 
       true ->
         Process.sleep(10)

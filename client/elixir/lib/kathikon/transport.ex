@@ -9,11 +9,11 @@ defmodule Kathikon.Transport do
   @pause_ms 50
   @pause_ms_max 1000
   # How long to wait before trying another node. This doubles after each round.
-  @silence_ms 4000
+  @node_timeout_ms 4000
   # The longest timeout that a node accepts.
-  @longest_ms 600_000
+  @timeout_max_ms 600_000
   # The node times out this much earlier, so that it can still report that nothing changed.
-  @for_the_way_ms 500
+  @response_margin_ms 500
 
   def now, do: System.monotonic_time(:millisecond)
 
@@ -24,7 +24,7 @@ defmodule Kathikon.Transport do
     wait_until = now() + Keyword.get(options, :wait, 0)
     call = %{client: client, method: method, path: path, body: body, options: options, failed: 0, maybe_done: false}
     until = wait_until + (options[:timeout] || client.timeout)
-    call = Map.merge(call, %{wait_until: wait_until, until: until, silent_at: nil, heard: nil})
+    call = Map.merge(call, %{wait_until: wait_until, until: until, timeout_at: nil, last_error: nil})
 
     recorder = Testing.recorder()
     if recorder, do: Testing.record(recorder, method, path, body), else: try_on(call, nil)
@@ -35,16 +35,16 @@ defmodule Kathikon.Transport do
 
   # Tries the node that follows the failed node in the list.
   defp try_on(%{options: options} = call, failed) do
-    %{nodes: nodes} = client = Client.turned(call.client)
+    %{nodes: nodes} = client = Client.redirect_for_test(call.client)
     at = Enum.find_index(nodes, &(&1 == failed))
     node = if at, do: Enum.at(nodes, at + 1, hd(nodes)), else: first(nodes)
     held = max(0, call.wait_until - now())
-    left = (call.until - max(now(), call.wait_until)) |> max(1) |> min(@longest_ms)
+    left = (call.until - max(now(), call.wait_until)) |> max(1) |> min(@timeout_max_ms)
     # This node may hang, so leave time for other nodes if there are any.
-    patience =
-      if tl(nodes) == [], do: left, else: min(div(left + 1, 2), @silence_ms * 2 ** div(call.failed, length(nodes)))
+    try_timeout =
+      if tl(nodes) == [], do: left, else: min(div(left + 1, 2), @node_timeout_ms * 2 ** div(call.failed, length(nodes)))
 
-    query = [{:timeout_ms, max(patience - @for_the_way_ms, div(patience, 2))} | options[:query] || []]
+    query = [{:timeout_ms, max(try_timeout - @response_margin_ms, div(try_timeout, 2))} | options[:query] || []]
 
     # A GET sends its long-poll time in the query, and a claim sends it in the body.
     {query, body} =
@@ -60,42 +60,42 @@ defmodule Kathikon.Transport do
     headers = [{"Content-Type", type} | options[:headers] || []]
     target = "#{call.path}?#{URI.encode_query(query)}"
     request = [call.method, target, headers, text]
-    call = %{call | client: client, silent_at: now() + held + patience}
-    judge(HTTP.request(client, node, request, Client.authorization(client), held + patience), call, node)
+    call = %{call | client: client, timeout_at: now() + held + try_timeout}
+    handle_result(HTTP.request(client, node, request, Client.authorization(client), held + try_timeout), call, node)
   rescue
     error in Error -> {:error, error}
   end
 
-  defp judge({:error, words, sent}, call, node), do: again(call, node, words, sent, 0)
+  defp handle_result({:error, message, sent}, call, node), do: retry(call, node, message, sent, 0)
 
-  defp judge({:ok, status, _, headers, body}, call, node) when status >= 300 do
-    error = Error.of_answer(status, with({:ok, problem} <- JSON.decode(body), do: problem, else: (_ -> %{})))
+  defp handle_result({:ok, status, _, headers, body}, call, node) when status >= 300 do
+    error = Error.from_response(status, with({:ok, problem} <- JSON.decode(body), do: problem, else: (_ -> %{})))
     ms = with {seconds, _} <- Integer.parse(headers["retry-after"] || ""), do: 1000 * seconds, else: (_ -> 0)
-    if status in [503, 504], do: again(call, node, error.message, status == 504, ms), else: {:error, error}
+    if status in [503, 504], do: retry(call, node, error.message, status == 504, ms), else: {:error, error}
   end
 
-  defp judge({:ok, _, "application/json", _, body}, call, node) do
+  defp handle_result({:ok, _, "application/json", _, body}, call, node) do
     :persistent_term.put({__MODULE__, call.client.nodes}, node)
-    with {:error, words} <- JSON.decode(body), do: {:error, Error.new(:unreadable, "the answer is #{words}")}
+    with {:error, message} <- JSON.decode(body), do: {:error, Error.new(:unreadable, "the answer is #{message}")}
   end
 
-  defp judge({:ok, _, _, _, body}, _, _), do: {:ok, body}
+  defp handle_result({:ok, _, _, _, body}, _, _), do: {:ok, body}
 
   # Retries on the next node if time remains. Retry-After applies only after every node has been
   # tried.
-  defp again(%{client: %{nodes: nodes}, failed: failed} = call, node, words, sent, wish_ms) do
-    words = "#{node.host}:#{node.port}#{if words =~ ~r/^ does not/, do: "", else: ": "}#{words}"
+  defp retry(%{client: %{nodes: nodes}, failed: failed} = call, node, message, sent, retry_after_ms) do
+    message = "#{node.host}:#{node.port}#{if message =~ ~r/^ does not/, do: "", else: ": "}#{message}"
     # An earlier error is more useful than a timeout.
-    heard = if call.heard && now() >= call.silent_at, do: call.heard, else: words
-    call = %{call | failed: failed + 1, maybe_done: call.maybe_done or sent, heard: heard}
+    last_error = if call.last_error && now() >= call.timeout_at, do: call.last_error, else: message
+    call = %{call | failed: failed + 1, maybe_done: call.maybe_done or sent, last_error: last_error}
     pause = round(min(@pause_ms * 2 ** min(failed, 10), @pause_ms_max) * (0.5 + :rand.uniform() / 2))
-    pause = if rem(call.failed, length(nodes)) == 0, do: max(pause, min(wish_ms, @pause_ms_max)), else: pause
+    pause = if rem(call.failed, length(nodes)) == 0, do: max(pause, min(retry_after_ms, @pause_ms_max)), else: pause
 
     if now() + pause < call.until do
       with :ok <- Process.sleep(pause), do: try_on(call, node)
     else
       reason = if call.maybe_done and call.method != "GET", do: :unknown, else: :unavailable
-      {:error, Error.new(reason, "no answer in time; the last error: #{heard}")}
+      {:error, Error.new(reason, "no answer in time; the last error: #{last_error}")}
     end
   end
 end

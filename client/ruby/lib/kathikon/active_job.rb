@@ -10,13 +10,13 @@ module Kathikon
     # Marks an exception after which Rails does not retry the job.
     module Final; end
 
-    ANY = Task::Manner.new(owner: name, discard_on: [Final])
+    ANY = Task::HandlerOptions.new(owner: name, discard_on: [Final])
     Task.others = ->(attempt) { ANY if attempt.args.is_a?(Hash) && attempt.args.key?("job_class") }
 
     # Rails reports how it handled an exception only through these notifications, which fire in the
     # job's thread.
-    ActiveSupport::Notifications.subscribe(/\A(discard|retry_stopped|enqueue_retry)\.active_job\z/) do |name, *, words|
-      Thread.current.thread_variable_set(:kathikon_event, [words[:job].job_id, name[/\w+/].to_sym, words[:error]])
+    ActiveSupport::Notifications.subscribe(/\A(discard|retry_stopped|enqueue_retry)\.active_job\z/) do |name, *, fields|
+      Thread.current.thread_variable_set(:kathikon_event, [fields[:job].job_id, name[/\w+/].to_sym, fields[:error]])
     end
 
     class << self
@@ -63,12 +63,12 @@ module ActiveJob
     # A job's id in the cluster is its Rails `job_id`. Each retry by `retry_on` is a new job in the
     # cluster, with a new id but the same Rails `job_id`.
     class KathikonAdapter
-      USUAL = 1000 # the cluster priority for Rails priority 0 or nil; Rails runs lower numbers first
+      BASE_PRIORITY = 1000 # the cluster priority for Rails priority 0 or nil; Rails runs lower numbers first
 
       def enqueue(job) = enqueue_at(job, nil)
 
       def enqueue_at(job, timestamp)
-        new = made(job, timestamp)
+        new = build_job(job, timestamp)
         job.provider_job_id = new.id
         Kathikon.client.enqueue(new)
       rescue Kathikon::Conflict
@@ -77,7 +77,7 @@ module ActiveJob
 
       # Enqueues jobs in bulk for `perform_all_later`. Returns the number of jobs.
       def enqueue_all(jobs)
-        many = jobs.map { |job| made(job, job.scheduled_at) }
+        many = jobs.map { |job| build_job(job, job.scheduled_at) }
         Kathikon.client.enqueue_many(many)
         jobs.zip(many) { |job, new| job.provider_job_id, job.successfully_enqueued = new.id, true }
         jobs.size
@@ -92,10 +92,10 @@ module ActiveJob
 
       private
 
-      def made(job, timestamp)
+      def build_job(job, timestamp)
         name = retries?(job) ? { key: "#{Kathikon.current.id} again" } : { id: job.job_id }
         Kathikon::NewJob.new(job.class.name, job.serialize, queue: job.queue_name, at: timestamp && Time.at(timestamp.to_f),
-                                                            priority: (USUAL - job.priority.to_i).clamp(0, 65_535), **name)
+                                                            priority: (BASE_PRIORITY - job.priority.to_i).clamp(0, 65_535), **name)
       end
 
       def retries?(job) = Kathikon.current&.args.is_a?(Hash) && Kathikon.current.args["job_id"] == job.job_id

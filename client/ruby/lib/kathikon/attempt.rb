@@ -14,9 +14,9 @@ module Kathikon
   # stop. It then becomes "cancelled", "lost" (the lease expired), "time limit" or "shutdown".
   class Attempt
     attr_reader :id, :worker, :queue, :attempt, :max_attempts, :tags, :batch, :token, :args, :meta, :stop_reason
-    attr_reader :lease, :since, :word # internal to the engine
-    attr_accessor :limit_at, :told
-    attr_writer :say
+    attr_reader :lease, :since, :latest_progress # internal to the engine
+    attr_accessor :limit_at, :sent_progress
+    attr_writer :on_progress
 
     def initialize(job, client = nil)
       @id, @worker, @queue, @attempt, @max_attempts, @tags, @batch, @token =
@@ -34,8 +34,8 @@ module Kathikon
     # in the background on a best-effort basis, so this method neither waits for the cluster nor
     # fails.
     def progress(percent, note = "")
-      @word = [percent.to_i, Ends.cut(note, 255)]
-      @say&.call(@word)
+      @latest_progress = [percent.to_i, Endings.cut(note, 255)]
+      @on_progress&.call(@latest_progress)
     end
 
     # Returns the upstream Results: the jobs of the batch if this is a callback job, or the

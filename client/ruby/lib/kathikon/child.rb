@@ -8,8 +8,8 @@ module Kathikon
   # A forked process that runs one job. The process leads a new session, so that its descendants can
   # be killed with it.
   class Child
-    LOOK = 0.1 # seconds between checks for a stop request or a dead child
-    WORDS_MAX = 2 * Ends::RESULT_BYTES
+    POLL_INTERVAL = 0.1 # seconds between checks for a stop request or a dead child
+    MESSAGE_MAX = 2 * Endings::RESULT_BYTES
 
     attr_reader :pid, :how # `how` describes the exit status, and is set by `run`
 
@@ -26,15 +26,15 @@ module Kathikon
     # stopped.
     def run
       @pipe.send("begin", 0)
-      while (said = listen)
-        return said[:end] if said.key?(:end)
+      while (message = listen)
+        return message[:end] if message.key?(:end)
         return if @attempt.stop_reason
-        @attempt.progress(*said[:progress])
+        @attempt.progress(*message[:progress])
       end
     rescue SystemCallError
       nil # the child has exited
     ensure
-      Keeper.end_session(@pid)
+      Watchdog.kill_session(@pid)
       @pipe.close
       @how = how_it_ended
     end
@@ -46,12 +46,12 @@ module Kathikon
     # child, so that the process id cannot be reused yet.
     def listen
       dead = false
-      until @pipe.wait_readable(LOOK)
+      until @pipe.wait_readable(POLL_INTERVAL)
         return if dead || @attempt.stop_reason
-        dead = Keeper.state(@pid).start_with?("Z")
+        dead = Watchdog.state(@pid).start_with?("Z")
       end
-      said = @pipe.recv(WORDS_MAX)
-      JSON.parse(said, symbolize_names: true) unless said.to_s.empty?
+      message = @pipe.recv(MESSAGE_MAX)
+      JSON.parse(message, symbolize_names: true) unless message.to_s.empty?
     end
 
     def how_it_ended
@@ -64,8 +64,8 @@ module Kathikon
     def serve(pipe, work)
       Signals.catch { nil } # service managers signal every process, but the worker decides when the child exits
       Process.setsid
-      pipe.recv(WORDS_MAX).to_s.empty? && exit!(0)
-      @attempt.say = ->(word) { pipe.send(JSON.generate(progress: word), 0) }
+      pipe.recv(MESSAGE_MAX).to_s.empty? && exit!(0)
+      @attempt.on_progress = ->(latest_progress) { pipe.send(JSON.generate(progress: latest_progress), 0) }
       pipe.send(JSON.generate(end: work.call), 0)
       [$stdout, $stderr].each(&:flush)
     ensure

@@ -54,13 +54,13 @@ module Kathikon
       made = Made.new(0, 0, {})
       groups(jobs).each do |pairs|
         group, lines = pairs.transpose
-        answer = @transport.call("POST", "/v1/jobs", lines.join, headers: { "Content-Type" => "application/x-ndjson" })
-        made.new += answer["new"]
-        made.exists += answer["exists"]
-        answer["errors"].each do |problem|
+        response = @transport.call("POST", "/v1/jobs", lines.join, headers: { "Content-Type" => "application/x-ndjson" })
+        made.new += response["new"]
+        made.exists += response["exists"]
+        response["errors"].each do |problem|
           job = group[problem["line"] - 1]
           next made.duplicates[job.id] = problem["holder"] if problem["type"] == "urn:kathikon:duplicate" && problem["holder"]
-          raise Kathikon.refusal(problem["status"], { **problem, "detail" => "job #{job.id} (#{job.worker}): #{problem["detail"]}" })
+          raise Kathikon.error_for(problem["status"], { **problem, "detail" => "job #{job.id} (#{job.worker}): #{problem["detail"]}" })
         end
       rescue OutcomeUnknown => e
         e.job = group
@@ -75,7 +75,7 @@ module Kathikon
     # Waits for a job to finish and returns its handler's result. Raises JobFailed if the job was
     # discarded or cancelled, and NotYet after `timeout` seconds. By default it waits indefinitely.
     def result(id, timeout: nil)
-      job = when_ended(path(:jobs, id), timeout)
+      job = wait_until_finished(path(:jobs, id), timeout)
       return Kathikon.payload(job, "result") if job["state"] == "completed"
       raise NotYet, "job #{id} has not ended yet: it is #{job["state"]}" unless ENDED.include?(job["state"])
       raise JobFailed.new("job #{id} was #{job["state"]}: #{job["errors"].last&.fetch("reason") || "no error was reported"}", job: job)
@@ -144,7 +144,7 @@ module Kathikon
 
     # Returns the record of a job or batch once it has finished, or its current record after
     # `timeout` seconds.
-    def when_ended(path, timeout)
+    def wait_until_finished(path, timeout)
       limit = Kathikon.now + (timeout ? Settings.seconds(timeout, "timeout") : Float::INFINITY)
       loop do
         found = @transport.call("GET", path, wait: (limit - Kathikon.now).clamp(0.0, WAIT))
@@ -205,7 +205,7 @@ module Kathikon
     # "state" ("succeeded" or "failed") and the counts "members", "completed", "cancelled" and
     # "discarded". Raises NotYet after `timeout` seconds. By default it waits indefinitely.
     def wait(timeout: nil)
-      found = @client.when_ended("/v1/batches/#{@id}", timeout)
+      found = @client.wait_until_finished("/v1/batches/#{@id}", timeout)
       return found if Client::ENDED.include?(found["state"])
       raise NotYet, "batch #{@id} has not ended yet: it is #{found["state"]}, and #{found["completed"]} of #{found["members"]} jobs are completed"
     end

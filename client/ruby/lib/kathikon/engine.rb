@@ -15,16 +15,16 @@ module Kathikon
   # `forever` and `work_on` are the top frames of their threads, so they rescue every exception. All
   # durations are in seconds.
   class Engine
-    WAIT = 1.5 # long-poll time of a claim, and its response timeout, so a hung node costs 3 s
-    SILENCE = 4.0 # timeout for all other requests
-    BEAT = 20.0 # longest interval between heartbeats
+    CLAIM_WAIT = 1.5 # long-poll time of a claim, and its response timeout, so a hung node costs 3 s
+    REQUEST_TIMEOUT = 4.0 # timeout for all other requests
+    HEARTBEAT_MAX = 20.0 # longest interval between heartbeats
     PAUSE, PAUSE_MAX = 0.1, 5.0 # delay after a failed iteration; doubles up to the maximum
-    PATIENCE = 60.0 # a standalone worker exits after being rejected for this long
-    AGAIN = 10.0 # snooze time for a job with an unknown task name
-    GIVE_UP = 600.0 # fail such jobs after this long; until then, a deploy may add the handler
-    TO_TIDY_UP = 2.0 # final part of the grace period, after handlers are asked to stop
-    LAST_WORD = 1.0 # how long to wait for the cluster at exit
-    SOON = 0.5 # interval of progress updates, and the time that handlers get in a forced shutdown
+    REJECTION_LIMIT = 60.0 # a standalone worker exits after being rejected for this long
+    UNKNOWN_SNOOZE = 10.0 # snooze time for a job with an unknown task name
+    UNKNOWN_LIMIT = 600.0 # fail such jobs after this long; until then, a deploy may add the handler
+    CLEANUP = 2.0 # final part of the grace period, after handlers are asked to stop
+    EXIT_TIMEOUT = 1.0 # how long to wait for the cluster at exit
+    TICK = 0.5 # interval of progress updates, and the time that handlers get in a forced shutdown
 
     class Cut < Exception; end # interrupts a claim that is long-polling
 
@@ -35,27 +35,27 @@ module Kathikon
     def initialize(worker, embedded)
       @worker, @embedded, settings = worker, embedded, worker.client.transport.settings
       @secret = settings.secret.kept
-      @transport, @beside = Transport.new(settings, @secret), Beside.new(settings)
-      @who = { name: Ends.cut(worker.name, 64), host: Ends.cut(Socket.gethostname, 64), pid: Process.pid }
+      @transport, @watchdog = Transport.new(settings, @secret), WatchdogProcess.new(settings)
+      @identity = { name: Endings.cut(worker.name, 64), host: Endings.cut(Socket.gethostname, 64), pid: Process.pid }
       @queues = ClaimQueues.new(worker.queues, worker.optional_queues)
       @lock = Monitor.new
       @changed = @lock.new_cond
-      @held, @strange, @unknown, @warned, @groups, @hung = {}, {}, {}, {}, [], []
-      @busy, @careful, @heard_at, @every = 0, 0, 0.0, BEAT
+      @held, @untracked, @unknown, @warned, @groups, @hung = {}, {}, {}, {}, [], []
+      @busy, @single_claims, @heartbeat_at, @every = 0, 0, 0.0, HEARTBEAT_MAX
     end
 
     # ---- Startup and shutdown ----
 
     def run
       log.info("works on #{@queues.to_a.join(", ")}, #{@worker.concurrency} at once")
-      turns = %i[claim listen tell_progress].map { |turn| Thread.new { Thread.handle_interrupt(Cut => :never) { forever(turn) } } }
-      @claimer = turns.first
+      loops = %i[claim listen flush_progress].map { |step| Thread.new { Thread.handle_interrupt(Cut => :never) { forever(step) } } }
+      @claimer = loops.first
       wait { @stopping }
       quiet
-      let_end
+      drain
       left = change { @held.size.tap { @ended = @held.clear } }
-      turns.each(&:kill).each { |turn| turn.join(LAST_WORD) }
-      say_goodbye
+      loops.each(&:kill).each { |step| step.join(EXIT_TIMEOUT) }
+      close_session
       log.info("ended; #{left} jobs go back")
     end
 
@@ -63,51 +63,51 @@ module Kathikon
 
     def quiet
       change { @quiet = true }
-      cut
+      interrupt_claim
     end
 
     # Registers the child with the watchdog while the block runs, so that the child is killed if the
     # worker crashes.
     def with_process(child)
       change { @groups += [child.pid] }
-      tell
+      update_watchdog
       yield
     ensure
       change { @groups -= [child.pid] }
-      tell
+      update_watchdog
     end
 
     private
 
     def log = Kathikon.logger
     def change = @lock.synchronize { yield.tap { @changed.broadcast } }
-    def cut = @claimer&.raise(Cut)
-    def ask(method, path, body = nil, timeout: SILENCE, wait: 0.0) = @transport.call(method, path, body, timeout: timeout, wait: wait)
+    def interrupt_claim = @claimer&.raise(Cut)
+    def request(method, path, body = nil, timeout: REQUEST_TIMEOUT, wait: 0.0) = @transport.call(method, path, body, timeout: timeout, wait: wait)
 
-    def tell_people(error, attempt = nil) = Thread.new { @worker.tell(error, attempt) } # the callback may be slow
+    def notify_error(error, attempt = nil) = Thread.new { @worker.notify_error(error, attempt) } # the callback may be slow
 
     def wait(seconds = Float::INFINITY)
       limit = Kathikon.now + seconds
       @lock.synchronize { @changed.wait([limit - Kathikon.now, 3600].min) until yield || Kathikon.now >= limit }
     end
 
-    def let_end
+    def drain
       log.info("ends; #{@held.size} jobs have #{@worker.grace} s") if @held.any?
-      to_tidy_up = [TO_TIDY_UP, @worker.grace / 2].min
-      wait(@worker.grace - to_tidy_up) { @held.empty? || @at_once }
+      cleanup = [CLEANUP, @worker.grace / 2].min
+      wait(@worker.grace - cleanup) { @held.empty? || @at_once }
       @lock.synchronize { @held.values }.each { |attempt| attempt.stop("shutdown") }
-      wait(to_tidy_up) { @held.empty? || @at_once }
-      wait(SOON) { @held.empty? } if @at_once
+      wait(cleanup) { @held.empty? || @at_once }
+      wait(TICK) { @held.empty? } if @at_once
     end
 
-    def say_goodbye
-      ask("DELETE", "/v1/sessions/#{@session}", timeout: LAST_WORD) if @opened
+    def close_session
+      request("DELETE", "/v1/sessions/#{@session}", timeout: EXIT_TIMEOUT) if @opened
       @opened = nil
     rescue Error => e
       log.warn("the cluster does not hear that this worker ends, and is told so for a minute: #{e.message}")
     ensure
-      tell
-      @beside.close(at_once: @opened.nil?)
+      update_watchdog
+      @watchdog.close(at_once: @opened.nil?)
       @transport.close
     end
 
@@ -115,49 +115,49 @@ module Kathikon
 
     # Calls the named method in an endless loop. It backs off after errors, so a failure neither
     # ends the loop nor makes it spin.
-    def forever(turn)
+    def forever(step)
       pause = PAUSE
       loop do
-        send(turn)
+        send(step)
         pause = PAUSE
       rescue Exception => e
-        pause = PAUSE_MAX if note(e) == :refused
+        pause = PAUSE_MAX if handle_error(e) == :refused
         sleep(pause)
         pause = [2 * pause, PAUSE_MAX].min
       end
     end
 
-    def note(error)
+    def handle_error(error)
       if !error.is_a?(Error)
-        log.error("a fault of the worker, which goes on: #{Ends.reason_of(error)}")
-        tell_people(error)
+        log.error("a fault of the worker, which goes on: #{Endings.reason_of(error)}")
+        notify_error(error)
       elsif error.is_a?(NotFound) || error.type == "session"
         lose_session
-      elsif no_answer?(error)
-        warn_at_times(:cluster, 5, "no answer: #{error.message}")
+      elsif transient?(error)
+        warn_throttled(:cluster, 5, "no answer: #{error.message}")
       else
-        refuse(error)
+        handle_rejection(error)
         :refused
       end
     end
 
-    def no_answer?(error) = !error.is_a?(Error) || error.is_a?(Unavailable) || error.is_a?(OutcomeUnknown) || error.status >= 500
+    def transient?(error) = !error.is_a?(Error) || error.is_a?(Unavailable) || error.is_a?(OutcomeUnknown) || error.status >= 500
 
     # Handles a rejection by the cluster. At startup this is fatal for a standalone worker. Later it
     # may be temporary, for example during token rotation.
-    def refuse(error)
+    def handle_rejection(error)
       @refused_at ||= Kathikon.now
-      return end_with(error) if !@embedded && (!@served || Kathikon.now >= @refused_at + PATIENCE)
-      tell_people(error) if warn_at_times(:refused, 60, "the cluster refuses this worker: #{error.message}")
+      return stop_with(error) if !@embedded && (!@served || Kathikon.now >= @refused_at + REJECTION_LIMIT)
+      notify_error(error) if warn_throttled(:refused, 60, "the cluster refuses this worker: #{error.message}")
     end
 
-    def end_with(error)
+    def stop_with(error)
       @error ||= error
       log.error("ends: #{error.message}") if @embedded # otherwise Worker#run raises the error
       stop
     end
 
-    def warn_at_times(what, seconds, text)
+    def warn_throttled(what, seconds, text)
       @lock.synchronize do
         return if Kathikon.now < @warned.fetch(what, -Float::INFINITY) + seconds
         @warned.clear if @warned.size >= 1000
@@ -173,53 +173,53 @@ module Kathikon
     def claim
       open_session unless @opened
       session = @session
-      return unless session && (@asked ||= places)
-      words = { queues: @queues.to_a, count: @asked, session: session, number: @number }
+      return unless session && (@requested ||= free_slots)
+      fields = { queues: @queues.to_a, count: @requested, session: session, number: @number }
       begin
         jobs = Thread.handle_interrupt(Cut => :on_blocking) do
-          ask("POST", "/v1/jobs/claim", words, timeout: WAIT, wait: @quiet ? 0.0 : WAIT)["jobs"]
+          request("POST", "/v1/jobs/claim", fields, timeout: CLAIM_WAIT, wait: @quiet ? 0.0 : CLAIM_WAIT)["jobs"]
         end
         attempts = jobs.map { |job| Attempt.new(job, @worker.client) }
       rescue Cut # the loop resends the claim immediately
         return
       rescue Refused # drop the optional queues that the user may not claim from, then retry
-        return @queues.optional? && @queues.skip_forbidden(ask("GET", "/v1/whoami")) ? nil : raise
+        return @queues.optional? && @queues.skip_forbidden(request("GET", "/v1/whoami")) ? nil : raise
       rescue StandardError => e # decoding can raise any kind of error
-        return e.is_a?(Error) ? raise : part(e)
+        return e.is_a?(Error) ? raise : recover_undecodable(e)
       end
-      @number, @asked, @served, @refused_at = @number + 1, nil, true, nil
+      @number, @requested, @served, @refused_at = @number + 1, nil, true, nil
       begin_work(attempts)
     end
 
     def open_session
       @session ||= NewJob.new_id
-      @opened = ask("PUT", "/v1/sessions/#{@session}", @who)["number"]
-      @number, @asked, @heard_at = 1, nil, Kathikon.now
-      tell
+      @opened = request("PUT", "/v1/sessions/#{@session}", @identity)["number"]
+      @number, @requested, @heartbeat_at = 1, nil, Kathikon.now
+      update_watchdog
     end
 
     # Returns the number of jobs to claim. If the worker cannot claim now, waits for a state change
     # and returns nil.
-    def places
+    def free_slots
       @lock.synchronize do
         free = @worker.concurrency - @busy
-        return @changed.wait && nil if @quiet || free <= 0 || !@kept
-        @careful = [0, @careful - 1].max
-        @careful.positive? ? 1 : free
+        return @changed.wait && nil if @quiet || free <= 0 || !@watchdog_ready
+        @single_claims = [0, @single_claims - 1].max
+        @single_claims.positive? ? 1 : free
       end
     end
 
     # Recovers from a claim response that could not be decoded. A heartbeat identifies the claimed
     # jobs, which are released and then claimed one at a time. A job that is undecodable on its own
     # fails permanently.
-    def part(error)
-      found = ask("POST", "/v1/sessions/#{@session}/heartbeat")["jobs"]
-      strange = @lock.synchronize { found.reject { |job| @held.key?(job["token"]) } }
-      log.error("#{strange.size} jobs cannot be read: #{error.message}")
-      tell_people(error)
-      ending = @asked == 1 ? Ends.failed("its worker cannot read it: #{Ends.reason_of(error)}", permanent: true) : ["release", {}]
-      strange.each { |job| say(job["id"], job["token"], *ending) }
-      @careful, @number, @asked = (2 * strange.size) + 1, @number + 1, nil
+    def recover_undecodable(error)
+      found = request("POST", "/v1/sessions/#{@session}/heartbeat")["jobs"]
+      untracked = @lock.synchronize { found.reject { |job| @held.key?(job["token"]) } }
+      log.error("#{untracked.size} jobs cannot be read: #{error.message}")
+      notify_error(error)
+      ending = @requested == 1 ? Endings.failed("its worker cannot read it: #{Endings.reason_of(error)}", permanent: true) : ["release", {}]
+      untracked.each { |job| report(job["id"], job["token"], *ending) }
+      @single_claims, @number, @requested = (2 * untracked.size) + 1, @number + 1, nil
     end
 
     def begin_work(attempts)
@@ -230,7 +230,7 @@ module Kathikon
       end
       # Update the watchdog before any handler starts, because a handler may never release the
       # global VM lock.
-      tell if attempts.any? { |attempt| attempt.limit_at || attempt.lease / 3 < @every }
+      update_watchdog if attempts.any? { |attempt| attempt.limit_at || attempt.lease / 3 < @every }
       attempts.each do |attempt|
         Thread.new { work_on(attempt) }
       rescue ThreadError # too many threads; later heartbeats find the untracked job and fail it
@@ -245,37 +245,37 @@ module Kathikon
       ending = begin
         ending_of(attempt)
       rescue Exception => e
-        Ends.failed(Ends.reason_of(e))
+        Endings.failed(Endings.reason_of(e))
       end
       change { @busy -= 1 }
-      say_progress(attempt)
+      send_progress(attempt)
       return if ending.nil? || @ended
       log_end(attempt, *ending)
-      say(attempt.id, attempt.token, *ending)
+      report(attempt.id, attempt.token, *ending)
     ensure
       change { @held.delete(attempt.token) }
     end
 
     def ending_of(attempt)
       return ["release", {}] if @quiet # the job arrived after the worker went quiet
-      task = Task.find(attempt) or return nobody(attempt.worker)
+      task = Task.find(attempt) or return unknown_task(attempt.worker)
       work = Thread.new { @worker.perform(task, attempt, self) }
       if work.join(task.time_limit)
         ending = work.value
       else
         attempt.stop("time limit")
-        ending = Ends.of_stop("time limit")
-        tell_people(Error.new("time limit"), attempt)
-        hang(work)
+        ending = Endings.of_stop("time limit")
+        notify_error(Error.new("time limit"), attempt)
+        track_hung(work)
       end
-      ending == :unknown ? nobody(attempt.worker) : with_backoff(task, attempt, ending)
+      ending == :unknown ? unknown_task(attempt.worker) : with_backoff(task, attempt, ending)
     end
 
     # Tracks a handler that is still running after its time limit. Its slot is reused, but too many
     # such handlers stop the worker.
-    def hang(work)
+    def track_hung(work)
       count = @lock.synchronize { (@hung = @hung.select(&:alive?) << work).size }
-      end_with(Error.new("#{count} handlers hang: their time limit is over, and they go on")) if count > @worker.concurrency
+      stop_with(Error.new("#{count} handlers hang: their time limit is over, and they go on")) if count > @worker.concurrency
     end
 
     # Returns the ending with the task's backoff added, unless the handler chose a delay or
@@ -284,7 +284,7 @@ module Kathikon
       backoff, number = task.backoff, attempt.attempt
       return ending unless backoff && ending&.first == "fail" && ending.last.keys == [:reason]
       after = backoff.respond_to?(:call) ? backoff.call(number) : backoff[[number, backoff.size].min - 1]
-      Ends.failed(ending.last[:reason], retry_in_ms: Settings.milliseconds(after, "backoff"))
+      Endings.failed(ending.last[:reason], retry_in_ms: Settings.milliseconds(after, "backoff"))
     rescue StandardError => e
       log.error("task #{attempt.worker}: its backoff does not count: #{e.message}")
       ending
@@ -292,53 +292,53 @@ module Kathikon
 
     # Returns the ending for a job that has no handler. During a deploy, new tasks can arrive before
     # the workers that handle them, so such jobs are snoozed at first.
-    def nobody(name)
+    def unknown_task(name)
       @unknown.clear if @unknown.size >= 1000
       why = "no task #{name.inspect} here#{Task.names.keys.sort.join(", ").sub(/\A(?=.)/, "; there are: ")}"
-      return Ends.failed(why) if Kathikon.now >= (@unknown[name] ||= Kathikon.now) + GIVE_UP
-      warn_at_times(name, 60, "#{why}. Its jobs go back, for another worker")
-      ["snooze", { delay_ms: (AGAIN * 1000).round }]
+      return Endings.failed(why) if Kathikon.now >= (@unknown[name] ||= Kathikon.now) + UNKNOWN_LIMIT
+      warn_throttled(name, 60, "#{why}. Its jobs go back, for another worker")
+      ["snooze", { delay_ms: (UNKNOWN_SNOOZE * 1000).round }]
     end
 
     # Sends a job's outcome and retries until a node responds. If the cluster rejects the outcome as
     # invalid, fails the job permanently with that error as the reason.
-    def say(id, token, verb, words, refused: false)
+    def report(id, token, verb, fields, refused: false)
       pause = PAUSE
       begin
-        ask("POST", "/v1/jobs/#{id}/#{verb}", { token: token, **words })
+        request("POST", "/v1/jobs/#{id}/#{verb}", { token: token, **fields })
       rescue StandardError => e
         return if @ended
-        if no_answer?(e) || e.is_a?(Refused)
-          warn_at_times(:report, 5, "job #{id}: how it ended is not stored yet: #{e.message}")
+        if transient?(e) || e.is_a?(Refused)
+          warn_throttled(:report, 5, "job #{id}: how it ended is not stored yet: #{e.message}")
           sleep(pause)
           pause = [2 * pause, PAUSE_MAX].min
           retry
         end
         log.warn("job #{id}: how it ended does not count: #{e.message}")
-        say(id, token, *Ends.failed("its end was refused: #{e.message}", permanent: true), refused: true) if e.is_a?(Invalid) && !refused
+        report(id, token, *Endings.failed("its end was refused: #{e.message}", permanent: true), refused: true) if e.is_a?(Invalid) && !refused
       end
     end
 
-    def tell_progress
-      sleep(SOON)
-      @lock.synchronize { @held.values }.each { |attempt| say_progress(attempt) }
+    def flush_progress
+      sleep(TICK)
+      @lock.synchronize { @held.values }.each { |attempt| send_progress(attempt) }
     end
 
-    def say_progress(attempt)
-      word = attempt.word
-      return if word.equal?(attempt.told)
-      attempt.told = word
-      ask("POST", "/v1/jobs/#{attempt.id}/progress", { token: attempt.token, percent: word.first, note: word.last })
+    def send_progress(attempt)
+      progress = attempt.latest_progress
+      return if progress.equal?(attempt.sent_progress)
+      attempt.sent_progress = progress
+      request("POST", "/v1/jobs/#{attempt.id}/progress", { token: attempt.token, percent: progress.first, note: progress.last })
     rescue StandardError => e
       log.info("job #{attempt.id}: progress was not stored: #{e.message}")
     end
 
-    def log_end(attempt, verb, words)
-      failed = verb == "fail" && !words[:confirm_cancel]
+    def log_end(attempt, verb, fields)
+      failed = verb == "fail" && !fields[:confirm_cancel]
       what = { "complete" => "done", "snooze" => "runs later", "release" => "goes back", "fail" => "was cancelled" }[verb]
       what = "failed in attempt #{attempt.attempt} of #{attempt.max_attempts}" if failed
       text = format("job %s (%s) %s after %.2f s", attempt.id, attempt.worker, what, Kathikon.now - attempt.since)
-      failed ? log.warn("#{text}: #{words[:reason].lines.first(2).join.chomp}") : log.info(text)
+      failed ? log.warn("#{text}: #{fields[:reason].lines.first(2).join.chomp}") : log.info(text)
     end
 
     # ---- Leases ----
@@ -346,44 +346,44 @@ module Kathikon
     # Handles one message from the watchdog. The worker replies to every message, so that the
     # watchdog can detect a blocked worker.
     def listen
-      said = @beside.listen
-      tell
-      change { @kept = true } unless @kept
-      if said["jobs"]
-        compare(said["at"], said["jobs"])
-        obey(said["wish"])
-      elsif said["trouble"]
-        warn_at_times(:cluster, 5, "no heartbeat: #{said["trouble"]}")
-        lose("no node has answered for as long as its lease") { |attempt| Kathikon.now >= [attempt.since, @heard_at].max + attempt.lease }
-      elsif @session && said["over"] == @session
+      message = @watchdog.listen
+      update_watchdog
+      change { @watchdog_ready = true } unless @watchdog_ready
+      if message["jobs"]
+        reconcile(message["at"], message["jobs"])
+        apply_control(message["wish"])
+      elsif message["trouble"]
+        warn_throttled(:cluster, 5, "no heartbeat: #{message["trouble"]}")
+        lose("no node has answered for as long as its lease") { |attempt| Kathikon.now >= [attempt.since, @heartbeat_at].max + attempt.lease }
+      elsif @session && message["over"] == @session
         lose_session
       end
     end
 
     # Sends the full state to the watchdog, so that no message depends on an earlier one.
-    def tell
+    def update_watchdog
       @lock.synchronize do
-        @every = [BEAT, *@held.each_value.map { |attempt| attempt.lease / 3 }].min
+        @every = [HEARTBEAT_MAX, *@held.each_value.map { |attempt| attempt.lease / 3 }].min
         limits = @held.filter_map { |token, attempt| [token, attempt.limit_at] if attempt.limit_at }
-        @beside.tell({ session: (@session if @opened), number: @opened, who: @who, headers: @secret.headers, every: @every,
-                       ends: @stopping && @held.empty?, groups: @groups, limits: limits })
+        @watchdog.update({ session: (@session if @opened), number: @opened, who: @identity, headers: @secret.headers, every: @every,
+                           ends: @stopping && @held.empty?, groups: @groups, limits: limits })
       end
     end
 
     # Compares the jobs in a heartbeat response with the jobs that the worker holds. Responses to
     # claims and heartbeats can arrive in either order.
-    def compare(at, jobs)
-      @heard_at, theirs, ours = at, jobs.to_h { |job| [job["token"], job] }, @lock.synchronize { @held.dup }
+    def reconcile(at, jobs)
+      @heartbeat_at, theirs, ours = at, jobs.to_h { |job| [job["token"], job] }, @lock.synchronize { @held.dup }
       ours.each { |token, attempt| attempt.stop("cancelled") if theirs.dig(token, "cancel_requested") }
       lose("its lease had ended") { |attempt| !theirs.key?(attempt.token) && attempt.since < at }
-      strange = theirs.except(*ours.keys)
-      cut if (strange.keys - @strange.keys).any? # the claim's response may have been lost, so resend the claim
-      strange.each do |token, job|
-        next unless @strange[token] && (@strange[token] < @number || !@asked)
+      untracked = theirs.except(*ours.keys)
+      interrupt_claim if (untracked.keys - @untracked.keys).any? # the claim's response may have been lost, so resend the claim
+      untracked.each do |token, job|
+        next unless @untracked[token] && (@untracked[token] < @number || !@requested)
         log.error("job #{job["id"]}: the cluster says that it runs here, and it does not")
-        Thread.new { say(job["id"], token, *Ends.failed("its worker has lost sight of it")) }
+        Thread.new { report(job["id"], token, *Endings.failed("its worker has lost sight of it")) }
       end
-      @strange = strange.to_h { |token, _| [token, @strange[token] || @number] }
+      @untracked = untracked.to_h { |token, _| [token, @untracked[token] || @number] }
     end
 
     # Stops the handlers of the jobs that the block selects, because other workers may now hold
@@ -398,15 +398,15 @@ module Kathikon
 
     def lose_session
       change { @session = @opened = nil }
-      @strange = {}
-      cut
+      @untracked = {}
+      interrupt_claim
       lose("the cluster had not heard of this worker for too long") { true }
     end
 
-    def obey(wish)
-      return if wish.nil? || wish == @wish
-      log.info("an operator's wish: #{@wish = wish}")
-      wish == "stop" ? stop : quiet
+    def apply_control(control)
+      return if control.nil? || control == @control
+      log.info("an operator's wish: #{@control = control}")
+      control == "stop" ? stop : quiet
     end
   end
 end

@@ -63,13 +63,13 @@ module Kathikon
   # bare `rescue` does not catch it.
   class Stopped < Exception; end
 
-  REFUSALS = { 401 => Refused, 403 => Refused, 404 => NotFound, 409 => Conflict, 503 => Unavailable, 504 => OutcomeUnknown,
-               507 => Full }.freeze
-  private_constant :REFUSALS
+  ERROR_CLASSES = { 401 => Refused, 403 => Refused, 404 => NotFound, 409 => Conflict, 503 => Unavailable, 504 => OutcomeUnknown,
+                    507 => Full }.freeze
+  private_constant :ERROR_CLASSES
 
   # Returns the exception for an error response (application/problem+json).
-  def self.refusal(status, problem)
-    kind = REFUSALS.fetch(status) { status >= 500 ? Error : Invalid }
+  def self.error_for(status, problem)
+    kind = ERROR_CLASSES.fetch(status) { status >= 500 ? Error : Invalid }
     kind.new(problem["detail"] || problem["title"] || "HTTP status #{status}", status: status, field: problem["field"],
                                                                                type: problem["type"].to_s.delete_prefix("urn:kathikon:"),
                                                                                holder: problem["holder"])

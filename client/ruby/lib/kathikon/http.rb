@@ -8,7 +8,7 @@ module Kathikon
     def to_s = host.include?(":") ? "[#{host}]:#{port}" : "#{host}:#{port}"
   end
 
-  Answer = Struct.new(:status, :body, :retry_after) do
+  Response = Struct.new(:status, :body, :retry_after) do
     def content = body.empty? ? nil : JSON.parse(body)
   end
 
@@ -36,7 +36,7 @@ module Kathikon
   class Connections
     BODY_MAX = 1 << 28 # largest response, in bytes
     KEPT = 8 # idle connections per node
-    GREET = 4.0 # seconds allowed for the plain HTTP probe
+    PROBE_TIMEOUT = 4.0 # seconds allowed for the plain HTTP probe
 
     # `tls` holds the paths of PEM files as {authority:, certificate:, key:}.
     def initialize(tls)
@@ -46,13 +46,13 @@ module Kathikon
 
     # Sends one request to the node and returns its Response. `seconds` is the timeout for
     # connecting and for each read or write.
-    def ask(node, method, target, headers, body, seconds)
+    def send_request(node, method, target, headers, body, seconds)
       close if @pid != Process.pid
-      http = @lock.synchronize { @idle[node].pop } || opened(node, headers.key?("Authorization"), seconds)
-      answer = exchange(http, request(method, target, headers, body), seconds)
+      http = @lock.synchronize { @idle[node].pop } || open_connection(node, headers.key?("Authorization"), seconds)
+      response = exchange(http, request(method, target, headers, body), seconds)
       http.kept = true
       @lock.synchronize { http = nil if @idle[node].size < KEPT && @idle[node].push(http) }
-      answer
+      response
     rescue Kept::Ended # nothing was sent
       retry
     ensure
@@ -73,11 +73,11 @@ module Kathikon
     # Opens and returns a connection. If the request would send an access token in plain text, first
     # sends a probe without the token. A TLS port fails the probe, so a mistyped http:// URL does
     # not leak the token.
-    def opened(node, shows, seconds)
+    def open_connection(node, has_token, seconds)
       http = connection(node)
       http.open_timeout = seconds
       http.start
-      exchange(http, request("GET", "/v1", {}, nil), [seconds, GREET].min) if shows && !node.tls
+      exchange(http, request("GET", "/v1", {}, nil), [seconds, PROBE_TIMEOUT].min) if has_token && !node.tls
       http
     rescue StandardError => e
       finish(http)
@@ -117,8 +117,8 @@ module Kathikon
     def exchange(http, request, seconds)
       late, text = Kathikon.now + (2 * seconds), +""
       http.read_timeout = http.write_timeout = seconds
-      response = http.request(request) do |answer|
-        answer.read_body do |part|
+      response = http.request(request) do |incoming|
+        incoming.read_body do |part|
           raise IOError, "its answer does not end" if Kathikon.now > late || (text << part).bytesize > BODY_MAX
         end
       end
@@ -127,7 +127,7 @@ module Kathikon
       if response.content_type != (status < 300 ? "application/json" : "application/problem+json")
         raise Unanswered, "HTTP status #{status} (#{response.message}), which no node has said"
       end
-      Answer.new(status, text, response["Retry-After"].to_i)
+      Response.new(status, text, response["Retry-After"].to_i)
     rescue Kept::Ended, Unanswered
       raise
     rescue StandardError => e

@@ -61,12 +61,12 @@ module Kathikon
     # their ids.
     def later
       options = @options.except(:key, :id).compact
-      { "worker" => @worker, **options.to_h { |name, value| [OPTIONS[name], in_words_of_api(name, value)] }, "args" => @args }
+      { "worker" => @worker, **options.to_h { |name, value| [OPTIONS[name], api_value(name, value)] }, "args" => @args }
     end
 
     private
 
-    def in_words_of_api(name, value)
+    def api_value(name, value)
       case name
       when :delay, :lease then Settings.milliseconds(value, name)
       when :unique_until then value.is_a?(Numeric) ? Settings.milliseconds(value, name) : value

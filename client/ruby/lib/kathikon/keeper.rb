@@ -10,16 +10,16 @@ module Kathikon
   # The two processes exchange lines of JSON. Each line from the worker carries its full state. The
   # worker replies to every line from the watchdog, so a missing reply means that the worker is
   # blocked. All durations are in seconds.
-  class Keeper
-    LOOK = 0.5 # interval between checks that the worker is alive
-    SILENCE = 4.0 # longest timeout for a request
-    HELD_UP = 5.0 # warn when the worker has been blocked for this long
-    HANGS = 600.0 # fail all jobs when the worker has been blocked for this long
-    LAST_WORDS = 60.0 # stop reporting a crash after this long, when the session has expired anyway
+  class Watchdog
+    POLL_INTERVAL = 0.5 # interval between checks that the worker is alive
+    REQUEST_TIMEOUT = 4.0 # longest timeout for a request
+    BLOCKED_WARNING = 5.0 # warn when the worker has been blocked for this long
+    BLOCKED_LIMIT = 600.0 # fail all jobs when the worker has been blocked for this long
+    CRASH_REPORT_LIMIT = 60.0 # stop reporting a crash after this long, when the session has expired anyway
 
     # `control_interval` is the time between polls for a control request (quiet or stop).
-    def initialize(parent, ask, settings)
-      @parent, @ask, @worker, @heard, @sent_at, @asked_at = parent, ask, {}, +"", 0.0, 0.0
+    def initialize(parent, control_interval, settings)
+      @parent, @control_interval, @worker, @buffer, @sent_at, @polled_at = parent, control_interval, {}, +"", 0.0, 0.0
       @transport = Transport.new(Settings.new(**settings, environment: {}), self)
     end
 
@@ -27,15 +27,15 @@ module Kathikon
 
     def run
       %w[INT TERM HUP].each { |name| trap(name, "IGNORE") } # service managers signal every process; the worker decides
-      say(ready: true)
+      send_to_worker(ready: true)
       while Process.ppid == @parent # EOF is not enough, because a fork of the worker may hold the pipe open
-        if $stdin.wait_readable((due - Kathikon.now).clamp(0.0, LOOK))
+        if $stdin.wait_readable((due - Kathikon.now).clamp(0.0, POLL_INTERVAL))
           data = $stdin.read_nonblock(1 << 16, exception: false) or break
-          hear(data) unless data == :wait_readable
+          receive(data) unless data == :wait_readable
         end
-        beat if Kathikon.now >= due && !Keeper.state(@parent).match?(/\A[Tt]/) # let a suspended worker's leases expire
+        heartbeat if Kathikon.now >= due && !Watchdog.state(@parent).match?(/\A[Tt]/) # let a suspended worker's leases expire
       end
-      speak_for_the_dead
+      clean_up_after_worker
     end
 
     # Returns the fields of /proc/PID/stat starting with the process state, or "" if they are
@@ -48,7 +48,7 @@ module Kathikon
 
     # Kills a session leader and its descendants: first the leader's process group, then all other
     # processes in the session.
-    def self.end_session(leader)
+    def self.kill_session(leader)
       others = Dir.glob("[0-9]*", base: "/proc").select { |process| state(process).split[3] == leader.to_s }
       [-leader, *others.map(&:to_i)].each do |process|
         Process.kill(:KILL, process)
@@ -59,61 +59,62 @@ module Kathikon
 
     private
 
-    def hear(data)
-      *lines, @heard = (@heard + data).split("\n", -1)
+    def receive(data)
+      *lines, @buffer = (@buffer + data).split("\n", -1)
       return if lines.empty?
       worker = JSON.parse(lines.last)
-      @sent_at = @asked_at = Kathikon.now if worker["session"] != @worker["session"]
-      @worker, @unheard, @warned = worker, nil, false
+      @sent_at = @polled_at = Kathikon.now if worker["session"] != @worker["session"]
+      @worker, @awaiting_since, @warned = worker, nil, false
     end
 
-    def say(words)
-      return if @unheard
-      @unheard = Kathikon.now
-      $stdout.write(JSON.generate(words), "\n")
+    def send_to_worker(fields)
+      return if @awaiting_since
+      @awaiting_since = Kathikon.now
+      $stdout.write(JSON.generate(fields), "\n")
     rescue Errno::EPIPE
       nil # the main loop detects that the worker has exited
     end
 
-    def due = @worker["session"] ? @sent_at + [@worker["every"], @ask].min : Float::INFINITY
+    def due = @worker["session"] ? @sent_at + [@worker["every"], @control_interval].min : Float::INFINITY
 
-    def call(method, path, body = nil) = @transport.call(method, path, body, timeout: @worker["every"].clamp(1.0, SILENCE))
+    def call(method, path, body = nil) = @transport.call(method, path, body, timeout: @worker["every"].clamp(1.0, REQUEST_TIMEOUT))
 
-    def beat
+    def heartbeat
       @sent_at, session, wish = Kathikon.now, "/v1/sessions/#{@worker["session"]}", nil
-      if @sent_at >= @asked_at + @ask
-        said = call("PUT", session, @worker["who"])
-        @asked_at, wish = @sent_at, said["wish"]
-        return say(over: @worker["session"]) if said["number"] != @worker["number"]
+      if @sent_at >= @polled_at + @control_interval
+        response = call("PUT", session, @worker["who"])
+        @polled_at, wish = @sent_at, response["wish"]
+        return send_to_worker(over: @worker["session"]) if response["number"] != @worker["number"]
       end
       jobs = call("POST", "#{session}/heartbeat")["jobs"]
-      stand_in(@sent_at - @unheard, jobs) if @unheard
-      say(at: @sent_at, jobs: jobs, wish: wish)
+      enforce_limits(@sent_at - @awaiting_since, jobs) if @awaiting_since
+      send_to_worker(at: @sent_at, jobs: jobs, wish: wish)
     rescue NotFound, Conflict
-      say(over: @worker["session"])
+      send_to_worker(over: @worker["session"])
     rescue StandardError => e
       @sent_at = Kathikon.now - [0, @worker["every"] - 1].max # retry in one second
-      say(trouble: e.message)
+      send_to_worker(trouble: e.message)
     end
 
-    def stand_in(held_up, jobs)
-      warn "kathikon: a handler has held up its worker for #{held_up.round} s; process: true would help" if held_up >= HELD_UP && !@warned
-      @warned = held_up >= HELD_UP
+    def enforce_limits(blocked_for, jobs)
+      blocked = blocked_for >= BLOCKED_WARNING
+      warn "kathikon: a handler has held up its worker for #{blocked_for.round} s; process: true would help" if blocked && !@warned
+      @warned = blocked
       late = @worker["limits"].filter_map { |token, at| token if Kathikon.now >= at + 1 }
       fail_all(jobs.select { |job| late.include?(job["token"]) }, "time limit")
-      fail_all(jobs, "the worker hangs") if held_up >= HANGS
+      fail_all(jobs, "the worker hangs") if blocked_for >= BLOCKED_LIMIT
     end
 
-    def speak_for_the_dead
-      @worker["groups"]&.each { |leader| Keeper.end_session(leader) }
-      limit, session = Kathikon.now + LAST_WORDS, "/v1/sessions/#{@worker["session"]}"
+    def clean_up_after_worker
+      @worker["groups"]&.each { |leader| Watchdog.kill_session(leader) }
+      limit, session = Kathikon.now + CRASH_REPORT_LIMIT, "/v1/sessions/#{@worker["session"]}"
       return unless @worker["session"]
       begin
         jobs = call("POST", "#{session}/heartbeat")["jobs"]
         fail_all(jobs, "the worker's process ended") unless @worker["ends"]
         call("DELETE", session)
       rescue Unavailable, OutcomeUnknown
-        sleep(LOOK)
+        sleep(POLL_INTERVAL)
         retry if Kathikon.now < limit
       end
     end
@@ -127,17 +128,17 @@ module Kathikon
 
   # The worker's handle on the watchdog process. It starts the process, and restarts the process if
   # it dies.
-  class Beside
-    ASK = 20.0 # seconds between polls for a control request
+  class WatchdogProcess
+    CONTROL_INTERVAL = 20.0 # seconds between polls for a control request
     # The command line omits the application's name, so that `pkill -f` aimed at the worker does not
     # match the watchdog.
     START = "Process.setsid; $stdout.sync = true; require 'json'; file, given = JSON.parse($stdin.gets, symbolize_names: true); " \
-            "require file; Kathikon::Keeper.new(*given).run"
+            "require file; Kathikon::Watchdog.new(*given).run"
 
     def initialize(settings)
       files = settings.tls.values.map { |file| file && File.expand_path(file) }
       url = settings.nodes.map { |node| "http#{"s" if node.tls}://#{node}" }.join(",")
-      @given = [Process.pid, ASK, { url: url, tls_ca: files[0], tls_cert: files[1], tls_key: files[2] }]
+      @given = [Process.pid, CONTROL_INTERVAL, { url: url, tls_ca: files[0], tls_cert: files[1], tls_key: files[2] }]
     end
 
     def listen
@@ -152,8 +153,8 @@ module Kathikon
 
     # Sends the worker's state without blocking. If the pipe is full, only the newest unsent state
     # is kept.
-    def tell(words)
-      @next = "#{JSON.generate(words)}\n"
+    def update(fields)
+      @next = "#{JSON.generate(fields)}\n"
       while @to
         @out, @next = @next, +"" if @out.empty?
         written = @out.empty? ? nil : @to.write_nonblock(@out, exception: false)

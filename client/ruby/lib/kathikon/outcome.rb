@@ -18,14 +18,14 @@ module Kathikon
   # Converts a handler's result or exception into an ending: the [API verb, body fields] pair that
   # reports the attempt's outcome. A nil ending means that the worker has lost the job and has
   # nothing to report.
-  module Ends
+  module Endings
     REASON_BYTES = 4096 # longest failure reason that the cluster stores
     RESULT_BYTES = 65_536 # largest result that the cluster accepts
-    MEANT = [Retry, Snooze, Discard, Unknown, Stopped].freeze # control flow, not errors
+    CONTROL_FLOW = [Retry, Snooze, Discard, Unknown, Stopped].freeze # control flow, not errors
 
     module_function
 
-    def failed(reason, **words) = ["fail", { reason: cut(reason), **words }]
+    def failed(reason, **fields) = ["fail", { reason: cut(reason), **fields }]
 
     # Returns the ending for a handler's result. A result that cannot be stored fails the job
     # permanently, because a retry would fail in the same way.
@@ -38,7 +38,7 @@ module Kathikon
       raise Failed, failed("TypeError: the result: #{e.message}", permanent: true)
     end
 
-    def meant?(error) = error.is_a?(Failed) ? error.meant : MEANT.any? { |kind| error.is_a?(kind) }
+    def intentional?(error) = error.is_a?(Failed) ? error.meant : CONTROL_FLOW.any? { |kind| error.is_a?(kind) }
 
     def of_error(error, attempt, discard_on)
       case error

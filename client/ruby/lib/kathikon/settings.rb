@@ -8,7 +8,7 @@ module Kathikon
   # Connection settings, read from arguments and then from the environment.
   class Settings
     CLIENT_PORT = 7600
-    ABOVE_CLIENT_PORT = 80 # default offset of a node's HTTP port from its client port
+    HTTP_PORT_OFFSET = 80 # default offset of a node's HTTP port from its client port
     TIMEOUT = 10.0 # seconds; outlasts a failover, but not a web server's request timeout
     UNITS = { "ms" => 0.001, "s" => 1.0, "sec" => 1.0, "m" => 60.0, "min" => 60.0, "h" => 3600.0, "d" => 86_400.0, "w" => 604_800.0 }.freeze
 
@@ -16,15 +16,15 @@ module Kathikon
     attr_reader :nodes, :timeout, :tls, :secret, :named
 
     def initialize(url: nil, timeout: nil, token: nil, token_file: nil, tls_ca: nil, tls_cert: nil, tls_key: nil, environment: ENV)
-      there = environment.to_h.select { |name, _| name.start_with?("KATHIKON_") }.transform_values { |text| Secret.plain(text) }
-      there.delete_if { |_, text| text.empty? }
-      @tls = { authority: tls_ca || there["KATHIKON_TLS_CA"], certificate: tls_cert || there["KATHIKON_TLS_CERT"],
-               key: tls_key || there["KATHIKON_TLS_KEY"] }
+      variables = environment.to_h.select { |name, _| name.start_with?("KATHIKON_") }.transform_values { |text| Secret.plain(text) }
+      variables.delete_if { |_, text| text.empty? }
+      @tls = { authority: tls_ca || variables["KATHIKON_TLS_CA"], certificate: tls_cert || variables["KATHIKON_TLS_CERT"],
+               key: tls_key || variables["KATHIKON_TLS_KEY"] }
       @named = !url.nil?
-      url ||= there["KATHIKON_URL"]
-      @nodes = url ? nodes_of(url, CLIENT_PORT + ABOVE_CLIENT_PORT) : native(there["KATHIKON_NODES"] || "127.0.0.1")
-      @timeout = timeout ? Settings.seconds(timeout, "timeout") : duration(there["KATHIKON_TIMEOUT"])
-      @secret = Secret.new(token, token_file, there)
+      url ||= variables["KATHIKON_URL"]
+      @nodes = url ? nodes_of(url, CLIENT_PORT + HTTP_PORT_OFFSET) : from_client_ports(variables["KATHIKON_NODES"] || "127.0.0.1")
+      @timeout = timeout ? Settings.seconds(timeout, "timeout") : duration(variables["KATHIKON_TIMEOUT"])
+      @secret = Secret.new(token, token_file, variables)
       unread = @tls.values.compact.find { |file| !File.readable?(file) } if @nodes.any?(&:tls)
       raise Invalid.new("this file for TLS cannot be read: #{unread}", field: "tls") if unread
     end
@@ -69,8 +69,8 @@ module Kathikon
     end
 
     # Returns the HTTP addresses for KATHIKON_NODES, which lists client ports.
-    def native(text)
-      nodes = nodes_of(text, CLIENT_PORT).map { |node| Node.new(node.host, node.port + ABOVE_CLIENT_PORT, !@tls[:authority].nil?) }
+    def from_client_ports(text)
+      nodes = nodes_of(text, CLIENT_PORT).map { |node| Node.new(node.host, node.port + HTTP_PORT_OFFSET, !@tls[:authority].nil?) }
       return nodes if nodes.all? { |node| node.port <= 65_535 }
       raise Invalid.new("KATHIKON_NODES: no port is 80 above these; set KATHIKON_URL to the HTTP addresses of the nodes", field: "url")
     end
@@ -79,8 +79,8 @@ module Kathikon
   # The client's access token, which is sent only in the Authorization header. A token file is read
   # on each request, so the token can be rotated while the program runs.
   class Secret
-    UNSEEN = "[ \t\r\n\v\f\u00a0\u200b\ufeff]*"
-    QUOTED = /\A#{UNSEEN}(?:"([^"]*)"|'([^']*)'|“([^”]*)”|‘([^’]*)’|(.*?))#{UNSEEN}\z/m.freeze
+    INVISIBLE = "[ \t\r\n\v\f\u00a0\u200b\ufeff]*"
+    QUOTED = /\A#{INVISIBLE}(?:"([^"]*)"|'([^']*)'|“([^”]*)”|‘([^’]*)’|(.*?))#{INVISIBLE}\z/m.freeze
 
     # Returns a setting without surrounding quotes and invisible characters, as nodes parse their
     # settings.

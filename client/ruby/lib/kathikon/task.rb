@@ -15,7 +15,7 @@ module Kathikon
   module Task
     # The options for running a task, which are local to this worker. `owner` is the class name
     # instead of the class, because the class may be reloaded.
-    Manner = Struct.new(:owner, :queue, :time_limit, :discard_on, :process, :backoff, keyword_init: true) do
+    HandlerOptions = Struct.new(:owner, :queue, :time_limit, :discard_on, :process, :backoff, keyword_init: true) do
       def do(attempt) = Object.const_get(owner).handle(attempt.args)
     end
 
@@ -50,8 +50,8 @@ module Kathikon
         raise ArgumentError, "task #{task_name}: #{known || "a class without a name"} has it already" unless name && known == name
         NewJob.new(task_name, {}, **defaults) # reject unknown options when the task is defined
         @task_name, @defaults = task_name, defaults
-        Task.names[task_name] = Manner.new(owner: name, queue: defaults.fetch(:queue, "default"), time_limit: time_limit,
-                                           discard_on: Array(discard_on), process: process, backoff: backoff)
+        Task.names[task_name] = HandlerOptions.new(owner: name, queue: defaults.fetch(:queue, "default"), time_limit: time_limit,
+                                                   discard_on: Array(discard_on), process: process, backoff: backoff)
       end
 
       # Returns a copy of the task with different job options: `SendMail.set(delay:

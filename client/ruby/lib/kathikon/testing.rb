@@ -50,27 +50,27 @@ module Kathikon
     # - `settings`: extra lines for the node's configuration file.
     # - `timeout`: the seconds to wait for the node to become ready.
     def node(program: ENV.fetch("KATHIKOND", "kathikond"), settings: "", timeout: 30)
-      folder = Dir.mktmpdir("kathikon-node-")
-      File.write("#{folder}/conf", "election_timeout = 100\n#{settings}\n")
+      directory = Dir.mktmpdir("kathikon-node-")
+      File.write("#{directory}/conf", "election_timeout = 100\n#{settings}\n")
       environment = { **ENV.keys.grep(/\AKATHIKON_/).to_h { |name| [name, nil] }, "PATH" => "#{ENV["PATH"]}:/usr/local/sbin:/usr/sbin" }
-      process = Process.detach(spawn(environment, program, "--config", "#{folder}/conf", "--data", "#{folder}/data", "--listen_client",
-                                     "127.0.0.1:0", "--listen_http", "127.0.0.1:0", in: File::NULL, err: "#{folder}/log"))
+      process = Process.detach(spawn(environment, program, "--config", "#{directory}/conf", "--data", "#{directory}/data", "--listen_client",
+                                     "127.0.0.1:0", "--listen_http", "127.0.0.1:0", in: File::NULL, err: "#{directory}/log"))
       # This shell kills the node when its stdin closes, which happens however this process exits.
       end_it = 'cat >/dev/null; kill -KILL "$0" 2>/dev/null; rm -rf -- "$1"'
-      guard = IO.popen(["/bin/sh", "-c", end_it, process.pid.to_s, folder, { pgroup: true }], "w")
-      before, ENV["KATHIKON_URL"] = ENV["KATHIKON_URL"], url = "http://127.0.0.1:#{port(process, "#{folder}/log", Kathikon.now + timeout)}"
-      Transport.instead = Settings.new
+      guard = IO.popen(["/bin/sh", "-c", end_it, process.pid.to_s, directory, { pgroup: true }], "w")
+      before, ENV["KATHIKON_URL"] = ENV["KATHIKON_URL"], url = "http://127.0.0.1:#{port(process, "#{directory}/log", Kathikon.now + timeout)}"
+      Transport.override = Settings.new
       yield url
     ensure
-      Transport.instead = nil
+      Transport.override = nil
       ENV["KATHIKON_URL"] = before if url
-      guard ? guard.close : FileUtils.rm_r(folder)
+      guard ? guard.close : FileUtils.rm_r(directory)
       process&.join
     end
 
     def port(process, log, limit)
-      until (said = File.read(log)).include?("event=leader_ready") && (port = said[/ event=ready .*http_port=(\d+)/, 1])
-        raise "kathikond ended: #{said.lines.last}" unless process.alive?
+      until (output = File.read(log)).include?("event=leader_ready") && (port = output[/ event=ready .*http_port=(\d+)/, 1])
+        raise "kathikond ended: #{output.lines.last}" unless process.alive?
         raise "kathikond is not ready" if Kathikon.now >= limit
         sleep(0.01)
       end

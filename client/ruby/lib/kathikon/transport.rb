@@ -28,15 +28,15 @@ module Kathikon
   # request is idempotent. The cluster recognizes a repeated creation by its id, a repeated claim by
   # its sequence number, and a repeated outcome by its lease token. All durations are in seconds.
   class Transport
-    FOR_THE_WAY = 0.5 # the node times out this much earlier, so it can still report that nothing changed
-    SILENCE = 4.0 # wait before trying another node; doubles after each round
-    LONGEST = 600.0 # the longest timeout that a node accepts
+    RESPONSE_MARGIN = 0.5 # the node times out this much earlier, so it can still report that nothing changed
+    NODE_TIMEOUT = 4.0 # wait before trying another node; doubles after each round
+    TIMEOUT_MAX = 600.0 # the longest timeout that a node accepts
     PAUSE, PAUSE_MAX = 0.05, 1.0 # delay before a retry; doubles up to the maximum
 
     class << self
       # Test hooks. `recorder` handles all requests instead of a cluster. `override` holds the
       # settings for clients without an explicit URL.
-      attr_accessor :recorder, :instead
+      attr_accessor :recorder, :override
     end
 
     def initialize(settings, secret = settings.secret)
@@ -44,7 +44,7 @@ module Kathikon
       @first = rand(settings.nodes.size) # changes only when that node fails
     end
 
-    def settings = (@settings.named ? nil : Transport.instead) || @settings
+    def settings = (@settings.named ? nil : Transport.override) || @settings
     def close = @connections.close
 
     # Sends a request and returns the parsed response. `body` is a JSON-compatible value or a String
@@ -52,28 +52,28 @@ module Kathikon
     # in addition.
     def call(method, path, body = nil, query: {}, headers: {}, timeout: settings.timeout, wait: 0.0)
       return Transport.recorder.call(method, path, body) if Transport.recorder
-      nodes, failed, maybe_done, heard, wait_until = settings.nodes, 0, false, nil, Kathikon.now + wait
+      nodes, failed, maybe_done, last_error, wait_until = settings.nodes, 0, false, nil, Kathikon.now + wait
       loop do
-        node, wish, held = nodes[(@first + failed) % nodes.size], 0, [wait_until - Kathikon.now, 0.0].max
-        began, patience = Kathikon.now, patience(wait_until + timeout - Kathikon.now - held, failed)
+        node, retry_after, held = nodes[(@first + failed) % nodes.size], 0, [wait_until - Kathikon.now, 0.0].max
+        began, try_timeout = Kathikon.now, try_timeout(wait_until + timeout - Kathikon.now - held, failed)
         begin
-          answer = ask(node, method, path, body, query, headers, held, patience)
-          if answer.status < 300
+          response = send_request(node, method, path, body, query, headers, held, try_timeout)
+          if response.status < 300
             @first += failed
-            return answer.content
+            return response.content
           end
-          trouble, wish = refusal(answer), answer.retry_after
-          raise trouble unless [503, 504].include?(answer.status)
-          maybe_done ||= answer.status == 504
+          error, retry_after = error_for(response), response.retry_after
+          raise error unless [503, 504].include?(response.status)
+          maybe_done ||= response.status == 504
         rescue Unreached, Unanswered => e
-          trouble = "#{node}: #{e.message}"
+          error = "#{node}: #{e.message}"
           maybe_done ||= e.is_a?(Unanswered)
         end
-        heard = trouble if heard.nil? || Kathikon.now - began < held + patience # an earlier error is more useful than a timeout
+        last_error = error if last_error.nil? || Kathikon.now - began < held + try_timeout # an earlier error is more useful than a timeout
         failed += 1
-        pause = pause(failed, wish)
+        pause = pause(failed, retry_after)
         next sleep(pause) if Kathikon.now + pause < wait_until + timeout
-        raise (maybe_done && method != "GET" ? OutcomeUnknown : Unavailable), "no answer in time; the last error: #{heard}"
+        raise (maybe_done && method != "GET" ? OutcomeUnknown : Unavailable), "no answer in time; the last error: #{last_error}"
       end
     end
 
@@ -81,36 +81,36 @@ module Kathikon
 
     # Returns the timeout for one try. A node may hang, so this leaves time for other nodes if there
     # are any.
-    def patience(left, failed)
+    def try_timeout(left, failed)
       nodes, left = settings.nodes.size, [left, 0.001].max
-      nodes == 1 ? [left, LONGEST].min : [left / 2, SILENCE * (2.0**(failed / nodes))].min
+      nodes == 1 ? [left, TIMEOUT_MAX].min : [left / 2, NODE_TIMEOUT * (2.0**(failed / nodes))].min
     end
 
     # Returns the delay before the next try. Retry-After applies only after every node has been
     # tried.
-    def pause(failed, wish)
+    def pause(failed, retry_after)
       pause = [PAUSE * (2**[failed - 1, 10].min), PAUSE_MAX].min * (0.5 + (rand / 2))
-      (failed % settings.nodes.size).zero? ? [pause, [wish, PAUSE_MAX].min].max : pause
+      (failed % settings.nodes.size).zero? ? [pause, [retry_after, PAUSE_MAX].min].max : pause
     end
 
     # Sends the request to one node and returns its Response. `held` is the remaining long-poll
     # time.
-    def ask(node, method, path, body, query, headers, held, patience)
-      query = { **query, timeout_ms: ([patience - FOR_THE_WAY, patience / 2].max * 1000).round }
+    def send_request(node, method, path, body, query, headers, held, try_timeout)
+      query = { **query, timeout_ms: ([try_timeout - RESPONSE_MARGIN, try_timeout / 2].max * 1000).round }
       if held.positive?
-        words = { wait_ms: (held * 1000).round }
-        method == "GET" ? query.update(words) : body = { **body, **words }
+        fields = { wait_ms: (held * 1000).round }
+        method == "GET" ? query.update(fields) : body = { **body, **fields }
       end
       headers = { "Content-Type" => "application/json", **headers } if body
       headers = { **headers, **@secret.headers } if settings.equal?(@settings)
       body = Kathikon.to_json(body) unless body.nil? || body.is_a?(String)
-      @connections.ask(node, method, "#{path}?#{URI.encode_www_form(query)}", headers, body, held + patience)
+      @connections.send_request(node, method, "#{path}?#{URI.encode_www_form(query)}", headers, body, held + try_timeout)
     end
 
-    def refusal(answer)
-      Kathikon.refusal(answer.status, answer.content.to_h)
+    def error_for(response)
+      Kathikon.error_for(response.status, response.content.to_h)
     rescue JSON::ParserError, NoMethodError, TypeError
-      Kathikon.refusal(answer.status, {})
+      Kathikon.error_for(response.status, {})
     end
   end
 end

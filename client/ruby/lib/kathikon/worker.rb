@@ -75,10 +75,10 @@ module Kathikon
     # Runs the handler in the job's thread and returns the ending to report. The handler's exception
     # fails the job even if `around` rescues it. Internal to the engine.
     def perform(task, attempt, engine)
-      ending, raised = Ends.failed("what is around it has not run it"), nil
+      ending, raised = Endings.failed("what is around it has not run it"), nil
       begin
         work = proc do # not a lambda, because Active Record passes a transaction argument
-          ending = task.process ? in_process(task, attempt, engine) : Ends.of_result(Forks.boundary { task.do(attempt) })
+          ending = task.process ? in_process(task, attempt, engine) : Endings.of_result(Forks.boundary { task.do(attempt) })
         rescue Exception => e
           raise raised = e
         end
@@ -87,12 +87,12 @@ module Kathikon
         raised ||= e # keep the handler's exception if there is one
       end
       return ending unless raised
-      tell(raised, attempt) unless Ends.meant?(raised)
-      Ends.of_error(raised, attempt, task.discard_on)
+      notify_error(raised, attempt) unless Endings.intentional?(raised)
+      Endings.of_error(raised, attempt, task.discard_on)
     end
 
     # Calls the `on_error` callback. Internal to the engine.
-    def tell(error, attempt)
+    def notify_error(error, attempt)
       @on_error&.call(error, attempt)
     rescue StandardError => e
       Kathikon.logger.error("on_error has failed: #{e.message}")
@@ -102,13 +102,13 @@ module Kathikon
 
     def in_process(task, attempt, engine)
       child = Child.new(attempt) do
-        [Ends.of_result(Forks.boundary { task.do(attempt) }), false]
+        [Endings.of_result(Forks.boundary { task.do(attempt) }), false]
       rescue Exception => e
-        [Ends.of_error(e, attempt, task.discard_on), Ends.meant?(e)]
+        [Endings.of_error(e, attempt, task.discard_on), Endings.intentional?(e)]
       end
       ending, meant = engine.with_process(child) { child.run }
-      ending, meant = Ends.of_stop(attempt.stop_reason), true if attempt.stop_reason && !ending
-      ending ||= Ends.failed("its process ended: #{child.how}") unless attempt.stop_reason
+      ending, meant = Endings.of_stop(attempt.stop_reason), true if attempt.stop_reason && !ending
+      ending ||= Endings.failed("its process ended: #{child.how}") unless attempt.stop_reason
       ending&.first == "complete" ? ending : raise(Failed.new(ending, meant))
     end
   end

@@ -67,13 +67,13 @@ defmodule JobTest do
 
   test "names of the cluster are modules and atoms, until the table of atoms is half full" do
     job = fn worker ->
-      Job.of_answer(%{"attempt" => 1, "worker" => worker, "queue" => "q-" <> worker, "state" => "available"})
+      Job.from_response(%{"attempt" => 1, "worker" => worker, "queue" => "q-" <> worker, "state" => "available"})
     end
 
     assert job.("Shop.Mail").worker == Shop.Mail
     assert job.("mail.send").worker == :"mail.send"
     assert job.(String.duplicate("x", 300)).worker == String.duplicate("x", 300)
-    program = ~s|IO.inspect Kathikon.Job.of_answer(%{"attempt" => 1, "worker" => "is-new", "queue" => "default"})|
+    program = ~s|IO.inspect Kathikon.Job.from_response(%{"attempt" => 1, "worker" => "is-new", "queue" => "default"})|
     {said, 0} = System.cmd("elixir", ["-e", program], env: [{"ELIXIR_ERL_OPTIONS", "+t 16384"}])
     assert said =~ ~s(worker: "is-new")
     assert said =~ "queue: :default"

@@ -73,9 +73,9 @@ class JobsTest < Minitest::Test
   end
 
   def test_reasons_are_whole_letters
-    assert_equal "caf?", Kathikon::Ends.cut("caf\xE9")
-    assert_equal "é", Kathikon::Ends.cut("éé", 3)
-    assert_equal "é", Kathikon::Ends.cut("\xE9".dup.force_encoding("ISO-8859-1"))
+    assert_equal "caf?", Kathikon::Endings.cut("caf\xE9")
+    assert_equal "é", Kathikon::Endings.cut("éé", 3)
+    assert_equal "é", Kathikon::Endings.cut("\xE9".dup.force_encoding("ISO-8859-1"))
   end
 
   def test_a_name_has_one_task

@@ -91,7 +91,9 @@ class TransportTest < Minitest::Test
     assert_equal "7", there.enqueue("w").id
     assert_match(/^Authorization: Bearer kth_s3cret\r$/, @heads.last)
     connections, node = Kathikon::Connections.new({}), Kathikon::Node.new("127.0.0.1", port[/\d+\z/].to_i, false)
-    error = assert_raises(Kathikon::Unreached) { connections.ask(node, "POST", "/x", { "Authorization" => "Bearer kth_s3cret" }, "{}", HANG) }
+    error = assert_raises(Kathikon::Unreached) do
+      connections.send_request(node, "POST", "/x", { "Authorization" => "Bearer kth_s3cret" }, "{}", HANG)
+    end
     assert_match(/the token was not sent; if it speaks TLS, write https:/, error.message)
     assert_match(%r{\AGET /v1 HTTP}, seen)
     refute_includes seen, "kth_"

@@ -19,12 +19,12 @@ import (
 // watchdogEnv is the environment variable that marks the watchdog process. The watchdog is a second
 // copy of the worker's binary, which reports the worker's jobs as failed if the worker crashes. In
 // that copy, the init function below never returns, so package main is neither initialized nor run.
-const mark = "KTH_GO_KEEPER"
+const watchdogEnv = "KTH_GO_KEEPER"
 
 func init() {
-	if os.Getenv(mark) == "1" {
+	if os.Getenv(watchdogEnv) == "1" {
 		signal.Ignore(syscall.SIGTERM, syscall.SIGINT, syscall.SIGHUP)
-		keep()
+		runWatchdog()
 		os.Exit(0)
 	}
 }
@@ -32,42 +32,42 @@ func init() {
 // runWatchdog reads state updates until the worker process exits. After a crash, it kills the
 // handlers' process groups, fails the worker's jobs and closes the session. If no node is
 // reachable, the jobs are retried after their leases expire.
-func keep() {
-	var will lastWill
+func runWatchdog() {
+	var state watchdogState
 	for lines := json.NewDecoder(os.Stdin); ; {
-		var next lastWill
+		var next watchdogState
 		if err := lines.Decode(&next); err == io.EOF || err == io.ErrUnexpectedEOF {
 			break
-		} else if err != nil || next.Bye { // a corrupt line is not a crash; the worker starts a new watchdog
+		} else if err != nil || next.Graceful { // a corrupt line is not a crash; the worker starts a new watchdog
 			return
 		}
-		will = next
+		state = next
 	}
-	for group := range will.Groups {
+	for group := range state.Groups {
 		_ = syscall.Kill(-group, syscall.SIGKILL) // the group may already have exited
 	}
-	will.Config.Timeout = 30 * time.Second
-	client, err := NewClient(will.Config)
-	if err != nil || will.Session == "" {
+	state.Config.Timeout = 30 * time.Second
+	client, err := NewClient(state.Config)
+	if err != nil || state.Session == "" {
 		return
 	}
-	ctx, path, held := context.Background(), "/v1/sessions/"+will.Session, page{}
+	ctx, path, held := context.Background(), "/v1/sessions/"+state.Session, page{}
 	_ = client.Request(ctx, "POST", path+"/heartbeat", nil, &held)
 	for _, one := range held.Jobs {
-		died := words{"token": one.Token, "reason": "the worker's process ended"}
+		died := fields{"token": one.Token, "reason": "the worker's process ended"}
 		_ = client.Request(ctx, "POST", jobPath(one.ID, "/fail"), died, nil)
 	}
 	_ = client.Request(ctx, "DELETE", path, nil, nil)
 }
 
-type keeper struct {
-	mu   sync.Mutex
-	will lastWill
-	pipe *os.File // nil until the watchdog has started
+type watchdog struct {
+	mu    sync.Mutex
+	state watchdogState
+	pipe  *os.File // nil until the watchdog has started
 }
 
 // start launches the watchdog process, and relaunches it 5 s after it dies.
-func (k *keeper) start(works context.Context, config Config) error {
+func (k *watchdog) start(lifetime context.Context, config Config) error {
 	self := "/proc/self/exe" // works even if a deploy has replaced the file
 	if runtime.GOOS != "linux" {
 		self, _ = os.Executable()
@@ -78,27 +78,27 @@ func (k *keeper) start(works context.Context, config Config) error {
 	}
 	defer theirs.Close()
 	// A separate session keeps signals for the worker's process group away from the watchdog.
-	one := &exec.Cmd{Path: self, Args: []string{"keeper"}, Env: append(os.Environ(), mark+"=1"), Stdin: theirs,
+	one := &exec.Cmd{Path: self, Args: []string{"keeper"}, Env: append(os.Environ(), watchdogEnv+"=1"), Stdin: theirs,
 		SysProcAttr: &syscall.SysProcAttr{Setsid: true}}
 	if err = one.Start(); err != nil {
 		return err
 	}
-	k.tell(func(will *lastWill) { k.pipe, will.Config = ours, config })
+	k.update(func(state *watchdogState) { k.pipe, state.Config = ours, config })
 	go func() {
 		_ = one.Wait()
 		ours.Close()
-		if sleep(works, 5*time.Second) {
-			_ = k.start(works, config)
+		if sleep(lifetime, 5*time.Second) {
+			_ = k.start(lifetime, config)
 		}
 	}()
 	return nil
 }
 
-func (k *keeper) tell(change func(*lastWill)) {
+func (k *watchdog) update(change func(*watchdogState)) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if change(&k.will); k.pipe != nil {
-		line, _ := json.Marshal(k.will)
+	if change(&k.state); k.pipe != nil {
+		line, _ := json.Marshal(k.state)
 		_ = k.pipe.SetWriteDeadline(time.Now().Add(time.Second)) // do not block on a suspended watchdog
 		_, _ = k.pipe.Write(append(line, '\n'))                  // a dead watchdog is restarted elsewhere
 	}
@@ -123,8 +123,8 @@ func (r *Running) Run(program *exec.Cmd) error {
 	group := program.Process.Pid
 	kill := func() { _ = syscall.Kill(-group, syscall.SIGKILL) }
 	if r.engine != nil {
-		r.engine.keeper.tell(func(will *lastWill) { will.Groups[group] = true })
-		defer r.engine.keeper.tell(func(will *lastWill) { delete(will.Groups, group) })
+		r.engine.watchdog.update(func(state *watchdogState) { state.Groups[group] = true })
+		defer r.engine.watchdog.update(func(state *watchdogState) { delete(state.Groups, group) })
 	}
 	over, end := context.WithCancel(r.ctx)
 	defer end()

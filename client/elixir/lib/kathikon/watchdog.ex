@@ -1,4 +1,4 @@
-defmodule Kathikon.Keeper do
+defmodule Kathikon.Watchdog do
   @moduledoc false
   # Reports the jobs of crashed workers as failed. The first worker starts a small watchdog VM,
   # which detects that the main VM has died when its stdin closes.
@@ -9,21 +9,21 @@ defmodule Kathikon.Keeper do
   # How long a worker waits for the watchdog VM to start.
   @start_ms 15_000
   # Stop reporting a crash after this long, when the session has expired anyway.
-  @last_words_ms 60_000
+  @crash_report_ms 60_000
   # Jobs per request.
   @jobs_max 1000
   # Use one scheduler and ignore Ctrl-C.
   @flags ~w(+S 1:1 +SDcpu 1:1 +SDio 1 +A 1 +Bi -noinput -kernel logger_level none)
   # Preload the modules for a crash report. On a busy machine, leases could expire while they load.
-  @needs [Client, Error, HTTP, JSON, Testing, Transport, Access, Application, Enum, List, Map, Process, Regex, String] ++
-           [String.Unicode, System, Task, Task.Supervised, URI, :gen_tcp, :inet_tcp]
+  @preload [Client, Error, HTTP, JSON, Testing, Transport, Access, Application, Enum, List, Map, Process, Regex, String] ++
+             [String.Unicode, System, Task, Task.Supervised, URI, :gen_tcp, :inet_tcp]
 
   def start_link(_), do: GenServer.start_link(__MODULE__, nil, name: __MODULE__)
 
   # Sets what happens to the session's jobs if the caller dies: :fail, :release, or :nothing after a
   # graceful shutdown. Workers call this periodically, which also restarts a dead watchdog VM.
-  def will(client, session, what),
-    do: GenServer.cast(__MODULE__, {self(), {Client.turned(client), "/v1/sessions/#{session}", what}})
+  def on_crash(client, session, what),
+    do: GenServer.cast(__MODULE__, {self(), {Client.redirect_for_test(client), "/v1/sessions/#{session}", what}})
 
   # Waits until the watchdog VM is listening or has failed to start. A worker must wait before it
   # claims, because its first job could crash the VM.
@@ -36,52 +36,52 @@ defmodule Kathikon.Keeper do
   @impl true
   def init(_) do
     Process.flag(:trap_exit, true)
-    {:ok, %{port: nil, wills: %{}, said: "", told: false, waiting: []}}
+    {:ok, %{port: nil, plans: %{}, output: "", warned: false, waiting: []}}
   end
 
   @impl true
   def handle_call(:ready, from, s) do
-    if s.port == nil or s.said != "", do: {:reply, :ok, s}, else: {:noreply, %{s | waiting: [from | s.waiting]}}
+    if s.port == nil or s.output != "", do: {:reply, :ok, s}, else: {:noreply, %{s | waiting: [from | s.waiting]}}
   end
 
   @impl true
-  def handle_cast({worker, will}, s) do
-    if not is_map_key(s.wills, worker), do: Process.monitor(worker)
-    {:noreply, tell(%{s | port: s.port || open(), wills: Map.put(s.wills, worker, will)})}
+  def handle_cast({worker, plan}, s) do
+    if not is_map_key(s.plans, worker), do: Process.monitor(worker)
+    {:noreply, update_watchdog(%{s | port: s.port || open(), plans: Map.put(s.plans, worker, plan)})}
   end
 
   @impl true
   def handle_info({:DOWN, _, _, worker, _}, s) do
-    {will, wills} = Map.pop(s.wills, worker)
-    spawn(fn -> execute(will) end)
-    {:noreply, tell(%{s | wills: wills})}
+    {plan, plans} = Map.pop(s.plans, worker)
+    spawn(fn -> clean_up(plan) end)
+    {:noreply, update_watchdog(%{s | plans: plans})}
   end
 
   # The watchdog VM prints an empty line when it is ready. Any other output is an error message.
-  def handle_info({port, {:data, text}}, %{port: port} = s), do: {:noreply, heard(%{s | said: s.said <> text})}
+  def handle_info({port, {:data, text}}, %{port: port} = s),
+    do: {:noreply, wake_waiters(%{s | output: s.output <> text})}
 
   def handle_info({:EXIT, port, reason}, %{port: port} = s) do
-    words =
-      "without a second Erlang system beside this one, jobs of a worker that is killed wait until their leases end"
+    text = "without a second Erlang system beside this one, jobs of a worker that is killed wait until their leases end"
 
-    if not s.told, do: Logger.warning("kathikon: #{words}. It has ended: #{inspect(reason)} #{String.trim(s.said)}")
-    {:noreply, heard(%{s | port: nil, said: "", told: true})}
+    if not s.warned, do: Logger.warning("kathikon: #{text}. It has ended: #{inspect(reason)} #{String.trim(s.output)}")
+    {:noreply, wake_waiters(%{s | port: nil, output: "", warned: true})}
   end
 
   def handle_info(_, s), do: {:noreply, s}
 
   # The workers can outlive this process, so clear the state before the port closes.
   @impl true
-  def terminate(_, s), do: tell(%{s | wills: %{}})
+  def terminate(_, s), do: update_watchdog(%{s | plans: %{}})
 
-  defp heard(s) do
+  defp wake_waiters(s) do
     for from <- s.waiting, do: GenServer.reply(from, :ok)
     %{s | waiting: []}
   end
 
-  defp tell(s) do
-    words = :erlang.term_to_binary(Map.values(s.wills))
-    if is_port(s.port), do: send(s.port, {self(), {:command, [<<byte_size(words)::32>>, words]}})
+  defp update_watchdog(s) do
+    data = :erlang.term_to_binary(Map.values(s.plans))
+    if is_port(s.port), do: send(s.port, {self(), {:command, [<<byte_size(data)::32>>, data]}})
     s
   end
 
@@ -91,8 +91,8 @@ defmodule Kathikon.Keeper do
   defp open do
     root = :code.root_dir()
     boot = with {:ok, [[boot] | _]} <- :init.get_argument(:boot), do: Path.dirname(boot), else: (_ -> "#{root}/bin")
-    variables = for {:boot_var, words} <- :init.get_arguments(), word <- [~c"-boot_var" | words], do: word
-    args = @flags ++ ["-boot", boot <> "/start_clean"] ++ variables ++ ["-s", "#{__MODULE__}", "keep"]
+    variables = for {:boot_var, data} <- :init.get_arguments(), arg <- [~c"-boot_var" | data], do: arg
+    args = @flags ++ ["-boot", boot <> "/start_clean"] ++ variables ++ ["-s", "#{__MODULE__}", "main"]
     code = Enum.map_join([:elixir, :kathikon], ":", &Path.dirname(Application.app_dir(&1)))
     # Do not inherit the main VM's flags. Disable crash dumps, which could contain an access token.
     without = for name <- [~c"ERL_FLAGS", ~c"ERL_AFLAGS", ~c"ERL_ZFLAGS"], do: {name, false}
@@ -106,29 +106,29 @@ defmodule Kathikon.Keeper do
 
   # ---- Code that runs in the watchdog VM ----
 
-  def keep do
+  def main do
     # Service managers signal every process, but the watchdog must outlive the workers.
     for signal <- [:sigterm, :sighup], do: :os.set_signal(signal, :ignore)
     {:ok, _} = Pool.start_link(nil)
     port = Port.open({:fd, 0, 0}, [:in, :binary, :eof, packet: 4])
     {:ok, _} = Application.ensure_all_started(:ssl)
-    :code.ensure_modules_loaded(@needs)
+    :code.ensure_modules_loaded(@preload)
     IO.puts("")
-    port |> listen([]) |> Enum.map(&Task.async(fn -> execute(&1) end)) |> Task.await_many(:infinity)
+    port |> listen([]) |> Enum.map(&Task.async(fn -> clean_up(&1) end)) |> Task.await_many(:infinity)
     System.halt()
   end
 
-  defp listen(port, wills) do
+  defp listen(port, plans) do
     receive do
-      {^port, {:data, wills}} -> listen(port, :erlang.binary_to_term(wills))
-      {^port, :eof} -> wills
+      {^port, {:data, plans}} -> listen(port, :erlang.binary_to_term(plans))
+      {^port, :eof} -> plans
     end
   end
 
-  defp execute({_, _, :nothing}), do: :ok
+  defp clean_up({_, _, :nothing}), do: :ok
 
-  defp execute({client, session, what}) do
-    client = %{client | timeout: @last_words_ms}
+  defp clean_up({client, session, what}) do
+    client = %{client | timeout: @crash_report_ms}
 
     held =
       if what == :fail, do: Transport.call(client, "POST", session <> "/heartbeat", %{}), else: {:ok, %{"jobs" => []}}
