@@ -6,7 +6,7 @@ defmodule Kathikon.MixProject do
       app: :kathikon,
       version: "0.4.0-dev",
       elixir: "~> 1.14",
-      description: "Enqueue jobs in a Kathikon cluster, and work on them",
+      description: "Client for Kathikon, a replicated job queue: enqueue jobs and run workers",
       package: [licenses: ["Apache-2.0"], files: ~w(lib mix.exs README.md LICENSE .formatter.exs)]
     ]
   end

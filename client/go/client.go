@@ -158,7 +158,7 @@ func (c *Client) waitUntilFinished(ctx context.Context, path string, found any, 
 			return err
 		}
 		if ctx.Err() != nil {
-			return &Error{Kind: ErrNotEnded, Detail: fmt.Sprintf("%s has not ended yet: it is %s", path, or(*state, "unknown")), cause: ctx.Err()}
+			return &Error{Kind: ErrNotEnded, Detail: fmt.Sprintf("%s has not finished yet: it is %s", path, or(*state, "unknown")), cause: ctx.Err()}
 		} else if err != nil {
 			return err
 		}
@@ -260,7 +260,7 @@ func (c *Client) Batch(ctx context.Context, batch NewBatch, fill func(*Batch) er
 	}
 	if err := fill(made); err != nil {
 		if cancelErr := made.Cancel(detached{ctx}); cancelErr != nil {
-			err = fmt.Errorf("%w (and batch %s stays open: %v)", err, made.ID, cancelErr)
+			err = fmt.Errorf("%w (cannot cancel batch %s, so it stays open: %v)", err, made.ID, cancelErr)
 		}
 		return made, err
 	}

@@ -34,7 +34,7 @@ func (c Config) withEnvironment() (_ Config, err error) {
 	if c.Timeout <= 0 {
 		text := or(os.Getenv("KATHIKON_TIMEOUT"), "10s") // outlasts a failover, but not a web server's timeout
 		if c.Timeout, err = time.ParseDuration(text); err != nil || c.Timeout <= 0 {
-			return c, invalid("KATHIKON_TIMEOUT", "%q is no time such as 30s or 500ms", text)
+			return c, invalid("KATHIKON_TIMEOUT", "expected a duration with a unit, such as 30s or 500ms, not %q", text)
 		}
 	}
 	c.CA, c.Cert = or(c.CA, os.Getenv("KATHIKON_TLS_CA")), or(c.Cert, os.Getenv("KATHIKON_TLS_CERT"))
@@ -89,11 +89,11 @@ func (c Config) nodes() (string, error) {
 		}
 		at, err := url.Parse(part)
 		if err != nil || at.Hostname() == "" || !strings.HasPrefix(at.Scheme, "http") || strings.Trim(at.Path, "/") != "" || at.User != nil {
-			return "", invalid(name, "%s is no address of a node, such as queue1:%d", part, port)
+			return "", invalid(name, "%s is not a valid node address (example: queue1:%d)", part, port)
 		}
 		number, err := strconv.Atoi(or(at.Port(), strconv.Itoa(port)))
 		if err != nil || number+above > 65535 {
-			return "", invalid(name, "%s: no port is %d above this; set KATHIKON_URL", part, above)
+			return "", invalid(name, "%s: the HTTP port (this port + %d) exceeds 65535; set KATHIKON_URL to the nodes' HTTP addresses", part, above)
 		}
 		if isBare || at.Port() != "" {
 			at.Host = net.JoinHostPort(at.Hostname(), strconv.Itoa(number+above))
@@ -101,7 +101,7 @@ func (c Config) nodes() (string, error) {
 		nodes = append(nodes, at.Scheme+"://"+at.Host)
 	}
 	if len(nodes) == 0 {
-		return "", invalid(name, "it names no node")
+		return "", invalid(name, "the list contains no node address")
 	}
 	return strings.Join(nodes, ","), nil
 }
@@ -114,7 +114,7 @@ func (c Config) tls() (*tls.Config, error) {
 		text, err := os.ReadFile(c.CA)
 		roots := x509.NewCertPool()
 		if err != nil || !roots.AppendCertsFromPEM(text) {
-			return nil, invalid("CA", "%s has no certificate: %v", c.CA, err)
+			return nil, invalid("CA", "cannot load a PEM certificate from %s: %v", c.CA, err)
 		}
 		found.InsecureSkipVerify = true // skips the host name; VerifyConnection checks the rest
 		found.VerifyConnection = func(state tls.ConnectionState) error {
@@ -151,7 +151,7 @@ func (c *Client) authorization() ([]string, error) {
 		good = []string{"Bearer " + text}
 		c.token.Store(good)
 	} else if good == nil && c.config.Token+file != "" { // never send other content, which may be another secret
-		return nil, invalid("Token", "%s holds no token of Kathikon", or(file, "it"))
+		return nil, invalid("Token", "%s does not contain a valid access token", or(file, "the setting"))
 	}
 	return good, nil
 }

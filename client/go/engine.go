@@ -95,12 +95,12 @@ func (e *engine) stop(err error) {
 
 func (e *engine) run() error {
 	if len(e.handlers) == 0 {
-		return errors.New("kathikon: the worker has no handlers: call Handle first")
+		return errors.New("kathikon: no handlers are registered; call Handle first")
 	}
 	e.watchdog.update(func(state *watchdogState) { state.Groups = map[int]bool{} })
 	if e.client.config.HTTP == nil { // tests with a fake transport need no watchdog
 		if err := e.watchdog.start(e.lifetime, e.client.config); err != nil {
-			e.Log.Warn("kathikon: if this process is killed, its jobs wait until their leases end", "error", err)
+			e.Log.Warn("kathikon: cannot start the watchdog process; if the worker is killed, its jobs will wait until their leases expire", "error", err)
 		}
 	}
 	go e.forever(e.claimJobs)
@@ -109,7 +109,7 @@ func (e *engine) run() error {
 	e.until(noTimeout, func() bool { return e.stopping })
 	e.quiet = true
 	e.cancelClaim()
-	e.Log.Info("kathikon: the worker ends", "jobs", len(e.held))
+	e.Log.Info("kathikon: shutting down", "jobs", len(e.held))
 	idle := func() bool { return len(e.held) == 0 || e.forced }
 	cleanup := shortest(2*time.Second, e.Grace/2) // time for cancelled handlers to clean up
 	e.until(e.Grace-cleanup, idle)
@@ -126,11 +126,11 @@ func (e *engine) run() error {
 	if session != "" {
 		last := request{method: http.MethodDelete, path: "/v1/sessions/" + session, timeout: bestEffortTimeout}
 		if closeErr := e.client.call(context.Background(), last, nil); closeErr != nil {
-			e.Log.Warn("kathikon: the jobs at hand go back when their leases end", "error", closeErr)
+			e.Log.Warn("kathikon: cannot close the session; its jobs will be requeued when their leases expire", "error", closeErr)
 		}
 	}
 	e.watchdog.update(func(state *watchdogState) { state.Graceful = true })
-	e.Log.Info("kathikon: the worker has ended", "released", left)
+	e.Log.Info("kathikon: stopped", "released", left)
 	return err
 }
 
@@ -153,11 +153,11 @@ func (e *engine) forever(step func() error) {
 		case errors.Is(err, ErrNotFound) || errors.As(err, &apiErr) && apiErr.Type == "session":
 			e.set(e.loseSession)
 		case isTransient(err):
-			e.warnEvery("no answer", 5*time.Second, err)
+			e.warnEvery("no response from the cluster", 5*time.Second, err)
 		default: // rejected; after startup this may be temporary, for example during token rotation
 			if !e.embedded && time.Since(e.firstSeen("refused")) > time.Minute {
 				e.stop(err)
-			} else if e.warnEvery("the cluster refuses this worker", time.Minute, err) {
+			} else if e.warnEvery("the cluster rejected this worker", time.Minute, err) {
 				e.notifyError(err, nil)
 			}
 			pause = maxBackoff
@@ -214,7 +214,7 @@ func (e *engine) open(id string) error {
 			e.loseSession()
 		}
 		if response.Wish != "" && response.Wish != e.control {
-			e.Log.Info("kathikon: an operator's wish", "wish", response.Wish)
+			e.Log.Info("kathikon: received a control request", "wish", response.Wish)
 			e.control, e.quiet, e.stopping = response.Wish, true, e.stopping || response.Wish == "stop"
 			e.cancelClaim()
 		}
@@ -225,7 +225,7 @@ func (e *engine) open(id string) error {
 // loseSession forgets the session and stops its jobs, which other workers may now hold. The caller
 // must hold the lock.
 func (e *engine) loseSession() {
-	e.Log.Warn("kathikon: the cluster had not heard of this worker for too long", "lost", len(e.held))
+	e.Log.Warn("kathikon: the worker's session expired", "lost", len(e.held))
 	e.session, e.untracked = "", map[string]int{}
 	e.cancelClaim()
 	for _, one := range e.held {
@@ -338,7 +338,7 @@ func (e *engine) reconcile(theirs []Info) {
 	for _, one := range theirs {
 		known[one.Token] = true
 		claim, isOld := e.untracked[one.Token]
-		ending := or(e.undecodable, &outcome{"fail", nil, errors.New("its worker has lost sight of it")})
+		ending := or(e.undecodable, &outcome{"fail", nil, errors.New("the worker lost track of the job")})
 		if held := e.held[one.Token]; held != nil {
 			if one.CancelRequested {
 				held.stop("cancelled")
@@ -351,7 +351,7 @@ func (e *engine) reconcile(theirs []Info) {
 			untracked[one.Token] = e.claim
 			continue
 		}
-		e.Log.Error("kathikon: a job came, and does not run", "job", one.ID, "error", ending.cause)
+		e.Log.Error("kathikon: the cluster assigned a job to this worker, but it is not running here", "job", one.ID, "error", ending.cause)
 		go e.report(&Running{Info: one}, ending)
 	}
 	for token, one := range e.held {

@@ -90,7 +90,7 @@ func (j NewJob) MarshalJSON() ([]byte, error) {
 	}
 	text, err := encode(body)
 	if err != nil {
-		err = fmt.Errorf("the arguments or the meta of %s: %w", j.Task, err)
+		err = fmt.Errorf("cannot encode the arguments or meta of %s: %w", j.Task, err)
 	}
 	return text, err
 }
@@ -197,7 +197,7 @@ func (t Task[A, R]) Handle(worker *Worker, do func(context.Context, A) (R, error
 		var args A
 		if len(text) > 0 && string(text) != `""` { // `kathikon enqueue report` sends no arguments
 			if err := json.Unmarshal(text, &args); err != nil {
-				return nil, Discard(fmt.Errorf("the arguments are none of %s: %w", t.Name, err))
+				return nil, Discard(fmt.Errorf("invalid arguments for task %s: %w", t.Name, err))
 			}
 		}
 		return do(ctx, args)

@@ -96,11 +96,11 @@ func (r *Running) Progress(percent int, note string) {
 // the user may not inspect them.
 func (r *Running) Before(each func(*Info) error) error {
 	if r.engine == nil {
-		return errors.New("kathikon: Before needs a cluster; kathikontest.Node starts one")
+		return errors.New("kathikon: Before needs a cluster; use kathikontest.Node")
 	}
 	last, err := r.engine.client.pages(r.ctx, jobPath(r.ID, "/before?limit=1000"), each)
 	if err == nil && (last.Kind == "nothing" || last.Gone > 0) {
-		err = &Error{Kind: ErrResultsGone, Detail: fmt.Sprintf("%d jobs before this one, or their batch, were removed, or you may not see them", last.Gone)}
+		err = &Error{Kind: ErrResultsGone, Detail: fmt.Sprintf("missing upstream jobs: %d. They or their batch were removed, or you lack permission to inspect their queues", last.Gone)}
 	}
 	return err
 }
@@ -150,7 +150,7 @@ func (e *engine) attempt(r *Running, manner Manner) (ending *outcome) {
 		e.Log.Info("kathikon: job done", attrs...)
 		return ending
 	}
-	how := map[string]string{"fail": "failed", "snooze": "runs later", "release": "goes back"}[ending.verb]
+	how := map[string]string{"fail": "failed", "snooze": "was snoozed", "release": "was requeued"}[ending.verb]
 	e.Log.Warn("kathikon: job "+how, append(attrs, "error", ending.cause)...)
 	if ending.verb == "fail" && ending.fields == nil { // an ordinary failure, not Discard or RetryAfter
 		e.notifyError(ending.cause, r)
@@ -176,12 +176,12 @@ func (w *Worker) do(r *Running) (result any, err error) {
 	}()
 	one, isKnown := w.handlers[r.Task]
 	if !isKnown {
-		return nil, fmt.Errorf("no handler for %s here", r.Task)
+		return nil, fmt.Errorf("no handler for task %s", r.Task)
 	}
 	if w.Around == nil {
 		return one.do(r.ctx, r.Args)
 	}
-	failed := errors.New("Around has not called do")
+	failed := errors.New("Around did not call do")
 	err = w.Around(r.ctx, func(ctx context.Context) error {
 		result, failed = one.do(ctx, r.Args)
 		return failed
@@ -196,7 +196,7 @@ func (w *Worker) do(r *Running) (result any, err error) {
 func (e *engine) notifyError(err error, r *Running) {
 	defer func() {
 		if found := recover(); found != nil {
-			e.Log.Error("kathikon: OnError failed", "error", found)
+			e.Log.Error("kathikon: OnError panicked", "error", found)
 		}
 	}()
 	if e.OnError != nil {
@@ -209,7 +209,7 @@ func (e *engine) notifyError(err error, r *Running) {
 func (e *engine) trackHung(done <-chan *outcome) {
 	e.set(func() {
 		if e.hung++; e.hung > e.Concurrency {
-			e.stopping, e.err = true, fmt.Errorf("kathikon: %d handlers hang: their time limit is over, and they go on", e.hung)
+			e.stopping, e.err = true, fmt.Errorf("kathikon: %d handlers are still running after their time limit", e.hung)
 		}
 	})
 	go func() { <-done; e.set(func() { e.hung-- }) }()
@@ -218,11 +218,11 @@ func (e *engine) trackHung(done <-chan *outcome) {
 // unknownTask returns the outcome for a job that has no handler. During a deploy, new tasks can
 // arrive before the workers that handle them, so such jobs are snoozed for the first 10 minutes.
 func (e *engine) unknownTask(r *Running) *outcome {
-	why := fmt.Errorf("no handler for %s here", r.Task)
+	why := fmt.Errorf("no handler for task %s", r.Task)
 	if time.Since(e.firstSeen("name "+r.Task)) > 10*time.Minute {
 		return &outcome{"fail", nil, why}
 	}
-	e.warnEvery("jobs go back, for another worker: "+r.Task, time.Minute, why)
+	e.warnEvery("requeuing jobs for another worker: "+r.Task, time.Minute, why)
 	return &outcome{"snooze", fields{"delay_ms": 10_000}, why}
 }
 
@@ -243,12 +243,12 @@ func (e *engine) report(r *Running, ending *outcome) {
 			return
 		} else if errors.Is(err, ErrInvalid) && !wasRejected {
 			wasRejected = true
-			ending = permanentFailure(fmt.Errorf("its end was refused: %w", err))
+			ending = permanentFailure(fmt.Errorf("the cluster rejected the outcome: %w", err))
 		} else if !isTransient(err) && !errors.Is(err, ErrRefused) {
-			e.Log.Warn("kathikon: how a job ended does not count", "job", r.ID, "error", err)
+			e.Log.Warn("kathikon: the outcome was not recorded", "job", r.ID, "error", err)
 			return
 		}
-		e.warnEvery("how a job ended is not stored yet", 5*time.Second, err)
+		e.warnEvery("cannot report the outcome yet", 5*time.Second, err)
 		sleep(e.lifetime, pause)
 	}
 }
@@ -270,7 +270,7 @@ func (r *Running) outcome(result any, err error) *outcome {
 	}
 	text, err := encode(result)
 	if err == nil && len(text) > resultBytes {
-		err = fmt.Errorf("the result has %d bytes; %d can be kept", len(text), resultBytes)
+		err = fmt.Errorf("the result has %d bytes; the limit is %d", len(text), resultBytes)
 	}
 	if err != nil { // a retry would fail in the same way
 		return permanentFailure(err)

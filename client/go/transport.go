@@ -21,15 +21,15 @@ const nodeTimeout = 4 * time.Second // wait before trying another node; grows af
 // Kinds of errors, for use with errors.Is. The returned error is an *[Error], which holds the
 // details.
 var (
-	ErrUnavailable    = errors.New("unavailable")          // no node responded in time and nothing changed; retry later
-	ErrFull           = errors.New("full")                 // the cluster accepts no new jobs; also matches ErrUnavailable
-	ErrOutcomeUnknown = errors.New("outcome unknown")      // the call may have taken effect; Error.Job is safe to resend
-	ErrInvalid        = errors.New("invalid")              // the request is invalid, so a retry will not help
-	ErrRefused        = errors.New("refused")              // the access token is invalid or lacks a permission
-	ErrNotFound       = errors.New("not found")            // the job, batch or other object does not exist
-	ErrConflict       = errors.New("conflict")             // the current state forbids the call; see Error.Type
-	ErrResultsGone    = errors.New("results are missing")  // jobs were removed, or the user may not inspect them
-	ErrNotEnded       = errors.New("it has not ended yet") // the context was done before the job or batch finished
+	ErrUnavailable    = errors.New("unavailable")         // no node responded in time and nothing changed; retry later
+	ErrFull           = errors.New("full")                // the cluster accepts no new jobs; also matches ErrUnavailable
+	ErrOutcomeUnknown = errors.New("outcome unknown")     // the call may have taken effect; Error.Job is safe to resend
+	ErrInvalid        = errors.New("invalid")             // the request is invalid, so a retry will not help
+	ErrRefused        = errors.New("refused")             // the access token is invalid or lacks a permission
+	ErrNotFound       = errors.New("not found")           // the job, batch or other object does not exist
+	ErrConflict       = errors.New("conflict")            // the current state forbids the call; see Error.Type
+	ErrResultsGone    = errors.New("results are missing") // jobs were removed, or the user may not inspect them
+	ErrNotEnded       = errors.New("not finished yet")    // the context was done before the job or batch finished
 )
 
 // Error describes a failed call. Extract it with errors.As.
@@ -91,7 +91,7 @@ func dial(ctx context.Context, network, address string) (net.Conn, error) {
 	}
 	if err != nil {
 		conn.Close()
-		return nil, fmt.Errorf("%s does not answer over plain HTTP as a node does, so the token was not sent; if it speaks TLS, write https:// (%w)", address, err)
+		return nil, fmt.Errorf("%s did not respond as a node over plain HTTP, so the access token was not sent; if it uses TLS, specify https:// (%w)", address, err)
 	}
 	if response.Close { // some proxies close the connection after each response
 		conn.Close()
@@ -158,7 +158,7 @@ func (c *Client) call(ctx context.Context, r request, response any) (err error) 
 		if !r.once && time.Now().Add(pause).Before(until) && sleep(ctx, pause) {
 			continue
 		}
-		end := &Error{Kind: ErrUnavailable, Type: "unavailable", Detail: "no answer in time; the last error: " + last.Error(), cause: ctx.Err()}
+		end := &Error{Kind: ErrUnavailable, Type: "unavailable", Detail: "request timed out; last error: " + last.Error(), cause: ctx.Err()}
 		if maybeDone && r.method != http.MethodGet {
 			end.Kind, end.Type = ErrOutcomeUnknown, "unknown"
 		}
@@ -200,7 +200,7 @@ func (c *Client) try(ctx context.Context, node string, r request, header http.He
 	}
 	if err != nil {
 		if strings.Contains(err.Error(), "malformed HTTP response") {
-			err = fmt.Errorf("%w (perhaps the client port of a node; HTTP is usually %d above it)", err, httpPortOffset)
+			err = fmt.Errorf("%w (this may be a node's client port; its HTTP port is %d higher by default)", err, httpPortOffset)
 		}
 		return nil, connected.Load(), err
 	}
@@ -215,10 +215,10 @@ func (c *Client) try(ctx context.Context, node string, r request, header http.He
 	} else if response.StatusCode < 300 && (isJSON(response) || !strings.HasPrefix(path, "/v1/") || path == "/v1/cluster/backup") {
 		return text, true, nil
 	}
-	return nil, true, fmt.Errorf("%s: HTTP status %s, which no node has said", node, response.Status)
+	return nil, true, fmt.Errorf("%s: HTTP status %s did not come from a node", node, response.Status)
 }
 
-var errUndecodable = errors.New("an answer that cannot be read")
+var errUndecodable = errors.New("cannot decode the response")
 
 func decode(text []byte, response any) error {
 	if raw, isRaw := response.(*[]byte); isRaw {

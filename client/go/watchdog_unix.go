@@ -78,7 +78,7 @@ func (k *watchdog) start(lifetime context.Context, config Config) error {
 	}
 	defer theirs.Close()
 	// A separate session keeps signals for the worker's process group away from the watchdog.
-	one := &exec.Cmd{Path: self, Args: []string{"keeper"}, Env: append(os.Environ(), watchdogEnv+"=1"), Stdin: theirs,
+	one := &exec.Cmd{Path: self, Args: []string{"watchdog"}, Env: append(os.Environ(), watchdogEnv+"=1"), Stdin: theirs,
 		SysProcAttr: &syscall.SysProcAttr{Setsid: true}}
 	if err = one.Start(); err != nil {
 		return err

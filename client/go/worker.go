@@ -92,7 +92,7 @@ func (w *Worker) Main() {
 		}
 	}()
 	if err := e.run(); err != nil {
-		w.Log.Error("kathikon: the worker ends", "error", err)
+		w.Log.Error("kathikon: the worker failed", "error", err)
 		os.Exit(1)
 	}
 }

@@ -3,7 +3,7 @@
 Gem::Specification.new do |gem|
   gem.name = "kathikon"
   gem.version = File.read("#{__dir__}/lib/kathikon.rb")[/VERSION = "(.+)"/, 1]
-  gem.summary = "Client of Kathikon, a replicated job queue: define tasks, enqueue them, run workers, with Rails or without"
+  gem.summary = "Client for Kathikon, a replicated job queue: enqueue jobs and run workers, with or without Rails"
   gem.authors = ["The authors of Kathikon"]
   gem.license = "Apache-2.0"
   gem.required_ruby_version = ">= 3.1"

@@ -165,7 +165,7 @@ defmodule Kathikon do
       cond do
         job.state == :completed -> {:ok, job.result}
         ended -> {:error, %{Error.new(:failed, "job #{job.id} was #{job.state}: #{Results.error(job)}") | job: job}}
-        true -> {:error, %{Error.new(:timeout, "job #{job.id} has not ended yet: it is #{job.state}") | job: job}}
+        true -> {:error, %{Error.new(:timeout, "job #{job.id} has not finished yet: it is #{job.state}") | job: job}}
       end
     end
   end
@@ -227,7 +227,7 @@ defmodule Kathikon do
   @spec wait(String.t(), keyword()) :: {:ok, map()} | error()
   def wait(batch, opts \\ []) do
     with {:ok, found, ended} <- wait_until_finished("/v1/batches/#{batch}", opts) do
-      message = "batch #{batch} has not ended yet: #{found["completed"]} of #{found["members"]} jobs are completed"
+      message = "batch #{batch} has not finished yet: #{found["completed"]} of #{found["members"]} jobs are completed"
       if ended, do: {:ok, found}, else: {:error, Error.new(:timeout, message)}
     end
   end
@@ -335,10 +335,10 @@ defmodule Kathikon do
   def child_spec(options) do
     defaults = [:workers, :queues, :client, name: "elixir", lasts: true, concurrency: 10, grace: 8]
     options = Keyword.validate!(options, defaults)
-    workers = options[:workers] || raise(ArgumentError, "workers: the modules whose jobs it does")
+    workers = options[:workers] || raise(ArgumentError, "the :workers option is required")
 
     for module <- workers, not (Code.ensure_loaded?(module) and function_exported?(module, :__job__, 0)) do
-      raise ArgumentError, "#{inspect(module)} is no worker: it lacks `use Kathikon.Worker`"
+      raise ArgumentError, "#{inspect(module)} is not a worker module; add `use Kathikon.Worker`"
     end
 
     queues = options[:queues] || workers |> Enum.map(&Keyword.get(&1.__job__(), :queue, :default)) |> Enum.uniq()

@@ -93,7 +93,7 @@ func (r *Recorder) RoundTrip(request *http.Request) (*http.Response, error) {
 	} else {
 		response.Header().Set("Content-Type", "application/problem+json")
 		response.WriteHeader(http.StatusBadRequest)
-		fmt.Fprintf(response, `{"title":%q}`, "Recorded has no answer to "+call+"; use Node")
+		fmt.Fprintf(response, `{"title":%q}`, call+" needs a real response, which Recorded cannot provide; use Node")
 	}
 	return response.Result(), nil
 }
@@ -147,8 +147,8 @@ func Node(t testing.TB) string {
 		}
 	}
 	if late.Stop() {
-		t.Fatalf("%s has ended: %s", program, last)
+		t.Fatalf("%s exited: %s", program, last)
 	}
-	t.Fatalf("%s is not ready", program)
+	t.Fatalf("timed out waiting for %s to start", program)
 	return ""
 }

@@ -37,7 +37,7 @@ tls() {
     env "$who" elixir -e "$one" | tee -a "$scratch/made" | grep -F 'outcome: :new' || return 1
   done
   KATHIKON_URL=http://127.0.0.1:$((port + 80)) KATHIKON_TOKEN=kth_secret KATHIKON_TIMEOUT=$((2 * factor))s elixir -e "$one" |
-    grep -F 'so the token was not sent; if it speaks TLS, write https://' || return 1
+    grep -F 'so the access token was not sent; if it uses TLS, specify https://' || return 1
   export KATHIKON_NODES=127.0.0.1:$port
   elixir -e 'defmodule :w do
     use Kathikon.Worker

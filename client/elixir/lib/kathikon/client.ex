@@ -41,10 +41,10 @@ defmodule Kathikon.Client do
     turns = options[:url] == nil
     options = Keyword.merge(Application.get_all_env(:kathikon), options)
     files = Map.new([:tls_ca, :tls_cert, :tls_key], &{&1, options[&1] || variable(&1)})
-    for {key, file} <- files, file && !File.regular?(file), do: raise(new(:invalid, "#{key}: there is no file #{file}"))
+    for {key, file} <- files, file && !File.regular?(file), do: raise(new(:invalid, "#{key}: file #{file} not found"))
     url = options[:url] || variable(:url)
     nodes = if url, do: nodes(url, 7680), else: from_client_ports(variable(:nodes) || "127.0.0.1", files.tls_ca != nil)
-    if nodes == [], do: raise(new(:invalid, "the url names no node"))
+    if nodes == [], do: raise(new(:invalid, "the URL contains no node address"))
     timeout = timeout(options[:timeout] || variable(:timeout))
     client = %__MODULE__{nodes: nodes, timeout: timeout, secret: secret(options), tls: files, turns: turns}
     # Report an invalid access token now, not on first use.
@@ -66,8 +66,14 @@ defmodule Kathikon.Client do
 
   defp timeout(text) do
     case Regex.run(~r/^\s*(\d+)(ms|s|m|h|d)\s*$/, text) do
-      [_, number, unit] -> String.to_integer(number) * @units[unit]
-      nil -> raise new(:invalid, "KATHIKON_TIMEOUT: a number with ms, s, m, h or d, such as 30s, not #{inspect(text)}")
+      [_, number, unit] ->
+        String.to_integer(number) * @units[unit]
+
+      nil ->
+        raise new(
+                :invalid,
+                "KATHIKON_TIMEOUT: expected a number with a unit (ms, s, m, h or d), such as 30s, not #{inspect(text)}"
+              )
     end
   end
 
@@ -79,7 +85,7 @@ defmodule Kathikon.Client do
       uri = URI.parse(if bare, do: "http://" <> part, else: part)
 
       if uri.scheme not in ["http", "https"] or uri.host in [nil, ""] or uri.path not in [nil, "/"] or uri.userinfo do
-        raise new(:invalid, "#{part} is no address of a node, such as http://queue1:7680")
+        raise new(:invalid, "#{part} is not a valid node address (example: http://queue1:7680)")
       end
 
       port = if bare and not (part =~ ~r/:\d+$/), do: default_port, else: uri.port
@@ -112,14 +118,14 @@ defmodule Kathikon.Client do
   def authorization(%{secret: nil}), do: []
 
   def authorization(%{secret: {:token, text}}),
-    do: bearer(text) || raise(new(:invalid, "the token is none of Kathikon"))
+    do: bearer(text) || raise(new(:invalid, "token is not a valid access token"))
 
   def authorization(%{secret: {:file, file}}) do
     known = :persistent_term.get({__MODULE__, file}, nil)
     # Require a regular file, because a pipe could be read only once.
     found = with true <- File.regular?(file), {:ok, text} <- File.read(file), do: bearer(text), else: (_ -> nil)
     if found && found != known, do: :persistent_term.put({__MODULE__, file}, found)
-    found || known || raise new(:invalid, "#{file} holds no token of Kathikon")
+    found || known || raise new(:invalid, "#{file} does not contain a valid access token")
   end
 
   # Returns nil unless the text is an access token. Other content is never sent, because it may be

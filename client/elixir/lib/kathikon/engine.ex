@@ -189,7 +189,7 @@ defmodule Kathikon.Engine do
   defp done(:claim, {:error, %{reason: :unreadable, message: why}}, s) do
     {client, path} = {s.client, "/v1/sessions/#{s.session}/heartbeat"}
     which = fn -> with {:ok, %{"jobs" => jobs}} <- Transport.call(client, "POST", path, %{}), do: {why, jobs} end
-    s |> warn("jobs cannot be read", why, 0, :error) |> start(:undecodable, which)
+    s |> warn("cannot decode claimed jobs", why, 0, :error) |> start(:undecodable, which)
   end
 
   defp done(:undecodable, {why, jobs}, s) when is_list(jobs) do
@@ -212,7 +212,7 @@ defmodule Kathikon.Engine do
   defp done({:report, token}, _, s), do: %{s | held: Map.delete(s.held, token)}
 
   defp done({:progress, token}, {:error, error}, s),
-    do: s |> warn("progress is not stored", error) |> send_progress(token)
+    do: s |> warn("progress was not stored", error) |> send_progress(token)
 
   defp done({:progress, token}, _, s), do: send_progress(s, token)
 
@@ -225,17 +225,17 @@ defmodule Kathikon.Engine do
       match?({:heartbeat, _}, tag) ->
         # Stop the jobs whose leases have expired without a successful heartbeat.
         late = for {token, %{until: until}} <- s.held, until < elem(tag, 1), do: token
-        s = Enum.reduce(late, warn(s, "no heartbeat", error), &stop(&1, &2, :lost))
+        s = Enum.reduce(late, warn(s, "heartbeat failed", error), &stop(&1, &2, :lost))
         schedule_heartbeat(s, every_ms(s))
 
       error.reason in [:unavailable, :unknown, :unreadable] ->
-        pause(warn(s, "no jobs", error), s.pause_ms)
+        pause(warn(s, "cannot claim jobs", error), s.pause_ms)
 
       not s.lasts and s.refused_at != nil and (s.refused_at == :first or now() > s.refused_at + @refused_ms) ->
         %{s | exit_reason: {:shutdown, error}}
 
       true ->
-        s = warn(s, "the cluster refuses this worker", error, @refused_ms, :error)
+        s = warn(s, "the cluster rejected this worker", error, @refused_ms, :error)
         pause(%{s | refused_at: s.refused_at || now()}, @pause_ms_max)
     end
   end
@@ -246,7 +246,7 @@ defmodule Kathikon.Engine do
   end
 
   defp lose_session(s) do
-    s = warn(s, "the cluster had not heard of this worker for too long", "its jobs are somebody else's", 0)
+    s = warn(s, "the worker's session expired", "its jobs have lost their leases", 0)
     # Ignore pending claims and heartbeats from the lost session.
     tasks = Map.filter(s.tasks, fn {tag, _} -> is_tuple(tag) and elem(tag, 0) != :heartbeat end)
     s = %{s | tasks: tasks, session: Job.new_id(), session_number: nil, untracked: %{}}
@@ -298,7 +298,7 @@ defmodule Kathikon.Engine do
         if s.overdue, do: drop_claim(s), else: s
 
       sent > s.untracked[token] + 2 * (@wait_ms + @hung_ms) ->
-        why = "its worker has lost sight of it"
+        why = "the worker lost track of the job"
         s |> warn("job #{id}", why, 0, :error) |> report(id, token, Outcome.fail(why))
 
       true ->
@@ -328,8 +328,8 @@ defmodule Kathikon.Engine do
   defp unknown(s, job, token, since) do
     name = Job.name(job.worker)
     s = %{s | unknown: s.unknown |> bounded() |> Map.put(name, since)}
-    s = warn(s, "nobody here knows #{name}", "its jobs go back", @refused_ms)
-    why = Outcome.fail("no worker for #{name} here for #{div(@unknown_ms, 60_000)} minutes")
+    s = warn(s, "no handler for task #{name}", "requeuing its jobs", @refused_ms)
+    why = Outcome.fail("this worker has had no handler for #{name} for #{div(@unknown_ms, 60_000)} minutes")
     report(s, job.id, token, if(now() < since + @unknown_ms, do: {:snooze, %{delay_ms: 10_000}}, else: why))
   end
 
@@ -386,13 +386,13 @@ defmodule Kathikon.Engine do
   # second SIGTERM skips the wait.
   @impl true
   def terminate(_, s) do
-    Logger.info("kathikon: the worker ends; jobs that run: #{running(s)}")
+    Logger.info("kathikon: shutting down; running jobs: #{running(s)}")
     Watchdog.on_crash(s.client, s.session, :release)
     cleanup_ms = min(@cleanup_ms, div(s.grace_ms, 2))
     s = until(go_quiet(s), now() + s.grace_ms - cleanup_ms)
     s = until(Enum.reduce(Map.keys(s.held), s, &stop(&1, &2, :shutdown)), now() + cleanup_ms)
     for {_, pid} <- s.tasks, do: Process.exit(pid, :kill)
-    if s.held != %{}, do: Logger.info("kathikon: jobs that go back: #{map_size(s.held)}")
+    if s.held != %{}, do: Logger.info("kathikon: requeuing unfinished jobs: #{map_size(s.held)}")
     if s.session_number, do: Transport.call(s.client, "DELETE", "/v1/sessions/#{s.session}", nil, timeout: 1000)
     Watchdog.on_crash(s.client, s.session, :nothing)
   end

@@ -7,13 +7,18 @@ defmodule Kathikon.HTTP do
   @headers_max 100
   @piece 65_536
   @connect_ms 4000
-  @not_plain " does not answer over plain HTTP as a node does, so the token was not sent; if it speaks TLS, write https://"
+  @not_plain " did not respond as a node over plain HTTP, so the access token was not sent; if it uses TLS, specify https://"
 
   # Sends one request. Returns {:ok, status, type, headers, body} if a node responded. Otherwise
   # returns {:error, message, sent}, where `sent` is true if the node may have received the request.
   # `auth` is the list with the Authorization header, and `ms` is the timeout for each read.
   def request(client, node, [method, target, headers, body] = request, auth, ms) do
-    if target =~ ~r/[^!-~]/, do: raise(Error.new(:invalid, "#{inspect(target)} is no path: it has odd letters"))
+    if target =~ ~r/[^!-~]/,
+      do:
+        raise(
+          Error.new(:invalid, "#{inspect(target)} is not a valid path; percent-encode spaces and special characters")
+        )
+
     headers = [{"Host", "#{node.host}:#{node.port}"}, {"Content-Length", "#{byte_size(body)}"} | headers ++ auth]
     lines = Enum.map_join(headers, fn {name, value} -> "#{name}: #{value}\r\n" end)
     text = ["#{method} #{target} HTTP/1.1\r\n#{lines}\r\n", body]
@@ -70,8 +75,8 @@ defmodule Kathikon.HTTP do
       else: [cacertfile: "/etc/ssl/certs/ca-certificates.crt"]
   end
 
-  defp describe(:closed), do: "it closed the connection"
-  defp describe(:timeout), do: "no answer"
+  defp describe(:closed), do: "the connection was closed"
+  defp describe(:timeout), do: "no response"
   defp describe({:tls_alert, {_, text}}), do: "#{text}"
   defp describe(reason) when is_atom(reason), do: "#{:inet.format_error(reason)}"
   defp describe(reason), do: inspect(reason)
@@ -93,7 +98,7 @@ defmodule Kathikon.HTTP do
     end
   rescue
     _ in [ArgumentError, FunctionClauseError, MatchError, WithClauseError] ->
-      with :ok <- kind.close(socket), do: {:error, "this is no HTTP", true}
+      with :ok <- kind.close(socket), do: {:error, "the response is not valid HTTP", true}
   catch
     {message, sent} -> with :ok <- kind.close(socket), do: {:error, message, sent}
   end
@@ -107,7 +112,7 @@ defmodule Kathikon.HTTP do
 
     if type == usual or (status < 300 and is_other),
       do: {:ok, status, type, headers, body},
-      else: {:error, "HTTP status #{status}, which no node has said", true}
+      else: {:error, "HTTP status #{status} did not come from a node", true}
   end
 
   # Reads from the socket, using OTP's packet modes to parse lines and headers.
@@ -117,7 +122,8 @@ defmodule Kathikon.HTTP do
   end
 
   defp more(conn, packet, size, ms) do
-    with {:error, reason} <- read(conn, packet, size, ms), do: throw({"in its answer: #{describe(reason)}", true})
+    with {:error, reason} <- read(conn, packet, size, ms),
+         do: throw({"while reading the response: #{describe(reason)}", true})
   end
 
   defp status("HTTP/", conn, ms) do
@@ -128,7 +134,7 @@ defmodule Kathikon.HTTP do
   # Detects a node's client port, whose responses start with a length of at most 1 KiB (see
   # rpc/README.md).
   defp status(<<size::little-32, _>>, _, _) when size <= 1024,
-    do: throw({"this is a node's client port; its HTTP port is 80 above, unless it was set", false})
+    do: throw({"this is a node's client port; use its HTTP port (80 higher by default)", false})
 
   defp headers(conn, left, ms) when left > 0 do
     with {:ok, {:http_header, _, name, _, value}} <- more(conn, :httph_bin, 0, ms),
@@ -138,7 +144,7 @@ defmodule Kathikon.HTTP do
 
   defp body(conn, %{"transfer-encoding" => "chunked"}, ms), do: chunks(conn, [], ms)
   defp body(conn, %{"content-length" => size}, ms), do: exactly(conn, String.to_integer(size), [], ms)
-  defp body(_, _, _), do: throw({"an answer without a length", true})
+  defp body(_, _, _), do: throw({"the response has no Content-Length", true})
 
   defp chunks(conn, found, ms) do
     {:ok, line} = more(conn, :line, 0, ms)

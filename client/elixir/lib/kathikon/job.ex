@@ -144,7 +144,7 @@ defmodule Kathikon.Job do
   defp option({:after, jobs}, job), do: send_with(job, :after, Enum.map(jobs, &if(is_binary(&1), do: &1, else: &1.id)))
   defp option({name, value}, job) when name in [:if_failed, :batch], do: send_with(job, name, value)
 
-  defp option({name, _}, _), do: raise(ArgumentError, "#{name} is no option of a job; Kathikon.insert/3 lists them")
+  defp option({name, _}, _), do: raise(ArgumentError, "#{name} is not a job option; see Kathikon.insert/3")
 
   defp send_with(job, name, value), do: %{job | options: Map.put(job.options, name, value)}
   defp ms(seconds), do: round(seconds * 1000)
@@ -198,7 +198,7 @@ defmodule Kathikon.Job do
   def decode_payload(binary) do
     case :erlang.binary_to_term(binary, [:safe]) do
       %__MODULE__{} = job -> job
-      other -> raise ArgumentError, "no job, but #{inspect(other, limit: 5)}"
+      other -> raise ArgumentError, "expected a job, got #{inspect(other, limit: 5)}"
     end
   end
 

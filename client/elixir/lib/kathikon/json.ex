@@ -13,7 +13,7 @@ defmodule Kathikon.JSON do
   defp text(value, path) when is_atom(value), do: text(Atom.to_string(value), path)
 
   defp text(value, path) when is_binary(value) do
-    unless String.valid?(value), do: reject(path, "bytes that are no UTF-8; Base.encode64/1 makes text of them")
+    unless String.valid?(value), do: reject(path, "not valid UTF-8; encode binary data with Base.encode64/1")
     [?", escape(value, value, 0, 0), ?"]
   end
 
@@ -31,7 +31,7 @@ defmodule Kathikon.JSON do
   defp key(key, path) when is_binary(key) or is_atom(key), do: text("#{key}", path)
   defp key(key, path), do: reject(path, "a map with the key #{inspect(key, limit: 5)}")
 
-  defp reject(path, what), do: raise(ArgumentError, "#{path} is no JSON, but #{what}")
+  defp reject(path, what), do: raise(ArgumentError, "#{path} is not JSON serializable: it is #{what}")
 
   # Escapes a string. The `size` bytes of `all` that start at `from` need no escaping.
   defp escape(<<byte, rest::binary>>, all, from, size) when byte < 0x20 or byte in [?", ?\\],
@@ -46,9 +46,9 @@ defmodule Kathikon.JSON do
     if skip_space(rest) == "", do: {:ok, value}, else: syntax_error(rest)
   rescue
     # Raised for a float such as 1e999 or an escape such as \uwxyz.
-    ArgumentError -> {:error, "no JSON: a number or a letter is out of range"}
+    ArgumentError -> {:error, "not valid JSON: a number or an escape is out of range"}
   catch
-    {:no_json, rest} -> {:error, "no JSON at byte #{byte_size(text) - byte_size(rest)}"}
+    {:no_json, rest} -> {:error, "not valid JSON at byte #{byte_size(text) - byte_size(rest)}"}
   end
 
   defp syntax_error(rest), do: throw({:no_json, rest})

@@ -56,7 +56,7 @@ defmodule Kathikon.Outcome do
     case verb do
       :complete -> Logger.info("#{what} done in #{took_ms / 1000} s")
       :fail -> Logger.warning("#{what} failed, attempt #{job.attempts + 1} of #{job.max_attempts}: #{fields.reason}")
-      :snooze -> Logger.info("#{what} runs later")
+      :snooze -> Logger.info("#{what} was snoozed")
     end
 
     outcome
@@ -78,7 +78,7 @@ defmodule Kathikon.Outcome do
   # way.
   defp of_result(result) do
     size = byte_size(JSON.encode!(result, "the result"))
-    if size > @result_bytes, do: raise(ArgumentError, "the result has #{size} bytes; #{@result_bytes} can be kept")
+    if size > @result_bytes, do: raise(ArgumentError, "the result has #{size} bytes; the limit is #{@result_bytes}")
     {:complete, if(result == nil, do: %{}, else: %{result: result})}
   rescue
     error in ArgumentError -> fail(error.message, %{permanent: true})
@@ -103,12 +103,12 @@ defmodule Kathikon.Outcome do
     if progress, do: Transport.call(client, "POST", path <> "progress", Map.put(progress, :token, token), timeout: 2000)
     {verb, fields} = outcome
     result = Transport.call(client, "POST", "#{path}#{verb}", Map.put(fields, :token, token))
-    with {:error, error} <- result, do: send(engine, {:trouble, "how an attempt ended is not stored", error})
+    with {:error, error} <- result, do: send(engine, {:trouble, "cannot report the outcome", error})
 
     case result do
       # If the outcome is invalid, fail the job permanently with that error as the reason.
       {:error, %{reason: :invalid, message: why}} when not is_map_key(fields, :permanent) ->
-        report(fail("its end was refused: #{why}", %{permanent: true}), client, engine, path, token, nil)
+        report(fail("the cluster rejected the outcome: #{why}", %{permanent: true}), client, engine, path, token, nil)
 
       {:error, %{reason: reason}} when reason in [:unavailable, :unknown, :unreadable, :refused] ->
         Process.sleep(pause_ms)

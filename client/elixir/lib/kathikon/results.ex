@@ -6,7 +6,7 @@ defmodule Kathikon.Results do
 
   def before(client, id, partial) do
     for_each(client, "/v1/jobs/#{id}/before", %{}, fn page, _ ->
-      if page["kind"] == "nothing", do: gone("nothing came before this job, or its batch was removed")
+      if page["kind"] == "nothing", do: gone("this job has no upstream results, or its batch was removed")
       if page["cursor"] == nil, do: missing(page["gone"], partial)
     end)
   end
@@ -26,7 +26,7 @@ defmodule Kathikon.Results do
   defp missing(count, partial) when count <= 0 or partial, do: :ok
 
   defp missing(count, _) do
-    gone("missing jobs: #{count}. They were removed, or you may not inspect their queues; see `:partial`")
+    gone("missing jobs: #{count}. They were removed, or you lack permission to inspect their queues; see `:partial`")
   end
 
   defp gone(message), do: raise(Error.new(:gone, message))

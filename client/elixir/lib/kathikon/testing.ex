@@ -42,7 +42,7 @@ defmodule Kathikon.Testing do
   end
 
   @doc false
-  def record(_, "GET", path, _), do: raise("recorded/1 has no answer to GET #{path}; node/1 starts a node")
+  def record(_, "GET", path, _), do: raise("GET #{path} needs a real response; use Kathikon.Testing.node/1")
   def record(to, "POST", "/v1/jobs", {_, lines}), do: take(to, String.split(lines, "\n"))
   def record(to, "POST", "/v1/jobs", body), do: take(to, [JSON.encode!(body)])
   def record(_, _, _, _), do: {:ok, %{}}
@@ -102,7 +102,7 @@ defmodule Kathikon.Testing do
 
       tries == 0 or output =~ "not found" ->
         Port.close(port)
-        raise Error.new(:unavailable, "kathikond does not run: #{output}")
+        raise Error.new(:unavailable, "kathikond did not start: #{output}")
 
       true ->
         Process.sleep(10)

@@ -76,7 +76,7 @@ defmodule Kathikon.Transport do
 
   defp handle_result({:ok, _, "application/json", _, body}, call, node) do
     :persistent_term.put({__MODULE__, call.client.nodes}, node)
-    with {:error, message} <- JSON.decode(body), do: {:error, Error.new(:unreadable, "the answer is #{message}")}
+    with {:error, message} <- JSON.decode(body), do: {:error, Error.new(:unreadable, "the response is #{message}")}
   end
 
   defp handle_result({:ok, _, _, _, body}, _, _), do: {:ok, body}
@@ -84,7 +84,7 @@ defmodule Kathikon.Transport do
   # Retries on the next node if time remains. Retry-After applies only after every node has been
   # tried.
   defp retry(%{client: %{nodes: nodes}, failed: failed} = call, node, message, sent, retry_after_ms) do
-    message = "#{node.host}:#{node.port}#{if message =~ ~r/^ does not/, do: "", else: ": "}#{message}"
+    message = "#{node.host}:#{node.port}#{if message =~ ~r/^ did not/, do: "", else: ": "}#{message}"
     # An earlier error is more useful than a timeout.
     last_error = if call.last_error && now() >= call.timeout_at, do: call.last_error, else: message
     call = %{call | failed: failed + 1, maybe_done: call.maybe_done or sent, last_error: last_error}
@@ -95,7 +95,7 @@ defmodule Kathikon.Transport do
       with :ok <- Process.sleep(pause), do: try_on(call, node)
     else
       reason = if call.maybe_done and call.method != "GET", do: :unknown, else: :unavailable
-      {:error, Error.new(reason, "no answer in time; the last error: #{last_error}")}
+      {:error, Error.new(reason, "request timed out; last error: #{last_error}")}
     end
   end
 end

@@ -62,9 +62,9 @@ defmodule Kathikon.Watchdog do
     do: {:noreply, wake_waiters(%{s | output: s.output <> text})}
 
   def handle_info({:EXIT, port, reason}, %{port: port} = s) do
-    text = "without a second Erlang system beside this one, jobs of a worker that is killed wait until their leases end"
+    text = "the watchdog VM exited; if the worker is killed, its jobs will wait until their leases expire"
 
-    if not s.warned, do: Logger.warning("kathikon: #{text}. It has ended: #{inspect(reason)} #{String.trim(s.output)}")
+    if not s.warned, do: Logger.warning("kathikon: #{text}. Reason: #{inspect(reason)} #{String.trim(s.output)}")
     {:noreply, wake_waiters(%{s | port: nil, output: "", warned: true})}
   end
 

@@ -42,7 +42,7 @@ module Kathikon
     # dependencies in the `after` option. If some jobs are missing, iterating raises ResultsGone
     # unless `partial` is true.
     def before(partial: false)
-      @client ? @client.before(@id, partial: partial) : raise("before needs a cluster; Kathikon::Testing.node starts one")
+      @client ? @client.before(@id, partial: partial) : raise("before needs a cluster; use Kathikon::Testing.node")
     end
 
     # Asks the handler to stop. "lost" overrides any earlier reason, because the cluster no longer

@@ -58,7 +58,7 @@ module Kathikon
       status = Process.wait2(@pid).last
       status.signaled? ? "SIG#{Signal.signame(status.termsig)}" : "exit code #{status.exitstatus}"
     rescue Errno::ECHILD
-      "how is unknown, since this program waits for all of its processes"
+      "exit status unknown, because the application reaped the process"
     end
 
     def serve(pipe, work)

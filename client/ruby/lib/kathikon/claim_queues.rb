@@ -36,7 +36,7 @@ module Kathikon
 
     def skip(queues, why)
       @optional -= queues
-      Kathikon.logger.warn("does not serve #{queues.map(&:inspect).join(", ")}: #{why}") if queues.any?
+      Kathikon.logger.warn("not serving #{queues.map(&:inspect).join(", ")}: #{why}") if queues.any?
     end
   end
 end

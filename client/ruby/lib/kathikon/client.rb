@@ -77,7 +77,7 @@ module Kathikon
     def result(id, timeout: nil)
       job = wait_until_finished(path(:jobs, id), timeout)
       return Kathikon.payload(job, "result") if job["state"] == "completed"
-      raise NotYet, "job #{id} has not ended yet: it is #{job["state"]}" unless ENDED.include?(job["state"])
+      raise NotYet, "job #{id} has not finished yet: it is #{job["state"]}" unless ENDED.include?(job["state"])
       raise JobFailed.new("job #{id} was #{job["state"]}: #{job["errors"].last&.fetch("reason") || "no error was reported"}", job: job)
     end
 
@@ -172,7 +172,7 @@ module Kathikon
 
     def initialize(client, **options)
       unknown = options.keys - %i[then when if_failed note]
-      raise ArgumentError, "no such option of a batch: #{unknown.join(", ")}" if unknown.any?
+      raise ArgumentError, "unknown batch option: #{unknown.join(", ")}" if unknown.any?
       @client, @id = client, NewJob.new_id
       follower = options.delete(:then)
       call("POST", "/v1/batches", { id: @id, **options, job: follower&.later }.compact)
@@ -198,7 +198,7 @@ module Kathikon
     def abandon
       cancel
     rescue Error => e
-      Kathikon.logger.warn("batch #{@id} stays open: #{e.message}")
+      Kathikon.logger.warn("cannot cancel batch #{@id}, so it stays open: #{e.message}")
     end
 
     # Waits until the batch is closed and all its jobs have finished. Returns a Hash with the
@@ -207,7 +207,7 @@ module Kathikon
     def wait(timeout: nil)
       found = @client.wait_until_finished("/v1/batches/#{@id}", timeout)
       return found if Client::ENDED.include?(found["state"])
-      raise NotYet, "batch #{@id} has not ended yet: it is #{found["state"]}, and #{found["completed"]} of #{found["members"]} jobs are completed"
+      raise NotYet, "batch #{@id} has not finished yet: it is #{found["state"]}, and #{found["completed"]} of #{found["members"]} jobs are completed"
     end
 
     # Returns the current Results of the batch's jobs, without waiting for them to finish. If some

@@ -47,7 +47,7 @@ module Kathikon
     # ---- Startup and shutdown ----
 
     def run
-      log.info("works on #{@queues.to_a.join(", ")}, #{@worker.concurrency} at once")
+      log.info("serving queues #{@queues.to_a.join(", ")} with concurrency #{@worker.concurrency}")
       loops = %i[claim listen flush_progress].map { |step| Thread.new { Thread.handle_interrupt(Cut => :never) { forever(step) } } }
       @claimer = loops.first
       wait { @stopping }
@@ -56,7 +56,7 @@ module Kathikon
       left = change { @held.size.tap { @ended = @held.clear } }
       loops.each(&:kill).each { |step| step.join(EXIT_TIMEOUT) }
       close_session
-      log.info("ended; #{left} jobs go back")
+      log.info("stopped; #{left} jobs requeued")
     end
 
     def stop(at_once: false) = change { @stopping, @at_once = true, @at_once || at_once }
@@ -92,7 +92,7 @@ module Kathikon
     end
 
     def drain
-      log.info("ends; #{@held.size} jobs have #{@worker.grace} s") if @held.any?
+      log.info("shutting down; #{@held.size} running jobs have #{@worker.grace} s to finish") if @held.any?
       cleanup = [CLEANUP, @worker.grace / 2].min
       wait(@worker.grace - cleanup) { @held.empty? || @at_once }
       @lock.synchronize { @held.values }.each { |attempt| attempt.stop("shutdown") }
@@ -104,7 +104,7 @@ module Kathikon
       request("DELETE", "/v1/sessions/#{@session}", timeout: EXIT_TIMEOUT) if @opened
       @opened = nil
     rescue Error => e
-      log.warn("the cluster does not hear that this worker ends, and is told so for a minute: #{e.message}")
+      log.warn("cannot close the session; the watchdog will keep trying for a minute: #{e.message}")
     ensure
       update_watchdog
       @watchdog.close(at_once: @opened.nil?)
@@ -129,12 +129,12 @@ module Kathikon
 
     def handle_error(error)
       if !error.is_a?(Error)
-        log.error("a fault of the worker, which goes on: #{Endings.reason_of(error)}")
+        log.error("internal error in the worker; continuing: #{Endings.reason_of(error)}")
         notify_error(error)
       elsif error.is_a?(NotFound) || error.type == "session"
         lose_session
       elsif transient?(error)
-        warn_throttled(:cluster, 5, "no answer: #{error.message}")
+        warn_throttled(:cluster, 5, "no response from the cluster: #{error.message}")
       else
         handle_rejection(error)
         :refused
@@ -148,12 +148,12 @@ module Kathikon
     def handle_rejection(error)
       @refused_at ||= Kathikon.now
       return stop_with(error) if !@embedded && (!@served || Kathikon.now >= @refused_at + REJECTION_LIMIT)
-      notify_error(error) if warn_throttled(:refused, 60, "the cluster refuses this worker: #{error.message}")
+      notify_error(error) if warn_throttled(:refused, 60, "the cluster rejected this worker: #{error.message}")
     end
 
     def stop_with(error)
       @error ||= error
-      log.error("ends: #{error.message}") if @embedded # otherwise Worker#run raises the error
+      log.error("shutting down: #{error.message}") if @embedded # otherwise Worker#run raises the error
       stop
     end
 
@@ -215,7 +215,7 @@ module Kathikon
     def recover_undecodable(error)
       found = request("POST", "/v1/sessions/#{@session}/heartbeat")["jobs"]
       untracked = @lock.synchronize { found.reject { |job| @held.key?(job["token"]) } }
-      log.error("#{untracked.size} jobs cannot be read: #{error.message}")
+      log.error("cannot decode #{untracked.size} claimed jobs: #{error.message}")
       notify_error(error)
       ending = @requested == 1 ? Endings.failed("its worker cannot read it: #{Endings.reason_of(error)}", permanent: true) : ["release", {}]
       untracked.each { |job| report(job["id"], job["token"], *ending) }
@@ -275,7 +275,7 @@ module Kathikon
     # such handlers stop the worker.
     def track_hung(work)
       count = @lock.synchronize { (@hung = @hung.select(&:alive?) << work).size }
-      stop_with(Error.new("#{count} handlers hang: their time limit is over, and they go on")) if count > @worker.concurrency
+      stop_with(Error.new("#{count} handlers are still running after their time limit")) if count > @worker.concurrency
     end
 
     # Returns the ending with the task's backoff added, unless the handler chose a delay or
@@ -286,7 +286,7 @@ module Kathikon
       after = backoff.respond_to?(:call) ? backoff.call(number) : backoff[[number, backoff.size].min - 1]
       Endings.failed(ending.last[:reason], retry_in_ms: Settings.milliseconds(after, "backoff"))
     rescue StandardError => e
-      log.error("task #{attempt.worker}: its backoff does not count: #{e.message}")
+      log.error("task #{attempt.worker}: invalid backoff; using the queue's backoff instead: #{e.message}")
       ending
     end
 
@@ -294,9 +294,9 @@ module Kathikon
     # the workers that handle them, so such jobs are snoozed at first.
     def unknown_task(name)
       @unknown.clear if @unknown.size >= 1000
-      why = "no task #{name.inspect} here#{Task.names.keys.sort.join(", ").sub(/\A(?=.)/, "; there are: ")}"
+      why = "unknown task #{name.inspect}#{Task.names.keys.sort.join(", ").sub(/\A(?=.)/, "; this worker has: ")}"
       return Endings.failed(why) if Kathikon.now >= (@unknown[name] ||= Kathikon.now) + UNKNOWN_LIMIT
-      warn_throttled(name, 60, "#{why}. Its jobs go back, for another worker")
+      warn_throttled(name, 60, "#{why}. Requeuing its jobs for another worker")
       ["snooze", { delay_ms: (UNKNOWN_SNOOZE * 1000).round }]
     end
 
@@ -309,13 +309,14 @@ module Kathikon
       rescue StandardError => e
         return if @ended
         if transient?(e) || e.is_a?(Refused)
-          warn_throttled(:report, 5, "job #{id}: how it ended is not stored yet: #{e.message}")
+          warn_throttled(:report, 5, "job #{id}: cannot report the outcome yet: #{e.message}")
           sleep(pause)
           pause = [2 * pause, PAUSE_MAX].min
           retry
         end
-        log.warn("job #{id}: how it ended does not count: #{e.message}")
-        report(id, token, *Endings.failed("its end was refused: #{e.message}", permanent: true), refused: true) if e.is_a?(Invalid) && !refused
+        log.warn("job #{id}: the outcome was not recorded: #{e.message}")
+        return if refused || !e.is_a?(Invalid)
+        report(id, token, *Endings.failed("the cluster rejected the outcome: #{e.message}", permanent: true), refused: true)
       end
     end
 
@@ -335,7 +336,7 @@ module Kathikon
 
     def log_end(attempt, verb, fields)
       failed = verb == "fail" && !fields[:confirm_cancel]
-      what = { "complete" => "done", "snooze" => "runs later", "release" => "goes back", "fail" => "was cancelled" }[verb]
+      what = { "complete" => "done", "snooze" => "was snoozed", "release" => "was requeued", "fail" => "was cancelled" }[verb]
       what = "failed in attempt #{attempt.attempt} of #{attempt.max_attempts}" if failed
       text = format("job %s (%s) %s after %.2f s", attempt.id, attempt.worker, what, Kathikon.now - attempt.since)
       failed ? log.warn("#{text}: #{fields[:reason].lines.first(2).join.chomp}") : log.info(text)
@@ -353,8 +354,8 @@ module Kathikon
         reconcile(message["at"], message["jobs"])
         apply_control(message["wish"])
       elsif message["trouble"]
-        warn_throttled(:cluster, 5, "no heartbeat: #{message["trouble"]}")
-        lose("no node has answered for as long as its lease") { |attempt| Kathikon.now >= [attempt.since, @heartbeat_at].max + attempt.lease }
+        warn_throttled(:cluster, 5, "heartbeat failed: #{message["trouble"]}")
+        lose("no node responded before the lease expired") { |attempt| Kathikon.now >= [attempt.since, @heartbeat_at].max + attempt.lease }
       elsif @session && message["over"] == @session
         lose_session
       end
@@ -375,13 +376,13 @@ module Kathikon
     def reconcile(at, jobs)
       @heartbeat_at, theirs, ours = at, jobs.to_h { |job| [job["token"], job] }, @lock.synchronize { @held.dup }
       ours.each { |token, attempt| attempt.stop("cancelled") if theirs.dig(token, "cancel_requested") }
-      lose("its lease had ended") { |attempt| !theirs.key?(attempt.token) && attempt.since < at }
+      lose("the lease expired") { |attempt| !theirs.key?(attempt.token) && attempt.since < at }
       untracked = theirs.except(*ours.keys)
       interrupt_claim if (untracked.keys - @untracked.keys).any? # the claim's response may have been lost, so resend the claim
       untracked.each do |token, job|
         next unless @untracked[token] && (@untracked[token] < @number || !@requested)
-        log.error("job #{job["id"]}: the cluster says that it runs here, and it does not")
-        Thread.new { report(job["id"], token, *Endings.failed("its worker has lost sight of it")) }
+        log.error("job #{job["id"]}: the cluster assigned it to this worker, but it is not running here")
+        Thread.new { report(job["id"], token, *Endings.failed("the worker lost track of the job")) }
       end
       @untracked = untracked.to_h { |token, _| [token, @untracked[token] || @number] }
     end
@@ -391,7 +392,7 @@ module Kathikon
     def lose(why, &which)
       @lock.synchronize { @held.values }.select(&which).each do |attempt|
         next if attempt.stop_reason == "lost"
-        log.warn("job #{attempt.id} (#{attempt.worker}) is lost, and is tried again: #{why}")
+        log.warn("job #{attempt.id} (#{attempt.worker}) lost its lease and will be retried: #{why}")
         attempt.stop("lost")
       end
     end
@@ -400,12 +401,12 @@ module Kathikon
       change { @session = @opened = nil }
       @untracked = {}
       interrupt_claim
-      lose("the cluster had not heard of this worker for too long") { true }
+      lose("the worker's session expired") { true }
     end
 
     def apply_control(control)
       return if control.nil? || control == @control
-      log.info("an operator's wish: #{@control = control}")
+      log.info("received a control request: #{@control = control}")
       control == "stop" ? stop : quiet
     end
   end

@@ -82,7 +82,7 @@ module Kathikon
     rescue StandardError => e
       finish(http)
       raise Unreached, e.message unless e.is_a?(Unanswered)
-      raise Unreached, "does not answer over plain HTTP as a node does, so the token was not sent; if it speaks TLS, write https://"
+      raise Unreached, "did not respond as a node over plain HTTP, so the access token was not sent; if it uses TLS, specify https://"
     end
 
     def finish(http)
@@ -119,13 +119,13 @@ module Kathikon
       http.read_timeout = http.write_timeout = seconds
       response = http.request(request) do |incoming|
         incoming.read_body do |part|
-          raise IOError, "its answer does not end" if Kathikon.now > late || (text << part).bytesize > BODY_MAX
+          raise IOError, "the response is too slow or too large" if Kathikon.now > late || (text << part).bytesize > BODY_MAX
         end
       end
-      raise EOFError, "half an answer" if text.bytesize < response.content_length.to_i # Ruby 3.1 does not detect truncation
+      raise EOFError, "the response was truncated" if text.bytesize < response.content_length.to_i # Ruby 3.1 does not detect truncation
       status = response.code.to_i
       if response.content_type != (status < 300 ? "application/json" : "application/problem+json")
-        raise Unanswered, "HTTP status #{status} (#{response.message}), which no node has said"
+        raise Unanswered, "HTTP status #{status} (#{response.message}) did not come from a node"
       end
       Response.new(status, text, response["Retry-After"].to_i)
     rescue Kept::Ended, Unanswered

@@ -34,7 +34,7 @@ module Kathikon
 
     def initialize(worker, args = {}, **options)
       unknown = options.keys - OPTIONS.keys
-      raise ArgumentError, "no such option of a job: #{unknown.join(", ")}. Its arguments stand in braces" if unknown.any?
+      raise ArgumentError, "unknown job option: #{unknown.join(", ")}. Pass the job's arguments in braces" if unknown.any?
       @worker, @args, @options = worker, args, options
       @id = options[:id]&.delete("-") || (options[:key] ? NewJob.id_of(options[:key]) : NewJob.new_id)
     end
@@ -44,7 +44,7 @@ module Kathikon
     # Returns the id that a node derives from an `Idempotency-Key`: the first 16 bytes of the key's
     # SHA-256, as a UUIDv8.
     def self.id_of(key)
-      raise ArgumentError, "key: 1 to 255 bytes, not #{key.bytesize}" unless key.bytesize.between?(1, 255)
+      raise ArgumentError, "key must be 1 to 255 bytes long, not #{key.bytesize}" unless key.bytesize.between?(1, 255)
       Digest::SHA256.hexdigest(key)[0, 32].tap do |id|
         id[12] = "8"
         id[16] = ((id[16].hex & 3) | 8).to_s(16)

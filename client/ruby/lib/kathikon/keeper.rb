@@ -98,7 +98,7 @@ module Kathikon
 
     def enforce_limits(blocked_for, jobs)
       blocked = blocked_for >= BLOCKED_WARNING
-      warn "kathikon: a handler has held up its worker for #{blocked_for.round} s; process: true would help" if blocked && !@warned
+      warn "kathikon: a handler has blocked the worker for #{blocked_for.round} s; consider process: true" if blocked && !@warned
       @warned = blocked
       late = @worker["limits"].filter_map { |token, at| token if Kathikon.now >= at + 1 }
       fail_all(jobs.select { |job| late.include?(job["token"]) }, "time limit")
@@ -145,7 +145,7 @@ module Kathikon
       start unless @from
       line = @from.gets
       return JSON.parse(line) if line
-      Kathikon.logger.warn("the process that renews leases has ended; another one begins")
+      Kathikon.logger.warn("the watchdog process exited; restarting it")
       close
       sleep(0.1)
       listen

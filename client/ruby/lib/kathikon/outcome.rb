@@ -33,7 +33,7 @@ module Kathikon
       return ["complete", {}] if value.nil?
       size = Kathikon.to_json(value).bytesize
       return ["complete", { result: value }] if size <= RESULT_BYTES
-      raise Failed, failed("ArgumentError: the result has #{size} bytes; #{RESULT_BYTES} can be kept", permanent: true)
+      raise Failed, failed("ArgumentError: the result has #{size} bytes; the limit is #{RESULT_BYTES}", permanent: true)
     rescue TypeError => e
       raise Failed, failed("TypeError: the result: #{e.message}", permanent: true)
     end
@@ -63,7 +63,7 @@ module Kathikon
       text = begin
         cut(error.message)
       rescue StandardError => e # error_highlight in Ruby 3.1 can raise for a NoMethodError
-        "without a text, since that has failed: #{e.class}"
+        "(reading the message raised #{e.class})"
       end
       ["#{error.class}: #{text}", *error.backtrace&.reject { |place| place.start_with?(__dir__) }].join("\n  ")
     end

@@ -46,9 +46,10 @@ module Kathikon
     def check(page)
       @gone = page["gone"]
       return if @partial
-      raise ResultsGone, "nothing came before this job, or its batch was removed" if page["kind"] == "nothing"
+      raise ResultsGone, "this job has no upstream results, or its batch was removed" if page["kind"] == "nothing"
       return if @gone.zero?
-      raise ResultsGone, "missing jobs: #{@gone}. They were removed, or you may not inspect their queues; partial: true gives the others"
+      raise ResultsGone, "missing jobs: #{@gone}. They were removed, or you lack permission to inspect their queues; " \
+                         "pass partial: true to get the others"
     end
 
     def outcome(job)

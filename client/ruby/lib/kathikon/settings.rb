@@ -26,14 +26,14 @@ module Kathikon
       @timeout = timeout ? Settings.seconds(timeout, "timeout") : duration(variables["KATHIKON_TIMEOUT"])
       @secret = Secret.new(token, token_file, variables)
       unread = @tls.values.compact.find { |file| !File.readable?(file) } if @nodes.any?(&:tls)
-      raise Invalid.new("this file for TLS cannot be read: #{unread}", field: "tls") if unread
+      raise Invalid.new("cannot read the TLS file: #{unread}", field: "tls") if unread
     end
 
     # Validates a number or an ActiveSupport::Duration and returns it as seconds.
     def self.seconds(value, name)
-      raise TypeError, "#{name}: seconds are wanted, not #{value.inspect}" unless value.is_a?(Numeric)
+      raise TypeError, "#{name}: expected seconds, not #{value.inspect}" unless value.is_a?(Numeric)
       return value.to_f if value.to_f.between?(0, 315_360_000)
-      raise ArgumentError, "#{name}: 0 seconds to 10 years, not #{value.inspect}"
+      raise ArgumentError, "#{name} must be between 0 seconds and 10 years, not #{value.inspect}"
     end
 
     # Converts seconds to whole milliseconds for the API. A positive duration never rounds to zero.
@@ -48,14 +48,14 @@ module Kathikon
       return TIMEOUT unless text
       found = /\A(\d+)\s*([a-z]+)\z/.match(text)
       return found[1].to_i * UNITS[found[2]] if found && UNITS.key?(found[2])
-      raise Invalid.new("KATHIKON_TIMEOUT: a number with ms, s, m, h or d, such as 30s, not #{text.inspect}", field: "timeout")
+      raise Invalid.new("KATHIKON_TIMEOUT: expected a number with a unit (ms, s, m, h or d), such as 30s, not #{text.inspect}", field: "timeout")
     end
 
     # Parses a list such as `http://a:7680,http://b:7680`. An address without a scheme uses plain
     # HTTP and defaults to `port`.
     def nodes_of(text, port)
       nodes = Secret.plain(text).split(/[\s,;]+/).reject(&:empty?).map { |part| node_of(part, port) }
-      nodes.empty? ? raise(Invalid.new("the url names no node", field: "url")) : nodes
+      nodes.empty? ? raise(Invalid.new("the URL contains no node address", field: "url")) : nodes
     end
 
     def node_of(part, port)
@@ -65,14 +65,14 @@ module Kathikon
       raise URI::InvalidURIError unless good
       Node.new(url.hostname, bare && !part.match?(%r{:\d+/?\z}) ? port : url.port, url.scheme == "https")
     rescue URI::InvalidURIError # the original message could reveal a password
-      raise Invalid.new("#{part.rpartition("@").last.inspect} is no address of a node, such as http://queue1:7680", field: "url")
+      raise Invalid.new("#{part.rpartition("@").last.inspect} is not a valid node address (example: http://queue1:7680)", field: "url")
     end
 
     # Returns the HTTP addresses for KATHIKON_NODES, which lists client ports.
     def from_client_ports(text)
       nodes = nodes_of(text, CLIENT_PORT).map { |node| Node.new(node.host, node.port + HTTP_PORT_OFFSET, !@tls[:authority].nil?) }
       return nodes if nodes.all? { |node| node.port <= 65_535 }
-      raise Invalid.new("KATHIKON_NODES: no port is 80 above these; set KATHIKON_URL to the HTTP addresses of the nodes", field: "url")
+      raise Invalid.new("KATHIKON_NODES: the HTTP port (client port + 80) exceeds 65535; set KATHIKON_URL to the nodes' HTTP addresses", field: "url")
     end
   end
 
@@ -109,7 +109,7 @@ module Kathikon
       return {} unless @token
       token = Secret.plain(Secret.plain(@file ? read : @token).sub(/\A(export\s+)?[A-Z_]+=/, "")) # accept NAME=token lines
       # Never send other content to a node, because it may be an unrelated secret.
-      raise Invalid.new("#{@where} holds no token of Kathikon", field: "token") unless token.match?(/\Akth[!-~]{1,509}\z/)
+      raise Invalid.new("#{@where} does not contain a valid access token", field: "token") unless token.match?(/\Akth[!-~]{1,509}\z/)
       @good = { "Authorization" => "Bearer #{token}" }
     rescue Invalid
       (@keep && @good) || raise
@@ -122,8 +122,8 @@ module Kathikon
 
     def read
       # If the path is really a token, the errors below would reveal it.
-      raise Invalid.new("the name of a file is wanted here, and not the token itself", field: "token_file") if @file.match?(/\Akthn?_/)
-      raise Invalid.new("#{@file} is no regular file", field: "token_file") unless File.file?(@file) # a pipe could be read only once
+      raise Invalid.new("expected the path of a token file, not the access token itself", field: "token_file") if @file.match?(/\Akthn?_/)
+      raise Invalid.new("#{@file} is not a regular file", field: "token_file") unless File.file?(@file) # a pipe could be read only once
       File.read(@file, mode: "rb:BOM|UTF-8")
     rescue SystemCallError => e
       raise Invalid.new("#{@file} cannot be read: #{e.message}", field: "token_file")

@@ -47,7 +47,7 @@ module Kathikon
       # All other options are those of NewJob, and become defaults for the task's jobs.
       def task(task_name, time_limit: nil, discard_on: [], process: false, backoff: nil, **defaults)
         known = Task.names[task_name]&.owner || name
-        raise ArgumentError, "task #{task_name}: #{known || "a class without a name"} has it already" unless name && known == name
+        raise ArgumentError, "task #{task_name}: the name is already used by #{known || "an anonymous class"}" unless name && known == name
         NewJob.new(task_name, {}, **defaults) # reject unknown options when the task is defined
         @task_name, @defaults = task_name, defaults
         Task.names[task_name] = HandlerOptions.new(owner: name, queue: defaults.fetch(:queue, "default"), time_limit: time_limit,
@@ -69,7 +69,7 @@ module Kathikon
       # as after `kathikon enqueue report`.
       def handle(args)
         args = {} if [nil, ""].include?(args)
-        raise Discard, "its arguments are no JSON object with the names of parameters" unless args.is_a?(Hash)
+        raise Discard, "the job's arguments must be a JSON object keyed by parameter name" unless args.is_a?(Hash)
         new.perform(**args.transform_keys(&:to_sym))
       end
     end

@@ -17,7 +17,7 @@ module Kathikon
 
       # Records a request and returns a fake response.
       def call(method, path, body)
-        raise "#{method} #{path} needs an answer; Kathikon::Testing.node starts a cluster" if method == "GET" || path == "/v1/jobs/claim"
+        raise "#{method} #{path} needs a real response; use Kathikon::Testing.node" if method == "GET" || path == "/v1/jobs/claim"
         return { "new" => body.each_line { |line| take(JSON.parse(line)) }.lines.size, "exists" => 0, "errors" => [] } if body.is_a?(String)
         body = JSON.parse(Kathikon.to_json(body))
         path == "/v1/jobs" ? take(body) : { "state" => calls.push([method, path, body]) && "" }
@@ -70,8 +70,8 @@ module Kathikon
 
     def port(process, log, limit)
       until (output = File.read(log)).include?("event=leader_ready") && (port = output[/ event=ready .*http_port=(\d+)/, 1])
-        raise "kathikond ended: #{output.lines.last}" unless process.alive?
-        raise "kathikond is not ready" if Kathikon.now >= limit
+        raise "kathikond exited: #{output.lines.last}" unless process.alive?
+        raise "timed out waiting for kathikond to start" if Kathikon.now >= limit
         sleep(0.01)
       end
       port

@@ -8,18 +8,18 @@ module Kathikon
   def self.to_json(value)
     JSON.generate(check_json(value))
   rescue JSON::JSONError => e
-    raise TypeError, "this is no JSON: #{e.message}"
+    raise TypeError, "not JSON serializable: #{e.message}"
   end
 
   def self.check_json(value)
     case value
     when Hash
       odd = value.keys.find { |key| !key.is_a?(String) && !key.is_a?(Symbol) }
-      raise TypeError, "this is no JSON: the key #{odd.inspect[0, 200]}" if odd
+      raise TypeError, "not JSON serializable: the key #{odd.inspect[0, 200]} is not a string" if odd
       value.each_value { |item| check_json(item) }
     when Array then value.each { |item| check_json(item) }
     when nil, true, false, String, Symbol, Integer, Float then value
-    else raise TypeError, "this is no JSON: #{value.inspect[0, 200]}"
+    else raise TypeError, "not JSON serializable: #{value.inspect[0, 200]}"
     end
   end
   private_class_method :check_json
@@ -73,7 +73,7 @@ module Kathikon
         failed += 1
         pause = pause(failed, retry_after)
         next sleep(pause) if Kathikon.now + pause < wait_until + timeout
-        raise (maybe_done && method != "GET" ? OutcomeUnknown : Unavailable), "no answer in time; the last error: #{last_error}"
+        raise (maybe_done && method != "GET" ? OutcomeUnknown : Unavailable), "request timed out; last error: #{last_error}"
       end
     end
 

@@ -24,11 +24,11 @@ module Kathikon
 
     def initialize(client: Kathikon.client, queues: nil, concurrency: 4, grace: 8.0, around: nil, on_error: nil, name: $PROGRAM_NAME,
                    optional_queues: [])
-      raise ArgumentError, "concurrency: 1 or more, not #{concurrency}" unless concurrency.positive?
+      raise ArgumentError, "concurrency must be at least 1, not #{concurrency}" unless concurrency.positive?
       @client, @concurrency, @grace, @name = client, concurrency, Settings.seconds(grace, "grace"), File.basename(name)
       @around, @on_error = around || ->(_, &work) { work.call }, on_error
       @queues, @optional_queues = Array(queues || Task.names.values.map(&:queue).uniq), optional_queues
-      raise ArgumentError, "there are no tasks: load the files that define them first" if @queues.empty? && optional_queues.empty?
+      raise ArgumentError, "no tasks are defined; load the files that define them first" if @queues.empty? && optional_queues.empty?
     end
 
     # Runs the worker as a standalone program, and shuts down gracefully on SIGTERM, SIGINT, SIGHUP
@@ -75,7 +75,7 @@ module Kathikon
     # Runs the handler in the job's thread and returns the ending to report. The handler's exception
     # fails the job even if `around` rescues it. Internal to the engine.
     def perform(task, attempt, engine)
-      ending, raised = Endings.failed("what is around it has not run it"), nil
+      ending, raised = Endings.failed("the around callback did not run the job"), nil
       begin
         work = proc do # not a lambda, because Active Record passes a transaction argument
           ending = task.process ? in_process(task, attempt, engine) : Endings.of_result(Forks.boundary { task.do(attempt) })
@@ -95,7 +95,7 @@ module Kathikon
     def notify_error(error, attempt)
       @on_error&.call(error, attempt)
     rescue StandardError => e
-      Kathikon.logger.error("on_error has failed: #{e.message}")
+      Kathikon.logger.error("on_error raised an exception: #{e.message}")
     end
 
     private

@@ -114,7 +114,7 @@ defmodule InsertTest do
     hung = Client.new(url: "http://127.0.0.1:#{port}", timeout: 0.5 * @factor)
     job = Job.build(MyWorker, %{})
     assert {:error, %Error{reason: :unknown, job: ^job, message: message}} = Kathikon.insert(job, client: hung)
-    assert message =~ ~r/the last error: 127.0.0.1:#{port}: no answer/
+    assert message =~ ~r/last error: 127.0.0.1:#{port}: no response/
     :gen_tcp.close(silent)
     assert {:error, %Error{reason: :unavailable}} = Kathikon.insert(job, client: hung)
   end

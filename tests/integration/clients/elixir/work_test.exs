@@ -67,8 +67,8 @@ defmodule WorkTest do
           {fn _ -> :discard end, "discarded"},
           {fn _ -> {:discard, "no such user"} end, "no such user"},
           {fn _ -> 5 end, "perform/1 returned 5"},
-          {fn _ -> {:ok, self()} end, "the result is no JSON"},
-          {fn _ -> {:ok, String.duplicate("x", 70_000)} end, "the result has 70002 bytes; 65536 can be kept"}
+          {fn _ -> {:ok, self()} end, "the result is not JSON serializable"},
+          {fn _ -> {:ok, String.duplicate("x", 70_000)} end, "the result has 70002 bytes; the limit is 65536"}
         ] do
       assert {:error, %Error{reason: :failed, message: message, job: %{state: :discarded}}} =
                Kathikon.result(ask(function))

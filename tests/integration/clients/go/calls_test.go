@@ -138,7 +138,7 @@ func TestSilenceDoesNotHideWhatAnEarlierTryHeard(t *testing.T) {
 	t.Parallel()
 	there := serve(t, refuses(503, "unavailable"), func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() })
 	err := enqueue(t, kathikon.Config{URL: there.URL, Timeout: scaled(2 * time.Second)})
-	if err == nil || !strings.HasSuffix(err.Error(), "the last error: kathikon: why") {
+	if err == nil || !strings.HasSuffix(err.Error(), "last error: kathikon: why") {
 		t.Fatal(err)
 	}
 }
@@ -236,7 +236,7 @@ func TestATokenGoesToNoPortThatSpeaksTLS(t *testing.T) {
 	t.Cleanup(secure.Close)
 	plain := "http://" + port.Addr().String()
 	err := enqueue(t, kathikon.Config{URL: plain, Token: "kth_s3cret", Timeout: scaled(2 * time.Second)})
-	if !errors.Is(err, kathikon.ErrUnavailable) || !strings.Contains(err.Error(), "the token was not sent; if it speaks TLS, write https://") {
+	if !errors.Is(err, kathikon.ErrUnavailable) || !strings.Contains(err.Error(), "the access token was not sent; if it uses TLS, specify https://") {
 		t.Fatal(err)
 	}
 	there := serve(t, made)

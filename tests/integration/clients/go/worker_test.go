@@ -144,7 +144,7 @@ func testEnds(t *testing.T, client *kathikon.Client) {
 	handle("odd", "discarded", "json: unsupported type", func(context.Context, any) (any, error) { return func() {}, nil })
 	handle("large", "discarded", "the result has 70002 bytes", func(context.Context, any) (any, error) { return strings.Repeat("x", 70000), nil })
 	kathikon.NewTask[sum, any]("typed", kathikon.Options{Queue: "ends"}).Handle(worker, func(context.Context, sum) (any, error) { return nil, nil })
-	want["typed"] = struct{ state, reason string }{"discarded", "the arguments are none of typed"}
+	want["typed"] = struct{ state, reason string }{"discarded", "invalid arguments for task typed"}
 	works(t, worker)
 	ids := map[string]string{}
 	for name := range want {
@@ -281,7 +281,7 @@ func testAround(t *testing.T, client *kathikon.Client) {
 		kathikon.NewTask[any, any](name, kathikon.Options{Queue: "around"}).Handle(worker, func(context.Context, any) (any, error) { return 1, err })
 	}
 	works(t, worker)
-	for name, want := range map[string]string{"good": "", "late": "no commit", "skipped": "Around has not called do", "bad": "in the middle"} {
+	for name, want := range map[string]string{"good": "", "late": "no commit", "skipped": "Around did not call do", "bad": "in the middle"} {
 		job, err := client.Enqueue(ctx, kathikon.NewJob{Task: name, Options: kathikon.Options{Queue: "around", MaxAttempts: 1}})
 		if err != nil {
 			t.Fatal(err)
@@ -338,7 +338,7 @@ func testHung(t *testing.T, client *kathikon.Client) {
 			t.Fatal(err)
 		}
 	}
-	if err := worker.Run(ctx); err == nil || !strings.Contains(err.Error(), "2 handlers hang") {
+	if err := worker.Run(ctx); err == nil || !strings.Contains(err.Error(), "2 handlers are still running") {
 		t.Fatal(err)
 	}
 }

@@ -30,7 +30,7 @@ class RailsTest < Minitest::Test
   def client = Kathikon.client
 
   # What became of a job, once it has ended.
-  def ending(id) = client.when_ended("/v1/jobs/#{id}", nil)
+  def ending(id) = client.wait_until_finished("/v1/jobs/#{id}", nil)
 
   # The calls that a job has had, once they are so many: what it says, its id in the cluster, and the number of the call.
   def calls(job, count)

@@ -42,8 +42,8 @@ class RailsQueuesTest < Minitest::Test
 
   def served_queues
     limit = Kathikon.now + DEADLINE
-    sleep 0.02 until log.include?("at once") || !@worker.alive? || Kathikon.now > limit
-    (log[/works on (.*), \d+ at once/, 1] or flunk(log)).split(", ")
+    sleep 0.02 until log.include?("with concurrency") || !@worker.alive? || Kathikon.now > limit
+    (log[/serving queues (.*) with concurrency \d+/, 1] or flunk(log)).split(", ")
   end
 
   def start_worker_as(*rights)
@@ -110,7 +110,7 @@ class RailsQueuesTest < Minitest::Test
     application({ named: "queue_as :money", block: "queue_as { 'reports.daily' }", plain: "" })
     start_worker_as("claim:money", "enqueue,claim:reports.*", "enqueue:default")
     enqueue("NamedJob.perform_later", "BlockJob.perform_later").each { |id| result_of(id) }
-    assert_equal 1, log.scan(%(does not serve "default": user 'shop' has no claim permission)).size, log
+    assert_equal 1, log.scan(%(not serving "default": user 'shop' has no claim permission)).size, log
   end
 
   def test_a_forbidden_queue_that_a_class_names_is_an_error

@@ -141,7 +141,7 @@ class WorkerTest < Minitest::Test
         [often, rare].each { |job| until_it { client.get(job.id)["progress"] } }
         held = worker.instance_variable_get(:@engine).instance_variable_get(:@held)
         attempt = held.delete(held.key(held.values.find { |each| each.id == rare.id }))
-        assert_match(/its worker has lost sight of it/, assert_raises(Kathikon::JobFailed) { rare.result }.message)
+        assert_match(/the worker lost track of the job/, assert_raises(Kathikon::JobFailed) { rare.result }.message)
         often.cancel
         attempt.stop("lost")
       end
@@ -153,7 +153,7 @@ class WorkerTest < Minitest::Test
       worker = Kathikon::Worker.new(queues: ["hang"], concurrency: 1).start
       hang = Array.new(2) { Tasks::Hang.set(queue: "hang", max_attempts: 1).enqueue }
       hang.each { |job| assert_match(/time limit/, assert_raises(Kathikon::JobFailed) { job.result }.message) }
-      until_it { said.string.include?("2 handlers hang") }
+      until_it { said.string.include?("2 handlers are still running") }
       worker.stop
     end
   end
@@ -165,7 +165,7 @@ class WorkerTest < Minitest::Test
         children = Dir["/proc/self/task/*/children"].flat_map { |file| File.read(file).split.map(&:to_i) }
         keeper = children.find { |child| Process.getsid(child) == child }
         Process.kill(:KILL, keeper)
-        until_it { said.string.include?("another one begins") }
+        until_it { said.string.include?("restarting it") }
         assert_equal 2, Tasks::Add.enqueue(a: 1).result
       end
     end

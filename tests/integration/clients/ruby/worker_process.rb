@@ -35,7 +35,7 @@ module WorkerProcess
 
   # Returns the result of a job, which has to complete.
   def result_of(id)
-    job = client.when_ended("/v1/jobs/#{id}", DEADLINE)
+    job = client.wait_until_finished("/v1/jobs/#{id}", DEADLINE)
     assert_equal "completed", job["state"], "#{job}\n#{log}"
     job["result"]
   end

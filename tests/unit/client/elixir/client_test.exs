@@ -26,9 +26,12 @@ defmodule ClientTest do
   end
 
   test "a wrong setting is told with an example" do
-    assert_raise Error, ~r/ftp:.* is no address of a node, such as http:/, fn -> Client.new(url: "ftp://queue1") end
-    assert_raise Error, "the url names no node", fn -> Client.new(url: ",") end
-    assert_raise Error, "tls_ca: there is no file /no/ca", fn -> Client.new(tls_ca: "/no/ca") end
+    assert_raise Error, ~r/ftp:.* is not a valid node address \(example: http:/, fn ->
+      Client.new(url: "ftp://queue1")
+    end
+
+    assert_raise Error, "the URL contains no node address", fn -> Client.new(url: ",") end
+    assert_raise Error, "tls_ca: file /no/ca not found", fn -> Client.new(tls_ca: "/no/ca") end
     assert_raise ArgumentError, ~r/unknown keys \[:uri\]/, fn -> Client.new(uri: "http://queue1") end
     System.put_env("KATHIKON_TIMEOUT", "30")
     assert_raise Error, ~r/such as 30s, not "30"/, &Client.new/0
@@ -40,7 +43,7 @@ defmodule ClientTest do
     file = Path.join(System.tmp_dir!(), Job.new_id())
     on_exit(fn -> File.rm(file) end)
     System.put_env("KATHIKON_TOKEN_FILE", file)
-    assert_raise Error, "#{file} holds no token of Kathikon", &Client.new/0
+    assert_raise Error, "#{file} does not contain a valid access token", &Client.new/0
     File.write!(file, "\uFEFFkth_secret\n")
     client = Client.new()
     File.write!(file, "")
@@ -49,6 +52,6 @@ defmodule ClientTest do
     # the number of a lease, in a command of `kathikon work`
     System.put_env("KATHIKON_TOKEN", "4711")
     assert Client.authorization(Client.new()) == [{"Authorization", "Bearer kth_secret"}]
-    assert_raise Error, "the token is none of Kathikon", fn -> Client.new(token: "password") end
+    assert_raise Error, "token is not a valid access token", fn -> Client.new(token: "password") end
   end
 end

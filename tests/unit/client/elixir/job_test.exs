@@ -52,16 +52,19 @@ defmodule JobTest do
   end
 
   test "what is no option or no JSON is refused" do
-    assert_raise ArgumentError, ~r/delay is no option of a job/, fn -> Job.build(Shop.Mail, %{}, delay: 3) end
-    assert_raise ArgumentError, ~r/job.args.to is no JSON/, fn -> Kathikon.insert(Shop.Mail, %{to: self()}) end
+    assert_raise ArgumentError, ~r/delay is not a job option/, fn -> Job.build(Shop.Mail, %{}, delay: 3) end
 
-    assert_raise ArgumentError, ~r/job.meta is no JSON/, fn ->
+    assert_raise ArgumentError, ~r/job.args.to is not JSON serializable/, fn ->
+      Kathikon.insert(Shop.Mail, %{to: self()})
+    end
+
+    assert_raise ArgumentError, ~r/job.meta is not JSON serializable/, fn ->
       Kathikon.insert_all([Job.build(Shop.Mail, %{}, meta: {1})])
     end
   end
 
   test "bytes that are no job are refused, and make no atoms" do
-    assert_raise ArgumentError, ~r/no job, but :ok/, fn -> Job.decode_payload(:erlang.term_to_binary(:ok)) end
+    assert_raise ArgumentError, ~r/expected a job, got :ok/, fn -> Job.decode_payload(:erlang.term_to_binary(:ok)) end
     assert_raise ArgumentError, fn -> Job.decode_payload(<<131, 119, 9, "atom-4711">>) end
   end
 
@@ -87,7 +90,7 @@ defmodule JobTest do
         assert {:ok, %{outcome: :new, state: :available}} = Kathikon.insert(Shop.Mail, %{to: "ada"}, tags: ["a"])
         Task.await(Task.async(fn -> Kathikon.insert_all([Job.build(:x, %{}), Job.build(:y, %{n: 1})]) end))
         assert Kathikon.cancel("00") == :ok
-        assert_raise RuntimeError, ~r/no answer to GET/, fn -> Kathikon.fetch("00") end
+        assert_raise RuntimeError, ~r/GET .* needs a real response/, fn -> Kathikon.fetch("00") end
       end)
 
     assert other == []

@@ -62,17 +62,18 @@ defmodule JSONTest do
           "[",
           "{"
         ] do
-      assert {:error, "no JSON" <> _} = JSON.decode(text), text
+      assert {:error, "not valid JSON" <> _} = JSON.decode(text), text
     end
   end
 
   test "what JSON cannot tell is refused with its place" do
     for {value, words} <- [
-          {%{a: [%{b: {1, 2}}]}, "args.a[].b is no JSON, but {1, 2}"},
-          {%{at: ~D[2026-12-24]}, "args.at is no JSON, but ~D[2026-12-24]"},
-          {[<<255>>], "args[] is no JSON, but bytes that are no UTF-8; Base.encode64/1 makes text of them"},
-          {%{1 => 2}, "args is no JSON, but a map with the key 1"},
-          {[1 | 2], "args is no JSON, but [1 | 2]"}
+          {%{a: [%{b: {1, 2}}]}, "args.a[].b is not JSON serializable: it is {1, 2}"},
+          {%{at: ~D[2026-12-24]}, "args.at is not JSON serializable: it is ~D[2026-12-24]"},
+          {[<<255>>],
+           "args[] is not JSON serializable: it is not valid UTF-8; encode binary data with Base.encode64/1"},
+          {%{1 => 2}, "args is not JSON serializable: it is a map with the key 1"},
+          {[1 | 2], "args is not JSON serializable: it is [1 | 2]"}
         ] do
       assert_raise ArgumentError, words, fn -> JSON.encode!(value) end
     end

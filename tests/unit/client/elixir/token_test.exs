@@ -51,16 +51,16 @@ defmodule TokenTest do
       client = Client.new(url: port([answer]), token: "kth_secret")
       call = ["GET", "/v1/cluster", [], ""]
       assert {:error, words, false} = HTTP.request(client, hd(client.nodes), call, Client.authorization(client), 60_000)
-      assert words =~ "the token was not sent; if it speaks TLS, write https://"
+      assert words =~ "the access token was not sent; if it uses TLS, specify https://"
       assert got() == {"GET /v1", false}
     end
   end
 
-  test "the silence of a later try does not hide why the token was not sent" do
+  test "the silence of a later try does not hide why the access token was not sent" do
     seconds = 2 * String.to_integer(System.get_env("KTH_TIME_FACTOR", "1"))
     client = Client.new(url: port([{@alert}, @answer, ""]), token: "kth_secret", timeout: seconds)
     assert {:error, %Kathikon.Error{reason: :unavailable, message: message}} = ask(client)
-    assert message =~ "the token was not sent"
+    assert message =~ "the access token was not sent"
   end
 
   test "a node is asked once, and again after it did not answer or closed the connection" do

@@ -17,7 +17,7 @@ class JobsTest < Minitest::Test
                                                  after: ["a", Kathikon::Job.new("b")], queue: nil)
     assert_equal({ "worker" => "w", "schedule_at_ms" => 1_797_740_008_014, "schedule_in_ms" => 1, "lease_ms" => 30_000, "unique_key" => "u",
                    "unique_until" => 2000, "unique_replace" => true, "after" => %w[a b], "args" => { to: "x" } }, job.later)
-    assert_match(/no such option of a job: to/, assert_raises(ArgumentError) { Kathikon::NewJob.new("w", to: "x") }.message)
+    assert_match(/unknown job option: to/, assert_raises(ArgumentError) { Kathikon::NewJob.new("w", to: "x") }.message)
     assert_raises(TypeError) { Kathikon::NewJob.new("w", delay: "5").body }
   end
 
@@ -52,7 +52,7 @@ class JobsTest < Minitest::Test
     assert_equal :unknown, perform { raise Kathikon::Unknown }
     assert_equal [true, "KeyError: gone"], perform { raise KeyError, "gone" }.last.then { |it| [it[:permanent], it[:reason].lines.first.chomp] }
     assert_match(/\AIOError: x\n  .*test_jobs.rb:\d+:in/, perform { raise IOError, "x" }.last[:reason])
-    assert_match(/65536 can be kept/, perform { "x" * 70_000 }.last[:reason])
+    assert_match(/the limit is 65536/, perform { "x" * 70_000 }.last[:reason])
     assert_match(/SystemExit/, perform { exit }.last[:reason])
   end
 
@@ -69,7 +69,7 @@ class JobsTest < Minitest::Test
     assert_equal 2, seen.size
     assert_match(/IOError: commit/, perform(around: ->(_, &work) { [work.call, raise(IOError, "commit")] }) { 1 }.last[:reason])
     assert_equal ["complete", { result: 1 }], (perform(around: ->(_, &work) { Array.new(1, &work) }) { 1 }) # which gives it an argument
-    assert_match(/has not run it/, perform(around: ->(_) {}) { 1 }.last[:reason])
+    assert_match(/did not run the job/, perform(around: ->(_) {}) { 1 }.last[:reason])
   end
 
   def test_reasons_are_whole_letters
@@ -80,6 +80,6 @@ class JobsTest < Minitest::Test
 
   def test_a_name_has_one_task
     error = assert_raises(ArgumentError) { Class.new { include Kathikon::Task }.task("fragile") }
-    assert_match(/Fragile has it already/, error.message)
+    assert_match(/already used by .*Fragile/, error.message)
   end
 end

@@ -22,14 +22,14 @@ class SettingsTest < Minitest::Test
   end
 
   def test_what_is_wrong_is_named_without_a_password
-    { "http://me:secret@a" => /"a"/, "ftp://a" => /no address of a node/, " , " => /names no node/ }.each do |url, words|
+    { "http://me:secret@a" => /"a"/, "ftp://a" => /not a valid node address/, " , " => /contains no node address/ }.each do |url, words|
       error = assert_raises(Kathikon::Invalid) { of(url: url) }
       assert_match words, error.message
       refute_match(/secret/, error.message)
     end
-    assert_match(/80 above/, assert_raises(Kathikon::Invalid) { of({ "KATHIKON_NODES" => "a:65500" }) }.message)
+    assert_match(/client port \+ 80/, assert_raises(Kathikon::Invalid) { of({ "KATHIKON_NODES" => "a:65500" }) }.message)
     assert_match(/such as 30s/, assert_raises(Kathikon::Invalid) { of({ "KATHIKON_TIMEOUT" => "30" }) }.message)
-    assert_match(/cannot be read: nowhere/, assert_raises(Kathikon::Invalid) { of(url: "https://a", tls_ca: "nowhere") }.message)
+    assert_match(/cannot read the TLS file: nowhere/, assert_raises(Kathikon::Invalid) { of(url: "https://a", tls_ca: "nowhere") }.message)
   end
 
   def test_a_token_is_read_for_each_request_and_never_shown

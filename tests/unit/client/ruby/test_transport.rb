@@ -94,7 +94,7 @@ class TransportTest < Minitest::Test
     error = assert_raises(Kathikon::Unreached) do
       connections.send_request(node, "POST", "/x", { "Authorization" => "Bearer kth_s3cret" }, "{}", HANG)
     end
-    assert_match(/the token was not sent; if it speaks TLS, write https:/, error.message)
+    assert_match(/the access token was not sent; if it uses TLS, specify https:/, error.message)
     assert_match(%r{\AGET /v1 HTTP}, seen)
     refute_includes seen, "kth_"
   end
@@ -123,7 +123,7 @@ class TransportTest < Minitest::Test
 
   def test_silence_does_not_hide_what_an_earlier_try_heard
     there = client(node([503, PROBLEM, '{"detail":"there is no leader"}'], :hang), timeout: 2 * SHORT)
-    assert_match(/the last error: there is no leader/, assert_raises(Kathikon::Error) { there.enqueue("w") }.message)
+    assert_match(/last error: there is no leader/, assert_raises(Kathikon::Error) { there.enqueue("w") }.message)
   end
 
   def test_what_may_have_been_done_is_told_apart

@@ -4,7 +4,7 @@ require "kathikon/keeper"
 require "minitest/autorun"
 
 # Tests what the watchdog process reports on a worker's behalf.
-class KeeperTest < Minitest::Test
+class WatchdogTest < Minitest::Test
   JOBS = [{ "id" => "1", "token" => "11" }, { "id" => "2", "token" => "22" }].freeze
 
   # A fake cluster that records its requests.
@@ -21,7 +21,7 @@ class KeeperTest < Minitest::Test
 
   def setup
     Kathikon::Transport.recorder = @cluster = Cluster.new
-    @keeper = Kathikon::Keeper.new(Process.ppid, 20.0, { url: "http://nowhere" })
+    @watchdog = Kathikon::Watchdog.new(Process.ppid, 20.0, { url: "http://nowhere" })
   end
 
   def teardown = Kathikon::Transport.recorder = nil
@@ -29,38 +29,38 @@ class KeeperTest < Minitest::Test
   # The worker has said this, and has been held up since then for so long.
   def after(held_up, **words)
     worker = { session: "5", number: 1, every: 1.0, ends: false, groups: [], limits: [], **words }
-    @keeper.send(:hear, "#{JSON.generate(worker)}\n")
-    @keeper.instance_variable_set(:@unheard, held_up && (Kathikon.now - held_up))
+    @watchdog.send(:receive, "#{JSON.generate(worker)}\n")
+    @watchdog.instance_variable_set(:@awaiting_since, held_up && (Kathikon.now - held_up))
   end
 
   def test_it_hands_on_what_the_cluster_says
     after(nil)
-    out, = capture_io { @keeper.send(:beat) }
+    out, = capture_io { @watchdog.send(:heartbeat) }
     assert_equal JOBS, JSON.parse(out)["jobs"]
     assert_equal [%w[POST heartbeat]], @cluster.said
   end
 
   def test_for_one_that_is_held_up_it_minds_time_limits
     after(6, limits: [["11", Kathikon.now - 2], ["22", Kathikon.now + 3600]])
-    _, told = capture_io { @keeper.send(:beat) }
-    assert_match(/held up its worker for \d+ s/, told)
+    _, told = capture_io { @watchdog.send(:heartbeat) }
+    assert_match(/blocked the worker for \d+ s/, told)
     assert_equal [%w[POST heartbeat], ["POST", "fail", ["1", "time limit"]]], @cluster.said
   end
 
   def test_after_long_enough_none_of_its_jobs_moves
     after(601)
-    capture_io { @keeper.send(:beat) }
+    capture_io { @watchdog.send(:heartbeat) }
     assert_equal ["POST", "fail", ["1", "the worker hangs"], ["2", "the worker hangs"]], @cluster.said.last
   end
 
   def test_for_a_dead_one_it_fails_the_jobs_unless_that_had_ended_by_itself
     after(nil)
-    @keeper.send(:speak_for_the_dead)
+    @watchdog.send(:clean_up_after_worker)
     reason = "the worker's process ended"
     assert_equal [%w[POST heartbeat], ["POST", "fail", ["1", reason], ["2", reason]], %w[DELETE 5]], @cluster.said
     @cluster.said.clear
     after(nil, ends: true)
-    @keeper.send(:speak_for_the_dead)
+    @watchdog.send(:clean_up_after_worker)
     assert_equal [%w[POST heartbeat], %w[DELETE 5]], @cluster.said
   end
 end
