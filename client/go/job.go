@@ -100,7 +100,7 @@ type Info struct {
 	ID          string
 	Task        string `json:"worker"`
 	Queue       string
-	State       string // scheduled, waiting, available, executing, retryable, completed, cancelled or discarded
+	State       string // scheduled, available, executing, retryable, completed, cancelled or discarded
 	Attempt     int    // number of the current attempt, starting at 1; set only in a handler
 	Attempts    int    // number of finished attempts
 	MaxAttempts int    `json:"max_attempts"`
