@@ -2,7 +2,7 @@
  * cluster. */
 #include <stdlib.h>
 
-#include "client/cli/tool_start.h"
+#include "client/cli/global_settings.h"
 
 /* NOLINTBEGIN(concurrency-mt-unsafe): the CLI is single-threaded */
 /* Returns the access token in KATHIKON_TOKEN, or NULL if there is none. A value that starts with a
@@ -16,19 +16,19 @@ static const char *user_token(void)
 
 /* The path is passed through the environment, where every client handle and every command started
  * by `kathikon work` finds it. */
-bool tool_use_token_file(const char *path, bool wins)
+bool cli_use_token_file(const char *path, bool wins)
 {
     if (wins && user_token() != NULL) (void)unsetenv("KATHIKON_TOKEN");
     if (setenv("KATHIKON_TOKEN_FILE", path, wins ? 1 : 0) == 0) return true;
-    tool_message("out of memory while setting KATHIKON_TOKEN_FILE");
+    cli_message("out of memory while setting KATHIKON_TOKEN_FILE");
     return false;
 }
 
-bool tool_export_user_token(void)
+bool cli_export_user_token(void)
 {
     const char *token = user_token();
     if (token == NULL || setenv("KATHIKON_USER_TOKEN", token, 1) == 0) return true;
-    tool_message("out of memory while setting KATHIKON_USER_TOKEN");
+    cli_message("out of memory while setting KATHIKON_USER_TOKEN");
     return false;
 }
 /* NOLINTEND(concurrency-mt-unsafe) */

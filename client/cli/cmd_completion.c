@@ -5,7 +5,7 @@
 
 #include "client/cli/commands.h"
 
-static void words_print(const struct tool_flag *flags)
+static void words_print(const struct cli_flag *flags)
 {
     for (; flags != NULL && flags->name != NULL; flags++) {
         (void)printf(" --%s", flags->name);
@@ -14,7 +14,7 @@ static void words_print(const struct tool_flag *flags)
 
 /* Prints a `case` branch for each flag that takes a value. The branch completes the flag's choices,
  * file names, or nothing. */
-static void values_print(const char *name, const struct tool_flag *flags)
+static void values_print(const char *name, const struct cli_flag *flags)
 {
     for (; flags != NULL && flags->name != NULL; flags++) {
         if (flags->value == NULL) continue;
@@ -79,7 +79,7 @@ static void script_print(void)
                "  for ((i = 1; i < COMP_CWORD; i++)); do");
     (void)fputs("    case ${COMP_WORDS[i-1]} in ", stdout);
     const char *bar = "";
-    for (const struct tool_flag *flag = global_flags; flag->name != NULL; flag++) {
+    for (const struct cli_flag *flag = global_flags; flag->name != NULL; flag++) {
         if (flag->value == NULL) continue;
         (void)printf("%s--%s", bar, flag->name);
         bar = "|";
@@ -122,9 +122,9 @@ static void script_print(void)
     for (size_t i = 0; commands[i] != NULL; i++) {
         values_print(commands[i]->name, commands[i]->flags);
     }
-    for (const struct tool_flag *flag = global_flags; flag->name != NULL; flag++) {
+    for (const struct cli_flag *flag = global_flags; flag->name != NULL; flag++) {
         if (flag->value == NULL) continue;
-        const struct tool_flag one[] = {*flag, TOOL_FLAGS_END};
+        const struct cli_flag one[] = {*flag, CLI_FLAGS_END};
         values_print("'*'", one);
     }
     (void)puts("  esac\n"
@@ -137,19 +137,19 @@ static void script_print(void)
                "complete -F _kathikon kathikon");
 }
 
-static int completion_run(struct tool *tool)
+static int completion_run(struct cli *cli)
 {
-    if (!tool_read(tool)) return TOOL_USAGE;
-    if (strcmp(tool->argv[0], "zsh") == 0) {
+    if (!cli_read(cli)) return CLI_USAGE;
+    if (strcmp(cli->argv[0], "zsh") == 0) {
         (void)puts("#compdef kathikon\nautoload -U +X bashcompinit && bashcompinit");
-    } else if (strcmp(tool->argv[0], "bash") != 0) {
-        return tool_usage(tool, "unsupported shell '%s': expected bash or zsh", tool->argv[0]);
+    } else if (strcmp(cli->argv[0], "bash") != 0) {
+        return cli_usage(cli, "unsupported shell '%s': expected bash or zsh", cli->argv[0]);
     }
     script_print();
-    return TOOL_OK;
+    return CLI_OK;
 }
 
-const struct tool_command command_completion = {
+const struct cli_command command_completion = {
     "completion", "bash|zsh",
     "print a shell completion script\n"
     "Add `source <(kathikon completion bash)` to ~/.bashrc, or `source <(kathikon completion "

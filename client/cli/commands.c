@@ -4,12 +4,12 @@
 
 #include "raft_fsm/base/suggest.h"
 
-#define TOOL_COMMAND_ENTRY(name) &command_##name,
-const struct tool_command *const commands[] = {TOOL_COMMANDS(TOOL_COMMAND_ENTRY) NULL};
-#undef TOOL_COMMAND_ENTRY
+#define CLI_COMMAND_ENTRY(name) &command_##name,
+const struct cli_command *const commands[] = {CLI_COMMANDS(CLI_COMMAND_ENTRY) NULL};
+#undef CLI_COMMAND_ENTRY
 
-/* Indexed by enum tool_global. */
-const struct tool_flag global_flags[] = {
+/* Indexed by enum cli_global. */
+const struct cli_flag global_flags[] = {
     {"nodes", "HOST:PORT,...",
      .help = "client addresses of one or more nodes (default: 127.0.0.1:7600)"},
     {"token-file", "FILE", .help = "read the access token from this file"},
@@ -20,7 +20,7 @@ const struct tool_flag global_flags[] = {
      .choice = "auto|always|never"},
     {"help", .help = "print this help"},
     {"version", .help = "print the version"},
-    TOOL_FLAGS_END};
+    CLI_FLAGS_END};
 
 const char *commands_nearest(const char *words)
 {
@@ -47,9 +47,9 @@ static int words_match(const char *name, int argc, char **argv)
     return 0;
 }
 
-const struct tool_command *commands_find(int argc, char **argv, int *words_out)
+const struct cli_command *commands_find(int argc, char **argv, int *words_out)
 {
-    const struct tool_command *best = NULL;
+    const struct cli_command *best = NULL;
     *words_out = 0;
     for (size_t i = 0; commands[i] != NULL; i++) {
         int words = words_match(commands[i]->name, argc, argv);

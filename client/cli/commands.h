@@ -4,120 +4,120 @@
 #ifndef KTH_CLIENT_CLI_COMMANDS_H
 #define KTH_CLIENT_CLI_COMMANDS_H
 
-#include "client/cli/tool.h"
+#include "client/cli/cli.h"
 
-#define TOOL_COMMANDS(X) \
-    X(enqueue)           \
-    X(work)              \
-    X(relay)             \
-    X(show)              \
-    X(wait)              \
-    X(events)            \
-    X(before)            \
-    X(jobs)              \
-    X(cancel)            \
-    X(retry)             \
-    X(rerun)             \
-    X(delete)            \
-    X(change)            \
-    X(dead_list)         \
-    X(dead_retry)        \
-    X(dead_delete)       \
-    X(purge)             \
-    X(queues)            \
-    X(queues_show)       \
-    X(queues_pause)      \
-    X(queues_resume)     \
-    X(queues_set)        \
-    X(queues_delete)     \
-    X(queues_purge)      \
-    X(cron_list)         \
-    X(cron_show)         \
-    X(cron_set)          \
-    X(cron_pause)        \
-    X(cron_resume)       \
-    X(cron_run)          \
-    X(cron_delete)       \
-    X(workers)           \
-    X(workers_quiet)     \
-    X(workers_stop)      \
-    X(batch_open)        \
-    X(batch_close)       \
-    X(batch_cancel)      \
-    X(batch_list)        \
-    X(batch_show)        \
-    X(batch_wait)        \
-    X(batch_delete)      \
-    X(stats)             \
-    X(top)               \
-    X(users)             \
-    X(user_set)          \
-    X(user_token)        \
-    X(user_revoke)       \
-    X(user_delete)       \
-    X(whoami)            \
-    X(token)             \
-    X(cluster_status)    \
-    X(cluster_wait)      \
-    X(cluster_add)       \
-    X(cluster_remove)    \
-    X(cluster_replace)   \
-    X(cluster_role)      \
-    X(cluster_move)      \
-    X(cluster_transfer)  \
-    X(cluster_snapshot)  \
-    X(cluster_upgrade)   \
-    X(cluster_backup)    \
-    X(cluster_dump)      \
-    X(cluster_load)      \
-    X(chaos)             \
-    X(bench)             \
+#define CLI_COMMANDS(X) \
+    X(enqueue)          \
+    X(work)             \
+    X(relay)            \
+    X(show)             \
+    X(wait)             \
+    X(events)           \
+    X(before)           \
+    X(jobs)             \
+    X(cancel)           \
+    X(retry)            \
+    X(rerun)            \
+    X(delete)           \
+    X(change)           \
+    X(dead_list)        \
+    X(dead_retry)       \
+    X(dead_delete)      \
+    X(purge)            \
+    X(queues)           \
+    X(queues_show)      \
+    X(queues_pause)     \
+    X(queues_resume)    \
+    X(queues_set)       \
+    X(queues_delete)    \
+    X(queues_purge)     \
+    X(cron_list)        \
+    X(cron_show)        \
+    X(cron_set)         \
+    X(cron_pause)       \
+    X(cron_resume)      \
+    X(cron_run)         \
+    X(cron_delete)      \
+    X(workers)          \
+    X(workers_quiet)    \
+    X(workers_stop)     \
+    X(batch_open)       \
+    X(batch_close)      \
+    X(batch_cancel)     \
+    X(batch_list)       \
+    X(batch_show)       \
+    X(batch_wait)       \
+    X(batch_delete)     \
+    X(stats)            \
+    X(top)              \
+    X(users)            \
+    X(user_set)         \
+    X(user_token)       \
+    X(user_revoke)      \
+    X(user_delete)      \
+    X(whoami)           \
+    X(token)            \
+    X(cluster_status)   \
+    X(cluster_wait)     \
+    X(cluster_add)      \
+    X(cluster_remove)   \
+    X(cluster_replace)  \
+    X(cluster_role)     \
+    X(cluster_move)     \
+    X(cluster_transfer) \
+    X(cluster_snapshot) \
+    X(cluster_upgrade)  \
+    X(cluster_backup)   \
+    X(cluster_dump)     \
+    X(cluster_load)     \
+    X(chaos)            \
+    X(bench)            \
     X(completion)
 
-#define TOOL_COMMAND_DECLARE(name) extern const struct tool_command command_##name;
-TOOL_COMMANDS(TOOL_COMMAND_DECLARE)
-#undef TOOL_COMMAND_DECLARE
+#define CLI_COMMAND_DECLARE(name) extern const struct cli_command command_##name;
+CLI_COMMANDS(CLI_COMMAND_DECLARE)
+#undef CLI_COMMAND_DECLARE
 
 /* All commands, terminated by NULL. */
-extern const struct tool_command *const commands[];
+extern const struct cli_command *const commands[];
 
 /* Returns the command with the longest name that matches the first words of @argv, or NULL if none
  * matches. Stores the number of matched words in @words_out. */
-const struct tool_command *commands_find(int argc, char **argv, int *words_out);
+const struct cli_command *commands_find(int argc, char **argv, int *words_out);
 
 /* Returns the command name closest to @words for a "did you mean" hint, or NULL if none is
  * close. */
 const char *commands_nearest(const char *words);
 
 /* Indexes into global_flags. Every command accepts these flags, before or after its name. */
-enum tool_global {
-    TOOL_GLOBAL_NODES,
-    TOOL_GLOBAL_TOKEN_FILE,
-    TOOL_GLOBAL_TIMEOUT,
-    TOOL_GLOBAL_JSON,
-    TOOL_GLOBAL_YES,
-    TOOL_GLOBAL_COLOR,
-    TOOL_GLOBAL_HELP,
-    TOOL_GLOBAL_VERSION,
+enum cli_global {
+    CLI_GLOBAL_NODES,
+    CLI_GLOBAL_TOKEN_FILE,
+    CLI_GLOBAL_TIMEOUT,
+    CLI_GLOBAL_JSON,
+    CLI_GLOBAL_YES,
+    CLI_GLOBAL_COLOR,
+    CLI_GLOBAL_HELP,
+    CLI_GLOBAL_VERSION,
 };
-extern const struct tool_flag global_flags[];
+extern const struct cli_flag global_flags[];
 
 /* Print the output of `kathikon --help`, `kathikon GROUP --help` and `kathikon COMMAND --help`. */
 void help_print(void);
 bool help_group(const char *word); /* Returns false if @word is not a command group. */
-void help_command(const struct tool_command *command);
-void examples_print(const struct tool_command *command);
+void help_command(const struct cli_command *command);
+void examples_print(const struct cli_command *command);
 
-/* Helpers shared by `enqueue` and `enqueue --jsonl`. enqueue_connect() calls tool_connect() and
+/* Helpers shared by `enqueue` and `enqueue --jsonl`. enqueue_connect() calls cli_connect() and
  * enables spooling unless @spool is NULL. The other two return the outcome and the state to print
  * for a job that was not rejected. */
-bool enqueue_connect(struct tool *tool, const char *spool);
+bool enqueue_connect(struct cli *cli, const char *spool);
 const char *enqueue_outcome(const struct kth_new_job *job);
 const char *enqueue_state(const struct kth_new_job *job);
 
 /* Runs `enqueue --jsonl` on the file @path and returns the exit code. @common supplies the defaults
  * for each job, including its batch and dependencies. @spool may be NULL. */
-int enqueue_lines(struct tool *tool, const char *path, const char *spool,
+int enqueue_lines(struct cli *cli, const char *path, const char *spool,
                   const struct kth_new_job *common);
 
 #endif

@@ -8,19 +8,19 @@
 #include <unistd.h>
 
 #include "client/cli/commands.h"
+#include "client/cli/global_settings.h"
 #include "client/cli/input/line_reader.h"
-#include "client/cli/tool_start.h"
 #include "raft_fsm/base/suggest.h"
 
 #define LINE_BYTES 512
 
 static const struct {
     const char *name;
-    enum tool_global key;
-} keys[] = {{"nodes", TOOL_GLOBAL_NODES},
-            {"timeout", TOOL_GLOBAL_TIMEOUT},
-            {"color", TOOL_GLOBAL_COLOR},
-            {"token_file", TOOL_GLOBAL_TOKEN_FILE}};
+    enum cli_global key;
+} keys[] = {{"nodes", CLI_GLOBAL_NODES},
+            {"timeout", CLI_GLOBAL_TIMEOUT},
+            {"color", CLI_GLOBAL_COLOR},
+            {"token_file", CLI_GLOBAL_TOKEN_FILE}};
 
 #define KEYS (sizeof(keys) / sizeof(keys[0]))
 
@@ -62,7 +62,7 @@ static const char *key_unknown(const char *key)
     return message;
 }
 
-const char *config_apply_line(struct tool *tool, char *line)
+const char *config_apply_line(struct cli *cli, char *line)
 {
     char *key = trimmed(line);
     if (key[0] == '\0' || key[0] == '#') return NULL;
@@ -73,14 +73,14 @@ const char *config_apply_line(struct tool *tool, char *line)
     key = trimmed(key);
     for (size_t i = 0; i < KEYS; i++) {
         if (strcmp(key, keys[i].name) != 0) continue;
-        if (keys[i].key == TOOL_GLOBAL_NODES) {
-            (void)snprintf(tool->config_nodes, sizeof(tool->config_nodes), "%s", value);
-            value = tool->config_nodes;
+        if (keys[i].key == CLI_GLOBAL_NODES) {
+            (void)snprintf(cli->config_nodes, sizeof(cli->config_nodes), "%s", value);
+            value = cli->config_nodes;
         }
-        if (keys[i].key == TOOL_GLOBAL_TOKEN_FILE) {
-            return tool_use_token_file(value, false) ? NULL : "invalid value";
+        if (keys[i].key == CLI_GLOBAL_TOKEN_FILE) {
+            return cli_use_token_file(value, false) ? NULL : "invalid value";
         }
-        return tool_global_set(tool, keys[i].key, value) ? NULL : "invalid value";
+        return cli_global_set(cli, keys[i].key, value) ? NULL : "invalid value";
     }
     return key_unknown(key);
 }
@@ -100,7 +100,7 @@ static bool is_node_setting(const char *line)
 
 /* Applies every line of the file. Prints the first error and returns false if a line is invalid. If
  * @shared is set and the file turns out to be a node's configuration, errors are ignored. */
-static bool apply_lines(struct tool *tool, int fd, const char *path, bool shared)
+static bool apply_lines(struct cli *cli, int fd, const char *path, bool shared)
 {
     struct line_reader in;
     struct slice text;
@@ -113,8 +113,7 @@ static bool apply_lines(struct tool *tool, int fd, const char *path, bool shared
         (void)snprintf(line, sizeof(line), "%.*s", fits ? (int)text.size : 0,
                        (const char *)text.data);
         of_node = of_node || (shared && is_node_setting(line));
-        const char *why =
-            fits ? config_apply_line(tool, line) : "the line is longer than 511 bytes";
+        const char *why = fits ? config_apply_line(cli, line) : "the line is longer than 511 bytes";
         if (why == NULL || first_error[0] != '\0') continue;
         (void)snprintf(first_error, sizeof(first_error), "line %u: %s", number, why);
     }
@@ -124,12 +123,12 @@ static bool apply_lines(struct tool *tool, int fd, const char *path, bool shared
     }
     line_reader_release(&in);
     if (first_error[0] == '\0' || of_node) return true;
-    tool_message("%s, %s", path, first_error);
+    cli_message("%s, %s", path, first_error);
     return false;
 }
 
 /* NOLINTBEGIN(concurrency-mt-unsafe): the CLI is single-threaded */
-static bool apply_file(struct tool *tool)
+static bool apply_file(struct cli *cli)
 {
     char path[PATH_MAX];
     const char *given = getenv("KATHIKON_CONFIG");
@@ -146,36 +145,36 @@ static bool apply_file(struct tool *tool)
         return true;
     }
     if (length < 0 || (size_t)length >= sizeof(path)) {
-        tool_message("the path of the configuration file is too long");
+        cli_message("the path of the configuration file is too long");
         return false;
     }
     bool is_explicit = given != NULL && given[0] != '\0';
     int fd = open(path, O_RDONLY | O_CLOEXEC);
     if (fd < 0) {
         if (!is_explicit && (errno == ENOENT || errno == ENOTDIR || errno == EACCES)) return true;
-        tool_message("cannot read the configuration file '%s': %s", path, strerror(errno));
+        cli_message("cannot read the configuration file '%s': %s", path, strerror(errno));
         return false;
     }
-    bool good = apply_lines(tool, fd, path, is_explicit);
+    bool good = apply_lines(cli, fd, path, is_explicit);
     (void)close(fd);
     return good;
 }
 
-bool config_start(struct tool *tool)
+bool config_start(struct cli *cli)
 {
     static const struct {
         const char *name;
-        enum tool_global key;
-    } variables[] = {{"KATHIKON_NODES", TOOL_GLOBAL_NODES},
-                     {"KATHIKON_TIMEOUT", TOOL_GLOBAL_TIMEOUT},
-                     {"KATHIKON_COLOR", TOOL_GLOBAL_COLOR}};
-    tool->timeout_ms = 30000;
-    if (!apply_file(tool)) return false;
+        enum cli_global key;
+    } variables[] = {{"KATHIKON_NODES", CLI_GLOBAL_NODES},
+                     {"KATHIKON_TIMEOUT", CLI_GLOBAL_TIMEOUT},
+                     {"KATHIKON_COLOR", CLI_GLOBAL_COLOR}};
+    cli->timeout_ms = 30000;
+    if (!apply_file(cli)) return false;
     for (size_t i = 0; i < sizeof(variables) / sizeof(variables[0]); i++) {
         const char *value = getenv(variables[i].name);
         if (value == NULL || value[0] == '\0') continue;
-        if (tool_global_set(tool, variables[i].key, value)) continue;
-        tool_message("this value comes from the environment variable %s", variables[i].name);
+        if (cli_global_set(cli, variables[i].key, value)) continue;
+        cli_message("this value comes from the environment variable %s", variables[i].name);
         return false;
     }
     return true;

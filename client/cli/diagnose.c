@@ -70,11 +70,11 @@ static void print_waiting(const struct calls *calls)
     endpoint_show(&calls->endpoints.nodes[calls->node], address);
     diagnosis.printed = true;
     if (diagnosis.found[0] != '\0') {
-        tool_message("waiting for a node: %s", diagnosis.found);
+        cli_message("waiting for a node: %s", diagnosis.found);
     } else if (calls->node_error[0] != '\0') {
-        tool_message("waiting for a node: %s", calls->node_error);
+        cli_message("waiting for a node: %s", calls->node_error);
     } else {
-        tool_message("waiting for a node: %s has not responded yet", address);
+        cli_message("waiting for a node: %s has not responded yet", address);
     }
 }
 
@@ -85,9 +85,8 @@ static void print_slow_response(const struct calls *calls)
     char address[ENDPOINT_TEXT_SIZE];
     endpoint_show(&calls->endpoints.nodes[calls->node], address);
     diagnosis.printed = true;
-    tool_message(
-        "waiting for a response from %s; run kathikon cluster status to check for a leader",
-        address);
+    cli_message("waiting for a response from %s; run kathikon cluster status to check for a leader",
+                address);
 }
 
 /* Probes the ports and prints a message when either is due. Called while no node has accepted the
@@ -132,16 +131,16 @@ static uint64_t watch(void *context, uint64_t now_ms, uint64_t due_ms)
     return next_ms < due_ms ? next_ms : due_ms;
 }
 
-void diagnose_begin(const struct tool *tool)
+void diagnose_begin(const struct cli *cli)
 {
     /* These commands retry indefinitely and report connection errors themselves. */
-    if (tool->command == &command_work || tool->command == &command_relay ||
-        tool->command == &command_top) {
+    if (cli->command == &command_work || cli->command == &command_relay ||
+        cli->command == &command_top) {
         return;
     }
-    diagnosis.client = tool->client;
-    tool->client->engine.watch_context = &tool->client->engine.calls;
-    tool->client->engine.watch = watch;
+    diagnosis.client = cli->client;
+    cli->client->engine.watch_context = &cli->client->engine.calls;
+    cli->client->engine.watch = watch;
 }
 
 const char *diagnose_reason(void)
@@ -149,15 +148,15 @@ const char *diagnose_reason(void)
     return diagnosis.found;
 }
 
-bool diagnose_is_hopeless(const struct tool *tool)
+bool diagnose_is_hopeless(const struct cli *cli)
 {
-    return diagnosis.hopeless || endpoints_are_http(&tool->client->engine.calls.endpoints);
+    return diagnosis.hopeless || endpoints_are_http(&cli->client->engine.calls.endpoints);
 }
 
-bool diagnose_no_local_node(const struct tool *tool)
+bool diagnose_no_local_node(const struct cli *cli)
 {
-    const struct calls *calls = &tool->client->engine.calls;
-    return tool->nodes == NULL && calls->node_error[0] != '\0' &&
+    const struct calls *calls = &cli->client->engine.calls;
+    return cli->nodes == NULL && calls->node_error[0] != '\0' &&
            calls->node_error_rank == NODE_ERROR_UNREACHABLE && calls->dial.state != DIAL_OPEN;
 }
 
@@ -169,9 +168,9 @@ bool leader_check(const struct kth_member_list *list)
         const struct kth_member *member = &list->members[i];
         if (member->leader) return false;
         if (strcmp(member->state, "left behind") == 0) {
-            tool_message("node %" PRIu64
-                         " is fenced off: a forced recovery created a new cluster without it",
-                         member->id);
+            cli_message("node %" PRIu64
+                        " is fenced off: a forced recovery created a new cluster without it",
+                        member->id);
             return true;
         }
         if (!member->voter) continue;
@@ -179,23 +178,23 @@ bool leader_check(const struct kth_member_list *list)
         reachable += member->self || member->connected;
     }
     if (reachable > voters / 2) {
-        tool_message("there is no leader: an election is in progress");
+        cli_message("there is no leader: an election is in progress");
     } else {
-        tool_message("there is no leader: of %zu voters, %zu %s reachable and %zu are required; "
-                     "jobs cannot be "
-                     "enqueued or claimed until a majority is back",
-                     voters, reachable, reachable == 1 ? "is" : "are", voters / 2 + 1);
+        cli_message("there is no leader: of %zu voters, %zu %s reachable and %zu are required; "
+                    "jobs cannot be "
+                    "enqueued or claimed until a majority is back",
+                    voters, reachable, reachable == 1 ? "is" : "are", voters / 2 + 1);
     }
     return true;
 }
 
-void diagnose_leader(const struct tool *tool)
+void diagnose_leader(const struct cli *cli)
 {
     struct kth_member_list *list = NULL;
-    const struct calls *calls = &tool->client->engine.calls;
+    const struct calls *calls = &cli->client->engine.calls;
     if (calls->node_error[0] != '\0' && calls->node_error_rank == NODE_ERROR_UNREACHABLE) return;
-    kth_client_set_timeout(tool->client, PROBE_DELAY_MS);
-    if (kth_cluster(tool->client, &list) != KTH_OK) return;
+    kth_client_set_timeout(cli->client, PROBE_DELAY_MS);
+    if (kth_cluster(cli->client, &list) != KTH_OK) return;
     (void)leader_check(list);
     kth_member_list_free(list);
 }

@@ -88,7 +88,7 @@ static const char *const examples[] = {
 };
 
 /* Returns the command that @example demonstrates. */
-static const struct tool_command *command_of(const char *example)
+static const struct cli_command *command_of(const char *example)
 {
     char words[2][32] = {"", ""};
     char *argv[] = {words[0], words[1]};
@@ -97,7 +97,7 @@ static const struct tool_command *command_of(const char *example)
     return commands_find(2, argv, &count);
 }
 
-void examples_print(const struct tool_command *command)
+void examples_print(const struct cli_command *command)
 {
     bool found = false;
     for (size_t i = 0; i < sizeof(examples) / sizeof(examples[0]); i++) {

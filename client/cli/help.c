@@ -4,7 +4,7 @@
 
 #include "client/cli/commands.h"
 
-static void flags_print(const struct tool_flag *flags)
+static void flags_print(const struct cli_flag *flags)
 {
     for (; flags != NULL && flags->name != NULL; flags++) {
         char head[64];
@@ -14,7 +14,7 @@ static void flags_print(const struct tool_flag *flags)
     }
 }
 
-static void command_line(const struct tool_command *command)
+static void command_line(const struct cli_command *command)
 {
     char head[64];
     (void)snprintf(head, sizeof(head), "%s %s", command->name, command->arguments);
@@ -62,7 +62,7 @@ bool help_group(const char *word)
     return found;
 }
 
-void help_command(const struct tool_command *command)
+void help_command(const struct cli_command *command)
 {
     bool flags = command->flags != NULL && command->flags->name != NULL;
     int first = (int)strcspn(command->help, "\n");

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "client/cli/commands.h"
-#include "client/cli/tool_start.h"
+#include "client/cli/global_settings.h"
 #include "rpc/net/std_fds.h"
 
 static bool is_help(const char *text)
@@ -21,28 +21,28 @@ static bool help_requested(int argc, char **argv)
     return false;
 }
 
-/* Reports an unknown command and returns TOOL_USAGE. @words holds the one or two words that the
+/* Reports an unknown command and returns CLI_USAGE. @words holds the one or two words that the
  * user typed, and @word holds the first of them. */
 static int command_unknown(const char *words, const char *word)
 {
     const char *meant = commands_nearest(words);
     if (meant == NULL) meant = commands_nearest(word);
     if (meant == NULL) {
-        tool_message("unknown command '%s'; see kathikon --help", words);
+        cli_message("unknown command '%s'; see kathikon --help", words);
     } else {
-        tool_message("unknown command '%s'; did you mean '%s'? See kathikon --help", words, meant);
+        cli_message("unknown command '%s'; did you mean '%s'? See kathikon --help", words, meant);
     }
-    return TOOL_USAGE;
+    return CLI_USAGE;
 }
 
-static int command_missing(const struct tool *tool)
+static int command_missing(const struct cli *cli)
 {
     char words[128];
-    const char *word = tool->argv[0];
-    bool help = help_requested(tool->argc, tool->argv);
-    if (help && help_group(word)) return TOOL_OK;
-    bool two = tool->argc > 1 && !help && tool->argv[1][0] != '-';
-    (void)snprintf(words, sizeof(words), "%s%s%s", word, two ? " " : "", two ? tool->argv[1] : "");
+    const char *word = cli->argv[0];
+    bool help = help_requested(cli->argc, cli->argv);
+    if (help && help_group(word)) return CLI_OK;
+    bool two = cli->argc > 1 && !help && cli->argv[1][0] != '-';
+    (void)snprintf(words, sizeof(words), "%s%s%s", word, two ? " " : "", two ? cli->argv[1] : "");
     return command_unknown(words, word);
 }
 
@@ -50,7 +50,7 @@ static int command_missing(const struct tool *tool)
 static int help_run(int argc, char **argv)
 {
     int words;
-    const struct tool_command *command = commands_find(argc, argv, &words);
+    const struct cli_command *command = commands_find(argc, argv, &words);
     if (argc == 0) {
         help_print();
     } else if (command != NULL) {
@@ -58,51 +58,51 @@ static int help_run(int argc, char **argv)
     } else if (!help_group(argv[0])) {
         return command_unknown(argv[0], argv[0]);
     }
-    return TOOL_OK;
+    return CLI_OK;
 }
 
-static int command_run(struct tool *tool)
+static int command_run(struct cli *cli)
 {
     int words;
-    const struct tool_command *command = commands_find(tool->argc, tool->argv, &words);
-    if (command == NULL) return command_missing(tool);
-    tool->command = command;
-    tool->argc -= words;
-    tool->argv += words;
-    int code = command->run(tool);
-    kth_client_close(tool->client, 2000);
-    if (tool->help) {
+    const struct cli_command *command = commands_find(cli->argc, cli->argv, &words);
+    if (command == NULL) return command_missing(cli);
+    cli->command = command;
+    cli->argc -= words;
+    cli->argv += words;
+    int code = command->run(cli);
+    kth_client_close(cli->client, 2000);
+    if (cli->help) {
         help_command(command);
-        return TOOL_OK;
+        return CLI_OK;
     }
     return code;
 }
 
-static int tool_run(struct tool *tool)
+static int cli_run(struct cli *cli)
 {
     /* Help must work even if the configuration is invalid. */
-    if (tool->argc > 0 && is_help(tool->argv[0])) return help_run(0, NULL);
-    if (tool->argc > 0 && strcmp(tool->argv[0], "help") == 0) {
-        return help_run(tool->argc - 1, tool->argv + 1);
+    if (cli->argc > 0 && is_help(cli->argv[0])) return help_run(0, NULL);
+    if (cli->argc > 0 && strcmp(cli->argv[0], "help") == 0) {
+        return help_run(cli->argc - 1, cli->argv + 1);
     }
-    if (!config_start(tool) || !tool_flags(tool)) return TOOL_USAGE;
-    if (tool->version) {
+    if (!config_start(cli) || !cli_flags(cli)) return CLI_USAGE;
+    if (cli->version) {
         (void)puts("kathikon " KTH_VERSION);
-        return TOOL_OK;
+        return CLI_OK;
     }
-    if (tool->help) {
+    if (cli->help) {
         help_print();
-        return TOOL_OK;
+        return CLI_OK;
     }
-    if (tool->argc == 0) {
-        tool_message("no command given; see kathikon --help");
-        return TOOL_USAGE;
+    if (cli->argc == 0) {
+        cli_message("no command given; see kathikon --help");
+        return CLI_USAGE;
     }
-    return command_run(tool);
+    return command_run(cli);
 }
 
 /* Flushes stdout and returns the final exit code. If output was lost, for example on a full disk, a
- * code that reports a result becomes TOOL_REFUSED. Error codes are kept, because they tell the
+ * code that reports a result becomes CLI_REFUSED. Error codes are kept, because they tell the
  * caller whether the request was sent. */
 static int output_end(int code)
 {
@@ -113,15 +113,15 @@ static int output_end(int code)
     /* errno is lost if the write failed earlier, inside the command. */
     const char *why = "the pipe is closed or the disk is full";
     if (errno != 0) why = strerror(errno); /* NOLINT(concurrency-mt-unsafe): one thread */
-    tool_message("cannot write the output: %s", why);
-    bool of_result = code == TOOL_OK || code == TOOL_CANCELLED || code == TOOL_DISCARDED;
-    return of_result ? TOOL_REFUSED : code;
+    cli_message("cannot write the output: %s", why);
+    bool of_result = code == CLI_OK || code == CLI_CANCELLED || code == CLI_DISCARDED;
+    return of_result ? CLI_REFUSED : code;
 }
 
 int main(int argc, char **argv)
 {
-    struct tool tool = {.argc = argc - 1, .argv = argv + 1};
+    struct cli cli = {.argc = argc - 1, .argv = argv + 1};
     std_fds_reserve();
     (void)signal(SIGPIPE, SIG_IGN); /* Report a closed pipe as a write error. */
-    return output_end(tool_run(&tool));
+    return output_end(cli_run(&cli));
 }

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "client/cli/tool.h"
+#include "client/cli/cli.h"
 #include "rpc/net/secret.h"
 
 /* Masks access tokens, so that a token passed as the wrong argument does not end up in a log. */
@@ -17,7 +17,7 @@ static void hide_tokens(char *message)
     }
 }
 
-void tool_message(const char *format, ...)
+void cli_message(const char *format, ...)
 {
     va_list args;
     char *message = NULL;

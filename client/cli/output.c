@@ -146,15 +146,15 @@ void output_bytes(const char *key, const struct kth_bytes *bytes)
     output_object_end();
 }
 
-int output_done(const struct tool *tool, const char *key, enum kth_status status, const char *done)
+int output_done(const struct cli *cli, const char *key, enum kth_status status, const char *done)
 {
-    const char *name = tool->argv[0];
-    if (status != KTH_OK) return tool_failed(tool, name, status);
-    if (!tool->json) return printf("%s: %s\n", name, done) < 0 ? TOOL_REFUSED : TOOL_OK;
+    const char *name = cli->argv[0];
+    if (status != KTH_OK) return cli_failed(cli, name, status);
+    if (!cli->json) return printf("%s: %s\n", name, done) < 0 ? CLI_REFUSED : CLI_OK;
     output_open();
     output_text(key, name);
     output_text("outcome", done);
-    return output_close() ? TOOL_OK : TOOL_REFUSED;
+    return output_close() ? CLI_OK : CLI_REFUSED;
 }
 
 void output_tags(const struct kth_job *job)

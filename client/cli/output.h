@@ -46,9 +46,9 @@ void output_bytes(const char *key, const struct kth_bytes *bytes);
 
 /* ---- Text output ---- */
 
-/* Reports the outcome of a command on the object named by tool->argv[0]. Prints "NAME: @done" on
+/* Reports the outcome of a command on the object named by cli->argv[0]. Prints "NAME: @done" on
  * success. With --json, the name is stored under @key. Returns the exit code. */
-int output_done(const struct tool *tool, const char *key, enum kth_status status, const char *done);
+int output_done(const struct cli *cli, const char *key, enum kth_status status, const char *done);
 
 /* Formats @ms as "2026-11-25T12:00:00.000Z" in @text and returns it. Returns "-" if @ms is 0. */
 #define TIME_TEXT_SIZE 32

@@ -3,7 +3,7 @@
 #ifndef KTH_CLIENT_CLI_PROGRESS_H
 #define KTH_CLIENT_CLI_PROGRESS_H
 
-#include "client/cli/tool.h"
+#include "client/cli/cli.h"
 
 struct progress {
     bool shown;

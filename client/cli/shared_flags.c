@@ -6,17 +6,17 @@
 struct page page = {.limit = PAGE_MAX};
 uint32_t waiting_ms = 30000;
 
-const struct tool_flag page_flags[] = {{"limit", "N", "page size (default and maximum: 1000)",
-                                        .number = {INTO(page.limit), 1, PAGE_MAX}},
-                                       {"cursor", "CURSOR",
-                                        "continue from the cursor printed with the previous page",
-                                        .text = &page.cursor},
-                                       TOOL_FLAGS_END};
+const struct cli_flag page_flags[] = {{"limit", "N", "page size (default and maximum: 1000)",
+                                       .number = {INTO(page.limit), 1, PAGE_MAX}},
+                                      {"cursor", "CURSOR",
+                                       "continue from the cursor printed with the previous page",
+                                       .text = &page.cursor},
+                                      CLI_FLAGS_END};
 
-const struct tool_flag waiting_flags[] = {{"for", "DURATION", "timeout for the wait (default: 30s)",
-                                           .ms = {INTO(waiting_ms), 0, WAIT_MS_MAX}},
-                                          TOOL_FLAGS_END};
+const struct cli_flag waiting_flags[] = {{"for", "DURATION", "timeout for the wait (default: 30s)",
+                                          .ms = {INTO(waiting_ms), 0, WAIT_MS_MAX}},
+                                         CLI_FLAGS_END};
 
-const struct tool_flag stale_flags[] = {
+const struct cli_flag stale_flags[] = {
     {"stale", .help = "allow a stale read from one node, even if there is no leader"},
-    TOOL_FLAGS_END};
+    CLI_FLAGS_END};

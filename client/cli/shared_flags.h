@@ -3,20 +3,20 @@
 #ifndef KTH_CLIENT_CLI_SHARED_FLAGS_H
 #define KTH_CLIENT_CLI_SHARED_FLAGS_H
 
-#include "client/cli/tool.h"
+#include "client/cli/cli.h"
 
 /* --limit and --cursor, for list commands that have no other flags. */
-extern const struct tool_flag page_flags[];
+extern const struct cli_flag page_flags[];
 extern struct page {
     uint32_t limit;
     const char *cursor; /* NULL for the first page. */
 } page;
 
 /* --for, for commands that wait until a job or batch has finished. */
-extern const struct tool_flag waiting_flags[];
+extern const struct cli_flag waiting_flags[];
 extern uint32_t waiting_ms;
 
 /* --stale, for commands that can read from a node without a leader. */
-extern const struct tool_flag stale_flags[];
+extern const struct cli_flag stale_flags[];
 
 #endif

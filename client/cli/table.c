@@ -17,7 +17,7 @@ static bool colored;
 static size_t columns_max; /* Terminal width, or 0 for no limit. */
 
 /* NOLINTBEGIN(concurrency-mt-unsafe): the CLI is single-threaded */
-void output_begin(enum tool_color color)
+void output_begin(enum cli_color color)
 {
     struct winsize size = {0};
     const char *none = getenv("NO_COLOR");
@@ -26,7 +26,7 @@ void output_begin(enum tool_color color)
     bool terminal = isatty(STDOUT_FILENO) == 1;
     bool wanted =
         terminal && (none == NULL || none[0] == '\0') && term != NULL && strcmp(term, "dumb") != 0;
-    colored = color == TOOL_COLOR_ALWAYS || (color == TOOL_COLOR_AUTO && wanted);
+    colored = color == CLI_COLOR_ALWAYS || (color == CLI_COLOR_AUTO && wanted);
     columns_max = 0;
     if (!terminal) return;
     columns_max = 80;

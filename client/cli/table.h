@@ -6,7 +6,7 @@
 #include <kathikon/kathikon.h>
 #include <stdio.h>
 
-#include "client/cli/tool.h"
+#include "client/cli/cli.h"
 
 /* Writes at most @width bytes of untrusted text to @text, appends "..." if it was truncated, and
  * returns @text. @text must hold @width + 4 bytes.
@@ -40,10 +40,10 @@ enum output_color {
     COLOR_BOLD
 };
 
-/* Configures color and width for all output. With TOOL_COLOR_AUTO, color is used if stdout is a
+/* Configures color and width for all output. With CLI_COLOR_AUTO, color is used if stdout is a
  * terminal, NO_COLOR is unset and TERM is not "dumb". The width comes from the terminal, or else
  * from COLUMNS. It is unlimited if stdout is not a terminal. */
-void output_begin(enum tool_color color);
+void output_begin(enum cli_color color);
 /* Sets color and width directly, for tests. A @columns of 0 means no limit. */
 void output_set(bool colors, size_t columns);
 /* Returns the escape sequence that turns on @color, or "" if color is off. output_plain() returns

@@ -4,7 +4,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "client/cli/tool.h"
+#include "client/cli/cli.h"
 
 void token_file_restrict_stdout(void)
 {
@@ -12,7 +12,7 @@ void token_file_restrict_stdout(void)
     if (fstat(STDOUT_FILENO, &info) != 0 || !S_ISREG(info.st_mode) || info.st_size > 0) return;
     mode_t others = info.st_mode & (S_IRWXG | S_IRWXO);
     if (others == 0 || fchmod(STDOUT_FILENO, (info.st_mode & 07777) & ~others) == 0) return;
-    tool_message("warning: other users can read the file that the access token is written to");
+    cli_message("warning: other users can read the file that the access token is written to");
 }
 
 void token_file_check_mode(void)
@@ -23,6 +23,6 @@ void token_file_check_mode(void)
     if (path == NULL || path[0] == '\0' || stat(path, &info) != 0) return;
     if (!S_ISREG(info.st_mode) || info.st_uid != geteuid()) return;
     if ((info.st_mode & (S_IRGRP | S_IROTH)) == 0) return;
-    tool_message("warning: other users can read the access token in %.300s; run chmod 600 on it",
-                 path);
+    cli_message("warning: other users can read the access token in %.300s; run chmod 600 on it",
+                path);
 }

@@ -2,7 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "client/cli/tool.h"
+#include "client/cli/cli.h"
 #include "rpc/json/user_input.h"
 
 /* Parses decimal digits and advances *@text. Returns false on a sign, whitespace or overflow. */
@@ -30,8 +30,8 @@ bool value_number(const char *option, const char *text, uint64_t low, uint64_t h
         *number_out = number;
         return true;
     }
-    tool_message("%s: '%s' is not a number from %llu to %llu", option, text,
-                 (unsigned long long)low, (unsigned long long)high);
+    cli_message("%s: '%s' is not a number from %llu to %llu", option, text, (unsigned long long)low,
+                (unsigned long long)high);
     return false;
 }
 
@@ -44,7 +44,7 @@ bool value_duration(const char *option, const char *text, uint64_t low_ms, uint6
         return true;
     }
     if (option == NULL) return false;
-    tool_message(
+    cli_message(
         "%s: '%s' is not a duration from %llums to %llums (examples: 250ms, 30s, 5m, 2h, 1d)",
         option, text, (unsigned long long)low_ms, (unsigned long long)high_ms);
     return false;
@@ -53,16 +53,16 @@ bool value_duration(const char *option, const char *text, uint64_t low_ms, uint6
 bool value_time(const char *option, const char *text, uint64_t *ms_out)
 {
     if (user_input_time(text, ms_out)) return true;
-    tool_message("%s: '%s' is not a time between 1970 and 9999 with a time zone (examples: "
-                 "2026-11-25T12:00:00Z, 2026-11-25T13:00:00+01:00)",
-                 option, text);
+    cli_message("%s: '%s' is not a time between 1970 and 9999 with a time zone (examples: "
+                "2026-11-25T12:00:00Z, 2026-11-25T13:00:00+01:00)",
+                option, text);
     return false;
 }
 
 bool value_id(const char *option, const char *text, struct kth_id *id_out)
 {
     if (kth_id_parse(text, id_out)) return true;
-    tool_message("%s: '%s' is not a valid id (expected 32 hex digits)", option, text);
+    cli_message("%s: '%s' is not a valid id (expected 32 hex digits)", option, text);
     return false;
 }
 
@@ -70,22 +70,22 @@ bool value_state(const char *option, const char *text, int *state_out)
 {
     int state = kth_job_state_parse(text);
     if (state == 0) {
-        tool_message("%s: '%s' is not one of %s", option, text, TOOL_STATES);
+        cli_message("%s: '%s' is not one of %s", option, text, CLI_STATES);
         return false;
     }
     *state_out = state;
     return true;
 }
 
-bool value_color(const char *option, const char *text, enum tool_color *color_out)
+bool value_color(const char *option, const char *text, enum cli_color *color_out)
 {
-    static const char *const names[] = {"auto", "always", "never"}; /* By enum tool_color. */
+    static const char *const names[] = {"auto", "always", "never"}; /* By enum cli_color. */
     for (int i = 0; i < 3; i++) {
         if (strcmp(text, names[i]) != 0) continue;
-        *color_out = (enum tool_color)i;
+        *color_out = (enum cli_color)i;
         return true;
     }
-    tool_message("%s: '%s' is not one of auto, always, never", option, text);
+    cli_message("%s: '%s' is not one of auto, always, never", option, text);
     return false;
 }
 

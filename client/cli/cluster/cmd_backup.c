@@ -30,10 +30,10 @@
 
 static const char *from; /* The value of --from, or NULL for any node. */
 
-static const struct tool_flag backup_flags[] = {
+static const struct cli_flag backup_flags[] = {
     {"from", "HOST:PORT", "take the backup from this node (default: a random node)", .text = &from},
     {"stale", .help = "back up the node's state even if it has no leader or is fenced off"},
-    TOOL_FLAGS_END};
+    CLI_FLAGS_END};
 
 struct backup_file {
     const char *path;    /* As given on the command line. */
@@ -160,80 +160,78 @@ static enum kth_status download(struct kth_client *client, uint64_t index, struc
 
 /* Fetches the log index that the backup must cover, and returns the status. @spent_ms is the time
  * already spent on finding the cluster, which counts toward --timeout. */
-static enum kth_status index_get(const struct tool *tool, uint64_t spent_ms, uint64_t *index_out)
+static enum kth_status index_get(const struct cli *cli, uint64_t spent_ms, uint64_t *index_out)
 {
     struct kth_stats stats;
-    if (spent_ms < tool->timeout_ms) {
-        kth_client_set_timeout(tool->client, tool->timeout_ms - (uint32_t)spent_ms);
+    if (spent_ms < cli->timeout_ms) {
+        kth_client_set_timeout(cli->client, cli->timeout_ms - (uint32_t)spent_ms);
     }
-    kth_client_set_stale(tool->client, tool_given(tool, "stale"));
-    enum kth_status status = kth_stats(tool->client, &stats);
+    kth_client_set_stale(cli->client, cli_given(cli, "stale"));
+    enum kth_status status = kth_stats(cli->client, &stats);
     if (status == KTH_OK) *index_out = stats.applied_index;
-    kth_client_set_timeout(tool->client, 0);
+    kth_client_set_timeout(cli->client, 0);
     return status;
 }
 
 /* Downloads the backup and returns the exit code. The download uses a second client, because the
  * first stays connected to the leader. With --stale, one node provides both the index and the
  * data. */
-static int fetch(struct tool *tool, uint64_t spent_ms, struct backup_file *file,
-                 uint64_t *index_out)
+static int fetch(struct cli *cli, uint64_t spent_ms, struct backup_file *file, uint64_t *index_out)
 {
     struct kth_client *second = NULL;
     const char *why = "";
     uint64_t index = 0;
-    const char *nodes = from != NULL ? from : tool->nodes;
-    if (!tool_given(tool, "stale") &&
-        tool_open(nodes, tool->timeout_ms, "kathikon backup", &second, &why) != KTH_OK) {
-        tool_message("--from: %s", why);
-        return TOOL_USAGE;
+    const char *nodes = from != NULL ? from : cli->nodes;
+    if (!cli_given(cli, "stale") &&
+        cli_open(nodes, cli->timeout_ms, "kathikon backup", &second, &why) != KTH_OK) {
+        cli_message("--from: %s", why);
+        return CLI_USAGE;
     }
-    enum kth_status status = index_get(tool, spent_ms, &index);
+    enum kth_status status = index_get(cli, spent_ms, &index);
     if (status != KTH_OK) {
         kth_client_close(second, 0);
-        return tool_failed(tool, "cluster backup", status);
+        return cli_failed(cli, "cluster backup", status);
     }
-    if (second == NULL) stale_warn(tool);
+    if (second == NULL) stale_warn(cli);
     if (second == NULL && index == 0) {
-        tool_message(
+        cli_message(
             "cluster backup: the node has applied nothing since it started, so the backup would be "
             "empty. Stop the node and copy its data directory instead");
-        return TOOL_REFUSED;
+        return CLI_REFUSED;
     }
-    struct kth_client *client = second != NULL ? second : tool->client;
-    pin_set(client, pin_get(tool->client));
+    struct kth_client *client = second != NULL ? second : cli->client;
+    pin_set(client, pin_get(cli->client));
     status = download(client, index, file, index_out);
     if (status != KTH_OK && file->error == ETIMEDOUT) {
-        tool_message(
-            "cluster backup: timed out because the program reading the output has stalled");
+        cli_message("cluster backup: timed out because the program reading the output has stalled");
         status = KTH_ERR_TIMEOUT;
     } else if (status != KTH_OK && file->error != 0) {
-        tool_message("%s: %s", file->path,
-                     strerror(file->error)); /* NOLINT(concurrency-mt-unsafe) */
+        cli_message("%s: %s", file->path,
+                    strerror(file->error)); /* NOLINT(concurrency-mt-unsafe) */
     } else if (status != KTH_OK) {
-        tool_message("cluster backup: %s", kth_client_error(client));
+        cli_message("cluster backup: %s", kth_client_error(client));
     }
     kth_client_close(second, 0);
     /* Here KTH_ERR_NOT_FOUND means that the node was lost during the transfer. */
-    return status == KTH_ERR_NOT_FOUND ? TOOL_UNREACHABLE : tool_exit_of(status);
+    return status == KTH_ERR_NOT_FOUND ? CLI_UNREACHABLE : cli_exit_of(status);
 }
 
-static int report(const struct tool *tool, const struct backup_file *file, uint64_t index)
+static int report(const struct cli *cli, const struct backup_file *file, uint64_t index)
 {
     if (file->streams) {
-        tool_message("%s: %" PRIu64 " bytes, up to entry %" PRIu64, file->path, file->bytes, index);
-        return TOOL_OK;
+        cli_message("%s: %" PRIu64 " bytes, up to entry %" PRIu64, file->path, file->bytes, index);
+        return CLI_OK;
     }
-    if (tool->json) {
+    if (cli->json) {
         output_open();
         output_text("file", file->path);
         output_number("bytes", file->bytes);
         output_number("index", index);
-        return output_close() ? TOOL_OK : TOOL_REFUSED;
+        return output_close() ? CLI_OK : CLI_REFUSED;
     }
     (void)printf("%s: %" PRIu64 " bytes, up to entry %" PRIu64 "\n", file->path, file->bytes,
                  index);
-    return TOOL_OK;
+    return CLI_OK;
 }
 
 /* Opens and locks the partial file, so that a concurrent backup to the same name cannot write to it
@@ -245,11 +243,11 @@ static bool part_open(struct backup_file *file)
     for (;;) {
         file->fd = open(file->part, O_WRONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
         if (file->fd < 0) {
-            tool_message("%s: %s", file->part, strerror(errno)); /* NOLINT(concurrency-mt-unsafe) */
+            cli_message("%s: %s", file->part, strerror(errno)); /* NOLINT(concurrency-mt-unsafe) */
             return false;
         }
         if (flock(file->fd, LOCK_EX | LOCK_NB) != 0) {
-            tool_message("%s: another backup is writing to this file", file->part);
+            cli_message("%s: another backup is writing to this file", file->part);
             break;
         }
         if (fstat(file->fd, &mine) == 0 && stat(file->part, &there) == 0 &&
@@ -311,10 +309,10 @@ static bool stream_open(struct backup_file *file)
     if (file->fd >= 0 && isatty(file->fd) != 1) return true;
     file->error = file->fd < 0 ? errno : 0;
     if (file->error == ETIMEDOUT) {
-        tool_message("%s: no program opened this pipe for reading within --timeout", file->path);
+        cli_message("%s: no program opened this pipe for reading within --timeout", file->path);
         return false;
     }
-    tool_message(
+    cli_message(
         "%s: %s", file->path,
         file->fd < 0
             ? strerror(errno) /* NOLINT(concurrency-mt-unsafe): one thread */
@@ -324,59 +322,59 @@ static bool stream_open(struct backup_file *file)
 }
 
 /* Computes the final and temporary names, and asks for confirmation before replacing a file.
- * Returns TOOL_OK, or prints an error and returns another exit code. */
-static int names_find(const struct tool *tool, struct backup_file *file)
+ * Returns CLI_OK, or prints an error and returns another exit code. */
+static int names_find(const struct cli *cli, struct backup_file *file)
 {
-    int code = TOOL_OK;
+    int code = CLI_OK;
     if (access(file->path, F_OK) == 0) {
-        code = tool_confirm(tool, "%s already exists and will be replaced", file->path);
+        code = cli_confirm(cli, "%s already exists and will be replaced", file->path);
     }
     if (realpath(file->path, file->name) == NULL) {
         (void)snprintf(file->name, sizeof(file->name), "%s", file->path);
     }
     int size = snprintf(file->part, sizeof(file->part), "%s.part", file->name);
     if (size < 0 || (size_t)size >= sizeof(file->part) || strlen(file->path) >= PATH_MAX) {
-        return tool_usage(tool, "the file name is too long");
+        return cli_usage(cli, "the file name is too long");
     }
     return code;
 }
 
-static int backup_run(struct tool *tool)
+static int backup_run(struct cli *cli)
 {
     struct backup_file file = {.fd = -1};
     uint64_t index = 0;
-    if (!tool_read(tool)) return TOOL_USAGE;
-    file.path = tool->argv[0];
-    file.timeout_ms = tool->timeout_ms;
+    if (!cli_read(cli)) return CLI_USAGE;
+    file.path = cli->argv[0];
+    file.timeout_ms = cli->timeout_ms;
     bool streams = is_stream(file.path);
     if (streams && shares_stderr(file.path)) {
-        tool_message(
+        cli_message(
             "cluster backup: stderr goes to the same stream as the backup and would corrupt it; "
             "redirect stderr elsewhere");
-        return TOOL_USAGE;
+        return CLI_USAGE;
     }
-    int code = streams ? TOOL_OK : names_find(tool, &file);
-    if (code != TOOL_OK) return code;
-    if (from != NULL && tool_given(tool, "stale")) tool->nodes = from;
+    int code = streams ? CLI_OK : names_find(cli, &file);
+    if (code != CLI_OK) return code;
+    if (from != NULL && cli_given(cli, "stale")) cli->nodes = from;
     uint64_t start_ms = os_now_ms();
-    if (!tool_connect(tool)) return TOOL_USAGE;
+    if (!cli_connect(cli)) return CLI_USAGE;
     uint64_t spent_ms = os_now_ms() - start_ms;
     if (!(streams ? stream_open(&file) : part_open(&file))) {
-        return file.error == ETIMEDOUT ? TOOL_UNREACHABLE : TOOL_REFUSED;
+        return file.error == ETIMEDOUT ? CLI_UNREACHABLE : CLI_REFUSED;
     }
     if (!streams) part_guard(file.part);
-    code = fetch(tool, spent_ms, &file, &index);
-    if (code == TOOL_OK && !file_publish(&file)) {
-        tool_message("%s: %s", file.path, strerror(errno)); /* NOLINT(concurrency-mt-unsafe) */
-        code = TOOL_REFUSED;
+    code = fetch(cli, spent_ms, &file, &index);
+    if (code == CLI_OK && !file_publish(&file)) {
+        cli_message("%s: %s", file.path, strerror(errno)); /* NOLINT(concurrency-mt-unsafe) */
+        code = CLI_REFUSED;
     }
     part_owned = NULL;
-    if (code != TOOL_OK && !streams) (void)unlink(file.part);
+    if (code != CLI_OK && !streams) (void)unlink(file.part);
     (void)close(file.fd);
-    return code == TOOL_OK ? report(tool, &file, index) : code;
+    return code == CLI_OK ? report(cli, &file, index) : code;
 }
 
-const struct tool_command command_cluster_backup = {
+const struct cli_command command_cluster_backup = {
     "cluster backup", "FILE",
     "write an online backup to a file (- for stdout)\n"
     "The backup contains everything that was acknowledged before the command started. Check it\n"

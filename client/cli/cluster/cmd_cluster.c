@@ -11,10 +11,10 @@
 #include "client/lib/calls/member_lag.h"
 #include "client/lib/calls/paused_queues.h"
 
-static int queues_print(const struct tool *tool, const struct kth_queue_list *list,
+static int queues_print(const struct cli *cli, const struct kth_queue_list *list,
                         const bool *paused)
 {
-    if (tool->json) {
+    if (cli->json) {
         output_open();
         output_array("queues");
         for (size_t i = 0; i < list->count; i++) {
@@ -28,7 +28,7 @@ static int queues_print(const struct tool *tool, const struct kth_queue_list *li
         }
         output_array_end();
         output_text("cursor", list->cursor);
-        return output_close() ? TOOL_OK : TOOL_REFUSED;
+        return output_close() ? CLI_OK : CLI_REFUSED;
     }
     struct table table;
     table_init(&table, "QUEUE,>SCHEDULED,>AVAILABLE,>EXECUTING,>RETRYABLE,>COMPLETED,>CANCELLED,"
@@ -42,26 +42,26 @@ static int queues_print(const struct tool *tool, const struct kth_queue_list *li
         if (paused[i]) table_color(&table, COLOR_YELLOW);
     }
     table_print(&table);
-    if (list->cursor != NULL) tool_message("more results: use --cursor %s", list->cursor);
-    return TOOL_OK;
+    if (list->cursor != NULL) cli_message("more results: use --cursor %s", list->cursor);
+    return CLI_OK;
 }
 
-static int queues_run(struct tool *tool)
+static int queues_run(struct cli *cli)
 {
-    if (!tool_begin(tool)) return TOOL_USAGE;
+    if (!cli_begin(cli)) return CLI_USAGE;
     struct kth_queue_list *list = NULL;
-    enum kth_status status = kth_queues(tool->client, page.limit, page.cursor, &list);
-    if (status != KTH_OK) return tool_failed(tool, "queues", status);
+    enum kth_status status = kth_queues(cli->client, page.limit, page.cursor, &list);
+    if (status != KTH_OK) return cli_failed(cli, "queues", status);
     bool *paused = output_check_alloc(calloc(list->count + 1, sizeof(*paused)));
-    status = paused_queues_fetch(tool->client, list->queues, list->count, paused);
+    status = paused_queues_fetch(cli->client, list->queues, list->count, paused);
     int code =
-        status == KTH_OK ? queues_print(tool, list, paused) : tool_failed(tool, "queues", status);
+        status == KTH_OK ? queues_print(cli, list, paused) : cli_failed(cli, "queues", status);
     free(paused);
     kth_queue_list_free(list);
     return code;
 }
 
-const struct tool_command command_queues = {
+const struct cli_command command_queues = {
     "queues", "", "list queues with their job counts by state", page_flags, queues_run};
 
 static int stats_json(const struct kth_stats *stats)
@@ -84,7 +84,7 @@ static int stats_json(const struct kth_stats *stats)
     output_text("digest", digest);
     output_number("level", stats->level);
     output_number("level_known", stats->level_known);
-    return output_close() ? TOOL_OK : TOOL_REFUSED;
+    return output_close() ? CLI_OK : CLI_REFUSED;
 }
 
 static void stats_print(const struct kth_stats *stats)
@@ -99,19 +99,19 @@ static void stats_print(const struct kth_stats *stats)
                  stats->state_bytes / 1024, "digest", stats->digest, "feature level", stats->level);
 }
 
-static int stats_run(struct tool *tool)
+static int stats_run(struct cli *cli)
 {
     struct kth_stats stats;
-    if (!tool_begin(tool)) return TOOL_USAGE;
-    kth_client_set_stale(tool->client, tool_given(tool, "stale"));
-    enum kth_status status = kth_stats(tool->client, &stats);
-    if (status != KTH_OK) return tool_failed(tool, "stats", status);
-    if (tool->json) return stats_json(&stats);
+    if (!cli_begin(cli)) return CLI_USAGE;
+    kth_client_set_stale(cli->client, cli_given(cli, "stale"));
+    enum kth_status status = kth_stats(cli->client, &stats);
+    if (status != KTH_OK) return cli_failed(cli, "stats", status);
+    if (cli->json) return stats_json(&stats);
     stats_print(&stats);
-    return TOOL_OK;
+    return CLI_OK;
 }
 
-const struct tool_command command_stats = {
+const struct cli_command command_stats = {
     "stats", "", "show cluster-wide job counts and statistics", stale_flags, stats_run};
 
 static void member_put(const struct kth_member *member, uint64_t lag_ms)
@@ -166,15 +166,15 @@ static void members_print(const struct kth_member_list *list, const uint64_t *la
 /* Finds the cluster's current feature level and the highest level that all nodes support. They
  * differ only after all nodes have been upgraded. Both are 0 if the responding node does not know
  * the levels. */
-static void levels_find(const struct tool *tool, const struct kth_member_list *list,
+static void levels_find(const struct cli *cli, const struct kth_member_list *list,
                         uint32_t *level_out, uint32_t *possible_out)
 {
     char why[WHY_SIZE];
     struct kth_stats stats = {.level = 0};
-    kth_client_set_stale(tool->client, true); /* Must work without a leader. */
-    if (kth_stats(tool->client, &stats) != KTH_OK) stats = (struct kth_stats){.level = 0};
+    kth_client_set_stale(cli->client, true); /* Must work without a leader. */
+    if (kth_stats(cli->client, &stats) != KTH_OK) stats = (struct kth_stats){.level = 0};
     *level_out = *possible_out = stats.level;
-    uint32_t timeout_ms = tool->timeout_ms < LEVEL_TIMEOUT_MS ? tool->timeout_ms : LEVEL_TIMEOUT_MS;
+    uint32_t timeout_ms = cli->timeout_ms < LEVEL_TIMEOUT_MS ? cli->timeout_ms : LEVEL_TIMEOUT_MS;
     uint32_t possible = 0;
     if (stats.level_known > stats.level && members_common_level(list, timeout_ms, &possible, why) &&
         possible > stats.level) {
@@ -182,20 +182,20 @@ static void levels_find(const struct tool *tool, const struct kth_member_list *l
     }
 }
 
-static int status_run(struct tool *tool)
+static int status_run(struct cli *cli)
 {
     struct kth_member_list *list = NULL;
     uint32_t level = 0;
     uint32_t possible = 0;
-    int code = TOOL_OK;
-    if (!tool_begin(tool)) return TOOL_USAGE;
-    enum kth_status status = kth_cluster(tool->client, &list);
-    if (status != KTH_OK) return tool_failed(tool, "cluster status", status);
+    int code = CLI_OK;
+    if (!cli_begin(cli)) return CLI_USAGE;
+    enum kth_status status = kth_cluster(cli->client, &list);
+    if (status != KTH_OK) return cli_failed(cli, "cluster status", status);
     uint64_t *lag_ms = output_check_alloc(calloc(list->count + 1, sizeof(*lag_ms)));
-    member_lag_fetch(tool->client, list, lag_ms);
-    levels_find(tool, list, &level, &possible);
+    member_lag_fetch(cli->client, list, lag_ms);
+    levels_find(cli, list, &level, &possible);
     if (leader_check(list)) possible = level; /* A new cluster's first leader raises it. */
-    if (tool->json) {
+    if (cli->json) {
         output_open();
         output_array("members");
         for (size_t i = 0; i < list->count; i++) {
@@ -204,7 +204,7 @@ static int status_run(struct tool *tool)
         output_array_end();
         output_number("level", level);
         output_number("level_possible", possible);
-        code = output_close() ? TOOL_OK : TOOL_REFUSED;
+        code = output_close() ? CLI_OK : CLI_REFUSED;
     } else {
         members_print(list, lag_ms);
         if (possible > level) {
@@ -219,7 +219,7 @@ static int status_run(struct tool *tool)
     return code;
 }
 
-const struct tool_command command_cluster_status = {
+const struct cli_command command_cluster_status = {
     "cluster status", "",
     "show the nodes, their roles and their replication lag\n"
     "LAST is each node's last log index, as known to the responding node. BEHIND is the age of\n"

@@ -24,9 +24,9 @@ static enum kth_status ignore_not_found(enum kth_status status)
 
 static enum kth_status queue_put(void *context, const struct kth_queue *queue)
 {
-    const struct tool *tool = context;
+    const struct cli *cli = context;
     struct kth_queue_info *info = NULL;
-    enum kth_status status = kth_queue(tool->client, queue->name, &info);
+    enum kth_status status = kth_queue(cli->client, queue->name, &info);
     if (status != KTH_OK) return ignore_not_found(status);
     output_open();
     output_text("kind", "queue");
@@ -38,10 +38,10 @@ static enum kth_status queue_put(void *context, const struct kth_queue *queue)
     return line_end();
 }
 
-static enum kth_status schedule_put(const struct tool *tool, const char *name)
+static enum kth_status schedule_put(const struct cli *cli, const char *name)
 {
     struct kth_schedule_list *list = NULL;
-    enum kth_status status = kth_schedule(tool->client, name, &list);
+    enum kth_status status = kth_schedule(cli->client, name, &list);
     if (status != KTH_OK) return ignore_not_found(status);
     const struct kth_schedule *schedule = &list->schedules[0];
     output_open();
@@ -69,18 +69,18 @@ static enum kth_status schedule_put(const struct tool *tool, const char *name)
     return line_end();
 }
 
-static enum kth_status schedules_put(const struct tool *tool)
+static enum kth_status schedules_put(const struct cli *cli)
 {
     char *cursor = NULL;
     struct kth_schedule_list *list = NULL;
     enum kth_status status;
     do {
         struct kth_schedule_list *before = list;
-        status = kth_schedules(tool->client, PAGE, cursor, &list);
+        status = kth_schedules(cli->client, PAGE, cursor, &list);
         kth_schedule_list_free(before);
         if (status != KTH_OK) return status;
         for (size_t i = 0; i < list->count && status == KTH_OK; i++) {
-            status = schedule_put(tool, list->schedules[i].name);
+            status = schedule_put(cli, list->schedules[i].name);
         }
         cursor = list->cursor;
     } while (status == KTH_OK && cursor != NULL);
@@ -91,50 +91,50 @@ static enum kth_status schedules_put(const struct tool *tool)
 /* Prints the summary and any warnings about the dump's consistency. Returns the exit code. */
 static int print_summary(const struct dump_jobs *jobs)
 {
-    tool_message("%llu jobs", (unsigned long long)(jobs->jobs - jobs->late));
+    cli_message("%llu jobs", (unsigned long long)(jobs->jobs - jobs->late));
     if (jobs->late > 0) {
-        tool_message("%llu more lines are for jobs that were enqueued or requeued during the dump; "
-                     "a job that "
-                     "appears twice is loaded only once",
-                     (unsigned long long)jobs->late);
+        cli_message("%llu more lines are for jobs that were enqueued or requeued during the dump; "
+                    "a job that "
+                    "appears twice is loaded only once",
+                    (unsigned long long)jobs->late);
     }
     if (jobs->members > 0) {
-        tool_message("%llu of the jobs belong to batches, which a dump omits; use cluster backup "
-                     "to keep them",
-                     (unsigned long long)jobs->members);
+        cli_message("%llu of the jobs belong to batches, which a dump omits; use cluster backup "
+                    "to keep them",
+                    (unsigned long long)jobs->members);
     }
-    if (jobs->moved == 0) return TOOL_OK;
-    tool_message(
+    if (jobs->moved == 0) return CLI_OK;
+    cli_message(
         "cluster dump: jobs started or finished during the dump, so `cluster load` could run them "
         "again; stop the workers and repeat the dump");
-    return TOOL_REFUSED;
+    return CLI_REFUSED;
 }
 
-static int dump_run(struct tool *tool)
+static int dump_run(struct cli *cli)
 {
     struct dump_jobs jobs;
-    if (!tool_begin(tool)) return TOOL_USAGE;
-    kth_client_set_stale(tool->client, tool_given(tool, "stale"));
-    if (tool_given(tool, "stale")) stale_warn(tool);
-    enum kth_status status = dump_jobs_begin(&jobs, tool);
-    if (status == KTH_OK) status = dump_queues_each(tool, queue_put, tool);
-    if (status == KTH_OK) status = schedules_put(tool);
+    if (!cli_begin(cli)) return CLI_USAGE;
+    kth_client_set_stale(cli->client, cli_given(cli, "stale"));
+    if (cli_given(cli, "stale")) stale_warn(cli);
+    enum kth_status status = dump_jobs_begin(&jobs, cli);
+    if (status == KTH_OK) status = dump_queues_each(cli, queue_put, cli);
+    if (status == KTH_OK) status = schedules_put(cli);
     if (status == KTH_OK) status = dump_jobs_put(&jobs);
     dump_jobs_end(&jobs);
     if (ferror(stdout) != 0 || fflush(stdout) != 0) {
-        tool_message("cluster dump: cannot write the output");
-        return TOOL_REFUSED;
+        cli_message("cluster dump: cannot write the output");
+        return CLI_REFUSED;
     }
     if (status == KTH_ERR_BEHIND) {
-        tool_message(
+        cli_message(
             "cluster dump: jobs changed faster than the dump could follow, so some may be missing; "
             "repeat the dump under less load, or stop producers and workers first");
-        return TOOL_REFUSED;
+        return CLI_REFUSED;
     }
-    return status == KTH_OK ? print_summary(&jobs) : tool_failed(tool, "cluster dump", status);
+    return status == KTH_OK ? print_summary(&jobs) : cli_failed(cli, "cluster dump", status);
 }
 
-const struct tool_command command_cluster_dump = {
+const struct cli_command command_cluster_dump = {
     "cluster dump", "",
     "export queues, schedules and jobs as JSON Lines\n"
     "Use this to migrate to another version or system. For backups, prefer `cluster backup`,\n"

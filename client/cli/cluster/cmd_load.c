@@ -20,7 +20,7 @@
 #define GROUP_BYTES_MAX (4u * 1024 * 1024) /* Total size of their lines. */
 
 struct load {
-    struct tool *tool;
+    struct cli *cli;
     uint64_t number; /* Current line number. */
     int error;       /* errno of a failed read. */
     struct kth_new_job jobs[GROUP_MAX];
@@ -47,14 +47,14 @@ struct load {
 
 static enum kth_status invalid_line(const struct load *load, const char *why)
 {
-    tool_message("line %llu: %s", (unsigned long long)load->number, why);
+    cli_message("line %llu: %s", (unsigned long long)load->number, why);
     return KTH_ERR_INVALID;
 }
 
 static enum kth_status failed(const struct load *load, enum kth_status status)
 {
-    tool_message("line %llu: %s", (unsigned long long)load->number,
-                 kth_client_error(load->tool->client));
+    cli_message("line %llu: %s", (unsigned long long)load->number,
+                kth_client_error(load->cli->client));
     return status;
 }
 
@@ -64,8 +64,7 @@ static enum kth_status load_queue(struct load *load, struct dump_line *line)
     const char *name = dump_line_text(line, DUMP_NAME);
     const char *why = name == NULL ? "the queue has no name" : dump_line_queue(line, &settings);
     if (why != NULL) return invalid_line(load, why);
-    enum kth_status status =
-        kth_queue_set(load->tool->client, name, KTH_QUEUE_ALL, &settings, NULL);
+    enum kth_status status = kth_queue_set(load->cli->client, name, KTH_QUEUE_ALL, &settings, NULL);
     if (status != KTH_OK) return failed(load, status);
     load->others++;
     return KTH_OK;
@@ -89,7 +88,7 @@ static enum kth_status load_schedule(struct load *load, struct dump_line *line)
         return invalid_line(load, "name, cron or missed is missing");
     }
     schedule.missed = (uint8_t)missed;
-    struct kth_client *client = load->tool->client;
+    struct kth_client *client = load->cli->client;
     enum kth_status status = kth_schedule_set(client, &schedule, NULL);
     if (status == KTH_OK && dump_line_is_true(line, DUMP_PAUSED)) {
         status = kth_schedule_pause(client, schedule.name, true);
@@ -105,7 +104,7 @@ static enum kth_status keep(FILE *file, struct slice object)
 {
     bool kept = fwrite(object.data, 1, object.size, file) == object.size;
     if (kept && fputc('\n', file) != EOF) return KTH_OK;
-    tool_message("cannot write a temporary file; check the free space in /tmp");
+    cli_message("cannot write a temporary file; check the free space in /tmp");
     return KTH_ERR_IO;
 }
 
@@ -124,7 +123,7 @@ static void print_last_attempt(const struct kth_id *id)
 {
     char text[KTH_ID_TEXT_SIZE];
     kth_id_format(id, text);
-    tool_message(
+    cli_message(
         "job %s was running its last attempt and is stored as cancelled; to run it again, use "
         "`kathikon retry %s`",
         text, text);
@@ -136,7 +135,7 @@ static enum kth_status cancel_restored(struct load *load, size_t index)
 {
     struct dump_line *line = &load->lines[index];
     const struct kth_id *id = &load->jobs[index].id;
-    struct kth_client *client = load->tool->client;
+    struct kth_client *client = load->cli->client;
     struct kth_job *job = NULL;
     enum kth_status status = kth_get(client, id, &job);
     /* An earlier load stored it, and it was deleted since. */
@@ -159,8 +158,8 @@ static enum kth_status job_rejected(struct load *load, const struct kth_new_job 
 {
     char id[KTH_ID_TEXT_SIZE];
     kth_id_format(&job->id, id);
-    tool_message("job %s: %s", id,
-                 job->error[0] != '\0' ? job->error : kth_status_text(job->status));
+    cli_message("job %s: %s", id,
+                job->error[0] != '\0' ? job->error : kth_status_text(job->status));
     load->refused = job->status;
     return job->status == KTH_ERR_NOT_FOUND || job->status == KTH_ERR_DUPLICATE ? KTH_OK
                                                                                 : job->status;
@@ -172,7 +171,7 @@ static enum kth_status defer_without_key(struct load *load, size_t index)
 {
     char id[KTH_ID_TEXT_SIZE];
     kth_id_format(&load->jobs[index].id, id);
-    tool_message("job %s is stored without its unique key: %s", id, load->jobs[index].error);
+    cli_message("job %s is stored without its unique key: %s", id, load->jobs[index].error);
     load->changed = true;
     load->deferred_count++;
     struct line *line = &load->lines[index].job.line;
@@ -221,7 +220,7 @@ static enum kth_status group_send(struct load *load)
 {
     enum kth_status status = KTH_OK;
     if (load->count > 0) {
-        status = enqueue_traced(load->tool->client, load->jobs, load->traces, load->count);
+        status = enqueue_traced(load->cli->client, load->jobs, load->traces, load->count);
     }
     if (status != KTH_OK) (void)failed(load, status);
     for (size_t i = 0; i < load->count; i++) {
@@ -360,7 +359,7 @@ static enum kth_status load_temporary(struct load *load, FILE *file)
     if (fflush(file) == 0 && fseek(file, 0, SEEK_SET) == 0) {
         status = load_file(load, file);
     } else {
-        tool_message("cannot write a temporary file; check the free space in /tmp");
+        cli_message("cannot write a temporary file; check the free space in /tmp");
     }
     (void)fclose(file);
     return status;
@@ -386,7 +385,7 @@ static enum kth_status load_deferred(struct load *load)
         load->deferred_count = 0;
         load->changed = false;
         if (load->deferred == NULL) {
-            tool_message("cannot create a temporary file; check the free space in /tmp");
+            cli_message("cannot create a temporary file; check the free space in /tmp");
             (void)fclose(file);
             return KTH_ERR_IO;
         }
@@ -398,54 +397,54 @@ static enum kth_status load_deferred(struct load *load)
     return status == KTH_OK ? load->refused : status;
 }
 
-static const struct tool_flag flags[] = {
-    {"jobs-only", .help = "import only jobs, not queue settings or schedules"}, TOOL_FLAGS_END};
+static const struct cli_flag flags[] = {
+    {"jobs-only", .help = "import only jobs, not queue settings or schedules"}, CLI_FLAGS_END};
 
-static int load_run(struct tool *tool)
+static int load_run(struct cli *cli)
 {
     static struct load load; /* Too large for the stack. */
     enum kth_status status = KTH_OK;
-    if (!tool_read(tool)) return TOOL_USAGE;
-    load.jobs_only = tool_given(tool, "jobs-only");
-    FILE *file = strcmp(tool->argv[0], "-") == 0 ? stdin : fopen(tool->argv[0], "re");
+    if (!cli_read(cli)) return CLI_USAGE;
+    load.jobs_only = cli_given(cli, "jobs-only");
+    FILE *file = strcmp(cli->argv[0], "-") == 0 ? stdin : fopen(cli->argv[0], "re");
     if (file == NULL) {
-        tool_message("%s: %s", tool->argv[0], strerror(errno)); /* NOLINT(concurrency-mt-unsafe) */
-        return TOOL_USAGE;
+        cli_message("%s: %s", cli->argv[0], strerror(errno)); /* NOLINT(concurrency-mt-unsafe) */
+        return CLI_USAGE;
     }
-    load.tool = tool;
+    load.cli = cli;
     load.deferred = tmpfile();
     load.failed = tmpfile();
     buffer_init(&load.awaited, SIZE_MAX);
     if (load.deferred == NULL || load.failed == NULL) {
-        tool_message("cannot create a temporary file: %s",
-                     strerror(errno)); /* NOLINT(concurrency-mt-unsafe) */
-        return TOOL_REFUSED;
+        cli_message("cannot create a temporary file: %s",
+                    strerror(errno)); /* NOLINT(concurrency-mt-unsafe) */
+        return CLI_REFUSED;
     }
-    if (!tool_connect(tool)) status = KTH_ERR_INVALID;
+    if (!cli_connect(cli)) status = KTH_ERR_INVALID;
     if (status == KTH_OK) status = load_file(&load, file);
     uint64_t members = load.members;
     bool bad = load.error != 0;
     if (bad) {
         /* NOLINTNEXTLINE(concurrency-mt-unsafe): the CLI is single-threaded */
-        tool_message("cannot read the rest of %s: %s", tool->argv[0], strerror(load.error));
+        cli_message("cannot read the rest of %s: %s", cli->argv[0], strerror(load.error));
     }
     if (file != stdin) (void)fclose(file);
     if (status == KTH_OK) status = load_deferred(&load);
     if (load.deferred != NULL) (void)fclose(load.deferred);
     if (load.failed != NULL) (void)fclose(load.failed);
     buffer_release(&load.awaited);
-    tool_message(
+    cli_message(
         "%llu queues and schedules, %llu jobs; %llu jobs already existed, %llu finished jobs "
         "were skipped",
         (unsigned long long)load.others, (unsigned long long)load.stored,
         (unsigned long long)load.existing, (unsigned long long)load.ended);
     if (members > 0) {
-        tool_message("%llu jobs were loaded without their batch", (unsigned long long)members);
+        cli_message("%llu jobs were loaded without their batch", (unsigned long long)members);
     }
-    return bad ? TOOL_REFUSED : tool_exit_of(status);
+    return bad ? CLI_REFUSED : cli_exit_of(status);
 }
 
-const struct tool_command command_cluster_load = {
+const struct cli_command command_cluster_load = {
     "cluster load", "FILE",
     "import the output of `cluster dump` (- for stdin)\n"
     "Jobs keep their ids, so it is safe to run the command again after an error. Finished jobs\n"

@@ -14,104 +14,104 @@
 
 /* Prints the outcome and returns the exit code. Text output is @message. JSON output has @changed,
  * and @id unless it is 0. */
-static int report(const struct tool *tool, enum kth_status status, uint64_t id, bool changed,
+static int report(const struct cli *cli, enum kth_status status, uint64_t id, bool changed,
                   const char *message)
 {
-    if (status != KTH_OK) return tool_failed(tool, tool->command->name, status);
-    if (!tool->json) {
+    if (status != KTH_OK) return cli_failed(cli, cli->command->name, status);
+    if (!cli->json) {
         (void)puts(message);
-        return TOOL_OK;
+        return CLI_OK;
     }
     output_open();
     if (id != 0) output_number("id", id);
     output_bool("changed", changed);
-    return output_close() ? TOOL_OK : TOOL_REFUSED;
+    return output_close() ? CLI_OK : CLI_REFUSED;
 }
 
-static bool node_read(const struct tool *tool, uint64_t *id_out)
+static bool node_read(const struct cli *cli, uint64_t *id_out)
 {
-    return value_number("NODE", tool->argv[0], 1, INT64_MAX, id_out);
+    return value_number("NODE", cli->argv[0], 1, INT64_MAX, id_out);
 }
 
 /* ---- Waiting for promotion ---- */
 
-static const struct tool_flag wait_flags[] = {
-    {"no-wait", .help = "do not wait for the node to catch up and become a voter"}, TOOL_FLAGS_END};
+static const struct cli_flag wait_flags[] = {
+    {"no-wait", .help = "do not wait for the node to catch up and become a voter"}, CLI_FLAGS_END};
 
 /* Waits until node @id is a voter, and returns the exit code. There is no timeout, because the
  * state can be large, and interrupting the wait is harmless. The wait also ends if the node is a
  * standby, unless @given is true. @given means that the node's promotion was just requested and may
  * not be visible yet. */
-static int wait_for_vote(const struct tool *tool, uint64_t id, bool given)
+static int wait_for_vote(const struct cli *cli, uint64_t id, bool given)
 {
     const struct timespec pause = {.tv_nsec = POLL_MS * 1000000L};
     bool printed = false;
-    if (tool_given(tool, "no-wait")) return TOOL_OK;
+    if (cli_given(cli, "no-wait")) return CLI_OK;
     for (unsigned missed = 0; missed < GONE_AFTER;) {
         struct kth_member_list *list = NULL;
-        enum kth_status status = kth_cluster(tool->client, &list);
-        if (status != KTH_OK) return tool_failed(tool, "cluster status", status);
+        enum kth_status status = kth_cluster(cli->client, &list);
+        if (status != KTH_OK) return cli_failed(cli, "cluster status", status);
         const struct kth_member *member = member_find(list, id);
         bool stays = member != NULL && member->standby && !given;
         bool done = stays || (member != NULL && member->voter);
         missed = member == NULL ? missed + 1 : 0; /* A lagging node may not list it yet. */
         kth_member_list_free(list);
         if (stays) {
-            tool_message("node %" PRIu64
-                         " remains a standby; to promote it, run kathikon cluster role %" PRIu64
-                         " voter",
-                         id, id);
+            cli_message("node %" PRIu64
+                        " remains a standby; to promote it, run kathikon cluster role %" PRIu64
+                        " voter",
+                        id, id);
         }
-        if (done) return TOOL_OK;
-        if (!printed && !tool->json) {
-            tool_message(
-                "node %" PRIu64 " has joined and will become a voter once it has caught up", id);
+        if (done) return CLI_OK;
+        if (!printed && !cli->json) {
+            cli_message("node %" PRIu64 " has joined and will become a voter once it has caught up",
+                        id);
         }
         printed = true;
         (void)nanosleep(&pause, NULL);
     }
-    tool_message("node %" PRIu64 " was removed from the cluster during the wait", id);
-    return TOOL_REFUSED;
+    cli_message("node %" PRIu64 " was removed from the cluster during the wait", id);
+    return CLI_REFUSED;
 }
 
 /* ---- Commands ---- */
 
-static int add_run(struct tool *tool)
+static int add_run(struct cli *cli)
 {
     uint64_t id = 0;
     bool changed = false;
-    if (!tool_read(tool) || !node_read(tool, &id) || !tool_connect(tool)) return TOOL_USAGE;
-    enum kth_status status = kth_cluster_add(tool->client, id, tool->argv[1], &changed);
-    int code = status == KTH_OK ? wait_for_vote(tool, id, false) : TOOL_OK;
-    return code != TOOL_OK
+    if (!cli_read(cli) || !node_read(cli, &id) || !cli_connect(cli)) return CLI_USAGE;
+    enum kth_status status = kth_cluster_add(cli->client, id, cli->argv[1], &changed);
+    int code = status == KTH_OK ? wait_for_vote(cli, id, false) : CLI_OK;
+    return code != CLI_OK
                ? code
-               : report(tool, status, id, changed,
+               : report(cli, status, id, changed,
                         changed ? "the node is a member" : "the node is already a member");
 }
 
-const struct tool_command command_cluster_add = {
+const struct cli_command command_cluster_add = {
     "cluster add", "NODE HOST:PORT",
     "add a node to the cluster\n"
     "Start the node first, with `join = yes` and an empty data directory. HOST:PORT is its peer\n"
     "address. The node becomes a voter once it has caught up with the leader.\n",
     wait_flags, add_run};
 
-static int remove_run(struct tool *tool)
+static int remove_run(struct cli *cli)
 {
     uint64_t id = 0;
     bool changed = false;
-    if (!tool_read(tool) || !node_read(tool, &id)) return TOOL_USAGE;
-    int code = tool_confirm(
-        tool, "this will remove node %" PRIu64 ", leaving one fewer copy of the data", id);
-    if (code != TOOL_OK) return code;
-    if (!tool_connect(tool)) return TOOL_USAGE;
-    enum kth_status status = kth_cluster_remove(tool->client, id, &changed);
-    return report(tool, status, id, changed,
+    if (!cli_read(cli) || !node_read(cli, &id)) return CLI_USAGE;
+    int code = cli_confirm(
+        cli, "this will remove node %" PRIu64 ", leaving one fewer copy of the data", id);
+    if (code != CLI_OK) return code;
+    if (!cli_connect(cli)) return CLI_USAGE;
+    enum kth_status status = kth_cluster_remove(cli->client, id, &changed);
+    return report(cli, status, id, changed,
                   changed ? "the node was removed; you can stop it now"
                           : "the node is not a member");
 }
 
-const struct tool_command command_cluster_remove = {
+const struct cli_command command_cluster_remove = {
     "cluster remove", "NODE",
     "remove a node from the cluster\n"
     "If the node is the leader, it transfers leadership first. Stop the node afterwards.\n",
@@ -119,106 +119,106 @@ const struct tool_command command_cluster_remove = {
 
 /* Looks up the peer address of node @id. On failure, prints an error, stores the exit code in
  * *@code_out and returns false. */
-static bool address_find(const struct tool *tool, uint64_t id, char *address, size_t size,
+static bool address_find(const struct cli *cli, uint64_t id, char *address, size_t size,
                          int *code_out)
 {
     struct kth_member_list *list = NULL;
-    enum kth_status status = kth_cluster(tool->client, &list);
+    enum kth_status status = kth_cluster(cli->client, &list);
     if (status != KTH_OK) {
-        *code_out = tool_failed(tool, "cluster status", status);
+        *code_out = cli_failed(cli, "cluster status", status);
         return false;
     }
     const struct kth_member *member = member_find(list, id);
     (void)snprintf(address, size, "%s", member == NULL ? "" : member->peer_address);
     kth_member_list_free(list);
     if (address[0] != '\0') return true;
-    tool_message("node %" PRIu64 " is not a member; specify its current peer address", id);
-    *code_out = TOOL_NOT_FOUND;
+    cli_message("node %" PRIu64 " is not a member; specify its current peer address", id);
+    *code_out = CLI_NOT_FOUND;
     return false;
 }
 
-static int replace_run(struct tool *tool)
+static int replace_run(struct cli *cli)
 {
     char address[256];
     uint64_t id = 0;
     bool changed = false;
-    int code = TOOL_OK;
-    if (!tool_read(tool) || !node_read(tool, &id) || !tool_connect(tool)) return TOOL_USAGE;
-    if (tool->argc == 2) {
-        (void)snprintf(address, sizeof(address), "%s", tool->argv[1]);
-    } else if (!address_find(tool, id, address, sizeof(address), &code)) {
+    int code = CLI_OK;
+    if (!cli_read(cli) || !node_read(cli, &id) || !cli_connect(cli)) return CLI_USAGE;
+    if (cli->argc == 2) {
+        (void)snprintf(address, sizeof(address), "%s", cli->argv[1]);
+    } else if (!address_find(cli, id, address, sizeof(address), &code)) {
         return code;
     }
-    enum kth_status status = kth_cluster_replace(tool->client, id, address, &changed);
-    if (status == KTH_OK) code = wait_for_vote(tool, id, false);
-    return code != TOOL_OK
+    enum kth_status status = kth_cluster_replace(cli->client, id, address, &changed);
+    if (status == KTH_OK) code = wait_for_vote(cli, id, false);
+    return code != CLI_OK
                ? code
                : report(
-                     tool, status, id, changed,
+                     cli, status, id, changed,
                      changed
                          ? "the node has rejoined with its new data directory"
                          : "nothing to do: the cluster already knows this node's data directory");
 }
 
-const struct tool_command command_cluster_replace = {
+const struct cli_command command_cluster_replace = {
     "cluster replace", "NODE [HOST:PORT]",
     "readmit a node that has lost its data\n"
     "Start the node first, with an empty data directory, at its old peer address or at "
     "HOST:PORT.\n",
     wait_flags, replace_run};
 
-static int role_run(struct tool *tool)
+static int role_run(struct cli *cli)
 {
     uint64_t id = 0;
     bool changed = false;
-    if (!tool_read(tool) || !node_read(tool, &id)) return TOOL_USAGE;
-    bool voter = strcmp(tool->argv[1], "voter") == 0;
-    if (!voter && strcmp(tool->argv[1], "standby") != 0) {
-        return tool_usage(tool, "the role must be voter or standby");
+    if (!cli_read(cli) || !node_read(cli, &id)) return CLI_USAGE;
+    bool voter = strcmp(cli->argv[1], "voter") == 0;
+    if (!voter && strcmp(cli->argv[1], "standby") != 0) {
+        return cli_usage(cli, "the role must be voter or standby");
     }
-    if (!tool_connect(tool)) return TOOL_USAGE;
-    enum kth_status status = kth_cluster_role(tool->client, id, voter, &changed);
-    int code = voter && status == KTH_OK ? wait_for_vote(tool, id, true) : TOOL_OK;
-    if (code != TOOL_OK) return code;
+    if (!cli_connect(cli)) return CLI_USAGE;
+    enum kth_status status = kth_cluster_role(cli->client, id, voter, &changed);
+    int code = voter && status == KTH_OK ? wait_for_vote(cli, id, true) : CLI_OK;
+    if (code != CLI_OK) return code;
     const char *now = voter ? "the node is a voter" : "the node is a standby";
     const char *before = voter ? "the node is already a voter" : "the node is already a standby";
-    return report(tool, status, id, changed, changed ? now : before);
+    return report(cli, status, id, changed, changed ? now : before);
 }
 
-const struct tool_command command_cluster_role = {
+const struct cli_command command_cluster_role = {
     "cluster role", "NODE voter|standby",
     "promote a node to voter or demote it to standby\n"
     "A standby replicates all data and serves clients, but does not count toward a majority and\n"
     "never becomes the leader. Use it for a node at a remote site, or before removing a node.\n",
     wait_flags, role_run};
 
-static int transfer_run(struct tool *tool)
+static int transfer_run(struct cli *cli)
 {
     uint64_t id = 0;
     bool changed = false;
-    if (!tool_read(tool)) return TOOL_USAGE;
-    if (tool->argc == 1 && !node_read(tool, &id)) return TOOL_USAGE;
-    if (!tool_connect(tool)) return TOOL_USAGE;
-    enum kth_status status = kth_cluster_transfer(tool->client, id, &changed);
-    return report(tool, status, id, changed,
+    if (!cli_read(cli)) return CLI_USAGE;
+    if (cli->argc == 1 && !node_read(cli, &id)) return CLI_USAGE;
+    if (!cli_connect(cli)) return CLI_USAGE;
+    enum kth_status status = kth_cluster_transfer(cli->client, id, &changed);
+    return report(cli, status, id, changed,
                   changed ? "leadership was transferred" : "the node is already the leader");
 }
 
-const struct tool_command command_cluster_transfer = {
+const struct cli_command command_cluster_transfer = {
     "cluster transfer", "[NODE]",
     "transfer leadership to another node\n"
     "Without NODE, the most up-to-date node becomes the leader.\n",
     NULL, transfer_run};
 
-static int snapshot_run(struct tool *tool)
+static int snapshot_run(struct cli *cli)
 {
     bool changed = false;
-    if (!tool_begin(tool)) return TOOL_USAGE;
-    enum kth_status status = kth_cluster_snapshot(tool->client, &changed);
-    return report(tool, status, 0, changed,
+    if (!cli_begin(cli)) return CLI_USAGE;
+    enum kth_status status = kth_cluster_snapshot(cli->client, &changed);
+    return report(cli, status, 0, changed,
                   changed ? "the leader has taken a snapshot"
                           : "nothing to do: the last snapshot is up to date");
 }
 
-const struct tool_command command_cluster_snapshot = {
+const struct cli_command command_cluster_snapshot = {
     "cluster snapshot", "", "make the leader take a snapshot now", NULL, snapshot_run};

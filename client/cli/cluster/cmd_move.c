@@ -17,7 +17,7 @@
 #define STUCK_MS 60000u /* Give up after this long without progress. */
 
 struct moving {
-    const struct tool *tool;
+    const struct cli *cli;
     struct move move;
     bool confirmed; /* The user has confirmed the move. */
     bool changed;   /* At least one step was performed. */
@@ -36,7 +36,7 @@ static bool is_from_leader(const struct kth_member_list *list)
  * that forwards its requests. Returns the status, and sets moving->why on failure. */
 static enum kth_status fetch_leader_list(struct moving *moving, struct kth_member_list **list_out)
 {
-    struct kth_client *client = moving->tool->client;
+    struct kth_client *client = moving->cli->client;
     struct kth_member_list *list = NULL;
     struct kth_stats ignored;
     enum kth_status status = kth_stats(client, &ignored); /* Blocks until there is a leader. */
@@ -49,7 +49,7 @@ static enum kth_status fetch_leader_list(struct moving *moving, struct kth_membe
     if (leader != NULL && leader->client_address[0] != '\0' && !is_from_leader(list)) {
         struct kth_member_list *here = list;
         const struct node_probe probe = {leader->client_address, pin_get(client),
-                                         moving->tool->timeout_ms, "kathikon cluster move"};
+                                         moving->cli->timeout_ms, "kathikon cluster move"};
         status = members_fetch(&probe, &list, moving->why);
         kth_member_list_free(here);
         if (status != KTH_OK) return status;
@@ -68,7 +68,7 @@ static enum kth_status fetch_leader_list(struct moving *moving, struct kth_membe
 static bool run_next_step(struct moving *moving, const struct kth_member_list *list, int *code_out)
 {
     static const char *const done[] = {"", "votes", "leads", "is a standby"};
-    struct kth_client *client = moving->tool->client;
+    struct kth_client *client = moving->cli->client;
     uint64_t id = 0;
     bool changed = false;
     enum move_step step = move_next(&moving->move, list, &id);
@@ -76,8 +76,8 @@ static bool run_next_step(struct moving *moving, const struct kth_member_list *l
     if (!moving->confirmed) {
         char text[MOVE_TEXT_SIZE];
         move_describe(&moving->move, list, text);
-        *code_out = tool_confirm(moving->tool, "%s", text);
-        if (*code_out != TOOL_OK) return false;
+        *code_out = cli_confirm(moving->cli, "%s", text);
+        if (*code_out != CLI_OK) return false;
         moving->confirmed = true;
         moving->until_ms = os_now_ms() + STUCK_MS;
     }
@@ -88,7 +88,7 @@ static bool run_next_step(struct moving *moving, const struct kth_member_list *l
     } else if (changed) {
         moving->changed = true;
         moving->until_ms = os_now_ms() + STUCK_MS;
-        if (!moving->tool->json) tool_message("node %" PRIu64 " %s", id, done[step]);
+        if (!moving->cli->json) cli_message("node %" PRIu64 " %s", id, done[step]);
     } else {
         (void)snprintf(moving->why, sizeof(moving->why), "node %" PRIu64 " is not a voter yet", id);
     }
@@ -101,21 +101,21 @@ static bool should_give_up(const struct moving *moving, int *code_out)
     enum kth_status status = moving->status;
     bool is_transient = status != KTH_ERR_REFUSED && status != KTH_ERR_VERSION &&
                         status != KTH_ERR_NOT_FOUND && status != KTH_ERR_NOMEM;
-    if (is_transient && os_now_ms() < moving->until_ms && !diagnose_is_hopeless(moving->tool)) {
+    if (is_transient && os_now_ms() < moving->until_ms && !diagnose_is_hopeless(moving->cli)) {
         return false;
     }
-    tool_message("cluster move: %s", moving->why);
+    cli_message("cluster move: %s", moving->why);
     if (moving->changed) {
-        tool_message("the move is incomplete; run the same command again to finish it");
+        cli_message("the move is incomplete; run the same command again to finish it");
     }
-    *code_out = status == KTH_OK ? TOOL_UNREACHABLE : tool_exit_of(status);
+    *code_out = status == KTH_OK ? CLI_UNREACHABLE : cli_exit_of(status);
     return true;
 }
 
 static int move(struct moving *moving)
 {
     const struct timespec pause = {.tv_nsec = POLL_MS * 1000000L};
-    int code = TOOL_OK;
+    int code = CLI_OK;
     for (;;) {
         struct kth_member_list *list = NULL;
         uint64_t until_ms = moving->until_ms;
@@ -128,26 +128,26 @@ static int move(struct moving *moving)
     }
 }
 
-static int move_run(struct tool *tool)
+static int move_run(struct cli *cli)
 {
-    struct moving moving = {.tool = tool};
-    if (!tool_read(tool) || !move_read(tool->argv[0], &moving.move)) return TOOL_USAGE;
-    if (!tool_connect(tool)) return TOOL_USAGE;
+    struct moving moving = {.cli = cli};
+    if (!cli_read(cli) || !move_read(cli->argv[0], &moving.move)) return CLI_USAGE;
+    if (!cli_connect(cli)) return CLI_USAGE;
     moving.until_ms = os_now_ms() + BEGIN_MS;
     int code = move(&moving);
-    if (code != TOOL_OK) return code;
-    if (!tool->json) {
+    if (code != CLI_OK) return code;
+    if (!cli->json) {
         (void)puts(moving.changed
                        ? "the listed nodes are now the voters, and one of them is the leader"
                        : "the listed nodes are already the voters");
-        return TOOL_OK;
+        return CLI_OK;
     }
     output_open();
     output_bool("changed", moving.changed);
-    return output_close() ? TOOL_OK : TOOL_REFUSED;
+    return output_close() ? CLI_OK : CLI_REFUSED;
 }
 
-const struct tool_command command_cluster_move = {
+const struct cli_command command_cluster_move = {
     "cluster move", "NODE,NODE,...",
     "make these nodes the only voters, and move leadership to them\n"
     "Use this for a planned switchover to standbys in another data center, and to switch back.\n"

@@ -21,10 +21,10 @@
 
 static uint64_t wait_ms = WAIT_MS;
 
-static const struct tool_flag ready_flags[] = {{"for", "DURATION",
-                                                "timeout for the wait (default: 10m)",
-                                                .ms = {INTO(wait_ms), 0, WAIT_MS_MAX}},
-                                               TOOL_FLAGS_END};
+static const struct cli_flag ready_flags[] = {{"for", "DURATION",
+                                               "timeout for the wait (default: 10m)",
+                                               .ms = {INTO(wait_ms), 0, WAIT_MS_MAX}},
+                                              CLI_FLAGS_END};
 
 /* The progress of `kathikon cluster wait`. Either @id or @address selects the node to wait for. If
  * neither is set, the command waits for all members. */
@@ -112,84 +112,84 @@ static enum ready poll_cluster(struct wait *wait)
 }
 
 /* Parses the NODE argument as a node id or an address. Returns false after a usage error. */
-static bool node_read(const struct tool *tool, struct wait *wait)
+static bool node_read(const struct cli *cli, struct wait *wait)
 {
-    if (tool->argc == 0) return true;
-    wait->address = tool->argv[0];
+    if (cli->argc == 0) return true;
+    wait->address = cli->argv[0];
     if (wait->address[strspn(wait->address, "0123456789")] != '\0') return true;
     wait->address = NULL;
-    return value_number("NODE", tool->argv[0], 1, INT64_MAX, &wait->id);
+    return value_number("NODE", cli->argv[0], 1, INT64_MAX, &wait->id);
 }
 
 /* Returns true if further polling is pointless, after printing the error and setting *@code_out. */
-static bool is_hopeless(const struct tool *tool, const struct wait *wait, int *code_out)
+static bool is_hopeless(const struct cli *cli, const struct wait *wait, int *code_out)
 {
     if (wait->missing_ms != 0 && os_now_ms() - wait->missing_ms >= GONE_MS) {
-        tool_message("cluster wait: %s", wait->why);
-        *code_out = TOOL_NOT_FOUND;
+        cli_message("cluster wait: %s", wait->why);
+        *code_out = CLI_NOT_FOUND;
         return true;
     }
     /* Any other error can be temporary while a node starts or stops. */
     bool refused = wait->status == KTH_ERR_REFUSED || wait->status == KTH_ERR_VERSION;
-    if (!refused && (wait->status == KTH_OK || !diagnose_is_hopeless(tool))) return false;
-    *code_out = tool_failed(tool, "cluster wait", wait->status);
+    if (!refused && (wait->status == KTH_OK || !diagnose_is_hopeless(cli))) return false;
+    *code_out = cli_failed(cli, "cluster wait", wait->status);
     return true;
 }
 
-static int wait_for(const struct tool *tool, struct wait *wait)
+static int wait_for(const struct cli *cli, struct wait *wait)
 {
     const struct timespec pause = {.tv_nsec = POLL_MS * 1000000L};
     char printed[sizeof(wait->why)] = "";
     uint64_t message_ms = os_now_ms() + MESSAGE_MS;
-    int code = TOOL_OK;
+    int code = CLI_OK;
     while (poll_cluster(wait) != READY_YES) {
         uint64_t now_ms = os_now_ms();
-        if (is_hopeless(tool, wait, &code)) return code;
+        if (is_hopeless(cli, wait, &code)) return code;
         if (now_ms >= wait->until_ms) {
-            tool_message("cluster wait: timed out: %s", wait->why);
-            return TOOL_UNREACHABLE;
+            cli_message("cluster wait: timed out: %s", wait->why);
+            return CLI_UNREACHABLE;
         }
         if (now_ms >= message_ms && strcmp(printed, wait->why) != 0) {
-            tool_message("waiting: %s", wait->why);
+            cli_message("waiting: %s", wait->why);
             (void)snprintf(printed, sizeof(printed), "%s", wait->why);
         }
         (void)nanosleep(&pause, NULL);
     }
-    return TOOL_OK;
+    return CLI_OK;
 }
 
-static int report(const struct tool *tool, const struct wait *wait)
+static int report(const struct cli *cli, const struct wait *wait)
 {
-    if (tool->json) {
+    if (cli->json) {
         output_open();
         output_number("ready", wait->count);
-        return output_close() ? TOOL_OK : TOOL_REFUSED;
+        return output_close() ? CLI_OK : CLI_REFUSED;
     }
     if (wait->id != 0 || wait->address != NULL) {
-        (void)printf("node %s is ready\n", tool->argv[0]);
+        (void)printf("node %s is ready\n", cli->argv[0]);
     } else {
         (void)printf(wait->count == 1 ? "the only node is ready\n" : "all %zu nodes are ready\n",
                      wait->count);
     }
-    return TOOL_OK;
+    return CLI_OK;
 }
 
-static int ready_run(struct tool *tool)
+static int ready_run(struct cli *cli)
 {
     struct wait wait = {.id = 0};
-    if (!tool_read(tool) || !node_read(tool, &wait)) return TOOL_USAGE;
+    if (!cli_read(cli) || !node_read(cli, &wait)) return CLI_USAGE;
     wait.until_ms = os_now_ms() + wait_ms;
-    /* The cluster survey in tool_connect() uses part of the timeout, and must finish within
+    /* The cluster survey in cli_connect() uses part of the timeout, and must finish within
      * --for. */
     uint64_t limit_ms = wait_ms > REQUEST_MS_MIN ? wait_ms : REQUEST_MS_MIN;
-    if (tool->timeout_ms > limit_ms) tool->timeout_ms = (uint32_t)limit_ms;
-    if (!tool_connect(tool)) return TOOL_USAGE;
-    wait.client = tool->client;
-    int code = wait_for(tool, &wait);
-    return code == TOOL_OK ? report(tool, &wait) : code;
+    if (cli->timeout_ms > limit_ms) cli->timeout_ms = (uint32_t)limit_ms;
+    if (!cli_connect(cli)) return CLI_USAGE;
+    wait.client = cli->client;
+    int code = wait_for(cli, &wait);
+    return code == CLI_OK ? report(cli, &wait) : code;
 }
 
-const struct tool_command command_cluster_wait = {
+const struct cli_command command_cluster_wait = {
     "cluster wait", "[NODE]",
     "wait until one node or all nodes are ready\n"
     "NODE is a node id or a client address (HOST:PORT). A node is ready when it serves clients,\n"

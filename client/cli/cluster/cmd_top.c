@@ -23,15 +23,15 @@
 static uint64_t interval_ms = 1000;
 static uint64_t frames;
 
-static const struct tool_flag flags[] = {
+static const struct cli_flag flags[] = {
     {"interval", "DURATION", "refresh interval, 100ms to 1h (default: 1s)",
      .ms = {INTO(interval_ms), 100, 3600000}},
     {"frames", "N", "exit after N frames (default without a terminal: 1)",
      .number = {INTO(frames), 1, UINT32_MAX}},
-    TOOL_FLAGS_END};
+    CLI_FLAGS_END};
 
 struct top {
-    struct tool *tool;
+    struct cli *cli;
     struct kth_stats stats;
     struct kth_stats before; /* Statistics of the previous frame, or zeros. */
     uint64_t at_ms;
@@ -63,7 +63,7 @@ static void on_signal(int number)
 /* Fetches the data for one frame. Stores the outcome in top->status and top->error. */
 static void top_fetch(struct top *top)
 {
-    struct kth_client *client = top->tool->client;
+    struct kth_client *client = top->cli->client;
     kth_queue_list_free(top->queues);
     kth_member_list_free(top->members);
     top->queues = NULL;
@@ -215,9 +215,9 @@ static bool frame_write(struct top *top, bool screen)
     struct winsize size = {0};
     char *frame = NULL;
     size_t frame_size = 0;
-    if (top->tool->json) {
+    if (top->cli->json) {
         if (top->status == KTH_OK) return frame_json(top) && fflush(stdout) == 0;
-        tool_message("no response: %s", top->error);
+        cli_message("no response: %s", top->error);
         return true;
     }
     top->rows = SIZE_MAX;
@@ -284,25 +284,25 @@ static int top_show(struct top *top, bool screen)
         if (pause_or_quit(screen)) break;
     }
     if (screen) terminal_end();
-    int code = tool_exit_of(top->status);
-    if (top->status != KTH_OK && stop_requested == 0) tool_message("top: %s", top->error);
+    int code = cli_exit_of(top->status);
+    if (top->status != KTH_OK && stop_requested == 0) cli_message("top: %s", top->error);
     kth_queue_list_free(top->queues);
     kth_member_list_free(top->members);
-    return written ? code : TOOL_REFUSED;
+    return written ? code : CLI_REFUSED;
 }
 
-static int top_run(struct tool *tool)
+static int top_run(struct cli *cli)
 {
-    struct top top = {.tool = tool};
-    if (!tool_read(tool)) return TOOL_USAGE;
-    bool screen = isatty(STDIN_FILENO) == 1 && isatty(STDOUT_FILENO) == 1 && !tool->json;
+    struct top top = {.cli = cli};
+    if (!cli_read(cli)) return CLI_USAGE;
+    bool screen = isatty(STDIN_FILENO) == 1 && isatty(STDOUT_FILENO) == 1 && !cli->json;
     if (!screen && frames == 0) frames = 1;
-    if (tool->timeout_ms > CALL_MS) tool->timeout_ms = CALL_MS;
-    if (!tool_connect(tool)) return TOOL_USAGE;
+    if (cli->timeout_ms > CALL_MS) cli->timeout_ms = CALL_MS;
+    if (!cli_connect(cli)) return CLI_USAGE;
     return top_show(&top, screen);
 }
 
-const struct tool_command command_top = {
+const struct cli_command command_top = {
     "top", "",
     "monitor queues, throughput, workers and nodes live\n"
     "Press q to quit. Without a terminal, or with --json, frames are printed one after another.\n",

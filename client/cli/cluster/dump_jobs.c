@@ -60,7 +60,7 @@ static enum kth_status is_awaited(struct dump_jobs *dump, const struct kth_id *i
     int state = known == NULL ? 0 : *known;
     if (known == NULL) {
         struct kth_job *job = NULL;
-        enum kth_status status = kth_get(dump->tool->client, id, &job);
+        enum kth_status status = kth_get(dump->cli->client, id, &job);
         if (status != KTH_OK && status != KTH_ERR_NOT_FOUND) return status;
         if (status == KTH_OK) state = job->state;
         kth_job_free(job);
@@ -130,7 +130,7 @@ static enum kth_status events_take(struct dump_jobs *dump, const struct kth_even
         if (event->from != 0 && event->to >= KTH_JOB_EXECUTING) dump->moved++;
         if (is_late(dump, event)) ids[count++] = event->job;
     }
-    enum kth_status status = job_details_get(dump->tool->client, ids, count, job_put, dump);
+    enum kth_status status = job_details_get(dump->cli->client, ids, count, job_put, dump);
     dump->late += dump->jobs - before;
     return status;
 }
@@ -141,12 +141,12 @@ static enum kth_status follow(struct dump_jobs *dump)
     struct kth_event_list *list = NULL;
     struct kth_events_options now = dump->events;
     now.cursor = KTH_EVENTS_NOW;
-    enum kth_status status = kth_events(dump->tool->client, &now, &list);
+    enum kth_status status = kth_events(dump->cli->client, &now, &list);
     if (status != KTH_OK) return status;
     uint64_t end = list->cursor;
     kth_event_list_free(list);
     while (status == KTH_OK && dump->events.cursor < end) {
-        status = kth_events(dump->tool->client, &dump->events, &list);
+        status = kth_events(dump->cli->client, &dump->events, &list);
         if (status != KTH_OK) return status;
         status = events_take(dump, list);
         dump->events.cursor = list->cursor;
@@ -193,7 +193,7 @@ static enum kth_status awaited_find(struct dump_jobs *dump, const struct kth_job
     uint8_t *states = buffer_grow(&dump->states, count);
     if (states == NULL || dump->awaited.failed) return KTH_ERR_NOMEM;
     memset(states, 0, count);
-    return job_details_get(dump->tool->client, ids, count, state_note, dump);
+    return job_details_get(dump->cli->client, ids, count, state_note, dump);
 }
 
 /* Returns true if a retryable job became due during the dump. That moves the job to the front of
@@ -216,7 +216,7 @@ static enum kth_status page_put(struct dump_jobs *dump, const struct kth_job_lis
         const struct kth_job *job = &list->jobs[i];
         if (now_ms == 0 || is_due_late(dump, job, now_ms)) ids[count++] = job->id;
     }
-    status = job_details_get(dump->tool->client, ids, count, job_put, dump);
+    status = job_details_get(dump->cli->client, ids, count, job_put, dump);
     return status == KTH_OK ? follow(dump) : status;
 }
 
@@ -227,7 +227,7 @@ static enum kth_status list_put(struct dump_jobs *dump, const char *queue, uint6
     enum kth_status status;
     do {
         struct kth_job_list *before = list; /* Owns the cursor. */
-        status = kth_list(dump->tool->client, queue, dump->state, PAGE, cursor, &list);
+        status = kth_list(dump->cli->client, queue, dump->state, PAGE, cursor, &list);
         kth_job_list_free(before);
         if (status != KTH_OK) return status == KTH_ERR_NOT_FOUND ? KTH_OK : status;
         status = page_put(dump, list, now_ms);
@@ -244,13 +244,13 @@ static enum kth_status queue_put(void *context, const struct kth_queue *queue)
     if (queue->counts[dump->state] == 0) return KTH_OK;
     enum kth_status status = list_put(dump, queue->name, 0);
     if (status != KTH_OK || dump->state != KTH_JOB_RETRYABLE) return status;
-    status = kth_stats(dump->tool->client, &stats);
+    status = kth_stats(dump->cli->client, &stats);
     return status == KTH_OK ? list_put(dump, queue->name, stats.wall_ms) : status;
 }
 
 /* ---- The whole dump ---- */
 
-enum kth_status dump_queues_each(struct tool *tool,
+enum kth_status dump_queues_each(struct cli *cli,
                                  enum kth_status (*each)(void *context,
                                                          const struct kth_queue *queue),
                                  void *context)
@@ -260,7 +260,7 @@ enum kth_status dump_queues_each(struct tool *tool,
     enum kth_status status;
     do {
         struct kth_queue_list *before = list;
-        status = kth_queues(tool->client, PAGE, cursor, &list);
+        status = kth_queues(cli->client, PAGE, cursor, &list);
         kth_queue_list_free(before);
         if (status != KTH_OK) return status;
         for (size_t i = 0; i < list->count && status == KTH_OK; i++) {
@@ -272,20 +272,20 @@ enum kth_status dump_queues_each(struct tool *tool,
     return status;
 }
 
-enum kth_status dump_jobs_begin(struct dump_jobs *dump, struct tool *tool)
+enum kth_status dump_jobs_begin(struct dump_jobs *dump, struct cli *cli)
 {
     struct kth_stats stats;
     struct kth_event_list *list = NULL;
-    *dump = (struct dump_jobs){.tool = tool};
+    *dump = (struct dump_jobs){.cli = cli};
     buffer_init(&dump->awaited, PAGE * KTH_AFTER * sizeof(struct kth_id));
     buffer_init(&dump->states, PAGE * KTH_AFTER);
     kth_events_options_init(&dump->events);
     dump->events.cursor = KTH_EVENTS_NOW;
-    enum kth_status status = kth_events(tool->client, &dump->events, &list);
+    enum kth_status status = kth_events(cli->client, &dump->events, &list);
     if (status != KTH_OK) return status;
     dump->events.cursor = list->cursor;
     kth_event_list_free(list);
-    status = kth_stats(tool->client, &stats);
+    status = kth_stats(cli->client, &stats);
     if (status == KTH_OK) dump->wall_ms = stats.wall_ms;
     return status;
 }
@@ -294,7 +294,7 @@ enum kth_status dump_jobs_put(struct dump_jobs *dump)
 {
     enum kth_status status = KTH_OK;
     for (dump->state = 1; dump->state < KTH_JOB_STATE_COUNT && status == KTH_OK; dump->state++) {
-        status = dump_queues_each(dump->tool, queue_put, dump);
+        status = dump_queues_each(dump->cli, queue_put, dump);
         if (status == KTH_OK) status = follow(dump); /* Catch up before the next state. */
     }
     return status;

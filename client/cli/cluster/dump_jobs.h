@@ -2,11 +2,11 @@
 #ifndef KTH_CLIENT_CLI_CLUSTER_DUMP_JOBS_H
 #define KTH_CLIENT_CLI_CLUSTER_DUMP_JOBS_H
 
-#include "client/cli/tool.h"
+#include "client/cli/cli.h"
 #include "raft_fsm/base/buffer.h"
 
 struct dump_jobs {
-    struct tool *tool;
+    struct cli *cli;
     uint64_t wall_ms; /* The cluster's clock at the start of the dump. */
     struct kth_events_options events;
     int state;             /* The state being listed. Lower states are done. */
@@ -19,7 +19,7 @@ struct dump_jobs {
 };
 
 /* Starts following the cluster's events, so that no job enqueued from now on is missed. */
-enum kth_status dump_jobs_begin(struct dump_jobs *dump, struct tool *tool);
+enum kth_status dump_jobs_begin(struct dump_jobs *dump, struct cli *cli);
 
 /* Prints all jobs. Returns KTH_ERR_BEHIND if events happened faster than they could be read. */
 enum kth_status dump_jobs_put(struct dump_jobs *dump);
@@ -27,7 +27,7 @@ enum kth_status dump_jobs_put(struct dump_jobs *dump);
 void dump_jobs_end(struct dump_jobs *dump);
 
 /* Calls @each for every queue, and stops at the first status other than KTH_OK. */
-enum kth_status dump_queues_each(struct tool *tool,
+enum kth_status dump_queues_each(struct cli *cli,
                                  enum kth_status (*each)(void *context,
                                                          const struct kth_queue *queue),
                                  void *context);

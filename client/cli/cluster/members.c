@@ -45,7 +45,7 @@ enum kth_status members_fetch(const struct node_probe *probe, struct kth_member_
     struct kth_member_list *list = NULL;
     const char *why = "";
     enum kth_status status =
-        tool_open(probe->address, probe->timeout_ms, probe->name, &client, &why);
+        cli_open(probe->address, probe->timeout_ms, probe->name, &client, &why);
     if (status == KTH_OK) {
         pin_set(client, 0); /* Also accept a node that is not in a cluster yet. */
         status = kth_cluster(client, &list);
@@ -75,7 +75,7 @@ static bool level_fetch(const struct kth_member *member, uint32_t timeout_ms, ui
     const char *why = "its client address is unknown";
     enum kth_status status = KTH_ERR_UNAVAILABLE;
     if (member->client_address[0] != '\0') {
-        status = tool_open(member->client_address, timeout_ms, "kathikon upgrade", &client, &why);
+        status = cli_open(member->client_address, timeout_ms, "kathikon upgrade", &client, &why);
     }
     if (status == KTH_OK) {
         kth_client_set_stale(client, true); /* This node itself must respond. */

@@ -2,7 +2,7 @@
 #ifndef KTH_CLIENT_CLI_CLUSTER_MEMBERS_H
 #define KTH_CLIENT_CLI_CLUSTER_MEMBERS_H
 
-#include "client/cli/tool.h"
+#include "client/cli/cli.h"
 
 #define WHY_SIZE 640u /* Buffer size for an error message about a node or the cluster. */
 

@@ -25,11 +25,11 @@ bool move_read(const char *text, struct move *move_out)
         uint64_t id = 0;
         if (!value_number("NODE,NODE,...", number, 1, INT64_MAX, &id)) return false;
         if (is_wanted(&move, id)) {
-            tool_message("node %" PRIu64 " is listed twice", id);
+            cli_message("node %" PRIu64 " is listed twice", id);
             return false;
         }
         if (move.count == MOVE_NODES_MAX) {
-            tool_message("a cluster can have at most %u nodes", MOVE_NODES_MAX);
+            cli_message("a cluster can have at most %u nodes", MOVE_NODES_MAX);
             return false;
         }
         move.nodes[move.count++] = id;

@@ -4,23 +4,23 @@
 
 #include "client/cli/cluster/members.h"
 
-void stale_warn(const struct tool *tool)
+void stale_warn(const struct cli *cli)
 {
     struct kth_member_list *list = NULL;
-    if (tool->lists_old_cluster) {
-        tool_message(
+    if (cli->lists_old_cluster) {
+        cli_message(
             "warning: this reads the cluster that --force-new-cluster created. To read a node "
             "of the old cluster, list only that node in --nodes");
     }
     /* The command reports this error itself. */
-    if (kth_cluster(tool->client, &list) != KTH_OK) return;
+    if (kth_cluster(cli->client, &list) != KTH_OK) return;
     const struct kth_member *node = member_self(list);
     if (node != NULL && member_leader(list) == NULL && node->applied_index < node->last_index) {
-        tool_message("warning: node %" PRIu64
-                     " has no leader, and has applied its log only up to entry %" PRIu64
-                     " of %" PRIu64
-                     ". Jobs in the later entries are not included, so keep its data directory",
-                     node->id, node->applied_index, node->last_index);
+        cli_message("warning: node %" PRIu64
+                    " has no leader, and has applied its log only up to entry %" PRIu64
+                    " of %" PRIu64
+                    ". Jobs in the later entries are not included, so keep its data directory",
+                    node->id, node->applied_index, node->last_index);
     }
     kth_member_list_free(list);
 }

@@ -3,11 +3,11 @@
 #ifndef KTH_CLIENT_CLI_CLUSTER_STALE_WARNING_H
 #define KTH_CLIENT_CLI_CLUSTER_STALE_WARNING_H
 
-#include "client/cli/tool.h"
+#include "client/cli/cli.h"
 
 /* Warns if --nodes lists both sides of a forced recovery, because the new cluster is then read.
  * Also warns if the node has log entries that it cannot apply without a leader. The CLI must be
  * connected. */
-void stale_warn(const struct tool *tool);
+void stale_warn(const struct cli *cli);
 
 #endif

@@ -4,8 +4,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "client/cli/cli.h"
 #include "client/cli/input/line_reader.h"
-#include "client/cli/tool.h"
 #include "rpc/json/json_read.h"
 #include "rpc/json/user_input.h"
 
@@ -17,7 +17,7 @@ static bool bytes_read(const char *path, struct buffer *bytes)
     FILE *file = is_stdin ? stdin : fopen(path, "re");
     if (file == NULL) {
         /* NOLINTNEXTLINE(concurrency-mt-unsafe): the CLI is single-threaded */
-        tool_message("--args-file: cannot read '%s': %s", path, strerror(errno));
+        cli_message("--args-file: cannot read '%s': %s", path, strerror(errno));
         return false;
     }
     uint8_t *to = buffer_grow(bytes, ARGS_MAX + 1);
@@ -25,8 +25,8 @@ static bool bytes_read(const char *path, struct buffer *bytes)
     bool bad = to == NULL || ferror(file) != 0;
     if (!is_stdin) (void)fclose(file);
     if (!bad && bytes->size <= ARGS_MAX) return true;
-    tool_message("--args-file: '%s' %s", path,
-                 bad ? "cannot be read" : "is larger than the limit of 1 MiB");
+    cli_message("--args-file: '%s' %s", path,
+                bad ? "cannot be read" : "is larger than the limit of 1 MiB");
     return false;
 }
 

@@ -87,20 +87,20 @@ static void batch_print(const struct kth_batch *batch)
     }
 }
 
-static int batch_write(const struct tool *tool, const struct kth_batch *batch)
+static int batch_write(const struct cli *cli, const struct kth_batch *batch)
 {
-    if (tool->json) {
+    if (cli->json) {
         output_open();
         batch_put(batch);
-        return output_close() ? TOOL_OK : TOOL_REFUSED;
+        return output_close() ? CLI_OK : CLI_REFUSED;
     }
     batch_print(batch);
-    return TOOL_OK;
+    return CLI_OK;
 }
 
-static int list_print(const struct tool *tool, const struct kth_batch_list *list)
+static int list_print(const struct cli *cli, const struct kth_batch_list *list)
 {
-    if (tool->json) {
+    if (cli->json) {
         output_open();
         output_array("batches");
         for (size_t i = 0; i < list->count; i++) {
@@ -110,7 +110,7 @@ static int list_print(const struct tool *tool, const struct kth_batch_list *list
         }
         output_array_end();
         output_text("cursor", list->cursor);
-        return output_close() ? TOOL_OK : TOOL_REFUSED;
+        return output_close() ? CLI_OK : CLI_REFUSED;
     }
     struct table table;
     table_init(&table, "!ID,STATE,OPENED,>MEMBERS,>LEFT,>COMPLETED,>FAILED,NOTE");
@@ -126,93 +126,93 @@ static int list_print(const struct tool *tool, const struct kth_batch_list *list
         table_bytes(&table, &(struct kth_bytes){batch->note, strlen(batch->note)}, 255);
     }
     table_print(&table);
-    if (list->cursor != NULL) tool_message("more results: use --cursor %s", list->cursor);
-    return TOOL_OK;
+    if (list->cursor != NULL) cli_message("more results: use --cursor %s", list->cursor);
+    return CLI_OK;
 }
 
-static int list_run(struct tool *tool)
+static int list_run(struct cli *cli)
 {
-    if (!tool_begin(tool)) return TOOL_USAGE;
+    if (!cli_begin(cli)) return CLI_USAGE;
     struct kth_batch_list *found = NULL;
-    enum kth_status status = kth_batches(tool->client, page.limit, page.cursor, &found);
-    if (status != KTH_OK) return tool_failed(tool, "batch list", status);
-    int code = list_print(tool, found);
+    enum kth_status status = kth_batches(cli->client, page.limit, page.cursor, &found);
+    if (status != KTH_OK) return cli_failed(cli, "batch list", status);
+    int code = list_print(cli, found);
     kth_batch_list_free(found);
     return code;
 }
 
-const struct tool_command command_batch_list = {"batch list", "", "list batches, newest first",
-                                                page_flags, list_run};
+const struct cli_command command_batch_list = {"batch list", "", "list batches, newest first",
+                                               page_flags, list_run};
 
 /* ---- show, close, cancel, delete, wait ---- */
 
-static int show_run(struct tool *tool)
+static int show_run(struct cli *cli)
 {
     struct kth_batch_list *found = NULL;
     struct kth_id id;
-    if (!tool_begin_with_id(tool, &id)) return TOOL_USAGE;
-    enum kth_status status = kth_batch(tool->client, &id, &found);
-    if (status != KTH_OK) return tool_failed(tool, tool->argv[0], status);
-    int code = batch_write(tool, &found->batches[0]);
+    if (!cli_begin_with_id(cli, &id)) return CLI_USAGE;
+    enum kth_status status = kth_batch(cli->client, &id, &found);
+    if (status != KTH_OK) return cli_failed(cli, cli->argv[0], status);
+    int code = batch_write(cli, &found->batches[0]);
     kth_batch_list_free(found);
     return code;
 }
 
-const struct tool_command command_batch_show = {
+const struct cli_command command_batch_show = {
     "batch show", "ID", "show a batch and its most recently failed jobs", NULL, show_run};
 
-static int close_run(struct tool *tool)
+static int close_run(struct cli *cli)
 {
     struct kth_id id;
-    if (!tool_begin_with_id(tool, &id)) return TOOL_USAGE;
-    enum kth_status status = kth_batch_close(tool->client, &id);
-    return output_done(tool, "id", status, "closed");
+    if (!cli_begin_with_id(cli, &id)) return CLI_USAGE;
+    enum kth_status status = kth_batch_close(cli->client, &id);
+    return output_done(cli, "id", status, "closed");
 }
 
-const struct tool_command command_batch_close = {
+const struct cli_command command_batch_close = {
     "batch close", "ID", "close a batch, so that it finishes when its last job does", NULL,
     close_run};
 
-static int cancel_run(struct tool *tool)
+static int cancel_run(struct cli *cli)
 {
     struct kth_id id;
-    if (!tool_begin_with_id(tool, &id)) return TOOL_USAGE;
-    enum kth_status status = kth_batch_cancel(tool->client, &id);
-    return output_done(tool, "id", status, "cancelled");
+    if (!cli_begin_with_id(cli, &id)) return CLI_USAGE;
+    enum kth_status status = kth_batch_cancel(cli->client, &id);
+    return output_done(cli, "id", status, "cancelled");
 }
 
-const struct tool_command command_batch_cancel = {
+const struct cli_command command_batch_cancel = {
     "batch cancel", "ID",
     "cancel a batch and its jobs\n"
     "The callback job is not created. Workers are asked to stop the batch's running jobs. Nested\n"
     "batches are not cancelled.\n",
     NULL, cancel_run};
 
-static int delete_run(struct tool *tool)
+static int delete_run(struct cli *cli)
 {
     struct kth_id id;
-    if (!tool_begin_with_id(tool, &id)) return TOOL_USAGE;
-    enum kth_status status = kth_batch_delete(tool->client, &id);
-    return output_done(tool, "id", status, "deleted");
+    if (!cli_begin_with_id(cli, &id)) return CLI_USAGE;
+    enum kth_status status = kth_batch_delete(cli->client, &id);
+    return output_done(cli, "id", status, "deleted");
 }
 
-const struct tool_command command_batch_delete = {
+const struct cli_command command_batch_delete = {
     "batch delete", "ID", "delete a finished batch, but keep its jobs", NULL, delete_run};
 
-static int wait_run(struct tool *tool)
+static int wait_run(struct cli *cli)
 {
     struct kth_id id;
     struct kth_batch_list *found = NULL;
-    if (!tool_begin_with_id(tool, &id)) return TOOL_USAGE;
-    enum kth_status status = kth_batch_wait(tool->client, &id, waiting_ms, &found);
-    if (status != KTH_OK) return tool_failed(tool, tool->argv[0], status);
-    int code = batch_write(tool, &found->batches[0]);
-    if (code == TOOL_OK && found->batches[0].state == KTH_BATCH_FAILED) code = TOOL_DISCARDED;
+    if (!cli_begin_with_id(cli, &id)) return CLI_USAGE;
+    enum kth_status status = kth_batch_wait(cli->client, &id, waiting_ms, &found);
+    if (status != KTH_OK) return cli_failed(cli, cli->argv[0], status);
+    int code = batch_write(cli, &found->batches[0]);
+    if (code == CLI_OK && found->batches[0].state == KTH_BATCH_FAILED) code = CLI_DISCARDED;
     kth_batch_list_free(found);
     return code;
 }
 
-const struct tool_command command_batch_wait = {
+const struct cli_command command_batch_wait = {
     "batch wait", "ID",
     "wait for a batch to finish, then show it\n"
     "The exit code is 0 if the batch succeeded, 7 if it failed, and 4 on timeout.\n",
@@ -234,7 +234,7 @@ static bool when_parse(const char *text)
         given.when = (uint8_t)when;
         return true;
     }
-    tool_message("--when: '%s' is not one of ended, succeeded, failed", text);
+    cli_message("--when: '%s' is not one of ended, succeeded, failed", text);
     return false;
 }
 
@@ -254,7 +254,7 @@ static bool if_failed_parse(const char *text)
     bool waits = strcmp(text, "wait") == 0;
     open_batch = waits ? kth_batch_open_patient : kth_batch_open;
     if (waits || strcmp(text, "end") == 0) return true;
-    tool_message("--if-failed: '%s' is not one of end, wait", text);
+    cli_message("--if-failed: '%s' is not one of end, wait", text);
     return false;
 }
 
@@ -264,7 +264,7 @@ static bool in_parse(const char *text)
            value_member_lease(&given.member, &given.member_token);
 }
 
-static const struct tool_flag open_flags[] = {
+static const struct cli_flag open_flags[] = {
     {"then", "WORKER", "task of a callback job to enqueue when the batch finishes",
      .text = &given.job.worker},
     {"when", "END", "when to enqueue the callback: ended (default), succeeded or failed",
@@ -282,37 +282,37 @@ static const struct tool_flag open_flags[] = {
      .take = if_failed_parse},
     {"in", "ID", "nest the new batch and its callback job in this batch", .take = in_parse},
     {"id", "ID", "batch id, used as an idempotency key", .id = &given.id},
-    TOOL_FLAGS_END};
+    CLI_FLAGS_END};
 
-static int open_run(struct tool *tool)
+static int open_run(struct cli *cli)
 {
     static const char *const of_job[] = {"when", "args", "queue", "priority", "max-attempts"};
     char id[KTH_ID_TEXT_SIZE];
     kth_new_batch_init(&given);
-    if (!tool_read(tool)) return TOOL_USAGE;
+    if (!cli_read(cli)) return CLI_USAGE;
     for (size_t i = 0; i < sizeof(of_job) / sizeof(*of_job); i++) {
-        if (!tool_needs(tool, of_job[i], "then")) return TOOL_USAGE;
+        if (!cli_needs(cli, of_job[i], "then")) return CLI_USAGE;
     }
     given.job.args = job_args;
     if (job_args != NULL) given.job.args_size = strlen(job_args);
-    if (!tool_connect(tool)) return TOOL_USAGE;
-    enum kth_status status = open_batch(tool->client, &given);
+    if (!cli_connect(cli)) return CLI_USAGE;
+    enum kth_status status = open_batch(cli->client, &given);
     kth_id_format(&given.id, id);
     if (status == KTH_ERR_UNKNOWN) {
-        tool_message(
+        cli_message(
             "to retry safely, run the command again with --id %s; this cannot open a second batch",
             id);
     }
-    if (status != KTH_OK) return tool_failed(tool, "batch open", status);
-    if (tool->json) {
+    if (status != KTH_OK) return cli_failed(cli, "batch open", status);
+    if (cli->json) {
         output_open();
         output_text("id", id);
-        return output_close() ? TOOL_OK : TOOL_REFUSED;
+        return output_close() ? CLI_OK : CLI_REFUSED;
     }
-    return printf("%s\n", id) < 0 ? TOOL_REFUSED : TOOL_OK;
+    return printf("%s\n", id) < 0 ? CLI_REFUSED : CLI_OK;
 }
 
-const struct tool_command command_batch_open = {
+const struct cli_command command_batch_open = {
     "batch open", "",
     "open a batch and print its id\n"
     "Add jobs with `enqueue --batch ID`, then run `batch close ID`. By default, the callback job\n"

@@ -1,8 +1,8 @@
 /* cmd_before.c - `kathikon before`: prints a job's upstream results, typically for its handler. */
 #include <stdio.h>
 
+#include "client/cli/cli.h"
 #include "client/cli/output.h"
-#include "client/cli/tool.h"
 
 #define PAGE 1000u
 
@@ -48,49 +48,49 @@ static bool print_json(const struct kth_job_list *jobs)
 
 /* Fetches and prints the next page. Returns false after the last page, or after an error, for which
  * it sets *@code. */
-static bool print_page(struct tool *tool, const struct kth_id *id, struct kth_before **page,
+static bool print_page(struct cli *cli, const struct kth_id *id, struct kth_before **page,
                        int *code)
 {
     struct kth_before *before = NULL;
     const char *cursor = *page == NULL ? NULL : (*page)->jobs->cursor;
-    enum kth_status status = kth_before(tool->client, id, PAGE, cursor, &before);
+    enum kth_status status = kth_before(cli->client, id, PAGE, cursor, &before);
     kth_before_free(*page);
     *page = before;
     if (status != KTH_OK) {
-        *code = tool_failed(tool, tool->argv[0], status);
+        *code = cli_failed(cli, cli->argv[0], status);
         return false;
     }
-    if (!tool->json) {
+    if (!cli->json) {
         print_rows(before->jobs);
     } else if (!print_json(before->jobs)) {
-        *code = TOOL_REFUSED;
+        *code = CLI_REFUSED;
         return false;
     }
     return before->jobs->cursor != NULL;
 }
 
-static int before_run(struct tool *tool)
+static int before_run(struct cli *cli)
 {
     struct kth_id id;
     struct kth_before *page = NULL;
-    int code = TOOL_OK;
-    if (!tool_begin_with_id(tool, &id)) return TOOL_USAGE;
-    while (print_page(tool, &id, &page, &code)) {
+    int code = CLI_OK;
+    if (!cli_begin_with_id(cli, &id)) return CLI_USAGE;
+    while (print_page(cli, &id, &page, &code)) {
     }
-    if (code == TOOL_OK && page->kind == KTH_BEFORE_NOTHING) {
-        tool_message("the job has no dependencies, or its batch was deleted");
+    if (code == CLI_OK && page->kind == KTH_BEFORE_NOTHING) {
+        cli_message("the job has no dependencies, or its batch was deleted");
     }
-    if (code == TOOL_OK && page->gone > 0) {
-        tool_message(
+    if (code == CLI_OK && page->gone > 0) {
+        cli_message(
             "%llu jobs are missing: they were deleted, or you lack permission to inspect them",
             (unsigned long long)page->gone);
-        code = TOOL_NOT_FOUND;
+        code = CLI_NOT_FOUND;
     }
     kth_before_free(page);
     return code;
 }
 
-const struct tool_command command_before = {
+const struct cli_command command_before = {
     "before", "ID",
     "show the results of a job's dependencies or of its batch\n"
     "For a callback job, lists the members of its batch. For any other job, lists its\n"

@@ -90,9 +90,9 @@ static void schedule_print(const struct kth_schedule *schedule)
     }
 }
 
-static int list_print(const struct tool *tool, const struct kth_schedule_list *list)
+static int list_print(const struct cli *cli, const struct kth_schedule_list *list)
 {
-    if (tool->json) {
+    if (cli->json) {
         output_open();
         output_array("schedules");
         for (size_t i = 0; i < list->count; i++) {
@@ -102,7 +102,7 @@ static int list_print(const struct tool *tool, const struct kth_schedule_list *l
         }
         output_array_end();
         output_text("cursor", list->cursor);
-        return output_close() ? TOOL_OK : TOOL_REFUSED;
+        return output_close() ? CLI_OK : CLI_REFUSED;
     }
     struct table table;
     table_init(&table, "NAME,CRON,ZONE,NEXT,QUEUE,WORKER,>JOBS");
@@ -118,38 +118,38 @@ static int list_print(const struct tool *tool, const struct kth_schedule_list *l
         table_cell(&table, "%" PRIu64, schedule->jobs);
     }
     table_print(&table);
-    if (list->cursor != NULL) tool_message("more results: use --cursor %s", list->cursor);
-    return TOOL_OK;
+    if (list->cursor != NULL) cli_message("more results: use --cursor %s", list->cursor);
+    return CLI_OK;
 }
 
-static int list_run(struct tool *tool)
+static int list_run(struct cli *cli)
 {
-    if (!tool_begin(tool)) return TOOL_USAGE;
+    if (!cli_begin(cli)) return CLI_USAGE;
     struct kth_schedule_list *found = NULL;
-    enum kth_status status = kth_schedules(tool->client, page.limit, page.cursor, &found);
-    if (status != KTH_OK) return tool_failed(tool, "cron list", status);
-    int code = list_print(tool, found);
+    enum kth_status status = kth_schedules(cli->client, page.limit, page.cursor, &found);
+    if (status != KTH_OK) return cli_failed(cli, "cron list", status);
+    int code = list_print(cli, found);
     kth_schedule_list_free(found);
     return code;
 }
 
 /* ---- list, show, pause, resume, delete, run ---- */
 
-const struct tool_command command_cron_list = {"cron list", "", "list cron schedules", page_flags,
-                                               list_run};
+const struct cli_command command_cron_list = {"cron list", "", "list cron schedules", page_flags,
+                                              list_run};
 
-static int show_run(struct tool *tool)
+static int show_run(struct cli *cli)
 {
     struct kth_schedule_list *found = NULL;
-    if (!tool_begin(tool)) return TOOL_USAGE;
-    const char *name = tool->argv[0];
-    enum kth_status status = kth_schedule(tool->client, name, &found);
-    if (status != KTH_OK) return tool_failed(tool, name, status);
-    int code = TOOL_OK;
-    if (tool->json) {
+    if (!cli_begin(cli)) return CLI_USAGE;
+    const char *name = cli->argv[0];
+    enum kth_status status = kth_schedule(cli->client, name, &found);
+    if (status != KTH_OK) return cli_failed(cli, name, status);
+    int code = CLI_OK;
+    if (cli->json) {
         output_open();
         schedule_put(&found->schedules[0]);
-        code = output_close() ? TOOL_OK : TOOL_REFUSED;
+        code = output_close() ? CLI_OK : CLI_REFUSED;
     } else {
         schedule_print(&found->schedules[0]);
     }
@@ -157,66 +157,66 @@ static int show_run(struct tool *tool)
     return code;
 }
 
-const struct tool_command command_cron_show = {
+const struct cli_command command_cron_show = {
     "cron show", "NAME", "show a schedule, its job and its recent runs", NULL, show_run};
 
-static int pause_or_resume(struct tool *tool)
+static int pause_or_resume(struct cli *cli)
 {
-    bool paused = tool->command == &command_cron_pause;
-    if (!tool_begin(tool)) return TOOL_USAGE;
-    enum kth_status status = kth_schedule_pause(tool->client, tool->argv[0], paused);
-    return output_done(tool, "schedule", status, paused ? "paused" : "resumed");
+    bool paused = cli->command == &command_cron_pause;
+    if (!cli_begin(cli)) return CLI_USAGE;
+    enum kth_status status = kth_schedule_pause(cli->client, cli->argv[0], paused);
+    return output_done(cli, "schedule", status, paused ? "paused" : "resumed");
 }
 
-const struct tool_command command_cron_pause = {"cron pause", "NAME", "pause a schedule", NULL,
-                                                pause_or_resume};
-const struct tool_command command_cron_resume = {"cron resume", "NAME", "resume a paused schedule",
-                                                 NULL, pause_or_resume};
+const struct cli_command command_cron_pause = {"cron pause", "NAME", "pause a schedule", NULL,
+                                               pause_or_resume};
+const struct cli_command command_cron_resume = {"cron resume", "NAME", "resume a paused schedule",
+                                                NULL, pause_or_resume};
 
-static int delete_run(struct tool *tool)
+static int delete_run(struct cli *cli)
 {
-    if (!tool_read(tool)) return TOOL_USAGE;
-    const char *name = tool->argv[0];
-    int code = tool_confirm(tool, "this will delete the schedule '%.128s'", name);
-    if (code != TOOL_OK) return code;
-    if (!tool_connect(tool)) return TOOL_USAGE;
-    enum kth_status status = kth_schedule_delete(tool->client, name);
-    return output_done(tool, "schedule", status, "deleted");
+    if (!cli_read(cli)) return CLI_USAGE;
+    const char *name = cli->argv[0];
+    int code = cli_confirm(cli, "this will delete the schedule '%.128s'", name);
+    if (code != CLI_OK) return code;
+    if (!cli_connect(cli)) return CLI_USAGE;
+    enum kth_status status = kth_schedule_delete(cli->client, name);
+    return output_done(cli, "schedule", status, "deleted");
 }
 
-const struct tool_command command_cron_delete = {"cron delete", "NAME", "delete a schedule", NULL,
-                                                 delete_run};
+const struct cli_command command_cron_delete = {"cron delete", "NAME", "delete a schedule", NULL,
+                                                delete_run};
 
 static struct kth_id id_to_run;
 
-static const struct tool_flag run_flags[] = {
-    {"id", "ID", "job id, used as an idempotency key", .id = &id_to_run}, TOOL_FLAGS_END};
+static const struct cli_flag run_flags[] = {
+    {"id", "ID", "job id, used as an idempotency key", .id = &id_to_run}, CLI_FLAGS_END};
 
-static int run_run(struct tool *tool)
+static int run_run(struct cli *cli)
 {
     char text[KTH_ID_TEXT_SIZE];
     uint8_t state = 0;
-    if (!tool_begin(tool)) return TOOL_USAGE;
-    const char *name = tool->argv[0];
-    enum kth_status status = kth_schedule_run(tool->client, name, &id_to_run, &state);
+    if (!cli_begin(cli)) return CLI_USAGE;
+    const char *name = cli->argv[0];
+    enum kth_status status = kth_schedule_run(cli->client, name, &id_to_run, &state);
     kth_id_format(&id_to_run, text);
     if (status == KTH_ERR_UNKNOWN) {
-        tool_message(
+        cli_message(
             "to retry safely, run the command again with --id %s; this cannot create a second job",
             text);
     }
-    if (status != KTH_OK) return tool_failed(tool, name, status);
-    if (tool->json) {
+    if (status != KTH_OK) return cli_failed(cli, name, status);
+    if (cli->json) {
         output_open();
         output_text("schedule", name);
         output_text("id", text);
         output_text("state", state == 0 ? "gone" : kth_job_state_text(state));
-        return output_close() ? TOOL_OK : TOOL_REFUSED;
+        return output_close() ? CLI_OK : CLI_REFUSED;
     }
-    return printf("%s\n", text) < 0 ? TOOL_REFUSED : TOOL_OK;
+    return printf("%s\n", text) < 0 ? CLI_REFUSED : CLI_OK;
 }
 
-const struct tool_command command_cron_run = {
+const struct cli_command command_cron_run = {
     "cron run", "NAME", "enqueue a schedule's job now and print its id", run_flags, run_run};
 
 /* ---- set ---- */
@@ -230,7 +230,7 @@ static bool missed_parse(const char *text)
         given.missed = i;
         return true;
     }
-    tool_message("--missed: '%s' is not one of skip, once, all", text);
+    cli_message("--missed: '%s' is not one of skip, once, all", text);
     return false;
 }
 
@@ -238,11 +238,11 @@ static bool overlap_parse(const char *text)
 {
     given.skip_overlap = strcmp(text, "skip") == 0;
     if (given.skip_overlap || strcmp(text, "allow") == 0) return true;
-    tool_message("--overlap: '%s' is not one of allow, skip", text);
+    cli_message("--overlap: '%s' is not one of allow, skip", text);
     return false;
 }
 
-static const struct tool_flag set_flags[] = {
+static const struct cli_flag set_flags[] = {
     {"worker", "NAME", "task name of the jobs (required)", .text = &job_given.job.worker},
     JOB_FLAGS,
     {"zone", "ZONE", "time zone, such as Europe/Berlin (default: UTC)", .text = &given.zone},
@@ -250,31 +250,31 @@ static const struct tool_flag set_flags[] = {
      "skip|once|all", .take = missed_parse},
     {"overlap", "RULE", "if the previous job is unfinished: allow (default) or skip the run",
      "allow|skip", .take = overlap_parse},
-    TOOL_FLAGS_END};
+    CLI_FLAGS_END};
 
-static int set_run(struct tool *tool)
+static int set_run(struct cli *cli)
 {
     bool changed = false;
     kth_new_schedule_init(&given);
     job_flags_begin();
-    if (!tool_read(tool)) return TOOL_USAGE;
-    given.job = *job_flags_end(tool);
-    if (given.job.worker == NULL) return tool_usage(tool, "--worker is required");
-    if (!job_flags_check(tool)) return TOOL_USAGE;
-    given.name = tool->argv[0];
-    struct slice plain = user_input_plain(slice_text(tool->argv[1]));
-    char *cron = tool->argv[1] + (plain.data - (const uint8_t *)tool->argv[1]);
+    if (!cli_read(cli)) return CLI_USAGE;
+    given.job = *job_flags_end(cli);
+    if (given.job.worker == NULL) return cli_usage(cli, "--worker is required");
+    if (!job_flags_check(cli)) return CLI_USAGE;
+    given.name = cli->argv[0];
+    struct slice plain = user_input_plain(slice_text(cli->argv[1]));
+    char *cron = cli->argv[1] + (plain.data - (const uint8_t *)cli->argv[1]);
     cron[plain.size] = '\0';
     given.cron = cron;
     for (char *at = cron; *at != '\0'; at++) { /* Crontab files may separate fields with tabs. */
         if (*at == '\t') *at = ' ';
     }
-    if (!tool_connect(tool)) return TOOL_USAGE;
-    enum kth_status status = kth_schedule_set(tool->client, &given, &changed);
-    return output_done(tool, "schedule", status, changed ? "set" : "as it was");
+    if (!cli_connect(cli)) return CLI_USAGE;
+    enum kth_status status = kth_schedule_set(cli->client, &given, &changed);
+    return output_done(cli, "schedule", status, changed ? "set" : "as it was");
 }
 
-const struct tool_command command_cron_set = {
+const struct cli_command command_cron_set = {
     "cron set", "NAME CRON",
     "create or update a cron schedule for a recurring job\n"
     "CRON is a single argument: either five fields (minute, hour, day, month, weekday) or one of\n"

@@ -42,7 +42,7 @@ static int list_json(const struct job_pages *found)
     }
     output_array_end();
     output_text("cursor", found->cursor);
-    return output_close() ? TOOL_OK : TOOL_REFUSED;
+    return output_close() ? CLI_OK : CLI_REFUSED;
 }
 
 static int list_print(const struct job_pages *found)
@@ -60,9 +60,9 @@ static int list_print(const struct job_pages *found)
     }
     table_print(&table);
     if (found->cursor != NULL) {
-        tool_message("there may be more results: use --cursor %s", found->cursor);
+        cli_message("there may be more results: use --cursor %s", found->cursor);
     }
-    return TOOL_OK;
+    return CLI_OK;
 }
 
 static enum kth_status dead_page(struct kth_client *client, const void *filter, uint32_t limit,
@@ -71,66 +71,65 @@ static enum kth_status dead_page(struct kth_client *client, const void *filter, 
     return kth_dead_list(client, filter, limit, cursor, list_out);
 }
 
-static int list_all(struct tool *tool, const struct dead *dead)
+static int list_all(struct cli *cli, const struct dead *dead)
 {
     struct job_pages found = {.cursor = dead->cursor};
     enum kth_status status =
-        job_pages_fetch(tool, dead_page, &dead->filter, (uint32_t)dead->limit, &found);
-    if (status != KTH_OK) return tool_failed(tool, "dead list", status);
-    int code = tool->json ? list_json(&found) : list_print(&found);
+        job_pages_fetch(cli, dead_page, &dead->filter, (uint32_t)dead->limit, &found);
+    if (status != KTH_OK) return cli_failed(cli, "dead list", status);
+    int code = cli->json ? list_json(&found) : list_print(&found);
     job_pages_free(&found);
     return code;
 }
 
 /* Counts the discarded jobs in the filter's queue, or in all queues, as an upper bound for the
  * number of matches. Returns an exit code. */
-static int count_discarded(struct tool *tool, const struct dead *dead, uint64_t *count_out)
+static int count_discarded(struct cli *cli, const struct dead *dead, uint64_t *count_out)
 {
     struct kth_queue_info *info = NULL;
     struct kth_stats stats;
     enum kth_status status;
     if (dead->filter.queue != NULL) {
-        status = kth_queue(tool->client, dead->filter.queue, &info);
+        status = kth_queue(cli->client, dead->filter.queue, &info);
         if (status == KTH_OK) *count_out = info->queue.counts[KTH_JOB_DISCARDED];
         kth_queue_info_free(info);
     } else {
-        status = kth_stats(tool->client, &stats);
+        status = kth_stats(cli->client, &stats);
         if (status == KTH_OK) *count_out = stats.counts[KTH_JOB_DISCARDED];
     }
-    return status == KTH_OK ? TOOL_OK : tool_failed(tool, "dead", status);
+    return status == KTH_OK ? CLI_OK : cli_failed(cli, "dead", status);
 }
 
-static int run_all(struct tool *tool, const struct dead *dead)
+static int run_all(struct cli *cli, const struct dead *dead)
 {
     struct kth_dead_run run;
     bool retry = dead->retry;
     const char *verb = retry ? "retried" : "deleted";
     uint64_t count = 0;
     uint64_t done = 0;
-    int code = count_discarded(tool, dead, &count);
-    if (code != TOOL_OK) return code;
-    code =
-        tool_confirm(tool, "up to %" PRIu64 " discarded jobs that match will be %s", count, verb);
-    if (code != TOOL_OK) return code;
+    int code = count_discarded(cli, dead, &count);
+    if (code != CLI_OK) return code;
+    code = cli_confirm(cli, "up to %" PRIu64 " discarded jobs that match will be %s", count, verb);
+    if (code != CLI_OK) return code;
     kth_dead_run_init(&run);
     run.action = retry ? KTH_DEAD_RETRY : KTH_DEAD_DELETE;
     run.keep_attempts = dead->keep_attempts;
     run.filter = dead->filter;
     do {
-        enum kth_status status = kth_dead_run(tool->client, &run);
+        enum kth_status status = kth_dead_run(cli->client, &run);
         if (status != KTH_OK) {
-            tool_message("%" PRIu64 " jobs were processed before the error", done);
-            return tool_failed(tool, "dead", status);
+            cli_message("%" PRIu64 " jobs were processed before the error", done);
+            return cli_failed(cli, "dead", status);
         }
         done += run.done;
     } while (run.more);
-    if (tool->json) {
+    if (cli->json) {
         output_open();
         output_number(verb, done);
-        return output_close() ? TOOL_OK : TOOL_REFUSED;
+        return output_close() ? CLI_OK : CLI_REFUSED;
     }
     (void)printf("%" PRIu64 " %s\n", done, verb);
-    return TOOL_OK;
+    return CLI_OK;
 }
 
 static struct dead given = {.limit = LIMIT_DEFAULT};
@@ -146,36 +145,36 @@ static struct dead given = {.limit = LIMIT_DEFAULT};
         "until", "TIME", "only jobs discarded before this time", .time_ms = &given.filter.to_ms \
     }
 
-static const struct tool_flag list_flags[] = {
+static const struct cli_flag list_flags[] = {
     FILTER_FLAGS,
     {"limit", "N", "page size, up to 1000 (default: 100)",
      .number = {INTO(given.limit), 1, LIMIT_MAX}},
     {"cursor", "CURSOR", "continue from the cursor printed with the previous page",
      .text = &given.cursor},
-    TOOL_FLAGS_END};
-static const struct tool_flag retry_flags[] = {
+    CLI_FLAGS_END};
+static const struct cli_flag retry_flags[] = {
     FILTER_FLAGS,
     {"keep-attempts", .help = "keep the attempt count instead of resetting it to 0"},
-    TOOL_FLAGS_END};
-static const struct tool_flag delete_flags[] = {FILTER_FLAGS, TOOL_FLAGS_END};
+    CLI_FLAGS_END};
+static const struct cli_flag delete_flags[] = {FILTER_FLAGS, CLI_FLAGS_END};
 
-static int list_run(struct tool *tool)
+static int list_run(struct cli *cli)
 {
-    return tool_begin(tool) ? list_all(tool, &given) : TOOL_USAGE;
+    return cli_begin(cli) ? list_all(cli, &given) : CLI_USAGE;
 }
 
-static int change_run(struct tool *tool)
+static int change_run(struct cli *cli)
 {
-    if (!tool_begin(tool)) return TOOL_USAGE;
-    given.retry = tool->command == &command_dead_retry;
-    given.keep_attempts = given.retry && tool_given(tool, "keep-attempts");
-    return run_all(tool, &given);
+    if (!cli_begin(cli)) return CLI_USAGE;
+    given.retry = cli->command == &command_dead_retry;
+    given.keep_attempts = given.retry && cli_given(cli, "keep-attempts");
+    return run_all(cli, &given);
 }
 
-const struct tool_command command_dead_list = {
+const struct cli_command command_dead_list = {
     "dead list", "", "list dead-letter (discarded) jobs with their last error", list_flags,
     list_run};
-const struct tool_command command_dead_retry = {
+const struct cli_command command_dead_retry = {
     "dead retry", "", "retry dead-letter jobs that match a filter", retry_flags, change_run};
-const struct tool_command command_dead_delete = {
+const struct cli_command command_dead_delete = {
     "dead delete", "", "delete dead-letter jobs that match a filter", delete_flags, change_run};

@@ -25,7 +25,7 @@ static bool after_parse(const char *text)
     do {
         size_t size = strcspn(text, ",");
         if (count == KTH_AFTER) {
-            tool_message("--after: a job can have at most %d dependencies", KTH_AFTER);
+            cli_message("--after: a job can have at most %d dependencies", KTH_AFTER);
             return false;
         }
         (void)snprintf(id, sizeof(id), "%.*s", (int)(size < sizeof(id) ? size : sizeof(id) - 1),
@@ -41,7 +41,7 @@ static bool after_parse(const char *text)
 static bool if_failed_parse(const char *text)
 {
     if (job_if_failed_read(text, &job_given.job.if_failed)) return true;
-    tool_message("--if-failed: '%s' is not one of cancel, run, wait", text);
+    cli_message("--if-failed: '%s' is not one of cancel, run, wait", text);
     return false;
 }
 
@@ -52,7 +52,7 @@ static bool batch_parse(const char *text)
            value_member_lease(&job->member, &job->member_token);
 }
 
-static const struct tool_flag flags[] = {
+static const struct cli_flag flags[] = {
     JOB_FLAGS,
     {"args-file", "FILE", "read the arguments from a file (- for stdin)", .text = &given.args_file},
     {"in", "DURATION", "delay the job by this duration",
@@ -70,45 +70,45 @@ static const struct tool_flag flags[] = {
      .text = &given.spool},
     {"jsonl", "FILE", "bulk enqueue one job per line of this file (- for stdin)",
      .text = &given.jsonl},
-    TOOL_FLAGS_END};
+    CLI_FLAGS_END};
 
-static int job_print(const struct tool *tool, const struct kth_new_job *job)
+static int job_print(const struct cli *cli, const struct kth_new_job *job)
 {
     char text[KTH_ID_TEXT_SIZE];
     kth_id_format(&job->id, text);
-    if (!tool->json) return printf("%s\n", text) < 0 ? TOOL_REFUSED : TOOL_OK;
+    if (!cli->json) return printf("%s\n", text) < 0 ? CLI_REFUSED : CLI_OK;
     output_open();
     output_text("id", text);
     output_text("outcome", enqueue_outcome(job));
     output_text("state", enqueue_state(job));
-    return output_close() ? TOOL_OK : TOOL_REFUSED;
+    return output_close() ? CLI_OK : CLI_REFUSED;
 }
 
-static int enqueue_one(struct tool *tool, struct kth_new_job *job)
+static int enqueue_one(struct cli *cli, struct kth_new_job *job)
 {
     struct buffer args;
     buffer_init(&args, 1);
     if (given.args_file != NULL) {
-        if (!args_file_read(given.args_file, &args)) return TOOL_USAGE;
+        if (!args_file_read(given.args_file, &args)) return CLI_USAGE;
         job->args = args.data;
         job->args_size = args.size;
     }
-    int code = TOOL_USAGE;
-    if (enqueue_connect(tool, given.spool)) {
-        enum kth_status status = kth_enqueue(tool->client, job);
+    int code = CLI_USAGE;
+    if (enqueue_connect(cli, given.spool)) {
+        enum kth_status status = kth_enqueue(cli->client, job);
         if (status == KTH_ERR_SPOOLED) {
-            tool_message(
+            cli_message(
                 "the cluster did not accept the job; it was saved in %s for a relay to deliver",
                 given.spool);
             status = KTH_OK;
         }
-        code = status == KTH_OK ? job_print(tool, job) : tool_failed(tool, "enqueue", status);
+        code = status == KTH_OK ? job_print(cli, job) : cli_failed(cli, "enqueue", status);
         if (status == KTH_ERR_UNKNOWN) {
             char text[KTH_ID_TEXT_SIZE];
             kth_id_format(&job->id, text);
-            tool_message("to retry safely, run the command again with --id %s; this cannot create "
-                         "a second job",
-                         text);
+            cli_message("to retry safely, run the command again with --id %s; this cannot create "
+                        "a second job",
+                        text);
         }
     }
     buffer_release(&args);
@@ -116,36 +116,36 @@ static int enqueue_one(struct tool *tool, struct kth_new_job *job)
 }
 
 /* Checks the combination of flags. Prints a usage error and returns false if it is invalid. */
-static bool flags_check(const struct tool *tool)
+static bool flags_check(const struct cli *cli)
 {
-    return tool_excludes(tool, "in", "at") && tool_excludes(tool, "args", "args-file") &&
-           tool_excludes(tool, "jsonl", "args-file") && tool_excludes(tool, "jsonl", "id") &&
-           tool_needs(tool, "if-failed", "after");
+    return cli_excludes(cli, "in", "at") && cli_excludes(cli, "args", "args-file") &&
+           cli_excludes(cli, "jsonl", "args-file") && cli_excludes(cli, "jsonl", "id") &&
+           cli_needs(cli, "if-failed", "after");
 }
 
-static int enqueue_run(struct tool *tool)
+static int enqueue_run(struct cli *cli)
 {
     job_flags_begin();
-    if (!tool_flags(tool) || !flags_check(tool)) return TOOL_USAGE;
-    struct kth_new_job *job = job_flags_end(tool);
+    if (!cli_flags(cli) || !flags_check(cli)) return CLI_USAGE;
+    struct kth_new_job *job = job_flags_end(cli);
     if (given.jsonl != NULL) {
-        if (tool->argc > 0) {
-            return tool_usage(tool,
-                              "--jsonl reads all jobs from the file and takes no other arguments");
+        if (cli->argc > 0) {
+            return cli_usage(cli,
+                             "--jsonl reads all jobs from the file and takes no other arguments");
         }
-        return enqueue_lines(tool, given.jsonl, given.spool, job);
+        return enqueue_lines(cli, given.jsonl, given.spool, job);
     }
-    if (tool->argc > 1 && job->args == NULL) {
-        return tool_usage(tool,
-                          "pass the job's arguments with --args: kathikon enqueue %s --args '%s'",
-                          tool->argv[0], tool->argv[1]);
+    if (cli->argc > 1 && job->args == NULL) {
+        return cli_usage(cli,
+                         "pass the job's arguments with --args: kathikon enqueue %s --args '%s'",
+                         cli->argv[0], cli->argv[1]);
     }
-    if (!tool_arguments(tool, 1, 1) || !job_flags_check(tool)) return TOOL_USAGE;
-    job->worker = tool->argv[0];
-    return enqueue_one(tool, job);
+    if (!cli_arguments(cli, 1, 1) || !job_flags_check(cli)) return CLI_USAGE;
+    job->worker = cli->argv[0];
+    return enqueue_one(cli, job);
 }
 
-const struct tool_command command_enqueue = {
+const struct cli_command command_enqueue = {
     "enqueue", "WORKER",
     "enqueue jobs and print their ids\n"
     "WORKER is the task name, which tells the worker process what to do.\n\n"

@@ -33,16 +33,16 @@ const char *enqueue_state(const struct kth_new_job *job)
     return job->state == 0 ? "gone" : kth_job_state_text(job->state);
 }
 
-bool enqueue_connect(struct tool *tool, const char *spool)
+bool enqueue_connect(struct cli *cli, const char *spool)
 {
-    if (!tool_connect(tool)) return false;
-    if (spool == NULL || kth_client_set_spool(tool->client, spool) == KTH_OK) return true;
-    tool_message("--spool: %s", kth_client_error(tool->client));
+    if (!cli_connect(cli)) return false;
+    if (spool == NULL || kth_client_set_spool(cli->client, spool) == KTH_OK) return true;
+    cli_message("--spool: %s", kth_client_error(cli->client));
     return false;
 }
 
 struct lines {
-    struct tool *tool;
+    struct cli *cli;
     const struct kth_new_job *common; /* Defaults for every job. */
     struct object_reader in;
     struct progress progress;
@@ -63,14 +63,14 @@ struct lines {
 static void line_reject(struct lines *reader, uint64_t number, const char *why)
 {
     progress_clear(&reader->progress);
-    tool_message("line %llu: %s", (unsigned long long)number, why);
+    cli_message("line %llu: %s", (unsigned long long)number, why);
     reader->rejected++;
 }
 
 static void job_print(const struct lines *reader, const char *id, uint64_t number,
                       const char *outcome, const char *state)
 {
-    if (reader->tool->json) {
+    if (reader->cli->json) {
         output_open();
         output_text("id", id);
         output_number("line", number);
@@ -89,13 +89,13 @@ static void job_report_unknown(struct lines *reader, const struct kth_new_job *j
     char text[KTH_ID_TEXT_SIZE];
     kth_id_format(&job->id, text);
     if (reader->open++ == 0) reader->first_unknown = number;
-    if (reader->tool->json) {
+    if (reader->cli->json) {
         job_print(reader, text, number, "open", "unknown");
         return;
     }
     progress_clear(&reader->progress);
-    tool_message("line %llu: the outcome is unknown; send this job again with \"id\":\"%s\"",
-                 (unsigned long long)number, text);
+    cli_message("line %llu: the outcome is unknown; send this job again with \"id\":\"%s\"",
+                (unsigned long long)number, text);
 }
 
 static void job_report(struct lines *reader, const struct kth_new_job *job, uint64_t number)
@@ -134,7 +134,7 @@ static enum kth_status group_send(struct lines *reader)
         struct kth_new_job *jobs = &reader->jobs[end];
         size_t left = reader->count - end;
         size_t together = ordered ? enqueue_fits(jobs, left) : left;
-        status = kth_enqueue_many(reader->tool->client, jobs, together);
+        status = kth_enqueue_many(reader->cli->client, jobs, together);
         for (end += together; i < end; i++) {
             job_report(reader, &reader->jobs[i], reader->numbers[i]);
         }
@@ -215,34 +215,34 @@ static int lines_run(struct lines *reader)
     progress_clear(&reader->progress);
     if (error != 0) {
         /* NOLINTNEXTLINE(concurrency-mt-unsafe): the CLI is single-threaded */
-        tool_message("--jsonl: cannot read the rest of the file: %s", strerror(error));
+        cli_message("--jsonl: cannot read the rest of the file: %s", strerror(error));
     }
-    tool_message("%llu new, %llu already existed, %llu rejected",
-                 (unsigned long long)reader->created, (unsigned long long)reader->existing,
-                 (unsigned long long)reader->rejected);
+    cli_message("%llu new, %llu already existed, %llu rejected",
+                (unsigned long long)reader->created, (unsigned long long)reader->existing,
+                (unsigned long long)reader->rejected);
     if (reader->spooled > 0) {
-        tool_message(
+        cli_message(
             "the cluster did not accept %llu more jobs; they were spooled for a relay to deliver",
             (unsigned long long)reader->spooled);
     }
     if (status == KTH_ERR_IO && ferror(stdout) != 0) {
-        tool_message("cannot write the job ids; the lines after line %llu were not sent",
-                     (unsigned long long)reader->in.number);
-        return TOOL_REFUSED;
+        cli_message("cannot write the job ids; the lines after line %llu were not sent",
+                    (unsigned long long)reader->in.number);
+        return CLI_REFUSED;
     }
     if (reader->open > 0) {
-        tool_message("the outcome of %llu lines is unknown, starting at line %llu",
-                     (unsigned long long)reader->open, (unsigned long long)reader->first_unknown);
+        cli_message("the outcome of %llu lines is unknown, starting at line %llu",
+                    (unsigned long long)reader->open, (unsigned long long)reader->first_unknown);
     }
     if (status != KTH_OK) {
-        tool_message("the lines after line %llu were not sent",
-                     (unsigned long long)reader->last_sent);
-        return tool_failed(reader->tool, "enqueue", status);
+        cli_message("the lines after line %llu were not sent",
+                    (unsigned long long)reader->last_sent);
+        return cli_failed(reader->cli, "enqueue", status);
     }
-    return reader->rejected == 0 && error == 0 ? TOOL_OK : TOOL_REFUSED;
+    return reader->rejected == 0 && error == 0 ? CLI_OK : CLI_REFUSED;
 }
 
-int enqueue_lines(struct tool *tool, const char *path, const char *spool,
+int enqueue_lines(struct cli *cli, const char *path, const char *spool,
                   const struct kth_new_job *common)
 {
     static struct lines reader; /* Too large for the stack. */
@@ -250,15 +250,15 @@ int enqueue_lines(struct tool *tool, const char *path, const char *spool,
     int fd = strcmp(path, "-") == 0 ? STDIN_FILENO : open(path, O_RDONLY | O_CLOEXEC);
     if (fd < 0) {
         /* NOLINTNEXTLINE(concurrency-mt-unsafe): the CLI is single-threaded */
-        tool_message("--jsonl: cannot read '%s': %s", path, strerror(errno));
-        return TOOL_USAGE;
+        cli_message("--jsonl: cannot read '%s': %s", path, strerror(errno));
+        return CLI_USAGE;
     }
-    reader.tool = tool;
+    reader.cli = cli;
     reader.common = common;
     object_reader_init(&reader.in, fd, LINE_MAX_BYTES);
     bool sized = fstat(fd, &info) == 0 && S_ISREG(info.st_mode);
     progress_begin(&reader.progress, sized ? (uint64_t)info.st_size : 0);
-    int code = enqueue_connect(tool, spool) ? lines_run(&reader) : TOOL_USAGE;
+    int code = enqueue_connect(cli, spool) ? lines_run(&reader) : CLI_USAGE;
     object_reader_release(&reader.in);
     if (fd != STDIN_FILENO) (void)close(fd);
     return code;

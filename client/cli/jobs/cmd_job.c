@@ -209,32 +209,32 @@ static void job_print(const struct kth_job *job)
     }
 }
 
-static int show_run(struct tool *tool)
+static int show_run(struct cli *cli)
 {
     struct kth_id id;
     struct kth_job *job = NULL;
-    int code = TOOL_OK;
-    if (!tool_begin_with_id(tool, &id)) return TOOL_USAGE;
-    enum kth_status status = kth_get(tool->client, &id, &job);
-    if (status != KTH_OK) return tool_failed(tool, tool->argv[0], status);
-    if (!tool->json) {
+    int code = CLI_OK;
+    if (!cli_begin_with_id(cli, &id)) return CLI_USAGE;
+    enum kth_status status = kth_get(cli->client, &id, &job);
+    if (status != KTH_OK) return cli_failed(cli, cli->argv[0], status);
+    if (!cli->json) {
         job_print(job);
     } else {
         output_open();
         job_put(job, true);
-        if (!output_close()) code = TOOL_REFUSED;
+        if (!output_close()) code = CLI_REFUSED;
     }
     kth_job_free(job);
     return code;
 }
 
-const struct tool_command command_show = {"show", "ID", "show a job with its errors and history",
-                                          NULL, show_run};
+const struct cli_command command_show = {"show", "ID", "show a job with its errors and history",
+                                         NULL, show_run};
 
 /* Prints the jobs and returns the exit code. If @mixed is set, the table has a STATE column. */
-static int jobs_print(const struct tool *tool, const struct job_pages *found, bool mixed)
+static int jobs_print(const struct cli *cli, const struct job_pages *found, bool mixed)
 {
-    if (tool->json) {
+    if (cli->json) {
         output_open();
         output_array("jobs");
         for (size_t i = 0; i < found->count; i++) {
@@ -244,7 +244,7 @@ static int jobs_print(const struct tool *tool, const struct job_pages *found, bo
         }
         output_array_end();
         output_text("cursor", found->cursor);
-        return output_close() ? TOOL_OK : TOOL_REFUSED;
+        return output_close() ? CLI_OK : CLI_REFUSED;
     }
     struct table table;
     table_init(&table, mixed ? "!ID,WORKER,>PRIORITY,>ATTEMPTS,INSERTED,STATE"
@@ -259,8 +259,8 @@ static int jobs_print(const struct tool *tool, const struct job_pages *found, bo
         if (mixed) table_cell(&table, "%s", kth_job_state_text(job->state));
     }
     table_print(&table);
-    if (found->cursor != NULL) tool_message("more results: use --cursor %s", found->cursor);
-    return TOOL_OK;
+    if (found->cursor != NULL) cli_message("more results: use --cursor %s", found->cursor);
+    return CLI_OK;
 }
 
 static enum kth_status jobs_page(struct kth_client *client, const void *filter, uint32_t limit,
@@ -282,9 +282,9 @@ static struct {
     const char *cursor;
 } given = {.filter.state = KTH_JOB_AVAILABLE, .limit = PAGE_DEFAULT};
 
-static const struct tool_flag jobs_flags[] = {
+static const struct cli_flag jobs_flags[] = {
     {"queue", "NAME", "queue to list (default: default)", .text = &given.filter.queue},
-    {"state", "STATE", "job state to list (default: available)", TOOL_STATES,
+    {"state", "STATE", "job state to list (default: available)", CLI_STATES,
      .state = &given.filter.state},
     {"worker", "NAME", "only jobs with this task name", .text = &given.filter.worker},
     {"tag", "TAG", "only jobs with this tag", .text = &given.filter.tag},
@@ -293,53 +293,53 @@ static const struct tool_flag jobs_flags[] = {
      .number = {INTO(given.limit), 1, PAGE_MAX}},
     {"cursor", "CURSOR", "continue from the cursor printed with the previous page",
      .text = &given.cursor},
-    TOOL_FLAGS_END};
+    CLI_FLAGS_END};
 
-static int jobs_run(struct tool *tool)
+static int jobs_run(struct cli *cli)
 {
-    if (!tool_read(tool) || !tool_excludes(tool, "batch", "queue") ||
-        !tool_excludes(tool, "batch", "state") || !tool_excludes(tool, "batch", "worker") ||
-        !tool_excludes(tool, "batch", "tag") || !tool_connect(tool)) {
-        return TOOL_USAGE;
+    if (!cli_read(cli) || !cli_excludes(cli, "batch", "queue") ||
+        !cli_excludes(cli, "batch", "state") || !cli_excludes(cli, "batch", "worker") ||
+        !cli_excludes(cli, "batch", "tag") || !cli_connect(cli)) {
+        return CLI_USAGE;
     }
     struct job_pages found = {.cursor = given.cursor};
-    bool of_batch = tool_given(tool, "batch");
+    bool of_batch = cli_given(cli, "batch");
     enum kth_status status =
-        of_batch ? job_pages_fetch(tool, batch_page, &given.batch, given.limit, &found)
-                 : job_pages_fetch(tool, jobs_page, &given.filter, given.limit, &found);
-    if (status != KTH_OK) return tool_failed(tool, "jobs", status);
-    int code = jobs_print(tool, &found, of_batch);
+        of_batch ? job_pages_fetch(cli, batch_page, &given.batch, given.limit, &found)
+                 : job_pages_fetch(cli, jobs_page, &given.filter, given.limit, &found);
+    if (status != KTH_OK) return cli_failed(cli, "jobs", status);
+    int code = jobs_print(cli, &found, of_batch);
     job_pages_free(&found);
     return code;
 }
 
-const struct tool_command command_jobs = {"jobs", "", "list jobs by queue and state", jobs_flags,
-                                          jobs_run};
+const struct cli_command command_jobs = {"jobs", "", "list jobs by queue and state", jobs_flags,
+                                         jobs_run};
 
-static const struct tool_flag cancel_flags[] = {
-    {"request", .help = "if the job is running, ask its worker to stop it"}, TOOL_FLAGS_END};
+static const struct cli_flag cancel_flags[] = {
+    {"request", .help = "if the job is running, ask its worker to stop it"}, CLI_FLAGS_END};
 
-static int cancel_run(struct tool *tool)
+static int cancel_run(struct cli *cli)
 {
     struct kth_id id;
     uint8_t state = 0;
-    if (!tool_begin_with_id(tool, &id)) return TOOL_USAGE;
-    enum kth_status status = kth_cancel(tool->client, &id, tool_given(tool, "request"), &state);
+    if (!cli_begin_with_id(cli, &id)) return CLI_USAGE;
+    enum kth_status status = kth_cancel(cli->client, &id, cli_given(cli, "request"), &state);
     if (status == KTH_ERR_EXECUTING) {
-        int code = tool_failed(tool, tool->argv[0], status);
-        tool_message("pass --request to ask the worker to stop the job");
+        int code = cli_failed(cli, cli->argv[0], status);
+        cli_message("pass --request to ask the worker to stop the job");
         return code;
     }
-    if (status != KTH_OK) return tool_failed(tool, tool->argv[0], status);
-    if (tool->json) {
+    if (status != KTH_OK) return cli_failed(cli, cli->argv[0], status);
+    if (cli->json) {
         output_open();
         output_id("id", &id);
         output_text("state", kth_job_state_text(state));
-        return output_close() ? TOOL_OK : TOOL_REFUSED;
+        return output_close() ? CLI_OK : CLI_REFUSED;
     }
     (void)puts(state == KTH_JOB_CANCELLED ? "cancelled" : "cancel requested");
-    return TOOL_OK;
+    return CLI_OK;
 }
 
-const struct tool_command command_cancel = {"cancel", "ID", "cancel a job", cancel_flags,
-                                            cancel_run};
+const struct cli_command command_cancel = {"cancel", "ID", "cancel a job", cancel_flags,
+                                           cancel_run};

@@ -50,7 +50,7 @@ static int info_json(const struct kth_queue_info *info, const struct kth_queue_n
         output_text("paused_by", note->by);
         output_text("pause_reason", note->reason);
     }
-    return output_close() ? TOOL_OK : TOOL_REFUSED;
+    return output_close() ? CLI_OK : CLI_REFUSED;
 }
 
 /* Prints a setting, or "-" if it is not set. */
@@ -89,11 +89,11 @@ static void line_paused(const struct kth_queue_info *info, const struct kth_queu
     (void)puts("");
 }
 
-static int info_print(const struct tool *tool, const struct kth_queue_info *info,
+static int info_print(const struct cli *cli, const struct kth_queue_info *info,
                       const struct kth_queue_note *note)
 {
     const struct kth_queue_settings *settings = &info->settings;
-    if (tool->json) return info_json(info, note);
+    if (cli->json) return info_json(info, note);
     (void)printf("%-16s%s\n", "queue", info->queue.name);
     line_paused(info, note);
     for (int state = 1; state < KTH_JOB_STATE_COUNT; state++) {
@@ -115,47 +115,47 @@ static int info_print(const struct tool *tool, const struct kth_queue_info *info
     line_keep("keep completed", settings->completed_ms, settings->completed_count);
     line_keep("keep cancelled", settings->cancelled_ms, settings->cancelled_count);
     line_keep("keep discarded", settings->discarded_ms, settings->discarded_count);
-    return TOOL_OK;
+    return CLI_OK;
 }
 
-static int show_run(struct tool *tool)
+static int show_run(struct cli *cli)
 {
     struct kth_queue_info *info = NULL;
     struct kth_queue_note note = {.since_at_ms = 0};
-    if (!tool_begin(tool)) return TOOL_USAGE;
-    enum kth_status status = kth_queue(tool->client, tool->argv[0], &info);
-    if (status != KTH_OK) return tool_failed(tool, tool->argv[0], status);
+    if (!cli_begin(cli)) return CLI_USAGE;
+    enum kth_status status = kth_queue(cli->client, cli->argv[0], &info);
+    if (status != KTH_OK) return cli_failed(cli, cli->argv[0], status);
     if (info->settings.paused != 0 &&
-        kth_queue_paused(tool->client, tool->argv[0], &note) != KTH_OK) {
+        kth_queue_paused(cli->client, cli->argv[0], &note) != KTH_OK) {
         note.since_at_ms = 0; /* A leader on an older release stores no note. */
     }
-    int code = info_print(tool, info, &note);
+    int code = info_print(cli, info, &note);
     kth_queue_info_free(info);
     return code;
 }
 
-const struct tool_command command_queues_show = {
+const struct cli_command command_queues_show = {
     "queues show", "QUEUE", "show a queue's job counts and settings", NULL, show_run};
 
 /* --- pause, resume --- */
 
 static const char *reason; /* The value of --reason, or NULL. */
 
-static int set_one(struct tool *tool, const char *queue, uint32_t mask,
+static int set_one(struct cli *cli, const char *queue, uint32_t mask,
                    const struct kth_queue_settings *settings)
 {
     struct kth_queue_info *info = NULL;
     bool pauses = mask == KTH_QUEUE_PAUSED && settings->paused != 0;
-    enum kth_status status = pauses ? kth_queue_pause(tool->client, queue, reason, &info)
-                                    : kth_queue_set(tool->client, queue, mask, settings, &info);
-    if (status != KTH_OK) return tool_failed(tool, queue, status);
-    int code = TOOL_OK;
-    if (tool->json) {
+    enum kth_status status = pauses ? kth_queue_pause(cli->client, queue, reason, &info)
+                                    : kth_queue_set(cli->client, queue, mask, settings, &info);
+    if (status != KTH_OK) return cli_failed(cli, queue, status);
+    int code = CLI_OK;
+    if (cli->json) {
         code = info_json(info, NULL);
     } else if (mask == KTH_QUEUE_PAUSED) {
         (void)printf("%s: %s\n", info->queue.name, settings->paused != 0 ? "paused" : "resumed");
     } else {
-        code = info_print(tool, info, NULL);
+        code = info_print(cli, info, NULL);
     }
     kth_queue_info_free(info);
     return code;
@@ -163,34 +163,33 @@ static int set_one(struct tool *tool, const char *queue, uint32_t mask,
 
 /* Pauses or resumes one queue and returns the exit code. Pausing a queue that does not exist
  * creates it, and prints a notice in case the name was mistyped. */
-static int set_named(struct tool *tool, const char *queue,
-                     const struct kth_queue_settings *settings)
+static int set_named(struct cli *cli, const char *queue, const struct kth_queue_settings *settings)
 {
     struct kth_queue_info *info = NULL;
-    enum kth_status status = kth_queue(tool->client, queue, &info);
+    enum kth_status status = kth_queue(cli->client, queue, &info);
     kth_queue_info_free(info);
     bool is_new = status == KTH_ERR_NOT_FOUND;
     bool may_be_new = is_new && settings->paused != 0;
-    if (status != KTH_OK && !may_be_new) return tool_failed(tool, queue, status);
-    int code = set_one(tool, queue, KTH_QUEUE_PAUSED, settings);
-    if (code == TOOL_OK && is_new) {
-        tool_message("%s: the queue did not exist and was created", queue);
+    if (status != KTH_OK && !may_be_new) return cli_failed(cli, queue, status);
+    int code = set_one(cli, queue, KTH_QUEUE_PAUSED, settings);
+    if (code == CLI_OK && is_new) {
+        cli_message("%s: the queue did not exist and was created", queue);
     }
     return code;
 }
 
 /* Pauses or resumes every existing queue and returns the exit code. */
-static int set_all(struct tool *tool, const struct kth_queue_settings *settings)
+static int set_all(struct cli *cli, const struct kth_queue_settings *settings)
 {
     struct kth_queue_list *list = NULL;
     char cursor[2100] = "";
     do {
         enum kth_status status =
-            kth_queues(tool->client, QUEUES_PAGE, cursor[0] == '\0' ? NULL : cursor, &list);
-        if (status != KTH_OK) return tool_failed(tool, "queues", status);
+            kth_queues(cli->client, QUEUES_PAGE, cursor[0] == '\0' ? NULL : cursor, &list);
+        if (status != KTH_OK) return cli_failed(cli, "queues", status);
         for (size_t i = 0; i < list->count; i++) {
-            int code = set_one(tool, list->queues[i].name, KTH_QUEUE_PAUSED, settings);
-            if (code != TOOL_OK) {
+            int code = set_one(cli, list->queues[i].name, KTH_QUEUE_PAUSED, settings);
+            if (code != CLI_OK) {
                 kth_queue_list_free(list);
                 return code;
             }
@@ -198,39 +197,38 @@ static int set_all(struct tool *tool, const struct kth_queue_settings *settings)
         (void)snprintf(cursor, sizeof(cursor), "%s", list->cursor == NULL ? "" : list->cursor);
         kth_queue_list_free(list);
     } while (cursor[0] != '\0');
-    tool_message("queues that are created later will not be %s",
-                 settings->paused != 0 ? "paused" : "changed");
-    return TOOL_OK;
+    cli_message("queues that are created later will not be %s",
+                settings->paused != 0 ? "paused" : "changed");
+    return CLI_OK;
 }
 
-static const struct tool_flag all_flags[] = {{"all", .help = "all existing queues"},
-                                             TOOL_FLAGS_END};
-static const struct tool_flag pause_flags[] = {
+static const struct cli_flag all_flags[] = {{"all", .help = "all existing queues"}, CLI_FLAGS_END};
+static const struct cli_flag pause_flags[] = {
     {"all", .help = "all existing queues"},
     {"reason", "TEXT", "reason for the pause, shown with the queue", .text = &reason},
-    TOOL_FLAGS_END};
+    CLI_FLAGS_END};
 
-static int pause_or_resume(struct tool *tool)
+static int pause_or_resume(struct cli *cli)
 {
-    const struct kth_queue_settings settings = {.paused = tool->command == &command_queues_pause};
-    if (!tool_flags(tool)) return TOOL_USAGE;
-    bool all = tool_given(tool, "all");
-    if (all ? !tool_arguments(tool, 0, 0) : tool->argc == 0) {
-        return tool_usage(tool, "specify either queue names or --all");
+    const struct kth_queue_settings settings = {.paused = cli->command == &command_queues_pause};
+    if (!cli_flags(cli)) return CLI_USAGE;
+    bool all = cli_given(cli, "all");
+    if (all ? !cli_arguments(cli, 0, 0) : cli->argc == 0) {
+        return cli_usage(cli, "specify either queue names or --all");
     }
-    if (!tool_connect(tool)) return TOOL_USAGE;
-    if (all) return set_all(tool, &settings);
-    for (int i = 0; i < tool->argc; i++) {
-        int code = set_named(tool, tool->argv[i], &settings);
-        if (code != TOOL_OK) return code;
+    if (!cli_connect(cli)) return CLI_USAGE;
+    if (all) return set_all(cli, &settings);
+    for (int i = 0; i < cli->argc; i++) {
+        int code = set_named(cli, cli->argv[i], &settings);
+        if (code != CLI_OK) return code;
     }
-    return TOOL_OK;
+    return CLI_OK;
 }
 
-const struct tool_command command_queues_pause = {
+const struct cli_command command_queues_pause = {
     "queues pause", "QUEUE...", "pause queues, so that workers cannot claim their jobs",
     pause_flags, pause_or_resume};
-const struct tool_command command_queues_resume = {
+const struct cli_command command_queues_resume = {
     "queues resume", "QUEUE...", "resume paused queues", all_flags, pause_or_resume};
 
 /* --- set --- */
@@ -273,8 +271,8 @@ static bool rate_parse(const char *text)
     given.rate_period_ms = 0;
     if (strcmp(text, "none") == 0) return true;
     if (slash == NULL || (size_t)(slash - text) >= sizeof(count)) {
-        tool_message(
-            "--rate: invalid rate limit '%s'; expected N/DURATION, such as 100/1m, or none", text);
+        cli_message("--rate: invalid rate limit '%s'; expected N/DURATION, such as 100/1m, or none",
+                    text);
         return false;
     }
     (void)snprintf(count, sizeof(count), "%.*s", (int)(slash - text), text);
@@ -290,13 +288,13 @@ static bool backoff_parse(const char *text)
         given.backoff = i;
         return true;
     }
-    tool_message("--backoff: expected quadratic, exponential or fixed");
+    cli_message("--backoff: expected quadratic, exponential or fixed");
     return false;
 }
 
 static const char *keep[3]; /* Retention of completed, cancelled and discarded jobs. */
 
-static const struct tool_flag set_flags[] = {
+static const struct cli_flag set_flags[] = {
     {"executing-max", "N", "concurrency limit: running jobs across all workers (0: no limit)",
      .number = {INTO(given.executing_max), 0, COUNT_MAX}},
     {"rate", "N/DURATION", "rate limit: jobs started per period, such as 100/1m (none: no limit)",
@@ -317,9 +315,9 @@ static const struct tool_flag set_flags[] = {
      .text = &keep[0]},
     {"keep-cancelled", "24h,1000", "retention of cancelled jobs", .text = &keep[1]},
     {"keep-discarded", "24h,1000", "retention of discarded (dead-letter) jobs", .text = &keep[2]},
-    TOOL_FLAGS_END};
+    CLI_FLAGS_END};
 
-static int set_run(struct tool *tool)
+static int set_run(struct cli *cli)
 {
     /* The settings mask bit for each entry of set_flags. */
     static const uint32_t bits[] = {
@@ -328,69 +326,69 @@ static int set_run(struct tool *tool)
         KTH_QUEUE_COMPLETED,     KTH_QUEUE_CANCELLED, KTH_QUEUE_DISCARDED,
     };
     uint32_t mask = 0;
-    if (!tool_read(tool) ||
+    if (!cli_read(cli) ||
         !keep_read("--keep-completed", keep[0], &given.completed_ms, &given.completed_count) ||
         !keep_read("--keep-cancelled", keep[1], &given.cancelled_ms, &given.cancelled_count) ||
         !keep_read("--keep-discarded", keep[2], &given.discarded_ms, &given.discarded_count)) {
-        return TOOL_USAGE;
+        return CLI_USAGE;
     }
     for (size_t i = 0; i < sizeof(bits) / sizeof(*bits); i++) {
-        if (tool_given(tool, set_flags[i].name)) mask |= bits[i];
+        if (cli_given(cli, set_flags[i].name)) mask |= bits[i];
     }
-    if (mask == 0) return tool_usage(tool, "specify at least one setting to change");
-    if (!tool_connect(tool)) return TOOL_USAGE;
-    return set_one(tool, tool->argv[0], mask, &given);
+    if (mask == 0) return cli_usage(cli, "specify at least one setting to change");
+    if (!cli_connect(cli)) return CLI_USAGE;
+    return set_one(cli, cli->argv[0], mask, &given);
 }
 
-const struct tool_command command_queues_set = {
+const struct cli_command command_queues_set = {
     "queues set", "QUEUE", "set rate limit, concurrency limit, retry backoff or retention",
     set_flags, set_run};
 
 /* --- delete, purge --- */
 
-static int delete_run(struct tool *tool)
+static int delete_run(struct cli *cli)
 {
-    if (!tool_read(tool)) return TOOL_USAGE;
-    const char *queue = tool->argv[0];
-    int code = tool_confirm(tool, "this will delete the queue '%s' and its settings", queue);
-    if (code != TOOL_OK) return code;
-    if (!tool_connect(tool)) return TOOL_USAGE;
-    enum kth_status status = kth_queue_delete(tool->client, queue);
-    if (status != KTH_OK) return tool_failed(tool, queue, status);
-    if (tool->json) {
+    if (!cli_read(cli)) return CLI_USAGE;
+    const char *queue = cli->argv[0];
+    int code = cli_confirm(cli, "this will delete the queue '%s' and its settings", queue);
+    if (code != CLI_OK) return code;
+    if (!cli_connect(cli)) return CLI_USAGE;
+    enum kth_status status = kth_queue_delete(cli->client, queue);
+    if (status != KTH_OK) return cli_failed(cli, queue, status);
+    if (cli->json) {
         output_open();
         output_text("deleted", queue);
-        return output_close() ? TOOL_OK : TOOL_REFUSED;
+        return output_close() ? CLI_OK : CLI_REFUSED;
     }
     (void)printf("%s: deleted\n", queue);
-    return TOOL_OK;
+    return CLI_OK;
 }
 
-const struct tool_command command_queues_delete = {"queues delete", "QUEUE",
-                                                   "delete an empty queue", NULL, delete_run};
+const struct cli_command command_queues_delete = {"queues delete", "QUEUE", "delete an empty queue",
+                                                  NULL, delete_run};
 
 static struct kth_purge purge;
 
-static int purge_all(struct tool *tool, const char *queue)
+static int purge_all(struct cli *cli, const char *queue)
 {
     uint64_t removed = 0;
     do {
-        enum kth_status status = kth_queue_purge(tool->client, queue, &purge);
+        enum kth_status status = kth_queue_purge(cli->client, queue, &purge);
         if (status != KTH_OK) {
-            tool_message("%" PRIu64 " jobs were removed before the error", removed);
-            return tool_failed(tool, queue, status);
+            cli_message("%" PRIu64 " jobs were removed before the error", removed);
+            return cli_failed(cli, queue, status);
         }
         removed += purge.removed;
     } while (purge.more);
-    if (tool->json) {
+    if (cli->json) {
         output_open();
         output_text("queue", queue);
         output_number("removed", removed);
         output_number("left", purge.left);
-        return output_close() ? TOOL_OK : TOOL_REFUSED;
+        return output_close() ? CLI_OK : CLI_REFUSED;
     }
     (void)printf("%s: %" PRIu64 " removed, %" PRIu64 " left\n", queue, removed, purge.left);
-    return TOOL_OK;
+    return CLI_OK;
 }
 
 #define PURGE_STATES "scheduled|available|retryable|completed|cancelled|discarded"
@@ -401,32 +399,32 @@ static bool state_parse(const char *text)
     return true; /* purge_run() reports an invalid state. */
 }
 
-static const struct tool_flag purge_flags[] = {
+static const struct cli_flag purge_flags[] = {
     {"state", "STATE", "delete the jobs in this state (required)", PURGE_STATES,
      .take = state_parse},
     {"before", "TIME", "only jobs that finished before this time", .time_ms = &purge.before_ms},
-    TOOL_FLAGS_END};
+    CLI_FLAGS_END};
 
-static int purge_run(struct tool *tool)
+static int purge_run(struct cli *cli)
 {
     struct kth_queue_info *info = NULL;
     kth_purge_init(&purge);
-    if (!tool_read(tool)) return TOOL_USAGE;
+    if (!cli_read(cli)) return CLI_USAGE;
     if (purge.state == 0 || purge.state == KTH_JOB_EXECUTING) {
-        return tool_usage(tool, "--state must be one of %s", PURGE_STATES);
+        return cli_usage(cli, "--state must be one of %s", PURGE_STATES);
     }
-    const char *queue = tool->argv[0];
-    if (!tool_connect(tool)) return TOOL_USAGE;
-    enum kth_status status = kth_queue(tool->client, queue, &info);
-    if (status != KTH_OK) return tool_failed(tool, queue, status);
-    int code = tool_confirm(tool, "this will delete %s%" PRIu64 " %s jobs from the queue '%s'",
-                            purge.before_ms != 0 ? "up to " : "", info->queue.counts[purge.state],
-                            kth_job_state_text(purge.state), queue);
+    const char *queue = cli->argv[0];
+    if (!cli_connect(cli)) return CLI_USAGE;
+    enum kth_status status = kth_queue(cli->client, queue, &info);
+    if (status != KTH_OK) return cli_failed(cli, queue, status);
+    int code = cli_confirm(cli, "this will delete %s%" PRIu64 " %s jobs from the queue '%s'",
+                           purge.before_ms != 0 ? "up to " : "", info->queue.counts[purge.state],
+                           kth_job_state_text(purge.state), queue);
     kth_queue_info_free(info);
-    return code == TOOL_OK ? purge_all(tool, queue) : code;
+    return code == CLI_OK ? purge_all(cli, queue) : code;
 }
 
-const struct tool_command command_queues_purge = {
+const struct cli_command command_queues_purge = {
     "queues purge", "QUEUE", "delete all of a queue's jobs in one state", purge_flags, purge_run};
-const struct tool_command command_purge = {"purge", "QUEUE", "alias for `queues purge`",
-                                           purge_flags, purge_run};
+const struct cli_command command_purge = {"purge", "QUEUE", "alias for `queues purge`", purge_flags,
+                                          purge_run};

@@ -12,36 +12,36 @@
 
 /* ---- wait ---- */
 
-static int job_write(const struct tool *tool, const struct kth_job *job)
+static int job_write(const struct cli *cli, const struct kth_job *job)
 {
-    int code = TOOL_OK;
-    if (tool->json) {
+    int code = CLI_OK;
+    if (cli->json) {
         output_open();
         output_id("id", &job->id);
         output_text("state", kth_job_state_text(job->state));
         output_bytes("result", &job->result);
-        if (!output_close()) code = TOOL_REFUSED;
+        if (!output_close()) code = CLI_REFUSED;
     } else if (fwrite(job->result.data, 1, job->result.size, stdout) != job->result.size) {
-        code = TOOL_REFUSED;
+        code = CLI_REFUSED;
     }
-    if (code != TOOL_OK) return code;
-    if (job->state == KTH_JOB_CANCELLED) return TOOL_CANCELLED;
-    return job->state == KTH_JOB_DISCARDED ? TOOL_DISCARDED : TOOL_OK;
+    if (code != CLI_OK) return code;
+    if (job->state == KTH_JOB_CANCELLED) return CLI_CANCELLED;
+    return job->state == KTH_JOB_DISCARDED ? CLI_DISCARDED : CLI_OK;
 }
 
-static int wait_run(struct tool *tool)
+static int wait_run(struct cli *cli)
 {
     struct kth_id id;
     struct kth_job *job = NULL;
-    if (!tool_begin_with_id(tool, &id)) return TOOL_USAGE;
-    enum kth_status status = kth_wait(tool->client, &id, waiting_ms, &job);
-    if (status != KTH_OK) return tool_failed(tool, tool->argv[0], status);
-    int code = job_write(tool, job);
+    if (!cli_begin_with_id(cli, &id)) return CLI_USAGE;
+    enum kth_status status = kth_wait(cli->client, &id, waiting_ms, &job);
+    if (status != KTH_OK) return cli_failed(cli, cli->argv[0], status);
+    int code = job_write(cli, job);
     kth_job_free(job);
     return code;
 }
 
-const struct tool_command command_wait = {
+const struct cli_command command_wait = {
     "wait", "ID",
     "wait for a job to finish and print its result\n"
     "The exit code is 0 if the job completed, 6 if it was cancelled, 7 if it was discarded, and\n"
@@ -50,12 +50,12 @@ const struct tool_command command_wait = {
 
 /* ---- events ---- */
 
-static bool event_write(const struct tool *tool, const struct kth_event *event)
+static bool event_write(const struct cli *cli, const struct kth_event *event)
 {
     char at[TIME_TEXT_SIZE];
     char id[KTH_ID_TEXT_SIZE];
     const char *from = event->from == 0 ? "-" : kth_job_state_text(event->from);
-    if (tool->json) {
+    if (cli->json) {
         output_open();
         output_number("seq", event->seq);
         output_number("at_ms", event->at_ms);
@@ -79,23 +79,23 @@ struct follow {
 };
 
 /* Prints the events. Returns false on a write error. */
-static bool list_write(const struct tool *tool, const struct kth_event_list *list)
+static bool list_write(const struct cli *cli, const struct kth_event_list *list)
 {
     for (size_t i = 0; i < list->count; i++) {
-        if (!event_write(tool, &list->events[i])) return false;
+        if (!event_write(cli, &list->events[i])) return false;
     }
     return fflush(stdout) == 0;
 }
 
 /* Fetches the cursor of the newest event and returns the status. Without --follow the listing ends
  * there, even if new events keep arriving. */
-static enum kth_status end_find(struct tool *tool, uint64_t *end_out)
+static enum kth_status end_find(struct cli *cli, uint64_t *end_out)
 {
     struct kth_events_options options;
     struct kth_event_list *list = NULL;
     kth_events_options_init(&options);
     options.cursor = KTH_EVENTS_NOW;
-    enum kth_status status = kth_events(tool->client, &options, &list);
+    enum kth_status status = kth_events(cli->client, &options, &list);
     if (status != KTH_OK) return status;
     *end_out = list->cursor;
     kth_event_list_free(list);
@@ -103,21 +103,21 @@ static enum kth_status end_find(struct tool *tool, uint64_t *end_out)
 }
 
 /* Prints the next page and returns an exit code. Sets *@over_out after the last page. */
-static int page_show(struct tool *tool, struct follow *follow, uint64_t end, bool *over_out)
+static int page_show(struct cli *cli, struct follow *follow, uint64_t end, bool *over_out)
 {
     struct kth_events_options *options = &follow->options;
     struct kth_event_list *list = NULL;
     options->limit = follow->left < PAGE_MAX ? (uint32_t)follow->left : PAGE_MAX;
     options->wait_ms = follow->forever ? HOLD_MS : 0;
-    enum kth_status status = kth_events(tool->client, options, &list);
+    enum kth_status status = kth_events(cli->client, options, &list);
     *over_out = false;
     if (status != KTH_OK) {
-        int code = tool_failed(tool, "events", status);
+        int code = cli_failed(cli, "events", status);
         /* With --follow, continue after the gap. */
-        return status == KTH_ERR_BEHIND && follow->forever ? TOOL_OK : code;
+        return status == KTH_ERR_BEHIND && follow->forever ? CLI_OK : code;
     }
     bool more = list->cursor < end && list->cursor != options->cursor;
-    int code = list_write(tool, list) ? TOOL_OK : TOOL_REFUSED;
+    int code = list_write(cli, list) ? CLI_OK : CLI_REFUSED;
     follow->left -= list->count;
     options->cursor = list->cursor;
     kth_event_list_free(list);
@@ -125,17 +125,17 @@ static int page_show(struct tool *tool, struct follow *follow, uint64_t end, boo
     return code;
 }
 
-static int events_show(struct tool *tool, struct follow *follow)
+static int events_show(struct cli *cli, struct follow *follow)
 {
     uint64_t end = UINT64_MAX;
     bool over = false;
-    int code = TOOL_OK;
+    int code = CLI_OK;
     if (!follow->forever) {
-        enum kth_status status = end_find(tool, &end);
-        if (status != KTH_OK) return tool_failed(tool, "events", status);
+        enum kth_status status = end_find(cli, &end);
+        if (status != KTH_OK) return cli_failed(cli, "events", status);
     }
-    while (code == TOOL_OK && !over) {
-        code = page_show(tool, follow, end, &over);
+    while (code == CLI_OK && !over) {
+        code = page_show(cli, follow, end, &over);
     }
     return code;
 }
@@ -150,26 +150,26 @@ static bool from_parse(const char *text)
     return true;
 }
 
-static const struct tool_flag events_flags[] = {
+static const struct cli_flag events_flags[] = {
     {"follow", .help = "keep printing new events as they happen"},
     {"from", "CURSOR", "start after this event number, or `now` for new events only",
      .take = from_parse},
     {"queue", "NAME", "only events of jobs in this queue", .text = &given.options.queue},
-    {"state", "STATE", "only events that moved a job into this state", TOOL_STATES,
+    {"state", "STATE", "only events that moved a job into this state", CLI_STATES,
      .state = &given.options.state},
     {"job", "ID", "only events of this job", .id = &given.options.job},
     {"limit", "N", "exit after N events", .number = {INTO(given.left), 1, UINT64_MAX - 1}},
-    TOOL_FLAGS_END};
+    CLI_FLAGS_END};
 
-static int events_run(struct tool *tool)
+static int events_run(struct cli *cli)
 {
     kth_events_options_init(&given.options);
-    if (!tool_begin(tool)) return TOOL_USAGE;
-    given.forever = tool_given(tool, "follow");
-    return events_show(tool, &given);
+    if (!cli_begin(cli)) return CLI_USAGE;
+    given.forever = cli_given(cli, "follow");
+    return events_show(cli, &given);
 }
 
-const struct tool_command command_events = {
+const struct cli_command command_events = {
     "events", "",
     "list or follow job events, oldest first\n"
     "Each line is one event, or one JSON object with --json. A line starts with the event number,\n"

@@ -28,7 +28,7 @@ bool job_tag_parse(const char *text)
 {
     struct kth_new_job *job = &job_given.job;
     if (job->tag_count == KTH_JOB_TAGS_MAX) {
-        tool_message("--tag: a job can have at most %d tags", KTH_JOB_TAGS_MAX);
+        cli_message("--tag: a job can have at most %d tags", KTH_JOB_TAGS_MAX);
         return false;
     }
     job_given.tags[job->tag_count++] = text;
@@ -60,7 +60,7 @@ static const char *queue_of(const char *text)
     return name;
 }
 
-struct kth_new_job *job_flags_end(const struct tool *tool)
+struct kth_new_job *job_flags_end(const struct cli *cli)
 {
     struct kth_new_job *job = &job_given.job;
     job->args = job_given.args;
@@ -68,11 +68,11 @@ struct kth_new_job *job_flags_end(const struct tool *tool)
     job->meta = job_given.meta;
     job->meta_size = job_given.meta == NULL ? 0 : strlen(job_given.meta);
     if (job_given.queue != NULL) job->queue = queue_of(job_given.queue);
-    job->unique_replace = tool_given(tool, "replace");
+    job->unique_replace = cli_given(cli, "replace");
     return job;
 }
 
-bool job_flags_check(const struct tool *tool)
+bool job_flags_check(const struct cli *cli)
 {
-    return tool_needs(tool, "unique-until", "unique") && tool_needs(tool, "replace", "unique");
+    return cli_needs(cli, "unique-until", "unique") && cli_needs(cli, "replace", "unique");
 }

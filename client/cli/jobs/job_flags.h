@@ -2,7 +2,7 @@
 #ifndef KTH_CLIENT_CLI_JOBS_JOB_FLAGS_H
 #define KTH_CLIENT_CLI_JOBS_JOB_FLAGS_H
 
-#include "client/cli/tool.h"
+#include "client/cli/cli.h"
 
 /* Entries to include in a command's flag table. */
 #define JOB_FLAGS                                                                                  \
@@ -39,10 +39,10 @@ bool job_until_parse(const char *text);
 /* Call job_flags_begin() before parsing the flags and job_flags_end() afterwards. The latter
  * returns the job that the flags describe. */
 void job_flags_begin(void);
-struct kth_new_job *job_flags_end(const struct tool *tool);
+struct kth_new_job *job_flags_end(const struct cli *cli);
 
 /* Prints a usage error and returns false if a flag lacks another flag that it requires. */
-bool job_flags_check(const struct tool *tool);
+bool job_flags_check(const struct cli *cli);
 
 /* Parses "cancel", "run" or "wait". Returns false for any other text. */
 bool job_if_failed_read(const char *text, uint8_t *if_failed_out);

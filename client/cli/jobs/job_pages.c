@@ -35,7 +35,7 @@ static void append_page(struct job_pages *found, struct kth_job_list *list)
     found->cursor = list->cursor;
 }
 
-enum kth_status job_pages_fetch(const struct tool *tool, job_pages_fn *page, const void *filter,
+enum kth_status job_pages_fetch(const struct cli *cli, job_pages_fn *page, const void *filter,
                                 uint32_t limit, struct job_pages *found_inout)
 {
     struct job_pages found = {.cursor = found_inout->cursor};
@@ -47,7 +47,7 @@ enum kth_status job_pages_fetch(const struct tool *tool, job_pages_fn *page, con
         struct kth_job_list *list = NULL;
         uint32_t left = limit - (uint32_t)found.count;
         if (pages > 0) print_progress(pages, found.count);
-        status = page(tool->client, filter, left, found.cursor, &list);
+        status = page(cli->client, filter, left, found.cursor, &list);
         if (status == KTH_OK) append_page(&found, list);
         pages++;
     } while (status == KTH_OK && found.cursor != NULL && found.count < limit);

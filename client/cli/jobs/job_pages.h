@@ -5,7 +5,7 @@
 #ifndef KTH_CLIENT_CLI_JOBS_JOB_PAGES_H
 #define KTH_CLIENT_CLI_JOBS_JOB_PAGES_H
 
-#include "client/cli/tool.h"
+#include "client/cli/cli.h"
 
 struct job_pages {
     size_t count;
@@ -22,7 +22,7 @@ typedef enum kth_status job_pages_fn(struct kth_client *client, const void *filt
 /* Fetches pages from found_inout->cursor (NULL for the start) until it has @limit jobs or reaches
  * the end. Shows the progress on a terminal. After KTH_OK, the caller must call
  * job_pages_free(). */
-enum kth_status job_pages_fetch(const struct tool *tool, job_pages_fn *page, const void *filter,
+enum kth_status job_pages_fetch(const struct cli *cli, job_pages_fn *page, const void *filter,
                                 uint32_t limit, struct job_pages *found_inout);
 void job_pages_free(struct job_pages *found);
 

@@ -29,7 +29,7 @@ struct latencies {
 };
 
 struct bench {
-    struct tool *tool;
+    struct cli *cli;
     char queue[64];
     void *args;
     uint64_t jobs;
@@ -49,7 +49,7 @@ struct bench {
 
 static struct bench given = {.jobs = 10000, .threads = 16, .batch = 1, .args_size = 100};
 
-static const struct tool_flag flags[] = {
+static const struct cli_flag flags[] = {
     {"jobs", "N", "number of jobs (default: 10000)", .number = {INTO(given.jobs), 1, 1000000000}},
     {"concurrency", "N", "concurrent requests, 1 to 256 (default: 16)",
      .number = {INTO(given.threads), 1, THREADS_MAX}},
@@ -57,7 +57,7 @@ static const struct tool_flag flags[] = {
      .number = {INTO(given.batch), 1, BATCH_MAX}},
     {"args-size", "BYTES", "size of each job's arguments, 0 to 65536 (default: 100)",
      .number = {INTO(given.args_size), 0, 65536}},
-    TOOL_FLAGS_END};
+    CLI_FLAGS_END};
 
 static volatile sig_atomic_t stop_requested;
 
@@ -136,7 +136,7 @@ static bool record_request(struct bench *bench, enum phase phase, uint64_t begun
         latencies_add(&bench->latency[phase], clock_us() - begun_us);
         return true;
     }
-    record_failure(bench, status, kth_client_error(bench->tool->client));
+    record_failure(bench, status, kth_client_error(bench->cli->client));
     return false;
 }
 
@@ -160,7 +160,7 @@ static void enqueue(struct bench *bench, struct kth_new_job *jobs)
             jobs[i].args_size = bench->args_size;
         }
         uint64_t begun_us = clock_us();
-        enum kth_status status = kth_enqueue_many(bench->tool->client, jobs, count);
+        enum kth_status status = kth_enqueue_many(bench->cli->client, jobs, count);
         if (!record_request(bench, ENQUEUE, begun_us, status)) return;
         for (uint64_t i = 0; i < count; i++) {
             /* KTH_ERR_EXISTS means that the client retried a request that had succeeded. */
@@ -179,7 +179,7 @@ static bool complete(struct bench *bench, const struct kth_claimed_list *list,
         done[i] = (struct kth_done){.id = list->jobs[i].id, .token = list->jobs[i].token};
     }
     uint64_t begun_us = clock_us();
-    enum kth_status status = kth_complete_many(bench->tool->client, done, list->count);
+    enum kth_status status = kth_complete_many(bench->cli->client, done, list->count);
     if (!record_request(bench, COMPLETE, begun_us, status)) return false;
     for (size_t i = 0; i < list->count; i++) {
         if (done[i].status == KTH_OK) continue;
@@ -200,7 +200,7 @@ static void work(struct bench *bench, struct kth_done *done)
         struct kth_claimed_list *list = NULL;
         options.count_max = (uint32_t)count;
         uint64_t begun_us = clock_us();
-        enum kth_status status = kth_claim(bench->tool->client, &options, &list);
+        enum kth_status status = kth_claim(bench->cli->client, &options, &list);
         if (!record_request(bench, CLAIM, begun_us, status)) return;
         uint64_t got = list->count;
         bool good = got == 0 || complete(bench, list, done);
@@ -248,10 +248,10 @@ static bool run_phase(struct bench *bench, enum phase phase)
     uint64_t done = atomic_load(&bench->done);
     if (done == bench->jobs) return true;
     if (atomic_load(&bench->failed)) {
-        tool_message("%s", bench->error);
+        cli_message("%s", bench->error);
     } else {
-        tool_message("%s after %" PRIu64 " of %" PRIu64 " jobs",
-                     stop_requested ? "stopped" : "ended", done, bench->jobs);
+        cli_message("%s after %" PRIu64 " of %" PRIu64 " jobs",
+                    stop_requested ? "stopped" : "ended", done, bench->jobs);
     }
     return false;
 }
@@ -260,7 +260,7 @@ static bool run_phase(struct bench *bench, enum phase phase)
 static void clean(const struct bench *bench)
 {
     static const int states[] = {KTH_JOB_AVAILABLE, KTH_JOB_COMPLETED};
-    struct kth_client *client = bench->tool->client;
+    struct kth_client *client = bench->cli->client;
     for (unsigned i = 0; i < 2; i++) {
         struct kth_purge purge;
         kth_purge_init(&purge);
@@ -272,7 +272,7 @@ static void clean(const struct bench *bench)
     }
     enum kth_status status = kth_queue_delete(client, bench->queue);
     if (status != KTH_OK && status != KTH_ERR_NOT_FOUND) {
-        tool_message("cannot delete queue '%s': %s", bench->queue, kth_client_error(client));
+        cli_message("cannot delete queue '%s': %s", bench->queue, kth_client_error(client));
     }
 }
 
@@ -302,7 +302,7 @@ static int print_json(const struct bench *bench)
         output_object_end();
     }
     output_array_end();
-    return output_close() ? TOOL_OK : TOOL_REFUSED;
+    return output_close() ? CLI_OK : CLI_REFUSED;
 }
 
 static void print_table(const struct bench *bench)
@@ -327,7 +327,7 @@ static int run(struct bench *bench)
     kth_id_format(&id, text);
     (void)snprintf(bench->queue, sizeof(bench->queue), "bench-%s", text);
     bench->args = malloc(bench->args_size + 1);
-    if (bench->args == NULL) return tool_failed(bench->tool, "bench", KTH_ERR_NOMEM);
+    if (bench->args == NULL) return cli_failed(bench->cli, "bench", KTH_ERR_NOMEM);
     memset(bench->args, 'x', bench->args_size + 1);
     (void)pthread_mutex_init(&bench->lock, NULL);
     struct sigaction action = {.sa_handler = on_signal};
@@ -337,20 +337,20 @@ static int run(struct bench *bench)
     clean(bench);
     (void)pthread_mutex_destroy(&bench->lock);
     free(bench->args);
-    if (!whole) return bench->status == KTH_OK ? TOOL_REFUSED : tool_exit_of(bench->status);
-    if (bench->tool->json) return print_json(bench);
+    if (!whole) return bench->status == KTH_OK ? CLI_REFUSED : cli_exit_of(bench->status);
+    if (bench->cli->json) return print_json(bench);
     print_table(bench);
-    return TOOL_OK;
+    return CLI_OK;
 }
 
-static int bench_run(struct tool *tool)
+static int bench_run(struct cli *cli)
 {
-    given.tool = tool;
-    if (!tool_begin(tool)) return TOOL_USAGE;
+    given.cli = cli;
+    if (!cli_begin(cli)) return CLI_USAGE;
     return run(&given);
 }
 
-const struct tool_command command_bench = {
+const struct cli_command command_bench = {
     "bench", "",
     "benchmark the cluster's throughput and latency\n"
     "The jobs use a temporary queue, which is deleted at the end.\n",

@@ -36,7 +36,7 @@ struct node {
 };
 
 struct chaos {
-    struct tool *tool;
+    struct cli *cli;
     const char *kill;
     const char *start;
     const char *pause;
@@ -135,7 +135,7 @@ static bool node_pick(const struct chaos *chaos, struct node *node_out)
     struct kth_member_list *list = NULL;
     const struct kth_member *found[NODES_MAX];
     size_t count = 0;
-    if (kth_cluster(chaos->tool->client, &list) != KTH_OK) return false;
+    if (kth_cluster(chaos->cli->client, &list) != KTH_OK) return false;
     for (size_t i = 0; is_healthy(list) && i < list->count && count < NODES_MAX; i++) {
         if (is_target(chaos, &list->members[i])) found[count++] = &list->members[i];
     }
@@ -168,10 +168,10 @@ static bool node_wait(struct chaos *chaos, struct node *node_out)
 
 static bool transfer(struct chaos *chaos)
 {
-    enum kth_status status = kth_cluster_transfer(chaos->tool->client, 0, NULL);
+    enum kth_status status = kth_cluster_transfer(chaos->cli->client, 0, NULL);
     if (status == KTH_OK) return true;
     (void)snprintf(chaos->trouble, sizeof(chaos->trouble), "the leadership transfer failed: %s",
-                   kth_client_error(chaos->tool->client));
+                   kth_client_error(chaos->cli->client));
     return false;
 }
 
@@ -219,9 +219,9 @@ static bool fault_run(struct chaos *chaos, const struct node *node, enum fault h
     }
     chaos->counts[how]++;
     chaos->outages[chaos->faults++] = served_ms - begin_ms;
-    if (!chaos->tool->json) {
-        tool_message("node %" PRIu64 " %s: available again after %" PRIu64 " ms", node->id,
-                     fault_texts[how], served_ms - begin_ms);
+    if (!chaos->cli->json) {
+        cli_message("node %" PRIu64 " %s: available again after %" PRIu64 " ms", node->id,
+                    fault_texts[how], served_ms - begin_ms);
     }
     return restored;
 }
@@ -233,7 +233,7 @@ static enum fault fault_pick(const struct chaos *chaos)
     unsigned count = 0;
     if (chaos->kill != NULL) kinds[count++] = FAULT_KILL;
     if (chaos->pause != NULL) kinds[count++] = FAULT_PAUSE;
-    if (count == 0 || tool_given(chaos->tool, "transfer")) kinds[count++] = FAULT_TRANSFER;
+    if (count == 0 || cli_given(chaos->cli, "transfer")) kinds[count++] = FAULT_TRANSFER;
     return kinds[chaos->faults % count];
 }
 
@@ -274,7 +274,7 @@ static void verdict_print(const struct chaos *chaos, const struct chaos_verdict 
     uint64_t p50 = percentile(chaos->outages, chaos->faults, 50);
     uint64_t p99 = percentile(chaos->outages, chaos->faults, 99);
     uint64_t max = percentile(chaos->outages, chaos->faults, 100);
-    if (chaos->tool->json) {
+    if (chaos->cli->json) {
         output_open();
         output_text("verdict", word);
         output_text("trouble", chaos->trouble);
@@ -309,7 +309,7 @@ static void verdict_print(const struct chaos *chaos, const struct chaos_verdict 
 /* Deletes the temporary queue and its jobs. */
 static void queue_remove(const struct chaos *chaos)
 {
-    struct kth_client *client = chaos->tool->client;
+    struct kth_client *client = chaos->cli->client;
     struct kth_purge purge;
     kth_purge_init(&purge);
     purge.state = KTH_JOB_COMPLETED;
@@ -318,7 +318,7 @@ static void queue_remove(const struct chaos *chaos)
     } while (purge.more);
     enum kth_status status = kth_queue_delete(client, chaos->queue);
     if (status != KTH_OK && status != KTH_ERR_NOT_FOUND) {
-        tool_message("cannot delete queue '%s': %s", chaos->queue, kth_client_error(client));
+        cli_message("cannot delete queue '%s': %s", chaos->queue, kth_client_error(client));
     }
 }
 
@@ -328,14 +328,14 @@ static int finish(struct chaos *chaos)
     bool known = chaos_load_end(chaos->load, DRAIN_MS, &verdict);
     bool broken = verdict.lost > 0 || verdict.doubled > 0;
     bool whole = known && chaos->trouble[0] == '\0' && chaos->faults > 0;
-    if (chaos->trouble[0] != '\0') tool_message("%s", chaos->trouble);
-    if (!known) tool_message("cannot verify the jobs because the cluster is not responding");
+    if (chaos->trouble[0] != '\0') cli_message("%s", chaos->trouble);
+    if (!known) cli_message("cannot verify the jobs because the cluster is not responding");
     if (chaos->faults > 0) qsort(chaos->outages, chaos->faults, sizeof(uint64_t), order);
     verdict_print(chaos, &verdict, broken ? "broken" : whole ? "kept" : "unfinished");
-    if (broken) return TOOL_BROKEN; /* Keep the queue for investigation. */
-    if (!known) return TOOL_UNREACHABLE;
+    if (broken) return CLI_BROKEN; /* Keep the queue for investigation. */
+    if (!known) return CLI_UNREACHABLE;
     queue_remove(chaos);
-    return whole ? TOOL_OK : TOOL_REFUSED;
+    return whole ? CLI_OK : CLI_REFUSED;
 }
 
 /* ---- Arguments ---- */
@@ -349,11 +349,11 @@ static bool target_parse(const char *text)
         given.target = (enum target)i;
         return true;
     }
-    tool_message("--target: '%s' is not one of leader, follower, any", text);
+    cli_message("--target: '%s' is not one of leader, follower, any", text);
     return false;
 }
 
-static const struct tool_flag flags[] = {
+static const struct cli_flag flags[] = {
     {"kill", "COMMAND", "command that kills a node", .text = &given.kill},
     {"start", "COMMAND", "command that restarts the node; omit if systemd restarts it",
      .text = &given.start},
@@ -369,26 +369,26 @@ static const struct tool_flag flags[] = {
      .ms = {INTO(given.hold_ms), 0, 600000}},
     {"rate", "N", "background load in jobs per second (default: 200)",
      .number = {INTO(given.rate), 1, 10000}},
-    TOOL_FLAGS_END};
+    CLI_FLAGS_END};
 
 /* Prints a usage error and returns false if the combination of flags is invalid. */
 static bool arguments_check(const struct chaos *chaos)
 {
-    if (chaos->kill == NULL && chaos->pause == NULL && !tool_given(chaos->tool, "transfer")) {
-        (void)tool_usage(chaos->tool, "specify at least one of --kill, --pause and --transfer");
+    if (chaos->kill == NULL && chaos->pause == NULL && !cli_given(chaos->cli, "transfer")) {
+        (void)cli_usage(chaos->cli, "specify at least one of --kill, --pause and --transfer");
         return false;
     }
     if ((chaos->pause == NULL) != (chaos->resume == NULL)) {
-        (void)tool_usage(chaos->tool, "--pause and --resume must be used together");
+        (void)cli_usage(chaos->cli, "--pause and --resume must be used together");
         return false;
     }
     if (chaos->start != NULL && chaos->kill == NULL) {
-        (void)tool_usage(chaos->tool, "--start requires --kill");
+        (void)cli_usage(chaos->cli, "--start requires --kill");
         return false;
     }
     if (chaos->kill == NULL && chaos->pause == NULL &&
-        (tool_given(chaos->tool, "target") || tool_given(chaos->tool, "hold"))) {
-        (void)tool_usage(chaos->tool, "--target and --hold require --kill or --pause");
+        (cli_given(chaos->cli, "target") || cli_given(chaos->cli, "hold"))) {
+        (void)cli_usage(chaos->cli, "--target and --hold require --kill or --pause");
         return false;
     }
     return true;
@@ -400,26 +400,26 @@ static int confirm_test(const struct chaos *chaos)
 {
     struct kth_member_list *list = NULL;
     size_t voters = 0;
-    enum kth_status status = kth_cluster(chaos->tool->client, &list);
-    if (status != KTH_OK) return tool_failed(chaos->tool, "chaos", status);
+    enum kth_status status = kth_cluster(chaos->cli->client, &list);
+    if (status != KTH_OK) return cli_failed(chaos->cli, "chaos", status);
     for (size_t i = 0; i < list->count; i++) {
         if (list->members[i].voter) voters++;
     }
     kth_member_list_free(list);
     if (voters < 3) {
-        tool_message("chaos: this cluster has %zu voters, but at least three are required to "
-                     "survive a fault",
-                     voters);
-        return TOOL_REFUSED;
+        cli_message("chaos: this cluster has %zu voters, but at least three are required to "
+                    "survive a fault",
+                    voters);
+        return CLI_REFUSED;
     }
-    return tool_confirm(chaos->tool,
-                        "the %zu voters of this cluster will be %s, one at a time, every %" PRIu64
-                        " s for %" PRIu64 " s; this affects all clients",
-                        voters,
-                        chaos->kill != NULL    ? "killed"
-                        : chaos->pause != NULL ? "paused"
-                                               : "made to transfer leadership",
-                        chaos->every_ms / 1000, chaos->for_ms / 1000);
+    return cli_confirm(chaos->cli,
+                       "the %zu voters of this cluster will be %s, one at a time, every %" PRIu64
+                       " s for %" PRIu64 " s; this affects all clients",
+                       voters,
+                       chaos->kill != NULL    ? "killed"
+                       : chaos->pause != NULL ? "paused"
+                                              : "made to transfer leadership",
+                       chaos->every_ms / 1000, chaos->for_ms / 1000);
 }
 
 static int chaos_run(struct chaos *chaos)
@@ -432,7 +432,7 @@ static int chaos_run(struct chaos *chaos)
     kth_id_format(&id, text);
     (void)snprintf(chaos->queue, sizeof(chaos->queue), "chaos-%s", text);
     const struct chaos_load_options options = {
-        .nodes = chaos->tool->nodes,
+        .nodes = chaos->cli->nodes,
         .queue = chaos->queue,
         .per_second = (uint32_t)chaos->rate,
         .jobs_max = jobs > CHAOS_JOBS_MAX ? CHAOS_JOBS_MAX : (uint32_t)jobs,
@@ -441,7 +441,7 @@ static int chaos_run(struct chaos *chaos)
     (void)sigaction(SIGTERM, &action, NULL);
     chaos->outages = output_check_alloc(calloc(FAULTS_MAX, sizeof(uint64_t)));
     chaos->load = chaos_load_start(&options);
-    int code = TOOL_REFUSED;
+    int code = CLI_REFUSED;
     if (chaos->load != NULL) {
         faults_run(chaos);
         code = finish(chaos);
@@ -451,20 +451,19 @@ static int chaos_run(struct chaos *chaos)
     return code;
 }
 
-static int chaos_main(struct tool *tool)
+static int chaos_main(struct cli *cli)
 {
-    given.tool = tool;
-    if (!tool_read(tool) || !arguments_check(&given)) return TOOL_USAGE;
+    given.cli = cli;
+    if (!cli_read(cli) || !arguments_check(&given)) return CLI_USAGE;
     if (given.for_ms / 1000 * given.rate > CHAOS_JOBS_MAX) {
-        return tool_usage(tool, "--for and --rate would exceed the limit of %u jobs",
-                          CHAOS_JOBS_MAX);
+        return cli_usage(cli, "--for and --rate would exceed the limit of %u jobs", CHAOS_JOBS_MAX);
     }
-    if (!tool_connect(tool)) return TOOL_USAGE;
+    if (!cli_connect(cli)) return CLI_USAGE;
     int code = confirm_test(&given);
-    return code == TOOL_OK ? chaos_run(&given) : code;
+    return code == CLI_OK ? chaos_run(&given) : code;
 }
 
-const struct tool_command command_chaos = {
+const struct cli_command command_chaos = {
     "chaos", "",
     "test failover: inject node failures and check that no job is lost\n"
     "The commands run with /bin/sh. Their environment identifies the target node: KATHIKON_NODE\n"

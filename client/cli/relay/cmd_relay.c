@@ -21,7 +21,7 @@ static struct {
     struct relay_times times;
 } given = {.table = TABLE, .times.poll_ms = POLL_MS};
 
-static const struct tool_flag flags[] = {
+static const struct cli_flag flags[] = {
     {"from", "TEXT", "postgresql://USER@HOST/NAME, or '' to use the PG* variables",
      .text = &given.from},
     {"spool", "DIR", "relay jobs from this spool directory, which is created if missing",
@@ -35,39 +35,38 @@ static const struct tool_flag flags[] = {
     {"exit-when-idle", "DURATION", "exit after this long without a job",
      .ms = {INTO(given.times.idle_ms), 1, POLL_MS_MAX}},
     {"status", .help = "print the backlog, its age and the number of rejected rows or files"},
-    TOOL_FLAGS_END};
+    CLI_FLAGS_END};
 
 static int schema_print(void)
 {
     struct slice text = relay_db_schema();
-    return fwrite(text.data, 1, text.size, stdout) == text.size ? TOOL_OK : TOOL_REFUSED;
+    return fwrite(text.data, 1, text.size, stdout) == text.size ? CLI_OK : CLI_REFUSED;
 }
 
-static bool flags_check(const struct tool *tool)
+static bool flags_check(const struct cli *cli)
 {
     static const char *const with_source[] = {"from", "spool", "poll", "exit-when-idle", "status"};
     for (size_t i = 0; i < sizeof(with_source) / sizeof(*with_source); i++) {
-        if (!tool_excludes(tool, "schema", with_source[i])) return false;
+        if (!cli_excludes(cli, "schema", with_source[i])) return false;
     }
-    return tool_excludes(tool, "from", "spool") && tool_needs(tool, "table", "from") &&
-           tool_needs(tool, "group", "spool") && tool_excludes(tool, "status", "poll") &&
-           tool_excludes(tool, "status", "exit-when-idle") &&
-           tool_excludes(tool, "status", "group");
+    return cli_excludes(cli, "from", "spool") && cli_needs(cli, "table", "from") &&
+           cli_needs(cli, "group", "spool") && cli_excludes(cli, "status", "poll") &&
+           cli_excludes(cli, "status", "exit-when-idle") && cli_excludes(cli, "status", "group");
 }
 
-static int source_run(struct tool *tool, const struct relay_source *source)
+static int source_run(struct cli *cli, const struct relay_source *source)
 {
-    if (tool_given(tool, "status")) return relay_status_show(tool, source);
-    return tool_connect(tool) ? relay_serve(tool, source, &given.times) : TOOL_USAGE;
+    if (cli_given(cli, "status")) return relay_status_show(cli, source);
+    return cli_connect(cli) ? relay_serve(cli, source, &given.times) : CLI_USAGE;
 }
 
 static int report_error(const struct error *err)
 {
-    tool_message("relay: %s", err->text);
-    return err->status == KTH_ERR_INVALID ? TOOL_USAGE : TOOL_REFUSED;
+    cli_message("relay: %s", err->text);
+    return err->status == KTH_ERR_INVALID ? CLI_USAGE : CLI_REFUSED;
 }
 
-static int outbox_run(struct tool *tool)
+static int outbox_run(struct cli *cli)
 {
     static struct relay_outbox outbox; /* Too large for the stack. */
     struct error err;
@@ -76,40 +75,39 @@ static int outbox_run(struct tool *tool)
     }
     outbox.db.stop = relay_stop();
     if (relay_db_shows_password(&outbox.db)) {
-        tool_message(
-            "relay: warning: all users of this machine can see the password in --from; use "
-            "PGPASSFILE instead");
+        cli_message("relay: warning: all users of this machine can see the password in --from; use "
+                    "PGPASSFILE instead");
     }
     const struct relay_source source = relay_outbox_source(&outbox);
-    int code = source_run(tool, &source);
+    int code = source_run(cli, &source);
     relay_db_release(&outbox.db);
     return code;
 }
 
-static int spool_run(struct tool *tool)
+static int spool_run(struct cli *cli)
 {
     static struct relay_spool spool; /* Too large for the stack. */
     struct error err;
     if (relay_spool_init(&spool, given.spool, given.group, &err) != KTH_OK) {
         return report_error(&err);
     }
-    spool.may_create = !tool_given(tool, "status");
+    spool.may_create = !cli_given(cli, "status");
     const struct relay_source source = relay_spool_source(&spool);
-    int code = source_run(tool, &source);
+    int code = source_run(cli, &source);
     relay_spool_release(&spool);
     return code;
 }
 
-static int relay_run(struct tool *tool)
+static int relay_run(struct cli *cli)
 {
-    if (!tool_read(tool) || !flags_check(tool)) return TOOL_USAGE;
-    if (tool_given(tool, "schema")) return schema_print();
-    if (given.spool != NULL) return spool_run(tool);
-    if (given.from != NULL) return outbox_run(tool);
-    return tool_usage(tool, "specify one of --from, --spool and --schema");
+    if (!cli_read(cli) || !flags_check(cli)) return CLI_USAGE;
+    if (cli_given(cli, "schema")) return schema_print();
+    if (given.spool != NULL) return spool_run(cli);
+    if (given.from != NULL) return outbox_run(cli);
+    return cli_usage(cli, "specify one of --from, --spool and --schema");
 }
 
-const struct tool_command command_relay = {
+const struct cli_command command_relay = {
     "relay", "",
     "enqueue jobs from a PostgreSQL outbox or a local spool\n"
     "With --from, the relay reads a transactional outbox. The application inserts a row in its\n"

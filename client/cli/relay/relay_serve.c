@@ -46,25 +46,25 @@ const volatile sig_atomic_t *relay_stop(void)
 
 /* Caps the request timeout at @most_ms, even if --timeout is longer, because the open database
  * transaction would time out. */
-static void timeout_set(const struct tool *tool, uint32_t most_ms)
+static void timeout_set(const struct cli *cli, uint32_t most_ms)
 {
-    bool shorter = tool->timeout_ms > 0 && tool->timeout_ms < most_ms;
-    kth_client_set_timeout(tool->client, shorter ? tool->timeout_ms : most_ms);
+    bool shorter = cli->timeout_ms > 0 && cli->timeout_ms < most_ms;
+    kth_client_set_timeout(cli->client, shorter ? cli->timeout_ms : most_ms);
 }
 
 static enum kth_status cluster_enqueue(void *context, struct kth_new_job *jobs, size_t count)
 {
-    const struct tool *tool = context;
-    timeout_set(tool, RELAY_SEND_MS);
-    return kth_enqueue_many(tool->client, jobs, count);
+    const struct cli *cli = context;
+    timeout_set(cli, RELAY_SEND_MS);
+    return kth_enqueue_many(cli->client, jobs, count);
 }
 
 static bool cluster_answers(void *context)
 {
-    const struct tool *tool = context;
+    const struct cli *cli = context;
     struct kth_member_list *list = NULL;
-    timeout_set(tool, PROBE_TIMEOUT_MS);
-    if (kth_cluster(tool->client, &list) != KTH_OK) return false;
+    timeout_set(cli, PROBE_TIMEOUT_MS);
+    if (kth_cluster(cli->client, &list) != KTH_OK) return false;
     kth_member_list_free(list);
     return true;
 }
@@ -202,8 +202,7 @@ static void log_counts(struct relay *relay, bool now)
     memset(relay->counts, 0, sizeof(relay->counts));
 }
 
-int relay_serve(struct tool *tool, const struct relay_source *source,
-                const struct relay_times *times)
+int relay_serve(struct cli *cli, const struct relay_source *source, const struct relay_times *times)
 {
     static struct relay relay; /* Too large for the stack. */
     struct error err;
@@ -211,7 +210,7 @@ int relay_serve(struct tool *tool, const struct relay_source *source,
     (void)sigaction(SIGINT, &action, NULL);
     (void)sigaction(SIGTERM, &action, NULL);
     relay.source = source;
-    relay.cluster = (struct relay_cluster){tool, cluster_enqueue, cluster_answers, os_now_ms};
+    relay.cluster = (struct relay_cluster){cli, cluster_enqueue, cluster_answers, os_now_ms};
     relay.busy_ms = relay.logged_ms = os_now_ms();
     relay.backoff_ms = BACKOFF_MS_MIN;
     while (!stop_requested) {
@@ -238,7 +237,7 @@ int relay_serve(struct tool *tool, const struct relay_source *source,
         sleep_ms(idle ? 0 : next_ms);
     }
     log_counts(&relay, true);
-    return TOOL_OK;
+    return CLI_OK;
 }
 
 /* ---- --status ---- */
@@ -257,7 +256,7 @@ static enum kth_status status_read(const struct relay_source *source,
     return status;
 }
 
-int relay_status_show(const struct tool *tool, const struct relay_source *source)
+int relay_status_show(const struct cli *cli, const struct relay_source *source)
 {
     char opened[RELAY_FIELDS_MAX];
     struct error err;
@@ -265,18 +264,18 @@ int relay_status_show(const struct tool *tool, const struct relay_source *source
     enum kth_status status = source->open(source->context, opened, &err);
     if (status == KTH_OK) status = status_read(source, &found, &err);
     if (status != KTH_OK) {
-        tool_message("relay: %s", err.text);
-        return TOOL_UNREACHABLE;
+        cli_message("relay: %s", err.text);
+        return CLI_UNREACHABLE;
     }
-    if (tool->json) {
+    if (cli->json) {
         output_open();
         output_number("waiting", found.waiting);
         output_number("oldest_s", found.oldest_s);
         output_number("refused", found.refused);
-        return output_close() ? TOOL_OK : TOOL_REFUSED;
+        return output_close() ? CLI_OK : CLI_REFUSED;
     }
     (void)printf("waiting  %llu\noldest   %llu s\nrefused  %llu\n",
                  (unsigned long long)found.waiting, (unsigned long long)found.oldest_s,
                  (unsigned long long)found.refused);
-    return TOOL_OK;
+    return CLI_OK;
 }

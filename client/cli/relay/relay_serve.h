@@ -5,8 +5,8 @@
 
 #include <signal.h>
 
+#include "client/cli/cli.h"
 #include "client/cli/relay/relay_source.h"
-#include "client/cli/tool.h"
 
 struct relay_times {
     uint64_t poll_ms; /* Poll interval. */
@@ -18,10 +18,10 @@ const volatile sig_atomic_t *relay_stop(void);
 
 /* Runs until a signal or the idle timeout, and returns the exit code. Outages of the source or the
  * cluster are retried indefinitely. */
-int relay_serve(struct tool *tool, const struct relay_source *source,
+int relay_serve(struct cli *cli, const struct relay_source *source,
                 const struct relay_times *times);
 
 /* Prints the size and age of the backlog, and returns the exit code. */
-int relay_status_show(const struct tool *tool, const struct relay_source *source);
+int relay_status_show(const struct cli *cli, const struct relay_source *source);
 
 #endif

@@ -57,7 +57,7 @@ static bool token_read_file(const char *path, struct given_token *token)
             error_set(&err, KTH_ERR_INVALID, "%.160s does not contain a user's access token", path);
     }
     if (status != KTH_OK) {
-        tool_message("--token-from: %s", err.text);
+        cli_message("--token-from: %s", err.text);
         return false;
     }
     (void)snprintf(token->text, sizeof(token->text), "%.*s", (int)read.size, read.text);
@@ -69,22 +69,21 @@ static bool token_generate(struct given_token *token)
 {
     token->generated = kth_token_new(token->text) == KTH_OK;
     if (!token->generated) {
-        tool_message(
-            "cannot generate an access token: the system's random number generator failed");
+        cli_message("cannot generate an access token: the system's random number generator failed");
     }
     return token->generated;
 }
 
-static bool token_begin(struct tool *tool, struct given_token *token)
+static bool token_begin(struct cli *cli, struct given_token *token)
 {
     *token = (struct given_token){.generated = false};
-    if (!tool_read(tool)) return false;
+    if (!cli_read(cli)) return false;
     if (expires_ms != 0) token->expires_at_ms = os_wall_ms() + expires_ms;
     return token_from == NULL || token_read_file(token_from, token);
 }
 
 /* Prints the outcome for a user, and any generated access token. Returns the exit code. */
-static int report(const struct tool *tool, const char *name, const char *done,
+static int report(const struct cli *cli, const char *name, const char *done,
                   const struct given_token *token)
 {
     uint8_t hash[SECRET_HASH_BYTES];
@@ -93,22 +92,22 @@ static int report(const struct tool *tool, const char *name, const char *done,
         (void)snprintf(id, sizeof(id), "%08" PRIx32, user_token_id(hash));
     }
     if (token->generated) token_file_restrict_stdout();
-    if (tool->json) {
+    if (cli->json) {
         output_open();
         output_text("name", name);
         output_text("outcome", done);
         output_text("token_id", id[0] == '\0' ? NULL : id);
         output_text("token", token->generated ? token->text : NULL);
-        return output_close() ? TOOL_OK : TOOL_REFUSED;
+        return output_close() ? CLI_OK : CLI_REFUSED;
     }
-    tool_message("user '%s': %s%s%s", name, done, id[0] == '\0' ? "" : ", token id ", id);
-    if (!token->generated) return TOOL_OK;
-    tool_message("store this access token now; it cannot be shown again");
+    cli_message("user '%s': %s%s%s", name, done, id[0] == '\0' ? "" : ", token id ", id);
+    if (!token->generated) return CLI_OK;
+    cli_message("store this access token now; it cannot be shown again");
     (void)puts(token->text);
-    return TOOL_OK;
+    return CLI_OK;
 }
 
-static int change(struct tool *tool, const char *name, const char *rights,
+static int change(struct cli *cli, const char *name, const char *rights,
                   const struct given_token *token)
 {
     static const char *const words[] = {"as it was", "created", "changed"};
@@ -120,33 +119,33 @@ static int change(struct tool *tool, const char *name, const char *rights,
         wanted.token = token->text;
         wanted.expires_at_ms = token->expires_at_ms;
     }
-    enum kth_status status = kth_user_set(tool->client, name, &wanted, &outcome);
+    enum kth_status status = kth_user_set(cli->client, name, &wanted, &outcome);
     if (status == KTH_ERR_UNKNOWN && token->generated) {
-        int code = users_failed(tool, tool->command->name, status);
-        tool_message(
+        int code = users_failed(cli, cli->command->name, status);
+        cli_message(
             "if the change was applied, its access token is lost; run kathikon user token %s to "
             "create another",
             name);
         return code;
     }
-    if (status != KTH_OK) return users_failed(tool, tool->command->name, status);
+    if (status != KTH_OK) return users_failed(cli, cli->command->name, status);
     /* The anonymous user always exists, even before it has a stored record. */
     bool first = outcome == KTH_USER_CREATED && strcmp(name, USERS_ANONYMOUS) == 0;
-    return report(tool, name, words[first ? KTH_USER_CHANGED : outcome], token);
+    return report(cli, name, words[first ? KTH_USER_CHANGED : outcome], token);
 }
 
 /* --- user set --- */
 
-static const struct tool_flag set_flags[] = {
+static const struct cli_flag set_flags[] = {
     TOKEN_FLAGS,
     {"no-token", .help = "create no access token, for a user with a client certificate"},
-    TOOL_FLAGS_END};
+    CLI_FLAGS_END};
 
 #define RIGHTS_SIZE (KTH_RIGHTS_MAX * (USER_RIGHT_TEXT_SIZE + 1u))
 
 /* Parses the permission @text and writes its canonical form, which has a bounded length, to @right.
  * Prints a usage error and returns false if @text is invalid. */
-static bool permission_parse(const struct tool *tool, const char *text,
+static bool permission_parse(const struct cli *cli, const char *text,
                              char right[USER_RIGHT_TEXT_SIZE])
 {
     struct buffer bytes;
@@ -160,7 +159,7 @@ static bool permission_parse(const struct tool *tool, const char *text,
         KTH_ASSERT(valid);
         (void)user_right_show(&found, right);
     } else {
-        (void)tool_usage(tool, "%s", err.text);
+        (void)cli_usage(cli, "%s", err.text);
     }
     buffer_release(&bytes);
     return valid;
@@ -168,20 +167,20 @@ static bool permission_parse(const struct tool *tool, const char *text,
 
 /* Joins the permissions that follow the user name, separated by spaces. Prints a usage error and
  * returns false if they are invalid. */
-static bool permissions_parse(const struct tool *tool, char rights[RIGHTS_SIZE])
+static bool permissions_parse(const struct cli *cli, char rights[RIGHTS_SIZE])
 {
     size_t size = 0;
-    if (tool->argc == 2 && strcmp(tool->argv[1], USER_RIGHTS_NONE) == 0) {
+    if (cli->argc == 2 && strcmp(cli->argv[1], USER_RIGHTS_NONE) == 0) {
         (void)snprintf(rights, RIGHTS_SIZE, "%s", USER_RIGHTS_NONE);
         return true;
     }
-    if (tool->argc - 1 > (int)KTH_RIGHTS_MAX) {
-        (void)tool_usage(tool, "a user can have at most %u permissions", KTH_RIGHTS_MAX);
+    if (cli->argc - 1 > (int)KTH_RIGHTS_MAX) {
+        (void)cli_usage(cli, "a user can have at most %u permissions", KTH_RIGHTS_MAX);
         return false;
     }
-    for (int i = 1; i < tool->argc; i++) {
+    for (int i = 1; i < cli->argc; i++) {
         char right[USER_RIGHT_TEXT_SIZE];
-        if (!permission_parse(tool, tool->argv[i], right)) return false;
+        if (!permission_parse(cli, cli->argv[i], right)) return false;
         int more = snprintf(rights + size, RIGHTS_SIZE - size, "%s%s", i == 1 ? "" : " ", right);
         KTH_ASSERT(more > 0);
         size += (size_t)more;
@@ -191,49 +190,48 @@ static bool permissions_parse(const struct tool *tool, char rights[RIGHTS_SIZE])
 
 /* Creates or updates the user and returns the exit code. An access token is generated only for a
  * new user. An existing user's tokens stay valid. */
-static int set_user(struct tool *tool, const char *rights, struct given_token *token)
+static int set_user(struct cli *cli, const char *rights, struct given_token *token)
 {
     static struct user_pages found;
-    int code = TOOL_OK;
-    const char *name = tool->argv[0];
+    int code = CLI_OK;
+    const char *name = cli->argv[0];
     bool anonymous = strcmp(name, USERS_ANONYMOUS) == 0;
-    if (!users_find_all(tool, &found, &code)) return code;
+    if (!users_find_all(cli, &found, &code)) return code;
     bool there = users_find(&found, name) != NULL;
     const struct kth_user *anonymous_user = users_find(&found, USERS_ANONYMOUS);
     bool open = anonymous_user != NULL && user_has_full_access(anonymous_user);
     users_free(&found);
-    if (there && tool_given(tool, "expires") && token->text[0] == '\0') {
-        return tool_usage(tool,
-                          "'%s' already exists, and --expires applies only to a new token; use "
-                          "kathikon user token",
-                          name);
+    if (there && cli_given(cli, "expires") && token->text[0] == '\0') {
+        return cli_usage(cli,
+                         "'%s' already exists, and --expires applies only to a new token; use "
+                         "kathikon user token",
+                         name);
     }
-    bool wanted = !there && !anonymous && !tool_given(tool, "no-token");
-    if (wanted && token->text[0] == '\0' && !token_generate(token)) return TOOL_REFUSED;
-    code = change(tool, name, rights, token);
-    if (code == TOOL_OK && open && !anonymous) {
-        tool_message(
-            "clients without an access token still have full access; to restrict them, run "
-            "kathikon user set anonymous none");
+    bool wanted = !there && !anonymous && !cli_given(cli, "no-token");
+    if (wanted && token->text[0] == '\0' && !token_generate(token)) return CLI_REFUSED;
+    code = change(cli, name, rights, token);
+    if (code == CLI_OK && open && !anonymous) {
+        cli_message("clients without an access token still have full access; to restrict them, run "
+                    "kathikon user set anonymous none");
     }
     return code;
 }
 
-static int set_run(struct tool *tool)
+static int set_run(struct cli *cli)
 {
     char rights[RIGHTS_SIZE];
     struct given_token token;
-    if (!token_begin(tool, &token) || !tool_excludes(tool, "no-token", "token-from") ||
-        !tool_excludes(tool, "no-token", "expires") || !permissions_parse(tool, rights) ||
-        !tool_connect(tool)) {
-        return TOOL_USAGE;
+    if (!token_begin(cli, &token) || !cli_excludes(cli, "no-token", "token-from") ||
+        !cli_excludes(cli, "no-token", "expires") || !permissions_parse(cli, rights) ||
+        !cli_connect(cli)) {
+        return CLI_USAGE;
     }
-    int code = set_user(tool, rights, &token);
+    int code = set_user(cli, rights, &token);
     secret_wipe(&token, sizeof(token));
     return code;
 }
 
-const struct tool_command command_user_set = {
+const struct cli_command command_user_set = {
     "user set", "NAME RIGHT...",
     "create a user or replace a user's permissions\n"
     "Each RIGHT is a permission: one or more of inspect, enqueue, claim and manage, followed by a\n"
@@ -245,19 +243,19 @@ const struct tool_command command_user_set = {
 
 /* --- user token --- */
 
-static const struct tool_flag token_flags_all[] = {TOKEN_FLAGS, TOOL_FLAGS_END};
+static const struct cli_flag token_flags_all[] = {TOKEN_FLAGS, CLI_FLAGS_END};
 
-static int user_token_run(struct tool *tool)
+static int user_token_run(struct cli *cli)
 {
     struct given_token token;
-    if (!token_begin(tool, &token) || !tool_connect(tool)) return TOOL_USAGE;
-    if (token.text[0] == '\0' && !token_generate(&token)) return TOOL_REFUSED;
-    int code = change(tool, tool->argv[0], NULL, &token);
+    if (!token_begin(cli, &token) || !cli_connect(cli)) return CLI_USAGE;
+    if (token.text[0] == '\0' && !token_generate(&token)) return CLI_REFUSED;
+    int code = change(cli, cli->argv[0], NULL, &token);
     secret_wipe(&token, sizeof(token));
     return code;
 }
 
-const struct tool_command command_user_token = {
+const struct cli_command command_user_token = {
     "user token", "NAME",
     "create and print another access token for a user\n"
     "A user can have up to four access tokens. To rotate a token, deploy the new one and then\n"
@@ -266,59 +264,59 @@ const struct tool_command command_user_token = {
 
 /* --- user revoke, user delete --- */
 
-static int removed(const struct tool *tool, const char *name, enum kth_status status)
+static int removed(const struct cli *cli, const char *name, enum kth_status status)
 {
     static const struct given_token none = {.generated = false};
-    if (status != KTH_OK) return users_failed(tool, tool->command->name, status);
-    return report(tool, name, tool->argc == 2 ? "token revoked" : "deleted", &none);
+    if (status != KTH_OK) return users_failed(cli, cli->command->name, status);
+    return report(cli, name, cli->argc == 2 ? "token revoked" : "deleted", &none);
 }
 
-static int user_revoke_run(struct tool *tool)
+static int user_revoke_run(struct cli *cli)
 {
     uint8_t id[4];
     struct slice text;
-    if (!tool_read(tool)) return TOOL_USAGE;
-    text = slice_text(tool->argv[1]);
+    if (!cli_read(cli)) return CLI_USAGE;
+    text = slice_text(cli->argv[1]);
     if (text.size != 2 * sizeof(id) || !cursor_read_into(text, id)) {
         /* Do not echo the argument, because it could be the access token itself. */
-        return tool_usage(tool,
-                          "invalid token id: expected 8 hex digits, as listed by kathikon users");
+        return cli_usage(cli,
+                         "invalid token id: expected 8 hex digits, as listed by kathikon users");
     }
     uint32_t number = (uint32_t)id[0] << 24 | (uint32_t)id[1] << 16 | (uint32_t)id[2] << 8 | id[3];
-    if (!tool_connect(tool)) return TOOL_USAGE;
-    return removed(tool, tool->argv[0], kth_user_revoke(tool->client, tool->argv[0], number));
+    if (!cli_connect(cli)) return CLI_USAGE;
+    return removed(cli, cli->argv[0], kth_user_revoke(cli->client, cli->argv[0], number));
 }
 
-const struct tool_command command_user_revoke = {"user revoke", "NAME TOKEN-ID",
-                                                 "revoke an access token and close its connections",
-                                                 NULL, user_revoke_run};
+const struct cli_command command_user_revoke = {"user revoke", "NAME TOKEN-ID",
+                                                "revoke an access token and close its connections",
+                                                NULL, user_revoke_run};
 
-static int user_delete_run(struct tool *tool)
+static int user_delete_run(struct cli *cli)
 {
-    if (!tool_read(tool)) return TOOL_USAGE;
-    int code = tool_confirm(tool, "this will delete the user '%.64s' and all of its access tokens",
-                            tool->argv[0]);
-    if (code != TOOL_OK) return code;
-    if (!tool_connect(tool)) return TOOL_USAGE;
-    return removed(tool, tool->argv[0], kth_user_delete(tool->client, tool->argv[0]));
+    if (!cli_read(cli)) return CLI_USAGE;
+    int code = cli_confirm(cli, "this will delete the user '%.64s' and all of its access tokens",
+                           cli->argv[0]);
+    if (code != CLI_OK) return code;
+    if (!cli_connect(cli)) return CLI_USAGE;
+    return removed(cli, cli->argv[0], kth_user_delete(cli->client, cli->argv[0]));
 }
 
-const struct tool_command command_user_delete = {
+const struct cli_command command_user_delete = {
     "user delete", "NAME", "delete a user and its access tokens", NULL, user_delete_run};
 
 /* --- token --- */
 
-static int token_run(struct tool *tool)
+static int token_run(struct cli *cli)
 {
     struct given_token token;
-    if (!tool_read(tool)) return TOOL_USAGE;
-    if (!token_generate(&token)) return TOOL_REFUSED;
-    int code = TOOL_OK;
+    if (!cli_read(cli)) return CLI_USAGE;
+    if (!token_generate(&token)) return CLI_REFUSED;
+    int code = CLI_OK;
     token_file_restrict_stdout();
-    if (tool->json) {
+    if (cli->json) {
         output_open();
         output_text("token", token.text);
-        code = output_close() ? TOOL_OK : TOOL_REFUSED;
+        code = output_close() ? CLI_OK : CLI_REFUSED;
     } else {
         (void)puts(token.text);
     }
@@ -326,7 +324,7 @@ static int token_run(struct tool *tool)
     return code;
 }
 
-const struct tool_command command_token = {
+const struct cli_command command_token = {
     "token", "",
     "generate an access token offline\n"
     "To assign the token to a user, run `kathikon user set NAME RIGHT... --token-from FILE`.\n",

@@ -82,7 +82,7 @@ static int print_table(const struct user_pages *found)
         if (found->users[i] != anonymous) add_user(&table, found->users[i]);
     }
     table_print(&table);
-    return TOOL_OK;
+    return CLI_OK;
 }
 
 static int print_json(const struct user_pages *found)
@@ -102,21 +102,21 @@ static int print_json(const struct user_pages *found)
         output_object_end();
     }
     output_array_end();
-    return output_close() ? TOOL_OK : TOOL_REFUSED;
+    return output_close() ? CLI_OK : CLI_REFUSED;
 }
 
-static int users_run(struct tool *tool)
+static int users_run(struct cli *cli)
 {
     static struct user_pages found;
-    int code = TOOL_OK;
-    if (!tool_begin(tool)) return TOOL_USAGE;
-    if (!users_find_all(tool, &found, &code)) return code;
-    code = tool->json ? print_json(&found) : print_table(&found);
+    int code = CLI_OK;
+    if (!cli_begin(cli)) return CLI_USAGE;
+    if (!users_find_all(cli, &found, &code)) return code;
+    code = cli->json ? print_json(&found) : print_table(&found);
     users_free(&found);
     return code;
 }
 
-const struct tool_command command_users = {
+const struct cli_command command_users = {
     "users", "",
     "list users with their permissions and access tokens\n"
     "Clients without an access token act as the user `anonymous`. Without the `cluster`\n"
@@ -169,10 +169,10 @@ static struct self find_self(const struct user_pages *found, struct slice token)
     return (struct self){.instead = "(a certificate)", .rights = "cluster"};
 }
 
-static int print_self(const struct tool *tool, const struct self *self)
+static int print_self(const struct cli *cli, const struct self *self)
 {
     struct table table;
-    if (tool->json) {
+    if (cli->json) {
         output_open();
         output_text("name", self->name);
         put_rights(self->rights);
@@ -181,31 +181,31 @@ static int print_self(const struct tool *tool, const struct self *self)
         } else {
             put_token("token", self->token);
         }
-        return output_close() ? TOOL_OK : TOOL_REFUSED;
+        return output_close() ? CLI_OK : CLI_REFUSED;
     }
     table_init(&table, columns);
     add_line(&table, self->name == NULL ? self->instead : self->name, self->rights, COLOR_NONE,
              self->token);
     table_print(&table);
-    return TOOL_OK;
+    return CLI_OK;
 }
 
-static int whoami_run(struct tool *tool)
+static int whoami_run(struct cli *cli)
 {
     static struct user_pages found;
     struct token token = {0};
     struct error err;
-    int code = TOOL_OK;
-    if (!tool_begin(tool)) return TOOL_USAGE;
-    if (!users_find_all(tool, &found, &code)) return code;
+    int code = CLI_OK;
+    if (!cli_begin(cli)) return CLI_USAGE;
+    if (!users_find_all(cli, &found, &code)) return code;
     /* Ignore a read error, because the same credential has just been accepted. */
-    (void)credential_get(&tool->client->credential, &token, &err);
+    (void)credential_get(&cli->client->credential, &token, &err);
     struct self self = find_self(&found, token_slice(&token));
     token_wipe(&token);
-    code = print_self(tool, &self);
+    code = print_self(cli, &self);
     users_free(&found);
     return code;
 }
 
-const struct tool_command command_whoami = {
+const struct cli_command command_whoami = {
     "whoami", "", "show the current user and its permissions", NULL, whoami_run};

@@ -2,11 +2,11 @@
 
 #include <string.h>
 
-int users_failed(const struct tool *tool, const char *what, enum kth_status status)
+int users_failed(const struct cli *cli, const char *what, enum kth_status status)
 {
-    int code = tool_failed(tool, what, status);
+    int code = cli_failed(cli, what, status);
     if (status == KTH_ERR_VERSION) {
-        tool_message("to enable users, upgrade all nodes and then run kathikon cluster upgrade");
+        cli_message("to enable users, upgrade all nodes and then run kathikon cluster upgrade");
     }
     return code;
 }
@@ -19,15 +19,15 @@ void users_free(struct user_pages *found)
     found->page_count = 0;
 }
 
-bool users_find_all(struct tool *tool, struct user_pages *found_out, int *code_out)
+bool users_find_all(struct cli *cli, struct user_pages *found_out, int *code_out)
 {
     const char *cursor = NULL;
     found_out->count = found_out->page_count = 0;
     do {
         struct kth_user_list *page = NULL;
-        enum kth_status status = kth_users(tool->client, USERS_PAGE, cursor, &page);
+        enum kth_status status = kth_users(cli->client, USERS_PAGE, cursor, &page);
         if (status != KTH_OK) {
-            *code_out = users_failed(tool, tool->command->name, status);
+            *code_out = users_failed(cli, cli->command->name, status);
             users_free(found_out);
             return false;
         }

@@ -4,7 +4,7 @@
 
 #include <kathikon/users.h>
 
-#include "client/cli/tool.h"
+#include "client/cli/cli.h"
 
 #define USERS_PAGE      1000u
 #define USERS_PAGES_MAX 8u /* A cluster has at most 4096 users. */
@@ -21,7 +21,7 @@ struct user_pages {
 /* Fetches all visible users. A caller without the `cluster` permission sees only its own user.
  * After success, call users_free(). On failure, prints an error, stores the exit code in *@code_out
  * and returns false. */
-bool users_find_all(struct tool *tool, struct user_pages *found_out, int *code_out);
+bool users_find_all(struct cli *cli, struct user_pages *found_out, int *code_out);
 void users_free(struct user_pages *found);
 
 /* Returns the user called @name, or NULL if there is none. */
@@ -29,7 +29,7 @@ const struct kth_user *users_find(const struct user_pages *found, const char *na
 
 bool user_has_full_access(const struct kth_user *user);
 
-/* Like tool_failed(), but adds an upgrade hint if the cluster's feature level is too low. */
-int users_failed(const struct tool *tool, const char *what, enum kth_status status);
+/* Like cli_failed(), but adds an upgrade hint if the cluster's feature level is too low. */
+int users_failed(const struct cli *cli, const char *what, enum kth_status status);
 
 #endif

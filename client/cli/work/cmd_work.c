@@ -15,8 +15,8 @@
 #include <kathikon/worker.h>
 
 #include "client/cli/commands.h"
+#include "client/cli/global_settings.h"
 #include "client/cli/table.h"
-#include "client/cli/tool_start.h"
 #include "client/cli/work/child.h"
 #include "client/cli/work/crash_report.h"
 #include "client/lib/worker/worker_internal.h"
@@ -37,7 +37,7 @@
 #define ENDING_MS        (2000u + LAST_MS)
 
 struct work {
-    struct tool *tool;
+    struct cli *cli;
     const char *command;
     char *crash_report[6]; /* See struct watchdog_options. */
     const char *queues[QUEUES_MAX];
@@ -64,7 +64,7 @@ static volatile sig_atomic_t stops;
 static void on_alarm(int number)
 {
     (void)number;
-    _exit(TOOL_OK);
+    _exit(CLI_OK);
 }
 
 static void on_stop(int number)
@@ -106,7 +106,7 @@ static void print_job_message(const struct kth_claimed *job, const char *message
     char id[KTH_ID_TEXT_SIZE];
     kth_id_format(&job->id, id);
     flockfile(stderr);
-    tool_message("job %s: %s", id, message);
+    cli_message("job %s: %s", id, message);
     funlockfile(stderr);
 }
 
@@ -114,7 +114,7 @@ static void print_shutdown_notice(struct work *work)
 {
     if (atomic_exchange(&work->shutdown_announced, true)) return;
     flockfile(stderr);
-    tool_message("shutting down; waiting for %u running jobs", atomic_load(&work->running));
+    cli_message("shutting down; waiting for %u running jobs", atomic_load(&work->running));
     funlockfile(stderr);
 }
 
@@ -221,10 +221,10 @@ static void prepare_crash_report(struct work *work)
     static char flag[] = CRASH_REPORT_FLAG;
     size_t count = 0;
     work->crash_report[count++] = name;
-    if (work->tool->nodes != NULL) {
+    if (work->cli->nodes != NULL) {
         work->crash_report[count++] = option;
         /* If strdup() fails, the NULL ends the list early and no crash is reported. */
-        work->crash_report[count++] = strdup(work->tool->nodes);
+        work->crash_report[count++] = strdup(work->cli->nodes);
     }
     work->crash_report[count++] = command;
     work->crash_report[count] = flag;
@@ -236,7 +236,7 @@ static void on_message(void *data, const char *message)
 {
     (void)data;
     flockfile(stderr);
-    tool_message("%s", message);
+    cli_message("%s", message);
     funlockfile(stderr);
 }
 
@@ -245,13 +245,13 @@ static int work_run(struct work *work)
     struct kth_worker_options options;
     struct kth_worker *mine = NULL;
     const char *why = "";
-    if (!tool_export_user_token()) return TOOL_REFUSED;
-    if (!tool_connect(work->tool)) return TOOL_USAGE; /* Validates the connection settings. */
-    kth_client_close(work->tool->client, 0);
-    work->tool->client = NULL;
+    if (!cli_export_user_token()) return CLI_REFUSED;
+    if (!cli_connect(work->cli)) return CLI_USAGE; /* Validates the connection settings. */
+    kth_client_close(work->cli->client, 0);
+    work->cli->client = NULL;
     prepare_crash_report(work);
     kth_worker_options_init(&options);
-    options.nodes = work->tool->nodes;
+    options.nodes = work->cli->nodes;
     options.name = "kathikon";
     options.queues = work->queues;
     options.queue_count = work->queue_count;
@@ -271,10 +271,10 @@ static int work_run(struct work *work)
         why = kth_worker_error(mine);
     }
     bool good = status == KTH_OK || status == KTH_ERR_BUSY;
-    if (!good) tool_message("claim: %s", why);
+    if (!good) cli_message("claim: %s", why);
     worker = NULL;
     kth_worker_close(mine);
-    return good ? TOOL_OK : TOOL_REFUSED;
+    return good ? CLI_OK : CLI_REFUSED;
 }
 
 /* ---- Flags ---- */
@@ -306,12 +306,12 @@ static bool queues_parse(const char *text)
         given.queues[given.queue_count++] = name;
     }
     if (!fits) {
-        tool_message("--queue: expected 1 to %u queue names separated by commas", QUEUES_MAX);
+        cli_message("--queue: expected 1 to %u queue names separated by commas", QUEUES_MAX);
     }
     return fits;
 }
 
-static const struct tool_flag flags[] = {
+static const struct cli_flag flags[] = {
     {"exec", "COMMAND", "command to run with /bin/sh for each job", .text = &given.command},
     {"queue", "NAME[=N][,...]", "queues to claim from, in order or by weight (default: default)",
      .take = queues_parse},
@@ -324,23 +324,23 @@ static const struct tool_flag flags[] = {
      .ms = {INTO(given.idle_ms), 1, 86400000}},
     {"grace", "DURATION", "graceful shutdown timeout for running jobs (default: 6s)",
      .ms = {INTO(given.grace_ms), 0, 86400000}},
-    TOOL_FLAGS_END};
+    CLI_FLAGS_END};
 
-static int work_command(struct tool *tool)
+static int work_command(struct cli *cli)
 {
     int code;
-    if (crash_report(tool, &code)) return code;
-    if (!tool_flags(tool) || !tool_arguments(tool, 0, 0)) return TOOL_USAGE;
-    if (given.command == NULL) return tool_usage(tool, "--exec COMMAND is required");
+    if (crash_report(cli, &code)) return code;
+    if (!cli_flags(cli) || !cli_arguments(cli, 0, 0)) return CLI_USAGE;
+    if (given.command == NULL) return cli_usage(cli, "--exec COMMAND is required");
     if (given.queue_count == 0) given.queues[given.queue_count++] = "default";
     /* Let job commands reach the same cluster, unless the environment already names one.
      * NOLINTNEXTLINE(concurrency-mt-unsafe): one thread */
-    if (tool->nodes != NULL) (void)setenv("KATHIKON_NODES", tool->nodes, 0);
-    given.tool = tool;
+    if (cli->nodes != NULL) (void)setenv("KATHIKON_NODES", cli->nodes, 0);
+    given.cli = cli;
     return work_run(&given);
 }
 
-const struct tool_command command_work = {
+const struct cli_command command_work = {
     "work", "--exec COMMAND",
     "start a worker that runs a command for each job\n"
     "The command reads the job's arguments from stdin. Its environment has KATHIKON_JOB_ID,\n"

@@ -38,7 +38,7 @@ static int print_json(const struct kth_session_list *list)
     }
     output_array_end();
     output_text("cursor", list->cursor);
-    return output_close() ? TOOL_OK : TOOL_REFUSED;
+    return output_close() ? CLI_OK : CLI_REFUSED;
 }
 
 static int print_table(const struct kth_session_list *list)
@@ -57,108 +57,107 @@ static int print_table(const struct kth_session_list *list)
         table_cell(&table, "%s", wish == NULL ? "-" : wish);
     }
     table_print(&table);
-    if (list->cursor != NULL) tool_message("more results: use --cursor %s", list->cursor);
-    return TOOL_OK;
+    if (list->cursor != NULL) cli_message("more results: use --cursor %s", list->cursor);
+    return CLI_OK;
 }
 
-static int workers_run(struct tool *tool)
+static int workers_run(struct cli *cli)
 {
-    if (!tool_begin(tool)) return TOOL_USAGE;
+    if (!cli_begin(cli)) return CLI_USAGE;
     struct kth_session_list *list = NULL;
-    enum kth_status status = kth_sessions(tool->client, page.limit, page.cursor, &list);
-    if (status != KTH_OK) return tool_failed(tool, "workers", status);
-    int code = tool->json ? print_json(list) : print_table(list);
+    enum kth_status status = kth_sessions(cli->client, page.limit, page.cursor, &list);
+    if (status != KTH_OK) return cli_failed(cli, "workers", status);
+    int code = cli->json ? print_json(list) : print_table(list);
     kth_session_list_free(list);
     return code;
 }
 
-const struct tool_command command_workers = {
+const struct cli_command command_workers = {
     "workers", "", "list workers and the number of jobs that each is running", page_flags,
     workers_run};
 
 /* --- quiet, stop --- */
 
-/* Finds the id of the session with this number. Returns an exit code, which is TOOL_NOT_FOUND if
+/* Finds the id of the session with this number. Returns an exit code, which is CLI_NOT_FOUND if
  * there is no such session. */
-static int find_numbered(struct tool *tool, uint64_t number, struct kth_id *id_out)
+static int find_numbered(struct cli *cli, uint64_t number, struct kth_id *id_out)
 {
     struct kth_session_list *list = NULL;
-    int code = TOOL_NOT_FOUND;
+    int code = CLI_NOT_FOUND;
     bool more = true;
-    while (more && code == TOOL_NOT_FOUND) {
+    while (more && code == CLI_NOT_FOUND) {
         struct kth_session_list *next = NULL;
         const char *cursor = list == NULL ? NULL : list->cursor;
-        enum kth_status status = kth_sessions(tool->client, 1000, cursor, &next);
+        enum kth_status status = kth_sessions(cli->client, 1000, cursor, &next);
         kth_session_list_free(list);
         list = next;
-        if (status != KTH_OK) return tool_failed(tool, "workers", status);
+        if (status != KTH_OK) return cli_failed(cli, "workers", status);
         for (size_t i = 0; i < list->count; i++) {
             if (list->sessions[i].number != number) continue;
             *id_out = list->sessions[i].id;
-            code = TOOL_OK;
+            code = CLI_OK;
         }
         more = list->cursor != NULL;
     }
     kth_session_list_free(list);
-    if (code != TOOL_OK) tool_message("no worker has session %" PRIu64 PRIu64, number);
+    if (code != CLI_OK) cli_message("no worker has session %" PRIu64 PRIu64, number);
     return code;
 }
 
-static int find_session(struct tool *tool, const char *text, struct kth_id *id_out)
+static int find_session(struct cli *cli, const char *text, struct kth_id *id_out)
 {
     char *end = NULL;
-    if (kth_id_parse(text, id_out)) return TOOL_OK;
+    if (kth_id_parse(text, id_out)) return CLI_OK;
     errno = 0;
     uint64_t number = strtoull(text, &end, 10);
     if (errno != 0 || end == text || *end != '\0' || strspn(text, "0123456789") != strlen(text)) {
-        return tool_usage(tool, "'%s' is not a session number or a session id (32 hex digits)",
-                          text);
+        return cli_usage(cli, "'%s' is not a session number or a session id (32 hex digits)", text);
     }
-    return find_numbered(tool, number, id_out);
+    return find_numbered(cli, number, id_out);
 }
 
-static int send_control_request(struct tool *tool, const char *text, int wish)
+static int send_control_request(struct cli *cli, const char *text, int wish)
 {
     struct kth_id id;
     int held = KTH_WISH_NONE;
-    int code = find_session(tool, text, &id);
-    if (code != TOOL_OK) return code;
-    enum kth_status status = kth_session_steer(tool->client, &id, wish, &held);
+    int code = find_session(cli, text, &id);
+    if (code != CLI_OK) return code;
+    enum kth_status status = kth_session_steer(cli->client, &id, wish, &held);
     if (status == KTH_ERR_SESSION) {
-        tool_message("no worker has session %s", text);
-        return TOOL_NOT_FOUND;
+        cli_message("no worker has session %s", text);
+        return CLI_NOT_FOUND;
     }
-    if (status != KTH_OK) return tool_failed(tool, tool->command->name, status);
-    if (tool->json) {
+    if (status != KTH_OK) return cli_failed(cli, cli->command->name, status);
+    if (cli->json) {
         output_open();
         output_id("id", &id);
         output_text("wish", wish_text(held));
-        return output_close() ? TOOL_OK : TOOL_REFUSED;
+        return output_close() ? CLI_OK : CLI_REFUSED;
     }
     (void)printf("%s: %s\n", text, wish_text(held));
-    return TOOL_OK;
+    return CLI_OK;
 }
 
-static int control_run(struct tool *tool)
+static int control_run(struct cli *cli)
 {
-    int wish = tool->command == &command_workers_stop ? KTH_WISH_STOP : KTH_WISH_QUIET;
-    int code = TOOL_OK;
-    if (!tool_begin(tool)) return TOOL_USAGE;
-    for (int i = 0; i < tool->argc; i++) {
-        int one = send_control_request(tool, tool->argv[i], wish);
-        if (one != TOOL_OK) code = one;
+    int wish = cli->command == &command_workers_stop ? KTH_WISH_STOP : KTH_WISH_QUIET;
+    int code = CLI_OK;
+    if (!cli_begin(cli)) return CLI_USAGE;
+    for (int i = 0; i < cli->argc; i++) {
+        int one = send_control_request(cli, cli->argv[i], wish);
+        if (one != CLI_OK) code = one;
     }
     return code;
 }
 
-const struct tool_command command_workers_quiet = {
+const struct cli_command command_workers_quiet = {
     "workers quiet", "SESSION...",
     "drain workers: finish running jobs and claim no new ones\n"
     "SESSION is a session number or id from `kathikon workers`. The request takes effect within\n"
     "20 seconds and cannot be undone.\n",
     NULL, control_run};
 
-const struct tool_command command_workers_stop = {
+const struct cli_command command_workers_stop = {
     "workers stop", "SESSION...",
     "request a graceful shutdown of workers, as SIGTERM does\n"
     "SESSION is a session number or id from `kathikon workers`. The request takes effect within\n"

@@ -18,17 +18,17 @@ static const char reason[] = "the worker's process ended";
 /* ---- Reporting for one command of `kathikon work` ---- */
 
 /* Fails the job whose id and lease token are in the environment. Returns the exit code. */
-static int report_for_command(struct tool *tool)
+static int report_for_command(struct cli *cli)
 {
     struct kth_fail_options options;
     struct kth_id id = {{0}};
     uint64_t token = 0;
-    if (!value_member_lease(&id, &token) || token == 0) return TOOL_USAGE;
-    if (!tool_connect(tool)) return TOOL_USAGE;
+    if (!value_member_lease(&id, &token) || token == 0) return CLI_USAGE;
+    if (!cli_connect(cli)) return CLI_USAGE;
     kth_fail_options_init(&options);
     options.reason = reason;
-    enum kth_status status = kth_fail(tool->client, &id, token, &options, NULL);
-    return status == KTH_OK ? TOOL_OK : tool_failed(tool, "work", status);
+    enum kth_status status = kth_fail(cli->client, &id, token, &options, NULL);
+    return status == KTH_OK ? CLI_OK : cli_failed(cli, "work", status);
 }
 
 /* ---- Watchdog for a program that uses the library's worker (see struct worker_watchdog) ---- */
@@ -41,25 +41,25 @@ struct sessions {
 
 /* Takes over the dead program's sessions and fails their jobs. A heartbeat lists the jobs, and
  * closing the client later ends the sessions. Returns the exit code. */
-static int report_for_program(struct tool *tool, const struct sessions *sessions)
+static int report_for_program(struct cli *cli, const struct sessions *sessions)
 {
     struct kth_held_list *held = NULL;
     const char *why = "";
-    if (tool_open(tool->nodes, REPORT_TIMEOUT_MS, "kathikon", &tool->client, &why) != KTH_OK) {
-        return TOOL_USAGE;
+    if (cli_open(cli->nodes, REPORT_TIMEOUT_MS, "kathikon", &cli->client, &why) != KTH_OK) {
+        return CLI_USAGE;
     }
     for (size_t i = 0; i < sessions->count; i++) {
         /* Mark the session busy. Otherwise the heartbeat would release its jobs, because this
          * client did not claim them. */
-        tool->client->sessions[i] =
+        cli->client->sessions[i] =
             (struct client_session){.id = sessions->ids[i], .open = true, .busy = true};
     }
-    enum kth_status status = kth_heartbeat(tool->client, &held);
-    if (status != KTH_OK) return tool_exit_of(status);
-    client_end_leases(tool->client, held->leases, held->count, reason,
-                      client_deadline_ms(tool->client, 0));
+    enum kth_status status = kth_heartbeat(cli->client, &held);
+    if (status != KTH_OK) return cli_exit_of(status);
+    client_end_leases(cli->client, held->leases, held->count, reason,
+                      client_deadline_ms(cli->client, 0));
     kth_held_list_free(held);
-    return TOOL_OK;
+    return CLI_OK;
 }
 
 /* Waits for process @host to exit, and keeps @sessions up to date. Returns true if the process
@@ -90,33 +90,33 @@ static bool wait_end(pid_t host, struct sessions *sessions)
 
 /* Runs the watchdog for process @host and returns the exit code. It forks first and lets the parent
  * exit, so that the watchdog is not a child of the program. */
-static int watch_program(struct tool *tool, pid_t host)
+static int watch_program(struct cli *cli, pid_t host)
 {
     struct sessions sessions = {.count = 0};
     watchdog_set_name();
     pid_t pid = fork();
-    if (pid != 0) return pid > 0 ? TOOL_OK : TOOL_REFUSED;
+    if (pid != 0) return pid > 0 ? CLI_OK : CLI_REFUSED;
     /* A service manager sends these signals to every process. Leave them to the worker. */
     (void)signal(SIGINT, SIG_IGN);
     (void)signal(SIGTERM, SIG_IGN);
     (void)signal(SIGHUP, SIG_IGN);
-    if (!wait_end(host, &sessions) || sessions.count == 0) return TOOL_OK;
-    return report_for_program(tool, &sessions);
+    if (!wait_end(host, &sessions) || sessions.count == 0) return CLI_OK;
+    return report_for_program(cli, &sessions);
 }
 
-bool crash_report(struct tool *tool, int *code_out)
+bool crash_report(struct cli *cli, int *code_out)
 {
     struct ucred host;
     socklen_t size = sizeof host;
-    if (tool->argc != 1) return false;
-    if (strcmp(tool->argv[0], CRASH_REPORT_FLAG) == 0) {
-        *code_out = report_for_command(tool);
+    if (cli->argc != 1) return false;
+    if (strcmp(cli->argv[0], CRASH_REPORT_FLAG) == 0) {
+        *code_out = report_for_command(cli);
         return true;
     }
-    if (strcmp(tool->argv[0], WORKER_WATCHDOG_FLAG) != 0 ||
+    if (strcmp(cli->argv[0], WORKER_WATCHDOG_FLAG) != 0 ||
         getsockopt(SOCKET, SOL_SOCKET, SO_PEERCRED, &host, &size) != 0) {
         return false;
     }
-    *code_out = watch_program(tool, host.pid);
+    *code_out = watch_program(cli, host.pid);
     return true;
 }

@@ -21,13 +21,13 @@ TEST(a_rejected_job_ends_the_benchmark_before_the_claim_phase)
 {
     struct fake_server *server = fake_server_start(reject_second_job, NULL);
     char *argv[] = {(char[]){"bench"}, (char[]){"--jobs=2"}, (char[]){"--batch=2"}, NULL};
-    struct tool tool = {.command = &command_bench,
-                        .argc = 2,
-                        .argv = argv + 1,
-                        .nodes = server->address,
-                        .timeout_ms = 30000};
-    assert_int_equal(command_bench.run(&tool), tool_exit_of(KTH_ERR_LIMIT));
-    kth_client_close(tool.client, 0);
+    struct cli cli = {.command = &command_bench,
+                      .argc = 2,
+                      .argv = argv + 1,
+                      .nodes = server->address,
+                      .timeout_ms = 30000};
+    assert_int_equal(command_bench.run(&cli), cli_exit_of(KTH_ERR_LIMIT));
+    kth_client_close(cli.client, 0);
     fake_server_stop(server);
     assert_true(server->request_count > 0);
     for (uint32_t i = 0; i < server->request_count; i++) {

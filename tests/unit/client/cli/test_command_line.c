@@ -6,8 +6,8 @@
 #include <unistd.h>
 
 #include "client/cli/commands.h"
+#include "client/cli/global_settings.h"
 #include "client/cli/table.h"
-#include "client/cli/tool_start.h"
 #include "tests/support/test.h"
 
 #define ID "0198c0de0000700080000000000000ff"
@@ -16,19 +16,19 @@ static const char *queue;
 static uint8_t percent;
 static uint32_t in_ms;
 
-static const struct tool_flag flags[] = {{"queue", "NAME", .text = &queue},
-                                         {"percent", "N", .number = {INTO(percent), 0, 100}},
-                                         {"in", "DURATION", .ms = {INTO(in_ms), 0, UINT32_MAX}},
-                                         {"all", .help = ""},
-                                         TOOL_FLAGS_END};
-static const struct tool_command command = {"try", "ID [NAME]", "", flags, NULL};
+static const struct cli_flag flags[] = {{"queue", "NAME", .text = &queue},
+                                        {"percent", "N", .number = {INTO(percent), 0, 100}},
+                                        {"in", "DURATION", .ms = {INTO(in_ms), 0, UINT32_MAX}},
+                                        {"all", .help = ""},
+                                        CLI_FLAGS_END};
+static const struct cli_command command = {"try", "ID [NAME]", "", flags, NULL};
 
-#define WORDS(...)                                                         \
-    char *argv[] = {__VA_ARGS__, NULL};                                    \
-    struct tool tool = {.command = &command,                               \
-                        .argc = (int)(sizeof(argv) / sizeof(argv[0])) - 1, \
-                        .argv = argv,                                      \
-                        .timeout_ms = 30000}
+#define WORDS(...)                                                       \
+    char *argv[] = {__VA_ARGS__, NULL};                                  \
+    struct cli cli = {.command = &command,                               \
+                      .argc = (int)(sizeof(argv) / sizeof(argv[0])) - 1, \
+                      .argv = argv,                                      \
+                      .timeout_ms = 30000}
 
 #define W(text) \
     (char[])    \
@@ -40,17 +40,17 @@ TEST(flags_and_arguments_may_stand_in_any_order)
 {
     WORDS(W("a"), W("--json"), W("--queue"), W("--help"), W("b"), W("--all"), W("--timeout=5s"),
           W("--"), W("--c"));
-    assert_true(tool_flags(&tool));
+    assert_true(cli_flags(&cli));
     assert_string_equal(queue, "--help"); /* a value, and no wish for help */
-    assert_true(tool_given(&tool, "all"));
-    assert_false(tool_given(&tool, "in"));
-    assert_true(tool.json);
-    assert_false(tool.help);
-    assert_int_equal(tool.timeout_ms, 5000);
-    assert_int_equal(tool.argc, 3);
-    assert_string_equal(tool.argv[0], "a");
-    assert_string_equal(tool.argv[1], "b");
-    assert_string_equal(tool.argv[2], "--c");
+    assert_true(cli_given(&cli, "all"));
+    assert_false(cli_given(&cli, "in"));
+    assert_true(cli.json);
+    assert_false(cli.help);
+    assert_int_equal(cli.timeout_ms, 5000);
+    assert_int_equal(cli.argc, 3);
+    assert_string_equal(cli.argv[0], "a");
+    assert_string_equal(cli.argv[1], "b");
+    assert_string_equal(cli.argv[2], "--c");
 }
 
 TEST(a_number_goes_where_its_flag_says_and_nowhere_else)
@@ -58,12 +58,12 @@ TEST(a_number_goes_where_its_flag_says_and_nowhere_else)
     static struct {
         uint8_t before, number, after;
     } small = {1, 2, 3};
-    static const struct tool_flag own[] = {{"n", "N", .number = {INTO(small.number), 0, 255}},
-                                           TOOL_FLAGS_END};
-    const struct tool_command other = {"try", "", "", own, NULL};
+    static const struct cli_flag own[] = {{"n", "N", .number = {INTO(small.number), 0, 255}},
+                                          CLI_FLAGS_END};
+    const struct cli_command other = {"try", "", "", own, NULL};
     WORDS(W("--n"), W("255"));
-    tool.command = &other;
-    assert_true(tool_flags(&tool));
+    cli.command = &other;
+    assert_true(cli_flags(&cli));
     assert_int_equal(small.before, 1);
     assert_int_equal(small.number, 255);
     assert_int_equal(small.after, 3);
@@ -77,11 +77,11 @@ TEST(a_flag_that_is_wrong_or_lacks_its_value_is_refused)
     for (size_t i = 0; i < sizeof wrong / sizeof wrong[0]; i++) {
         char words[2][20];
         char *argv[] = {words[0], words[1], NULL};
-        struct tool tool = {.command = &command, .argv = argv};
-        for (; tool.argc < 2 && wrong[i][tool.argc] != NULL; tool.argc++) {
-            (void)snprintf(words[tool.argc], sizeof words[0], "%s", wrong[i][tool.argc]);
+        struct cli cli = {.command = &command, .argv = argv};
+        for (; cli.argc < 2 && wrong[i][cli.argc] != NULL; cli.argc++) {
+            (void)snprintf(words[cli.argc], sizeof words[0], "%s", wrong[i][cli.argc]);
         }
-        assert_false(tool_flags(&tool));
+        assert_false(cli_flags(&cli));
     }
 }
 
@@ -100,12 +100,12 @@ TEST(a_command_takes_as_many_arguments_as_its_help_says)
                  {"NODE,NODE,...", 1, 1},
                  {"NODE voter|standby", 2, 2}};
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
-        const struct tool_command other = {"try", cases[i].arguments, "", NULL, NULL};
+        const struct cli_command other = {"try", cases[i].arguments, "", NULL, NULL};
         for (int count = 0; count < 10; count++) {
             char word[] = "x";
             char *argv[] = {word, word, word, word, word, word, word, word, word, NULL};
-            struct tool tool = {.command = &other, .argc = count, .argv = argv};
-            assert_int_equal(tool_read(&tool), count >= cases[i].low && count <= cases[i].high);
+            struct cli cli = {.command = &other, .argc = count, .argv = argv};
+            assert_int_equal(cli_read(&cli), count >= cases[i].low && count <= cases[i].high);
         }
     }
 }
@@ -125,7 +125,7 @@ TEST(a_command_of_two_words_is_found_before_one_of_one_word)
 
 TEST(every_command_has_a_name_help_and_flags_of_its_own)
 {
-    const struct tool_command *const *all = commands;
+    const struct cli_command *const *all = commands;
     for (size_t i = 0; all[i] != NULL; i++) {
         assert_non_null(all[i]->run);
         assert_true(strlen(all[i]->help) > 4);
@@ -133,8 +133,8 @@ TEST(every_command_has_a_name_help_and_flags_of_its_own)
         for (size_t j = 0; j < i; j++) {
             assert_string_not_equal(all[i]->name, all[j]->name);
         }
-        for (const struct tool_flag *f = all[i]->flags; f != NULL && f->name != NULL; f++) {
-            for (const struct tool_flag *g = global_flags; g->name != NULL; g++) {
+        for (const struct cli_flag *f = all[i]->flags; f != NULL && f->name != NULL; f++) {
+            for (const struct cli_flag *g = global_flags; g->name != NULL; g++) {
                 assert_string_not_equal(f->name, g->name);
             }
         }
@@ -182,14 +182,14 @@ TEST(a_file_with_a_token_wins_over_the_environment_only_as_a_flag)
 {
     (void)setenv("KATHIKON_TOKEN_FILE", "/environment", 1);
     (void)setenv("KATHIKON_TOKEN", "kth_1", 1);
-    assert_true(tool_use_token_file("/config", false));
+    assert_true(cli_use_token_file("/config", false));
     assert_string_equal(getenv("KATHIKON_TOKEN_FILE"), "/environment");
     assert_string_equal(getenv("KATHIKON_TOKEN"), "kth_1");
-    assert_true(tool_use_token_file("/flag", true));
+    assert_true(cli_use_token_file("/flag", true));
     assert_string_equal(getenv("KATHIKON_TOKEN_FILE"), "/flag");
     assert_null(getenv("KATHIKON_TOKEN"));
     (void)setenv("KATHIKON_TOKEN", "4711", 1); /* of a job */
-    assert_true(tool_use_token_file("/flag", true));
+    assert_true(cli_use_token_file("/flag", true));
     assert_string_equal(getenv("KATHIKON_TOKEN"), "4711");
     (void)unsetenv("KATHIKON_TOKEN");
 }
@@ -197,10 +197,10 @@ TEST(a_file_with_a_token_wins_over_the_environment_only_as_a_flag)
 TEST(commands_are_given_the_user_and_not_the_lease_of_this_process)
 {
     (void)setenv("KATHIKON_TOKEN", "4711", 1);
-    assert_true(tool_export_user_token());
+    assert_true(cli_export_user_token());
     assert_null(getenv("KATHIKON_USER_TOKEN"));
     (void)setenv("KATHIKON_TOKEN", "kth_1", 1);
-    assert_true(tool_export_user_token());
+    assert_true(cli_export_user_token());
     assert_string_equal(getenv("KATHIKON_USER_TOKEN"), "kth_1");
     (void)unsetenv("KATHIKON_TOKEN");
     (void)unsetenv("KATHIKON_USER_TOKEN");
@@ -220,21 +220,21 @@ TEST(c22_a_time_without_zone_is_refused)
 
 TEST(the_configuration_takes_its_keys_and_names_what_is_wrong)
 {
-    struct tool tool = {.argc = 0};
-    assert_null(config_apply_line(&tool, (char[]){"  nodes =  a:1,b:2 \n"}));
-    assert_string_equal(tool.nodes, "a:1,b:2");
-    assert_null(config_apply_line(&tool, (char[]){"timeout=5s\n"}));
-    assert_int_equal(tool.timeout_ms, 5000);
-    assert_null(config_apply_line(&tool, (char[]){"nodes = \"c:3\""}));
-    assert_string_equal(tool.nodes, "c:3");
+    struct cli cli = {.argc = 0};
+    assert_null(config_apply_line(&cli, (char[]){"  nodes =  a:1,b:2 \n"}));
+    assert_string_equal(cli.nodes, "a:1,b:2");
+    assert_null(config_apply_line(&cli, (char[]){"timeout=5s\n"}));
+    assert_int_equal(cli.timeout_ms, 5000);
+    assert_null(config_apply_line(&cli, (char[]){"nodes = \"c:3\""}));
+    assert_string_equal(cli.nodes, "c:3");
     (void)unsetenv("KATHIKON_TOKEN_FILE");
-    assert_null(config_apply_line(&tool, (char[]){"token_file = /a"}));
+    assert_null(config_apply_line(&cli, (char[]){"token_file = /a"}));
     assert_string_equal(getenv("KATHIKON_TOKEN_FILE"), "/a");
-    assert_null(config_apply_line(&tool, (char[]){"# color = red\n"}));
-    assert_null(config_apply_line(&tool, (char[]){"\n"}));
-    assert_non_null(config_apply_line(&tool, (char[]){"color = red\n"}));
-    assert_non_null(strstr(config_apply_line(&tool, (char[]){"node = a:1\n"}), "mean nodes?"));
-    assert_non_null(config_apply_line(&tool, (char[]){"nodes\n"}));
+    assert_null(config_apply_line(&cli, (char[]){"# color = red\n"}));
+    assert_null(config_apply_line(&cli, (char[]){"\n"}));
+    assert_non_null(config_apply_line(&cli, (char[]){"color = red\n"}));
+    assert_non_null(strstr(config_apply_line(&cli, (char[]){"node = a:1\n"}), "mean nodes?"));
+    assert_non_null(config_apply_line(&cli, (char[]){"nodes\n"}));
     (void)unsetenv("KATHIKON_TOKEN_FILE");
 }
 
@@ -249,24 +249,24 @@ TEST(the_environment_wins_over_the_file_and_a_flag_over_both)
     (void)unsetenv("KATHIKON_TIMEOUT");
     (void)setenv("KATHIKON_NODES", "environment:1", 1);
     WORDS(W("--timeout"), W("9s"));
-    assert_true(config_start(&tool));
-    assert_string_equal(tool.nodes, "environment:1");
-    assert_int_equal(tool.timeout_ms, 7000);
-    assert_true(tool_flags(&tool));
-    assert_int_equal(tool.timeout_ms, 9000);
+    assert_true(config_start(&cli));
+    assert_string_equal(cli.nodes, "environment:1");
+    assert_int_equal(cli.timeout_ms, 7000);
+    assert_true(cli_flags(&cli));
+    assert_int_equal(cli.timeout_ms, 9000);
     (void)unlink(path);
-    assert_false(config_start(&tool)); /* a file that was asked for must be there */
+    assert_false(config_start(&cli)); /* a file that was asked for must be there */
     (void)unsetenv("KATHIKON_CONFIG");
     (void)unsetenv("KATHIKON_NODES");
 }
 
 TEST(what_destroys_is_not_done_without_a_terminal_unless_yes_is_said)
 {
-    struct tool tool = {.command = &command};
+    struct cli cli = {.command = &command};
     if (isatty(STDIN_FILENO) != 0 && isatty(STDERR_FILENO) != 0) return; /* it would ask */
-    assert_int_equal(tool_confirm(&tool, "%d jobs are deleted", 3), TOOL_REFUSED);
-    tool.yes = true;
-    assert_int_equal(tool_confirm(&tool, "%d jobs are deleted", 3), TOOL_OK);
+    assert_int_equal(cli_confirm(&cli, "%d jobs are deleted", 3), CLI_REFUSED);
+    cli.yes = true;
+    assert_int_equal(cli_confirm(&cli, "%d jobs are deleted", 3), CLI_OK);
 }
 
 TEST(text_is_as_wide_as_a_terminal_shows_it)
@@ -367,7 +367,7 @@ TEST(a_table_is_cut_to_the_terminal_but_never_its_ids_and_numbers)
 TEST(a_flag_that_means_nothing_beside_the_others_is_refused)
 {
     static const struct {
-        const struct tool_command *command;
+        const struct cli_command *command;
         const char *words[8];
     } wrong[] = {
         {&command_enqueue, {"w", "--in", "1h", "--at", "2026-11-25T12:00:00Z"}},
@@ -392,14 +392,14 @@ TEST(a_flag_that_means_nothing_beside_the_others_is_refused)
     for (size_t i = 0; i < sizeof wrong / sizeof wrong[0]; i++) {
         char words[8][40];
         char *argv[9] = {NULL};
-        struct tool tool = {
+        struct cli cli = {
             .command = wrong[i].command, .argv = argv, .nodes = "127.0.0.1:1", .timeout_ms = 10};
-        for (; wrong[i].words[tool.argc] != NULL; tool.argc++) {
-            (void)snprintf(words[tool.argc], sizeof words[0], "%s", wrong[i].words[tool.argc]);
-            argv[tool.argc] = words[tool.argc];
+        for (; wrong[i].words[cli.argc] != NULL; cli.argc++) {
+            (void)snprintf(words[cli.argc], sizeof words[0], "%s", wrong[i].words[cli.argc]);
+            argv[cli.argc] = words[cli.argc];
         }
-        assert_int_equal(tool.command->run(&tool), TOOL_USAGE);
-        assert_null(tool.client);
+        assert_int_equal(cli.command->run(&cli), CLI_USAGE);
+        assert_null(cli.client);
     }
 }
 
@@ -408,12 +408,12 @@ TEST(so_is_a_line_in_which_something_means_nothing)
 {
     static const struct {
         const char *line;
-        enum tool_exit code;
+        enum cli_exit code;
     } lines[] = {
-        {"{\"worker\":\"w\"}", TOOL_REFUSED},
-        {"{\"worker\":\"w\",\"unique_key\":\"k\"}", TOOL_UNREACHABLE},
+        {"{\"worker\":\"w\"}", CLI_REFUSED},
+        {"{\"worker\":\"w\",\"unique_key\":\"k\"}", CLI_UNREACHABLE},
         {"{\"worker\":\"w\",\"unique_key\":\"k\",\"schedule_at_ms\":1,\"schedule_in_ms\":1}",
-         TOOL_REFUSED},
+         CLI_REFUSED},
     };
     for (size_t i = 0; i < sizeof lines / sizeof lines[0]; i++) {
         char path[] = "/tmp/kathikon-lines-XXXXXX";
@@ -422,11 +422,11 @@ TEST(so_is_a_line_in_which_something_means_nothing)
         assert_int_equal(write(fd, lines[i].line, size), size);
         (void)close(fd);
         WORDS(W("--jsonl"), path, W("--replace"));
-        tool.command = &command_enqueue;
-        tool.nodes = "127.0.0.1:1";
-        tool.timeout_ms = 10;
-        assert_int_equal(command_enqueue.run(&tool), lines[i].code);
-        kth_client_close(tool.client, 0);
+        cli.command = &command_enqueue;
+        cli.nodes = "127.0.0.1:1";
+        cli.timeout_ms = 10;
+        assert_int_equal(command_enqueue.run(&cli), lines[i].code);
+        kth_client_close(cli.client, 0);
         (void)unlink(path);
     }
 }

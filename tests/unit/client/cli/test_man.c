@@ -58,7 +58,7 @@ static bool flag_is_named(const char *text, const char *flag)
     return false;
 }
 
-static bool flag_exists(const struct tool_flag *flags, const char *name, size_t length)
+static bool flag_exists(const struct cli_flag *flags, const char *name, size_t length)
 {
     for (; flags != NULL && flags->name != NULL; flags++) {
         if (strlen(flags->name) == length && strncmp(flags->name, name, length) == 0) return true;
@@ -75,13 +75,13 @@ TEST(every_command_is_described_with_every_flag)
         if (!items_of(page, commands[i]->name, text)) {
             fail_msg("there is no '.It Cm %s'", commands[i]->name);
         }
-        for (const struct tool_flag *f = commands[i]->flags; f != NULL && f->name != NULL; f++) {
+        for (const struct cli_flag *f = commands[i]->flags; f != NULL && f->name != NULL; f++) {
             if (!flag_is_named(text, f->name)) {
                 fail_msg("%s: 'Fl Fl %s' is missing", commands[i]->name, f->name);
             }
         }
     }
-    for (const struct tool_flag *f = global_flags; f->name != NULL; f++) {
+    for (const struct cli_flag *f = global_flags; f->name != NULL; f++) {
         if (!flag_is_named(page, f->name)) fail_msg("'Fl Fl %s' is missing", f->name);
     }
     free(text);
@@ -93,7 +93,7 @@ TEST(nothing_is_described_that_is_not_there)
     char *page = page_load("client/man/kathikon.1");
     for (const char *at = strstr(page, ITEM); at != NULL; at = strstr(at, ITEM)) {
         at += strlen(ITEM);
-        const struct tool_command *command = NULL;
+        const struct cli_command *command = NULL;
         for (size_t i = 0; commands[i] != NULL; i++) {
             if (item_is(at, commands[i]->name)) command = commands[i];
         }
@@ -120,7 +120,7 @@ TEST(every_exit_code_and_variable_is_described)
                                             "NO_COLOR"};
     char *page = page_load("client/man/kathikon.1");
     char words[64];
-    for (int code = TOOL_OK; code <= TOOL_BROKEN; code++) {
+    for (int code = CLI_OK; code <= CLI_BROKEN; code++) {
         (void)snprintf(words, sizeof(words), "\n.It %d\n", code);
         if (strstr(page, words) == NULL) fail_msg("exit code %d is missing", code);
     }

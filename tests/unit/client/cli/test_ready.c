@@ -82,13 +82,13 @@ TEST(no_request_gets_more_time_than_the_whole_wait)
     char *argv[] = {flag, NULL};
     struct fake_server *frozen = fake_server_start(never_answer, NULL);
     (void)snprintf(nodes, sizeof nodes, "%s,127.0.0.1:%u", frozen->address, fake_dead_port());
-    struct tool tool = {.command = &command_cluster_wait,
-                        .nodes = nodes,
-                        .timeout_ms = 30000,
-                        .argc = 1,
-                        .argv = argv};
-    assert_int_equal(command_cluster_wait.run(&tool), TOOL_UNREACHABLE);
-    kth_client_close(tool.client, 0);
+    struct cli cli = {.command = &command_cluster_wait,
+                      .nodes = nodes,
+                      .timeout_ms = 30000,
+                      .argc = 1,
+                      .argv = argv};
+    assert_int_equal(command_cluster_wait.run(&cli), CLI_UNREACHABLE);
+    kth_client_close(cli.client, 0);
     fake_server_stop(frozen);
     for (uint32_t i = 0; i < frozen->request_count; i++) {
         assert_in_range(frozen->requests[i].deadline_ms, 0, 500);

@@ -31,10 +31,10 @@ static enum kth_status source_take(void *context, bool all, struct relay_round *
 
 TEST(it_looks_everywhere_before_it_ends)
 {
-    struct tool tool = {.client = NULL};
+    struct cli cli = {.client = NULL};
     const struct relay_source source = {.open = source_open, .take = source_take};
     const struct relay_times times = {.poll_ms = 1, .idle_ms = 1};
     rows = 3;
-    assert_int_equal(relay_serve(&tool, &source, &times), TOOL_OK);
+    assert_int_equal(relay_serve(&cli, &source, &times), CLI_OK);
     assert_int_equal(rows, 0);
 }

@@ -1,7 +1,7 @@
-/* tool_start.h - Applies the global settings from flags, the environment and the configuration
+/* global_settings.h - Applies the global settings from flags, the environment and the configuration
  * file. */
-#ifndef KTH_CLIENT_CLI_TOOL_START_H
-#define KTH_CLIENT_CLI_TOOL_START_H
+#ifndef KTH_CLIENT_CLI_GLOBAL_SETTINGS_H
+#define KTH_CLIENT_CLI_GLOBAL_SETTINGS_H
 
 #include "client/cli/commands.h"
 
@@ -9,22 +9,22 @@
  * both. The file is $KATHIKON_CONFIG, $XDG_CONFIG_HOME/kathikon/config or
  * ~/.config/kathikon/config, in that order of preference. Only the first is required to exist.
  * Prints an error and returns false if a setting is invalid. */
-bool config_start(struct tool *tool);
+bool config_start(struct cli *cli);
 
 /* Applies one "key = value" line. Returns NULL on success, or a static error message. */
-const char *config_apply_line(struct tool *tool, char *line);
+const char *config_apply_line(struct cli *cli, char *line);
 
 /* Makes this process and its children authenticate with the access token in the file @path. If
  * @wins is set, the file overrides a token from the environment. Prints an error and returns false
  * on failure. */
-bool tool_use_token_file(const char *path, bool wins);
+bool cli_use_token_file(const char *path, bool wins);
 
 /* Copies the access token to KATHIKON_USER_TOKEN for job commands, whose KATHIKON_TOKEN holds the
  * lease token instead. Call this before starting threads. Prints an error and returns false if
  * memory runs out. */
-bool tool_export_user_token(void);
+bool cli_export_user_token(void);
 
 /* Applies a global flag. Prints an error and returns false if its value is invalid. */
-bool tool_global_set(struct tool *tool, enum tool_global flag, const char *text);
+bool cli_global_set(struct cli *cli, enum cli_global flag, const char *text);
 
 #endif

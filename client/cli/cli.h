@@ -1,48 +1,48 @@
-/* tool.h - The framework that all CLI commands share: command and flag definitions, exit codes,
+/* cli.h - The framework that all CLI commands share: command and flag definitions, exit codes,
  * error reporting and value parsing. README.md explains how to add a command.
  *
  * Results go to stdout and messages go to stderr. Call these functions from the main thread. */
-#ifndef KTH_CLIENT_CLI_TOOL_H
-#define KTH_CLIENT_CLI_TOOL_H
+#ifndef KTH_CLIENT_CLI_CLI_H
+#define KTH_CLIENT_CLI_CLI_H
 
 #include <kathikon/kathikon.h>
 
 /* Process exit codes. test_man checks that kathikon(1) documents each of them. */
-enum tool_exit {
-    TOOL_OK = 0,
-    TOOL_REFUSED = 1,     /* The cluster, the system or the user rejected the operation. */
-    TOOL_USAGE = 2,       /* Invalid arguments or configuration. Nothing was sent. */
-    TOOL_NOT_FOUND = 3,   /* The job, queue or other object does not exist. */
-    TOOL_UNREACHABLE = 4, /* No node was reachable, or the request timed out. */
-    TOOL_UNKNOWN = 5,     /* The request was sent, but its outcome is unknown. */
-    TOOL_CANCELLED = 6,   /* `wait`: the job was cancelled. */
-    TOOL_DISCARDED = 7,   /* `wait`: the job failed permanently. */
-    TOOL_BROKEN = 8,      /* `chaos`: a job was lost or completed twice. */
+enum cli_exit {
+    CLI_OK = 0,
+    CLI_REFUSED = 1,     /* The cluster, the system or the user rejected the operation. */
+    CLI_USAGE = 2,       /* Invalid arguments or configuration. Nothing was sent. */
+    CLI_NOT_FOUND = 3,   /* The job, queue or other object does not exist. */
+    CLI_UNREACHABLE = 4, /* No node was reachable, or the request timed out. */
+    CLI_UNKNOWN = 5,     /* The request was sent, but its outcome is unknown. */
+    CLI_CANCELLED = 6,   /* `wait`: the job was cancelled. */
+    CLI_DISCARDED = 7,   /* `wait`: the job failed permanently. */
+    CLI_BROKEN = 8,      /* `chaos`: a job was lost or completed twice. */
 };
 
-enum tool_color { TOOL_COLOR_AUTO, TOOL_COLOR_ALWAYS, TOOL_COLOR_NEVER };
+enum cli_color { CLI_COLOR_AUTO, CLI_COLOR_ALWAYS, CLI_COLOR_NEVER };
 
-struct tool_command;
+struct cli_command;
 
-struct tool {
-    const struct tool_command *command;
+struct cli {
+    const struct cli_command *command;
     const char *nodes;   /* NULL selects the library's default. */
     uint32_t timeout_ms; /* Timeout for each request. */
-    enum tool_color color;
+    enum cli_color color;
     bool json;
-    bool yes;                  /* --yes was given. See tool_confirm(). */
+    bool yes;                  /* --yes was given. See cli_confirm(). */
     bool help;                 /* --help was given. */
     bool version;              /* --version was given. */
-    struct kth_client *client; /* Opened by tool_connect(). */
+    struct kth_client *client; /* Opened by cli_connect(). */
     int argc;                  /* Number of entries in argv. */
-    char **argv;            /* Everything after the command name. tool_flags() removes the flags. */
+    char **argv;            /* Everything after the command name. cli_flags() removes the flags. */
     uint64_t given;         /* Bit i is set if flag i of the command's table was given. */
     char config_nodes[512]; /* Storage for `nodes` from the configuration file. */
     bool lists_old_cluster; /* --nodes lists both sides of a forced recovery. */
 };
 
 /* The destination and the valid range of a numeric flag. */
-struct tool_number {
+struct cli_number {
     void *to; /* An unsigned integer of @size bytes. */
     size_t size;
     uint64_t low;
@@ -51,9 +51,9 @@ struct tool_number {
 #define INTO(variable) &(variable), sizeof(variable)
 
 /* A command-line flag. At most one of the fields from `text` to `take` is set, and it receives
- * the value. Test for a flag without a value with tool_given(). A flag table ends with
- * TOOL_FLAGS_END. */
-struct tool_flag {
+ * the value. Test for a flag without a value with cli_given(). A flag table ends with
+ * CLI_FLAGS_END. */
+struct cli_flag {
     const char *name; /* Without the leading dashes. */
     /* Placeholder for the value in the help, such as "NAME", or NULL if the flag takes no value.
      * Only "TEXT" and "CURSOR" values may be empty. */
@@ -61,76 +61,74 @@ struct tool_flag {
     const char *help;   /* One line without a final period. */
     const char *choice; /* Values for shell completion, as "a|b|c", or NULL. */
     const char **text;
-    struct tool_number number;
-    struct tool_number ms; /* A duration. */
+    struct cli_number number;
+    struct cli_number ms; /* A duration. */
     uint64_t *time_ms;
     struct kth_id *id;
     int *state; /* A job state. */
     /* Custom parser. Prints an error and returns false if the value is invalid. */
     bool (*take)(const char *text);
 };
-#define TOOL_FLAGS_END \
-    {                  \
-        .name = NULL   \
+#define CLI_FLAGS_END \
+    {                 \
+        .name = NULL  \
     }
 
 /* A CLI command. The help, shell completion and the man page test are generated from it. */
-struct tool_command {
+struct cli_command {
     const char *name;      /* One word ("show") or two ("cluster status"). */
     const char *arguments; /* Usage text such as "ID", or "" for no arguments. */
     /* A summary line without a final period. Any further lines appear in the command's --help and
      * must each end with a newline. */
     const char *help;
-    const struct tool_flag *flags; /* NULL if the command has only the global flags. */
-    int (*run)(struct tool *tool); /* Returns the process exit code. */
+    const struct cli_flag *flags; /* NULL if the command has only the global flags. */
+    int (*run)(struct cli *cli);  /* Returns the process exit code. */
 };
 
 /* Parse the flags, which may appear anywhere among the arguments. On failure these functions print
- * an error and return false, and the command should return TOOL_USAGE. Use tool_flags() if the
+ * an error and return false, and the command should return CLI_USAGE. Use cli_flags() if the
  * command checks its arguments itself. */
-bool tool_flags(struct tool *tool);
-bool tool_read(struct tool *tool);  /* Also checks the argument count against the usage text. */
-bool tool_begin(struct tool *tool); /* Calls tool_read(), then tool_connect(). */
-bool tool_begin_with_id(struct tool *tool,
-                        struct kth_id *id_out); /* Also parses argv[0] as an id. */
+bool cli_flags(struct cli *cli);
+bool cli_read(struct cli *cli);  /* Also checks the argument count against the usage text. */
+bool cli_begin(struct cli *cli); /* Calls cli_read(), then cli_connect(). */
+bool cli_begin_with_id(struct cli *cli, struct kth_id *id_out); /* Also parses argv[0] as an id. */
 
 /* Returns true if --@name was given. Call this after parsing, with a flag that the command has. */
-bool tool_given(const struct tool *tool, const char *name);
+bool cli_given(const struct cli *cli, const char *name);
 
 /* Prints a usage error and returns false if --@name was given without --@other. */
-bool tool_needs(const struct tool *tool, const char *name, const char *other);
+bool cli_needs(const struct cli *cli, const char *name, const char *other);
 
 /* Prints a usage error and returns false if both --@name and --@other were given. */
-bool tool_excludes(const struct tool *tool, const char *name, const char *other);
+bool cli_excludes(const struct cli *cli, const char *name, const char *other);
 
 /* Prints a usage error and returns false unless there are @low to @high arguments. */
-bool tool_arguments(const struct tool *tool, int low, int high);
+bool cli_arguments(const struct cli *cli, int low, int high);
 
 /* Prints "kathikon: " and the message to stderr. */
-void tool_message(const char *format, ...) __attribute__((format(printf, 1, 2)));
+void cli_message(const char *format, ...) __attribute__((format(printf, 1, 2)));
 
-/* Prints a usage error and returns TOOL_USAGE. */
-int tool_usage(const struct tool *tool, const char *format, ...)
-    __attribute__((format(printf, 2, 3)));
+/* Prints a usage error and returns CLI_USAGE. */
+int cli_usage(const struct cli *cli, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
 /* Asks for confirmation before a destructive operation. The message should state the extent, as in
- * "this will delete 12 jobs". Returns TOOL_OK if --yes was given or the user agrees. If the user
- * declines or there is no terminal, prints a message and returns TOOL_REFUSED. */
-int tool_confirm(const struct tool *tool, const char *format, ...)
+ * "this will delete 12 jobs". Returns CLI_OK if --yes was given or the user agrees. If the user
+ * declines or there is no terminal, prints a message and returns CLI_REFUSED. */
+int cli_confirm(const struct cli *cli, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 
-/* Opens tool->client. For `cluster` commands, also pins the client to one cluster (see
+/* Opens cli->client. For `cluster` commands, also pins the client to one cluster (see
  * cluster_pin.h). Prints an error and returns false on failure. */
-bool tool_connect(struct tool *tool);
+bool cli_connect(struct cli *cli);
 
 /* Opens an additional client and returns the status of kth_client_open(). @name identifies the
  * client in the nodes' logs. */
-enum kth_status tool_open(const char *nodes, uint32_t timeout_ms, const char *name,
-                          struct kth_client **client_out, const char **why_out);
+enum kth_status cli_open(const char *nodes, uint32_t timeout_ms, const char *name,
+                         struct kth_client **client_out, const char **why_out);
 
 /* Prints the client's last error, prefixed with @what, and returns the exit code for @status. */
-int tool_failed(const struct tool *tool, const char *what, enum kth_status status);
-int tool_exit_of(enum kth_status status);
+int cli_failed(const struct cli *cli, const char *what, enum kth_status status);
+int cli_exit_of(enum kth_status status);
 
 /* Parsers for flag values. On invalid input, each prints an error with @option and the valid range,
  * and returns false. */
@@ -149,8 +147,8 @@ bool value_id(const char *option, const char *text, struct kth_id *id_out);
  * unchanged if there is no lease. Prints an error and returns false if a value is invalid. */
 bool value_member_lease(struct kth_id *member_out, uint64_t *token_out);
 /* The job state names that value_state() accepts. */
-#define TOOL_STATES "scheduled|available|executing|retryable|completed|cancelled|discarded"
+#define CLI_STATES "scheduled|available|executing|retryable|completed|cancelled|discarded"
 bool value_state(const char *option, const char *text, int *state_out);
-bool value_color(const char *option, const char *text, enum tool_color *color_out);
+bool value_color(const char *option, const char *text, enum cli_color *color_out);
 
 #endif

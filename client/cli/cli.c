@@ -1,0 +1,153 @@
+#include "client/cli/cli.h"
+
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "client/cli/diagnose.h"
+#include "client/cli/token_file.h"
+#include "client/lib/core/cluster_pin.h"
+
+int cli_usage(const struct cli *cli, const char *format, ...)
+{
+    char message[512];
+    va_list args;
+    va_start(args, format);
+    (void)vsnprintf(message, sizeof(message), format, args);
+    va_end(args);
+    cli_message("%s: %s; see kathikon %s --help", cli->command->name, message, cli->command->name);
+    return CLI_USAGE;
+}
+
+int cli_confirm(const struct cli *cli, const char *format, ...)
+{
+    char message[512];
+    char answer[16];
+    va_list args;
+    if (cli->yes) return CLI_OK;
+    va_start(args, format);
+    (void)vsnprintf(message, sizeof(message), format, args);
+    va_end(args);
+    if (isatty(STDIN_FILENO) == 0 || isatty(STDERR_FILENO) == 0) {
+        cli_message("%s: %s; pass --yes to confirm", cli->command->name, message);
+        return CLI_REFUSED;
+    }
+    (void)fprintf(stderr, "%s. Continue? [y/N] ", message);
+    (void)fflush(stderr);
+    if (fgets(answer, sizeof(answer), stdin) != NULL &&
+        (strcmp(answer, "y\n") == 0 || strcmp(answer, "Y\n") == 0 ||
+         strcmp(answer, "yes\n") == 0)) {
+        return CLI_OK;
+    }
+    cli_message("aborted; nothing was changed");
+    return CLI_REFUSED;
+}
+
+enum kth_status cli_open(const char *nodes, uint32_t timeout_ms, const char *name,
+                         struct kth_client **client_out, const char **why_out)
+{
+    struct kth_client_options options;
+    kth_client_options_init(&options);
+    options.nodes = nodes;
+    options.timeout_ms = timeout_ms;
+    options.name = name;
+    return kth_client_open(&options, client_out, why_out);
+}
+
+/* Warns about each node that did not respond to the survey. Such a node could be the only member of
+ * a new cluster that the other nodes know nothing about. */
+static void warn_of_silent_nodes(const struct cli *cli, const struct survey *survey)
+{
+    char address[ENDPOINT_TEXT_SIZE];
+    if (survey_rival(survey, 0) == 0) return; /* No node responded, so the command will fail. */
+    for (uint32_t i = 0; i < survey->count; i++) {
+        if (survey->cluster_ids[i] != 0) continue;
+        endpoint_show(&cli->client->engine.calls.endpoints.nodes[i], address);
+        cli_message("warning: %s did not report its cluster id. If --force-new-cluster was run on "
+                    "that node, "
+                    "this backup may come from the old cluster",
+                    address);
+    }
+}
+
+/* Pins the client to one cluster, because `cluster` commands combine several responses. After a
+ * forced recovery, the new cluster is chosen. Prints an error and returns false on failure. */
+static bool cluster_pin(struct cli *cli)
+{
+    static const char prefix[] = "cluster ";
+    struct survey survey;
+    if (strncmp(cli->command->name, prefix, sizeof prefix - 1) != 0) return true;
+    bool is_backup = strcmp(cli->command->name, "cluster backup") == 0;
+    if (pin_survey(cli->client, is_backup ? PIN_FOR_BACKUP : PIN_FOR_COMMAND, &survey) != KTH_OK) {
+        cli_message("%s", kth_client_error(cli->client));
+        return false;
+    }
+    if (is_backup) warn_of_silent_nodes(cli, &survey);
+    uint64_t successor = survey_successor(&survey);
+    uint64_t one = successor != 0 ? successor : survey_rival(&survey, 0);
+    uint64_t other = survey_rival(&survey, one);
+    if (other != 0) {
+        cli_message("warning: the listed nodes belong to unrelated clusters, %016" PRIx64
+                    " and %016" PRIx64
+                    ", and either may respond; list only the nodes of one cluster",
+                    one, other);
+    }
+    cli->lists_old_cluster = successor != 0;
+    pin_set(cli->client, successor);
+    return true;
+}
+
+bool cli_connect(struct cli *cli)
+{
+    const char *why = "";
+    token_file_check_mode();
+    if (cli_open(cli->nodes, cli->timeout_ms, "kathikon", &cli->client, &why) == KTH_OK) {
+        diagnose_begin(cli);
+        return cluster_pin(cli);
+    }
+    cli_message("%s", why);
+    return false;
+}
+
+int cli_exit_of(enum kth_status status)
+{
+    if (status == KTH_OK) return CLI_OK;
+    if (status == KTH_ERR_NOT_FOUND) return CLI_NOT_FOUND;
+    if (status == KTH_ERR_UNKNOWN) return CLI_UNKNOWN;
+    if (status == KTH_ERR_TIMEOUT || status == KTH_ERR_UNAVAILABLE || status == KTH_ERR_CLOSED) {
+        return CLI_UNREACHABLE;
+    }
+    return CLI_REFUSED;
+}
+
+/* Prints a hint for the case that no nodes were listed and none runs on this machine. */
+static void print_no_local_node(void)
+{
+    const char *url = getenv("KATHIKON_URL"); /* NOLINT(concurrency-mt-unsafe): one thread */
+    if (url != NULL && url[0] != '\0') {
+        cli_message(
+            "the CLI does not use the HTTP ports in KATHIKON_URL; set KATHIKON_NODES to the client "
+            "ports of those nodes (7600 by default)");
+    } else {
+        cli_message(
+            "no node is running on this machine; set --nodes or KATHIKON_NODES, or start a node "
+            "with kathikond --data DIR");
+    }
+}
+
+int cli_failed(const struct cli *cli, const char *what, enum kth_status status)
+{
+    const char *message = kth_client_error(cli->client);
+    int code = cli_exit_of(status);
+    if (code == CLI_UNREACHABLE && diagnose_reason()[0] != '\0') message = diagnose_reason();
+    cli_message("%s: %s", what, message[0] == '\0' ? kth_status_text(status) : message);
+    if (code == CLI_UNREACHABLE && diagnose_no_local_node(cli)) {
+        print_no_local_node();
+    } else if (code == CLI_UNREACHABLE) {
+        diagnose_leader(cli);
+    }
+    return code;
+}
