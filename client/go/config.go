@@ -89,7 +89,8 @@ func (c Config) nodes() (string, error) {
 		}
 		at, err := url.Parse(part)
 		if err != nil || at.Hostname() == "" || !strings.HasPrefix(at.Scheme, "http") || strings.Trim(at.Path, "/") != "" || at.User != nil {
-			return "", invalid(name, "%s is not a valid node address (example: queue1:%d)", part, port)
+			shown := part[strings.LastIndex(part, "@")+1:] // keeps a password out of the message
+			return "", invalid(name, "%s is not a valid node address (example: queue1:%d)", shown, port)
 		}
 		number, err := strconv.Atoi(or(at.Port(), strconv.Itoa(port)))
 		if err != nil || number+above > 65535 {

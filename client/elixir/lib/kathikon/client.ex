@@ -85,7 +85,9 @@ defmodule Kathikon.Client do
       uri = URI.parse(if bare, do: "http://" <> part, else: part)
 
       if uri.scheme not in ["http", "https"] or uri.host in [nil, ""] or uri.path not in [nil, "/"] or uri.userinfo do
-        raise new(:invalid, "#{part} is not a valid node address (example: http://queue1:7680)")
+        # Keeps a password out of the message.
+        shown = part |> String.split("@") |> List.last()
+        raise new(:invalid, "#{shown} is not a valid node address (example: http://queue1:7680)")
       end
 
       port = if bare and not (part =~ ~r/:\d+$/), do: default_port, else: uri.port

@@ -288,8 +288,9 @@ func TestTheEnvironmentNamesNodesAndTokens(t *testing.T) {
 	if _, err := kathikon.NewClient(kathikon.Config{}); !errors.Is(err, kathikon.ErrInvalid) {
 		t.Fatal(err)
 	}
-	for _, url := range []string{"ftp://queue1", "http://queue1/kathikon", "http://:7680", ","} {
-		if _, err := kathikon.NewClient(kathikon.Config{URL: url, Timeout: time.Second}); !errors.Is(err, kathikon.ErrInvalid) {
+	for _, url := range []string{"ftp://queue1", "http://queue1/kathikon", "http://:7680", ",", "http://user:s3cret@queue1"} {
+		if _, err := kathikon.NewClient(kathikon.Config{URL: url, Timeout: time.Second}); !errors.Is(err, kathikon.ErrInvalid) ||
+			strings.Contains(err.Error(), "s3cret") {
 			t.Errorf("%s: %v", url, err)
 		}
 	}

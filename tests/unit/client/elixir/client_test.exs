@@ -30,6 +30,7 @@ defmodule ClientTest do
       Client.new(url: "ftp://queue1")
     end
 
+    assert_raise Error, ~r/^queue1 is not a valid/, fn -> Client.new(url: "http://user:s3cret@queue1") end
     assert_raise Error, "the URL contains no node address", fn -> Client.new(url: ",") end
     assert_raise Error, "tls_ca: file /no/ca not found", fn -> Client.new(tls_ca: "/no/ca") end
     assert_raise ArgumentError, ~r/unknown keys \[:uri\]/, fn -> Client.new(uri: "http://queue1") end
