@@ -282,7 +282,7 @@ bool request_route(struct request *request, const struct command *command)
     if (status == KTH_ERR_NOT_LEADER && (request->flags & FRAME_FLAG_FORWARDED) == 0) {
         return forward_send(&server->forward, request, command->bytes);
     }
-    if (status == KTH_ERR_VERSION) {
+    if (status == KTH_ERR_VERSION && err.status != status) {
         reject_feature_level(request, command->bytes);
     } else {
         request_fail(request, status, err.status == status ? err.text : NULL);

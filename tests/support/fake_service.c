@@ -99,6 +99,8 @@ static enum kth_status submit(struct service *service, const struct service_call
     enum kth_status status = take(fake_of(service), ask, request, false);
     if (status == KTH_ERR_REFUSED) (void)error_set(err, status, "you may not");
     if (status == KTH_ERR_INVALID) (void)error_set(err, status, "that makes no sense");
+    if (fake_of(service)->reason != NULL)
+        (void)error_set(err, status, "%s", fake_of(service)->reason);
     return status;
 }
 

@@ -30,6 +30,7 @@ struct fake_service {
     size_t stale_body_bytes; /* size of the body of a stale answer */
     bool busy;               /* stale queries have to wait */
     const char *stranger;    /* who is not let in, or no more; NULL: nobody */
+    const char *reason;      /* If not NULL, the message of a rejected command. */
     enum kth_status refusal; /* The error that the client receives. */
     uint64_t rights_index;
     bool behind; /* The node may not know about a new user yet. */

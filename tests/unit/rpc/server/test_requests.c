@@ -134,10 +134,14 @@ TEST(what_the_service_does_not_take_is_answered_at_once)
     expect_error(client, FRAME_ERROR, 4, KTH_ERR_VERSION, "heartbeat needs feature level 1");
     client_heartbeat(client, 5, 0);
     expect_error(client, FRAME_ERROR, 5, KTH_ERR_VERSION, "kathikon cluster upgrade");
+    fake->reason = "node 3 is too old";
+    client_heartbeat(client, 6, 0);
+    expect_error(client, FRAME_ERROR, 6, KTH_ERR_VERSION, "node 3 is too old");
+    fake->reason = NULL;
     fake->take_status = KTH_OK;
     rig.nodes[0].echo = true;
-    client_heartbeat(client, 6, 0);
-    expect_result(client, 6);
+    client_heartbeat(client, 7, 0);
+    expect_result(client, 7);
 }
 
 TEST(a_request_that_makes_no_sense_is_refused_by_name_and_the_connection_goes_on)
