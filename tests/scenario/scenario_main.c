@@ -103,7 +103,8 @@ static void play_line(struct world *world, struct words *words)
     } else if (!world->together && direct(world, verb, words)) {
         if (words->has_wanted) blame("'=>' belongs to commands");
     } else if (verb_encode(world, verb, words)) {
-        if (world->pending_count == PENDING_MAX) blame("at most %u commands in a log entry", PENDING_MAX);
+        if (world->pending_count == PENDING_MAX)
+            blame("at most %u commands in a log entry", PENDING_MAX);
         struct pending *pending = &world->pending[world->pending_count++];
         pending->place = place;
         pending->words = *words;
