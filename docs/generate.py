@@ -98,7 +98,7 @@ def codes() -> Rows:
 
 
 def commands() -> Rows:
-    """The HTTP column is edited in the page and preserved here. tests/integration/http/test_tool.py checks it."""
+    """The HTTP column is edited in the page and preserved here. tests/integration/http/test_cli_parity.py checks it."""
     http = dict(re.findall(r"^\| `([a-z ]+)` \|.*\| (.*) \|$", read("docs/reference/cli.md"), re.M))
     sources = "".join(path.read_text(encoding="utf-8") for path in (ROOT / "client/cli").rglob("*.c"))
     helps = dict(re.findall(rf'cli_command command_(\w+) = \{{\s*"[^"]*",\s*"[^"]*",\s*{STRING}', sources))
