@@ -59,10 +59,11 @@ enum kth_status cli_open(const char *nodes, uint32_t timeout_ms, const char *nam
 
 /* Warns about each node that did not respond to the survey. Such a node could be the only member of
  * a new cluster that the other nodes know nothing about. */
-static void warn_of_silent_nodes(const struct cli *cli, const struct survey *survey)
+static void warn_of_silent_nodes(const struct cli *cli, const struct cluster_survey *survey)
 {
     char address[ENDPOINT_TEXT_SIZE];
-    if (survey_rival(survey, 0) == 0) return; /* No node responded, so the command will fail. */
+    if (cluster_survey_rival(survey, 0) == 0)
+        return; /* No node responded, so the command will fail. */
     for (uint32_t i = 0; i < survey->count; i++) {
         if (survey->cluster_ids[i] != 0) continue;
         endpoint_show(&cli->client->engine.calls.endpoints.nodes[i], address);
@@ -78,7 +79,7 @@ static void warn_of_silent_nodes(const struct cli *cli, const struct survey *sur
 static bool cluster_pin(struct cli *cli)
 {
     static const char prefix[] = "cluster ";
-    struct survey survey;
+    struct cluster_survey survey;
     if (strncmp(cli->command->name, prefix, sizeof prefix - 1) != 0) return true;
     bool is_backup = strcmp(cli->command->name, "cluster backup") == 0;
     if (pin_survey(cli->client, is_backup ? PIN_FOR_BACKUP : PIN_FOR_COMMAND, &survey) != KTH_OK) {
@@ -86,9 +87,9 @@ static bool cluster_pin(struct cli *cli)
         return false;
     }
     if (is_backup) warn_of_silent_nodes(cli, &survey);
-    uint64_t successor = survey_successor(&survey);
-    uint64_t one = successor != 0 ? successor : survey_rival(&survey, 0);
-    uint64_t other = survey_rival(&survey, one);
+    uint64_t successor = cluster_survey_successor(&survey);
+    uint64_t one = successor != 0 ? successor : cluster_survey_rival(&survey, 0);
+    uint64_t other = cluster_survey_rival(&survey, one);
     if (other != 0) {
         cli_message("warning: the listed nodes belong to unrelated clusters, %016" PRIx64
                     " and %016" PRIx64

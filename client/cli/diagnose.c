@@ -64,7 +64,7 @@ static bool probe_ports(const struct endpoints *endpoints)
     return mismatches == endpoints->count;
 }
 
-static void print_waiting(const struct calls *calls)
+static void print_waiting(const struct call_engine *calls)
 {
     char address[ENDPOINT_TEXT_SIZE];
     endpoint_show(&calls->endpoints.nodes[calls->node], address);
@@ -80,7 +80,7 @@ static void print_waiting(const struct calls *calls)
 
 /* Reports that a node has received the request but has not responded. The node may be busy, or it
  * may have no leader. */
-static void print_slow_response(const struct calls *calls)
+static void print_slow_response(const struct call_engine *calls)
 {
     char address[ENDPOINT_TEXT_SIZE];
     endpoint_show(&calls->endpoints.nodes[calls->node], address);
@@ -91,7 +91,7 @@ static void print_slow_response(const struct calls *calls)
 
 /* Probes the ports and prints a message when either is due. Called while no node has accepted the
  * request. Returns the time at which to call again. */
-static uint64_t probe_and_report(struct calls *calls, uint64_t now_ms, bool on_terminal)
+static uint64_t probe_and_report(struct call_engine *calls, uint64_t now_ms, bool on_terminal)
 {
     if (now_ms >= diagnosis.probe_ms) {
         diagnosis.hopeless = probe_ports(&calls->endpoints);
@@ -100,7 +100,7 @@ static uint64_t probe_and_report(struct calls *calls, uint64_t now_ms, bool on_t
         diagnosis.probe_ms =
             again ? os_now_ms() + (PROBE_DELAY_MS << diagnosis.probes) : UINT64_MAX;
         if (diagnosis.hopeless) {
-            calls_give_up(calls);
+            call_engine_give_up(calls);
             return now_ms;
         }
     }
@@ -111,7 +111,7 @@ static uint64_t probe_and_report(struct calls *calls, uint64_t now_ms, bool on_t
 
 static uint64_t watch(void *context, uint64_t now_ms, uint64_t due_ms)
 {
-    struct calls *calls = context;
+    struct call_engine *calls = context;
     const struct open_calls *open = &calls->open;
     bool on_terminal = isatty(STDERR_FILENO) == 1;
     bool taken = calls->dial.state == DIAL_OPEN && open->sent.count > 0;
@@ -155,7 +155,7 @@ bool diagnose_is_hopeless(const struct cli *cli)
 
 bool diagnose_no_local_node(const struct cli *cli)
 {
-    const struct calls *calls = &cli->client->engine.calls;
+    const struct call_engine *calls = &cli->client->engine.calls;
     return cli->nodes == NULL && calls->node_error[0] != '\0' &&
            calls->node_error_rank == NODE_ERROR_UNREACHABLE && calls->dial.state != DIAL_OPEN;
 }
@@ -191,7 +191,7 @@ bool leader_check(const struct kth_member_list *list)
 void diagnose_leader(const struct cli *cli)
 {
     struct kth_member_list *list = NULL;
-    const struct calls *calls = &cli->client->engine.calls;
+    const struct call_engine *calls = &cli->client->engine.calls;
     if (calls->node_error[0] != '\0' && calls->node_error_rank == NODE_ERROR_UNREACHABLE) return;
     kth_client_set_timeout(cli->client, PROBE_DELAY_MS);
     if (kth_cluster(cli->client, &list) != KTH_OK) return;

@@ -27,7 +27,7 @@ struct api_options {
     struct token pass;
     int (*open_fd)(void *context); /* See node_conn.h. */
     void *context;
-    bool always_send_from; /* Sends the HTTP client's address with every call; see calls.h. */
+    bool always_send_from; /* Sends the HTTP client's address with every call; see call_engine.h. */
     struct http_limits limits;
     uint32_t hsts_s; /* See http.h. */
 };

@@ -36,7 +36,7 @@ struct call {
     /* Re-encodes `command` before each attempt, so that a long poll can send its remaining wait
      * time. Returns false if memory runs out. NULL for calls that do not wait. */
     bool (*prepare)(struct call *call, uint64_t now_ms);
-    /* Called once from calls_step(), and may submit calls. May be NULL. */
+    /* Called once from call_engine_step(), and may submit calls. May be NULL. */
     void (*done)(struct call *call);
 
     /* The result, valid in CALL_DONE. */

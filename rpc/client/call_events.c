@@ -17,7 +17,7 @@
 
 /* ---- Finishing calls ---- */
 
-void calls_finish(struct calls *calls, struct call *call, enum kth_status status)
+void call_engine_finish(struct call_engine *calls, struct call *call, enum kth_status status)
 {
     KTH_ASSERT(call->state != CALL_OVER);
     if (call_is_open(call)) open_calls_remove(&calls->open, call);
@@ -28,14 +28,14 @@ void calls_finish(struct calls *calls, struct call *call, enum kth_status status
 
 /* Fails a rejected call. The status becomes KTH_ERR_UNKNOWN if an earlier attempt may have taken
  * effect, unless every node would have rejected the call in the same way. */
-static void finish_rejected(struct calls *calls, struct call *call, enum kth_status status,
+static void finish_rejected(struct call_engine *calls, struct call *call, enum kth_status status,
                             struct slice text)
 {
     safe_text_set(call->message, sizeof call->message, text, kth_status_text(status));
     bool same_at_each_node = status == KTH_ERR_INVALID || status == KTH_ERR_FORMAT ||
                              status == KTH_ERR_TOO_LARGE || status == KTH_ERR_VERSION;
     if (call->maybe_applied && call_is_write(call) && !same_at_each_node) status = KTH_ERR_UNKNOWN;
-    calls_finish(calls, call, status);
+    call_engine_finish(calls, call, status);
 }
 
 /* ---- Connections ---- */
@@ -43,7 +43,7 @@ static void finish_rejected(struct calls *calls, struct call *call, enum kth_sta
 /* Stores an error message about the current node in calls->node_error. The message consists of the
  * node's address, @verb and the reason @why. If @why is empty, @otherwise is the reason. Keeps the
  * existing error if it came from another node and is more informative. */
-static void set_node_error(struct calls *calls, enum node_error_rank rank, const char *verb,
+static void set_node_error(struct call_engine *calls, enum node_error_rank rank, const char *verb,
                            struct slice why, const char *otherwise)
 {
     char node[ENDPOINT_TEXT_SIZE];
@@ -59,7 +59,7 @@ static void set_node_error(struct calls *calls, enum node_error_rank rank, const
                   otherwise);
 }
 
-void calls_disconnect(struct calls *calls, uint64_t now_ms, bool failed)
+void call_engine_disconnect(struct call_engine *calls, uint64_t now_ms, bool failed)
 {
     dial_close(&calls->dial);
     open_calls_return_all(&calls->open);
@@ -74,25 +74,25 @@ void calls_disconnect(struct calls *calls, uint64_t now_ms, bool failed)
     }
 }
 
-void calls_connection_lost(struct calls *calls, uint64_t now_ms, const char *why)
+void call_engine_connection_lost(struct call_engine *calls, uint64_t now_ms, const char *why)
 {
     /* Nodes may close idle connections, so that is not a failure. */
     bool idle = calls->dial.state == DIAL_OPEN && calls->open.sent.count == 0;
     enum node_error_rank rank =
         calls->dial.misconfigured ? NODE_ERROR_SETTINGS : NODE_ERROR_UNREACHABLE;
     if (!idle) set_node_error(calls, rank, ": ", slice_text(why), "lost");
-    calls_disconnect(calls, now_ms, !idle);
+    call_engine_disconnect(calls, now_ms, !idle);
 }
 
 /* Starts draining the connection. It closes after the last response or after DRAIN_MS. */
-static void start_draining(struct calls *calls, uint64_t now_ms)
+static void start_draining(struct call_engine *calls, uint64_t now_ms)
 {
     if (calls->draining) return;
     calls->draining = true;
     calls->drain_until_ms = now_ms + DRAIN_MS;
 }
 
-void calls_record_timeout(struct calls *calls, uint64_t now_ms)
+void call_engine_record_timeout(struct call_engine *calls, uint64_t now_ms)
 {
     if (calls->unanswered_since_ms == 0 || now_ms - calls->unanswered_since_ms < LATE_MS) return;
     if (calls->draining || calls->endpoints.count == 1) return;
@@ -102,7 +102,7 @@ void calls_record_timeout(struct calls *calls, uint64_t now_ms)
     start_draining(calls, now_ms);
 }
 
-bool calls_try_another(struct calls *calls, uint64_t now_ms)
+bool call_engine_try_another(struct call_engine *calls, uint64_t now_ms)
 {
     if (calls->endpoints.count == 1) return false;
     if (calls->dial.state != DIAL_OPEN || calls->draining) return true;
@@ -111,7 +111,7 @@ bool calls_try_another(struct calls *calls, uint64_t now_ms)
     return true;
 }
 
-bool calls_check_cluster(struct calls *calls, struct call *call, uint64_t now_ms)
+bool call_engine_check_cluster(struct call_engine *calls, struct call *call, uint64_t now_ms)
 {
     char why[96] = "the node is not in a cluster yet";
     uint64_t wanted = call->cluster_id != 0 ? call->cluster_id : calls->pinned_id;
@@ -138,7 +138,8 @@ bool calls_check_cluster(struct calls *calls, struct call *call, uint64_t now_ms
 
 /* ---- Events ---- */
 
-static void on_welcome(struct calls *calls, const struct wire_welcome *welcome, uint64_t now_ms)
+static void on_welcome(struct call_engine *calls, const struct wire_welcome *welcome,
+                       uint64_t now_ms)
 {
     bool elsewhere = welcome->leader_id != 0 && welcome->leader_id != welcome->node_id;
     dial_welcomed(&calls->dial);
@@ -151,12 +152,12 @@ static void on_welcome(struct calls *calls, const struct wire_welcome *welcome, 
     if (elsewhere && calls->redirects < REDIRECTS_MAX && calls->open.leader_count > 0 &&
         endpoints_hint(&calls->endpoints, welcome->leader_address, now_ms)) {
         calls->redirects++;
-        calls_disconnect(calls, now_ms, false);
+        call_engine_disconnect(calls, now_ms, false);
     }
 }
 
 /* Fails all queued and paused calls. No call may be in flight. */
-static void finish_all(struct calls *calls, enum kth_status status)
+static void finish_all(struct call_engine *calls, enum kth_status status)
 {
     struct call *call = open_calls_next(&calls->open, SIZE_MAX, UINT64_MAX);
     while (call != NULL) {
@@ -169,7 +170,7 @@ static void finish_all(struct calls *calls, enum kth_status status)
  * enough, because all nodes have the same users and a node that cannot check returns
  * KTH_ERR_UNAVAILABLE. A version error must come from every node, because their releases may
  * differ. */
-static void give_up_if_hopeless(struct calls *calls, enum kth_status status)
+static void give_up_if_hopeless(struct call_engine *calls, enum kth_status status)
 {
     if (status != KTH_ERR_VERSION && status != KTH_ERR_REFUSED) {
         calls->rejections = 0;
@@ -182,7 +183,7 @@ static void give_up_if_hopeless(struct calls *calls, enum kth_status status)
 }
 
 /* Handles an error that ends the connection. */
-static void on_connection_error(struct calls *calls, const struct wire_error *error,
+static void on_connection_error(struct call_engine *calls, const struct wire_error *error,
                                 uint64_t now_ms)
 {
     bool greeting = calls->dial.state == DIAL_HANDSHAKE;
@@ -190,11 +191,11 @@ static void on_connection_error(struct calls *calls, const struct wire_error *er
     if (!never) (void)endpoints_hint(&calls->endpoints, error->leader_address, now_ms);
     set_node_error(calls, never ? NODE_ERROR_SETTINGS : NODE_ERROR_REPORTED,
                    " rejected the connection: ", error->text, kth_status_text(error->status));
-    calls_disconnect(calls, now_ms, true);
+    call_engine_disconnect(calls, now_ms, true);
     if (greeting) give_up_if_hopeless(calls, error->status);
 }
 
-static void on_goodbye(struct calls *calls, const struct wire_error *error, uint64_t now_ms)
+static void on_goodbye(struct call_engine *calls, const struct wire_error *error, uint64_t now_ms)
 {
     /* An idle timeout is not a node failure. */
     if (error->status != KTH_ERR_TIMEOUT) {
@@ -215,7 +216,7 @@ static bool is_already_deleted(const struct call *call, enum kth_status status)
 }
 
 /* Finishes @call with @result. Returns false if the result does not match the command. */
-static bool on_result(struct calls *calls, struct call *call, struct slice result)
+static bool on_result(struct call_engine *calls, struct call *call, struct slice result)
 {
     struct result_header header;
     if (result_decode(result, &header) != KTH_OK || header.type != call->type) return false;
@@ -225,7 +226,7 @@ static bool on_result(struct calls *calls, struct call *call, struct slice resul
     if (header.status != KTH_OK) {
         safe_text_set(call->message, sizeof call->message, header.text,
                       kth_status_text(header.status));
-        calls_finish(calls, call, header.status);
+        call_engine_finish(calls, call, header.status);
         return true;
     }
     if (header.body.size > 0) {
@@ -234,28 +235,28 @@ static bool on_result(struct calls *calls, struct call *call, struct slice resul
             /* The command took effect, and a retry will return the same result. */
             (void)snprintf(call->message, sizeof call->message,
                            "not enough memory for the response");
-            calls_finish(calls, call, call_is_write(call) ? KTH_ERR_UNKNOWN : KTH_ERR_NOMEM);
+            call_engine_finish(calls, call, call_is_write(call) ? KTH_ERR_UNKNOWN : KTH_ERR_NOMEM);
             return true;
         }
         memcpy(call->answer, header.body.data, header.body.size);
     }
     call->body = slice_of(call->answer, header.body.size);
     call->message[0] = '\0';
-    calls_finish(calls, call, KTH_OK);
+    call_engine_finish(calls, call, KTH_OK);
     return true;
 }
 
 /* Returns true if the only permitted node is permanently unavailable. A node that merely has no
  * leader sends the default text for the status, so any other text means a permanent error. */
-static bool is_permanent_error(const struct calls *calls, const struct wire_error *error)
+static bool is_permanent_error(const struct call_engine *calls, const struct wire_error *error)
 {
     return calls->endpoints.alone && error->status == KTH_ERR_UNAVAILABLE &&
            !slice_equal(error->text, slice_text(kth_status_text(error->status)));
 }
 
 /* Retries or fails @call after an error that came from the node instead of the state machine. */
-static void on_call_error(struct calls *calls, struct call *call, const struct wire_error *error,
-                          uint64_t now_ms)
+static void on_call_error(struct call_engine *calls, struct call *call,
+                          const struct wire_error *error, uint64_t now_ms)
 {
     bool move = false;          /* Try another node. */
     bool maybe_applied = false; /* The call may have taken effect. */
@@ -284,7 +285,7 @@ static void on_call_error(struct calls *calls, struct call *call, const struct w
         move = true;
         maybe_applied = true;
         break;
-    case KTH_ERR_TIMEOUT: calls_record_timeout(calls, now_ms); break;
+    case KTH_ERR_TIMEOUT: call_engine_record_timeout(calls, now_ms); break;
     case KTH_ERR_UNKNOWN:
         maybe_applied = true;
         move = error->leader_id == 0 && calls->endpoints.count > 1; /* The node is partitioned. */
@@ -331,7 +332,7 @@ static void on_call_error(struct calls *calls, struct call *call, const struct w
 }
 
 /* Marks the node as healthy after a result. */
-static void record_success(struct calls *calls)
+static void record_success(struct call_engine *calls)
 {
     endpoints_succeeded(&calls->endpoints, calls->node);
     calls->redirects = 0;
@@ -346,18 +347,20 @@ static bool is_answer(const struct protocol_event *event)
 }
 
 /* Handles input that is malformed or did not come from a Kathikon node. */
-static void on_broken(struct calls *calls, const struct protocol_event *event, uint64_t now_ms)
+static void on_broken(struct call_engine *calls, const struct protocol_event *event,
+                      uint64_t now_ms)
 {
     bool greeting = calls->dial.state == DIAL_HANDSHAKE;
     set_node_error(calls, greeting ? NODE_ERROR_SETTINGS : NODE_ERROR_REPORTED, ": ",
                    slice_text(event->why), "lost");
-    calls_disconnect(calls, now_ms, true);
+    call_engine_disconnect(calls, now_ms, true);
     if (greeting) give_up_if_hopeless(calls, event->status);
     if (event->status == KTH_ERR_MISUSE) endpoints_note_http(&calls->endpoints, calls->node);
     if (endpoints_are_http(&calls->endpoints)) finish_all(calls, KTH_ERR_TIMEOUT);
 }
 
-static void handle_event(struct calls *calls, const struct protocol_event *event, uint64_t now_ms)
+static void handle_event(struct call_engine *calls, const struct protocol_event *event,
+                         uint64_t now_ms)
 {
     struct call *call = NULL;
     /* Restart the timer for the remaining calls in flight. */
@@ -372,12 +375,12 @@ static void handle_event(struct calls *calls, const struct protocol_event *event
         if (call == NULL) break;
         if (!calls->draining) record_success(calls);
         if (!on_result(calls, call, event->result)) {
-            calls_connection_lost(calls, now_ms, "the node sent a malformed response");
+            call_engine_connection_lost(calls, now_ms, "the node sent a malformed response");
         }
         break;
     case PROTOCOL_ERROR:
         if (calls->dial.protocol.held && event->error.status == KTH_ERR_FORMAT) {
-            calls_disconnect(calls, now_ms, false);
+            call_engine_disconnect(calls, now_ms, false);
             calls->dial.skip_ping = true;
             break;
         }
@@ -397,7 +400,7 @@ static void handle_event(struct calls *calls, const struct protocol_event *event
     }
 }
 
-void calls_handle_events(struct calls *calls, uint64_t now_ms)
+void call_engine_handle_events(struct call_engine *calls, uint64_t now_ms)
 {
     struct protocol_event event;
     while (calls->dial.state >= DIAL_HANDSHAKE && protocol_next(&calls->dial.protocol, &event)) {

@@ -39,7 +39,7 @@ static void leave_fd(void *context)
     driver->poll_events = 0;
 }
 
-void loop_driver_init(struct loop_driver *driver, uv_loop_t *loop, struct calls *calls,
+void loop_driver_init(struct loop_driver *driver, uv_loop_t *loop, struct call_engine *calls,
                       void (*step)(struct loop_driver *driver))
 {
     *driver = (struct loop_driver){.calls = calls, .step = step, .loop = loop};
@@ -73,8 +73,8 @@ static bool poll_start(struct loop_driver *driver, int fd, short wanted)
 void loop_driver_rearm(struct loop_driver *driver, uint64_t due_ms, bool keeps_loop)
 {
     short wanted = 0;
-    int fd = calls_wait_fd(driver->calls, &wanted);
-    uint64_t calls_ms = calls_due_ms(driver->calls);
+    int fd = call_engine_wait_fd(driver->calls, &wanted);
+    uint64_t calls_ms = call_engine_due_ms(driver->calls);
     uint64_t now_ms = os_now_ms();
     if (calls_ms < due_ms) due_ms = calls_ms;
     if (fd >= 0 && !poll_start(driver, fd, wanted) && due_ms > now_ms + AGAIN_MS) {

@@ -6,17 +6,17 @@
 
 #include "raft_fsm/base/assert.h"
 #include "rpc/http/linger.h"
-#include "rpc/http/traffic.h"
+#include "rpc/http/tcp_counters.h"
 
 #define STALLED_MS 1000u
 
 /* ---- TLS handshakes ---- */
 
 /* Resumes a handshake after data has arrived or the client has disconnected. */
-static void handshake_resume(struct watch *watch)
+static void handshake_resume(struct socket_watch *watch)
 {
     struct http_connection *connection = RING_OWNER(watch, struct http_connection, watch);
-    watch_end(&connection->http->watcher, connection->fd);
+    socket_watch_end(&connection->http->watcher, connection->fd);
     connection->in_handshake = false;
     MHD_resume_connection(connection->base);
     http_run_soon(connection->http);
@@ -31,7 +31,7 @@ static void handshake_wait(struct tls_source *source)
     struct http *http = connection->http;
     if (connection->in_handshake || connection->is_cut || http->stopping) return;
     connection->watch.on_event = handshake_resume;
-    if (!watch_begin(&http->watcher, &connection->watch, connection->fd, true)) return;
+    if (!socket_watch_begin(&http->watcher, &connection->watch, connection->fd, true)) return;
     connection->in_handshake = true;
     MHD_suspend_connection(connection->base);
 }
@@ -218,14 +218,14 @@ void connection_set_idle(struct http_connection *connection)
     connection->exchange = NULL;
     connection->has_begun = false;
     connection->rate = (struct min_rate){.since_ms = uv_now(connection->http->options.loop),
-                                         .bytes = traffic_of(connection->fd).received};
+                                         .bytes = tcp_counters_read(connection->fd).received};
 }
 
 static void check_idle(struct http_connection *connection, uint64_t now_ms)
 {
     const struct http_limits *limits = &connection->http->options.limits;
     struct min_rate *rate = &connection->rate;
-    if (!connection->has_begun && traffic_of(connection->fd).received != rate->bytes) {
+    if (!connection->has_begun && tcp_counters_read(connection->fd).received != rate->bytes) {
         connection->has_begun = true;
         rate->since_ms = now_ms;
     }
@@ -238,7 +238,7 @@ static void check_rate(struct http_connection *connection, uint64_t now_ms)
 {
     const struct http_limits *limits = &connection->http->options.limits;
     bool is_body = connection->exchange->stage == STAGE_BODY;
-    struct traffic traffic = traffic_of(connection->fd);
+    struct tcp_counters traffic = tcp_counters_read(connection->fd);
     struct min_rate *rate = &connection->rate;
     bool is_slow = is_body ? min_rate_is_slow(rate, now_ms, traffic.received,
                                               limits->min_rate_bytes, limits->min_rate_ms)

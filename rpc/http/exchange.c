@@ -77,7 +77,7 @@ void exchange_end(struct exchange *exchange)
 
 /* Handles a hangup or cut on a suspended connection. The next callback from libmicrohttpd ends the
  * exchange. */
-static void on_hangup(struct watch *watch)
+static void on_hangup(struct socket_watch *watch)
 {
     struct http_connection *connection = RING_OWNER(watch, struct http_connection, watch);
     connection_cut(connection);
@@ -90,7 +90,7 @@ void exchange_watch(struct exchange *exchange)
     if (exchange->is_watched) return;
     connection->watch.on_event = on_hangup;
     exchange->is_watched =
-        watch_begin(&connection->http->watcher, &connection->watch, connection->fd, false);
+        socket_watch_begin(&connection->http->watcher, &connection->watch, connection->fd, false);
 }
 
 void exchange_suspend(struct exchange *exchange)
@@ -112,7 +112,7 @@ void exchange_resume(struct exchange *exchange)
     struct http_connection *connection = exchange->connection;
     exchange->is_woken = true;
     if (!exchange->is_suspended) return;
-    if (exchange->is_watched) watch_end(&connection->http->watcher, connection->fd);
+    if (exchange->is_watched) socket_watch_end(&connection->http->watcher, connection->fd);
     exchange->is_watched = false;
     exchange->is_suspended = false;
     connection->http->suspended_count--;

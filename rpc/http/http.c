@@ -168,7 +168,7 @@ enum kth_status http_start(const struct http_options *options, struct http **htt
     ring_init(&http->lingering);
     status = listeners_open(&addresses, &listeners, err);
     if (status == KTH_OK) status = daemon_start(http, err);
-    if (status == KTH_OK && !watcher_open(&http->watcher, options->loop)) {
+    if (status == KTH_OK && !socket_watcher_open(&http->watcher, options->loop)) {
         MHD_stop_daemon(http->daemon);
         status =
             error_set(err, KTH_ERR_IO, "cannot start the HTTP server: out of file descriptors");
@@ -236,5 +236,5 @@ void http_stop(struct http *http, void (*stopped)(void *context), void *context)
     uv_close((uv_handle_t *)&http->poll, on_closed);
     uv_close((uv_handle_t *)&http->soon, on_closed);
     uv_close((uv_handle_t *)&http->sweep, on_closed);
-    watcher_close(&http->watcher, on_closed, http);
+    socket_watcher_close(&http->watcher, on_closed, http);
 }

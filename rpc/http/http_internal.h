@@ -10,7 +10,7 @@
 
 #include "rpc/http/http.h"
 #include "rpc/http/min_rate.h"
-#include "rpc/http/watch.h"
+#include "rpc/http/socket_watch.h"
 #include "rpc/net/acceptor.h"
 #include "rpc/net/ring.h"
 
@@ -22,14 +22,14 @@ struct http {
     struct http_options options; /* With defaults applied to the limits. */
     struct MHD_Daemon *daemon;
     struct acceptor acceptor;
-    uv_poll_t poll;         /* Polls libmicrohttpd's epoll descriptor. */
-    uv_idle_t soon;         /* While active, runs libmicrohttpd on every iteration. */
-    uv_timer_t sweep;       /* Checks all deadlines. */
-    struct watcher watcher; /* Watches the sockets that libmicrohttpd does not poll. */
-    bool has_resumed;       /* An exchange was resumed since libmicrohttpd last ran. */
-    struct ring idle;       /* Connections without an exchange, longest idle first. */
-    struct ring busy;       /* Connections with an exchange. */
-    struct ring lingering;  /* Sockets in a lingering close, oldest first (linger.h). */
+    uv_poll_t poll;                /* Polls libmicrohttpd's epoll descriptor. */
+    uv_idle_t soon;                /* While active, runs libmicrohttpd on every iteration. */
+    uv_timer_t sweep;              /* Checks all deadlines. */
+    struct socket_watcher watcher; /* Watches the sockets that libmicrohttpd does not poll. */
+    bool has_resumed;              /* An exchange was resumed since libmicrohttpd last ran. */
+    struct ring idle;              /* Connections without an exchange, longest idle first. */
+    struct ring busy;              /* Connections with an exchange. */
+    struct ring lingering;         /* Sockets in a lingering close, oldest first (linger.h). */
     uint32_t linger_count;
     uint32_t connection_count;
     uint32_t busy_count;      /* Connections with an exchange. */
@@ -48,7 +48,7 @@ struct http_connection {
     struct http *http;
     struct MHD_Connection *base;
     struct ring link; /* In http->idle or http->busy. */
-    struct watch watch;
+    struct socket_watch watch;
     struct exchange *exchange; /* NULL if the connection is idle. */
     int fd;
     struct sockaddr_storage address; /* Local address; AF_UNSPEC if unavailable. */

@@ -11,21 +11,21 @@
 struct linger_socket {
     struct http *http;
     struct ring link;
-    struct watch watch;
+    struct socket_watch watch;
     int fd;
     uint64_t end_ms;
 };
 
 static void linger_end(struct linger_socket *lingering)
 {
-    watch_end(&lingering->http->watcher, lingering->fd);
+    socket_watch_end(&lingering->http->watcher, lingering->fd);
     (void)close(lingering->fd);
     ring_remove(&lingering->link);
     lingering->http->linger_count--;
     free(lingering);
 }
 
-static void on_event(struct watch *watch)
+static void on_event(struct socket_watch *watch)
 {
     struct linger_socket *lingering = RING_OWNER(watch, struct linger_socket, watch);
     /* MSG_TRUNC makes a TCP socket discard the received data; see tcp(7). */
@@ -45,7 +45,8 @@ void linger_begin(const struct http_connection *connection)
     lingering->watch.on_event = on_event;
     lingering->end_ms = uv_now(http->options.loop) + LINGER_MS;
     lingering->fd = fcntl(connection->fd, F_DUPFD_CLOEXEC, 0);
-    if (lingering->fd < 0 || !watch_begin(&http->watcher, &lingering->watch, lingering->fd, true)) {
+    if (lingering->fd < 0 ||
+        !socket_watch_begin(&http->watcher, &lingering->watch, lingering->fd, true)) {
         if (lingering->fd >= 0) (void)close(lingering->fd);
         free(lingering);
         return;

@@ -61,13 +61,13 @@ static void begin_end(struct kth_async *async)
     if (async->goodbye_over) return;
     command_encode_session_end(&goodbye->command,
                                &(struct command_session_end){.session = async->session.id});
-    calls_submit(&async->calls, goodbye);
+    call_engine_submit(&async->calls, goodbye);
 }
 
 static void end(struct kth_async *async)
 {
     call_release(&async->goodbye);
-    calls_release(&async->calls);
+    call_engine_release(&async->calls);
     request_ids_release(&async->tickets);
     loop_driver_close(&async->driver, on_driver_closed);
 }
@@ -87,7 +87,7 @@ void kth_async_close(struct kth_async *async, void (*closed)(void *data), void *
 static void step(struct kth_async *async)
 {
     struct ring settled; /* Operations that callbacks settle wait for the next iteration. */
-    if (!async->closing || async->ending) calls_step(&async->calls);
+    if (!async->closing || async->ending) call_engine_step(&async->calls);
     ring_init(&settled);
     ring_move(&settled, &async->settled);
     while (!ring_is_empty(&settled) && !async->closing) {
@@ -118,7 +118,7 @@ static void step_in_child(struct kth_async *async)
         operation_settle(newest, FORK_GUARD_ERROR);
         operation_end(newest);
     }
-    calls_drop(&async->calls);
+    call_engine_drop(&async->calls);
     request_ids_release(&async->tickets);
     loop_driver_close(&async->driver, on_driver_closed);
 }
@@ -184,7 +184,7 @@ enum kth_status kth_async_open(uv_loop_t *loop, const struct kth_async_options *
     async->open_max = options->in_flight_max == 0 ? IN_FLIGHT_DEFAULT : options->in_flight_max;
     (void)snprintf(async->name, sizeof async->name, "%s", model->name);
     async->calls.endpoints = model->engine.calls.endpoints;
-    calls_init(&async->calls, async->name, model->engine.calls.connect_timeout_ms);
+    call_engine_init(&async->calls, async->name, model->engine.calls.connect_timeout_ms);
     async->calls.dial.program = CLIENT_PROGRAM;
     async->tls = model->tls; /* Take ownership. */
     async->calls.dial.tls = async->tls;

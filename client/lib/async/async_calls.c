@@ -137,12 +137,12 @@ void operation_settle(struct operation *operation, const char *message)
     if (!ring_is_empty(&operation->in_settled)) return;
     ring_add(&operation->async->settled, &operation->in_settled);
     if (call->state == CALL_OVER) {
-        calls_withdraw(&operation->async->calls, call); /* The status is preserved. */
+        call_engine_withdraw(&operation->async->calls, call); /* The status is preserved. */
         return;
     }
     bool sent = call->state == CALL_SENT;
     bool unknown = call_is_write(call) && (sent || call->maybe_applied);
-    calls_withdraw(&operation->async->calls, call);
+    call_engine_withdraw(&operation->async->calls, call);
     call->status = unknown ? KTH_ERR_UNKNOWN : KTH_ERR_CLOSED;
     (void)snprintf(call->message, sizeof call->message, "%s", message);
 }
@@ -167,7 +167,7 @@ static void submit_claim(struct operation *operation)
     operation->claim->claim_no = async->session.claim_no;
     operation->call.context = operation;
     operation->call.prepare = prepare_claim;
-    calls_submit(&async->calls, &operation->call);
+    call_engine_submit(&async->calls, &operation->call);
 }
 
 static void submit_open(struct operation *operation)
@@ -179,7 +179,7 @@ static void submit_open(struct operation *operation)
     buffer_clear(&operation->call.command);
     client_session_encode(async->name, async->session_ttl_ms, &async->session,
                           &operation->call.command);
-    calls_submit(&async->calls, &operation->call);
+    call_engine_submit(&async->calls, &operation->call);
 }
 
 /* Submits a claim, after opening the session if it is new or needs a keepalive. */
@@ -299,7 +299,7 @@ static enum kth_status submit(struct operation *operation, struct kth_async_call
     if (operation->call.command.failed || !list_open(operation, call)) {
         return drop(operation, KTH_ERR_NOMEM, "not enough memory for the request");
     }
-    calls_submit(&operation->async->calls, &operation->call);
+    call_engine_submit(&operation->async->calls, &operation->call);
     return KTH_OK;
 }
 

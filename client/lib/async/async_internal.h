@@ -41,7 +41,7 @@ struct operation {
 };
 
 struct kth_async {
-    struct calls calls;
+    struct call_engine calls;
     struct fork_guard fork_guard;
     struct client_session session;
     struct ring open;    /* All operations, oldest first. */

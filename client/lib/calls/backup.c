@@ -32,12 +32,12 @@ struct wait {
  * cluster whose kth_stats() returned @index, or a listed cluster created by a forced recovery. */
 static enum kth_status cluster_choose(struct kth_client *client, uint64_t index, uint64_t *id_out)
 {
-    struct survey survey;
+    struct cluster_survey survey;
     *id_out = pin_get(client);
     if (*id_out != 0) return KTH_OK;
     enum kth_status status = pin_survey(client, PIN_FOR_BACKUP, &survey);
     if (status != KTH_OK) return status;
-    uint64_t successor = survey_successor(&survey);
+    uint64_t successor = cluster_survey_successor(&survey);
     shared_engine_lock(&client->engine);
     uint64_t source = index != 0 && index == client->stats_index ? client->stats_cluster_id : 0;
     shared_engine_unlock(&client->engine);
@@ -129,7 +129,7 @@ static enum kth_status progress_check(const struct download *download, struct wa
     } else if (wait->behind && now_ms - wait->since_ms >= client->timeout_ms / 8) {
         wait->since_ms = now_ms;
         shared_engine_lock(&client->engine);
-        if (calls_try_another(&client->engine.calls, now_ms)) wait->counter = 0;
+        if (call_engine_try_another(&client->engine.calls, now_ms)) wait->counter = 0;
         shared_engine_unlock(&client->engine);
     }
     return KTH_OK;

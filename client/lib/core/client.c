@@ -134,8 +134,9 @@ enum kth_status kth_client_open(const struct kth_client_options *options,
     client->timeout_ms = client->timeout_ms_default;
     client->session_ttl_ms = options->session_ttl_ms;
     set_name(client, options->name);
-    calls_init(&client->engine.calls, client->name,
-               value_or(options->connect_timeout_ms, CONNECT_TIMEOUT_MS_DEFAULT, TIMEOUT_MS_MAX));
+    call_engine_init(
+        &client->engine.calls, client->name,
+        value_or(options->connect_timeout_ms, CONNECT_TIMEOUT_MS_DEFAULT, TIMEOUT_MS_MAX));
     client->engine.calls.dial.program = CLIENT_PROGRAM;
     client->engine.calls.dial.tls = client->tls;
     client->engine.calls.dial.get_token = credential_get;

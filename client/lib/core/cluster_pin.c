@@ -16,9 +16,9 @@ static bool token_get(void *context, struct token *token_out, struct error *err)
 }
 
 enum kth_status pin_survey(struct kth_client *client, enum pin_purpose purpose,
-                           struct survey *survey_out)
+                           struct cluster_survey *survey_out)
 {
-    struct calls *calls = &client->engine.calls;
+    struct call_engine *calls = &client->engine.calls;
     const struct dial model = {.program = CLIENT_PROGRAM,
                                .tls = client->tls,
                                .get_token = token_get,
@@ -26,14 +26,14 @@ enum kth_status pin_survey(struct kth_client *client, enum pin_purpose purpose,
     shared_engine_lock(&client->engine);
     const struct endpoints endpoints = calls->endpoints;
     shared_engine_unlock(&client->engine);
-    *survey_out = (struct survey){.count = 0};
+    *survey_out = (struct cluster_survey){.count = 0};
     if (endpoints.count == 1) return KTH_OK;
 
     uint32_t wait_ms = client->timeout_ms / (purpose == PIN_FOR_BACKUP ? 2 : 4);
     uint32_t wait_ms_max =
         purpose == PIN_FOR_BACKUP ? BACKUP_WAIT_MS_MAX : calls->connect_timeout_ms;
     if (wait_ms > wait_ms_max) wait_ms = wait_ms_max;
-    if (!survey_run(&endpoints, &model, os_now_ms() + wait_ms, survey_out)) {
+    if (!cluster_survey_run(&endpoints, &model, os_now_ms() + wait_ms, survey_out)) {
         return client_fail(client, KTH_ERR_NOMEM,
                            "not enough memory to connect to the listed nodes");
     }

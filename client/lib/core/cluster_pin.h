@@ -7,7 +7,7 @@
 #define KTH_CLIENT_LIB_CORE_CLUSTER_PIN_H
 
 #include "client/lib/core/client.h"
-#include "rpc/client/survey.h"
+#include "rpc/client/cluster_survey.h"
 
 /* Determines how long a survey waits for unresponsive nodes. */
 enum pin_purpose {
@@ -20,7 +20,7 @@ enum pin_purpose {
 /* Fetches the cluster id of every listed node, unless only one node is listed. Afterwards the
  * handle tries unresponsive nodes last. */
 enum kth_status pin_survey(struct kth_client *client, enum pin_purpose purpose,
-                           struct survey *survey_out);
+                           struct cluster_survey *survey_out);
 
 /* Pins the handle to @cluster_id. With 0, pins the first cluster that responds to a call. */
 void pin_set(struct kth_client *client, uint64_t cluster_id);

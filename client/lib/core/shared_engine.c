@@ -21,7 +21,7 @@ void shared_engine_release(struct shared_engine *engine)
 {
     KTH_ASSERT(engine->driver == NULL);
     KTH_ASSERT(engine->asleep == NULL);
-    calls_release(&engine->calls);
+    call_engine_release(&engine->calls);
     if (engine->wake_fd >= 0) (void)close(engine->wake_fd);
     (void)pthread_cond_destroy(&engine->session_freed);
     (void)pthread_mutex_destroy(&engine->lock);
@@ -32,7 +32,7 @@ void shared_engine_release(struct shared_engine *engine)
 bool shared_engine_drop(struct shared_engine *engine)
 {
     if (pthread_mutex_trylock(&engine->lock) != 0) return false;
-    calls_drop(&engine->calls);
+    call_engine_drop(&engine->calls);
     if (engine->wake_fd >= 0) (void)close(engine->wake_fd);
     return true;
 }
@@ -90,12 +90,12 @@ void shared_engine_submit(struct shared_engine *engine, struct waiter *waiter, s
     call->owner = waiter;
     call->done = note_over;
     shared_engine_lock(engine);
-    calls_submit(&engine->calls, call);
+    call_engine_submit(&engine->calls, call);
     if (engine->driver != NULL) {
-        calls_push(&engine->calls);
-        (void)calls_wait_fd(&engine->calls, &events);
+        call_engine_push(&engine->calls);
+        (void)call_engine_wait_fd(&engine->calls, &events);
         if (events != engine->polled_events ||
-            calls_due_ms(&engine->calls) < engine->polled_due_ms) {
+            call_engine_due_ms(&engine->calls) < engine->polled_due_ms) {
             wake_driver(engine);
         }
     }
@@ -109,11 +109,11 @@ static void drive(struct shared_engine *engine, const struct waiter *waiter)
     /* Created on first use, so that a handle opened before fork() does not share it with the
      * child. */
     if (engine->wake_fd < 0) engine->wake_fd = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
-    calls_step(&engine->calls);
+    call_engine_step(&engine->calls);
     while (waiter->over.first == NULL) {
         struct pollfd polled[2] = {{0}, {.fd = engine->wake_fd, .events = POLLIN}};
         uint64_t now_ms = os_now_ms();
-        uint64_t due_ms = calls_due_ms(&engine->calls);
+        uint64_t due_ms = call_engine_due_ms(&engine->calls);
         if (engine->watch != NULL) due_ms = engine->watch(engine->watch_context, now_ms, due_ms);
         int timeout = -1;
         if (due_ms != UINT64_MAX) {
@@ -121,7 +121,7 @@ static void drive(struct shared_engine *engine, const struct waiter *waiter)
             timeout = left > INT_MAX ? INT_MAX : (int)left;
         }
         if (engine->wake_fd < 0 && (timeout < 0 || timeout > AGAIN_MS)) timeout = AGAIN_MS;
-        polled[0].fd = calls_wait_fd(&engine->calls, &polled[0].events);
+        polled[0].fd = call_engine_wait_fd(&engine->calls, &polled[0].events);
         engine->polled_events = polled[0].events;
         engine->polled_due_ms = due_ms;
         shared_engine_unlock(engine);
@@ -131,7 +131,7 @@ static void drive(struct shared_engine *engine, const struct waiter *waiter)
             eventfd_t count = 0;
             (void)eventfd_read(engine->wake_fd, &count);
         }
-        calls_step(&engine->calls);
+        call_engine_step(&engine->calls);
     }
 }
 

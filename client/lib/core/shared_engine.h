@@ -1,4 +1,4 @@
-/* shared_engine.h - Shares one engine (calls.h) among threads, without a background thread.
+/* shared_engine.h - Shares one engine (call_engine.h) among threads, without a background thread.
  *
  * This is the leader/followers pattern. One waiting thread, the driver, polls the connection and
  * steps the engine for all threads. The others sleep until their calls finish or until the driver
@@ -9,7 +9,7 @@
 
 #include <pthread.h>
 
-#include "rpc/client/calls.h"
+#include "rpc/client/call_engine.h"
 
 /* One thread's wait for the calls that it submitted. Lives on that thread's stack. */
 struct waiter {
@@ -22,7 +22,7 @@ struct waiter {
 struct shared_engine {
     pthread_mutex_t lock; /* Protects the fields below and the handle's sessions. */
     pthread_cond_t session_freed;
-    struct calls calls;
+    struct call_engine calls;
     struct waiter *driver; /* The polling thread, or NULL. */
     struct waiter *asleep; /* The other waiting threads. */
     int wake_fd;           /* Interrupts the driver's poll. -1 until first needed. */
@@ -34,7 +34,7 @@ struct shared_engine {
     void *watch_context;
 };
 
-/* Initializes the shared state. Call this after parsing the endpoints and calling calls_init(). */
+/* Initializes the shared state. Call this after endpoints_parse() and call_engine_init(). */
 void shared_engine_init(struct shared_engine *engine);
 
 /* Frees the engine. No call may be open, and no other thread may be using the engine. */

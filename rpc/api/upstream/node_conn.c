@@ -14,7 +14,7 @@
 
 struct node_conn_channel {
     struct node_conn *node_conn;
-    struct calls calls;
+    struct call_engine calls;
     struct loop_driver driver;
     uint32_t long_poll_count;
     bool for_long_polls; /* This channel carries long polls. */
@@ -47,7 +47,7 @@ static bool get_token(void *context, struct token *token_out, struct error *err)
 static void on_step(struct loop_driver *driver)
 {
     struct node_conn_channel *channel = RING_OWNER(driver, struct node_conn_channel, driver);
-    calls_step(&channel->calls);
+    call_engine_step(&channel->calls);
     loop_driver_rearm(driver, UINT64_MAX, false);
 }
 
@@ -61,7 +61,7 @@ static struct node_conn_channel *channel_open(struct node_conn *node_conn, bool 
         (struct endpoints){.count = 1, .alone = true, .hinted = ENDPOINTS_NONE};
     (void)snprintf(channel->calls.endpoints.nodes[0].host,
                    sizeof channel->calls.endpoints.nodes[0].host, "this node");
-    calls_init(&channel->calls, "", CONNECT_MS);
+    call_engine_init(&channel->calls, "", CONNECT_MS);
     channel->calls.always_send_from = node_conn->always_send_from;
     channel->calls.sent_limit = 2 * NODE_CONN_LONG_POLLS_MAX;
     channel->calls.dial.program = "http";
@@ -117,7 +117,7 @@ static void on_done(struct call *call)
     if (call->status == KTH_ERR_VERSION && command_drop_traces(&call->command)) {
         channel->node_conn->no_traces_until_ms = os_now_ms() + NO_TRACES_MS;
         call_reset(call);
-        calls_submit(&channel->calls, call);
+        call_engine_submit(&channel->calls, call);
         loop_driver_soon(&channel->driver);
         return;
     }
@@ -140,7 +140,7 @@ bool node_conn_submit(struct node_conn *node_conn, struct node_call *upstream, b
     upstream->call.done = on_done;
     apply_trace_mode(node_conn, &upstream->call.command);
     if (channel->for_long_polls) channel->long_poll_count++;
-    calls_submit(&channel->calls, &upstream->call);
+    call_engine_submit(&channel->calls, &upstream->call);
     loop_driver_soon(&channel->driver);
     return true;
 }
@@ -165,7 +165,7 @@ void node_conn_cancel(struct node_call *upstream)
     if (upstream->channel == NULL) return;
     struct node_conn_channel *channel = upstream->channel;
     node_conn_finished(upstream);
-    calls_withdraw(&channel->calls, &upstream->call);
+    call_engine_withdraw(&channel->calls, &upstream->call);
     upstream->call.prepare = upstream->prepare;
     upstream->call.done = upstream->done;
     loop_driver_soon(&channel->driver);
@@ -194,7 +194,7 @@ void node_conn_close(struct node_conn *node_conn, void (*closed)(struct node_con
     for (uint32_t i = 0; i < NODE_CONN_CHANNELS_MAX; i++) {
         if (node_conn->channels[i] == NULL) continue;
         node_conn->closing++;
-        calls_release(&node_conn->channels[i]->calls);
+        call_engine_release(&node_conn->channels[i]->calls);
         loop_driver_close(&node_conn->channels[i]->driver, on_channel_closed);
         node_conn->channels[i] = NULL;
     }

@@ -14,7 +14,7 @@
 
 #include <uv.h>
 
-#include "rpc/client/calls.h"
+#include "rpc/client/call_engine.h"
 
 #define NODE_CONN_LONG_POLLS_MAX 500u /* Long polls per channel. */
 #define NODE_CONN_CHANNELS_MAX   10u  /* Channel 0 carries the calls that do not wait. */
@@ -26,7 +26,7 @@ struct node_conn {
     int (*open_fd)(void *context); /* Returns a non-blocking socket connected to the node, or -1. */
     void *context;
     const struct token *token;
-    bool always_send_from;                                      /* See calls.h. */
+    bool always_send_from;                                      /* See call_engine.h. */
     struct node_conn_channel *channels[NODE_CONN_CHANNELS_MAX]; /* NULL until opened. */
     uint64_t
         no_traces_until_ms; /* Omit traces until this time, because the cluster rejected them. */

@@ -157,7 +157,8 @@ static int keep(void *context, const void *piece, size_t size)
     return 0;
 }
 
-/* Runs a backup and closes @client. @expected is the backup's content with KTH_OK, and else a part of the error message. */
+/* Runs a backup and closes @client. @expected is the backup's content with KTH_OK, and else a
+ * part of the error message. */
 static void expect_backup(struct kth_client *client, enum kth_status status, const char *expected)
 {
     memset(bytes, 0, sizeof bytes);
@@ -235,12 +236,12 @@ TEST(a_pinned_handle_stays_with_the_first_cluster_that_answers)
 
 TEST(a_survey_finds_the_newest_forced_cluster_and_unrelated_ones)
 {
-    const struct survey chain = {5, {FORCED, 0, FORCED + 9, OLD, FORCED}};
-    const struct survey strangers = {3, {0, OLD, UNRELATED}};
-    assert_int_equal(survey_successor(&chain), FORCED + 9);
-    assert_int_equal(survey_rival(&chain, FORCED + 9), 0);
-    assert_int_equal(survey_successor(&strangers), 0);
-    assert_int_equal(survey_rival(&strangers, OLD), UNRELATED);
+    const struct cluster_survey chain = {5, {FORCED, 0, FORCED + 9, OLD, FORCED}};
+    const struct cluster_survey strangers = {3, {0, OLD, UNRELATED}};
+    assert_int_equal(cluster_survey_successor(&chain), FORCED + 9);
+    assert_int_equal(cluster_survey_rival(&chain, FORCED + 9), 0);
+    assert_int_equal(cluster_survey_successor(&strangers), 0);
+    assert_int_equal(cluster_survey_rival(&strangers, OLD), UNRELATED);
 }
 
 TEST(a_stale_backup_works_with_nodes_of_each_release)

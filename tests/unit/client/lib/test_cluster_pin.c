@@ -14,7 +14,7 @@
 static void expect_wait(enum pin_purpose purpose, uint32_t timeout_ms, uint64_t wait_ms)
 {
     char nodes[80];
-    struct survey survey;
+    struct cluster_survey survey;
     struct fake_server *good = fake_server_start(fake_good, NULL);
     struct fake_server *silent = fake_server_start(fake_good, NULL);
     good->cluster_id = 7;

@@ -1,4 +1,4 @@
-#include "rpc/client/survey.h"
+#include "rpc/client/cluster_survey.h"
 
 #include <poll.h>
 #include <stdlib.h>
@@ -10,7 +10,7 @@
 /* A connection to one node. The engine connects only while a call is open, so each probe submits a
  * query that every user is permitted to send. */
 struct probe {
-    struct calls calls;
+    struct call_engine calls;
     struct call call;
 };
 
@@ -19,7 +19,7 @@ static void probe_start(struct probe *probe, const struct endpoint *node, const 
 {
     probe->calls.endpoints =
         (struct endpoints){.count = 1, .alone = true, .hinted = ENDPOINTS_NONE, .nodes = {*node}};
-    calls_init(&probe->calls, "", UINT32_MAX / 16); /* The call's deadline expires first. */
+    call_engine_init(&probe->calls, "", UINT32_MAX / 16); /* The call's deadline expires first. */
     probe->calls.dial.program = model->program;
     probe->calls.dial.tls = model->tls;
     probe->calls.dial.get_token = model->get_token;
@@ -28,17 +28,17 @@ static void probe_start(struct probe *probe, const struct endpoint *node, const 
     probe->call.any_node = true;
     probe->call.deadline_ms = deadline_ms;
     command_encode_query_plain(&probe->call.command, QUERY_CLUSTER);
-    calls_submit(&probe->calls, &probe->call);
+    call_engine_submit(&probe->calls, &probe->call);
 }
 
 /* Returns false once the node has responded or failed. A failed connection is not retried. */
 static bool probe_step(struct probe *probe)
 {
     if (probe->call.state == CALL_DONE) return false;
-    calls_step(&probe->calls);
+    call_engine_step(&probe->calls);
     if (probe->calls.endpoints.streak > 0) {
-        calls_give_up(&probe->calls);
-        calls_step(&probe->calls);
+        call_engine_give_up(&probe->calls);
+        call_engine_step(&probe->calls);
     }
     return probe->call.state != CALL_DONE;
 }
@@ -51,9 +51,9 @@ static void probes_wait(struct probe *probes, uint32_t count, uint64_t deadline_
         uint64_t due_ms = deadline_ms;
         for (uint32_t i = 0; i < count; i++) {
             if (!probe_step(&probes[i])) continue;
-            polled[open].fd = calls_wait_fd(&probes[i].calls, &polled[open].events);
+            polled[open].fd = call_engine_wait_fd(&probes[i].calls, &polled[open].events);
             open++;
-            uint64_t own_ms = calls_due_ms(&probes[i].calls);
+            uint64_t own_ms = call_engine_due_ms(&probes[i].calls);
             if (own_ms < due_ms) due_ms = own_ms;
         }
         if (open == 0) return;
@@ -62,8 +62,8 @@ static void probes_wait(struct probe *probes, uint32_t count, uint64_t deadline_
     }
 }
 
-bool survey_run(const struct endpoints *endpoints, const struct dial *model, uint64_t deadline_ms,
-                struct survey *survey_out)
+bool cluster_survey_run(const struct endpoints *endpoints, const struct dial *model,
+                        uint64_t deadline_ms, struct cluster_survey *survey_out)
 {
     struct probe *probes = calloc(endpoints->count, sizeof *probes);
     if (probes == NULL) return false;
@@ -75,13 +75,13 @@ bool survey_run(const struct endpoints *endpoints, const struct dial *model, uin
     for (uint32_t i = 0; i < endpoints->count; i++) {
         survey_out->cluster_ids[i] = probes[i].calls.cluster_id;
         call_release(&probes[i].call);
-        calls_release(&probes[i].calls);
+        call_engine_release(&probes[i].calls);
     }
     free(probes);
     return true;
 }
 
-uint64_t survey_successor(const struct survey *survey)
+uint64_t cluster_survey_successor(const struct cluster_survey *survey)
 {
     uint64_t newest = 0;
     for (uint32_t i = 0; i < survey->count; i++) {
@@ -94,7 +94,7 @@ uint64_t survey_successor(const struct survey *survey)
     return newest;
 }
 
-uint64_t survey_rival(const struct survey *survey, uint64_t cluster_id)
+uint64_t cluster_survey_rival(const struct cluster_survey *survey, uint64_t cluster_id)
 {
     for (uint32_t i = 0; i < survey->count; i++) {
         uint64_t id = survey->cluster_ids[i];

@@ -1,4 +1,4 @@
-#include "rpc/client/calls.h"
+#include "rpc/client/call_engine.h"
 
 #include <stdio.h>
 
@@ -10,7 +10,7 @@
 #define PONG_MS        2000u /* Disconnect if the ping gets no reply within this time. */
 #define DOUBLED_MAX    3u    /* Maximum doublings of the handshake timeout. */
 #define CONNECT_MS_MIN 100u  /* Lower bound of the connect timeout. */
-#define STEPS_MAX      256   /* Iterations per calls_step(), to bound a flood of responses. */
+#define STEPS_MAX      256   /* Iterations per call_engine_step(), to bound a flood of responses. */
 #define PENDING_MAX    (4u * 1024 * 1024) /* Stop adding requests above this many unsent bytes. */
 
 /* ---- Deadlines ---- */
@@ -21,7 +21,7 @@ static uint64_t earlier(uint64_t a, uint64_t b)
 }
 
 /* Fails the next call whose deadline is at or before @end_ms. Returns false if there is none. */
-static bool expire_one(struct calls *calls, uint64_t end_ms, uint64_t now_ms)
+static bool expire_one(struct call_engine *calls, uint64_t end_ms, uint64_t now_ms)
 {
     struct call *call = open_calls_overdue(&calls->open, end_ms);
     if (call == NULL) return false;
@@ -30,17 +30,17 @@ static bool expire_one(struct calls *calls, uint64_t end_ms, uint64_t now_ms)
     const char *node_error = calls->node_error[0] != '\0' ? calls->node_error : NULL;
     if (sent) {
         protocol_forget(&calls->dial.protocol, call->request_id);
-        calls_record_timeout(calls, now_ms);
+        call_engine_record_timeout(calls, now_ms);
     }
     (void)snprintf(
         call->message, sizeof call->message, "%s%s%s",
         sent ? "the node did not respond in time" : "no node accepted the request in time",
         node_error != NULL ? "; last error: " : "", node_error != NULL ? node_error : "");
-    calls_finish(calls, call, unknown ? KTH_ERR_UNKNOWN : KTH_ERR_TIMEOUT);
+    call_engine_finish(calls, call, unknown ? KTH_ERR_UNKNOWN : KTH_ERR_TIMEOUT);
     return true;
 }
 
-void calls_give_up(struct calls *calls)
+void call_engine_give_up(struct call_engine *calls)
 {
     uint64_t now_ms = os_now_ms();
     while (expire_one(calls, UINT64_MAX, now_ms)) {
@@ -50,7 +50,7 @@ void calls_give_up(struct calls *calls)
 /* Extends the deadline of a call with stall_ms while its response arrives. Bytes that an earlier
  * attempt also received do not count, so a connection that keeps breaking cannot keep the call open
  * forever. */
-static void extend_stall_deadline(struct calls *calls, uint64_t now_ms)
+static void extend_stall_deadline(struct call_engine *calls, uint64_t now_ms)
 {
     uint64_t request_id = 0;
     if (calls->dial.state != DIAL_OPEN) return;
@@ -63,14 +63,14 @@ static void extend_stall_deadline(struct calls *calls, uint64_t now_ms)
 
 /* ---- Sending ---- */
 
-static void fail_memory(struct calls *calls, struct call *call)
+static void fail_memory(struct call_engine *calls, struct call *call)
 {
     (void)snprintf(call->message, sizeof call->message, "not enough memory for the request");
-    calls_finish(calls, call, call->maybe_applied ? KTH_ERR_UNKNOWN : KTH_ERR_NOMEM);
+    call_engine_finish(calls, call, call->maybe_applied ? KTH_ERR_UNKNOWN : KTH_ERR_NOMEM);
 }
 
 /* Writes @call to the output buffer. Returns false if nothing more can be sent for now. */
-static bool send_call(struct calls *calls, struct call *call, uint64_t now_ms)
+static bool send_call(struct call_engine *calls, struct call *call, uint64_t now_ms)
 {
     bool first = calls->open.sent.count == 0;
     bool waits = protocol_pending(&calls->dial.protocol).size > 0;
@@ -105,37 +105,37 @@ static bool send_call(struct calls *calls, struct call *call, uint64_t now_ms)
     return true;
 }
 
-static void send_calls(struct calls *calls, uint64_t now_ms)
+static void send_calls(struct call_engine *calls, uint64_t now_ms)
 {
     if (calls->dial.state != DIAL_OPEN || calls->draining) return;
     for (;;) {
         struct call *call = open_calls_next(&calls->open, calls->sent_max, now_ms);
-        if (call == NULL || !calls_check_cluster(calls, call, now_ms)) break;
+        if (call == NULL || !call_engine_check_cluster(calls, call, now_ms)) break;
         if (protocol_pending(&calls->dial.protocol).size > PENDING_MAX) break;
         if (!send_call(calls, call, now_ms)) break;
     }
 }
 
 /* Pings a node that is silent with calls in flight, and disconnects if the ping goes unanswered. */
-static void check_liveness(struct calls *calls, uint64_t now_ms)
+static void check_liveness(struct call_engine *calls, uint64_t now_ms)
 {
     if (calls->dial.state != DIAL_OPEN || calls->open.sent.count == 0) return;
     uint64_t received_at_ms = calls->dial.received_at_ms;
     if (calls->ping_at_ms != 0 && received_at_ms >= calls->ping_at_ms) calls->ping_at_ms = 0;
     if (calls->ping_at_ms != 0) {
         if (now_ms >= calls->ping_at_ms + PONG_MS) {
-            calls_connection_lost(calls, now_ms, "the node did not respond to a ping");
+            call_engine_connection_lost(calls, now_ms, "the node did not respond to a ping");
         }
     } else if (now_ms >= received_at_ms + QUIET_MS) {
         protocol_ping(&calls->dial.protocol);
         calls->ping_at_ms = now_ms;
-        if (!dial_flush(&calls->dial)) calls_connection_lost(calls, now_ms, calls->dial.why);
+        if (!dial_flush(&calls->dial)) call_engine_connection_lost(calls, now_ms, calls->dial.why);
     }
 }
 
 /* Returns the connect timeout for the next node. With several nodes, it is at most half the time
  * until the latest deadline, so that one unresponsive node cannot use up all of that time. */
-static uint32_t connect_timeout_for_next(const struct calls *calls, uint64_t now_ms)
+static uint32_t connect_timeout_for_next(const struct call_engine *calls, uint64_t now_ms)
 {
     uint64_t most_ms = calls->connect_timeout_ms;
     if (calls->endpoints.count == 1) return calls->connect_timeout_ms;
@@ -145,7 +145,7 @@ static uint32_t connect_timeout_for_next(const struct calls *calls, uint64_t now
 }
 
 /* Starts connecting to the next node. Returns false on immediate failure. */
-static bool connect_next(struct calls *calls, uint64_t now_ms)
+static bool connect_next(struct call_engine *calls, uint64_t now_ms)
 {
     /* If an older node rejected the initial ping, reconnect to the same node without it. */
     if (!calls->dial.skip_ping) calls->node = endpoints_take(&calls->endpoints);
@@ -156,7 +156,7 @@ static bool connect_next(struct calls *calls, uint64_t now_ms)
         calls->handshake_timeouts < DOUBLED_MAX ? calls->handshake_timeouts : DOUBLED_MAX;
     uint32_t timeout_ms = connect_timeout_for_next(calls, now_ms);
     if (!dial_start(&calls->dial, endpoint, now_ms, timeout_ms, timeout_ms << doubled)) {
-        calls_connection_lost(calls, now_ms, calls->dial.why);
+        call_engine_connection_lost(calls, now_ms, calls->dial.why);
         return false;
     }
     return true;
@@ -164,30 +164,30 @@ static bool connect_next(struct calls *calls, uint64_t now_ms)
 
 /* ---- Public interface ---- */
 
-void calls_init(struct calls *calls, const char *name, uint32_t connect_timeout_ms)
+void call_engine_init(struct call_engine *calls, const char *name, uint32_t connect_timeout_ms)
 {
     calls->name = name;
     calls->connect_timeout_ms = connect_timeout_ms;
     calls->sent_max = 1;
-    calls->sent_limit = CALLS_SENT_MAX;
+    calls->sent_limit = CALL_ENGINE_SENT_MAX;
     open_calls_init(&calls->open);
     dial_init(&calls->dial);
 }
 
-void calls_release(struct calls *calls)
+void call_engine_release(struct call_engine *calls)
 {
     if (calls->dial.state == DIAL_OPEN) (void)dial_flush(&calls->dial);
     dial_close(&calls->dial);
     open_calls_release(&calls->open);
 }
 
-void calls_drop(struct calls *calls)
+void call_engine_drop(struct call_engine *calls)
 {
     dial_close(&calls->dial);
     open_calls_drop(&calls->open);
 }
 
-void calls_submit(struct calls *calls, struct call *call)
+void call_engine_submit(struct call_engine *calls, struct call *call)
 {
     call_reset(call);
     if (call->stale) call->any_node = true;
@@ -200,7 +200,7 @@ void calls_submit(struct calls *calls, struct call *call)
     fail_memory(calls, call);
 }
 
-void calls_withdraw(struct calls *calls, struct call *call)
+void call_engine_withdraw(struct call_engine *calls, struct call *call)
 {
     if (call->state == CALL_OVER) {
         call_list_remove(&calls->over, call);
@@ -213,7 +213,7 @@ void calls_withdraw(struct calls *calls, struct call *call)
     open_calls_remove(&calls->open, call);
 }
 
-static void run_done_callbacks(struct calls *calls)
+static void run_done_callbacks(struct call_engine *calls)
 {
     while (calls->over.first != NULL) {
         struct call *call = calls->over.first;
@@ -223,22 +223,22 @@ static void run_done_callbacks(struct calls *calls)
     }
 }
 
-static void receive(struct calls *calls, uint64_t now_ms)
+static void receive(struct call_engine *calls, uint64_t now_ms)
 {
     struct dial *dial = &calls->dial;
     if (dial->state == DIAL_CLOSED) return;
     if (dial_step(dial, now_ms, calls->name)) {
-        calls_handle_events(calls, now_ms);
+        call_engine_handle_events(calls, now_ms);
         extend_stall_deadline(calls, now_ms);
         return;
     }
     if (dial->handshake_timed_out && calls->handshake_timeouts < DOUBLED_MAX) {
         calls->handshake_timeouts++;
     }
-    calls_connection_lost(calls, now_ms, dial->why);
+    call_engine_connection_lost(calls, now_ms, dial->why);
 }
 
-static void step_once(struct calls *calls, uint64_t now_ms)
+static void step_once(struct call_engine *calls, uint64_t now_ms)
 {
     struct dial *dial = &calls->dial;
     /* Read before checking deadlines, because this process may have been the slow one. */
@@ -252,19 +252,19 @@ static void step_once(struct calls *calls, uint64_t now_ms)
         return;
     }
     if (calls->draining && (calls->open.sent.count == 0 || now_ms >= calls->drain_until_ms)) {
-        calls_disconnect(calls, now_ms, false);
+        call_engine_disconnect(calls, now_ms, false);
         calls->resume_at_ms = now_ms + endpoints_pause_ms(&calls->endpoints);
         return;
     }
     send_calls(calls, now_ms);
     if (dial->state == DIAL_OPEN && !dial_flush(dial)) {
-        calls_connection_lost(calls, now_ms, dial->why);
+        call_engine_connection_lost(calls, now_ms, dial->why);
         return;
     }
     check_liveness(calls, now_ms);
 }
 
-void calls_step(struct calls *calls)
+void call_engine_step(struct call_engine *calls)
 {
     calls->fresh = false;
     for (int i = 0; i < STEPS_MAX; i++) {
@@ -281,7 +281,7 @@ void calls_step(struct calls *calls)
     run_done_callbacks(calls);
 }
 
-void calls_push(struct calls *calls)
+void call_engine_push(struct call_engine *calls)
 {
     if (calls->dial.state != DIAL_OPEN || calls->draining) return;
     send_calls(calls, os_now_ms());
@@ -290,21 +290,21 @@ void calls_push(struct calls *calls)
     (void)dial_flush(&calls->dial);
 }
 
-int calls_wait_fd(const struct calls *calls, short *events_out)
+int call_engine_wait_fd(const struct call_engine *calls, short *events_out)
 {
     *events_out = dial_events(&calls->dial);
     return dial_fd(&calls->dial);
 }
 
 /* Returns when the next paused call can be sent, or UINT64_MAX if sending is blocked. */
-static uint64_t pause_over_ms(const struct calls *calls)
+static uint64_t pause_over_ms(const struct call_engine *calls)
 {
     if (calls->dial.state != DIAL_OPEN || calls->draining) return UINT64_MAX;
     if (calls->open.sent.count >= calls->sent_max) return UINT64_MAX;
     return open_calls_pause_ms(&calls->open);
 }
 
-uint64_t calls_due_ms(const struct calls *calls)
+uint64_t call_engine_due_ms(const struct call_engine *calls)
 {
     const struct dial *dial = &calls->dial;
     if (calls->fresh || calls->over.first != NULL) return 0;

@@ -1,4 +1,4 @@
-/* calls.h - The client engine: routes, pipelines, retries and times out calls.
+/* call_engine.h - The client engine: routes, pipelines, retries and times out calls.
  *
  * A call is one command or query. Calls are pipelined on one connection, to the leader if it is
  * known. If the node is down, is overloaded, is not the leader or does not know the outcome, the
@@ -9,8 +9,8 @@
  *
  * The engine never blocks and must be driven by a poll loop. The submitter owns each call and must
  * not move it until it is DONE or withdrawn. Not thread-safe. */
-#ifndef KTH_RPC_CLIENT_CALLS_H
-#define KTH_RPC_CLIENT_CALLS_H
+#ifndef KTH_RPC_CLIENT_CALL_ENGINE_H
+#define KTH_RPC_CLIENT_CALL_ENGINE_H
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -19,14 +19,14 @@
 #include "rpc/client/endpoints.h"
 #include "rpc/client/open_calls.h"
 
-#define CALLS_SENT_MAX       256u /* Maximum calls in flight. Further calls are queued. */
+#define CALL_ENGINE_SENT_MAX 256u /* Maximum calls in flight. Further calls are queued. */
 #define CALL_NODE_ERROR_SIZE 320u /* Small enough to fit in a call's error message. */
 
 /* How informative a node's error is, from least to most. When several nodes fail, timeout messages
  * quote the most informative error, until the same node produces a newer one. */
 enum node_error_rank { NODE_ERROR_UNREACHABLE, NODE_ERROR_REPORTED, NODE_ERROR_SETTINGS };
 
-struct calls {
+struct call_engine {
     const char *name;            /* The program's name. Not owned. */
     uint32_t connect_timeout_ms; /* For connecting to one node, and again for the handshake. */
     struct endpoints endpoints;
@@ -35,7 +35,7 @@ struct calls {
     struct call_list over; /* Calls in CALL_OVER. */
     /* Current limit on calls in flight: sent_limit, or the node's limit if that is lower. */
     uint32_t sent_max;
-    uint32_t sent_limit;         /* CALLS_SENT_MAX unless the owner changes it. */
+    uint32_t sent_limit;         /* CALL_ENGINE_SENT_MAX unless the owner changes it. */
     uint32_t node;               /* Index of the connected endpoint. */
     uint64_t cluster_id;         /* From the last welcome. 0: that node is not in a cluster yet. */
     uint64_t pinned_id;          /* Send calls only to nodes of this cluster. 0: any node. */
@@ -57,34 +57,35 @@ struct calls {
 };
 
 /* Initializes the engine. calls->endpoints must already be parsed. */
-void calls_init(struct calls *calls, const char *name, uint32_t connect_timeout_ms);
+void call_engine_init(struct call_engine *calls, const char *name, uint32_t connect_timeout_ms);
 
 /* Closes the connection and frees the engine's memory. No call may be open. */
-void calls_release(struct calls *calls);
+void call_engine_release(struct call_engine *calls);
 
 /* Frees a forked child's copy of an engine that the parent still uses. Sends nothing to the node,
  * and forgets the parent's open calls. */
-void calls_drop(struct calls *calls);
+void call_engine_drop(struct call_engine *calls);
 
 /* Queues @call, which must be NEW or DONE. Its command must be encoded, unless it has `prepare`. */
-void calls_submit(struct calls *calls, struct call *call);
+void call_engine_submit(struct call_engine *calls, struct call *call);
 
 /* Removes an open or OVER call without calling `done`. The call becomes NEW. */
-void calls_withdraw(struct calls *calls, struct call *call);
+void call_engine_withdraw(struct call_engine *calls, struct call *call);
 
 /* Fails all open calls as if their deadlines had passed. Used when further waiting is pointless. */
-void calls_give_up(struct calls *calls);
+void call_engine_give_up(struct call_engine *calls);
 
 /* Performs all I/O and timeouts that are due, then calls `done` for each finished call. */
-void calls_step(struct calls *calls);
+void call_engine_step(struct call_engine *calls);
 
 /* Sends queued calls without reading, closing the connection or calling `done`. A submitter uses
- * this while another thread polls the descriptor. Check calls_due_ms() afterwards. */
-void calls_push(struct calls *calls);
+ * this while another thread polls the descriptor. Check call_engine_due_ms() afterwards. */
+void call_engine_push(struct call_engine *calls);
 
-/* Return what to wait for before the next calls_step(): the descriptor (-1 for none) with its poll
- * events, and a deadline on the os_now_ms() clock (UINT64_MAX for none). */
-int calls_wait_fd(const struct calls *calls, short *events_out);
-uint64_t calls_due_ms(const struct calls *calls);
+/* Return what to wait for before the next call_engine_step(). The first function returns the
+ * descriptor (-1 for none) and its poll events. The second returns a deadline on the os_now_ms()
+ * clock (UINT64_MAX for none). */
+int call_engine_wait_fd(const struct call_engine *calls, short *events_out);
+uint64_t call_engine_due_ms(const struct call_engine *calls);
 
 #endif

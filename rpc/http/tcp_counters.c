@@ -1,13 +1,14 @@
-#include "rpc/http/traffic.h"
+#include "rpc/http/tcp_counters.h"
 
 #include <linux/tcp.h> /* glibc's netinet/tcp.h lacks these fields and conflicts with it. */
 #include <netinet/in.h>
 #include <sys/socket.h>
 
-struct traffic traffic_of(int fd)
+struct tcp_counters tcp_counters_read(int fd)
 {
     struct tcp_info info = {0};
     socklen_t size = sizeof(info);
     (void)getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &size);
-    return (struct traffic){.received = info.tcpi_bytes_received, .acked = info.tcpi_bytes_acked};
+    return (struct tcp_counters){.received = info.tcpi_bytes_received,
+                                 .acked = info.tcpi_bytes_acked};
 }
