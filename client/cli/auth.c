@@ -14,8 +14,8 @@ static const char *user_token(void)
     return token[0] < '0' || token[0] > '9' ? token : NULL;
 }
 
-/* The path is passed through the environment, where every client handle and every command started
- * by `kathikon work` finds it. */
+/* The path is stored in KATHIKON_TOKEN_FILE, so that every client handle and every command started
+ * by `kathikon work` uses the same file. */
 bool cli_use_token_file(const char *path, bool wins)
 {
     if (wins && user_token() != NULL) (void)unsetenv("KATHIKON_TOKEN");

@@ -57,8 +57,8 @@ enum kth_status cli_open(const char *nodes, uint32_t timeout_ms, const char *nam
     return kth_client_open(&options, client_out, why_out);
 }
 
-/* Warns about each node that did not respond to the survey. Such a node could be the only member of
- * a new cluster that the other nodes know nothing about. */
+/* Warns about each node that did not respond when asked for its cluster id. A forced recovery could
+ * have turned that node into a new cluster without the other nodes knowing. */
 static void warn_of_silent_nodes(const struct cli *cli, const struct cluster_survey *survey)
 {
     char address[ENDPOINT_TEXT_SIZE];
@@ -74,8 +74,9 @@ static void warn_of_silent_nodes(const struct cli *cli, const struct cluster_sur
     }
 }
 
-/* Pins the client to one cluster, because `cluster` commands combine several responses. After a
- * forced recovery, the new cluster is chosen. Prints an error and returns false on failure. */
+/* For `cluster` commands, restricts the client to the nodes of a single cluster, because these
+ * commands combine several responses. If --nodes lists nodes from before and after a forced
+ * recovery, the new cluster is chosen. Prints an error and returns false on failure. */
 static bool cluster_pin(struct cli *cli)
 {
     static const char prefix[] = "cluster ";
@@ -124,7 +125,7 @@ int cli_exit_of(enum kth_status status)
     return CLI_REFUSED;
 }
 
-/* Prints a hint for the case that no nodes were listed and none runs on this machine. */
+/* Prints a hint for a user who listed no nodes and has no node running on this machine. */
 static void print_no_local_node(void)
 {
     const char *url = getenv("KATHIKON_URL"); /* NOLINT(concurrency-mt-unsafe): one thread */

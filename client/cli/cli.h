@@ -37,8 +37,10 @@ struct cli {
     int argc;                  /* Number of entries in argv. */
     char **argv;            /* Everything after the command name. cli_flags() removes the flags. */
     uint64_t given;         /* Bit i is set if flag i of the command's table was given. */
-    char config_nodes[512]; /* Storage for `nodes` from the configuration file. */
-    bool lists_old_cluster; /* --nodes lists both sides of a forced recovery. */
+    char config_nodes[512]; /* Holds the `nodes` string if it came from the configuration file. */
+    /* True if --nodes lists both a cluster created by a forced recovery and the old cluster that it
+     * replaced. */
+    bool lists_old_cluster;
 };
 
 /* The destination and the valid range of a numeric flag. */
@@ -50,22 +52,22 @@ struct cli_number {
 };
 #define INTO(variable) &(variable), sizeof(variable)
 
-/* A command-line flag. At most one of the fields from `text` to `take` is set, and it receives
- * the value. Test for a flag without a value with cli_given(). A flag table ends with
- * CLI_FLAGS_END. */
+/* A command-line flag. To receive the flag's value, set one of the fields from `text` to `take`.
+ * For a flag that takes no value, leave those fields unset and call cli_given(). A flag table ends
+ * with CLI_FLAGS_END. */
 struct cli_flag {
     const char *name; /* Without the leading dashes. */
     /* Placeholder for the value in the help, such as "NAME", or NULL if the flag takes no value.
-     * Only "TEXT" and "CURSOR" values may be empty. */
+     * The user can pass an empty value only if the placeholder is "TEXT" or "CURSOR". */
     const char *value;
     const char *help;   /* One line without a final period. */
     const char *choice; /* Values for shell completion, as "a|b|c", or NULL. */
     const char **text;
     struct cli_number number;
-    struct cli_number ms; /* A duration. */
+    struct cli_number ms; /* Receives a duration in milliseconds. */
     uint64_t *time_ms;
     struct kth_id *id;
-    int *state; /* A job state. */
+    int *state; /* Receives a job state. */
     /* Custom parser. Prints an error and returns false if the value is invalid. */
     bool (*take)(const char *text);
 };
@@ -85,13 +87,15 @@ struct cli_command {
     int (*run)(struct cli *cli);  /* Returns the process exit code. */
 };
 
-/* Parse the flags, which may appear anywhere among the arguments. On failure these functions print
- * an error and return false, and the command should return CLI_USAGE. Use cli_flags() if the
- * command checks its arguments itself. */
+/* These four functions parse the flags, which may appear anywhere among the arguments. On failure
+ * they print an error and return false, and the command should return CLI_USAGE. Use cli_flags() if
+ * the command checks its arguments itself. */
 bool cli_flags(struct cli *cli);
-bool cli_read(struct cli *cli);  /* Also checks the argument count against the usage text. */
+/* Calls cli_flags(), then checks the argument count against the usage text. */
+bool cli_read(struct cli *cli);
 bool cli_begin(struct cli *cli); /* Calls cli_read(), then cli_connect(). */
-bool cli_begin_with_id(struct cli *cli, struct kth_id *id_out); /* Also parses argv[0] as an id. */
+/* Like cli_begin(), but also parses argv[0] as an id. */
+bool cli_begin_with_id(struct cli *cli, struct kth_id *id_out);
 
 /* Returns true if --@name was given. Call this after parsing, with a flag that the command has. */
 bool cli_given(const struct cli *cli, const char *name);
@@ -111,9 +115,9 @@ void cli_message(const char *format, ...) __attribute__((format(printf, 1, 2)));
 /* Prints a usage error and returns CLI_USAGE. */
 int cli_usage(const struct cli *cli, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
-/* Asks for confirmation before a destructive operation. The message should state the extent, as in
- * "this will delete 12 jobs". Returns CLI_OK if --yes was given or the user agrees. If the user
- * declines or there is no terminal, prints a message and returns CLI_REFUSED. */
+/* Asks for confirmation before a destructive operation. The message should state how much is
+ * affected, as in "this will delete 12 jobs". Returns CLI_OK if --yes was given or the user agrees.
+ * If the user declines or there is no terminal, prints a message and returns CLI_REFUSED. */
 int cli_confirm(const struct cli *cli, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 
@@ -142,9 +146,10 @@ bool value_duration(const char *option, const char *text, uint64_t low_ms, uint6
  * allowed. A time without a zone, or a bare number, is rejected as ambiguous (case C22). */
 bool value_time(const char *option, const char *text, uint64_t *ms_out);
 bool value_id(const char *option, const char *text, struct kth_id *id_out);
-/* Reads the job id and lease token that `kathikon work` puts in a command's environment. They allow
- * a running batch member to add jobs to its batch after the batch is closed. Leaves the outputs
- * unchanged if there is no lease. Prints an error and returns false if a value is invalid. */
+/* Reads the job id and lease token that `kathikon work` puts in a command's environment. With these
+ * two values, a running job can add jobs to its own batch even after the batch is closed. Leaves
+ * the outputs unchanged if the environment has no lease token. Prints an error and returns false if
+ * a value is invalid. */
 bool value_member_lease(struct kth_id *member_out, uint64_t *token_out);
 /* The job state names that value_state() accepts. */
 #define CLI_STATES "scheduled|available|executing|retryable|completed|cancelled|discarded"

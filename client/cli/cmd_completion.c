@@ -12,8 +12,8 @@ static void words_print(const struct cli_flag *flags)
     }
 }
 
-/* Prints a `case` branch for each flag that takes a value. The branch completes the flag's choices,
- * file names, or nothing. */
+/* Prints a shell `case` branch for each flag that takes a value. Depending on the flag, the branch
+ * offers a fixed list of values, file names, or no completions. */
 static void values_print(const char *name, const struct cli_flag *flags)
 {
     for (; flags != NULL && flags->name != NULL; flags++) {

@@ -102,15 +102,16 @@ enum cli_global {
 };
 extern const struct cli_flag global_flags[];
 
-/* Print the output of `kathikon --help`, `kathikon GROUP --help` and `kathikon COMMAND --help`. */
+/* These three functions print the output of `kathikon --help`, `kathikon GROUP --help` and
+ * `kathikon COMMAND --help`. */
 void help_print(void);
 bool help_group(const char *word); /* Returns false if @word is not a command group. */
 void help_command(const struct cli_command *command);
 void examples_print(const struct cli_command *command);
 
 /* Helpers shared by `enqueue` and `enqueue --jsonl`. enqueue_connect() calls cli_connect() and
- * enables spooling unless @spool is NULL. The other two return the outcome and the state to print
- * for a job that was not rejected. */
+ * enables spooling unless @spool is NULL. enqueue_outcome() and enqueue_state() return the outcome
+ * and the job state to print for a job that was not rejected. */
 bool enqueue_connect(struct cli *cli, const char *spool);
 const char *enqueue_outcome(const struct kth_new_job *job);
 const char *enqueue_state(const struct kth_new_job *job);

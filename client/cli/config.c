@@ -85,8 +85,8 @@ const char *config_apply_line(struct cli *cli, char *line)
     return key_unknown(key);
 }
 
-/* Returns true if @line sets a key that only a node's configuration has. kathikond also reads
- * KATHIKON_CONFIG, so the variable may point to a node's file. */
+/* Returns true if @line sets a key that exists only in a node's configuration. kathikond also reads
+ * KATHIKON_CONFIG, so that variable may point to a node's configuration file. */
 static bool is_node_setting(const char *line)
 {
     static const char *const marks[] = {"data", "node_id", "members", "join", "listen_client"};
@@ -98,8 +98,9 @@ static bool is_node_setting(const char *line)
     return false;
 }
 
-/* Applies every line of the file. Prints the first error and returns false if a line is invalid. If
- * @shared is set and the file turns out to be a node's configuration, errors are ignored. */
+/* Applies every line of the file. Prints the first error and returns false if a line is invalid.
+ * Set @shared if the file could be a node's configuration. Errors are then ignored if the file
+ * contains a node setting. */
 static bool apply_lines(struct cli *cli, int fd, const char *path, bool shared)
 {
     struct line_reader in;

@@ -10,8 +10,11 @@
 #include "client/lib/core/client.h"
 #include "rpc/client/os.h"
 
-#define PROBE_DELAY_MS 1000u /* Delay before the first probe, and before a message on a terminal. */
-/* Delay before a message elsewhere, so that failovers stay out of logs. */
+/* How long to wait for a node before probing the ports and, if stderr is a terminal, printing a
+ * message. */
+#define PROBE_DELAY_MS 1000u
+/* How long to wait before printing a message if stderr is not a terminal. The longer delay keeps
+ * ordinary failovers out of log files. */
 #define MESSAGE_DELAY_MS 5000u
 #define PORT_MS          300u  /* Probe timeout for one node. */
 #define PORTS_MS_MAX     1000u /* Probe timeout for all nodes together. */
@@ -20,9 +23,9 @@
 static struct {
     struct kth_client *client;
     uint64_t call;     /* Number of the most recently submitted call. */
-    uint64_t since_ms; /* When the CLI started waiting for a node to accept that call. */
+    uint64_t since_ms; /* When the CLI started waiting for a node to accept the latest call. */
     uint64_t probe_ms; /* When to probe the ports next. */
-    uint32_t probes;   /* Probes so far. Each one doubles the delay before the next. */
+    uint32_t probes;   /* Number of probes so far. The delay between probes doubles each time. */
     bool hopeless;     /* None of the listed ports can ever serve this client. */
     bool printed;
     char found[ENDPOINT_TEXT_SIZE + 128];
@@ -42,8 +45,8 @@ static const char *protocol_mismatch(enum port_protocol protocol)
     return NULL;
 }
 
-/* Probes the listed ports and records the first problem found. Returns true if none of them can
- * ever serve this client. */
+/* Probes the listed ports and records the first problem found. Returns true if none of the ports
+ * can ever serve this client. */
 static bool probe_ports(const struct endpoints *endpoints)
 {
     uint32_t mismatches = 0;
@@ -89,13 +92,14 @@ static void print_slow_response(const struct call_engine *calls)
                 address);
 }
 
-/* Probes the ports and prints a message when either is due. Called while no node has accepted the
- * request. Returns the time at which to call again. */
+/* Probes the ports if a probe is due, and prints the waiting message if the message is due. Called
+ * while no node has accepted the request. Returns the time at which to call again. */
 static uint64_t probe_and_report(struct call_engine *calls, uint64_t now_ms, bool on_terminal)
 {
     if (now_ms >= diagnosis.probe_ms) {
         diagnosis.hopeless = probe_ports(&calls->endpoints);
-        /* A port that was too slow for this probe may answer a later one. */
+        /* If the probe found no problem, repeat it later, because a port may have been too slow to
+         * respond. */
         bool again = diagnosis.found[0] == '\0' && ++diagnosis.probes < PROBES_MAX;
         diagnosis.probe_ms =
             again ? os_now_ms() + (PROBE_DELAY_MS << diagnosis.probes) : UINT64_MAX;
@@ -115,7 +119,8 @@ static uint64_t watch(void *context, uint64_t now_ms, uint64_t due_ms)
     const struct open_calls *open = &calls->open;
     bool on_terminal = isatty(STDERR_FILENO) == 1;
     bool taken = calls->dial.state == DIAL_OPEN && open->sent.count > 0;
-    bool long_call = taken && open->sent.count == open->sent_slow_count; /* Expected to block. */
+    /* True if every open request is expected to block, like a long poll. */
+    bool long_call = taken && open->sent.count == open->sent_slow_count;
     if (taken && calls->node_error[0] == '\0') diagnosis.found[0] = '\0';
     if (long_call || diagnosis.call != open->number) {
         diagnosis.call = open->number;

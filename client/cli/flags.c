@@ -13,8 +13,8 @@
 
 #define FLAGS_MAX 48u
 
-/* getopt_long() returns these values plus the flag's index in its table. They cannot collide with a
- * short option or '?'. */
+/* For a long flag, getopt_long() returns OWN (a command's flag) or GLOBAL plus the flag's index in
+ * its table. The sums cannot collide with a short option or '?'. */
 enum { OWN = 256, GLOBAL = 512 };
 
 /* The input for getopt_long(). */
@@ -161,7 +161,8 @@ static void print_suggestion(const struct cli *cli, const char *text)
 
 bool cli_flags(struct cli *cli)
 {
-    /* Before the command name, stop at the first argument that is not a flag. */
+    /* While the command name is not known yet, '+' makes getopt stop at the first argument that is
+     * not a flag. */
     const char *letters = cli->command == NULL ? "+h" : "h";
     struct flag_parser *parser = parser_new(cli);
     bool good = parser != NULL;

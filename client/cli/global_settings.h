@@ -7,8 +7,8 @@
 
 /* Applies the configuration file and then the environment. Flags are parsed later and override
  * both. The file is $KATHIKON_CONFIG, $XDG_CONFIG_HOME/kathikon/config or
- * ~/.config/kathikon/config, in that order of preference. Only the first is required to exist.
- * Prints an error and returns false if a setting is invalid. */
+ * ~/.config/kathikon/config, in that order of preference. A missing file is an error only if
+ * $KATHIKON_CONFIG names it. Prints an error and returns false if a setting is invalid. */
 bool config_start(struct cli *cli);
 
 /* Applies one "key = value" line. Returns NULL on success, or a static error message. */
@@ -19,9 +19,9 @@ const char *config_apply_line(struct cli *cli, char *line);
  * on failure. */
 bool cli_use_token_file(const char *path, bool wins);
 
-/* Copies the access token to KATHIKON_USER_TOKEN for job commands, whose KATHIKON_TOKEN holds the
- * lease token instead. Call this before starting threads. Prints an error and returns false if
- * memory runs out. */
+/* Copies the access token to KATHIKON_USER_TOKEN, for the commands that `kathikon work` starts. In
+ * those commands, KATHIKON_TOKEN holds the job's lease token. Call this before starting threads.
+ * Prints an error and returns false if memory runs out. */
 bool cli_export_user_token(void);
 
 /* Applies a global flag. Prints an error and returns false if its value is invalid. */

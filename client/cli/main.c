@@ -101,9 +101,9 @@ static int cli_run(struct cli *cli)
     return command_run(cli);
 }
 
-/* Flushes stdout and returns the final exit code. If output was lost, for example on a full disk, a
- * code that reports a result becomes CLI_REFUSED. Error codes are kept, because they tell the
- * caller whether the request was sent. */
+/* Flushes stdout and returns the final exit code. If output was lost, for example on a full disk,
+ * CLI_OK, CLI_CANCELLED and CLI_DISCARDED become CLI_REFUSED. Other exit codes are kept, because
+ * they tell the caller whether the request was sent. */
 static int output_end(int code)
 {
     bool lost = ferror(stdout) != 0;

@@ -16,8 +16,8 @@ void output_open(void);
 /* Prints the object. Returns false if the write failed or memory ran out. */
 bool output_close(void);
 
-/* Open and close a nested object or array. In these and the following functions, pass NULL as @key
- * to add an array element. */
+/* These functions open and close a nested object or array. In all of the JSON functions, pass NULL
+ * as @key to add an array element. */
 void output_object(const char *key);
 void output_object_end(void);
 void output_array(const char *key);
@@ -28,26 +28,30 @@ void output_array_end(void);
 void output_number(const char *key, uint64_t number);
 void output_real(const char *key, double number);
 void output_bool(const char *key, bool value);
-void output_text(const char *key, const char *text);             /* NULL becomes null. */
-void output_id(const char *key, const struct kth_id *id);        /* A zero id becomes null. */
-void output_known(const char *key, bool known, uint64_t number); /* null unless @known. */
-void output_counts(const char *key, const uint64_t counts[KTH_JOB_STATE_COUNT]); /* By state. */
+void output_text(const char *key, const char *text);      /* NULL becomes null. */
+void output_id(const char *key, const struct kth_id *id); /* A zero id becomes null. */
+/* Adds @number, or null if @known is false. */
+void output_known(const char *key, bool known, uint64_t number);
+/* Adds the number of jobs in each state. */
+void output_counts(const char *key, const uint64_t counts[KTH_JOB_STATE_COUNT]);
 
 /* Returns the writer of the open object, for functions that take a struct json_out. */
 struct json_out *output_writer(void);
 
-void output_ids(const char *key, const struct kth_id *ids, size_t count); /* Omitted if empty. */
-void output_tags(const struct kth_job *job);                              /* Also adds "meta". */
+/* Adds an array of ids, or nothing if @count is 0. */
+void output_ids(const char *key, const struct kth_id *ids, size_t count);
+void output_tags(const struct kth_job *job); /* Adds the job's tags and metadata. */
 
 /* Adds @bytes as a string if they are valid UTF-8, and as {"base64": ...} otherwise. Bytes that
- * contain JSON are still written as a string. Embedding them would make the field's type depend on
- * its content, and parsers could round their numbers (case C46). */
+ * contain JSON are still written as a string. Embedding the JSON directly would make the field's
+ * type depend on its content, and parsers could round the embedded numbers (case C46). */
 void output_bytes(const char *key, const struct kth_bytes *bytes);
 
 /* ---- Text output ---- */
 
-/* Reports the outcome of a command on the object named by cli->argv[0]. Prints "NAME: @done" on
- * success. With --json, the name is stored under @key. Returns the exit code. */
+/* Reports the outcome of a command that acts on the object named by cli->argv[0]. On success,
+ * prints the name followed by @done, as in "nightly: paused". With --json, the name is stored under
+ * @key. Returns the exit code. */
 int output_done(const struct cli *cli, const char *key, enum kth_status status, const char *done);
 
 /* Formats @ms as "2026-11-25T12:00:00.000Z" in @text and returns it. Returns "-" if @ms is 0. */

@@ -12,7 +12,8 @@ enum port_protocol {
     PORT_HTTP,
 };
 
-/* Sends an HTTP request, to which each kind of port responds differently, and returns the kind. */
+/* Sends an HTTP request to the port, and returns the protocol that the port's reaction
+ * indicates. */
 enum port_protocol port_probe(const char *host, uint16_t port, uint32_t timeout_ms);
 
 #endif

@@ -18,9 +18,9 @@ const char *sanitize_text(const struct kth_bytes *bytes, size_t width, char *tex
 /* Returns a sanitized copy of the whole string @text. The caller must free() the copy. */
 char *sanitize_copy(const char *text);
 
-/* Returns @bytes without one final LF or CRLF. Use this for results, errors and progress notes,
- * which programs usually end with a newline. Do not use it where the exact bytes matter, as in
- * arguments, names and keys. */
+/* Returns @bytes without its final LF or CRLF. Use this for results, errors and progress notes,
+ * because programs usually end such text with a newline. Do not use it where the exact bytes
+ * matter, as in arguments, names and keys. */
 struct kth_bytes strip_final_newline(struct kth_bytes bytes);
 
 /* Returns the display width of @text. Combining marks count as 0 columns, wide characters as 2. */
@@ -42,7 +42,7 @@ enum output_color {
 
 /* Configures color and width for all output. With CLI_COLOR_AUTO, color is used if stdout is a
  * terminal, NO_COLOR is unset and TERM is not "dumb". The width comes from the terminal, or else
- * from COLUMNS. It is unlimited if stdout is not a terminal. */
+ * from COLUMNS. The width is unlimited if stdout is not a terminal. */
 void output_begin(enum cli_color color);
 /* Sets color and width directly, for tests. A @columns of 0 means no limit. */
 void output_set(bool colors, size_t columns);
@@ -65,12 +65,13 @@ struct table {
     bool whole[TABLE_COLUMNS_MAX];
 };
 
-/* Initializes @table with the comma-separated column headings in @names. The prefix '!' marks a
- * column that is never truncated. The prefix '>' also aligns it to the right, for numbers. */
+/* Initializes @table with the comma-separated column headings in @names. A heading that starts with
+ * '!' marks a column that is never truncated. A heading that starts with '>' marks a numeric
+ * column, which is right-aligned and never truncated. */
 void table_init(struct table *table, const char *names);
 
-/* Append a cell with formatted text, untrusted bytes, an id or a time. A zero id or time is shown
- * as "-". */
+/* These functions append a cell with formatted text, untrusted bytes, an id or a time. A zero id or
+ * time is shown as "-". */
 void table_cell(struct table *table, const char *format, ...) __attribute__((format(printf, 2, 3)));
 void table_bytes(struct table *table, const struct kth_bytes *bytes, size_t width);
 void table_id(struct table *table, const struct kth_id *id);

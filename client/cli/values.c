@@ -79,7 +79,7 @@ bool value_state(const char *option, const char *text, int *state_out)
 
 bool value_color(const char *option, const char *text, enum cli_color *color_out)
 {
-    static const char *const names[] = {"auto", "always", "never"}; /* By enum cli_color. */
+    static const char *const names[] = {"auto", "always", "never"}; /* Indexed by enum cli_color. */
     for (int i = 0; i < 3; i++) {
         if (strcmp(text, names[i]) != 0) continue;
         *color_out = (enum cli_color)i;
@@ -96,7 +96,8 @@ bool value_member_lease(struct kth_id *member_out, uint64_t *token_out)
     const char *token = getenv("KATHIKON_TOKEN");
     /* NOLINTEND(concurrency-mt-unsafe) */
     if (id == NULL || token == NULL) return true;
-    /* The variable may hold an access token instead, which must not appear in an error message. */
+    /* KATHIKON_TOKEN may hold an access token instead of a lease token. Do not parse an access
+     * token, because the error message would reveal it. */
     if (token[0] < '0' || token[0] > '9') return true;
     return value_id("KATHIKON_JOB_ID", id, member_out) &&
            value_number("KATHIKON_TOKEN", token, 1, UINT64_MAX, token_out);

@@ -22,7 +22,7 @@
 #include "client/lib/core/cluster_pin.h"
 #include "rpc/client/os.h"
 
-#define TRIES 3 /* A node can fail during the transfer. */
+#define TRIES 3 /* The download is retried because a node can fail during the transfer. */
 
 /* Sync after this many bytes. A single large sync at the end would stall a node that shares the
  * disk. */
@@ -47,8 +47,8 @@ struct backup_file {
     uint32_t timeout_ms; /* How long a stream's reader may stall. */
 };
 
-/* The partial file that the signal handler removes. Clear this before renaming or removing the
- * file, because another backup could then reuse the name. */
+/* Path of the partial file that the signal handler removes. Clear this pointer before renaming or
+ * removing the file, because another backup could then create a file with the same name. */
 static const char *_Atomic part_owned;
 
 static void on_signal(int number)
@@ -62,7 +62,8 @@ static void on_signal(int number)
     (void)pthread_sigmask(SIG_UNBLOCK, &only, NULL);
     (void)raise(number); /* SA_RESETHAND has restored the default action. */
     /* cppcheck-suppress unreachableCode ; raise() can return */
-    _exit(128 + number); /* The kernel ignores that action for PID 1 of a container. */
+    /* As PID 1 of a container, the process survives raise(), so exit explicitly. */
+    _exit(128 + number);
 }
 
 /* Installs handlers that remove @part if a signal terminates the process. Ignored signals stay
@@ -159,7 +160,7 @@ static enum kth_status download(struct kth_client *client, uint64_t index, struc
 }
 
 /* Fetches the log index that the backup must cover, and returns the status. @spent_ms is the time
- * already spent on finding the cluster, which counts toward --timeout. */
+ * already spent asking the listed nodes for their cluster id. That time counts toward --timeout. */
 static enum kth_status index_get(const struct cli *cli, uint64_t spent_ms, uint64_t *index_out)
 {
     struct kth_stats stats;
@@ -173,9 +174,9 @@ static enum kth_status index_get(const struct cli *cli, uint64_t spent_ms, uint6
     return status;
 }
 
-/* Downloads the backup and returns the exit code. The download uses a second client, because the
- * first stays connected to the leader. With --stale, one node provides both the index and the
- * data. */
+/* Downloads the backup and returns the exit code. The main client gets the log index to cover from
+ * the leader, and a second client downloads the data. With --stale, the main client gets both from
+ * the same node. */
 static int fetch(struct cli *cli, uint64_t spent_ms, struct backup_file *file, uint64_t *index_out)
 {
     struct kth_client *second = NULL;
@@ -212,7 +213,7 @@ static int fetch(struct cli *cli, uint64_t spent_ms, struct backup_file *file, u
         cli_message("cluster backup: %s", kth_client_error(client));
     }
     kth_client_close(second, 0);
-    /* Here KTH_ERR_NOT_FOUND means that the node was lost during the transfer. */
+    /* Here KTH_ERR_NOT_FOUND means that the node became unavailable during the transfer. */
     return status == KTH_ERR_NOT_FOUND ? CLI_UNREACHABLE : cli_exit_of(status);
 }
 
@@ -260,8 +261,8 @@ static bool part_open(struct backup_file *file)
     return false;
 }
 
-/* Returns true if @path is "-", the current stdout, or an existing pipe or device. These are
- * written directly instead of being replaced. */
+/* Returns true if @path is "-", the current stdout, or an existing pipe or device. The backup is
+ * written directly to such a destination, without a temporary file. */
 static bool is_stream(const char *path)
 {
     struct stat there;
@@ -293,7 +294,7 @@ static int named_stream_open(const struct backup_file *file)
     do {
         /* cppcheck-suppress knownConditionTrueFalse ; cppcheck does not know S_ISFIFO() */
         int fd = open(file->path, O_WRONLY | O_CLOEXEC | (is_pipe ? O_NONBLOCK : 0));
-        /* cppcheck-suppress knownConditionTrueFalse ; likewise */
+        /* cppcheck-suppress knownConditionTrueFalse ; cppcheck does not know S_ISFIFO() */
         if (fd >= 0 || !is_pipe || errno != ENXIO) return fd;
         (void)poll(NULL, 0, 20);
     } while (os_now_ms() < until_ms);

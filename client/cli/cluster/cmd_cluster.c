@@ -163,15 +163,15 @@ static void members_print(const struct kth_member_list *list, const uint64_t *la
 
 #define LEVEL_TIMEOUT_MS 2000u /* Keeps an unresponsive node from delaying the output. */
 
-/* Finds the cluster's current feature level and the highest level that all nodes support. They
- * differ only after all nodes have been upgraded. Both are 0 if the responding node does not know
- * the levels. */
+/* Finds the cluster's current feature level and the highest level that all nodes support. The two
+ * differ only if all nodes run a newer release and `cluster upgrade` has not been run yet. Both are
+ * 0 if the responding node does not report a feature level. */
 static void levels_find(const struct cli *cli, const struct kth_member_list *list,
                         uint32_t *level_out, uint32_t *possible_out)
 {
     char why[WHY_SIZE];
     struct kth_stats stats = {.level = 0};
-    kth_client_set_stale(cli->client, true); /* Must work without a leader. */
+    kth_client_set_stale(cli->client, true); /* `cluster status` must work without a leader. */
     if (kth_stats(cli->client, &stats) != KTH_OK) stats = (struct kth_stats){.level = 0};
     *level_out = *possible_out = stats.level;
     uint32_t timeout_ms = cli->timeout_ms < LEVEL_TIMEOUT_MS ? cli->timeout_ms : LEVEL_TIMEOUT_MS;
@@ -194,7 +194,9 @@ static int status_run(struct cli *cli)
     uint64_t *lag_ms = output_check_alloc(calloc(list->count + 1, sizeof(*lag_ms)));
     member_lag_fetch(cli->client, list, lag_ms);
     levels_find(cli, list, &level, &possible);
-    if (leader_check(list)) possible = level; /* A new cluster's first leader raises it. */
+    /* Do not suggest an upgrade while there is no leader. In a new cluster, the first leader raises
+     * the feature level automatically. */
+    if (leader_check(list)) possible = level;
     if (cli->json) {
         output_open();
         output_array("members");

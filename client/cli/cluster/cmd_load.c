@@ -3,8 +3,8 @@
  * Jobs keep their ids, so loading is idempotent. Finished jobs are skipped. Two kinds of job are
  * stored and then cancelled, so that an operator can retry them:
  *
- * - A failed job that another job depends on and is waiting for.
- * - A job that was running its last attempt, whose outcome is unknown. */
+ * - A cancelled or discarded job that another job still depends on.
+ * - A job that was running its last attempt, so its outcome is unknown. */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -16,30 +16,36 @@
 #include "client/lib/calls/enqueue_traced.h"
 #include "rpc/json/imported_job.h"
 
-#define GROUP_MAX       200u               /* Jobs sent together. */
-#define GROUP_BYTES_MAX (4u * 1024 * 1024) /* Total size of their lines. */
+#define GROUP_MAX 200u /* Maximum number of jobs sent together. */
+/* Maximum total size of the input lines sent together. */
+#define GROUP_BYTES_MAX (4u * 1024 * 1024)
 
 struct load {
     struct cli *cli;
     uint64_t number; /* Current line number. */
     int error;       /* errno of a failed read. */
     struct kth_new_job jobs[GROUP_MAX];
-    const char *traces[GROUP_MAX];     /* Each job's trace context, or NULL. */
-    struct dump_line lines[GROUP_MAX]; /* Each job's line. The next slot is being parsed. */
+    const char *traces[GROUP_MAX]; /* Each job's trace context, or NULL. */
+    /* The input line of each pending job. lines[count] holds the line being parsed. */
+    struct dump_line lines[GROUP_MAX];
     size_t count;
     size_t bytes;
-    FILE *deferred; /* Deferred jobs, mostly those whose dependencies are not stored yet. */
+    /* Temporary file of jobs to send again in the next pass, usually because their dependencies are
+     * not stored yet. */
+    FILE *deferred;
     uint64_t deferred_count;
-    bool changed;          /* A deferred job was modified, so another round may store it. */
-    struct buffer awaited; /* Ids of all dependencies. Sorted after the first round. */
-    FILE *failed;          /* Jobs that were cancelled, discarded or on their last attempt. */
+    bool changed; /* A deferred job was modified, so the next pass may succeed in storing it. */
+    /* Ids of all jobs that other jobs depend on. Sorted after the first pass over the input. */
+    struct buffer awaited;
+    /* Temporary file of jobs that were cancelled, discarded or on their last attempt. */
+    FILE *failed;
     enum { FIRST, REVIVING, AGAIN, LAST } round;
     enum kth_status refused; /* Status of the last rejected job. */
     uint64_t stored;
     uint64_t existing;
     uint64_t ended;
     uint64_t members; /* Jobs that belonged to a batch. */
-    uint64_t others;  /* Queues and schedules. */
+    uint64_t others;  /* Number of queues and schedules loaded. */
     bool jobs_only;
 };
 
@@ -129,8 +135,8 @@ static void print_last_attempt(const struct kth_id *id)
         text, text);
 }
 
-/* Cancels a failed job that has just been restored. The job was scheduled for
- * IMPORTED_JOB_NEVER_MS, so no worker can have claimed it. */
+/* Cancels a failed job that this load has just enqueued again. The job was scheduled for the far
+ * future (IMPORTED_JOB_NEVER_MS), so no worker can have claimed it. */
 static enum kth_status cancel_restored(struct load *load, size_t index)
 {
     struct dump_line *line = &load->lines[index];
@@ -138,7 +144,7 @@ static enum kth_status cancel_restored(struct load *load, size_t index)
     struct kth_client *client = load->cli->client;
     struct kth_job *job = NULL;
     enum kth_status status = kth_get(client, id, &job);
-    /* An earlier load stored it, and it was deleted since. */
+    /* An earlier load stored the job, and the job has since been deleted. */
     if (status == KTH_ERR_NOT_FOUND) return KTH_OK;
     if (status == KTH_OK && job->state == KTH_JOB_SCHEDULED &&
         job->available_at_ms == IMPORTED_JOB_NEVER_MS) {
@@ -153,7 +159,7 @@ static enum kth_status cancel_restored(struct load *load, size_t index)
 }
 
 /* Reports a rejected job. Returns KTH_OK if the error concerns only this job, so that loading
- * continues, and the job's status otherwise. */
+ * continues. Otherwise returns the job's status. */
 static enum kth_status job_rejected(struct load *load, const struct kth_new_job *job)
 {
     char id[KTH_ID_TEXT_SIZE];
@@ -165,8 +171,9 @@ static enum kth_status job_rejected(struct load *load, const struct kth_new_job 
                                                                                 : job->status;
 }
 
-/* Defers the job to the next round without its unique key, and returns the status. Several jobs can
- * have the same expiring key, and the dump does not always show which one still held it. */
+/* Removes the job's unique key, saves the job for the next pass, and returns the status. Several
+ * dumped jobs can have the same unique key if the key expires, and the dump does not always show
+ * which job still held the key. */
 static enum kth_status defer_without_key(struct load *load, size_t index)
 {
     char id[KTH_ID_TEXT_SIZE];
@@ -237,14 +244,15 @@ static int by_bytes(const void *a, const void *b)
     return memcmp(a, b, sizeof(struct kth_id));
 }
 
-/* Returns true if another job depends on @id. Valid only after the first round. */
+/* Returns true if another job depends on job @id. Call this only after the first pass. */
 static bool is_awaited(const struct load *load, const struct kth_id *id)
 {
     size_t count = load->awaited.size / sizeof(*id);
     return count > 0 && bsearch(id, load->awaited.data, count, sizeof(*id), by_bytes) != NULL;
 }
 
-/* Returns true if this round skips the job. Failed jobs are saved for the REVIVING round. */
+/* Returns true if the current pass skips the job. A skipped job that failed is saved in
+ * load->failed, which the REVIVING pass reads. */
 static bool is_left_out(struct load *load, const struct dump_line *line, const struct kth_id *id,
                         const char *state, enum kth_status *status_out)
 {
@@ -264,8 +272,8 @@ static bool is_left_out(struct load *load, const struct dump_line *line, const s
     return true;
 }
 
-/* Parses a job line and returns the status. Sets *@kept_out if the job was added to the pending
- * group, in which case @line must stay open. */
+/* Parses a job line and returns the status. Sets *@kept_out if the job was added to the jobs that
+ * are waiting to be sent. In that case @line must stay open. */
 static enum kth_status load_job(struct load *load, struct dump_line *line, bool *kept_out)
 {
     struct kth_new_job *job = &load->jobs[load->count];
@@ -294,7 +302,8 @@ static enum kth_status load_job(struct load *load, struct dump_line *line, bool 
     if (load->round == FIRST) {
         buffer_put(&load->awaited, job->after, job->after_count * sizeof(id));
     }
-    if (load->round == REVIVING) { /* A manual retry restores all of the job's attempts. */
+    if (load->round == REVIVING) {
+        /* Leave max_attempts unchanged, because `kathikon retry` resets the attempt count. */
         job->unique_key = NULL;
         job->after_count = 0;
         at_ms = IMPORTED_JOB_NEVER_MS;
@@ -366,7 +375,7 @@ static enum kth_status load_temporary(struct load *load, FILE *file)
 }
 
 /* Restores the failed jobs that other jobs depend on, and the jobs that were running their last
- * attempt. Then retries the deferred jobs until a round makes no progress. */
+ * attempt. Then sends the deferred jobs repeatedly, until a pass over them makes no progress. */
 static enum kth_status load_deferred(struct load *load)
 {
     if (load->awaited.failed) return KTH_ERR_NOMEM;
@@ -391,7 +400,7 @@ static enum kth_status load_deferred(struct load *load)
         }
         status = load_temporary(load, file);
         if (load->deferred_count >= before && !load->changed) {
-            load->round = LAST; /* The last round reports the remaining jobs. */
+            load->round = LAST; /* The last pass reports the jobs that still cannot be stored. */
         }
     }
     return status == KTH_OK ? load->refused : status;

@@ -9,11 +9,12 @@
 #include "client/cli/commands.h"
 #include "client/cli/output.h"
 
-#define POLL_MS    200u /* Poll interval while a node catches up. */
-#define GONE_AFTER 10u  /* Polls without the node before it counts as removed. */
+#define POLL_MS 200u /* Poll interval while a node catches up. */
+/* A node counts as removed once this many consecutive member lists omit it. */
+#define GONE_AFTER 10u
 
-/* Prints the outcome and returns the exit code. Text output is @message. JSON output has @changed,
- * and @id unless it is 0. */
+/* Prints the outcome and returns the exit code. In text mode, prints @message. With --json, prints
+ * an object with @changed and, if it is not 0, @id. */
 static int report(const struct cli *cli, enum kth_status status, uint64_t id, bool changed,
                   const char *message)
 {
@@ -38,10 +39,11 @@ static bool node_read(const struct cli *cli, uint64_t *id_out)
 static const struct cli_flag wait_flags[] = {
     {"no-wait", .help = "do not wait for the node to catch up and become a voter"}, CLI_FLAGS_END};
 
-/* Waits until node @id is a voter, and returns the exit code. There is no timeout, because the
- * state can be large, and interrupting the wait is harmless. The wait also ends if the node is a
- * standby, unless @given is true. @given means that the node's promotion was just requested and may
- * not be visible yet. */
+/* Waits until node @id is a voter, and returns the exit code. There is no timeout, because copying
+ * a large state to the node takes long, and interrupting the wait is harmless.
+ *
+ * The wait normally also ends if the node is a standby. Set @given if the standby's promotion was
+ * just requested, to keep waiting until the promotion is visible. */
 static int wait_for_vote(const struct cli *cli, uint64_t id, bool given)
 {
     const struct timespec pause = {.tv_nsec = POLL_MS * 1000000L};
@@ -54,7 +56,8 @@ static int wait_for_vote(const struct cli *cli, uint64_t id, bool given)
         const struct kth_member *member = member_find(list, id);
         bool stays = member != NULL && member->standby && !given;
         bool done = stays || (member != NULL && member->voter);
-        missed = member == NULL ? missed + 1 : 0; /* A lagging node may not list it yet. */
+        /* A lagging node may not know the new member yet. */
+        missed = member == NULL ? missed + 1 : 0;
         kth_member_list_free(list);
         if (stays) {
             cli_message("node %" PRIu64

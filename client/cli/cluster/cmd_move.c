@@ -1,5 +1,5 @@
-/* cmd_move.c - `kathikon cluster move`: moves the votes and leadership to another set of nodes, for
- * example in another data center, without downtime. */
+/* cmd_move.c - `kathikon cluster move`: makes another set of nodes the voters and transfers
+ * leadership to one of them, without downtime. The nodes can be in another data center. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <time.h>
@@ -12,8 +12,10 @@
 #include "client/lib/core/cluster_pin.h"
 #include "rpc/client/os.h"
 
-#define POLL_MS  200u   /* Poll interval. */
-#define BEGIN_MS 5000u  /* Retry the first check this long. A new leader knows little at first. */
+#define POLL_MS 200u /* Poll interval. */
+/* How long to retry the initial check of the listed nodes. A newly elected leader does not know
+ * their replication progress yet. */
+#define BEGIN_MS 5000u
 #define STUCK_MS 60000u /* Give up after this long without progress. */
 
 struct moving {
@@ -63,8 +65,8 @@ static enum kth_status fetch_leader_list(struct moving *moving, struct kth_membe
     return KTH_ERR_UNAVAILABLE;
 }
 
-/* Performs the next step. Returns false if the move is complete or the user declines, and in the
- * latter case sets *@code_out. */
+/* Performs the next step of the move. Returns false if the move is complete. Also returns false,
+ * and sets *@code_out, if the user does not confirm the move. */
 static bool run_next_step(struct moving *moving, const struct kth_member_list *list, int *code_out)
 {
     static const char *const done[] = {"", "votes", "leads", "is a standby"};
@@ -95,7 +97,7 @@ static bool run_next_step(struct moving *moving, const struct kth_member_list *l
     return true;
 }
 
-/* Returns true if retrying is pointless, after printing the error and setting *@code_out. */
+/* Decides whether to stop retrying. If so, prints the error, sets *@code_out and returns true. */
 static bool should_give_up(const struct moving *moving, int *code_out)
 {
     enum kth_status status = moving->status;
@@ -124,7 +126,8 @@ static int move(struct moving *moving)
         bool more = moving->status != KTH_OK || run_next_step(moving, list, &code);
         kth_member_list_free(list);
         if (!more || should_give_up(moving, &code)) return code;
-        if (moving->until_ms == until_ms) (void)nanosleep(&pause, NULL); /* No progress. */
+        /* Pause only if this iteration made no progress. */
+        if (moving->until_ms == until_ms) (void)nanosleep(&pause, NULL);
     }
 }
 

@@ -13,11 +13,14 @@
 
 #define WAIT_MS        600000u
 #define WAIT_MS_MAX    (24u * 3600 * 1000)
-#define POLL_MS        200u   /* Poll interval. */
-#define REQUEST_MS_MAX 2000u  /* Request timeout. A hung node must not use up the whole wait. */
-#define REQUEST_MS_MIN 500u   /* Minimum request timeout, so that the last poll yields a reason. */
-#define MESSAGE_MS     3000u  /* Delay before the first progress message. */
-#define GONE_MS        10000u /* A node briefly leaves the member list while being replaced. */
+#define POLL_MS        200u  /* Poll interval. */
+#define REQUEST_MS_MAX 2000u /* Request timeout. A hung node must not use up the whole wait. */
+/* Minimum request timeout, so that the last poll has time to find out why a node is not ready. */
+#define REQUEST_MS_MIN 500u
+#define MESSAGE_MS     3000u /* Delay before the first progress message. */
+/* How long a node may be missing from the member list. A node leaves the list briefly while it is
+ * being replaced. */
+#define GONE_MS 10000u
 
 static uint64_t wait_ms = WAIT_MS;
 
@@ -33,8 +36,10 @@ struct wait {
     uint64_t id;
     const char *address;
     uint64_t until_ms;
-    uint64_t entry;         /* Log index that nodes must have applied, or 0 to fetch it again. */
-    uint64_t missing_ms;    /* When node @id was first missing from the list, or 0. */
+    /* Log index that a node must have applied to be ready. If 0, the next poll fetches a new
+     * index. */
+    uint64_t entry;
+    uint64_t missing_ms;    /* When node @id first went missing from the member list, or 0. */
     size_t count;           /* Number of ready nodes. */
     enum kth_status status; /* Status of the last request to the cluster. */
     char why[WHY_SIZE + 320];
@@ -96,7 +101,7 @@ static enum ready poll_cluster(struct wait *wait)
     wait->status = kth_stats(wait->client, &stats); /* Succeeds only if there is a leader. */
     if (wait->status == KTH_OK) wait->status = kth_cluster(wait->client, &list);
     if (wait->status != KTH_OK) {
-        wait->missing_ms = 0; /* Without a list, the node does not count as missing. */
+        wait->missing_ms = 0; /* Without a member list, the node does not count as missing. */
         (void)snprintf(wait->why, sizeof(wait->why), "the cluster is not responding: %s",
                        kth_client_error(wait->client));
         return READY_NO;
@@ -105,8 +110,8 @@ static enum ready poll_cluster(struct wait *wait)
     enum ready ready =
         wait->address != NULL ? poll_node(wait, 0, wait->address) : poll_members(wait, list);
     kth_member_list_free(list);
-    /* Keep the target index while nodes are merely behind, or they would chase a growing log. If a
-     * node is down, fetch a new target on the next poll. */
+    /* Keep the target log index while nodes are only lagging, because they might never reach a
+     * target that keeps advancing. If a node is down, fetch a new target on the next poll. */
     if (ready == READY_NO) wait->entry = 0;
     return ready;
 }
@@ -121,7 +126,7 @@ static bool node_read(const struct cli *cli, struct wait *wait)
     return value_number("NODE", cli->argv[0], 1, INT64_MAX, &wait->id);
 }
 
-/* Returns true if further polling is pointless, after printing the error and setting *@code_out. */
+/* Decides whether to stop polling. If so, prints the error, sets *@code_out and returns true. */
 static bool is_hopeless(const struct cli *cli, const struct wait *wait, int *code_out)
 {
     if (wait->missing_ms != 0 && os_now_ms() - wait->missing_ms >= GONE_MS) {
@@ -129,7 +134,7 @@ static bool is_hopeless(const struct cli *cli, const struct wait *wait, int *cod
         *code_out = CLI_NOT_FOUND;
         return true;
     }
-    /* Any other error can be temporary while a node starts or stops. */
+    /* Only these two errors are permanent. Other errors can occur while a node starts or stops. */
     bool refused = wait->status == KTH_ERR_REFUSED || wait->status == KTH_ERR_VERSION;
     if (!refused && (wait->status == KTH_OK || !diagnose_is_hopeless(cli))) return false;
     *code_out = cli_failed(cli, "cluster wait", wait->status);
@@ -179,8 +184,8 @@ static int ready_run(struct cli *cli)
     struct wait wait = {.id = 0};
     if (!cli_read(cli) || !node_read(cli, &wait)) return CLI_USAGE;
     wait.until_ms = os_now_ms() + wait_ms;
-    /* The cluster survey in cli_connect() uses part of the timeout, and must finish within
-     * --for. */
+    /* cli_connect() asks the listed nodes for their cluster id, and waits for a fraction of the
+     * request timeout. That wait must also end within --for. */
     uint64_t limit_ms = wait_ms > REQUEST_MS_MIN ? wait_ms : REQUEST_MS_MIN;
     if (cli->timeout_ms > limit_ms) cli->timeout_ms = (uint32_t)limit_ms;
     if (!cli_connect(cli)) return CLI_USAGE;

@@ -87,7 +87,8 @@ static void top_fetch(struct top *top)
                    error[0] == '\0' ? kth_status_text(top->status) : error);
 }
 
-/* Returns the rate since the previous frame in tenths per second, or 0 for the first frame. */
+/* Returns a counter's increase per second since the previous frame, multiplied by 10. Returns 0 for
+ * the first frame. */
 static uint64_t rate_of(const struct top *top, uint64_t now, uint64_t before)
 {
     uint64_t ms = top->at_ms - top->before_at_ms;
@@ -139,7 +140,7 @@ static void members_draw(struct top *top)
     char line[512];
     for (size_t i = 0; i < top->members->count; i++) {
         const struct kth_member *member = &top->members->members[i];
-        char applied[24] = "-"; /* Known only for the responding node. */
+        char applied[24] = "-"; /* The applied index is known only for the responding node. */
         if (member->applied_index > 0) {
             (void)snprintf(applied, sizeof(applied), "%" PRIu64, member->applied_index);
         }

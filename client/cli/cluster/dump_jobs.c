@@ -1,8 +1,9 @@
 /* dump_jobs.c - Lists all jobs of a running cluster without missing any.
  *
- * Jobs are listed one state at a time. A job usually moves to a state that is listed later, and is
- * found there. The cluster's events reveal new jobs and jobs that move backward, which are then
- * fetched by id. A job can therefore appear twice; `cluster load` stores it once. */
+ * Jobs are listed one state at a time. A job that changes during the dump usually moves to a state
+ * that is listed later, and is found there. The listing would miss new jobs and jobs that move to a
+ * state that was already listed. The dump finds those jobs in the cluster's events and fetches them
+ * by id. A job can therefore appear twice, but `cluster load` stores it once. */
 #include "client/cli/cluster/dump_jobs.h"
 
 #include <stdlib.h>
@@ -13,13 +14,13 @@
 #include "rpc/json/job_format.h"
 
 #define PAGE    1000u
-#define LATE_MS 60000u /* How late a busy leader may process a due time. */
+#define LATE_MS 60000u /* How long a busy leader may take to notice that a retryable job is due. */
 
 /* ---- Writing one job ---- */
 
-/* Drops a unique key that the job no longer holds, and subtracts the job's age from the key's time
- * span. This matches the cluster, except for a job that was retried without resetting its
- * attempts. */
+/* Adjusts the job's unique key to the time of the dump. Subtracts the job's age from the key's
+ * duration, and drops the key if the job no longer holds it. The result can differ from the
+ * cluster's own state only for a job that was retried without resetting its attempts. */
 static void trim_unique(const struct kth_job *job, uint64_t wall_ms, struct job_unique *unique)
 {
     bool waits = job->state == KTH_JOB_SCHEDULED || job->state == KTH_JOB_AVAILABLE;
@@ -41,7 +42,8 @@ static int by_bytes(const void *a, const void *b)
     return memcmp(a, b, sizeof(struct kth_id));
 }
 
-/* Returns the cached state of dependency @id, or NULL if no job of the page depends on it. */
+/* Returns the cached state of dependency @id, or NULL if no job on the current page depends on that
+ * job. */
 static uint8_t *state_find(const struct dump_jobs *dump, const struct kth_id *id)
 {
     size_t count = dump->states.size;
@@ -51,8 +53,8 @@ static uint8_t *state_find(const struct dump_jobs *dump, const struct kth_id *id
     return found == NULL ? NULL : &dump->states.data[found - first];
 }
 
-/* Sets *@awaited_out if dependency @id still blocks a job with the policy @if_failed. A dependency
- * that was removed had finished. */
+/* Sets *@awaited_out if dependency @id still blocks a job whose --if-failed rule is @if_failed. A
+ * dependency that no longer exists counts as finished. */
 static enum kth_status is_awaited(struct dump_jobs *dump, const struct kth_id *id,
                                   uint8_t if_failed, bool *awaited_out)
 {
@@ -113,8 +115,9 @@ static enum kth_status job_put(void *context, const struct kth_job *job)
 
 /* ---- Changes during the dump ---- */
 
-/* Returns true if the event moves a job out of reach of the listing: from a state that is not
- * finished yet, or from nowhere, into a state whose listing has begun. */
+/* Returns true if the listing could miss the event's job. That happens when the job enters a state
+ * that is being listed or was already listed, unless the job came from a state that was already
+ * listed completely. */
 static bool is_late(const struct dump_jobs *dump, const struct kth_event *event)
 {
     return event->to <= dump->state && (event->from == 0 || event->from >= dump->state);
@@ -175,7 +178,7 @@ static size_t ids_sort(struct kth_id *ids, size_t count)
     return kept;
 }
 
-/* Fetches the states of all dependencies of the page's jobs in bulk. */
+/* Fetches, in bulk, the state of every job that a job on this page depends on. */
 static enum kth_status awaited_find(struct dump_jobs *dump, const struct kth_job_list *list)
 {
     struct kth_id after[KTH_AFTER];
@@ -196,14 +199,14 @@ static enum kth_status awaited_find(struct dump_jobs *dump, const struct kth_job
     return job_details_get(dump->cli->client, ids, count, state_note, dump);
 }
 
-/* Returns true if a retryable job became due during the dump. That moves the job to the front of
- * its list without an event. */
+/* Returns true if a retryable job became due during the dump. The listing can miss such a job,
+ * because the cluster moves it to the front of the retryable list without emitting an event. */
 static bool is_due_late(const struct dump_jobs *dump, const struct kth_job *job, uint64_t now_ms)
 {
     return job->available_at_ms + LATE_MS >= dump->wall_ms && job->available_at_ms <= now_ms;
 }
 
-/* Writes the jobs of a page. If @now_ms is not 0, writes only those that became due during the
+/* Writes the jobs of a page. If @now_ms is not 0, writes only the jobs that became due during the
  * dump. */
 static enum kth_status page_put(struct dump_jobs *dump, const struct kth_job_list *list,
                                 uint64_t now_ms)
@@ -226,7 +229,8 @@ static enum kth_status list_put(struct dump_jobs *dump, const char *queue, uint6
     struct kth_job_list *list = NULL;
     enum kth_status status;
     do {
-        struct kth_job_list *before = list; /* Owns the cursor. */
+        /* The previous page owns `cursor`, so free it only after the request. */
+        struct kth_job_list *before = list;
         status = kth_list(dump->cli->client, queue, dump->state, PAGE, cursor, &list);
         kth_job_list_free(before);
         if (status != KTH_OK) return status == KTH_ERR_NOT_FOUND ? KTH_OK : status;
@@ -295,7 +299,8 @@ enum kth_status dump_jobs_put(struct dump_jobs *dump)
     enum kth_status status = KTH_OK;
     for (dump->state = 1; dump->state < KTH_JOB_STATE_COUNT && status == KTH_OK; dump->state++) {
         status = dump_queues_each(dump->cli, queue_put, dump);
-        if (status == KTH_OK) status = follow(dump); /* Catch up before the next state. */
+        /* Process the pending events before listing the next state. */
+        if (status == KTH_OK) status = follow(dump);
     }
     return status;
 }

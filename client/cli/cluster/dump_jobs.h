@@ -9,13 +9,13 @@ struct dump_jobs {
     struct cli *cli;
     uint64_t wall_ms; /* The cluster's clock at the start of the dump. */
     struct kth_events_options events;
-    int state;             /* The state being listed. Lower states are done. */
-    struct buffer awaited; /* Sorted ids of the current page's dependencies. */
-    struct buffer states;  /* The state of each dependency, or 0 if it was removed. */
+    int state; /* The job state being listed. States with lower values were already listed. */
+    struct buffer awaited; /* Sorted ids of the jobs that the current page's jobs depend on. */
+    struct buffer states;  /* The state of each job in `awaited`, or 0 if the job was deleted. */
     uint64_t jobs;         /* Lines written. */
-    uint64_t late;         /* Lines for jobs that arrived or moved backward meanwhile. */
-    uint64_t members;      /* Unfinished members of batches. */
-    uint64_t moved;        /* Claims and completions during the dump. */
+    uint64_t late;    /* Lines written for jobs that were enqueued or requeued during the dump. */
+    uint64_t members; /* Number of unfinished jobs that belong to a batch. */
+    uint64_t moved;   /* How often a job started or finished during the dump. */
 };
 
 /* Starts following the cluster's events, so that no job enqueued from now on is missed. */

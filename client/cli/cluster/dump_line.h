@@ -4,7 +4,8 @@
 
 #include "client/cli/input/job_line.h"
 
-/* The keys that `cluster load` reads itself. job_line_read() reads the job's definition. */
+/* The JSON keys that `cluster load` reads directly. job_line_read() reads the keys that define a
+ * job. */
 #define DUMP_KEYS_ALL(X)                  \
     X(KIND, "kind")                       \
     X(NAME, "name")                       \

@@ -33,8 +33,9 @@ const struct kth_member *member_self(const struct kth_member_list *list)
 const char *member_role_text(const struct kth_member *member)
 {
     if (member->leader) return "leader";
-    if (strcmp(member->state, "emptied") == 0) return "emptied";         /* Lost its data. */
-    if (strcmp(member->state, "left behind") == 0) return "left behind"; /* Fenced off. */
+    if (strcmp(member->state, "emptied") == 0) return "emptied"; /* The node has lost its data. */
+    /* A forced recovery has fenced off the node. */
+    if (strcmp(member->state, "left behind") == 0) return "left behind";
     return member->voter ? "voter" : member->standby ? "standby" : "joining";
 }
 
@@ -78,7 +79,8 @@ static bool level_fetch(const struct kth_member *member, uint32_t timeout_ms, ui
         status = cli_open(member->client_address, timeout_ms, "kathikon upgrade", &client, &why);
     }
     if (status == KTH_OK) {
-        kth_client_set_stale(client, true); /* This node itself must respond. */
+        /* A stale read keeps the node from forwarding the request to the leader. */
+        kth_client_set_stale(client, true);
         status = kth_stats(client, &stats);
         why = kth_client_error(client);
     }

@@ -73,8 +73,9 @@ enum kth_status move_check(const struct move *move, const struct kth_member_list
     return KTH_OK;
 }
 
-/* Appends @lead and a list such as "nodes 4, 5, 6" to @text. The list has the new voters if @wanted
- * is set, and the outgoing voters otherwise. Appends nothing if the list is empty. */
+/* Appends the prefix @lead and a list such as "nodes 4, 5, 6" to @text. If @wanted is set, the list
+ * names the new voters. Otherwise it names the voters that will be demoted. Appends nothing if the
+ * list is empty. */
 static void add_nodes(char text[MOVE_TEXT_SIZE], const char *lead, const struct move *move,
                       const struct kth_member_list *list, bool wanted)
 {
@@ -108,9 +109,9 @@ enum move_step move_next(const struct move *move, const struct kth_member_list *
                          uint64_t *id_out)
 {
     const struct kth_member *leader = member_leader(list);
-    uint64_t votes = 0;    /* The first listed node that is a voter. */
-    uint64_t lacks = 0;    /* The first listed node that is not a voter. */
-    uint64_t too_many = 0; /* The first unlisted node that is a voter or is joining. */
+    uint64_t votes = 0;    /* The first node in @move that is already a voter. */
+    uint64_t lacks = 0;    /* The first node in @move that is not a voter yet. */
+    uint64_t too_many = 0; /* The first voter or joining node that is not in @move. */
     size_t voters = 0;
     for (size_t i = move->count; i-- > 0;) {
         const struct kth_member *member = member_find(list, move->nodes[i]);

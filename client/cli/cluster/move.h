@@ -1,8 +1,8 @@
-/* move.h - Plans the steps that move the votes to another set of nodes.
+/* move.h - Plans the steps of `cluster move`, which makes another set of nodes the voters.
  *
- * Voters are swapped one at a time, so that there are always enough of them. Each step is derived
- * from the current member list, so an interrupted move resumes where it stopped. This module makes
- * no requests. */
+ * Voters are swapped one at a time, so that the cluster always has enough voters. Each step is
+ * derived from the current member list, so an interrupted move resumes where it stopped. This
+ * module makes no requests. */
 #ifndef KTH_CLIENT_CLI_CLUSTER_MOVE_H
 #define KTH_CLIENT_CLI_CLUSTER_MOVE_H
 

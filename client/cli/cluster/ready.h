@@ -1,5 +1,5 @@
-/* ready.h - Readiness check for rolling restarts. It matches the HTTP endpoint /readyz, but uses a
- * client protocol query that every release supports. */
+/* ready.h - Readiness check for rolling restarts. It applies the same criteria as the HTTP endpoint
+ * /readyz, but uses a client protocol query that every release supports. */
 #ifndef KTH_CLIENT_CLI_CLUSTER_READY_H
 #define KTH_CLIENT_CLI_CLUSTER_READY_H
 
@@ -11,8 +11,9 @@ enum ready {
     READY_NO,
 };
 
-/* Returns the readiness of the node that sent @list. The node must have id @id (0 accepts any id)
- * and must have applied the log up to @entry. Unless it is ready, @why_out gets the reason. */
+/* Returns the readiness of the node that sent @list. To be ready, the node must have id @id (0
+ * accepts any id) and must have applied the log up to index @entry. If the node is not ready,
+ * writes the reason to @why_out. */
 enum ready ready_evaluate(const struct kth_member_list *list, uint64_t id, uint64_t entry,
                           char why_out[WHY_SIZE]);
 

@@ -12,7 +12,7 @@ void stale_warn(const struct cli *cli)
             "warning: this reads the cluster that --force-new-cluster created. To read a node "
             "of the old cluster, list only that node in --nodes");
     }
-    /* The command reports this error itself. */
+    /* Print nothing on failure, because the dump or backup reports the error itself. */
     if (kth_cluster(cli->client, &list) != KTH_OK) return;
     const struct kth_member *node = member_self(list);
     if (node != NULL && member_leader(list) == NULL && node->applied_index < node->last_index) {

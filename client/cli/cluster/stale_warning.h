@@ -5,9 +5,11 @@
 
 #include "client/cli/cli.h"
 
-/* Warns if --nodes lists both sides of a forced recovery, because the new cluster is then read.
- * Also warns if the node has log entries that it cannot apply without a leader. The CLI must be
- * connected. */
+/* Prints a warning in each of these cases. The CLI must be connected.
+ *
+ * - --nodes lists both a cluster created by a forced recovery and the old cluster. The command then
+ *   reads the new cluster, although the operator may expect the old one.
+ * - The node has log entries that it cannot apply without a leader. */
 void stale_warn(const struct cli *cli);
 
 #endif

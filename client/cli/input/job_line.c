@@ -4,8 +4,9 @@
 
 #include "client/lib/core/new_job_fields.h"
 
-/* Returns @text as a C string. Text from outside the line is a default, which already is a C string
- * or NULL. Sets @error if the text contains a NUL. */
+/* Returns @text as a C string. If @text does not point into the line's memory, it is a default
+ * value that is already a C string or NULL, and is returned unchanged. Sets @error if the text
+ * contains a NUL. */
 static const char *c_string(struct line *line, const char *key, struct slice text,
                             struct field_error *error)
 {

@@ -15,12 +15,13 @@ struct job_line {
     const char *trace; /* NULL if the job has no trace. Only jobs from a dump have traces. */
 };
 
-/* Opens @text and reads it into @job, which holds the defaults. On failure, sets @err and returns
- * its status, and @line does not need to be closed. */
+/* Parses the JSON object @text into @job. The caller fills @job with default values first. On
+ * failure, sets @err and returns its status, and @line does not need to be closed. */
 enum kth_status job_line_open(struct job_line *line, struct slice text, enum job_format format,
                               struct kth_new_job *job, struct error *err);
 
-/* Like job_line_open(), for a `line->line` that is already open. It stays open on failure. */
+/* Like job_line_open(), but reads the JSON object that is already open in `line->line`. The object
+ * stays open on failure. */
 enum kth_status job_line_read(struct job_line *line, enum job_format format,
                               struct kth_new_job *job, struct error *err);
 

@@ -20,8 +20,8 @@ void line_reader_release(struct line_reader *in)
     buffer_release(&in->text);
 }
 
-/* Returns the encoding indicated by the first bytes of a file. Without a byte-order mark, UTF-16 is
- * recognized by the zero byte in its first character, which is ASCII in JSON. */
+/* Returns the encoding indicated by the first bytes of a file. A JSON text starts with an ASCII
+ * character, so a zero byte in that character identifies UTF-16 even without a byte-order mark. */
 static enum line_encoding detect_encoding(const uint8_t *bytes, size_t size)
 {
     if (size < 2) return LINES_UTF8;
@@ -110,7 +110,7 @@ static void fill(struct line_reader *in)
 }
 
 /* Moves the unread text to the start of the buffer. An overlong line is truncated to line_max + 1
- * bytes, which is enough for the caller to detect it. */
+ * bytes, so the caller can still see that the line is too long. */
 static void compact(struct line_reader *in)
 {
     struct buffer *text = &in->text;

@@ -15,12 +15,15 @@ enum line_encoding { LINES_UNKNOWN, LINES_UTF8, LINES_UTF16_LE, LINES_UTF16_BE }
 
 struct line_reader {
     int fd;
-    int error;       /* errno of a failed read, or 0. */
-    uint64_t bytes;  /* Bytes read so far. */
-    size_t line_max; /* A longer line may be truncated, but still exceeds this size. */
+    int error;      /* errno of a failed read, or 0. */
+    uint64_t bytes; /* Bytes read so far. */
+    /* A line longer than this may be truncated, but never to line_max bytes or fewer. */
+    size_t line_max;
     enum line_encoding encoding;
     bool at_eof;
-    uint8_t left[4]; /* An incomplete character, or the first bytes of the file. */
+    /* Bytes not decoded yet: an incomplete character, or the start of the file while the encoding
+     * is unknown. */
+    uint8_t left[4];
     size_t left_size;
     struct buffer text; /* Decoded text in UTF-8. */
     size_t used;        /* Bytes of `text` already returned. */

@@ -58,8 +58,8 @@ static bool emit_object(struct object_reader *in, struct slice *object_out, uint
     return true;
 }
 
-/* Scans the rest of the current line. Returns true and sets the outputs when an object ends, grows
- * too large, or the line continues with something other than an object. */
+/* Scans the rest of the current line. Returns true and sets the outputs if it finds a complete
+ * object, an object that is too large, or text that is not an object. */
 static bool scan_line(struct object_reader *in, struct slice *object_out, uint64_t *number_out)
 {
     while (in->rest.size > 0) {

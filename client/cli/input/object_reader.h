@@ -13,14 +13,14 @@ struct object_reader {
     bool spread;          /* Objects can span lines. Otherwise each line is one object. */
     struct slice rest;    /* Unscanned part of the last line, if objects can span lines. */
     struct buffer object; /* The object being assembled. */
-    uint64_t began;       /* Line on which that object began, or 0 if there is none. */
+    uint64_t began;       /* Line on which `object` began, or 0 if no object is being assembled. */
     size_t depth;
     bool in_text;
     bool escaped;
 };
 
 /* Initializes the reader. The caller keeps ownership of @fd. An object larger than @size_max may be
- * truncated, but is still returned with more than @size_max bytes. */
+ * truncated. The truncated object is still larger than @size_max, so the caller can reject it. */
 void object_reader_init(struct object_reader *in, int fd, size_t size_max);
 void object_reader_release(struct object_reader *in);
 

@@ -30,8 +30,8 @@ static bool bytes_read(const char *path, struct buffer *bytes)
     return false;
 }
 
-/* Returns true if @file is JSON in UTF-16 or with a byte-order mark, which a handler could not
- * parse. @text is @file converted to UTF-8. */
+/* Returns true if @file is JSON that is encoded in UTF-16 or starts with a byte-order mark. A job
+ * handler could not parse such JSON. @text is @file converted to UTF-8. */
 static bool is_marked_json(struct slice file, struct slice text, struct slice *json_out)
 {
     struct error ignored;

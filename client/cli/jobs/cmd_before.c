@@ -6,7 +6,8 @@
 
 #define PAGE 1000u
 
-/* Returns the job's result, or its last error if it has failed and not completed. */
+/* Returns the job's last error if the job has errors and has not completed. Otherwise returns the
+ * job's result. */
 static struct kth_bytes outcome_of(const struct kth_job *job)
 {
     if (job->error_count == 0 || job->state == KTH_JOB_COMPLETED) return job->result;
@@ -46,8 +47,8 @@ static bool print_json(const struct kth_job_list *jobs)
     return true;
 }
 
-/* Fetches and prints the next page. Returns false after the last page, or after an error, for which
- * it sets *@code. */
+/* Fetches and prints the next page. Returns false after the last page. On an error, stores the exit
+ * code in *@code and returns false. */
 static bool print_page(struct cli *cli, const struct kth_id *id, struct kth_before **page,
                        int *code)
 {

@@ -1,8 +1,8 @@
 /* cmd_enqueue_lines.c - `kathikon enqueue --jsonl`: enqueues one job per JSON object in a file.
  *
- * Jobs are sent in bulk requests, so memory use is bounded for any file size. Invalid lines and
- * rejected jobs are reported by line number, and the other jobs are still enqueued. When the input
- * would block, the pending jobs are sent immediately. */
+ * Jobs are sent in bulk requests of limited size, so memory use is bounded for any file size.
+ * Invalid lines and rejected jobs are reported by line number, and the other jobs are still
+ * enqueued. If no more input is available yet, the jobs read so far are sent immediately. */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -17,8 +17,9 @@
 #include "client/cli/progress.h"
 #include "client/lib/calls/enqueue.h"
 
-#define GROUP_MAX       500u               /* Jobs sent together. */
-#define GROUP_BYTES_MAX (4u * 1024 * 1024) /* Total size of their lines. */
+#define GROUP_MAX 500u /* Maximum number of jobs sent together. */
+/* Maximum total size of the input lines sent together. */
+#define GROUP_BYTES_MAX (4u * 1024 * 1024)
 #define LINE_MAX_BYTES  (4u * 1024 * 1024)
 
 const char *enqueue_outcome(const struct kth_new_job *job)
@@ -121,8 +122,9 @@ static void job_report(struct lines *reader, const struct kth_new_job *job, uint
     job_print(reader, text, number, enqueue_outcome(job), enqueue_state(job));
 }
 
-/* Sends the pending jobs and returns the status. If they need several requests, the requests run
- * concurrently, unless a job has dependencies, which could be in an earlier request. */
+/* Sends the pending jobs and returns the status. If the jobs need several requests, the requests
+ * normally run concurrently. They run in sequence if a job has dependencies, because a dependency
+ * could be in an earlier request. */
 static enum kth_status group_send(struct lines *reader)
 {
     enum kth_status status = KTH_OK;

@@ -109,8 +109,8 @@ const struct cli_command command_delete = {"delete", "ID...", "delete finished j
                                            delete_run};
 
 /* Reads the cluster's clock, which decides when jobs are due and may differ from the local clock.
- * The statistics only hold the time of the last command, so this first deletes a random id to
- * refresh that time. */
+ * kth_stats() only returns the time of the last write. To make that time current, this function
+ * first performs a harmless write: it deletes a random job id that does not exist. */
 static enum kth_status cluster_time_fetch(struct cli *cli, uint64_t *now_ms_out)
 {
     struct kth_id unused_id;

@@ -20,7 +20,8 @@ static const char *backoff_text(uint8_t backoff)
     return backoff == KTH_BACKOFF_FIXED ? "fixed" : "quadratic";
 }
 
-/* Prints a queue as JSON and returns the exit code. @note describes a pause and may be NULL. */
+/* Prints a queue as JSON and returns the exit code. @note records when, why and by whom the queue
+ * was paused, and may be NULL. */
 static int info_json(const struct kth_queue_info *info, const struct kth_queue_note *note)
 {
     const struct kth_queue_settings *settings = &info->settings;
@@ -127,7 +128,8 @@ static int show_run(struct cli *cli)
     if (status != KTH_OK) return cli_failed(cli, cli->argv[0], status);
     if (info->settings.paused != 0 &&
         kth_queue_paused(cli->client, cli->argv[0], &note) != KTH_OK) {
-        note.since_at_ms = 0; /* A leader on an older release stores no note. */
+        /* A leader on an older release does not record who paused the queue or why. */
+        note.since_at_ms = 0;
     }
     int code = info_print(cli, info, &note);
     kth_queue_info_free(info);
@@ -319,7 +321,7 @@ static const struct cli_flag set_flags[] = {
 
 static int set_run(struct cli *cli)
 {
-    /* The settings mask bit for each entry of set_flags. */
+    /* For each entry of set_flags, the mask bit that tells the cluster to change that setting. */
     static const uint32_t bits[] = {
         KTH_QUEUE_EXECUTING_MAX, KTH_QUEUE_RATE,      KTH_QUEUE_LEASE,     KTH_QUEUE_MAX_ATTEMPTS,
         KTH_QUEUE_BACKOFF,       KTH_QUEUE_BACKOFF,   KTH_QUEUE_BACKOFF,   KTH_QUEUE_JITTER,

@@ -113,7 +113,8 @@ static int page_show(struct cli *cli, struct follow *follow, uint64_t end, bool 
     *over_out = false;
     if (status != KTH_OK) {
         int code = cli_failed(cli, "events", status);
-        /* With --follow, continue after the gap. */
+        /* KTH_ERR_BEHIND means that the cluster has already dropped some events. With --follow,
+         * continue with the events that remain. */
         return status == KTH_ERR_BEHIND && follow->forever ? CLI_OK : code;
     }
     bool more = list->cursor < end && list->cursor != options->cursor;

@@ -48,13 +48,14 @@ bool job_until_parse(const char *text)
     return value_duration("--unique-until", text, 1, KTH_DELAY_MS_MAX, &job->unique_ms);
 }
 
-/* Returns the queue name without surrounding whitespace. Queue names cannot contain spaces, and
- * values copied from a spreadsheet often end with one. */
+/* Returns the queue name without surrounding whitespace. Queue names cannot contain spaces, but
+ * values copied from a spreadsheet often have a trailing space. */
 static const char *queue_of(const char *text)
 {
     static char name[KTH_QUEUE_NAME_MAX + 1]; /* The CLI is single-threaded and has one --queue. */
     struct slice bare = user_input_bare(slice_text(text));
-    if (bare.size > KTH_QUEUE_NAME_MAX) return text; /* The cluster will reject it. */
+    /* The cluster will reject the overlong name. */
+    if (bare.size > KTH_QUEUE_NAME_MAX) return text;
     memcpy(name, bare.data, bare.size);
     name[bare.size] = '\0';
     return name;

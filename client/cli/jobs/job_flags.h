@@ -25,7 +25,7 @@
         "replace", .help = "cancel the job that holds the unique key, if it has never run"         \
     }
 
-/* The values of these flags. */
+/* The values parsed from JOB_FLAGS. */
 extern struct job_given {
     struct kth_new_job job;
     const char *tags[KTH_JOB_TAGS_MAX];
@@ -36,7 +36,7 @@ extern struct job_given {
 bool job_tag_parse(const char *text);
 bool job_until_parse(const char *text);
 
-/* Call job_flags_begin() before parsing the flags and job_flags_end() afterwards. The latter
+/* Call job_flags_begin() before parsing the flags and job_flags_end() afterwards. job_flags_end()
  * returns the job that the flags describe. */
 void job_flags_begin(void);
 struct kth_new_job *job_flags_end(const struct cli *cli);

@@ -8,7 +8,7 @@
 
 #define PAGE_JOBS 20000u /* Jobs that the cluster scans per page. See kth_find(). */
 
-/* Shows the progress on a terminal after @pages pages with @count matches. */
+/* On a terminal, shows that @pages pages have been scanned and @count jobs have matched. */
 static void print_progress(uint64_t pages, size_t count)
 {
     if (isatty(STDERR_FILENO) != 1) return;
@@ -22,7 +22,8 @@ static void clear_progress(uint64_t pages)
     if (pages > 1 && isatty(STDERR_FILENO) == 1) (void)fputs("\r\033[K", stderr);
 }
 
-/* Appends a page to @found. An empty page is kept only while it is the last, for its cursor. */
+/* Appends a page to @found. An empty page is needed only for its cursor, so it is freed when the
+ * next page arrives. */
 static void append_page(struct job_pages *found, struct kth_job_list *list)
 {
     if (found->list_count > 0 && found->lists[found->list_count - 1]->count == 0) {

@@ -100,7 +100,9 @@ static void jobs_make(const struct chaos_load *load, struct kth_new_job *jobs, u
         jobs[i].id = chaos_load_id(load, first + i);
         jobs[i].queue = load->options.queue;
         jobs[i].worker = "chaos";
-        jobs[i].args = jobs[i].id.bytes; /* Lets workers detect mixed-up arguments. */
+        /* Each job's arguments are its id, so a worker can detect that it received another job's
+         * arguments. */
+        jobs[i].args = jobs[i].id.bytes;
         jobs[i].args_size = KTH_ID_BYTES;
         jobs[i].lease_ms = load->options.lease_ms;
         jobs[i].max_attempts = 1000;
@@ -156,7 +158,8 @@ static void jobs_note(struct chaos_load *load, const struct kth_new_job *jobs, u
     if (acked > 0) note_served(load, begin_ms);
 }
 
-/* Blocks while the workers are too far behind. This time does not count as a cluster outage. */
+/* Blocks the producer while the backlog exceeds behind_max. The time spent here does not count as a
+ * cluster outage. */
 static void wait_for_workers(struct chaos_load *load)
 {
     uint64_t behind_max = load->options.behind_max;
@@ -360,8 +363,8 @@ static void threads_join(struct chaos_load *load, atomic_bool *stop, unsigned fi
     }
 }
 
-/* Checks whether a job is completed, since the response to a completion can be lost. Returns false
- * if the query fails. */
+/* Asks the cluster whether a job is completed. The worker may not know, because the response to its
+ * completion request can be lost. Returns false if the query fails. */
 static bool job_is_completed(struct kth_client *client, const struct kth_id *id,
                              bool *completed_out)
 {

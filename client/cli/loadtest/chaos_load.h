@@ -24,24 +24,25 @@ struct chaos_load_options {
     uint32_t per_second; /* Total enqueue rate, or 0 to use pause_us. */
     uint64_t jobs_max;
     /* The remaining options are for tests. */
-    const char *name;    /* Client name, or NULL for "kathikon chaos". */
-    unsigned producers;  /* 0 means 4. */
-    unsigned workers;    /* 0 means 4. */
-    uint32_t pause_us;   /* A producer's delay between jobs if per_second is 0. */
-    uint32_t lease_ms;   /* 0 means 10 s. */
-    uint64_t behind_max; /* Producers pause at this backlog. 0 means no limit. */
-    unsigned pollers;    /* Number of workers that poll instead of blocking in a claim. */
-    bool forgets;        /* Completed jobs may be gone at the end. */
-    bool records;        /* Fill chaos_load.records. */
-    /* Optional hook. Returns true if it has handled the job, which the worker then does not
-     * complete. */
+    const char *name;   /* Client name, or NULL for "kathikon chaos". */
+    unsigned producers; /* Number of producer threads. 0 means 4. */
+    unsigned workers;   /* Number of worker threads. 0 means 4. */
+    uint32_t pause_us;  /* A producer's delay between jobs if per_second is 0. */
+    uint32_t lease_ms;  /* Lease timeout. 0 means 10 s. */
+    /* Producers pause while more than this many jobs are uncompleted. 0 means no limit. */
+    uint64_t behind_max;
+    unsigned pollers; /* Number of workers that poll instead of blocking in a claim. */
+    bool forgets;     /* The cluster may delete completed jobs before the test ends. */
+    bool records;     /* Keep a struct chaos_record for each job in chaos_load.records. */
+    /* Optional hook, called for each claimed job. If the hook returns true, the worker does not
+     * complete the job. */
     bool (*refuses)(void *context, struct kth_client *client, const struct kth_claimed *job);
     void *context;
 };
 
 struct chaos_record {
     uint64_t begin_ms;           /* When the enqueue was first attempted. */
-    atomic_uint_fast64_t end_ms; /* When it was acknowledged, or 0. */
+    atomic_uint_fast64_t end_ms; /* When the enqueue was acknowledged, or 0. */
     uint64_t token;              /* Lease token of the acknowledged completion, or 0. */
 };
 
@@ -56,7 +57,7 @@ struct chaos_load {
     atomic_uint_fast64_t done_count;
     atomic_uint_fast64_t doubled;  /* Jobs completed with two different lease tokens. */
     atomic_uint_fast64_t repeated; /* Jobs claimed a second time. */
-    atomic_uint_fast64_t refused;  /* Permanent rejections. */
+    atomic_uint_fast64_t refused;  /* Requests that the cluster rejected permanently. */
     atomic_uint_fast64_t no_room;  /* Enqueues retried because the disks were full. */
     atomic_uint_fast64_t again;    /* Enqueues retried for any other reason. */
     atomic_uint_fast64_t strange;  /* Unknown jobs, or jobs with the wrong arguments. */
@@ -64,12 +65,14 @@ struct chaos_load {
     atomic_bool workers_stop;
     atomic_uint worker_number;
     pthread_mutex_t lock; /* Protects the next four fields. */
-    uint64_t since_ms;    /* See chaos_load_wait(). */
+    /* chaos_load_wait() waits for an enqueue that began at or after this time. */
+    uint64_t since_ms;
     uint64_t served_ms;
     uint64_t last_ms;  /* Time of the latest acknowledgment. */
     uint64_t pause_ms; /* Longest gap between acknowledgments. */
     unsigned thread_count;
-    pthread_t threads[CHAOS_THREADS_MAX]; /* Producers come first. */
+    /* The producer threads, followed by the worker threads. */
+    pthread_t threads[CHAOS_THREADS_MAX];
 };
 
 struct chaos_verdict {

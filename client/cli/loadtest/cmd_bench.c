@@ -17,7 +17,8 @@
 
 #define THREADS_MAX 256u
 #define BATCH_MAX   1000u
-#define BUCKETS     (40u * 16u) /* 16 per power of two microseconds, about 6% apart. */
+/* Histogram buckets. Each doubling of the latency has 16 buckets, so a bucket is about 6% wide. */
+#define BUCKETS (40u * 16u)
 
 enum phase { ENQUEUE, CLAIM, COMPLETE, PHASES };
 
@@ -37,13 +38,14 @@ struct bench {
     uint64_t batch;
     uint64_t args_size;
     enum phase phase;
-    atomic_uint_fast64_t begun; /* Jobs reserved by threads so far. */
+    /* Number of jobs that the threads have reserved for their requests. */
+    atomic_uint_fast64_t begun;
     atomic_uint_fast64_t done;
     atomic_bool failed;
     enum kth_status status; /* Status of the first failure. */
     char error[256];
-    pthread_mutex_t lock;             /* Protects the two fields above. */
-    uint64_t took_us[PHASES];         /* CLAIM and COMPLETE are timed together. */
+    pthread_mutex_t lock;     /* Protects the two fields above. */
+    uint64_t took_us[PHASES]; /* Duration of each phase. CLAIM and COMPLETE are timed together. */
     struct latencies latency[PHASES]; /* Request latencies by phase. */
 };
 
@@ -92,7 +94,7 @@ static void latencies_add(struct latencies *latencies, uint64_t us)
 {
     uint64_t most = atomic_load(&latencies->max_us);
     while (us > most && !atomic_compare_exchange_weak(&latencies->max_us, &most, us)) {
-        /* The failed exchange has reloaded `most`. */
+        /* Retry. The failed compare-and-exchange has loaded the current maximum into `most`. */
     }
     (void)atomic_fetch_add(&latencies->count, 1);
     (void)atomic_fetch_add(&latencies->buckets[bucket_of(us)], 1);
@@ -140,7 +142,8 @@ static bool record_request(struct bench *bench, enum phase phase, uint64_t begun
     return false;
 }
 
-/* Reserves the jobs for this thread's next request. Returns their number, or 0 when done. */
+/* Reserves the jobs for this thread's next request. Returns how many were reserved, or 0 if no jobs
+ * are left. */
 static uint64_t reserve_jobs(struct bench *bench)
 {
     if (stop_requested || atomic_load(&bench->failed)) return 0;

@@ -50,7 +50,7 @@ struct chaos {
     struct chaos_load *load;
     unsigned counts[FAULT_KINDS];
     unsigned faults;
-    uint64_t *outages; /* Outage per fault in ms. Has FAULTS_MAX entries. */
+    uint64_t *outages; /* Length of the outage after each fault, in ms. Has FAULTS_MAX entries. */
     char trouble[256]; /* Why the test ended early, or "". */
 };
 
@@ -198,7 +198,8 @@ static bool fault_run(struct chaos *chaos, const struct node *node, enum fault h
 {
     uint64_t begin_ms = chaos_now_ms();
     if (!fault_inject(chaos, node, how)) {
-        /* A failed command may still have taken effect, so restore the node anyway. */
+        /* Restore the node even if the fault command failed, because the command may still have
+         * killed or paused the node. */
         char trouble[sizeof(chaos->trouble)];
         memcpy(trouble, chaos->trouble, sizeof(trouble));
         (void)fault_undo(chaos, node, how);

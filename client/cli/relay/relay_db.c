@@ -217,7 +217,7 @@ static enum kth_status run(struct relay_db *db, PGresult **result_out, struct er
 static void put(struct buffer *to, const char *format, ...) __attribute__((format(printf, 2, 3)));
 static void put(struct buffer *to, const char *format, ...)
 {
-    char text[2048]; /* The longest statement, apart from id lists, has 1,500 bytes. */
+    char text[2048]; /* The longest statement has 1,500 bytes, not counting lists of ids. */
     va_list args;
     va_start(args, format);
     int size = vsnprintf(text, sizeof(text), format, args);
@@ -240,9 +240,9 @@ static void notice_drop(void *context, const char *message)
 
 static PGconn *connect_to(const struct relay_db *db)
 {
-    /* The keys before dbname are defaults that db->from can override (see PQconnectdbParams). A
-     * network partition is detected after 15 s, by tcp_user_timeout if data is in flight and by
-     * keepalives otherwise. */
+    /* The keys before dbname are defaults that db->from can override (see PQconnectdbParams). With
+     * these defaults, a network partition is detected after 15 s. tcp_user_timeout detects it while
+     * data is in flight, and keepalives detect it on an idle connection. */
     static const char *const keys[] = {
         "connect_timeout",           "tcp_user_timeout", "keepalives_idle", "keepalives_interval",
         "fallback_application_name", "dbname",           "client_encoding", NULL};
@@ -308,14 +308,15 @@ enum kth_status relay_db_peek(struct relay_db *db, uint64_t from, uint64_t *firs
 /* The result columns of the query in select_put(). */
 enum { SEQ, ID, WORKER, ARGS, QUEUE, PRIORITY, RUN_AT, OPTIONS, AGE };
 
-/* Builds the statements that begin a round.
+/* Builds the statements that open a transaction and select the next rows to relay.
  *
- * - The advisory lock is tried once, before any row is read.
- * - The rows are limited to one bulk request (bulk_call.h), because concurrent requests could
- *   arrive out of order.
- * - Times are truncated to milliseconds before conversion, which gives the same result in all
- *   PostgreSQL versions.
- * - The commit is asynchronous, because a lost delete only causes a harmless resend. */
+ * - The query tries to take the advisory lock once, before it reads any row.
+ * - The query selects only as many rows as fit into one bulk request (bulk_call.h), because
+ *   concurrent requests could arrive out of order.
+ * - Times are truncated to milliseconds before they are converted to numbers, so that all
+ *   PostgreSQL versions give the same result.
+ * - The commit is asynchronous. If a crash loses the DELETE, the relay only sends the rows again,
+ *   which is harmless. */
 static void select_put(const struct relay_db *db, uint64_t from, struct buffer *to)
 {
     put(to,
@@ -372,8 +373,9 @@ static bool is_delivered(const struct relay_outcome *outcome)
     return outcome->fate != RELAY_RETRY && outcome->fate != RELAY_REJECTED;
 }
 
-/* Builds the DELETE for the delivered rows. It matches ids as well as sequence numbers, because it
- * may be repeated after a failover to a lagging server that has reused the numbers. */
+/* Builds the DELETE for the delivered rows. The statement matches job ids as well as sequence
+ * numbers, because the relay may repeat it after a database failover. The new primary may have
+ * lagged and assigned the same sequence numbers to other rows. */
 static void delete_put(const struct relay_db *db, const struct relay_outcome *outcomes,
                        struct buffer *to)
 {
@@ -415,7 +417,8 @@ enum kth_status relay_db_reject_unreadable(struct relay_db *db, uint64_t from,
     PGresult *result = NULL;
     *sifted_out = (struct relay_unreadable){0};
     buffer_clear(&db->statement);
-    /* Statements sent together form one transaction, so now() identifies the rows moved here. */
+    /* Statements that are sent together form one transaction, in which now() is constant.
+     * `refused_at = now()` therefore selects the rows that this transaction rejected. */
     put(&db->statement,
         "DO $relay$ DECLARE place bigint; BEGIN "
         "FOR place IN SELECT seq FROM %s WHERE seq > %llu ORDER BY seq LIMIT %u LOOP BEGIN "

@@ -1,8 +1,9 @@
 /* relay_db.h - Access to the outbox in PostgreSQL. All of the relay's queries are in this module.
  *
- * A round is one transaction, from relay_db_take() to relay_db_settle(). It holds an advisory lock,
- * so only one relay works at a time. Correctness depends only on the job ids. The lock avoids
- * duplicate work and preserves the order of jobs.
+ * The relay works in rounds. A round is one transaction, from relay_db_take() to relay_db_settle().
+ * The transaction holds an advisory lock, so only one relay works at a time. The lock only avoids
+ * duplicate work and preserves the order of jobs. Even without the lock, the job ids would prevent
+ * duplicate jobs.
  *
  * A failed call closes the connection, and relay_db_open() reconnects. Not thread-safe. */
 #ifndef KTH_CLIENT_CLI_RELAY_RELAY_DB_H
@@ -19,8 +20,10 @@
 struct relay_db {
     const struct relay_pq *pq;
     char from[RELAY_DSN_MAX];
-    const volatile sig_atomic_t *stop; /* Nonzero shortens database waits. May be NULL. */
-    char outbox[RELAY_TABLE_MAX];      /* Quoted table names. */
+    /* Points to a flag that is set when the relay must stop, which shortens waits for the database.
+     * May be NULL. */
+    const volatile sig_atomic_t *stop;
+    char outbox[RELAY_TABLE_MAX]; /* Quoted table names. */
     char refused[RELAY_TABLE_MAX];
     PGconn *connection; /* NULL if not connected. */
     PGresult *taken;    /* Owns the strings in `rows`. */
@@ -28,7 +31,9 @@ struct relay_db {
     size_t count;
     uint64_t oldest_s;       /* Age of the first row. */
     struct buffer statement; /* The statement being built. */
-    struct buffer again;     /* A DELETE whose commit may have failed, or empty. */
+    /* A DELETE to repeat after reconnecting, because its commit may have failed. Empty if there is
+     * none. */
+    struct buffer again;
 };
 
 /* Initializes @db without connecting. relay_dsn.h describes @from. @table is "NAME" or
@@ -37,7 +42,8 @@ enum kth_status relay_db_init(struct relay_db *db, const char *from, const char 
                               struct error *err);
 void relay_db_release(struct relay_db *db);
 
-/* Returns true if db->from contains a password, which other local users can see. */
+/* Returns true if db->from contains a password. Other local users can read the password in the
+ * process list. */
 bool relay_db_shows_password(const struct relay_db *db);
 
 /* Connects if necessary, and repeats any DELETE that a lost connection interrupted. Sets *@new_out
@@ -58,7 +64,8 @@ enum kth_status relay_db_take(struct relay_db *db, uint64_t from, struct error *
 enum kth_status relay_db_settle(struct relay_db *db, const struct relay_outcome *outcomes,
                                 struct error *err);
 
-/* The number of rows that relay_db_reject_unreadable() rejected, and details of the first. */
+/* The number of rows that relay_db_reject_unreadable() rejected, and details of the first such
+ * row. */
 struct relay_unreadable {
     uint64_t rows;
     uint64_t seq;
@@ -66,8 +73,8 @@ struct relay_unreadable {
     char why[ERROR_TEXT_SIZE];
 };
 
-/* Rejects those of the next rows that cannot be converted to UTF-8. A database with a legacy
- * encoding can hold arbitrary bytes. */
+/* Checks the next rows after sequence number @from, and rejects each row that cannot be converted
+ * to UTF-8. A database with a legacy encoding can hold arbitrary bytes. */
 enum kth_status relay_db_reject_unreadable(struct relay_db *db, uint64_t from,
                                            struct relay_unreadable *sifted_out, struct error *err);
 

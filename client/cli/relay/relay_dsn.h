@@ -9,9 +9,9 @@
 #define RELAY_DSN_HINT "expected postgresql://USER@HOST/NAME or host=HOST dbname=NAME"
 
 /* Converts @from to the form that libpq expects, by removing surrounding quotes and whitespace and
- * any driver suffix ("postgresql+psycopg2://"). Returns KTH_ERR_INVALID if @from is malformed. That
- * includes a URL in which libpq would take part of the password for the host, port or database
- * name, and then print it in an error. */
+ * any driver suffix ("postgresql+psycopg2://"). Returns KTH_ERR_INVALID if @from is malformed. A
+ * URL also counts as malformed if libpq would mistake part of the password for the host, port or
+ * database name, because libpq would print that part in an error message. */
 enum kth_status relay_dsn_parse(const char *from, char text_out[RELAY_DSN_MAX], struct error *err);
 
 #endif

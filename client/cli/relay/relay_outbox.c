@@ -18,8 +18,8 @@ static enum kth_status outbox_open(void *context, char fields_out[RELAY_FIELDS_M
     return status;
 }
 
-/* Rejects the unreadable rows after @from, so that the others can proceed. Returns KTH_ERR_FORMAT
- * and leaves @err unchanged if it finds no such row. */
+/* Rejects the unreadable rows after sequence number @from, so that they do not block the remaining
+ * rows. If it finds no unreadable row, returns KTH_ERR_FORMAT and leaves @err unchanged. */
 static enum kth_status reject_unreadable(struct relay_db *db, uint64_t from,
                                          struct relay_round *round_out, struct error *err)
 {

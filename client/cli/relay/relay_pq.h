@@ -1,5 +1,5 @@
-/* relay_pq.h - Loads libpq, the PostgreSQL client library, on demand. Linking it with its
- * dependencies would double the CLI's startup time. */
+/* relay_pq.h - Loads libpq, the PostgreSQL client library, on demand. Linking the CLI against libpq
+ * and its dependencies would double the CLI's startup time. */
 #ifndef KTH_CLIENT_CLI_RELAY_RELAY_PQ_H
 #define KTH_CLIENT_CLI_RELAY_RELAY_PQ_H
 

@@ -2,8 +2,8 @@
 
 #include "raft_fsm/base/limits.h"
 
-/* Parses the priority, and returns false if it is invalid. The table's CHECK constraints should
- * have rejected such a row, but they may have been altered. */
+/* Parses the priority, and returns false if it is invalid. The table's CHECK constraints normally
+ * prevent an invalid priority, but a user may have changed the constraints. */
 
 static bool priority_read(const char *text, uint16_t *priority_out)
 {
@@ -22,8 +22,8 @@ static bool time_read(const char *text, uint64_t *ms_out)
     return json_u64(slice_text(text), ms_out) && *ms_out <= KTH_TIME_MS_MAX;
 }
 
-/* Parses a spool line and returns the status. Every resend must produce an identical job, so the
- * line needs an id and cannot use a relative time. */
+/* Parses a spool line and returns the status. The line must produce an identical job each time it
+ * is sent, so it needs a job id and cannot use a relative time. */
 static enum kth_status line_job(struct slice text, struct job_line *line,
                                 struct kth_new_job *job_out, struct error *err)
 {

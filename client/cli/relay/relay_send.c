@@ -46,7 +46,8 @@ static void outcomes_record(struct sending *sending, size_t begin, size_t end,
     for (size_t i = begin; i < end; i++) {
         const struct kth_new_job *job = &sending->jobs[i];
         enum relay_fate fate = fate_of(job->status);
-        /* The missing dependency may be an earlier row that is still to be retried. */
+        /* The missing dependency may be the job of an earlier row that must be retried, so retry
+         * this row too. */
         if (job->status == KTH_ERR_NOT_FOUND && sending->status != KTH_OK) fate = RELAY_RETRY;
         if (fate == RELAY_RETRY && sending->status == KTH_OK) {
             sending->status = status != KTH_OK ? status : job->status;
@@ -62,7 +63,7 @@ static enum kth_status jobs_send(const struct relay_cluster *cluster, struct kth
                                  size_t count)
 {
     enum kth_status status = KTH_OK;
-    /* A call that fails early may not set each job's status, and the initial 0 means KTH_OK. */
+    /* Preset an error, because a call that fails early may leave a job's status at 0 (KTH_OK). */
     for (size_t i = 0; i < count; i++) {
         jobs[i].status = KTH_ERR_UNKNOWN;
     }
@@ -73,8 +74,8 @@ static enum kth_status jobs_send(const struct relay_cluster *cluster, struct kth
     return status;
 }
 
-/* Returns the index of an earlier job in the same queue as job @end that was denied permission.
- * Returns @end if there is none. */
+/* Searches the jobs before index @end for a job in the same queue as job @end that the cluster
+ * rejected for lack of permission. Returns that job's index, or @end if there is none. */
 static size_t forbidden_find(const struct sending *sending, size_t end)
 {
     for (size_t i = 0; i < end; i++) {
@@ -94,7 +95,8 @@ static void queue_send(struct sending *sending, size_t begin, size_t end)
     size_t forbidden = forbidden_find(sending, begin);
     enum kth_status status = KTH_ERR_REFUSED;
     if (forbidden == begin) status = jobs_send(cluster, jobs, end - begin);
-    /* If the cluster denies every request, the access token is at fault, so keep the rows. */
+    /* Reject the rows only if the relay lacks permission for this particular queue. If the cluster
+     * denies all requests, the access token is invalid, so keep the rows for a retry. */
     bool refused =
         status == KTH_ERR_REFUSED && (forbidden < begin || cluster->answers(cluster->context));
     if (!refused) {
@@ -108,8 +110,9 @@ static void queue_send(struct sending *sending, size_t begin, size_t end)
     }
 }
 
-/* Sends each run of jobs with the same queue separately, in order. This isolates a forbidden queue,
- * which makes the cluster reject a whole bulk request. */
+/* Sends the jobs in order, with a separate request for each sequence of consecutive jobs in the
+ * same queue. The cluster rejects a whole bulk request if the relay lacks permission for one of its
+ * queues, so this keeps that queue from blocking the other queues. */
 static void queues_send(struct sending *sending)
 {
     uint64_t until_ms = sending->cluster->now_ms() + RELAY_SEND_MS;
@@ -135,7 +138,7 @@ static void row_read(struct sending *sending, const struct relay_row *row, size_
     enum relay_fate fate = status == KTH_OK ? RELAY_RETRY : fate_of(status);
     outcome_set(&sending->outcomes[place], fate, err.text);
     if (status == KTH_OK) sending->row_indexes[sending->count++] = place;
-    /* Out of memory. */
+    /* Memory ran out while parsing the row, so record the error and retry the row later. */
     if (fate == RELAY_RETRY && sending->status == KTH_OK) sending->status = status;
 }
 

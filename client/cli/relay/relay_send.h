@@ -4,7 +4,8 @@
 
 #include "client/cli/relay/relay_row.h"
 
-#define RELAY_ROWS_MAX 1000u /* Rows per round, which fit into one bulk request. */
+/* Maximum number of rows per round. This many jobs fit into one bulk request. */
+#define RELAY_ROWS_MAX 1000u
 #define RELAY_SEND_MS  5000u
 
 enum relay_fate {
@@ -32,7 +33,7 @@ struct relay_cluster {
 };
 
 /* Sends up to RELAY_ROWS_MAX rows in order, taking at most about RELAY_SEND_MS. Returns KTH_OK if
- * no row needs a retry, and otherwise the error of the first such row. */
+ * no row needs a retry. Otherwise returns the error of the first row that needs a retry. */
 enum kth_status relay_send(const struct relay_cluster *cluster, const struct relay_row *rows,
                            size_t count, struct relay_outcome *outcomes_out);
 

@@ -13,7 +13,8 @@
 #define PROBE_TIMEOUT_MS 2000u
 #define STEP_MS          250u /* Sleep in steps of this length, to notice signals. */
 #define BEHIND_S         60u
-/* A healthy relay finds a late row within this time. */
+/* A healthy relay finds every committed row within this time, even if the row's transaction was
+ * slow. */
 #define LATE_MS (RELAY_FULL_SCAN_MS + 1000u)
 
 struct relay {
@@ -44,8 +45,8 @@ const volatile sig_atomic_t *relay_stop(void)
 
 /* ---- Cluster operations ---- */
 
-/* Caps the request timeout at @most_ms, even if --timeout is longer, because the open database
- * transaction would time out. */
+/* Caps the request timeout at @most_ms, even if --timeout is longer. The database transaction stays
+ * open during a request, and PostgreSQL aborts a transaction that is idle for too long. */
 static void timeout_set(const struct cli *cli, uint32_t most_ms)
 {
     bool shorter = cli->timeout_ms > 0 && cli->timeout_ms < most_ms;
@@ -85,9 +86,9 @@ static void log_rejected(uint64_t rows, const char *message)
     relay_log(RELAY_ROWS_REJECTED, "rows=%llu %s", (unsigned long long)rows, message);
 }
 
-/* Logs a warning if the backlog is old. A row's timestamp is the start of its transaction, which
- * may have run for a long time, so the age is capped at the time since the source was last
- * empty. */
+/* Logs a warning if the oldest waiting row is too old. A row's timestamp is the start of its
+ * transaction, so a row from a long transaction looks old as soon as it commits. The age is
+ * therefore capped at the time since the source was last empty. */
 static void log_backlog_age(const struct relay *relay)
 {
     uint64_t oldest_s = (os_now_ms() - relay->clear_ms) / 1000;
@@ -118,13 +119,15 @@ static void log_round(struct relay *relay, enum kth_status status, const uint64_
     bool more = status != KTH_OK || relay->round.count == RELAY_ROWS_MAX;
     if (more) {
         log_backlog_age(relay);
-    } else if (relay->round.count > 0) { /* With no rows, another relay holds the lock. */
+        /* A round without rows does not count: it means that another relay holds the lock. */
+    } else if (relay->round.count > 0) {
         relay->clear_ms = os_now_ms();
     }
 }
 
-/* Sends and settles the current rows, and returns the status of settling them. Sets *@sent_out if
- * no row needs a retry. */
+/* Sends the round's rows to the cluster, then has the source delete the delivered rows and set the
+ * rejected rows aside. Returns the status of that second step. Sets *@sent_out if no row needs a
+ * retry. */
 static enum kth_status round_run(struct relay *relay, bool *sent_out, struct error *err)
 {
     const struct relay_source *source = relay->source;
@@ -143,8 +146,8 @@ static enum kth_status round_run(struct relay *relay, bool *sent_out, struct err
     return status;
 }
 
-/* Polls the source once, runs a round if it has rows, and returns the status. Sets *@next_ms_out to
- * 0 if the next poll should follow immediately. */
+/* Polls the source once, relays any rows that it finds, and returns the status. Sets *@next_ms_out
+ * to 0 if the next poll should follow immediately. */
 static enum kth_status step(struct relay *relay, uint64_t *next_ms_out, struct error *err)
 {
     const struct relay_source *source = relay->source;
@@ -216,8 +219,8 @@ int relay_serve(struct cli *cli, const struct relay_source *source, const struct
     while (!stop_requested) {
         uint64_t next_ms = times->poll_ms;
         enum kth_status status = step(&relay, &next_ms, &err);
-        /* Log an unreadable row only if the error persists. Another relay may have just set it
-         * aside. */
+        /* Log an unreadable row only if the error persists, because another relay may already have
+         * moved the row to the rejected rows. */
         bool lasts = relay.backoff_ms == BACKOFF_MS_MAX;
         if (status == KTH_ERR_IO || (status == KTH_ERR_FORMAT && lasts)) {
             relay_log_throttled(source->down_event, "why=%s", err.text);
@@ -242,8 +245,9 @@ int relay_serve(struct cli *cli, const struct relay_source *source, const struct
 
 /* ---- --status ---- */
 
-/* Reads the source's status. A long transaction commits rows that already look old, so an old
- * backlog is reported only if it is still there after LATE_MS. Returns the status code. */
+/* Reads the size and age of the source's backlog, and returns the status. Rows from a long
+ * transaction look old as soon as they commit. If the backlog is old, this function therefore waits
+ * up to LATE_MS for a running relay to clear it. */
 static enum kth_status status_read(const struct relay_source *source,
                                    struct relay_status *found_out, struct error *err)
 {

@@ -16,8 +16,8 @@ struct relay_times {
 /* Returns a flag that becomes nonzero when a signal asks the relay to stop. */
 const volatile sig_atomic_t *relay_stop(void);
 
-/* Runs until a signal or the idle timeout, and returns the exit code. Outages of the source or the
- * cluster are retried indefinitely. */
+/* Runs until a signal arrives or the idle timeout expires, and returns the exit code. While the
+ * source or the cluster is down, the relay keeps retrying. */
 int relay_serve(struct cli *cli, const struct relay_source *source,
                 const struct relay_times *times);
 

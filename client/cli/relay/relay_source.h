@@ -1,7 +1,8 @@
 /* relay_source.h - The interface to a source of jobs: a database outbox or a spool directory.
  *
- * A round consists of take() followed by settle(), and only one relay runs a round at a time. Job
- * ids make delivery idempotent, so a failed round is simply repeated. Not thread-safe. */
+ * The relay works in rounds: it reads rows with take(), sends them to the cluster, and records the
+ * outcomes with settle(). Only one relay runs a round at a time. Job ids make delivery idempotent,
+ * so a failed round is simply repeated. Not thread-safe. */
 #ifndef KTH_CLIENT_CLI_RELAY_RELAY_SOURCE_H
 #define KTH_CLIENT_CLI_RELAY_RELAY_SOURCE_H
 
@@ -15,8 +16,9 @@ struct relay_round {
     size_t count;                 /* 0 if the source is empty or another relay holds the lock. */
     bool has_rows;                /* The source is not empty. */
     uint64_t oldest_s;            /* Age of the first row. */
-    uint64_t rejected_count;      /* Unreadable rows that were set aside. If nonzero, count is 0. */
-    char rejected_fields[RELAY_FIELDS_MAX]; /* Log fields for the first such row. */
+    /* Number of unreadable rows that take() rejected. If this is nonzero, `count` is 0. */
+    uint64_t rejected_count;
+    char rejected_fields[RELAY_FIELDS_MAX]; /* Log fields that identify the first unreadable row. */
 };
 
 struct relay_status {
@@ -31,9 +33,9 @@ struct relay_source {
     /* Opens the source if necessary. @fields_out receives log fields that describe a newly opened
      * source, or "" if it was already open. */
     enum kth_status (*open)(void *context, char fields_out[RELAY_FIELDS_MAX], struct error *err);
-    /* Begins a round. If @all is set, scans the whole source. Otherwise a row that committed late
-     * can be missed for a few seconds. Returns KTH_ERR_FORMAT if a row is unreadable, although
-     * another relay may have set it aside already. */
+    /* Begins a round by reading the next rows. If @all is set, scans the whole source. Otherwise a
+     * row from a slow transaction can be missed for a few seconds. Returns KTH_ERR_FORMAT if a row
+     * is unreadable, even if another relay has rejected that row in the meantime. */
     enum kth_status (*take)(void *context, bool all, struct relay_round *round_out,
                             struct error *err);
     /* Writes log fields that identify a row of the current round. */

@@ -131,8 +131,9 @@ static uint64_t age_s(const char *name)
     return ms > NAMED_MS_MIN && ms < now_ms ? (now_ms - ms) / 1000 : 0;
 }
 
-/* Counts the job files in the spool's subdirectory @name and finds the age of the oldest. Unless
- * @collector is NULL, also collects their names there and removes abandoned temporary files. */
+/* Counts the job files in the spool's subdirectory @name and finds the age of the oldest file. If
+ * @collector is not NULL, also stores the file names in @collector and removes abandoned temporary
+ * files. */
 static enum kth_status directory_scan(const struct relay_spool *spool, const char *name,
                                       struct relay_spool *collector, struct relay_status *found,
                                       struct error *err)
@@ -164,9 +165,11 @@ static enum kth_status directory_scan(const struct relay_spool *spool, const cha
 
 /* ---- File contents ---- */
 
-/* Appends the file to spool->text. Returns KTH_ERR_NOT_FOUND if another relay has already handled
- * it, KTH_ERR_LIMIT if it does not fit into this round, and KTH_ERR_FORMAT if it is permanently
- * unreadable. */
+/* Appends the file's contents to spool->text. Returns KTH_OK or an error, including:
+ *
+ * - KTH_ERR_NOT_FOUND if another relay has already handled the file.
+ * - KTH_ERR_LIMIT if the file does not fit into this round.
+ * - KTH_ERR_FORMAT if the file is permanently unreadable. */
 static enum kth_status file_load(struct relay_spool *spool, const char *name, struct error *err)
 {
     struct stat info;
@@ -201,7 +204,8 @@ static enum kth_status file_load(struct relay_spool *spool, const char *name, st
     return status;
 }
 
-/* Adds a row for each line after offset @begin. Returns false if there are too many lines. */
+/* Adds a row for each line in spool->text after offset @begin. Returns false if the round would
+ * exceed RELAY_ROWS_MAX rows. */
 static bool rows_add(struct relay_spool *spool, size_t begin)
 {
     const uint8_t *at = spool->text.data + begin;
@@ -242,8 +246,9 @@ static enum kth_status file_take(struct relay_spool *spool, const char *name, st
     return KTH_OK;
 }
 
-/* Saves rejected jobs in the "refused" directory: @lines, or the whole file @name if @lines is
- * NULL. The file with the reasons is written first, so that no rejected job lacks one. */
+/* Saves rejected jobs in the "refused" directory. Writes @lines there, or moves the whole file
+ * @name there if @lines is NULL. The file with the reasons is written first, so that every rejected
+ * job has a reason even after a crash. */
 static enum kth_status save_rejected(const struct relay_spool *spool, const char *name,
                                      const struct buffer *lines, struct slice why,
                                      struct error *err)
@@ -255,7 +260,7 @@ static enum kth_status save_rejected(const struct relay_spool *spool, const char
         return error_sys(err, errno, "cannot open the directory %s/" REFUSED, spool->path);
     }
     (void)snprintf(to, sizeof(to), "%s", name);
-    /* The name is taken. */
+    /* If a file with this name already exists, generate a new name. */
     if (faccessat(dir_fd, to, F_OK, AT_SYMLINK_NOFOLLOW) == 0) spool_name(to);
     (void)snprintf(why_to, sizeof(why_to), "%.*s.why", (int)(strlen(to) - strlen(SPOOL_END)), to);
     enum kth_status status = spool_write(dir_fd, why_to, why, err);
@@ -268,7 +273,8 @@ static enum kth_status save_rejected(const struct relay_spool *spool, const char
     return status;
 }
 
-/* Sets aside an unreadable file, with the reason in @err. */
+/* Moves an unreadable file to the "refused" directory, and saves the message in @err as the
+ * reason. */
 static enum kth_status file_reject(const struct relay_spool *spool, const char *name,
                                    struct relay_round *round_out, struct error *err)
 {
@@ -282,8 +288,8 @@ static enum kth_status file_reject(const struct relay_spool *spool, const char *
 
 /* ---- One round ---- */
 
-/* Returns false if another relay holds the lock. On a file system without locks it returns true,
- * because concurrent relays are harmless. */
+/* Tries to lock the spool directory. Returns false if another relay holds the lock. Returns true on
+ * a file system that does not support locks, because concurrent relays are harmless. */
 static bool lock(const struct relay_spool *spool)
 {
     return flock(spool->dir_fd, LOCK_EX | LOCK_NB) == 0 || errno != EWOULDBLOCK;
@@ -314,7 +320,8 @@ static enum kth_status spool_source_take(void *context, bool all, struct relay_r
            spool->file_count < RELAY_ROWS_MAX) {
         const char *name = spool->names[spool->name_next];
         status = file_take(spool, name, err);
-        if (status == KTH_ERR_FORMAT && spool->file_count > 0) break; /* Gets its own round. */
+        /* Deliver the files read so far. The next round rejects the unreadable file. */
+        if (status == KTH_ERR_FORMAT && spool->file_count > 0) break;
         if (status == KTH_ERR_LIMIT) break;
         spool->name_next++;
         if (status == KTH_ERR_FORMAT) return file_reject(spool, name, round_out, err);
@@ -341,9 +348,9 @@ static void line_put(struct buffer *to, struct slice line)
     buffer_put_u8(to, '\n');
 }
 
-/* Sets the file's rejected lines aside, and rewrites the file with only the lines to retry, or
- * deletes it. Delivered jobs must not be resent indefinitely, because the cluster eventually
- * forgets their ids. */
+/* Moves the file's rejected lines to the "refused" directory. Then rewrites the file with only the
+ * lines to retry, or deletes the file if there are none. Delivered lines must be removed, because
+ * resending a job after the cluster has forgotten its id would create a duplicate. */
 static enum kth_status file_settle(const struct relay_spool *spool,
                                    const struct relay_spool_file *file,
                                    const struct relay_outcome *outcomes, struct error *err)
@@ -396,7 +403,8 @@ static enum kth_status spool_source_settle(void *context, const struct relay_out
         *err = other;
     }
     for (size_t i = 0; i < spool->row_count; i++) {
-        if (outcomes[i].fate == RELAY_RETRY) spool->name_next = spool->name_count; /* Rescan. */
+        /* Rescan the directory, so that the next round retries this file. */
+        if (outcomes[i].fate == RELAY_RETRY) spool->name_next = spool->name_count;
     }
     directory_close(spool);
     return status;

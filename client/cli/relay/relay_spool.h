@@ -1,7 +1,7 @@
 /* relay_spool.h - A spool directory as a relay source. Its JSON Lines files are read in name order.
  *
- * A file is deleted once all of its jobs have a definite outcome. Rejected jobs move to the
- * subdirectory "refused", next to a file with the reasons. */
+ * A file is deleted once the cluster has accepted or permanently rejected each of its jobs.
+ * Rejected jobs move to the subdirectory "refused", next to a file with the reasons. */
 #ifndef KTH_CLIENT_CLI_RELAY_RELAY_SPOOL_H
 #define KTH_CLIENT_CLI_RELAY_RELAY_SPOOL_H
 
@@ -10,21 +10,25 @@
 
 #include "client/cli/relay/relay_source.h"
 
-#define SPOOL_NAMES 4096u /* Names kept per scan. A directory can hold millions. */
+/* Maximum number of file names kept from one directory scan. A directory can hold millions of
+ * files. */
+#define SPOOL_NAMES 4096u
 
 struct relay_spool_file {
     const char *name; /* Points into relay_spool.names. */
-    size_t begin;     /* The range of this file's rows. */
+    /* This file's rows are those from index `begin` up to, but not including, `end`. */
+    size_t begin;
     size_t end;
 };
 
 struct relay_spool {
     const char *path;
-    gid_t group;                               /* -1 if only the owner has access. */
-    bool may_create;                           /* Create the directory if it is missing. */
-    bool known;                                /* The last open succeeded. */
-    int dir_fd;                                /* Open and locked during a round, else -1. */
-    char names[2 * SPOOL_NAMES][NAME_MAX + 1]; /* From one scan, for several rounds. */
+    gid_t group;     /* -1 if only the owner has access. */
+    bool may_create; /* Create the directory if it is missing. */
+    bool known;      /* The last open succeeded. */
+    int dir_fd;      /* The spool directory, open and locked during a round. Otherwise -1. */
+    /* File names from the last directory scan, which can supply several rounds. */
+    char names[2 * SPOOL_NAMES][NAME_MAX + 1];
     size_t name_count;
     size_t name_next;
     struct relay_spool_file files[RELAY_ROWS_MAX]; /* The files of the current round. */

@@ -8,7 +8,8 @@ void relay_watermark_init(struct relay_watermark *mark, uint64_t now_ms)
 uint64_t relay_watermark_scan_start(struct relay_watermark *mark, uint64_t now_ms)
 {
     if (now_ms >= mark->due_ms) {
-        /* The mark can also move down, because a restored or truncated table may restart at 1. */
+        /* The watermark can also decrease, because the sequence numbers of a restored or truncated
+         * table may restart at 1. */
         if (mark->before != 0) mark->mark = mark->before;
         mark->before = mark->seen;
         mark->seen = 0;

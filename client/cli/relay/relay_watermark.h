@@ -1,9 +1,10 @@
 /* relay_watermark.h - The watermark from which the relay scans the outbox.
  *
  * PostgreSQL keeps deleted rows while any old snapshot is in use, and a scan from the start must
- * skip all of them. The relay therefore scans from the highest sequence number that it saw a few
- * seconds ago. Numbers are assigned at insert time, so a slow transaction can commit a row below
- * the watermark. A periodic full scan finds such rows. This module does no I/O. */
+ * skip all of those rows. The relay therefore scans from a watermark: the highest sequence number
+ * that it saw a few seconds ago. Sequence numbers are assigned at insert time, so a slow
+ * transaction can commit a row below the watermark. A periodic full scan finds such rows. This
+ * module does no I/O. */
 #ifndef KTH_CLIENT_CLI_RELAY_RELAY_WATERMARK_H
 #define KTH_CLIENT_CLI_RELAY_RELAY_WATERMARK_H
 
@@ -13,9 +14,11 @@
 #define RELAY_FULL_SCAN_MS 5000u /* Interval between full scans. */
 
 struct relay_watermark {
-    uint64_t mark;   /* A normal scan starts after this sequence number. */
-    uint64_t before; /* Highest number seen in the previous period. It is the next mark. */
-    uint64_t seen;   /* Highest number seen in the current period, or 0. */
+    uint64_t mark; /* A normal scan starts after this sequence number. */
+    /* Highest sequence number seen in the previous period of RELAY_FULL_SCAN_MS. It becomes the
+     * next value of `mark`. */
+    uint64_t before;
+    uint64_t seen;   /* Highest sequence number seen in the current period, or 0. */
     uint64_t due_ms; /* Start of the next period. */
     bool full_scan;  /* Scan from the start until no rows remain below the mark. */
 };
@@ -28,7 +31,8 @@ uint64_t relay_watermark_scan_start(struct relay_watermark *mark, uint64_t now_m
 /* Makes the next scan a full scan. */
 void relay_watermark_force_full_scan(struct relay_watermark *mark);
 
-/* Records that a scan found the rows @first to @last. Pass 0 for both if it found none. */
+/* Records that a scan found rows with the sequence numbers @first to @last. Pass 0 for both if the
+ * scan found no rows. */
 void relay_watermark_observe(struct relay_watermark *mark, uint64_t first, uint64_t last);
 
 #endif

@@ -125,11 +125,13 @@ const struct cli_command command_users = {
 
 /* --- whoami --- */
 
-/* The caller's identity. No response states it, so it is inferred. A user without the `cluster`
- * permission is the only entry in the user list. Other callers are identified by their
- * credentials. */
+/* The identity that `whoami` prints. The cluster never reports the caller's identity, so the CLI
+ * infers it from the caller's credentials and the user list. A caller without the `cluster`
+ * permission sees only its own user in that list. */
 struct self {
-    const char *name; /* NULL for a local admin token or an unidentified certificate. */
+    /* The user name. NULL if the caller uses a local admin token, or a client certificate whose
+     * user is unknown. */
+    const char *name;
     const char *instead;
     const char *rights;
     const struct kth_user_token *token;

@@ -48,7 +48,7 @@ const struct kth_user *users_find(const struct user_pages *found, const char *na
     return NULL;
 }
 
-/* The `cluster` permission can appear anywhere in the list. */
+/* The `cluster` permission can appear anywhere in the user's list of permissions. */
 bool user_has_full_access(const struct kth_user *user)
 {
     static const char all[] = "cluster";

@@ -66,7 +66,7 @@ static bool is_started(struct child *child)
 {
     struct watchdog_message message = {.event = WATCHDOG_FAILED, .value = ECHILD};
     while (recv(child->watchdog, &message, sizeof message, 0) < 0 && errno == EINTR) {
-        /* Retry. */
+        /* Retry the interrupted call. */
     }
     child->pid = message.value;
     if (message.event == WATCHDOG_STARTED) return true;
@@ -74,14 +74,16 @@ static bool is_started(struct child *child)
     return false;
 }
 
-/* Opens three pipes and a socket pair. Even indexes of @ends are the worker's ends. All entries
- * must be -1 on entry. Returns false on failure. */
+/* Opens three pipes and a socket pair. The worker keeps the descriptors at the even indexes of
+ * @ends, and the watchdog gets the others. The caller must initialize all of @ends to -1. Returns
+ * false on failure. */
 static bool open_ends(int ends[8])
 {
     int pipes[6];
     for (int i = 0; i < 3; i++) {
         if (pipe2(pipes, O_CLOEXEC) != 0) return false;
-        ends[2 * i] = pipes[i == 0 ? 1 : 0]; /* Write to stdin, read from the others. */
+        /* The worker writes to the stdin pipe, and reads from the stdout and stderr pipes. */
+        ends[2 * i] = pipes[i == 0 ? 1 : 0];
         ends[2 * i + 1] = pipes[i == 0 ? 0 : 1];
         if (fcntl(ends[2 * i], F_SETFL, O_NONBLOCK) != 0) return false;
     }
@@ -212,7 +214,8 @@ static void drain_output(struct child *child, int *fd)
 }
 
 /* Reads the watchdog's final message and the remaining output. If there is no message, the watchdog
- * was killed and the command died with it, so the worker kills the rest of the process group. */
+ * was killed, which also kills the command. The worker then kills the rest of the command's process
+ * group. */
 static void read_exit_status(struct child *child)
 {
     struct watchdog_message message = {.event = 0};
@@ -274,7 +277,8 @@ void child_free(struct child *child)
 
 /* ---- Failure reason ---- */
 
-/* Returns the saved stderr output without trailing whitespace or a truncated first character. */
+/* Returns the saved end of stderr without trailing whitespace. If the text was cut in the middle of
+ * a UTF-8 character, that partial character is removed too. */
 static struct slice errors_of(const struct child *child)
 {
     struct slice text = slice_of(child->errors, child->errors_size);

@@ -1,4 +1,4 @@
-/* child.h - The worker's side of a command that runs for one job.
+/* child.h - Runs a shell command for one job and exchanges data with it, on behalf of the worker.
  *
  * The worker writes the job's arguments to the command's stdin, and captures the start of stdout
  * and the end of stderr. The command's parent is a watchdog process (watchdog.h). Only the thread
@@ -9,15 +9,17 @@
 #include <kathikon/kathikon.h>
 #include <sys/types.h>
 
-#define CHILD_RESULT_MAX (64u * 1024) /* Further stdout output is read and dropped. */
-#define CHILD_ERRORS_MAX 2048u        /* Bytes kept from the end of stderr. */
+/* Bytes kept from the start of stdout. The rest is read and dropped. */
+#define CHILD_RESULT_MAX (64u * 1024)
+#define CHILD_ERRORS_MAX 2048u /* Bytes kept from the end of stderr. */
 #define CHILD_REASON_MAX (CHILD_ERRORS_MAX + 128u)
 #define CHILD_PIECE      (64u * 1024) /* The capacity of a pipe. */
 
 struct child {
     const struct kth_claimed *job;
-    pid_t pid;    /* Also the command's session id and process group id. */
-    int watchdog; /* Socket to the watchdog. This and the next three are -1 once closed. */
+    pid_t pid; /* Also the command's session id and process group id. */
+    /* Socket to the watchdog. This descriptor and the three pipes below are -1 once closed. */
+    int watchdog;
     int in;
     int out;
     int err;
@@ -42,7 +44,8 @@ struct child *child_start(const char *command, char *const *crash_report,
  * descendants have exited and the output has been read.
  *
  * Each call also serves as a heartbeat: the watchdog kills the command if there is no call for a
- * whole lease period. Call this only while the lease is valid, or after signaling the command. */
+ * whole lease period. Call this only while the job's lease is valid, or after sending the command a
+ * signal to stop it. */
 bool child_serve(struct child *child, int ms);
 
 /* Sends a signal to every process in the command's session. */
@@ -52,8 +55,8 @@ void child_signal(const struct child *child, int number);
 void child_free(struct child *child);
 
 /* Writes the exit status and the end of stderr to @reason, as in "exit code 7: no such file".
- * Invalid UTF-8 and control characters other than newline and tab become question marks. Returns a
- * pointer to the last line of the stderr text within @reason. */
+ * Invalid UTF-8 becomes question marks, as do all control characters except newline and tab.
+ * Returns a pointer into @reason, at the last line of the stderr text. */
 const char *child_reason(const struct child *child, char reason[CHILD_REASON_MAX]);
 
 #endif

@@ -1,8 +1,8 @@
 /* cmd_work.c - `kathikon work`: a worker that runs a shell command for each job.
  *
  * The library's worker (worker.h) handles claims, leases and reporting. The handler in this file
- * feeds the command, and signals it when the lease is lost, a cancellation is requested, or the
- * grace period ends. */
+ * starts the command and passes it the job's arguments. The handler signals the command when the
+ * lease is lost, a cancellation is requested, or the grace period ends. */
 #include <errno.h>
 #include <signal.h>
 #include <stdatomic.h>
@@ -126,8 +126,9 @@ static int signal_due(const struct kth_task *task)
     return left_ms <= ENDING_MS || kth_task_cancelled(task) ? SIGTERM : 0;
 }
 
-/* Why a command exited. If it exited by itself, its outcome is reported even if the lease has
- * expired in the meantime. The cluster then uses the lease token to accept or reject the report. */
+/* The reason that a command exited. If the command exited by itself, the worker reports the outcome
+ * even if the lease has expired in the meantime. The cluster then uses the lease token to accept or
+ * reject the report. */
 enum ending { BY_ITSELF, LEASE_GONE, GRACE_OVER };
 
 static enum ending serve(struct work *work, const struct kth_task *task, struct child *child)
@@ -193,7 +194,8 @@ static void run_job(struct kth_task *task, void *data)
         (void)snprintf(message, sizeof message, "cannot run the command: %s",
                        strerror_r(errno, why, sizeof why));
         print_job_message(kth_task_job(task), message);
-        kth_task_release(task); /* The problem is this machine, not the job. */
+        /* Requeue the job without counting an attempt, because the problem is on this machine. */
+        kth_task_release(task);
         return;
     }
     (void)atomic_fetch_add(&work->running, 1);
@@ -223,7 +225,8 @@ static void prepare_crash_report(struct work *work)
     work->crash_report[count++] = name;
     if (work->cli->nodes != NULL) {
         work->crash_report[count++] = option;
-        /* If strdup() fails, the NULL ends the list early and no crash is reported. */
+        /* If strdup() fails, the resulting NULL ends the argument list early, and the watchdog
+         * cannot report a crash. */
         work->crash_report[count++] = strdup(work->cli->nodes);
     }
     work->crash_report[count++] = command;
@@ -261,7 +264,8 @@ static int work_run(struct work *work)
     options.grace_ms = (uint32_t)work->grace_ms + ENDING_MS;
     enum kth_status status = kth_worker_open(&options, &mine, &why);
     if (status == KTH_OK) {
-        mine->watchdog.disabled = true; /* Each command has its own watchdog. */
+        /* Disable the library's watchdog, because each command has its own. */
+        mine->watchdog.disabled = true;
         kth_worker_listen(mine, on_message, work);
         kth_worker_end_after(mine, work->jobs_max, work->idle_ms);
         status = kth_worker_handle_others(mine, run_job, work, 0);

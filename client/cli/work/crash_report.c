@@ -10,8 +10,9 @@
 #include "client/cli/work/watchdog.h"
 #include "client/lib/worker/worker_internal.h"
 
-#define SOCKET            STDIN_FILENO
-#define REPORT_TIMEOUT_MS 60000u /* By then the cluster has expired the sessions anyway. */
+#define SOCKET STDIN_FILENO
+/* After this long, the cluster has expired the dead worker's sessions anyway. */
+#define REPORT_TIMEOUT_MS 60000u
 
 static const char reason[] = "the worker's process ended";
 
@@ -33,14 +34,14 @@ static int report_for_command(struct cli *cli)
 
 /* ---- Watchdog for a program that uses the library's worker (see struct worker_watchdog) ---- */
 
-/* The session ids that the program sent most recently. */
+/* The worker session ids that the monitored program sent most recently. */
 struct sessions {
     size_t count;
     struct kth_id ids[CLIENT_SESSIONS_MAX];
 };
 
-/* Takes over the dead program's sessions and fails their jobs. A heartbeat lists the jobs, and
- * closing the client later ends the sessions. Returns the exit code. */
+/* Takes over the dead program's sessions and fails their jobs. The response to a heartbeat lists
+ * those jobs. The sessions end later, when the client is closed. Returns the exit code. */
 static int report_for_program(struct cli *cli, const struct sessions *sessions)
 {
     struct kth_held_list *held = NULL;
@@ -63,9 +64,11 @@ static int report_for_program(struct cli *cli, const struct sessions *sessions)
 }
 
 /* Waits for process @host to exit, and keeps @sessions up to date. Returns true if the process
- * exited, or false if it no longer needs a watchdog. EOF on the socket is not a reliable signal:
- * forked children can keep the socket open, and a program can close descriptors that it does not
- * know. */
+ * exited, or false if it no longer needs a watchdog.
+ *
+ * EOF on the socket does not reliably show that the process has exited. Forked children can keep
+ * the socket open after the exit, and a running program can close the socket by closing all its
+ * descriptors. */
 static bool wait_end(pid_t host, struct sessions *sessions)
 {
     struct pollfd polled[] = {{.fd = SOCKET, .events = POLLIN},
@@ -88,15 +91,16 @@ static bool wait_end(pid_t host, struct sessions *sessions)
     }
 }
 
-/* Runs the watchdog for process @host and returns the exit code. It forks first and lets the parent
- * exit, so that the watchdog is not a child of the program. */
+/* Runs the watchdog for process @host and returns the exit code. The watchdog forks and lets the
+ * original process exit, so that the watchdog is not a child of @host. */
 static int watch_program(struct cli *cli, pid_t host)
 {
     struct sessions sessions = {.count = 0};
     watchdog_set_name();
     pid_t pid = fork();
     if (pid != 0) return pid > 0 ? CLI_OK : CLI_REFUSED;
-    /* A service manager sends these signals to every process. Leave them to the worker. */
+    /* A service manager sends these signals to every process of a service. The watchdog ignores
+     * them, so that it outlives the worker. */
     (void)signal(SIGINT, SIG_IGN);
     (void)signal(SIGTERM, SIG_IGN);
     (void)signal(SIGHUP, SIG_IGN);

@@ -24,8 +24,8 @@ static void send_message(enum watchdog_event event, int value)
     (void)send(SOCKET, &message, sizeof message, MSG_NOSIGNAL);
 }
 
-/* Sets up descriptors 0 to 3 and closes all others. They include the pipes of other commands, which
- * would otherwise never reach EOF. */
+/* Sets up descriptors 0 to 3 and closes all others. The inherited descriptors include the pipes of
+ * other commands, which would never reach EOF if the watchdog kept them open. */
 static void set_up_descriptors(const struct watchdog_options *options)
 {
     for (int i = 0; i < 3; i++) {
@@ -44,7 +44,7 @@ static _Noreturn void run_command(const struct watchdog_options *options, int fa
 {
     sigset_t none;
     (void)setsid();
-    (void)prctl(PR_SET_PDEATHSIG, SIGKILL); /* In case the watchdog is killed. */
+    (void)prctl(PR_SET_PDEATHSIG, SIGKILL); /* Kill the command if the watchdog dies. */
     (void)signal(SIGPIPE, SIG_DFL);
     (void)sigemptyset(&none);
     (void)sigprocmask(SIG_SETMASK, &none, NULL); /* NOLINT(concurrency-mt-unsafe): one thread */
@@ -57,7 +57,7 @@ static _Noreturn void run_command(const struct watchdog_options *options, int fa
 /* Starts the command and returns its pid. Returns 0 and sets errno on failure. */
 static pid_t start_command(const struct watchdog_options *options)
 {
-    int failure[2]; /* Closed by a successful execle(). */
+    int failure[2]; /* Pipe for reporting errno to the watchdog. A successful execle() closes it. */
     int error = 0;
     if (pipe2(failure, O_CLOEXEC) != 0) return 0;
     pid_t pid = fork();
@@ -70,8 +70,8 @@ static pid_t start_command(const struct watchdog_options *options)
     return error == 0 ? pid : 0;
 }
 
-/* Reaps orphans, and returns true if @pid has exited. @pid is left as a zombie, so that its session
- * id cannot be reused yet. */
+/* Reaps orphans, and returns true if process @pid has exited. That process is left as a zombie, so
+ * that the kernel cannot reuse its session id yet. */
 static bool has_ended(pid_t pid, int *wait_status_out)
 {
     for (;;) {
@@ -101,7 +101,7 @@ static pid_t read_pid(const char *name)
     return *name == '\0' ? pid : 0;
 }
 
-/* Signals every process in @session and returns their number. */
+/* Signals every process in @session and returns how many there were. */
 static unsigned signal_session(pid_t session, int number)
 {
     union {
@@ -148,11 +148,12 @@ static void end_session(pid_t session)
 static int left_ms(uint64_t until_ms)
 {
     uint64_t now_ms = os_now_ms();
-    return now_ms < until_ms ? (int)(until_ms - now_ms) : 0; /* A lease is at most 24 hours. */
+    /* The result fits into an int, because a lease lasts at most 24 hours. */
+    return now_ms < until_ms ? (int)(until_ms - now_ms) : 0;
 }
 
-/* Forwards signals until the command @pid exits or the worker's heartbeats stop for @lease_ms.
- * Returns true in both cases, and false if the worker has died. */
+/* Forwards the worker's signals to the command @pid. Returns true when the command exits, or when
+ * the worker has sent no heartbeat for @lease_ms. Returns false if the worker has died. */
 static bool wait_end(pid_t pid, int children, uint32_t lease_ms, int *wait_status_out)
 {
     uint64_t until_ms = os_now_ms() + lease_ms;

@@ -15,8 +15,12 @@
 /* The messages that the watchdog sends to the worker, one per packet. */
 enum watchdog_event {
     WATCHDOG_FAILED = 1, /* The command did not start. The value is errno. */
-    WATCHDOG_STARTED,    /* The value is the command's pid, session id and group id. */
-    WATCHDOG_ENDED,      /* The whole session is dead. The value is the waitpid() status. */
+    /* The command has started. The value is its pid, which is also its session id and process group
+     * id. */
+    WATCHDOG_STARTED,
+    /* Every process in the command's session has exited. The value is the command's waitpid()
+     * status. */
+    WATCHDOG_ENDED,
 };
 
 struct watchdog_message {
@@ -26,14 +30,17 @@ struct watchdog_message {
 
 struct watchdog_options {
     const char *command; /* Passed to /bin/sh -c. */
-    /* The argv for the crash report. If the worker dies, the watchdog kills the session and then
-     * re-executes the CLI with these arguments and the command's environment to fail the job. */
+    /* The argv for the crash report. If the worker dies, the watchdog kills the command's session.
+     * The watchdog then executes the CLI with these arguments and the command's environment, and
+     * the CLI fails the job. */
     char *const *crash_report;
     char **environment;
-    int standard[3]; /* The command's stdin, stdout and stderr. All must be above 2. */
-    /* A packet socket to the worker, also above 2. Each incoming packet is an int: a signal to
-     * forward, or 0 as a heartbeat. The watchdog kills the command if the socket closes, or if it
-     * is silent for a whole lease period, because another worker may have the job by then. */
+    /* Descriptors for the command's stdin, stdout and stderr. Each must be greater than 2. */
+    int standard[3];
+    /* A packet socket to the worker. The descriptor must be greater than 2. Each incoming packet is
+     * an int: a signal to forward, or 0 as a heartbeat. The watchdog kills the command if the
+     * socket closes. It also kills the command if no packet arrives for a whole lease period,
+     * because another worker may have claimed the job by then. */
     int socket;
     uint32_t lease_ms;
 };
@@ -42,7 +49,8 @@ struct watchdog_options {
  * async-signal-safe functions, so the parent may be multithreaded. */
 _Noreturn void watchdog_run(const struct watchdog_options *options);
 
-/* Renames this process to "job-keeper", so that killing all processes named kathikon spares it. */
+/* Renames this process to "job-keeper", so that the watchdog survives if a user kills all processes
+ * named kathikon. */
 void watchdog_set_name(void);
 
 #endif
