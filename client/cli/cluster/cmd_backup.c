@@ -380,6 +380,7 @@ const struct cli_command command_cluster_backup = {
     "write an online backup to a file (- for stdout)\n"
     "The backup contains everything that was acknowledged before the command started. Check it\n"
     "with `kathikond --verify FILE`, and start a new cluster from it with `kathikond --restore\n"
-    "FILE`. If --nodes lists both sides of a forced recovery (--force-new-cluster), the new\n"
-    "cluster is backed up. --timeout limits the time without progress, not the whole backup.\n",
+    "FILE`. If --nodes lists nodes from before and after a forced recovery\n"
+    "(--force-new-cluster), the new cluster is backed up.\n\n"
+    "--timeout limits the time without progress, not the whole backup.\n",
     backup_flags, backup_run};

@@ -100,7 +100,7 @@ static int find_numbered(struct cli *cli, uint64_t number, struct kth_id *id_out
         more = list->cursor != NULL;
     }
     kth_session_list_free(list);
-    if (code != CLI_OK) cli_message("no worker has session %" PRIu64 PRIu64, number);
+    if (code != CLI_OK) cli_message("no worker has session %" PRIu64, number);
     return code;
 }
 

@@ -64,7 +64,7 @@ begin() {
   moving=$!
   within 60 contains "$scratch/out" "$2" || fail "it has not said '$2': $(cat "$scratch/out")"
 }
-begin 4,5,6 'node 4 leads'
+begin 4,5,6 'node 4 is now the leader'
 kill -KILL "$moving"
 wait "$moving" 2>/dev/null
 "$kathikon" --yes cluster move 4,5,6 >"$scratch/out" 2>&1 || fail "the second time: $(cat "$scratch/out")"
@@ -72,13 +72,13 @@ expect_voters '4 5 6'
 passed 'the same command goes on after a kill'
 
 leader=$(cluster_leader "$nodes_c")
-begin 1,2,3 'node 1 votes'
+begin 1,2,3 'node 1 is now a voter'
 node_stop c "$leader" KILL # it is to lose its vote, and not needed
 wait "$moving" || fail "without the old leader: $(cat "$scratch/out")"
 node_start c "$leader"
 expect_voters '1 2 3'
 "$kathikon" cluster wait --for $((30 * factor))s >"$scratch/out" 2>&1 || fail "node $leader does not come back: $(cat "$scratch/out")"
-begin 4,5,6 'node 4 leads'
+begin 4,5,6 'node 4 is now the leader'
 node_stop c 4 KILL
 node_start c 4
 wait "$moving" || fail "after the new leader was killed: $(cat "$scratch/out")"
