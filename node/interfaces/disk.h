@@ -2,13 +2,13 @@
  * (storage/disk/disk_uv.h) and the simulator's virtual disk.
  *
  * All names are plain file names inside one data directory. The synchronous functions may be called
- * from work that run() started on another thread. The event loop may also call them, at startup and
- * for the few writes that must be durable before anything else happens. Only one thread may use a
- * file at a time.
+ * from background work (see run()). The event loop may also call them, at startup and for the few
+ * writes that must be durable before anything else happens. Only one thread may use a file at a
+ * time.
  *
- * Functions return KTH_ERR_NOSPACE if the disk is full, KTH_ERR_NOT_FOUND or KTH_ERR_EXISTS for a
- * missing or existing file, and KTH_ERR_IO for any other failure. They put a message in @err. Never
- * retry a failed sync, because the contents of the file are unknown afterwards. */
+ * Functions return KTH_ERR_NOSPACE if the disk is full, KTH_ERR_NOT_FOUND if a file is missing,
+ * KTH_ERR_EXISTS if a file already exists, and KTH_ERR_IO for any other failure. They put a message
+ * in @err. Never retry a failed sync, because the contents of the file are unknown afterwards. */
 #ifndef KTH_NODE_INTERFACES_DISK_H
 #define KTH_NODE_INTERFACES_DISK_H
 
@@ -30,8 +30,9 @@ struct disk_file;
 #define DISK_OPEN_CREATE 4 /* With DISK_OPEN_WRITE: create a new file with mode 0600. */
 #define DISK_OPEN_LOG    8 /* With DISK_OPEN_WRITE: writes are sequential and reads are rare. */
 
-/* Selects where work runs. The writer lane runs its work serially, in order, on a dedicated thread.
- * The pool lane runs its work on the thread pool, concurrently with any other work. */
+/* Selects the thread that runs background work. DISK_LANE_WRITER is a dedicated thread that runs
+ * one item at a time, in order. DISK_LANE_POOL is the thread pool, which runs items
+ * concurrently. */
 enum disk_lane { DISK_LANE_WRITER, DISK_LANE_POOL };
 
 /* A unit of background work. run() is called on another thread, then done() on the event loop. The
@@ -42,7 +43,8 @@ struct disk_work {
     void (*done)(struct disk_work *work);
     void *context;     /* For use by the caller. */
     void *reserved[7]; /* For use by the disk implementation. */
-    /* Run at low CPU priority. Only for long work in the pool lane, one item at a time. */
+    /* If true, the work runs at low CPU priority. Set this only for long work in DISK_LANE_POOL.
+     * Low-priority items run one at a time. */
     bool yields;
 };
 
@@ -82,8 +84,8 @@ struct disk_ops {
                             void *context, struct error *err);
     enum kth_status (*free_bytes)(struct disk *disk, uint64_t *bytes_out, struct error *err);
     void (*run)(struct disk *disk, enum disk_lane lane, struct disk_work *work);
-    /* Queues @append in the writer lane, like run(). A disk that can write asynchronously without a
-     * thread performs the write itself and does not call work.run(). */
+    /* Queues @append for the writer thread, like run() with DISK_LANE_WRITER. A disk that can write
+     * asynchronously without a thread performs the write itself and does not call work.run(). */
     void (*append)(struct disk *disk, struct disk_append *append);
 };
 

@@ -23,8 +23,8 @@ enum net_channel { NET_CHANNEL_RAFT, NET_CHANNEL_BULK };
 struct net;
 
 struct net_ops {
-    /* Keeps both channels connected to node @to at @address ("host:port"). Closes any connections
-     * to that node at a different address. */
+    /* Keeps both channels connected to node @to at @address ("host:port"). If the node is connected
+     * at a different address, closes those connections. */
     void (*dial)(struct net *net, uint64_t to, const char *address);
     /* Closes all connections with node @to, including incoming ones. */
     void (*hang_up)(struct net *net, uint64_t to);

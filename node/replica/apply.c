@@ -39,8 +39,8 @@ static void deliver_results(struct replica *r, struct entry *pending)
     reader_init(&stream, buffer_slice(&r->results));
     for (uint64_t place = 0; pending->proposals.first != NULL; place++) {
         struct slice result;
-        /* Results are missing if the whole entry was rejected or the buffer filled up. The client
-         * can retry to get the result. */
+        /* Results are missing if the state machine rejected the whole entry or the result buffer
+         * filled up. The client can retry the command to get its result. */
         if (result_split(&stream, &result) != KTH_OK) break;
         struct proposal *proposal = pending->proposals.first;
         if (proposal->own.number != place) continue;
@@ -73,7 +73,7 @@ static void apply_command(struct replica *r, uint64_t index, uint64_t term, stru
     reads_listen(r);
     fsm_observe(r->fsm, r->options.on_move, r->options.context);
     uint64_t before = fsm_steps(r->fsm);
-    /* A malformed entry only advances the index, and does so identically on every node. */
+    /* Applying a malformed entry changes nothing but the applied index, on every node. */
     (void)fsm_apply(r->fsm, index, payload, pending == NULL ? NULL : &r->results);
     budget_take(&r->apply_steps, fsm_steps(r->fsm) - before);
     level_check(r);
@@ -106,7 +106,8 @@ static void apply_change(struct replica *r, uint64_t index, struct slice payload
     r->configuration_size = (uint32_t)payload.size;
     r->configuration_index = index;
     members_from_raft(&r->committed, &event.configuration.conf);
-    if (r->fence.by != 0) { /* A fenced node applies uncommitted entries, so bypass libraft. */
+    /* A fenced node also applies uncommitted entries, so do not inform libraft. */
+    if (r->fence.by != 0) {
         raft_configuration_close(&event.configuration.conf);
         configuration_applied(r);
         return;
@@ -192,7 +193,7 @@ void apply_expire_orphans(struct replica *r)
     if (!proposer_has_orphans(&r->proposer) || r->now.mono_ms < r->orphans_ms) return;
     if (replica_leader_id(r) == 0) {
         apply_fail_unknown(r, UINT64_MAX);
-    } else { /* The new leader's log will settle the outcome. */
+    } else { /* A leader is known, and its log will show whether the orphans were committed. */
         r->orphans_ms = r->now.mono_ms + r->options.election_timeout_ms;
     }
 }

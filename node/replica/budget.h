@@ -11,7 +11,7 @@
 
 struct budget {
     uint64_t limit;
-    uint64_t taken; /* Steps used but not yet paid off. */
+    uint64_t taken; /* The current debt: steps of work that later iterations must pay off. */
 };
 
 static inline bool budget_is_available(const struct budget *budget)

@@ -6,7 +6,7 @@
 #include "node/replica/replica_internal.h"
 #include "raft_fsm/base/assert.h"
 
-#define CLOCK_AHEAD_MS 10000u /* Warn if the log's clock is ahead by more than this. */
+#define CLOCK_AHEAD_MS 10000u /* Warn if the time in the log is this far ahead of the wall clock. */
 
 /* Persists the term and the vote. This must precede every other part of an update. */
 static bool update_meta(struct replica *r, const struct raft_update *update)
@@ -114,13 +114,14 @@ void driver_durable(struct replica *r, uint64_t op)
 static void raft_prepare(struct replica *r)
 {
     struct raft *raft = &r->raft;
-    /* The tracer formats every message into a buffer that all replicas share. */
+    /* Disable libraft's tracer, which formats every message into a buffer that all replicas in the
+     * process share. */
     raft->tracer = NULL;
     raft_seed(raft, (unsigned)replica_random(r));
     raft_set_election_timeout(raft, r->options.election_timeout_ms);
     raft_set_heartbeat_timeout(raft, r->options.heartbeat_ms);
-    /* libraft retries a snapshot after this timeout. That restarts a broken transfer, and is
-     * ignored while a transfer is in progress. */
+    /* libraft requests the snapshot again after this timeout. The request restarts a transfer that
+     * has failed, and is ignored while a transfer is in progress. */
     raft_set_install_snapshot_timeout(raft, 2 * r->options.election_timeout_ms);
     raft_set_pre_vote(raft, true);
     raft_set_max_inflight_entries(raft, r->options.inflight_entries_max);
@@ -138,9 +139,10 @@ static bool term_renew(struct replica *r)
     return false;
 }
 
-/* Demotes this node to a standby if @configuration refers to the data directory that the current
- * one replaced. Returns true if it did. libraft identifies nodes only by id, so it would otherwise
- * use the old instance's vote, and might become leader at once as the only voter. */
+/* Demotes this node to a standby if @configuration lists it with the instance id of its previous
+ * data directory. Returns true if the node was demoted. libraft identifies nodes only by node id.
+ * It would otherwise treat this node as the old voter, and might make it leader at once if that was
+ * the only voter. */
 static bool demote_replaced(const struct replica *r, struct raft_configuration *configuration)
 {
     struct members members;
@@ -220,7 +222,7 @@ static void become_leader(struct replica *r)
 {
     /* Queries blocked in an earlier term may have missed events. */
     reads_fail_blocked(r, KTH_ERR_NOT_LEADER);
-    /* The state is complete once all entries from earlier leaders are applied. */
+    /* The leader's state is up to date once all entries from earlier leaders are applied. */
     r->ready_index = raft_last_index(&r->raft);
     r->ready = false;
     for (uint32_t i = 0; i < r->peer_count; i++) {
@@ -298,7 +300,8 @@ bool driver_settle(struct replica *r)
     if (!replica_is_up(r)) return false;
     update_role(r); /* An applied configuration may have ended this node's leadership. */
     update_readiness(r);
-    /* Call this even without waiters, or a new leader would find every queue marked as woken. */
+    /* Call this even if no claims are waiting. Otherwise wakeups would accumulate, and this node
+     * would treat every queue as woken when it becomes leader. */
     claims_on_applied(r);
     peer_table_update_log(r);
     snapshot_take_consider(r);

@@ -24,8 +24,9 @@ static void entries_drop(struct raft_append_entries *append, unsigned count)
     if (append->n_entries == 0) raft_free(memory);
 }
 
-/* Guard b: rebases a message that starts before the local log onto the snapshot. This is safe
- * because everything up to the snapshot is committed. libraft would otherwise append the old
+/* Guard b: handles a message whose entries start before the first entry of the local log. Drops the
+ * entries that the snapshot covers, and makes the message start right after the snapshot. This is
+ * safe because everything up to the snapshot is committed. libraft would otherwise append the old
  * entries to the end of the log. */
 static void rebase(struct replica *r, struct raft_append_entries *append)
 {
@@ -60,8 +61,8 @@ static bool piece_copy(struct raft_entry *entries, unsigned count)
     return true;
 }
 
-/* Guard c: splits the message in front of each configuration. libraft records the wrong index for a
- * configuration that is not the first new entry of a message. */
+/* Guard c: splits the message so that each configuration entry starts a new message. libraft
+ * records the wrong index for a configuration that is not the first new entry of a message. */
 static void step_in_pieces(struct replica *r, struct raft_message *message)
 {
     struct raft_message piece = *message;
@@ -111,8 +112,8 @@ static void take_what_fits(struct replica *r, struct raft_append_entries *append
     }
 }
 
-/* Marks this node as caught up once it has applied the leader's previously reported commit
- * index. */
+/* Records the leader's commit index. Marks this node as caught up if it has applied the commit
+ * index from the leader's previous message. */
 static void record_commit(struct replica *r, const struct raft_append_entries *append)
 {
     if (append->term < r->raft.current_term) return;
@@ -142,8 +143,8 @@ static void receive_append(struct replica *r, struct raft_message *message)
 }
 
 /* Guard e: forgets a leader that has been silent for an election timeout. libraft rejects every
- * vote request while it knows a leader, but Raft requires that only within an election timeout of
- * the leader's last message. */
+ * vote request while it knows a leader. Raft calls for such rejections only within an election
+ * timeout of the leader's last message. */
 static void forget_silent_leader(struct replica *r)
 {
     if (r->raft.state != RAFT_FOLLOWER || r->raft.follower_state.current_leader.id == 0) return;
@@ -152,8 +153,8 @@ static void forget_silent_leader(struct replica *r)
 }
 
 /* Guard q: lets a standby vote, which libraft does not allow. In Raft, a server votes for any
- * candidate whose log is up to date. The candidate decides whose votes count, because its log may
- * hold a promotion that the standby has not received yet. */
+ * candidate whose log is up to date. The candidate decides whose votes count, because the
+ * candidate's log may already promote this standby to a voter. */
 static void step_vote_request(struct replica *r, struct raft_message *message)
 {
     const struct raft_configuration *configuration = &r->raft.configuration;
@@ -199,7 +200,8 @@ void receive_raft(struct replica *r, const struct peer *from, struct peer_messag
     case RAFT_APPEND_ENTRIES:
         entries = message->append_entries.entries;
         if (replica_is_leader(r) && message->append_entries.term == r->raft.current_term) {
-            /* No correct member sends this. libraft would accept it and lose its own state. */
+            /* Two leaders in one term are impossible unless the peer is faulty. libraft would
+             * accept the message and lose its own state. */
             replica_log_event(r, 0, "event=two_leaders term=%llu peer=%llu",
                               (unsigned long long)r->raft.current_term,
                               (unsigned long long)from->id);
@@ -225,7 +227,7 @@ void receive_raft(struct replica *r, const struct peer *from, struct peer_messag
         if (!may_win(r)) return;
         break;
     case RAFT_REQUEST_VOTE_RESULT:
-        if (r->raft.state != RAFT_CANDIDATE || !may_win(r)) return; /* Guard t. */
+        if (r->raft.state != RAFT_CANDIDATE || !may_win(r)) return; /* Guard t in README.md. */
         break;
     /* Snapshots use separate frames, and the decoder rejects this type. */
     case RAFT_INSTALL_SNAPSHOT: return;

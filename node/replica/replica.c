@@ -223,8 +223,8 @@ static void upkeep(struct replica *r)
     fsm_reclaim_memory(r->fsm);
 }
 
-/* Counts a wakeup as idle if neither the time nor the work counter has advanced since the last
- * one. */
+/* Counts a wakeup as idle if neither the time nor the work counter has advanced since the previous
+ * wakeup. */
 static void count_idle(struct replica *r)
 {
     struct idle_counter *idle = &r->idle;
@@ -269,7 +269,7 @@ static void submit_entry(struct replica *r)
     struct raft_event event = {.type = RAFT_SUBMIT};
     event.submit.entries = &raft_entry;
     event.submit.n = 1;
-    /* Mark the entry as in flight first, so that code called during the step can find it. */
+    /* Mark the entry as in flight first, so that code called from driver_step() can find it. */
     uint64_t index = raft_last_index(&r->raft) + 1;
     proposer_submitted(&r->proposer, entry, index, raft_entry.term);
     r->entries++;
@@ -357,7 +357,9 @@ bool replica_receive(struct replica *r, uint64_t from, enum net_channel channel,
                      const uint8_t *frame, size_t size)
 {
     struct peer *peer = replica_peer(r, from);
-    if (peer == NULL) return true; /* The peer just left, or this node is new. Ignore the frame. */
+    /* The sender is unknown if it was just removed or this node has not joined yet. Ignore the
+     * frame. */
+    if (peer == NULL) return true;
     struct peer_message message;
     struct error err;
     if (peer_decode(frame, size, from, &message, &err) != KTH_OK) {
@@ -371,7 +373,8 @@ bool replica_receive(struct replica *r, uint64_t from, enum net_channel channel,
         return false;
     }
     if (is_raft) bootstrap_raft_seen(&r->bootstrap);
-    /* Accept this in any phase, because the peer will not resend it soon. */
+    /* Accept a token hash even before Raft has started, because the peer will not resend it
+     * soon. */
     if (message.type == PEER_FRAME_PASS) {
         memcpy(peer->pass.hash, message.pass.hash, sizeof(peer->pass.hash));
         peer->pass.heard = peer->pass.heard_since_connect = true;
@@ -440,7 +443,9 @@ void replica_free(struct replica *r)
     if (r->snapshot_task.snapshot != NULL) {
         fsm_snapshot_end(r->snapshot_task.fsm, r->snapshot_task.snapshot);
     }
-    snapshot_receive_release(r); /* After a simulated crash, its disk work never completes. */
+    /* After a simulated crash, the disk work on an incoming snapshot never completes, so free the
+     * transfer here. */
+    snapshot_receive_release(r);
     snapshot_send_stop_all(r);
     snapshot_fetch_release(r);
     background_free_release(r);

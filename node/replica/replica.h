@@ -1,13 +1,13 @@
-/* replica.h - A Raft replica: libraft's core, the state machine, the log, the proposer and
- * snapshots. The replica performs no I/O itself. It calls disk.h and net.h, and the caller supplies
- * the time.
+/* replica.h - A Raft replica, which combines libraft's core, the state machine, the log, the
+ * proposer and snapshots. The replica performs no I/O itself. It calls disk.h and net.h, and the
+ * caller supplies the time.
  *
  * Use a replica only on the event-loop thread. In each event-loop iteration, call
  * replica_set_time() before any other function.
  *
  * Callbacks (a proposal's done() and the on_* options) may run inside replica_receive(),
- * replica_run(), replica_wake() and disk completions. They never run inside replica_submit(),
- * replica_query() or replica_cancel(), and they may call those three functions. */
+ * replica_run(), replica_wake() and disk completions. A callback may call replica_submit(),
+ * replica_query() and replica_cancel(), and never runs inside those three functions. */
 #ifndef KTH_NODE_REPLICA_REPLICA_H
 #define KTH_NODE_REPLICA_REPLICA_H
 
@@ -42,14 +42,15 @@ struct replica_options {
     const char *address;
     struct disk *disk;
     struct net *net;
-    struct planner *planner;      /* If NULL, schedules are stored but never fire. */
-    uint32_t election_timeout_ms; /* Default 1000. libraft's jitter can double it. */
-    uint32_t heartbeat_ms;        /* Default 100. */
-    uint64_t seed;                /* Seeds the election jitter and the cluster id. */
+    struct planner *planner; /* If NULL, schedules are stored but never fire. */
+    /* Default 1000. libraft randomizes each timeout, up to twice this value. */
+    uint32_t election_timeout_ms;
+    uint32_t heartbeat_ms; /* Default 100. */
+    uint64_t seed;         /* Seeds the election jitter and the cluster id. */
     /* Maximum number of log entries that the leader has submitted but not yet applied. The default
      * is 4. Lowering the limit to 1 does not improve performance. The proposer does not delay
-     * commands to fill an entry, because that would lower peak throughput, although it would make
-     * jobs cheaper at half load. */
+     * commands to fill an entry. A delay would reduce the cost per job at half load, but would also
+     * lower peak throughput. */
     uint32_t unapplied_entries_max;
     /* Maximum number of unacknowledged entries per follower. Default 4096. */
     uint32_t inflight_entries_max;
@@ -60,11 +61,14 @@ struct replica_options {
     uint64_t state_bytes_max;
     /* How much log to keep after taking a snapshot, for followers that restart. Default 64 MiB. */
     uint64_t log_keep_bytes;
-    uint64_t pending_bytes_max; /* Limit on commands not yet submitted. Default 64 MiB. */
-    uint32_t waiters_max;       /* Limit on blocked claims. Default 65,536. */
-    uint32_t watchers_max;      /* Limit on blocked queries. Default 1,048,576. */
+    /* Limit on the total size of commands that are not submitted yet. Default 64 MiB. */
+    uint64_t pending_bytes_max;
+    uint32_t waiters_max;  /* Limit on blocked claims. Default 65,536. */
+    uint32_t watchers_max; /* Limit on blocked queries. Default 1,048,576. */
     struct fsm_options fsm;
-    struct slice client_address; /* Sent in hellos. Copied. At most PEER_ADDRESS_MAX bytes. */
+    /* The address at which clients reach this node, which is sent to peers in hellos. The string is
+     * copied, and has at most PEER_ADDRESS_MAX bytes. */
+    struct slice client_address;
     /* Hash of this node's local admin token, which is sent to peers. See replica_token_owner(). */
     bool has_pass;
     struct peer_pass pass;
@@ -138,8 +142,8 @@ enum kth_status replica_check_leader(const struct replica *replica);
  * --force-new-cluster) on another node. A fenced node serves only stale queries. */
 bool replica_is_fenced(const struct replica *replica);
 
-/* Returns true if the local state includes everything that was committed when this node last heard
- * from its leader. */
+/* Returns true if this node has applied everything that was committed when it last heard from the
+ * leader. */
 bool replica_is_current(const struct replica *replica);
 
 /* Returns the state machine for reading, or NULL if there is none yet. The pointer is valid until
@@ -147,7 +151,8 @@ bool replica_is_current(const struct replica *replica);
 const struct fsm *replica_state(const struct replica *replica);
 
 /* Returns the id of the member whose local admin token has the hash @pass, or 0 if there is none.
- * Sets *@sure_out to false if a connected peer has not sent its hash yet. */
+ * Sets *@sure_out to false if a result of 0 may be wrong because a connected peer has not sent its
+ * hash yet. */
 uint64_t replica_token_owner(const struct replica *replica, const struct peer_pass *pass,
                              bool *sure_out);
 
@@ -200,7 +205,7 @@ enum kth_status replica_query(struct replica *replica, const struct command *que
 
 /* Runs @query immediately against the local state, in any role, and appends one encoded result to
  * @result. replica_may_query_stale() returns false while stale queries have used up their share of
- * the event loop. */
+ * the event loop's time. */
 void replica_query_stale(struct replica *replica, struct slice query,
                          const struct fsm_visibility *visible, struct buffer *result);
 bool replica_may_query_stale(const struct replica *replica);
@@ -218,12 +223,12 @@ struct replica_member_status {
     bool voter;
     bool permanent; /* An operator made this member a standby. */
     bool connected;
-    bool emptied;           /* It lost its data and takes no part until it is replaced. */
+    bool emptied; /* The member lost its data, and cannot vote or replicate until it is replaced. */
     uint64_t match_index;   /* Known only on the leader. */
-    uint64_t lag_ms;        /* Leader only: age of the first entry it lacks, or 0. */
-    int64_t clock_ahead_ms; /* How far its clock is ahead of the local clock. */
+    uint64_t lag_ms;        /* Leader only: age of the first entry that the member lacks, or 0. */
+    int64_t clock_ahead_ms; /* How far the member's clock is ahead of the local clock. */
     char address[PEER_ADDRESS_MAX + 1];
-    char client_address[PEER_ADDRESS_MAX + 1]; /* Empty until its hello arrives. */
+    char client_address[PEER_ADDRESS_MAX + 1]; /* Empty until the member's hello arrives. */
 };
 
 struct replica_status {
@@ -232,7 +237,7 @@ struct replica_status {
     enum replica_role role;
     bool ready;         /* Leader only: the log is applied and commands are accepted. */
     bool space_short;   /* New jobs are rejected because disk space is low. */
-    bool caught_up;     /* Follower only: it has caught up with the current leader. */
+    bool caught_up;     /* Follower only: this node has caught up with the current leader. */
     bool removed;       /* This node is no longer a member. */
     uint64_t fenced_by; /* Id of the new cluster that fenced this node off, or 0. */
     uint64_t term;
@@ -245,13 +250,14 @@ struct replica_status {
     uint64_t state_bytes_max; /* Limit on the state size, or 0 if there is no state yet. */
     uint64_t state_bytes;
     uint64_t digest;
-    uint64_t entries;            /* Log entries submitted as leader since startup. */
-    uint64_t schedules_deferred; /* Deferrals since startup due to missing zone files. */
-    uint64_t commands;           /* Commands in the submitted entries. */
-    uint64_t idle_turns;         /* Immediate wakeups that found nothing to do. */
-    uint32_t waiters;            /* Blocked claims. */
-    uint32_t watchers;           /* Blocked queries. */
-    uint32_t level;              /* The cluster's feature level. */
+    uint64_t entries; /* Log entries submitted as leader since startup. */
+    /* How often a schedule was postponed since startup because a time zone file was missing. */
+    uint64_t schedules_deferred;
+    uint64_t commands;   /* Commands in the submitted entries. */
+    uint64_t idle_turns; /* Immediate wakeups that found nothing to do. */
+    uint32_t waiters;    /* Blocked claims. */
+    uint32_t watchers;   /* Blocked queries. */
+    uint32_t level;      /* The cluster's feature level. */
     /* The highest feature level that all members support. It is 0 unless this node is the leader
      * and every member has reported its level. */
     uint32_t level_possible;
@@ -273,8 +279,9 @@ bool replica_snapshot_covers(const struct replica *replica, uint64_t index);
  * applied. */
 void replica_want_snapshot(struct replica *replica, uint64_t index);
 
-/* Returns a counter, never 0, that rises while this node applies entries up to @index, writes a
- * snapshot, or receives and restores a snapshot from the leader. */
+/* Returns a progress counter for a snapshot that covers entry @index. The counter is never 0. It
+ * rises while this node applies entries up to @index, writes a snapshot, or receives and restores a
+ * snapshot from the leader. */
 uint64_t replica_snapshot_progress(const struct replica *replica, uint64_t index);
 
 /* Returns true if a snapshot failed in the last few seconds because disk space or memory ran out,

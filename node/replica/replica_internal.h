@@ -70,7 +70,8 @@ enum phase {
  * wakeup means that something is reported as due but is never handled. */
 struct idle_counter {
     uint64_t turns;
-    uint64_t work;       /* Total work so far: Raft events plus steps paid off. */
+    /* Total work so far: the number of Raft events plus the steps used from the work budgets. */
+    uint64_t work;
     uint64_t woken_work; /* Total work at the last wakeup. */
     uint64_t woken_ms;   /* Time of the last wakeup. */
 };
@@ -82,10 +83,11 @@ struct replica {
     char own_address[KTH_MEMBER_ADDRESS_MAX + 1];
     /* From the newest configuration in the log. Before bootstrap, these are the initial members. */
     struct members members;
-    uint64_t members_index;       /* Log index of the newest configuration. */
-    struct members committed;     /* From the last applied configuration. */
-    struct members previous;      /* From the second newest configuration found at startup. */
-    uint64_t previous_index;      /* Log index of that configuration, or 0 if there was none. */
+    uint64_t members_index;   /* Log index of the newest configuration. */
+    struct members committed; /* From the last applied configuration. */
+    struct members previous;  /* From the second newest configuration in the log at startup. */
+    /* Log index of the second newest configuration, or 0 if there was none. */
+    uint64_t previous_index;
     struct peer peers[PEERS_MAX]; /* Sorted by id. Excludes this node. */
     uint32_t peer_count;
     uint32_t rank; /* Number of members with a lower id. */
@@ -94,7 +96,7 @@ struct replica {
     enum phase phase;
     bool failed;
     bool has_port; /* This node has a peer port. */
-    bool joining;  /* This flag and the next mirror the identity file. */
+    bool joining;  /* This flag and the next are copies of the flags in the identity file. */
     bool rejoin;
     uint64_t leader_commit; /* The leader's last reported commit index, or 0 after a disconnect. */
     bool caught_up;         /* This node has applied a commit index that the leader reported. */
@@ -116,7 +118,8 @@ struct replica {
     struct log_cache log;
     struct raft raft;
     bool raft_started;
-    bool message_term_is_stale; /* Guard a: the message being processed has an old term. */
+    /* The message being processed has an old term (guard a in README.md). */
+    bool message_term_is_stale;
     uint64_t raft_timeout_ms;
     uint64_t upkeep_ms; /* When the next periodic maintenance is due. */
 
@@ -190,9 +193,9 @@ static inline bool replica_is_up(const struct replica *r)
 {
     return !r->failed && (r->phase == PHASE_RUNNING || r->phase == PHASE_STOPPING);
 }
-/* Returns true if @members lists this node's id with a different instance id, which belongs to the
- * data directory that the current one replaced. Such a configuration comes from an old snapshot or
- * the entries after it. This node has no vote until the newer configurations arrive. */
+/* Returns true if @members lists this node with the instance id of its previous data directory.
+ * Such a configuration comes from an old snapshot or from the entries after that snapshot. This
+ * node has no vote until the newer configurations arrive. */
 static inline bool replica_is_replacing(const struct replica *r, const struct members *members)
 {
     const struct member *self = members_find_const(members, r->options.id);
@@ -230,9 +233,10 @@ void receive_raft(struct replica *r, const struct peer *from, struct peer_messag
 /* Applies committed entries until the budget is used up. Returns true if more remain. */
 bool apply_committed(struct replica *r, uint64_t bytes_max);
 void configuration_applied(struct replica *r); /* Call after r->committed changes. */
-/* Handles the loss of leadership. Fails unsubmitted proposals and orphans the submitted ones. */
+/* Handles the loss of leadership. Fails unsubmitted proposals. Submitted proposals stay open as
+ * orphans until their outcome is known. */
 void apply_on_leadership_lost(struct replica *r);
-/* Fails unsubmitted proposals and idle claims with @status. */
+/* Fails unsubmitted proposals and waiting claims with @status. */
 void apply_fail_waiting(struct replica *r, enum kth_status status);
 /* Fails submitted proposals up to entry @index with KTH_ERR_UNKNOWN. Pass UINT64_MAX for all. */
 void apply_fail_unknown(struct replica *r, uint64_t index);

@@ -84,7 +84,7 @@ done:
 /* Returns true if the uncommitted configuration takes away the vote of node @id. */
 static bool loses_vote(const struct replica *r, uint64_t id)
 {
-    /* r->members is not updated until later. */
+    /* Use libraft's configuration, because r->members is updated only later. */
     const struct raft_configuration *next = &r->raft.configuration;
     const struct member *member = members_find_const(&r->committed, id);
     bool votes = member != NULL && member->voter;
@@ -95,10 +95,10 @@ static bool loses_vote(const struct replica *r, uint64_t id)
     return true;
 }
 
-/* Returns how many entries of @append may be sent to node @to now. A node that is losing its vote
- * receives that configuration only after it is committed. Otherwise, if the leader lost its own
- * copy, no node could be elected: the old configuration would need a vote that the new one had
- * already taken away. */
+/* Returns how many entries of @append may be sent to node @to now. A configuration that takes away
+ * a node's vote is sent to that node only after it is committed. Otherwise the cluster could
+ * deadlock if the leader lost the entry: the other nodes would still need that node's vote, but the
+ * node would no longer consider itself a voter. */
 static unsigned entries_allowed(const struct replica *r, uint64_t to,
                                 const struct raft_append_entries *append)
 {
@@ -133,7 +133,8 @@ static void complete_append_result(const struct replica *r,
                                    struct raft_append_entries_result *result)
 {
     result->features = feature_level_encode(r, result->features);
-    /* Guard a: libraft leaves this field uninitialized, and the old leader would count it. */
+    /* Guard a: libraft leaves this field uninitialized, and the old leader would take the value for
+     * an acknowledgment. */
     if (r->message_term_is_stale) result->last_log_index = 0;
 }
 
@@ -141,7 +142,8 @@ void send_messages(struct replica *r, struct raft_message *messages, unsigned co
 {
     for (unsigned i = 0; i < count && r->phase != PHASE_FAILED; i++) {
         struct raft_message *message = &messages[i];
-        /* The id is 0 in a response to a leader that guard e has forgotten. */
+        /* The id is 0 in a response to a leader that forget_silent_leader() has cleared (guard
+         * e). */
         struct peer *peer = replica_peer(r, message->server_id);
         if (peer == NULL) continue;
         if (message->type == RAFT_INSTALL_SNAPSHOT) {
@@ -157,7 +159,8 @@ void send_messages(struct replica *r, struct raft_message *messages, unsigned co
             complete_append_result(r, &message->append_entries_result);
         }
         if (message->type == RAFT_REQUEST_VOTE_RESULT) {
-            /* Guard d: a rejection with the candidate's own term would hide the higher term. */
+            /* Guard d: libraft rejects a pre-vote with the candidate's own term, so the candidate
+             * would not learn that this node has a higher term. */
             struct raft_request_vote_result *result = &message->request_vote_result;
             if (result->pre_vote && !result->vote_granted && result->term < r->raft.current_term) {
                 result->term = r->raft.current_term;

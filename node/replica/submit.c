@@ -69,7 +69,8 @@ enum kth_status replica_query(struct replica *r, const struct command *query,
     if (query->type == QUERY_CHANGE) {
         proposal_list_add(&r->admin.queued, proposal);
     } else if (query->type == QUERY_CLAIMERS) {
-        reads_queue(r, proposal); /* The result is not replicated, so it needs no log entry. */
+        /* The result comes from the leader's memory, so the query need not wait for a log entry. */
+        reads_queue(r, proposal);
     } else {
         proposer_read(&r->proposer, proposal);
     }

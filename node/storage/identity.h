@@ -1,13 +1,13 @@
 /* identity.h - The identity file, which ties a data directory to one node of one cluster.
  *
  * The file holds the cluster id, the node id, the format version and the progress of the bootstrap.
- * A node uses it to reject a directory that belongs to another cluster or node. The file is
+ * A node uses the file to reject a directory that belongs to another cluster or node. The file is
  * checksummed and replaced atomically. All functions block and run on the loop thread.
  *
  * Each directory also gets a random instance id when it is created, and the cluster configuration
- * records the instance id of each member. An emptied directory has forgotten its votes, and the new
- * instance id keeps the cluster from mistaking it for the old directory. Bootstrap members use
- * instance id 0 once the bootstrap begins. */
+ * records the instance id of each member. A node whose directory was emptied has forgotten its
+ * votes. Its new instance id keeps the cluster from treating it as the old member. The initial
+ * members of a cluster switch to instance id 0 when the bootstrap begins. */
 #ifndef KTH_NODE_STORAGE_IDENTITY_H
 #define KTH_NODE_STORAGE_IDENTITY_H
 
@@ -22,11 +22,13 @@ struct identity {
     uint64_t cluster_id; /* 0 if the directory does not belong to a cluster yet. */
     uint64_t node_id;
     uint64_t instance;
-    bool founding; /* The bootstrap node is still waiting for all members to join. */
-    bool joining;  /* The node was added to a running cluster and may have no log yet. */
+    /* The bootstrap is in progress: not all initial members are known to have joined. */
+    bool founding;
+    bool joining; /* The node was added to a running cluster and may have no log yet. */
     /* Forced recovery: the next start creates a one-node cluster from the local log. */
     bool forced;
-    /* The directory has no cluster yet and asks to replace this node's previous directory. */
+    /* The node has no cluster yet, and asks the leader to replace the member with the same node id
+     * (kathikond --rejoin). */
     bool rejoin;
     uint64_t left_by; /* Id of the cluster whose forced recovery fenced off this node, or 0. */
 };

@@ -83,8 +83,8 @@ static enum kth_status values_find(const struct meta_copy *copies, struct meta *
         *meta_out = (struct meta){.counter = 0};
         return KTH_OK;
     }
-    /* A file is renamed into place only when it is complete, so this cannot be a torn first
-     * write. */
+    /* A new file is renamed into place only when it is complete, so an invalid file cannot result
+     * from a crash during the first write. */
     return error_set(
         err, KTH_ERR_CORRUPT,
         "the term and vote are lost: neither 'meta-a' nor 'meta-b' is valid; " STORAGE_ADVICE);

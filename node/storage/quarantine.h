@@ -9,10 +9,10 @@
 
 #define QUARANTINE_PREFIX "aside-"
 
-/* Renames all data files with QUARANTINE_PREFIX and writes a new identity, which makes node
- * @node_id ask to rejoin its cluster. @instance must not be 0. Stores the number of renamed
- * files in *@files_out. If this function is interrupted, the node rejects the directory until
- * the function has been run again. */
+/* Adds QUARANTINE_PREFIX to the name of every data file, and writes a new identity that makes node
+ * @node_id ask to rejoin its cluster. @instance is the new instance id and must not be 0. Stores
+ * the number of renamed files in *@files_out. If this function is interrupted, the node rejects the
+ * directory until the function has been run again. */
 enum kth_status quarantine_data_dir(struct disk *disk, uint64_t node_id, uint64_t instance,
                                     uint32_t *files_out, struct error *err);
 

@@ -80,7 +80,8 @@ enum kth_status small_file_replace(struct disk *disk, const char *name,
     char tmp[DISK_NAME_MAX];
     int size = snprintf(tmp, sizeof(tmp), "%s.tmp", name);
     KTH_ASSERT(size > 0 && size < (int)sizeof(tmp));
-    enum kth_status status = disk->ops->remove(disk, tmp, err); /* A crash may have left it. */
+    /* A crash may have left the temporary file behind. */
+    enum kth_status status = disk->ops->remove(disk, tmp, err);
     if (status != KTH_OK && status != KTH_ERR_NOT_FOUND) return status;
     status = write_and_sync(disk, tmp, DISK_OPEN_WRITE | DISK_OPEN_CREATE, file, err);
     if (status == KTH_OK) status = disk->ops->rename(disk, tmp, name, err);

@@ -1,9 +1,10 @@
 /* snapshot_file.h - Writes, reads and receives snapshot files.
  *
  * A snapshot is written under a temporary name, synced and then renamed, so it is either complete
- * or absent. The file starts with a header (version, index, term, configuration and its index,
- * digest). Each piece of the state machine follows as a chunk with a size and an XXH3-64 checksum.
- * An end chunk holds the totals.
+ * or absent. The file starts with a header that holds the format version, the last index and term,
+ * the configuration and its index, and the digest of the state. The state machine serializes itself
+ * in pieces, and each piece is stored as a chunk with a size and an XXH3-64 checksum. An end chunk
+ * holds the number of pieces and their total size.
  *
  * Writers and readers run on the loop thread or on a pool thread. Only one thread may use a file at
  * a time. */
@@ -77,8 +78,9 @@ enum kth_status snapshot_receiver_open(struct disk *disk, struct snapshot_receiv
 enum kth_status snapshot_receiver_put(struct snapshot_receiver *receiver, struct slice bytes,
                                       struct error *err);
 /* Syncs the file, reads it back, and verifies the header and every chunk. If the file is invalid,
- * removes it and returns KTH_ERR_CORRUPT. Otherwise the temporary file remains until
- * snapshot_receiver_commit(), on the loop thread, or snapshot_receiver_abort(). */
+ * removes it and returns KTH_ERR_CORRUPT. Otherwise the temporary file remains until the caller
+ * commits it on the loop thread (snapshot_receiver_commit()) or aborts it
+ * (snapshot_receiver_abort()). */
 enum kth_status snapshot_receiver_verify(struct snapshot_receiver *receiver,
                                          struct snapshot_meta *meta_out, struct error *err);
 /* Renames the file, which must have been verified, and syncs the directory. Always frees @receiver.

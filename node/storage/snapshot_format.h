@@ -30,7 +30,7 @@ struct snapshot_chunk {
 struct snapshot_end { /* Totals over all pieces, stored in the end chunk. */
     uint64_t piece_count;
     uint64_t piece_bytes;
-    uint64_t chain; /* Hash chained over the checksums of the pieces. */
+    uint64_t chain; /* A running hash of the checksums of all pieces. */
 };
 
 void snapshot_name(uint64_t index, char name_out[SNAPSHOT_NAME_SIZE]);

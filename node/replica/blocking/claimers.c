@@ -7,7 +7,7 @@
 #include "raft_fsm/base/containers/slot_list.h"
 #include "raft_fsm/command/result.h"
 
-#define SWEEP_STEPS 4u /* Rows that are checked for eviction before each insertion. */
+#define SWEEP_STEPS 4u /* Number of rows checked for eviction before each insertion. */
 /* Once the table is half full, rows that have been idle for this long are evicted. */
 #define EVICT_IDLE_MS (10u * 60 * 1000)
 

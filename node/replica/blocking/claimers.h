@@ -11,9 +11,10 @@
 #include "raft_fsm/command/command.h"
 #include "raft_fsm/fsm.h"
 
-#define CLAIMERS_MAX 65536u /* Rows, of 168 bytes each. */
+#define CLAIMERS_MAX 65536u /* Maximum number of rows. A row takes 168 bytes. */
 
-/* Every idle worker sends a claim within this time, so a new leader's table is then complete. */
+/* Every idle worker sends a claim at least this often. A new leader's table is therefore complete
+ * after this long. */
 #define CLAIMERS_WARMUP_MS 5000u
 
 struct claimer;

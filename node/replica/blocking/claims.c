@@ -21,7 +21,8 @@ static struct waiter *waiter_of(const struct proposal *proposal)
 
 static void waiter_end(struct replica *r, struct waiter *waiter)
 {
-    /* A long poll may end minutes before its deadline. Short ones are not worth a second update. */
+    /* The claimers table assumed that this claim would wait until its deadline, which may be
+     * minutes away. Record the real end time, unless the wait was too short to matter. */
     if (waiter->claim.wait_ms > CLAIMERS_WARMUP_MS) {
         claimers_end_wait(&r->claimers, &waiter->claim, r->now.mono_ms);
     }
@@ -85,8 +86,8 @@ enum kth_status claims_submit(struct replica *r, const struct command *command,
         return KTH_OK;
     }
     waiters_idle(&r->waiters, waiter);
-    /* A pending entry may hold an earlier copy of this claim or a job for it, so check again after
-     * that entry is applied. */
+    /* An entry that is not applied yet may contain an earlier attempt of this claim, or enqueue a
+     * job that the claim could take. Check the claim again after that entry is applied. */
     uint64_t pending = proposer_pending(&r->proposer);
     if (pending > 0) {
         waiters_recheck_after(&r->waiters, waiter, pending);
@@ -155,8 +156,9 @@ bool claims_on_result(struct replica *r, struct proposal *proposal, struct slice
     return true;
 }
 
-/* Proposes the claims that wait for a woken queue. Starts with one claim and doubles the number in
- * each round that leaves jobs unclaimed. Returns true if the queue needs another round. */
+/* Proposes waiting claims for @queue, which has claimable jobs. The first round proposes one claim,
+ * and each further round proposes twice as many while jobs remain. Returns true if the queue needs
+ * another round. */
 static bool wake(struct replica *r, struct waiter_queue *queue)
 {
     if (queue->outstanding > 0) return true; /* Wait for the results of the previous round. */

@@ -7,7 +7,8 @@
 
 enum kth_status claims_submit(struct replica *r, const struct command *command,
                               struct proposal *proposal);
-/* Proposes waiting claims for @jobs. Call right after appending the enqueue command. */
+/* Proposes the waiting claims that could take the newly enqueued @jobs. Call right after appending
+ * the enqueue command. */
 void claims_on_enqueue(struct replica *r, struct command_enqueue jobs);
 /* Handles the result of a proposed claim. Returns true if the claim keeps waiting or was completed
  * here, or false if the caller must deliver @result. */

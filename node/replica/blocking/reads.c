@@ -1,30 +1,34 @@
-/* reads.c - Runs linearizable queries once the log entry that they are attached to is applied.
+/* reads.c - Runs linearizable queries. Each query is attached to a log entry, and runs once that
+ * entry is applied.
  *
  * A blocking query that has no result yet is held on the leader and uses no CPU time (see
- * watchers.h). It is evaluated again when a relevant event occurs. At its deadline, it returns the
- * current state. After a failover, the client resends the query, and the first evaluation finds
- * anything that happened in between.
+ * watchers.h). The query is evaluated again when a relevant event occurs. At its deadline, the
+ * query returns the current state. After a failover, the client resends the query, and the new
+ * leader's first evaluation finds any events that the client missed.
  *
- * Each class of query has a separate queue, so no class delays the others. While commands are being
- * processed, the expensive classes get only a share of the event loop's time. */
+ * Queries are divided into classes by cost (enum read_class). Each class has a separate queue, so
+ * no class delays the others. While commands are being processed, queries that scan events or pages
+ * of records get only a share of the event loop's time. */
 #include <stdlib.h>
 
 #include "node/replica/replica_internal.h"
 #include "raft_fsm/command/command.h"
 #include "raft_fsm/command/result.h"
 
-/* The cost of a response, in steps: a fixed overhead for handling the request and the response,
- * plus one step for every STEP_BYTES bytes. */
+/* The cost of a response, in work steps (see budget.h). Each response costs a fixed overhead, plus
+ * one step for every STEP_BYTES bytes. */
 #define ANSWER_STEPS 128u
 #define STEP_BYTES   256u
 
-/* The share of each expensive class while commands are being processed, which is at most a tenth of
- * the event loop's time. The per-iteration limit is needed because iterations are long when the
- * loop is busy or competes for the CPU. Without it, reads would get most of the remaining time. */
+/* The budget that READ_EVENTS and READ_PAGES each get while commands are being processed. It
+ * amounts to at most a tenth of the event loop's time. The budget also has a limit per iteration,
+ * because iterations are long when the loop is busy or competes for the CPU. With only a limit per
+ * millisecond, queries would then get most of the remaining time. */
 #define SHARE_STEPS_PER_MS        1024u
 #define SHARE_STEPS_PER_ITERATION 256u
 #define SHARE_SAVED_MAX           4096u
-#define QUIET_MS                  5u /* The shares are lifted after this long without a command. */
+/* The reduced budgets end after this long without a command. */
+#define QUIET_MS 5u
 
 void reads_init(struct replica *r)
 {
@@ -162,7 +166,7 @@ static bool try_block(struct replica *r, struct proposal *proposal, enum kth_sta
     if (!fsm_query_waits(r->fsm, &query, proposal->visible, &cursor)) return false;
     if (type == QUERY_EVENTS) query_events_set_cursor(proposal->own.copy, cursor);
     if (type == QUERY_EVENTS && cursor < fsm_event_last(r->fsm)) {
-        /* The scan reached its limit, so continue it later. */
+        /* The query has examined as many records as it may at once, so continue it later. */
         reads_queue(r, proposal);
         return true;
     }
@@ -196,8 +200,8 @@ static bool fail_one(struct replica *r, enum kth_status status)
     return true;
 }
 
-/* Unblocks one woken query and one expired query. Returns false if there was neither. After the
- * loss of leadership, rejects one blocked query instead, so that its client retries at the new
+/* Unblocks one woken query and one expired query. Returns false if there was neither. If this node
+ * is no longer the leader, rejects one blocked query instead, so that the client retries at the new
  * leader. */
 static bool unblock_next(struct replica *r)
 {

@@ -22,9 +22,11 @@ enum read_class {
 struct reads {
     struct proposal_list due[READ_CLASSES]; /* Queries that are ready to be evaluated. */
     struct budget steps[READ_CLASSES];
-    uint64_t paid_ms;         /* When the expensive classes were last credited with steps. */
-    uint64_t saved;           /* Credited steps that have not been handed out yet. */
-    uint64_t alone_ms;        /* After this time, reads no longer compete with commands. */
+    /* When READ_EVENTS and READ_PAGES last earned steps for the time that had passed. */
+    uint64_t paid_ms;
+    uint64_t saved; /* Steps that were earned but not yet added to the budgets. */
+    /* After this time, queries get their full budgets, because no commands are running. */
+    uint64_t alone_ms;
     struct watchers watchers; /* Blocked queries. */
 };
 
@@ -32,17 +34,18 @@ void reads_init(struct replica *r);
 /* Subscribes to the state machine's events if any query is blocked. Call before applying an
  * entry. */
 void reads_listen(struct replica *r);
-/* Queues the reads attached to @entry, which was just applied. They remain linearizable even if
- * they run after later entries. */
+/* Queues the reads attached to @entry, which was just applied. The reads remain linearizable even
+ * if later entries are applied before the reads run. */
 void reads_on_applied(struct replica *r, struct entry *entry);
 /* Queues a query for evaluation without waiting for a log entry. */
 void reads_queue(struct replica *r, struct proposal *proposal);
 void reads_run(struct replica *r); /* Runs as many queries as the budgets allow. */
-/* Refills the budgets for the next event-loop iteration. Returns the number of steps paid off. */
+/* Refills the budgets for the next event-loop iteration. Returns the number of steps restored. */
 uint64_t reads_next_iteration(struct replica *r);
 /* Returns the time at which there is work to do: 0 for now, or UINT64_MAX for never. */
 uint64_t reads_due_ms(const struct replica *r);
-/* Charges a class for a query that examined @examined records and returned @bytes. */
+/* Deducts the cost of a query from the budget of @read_class. The query examined @examined records
+ * and returned @bytes bytes. */
 void reads_charge(struct replica *r, enum read_class read_class, uint64_t examined, size_t bytes);
 void reads_fail_blocked(struct replica *r, enum kth_status status); /* Fails all blocked queries. */
 void reads_fail_queued(struct replica *r); /* Fails all queued queries with KTH_ERR_SHUTDOWN. */

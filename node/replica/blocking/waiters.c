@@ -143,7 +143,7 @@ struct waiter_queue *waiters_take_hot(struct waiters *waiters)
     if (queue == NULL) return NULL;
     STAILQ_REMOVE_HEAD(&waiters->hots, hots);
     waiters->hot_count--;
-    return queue; /* The queue stays marked as hot, which keeps it alive for the caller. */
+    return queue; /* The hot flag stays set, so the queue is not freed while the caller uses it. */
 }
 
 void waiters_put_hot(struct waiters *waiters, struct waiter_queue *queue)
@@ -163,7 +163,8 @@ void waiters_clear_hot(struct waiters *waiters, struct waiter_queue *queue)
 /* ---- Wait lists ---- */
 
 /* Inserts @link into the wait list in order of arrival. A new waiter belongs at the end. A
- * returning waiter was near the front, so the search starts there. */
+ * waiter whose proposed claim got no job was near the front, so the search for its position
+ * starts there. */
 static void wait_list_insert(struct waiter_queue *queue, struct waiter_link *link)
 {
     uint64_t number = link->waiter->deadline.number;

@@ -1,8 +1,9 @@
 /* waiters.h - Wait lists for claims that block on the leader until a job arrives or they time out.
  *
  * A waiter is either idle (its claim is not in the log) or proposed (its claim is in a log entry).
- * An idle waiter is in the wait list of every queue that it names, in order of arrival. If a
- * proposed claim gets no job, the waiter returns to its original position.
+ * An idle waiter is in the wait list of every queue that its claim names, in order of arrival. If a
+ * proposed claim gets no job, the waiter returns to its original position. A queue is woken, or
+ * "hot", when jobs become claimable in it while it has waiters.
  *
  * Deadlines are monotonic milliseconds. Use only on the event-loop thread. This module does not
  * depend on the log or the state machine. The process aborts if allocation fails. */
@@ -28,27 +29,33 @@ struct waiter_link { /* Links one waiter into the wait list of one queue. */
 
 struct waiter {
     struct proposal *proposal;
-    struct due deadline; /* In the heap while the waiter is armed. */
-    uint64_t recheck;    /* Check again after the entry with this sequence number, or 0. */
+    struct due deadline; /* In the deadline heap after waiters_arm() has been called. */
+    /* Check the claim again after the entry with this sequence number is applied. 0 means that no
+     * check is scheduled. */
+    uint64_t recheck;
     bool proposed;
-    struct waiter_queue *woken_by; /* The woken queue that caused the proposal, or NULL. */
+    /* The queue whose wakeup caused this claim to be proposed, or NULL. */
+    struct waiter_queue *woken_by;
     TAILQ_ENTRY(waiter) idle;
     TAILQ_ENTRY(waiter) rechecks;
     struct slice command;       /* A copy of the encoded claim, stored after the links. */
-    struct command_claim claim; /* Its slices point into that copy. */
+    struct command_claim claim; /* The decoded claim. Its slices point into the field above. */
     struct waiter_link links[]; /* One link for each queue of the claim. */
 };
 
-/* Exists while the queue has idle waiters or outstanding claims, or is hot. */
+/* The waiters of one job queue. This struct exists while the queue has idle waiters, has claims in
+ * flight from a wakeup, or is in the list of woken queues. */
 struct waiter_queue {
     struct waiter_queue *bucket_next;
     TAILQ_HEAD(wait_list, waiter_link) wait_list; /* Idle waiters, in order of arrival. */
-    uint32_t outstanding;                         /* Claims proposed because this queue woke. */
-    uint32_t burst;                               /* Number of claims for the next round. */
-    bool hot;                                     /* The queue is in the list of woken queues. */
+    uint32_t outstanding; /* Claims in flight that were proposed because this queue was woken. */
+    uint32_t burst;       /* Number of claims to propose in the next round. */
+    bool hot;             /* The queue is in the list of woken queues. */
     STAILQ_ENTRY(waiter_queue) hots;
-    uint64_t enqueue;      /* Sequence number of the last enqueue that added jobs here. */
-    uint64_t spare_claims; /* Further jobs of that enqueue that the last proposed claim can take. */
+    /* Sequence number of the last enqueue command that added jobs to this queue. */
+    uint64_t enqueue;
+    /* How many more jobs of that enqueue command the last proposed claim can take. */
+    uint64_t spare_claims;
     uint64_t hash;
     uint8_t name_size;
     uint8_t name[KTH_QUEUE_NAME_MAX];
@@ -97,17 +104,18 @@ void waiters_propose(struct waiters *waiters, struct waiter *waiter, struct wait
 /* Returns the waiter that has been idle the longest, or NULL. */
 struct waiter *waiters_first_idle(const struct waiters *waiters);
 
-/* Returns an armed waiter whose deadline has passed, or NULL. Does not remove the waiter. */
+/* Returns a waiter whose deadline has passed, or NULL. Considers only waiters that were passed to
+ * waiters_arm(). Does not remove the waiter. */
 struct waiter *waiters_expired(const struct waiters *waiters, uint64_t now_ms);
-/* Returns the earliest deadline, or UINT64_MAX if no waiter is armed. */
+/* Returns the earliest deadline that is being tracked, or UINT64_MAX if there is none. */
 uint64_t waiters_deadline_ms(const struct waiters *waiters);
 
 /* Schedules @waiter to be checked again once the entry with sequence number @entry_number is
  * applied. The number must not decrease from one call to the next. */
 void waiters_recheck_after(struct waiters *waiters, struct waiter *waiter, uint64_t entry_number);
 
-/* Returns a waiter whose recheck is due at or before @entry_number and clears that recheck. Returns
- * NULL if there is none. */
+/* Returns a waiter that was scheduled to be checked after entry @entry_number or an earlier entry,
+ * and cancels that scheduled check. Returns NULL if there is no such waiter. */
 struct waiter *waiters_take_recheck(struct waiters *waiters, uint64_t entry_number);
 
 /* ---- Wait lists ---- */

@@ -4,10 +4,10 @@
 #include "raft_fsm/base/containers/key_hash.h"
 #include "raft_fsm/base/word_hash.h"
 
-struct watched {                  /* The queries that wait on one watch key. */
+struct watched {                  /* The queries that wait for the same event. */
     struct proposal_list waiting; /* Must be first, because own.place is cast to this struct. */
     uint64_t hash;
-    uint64_t seq;          /* If woken, the event that caused it. */
+    uint64_t seq;          /* Sequence number of the event that woke these queries, if any. */
     struct slot_link link; /* Link in the woken list or the free list. */
     uint32_t slot;         /* Index of this record. */
     uint8_t kind;
@@ -104,7 +104,7 @@ static void drop(struct watchers *watchers, struct watched *watched)
     watched->link.next = watchers->free_first;
     watchers->free_first = watched->slot;
     if (watchers->count > 0) return;
-    /* No queries are blocked, so release the memory left over from a peak. */
+    /* No queries are blocked, so free the tables, which may have grown large. */
     watchers->free_first = SLOT_NONE;
     watchers->watched_count = 0;
     chunks_trim(&watchers->watched, CHUNK_ITEMS);

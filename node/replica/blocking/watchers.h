@@ -33,7 +33,8 @@ struct watch {
 };
 
 struct watch watch_id(enum watch_kind kind, const struct kth_id *id);
-/* Returns the key for events. An empty @queue matches any queue, and a @state of 0 any state. */
+/* Returns the key for waiting on the events of @queue that move a job to @state. An empty @queue
+ * matches any queue. A @state of 0 matches any state. */
 struct watch watch_events(struct slice queue, uint8_t state);
 
 struct watchers {
@@ -64,15 +65,17 @@ static inline bool watchers_has_woken(const struct watchers *watchers)
     return !slot_list_empty(&watchers->woken);
 }
 
-/* Blocks @proposal on @watch until its own.due.due_ms. The proposal must not be in a list. */
+/* Blocks @proposal until the event @watch occurs or the deadline in proposal->own.due passes. The
+ * proposal must not be in a list. */
 void watchers_add(struct watchers *watchers, struct proposal *proposal, const struct watch *watch);
 void watchers_remove(struct watchers *watchers, struct proposal *proposal);
 
 /* Wakes the queries that wait on @watch. @seq is the sequence number of the event. */
 void watchers_wake(struct watchers *watchers, const struct watch *watch, uint64_t seq);
 
-/* These remove and return a woken query, an expired query or any query, or NULL if there is none.
- * *@seq_out is set to the first event that the query was waiting for, or 0 if none occurred. */
+/* These functions remove and return a woken query, an expired query and any query, respectively.
+ * They return NULL if there is none. *@seq_out is set to the sequence number of the event that woke
+ * the query, or to 0 if no such event occurred. */
 struct proposal *watchers_take_woken(struct watchers *watchers, uint64_t *seq_out);
 struct proposal *watchers_take_expired(struct watchers *watchers, uint64_t now_ms,
                                        uint64_t *seq_out);

@@ -1,9 +1,9 @@
 /* admin_requests.c - Runs cluster administration requests (QUERY_CHANGE) on the leader, one at a
  * time.
  *
- * Each event-loop iteration derives the next step from the current state of the cluster.
- * Requests are therefore idempotent: a retry, here or at the next leader, resumes the work or
- * finds it done. */
+ * Each event-loop iteration derives the next step from the current state of the cluster. Requests
+ * are therefore idempotent. If a client retries a request, at this leader or the next, the leader
+ * resumes the work or finds that it is already done. */
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -11,7 +11,7 @@
 #include "node/replica/replica_internal.h"
 #include "raft_fsm/command/result.h"
 
-#define CHANGE_MS    15000u /* Time limit for a whole request. Clients wait longer. */
+#define CHANGE_MS    15000u /* Time limit for a whole request. The clients' timeout is longer. */
 #define STALLED_MS   500u   /* Interval between checks of a stalled snapshot. */
 #define MESSAGE_SIZE 256u
 
@@ -154,8 +154,8 @@ static void submit(struct replica *r, struct members *next)
 static void on_stepped_down(void *context, enum kth_status status)
 {
     struct replica *r = context;
-    /* On success, the client is redirected to the new leader, which removes or demotes this
-     * node. */
+    /* If the transfer succeeded, the client is redirected to the new leader, which removes or
+     * demotes this node. */
     if (r->admin.current.action == 0 || status == KTH_OK) return;
     finish(r, KTH_ERR_TIMEOUT, "node %llu is the leader, and no other node took over within %u ms",
            (unsigned long long)r->options.id, r->options.election_timeout_ms);
@@ -291,13 +291,13 @@ static bool wants_rejoin(const struct replica *r, const struct peer *peer)
     return member == NULL || peer->heard_instance != member->instance;
 }
 
-/* Starts replacing a node that was started with --rejoin. The node may already be removed, if the
- * previous leader had no time to add it again. Such nodes are served round-robin, because one
- * replacement may have to wait for another. */
+/* Starts replacing a node that was started with --rejoin. The node may no longer be a member, if
+ * the previous leader removed it and then lost leadership. Rejoining nodes take turns, because one
+ * node's replacement may be blocked until another node is replaced. */
 static void replace_rejoining_node(struct replica *r)
 {
     const struct peer *next = NULL;
-    bool past_last = false; /* True once the loop has passed the node that was served last. */
+    bool past_last = false; /* True once the loop has passed the node that had the last turn. */
     for (uint32_t i = 0; i < r->peer_count; i++) {
         const struct peer *peer = &r->peers[i];
         if (wants_rejoin(r, peer)) {
@@ -367,7 +367,7 @@ static void snapshot(struct replica *r)
         r->snapshot_task.wanted = r->snapshot_task.meta.index < change->index;
         if (r->now.mono_ms < change->deadline_ms) return;
         uint64_t progress = replica_snapshot_progress(r, change->index);
-        /* Do not respond, so that the client's timeout ends the wait. */
+        /* The snapshot has made no progress. Do not respond, so that the client times out. */
         if (progress == change->progress) {
             change->deadline_ms = r->now.mono_ms + STALLED_MS;
             return;
@@ -418,8 +418,8 @@ static void begin(struct replica *r, struct proposal *proposal)
         respond(r, proposal, status, why);
         return;
     }
-    /* A new request replaces one that has no waiting client. The old request will be retried, if
-     * only by the rejoining node. */
+    /* A new request replaces the current request if no client is waiting for it. The replaced
+     * request is not lost, because its client or the rejoining node will repeat it. */
     if (change->action != 0 && change->client.first != NULL) {
         char text[MESSAGE_SIZE];
         (void)snprintf(text, sizeof(text),
@@ -445,7 +445,7 @@ static void begin(struct replica *r, struct proposal *proposal)
     } else if (change->action == CLUSTER_REPLACE && member != NULL) {
         memcpy(change->address, member->address, sizeof(change->address));
     }
-    /* Retry at once, because space may have been freed. */
+    /* Skip the backoff after a failed snapshot, because disk space may have been freed. */
     if (change->action == CLUSTER_SNAPSHOT) {
         r->snapshot_task.retry_ms = r->snapshot_task.failed_ms = 0;
     }

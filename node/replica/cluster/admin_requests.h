@@ -14,10 +14,12 @@ struct admin_request {
     uint64_t id;
     uint64_t index;                           /* The applied index when the request arrived. */
     char address[KTH_MEMBER_ADDRESS_MAX + 1]; /* Address of the node to add, or empty. */
-    bool changed;                             /* The request has changed something. */
+    bool changed;                             /* The request was not a no-op. */
     struct error why;                         /* Why the request is not done yet. */
     uint64_t deadline_ms;
-    uint64_t progress; /* Snapshot progress when the client last received CHANGE_UNDER_WAY. */
+    /* The snapshot's progress counter when the client was last told to keep waiting
+     * (CHANGE_UNDER_WAY). */
+    uint64_t progress;
     struct proposal_list client; /* The waiting client. Empty if the client has left. */
 };
 
@@ -26,7 +28,7 @@ struct admin_requests {
     struct proposal_list queued; /* Requests that have not been started. */
     /* Ids of permanent standbys that are being replaced. A free slot holds 0. */
     uint64_t standbys[MEMBERS_MAX];
-    uint64_t rebuilt_last; /* Id of the rejoining node that was served last. */
+    uint64_t rebuilt_last; /* Id of the rejoining node whose replacement was started last. */
 };
 
 void admin_requests_run(struct replica *r);

@@ -6,8 +6,9 @@
 #include "node/replica/replica_internal.h"
 #include "raft_fsm/base/assert.h"
 
-/* The level travels in the high byte of the features field, whose bit 0 belongs to libraft.
- * Releases that support only level 1 leave the high byte at 0. */
+/* A node sends its feature level in the high byte of the features field of an AppendEntries
+ * response. libraft uses bit 0 of that field. Releases that support only level 1 leave the high
+ * byte at 0. */
 #define LEVEL_SHIFT 8u
 #define LEVEL_FIRST 1u
 

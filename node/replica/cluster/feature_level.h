@@ -15,7 +15,8 @@ struct feature_level {
     uint32_t proposed;   /* Level proposed for a new cluster and not yet applied, or 0. */
 };
 
-/* Returns @features plus the level that this node supports, for an AppendEntries response. */
+/* Returns the features field for an AppendEntries response: @features, with this node's highest
+ * supported level in the high byte. */
 uint16_t feature_level_encode(const struct replica *r, uint16_t features);
 /* Records the level that @peer reported in an AppendEntries response. */
 void feature_level_receive(struct peer *peer, uint16_t features);
@@ -24,7 +25,8 @@ void feature_level_on_leader(struct replica *r);
 /* Proposes the newest level if the cluster is new. Call when the leader becomes ready, before it
  * proposes anything else. */
 void feature_level_bootstrap(struct replica *r);
-/* Returns the level at which the next proposed command will be applied. */
+/* Returns the feature level that the cluster will have when the next proposed command is
+ * applied. */
 uint64_t feature_level_effective(const struct replica *r);
 /* Returns the highest level that all members support. Returns 0 if this node is not the leader or
  * if a member has not reported its level. */

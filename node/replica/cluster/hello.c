@@ -1,9 +1,9 @@
 /* hello.c - The peer handshake. A hello carries the sender's cluster id, configuration index and
  * wall time. This file builds hellos and decides which peers to accept.
  *
- * A node that was down may have an old configuration that does not include the current leader. It
- * therefore accepts any node of its cluster that has a newer configuration, even an unknown one. It
- * rejects unknown nodes that do not have a newer configuration. */
+ * A node that was down may have an old configuration that does not include the current leader. A
+ * node therefore accepts a peer that is not in its configuration, if the peer belongs to the same
+ * cluster and has a newer configuration. All other unknown peers are rejected. */
 #include "node/replica/replica_internal.h"
 
 void replica_hello_fill(struct replica *r, struct peer_hello *hello)
@@ -58,8 +58,8 @@ uint64_t replica_wall_ms(const struct replica *r)
 
 /* ---- Learning about this node's membership ---- */
 
-/* Marks this node as removed if the sender has committed a newer configuration that excludes this
- * node or lists a different instance of it. */
+/* Marks this node as removed if the sender has committed a newer configuration that omits this
+ * node, or that lists this node with a different instance id. */
 static void check_removal(struct replica *r, const struct peer_hello *hello)
 {
     bool known = (hello->flags & PEER_HELLO_KNOWN) != 0 && hello->to_instance == r->instance;
@@ -75,7 +75,9 @@ static void check_removal(struct replica *r, const struct peer_hello *hello)
     if (r->options.on_role != NULL) r->options.on_role(r->options.context);
 }
 
-/* Checks whether a running cluster has added this new node or lists a different instance of it. */
+/* Checks how the sender's running cluster lists this new node. A matching instance id means that
+ * the cluster has added the node. Any other instance id means that the node's data directory was
+ * wiped. */
 static void check_invitation(struct replica *r, const struct peer_hello *hello)
 {
     if (hello->membership != PEER_MEMBER_FULL || (hello->flags & PEER_HELLO_KNOWN) == 0) return;

@@ -32,7 +32,7 @@ static const struct peer *target_find(struct replica *r, raft_index *match_out)
 static void transfer_start(struct replica *r)
 {
     if (!proposer_is_idle(&r->proposer)) return; /* Finish the accepted commands first. */
-    /* Libraft is still busy with an abandoned transfer. */
+    /* libraft is still busy with an earlier transfer that was abandoned. */
     if (raft_transferee(&r->raft) != 0) return;
     raft_index match = 0;
     const struct peer *target = target_find(r, &match);

@@ -1,9 +1,9 @@
 /* members.h - The member list of a cluster, and its encoding as a libraft configuration.
  *
- * Members stay in the order in which they were added (guard k). libraft stores an opaque address
- * string for each server. That string holds the peer address and, except for the initial members,
- * the instance id of the data directory: "host:port#0123456789abcdef". A permanent standby has "!"
- * instead of "#". This module does no I/O. */
+ * Members stay in the order in which they were added (guard k in ../README.md). libraft stores an
+ * opaque address string for each server. That string holds the peer address and, except for the
+ * initial members, the instance id of the data directory: "host:port#0123456789abcdef". A permanent
+ * standby has "!" instead of "#". This module does no I/O. */
 #ifndef KTH_NODE_REPLICA_CLUSTER_MEMBERS_H
 #define KTH_NODE_REPLICA_CLUSTER_MEMBERS_H
 
@@ -21,7 +21,8 @@
 struct member {
     uint64_t id;
     bool voter; /* If false, the member is a standby, which replicates the log but has no vote. */
-    bool permanent; /* A permanent standby. Other standbys are promoted once they catch up. */
+    /* The standby is never promoted. Other standbys become voters once they catch up. */
+    bool permanent;
     /* Instance id of the data directory (see storage/identity.h), or 0 for an initial member. */
     uint64_t instance;
     char address[KTH_MEMBER_ADDRESS_MAX + 1];

@@ -2,9 +2,9 @@
  * when all of these conditions hold:
  *
  * - The previous configuration is committed and applied.
- * - An entry of the leader's own term is committed. Otherwise an earlier leader's uncommitted
- *   configuration could resurface and elect a leader without the nodes that committed the new
- *   one.
+ * - An entry of the leader's own term is committed. Otherwise a node might still hold an
+ *   uncommitted configuration from an earlier leader. That node could win an election without a
+ *   vote from any node that has the new configuration.
  * - All voters have the previous configuration in their logs (guard f), because libraft does not
  *   vote until it knows that it is a voter.
  *
@@ -35,8 +35,9 @@ static bool entry_submit(struct replica *r, enum raft_entry_type type, void *byt
     return false;
 }
 
-/* Guard o: submits one barrier entry per term. libraft appends nothing for a new leader whose log
- * is fully committed. */
+/* Guard o: submits one barrier (no-op) entry per term. A membership change requires a committed
+ * entry of the current term, but libraft appends none if the new leader's log is fully
+ * committed. */
 static void barrier_submit(struct replica *r)
 {
     if (r->membership.barrier_term == raft_current_term(&r->raft)) return;
@@ -47,8 +48,8 @@ static void barrier_submit(struct replica *r)
     }
 }
 
-/* Returns true if the node runs with a different data directory than @member, and so cannot
- * vote. */
+/* Returns true if the node's instance id differs from the id recorded in @member. Such a node has a
+ * new data directory and cannot vote. */
 static bool is_wiped(struct replica *r, const struct member *member)
 {
     const struct peer *peer = replica_peer(r, member->id);

@@ -32,8 +32,9 @@ static bool is_superseded(struct replica *r, const struct peer_hello *hello)
     if (r->bootstrap.state != BOOTSTRAP_DONE || hello->membership != PEER_MEMBER_FULL) return false;
     if (!cluster_id_is_after(hello->cluster_id, r->bootstrap.cluster_id)) return false;
     if (!is_member(r, hello)) return false;
-    /* The new cluster does not know this data directory. A sender that knows it is an old peer
-     * passing on the news, and is trusted only if its configuration is up to date. */
+    /* The new cluster has no record of this node's instance id. A sender that does know the id is
+     * therefore a fenced node of the old cluster, which is relaying the new cluster id. Trust such
+     * a sender only if its configuration is at least as new as this node's. */
     bool second_hand = (hello->flags & PEER_HELLO_KNOWN) != 0 && hello->to_instance == r->instance;
     return !second_hand || hello->configuration >= r->members_index;
 }
@@ -68,7 +69,8 @@ static void persist(struct replica *r)
     if (r->now.mono_ms < r->fence.retry_ms) return;
     enum kth_status status = bootstrap_driver_store(r, false, &err);
     if (status == KTH_ERR_NOSPACE) {
-        /* The node stays fenced off in memory. After a restart, its peers would inform it again. */
+        /* The fence is not on disk yet, but it stays in effect. If the node restarts first, its
+         * peers report the new cluster again. */
         r->fence.retry_ms = r->now.mono_ms + RETRY_MS;
     } else if (status != KTH_OK) {
         replica_fail(r, &err);

@@ -1,20 +1,21 @@
 /* node_fence.h - Fences off a node after a forced recovery, to prevent split brain.
  *
  * When a majority is presumed lost, an operator turns one node into a new cluster with kathikond
- * --force-new-cluster. If the old cluster came back and both served, clients would split their jobs
- * between the two. A node of the old cluster therefore permanently stops voting and serving as soon
- * as it learns of the new cluster.
+ * --force-new-cluster. If the old cluster came back and both clusters accepted requests, clients
+ * would split their jobs between the two. A node of the old cluster therefore permanently stops
+ * voting and serving as soon as it learns of the new cluster.
  *
  * A false alarm would stop a healthy cluster, so a node trusts only a hello that meets all of these
  * conditions:
  *
- * - It comes from a member that this node dialed at the address in its configuration.
- * - It carries the instance id that the configuration lists for that member.
- * - Its cluster id is derived from this node's cluster id (see base/cluster_id.h).
+ * - The hello comes from a member that this node dialed at the address in its configuration.
+ * - The hello carries the instance id that the configuration lists for that member.
+ * - The hello's cluster id is derived from this node's cluster id (see base/cluster_id.h).
  *
- * A fenced node passes the news on to old peers that dial it. The fenced node may have been down
- * for a long time and may have trusted a former member, so the peers believe it only if its
- * configuration is at least as new as theirs.
+ * A fenced node reports the new cluster id to nodes of the old cluster that dial it. The fenced
+ * node may have been down for a long time, and may have been misled by a node that is no longer a
+ * member. Those nodes therefore trust the report only if the fenced node's configuration is at
+ * least as new as their own.
  *
  * A fenced node applies its whole log, committed or not, so that stale queries see every job that
  * must be moved to the new cluster. */
@@ -27,7 +28,7 @@ struct replica;
 
 struct node_fence {
     uint64_t by;       /* Id of the new cluster, or 0 if the node is not fenced off. */
-    uint64_t old_peer; /* The old cluster's peer that gets the next hello response, or 0. */
+    uint64_t old_peer; /* Id of the node of the old cluster whose hello is being answered, or 0. */
     uint64_t retry_ms; /* Earliest time to retry writing the identity file. */
     bool persisted;    /* The identity file records the fence. */
     bool active;       /* The node has stopped voting and serving. */
@@ -40,8 +41,8 @@ void node_fence_load(struct replica *r, uint64_t by);
  * the caller must reject the hello. */
 bool node_fence_on_hello(struct replica *r, const struct peer_hello *hello, struct error *why);
 
-/* Puts the new cluster's id in the response to an old peer, so that the peer fences itself off
- * too. */
+/* Puts the new cluster's id in @hello if the recipient belongs to the old cluster, so that the
+ * recipient fences itself off too. */
 void node_fence_fill_hello(const struct replica *r, struct peer_hello *hello);
 
 /* Persists the fence and stops serving once the node is fenced off. Call in every event-loop

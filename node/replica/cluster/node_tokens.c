@@ -1,10 +1,10 @@
 /* node_tokens.c - Exchanges the hashes of the nodes' local admin tokens, so that a node can forward
  * its clients' requests to any other member.
  *
- * A token lasts as long as its process. Older releases do not know this frame and close the
- * connection when they receive it, so no hash is sent until the feature level supports users. An
- * older node may also reconnect after the level was raised. Its connection must stay open long
- * enough for it to learn the level from the leader and exit. */
+ * A node generates a new token each time it starts. Older releases close the connection when they
+ * receive a token hash, so no hash is sent until the cluster's feature level supports users. A node
+ * of an older release may also reconnect after the level was raised. No hash is sent right after a
+ * peer connects, so that such a node has time to learn the level from the leader and exit. */
 #include "node/replica/replica_internal.h"
 
 /* Resend interval. A frame may be lost, or may arrive before the receiver knows this node. */
@@ -12,14 +12,16 @@
 
 /* A follower responds to its leader within this time after connecting. */
 #define FIRST_RESPONSE_MS 1000u
-/* By this time, a node has learned the level and has exited if it is too old. */
+/* Within this time after connecting, a node learns the cluster's feature level, and exits if it
+ * does not support that level. */
 #define LEVEL_KNOWN_MS 10000u
 
 static bool knows_frame(const struct replica *r, const struct peer *peer)
 {
     uint64_t since_ms = r->now.mono_ms - peer->pass.up_ms;
     if (peer->pass.heard_since_connect || peer->id == replica_leader_id(r)) return true;
-    /* Wait for the peer's first response, which replaces the level that it reported earlier. */
+    /* The peer may have restarted with another release, so wait until its first response has
+     * updated its feature level. */
     if (replica_is_leader(r)) {
         return since_ms >= FIRST_RESPONSE_MS && feature_at(peer->level_known, FEATURE_USERS);
     }

@@ -1,8 +1,12 @@
 /* peer_table.c - Maintains the set of peers, and opens and closes connections as the set changes.
  *
- * The peers are the members of the newest configuration and of the last committed one, any node
- * that is being added, and guests. A guest is a node with a newer configuration than the local one,
- * and may be the leader. */
+ * The peers are:
+ *
+ * - the members of the newest configuration
+ * - the members of the last committed configuration
+ * - any node that is being added
+ * - guests, which are unknown nodes that have a newer configuration than this node and may include
+ *   the leader */
 #include "node/replica/replica_internal.h"
 #include "raft_fsm/base/assert.h"
 
@@ -153,7 +157,8 @@ struct peer *peer_table_add_guest(struct replica *r, const struct peer_hello *he
     struct peer *peer = keep_peer(r, hello->from, address);
     if (peer == NULL) return NULL;
     peer->guest = true;
-    /* A rejoining node has no configuration, so keep it until the local configuration changes. */
+    /* A rejoining peer has no configuration. Keep it as a guest until this node's configuration
+     * changes. */
     peer->guest_until = hello->configuration > 0 ? hello->configuration : r->members_index + 1;
     return peer;
 }

@@ -1,9 +1,9 @@
 /* capacity.c - Admission control for disk space and memory.
  *
- * The leader rejects new jobs while there is still space for acks, heartbeats and ticks, and
- * accepts jobs again automatically. It checks its own log and the free space that the followers
- * report, because nothing can be committed if a majority is full. See state_max.c for the memory
- * limit. */
+ * When disk space runs low, the leader rejects new jobs early, which leaves space for acks,
+ * heartbeats and ticks. It accepts jobs again automatically once space is freed. The leader checks
+ * its own log and the free space that the followers report, because nothing can be committed if a
+ * majority of the disks are full. See state_max.c for the memory limit. */
 #include "node/replica/replica_internal.h"
 
 #define LEADER_RESERVE_BYTES 1024u /* Reserved for the first entry of a new leader. */
@@ -26,7 +26,8 @@ static bool disk_is_full(const struct replica *r)
     return free_bytes < r->options.segment_bytes;
 }
 
-/* Returns the space already allocated to the log, minus the commands waiting to be written. */
+/* Returns how many more bytes the log is guaranteed to accept, minus the size of the commands that
+ * are waiting to be written. */
 static uint64_t log_space_left(const struct replica *r)
 {
     uint64_t room = wal_free_bytes(r->wal);

@@ -15,7 +15,8 @@ struct replica;
 struct capacity {
     bool log_can_grow; /* At the last check, the disk had space for another segment. */
     bool is_short;     /* Leader only: new jobs are being rejected. */
-    bool is_awaited;   /* The node has logged that it is waiting for disk space to start. */
+    /* The node has already logged that it cannot start until disk space is freed. */
+    bool is_awaited;
 };
 
 void capacity_update(struct replica *r);

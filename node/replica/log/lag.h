@@ -1,9 +1,9 @@
 /* lag.h - Measures replication lag on the leader, as the age of the first entry that a member
  * lacks.
  *
- * About once a second, the leader samples its last log index. The first sample beyond a member's
- * match index dates the member's first missing entry to within a second. This module does no
- * I/O. */
+ * About once a second, the leader records its last log index and the time. The first sample with an
+ * index above a member's match index shows, to within a second, when the member's first missing
+ * entry was written. This module does no I/O. */
 #ifndef KTH_NODE_REPLICA_LOG_LAG_H
 #define KTH_NODE_REPLICA_LOG_LAG_H
 
@@ -26,9 +26,9 @@ struct lag {
 /* Records that the log now ends at @last_index, if the log has grown and a sample is due. */
 void lag_record(struct lag *lag, uint64_t now_ms, uint64_t last_index);
 
-/* Returns the time since which the log has had an entry after @match_index, or 0 if it had none at
- * the last sample. @before_ms is the previous result for the same member. That result is reused if
- * the member has been behind for longer than the samples cover. */
+/* Returns the time at which the log first grew beyond @match_index, or 0 if it had not done so at
+ * the last sample. @before_ms is the previous result for the same member. The function returns
+ * @before_ms again if the member fell behind before the oldest sample. */
 uint64_t lag_since_ms(const struct lag *lag, uint64_t match_index, uint64_t before_ms);
 
 #endif

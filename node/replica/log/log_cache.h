@@ -2,8 +2,8 @@
  *
  * The cache holds entries with consecutive indexes. When it exceeds its size limit, it evicts the
  * oldest entries, but never an entry that is not yet durable. Callers read evicted entries from
- * disk. Entries that arrived in one message share a buffer, which is freed with the last of them.
- * Use only on the event-loop thread. */
+ * disk. Entries that arrived in one message share a buffer, which is freed when the last of those
+ * entries is removed. Use only on the event-loop thread. */
 #ifndef KTH_NODE_REPLICA_LOG_LOG_CACHE_H
 #define KTH_NODE_REPLICA_LOG_LOG_CACHE_H
 

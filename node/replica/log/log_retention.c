@@ -1,9 +1,10 @@
 /* log_retention.c - Delays log compaction for followers that are catching up.
  *
  * If compaction removes the next entry that a follower needs, the follower must receive a whole
- * snapshot, and the next compaction may happen before that transfer ends. The leader therefore
- * keeps the log for every follower that is making progress, through entries or a snapshot. It gives
- * up if the follower stalls or if sending a newer snapshot would be much cheaper. */
+ * snapshot. Another compaction during that transfer would make yet another snapshot necessary. The
+ * leader therefore keeps the log for every follower that is making progress, whether it is
+ * receiving entries or a snapshot. The leader gives up if the follower stalls or if sending a newer
+ * snapshot would be much cheaper. */
 #include "node/replica/replica_internal.h"
 
 #define STALL_MS 30000u
@@ -32,8 +33,9 @@ static bool is_stalled(const struct replica *r, const struct peer *peer)
     return r->now.mono_ms - peer->progress_ms >= STALL_MS;
 }
 
-/* Returns true if the entries that @peer lacks are much larger than a snapshot, or if the disk
- * barely has space for the next snapshot and the log written until then. */
+/* Returns true if keeping the log for @peer is too expensive. That is the case if the entries that
+ * @peer lacks are much larger than a snapshot, or if the disk has less free space than two
+ * snapshots and one log segment need. */
 static bool costs_too_much(const struct replica *r, const struct peer *peer)
 {
     uint64_t free_bytes;

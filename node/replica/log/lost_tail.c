@@ -15,12 +15,14 @@
 #include "node/replica/replica_internal.h"
 #include "raft_fsm/base/assert.h"
 
-/* Election timeouts to wait. The other nodes can elect a leader in this time. */
+/* How many election timeouts a node waits for a leader after truncating its log. The other nodes
+ * can elect a leader in this time. */
 #define WAIT_TIMEOUTS 4u
 
 /* An internal libraft function, from src/progress.c. It rebuilds the leader's progress records for
  * @configuration, keeping the records of servers that are also in r->configuration. No header
- * declares it, but the library is linked statically at a fixed version. */
+ * declares the function. Calling it is safe because libraft is linked statically at a fixed
+ * version. */
 int progressRebuildArray(struct raft *r, const struct raft_configuration *configuration);
 
 /* Resets libraft's progress record for @server, as if the server were new. libraft has no event
@@ -78,7 +80,8 @@ void lost_tail_on_append(struct replica *r, const struct raft_append_entries *ap
     if (append->term < r->raft.current_term) return;
     known->wait_ms = 0;
     if (append->leader_commit > known->index) known->index = append->leader_commit;
-    /* Terms never decrease along a log. */
+    /* Terms never decrease along a log, so the term of any committed entry is a lower bound on the
+     * term of the last committed entry. */
     bool committed = append->prev_log_index <= append->leader_commit;
     if (committed && append->prev_log_term > known->term) known->term = append->prev_log_term;
 }

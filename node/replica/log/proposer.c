@@ -8,7 +8,8 @@
 #define ENTRY_BUFFER_MIN 512u
 #define ENTRY_BUFFER_MAX (64u * 1024)
 
-/* About 20 ms of work. Applying an entry delays other requests and the leader's heartbeats. */
+/* Maximum work steps per entry, about 20 ms. The limit is needed because applying an entry delays
+ * other requests and the leader's heartbeats. */
 #define ENTRY_STEPS_MAX 262144u
 
 static struct entry *entry_take(struct entry_list *list)
@@ -135,8 +136,8 @@ void proposer_mark_growth(struct proposer *proposer, uint64_t bytes)
     proposer->growth += bytes;
 }
 
-/* Removes @entry from the counts of ticks, schedule firings and growth. Called when the entry is
- * finished or orphaned. */
+/* Subtracts @entry from the proposer's totals of pending ticks, schedule firings and state growth.
+ * Called when the entry is finished or orphaned. */
 static void clear_marks(struct proposer *proposer, struct entry *entry)
 {
     if (entry->tick) proposer->ticks--;
@@ -184,7 +185,7 @@ struct entry *proposer_take_ready(struct proposer *proposer, uint64_t wall_ms, u
     entry_encode_header(entry->bytes.data, &header);
     size_t capacity = entry->bytes.capacity;
     uint8_t *bytes = buffer_take(&entry->bytes, size_out);
-    /* The log cache keeps this buffer for a long time, so trim any significant excess. */
+    /* The log cache keeps this buffer for a long time, so shrink it if much of it is unused. */
     if (capacity - *size_out > *size_out / 4) {
         uint8_t *smaller = realloc(bytes, *size_out);
         if (smaller != NULL) bytes = smaller;
@@ -265,8 +266,9 @@ struct entry *proposer_take(struct proposer *proposer, uint64_t index, uint64_t 
 
 struct entry *proposer_take_lost(struct proposer *proposer, uint64_t term)
 {
-    /* Terms never decrease along a log. Everything up to an entry of @term is applied, so an
-     * unapplied entry of an earlier term can never be committed. */
+    /* Terms never decrease along a log. An entry of @term has been applied, so all later entries
+     * have at least that term. An unapplied entry of an earlier term can therefore never be
+     * committed. */
     for (struct entry *entry = TAILQ_FIRST(&proposer->orphans); entry != NULL;
          entry = TAILQ_NEXT(entry, place)) {
         if (entry->term < term) return orphan_take(proposer, entry);

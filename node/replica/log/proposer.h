@@ -1,8 +1,9 @@
 /* proposer.h - Packs commands into log entries (group commit).
  *
- * An entry is first open, then full and waiting, and finally in flight (submitted but not yet
- * applied). It is full when it reaches a limit on bytes, commands or work. Work is limited
- * because an entry is applied without interruption.
+ * An entry goes through three stages. It is open while it accepts commands, waiting once it is
+ * full, and in flight from its submission to libraft until it is applied. An entry is full when
+ * it reaches a limit on its size, its number of commands, or the work needed to apply it. The
+ * work is limited because an entry is applied without interruption.
  *
  * At most inflight_max entries are in flight, and new commands accumulate in the meantime.
  * Entries therefore grow under load, while a single command is submitted without delay. Commands
@@ -10,7 +11,7 @@
  * A command without a proposal, such as a tick or a canceled request, is still applied.
  *
  * An entry that is in flight when leadership is lost becomes an orphan. Its outcome is unknown
- * until its index, or an entry of a later term, is applied.
+ * until this node applies an entry at the same index, or any entry of a later term.
  *
  * Use only on the event-loop thread. This module does not depend on libraft or the state
  * machine. */
@@ -26,11 +27,11 @@
 
 struct entry {
     TAILQ_ENTRY(entry) place;
-    struct buffer bytes;            /* Header and commands. Empty once submitted. */
-    uint32_t count;                 /* Number of commands. */
-    uint64_t steps;                 /* Upper bound on the steps needed to apply them. */
-    uint64_t number;                /* Sequence number, in order of submission. */
-    struct proposal_list proposals; /* Sorted by own.number, the command's position. */
+    struct buffer bytes; /* Header and commands. Empty once submitted. */
+    uint32_t count;      /* Number of commands. */
+    uint64_t steps;      /* Upper bound on the work steps needed to apply the commands. */
+    uint64_t number;     /* Sequence number, in order of submission. */
+    struct proposal_list proposals; /* In the order of their commands in the entry. */
     struct proposal_list reads;     /* Queries to run once the entry is applied. */
     bool tick;                      /* The entry contains a tick. */
     bool fires;                     /* The entry fires a schedule. */
@@ -42,7 +43,8 @@ struct entry {
 TAILQ_HEAD(entry_list, entry);
 
 struct proposer {
-    struct entry_list waiting;  /* Not submitted yet. The last is open unless it is full. */
+    /* Not submitted yet. Only the last entry can accept more commands. */
+    struct entry_list waiting;
     struct entry_list inflight; /* Sorted by index. All are from the current term. */
     struct entry_list orphans;  /* Submitted in earlier terms. */
     struct entry_list spare;
@@ -75,7 +77,8 @@ void proposer_append(struct proposer *proposer, struct slice command, struct pro
  * proposer.ticks until it is applied, dropped or orphaned. */
 void proposer_mark_tick(struct proposer *proposer);
 
-/* These mark the same entry as firing a schedule, or as growing the state by about @bytes. */
+/* These functions mark the entry of the last appended command as firing a schedule, or as growing
+ * the state by about @bytes. */
 void proposer_mark_fires(struct proposer *proposer);
 void proposer_mark_growth(struct proposer *proposer, uint64_t bytes);
 
@@ -91,9 +94,9 @@ uint64_t proposer_commands(const struct proposer *proposer);
 /* Returns the size of the next entry. Requires proposer_is_ready(). */
 size_t proposer_front_bytes(const struct proposer *proposer);
 
-/* Removes and returns the next entry, stamped with both clocks. The caller must free() *@bytes_out.
- * The caller must also pass the entry to proposer_submitted(), or complete its proposals and call
- * proposer_recycle(). Requires proposer_is_ready(). */
+/* Removes and returns the next entry, with @wall_ms and @lease_ms written to its header. The caller
+ * must free() *@bytes_out. The caller must also either pass the entry to proposer_submitted(), or
+ * complete its proposals and call proposer_recycle(). Requires proposer_is_ready(). */
 struct entry *proposer_take_ready(struct proposer *proposer, uint64_t wall_ms, uint64_t lease_ms,
                                   uint8_t **bytes_out, size_t *size_out);
 
@@ -117,8 +120,8 @@ uint64_t proposer_finished(const struct proposer *proposer);
  * none. The caller must pass the entry to proposer_recycle(). */
 struct entry *proposer_take(struct proposer *proposer, uint64_t index, uint64_t term);
 
-/* Removes and returns an orphan that can never be applied because an entry of @term was applied.
- * Returns NULL if there is none. */
+/* Removes and returns an orphaned entry from a term before @term, or NULL if there is none. Call
+ * after applying an entry of @term, because such orphans can then never be applied. */
 struct entry *proposer_take_lost(struct proposer *proposer, uint64_t term);
 
 /* Removes and returns an in-flight or orphaned entry at or below @index, or NULL if there is

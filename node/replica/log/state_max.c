@@ -2,13 +2,14 @@
  *
  * Each node has its own limit (state_bytes_max), but all state machines must behave identically.
  * Followers therefore report their limits, and the leader proposes the smallest limit among the
- * voters. It proposes a decrease at once, but an increase only after all voters have reported. The
- * leader also rejects new jobs above its own limit, whatever was agreed. No limits are exchanged
- * until the cluster's feature level supports them. */
+ * voters. The leader proposes a decrease at once, but an increase only after all voters have
+ * reported. The leader also rejects new jobs when the state exceeds its own limit, even if the
+ * cluster-wide limit is higher. No limits are exchanged until the cluster's feature level supports
+ * them. */
 #include "node/replica/replica_internal.h"
 
-#define RESEND_MS 30000u /* Interval between reports, in case one is lost. */
-#define RETRY_MS  1000u  /* Minimum interval between proposals, in case one is lost. */
+#define RESEND_MS 30000u /* Interval between reports. They repeat because they can be lost. */
+#define RETRY_MS  1000u  /* Minimum time before the leader proposes a limit again. */
 
 uint64_t state_max_bytes(const struct replica *r)
 {
@@ -47,7 +48,8 @@ static void report_limit(struct replica *r)
     state_max->sent_ms = r->now.mono_ms;
 }
 
-/* Returns the smallest limit among the voters that have reported, and stores that voter's id. */
+/* Returns the smallest limit among the voters that have reported. Stores the id of the voter with
+ * that limit in *@id_out. */
 static uint64_t smallest(const struct replica *r, uint64_t *id_out, bool *all_heard_out)
 {
     uint64_t least = r->options.state_bytes_max;

@@ -16,11 +16,13 @@ struct state_max {
 
 /* Returns the state size above which this node rejects new jobs. */
 uint64_t state_max_bytes(const struct replica *r);
-/* Returns true if the state can grow by @growth bytes in addition to all pending commands. */
+/* Returns true if the state would stay within the limit after all pending commands and @growth more
+ * bytes. */
 bool state_max_fits(const struct replica *r, uint64_t growth);
 /* Resets the reported limits. Call when this node becomes leader. */
 void state_max_on_leader(struct replica *r);
-/* Reports or proposes the limit. Call periodically on every node. */
+/* Reports this node's limit to the leader or, on the leader, proposes the cluster-wide limit. Call
+ * periodically on every node. */
 void state_max_update(struct replica *r);
 
 #endif

@@ -1,8 +1,8 @@
 /* background_free.c - Frees old state machines and deletes old snapshots on the thread pool.
  *
- * Freeing a state machine or a file of several gigabytes can take a second or more, which on the
- * event loop would cost a leader its leadership. Snapshot readers are closed here too, because
- * closing the last reader of a deleted file is what releases its disk space. */
+ * Freeing a state machine or a file of several gigabytes can take a second or more. If a leader
+ * blocked its event loop for that long, it would lose leadership. Snapshot readers are closed here
+ * too, because closing the last reader of a deleted file is what releases its disk space. */
 #include "node/replica/replica_internal.h"
 
 /* Retry interval if snapshots could not be deleted. Even a deletion can fail on a full disk. */

@@ -35,7 +35,7 @@ void background_free_add(struct replica *r, struct fsm *fsm,
 /* Deletes all snapshots older than r->snapshot. */
 void background_free_old_snapshots(struct replica *r);
 void background_free_check(struct replica *r); /* Retries postponed work. */
-/* Frees everything that is left. No pool thread may be working on it. */
+/* Frees all objects that are still queued. No pool thread may be working on them. */
 void background_free_release(struct replica *r);
 
 #endif

@@ -121,7 +121,8 @@ void snapshot_receive_begin(struct replica *r, const struct peer *from,
             return;
         }
         if (begin->term < incoming->term) return;
-        if (incoming->offset == incoming->file_bytes) return; /* The leader will retry. */
+        /* If the current file is complete, keep it. The leader will retry the new transfer. */
+        if (incoming->offset == incoming->file_bytes) return;
         abandon(r);
     }
     incoming->transfer = begin->transfer;
@@ -161,10 +162,10 @@ void snapshot_receive_chunk(struct replica *r, const struct peer *from,
 
 /* ---- Installation ---- */
 
-/* Passes the complete snapshot to libraft. libraft either returns an update, which reaches
- * snapshot_receive_installed(), or informs the leader that the snapshot is no longer needed.
- * @leader need not be the node that sent the snapshot, because a snapshot holds only committed
- * state. */
+/* Passes the complete snapshot to libraft. If libraft accepts the snapshot, driver_step() calls
+ * snapshot_receive_installed(). Otherwise libraft informs the leader that the snapshot is no longer
+ * needed. @leader need not be the node that sent the snapshot, because a snapshot holds only
+ * committed state. */
 static void step_install(struct replica *r, const struct peer *leader)
 {
     const struct snapshot_meta *meta = &r->incoming.store.meta;

@@ -29,7 +29,7 @@ struct snapshot_store {
     uint64_t file_transfer;             /* The transfer that the open file belongs to. */
     struct snapshot_receiver *receiver; /* NULL if no file is open. */
     struct chunk_list chunks;           /* Chunks to write. */
-    uint64_t end;                       /* File size once those chunks are written. */
+    uint64_t end;                       /* File size after the chunks have been written. */
     uint64_t last_index;                /* Index and term that the leader announced. */
     uint64_t last_term;
     enum kth_status status;

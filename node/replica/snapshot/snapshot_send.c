@@ -1,17 +1,19 @@
-/* snapshot_send.c - Sends the newest snapshot to a follower that is too far behind for the log.
+/* snapshot_send.c - Sends the newest snapshot to a follower that needs entries that were already
+ * compacted.
  *
- * Chunks travel on a separate connection, with a small window of them in flight. snapshot_fetch.c
+ * Chunks travel on a separate connection, and only a few are in flight at a time. snapshot_fetch.c
  * reads them from the file. Each follower has at most one transfer. libraft requests a snapshot
  * after every rejected heartbeat, and these requests are ignored during a transfer (guard j).
  *
- * If the follower goes quiet, the leader resends the begin message as a probe. The follower
- * responds with its offset, and the leader resumes from there. This recovers from both lost frames
- * and a follower restart. The probe interval is short, because the cluster cannot commit while it
- * needs this follower for a majority. */
+ * If the follower stops responding, the leader probes it by resending the message that began the
+ * transfer. The follower responds with its offset, and the leader resumes from there. This recovers
+ * from both lost frames and a follower restart. The probe interval is short, because the cluster
+ * may be unable to commit entries until this follower has caught up. */
 #include "node/replica/replica_internal.h"
 
-#define PROBE_MS              500u  /* Initial probe interval. */
-#define PROBE_MS_MAX          8000u /* Caps the interval, which grows to twice the response time. */
+#define PROBE_MS 500u /* Initial probe interval. */
+/* Maximum probe interval. The interval grows to twice the follower's response time. */
+#define PROBE_MS_MAX          8000u
 #define BACKOFF_MS            1000u /* Backoff after a rejection. Doubles with each rejection. */
 #define BACKOFF_DOUBLINGS_MAX 6u    /* Maximum number of doublings. */
 
@@ -33,8 +35,8 @@ void snapshot_send_stop_all(struct replica *r)
 }
 
 /* Ends a transfer that failed because the follower has no space or the local file is corrupt. The
- * leader sends the file without verifying its checksums, and takes a new snapshot if it turns out
- * to be corrupt. libraft's next request is honored after a backoff. */
+ * leader sends the file without verifying its checksums, and takes a new snapshot if the follower
+ * finds the file corrupt. The next transfer to this follower starts only after a backoff. */
 static void on_rejected(struct replica *r, struct peer *peer, enum kth_status status)
 {
     uint32_t doubled = peer->snapshot_rejections < BACKOFF_DOUBLINGS_MAX ? peer->snapshot_rejections
@@ -76,7 +78,7 @@ void snapshot_send_start(struct replica *r, struct peer *peer)
     if (!r->options.net->ops->connected(r->options.net, peer->id, NET_CHANNEL_BULK)) return;
     uint64_t term = raft_current_term(&r->raft);
     *outgoing = (struct snapshot_outgoing){
-        .transfer = term << 32 | ++r->fetch.transfer_last, /* Never reused. */
+        .transfer = term << 32 | ++r->fetch.transfer_last, /* Transfer ids are never reused. */
         .term = term,
         .index = r->snapshot.index,
         .probe_interval_ms = PROBE_MS,
@@ -126,7 +128,7 @@ void snapshot_send_fetched(struct replica *r, struct peer *peer)
         outgoing->streaming = false; /* Pause until the next probe. */
     } else if (fetch->status != KTH_OK) {
         replica_fail(r, &fetch->err);
-        /* Otherwise the chunk is no longer needed. */
+        /* Send the chunk only if the transfer still needs this offset. */
     } else if (fetch->offset == outgoing->offset_sent) {
         outgoing->streaming =
             peer_send(r, peer->id, NET_CHANNEL_BULK, fetch->frame, fetch->frame_size);
@@ -162,7 +164,9 @@ void snapshot_send_ack(struct replica *r, struct peer *peer, const struct peer_s
     if (outgoing->probed) adapt_probe_interval(r, outgoing);
     outgoing->probed = false;
     outgoing->probe_ms = r->now.mono_ms + outgoing->probe_interval_ms;
-    bool installs = ack->offset == outgoing->file_bytes; /* Installation has no time limit. */
+    /* A follower that has the whole file counts as making progress, however long the installation
+     * takes. */
+    bool installs = ack->offset == outgoing->file_bytes;
     if (continues || installs) log_retention_note_progress(r, peer);
     outgoing->streaming = true;
     snapshot_fetch_next(r);

@@ -1,5 +1,5 @@
-/* snapshot_send.h - Sends the newest snapshot to followers that are too far behind for the log. A
- * sliding window bounds the memory used. */
+/* snapshot_send.h - Sends the newest snapshot to followers that need entries that were already
+ * compacted. A sliding window bounds the memory used. */
 #ifndef KTH_NODE_REPLICA_SNAPSHOT_SNAPSHOT_SEND_H
 #define KTH_NODE_REPLICA_SNAPSHOT_SNAPSHOT_SEND_H
 
@@ -7,7 +7,8 @@
 #include "node/peers/peer_codec.h"
 #include "node/storage/snapshot_file.h"
 
-#define SNAPSHOT_WINDOW 4u /* Maximum number of chunks sent but not yet written. */
+/* Maximum number of chunks that were sent but that the follower has not written yet. */
+#define SNAPSHOT_WINDOW 4u
 
 struct peer;
 struct replica;
@@ -51,8 +52,9 @@ struct snapshot_fetch {
 
 void snapshot_send_start(struct replica *r, struct peer *peer);
 void snapshot_send_ack(struct replica *r, struct peer *peer, const struct peer_snapshot_ack *ack);
-/* Ends the transfer if the follower's log now ends at the snapshot's index (@last_index). libraft
- * may not know that the snapshot was installed, because that response can be lost. */
+/* Ends the transfer if @last_index, the end of the follower's log, equals the snapshot's index. The
+ * follower has then installed the snapshot, but libraft may not know, because the follower's
+ * confirmation can be lost. */
 void snapshot_send_on_append_result(struct replica *r, struct peer *peer, uint64_t last_index);
 /* Schedules an immediate probe after a reconnection, because any chunks in flight were lost. */
 void snapshot_send_connected(struct peer *peer);

@@ -64,9 +64,9 @@ static enum kth_status state_restore(struct snapshot_store *store, struct fsm **
     return status;
 }
 
-/* Restores the state from the complete file, then renames the file. A snapshot holds only committed
- * state, so the rename may precede the installation. If the node stops in between, it restarts from
- * this snapshot. */
+/* Restores the state from the complete file, then renames the file. Renaming the file before the
+ * snapshot is installed is safe, because a snapshot holds only committed state. If the node stops
+ * in between, it restarts from this snapshot. */
 static enum kth_status verify_and_commit(struct snapshot_store *store)
 {
     struct fsm *fsm = NULL;

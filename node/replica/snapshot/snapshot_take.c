@@ -14,7 +14,7 @@ static struct replica *replica_of(struct disk_work *work)
 
 struct sink {
     struct snapshot_writer *writer;
-    struct error *err;        /* Set for the first piece that could not be written. */
+    struct error *err;        /* Describes the first write that failed. */
     _Atomic uint64_t *pieces; /* Counts the pieces written. May be NULL. */
 };
 
@@ -58,12 +58,14 @@ static void take_run(struct disk_work *work)
 
 #define TRAILING_ENTRIES_MIN 16u
 
-/* Returns the first entry to keep after a snapshot at @index. The log keeps enough for a follower
- * that was briefly down, and a few more entries than this replica can have in flight.
+/* Returns the first entry to keep after a snapshot at @index. The log keeps enough entries for a
+ * follower that was briefly down. It also keeps at least TRAILING_ENTRIES_MIN entries, which is
+ * slightly more than this replica can have in flight.
  *
- * libraft may count more entries in flight to a lagging follower. If it then sends entries from
- * before the follower's log, the follower rebases them (guard b). Keeping every entry that libraft
- * could count would take gigabytes, because one entry can be several megabytes. */
+ * libraft may assume that more entries than that are in flight to a lagging follower. A message may
+ * then start before the follower's log, and the follower drops the entries that its snapshot covers
+ * (guard b). Keeping as many entries as libraft allows in flight would take gigabytes, because one
+ * entry can be several megabytes. */
 static uint64_t keep_from(const struct replica *r, uint64_t index)
 {
     uint64_t low = wal_first_index(r->wal);
@@ -73,7 +75,7 @@ static uint64_t keep_from(const struct replica *r, uint64_t index)
     if (wanted < high) high = wanted;
     if (high <= low) return low;
     uint64_t bytes_after = wal_bytes_since(r->wal, index + 1);
-    while (low < high) { /* Find the last start index that keeps enough bytes. */
+    while (low < high) { /* Find the highest first index that still keeps log_keep_bytes of log. */
         uint64_t middle = low + (high - low + 1) / 2;
         if (wal_bytes_since(r->wal, middle) >= bytes_after + r->options.log_keep_bytes) {
             low = middle;
@@ -90,7 +92,8 @@ static void take_finish(struct replica *r)
     const struct snapshot_task *task = &r->snapshot_task;
     uint64_t index = task->meta.index;
     if (index < r->snapshot.index) return; /* A newer snapshot was installed in the meantime. */
-    if (index == r->snapshot.index) {      /* The snapshot replaced a corrupt one. */
+    /* An equal index means that this snapshot replaced a corrupt snapshot. */
+    if (index == r->snapshot.index) {
         r->snapshot.file_bytes = task->file_bytes;
         return;
     }
@@ -106,7 +109,8 @@ static void take_finish(struct replica *r)
     struct slice configuration = slice_of(task->meta.configuration, task->meta.configuration_size);
     enum kth_status status =
         peer_configuration_decode(configuration, &event.snapshot.metadata.configuration);
-    KTH_ASSERT(status == KTH_OK); /* It decoded successfully when it was applied. */
+    /* The configuration was already decoded once, when it was applied. */
+    KTH_ASSERT(status == KTH_OK);
     uint64_t keep = keep_from(r, index);
     event.snapshot.trailing = (unsigned)(index + 1 - keep);
     r->snapshot = task->meta;
@@ -151,8 +155,8 @@ static void take_done(struct disk_work *work)
     (void)driver_settle(r);
 }
 
-/* Returns true if entry @index is known to contain no commands. Such entries, which reads create,
- * advance only the index and the clocks. */
+/* Returns true if entry @index is known to contain no commands. Linearizable reads create such
+ * entries, which advance only the index and the clocks. */
 static bool changes_nothing(const struct replica *r, uint64_t index)
 {
     struct entry_header header;
@@ -164,8 +168,8 @@ static bool changes_nothing(const struct replica *r, uint64_t index)
            entry_decode(entry->payload, &header, &ignored) == KTH_OK && header.count == 0;
 }
 
-/* Finds the last applied entry that changed the state. The scan runs backward, so on a busy cluster
- * it stops at the first entry. */
+/* Finds the last applied entry that changed the state. The scan starts at the newest entry, so on a
+ * busy cluster it ends immediately. */
 static void scan_changes(struct replica *r)
 {
     struct snapshot_task *task = &r->snapshot_task;

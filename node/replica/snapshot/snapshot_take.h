@@ -25,8 +25,9 @@ struct snapshot_task {
     uint64_t scanned_index;
     uint64_t retry_ms;  /* Earliest time to retry after a failure. */
     uint64_t failed_ms; /* Time of the last failure, or 0 if there is none to report. */
-    bool wanted;        /* A snapshot was requested now, however short the log is. */
-    bool damaged;       /* The newest snapshot is corrupt. Replace it, even at the same index. */
+    bool wanted; /* A snapshot was requested, so take one regardless of the size of the log. */
+    /* The newest snapshot is corrupt. Replace it even if no entry has been applied since. */
+    bool damaged;
 };
 
 void snapshot_take_consider(struct replica *r);

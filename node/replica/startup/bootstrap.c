@@ -64,7 +64,8 @@ void bootstrap_hello(struct bootstrap *bootstrap, uint64_t id, uint8_t membershi
     for (uint32_t i = 0; i < bootstrap->count; i++) {
         struct bootstrap_member *member = &bootstrap->members[i];
         if (member->id != id || id == bootstrap->self) continue;
-        /* Membership only advances. Hellos use two connections, so an old one can arrive late. */
+        /* A member only moves forward, from NEW to FULL. Hellos use two connections, so an old
+         * hello can arrive after a newer one. */
         if (member->heard && membership < member->membership) continue;
         member->heard = true;
         member->membership = membership;
@@ -74,7 +75,7 @@ void bootstrap_hello(struct bootstrap *bootstrap, uint64_t id, uint8_t membershi
 
 void bootstrap_raft_seen(struct bootstrap *bootstrap)
 {
-    /* The sender already runs Raft, which implies that the founder has announced FULL. */
+    /* The sender already runs Raft, which implies that the founder has finished the bootstrap. */
     if (bootstrap->state != BOOTSTRAP_WAITING || is_founder(bootstrap)) return;
     bootstrap_hello(bootstrap, founder_of(bootstrap)->id, PEER_MEMBER_FULL, bootstrap->cluster_id);
 }

@@ -1,24 +1,26 @@
 /* bootstrap.h - The protocol by which the initial members form a cluster exactly once.
  *
- * Each node's settings list the initial members. A node whose data directory has no identity is
- * NEW: it does not run Raft and only exchanges hellos. The member with the lowest id is the
- * founder.
+ * Each node's settings list the initial members, and the member with the lowest id is the founder.
+ * Every node announces a state in its hellos: NEW, FOUNDING, or FULL (a full member). A node whose
+ * data directory has no identity is NEW. It does not run Raft and only exchanges hellos.
  *
- * - Once all other members have reported NEW to the founder's current process, the founder
- *   generates a cluster id, stores it with the first log entry, and announces FOUNDING.
+ * - The founder waits until all other members have announced NEW since the founder last started.
+ *   The founder then generates a cluster id, stores it with the first log entry, and announces
+ *   FOUNDING.
  * - The other members adopt that cluster id, store the same first entry, and announce FULL.
  * - Once all of them have announced FULL, the founder announces FULL too, and Raft starts. Every
  *   initial member's identity is therefore on disk before the first vote.
  *
- * A node whose data directory was wiped is NEW while the cluster is FULL. It finds no founder,
- * so it never votes again as if it had not voted before. It only logs a warning.
+ * A node whose data directory was wiped is NEW while the other members are FULL. No member
+ * announces FOUNDING again, so the node never starts Raft and cannot vote twice in one term. It
+ * only logs a warning.
  *
  * A node that is being added to a running cluster is also NEW. When a member reports that the
- * configuration lists the node's instance id, the node enters with an empty log, which the
- * leader fills.
+ * configuration lists the node's instance id, the node joins with an empty log, which the leader
+ * fills.
  *
- * This module does no I/O. It takes hellos and stored facts as input and returns the next
- * action. */
+ * This module does no I/O. The caller reports the hellos that arrive and the writes that complete,
+ * and the module returns the next action. */
 #ifndef KTH_NODE_REPLICA_STARTUP_BOOTSTRAP_H
 #define KTH_NODE_REPLICA_STARTUP_BOOTSTRAP_H
 
@@ -30,7 +32,7 @@
 
 enum bootstrap_state {
     BOOTSTRAP_NEW, /* The data directory has no identity. */
-    /* The identity and first entry are durable here, but maybe not on all members. */
+    /* The identity and the first entry are durable on this node, but maybe not on all members. */
     BOOTSTRAP_WAITING,
     BOOTSTRAP_DONE, /* Raft may run. */
 };
@@ -40,8 +42,9 @@ enum bootstrap_action {
     BOOTSTRAP_CREATE,   /* Generate and store a cluster id, then call bootstrap_stored(). */
     BOOTSTRAP_JOIN,     /* Store bootstrap_cluster_id(), then call bootstrap_stored(). */
     BOOTSTRAP_COMPLETE, /* Record that bootstrap is over, then call bootstrap_completed(). */
-    BOOTSTRAP_ENTER,    /* Store the inviting cluster's id, then call bootstrap_entered(). */
-    BOOTSTRAP_WIPED,    /* Warn that this data directory is empty while the cluster has data. */
+    /* Store the id of the cluster that added this node, then call bootstrap_entered(). */
+    BOOTSTRAP_ENTER,
+    BOOTSTRAP_WIPED, /* Warn that this data directory is empty while the cluster has data. */
 };
 
 struct bootstrap_member {
@@ -54,7 +57,7 @@ struct bootstrap_member {
 struct bootstrap {
     uint64_t self;
     uint64_t cluster_id; /* 0 in state BOOTSTRAP_NEW. */
-    bool emptied;        /* A running cluster lists a different instance of this node. */
+    bool emptied;        /* A running cluster lists this node with a different instance id. */
     uint64_t invited;    /* Id of the running cluster that added this new node, or 0. */
     enum bootstrap_state state;
     uint32_t count;

@@ -8,8 +8,9 @@
 
 #define WIPED_SURE_MS 5000u
 
-/* Returns the low 16 bits of the cluster id, which hash the member ids and the digest of any
- * restored backup. The hash keeps a node with a different member list or backup from joining. */
+/* Returns a hash of the member ids and of the digest of any restored backup. The hash forms the low
+ * 16 bits of the cluster id, which keeps a node with a different member list or backup from
+ * joining. */
 static uint64_t members_hash(const struct replica *r)
 {
     uint64_t ids[REPLICA_MEMBERS_MAX];
@@ -49,7 +50,7 @@ static enum kth_status join(struct replica *r, uint64_t cluster_id, struct error
     enum kth_status status = bootstrap_driver_store(r, true, err);
     if (status == KTH_OK) status = recovery_open(r, err);
     if (status == KTH_OK) status = recovery_bootstrap(r, err);
-    /* A restored snapshot replaces the first entry. */
+    /* A node that was restored from a backup has a snapshot and writes no first entry. */
     if (status == KTH_OK && r->bootstrap_op == 0) {
         bootstrap_stored(&r->bootstrap, cluster_id);
         r->hello_changed = true;
@@ -100,8 +101,8 @@ void bootstrap_driver_joined(struct replica *r)
     struct error err;
     if (!r->joining || members_find_const(&r->committed, r->options.id) == NULL) return;
     if (replica_is_replacing(r, &r->committed)) return;
-    /* Entries can be applied before they are durable here. Wait for the first write, because at
-     * startup a full member with an empty log is treated as corrupt. */
+    /* A follower can apply entries before they are on its own disk. Wait for the first write before
+     * clearing the joining flag. Without that flag, startup treats an empty log as corruption. */
     if (r->raft.last_stored == 0) return;
     r->joining = false;
     enum kth_status status = bootstrap_driver_store(r, false, &err);
@@ -217,8 +218,8 @@ static enum kth_status open_restored(struct replica *r, struct error *err)
                 memcmp(members.base, r->snapshot.configuration, members.len) == 0;
     raft_free(members.base);
     r->backup_digest = r->snapshot.digest;
-    /* Choose a nonzero instance id. Every cluster's initial members have instance id 0, so with 0
-     * another cluster could mistake this node for its own member. */
+    /* Choose a nonzero instance id. The initial members of every cluster have instance id 0, so
+     * another cluster could mistake a node with that id for its own member. */
     while (r->instance == 0) {
         r->instance = replica_random(r);
     }

@@ -2,8 +2,8 @@
  * the log that follows it.
  *
  * The snapshot and the log are written separately. The log is valid if it starts right after the
- * snapshot, or contains the snapshot's last entry with the same term. Otherwise the node crashed
- * after receiving a snapshot but before emptying the log, so recovery empties the log. */
+ * snapshot, or if its entry at the snapshot's index has the snapshot's term. Otherwise the node
+ * crashed after receiving a snapshot but before emptying the log, so recovery empties the log. */
 #include <stdlib.h>
 
 #include "node/replica/replica_internal.h"
@@ -34,7 +34,8 @@ static void entry_found(void *context, const struct wal_entry *entry)
     log_chunk_drop(&r->log, chunk);
     log_cache_durable(&r->log, entry->index);
 
-    /* libraft needs the term of every entry, but only the payloads of configurations. */
+    /* libraft needs the term of every entry, but needs the payload only for configuration
+     * entries. */
     struct raft_entry *start = &r->recovered.entries[r->recovered.count++];
     *start = (struct raft_entry){.term = entry->term, .type = entry->type};
     if (entry->type == RAFT_CHANGE && size > 0) {
@@ -209,8 +210,8 @@ static size_t change_last(const struct replica *r, size_t count)
 }
 
 /* Loads the two newest configurations, so that the node can connect to peers before libraft starts.
- * The newest may still be rolled back. The one before it must be committed, because a leader
- * proposes only one change at a time. */
+ * The newest configuration may still be rolled back. The second newest is always committed, because
+ * a leader proposes only one change at a time. */
 static void members_recover(struct replica *r)
 {
     struct slice newest = slice_of(r->configuration, r->configuration_size);

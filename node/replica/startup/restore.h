@@ -17,8 +17,8 @@ struct restored {
     uint64_t digest;
 };
 
-/* Restores the backup file @name from @from into options->disk. Uses only the options id, members,
- * disk, fsm, seed and segment_bytes.
+/* Restores the backup file @name on the disk @from into the directory options->disk. Uses only
+ * these fields of @options: id, members, disk, fsm, seed and segment_bytes.
  *
  * Returns KTH_ERR_REFUSED if the directory is not new. Returns KTH_ERR_CORRUPT, KTH_ERR_FORMAT or
  * KTH_ERR_VERSION, without writing anything, if the backup is invalid. After any other error, the

@@ -1,8 +1,9 @@
 /* verify.h - Offline verification of a data directory or a backup.
  *
  * Verification opens the directory with the normal startup code, through a disk wrapper that
- * changes nothing. It then applies every log entry and checks the invariants of the state. A
- * directory that passes will start, and one that fails reports the same error as startup would.
+ * discards all writes. It then applies every log entry and checks the invariants of the state. If
+ * the directory passes, a node can start from it. If startup would fail, verification reports the
+ * same error.
  *
  * The functions block. No node may be running on the directory. */
 #ifndef KTH_NODE_REPLICA_STARTUP_VERIFY_H
@@ -20,7 +21,7 @@ struct verified {
     uint64_t first_index; /* First index of the log. */
     uint64_t last_index;  /* Less than first_index if the log is empty. */
     uint64_t digest;      /* Digest of the state after the last entry. */
-    uint64_t wall_ms;     /* The leader's wall time at that entry. */
+    uint64_t wall_ms;     /* The leader's wall time at the last entry. */
     uint64_t state_bytes;
 };
 

@@ -2,7 +2,9 @@
 
 #include "raft_fsm/base/assert.h"
 
-#define SLOWER 16u /* The floor runs 1/16 slow, so an hour's lead is gone after 16 hours. */
+/* The lower bound for the wall clock advances 1/16 slower than real time. If the bound is an hour
+ * ahead, real time catches up after 16 hours. */
+#define SLOWER 16u
 
 void clocks_start(struct clocks *clocks, uint64_t wall_ms, uint64_t lease_ms, uint64_t mono_ms)
 {

@@ -1,12 +1,12 @@
 /* clocks.h - The two replicated clocks that the leader stamps on every log entry.
  *
  * wall_ms is the leader's wall clock, adjusted so that it never moves backward, even across
- * leaders. If an earlier clock was ahead, wall_ms keeps advancing slightly slower than real time
- * until real time catches up. Scheduled jobs therefore never stall.
+ * leaders. If an earlier entry has a time in the future, wall_ms keeps advancing from there,
+ * slightly slower than real time, until real time catches up. Scheduled jobs therefore never stall.
  *
- * lease_ms advances only while there is a leader. It is the last value in the log plus the
- * monotonic time since the current leader became ready. Leases therefore do not run down during a
- * failover or while the cluster is stopped. */
+ * lease_ms advances only while there is a leader. A leader starts from the last value in the log,
+ * and adds the monotonic time that has passed since it became ready. Leases therefore do not run
+ * down during a failover or while the cluster is stopped. */
 #ifndef KTH_NODE_REPLICA_TIME_CLOCKS_H
 #define KTH_NODE_REPLICA_TIME_CLOCKS_H
 
@@ -14,7 +14,7 @@
 
 struct clocks {
     uint64_t wall_floor_ms;  /* Lower bound for wall_ms. The bound advances with time. */
-    uint64_t wall_mono_ms;   /* Monotonic time at which that bound was set. */
+    uint64_t wall_mono_ms;   /* Monotonic time at which wall_floor_ms was set. */
     uint64_t lease_start_ms; /* Value of lease_ms when this leader became ready. */
     uint64_t mono_start_ms;  /* Monotonic time when this leader became ready. */
 };

@@ -5,7 +5,7 @@
 struct occurrences { /* The occurrences of a schedule that are due. */
     uint64_t due[PLAN_OCCURRENCES_MAX];
     uint32_t count;
-    uint64_t next_ms; /* The occurrence after those, or 0 if there is none. */
+    uint64_t next_ms; /* The first occurrence that is not in the array, or 0 if there is none. */
 };
 
 /* Stores the first occurrence after @after_ms in *@next_ms_out, or 0 if there is none. Returns
@@ -36,9 +36,9 @@ static bool find_due(struct planner *planner, const struct fsm_schedule *schedul
     return true;
 }
 
-/* Returns true if the time zone's rules have changed since the occurrence was planned, so that it
- * is now due later. The caller then reschedules the occurrence without counting it as missed. An
- * occurrence that moved to an earlier time simply runs now. */
+/* Returns true if a change to the time zone's rules has moved the planned occurrence to a later
+ * time. The caller then reschedules the occurrence without counting it as missed. An occurrence
+ * that moved to an earlier time simply runs now. */
 static bool has_moved(struct planner *planner, const struct fsm_schedule *schedule,
                       uint64_t *next_ms_out)
 {

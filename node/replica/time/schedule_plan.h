@@ -1,8 +1,8 @@
 /* schedule_plan.h - Decides what the leader proposes for a schedule that is due.
  *
  * Occurrences can be missed while there is no leader or the cluster is stopped. The schedule's
- * policy then decides whether to skip them, run only the latest, or run the latest
- * KTH_SCHEDULE_CATCH_UP_MAX one by one. One proposal covers at most PLAN_OCCURRENCES_MAX
+ * policy then decides whether to skip them, run only the latest, or run the most recent occurrences
+ * one by one (at most KTH_SCHEDULE_CATCH_UP_MAX). One proposal covers at most PLAN_OCCURRENCES_MAX
  * occurrences. If more occurrences remain, the schedule is due again immediately. This module does
  * no I/O except through the planner. */
 #ifndef KTH_NODE_REPLICA_TIME_SCHEDULE_PLAN_H
@@ -17,9 +17,9 @@
 #define PLAN_MOVED_MS (3u * 3600 * 1000)
 #define PLAN_DEFER_MS 60000u /* Retry interval if the next occurrence cannot be computed. */
 
-/* Fills @fire_out with the command for @schedule. Its name points into @schedule. @wall_ms must not
- * be later than the time that the next entry will get. Returns the number of occurrences examined,
- * as a measure of cost. */
+/* Fills @fire_out with the command for @schedule. The name in the command points into @schedule.
+ * @wall_ms must not be later than the timestamp of the next log entry. Returns the number of
+ * occurrences examined, as a measure of cost. */
 uint32_t schedule_plan(struct planner *planner, const struct fsm_schedule *schedule,
                        uint64_t wall_ms, struct command_schedule_fire *fire_out);
 

@@ -1,5 +1,5 @@
-/* schedules.c - Fires due schedules on the leader. A new round starts only after the commands of
- * the previous round are finished, so no occurrence is proposed twice.
+/* schedules.c - Fires due schedules on the leader. The leader looks for due schedules only after
+ * its previous firing commands have finished, so no occurrence is proposed twice.
  *
  * No schedule fires while there is no capacity for new jobs. The schedules stay due and nothing
  * is written to the log. When capacity returns, each schedule's policy for missed occurrences
@@ -12,7 +12,8 @@
 static uint64_t due_in_ms(const struct replica *r, uint64_t wall_ms)
 {
     if (r->options.planner == NULL || r->proposer.fires > 0) return UINT64_MAX;
-    /* The periodic maintenance checks again. */
+    /* If capacity ran out recently, no timer is needed, because the periodic maintenance
+     * retries. */
     if (r->now.mono_ms < r->timers.fires_ms) return UINT64_MAX;
     uint64_t due_ms = fsm_due_schedule_ms(r->fsm);
     if (due_ms == UINT64_MAX) return UINT64_MAX;
@@ -23,7 +24,7 @@ uint64_t schedules_wait_ms(const struct replica *r, uint64_t wall_ms)
 {
     uint64_t wait_ms = due_in_ms(r, wall_ms);
     if (wait_ms > 0 || capacity_for_command(r, true, 0) == KTH_OK) return wait_ms;
-    return UINT64_MAX; /* The periodic maintenance checks again. */
+    return UINT64_MAX; /* There is no capacity for new jobs. The periodic maintenance retries. */
 }
 
 /* Returns true if there is capacity for new jobs and for @growth more bytes of state. Without this
@@ -81,8 +82,9 @@ void schedules_fire(struct replica *r, uint64_t wall_ms)
         proposer_mark_growth(&r->proposer, growth);
     }
     buffer_release(&command);
-    /* The entry must not get an earlier time than the one used for planning. Otherwise it would
-     * skip occurrences that are not due yet. */
+    /* The entry's timestamp must not be earlier than @wall_ms, the time used for planning.
+     * Otherwise the command would skip occurrences that are still in the future according to its
+     * entry. */
     if (r->proposer.fires > 0) {
         clocks_stamped(&r->clocks, wall_ms, r->now.mono_ms);
     } else { /* There was no capacity for the first schedule. */

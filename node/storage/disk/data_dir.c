@@ -34,10 +34,10 @@ static enum kth_status parent_sync(const char *path, struct error *err)
     return error_sys(err, failure, "cannot sync the parent directory of '%s'", path);
 }
 
-/* Ensures that other users cannot write to the directory. Group write permission is removed instead
- * of rejected, because Kubernetes grants it (fsGroup) each time it mounts a volume. If another user
- * owns the directory, as with a volume's root, the permission stays because the node itself depends
- * on it. */
+/* Ensures that other users cannot write to the directory. If the group has write permission, the
+ * function removes that permission instead of failing, because Kubernetes grants it (fsGroup) each
+ * time it mounts a volume. If another user owns the directory, as with a volume's root, the group
+ * keeps the permission, because the node needs it to write. */
 static enum kth_status restrict_permissions(int fd, const char *path, struct error *err)
 {
     struct stat info;
@@ -75,11 +75,12 @@ static enum kth_status open_or_create(const char *path, int *fd_out, struct erro
     return KTH_OK;
 }
 
-/* Takes the directory lock without waiting. @how is LOCK_EX, or LOCK_SH to keep nodes out during
- * read-only access.
+/* Takes the directory lock without waiting. @how is LOCK_EX for a node, or LOCK_SH for read-only
+ * access, during which no node can start.
  *
- * On NFS, Linux emulates flock(2) with fcntl() locks, which other machines can see. LOCK_EX
- * therefore needs a file that is open for writing, and LOCK_SH a file that is open for reading. */
+ * On NFS, Linux emulates flock(2) with fcntl() locks, which other machines can see. Because of that
+ * emulation, LOCK_EX needs a file that is open for writing, and LOCK_SH needs a file that is open
+ * for reading. */
 static enum kth_status lock_take(int lock_fd, int how, const char *path, struct error *err)
 {
     if (flock(lock_fd, how | LOCK_NB) == 0) return KTH_OK;
@@ -103,7 +104,7 @@ static enum kth_status lock_take(int lock_fd, int how, const char *path, struct 
 static void disable_cow(int dir_fd)
 {
     int flags = 0;
-    /* Not a new directory. */
+    /* If the lock file exists, the directory is not new. */
     if (faccessat(dir_fd, LOCK_NAME, F_OK, AT_SYMLINK_NOFOLLOW) == 0) return;
     if (ioctl(dir_fd, FS_IOC_GETFLAGS, &flags) != 0 || (flags & FS_NOCOW_FL) != 0) return;
     flags |= FS_NOCOW_FL;
@@ -128,8 +129,8 @@ static enum kth_status files_each(int dir_fd, void (*each)(int dir_fd, const cha
     return KTH_OK;
 }
 
-/* Waits, without a timeout, until a killed process has no more writes in flight to the log segment
- * @name. See direct_file_open(). Locks on other files are ignored. */
+/* If @name is a log segment, waits until any writes that a killed process left in flight to it have
+ * completed. There is no timeout. See direct_file_open(). */
 static void wait_for_writes(int dir_fd, const char *name)
 {
     uint64_t seq;

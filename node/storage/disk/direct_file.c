@@ -19,10 +19,11 @@ struct direct_file {
     uint64_t page_at; /* File offset of that page, or NOWHERE if the copy may be stale. */
 };
 
-/* The shared lock protects against late writes. When a process is killed, the kernel does not wait
- * for its io_uring writes (io_uring/cancel.c waits only for nested rings), so a write can complete
- * after the next process has read the file. The write does keep the file open, and therefore
- * locked, until it completes. data_dir_open() waits for that lock. */
+/* Takes a shared lock on the file, to protect the next process from this process's late writes.
+ * When a process is killed, the kernel does not wait for its io_uring writes (io_uring/cancel.c
+ * waits only for nested rings). A write can therefore complete after the next process has read the
+ * file. However, a pending write keeps the file open and locked, and data_dir_open() waits for that
+ * lock. */
 struct direct_file *direct_file_open(int dir_fd, const char *name)
 {
     struct direct_file *file = malloc(sizeof(*file));

@@ -28,8 +28,8 @@ bool disk_ring_write(struct disk_ring *ring, struct ring_write *write)
     return true;
 }
 
-/* EAGAIN and EBUSY from io_uring_enter(2) are transient. The entries stay in the ring, and the next
- * event-loop iteration retries. */
+/* EAGAIN and EBUSY from io_uring_enter(2) are transient. The writes stay in the submission queue,
+ * and the next event-loop iteration submits them again. */
 void disk_ring_submit(struct disk_ring *ring)
 {
     if (ring->waiting == 0) return;

@@ -14,7 +14,7 @@
 #include "node/storage/disk/file_system.h"
 #include "raft_fsm/base/assert.h"
 
-#define YIELDING_NICE 10       /* Gives about a tenth of a contended CPU. */
+#define YIELDING_NICE 10       /* A thread with this nice value gets about a tenth of a busy CPU. */
 #define NAMES_MAX     1000000u /* Sanity limit on the files in the directory. */
 
 /* The log write that is in flight in io_uring. */
@@ -32,7 +32,8 @@ struct disk_uv {
     struct fd_reserve reserve;
     size_t in_flight; /* Submitted work that has not completed. Loop thread only. */
     struct disk_writer *writer;
-    /* Low-priority thread for work that yields, or NULL to use the pool. */
+    /* The thread for low-priority work (disk_work.yields), or NULL if the thread pool runs that
+     * work. */
     struct disk_writer *yielding;
     struct disk_ring *ring; /* NULL if the writer thread does all log writes. */
     struct appending appending;
@@ -116,8 +117,8 @@ static enum kth_status names_add(struct names *names, const char *name, struct e
 static enum kth_status names_read(struct fd_reserve *reserve, struct names *names,
                                   struct error *err)
 {
-    /* Open a separate descriptor, because closedir() closes it and the read position must not be
-     * shared. */
+    /* Open a separate descriptor for the directory, because closedir() closes the descriptor and
+     * readdir() moves its read position. */
     int fd = fd_reserve_open(reserve, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     DIR *listing = fd < 0 ? NULL : fdopendir(fd);
     if (listing == NULL) {
@@ -256,8 +257,8 @@ static void run(struct disk *disk, enum disk_lane lane, struct disk_work *work)
             return;
         }
     }
-    /* The writer thread also takes pool work if the request cannot be allocated, which is slower
-     * but safe. */
+    /* If the thread pool request cannot be allocated, the writer thread runs the work instead,
+     * which is slower but safe. */
     disk_writer_run(uv->writer, work);
 }
 

@@ -22,8 +22,8 @@ struct disk *disk_uv_disk(struct disk_uv *disk);
 uint64_t disk_uv_bytes(struct disk_uv *disk);
 
 /* Switches log writes to io_uring where possible. Returns KTH_ERR_REFUSED, with the reason in @why,
- * if the system forbids io_uring or it is unsafe on this file system. The writer thread then stays
- * in use. */
+ * if the system forbids io_uring or if io_uring is unsafe on this file system. The writer thread
+ * then continues to do all log writes. */
 enum kth_status disk_uv_use_ring(struct disk_uv *disk, struct error *why);
 
 bool disk_uv_has_ring(const struct disk_uv *disk);

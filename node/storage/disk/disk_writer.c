@@ -61,9 +61,9 @@ static void lower_priority(struct disk_writer *writer)
     writer->nice = 0;
 }
 
-/* Runs the queued work. The semaphore and the eventfd are signaled outside the mutex, so a woken
- * thread does not immediately block on it. A condition variable would cost two more system calls
- * per synced group. */
+/* Runs the queued work. The semaphore and the eventfd are signaled without holding the mutex, so
+ * that a woken thread does not immediately block on the mutex. A condition variable would cost two
+ * more system calls per group commit. */
 static void thread_main(void *argument)
 {
     struct disk_writer *writer = argument;
@@ -82,7 +82,8 @@ static void thread_main(void *argument)
         queue_push(&writer->finished, work);
         uv_mutex_unlock(&writer->mutex);
         int result = eventfd_write(writer->wake_loop, 1);
-        KTH_ASSERT(result == 0); /* The counter would take centuries to overflow. */
+        /* The write fails only if the eventfd's counter overflows, which would take centuries. */
+        KTH_ASSERT(result == 0);
     }
 }
 
@@ -159,8 +160,8 @@ enum kth_status disk_writer_open(uv_loop_t *loop,
     if (result != 0) goto no_wake;
     result = thread_start(writer);
     if (result != 0) goto no_thread;
-    /* This step is last because closing a handle is asynchronous. The thread signals nothing until
-     * it has work. */
+    /* Initialize the poll handle last, because closing it after a later error would be
+     * asynchronous. The thread does not use the eventfd until it has work. */
     result = uv_poll_init(loop, &writer->poll, writer->wake_loop);
     if (result != 0) goto no_poll;
     writer->poll.data = writer;

@@ -1,8 +1,9 @@
 /* disk_writer.h - The writer thread, a serial work queue that writes and syncs the log.
  *
  * The thread reports completions to the event loop through an eventfd. uv_async_t is unsuitable,
- * because it makes the loop spin until the sending thread has left the call, and that thread may be
- * waiting for the loop's CPU. Everything except the work itself runs on the loop thread. */
+ * because it makes the event loop spin until the sending thread has returned from uv_async_send().
+ * If both threads share a CPU, the spinning delays that return. Everything except the work itself
+ * runs on the loop thread. */
 #ifndef KTH_NODE_STORAGE_DISK_DISK_WRITER_H
 #define KTH_NODE_STORAGE_DISK_DISK_WRITER_H
 

@@ -40,7 +40,8 @@ int fd_reserve_open(struct fd_reserve *reserve, const char *name, int flags)
         int number = errno;
         if (fd >= 0) return fd;
         if (number == EINTR) continue;
-        /* This loops because another thread may take the released descriptor first. */
+        /* Free a reserved descriptor and retry. Another thread may take the freed descriptor first,
+         * so several attempts can be necessary. */
         if ((number == EMFILE || number == ENFILE) && release_one(reserve)) continue;
         errno = number;
         return -1;
@@ -64,8 +65,8 @@ void fd_reserve_close(struct fd_reserve *reserve, int fd)
         (void)close(fd);
         return;
     }
-    /* dup3() closes and reuses the descriptor atomically, so no other thread can take it. The call
-     * is outside the mutex because closing a deleted file can be slow. */
+    /* dup3() closes the file and reuses its descriptor number atomically, so no other thread can
+     * take the number. The mutex is not held, because closing a deleted file can be slow. */
     bool is_kept = dup3(reserve->dir_fd, fd, O_CLOEXEC) == fd;
     (void)pthread_mutex_lock(&reserve->mutex);
     reserve->closing--;

@@ -7,7 +7,8 @@
 
 #include <pthread.h>
 
-/* More than a node opens at once, apart from its permanently open files. */
+/* Exceeds the number of files that a node opens at once, not counting the files that always stay
+ * open. */
 #define FD_RESERVE_SIZE 32u
 
 struct fd_reserve {
@@ -15,7 +16,8 @@ struct fd_reserve {
     int dir_fd;
     int fds[FD_RESERVE_SIZE]; /* Duplicates of dir_fd, held as placeholders. */
     unsigned count;
-    unsigned closing; /* Files being closed whose descriptors will refill the reserve. */
+    /* Number of files that are being closed and whose descriptors will refill the reserve. */
+    unsigned closing;
 };
 
 /* Fills the reserve. The caller owns @dir_fd and must keep it open while the reserve exists. */
@@ -26,7 +28,8 @@ void fd_reserve_release(struct fd_reserve *reserve);
  * is available. */
 int fd_reserve_open(struct fd_reserve *reserve, const char *name, int flags);
 
-/* Closes @fd, and keeps the descriptor if the reserve is not full. */
+/* Closes the file @fd. If the reserve is not full, the descriptor number is added to the
+ * reserve. */
 void fd_reserve_close(struct fd_reserve *reserve, int fd);
 
 #endif

@@ -11,7 +11,7 @@
 struct file_system {
     /* For example "ext4", or the magic number if the type is unknown. */
     char name[FILE_SYSTEM_NAME_MAX];
-    /* An asynchronous write with O_DIRECT and RWF_DSYNC is durable when it completes. */
+    /* True if an asynchronous write with O_DIRECT and RWF_DSYNC is durable when it completes. */
     bool syncs_writes;
 };
 

@@ -36,9 +36,10 @@ void wal_flush(struct wal *wal)
     write_start(wal);
 }
 
-/* Handles a write that failed because the disk is full. Segments are preallocated, but a
- * copy-on-write file system needs new space for an overwrite, and a quota can reject one too. The
- * retry writes the whole group again, which makes it safe to repeat the sync. */
+/* Handles a write that failed because the disk is full. This can happen although segments are
+ * preallocated, because a copy-on-write file system needs new space for an overwrite, and a quota
+ * can also reject an overwrite. The retry writes all records of the group again, so repeating the
+ * sync is safe. */
 static void stall(struct wal *wal)
 {
     if (!wal->stalled) wal_log_event(wal, wal->write.err.text);

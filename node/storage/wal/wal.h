@@ -1,11 +1,11 @@
 /* wal.h - The write-ahead log (WAL), which stores Raft entries in preallocated segment files.
  *
  * The log uses group commit: all pending entries share one write and one fdatasync. Recovery never
- * shortens a log that was acknowledged.
+ * discards entries that were acknowledged.
  *
- * Appending at or below the last index truncates the log. The index in the new record implies the
- * truncation, so a segment file is never shortened. node/storage/README.md describes the format and
- * crash recovery.
+ * Appending at or below the last index truncates the log. The new record is still added at the end
+ * of the file, and recovery infers the truncation from the record's index. A segment file is
+ * therefore never shortened. node/storage/README.md describes the format and crash recovery.
  *
  * Call these functions on the loop thread only. Writes run on the disk's writer queue. */
 #ifndef KTH_NODE_STORAGE_WAL_WAL_H
@@ -34,7 +34,8 @@ struct wal_options {
     struct disk *disk;
     /* Normally WAL_SEGMENT_BYTES. Tests use smaller multiples of 4 KiB, down to 64 KiB. */
     uint32_t segment_bytes;
-    uint64_t seed; /* A random number, so that user data cannot imitate a record. */
+    /* A random seed for the checksums, so that a job's payload cannot pass for a valid record. */
+    uint64_t seed;
     void *context;
     /* Called when all appends and resets up to operation @op are durable. Runs from the event loop,
      * never inside a wal_*() call. */
@@ -73,8 +74,9 @@ bool wal_is_stalled(const struct wal *wal);
  * regardless of how much free space the file system reports. */
 bool wal_lacks_space(const struct wal *wal);
 
-uint64_t wal_first_index(const struct wal *wal); /* Returns last index + 1 if the log is empty. */
-uint64_t wal_last_index(const struct wal *wal);  /* Returns 0 if the log never had an entry. */
+/* Returns wal_last_index() + 1 if the log is empty. */
+uint64_t wal_first_index(const struct wal *wal);
+uint64_t wal_last_index(const struct wal *wal); /* Returns 0 if the log never had an entry. */
 
 /* Returns true if recovery discarded what looked like a torn write. The cause could also have been
  * damage to the last entries. */
@@ -107,8 +109,8 @@ uint64_t wal_free_bytes(const struct wal *wal);
  * log. */
 uint64_t wal_bytes_since(const struct wal *wal, uint64_t index);
 
-/* Runs periodic maintenance: prepares a spare segment, marks an idle tail as durable, and retries
- * after a full disk. Call this about every 100 ms. */
+/* Runs periodic maintenance. Prepares a spare segment, writes a mark record if the log is idle (see
+ * wal_upkeep.c), and retries after a full disk. Call this about every 100 ms. */
 void wal_upkeep(struct wal *wal, uint64_t mono_ms);
 
 #endif

@@ -33,8 +33,8 @@ bool wal_segment_push(struct wal *wal, const struct wal_header *header, struct d
 }
 
 /* Returns the number of the oldest segment that must be kept. A segment is kept while it holds an
- * entry that is still needed. The segment with the last durable entry is always kept, so that
- * recovery can find the last index. */
+ * entry that wal_compact() has not declared obsolete. The segment with the last durable entry is
+ * always kept, so that recovery can find the last index. */
 static uint64_t keep_seq(const struct wal *wal)
 {
     if (wal->anchor == 0 || wal->op_truncate > wal->op_reported) return wal->segments[0].header.seq;
@@ -90,7 +90,7 @@ static void segment_work_done(struct disk_work *work)
         return;
     }
     struct error err = segment_work->err;
-    /* Transient errors. */
+    /* These errors are transient, so the work is retried later. */
     if (segment_work->status == KTH_ERR_NOSPACE || segment_work->status == KTH_ERR_NOMEM) {
         if (!wal->space_short) wal_log_event(wal, err.text);
         wal->space_short = true;

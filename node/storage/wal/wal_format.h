@@ -17,8 +17,8 @@
 #define WAL_SEGMENT_BYTES_MIN (64u * 1024)
 #define WAL_SEGMENT_BYTES_MAX (256u * 1024 * 1024)
 #define WAL_PAGE_BYTES        4096u /* Segment sizes and writes are multiples of this. */
-/* Entries leave this many bytes free at the end of a segment, for marks, resets and the end
- * record. */
+/* Entries leave this many bytes free at the end of a segment, so that records of the other kinds
+ * (mark, reset and end) always fit. */
 #define WAL_RESERVE_BYTES 4096u
 #define WAL_SEQ_MAX       UINT32_MAX
 #define WAL_INDEX_MAX     (UINT64_MAX / 2)
@@ -52,7 +52,7 @@ struct wal_header {
 enum wal_kind {
     WAL_KIND_ENTRY = 1,
     WAL_KIND_RESET = 2, /* Drops all earlier entries and sets the next index. */
-    WAL_KIND_MARK = 3,  /* Only records how much of the log was durable. */
+    WAL_KIND_MARK = 3,  /* Has no entry. Records how much of the log was durable. */
     WAL_KIND_END = 4,   /* The log continues in the next segment. */
 };
 

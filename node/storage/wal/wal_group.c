@@ -30,10 +30,11 @@ void wal_group_clear(struct wal_group *group)
 
 bool wal_group_can_add_segment(const struct wal_group *group)
 {
-    return group->run_count + 2 <= WAL_GROUP_RUNS_MAX; /* The end record may need a run too. */
+    /* One run is for the new segment, and one may be needed for the old segment's end record. */
+    return group->run_count + 2 <= WAL_GROUP_RUNS_MAX;
 }
 
-/* Returns the run that ends at the given position, or starts a new run. */
+/* Returns the run of contiguous records that ends at the given position, or starts a new run. */
 static struct wal_run *run_for(struct wal_group *group, const struct wal_segment *segment,
                                uint64_t pos)
 {
@@ -82,8 +83,9 @@ const uint8_t *wal_group_find(const struct wal_group *group, uint64_t pos)
     return NULL;
 }
 
-/* Returns the bytes of @run, padded with zeros to a page boundary. The kernel does not have to read
- * a page that is overwritten completely, and there is no data after the end of the log. */
+/* Returns the bytes of @run, padded with zeros to a page boundary. Writing whole pages saves the
+ * kernel from reading the last page first. The padding overwrites nothing, because it lies after
+ * the end of the log. */
 static void run_pieces(const struct wal_group *group, const struct wal_run *run,
                        struct slice pieces_out[2])
 {

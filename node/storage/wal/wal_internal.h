@@ -24,10 +24,10 @@ struct wal_segment_work {
     struct disk_work work;
     bool busy;
 
-    /* Input. The operation removes the segments from remove_from up to remove_end. If
-     * new_header.seq is not 0, it then creates that segment, reusing the file of recycle_seq
-     * unless that is 0. remove_from always names the oldest remaining file, so the next
-     * operation retries a failed removal. */
+    /* Input. The operation removes the segments from remove_from up to, but not including,
+     * remove_end. If new_header.seq is not 0, the operation then creates that segment. If
+     * recycle_seq is not 0, the new segment reuses the file of segment recycle_seq. remove_from
+     * always names the oldest remaining file, so the next operation retries a failed removal. */
     uint64_t remove_from;
     uint64_t remove_end;
     uint64_t recycle_seq;
@@ -52,18 +52,19 @@ struct wal {
 
     uint64_t end;     /* Position of the next record. */
     uint64_t durable; /* Everything before this position is durable. */
-    uint64_t marked;  /* Highest mark in any record. */
+    uint64_t marked;  /* Highest position that any record has marked as durable. */
     uint64_t anchor;  /* Position after the last durable entry or reset. */
     uint64_t content; /* Position after the last entry or reset. */
 
     uint64_t op_last;
     uint64_t op_reported; /* Last operation reported through on_durable. */
-    /* Last truncation or reset. No segment is removed until this operation is durable. */
+    /* Operation number of the last truncation or reset. No segment is removed until that operation
+     * is durable. */
     uint64_t op_truncate;
 
     struct wal_group groups[2];
     struct wal_group *fill;   /* Collects new records. */
-    struct wal_group *flight; /* Is being written. */
+    struct wal_group *flight; /* The group that is being written. */
     struct disk_append write;
     bool writing;
     bool stalled; /* The last write hit a full disk and will be retried. */
@@ -72,7 +73,7 @@ struct wal {
     uint64_t keep_index; /* Entries below this index are obsolete. */
 
     uint64_t now_ms;
-    uint64_t idle_pos; /* Durable position, unchanged since idle_ms. */
+    uint64_t idle_pos; /* The durable position, which has not changed since idle_ms. */
     uint64_t idle_ms;
     bool space_short;
     uint64_t space_retry_ms;

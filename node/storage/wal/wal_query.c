@@ -15,8 +15,8 @@ static struct wal_segment *segment_find(struct wal *wal, uint64_t seq)
     return &wal->segments[seq - first];
 }
 
-/* Opens @segment for reading. Only the most recently opened segments stay open, because a restart
- * or a lagging follower reads the whole log. */
+/* Opens @segment for reading. Only the most recently opened segments stay open. Otherwise a restart
+ * or a lagging follower, which reads the whole log, would leave every segment open. */
 static enum kth_status reader_open(struct wal *wal, struct wal_segment *segment, struct error *err)
 {
     if (segment->reader != NULL) return KTH_OK;
@@ -133,7 +133,8 @@ bool wal_had_torn_tail(const struct wal *wal)
 
 uint64_t wal_free_bytes(const struct wal *wal)
 {
-    /* The result is the larger of the two, not their sum, because a record cannot span segments. */
+    /* Return the free space of either the active segment or the spare, whichever is larger. The two
+     * cannot be added, because a record cannot span segments. */
     uint64_t space = 0;
     uint64_t size = wal->segments[wal->active].header.segment_bytes;
     uint64_t used = wal_pos_offset(wal->end) + (uint64_t)WAL_RESERVE_BYTES;

@@ -122,8 +122,9 @@ static enum kth_status apply_record(struct recovery *r, uint64_t pos,
         return damaged(r, pos, "entry index out of range");
     }
 
-    /* The first entry or reset can have any index, because earlier entries were compacted. An entry
-     * below the first index is a truncation of entries that have been compacted since. */
+    /* The first entry or reset can have any index, because earlier entries were compacted. A later
+     * record can also have an index below the first one found. That record truncated the log at an
+     * entry whose segment has since been removed. */
     bool starts = out->anchor == 0 || record->index < index->first;
     out->anchor = pos + wal_record_span(record->payload_bytes);
     if (record->kind == WAL_KIND_RESET || starts) {
@@ -146,9 +147,10 @@ static enum kth_status apply_record(struct recovery *r, uint64_t pos,
     return KTH_OK;
 }
 
-/* Scans the bytes after the end of the log, starting at @offset. If a valid record there has a mark
- * beyond the end, the log was once durable past that point. The log is then corrupt and must not be
- * shortened. */
+/* Scans the bytes after the apparent end of the log, starting at @offset. Every record has a
+ * mark, the position up to which the log was durable when the record was written. If a valid
+ * record has a mark beyond the end, durable data was damaged. The log is then corrupt and must
+ * not be shortened. */
 static enum kth_status check_after_end(struct recovery *r, uint32_t offset)
 {
     struct wal_recovered *out = r->out;
@@ -217,9 +219,9 @@ static enum kth_status segments_scan(struct recovery *r)
 
 /* ---- Making the result durable ---- */
 
-/* Rewrites and syncs the records of segment @number that no mark covers, and zeroes the remains of
- * a torn write. A sync alone is not enough, because after a failed sync the page cache can hold
- * data that never reached the disk. */
+/* Rewrites and syncs the records of segment @number that lie after the highest mark and so may not
+ * be durable. Also zeroes the remains of a torn write. A sync alone is not enough, because after a
+ * failed sync the page cache can hold data that never reached the disk. */
 static enum kth_status segment_make_durable(struct recovery *r, size_t number)
 {
     struct wal_recovered *out = r->out;

@@ -19,7 +19,7 @@ struct wal_recovered {
     size_t active; /* Segment that holds the end of the log. Later segments are empty. */
     struct wal_index index;
     uint64_t end;    /* Position of the next record. */
-    uint64_t mark;   /* Highest mark found. */
+    uint64_t mark;   /* Highest position that any record has marked as durable. */
     uint64_t anchor; /* Position after the last entry or reset, or 0 if there is none. */
     bool torn_tail;  /* Recovery discarded what looked like a torn write. */
 };

@@ -1,10 +1,12 @@
-/* wal_upkeep.c - Periodic maintenance of the log: idle marks and retries after a full disk. */
+/* wal_upkeep.c - Periodic maintenance of the log. Writes a mark record, which shows that the
+ * earlier records are durable, when the log is idle. Also retries after a full disk. */
 #include "node/storage/wal/wal_internal.h"
 
 #define IDLE_MS 100u
 
-/* Writes a mark at the start of the next page, because a mark in the same page as the last entries
- * could be lost with them. Another mark with a payload of zeros pads the current page. */
+/* Writes a mark record at the start of the next page. In the same page as the last entries, the
+ * mark could be lost together with those entries. An extra mark record with a payload of zeros
+ * fills the rest of the current page. */
 static void mark_put(struct wal *wal)
 {
     static const uint8_t zeros[2 * WAL_PAGE_BYTES];
@@ -19,8 +21,8 @@ static void mark_put(struct wal *wal)
     wal_flush(wal);
 }
 
-/* Writes a mark once the log has been idle for IDLE_MS. Without the mark, recovery could not
- * distinguish damage to the last group from a torn write. */
+/* Writes a mark record once the log has been idle for IDLE_MS. Without the mark, recovery could not
+ * distinguish damage to the most recent entries from a torn write. */
 static void mark_idle(struct wal *wal)
 {
     bool quiet = !wal->writing && !wal->stalled && wal->fill->run_count == 0;
