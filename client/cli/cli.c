@@ -62,8 +62,8 @@ enum kth_status cli_open(const char *nodes, uint32_t timeout_ms, const char *nam
 static void warn_of_silent_nodes(const struct cli *cli, const struct cluster_survey *survey)
 {
     char address[ENDPOINT_TEXT_SIZE];
-    if (cluster_survey_rival(survey, 0) == 0)
-        return; /* No node responded, so the command will fail. */
+    /* If no node responded, the command will fail anyway. */
+    if (cluster_survey_rival(survey, 0) == 0) return;
     for (uint32_t i = 0; i < survey->count; i++) {
         if (survey->cluster_ids[i] != 0) continue;
         endpoint_show(&cli->client->engine.calls.endpoints.nodes[i], address);
