@@ -12,8 +12,8 @@
 #include "node/service/first_admin.h"
 #include "node/service/history_sampler.h"
 #include "node/service/node_health.h"
+#include "node/service/node_stats.h"
 #include "node/service/service.h"
-#include "node/service/vitals.h"
 #include "node/storage/disk/data_dir.h"
 #include "node/storage/disk/disk_uv.h"
 #include "rpc/server/server.h"
@@ -44,7 +44,7 @@ struct node {
     struct peers *peers;
     struct tls *tls; /* NULL without TLS. */
     bool is_local;   /* The client port listens on loopback only. */
-    struct planner *calendar;
+    struct schedule_planner *calendar;
     struct replica *replica;
     struct node_service service;
     struct first_admin first_admin;

@@ -18,7 +18,7 @@ struct cached_zone {   /* A cached zone and the identity of its file. */
 };
 
 struct cron_calendar {
-    struct planner planner; /* Must be first, so that free() on it frees everything. */
+    struct schedule_planner planner; /* Must be first, so that free() on it frees everything. */
     const char *directory;
     uint32_t replace_next;
     struct cached_zone cached[ZONE_CACHE_SIZE];
@@ -129,11 +129,11 @@ static enum kth_status next(void *context, struct slice text, struct slice zone_
     return KTH_OK;
 }
 
-struct planner *cron_calendar_new(const char *directory)
+struct schedule_planner *cron_calendar_new(const char *directory)
 {
     struct cron_calendar *calendar = calloc(1, sizeof(*calendar));
     if (calendar == NULL) return NULL;
-    calendar->planner = (struct planner){.context = calendar, .next = next};
+    calendar->planner = (struct schedule_planner){.context = calendar, .next = next};
     calendar->directory = directory;
     return &calendar->planner;
 }

@@ -5,13 +5,13 @@
 #ifndef KTH_NODE_CRON_CALENDAR_H
 #define KTH_NODE_CRON_CALENDAR_H
 
-#include "node/interfaces/planner.h"
+#include "node/interfaces/schedule_planner.h"
 
 #define ZONE_DIRECTORY  "/usr/share/zoneinfo"
 #define ZONE_CACHE_SIZE 32u
 
 /* Creates a planner that reads zone files from the given directory. The path is not copied. Returns
  * NULL if allocation fails. Release the planner with free(). */
-struct planner *cron_calendar_new(const char *directory);
+struct schedule_planner *cron_calendar_new(const char *directory);
 
 #endif

@@ -9,12 +9,12 @@
 #define CLOCK_AHEAD_MS 10000u /* Warn if the time in the log is this far ahead of the wall clock. */
 
 /* Persists the term and the vote. This must precede every other part of an update. */
-static bool update_meta(struct replica *r, const struct raft_update *update)
+static bool update_term_vote(struct replica *r, const struct raft_update *update)
 {
     if ((update->flags & ((RAFT_UPDATE_CURRENT_TERM) | (RAFT_UPDATE_VOTED_FOR))) == 0) return true;
     struct error err;
     uint64_t term = raft_current_term(&r->raft);
-    if (meta_write(&r->meta, term, raft_voted_for(&r->raft), &err) == KTH_OK) return true;
+    if (term_vote_write(&r->term_vote, term, raft_voted_for(&r->raft), &err) == KTH_OK) return true;
     replica_fail(r, &err);
     return false;
 }
@@ -83,7 +83,7 @@ bool driver_step(struct replica *r, struct raft_event *event)
         replica_fail(r, &err);
         return false;
     }
-    if (!update_meta(r, &update)) {
+    if (!update_term_vote(r, &update)) {
         update_drop(&update);
         return false;
     }
@@ -134,7 +134,7 @@ static bool term_renew(struct replica *r)
 {
     struct error err;
     if (members_voters(&r->members) != 1 || wal_last_index(r->wal) <= 1) return true;
-    if (meta_write(&r->meta, r->meta.term + 1, 0, &err) == KTH_OK) return true;
+    if (term_vote_write(&r->term_vote, r->term_vote.term + 1, 0, &err) == KTH_OK) return true;
     replica_fail(r, &err);
     return false;
 }
@@ -191,8 +191,8 @@ bool driver_start(struct replica *r)
     }
     struct raft_event event = {.type = RAFT_START};
     struct raft_snapshot_metadata metadata = {.index = 0};
-    event.start.term = r->meta.term;
-    event.start.voted_for = r->meta.voted_for;
+    event.start.term = r->term_vote.term;
+    event.start.voted_for = r->term_vote.voted_for;
     event.start.start_index =
         r->recovered.count > 0 ? wal_first_index(r->wal) : r->snapshot.index + 1;
     event.start.entries = r->recovered.entries;
@@ -233,7 +233,7 @@ static void become_leader(struct replica *r)
     }
     r->lag = (struct lag){.count = 0};
     feature_level_on_leader(r);
-    state_max_on_leader(r);
+    memory_limit_on_leader(r);
 }
 
 static void lose_leadership(struct replica *r)

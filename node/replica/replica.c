@@ -210,7 +210,7 @@ static void upkeep(struct replica *r)
     wal_upkeep(r->wal, r->now.mono_ms);
     if (!r->raft_started || !replica_is_up(r)) return;
     capacity_update(r);
-    state_max_update(r);
+    memory_limit_update(r);
     node_tokens_send(r);
     if (replica_is_leader(r)) {
         log_retention_update(r);

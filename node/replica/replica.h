@@ -16,7 +16,7 @@
 
 #include "node/interfaces/disk.h"
 #include "node/interfaces/net.h"
-#include "node/interfaces/planner.h"
+#include "node/interfaces/schedule_planner.h"
 #include "node/peers/peer_codec.h"
 #include "node/replica/blocking/due_heap.h"
 #include "raft_fsm/fsm.h"
@@ -42,7 +42,7 @@ struct replica_options {
     const char *address;
     struct disk *disk;
     struct net *net;
-    struct planner *planner; /* If NULL, schedules are stored but never fire. */
+    struct schedule_planner *planner; /* If NULL, schedules are stored but never fire. */
     /* Default 1000. libraft randomizes each timeout, up to twice this value. */
     uint32_t election_timeout_ms;
     uint32_t heartbeat_ms; /* Default 100. */

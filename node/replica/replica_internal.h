@@ -28,10 +28,10 @@
 #include "node/replica/log/lag.h"
 #include "node/replica/log/log_cache.h"
 #include "node/replica/log/lost_tail.h"
+#include "node/replica/log/memory_limit.h"
 #include "node/replica/log/pending_writes.h"
 #include "node/replica/log/proposal_list.h"
 #include "node/replica/log/proposer.h"
-#include "node/replica/log/state_max.h"
 #include "node/replica/replica.h"
 #include "node/replica/snapshot/background_free.h"
 #include "node/replica/snapshot/snapshot_receive.h"
@@ -44,8 +44,8 @@
 #include "node/replica/time/schedules.h"
 #include "node/replica/time/ticker.h"
 #include "node/storage/identity.h"
-#include "node/storage/meta.h"
 #include "node/storage/snapshot_file.h"
+#include "node/storage/term_vote.h"
 #include "node/storage/wal/wal.h"
 
 #define LOG_CACHE_BYTES           (32u * 1024 * 1024)
@@ -112,7 +112,7 @@ struct replica {
     uint64_t bootstrap_op;   /* WAL operation that is writing the first entry, or 0. */
     uint64_t wiped_warn_ms;  /* When to warn next about an empty data directory, or 0. */
 
-    struct meta meta;
+    struct term_vote term_vote;
     struct wal *wal;
     struct pending_writes writes;
     struct log_cache log;
@@ -166,7 +166,7 @@ struct replica {
     struct admin_requests admin;
     struct feature_level feature_level;
     struct lag lag; /* Used only on the leader. */
-    struct state_max state_max;
+    struct memory_limit memory_limit;
     struct majority_clock majority_clock;
     uint64_t clock_sent_ms; /* When this node last sent its time to its peers. */
     void (*stopped)(void *context);

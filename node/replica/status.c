@@ -60,7 +60,7 @@ void replica_status(const struct replica *r, struct replica_status *status_out)
         .removed = r->removed,
         .fenced_by = r->fence.by,
         .space_short = r->capacity.is_short,
-        .term = r->meta.term,
+        .term = r->term_vote.term,
         .leader_id = replica_leader_id(r),
         .applied_index = r->applied_index,
         .commit_index = r->commit_max,
@@ -81,7 +81,7 @@ void replica_status(const struct replica *r, struct replica_status *status_out)
         status.level = (uint32_t)fsm_level(r->fsm);
         status.state_bytes = fsm_state_bytes(r->fsm);
         status.digest = fsm_digest(r->fsm);
-        status.state_bytes_max = state_max_bytes(r);
+        status.state_bytes_max = memory_limit_bytes(r);
     }
     for (uint32_t i = 0; i < r->members.count; i++) {
         member_fill(r, &r->members.at[i], &status.members[status.member_count++]);

@@ -17,7 +17,7 @@ struct node_health {
     const struct node_service *service;
     const struct server *server; /* NULL while the client port is closed. */
     struct disk_uv *disk;
-    struct planner *calendar;
+    struct schedule_planner *calendar;
     const struct history *history; /* NULL if no history is kept. */
     uint64_t start_ms;
     bool stopping;

@@ -19,8 +19,8 @@ struct node_vitals;
 
 struct node_service {
     struct service service;
-    struct replica *replica;  /* NULL before startup and after shutdown; requests then fail. */
-    struct planner *calendar; /* If NULL, cron expressions are not validated. */
+    struct replica *replica; /* NULL before startup and after shutdown; requests then fail. */
+    struct schedule_planner *calendar; /* If NULL, cron expressions are not validated. */
     struct backups backups;
     struct access access;
     struct audit *audit; /* NULL if the audit log is disabled. */

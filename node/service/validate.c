@@ -77,7 +77,7 @@ static enum kth_status check_user(const struct caller *caller, const struct comm
 static enum kth_status check_schedule(const struct node_service *service,
                                       const struct command_schedule_set *set, struct error *err)
 {
-    struct planner *calendar = service->calendar;
+    struct schedule_planner *calendar = service->calendar;
     uint64_t unused = 0;
     if (calendar == NULL) return KTH_OK;
     enum kth_status status =

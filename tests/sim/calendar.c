@@ -38,4 +38,4 @@ static enum kth_status next(void *context, struct slice cron, struct slice zone,
     return KTH_OK;
 }
 
-struct planner calendar_sim = {.next = next};
+struct schedule_planner calendar_sim = {.next = next};

@@ -3,9 +3,9 @@
 #ifndef KTH_TESTS_SIM_CALENDAR_H
 #define KTH_TESTS_SIM_CALENDAR_H
 
-#include "node/interfaces/planner.h"
+#include "node/interfaces/schedule_planner.h"
 
-extern struct planner calendar_sim;
+extern struct schedule_planner calendar_sim;
 
 /* The first occurrence after @after_ms. */
 uint64_t calendar_next(struct slice cron, uint64_t after_ms);

@@ -179,8 +179,8 @@ static void check_node(struct cluster *cluster, struct node *node)
                      (unsigned long long)node->id, (unsigned long long)node->term,
                      (unsigned long long)status.term);
     }
-    uint64_t voted_for = node->replica->meta.voted_for;
-    if (node->replica->meta.term != status.term) voted_for = 0; /* it is not running yet */
+    uint64_t voted_for = node->replica->term_vote.voted_for;
+    if (node->replica->term_vote.term != status.term) voted_for = 0; /* it is not running yet */
     if (status.term == node->term && node->voted_for != 0 && voted_for != node->voted_for) {
         cluster_fail(cluster, "I22: node %llu voted for %llu and %llu in term %llu",
                      (unsigned long long)node->id, (unsigned long long)node->voted_for,

@@ -3,7 +3,7 @@
  * When disk space runs low, the leader rejects new jobs early, which leaves space for acks,
  * heartbeats and ticks. It accepts jobs again automatically once space is freed. The leader checks
  * its own log and the free space that the followers report, because nothing can be committed if a
- * majority of the disks are full. See state_max.c for the memory limit. */
+ * majority of the disks are full. See memory_limit.c for the memory limit. */
 #include "node/replica/replica_internal.h"
 
 #define LEADER_RESERVE_BYTES 1024u /* Reserved for the first entry of a new leader. */
@@ -76,7 +76,7 @@ enum kth_status capacity_for_command(const struct replica *r, bool jobs, size_t 
 {
     uint64_t need = size + WAL_RECORD_OVERHEAD + LEADER_RESERVE_BYTES;
     if (jobs) {
-        if (!state_max_fits(r, 0)) return KTH_ERR_MEMORY;
+        if (!memory_limit_fits(r, 0)) return KTH_ERR_MEMORY;
         if (r->capacity.is_short) return KTH_ERR_NOSPACE;
         need += reserve_bytes(r);
     }

@@ -87,7 +87,9 @@ static enum kth_status enter(struct replica *r, struct error *err)
     enum kth_status status = bootstrap_driver_store(r, false, err);
     if (status == KTH_OK) status = recovery_open(r, err);
     /* Create the term file while there is space, so that it can be overwritten on a full disk. */
-    if (status == KTH_OK && r->meta.counter == 0) status = meta_write(&r->meta, 0, 0, err);
+    if (status == KTH_OK && r->term_vote.counter == 0) {
+        status = term_vote_write(&r->term_vote, 0, 0, err);
+    }
     if (status != KTH_OK) return status;
     bootstrap_entered(&r->bootstrap, cluster_id);
     r->hello_changed = true;

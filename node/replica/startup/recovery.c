@@ -173,11 +173,12 @@ static enum kth_status log_check(struct replica *r, struct error *err)
         return KTH_OK;
     }
     uint64_t last = first + r->recovered.count - 1;
-    if (r->recovered.entries[r->recovered.count - 1].term > r->meta.term) {
+    if (r->recovered.entries[r->recovered.count - 1].term > r->term_vote.term) {
         return error_set(
             err, KTH_ERR_CORRUPT,
             "the log has entries of term %llu, but the term file says %llu: " STORAGE_ADVICE,
-            r->recovered.entries[r->recovered.count - 1].term, (unsigned long long)r->meta.term);
+            r->recovered.entries[r->recovered.count - 1].term,
+            (unsigned long long)r->term_vote.term);
     }
     if (first > index + 1) {
         return error_set(
@@ -237,7 +238,7 @@ static void members_recover(struct replica *r)
 
 enum kth_status recovery_open(struct replica *r, struct error *err)
 {
-    enum kth_status status = meta_open(&r->meta, r->options.disk, err);
+    enum kth_status status = term_vote_open(&r->term_vote, r->options.disk, err);
     if (status == KTH_OK) status = snapshot_load(r, err);
     if (status != KTH_OK) return status;
     struct wal_options options = {
@@ -297,18 +298,18 @@ static enum kth_status members_append(struct replica *r, uint64_t index, uint64_
 enum kth_status recovery_bootstrap(struct replica *r, struct error *err)
 {
     if (r->recovered.count > 0 || r->snapshot.index > 0) return KTH_OK;
-    if (r->meta.term > 1 || r->meta.voted_for != 0) {
+    if (r->term_vote.term > 1 || r->term_vote.voted_for != 0) {
         return error_set(err, KTH_ERR_CORRUPT,
                          "the log is empty, but this node has already voted: " STORAGE_ADVICE);
     }
     enum kth_status status = KTH_OK;
-    if (r->meta.term == 0) status = meta_write(&r->meta, 1, 0, err);
+    if (r->term_vote.term == 0) status = term_vote_write(&r->term_vote, 1, 0, err);
     return status == KTH_OK ? members_append(r, 1, 1, err) : status;
 }
 
 enum kth_status recovery_append_members(struct replica *r, struct error *err)
 {
-    uint64_t term = r->meta.term + 1;
-    enum kth_status status = meta_write(&r->meta, term, 0, err);
+    uint64_t term = r->term_vote.term + 1;
+    enum kth_status status = term_vote_write(&r->term_vote, term, 0, err);
     return status == KTH_OK ? members_append(r, wal_last_index(r->wal) + 1, term, err) : status;
 }

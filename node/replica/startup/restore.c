@@ -44,9 +44,9 @@ static enum kth_status log_create(const struct replica_options *options, struct 
 
 static enum kth_status term_create(const struct replica_options *options, struct error *err)
 {
-    struct meta meta;
-    enum kth_status status = meta_open(&meta, options->disk, err);
-    return status == KTH_OK ? meta_write(&meta, FIRST_TERM, 0, err) : status;
+    struct term_vote meta;
+    enum kth_status status = term_vote_open(&meta, options->disk, err);
+    return status == KTH_OK ? term_vote_write(&meta, FIRST_TERM, 0, err) : status;
 }
 
 static enum kth_status snapshot_create(const struct replica_options *options, struct fsm *fsm,

@@ -30,8 +30,8 @@ static enum kth_status entries_apply(struct replica *r, struct error *err)
 
 static void fill(const struct replica *r, struct verified *verified)
 {
-    verified->term = r->meta.term;
-    verified->voted_for = r->meta.voted_for;
+    verified->term = r->term_vote.term;
+    verified->voted_for = r->term_vote.voted_for;
     verified->snapshot_index = r->snapshot.index;
     verified->snapshot_digest = r->snapshot.digest;
     verified->first_index = wal_first_index(r->wal);

@@ -10,7 +10,7 @@ struct occurrences { /* The occurrences of a schedule that are due. */
 
 /* Stores the first occurrence after @after_ms in *@next_ms_out, or 0 if there is none. Returns
  * false if the planner cannot compute it. */
-static bool find_next(struct planner *planner, const struct fsm_schedule *schedule,
+static bool find_next(struct schedule_planner *planner, const struct fsm_schedule *schedule,
                       uint64_t after_ms, uint64_t *next_ms_out)
 {
     struct error err;
@@ -22,8 +22,8 @@ static bool find_next(struct planner *planner, const struct fsm_schedule *schedu
     return true;
 }
 
-static bool find_due(struct planner *planner, const struct fsm_schedule *schedule, uint64_t wall_ms,
-                     struct occurrences *found_out)
+static bool find_due(struct schedule_planner *planner, const struct fsm_schedule *schedule,
+                     uint64_t wall_ms, struct occurrences *found_out)
 {
     found_out->count = 0;
     found_out->next_ms = schedule->due_ms;
@@ -39,7 +39,7 @@ static bool find_due(struct planner *planner, const struct fsm_schedule *schedul
 /* Returns true if a change to the time zone's rules has moved the planned occurrence to a later
  * time. The caller then reschedules the occurrence without counting it as missed. An occurrence
  * that moved to an earlier time simply runs now. */
-static bool has_moved(struct planner *planner, const struct fsm_schedule *schedule,
+static bool has_moved(struct schedule_planner *planner, const struct fsm_schedule *schedule,
                       uint64_t *next_ms_out)
 {
     return find_next(planner, schedule, schedule->due_ms - 1, next_ms_out) &&
@@ -66,7 +66,7 @@ static void run(const struct occurrences *occurrences, uint32_t place,
         place + 1 < occurrences->count ? occurrences->due[place + 1] : occurrences->next_ms;
 }
 
-uint32_t schedule_plan(struct planner *planner, const struct fsm_schedule *schedule,
+uint32_t schedule_plan(struct schedule_planner *planner, const struct fsm_schedule *schedule,
                        uint64_t wall_ms, struct command_schedule_fire *fire_out)
 {
     KTH_ASSERT(schedule->due_ms <= wall_ms);

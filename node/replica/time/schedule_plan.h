@@ -8,7 +8,7 @@
 #ifndef KTH_NODE_REPLICA_TIME_SCHEDULE_PLAN_H
 #define KTH_NODE_REPLICA_TIME_SCHEDULE_PLAN_H
 
-#include "node/interfaces/planner.h"
+#include "node/interfaces/schedule_planner.h"
 #include "raft_fsm/command/types/schedule_commands.h"
 #include "raft_fsm/fsm.h"
 
@@ -20,7 +20,7 @@
 /* Fills @fire_out with the command for @schedule. The name in the command points into @schedule.
  * @wall_ms must not be later than the timestamp of the next log entry. Returns the number of
  * occurrences examined, as a measure of cost. */
-uint32_t schedule_plan(struct planner *planner, const struct fsm_schedule *schedule,
+uint32_t schedule_plan(struct schedule_planner *planner, const struct fsm_schedule *schedule,
                        uint64_t wall_ms, struct command_schedule_fire *fire_out);
 
 #endif

@@ -32,7 +32,7 @@ uint64_t schedules_wait_ms(const struct replica *r, uint64_t wall_ms)
 static bool has_capacity(struct replica *r, uint64_t growth)
 {
     enum kth_status status = capacity_for_command(r, true, 0);
-    if (status == KTH_OK && !state_max_fits(r, growth)) status = KTH_ERR_MEMORY;
+    if (status == KTH_OK && !memory_limit_fits(r, growth)) status = KTH_ERR_MEMORY;
     if (status != KTH_OK && r->now.mono_ms >= r->timers.log_ms) {
         r->timers.log_ms = r->now.mono_ms + LOG_REPEAT_MS;
         replica_log_event(r, 1, "event=schedules_wait error=\"%s\"", kth_status_text(status));
@@ -44,7 +44,7 @@ static bool has_capacity(struct replica *r, uint64_t growth)
  * occurrence, for example because a zone file is missing. */
 static void deferred(struct replica *r, const struct fsm_schedule *schedule, uint64_t wall_ms)
 {
-    struct planner *planner = r->options.planner;
+    struct schedule_planner *planner = r->options.planner;
     struct error why = {.text = ""};
     uint64_t unused = 0;
     r->timers.deferred++;

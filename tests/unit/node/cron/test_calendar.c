@@ -11,7 +11,7 @@
 #define NIGHT_MS 1767225600000u /* 2026-01-01T00:00Z */
 
 static char folder[32];
-static struct planner *calendar;
+static struct schedule_planner *calendar;
 
 static int setup(void **state)
 {

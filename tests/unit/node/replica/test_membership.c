@@ -504,11 +504,11 @@ TEST(an_only_voter_leads_in_a_new_term_after_each_start)
 {
     begin(1, 8);
     enqueue(1);
-    uint64_t before = cluster_replica(cluster, 1)->meta.term;
+    uint64_t before = cluster_replica(cluster, 1)->term_vote.term;
     cluster_crash(cluster, 1, DISK_MEM_KEEP_NONE);
     cluster_start(cluster, 1);
     assert_int_equal(ask_leader(cluster), 1);
-    assert_true(cluster_replica(cluster, 1)->meta.term > before);
+    assert_true(cluster_replica(cluster, 1)->term_vote.term > before);
     enqueue(2);
 }
 

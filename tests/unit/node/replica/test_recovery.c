@@ -98,9 +98,9 @@ static void snapshot_put(void)
 
 static void term_write(uint64_t term)
 {
-    struct meta meta;
-    assert_int_equal(meta_open(&meta, disk, &err), KTH_OK);
-    assert_int_equal(meta_write(&meta, term, 0, &err), KTH_OK);
+    struct term_vote meta;
+    assert_int_equal(term_vote_open(&meta, disk, &err), KTH_OK);
+    assert_int_equal(term_vote_write(&meta, term, 0, &err), KTH_OK);
 }
 
 static void dial(struct net *unused, uint64_t to, const char *address)

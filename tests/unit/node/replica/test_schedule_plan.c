@@ -23,7 +23,7 @@ static enum kth_status next(void *context, struct slice cron, struct slice zone,
     return KTH_OK;
 }
 
-static struct planner calendar = {.next = next};
+static struct schedule_planner calendar = {.next = next};
 
 static struct command_schedule_fire plan(const char *cron, uint8_t missed, uint64_t due_ms,
                                          uint64_t now_ms)

@@ -27,7 +27,7 @@ static enum kth_status next(void *context, struct slice cron, struct slice zone,
     return KTH_OK;
 }
 
-static struct planner calendar = {.next = next};
+static struct schedule_planner calendar = {.next = next};
 
 static int setup(void **state)
 {

@@ -20,7 +20,7 @@
 #include <cmocka.h>
 
 #include "node/storage/disk/disk_uv.h"
-#include "node/storage/meta.h"
+#include "node/storage/term_vote.h"
 #include "node/storage/wal/wal.h"
 
 #define SEGMENT_BYTES (64u * 1024)

@@ -4,8 +4,8 @@
 #include <xxhash.h>
 
 #include "node/storage/identity.h"
-#include "node/storage/meta.h"
 #include "node/storage/snapshot_format.h"
+#include "node/storage/term_vote.h"
 #include "node/storage/wal/wal_format.h"
 #include "tests/support/disk_mem.h"
 #include "tests/support/test.h"
@@ -75,10 +75,10 @@ TEST(term_and_identity_have_not_changed)
 {
     struct disk_mem *mem = disk_mem_new();
     struct identity identity = {.cluster_id = 0xabcdef, .node_id = 2, .founding = true};
-    struct meta meta;
+    struct term_vote meta;
     assert_int_equal(identity_write(disk_mem_disk(mem), &identity, &err), KTH_OK);
-    assert_int_equal(meta_open(&meta, disk_mem_disk(mem), &err), KTH_OK);
-    assert_int_equal(meta_write(&meta, 12, 3, &err), KTH_OK);
+    assert_int_equal(term_vote_open(&meta, disk_mem_disk(mem), &err), KTH_OK);
+    assert_int_equal(term_vote_write(&meta, 12, 3, &err), KTH_OK);
     struct slice bytes = disk_mem_bytes(mem, "identity");
     assert_int_equal(bytes.size, 512);
     assert_memory_equal(bytes.data, "KTHNODE1\x01\0\0\0\0\0\0\0\xef\xcd\xab\0\0\0\0\0\x02", 25);

@@ -1,7 +1,8 @@
-/* vitals.h - Node statistics. Each node broadcasts its statistics every 5 seconds, so any node can
- * report the statistics of all nodes, along with their age. Loop thread only. */
-#ifndef KTH_NODE_SERVICE_VITALS_H
-#define KTH_NODE_SERVICE_VITALS_H
+/* node_stats.h - Node statistics, called "vitals" in the protocol. Each node broadcasts its
+ * statistics every 5 seconds, so any node can report the statistics of all nodes, along with their
+ * age. Loop thread only. */
+#ifndef KTH_NODE_SERVICE_NODE_STATS_H
+#define KTH_NODE_SERVICE_NODE_STATS_H
 
 #include "node/replica/replica.h"
 #include "node/storage/disk/disk_uv.h"

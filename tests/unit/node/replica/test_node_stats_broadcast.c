@@ -1,5 +1,5 @@
-/* test_vitals.c - Tests that node statistics reach every node that supports the message, and no
- * others. */
+/* test_node_stats_broadcast.c - Tests that node statistics are sent only to nodes that support the
+ * message, and reach all of those nodes. */
 
 #include "node/replica/replica_internal.h"
 #include "tests/unit/node/replica/one_cluster.h"

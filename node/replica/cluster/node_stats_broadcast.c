@@ -1,5 +1,6 @@
-/* vitals.c - Broadcasts this node's statistics, so that every node can display them. A lost message
- * is harmless. Nothing is sent until the cluster's feature level supports the message. */
+/* node_stats_broadcast.c - Broadcasts this node's statistics, so that every node can display them.
+ * A lost message is harmless. Nothing is sent until the cluster's feature level supports the
+ * message. */
 #include "node/replica/replica_internal.h"
 
 void replica_broadcast_vitals(struct replica *r, struct slice vitals)

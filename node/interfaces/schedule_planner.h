@@ -1,12 +1,12 @@
-/* planner.h - The interface through which the replica computes the next run of a schedule.
+/* schedule_planner.h - The interface through which the replica computes the next run of a schedule.
  *
  * The result depends on the host's time zone files, so neither the replica nor the state machine
  * evaluates cron expressions. node/cron/calendar.h implements this interface with the host's files,
  * and the simulator has its own implementation.
  *
  * Called on the event-loop thread. A call may block while it reads a small file. */
-#ifndef KTH_NODE_INTERFACES_PLANNER_H
-#define KTH_NODE_INTERFACES_PLANNER_H
+#ifndef KTH_NODE_INTERFACES_SCHEDULE_PLANNER_H
+#define KTH_NODE_INTERFACES_SCHEDULE_PLANNER_H
 
 #include <stdint.h>
 
@@ -14,7 +14,7 @@
 #include "raft_fsm/base/status.h"
 #include "rpc/net/error.h"
 
-struct planner {
+struct schedule_planner {
     void *context;
     /* Computes the first time after @after_ms (milliseconds since the Unix epoch) that matches
      * @cron in @zone. Returns KTH_ERR_NOT_FOUND if there is no such time, or KTH_ERR_INVALID if

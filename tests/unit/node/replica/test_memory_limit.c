@@ -1,4 +1,4 @@
-/* test_state_max.c - Tests that every node limits the state's memory to that of the smallest
+/* test_memory_limit.c - Tests that every node limits the state's memory to that of the smallest
  * voter. */
 
 #include "node/replica/replica_internal.h"
@@ -12,7 +12,7 @@ static void limit(uint64_t id, uint64_t bytes)
 {
     struct replica *replica = cluster_replica(cluster, id);
     replica->options.state_bytes_max = bytes;
-    replica->state_max.sent_term = 0;
+    replica->memory_limit.sent_term = 0;
 }
 
 /* What all nodes that are up go by, a while later. */

@@ -1,5 +1,6 @@
-/* test_vitals.c - Tests storing node statistics and their age, up to the maximum cluster size. */
-#include "node/service/vitals.h"
+/* test_node_stats.c - Tests storing node statistics and their age, up to the maximum cluster
+ * size. */
+#include "node/service/node_stats.h"
 #include "raft_fsm/command/result.h"
 #include "tests/support/test.h"
 

@@ -1,8 +1,8 @@
-/* test_meta.c - Tests how the term, vote and node identity survive crashes and corruption. */
+/* test_term_vote.c - Tests how the term, vote and node identity survive crashes and corruption. */
 #include <string.h>
 
 #include "node/storage/identity.h"
-#include "node/storage/meta.h"
+#include "node/storage/term_vote.h"
 #include "tests/unit/node/storage/wal_rig.h"
 
 static struct error err;
@@ -13,31 +13,31 @@ static void power_cycle(struct disk_mem *mem, enum disk_mem_tear tear, uint64_t 
     disk_mem_power_on(mem, tear, seed);
 }
 
-static struct meta written(struct disk_mem *mem, uint64_t term, uint64_t voted_for)
+static struct term_vote written(struct disk_mem *mem, uint64_t term, uint64_t voted_for)
 {
-    struct meta meta;
-    assert_int_equal(meta_open(&meta, disk_mem_disk(mem), &err), KTH_OK);
-    assert_int_equal(meta_write(&meta, term, voted_for, &err), KTH_OK);
-    return meta;
+    struct term_vote term_vote;
+    assert_int_equal(term_vote_open(&term_vote, disk_mem_disk(mem), &err), KTH_OK);
+    assert_int_equal(term_vote_write(&term_vote, term, voted_for, &err), KTH_OK);
+    return term_vote;
 }
 
 TEST(a_new_folder_has_term_zero_and_no_vote)
 {
-    struct meta meta;
-    assert_int_equal(meta_open(&meta, disk_mem_disk(*state), &err), KTH_OK);
-    assert_int_equal(meta.term, 0);
-    assert_int_equal(meta.voted_for, 0);
+    struct term_vote term_vote;
+    assert_int_equal(term_vote_open(&term_vote, disk_mem_disk(*state), &err), KTH_OK);
+    assert_int_equal(term_vote.term, 0);
+    assert_int_equal(term_vote.voted_for, 0);
     assert_false(disk_mem_exists(*state, "meta-a"));
 }
 
 TEST(the_last_values_are_read_back_after_a_power_failure)
 {
     for (uint64_t i = 1; i <= 5; i++) {
-        struct meta meta = written(*state, i * 3, i);
+        struct term_vote term_vote = written(*state, i * 3, i);
         power_cycle(*state, DISK_MEM_KEEP_NONE, 0);
-        assert_int_equal(meta_open(&meta, disk_mem_disk(*state), &err), KTH_OK);
-        assert_int_equal(meta.term, i * 3);
-        assert_int_equal(meta.voted_for, i);
+        assert_int_equal(term_vote_open(&term_vote, disk_mem_disk(*state), &err), KTH_OK);
+        assert_int_equal(term_vote.term, i * 3);
+        assert_int_equal(term_vote.voted_for, i);
     }
 }
 
@@ -48,22 +48,22 @@ TEST(a_crash_at_any_call_leaves_the_old_vote_or_the_new_one)
         for (uint64_t n = 1; n <= 20; n++) {
             for (uint64_t seed = 0; seed < 8; seed++) {
                 struct disk_mem *mem = disk_mem_new();
-                struct meta meta;
-                assert_int_equal(meta_open(&meta, disk_mem_disk(mem), &err), KTH_OK);
+                struct term_vote term_vote;
+                assert_int_equal(term_vote_open(&term_vote, disk_mem_disk(mem), &err), KTH_OK);
                 for (uint64_t i = 1; i <= before; i++) {
-                    assert_int_equal(meta_write(&meta, i, i, &err), KTH_OK);
+                    assert_int_equal(term_vote_write(&term_vote, i, i, &err), KTH_OK);
                 }
                 disk_mem_power_off_at(mem, n);
-                bool done = meta_write(&meta, 10, 3, &err) == KTH_OK;
+                bool done = term_vote_write(&term_vote, 10, 3, &err) == KTH_OK;
                 power_cycle(mem, DISK_MEM_KEEP_SOME, seed);
-                assert_int_equal(meta_open(&meta, disk_mem_disk(mem), &err), KTH_OK);
-                bool is_new = meta.term == 10 && meta.voted_for == 3;
-                bool is_old = meta.term == before && meta.voted_for == before;
+                assert_int_equal(term_vote_open(&term_vote, disk_mem_disk(mem), &err), KTH_OK);
+                bool is_new = term_vote.term == 10 && term_vote.voted_for == 3;
+                bool is_old = term_vote.term == before && term_vote.voted_for == before;
                 assert_true(is_new || (is_old && !done));
                 /* After the repair, the file can be written and opened again. */
-                assert_int_equal(meta_write(&meta, 11, 0, &err), KTH_OK);
-                assert_int_equal(meta_open(&meta, disk_mem_disk(mem), &err), KTH_OK);
-                assert_int_equal(meta.term, 11);
+                assert_int_equal(term_vote_write(&term_vote, 11, 0, &err), KTH_OK);
+                assert_int_equal(term_vote_open(&term_vote, disk_mem_disk(mem), &err), KTH_OK);
+                assert_int_equal(term_vote.term, 11);
                 disk_mem_free(mem);
             }
         }
@@ -75,18 +75,18 @@ TEST(a_kill_and_then_a_power_failure_lose_no_vote)
     for (uint64_t n = 1; n <= 14; n++) {
         for (uint64_t m = 1; m <= 8; m++) {
             struct disk_mem *mem = disk_mem_new();
-            struct meta meta;
-            assert_int_equal(meta_open(&meta, disk_mem_disk(mem), &err), KTH_OK);
+            struct term_vote term_vote;
+            assert_int_equal(term_vote_open(&term_vote, disk_mem_disk(mem), &err), KTH_OK);
             disk_mem_power_off_at(mem, n);
-            (void)meta_write(&meta, 1, 1, &err);
+            (void)term_vote_write(&term_vote, 1, 1, &err);
             power_cycle(mem, DISK_MEM_KEEP_ALL, 0);
-            assert_int_equal(meta_open(&meta, disk_mem_disk(mem), &err), KTH_OK);
+            assert_int_equal(term_vote_open(&term_vote, disk_mem_disk(mem), &err), KTH_OK);
             disk_mem_power_off_at(mem, m);
-            uint64_t term = meta.term;
-            if (meta_write(&meta, 2, 2, &err) == KTH_OK) term = 2;
+            uint64_t term = term_vote.term;
+            if (term_vote_write(&term_vote, 2, 2, &err) == KTH_OK) term = 2;
             power_cycle(mem, DISK_MEM_KEEP_NONE, 0);
-            assert_int_equal(meta_open(&meta, disk_mem_disk(mem), &err), KTH_OK);
-            assert_true(meta.term >= term);
+            assert_int_equal(term_vote_open(&term_vote, disk_mem_disk(mem), &err), KTH_OK);
+            assert_true(term_vote.term >= term);
             disk_mem_free(mem);
         }
     }
@@ -99,16 +99,16 @@ TEST(what_a_failed_sync_left_is_stored_before_it_counts)
     for (uint64_t n = 1; n <= 10; n++) {
         for (size_t damaged = 0; damaged < 2; damaged++) {
             struct disk_mem *mem = disk_mem_new();
-            struct meta meta = written(mem, 1, 1);
+            struct term_vote term_vote = written(mem, 1, 1);
             disk_mem_fail_at(mem, n, KTH_ERR_IO);
-            (void)meta_write(&meta, 2, 2, &err);
+            (void)term_vote_write(&term_vote, 2, 2, &err);
             disk_mem_fail_at(mem, 0, KTH_OK);
-            assert_int_equal(meta_open(&meta, disk_mem_disk(mem), &err), KTH_OK);
-            uint64_t term = meta.term;
+            assert_int_equal(term_vote_open(&term_vote, disk_mem_disk(mem), &err), KTH_OK);
+            uint64_t term = term_vote.term;
             power_cycle(mem, DISK_MEM_KEEP_NONE, 0);
             disk_mem_flip(mem, names[damaged], 20, 3);
-            assert_int_equal(meta_open(&meta, disk_mem_disk(mem), &err), KTH_OK);
-            assert_int_equal(meta.term, term);
+            assert_int_equal(term_vote_open(&term_vote, disk_mem_disk(mem), &err), KTH_OK);
+            assert_int_equal(term_vote.term, term);
             disk_mem_free(mem);
         }
     }
@@ -119,25 +119,25 @@ TEST(either_file_may_be_damaged_or_missing_and_is_mended)
     struct disk_mem *mem = *state;
     struct disk *disk = disk_mem_disk(mem);
     static const char *const names[] = {"meta-a", "meta-b"};
-    struct meta meta = written(mem, 7, 2);
+    struct term_vote term_vote = written(mem, 7, 2);
     for (size_t i = 0; i < 2; i++) {
         disk_mem_flip(mem, names[i], 20, 3);
-        assert_int_equal(meta_open(&meta, disk, &err), KTH_OK);
-        assert_int_equal(meta.term, 7);
-        assert_int_equal(meta.voted_for, 2);
+        assert_int_equal(term_vote_open(&term_vote, disk, &err), KTH_OK);
+        assert_int_equal(term_vote.term, 7);
+        assert_int_equal(term_vote.voted_for, 2);
         assert_int_equal(disk->ops->remove(disk, names[i], &err), KTH_OK);
-        assert_int_equal(meta_open(&meta, disk, &err), KTH_OK);
-        assert_int_equal(meta.voted_for, 2);
+        assert_int_equal(term_vote_open(&term_vote, disk, &err), KTH_OK);
+        assert_int_equal(term_vote.voted_for, 2);
         assert_true(disk_mem_exists(mem, names[i]));
     }
 }
 
 TEST(both_damaged_is_refused_and_says_what_to_do)
 {
-    struct meta meta = written(*state, 7, 2);
+    struct term_vote term_vote = written(*state, 7, 2);
     disk_mem_flip(*state, "meta-a", 40, 1);
     disk_mem_flip(*state, "meta-b", 511, 1);
-    assert_int_equal(meta_open(&meta, disk_mem_disk(*state), &err), KTH_ERR_CORRUPT);
+    assert_int_equal(term_vote_open(&term_vote, disk_mem_disk(*state), &err), KTH_ERR_CORRUPT);
     assert_non_null(strstr(err.text, "kathikond --rejoin"));
 }
 
@@ -145,25 +145,25 @@ TEST(an_old_copy_that_was_put_back_is_refused)
 {
     struct disk_mem *mem = *state;
     struct disk *disk = disk_mem_disk(mem);
-    struct meta meta = written(mem, 1, 1);
+    struct term_vote term_vote = written(mem, 1, 1);
     struct slice bytes = disk_mem_bytes(mem, "meta-b");
     uint8_t old[512];
     assert_int_equal(bytes.size, sizeof(old));
     memcpy(old, bytes.data, sizeof(old));
-    assert_int_equal(meta_write(&meta, 2, 2, &err), KTH_OK);
-    assert_int_equal(meta_write(&meta, 3, 3, &err), KTH_OK);
+    assert_int_equal(term_vote_write(&term_vote, 2, 2, &err), KTH_OK);
+    assert_int_equal(term_vote_write(&term_vote, 3, 3, &err), KTH_OK);
     struct disk_file *file = NULL;
     struct slice piece = slice_of(old, sizeof(old));
     assert_int_equal(disk->ops->open(disk, "meta-b", DISK_OPEN_WRITE, &file, &err), KTH_OK);
     assert_int_equal(disk->ops->write(file, 0, &piece, 1, &err), KTH_OK);
     disk->ops->close(file);
-    assert_int_equal(meta_open(&meta, disk, &err), KTH_ERR_CORRUPT);
+    assert_int_equal(term_vote_open(&term_vote, disk, &err), KTH_ERR_CORRUPT);
 }
 
 TEST(a_term_never_goes_back)
 {
-    struct meta meta = written(*state, 7, 2);
-    expect_assert_failure(meta_write(&meta, 6, 2, &err));
+    struct term_vote term_vote = written(*state, 7, 2);
+    expect_assert_failure(term_vote_write(&term_vote, 6, 2, &err));
 }
 
 TEST(an_identity_is_read_back_and_survives_a_crash_at_any_call)

@@ -1,4 +1,4 @@
-/* state_max.c - Agrees on a cluster-wide limit for the memory that the state may use.
+/* memory_limit.c - Agrees on a cluster-wide limit for the memory that the state may use.
  *
  * Each node has its own limit (state_bytes_max), but all state machines must behave identically.
  * Followers therefore report their limits, and the leader proposes the smallest limit among the
@@ -11,22 +11,22 @@
 #define RESEND_MS 30000u /* Interval between reports. They repeat because they can be lost. */
 #define RETRY_MS  1000u  /* Minimum time before the leader proposes a limit again. */
 
-uint64_t state_max_bytes(const struct replica *r)
+uint64_t memory_limit_bytes(const struct replica *r)
 {
     uint64_t agreed = fsm_state_max(r->fsm);
     return agreed < r->options.state_bytes_max ? agreed : r->options.state_bytes_max;
 }
 
-bool state_max_fits(const struct replica *r, uint64_t growth)
+bool memory_limit_fits(const struct replica *r, uint64_t growth)
 {
-    uint64_t limit = state_max_bytes(r);
+    uint64_t limit = memory_limit_bytes(r);
     uint64_t used = fsm_state_bytes(r->fsm) + r->proposer.growth;
     return used < limit && growth <= limit - used;
 }
 
-void state_max_on_leader(struct replica *r)
+void memory_limit_on_leader(struct replica *r)
 {
-    r->state_max.is_short = false;
+    r->memory_limit.is_short = false;
     for (uint32_t i = 0; i < r->peer_count; i++) {
         r->peers[i].state_bytes_max = 0;
     }
@@ -35,17 +35,17 @@ void state_max_on_leader(struct replica *r)
 /* Reports this node's limit to the leader, once per term and periodically after that. */
 static void report_limit(struct replica *r)
 {
-    struct state_max *state_max = &r->state_max;
+    struct memory_limit *memory_limit = &r->memory_limit;
     uint64_t leader = replica_leader_id(r);
-    bool reported =
-        state_max->sent_term == r->role_term && r->now.mono_ms - state_max->sent_ms < RESEND_MS;
+    bool reported = memory_limit->sent_term == r->role_term &&
+                    r->now.mono_ms - memory_limit->sent_ms < RESEND_MS;
     if (leader == 0 || reported) return;
     size_t size = 0;
     uint8_t *frame =
         peer_encode_capacity(&(struct peer_capacity){.bytes = r->options.state_bytes_max}, &size);
     if (!peer_send(r, leader, NET_CHANNEL_RAFT, frame, size)) return;
-    state_max->sent_term = r->role_term;
-    state_max->sent_ms = r->now.mono_ms;
+    memory_limit->sent_term = r->role_term;
+    memory_limit->sent_ms = r->now.mono_ms;
 }
 
 /* Returns the smallest limit among the voters that have reported. Stores the id of the voter with
@@ -75,14 +75,16 @@ static void propose(struct replica *r)
     if (least == agreed || (least > agreed && !all_heard)) return;
     /* Not a valid cluster-wide limit. */
     if (least < KTH_STATE_MAX_MIN || least == UINT64_MAX) return;
-    if (!r->ready || leader_transfer_is_active(r) || r->now.mono_ms < r->state_max.retry_ms) return;
+    if (!r->ready || leader_transfer_is_active(r) || r->now.mono_ms < r->memory_limit.retry_ms) {
+        return;
+    }
     struct buffer command;
     buffer_init(&command, 64);
     command_encode_state_max(&command, &(struct command_state_max){.bytes = least});
     if (!command.failed && capacity_for_command(r, false, command.size) == KTH_OK &&
         proposer_has_capacity(&r->proposer, command.size)) {
         proposer_append(&r->proposer, buffer_slice(&command), NULL);
-        r->state_max.retry_ms = r->now.mono_ms + RETRY_MS;
+        r->memory_limit.retry_ms = r->now.mono_ms + RETRY_MS;
         replica_log_event(r, 2, "event=state_max bytes=%llu node=%llu", (unsigned long long)least,
                           (unsigned long long)id);
     }
@@ -93,10 +95,10 @@ static void propose(struct replica *r)
  * free, to prevent flapping. */
 static void warn_if_low(struct replica *r)
 {
-    uint64_t limit = state_max_bytes(r);
-    bool is_short = !state_max_fits(r, r->state_max.is_short ? limit / 8 : limit / 16);
-    if (is_short == r->state_max.is_short) return;
-    r->state_max.is_short = is_short;
+    uint64_t limit = memory_limit_bytes(r);
+    bool is_short = !memory_limit_fits(r, r->memory_limit.is_short ? limit / 8 : limit / 16);
+    if (is_short == r->memory_limit.is_short) return;
+    r->memory_limit.is_short = is_short;
     if (is_short) {
         replica_log_event(
             r, 1,
@@ -109,7 +111,7 @@ static void warn_if_low(struct replica *r)
     }
 }
 
-void state_max_update(struct replica *r)
+void memory_limit_update(struct replica *r)
 {
     bool is_leader = replica_is_leader(r);
     if (is_leader) warn_if_low(r);

@@ -1,4 +1,4 @@
-#include "node/service/vitals.h"
+#include "node/service/node_stats.h"
 
 #include "node/system/process.h"
 #include "node/version.h"
