@@ -48,7 +48,8 @@ static uint64_t earlier(uint64_t a, uint64_t b)
     return a < b ? a : b;
 }
 
-/* Returns when a removal that is due at @due needs a tick. See FSM_REMOVALS_LATE_MS. */
+/* Returns the time at which the leader should append a tick for a removal that is due at @due. The
+ * tick is delayed by FSM_REMOVALS_LATE_MS unless capacity is low. */
 static uint64_t removal_due(const struct fsm *fsm, uint64_t due)
 {
     return due == UINT64_MAX || retention_memory_is_low(fsm) ? due : due + FSM_REMOVALS_LATE_MS;
@@ -62,7 +63,8 @@ uint64_t fsm_due_wall_ms(const struct fsm *fsm)
     removal = earlier(removal, timer_heap_due(&fsm->ended));
     removal = earlier(removal, timer_heap_due(&fsm->gone_timers));
     uint64_t due = earlier(removal_due(fsm, removal), timer_heap_due(&fsm->due));
-    return earlier(due, timer_heap_due(&fsm->chains.ready)); /* Due immediately. */
+    /* Any dependents that are ready to be processed need a tick immediately. */
+    return earlier(due, timer_heap_due(&fsm->chains.ready));
 }
 
 uint64_t fsm_due_lease_ms(const struct fsm *fsm)

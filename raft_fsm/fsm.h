@@ -37,16 +37,20 @@ struct fsm;
  * and removed, so they are replicated state: a restored state machine uses the limits in its
  * snapshot. */
 struct fsm_options {
-    uint32_t jobs_max; /* Includes finished jobs and JOB_GONE records. */
-    /* Applies until the cluster sets another limit. See fsm_state_max(). */
+    /* The maximum number of job records. Finished jobs count, and so do removed jobs that still
+     * have a record (see JOB_GONE). */
+    uint32_t jobs_max;
+    /* The state size limit, until the cluster sets another limit. See fsm_state_max(). */
     uint64_t state_bytes_max;
     uint64_t retention_ms;
     uint64_t dedup_window_ms;
     uint32_t tick_work_max;
     uint32_t events_max; /* Number of events kept for subscribers. */
-    /* FSM_LEVEL, unless a test simulates another release. May differ between nodes. */
+    /* The highest feature level that this node supports. This is FSM_LEVEL unless a test simulates
+     * another release, and may differ between nodes. */
     uint32_t level_max;
-    /* KTH_QUEUES_KEPT and KTH_QUEUE_IDLE_MS, except in tests. Not stored in snapshots. */
+    /* The thresholds for expiring idle queues. Only tests use values other than KTH_QUEUES_KEPT and
+     * KTH_QUEUE_IDLE_MS. Snapshots do not store these two fields. */
     uint32_t queues_kept;
     uint64_t queue_idle_ms;
 };
@@ -70,11 +74,13 @@ void fsm_free(struct fsm *fsm);
 enum kth_status fsm_apply(struct fsm *fsm, uint64_t index, struct slice entry,
                           struct buffer *results);
 
-/* Describes what the client that sent a query may see. A NULL pointer means everything. Lists omit
- * rows of hidden queues, and lookups in hidden queues return "not found". */
+/* Describes what the client that sent a query may see. Where a function takes a pointer to this
+ * struct, NULL means that the client may see everything. Lists omit rows of hidden queues, and
+ * lookups in hidden queues return "not found". */
 struct fsm_visibility {
     /* Returns true if the client has any of @verbs (enum command_verb) on the queue or schedule
-     * @name. An empty @name tests the permission for all present and future names. */
+     * @name. If @name is empty, returns true only if the client has such a permission on every
+     * possible name. */
     bool (*sees)(const struct fsm_visibility *visible, struct slice name, uint8_t verbs);
     struct slice user; /* The client's user name. The list of users shows only this user. */
 };
@@ -83,8 +89,8 @@ struct fsm_visibility {
 void fsm_query(const struct fsm *fsm, struct slice query, const struct fsm_visibility *visible,
                struct buffer *result);
 
-/* Return the cluster's feature level, which starts at 1, and the highest level that this node
- * supports. The node must stop if the cluster's level is higher. */
+/* fsm_level() returns the cluster's feature level, which starts at 1. fsm_level_known() returns the
+ * highest level that this node supports. The node must stop if the cluster's level is higher. */
 uint64_t fsm_level(const struct fsm *fsm);
 uint64_t fsm_level_known(const struct fsm *fsm);
 
@@ -92,38 +98,42 @@ uint64_t fsm_applied_index(const struct fsm *fsm);
 uint64_t fsm_wall_ms(const struct fsm *fsm); /* The replicated clocks, as of the last entry. */
 uint64_t fsm_lease_ms(const struct fsm *fsm);
 
-/* Return the earliest time on each clock at which a tick is needed, or UINT64_MAX if none is. The
- * leader appends a tick when either clock reaches its due time. Removals request their tick one
- * second late, so that one log entry handles a whole second's removals. There is no such delay
- * while capacity is low. */
+/* fsm_due_wall_ms() and fsm_due_lease_ms() return the earliest time on their clock at which a
+ * tick is needed, or UINT64_MAX if no tick is needed. The leader appends a tick when either
+ * clock reaches its due time. The tick that removes an expired record is delayed by one second,
+ * so that one log entry handles all removals of that second. There is no such delay while
+ * capacity is low. */
 #define FSM_REMOVALS_LATE_MS 1000u
 uint64_t fsm_due_wall_ms(const struct fsm *fsm);
 uint64_t fsm_due_lease_ms(const struct fsm *fsm);
 
-/* A schedule that the leader must evaluate (see schedule_commands.h). Valid until the next
- * fsm_apply(). */
+/* A schedule that the leader must evaluate (see schedule_commands.h). The slices in this struct are
+ * valid until the next fsm_apply(). */
 struct fsm_schedule {
     struct slice name;
     struct slice cron;
     struct slice zone;
     uint64_t revision;
-    uint64_t due_ms; /* 0 if the leader must plan the first occurrence after changed_ms. */
+    /* The next occurrence, or 0 if the leader must still compute the first occurrence after
+     * changed_ms. */
+    uint64_t due_ms;
     uint64_t changed_ms;
     uint8_t missed; /* enum schedule_missed */
 };
 
 /* Returns true if @query is a long poll (QUERY_WAIT, QUERY_BATCH or QUERY_EVENTS with wait_ms) that
- * has nothing to report yet. For events, sets *@cursor_out to the last event scanned, which may not
- * be the newest. Pass that cursor to query_events_set_cursor() before the next call. */
+ * has nothing to report yet. For QUERY_EVENTS, sets *@cursor_out to the last event scanned. The
+ * scan is limited, so newer events may exist. Pass that cursor to query_events_set_cursor() before
+ * the next call. */
 bool fsm_query_waits(const struct fsm *fsm, const struct command *query,
                      const struct fsm_visibility *visible, uint64_t *cursor_out);
 
 /* --- Permissions (see user_commands.h), checked only before a command enters the log --- */
 
-/* Valid until the next fsm_apply(). */
+/* A user and its permissions. The slices in this struct are valid until the next fsm_apply(). */
 struct fsm_user {
     struct slice name;
-    struct slice rights; /* See user_right_next(). */
+    struct slice rights; /* The encoded permissions. Decode them with user_right_next(). */
     uint8_t right_count;
     uint32_t token; /* The access token's id, or 0 if the user was found by name. */
     uint64_t token_expires_ms;
@@ -157,8 +167,9 @@ bool fsm_job_is_same(const struct fsm *fsm, const struct job_spec *spec, struct 
  * unfinished batch. */
 bool fsm_job_batch(const struct fsm *fsm, const struct kth_id *job, struct kth_id *batch_out);
 
-/* Sets *@queue_out to the queue of the batch's callback job, or else to the batch's owner pattern,
- * which may be empty. Returns false if the batch does not exist. */
+/* Sets *@queue_out to the name that decides who may access the batch. This is the queue of the
+ * batch's callback job. For a batch without a callback job, it is the batch's owner, a queue
+ * pattern that may be empty. Returns false if the batch does not exist. */
 bool fsm_batch_queue(const struct fsm *fsm, const struct kth_id *batch, struct slice *queue_out);
 
 /* Returns the sequence number of the newest event. */
@@ -183,9 +194,10 @@ struct fsm_transition {
     struct slice queue;
     struct slice worker;
     struct slice error; /* The error of a failed attempt, otherwise empty. */
-    uint64_t at_ms;     /* On the wall clock, like since_ms. */
-    /* For a claim, when the job became claimable. For the end of an attempt, when the attempt
-     * started. */
+    /* When the transition happened. This time and since_ms are on the wall clock. */
+    uint64_t at_ms;
+    /* When the previous phase began. For a claim, this is when the job became claimable. For the
+     * end of an attempt, this is when the attempt started. */
     uint64_t since_ms;
     uint8_t event; /* enum kth_job_event */
     uint8_t state; /* The job's state after the transition. */
@@ -212,9 +224,10 @@ uint64_t fsm_due_schedule_ms(const struct fsm *fsm);
 uint32_t fsm_schedules_due(const struct fsm *fsm, uint64_t wall_ms,
                            struct fsm_schedule *schedules_out, uint32_t count_max);
 
-/* Pops the next queue whose blocked claims should be woken, because a job became claimable or the
- * queue opened. Queues are returned in the order in which that happened. Returns false if none is
- * left. The name is valid until the next fsm_apply(). This list is not replicated. */
+/* Pops the next queue whose waiting claims should be retried, and returns false if no queue is
+ * left. A queue is listed when one of its jobs becomes claimable, or when a pause or limit stops
+ * blocking the queue. Queues are returned in the order in which they were listed. The name is valid
+ * until the next fsm_apply(). This list is not replicated. */
 bool fsm_take_woken(struct fsm *fsm, struct slice *queue_out);
 
 /* Returns true if a claim on @queue would get a job now. */
@@ -223,9 +236,9 @@ bool fsm_has_claimable(const struct fsm *fsm, struct slice queue);
 /* Returns true if @queue is not paused and is below its concurrency and rate limits. */
 bool fsm_queue_is_open(const struct fsm *fsm, struct slice queue);
 
-/* Returns true if a claim with this number must not wait for jobs, because its result is already
- * determined. Either the number has already received jobs, or the claim would be rejected (unknown
- * session, number too old, or too many leases). */
+/* Returns true if the leader should not hold claim @claim_no to wait for jobs, because waiting
+ * cannot change the result. Either the claim is a repeat that has already received jobs, or the
+ * claim would be rejected (unknown session, claim number too old, or too many leases). */
 bool fsm_claim_is_settled(const struct fsm *fsm, const struct kth_id *session, uint64_t claim_no);
 
 /* Returns true if @session is open. */
@@ -235,7 +248,8 @@ bool fsm_has_session(const struct fsm *fsm, const struct kth_id *session);
  * change updates the digest in O(1). */
 uint64_t fsm_digest(const struct fsm *fsm);
 
-/* Returns the accounted size of the state in bytes, including records, payloads and indexes. */
+/* Returns the state size in bytes, including records, payloads and indexes. The size is computed
+ * from fixed costs instead of actual allocations, so it is the same on every node. */
 uint64_t fsm_state_bytes(const struct fsm *fsm);
 
 /* Returns the limit on fsm_state_bytes(). New jobs are rejected at the limit, and completed jobs

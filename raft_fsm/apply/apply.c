@@ -4,7 +4,8 @@
 #include "raft_fsm/command/layout.h"
 #include "raft_fsm/state/transition_chain.h"
 
-#define DRAIN_PER_ENTRY   64u /* Allocations of a closed snapshot to free per log entry. */
+/* For each log entry, free this many of the allocations that a closed snapshot left behind. */
+#define DRAIN_PER_ENTRY   64u
 #define DRAIN_PER_COMMAND 2u
 
 /* Returns true if @stream holds exactly @count complete commands. */
@@ -33,7 +34,8 @@ static void apply_one(struct fsm *fsm, struct slice bytes, struct buffer *out)
         result_encode_status(out, command_type_peek(bytes), status, why);
         return;
     }
-    /* This checks the command's version. Each apply function checks the level of its own type. */
+    /* Reject a command version that needs a higher feature level. If the command type itself needs
+     * a higher level, its apply function rejects the command. */
     if (bytes.data[HEADER_VERSION] > COMMAND_VERSION &&
         command_min_level(bytes) > fsm->core.level) {
         result_encode_status(out, command.type, KTH_ERR_VERSION, WHY_LEVEL);

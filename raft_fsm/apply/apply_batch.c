@@ -11,8 +11,8 @@
 #define WHY_NONE   "no batch has that id"
 #define CANCEL_MAX 5000u /* The most jobs that one command scans. */
 
-/* Returns true if the batch was cancelled. At level 1, the same field values describe an ordinary
- * batch. */
+/* Returns true if the batch was cancelled. Feature level 1 cannot cancel batches, so at that level
+ * the `need` and `when` values that mark a cancelled batch have no special meaning. */
 static bool was_cancelled(const struct fsm *fsm, const struct batch *batch)
 {
     return fsm_has(fsm, FEATURE_BATCH_CANCEL) && batch_was_cancelled(batch->need, batch->when);
@@ -60,8 +60,9 @@ static bool is_same(const struct fsm *fsm, const struct batch *batch,
 {
     bool same = batch->need == open->need && batch->when == open->when;
     if ((batch->patient != 0) != open->patient) return false;
-    /* Compare owners only if both are set. The batch may predate owners, and a user who may enqueue
-     * to all queues sends no owner. */
+    /* Compare the owners only if both the stored batch and the request have an owner. A batch
+     * opened before feature level 3 has no owner, and neither does a request from a user who may
+     * enqueue to all queues. */
     struct slice owner = batch_owner(batch);
     if (owner.size > 0 && open->owner.size > 0 && !slice_equal(owner, open->owner)) return false;
     return (same || was_cancelled(fsm, batch)) && kth_id_equal(&batch->outer, &open->outer) &&

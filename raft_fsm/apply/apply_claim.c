@@ -39,8 +39,8 @@ static void set_count(struct buffer *out, size_t at, uint32_t count)
     if (!out->failed) put_u16(out->data + at, (uint16_t)count);
 }
 
-/* Responds to a repeated claim with the jobs that the session still holds from it, using the same
- * lease tokens. */
+/* Responds to a resent claim. The result lists the jobs from the original claim that the session
+ * still holds, with their original lease tokens. */
 static void claim_repeated(const struct fsm *fsm, uint32_t session,
                            const struct command_claim *claim, struct buffer *out)
 {
@@ -59,15 +59,18 @@ static void claim_repeated(const struct fsm *fsm, uint32_t session,
     result_end(out, begin);
 }
 
-/* The state for choosing among the queues of one claim. Each queue is looked up only once. */
+/* Chooses which of a claim's queues supplies the next job. Each queue name is looked up only once
+ * per claim. */
 struct queue_picker {
     const struct command_claim *claim;
     uint16_t queue_count;
     uint32_t slot[KTH_CLAIM_QUEUES_MAX]; /* SLOT_NONE if the queue does not exist. */
     bool weighted;
-    uint16_t strict_from; /* In strict order, the queues before this index are exhausted. */
-    uint32_t count;       /* Number of queues competing by weight, or 0 to use strict order. */
-    uint32_t next;        /* Index of the queue chosen by weight. */
+    /* When queues are served in the order listed, the queues before this index have no more jobs to
+     * give. */
+    uint16_t strict_from;
+    uint32_t count; /* Number of queues competing by weight, or 0 to use strict order. */
+    uint32_t next;  /* Index of the queue chosen by weight. */
     uint32_t queues[KTH_CLAIM_QUEUES_MAX];
     struct weighted_queue candidates[KTH_CLAIM_QUEUES_MAX];
 };
@@ -95,7 +98,8 @@ static bool can_claim_from(const struct fsm *fsm, uint32_t queue)
            queue_limits_is_open(fsm, queue);
 }
 
-/* Collects the open queues that have a weight and a claimable job. */
+/* Collects the queues that compete by weight. Such a queue has a nonzero weight and a claimable
+ * job, and is neither paused nor at its concurrency or rate limit. */
 static void collect_weighted(const struct fsm *fsm, struct queue_picker *picker)
 {
     picker->count = 0;
@@ -126,8 +130,9 @@ static uint32_t picker_next(const struct fsm *fsm, struct queue_picker *picker)
     return SLOT_NONE;
 }
 
-/* Stores the queues' new virtual times once the job is claimed. The chosen queue is written last,
- * in case the claim lists it twice. */
+/* Stores each competing queue's new virtual time (see weights.h) after a job was claimed. The
+ * chosen queue is written last, so that its new time is not overwritten if the claim lists that
+ * queue twice. */
 static void picker_commit(struct fsm *fsm, const struct queue_picker *picker)
 {
     if (picker->count == 0) return;

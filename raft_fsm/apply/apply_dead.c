@@ -1,5 +1,6 @@
 /* apply_dead.c - Retries or deletes the dead-letter jobs that match a filter. Each command handles
- * a bounded number of jobs, and a run of commands handles each job only once. */
+ * a limited number of jobs, so the client repeats the command with a cursor. No job is handled
+ * twice across those repeats. */
 #include "raft_fsm/apply/commands.h"
 #include "raft_fsm/state/transition.h"
 #include "raft_fsm/state/transition_keys.h"
@@ -17,7 +18,8 @@ void apply_dead(struct fsm *fsm, const struct command *command, struct buffer *o
             "invalid cursor: use the cursor from the previous response to this command");
         return;
     }
-    /* A job that is retried and discarded again gets a later order stamp, so it is skipped. */
+    /* Skip jobs that were discarded after the client's first command, which have an order stamp
+     * above order_max. Otherwise a retried job that fails again could be retried a second time. */
     struct dead_result result = {.order_max = dead->order_max};
     if (result.order_max == 0) result.order_max = fsm->core.order;
     scan.order_max = result.order_max;
@@ -26,7 +28,8 @@ void apply_dead(struct fsm *fsm, const struct command *command, struct buffer *o
         if (slot == SLOT_NONE) break;
         if (dead->action == DEAD_RETRY) {
             if (keys_retry_blocker(fsm, job_at(&fsm->jobs, slot)) != SLOT_NONE) {
-                dead_scan_advance(&scan, slot); /* Another job holds its unique key. */
+                /* Skip the job, because another job holds its unique key. */
+                dead_scan_advance(&scan, slot);
                 continue;
             }
             transition_retry(fsm, slot, dead->keep_attempts != 0);

@@ -8,8 +8,9 @@
 #include "raft_fsm/state/transition_queue.h"
 #include "raft_fsm/state/transition_tombstone.h"
 
-/* Returns the outcome for an id that is already in use: a repeat if @is_same, otherwise a conflict.
- * @state is 0 if the existing job was removed. */
+/* Returns the outcome of enqueueing a job whose id is already in use: KTH_ERR_EXISTS if the content
+ * is the same (@is_same), otherwise KTH_ERR_CONFLICT. @state is the existing job's state, or 0 if
+ * that job was removed. */
 static struct outcome known_id_outcome(bool is_same, uint8_t state)
 {
     if (!is_same) {
@@ -47,8 +48,8 @@ struct outcome duplicate_key_outcome(const struct fsm *fsm, uint32_t slot)
 }
 
 /* Returns the slot of the job that holds the unique key of @spec, or SLOT_NONE. Sets *@replace_out
- * if @spec requests a replacement and the holder can be replaced. The holder must never have been
- * claimed and, since level 2, must be in the same queue. */
+ * if @spec has the `replace` option and may replace that job. A job can be replaced only if it was
+ * never claimed and, since feature level 2, only if it is in the same queue as @spec. */
 static uint32_t key_holder_of(const struct fsm *fsm, const struct job_spec *spec, bool *replace_out)
 {
     struct job_unique unique;
@@ -152,7 +153,8 @@ static struct outcome store(struct fsm *fsm, const struct job_spec *spec, uint64
     }
     if (key_holder != SLOT_NONE) {
         transition_cancel(fsm, key_holder);
-        /* The cancel may have finished a batch and created a callback job with this very id. */
+        /* Cancelling the key's holder may have finished a batch, and that batch's new callback job
+         * may have the id that is being enqueued. */
         uint32_t taken = job_table_find(&fsm->jobs, &spec->id);
         if (taken != SLOT_NONE) return known_job(job_at(&fsm->jobs, taken), content_hash);
         keys_revoke(fsm, key_holder);
@@ -174,9 +176,10 @@ struct outcome enqueue_job(struct fsm *fsm, const struct job_spec *spec, uint64_
     return store(fsm, spec, content_hash, inside);
 }
 
-/* Enqueues one item. A job stored at level 1, or with extremely compressed args, has a hash of the
- * compressed bytes. After a conflict, try that hash too, so that an identical request is recognized
- * as a repeat. */
+/* Enqueues one job of an enqueue command. If the job has compressed args and conflicts with a
+ * stored job, compares the two again using the hash of the compressed bytes. Jobs stored at feature
+ * level 1, and jobs whose args expand too much to be decompressed, have that kind of hash. Without
+ * the second comparison, a resent request could be reported as a conflict. */
 static struct outcome enqueue_item(struct fsm *fsm, const struct job_spec *spec,
                                    struct slice content, uint32_t inside)
 {

@@ -1,4 +1,5 @@
-/* apply_finish.c - Commands from a lease holder, fenced by the lease token, and the cancel command.
+/* apply_finish.c - Commands that a worker sends about a job that it has leased, such as complete
+ * and fail, and the cancel command. The lease token acts as a fencing token.
  *
  * A lease token stays valid until a tick in the log expires the lease, even if the deadline has
  * passed. Repeating the command that ended a lease succeeds again and changes nothing. */
@@ -17,7 +18,8 @@ enum kth_status lease_find(const struct fsm *fsm, const struct kth_id *id, uint6
     if (job->token != token || token == 0) return KTH_ERR_FENCED;
     *slot_out = slot;
     if (job->state == KTH_JOB_EXECUTING) return KTH_OK;
-    /* A claimed job never has JOB_END_NONE here. */
+    /* The lease has ended, so job->end is not JOB_END_NONE. A @verb of JOB_END_NONE therefore never
+     * matches. */
     if (job->end == (uint8_t)verb) return KTH_ERR_EXISTS;
     return KTH_ERR_FENCED;
 }

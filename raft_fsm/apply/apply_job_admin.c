@@ -93,7 +93,8 @@ static bool target_queue(struct fsm *fsm, struct slice name, uint32_t *queue_out
     return true;
 }
 
-/* Returns true if the job already matches @to, so that a repeated change does not move the job. */
+/* Returns true if the job already has the queue, priority and run time in @to. Such a change is
+ * skipped, so that a resent command does not move the job to the back of its queue. */
 static bool already_matches(const struct fsm *fsm, const struct job *job,
                             const struct job_change *to)
 {

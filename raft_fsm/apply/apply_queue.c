@@ -44,8 +44,8 @@ void apply_queue_set(struct fsm *fsm, const struct command *command, struct buff
     result_end(out, begin);
 }
 
-/* Returns true if the queue already has this pause note. A repeated request keeps the original
- * pause time. */
+/* Returns true if the queue is already recorded as paused by the same user for the same reason. The
+ * caller then keeps the original pause time. */
 static bool has_same_pause_note(const struct queue *queue, const struct command_queue_pause *pause)
 {
     struct pause_result noted;
@@ -96,8 +96,8 @@ void apply_queue_delete(struct fsm *fsm, const struct command *command, struct b
     result_encode_status(out, COMMAND_QUEUE_DELETE, KTH_OK, NULL);
 }
 
-/* Returns the first job in @list if the purge covers it, otherwise SLOT_NONE. A list is sorted by
- * order stamp, so its first job is the oldest. */
+/* Returns the first job in @list if that job is old enough to be purged, otherwise SLOT_NONE. Jobs
+ * are appended to a list, so the first job is the oldest. */
 static uint32_t purge_first(const struct fsm *fsm, const struct slot_list *list,
                             const struct command_queue_purge *purge, uint64_t order_max)
 {
@@ -154,7 +154,8 @@ void apply_queue_purge(struct fsm *fsm, const struct command *command, struct bu
     while (slot != SLOT_NONE && result.removed < purge->limit) {
         purge_one(fsm, slot);
         result.removed++;
-        /* If the bucket became empty, it was removed and the next bucket now has its index. */
+        /* If the purge emptied a priority bucket, that bucket was removed, and `bucket` is now the
+         * index of the next higher priority. */
         slot = purge_next(fsm, queue, purge, result.order_max, &bucket);
     }
     result.more = slot != SLOT_NONE ? 1 : 0;

@@ -15,7 +15,8 @@ static void copy_options(struct slice from, const struct kth_id *of, struct buff
         if (job_option_find(from, kinds[i], &value)) job_option_put(to, kinds[i], value);
     }
     job_option_put(to, JOB_OPTION_RERUN_OF, slice_of(of->bytes, KTH_ID_BYTES));
-    struct slice later = job_options_untraced(from); /* The namespace and trace follow. */
+    /* Copy the original job's namespace and trace, which are always the last options. */
+    struct slice later = job_options_untraced(from);
     buffer_put(to, from.data + later.size, from.size - later.size);
     KTH_ASSERT(!to->failed); /* Abort instead of diverging if out of memory. */
 }

@@ -1,9 +1,10 @@
 /* apply_schedule.c - Commands that set, pause, delete and fire cron schedules.
  *
- * Each occurrence creates at most one job, even if leaders propose it repeatedly or the schedule is
- * deleted and recreated. At feature level 1, this holds because the job's id depends only on the
- * schedule's name and the occurrence. Since level 2, it holds because occurrence times only
- * increase. A client's job with the same id therefore no longer blocks the occurrence. */
+ * Each occurrence creates at most one job, even if leaders propose the occurrence repeatedly or the
+ * schedule is deleted and recreated. Feature level 1 guarantees this through the job's id, which
+ * depends only on the schedule's name and the occurrence time. Since level 2, the guarantee comes
+ * from requiring each occurrence to be later than the previous occurrence. If a client has taken
+ * the job's id, the occurrence can therefore run with another id. */
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
@@ -126,8 +127,9 @@ static bool has_ended(const struct fsm *fsm, const struct kth_id *id)
     return job->state == JOB_GONE || job_is_finished(job);
 }
 
-/* Returns the id of an unfinished job of the schedule, or a zero id if there is none. Checks
- * last_job and then the recorded outcomes, which include manual runs. */
+/* Returns the id of an unfinished job that the schedule created, or a zero id if there is none.
+ * Checks the schedule's last_job first, and then the jobs of its recent occurrences and manual
+ * runs. */
 static struct kth_id running_job(const struct fsm *fsm, const struct schedule *schedule)
 {
     if (!has_ended(fsm, &schedule->last_job)) return schedule->last_job;
@@ -169,8 +171,8 @@ static void fire_run(struct fsm *fsm, uint32_t slot, const struct command_schedu
     const struct schedule *schedule = schedule_at(&fsm->schedules, slot);
     struct schedule_past past = {.occurrence_ms = fire->run_ms};
     struct kth_id id = schedule_job_id(fire->name, fire->run_ms);
-    /* This occurrence has not fired yet (see fire_error()), so any job with this id is
-     * unrelated. */
+    /* This occurrence has not fired yet (see fire_error()). If a job already has this id, a client
+     * must have enqueued that job, so choose another id. */
     if (fsm_has(fsm, FEATURE_OCCURRENCE_IDS)) id = generated_ids_find_unused(fsm, &id);
     struct kth_id running = {.bytes = {0}};
     if (schedule->overlap == SCHEDULE_OVERLAP_SKIP) running = running_job(fsm, schedule);
@@ -187,9 +189,10 @@ static void fire_run(struct fsm *fsm, uint32_t slot, const struct command_schedu
                                     past.outcome == SCHEDULE_OUTCOME_REFUSED ? NULL : &id);
 }
 
-/* Returns the reason why @fire cannot be applied, or NULL if it can. Occurrences must be later than
- * the schedule's last change, and the decoder checks that they increase. Each occurrence therefore
- * fires only once, regardless of its job's id. */
+/* Returns the reason why @fire cannot be applied, or NULL if it can. The first occurrence must be
+ * later than the schedule's last change, and the decoder checks that each further occurrence is
+ * later than the previous occurrence. No occurrence can therefore fire twice, whichever id its job
+ * gets. */
 static const char *fire_error(const struct fsm *fsm, uint32_t slot,
                               const struct command_schedule_fire *fire)
 {

@@ -31,9 +31,9 @@ static uint32_t expire_leases(struct fsm *fsm, uint32_t work)
     return moved;
 }
 
-/* Expires sessions and returns the work done. A session expires atomically, so the last one may
- * exceed @work by up to KTH_SESSION_LEASES_MAX. A session with automatic renewal stays open while
- * it holds jobs. */
+/* Expires sessions, and returns the number of transitions performed. A session and all its leases
+ * expire in one step, so the result may exceed @work by up to KTH_SESSION_LEASES_MAX. A session
+ * with automatic renewal stays open while it holds jobs. */
 static uint32_t expire_sessions(struct fsm *fsm, uint32_t work)
 {
     uint32_t moved = 0;
@@ -88,7 +88,8 @@ static uint32_t drop_finished(struct fsm *fsm, uint32_t work)
     while (moved < work && (slot = finished_due(fsm)) != SLOT_NONE) {
         transition_remove(fsm, slot);
         moved++;
-        /* Let the dependents see the job's outcome before its JOB_GONE record expires. */
+        /* Process the removed job's dependents now. They need the job's outcome, which is lost when
+         * its JOB_GONE record expires. */
         if (moved < work) moved += transition_chain_work(fsm, work - moved);
     }
     return moved;
@@ -137,7 +138,8 @@ static uint32_t drop_idle(struct fsm *fsm, uint32_t work)
         if (queue_at(&fsm->queues, slot)->expiry_ms != 0) {
             transition_queue_expire(fsm, slot);
         } else {
-            /* The queue became idle at level 1, so its idle period starts now. */
+            /* The queue became idle at feature level 1, which does not record that time. Start the
+             * idle period now. */
             idle_queue_job_removed(fsm, slot);
         }
         moved++;

@@ -17,8 +17,8 @@ static bool reject_if_level_too_low(const struct fsm *fsm, uint16_t type, struct
     return true;
 }
 
-/* Drops the token that expired first, to make space for a new one. Returns false if no token has
- * expired. */
+/* Removes the user's access token that expired first, to make space for a new access token. Returns
+ * false if none of the user's access tokens has expired. */
 static bool drop_expired(struct user *user, uint64_t now_ms)
 {
     uint32_t first = user->token_count;

@@ -2,7 +2,7 @@
  *
  * Each apply function validates the command, changes the state, and appends exactly one result. A
  * rejected command changes nothing, except that it may renew the session that sent it. The decoder
- * has checked the counts that bound the work. */
+ * has already checked the number of items in each command, so the work per command is bounded. */
 #ifndef KTH_RAFT_FSM_APPLY_COMMANDS_H
 #define KTH_RAFT_FSM_APPLY_COMMANDS_H
 
@@ -23,7 +23,8 @@ struct outcome {
     enum kth_status status;
     uint8_t state; /* The job's state, or 0 if the job does not exist. */
     const char *why;
-    /* For KTH_ERR_DUPLICATE, the key's holder. `state` is then the holder's state. */
+    /* For KTH_ERR_DUPLICATE, the id of the job that holds the unique key. `state` is then the state
+     * of that job. */
     struct kth_id holder;
 };
 
@@ -34,7 +35,8 @@ struct outcome enqueue_job(struct fsm *fsm, const struct job_spec *spec, uint64_
                            uint32_t inside);
 
 /* Returns an error message if @cost more bytes would exceed the state size limit, otherwise NULL.
- * Commands that create records call this function. Commands that finish work never do. */
+ * Commands that create records call this function. Commands such as complete and fail do not, so
+ * workers can finish jobs even when the state is full. */
 const char *state_size_error(const struct fsm *fsm, uint64_t cost);
 
 /* Returns an error message if the limit on the number of jobs is reached, otherwise NULL. */
@@ -45,9 +47,10 @@ const char *job_count_error(const struct fsm *fsm);
 uint32_t batch_of_member_lease(const struct fsm *fsm,
                                const struct batch_member_lease *member_lease);
 
-/* Returns KTH_OK if a new member may join batch @id. @inside is the client's result from
- * batch_of_member_lease(), because a worker that is running a member may add to a closed batch.
- * Otherwise returns KTH_ERR_NOT_FOUND or KTH_ERR_STATE with a message in *@why_out. */
+/* Returns KTH_OK if a new member may join batch @id, or else KTH_ERR_NOT_FOUND or KTH_ERR_STATE
+ * with a message in *@why_out. @inside is the slot of the batch whose member the client is running
+ * (see batch_of_member_lease()), or SLOT_NONE. The client may add to that batch even if the batch
+ * is closed. */
 enum kth_status batch_admits(const struct fsm *fsm, const struct kth_id *id, uint32_t inside,
                              const char **why_out);
 
@@ -60,13 +63,13 @@ void reject_duplicate_key(uint16_t type, const struct kth_id *holder, struct buf
 /* Returns the KTH_ERR_DUPLICATE outcome for a unique key held by the job at @slot. */
 struct outcome duplicate_key_outcome(const struct fsm *fsm, uint32_t slot);
 
-/* Looks up the lease identified by job @id and @token. Returns:
+/* Looks up the lease identified by job @id and lease token @token. Returns:
  *
- * - KTH_OK if the job is executing with this token. Sets *@slot_out.
- * - KTH_ERR_EXISTS if @verb already ended this lease and the job was not claimed again. Sets
- *   *@slot_out unless the job was removed.
+ * - KTH_OK if the job is executing with this lease token. Sets *@slot_out.
+ * - KTH_ERR_EXISTS if the same kind of command (@verb) already ended this lease and the job was not
+ *   claimed again. Sets *@slot_out unless the job was removed.
  * - KTH_ERR_NOT_FOUND if the job does not exist.
- * - KTH_ERR_FENCED if the token does not belong to the current lease. */
+ * - KTH_ERR_FENCED if the lease token does not belong to the current lease. */
 enum kth_status lease_find(const struct fsm *fsm, const struct kth_id *id, uint64_t token,
                            enum job_end verb, uint32_t *slot_out);
 

@@ -1,13 +1,15 @@
 /* reset_after_restore.c - Prepares a restored backup to be the initial state of a new cluster.
  *
- * The old cluster may still be running, and its workers may connect to the new one. Their sessions
- * and lease tokens must not be valid here. The reset therefore ends all sessions, and the lease
- * token counter jumps past any token that the old cluster could issue. */
+ * The old cluster may still be running, and its workers may connect to the new cluster. Their
+ * sessions and lease tokens must not be valid in the new cluster. The reset therefore ends all
+ * sessions, and advances the lease token counter past any lease token that the old cluster could
+ * issue. */
 #include "raft_fsm/state/transition.h"
 #include "raft_fsm/state/transition_session.h"
 
-/* More lease tokens than a cluster issues in years. Tokens still fit exactly in a JSON number after
- * a few thousand restores. */
+/* How far a restore advances the lease token counter. A cluster needs years to issue this many
+ * lease tokens. Even after a few thousand restores, lease tokens stay below 2^53, so JSON parsers
+ * read them exactly. */
 #define TOKEN_GAP (1ull << 40)
 
 void fsm_reset_after_restore(struct fsm *fsm)

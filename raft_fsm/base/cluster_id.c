@@ -1,8 +1,9 @@
 #include "raft_fsm/base/cluster_id.h"
 
-/* Each forced recovery adds a random step to the id, so two standbys that are forced at the same
- * time get different ids. A successor is still recognized after 16 recoveries. An unrelated id
- * falls into that range with a probability of 1 in 16 million. */
+/* Each forced recovery adds a random amount below AFTER_STEP_MAX to the cluster id. Two standbys
+ * that are recovered at the same time therefore get different ids. An id less than AFTER_MAX above
+ * an older id counts as its successor, which covers at least 16 recoveries. The id of an unrelated
+ * cluster falls into that range with a probability of 1 in 16 million. */
 #define AFTER_STEP_MAX ((uint64_t)1 << 36)
 #define AFTER_MAX      (16 * AFTER_STEP_MAX)
 

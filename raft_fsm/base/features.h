@@ -8,7 +8,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* X(NAME, first level with the feature, description) */
+/* Each row gives the feature's name, the lowest feature level that enables it, and its
+ * description. */
 #define FEATURE_TABLE(X)                                                    \
     X(UNPACKED_CONTENT, 2, "comparing compressed args")                     \
     X(NEAR_REPLACE, 2, "`replace` of a unique key")                         \

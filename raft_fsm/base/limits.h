@@ -14,8 +14,8 @@
 #define KTH_TAGS_MAX        16u
 #define KTH_TAG_MAX         64u /* Bytes in one tag. */
 #define KTH_META_MAX        4096u
-/* Enough for a traceparent (55 bytes), a space and a tracestate of 512 bytes. W3C Trace Context
- * recommends propagating at least that much of a tracestate. */
+/* Enough for a W3C traceparent header (55 bytes), a space and a tracestate header of 512 bytes. W3C
+ * Trace Context recommends propagating at least 512 bytes of a tracestate. */
 #define KTH_TRACE_MAX        640u
 #define KTH_KEY_MAX          255u  /* Bytes in a unique key. */
 #define KTH_NOTE_MAX         255u  /* Bytes in a progress note. */
@@ -35,8 +35,9 @@
 #define KTH_SESSION_TTL_MS_DEFAULT (60u * 1000)
 #define KTH_SESSION_NAME_MAX       64u /* Bytes in a session name or host name. */
 #define KTH_SESSIONS_MAX           65536u
-#define KTH_SESSION_LEASES_MAX     4096u /* Bounds the work of one heartbeat. */
-#define KTH_CLAIM_WINDOW           64u   /* Recent claim numbers remembered per session. */
+/* The most jobs that one session can hold. This limits the work of one heartbeat. */
+#define KTH_SESSION_LEASES_MAX 4096u
+#define KTH_CLAIM_WINDOW       64u /* Recent claim numbers remembered per session. */
 
 /* Times are milliseconds since the Unix epoch, up to the end of the year 9999. The limit rejects a
  * time in the wrong unit, such as nanoseconds, which would otherwise schedule a job that never
@@ -56,7 +57,8 @@
 #define KTH_COMMAND_BYTES_MAX (4u * 1024 * 1024) /* One command, including its header. */
 #define KTH_RESULT_BYTES_MAX  (8u * 1024 * 1024) /* One result, including its header. */
 #define KTH_ENTRY_COUNT_MAX   4096u              /* Commands in one log entry. */
-/* A log entry is full at this size, but its last command may extend beyond it. */
+/* The leader stops adding commands to a log entry once the entry reaches this size. The last
+ * command may take the entry beyond this size. */
 #define KTH_ENTRY_BYTES     (1024u * 1024)
 #define KTH_ENTRY_BYTES_MAX (KTH_ENTRY_BYTES + KTH_COMMAND_BYTES_MAX)
 
@@ -68,8 +70,8 @@
 #define KTH_QUEUES_KEPT   10000u
 #define KTH_QUEUE_IDLE_MS (24ull * 60 * 60 * 1000)
 
-/* Bytes in a node's address. The Raft configuration stores up to 255 bytes, which include the
- * node's instance id. */
+/* Bytes in a node's address. The Raft configuration has 255 bytes per node, which must hold both
+ * the address and the node's instance id. */
 #define KTH_MEMBER_ADDRESS_MAX 238u
 
 /* A rate limit is a token bucket with a capacity of count * period. That product must fit
@@ -82,19 +84,22 @@
 #define KTH_DEAD_TEXT_MAX      255u    /* Bytes of search text in a dead-letter filter. */
 #define KTH_EVENTS_MAX         262144u /* Events kept for subscribers, 40 bytes each. */
 
-#define KTH_SCHEDULES_MAX         10000u
-#define KTH_SCHEDULE_PAST_MAX     16u  /* Past occurrences recorded per schedule. */
-#define KTH_SCHEDULE_CATCH_UP_MAX 100u /* Missed occurrences that still run. */
-/* An occurrence that fires more than this late counts as missed. */
+#define KTH_SCHEDULES_MAX     10000u
+#define KTH_SCHEDULE_PAST_MAX 16u /* Past occurrences recorded per schedule. */
+/* The most missed occurrences that a schedule runs when it catches up. */
+#define KTH_SCHEDULE_CATCH_UP_MAX 100u
+/* An occurrence counts as missed if it is overdue by more than this time. */
 #define KTH_SCHEDULE_LATE_MS (60u * 1000)
 #define KTH_CRON_MAX         256u /* Bytes in a cron expression. */
 #define KTH_ZONE_MAX         64u  /* Bytes in a time zone name. */
 
-#define KTH_AFTER_MAX      64u  /* Dependencies per job; one bit each in a 64-bit word. */
+/* Dependencies per job. The limit is 64 because a job tracks them in a 64-bit mask. */
+#define KTH_AFTER_MAX      64u
 #define KTH_CHAIN_WORK_MAX 100u /* Dependent jobs that one command can unblock or cancel. */
 
 #define KTH_BATCHES_MAX 100000u
-/* Nesting depth of batches. Bounds how many batches can finish when one job finishes. */
+/* The maximum nesting depth of batches. This also limits how many batches can finish as a result of
+ * one job finishing. */
 #define KTH_BATCH_DEPTH_MAX  8u
 #define KTH_BATCH_FAILED_MAX 16u  /* Ids of failed members kept per batch. */
 #define KTH_BATCH_NOTE_MAX   255u /* Bytes in a batch description. */
@@ -109,8 +114,8 @@
 #define KTH_RETENTION_MS (7ull * 24 * 60 * 60 * 1000) /* How long finished jobs are kept. */
 /* How long the id of a removed job is remembered. */
 #define KTH_DEDUP_WINDOW_MS (10ull * 60 * 1000)
-/* Minimum retention of completed jobs when the state is more than half full and more than three
- * quarters full, respectively. */
+/* How long completed jobs are kept at least when capacity is low. The first value applies when the
+ * state is more than half full, and the second when it is more than three quarters full. */
 #define KTH_COMPLETED_MS_MIN        (60ull * 1000)
 #define KTH_COMPLETED_MS_LOW_MEMORY 1000ull
 #define KTH_TICK_WORK_MAX           1000u /* Jobs that one tick moves or removes. */

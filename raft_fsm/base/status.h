@@ -4,11 +4,11 @@
 #ifndef KTH_RAFT_FSM_BASE_STATUS_H
 #define KTH_RAFT_FSM_BASE_STATUS_H
 
-/* X(NAME, number, description). The numbers are sent over the network and read by older nodes and
- * clients, so they are never changed or reused.
+/* Each row gives a status code's name, number and description. The numbers are sent over the
+ * network and read by older nodes and clients, so they are never changed or reused.
  *
- * The description of ERR_UNAVAILABLE is also fixed. Released clients compare an error message with
- * it to tell a temporary lack of a leader from a permanent failure. */
+ * The description of ERR_UNAVAILABLE must not change either. Released clients compare error
+ * messages with that text, to distinguish a temporary lack of a leader from a permanent failure. */
 #define KTH_STATUS_MAP(X)                                                                         \
     X(OK, 0, "success")                                                                           \
     X(ERR_NOMEM, 1, "out of memory")                                                              \

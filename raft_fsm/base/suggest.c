@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#define SHORT 4u /* Shorter words are allowed only one edit. */
+#define SHORT 4u /* A word shorter than this may differ from a suggested name by only one edit. */
 
 static unsigned least(unsigned a, unsigned b)
 {

@@ -5,7 +5,9 @@
  * literals. */
 #include "raft_fsm/base/unpack.h"
 
-#define LENGTH_LONG 15u /* Extra length bytes follow, through the first byte below 255. */
+/* A length field with this value continues in extra bytes. The first byte below 255 is the last
+ * extra byte. */
+#define LENGTH_LONG 15u
 #define MATCH_MIN   4u
 
 /* Adds any extra length bytes to @length and returns the sum. Each input byte adds at most 255, so

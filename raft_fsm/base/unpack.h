@@ -1,8 +1,8 @@
 /* unpack.h - A deterministic LZ4 block decoder for untrusted input.
  *
- * The decoder in liblz4 is not deterministic for corrupt input. Which blocks it rejects, and how it
- * handles an offset of 0, depend on its version and on the previous contents of memory. Replicas
- * must get identical results, so they use this decoder instead. */
+ * The decoder in liblz4 is not deterministic for corrupt input. The library version and the
+ * previous contents of memory affect which blocks liblz4 rejects, and what it outputs for a match
+ * offset of 0. Replicas must get identical results, so they use this decoder instead. */
 #ifndef KTH_RAFT_FSM_BASE_UNPACK_H
 #define KTH_RAFT_FSM_BASE_UNPACK_H
 

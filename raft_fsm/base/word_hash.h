@@ -61,9 +61,9 @@ static inline uint64_t word_hash(const void *data, uint32_t count)
  * there. */
 #define OFFSET_AFTER(type, member) (offsetof(type, member) + sizeof(((type *)0)->member))
 
-/* Extends @hash with the fields that were added to @record after 0.1.0, which occupy bytes @from to
- * @size, and returns the new hash. Zero words are skipped, so a state that does not use the new
- * fields keeps its old digest. */
+/* Mixes the fields that were added to @record after release 0.1.0 into @hash, and returns the new
+ * hash. Those fields start at byte @from and end at byte @size. Zero words are skipped, so a state
+ * that does not use the new fields keeps its old digest. */
 static inline uint64_t word_hash_added(uint64_t hash, const void *record, size_t from, size_t size)
 {
     const uint8_t *at = record;

@@ -7,7 +7,9 @@
 #include "raft_fsm/base/text.h"
 #include "raft_fsm/command/job.h"
 
-#define BATCH_COST 420u /* Bytes of the record and its derived data in release 0.1.0. */
+/* What each batch adds to the state size, excluding its text. This is the memory that a batch used
+ * in release 0.1.0. */
+#define BATCH_COST 420u
 
 /* Bytes reserved for a callback job and a new queue, in addition to the job's payload. */
 #define RESERVE_COST 1024u
@@ -58,7 +60,8 @@ uint32_t batch_table_find_job(const struct batch_table *table, const struct kth_
     return slot;
 }
 
-/* Returns the index key for the callback job of @batch. */
+/* Returns the hash under which the by_job index stores @batch, which is the hash of its callback
+ * job's id. */
 static uint64_t job_key(const struct batch *batch)
 {
     struct kth_id job = batch_job_id(&batch->id);

@@ -15,14 +15,16 @@
 #include "raft_fsm/base/word_hash.h"
 #include "raft_fsm/command/types/batch_commands.h"
 
-#define BATCH_WORDS 50u /* See base/word_hash.h. */
+/* The number of 8-byte words of struct batch that release 0.1.0 hashed. See base/word_hash.h. */
+#define BATCH_WORDS 50u
 
 struct batch {
     struct kth_id id;
     struct kth_id outer; /* The enclosing batch, or zero. */
     uint64_t number;     /* 0 for an unused slot. */
-    /* The seq of the last job enqueued before this batch was opened. An older job that names this
-     * batch's id belonged to an earlier batch with the same id. */
+    /* The sequence number of the last job that was enqueued before this batch was opened. Batch ids
+     * can be reused, so a job with this or a lower sequence number is not a member, even if its
+     * options name this batch's id. */
     uint64_t seq;
     uint64_t opened_ms;
     uint64_t closed_ms;
@@ -39,13 +41,16 @@ struct batch {
     uint8_t note_size;
     uint8_t when;      /* enum batch_when */
     uint8_t unused[7]; /* Must be zero, because it is hashed. */
-    /* Oldest first. Unused entries are zero, also in failed_state. */
+    /* The ids of the most recently failed members, oldest first. Unused entries of this array and
+     * of failed_state are zero. */
     struct kth_id failed[KTH_BATCH_FAILED_MAX];
     uint8_t failed_state[KTH_BATCH_FAILED_MAX];
 
-    struct blob *text; /* The description, then the callback job or the owner. May be NULL. */
+    /* Holds the batch's description, followed by either its callback job or its owner. May be
+     * NULL. */
+    struct blob *text;
 
-    /* Since feature level 3. `lost` is zero unless `patient` is set. */
+    /* The following fields exist since feature level 3. `lost` is zero unless `patient` is set. */
     uint64_t patient; /* 1 if the batch waits for failed members to be retried. */
     uint64_t lost;    /* Failed members that can no longer be retried. */
     uint64_t owned;   /* 1 if the batch has an owner instead of a callback job. */
@@ -82,8 +87,9 @@ uint32_t batch_table_find(const struct batch_table *table, const struct kth_id *
 /* Returns the slot of the batch whose callback job has or will have the id @job, or SLOT_NONE. */
 uint32_t batch_table_find_job(const struct batch_table *table, const struct kth_id *job);
 
-/* Adds @batch, whose id must be new, takes ownership of its blob, and returns its slot. Then call
- * batch_table_link(), in ascending order of batch numbers, to add the batch to the ordered list. */
+/* Adds @batch, whose id must be new, takes ownership of its blob, and returns its slot. The caller
+ * must then call batch_table_link() to add the batch to the by_number list. Batches must be linked
+ * in ascending order of their numbers. */
 uint32_t batch_table_add(struct batch_table *table, const struct batch *batch);
 void batch_table_link(struct batch_table *table, uint32_t slot);
 
@@ -110,8 +116,8 @@ static inline struct slot_links batch_job_links(const struct batch_table *table)
     return (struct slot_links){&table->job_links, 0};
 }
 
-/* Append the job in slot @job to the member list of the batch at @slot, or remove the job from that
- * list. */
+/* batch_table_list() appends the job in slot @job to the member list of the batch at @slot.
+ * batch_table_unlist() removes the job from that list. */
 void batch_table_list(struct batch_table *table, uint32_t slot, uint32_t job);
 void batch_table_unlist(struct batch_table *table, uint32_t slot, uint32_t job);
 
@@ -119,8 +125,8 @@ struct slice batch_note(const struct batch *batch);
 struct slice batch_job(const struct batch *batch);   /* The callback job, or empty. */
 struct slice batch_owner(const struct batch *batch); /* A queue pattern, or empty. */
 
-/* Sets the text of a new batch. @more is the owner if batch->owned is set, otherwise the callback
- * job. */
+/* Stores the description @note and the bytes @more in a new batch. @more is the owner if
+ * batch->owned is set, otherwise the callback job. */
 void batch_set_text(struct batch *batch, const struct cow *cow, struct slice note,
                     struct slice more);
 
@@ -135,10 +141,11 @@ static inline bool batch_has_ended(const struct batch *batch)
     return batch->state >= BATCH_SUCCEEDED;
 }
 
-bool batch_has_succeeded(const struct batch *batch); /* Based on the current counts. */
+/* Returns true if enough members have completed for the batch to succeed. */
+bool batch_has_succeeded(const struct batch *batch);
 
-/* Returns true if the batch's outcome is final once the batch is closed. No member is pending, and
- * the batch is not waiting for a retry. */
+/* Returns true if the batch can finish as soon as it is closed. That is the case when all members
+ * have finished and the batch is not waiting for a failed member to be retried. */
 bool batch_outcome_is_final(const struct batch *batch);
 
 /* Returns true if capacity is reserved for the batch's callback job. */
@@ -147,7 +154,8 @@ static inline bool batch_reserves(const struct batch *batch)
     return !batch_has_ended(batch) && batch_job(batch).size > 0;
 }
 
-/* Count a member that finished in @state, or undo that count when the member is retried. */
+/* batch_count() counts a member that finished in @state. batch_uncount() undoes that count when the
+ * member is retried. */
 void batch_count(struct batch *batch, const struct kth_id *member, uint8_t state);
 void batch_uncount(struct batch *batch, const struct kth_id *member, uint8_t state);
 

@@ -1,9 +1,9 @@
-/* chain_table.h - The dependency graph between jobs, with one edge per dependency, indexed from
- * both ends.
+/* chain_table.h - The dependency graph between jobs.
  *
- * The graph is derived from the records of the waiting jobs. A restore rebuilds the graph in seq
- * order, so the dependents of a job are always listed in enqueue order. Jobs are identified by
- * slot. Not thread-safe. */
+ * Each edge connects a waiting job (the dependent) to one job that it waits for (the upstream job).
+ * Edges can be looked up by either job. The graph is derived from the records of the waiting jobs.
+ * A restore adds the jobs in enqueue order, so the dependents of a job are always listed in that
+ * order. Jobs are identified by slot. Not thread-safe. */
 #ifndef KTH_RAFT_FSM_CHAIN_CHAIN_TABLE_H
 #define KTH_RAFT_FSM_CHAIN_CHAIN_TABLE_H
 
@@ -25,21 +25,27 @@ struct chain_edge {
 
 /* The dependents of one upstream job. */
 struct chain_group {
-    uint32_t upstream;        /* The upstream job's slot plus 1. */
-    uint32_t zero;            /* Pads the record to a multiple of 8 bytes. */
-    uint32_t count[2];        /* The lengths of the two lists. */
-    struct slot_list list[2]; /* Edges. [1] holds dependents that wait for a retry. */
+    uint32_t upstream; /* The upstream job's slot plus 1. */
+    uint32_t zero;     /* Pads the record to a multiple of 8 bytes. */
+    uint32_t count[2]; /* The lengths of the two lists. */
+    /* The edges to the dependents. list[1] has the dependents that keep waiting if the upstream job
+     * fails, and list[0] has all other dependents. */
+    struct slot_list list[2];
 };
 
 struct chain_table {
-    struct cow own; /* Separate, because snapshots do not read these pages. */
+    /* This table has its own copy-on-write state, which is never frozen, because snapshots do not
+     * include the graph. */
+    struct cow own;
     struct pages edges;
     struct pages groups;
     struct chunks edge_links;       /* struct slot_link */
-    struct chunks group_side;       /* uint32_t position in the `ready` heap. */
+    struct chunks group_side;       /* Each group's position in the `ready` heap, as a uint32_t. */
     struct hash_index by_upstream;  /* Groups, by upstream job. */
     struct hash_index by_dependent; /* Edges, by dependent job. */
-    struct timer_heap ready; /* Groups with dependents to process, by the upstream job's seq. */
+    /* The groups whose dependents can now be unblocked or cancelled, in the enqueue order of their
+     * upstream jobs. */
+    struct timer_heap ready;
 };
 
 void chain_table_init(struct chain_table *table);
@@ -57,7 +63,8 @@ void chain_table_add(struct chain_table *table, const struct chain_edge *edge);
 /* Removes an edge, and also its group if the group becomes empty. */
 void chain_table_remove(struct chain_table *table, uint32_t slot);
 
-/* Returns the group of the upstream job in slot @upstream, or SLOT_NONE if it has no dependents. */
+/* Returns the group that lists the dependents of the job in slot @upstream, or SLOT_NONE if that
+ * job has no dependents. */
 uint32_t chain_table_group(const struct chain_table *table, uint32_t upstream);
 
 /* Returns any one edge of the dependent job in slot @dependent, or SLOT_NONE if it has none. */

@@ -16,7 +16,8 @@ struct recount {
     uint64_t gone;
     uint64_t jobs;
     uint64_t keys;
-    uint64_t due; /* Expected sizes of the heaps. */
+    /* This field and the following fields count the timers that each heap should contain. */
+    uint64_t due;
     uint64_t gone_timers;
     uint64_t retention;
     uint64_t eviction;

@@ -11,7 +11,7 @@ const char *check_tombstones(const struct fsm *fsm, uint64_t *hash_sum, uint64_t
 const char *check_users(const struct fsm *fsm, uint64_t *hash_sum, uint64_t *state_bytes);
 const char *check_events(const struct fsm *fsm, uint64_t *hash_sum);
 
-/* Recounts the events of each queue number, and checks the records of expired queues. */
+/* Verifies each queue's count of retained events, and checks the records of expired queues. */
 const char *check_expired_queues(const struct fsm *fsm, uint64_t *hash_sum, uint64_t *state_bytes);
 
 /* Checks the dependency graph. */

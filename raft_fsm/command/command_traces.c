@@ -34,7 +34,8 @@ enum kth_status command_check_version(const uint8_t *header, const char **why)
 void command_set_version_flags(struct command *command, uint16_t type)
 {
     switch (type) {
-    /* Version 2 implies `patient`. Version 3 has an owner and encodes the flag explicitly. */
+    /* A version 2 BATCH_OPEN has no owner and always waits for retries (`patient`). Version 3 has
+     * an owner and encodes `patient` as a field. */
     case COMMAND_BATCH_OPEN:
         if (command->batch_open.owner.size == 0) command->batch_open.patient = true;
         break;

@@ -42,7 +42,8 @@ uint64_t content_hash_at(struct slice content, uint64_t level)
 
 void content_put_untraced(struct buffer *to, struct slice content)
 {
-    const uint8_t *sizes = content.data - KTH_ID_BYTES; /* The SPEC_ offsets include the id. */
+    /* The SPEC_ offsets count from the job id, which precedes @content. */
+    const uint8_t *sizes = content.data - KTH_ID_BYTES;
     size_t options_at = (size_t)SPEC_BYTES - KTH_ID_BYTES + get_u16(sizes + SPEC_QUEUE_SIZE) +
                         get_u16(sizes + SPEC_WORKER_SIZE);
     struct slice options = slice_of(content.data + options_at, get_u16(sizes + SPEC_OPTIONS_SIZE));

@@ -6,9 +6,9 @@
 #include "raft_fsm/base/buffer.h"
 #include "raft_fsm/base/bytes.h"
 
-/* Compressed args are expanded for comparison only if they expand to at most CONTENT_RAW_MIN bytes
- * plus CONTENT_RAW_TIMES times their compressed size. This keeps the cost of a command proportional
- * to its job count and size. Both values are fixed by feature level 2. */
+/* Compressed args are decompressed for comparison only if the result has at most CONTENT_RAW_MIN +
+ * CONTENT_RAW_TIMES * (compressed size) bytes. This limit keeps the cost of a command proportional
+ * to its job count and size. Both values are part of feature level 2 and must not change. */
 #define CONTENT_RAW_MIN   (16u * 1024)
 #define CONTENT_RAW_TIMES 32u
 

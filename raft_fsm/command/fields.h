@@ -12,14 +12,16 @@
 #include "raft_fsm/command/job.h"
 #include "raft_fsm/command/types/queue_commands.h"
 
-/* Arguments for FIELDS_...(). They expect `it` to point to the struct, `to` to the output buffer
- * and `from` to the reader. */
+/* Pass one of these macros to a FIELDS_...() list to encode or decode each field. The macros use
+ * three variables of the caller: `it` points to the struct, `to` to the output buffer and `from` to
+ * the reader. */
 #define PUT_FIELD(kind, field) put_field_##kind(to, &it->field)
 #define GET_FIELD(kind, field) get_field_##kind(from, &it->field)
 
-/* Defines NAME_encode() and NAME_next() for a row that consists only of its listed fields. @valid
- * is a condition on `it`. If it is false, NAME_next() marks the reader as failed and returns false.
- * Members that are not in the field list are zeroed. */
+/* Defines NAME_encode() and NAME_next() for a result row that consists only of the fields in its
+ * field list. @valid is an expression that checks the decoded struct, which the variable `it`
+ * points to. If the check fails, NAME_next() marks the reader as failed and returns false. Members
+ * that are not in the field list are zeroed. */
 #define ROW_CODEC(name, valid)                                   \
     void name##_encode(struct buffer *to, const struct name *it) \
     {                                                            \

@@ -46,9 +46,12 @@ enum {
 
 #define RECORD_VERSION_NOW      1u
 #define RECORD_CANCEL_REQUESTED 1u
-#define ERROR_BYTES             14u /* {u64 at, u32 attempt, u16 size}, before the reason. */
-#define HISTORY_BYTES           19u /* {u64 at, u64 who, u8 event, u8 from, u8 to} */
-#define CHECKSUM_BYTES          8u
+/* The size of an error without its reason: a u64 time, a u32 attempt and a u16 reason size. */
+#define ERROR_BYTES 14u
+/* The size of an event: a u64 time, a u64 session number, and a u8 each for the event, the old
+ * state and the new state. */
+#define HISTORY_BYTES  19u
+#define CHECKSUM_BYTES 8u
 
 static const uint8_t record_magic[4] = {'K', 'J', 'O', 'B'};
 
@@ -85,7 +88,7 @@ int kth_job_state_parse(const char *text)
 uint32_t kth_backoff_seconds(int64_t attempt)
 {
     if (attempt <= 0) return 1;
-    if (attempt > 131) return 86400; /* 132 * 132 * 5 exceeds the cap. */
+    if (attempt > 131) return 86400; /* From attempt 132 on, the formula exceeds the one-day cap. */
     return (uint32_t)(attempt * attempt * 5);
 }
 

@@ -15,8 +15,8 @@
 #include "raft_fsm/base/job_id.h"
 #include "raft_fsm/base/status.h"
 
-/* X(NAME, number, name): the job states. The numbers are stored and sent over the network, so they
- * are never changed or reused. */
+/* The job states. Each row gives the constant's suffix, its number and its lowercase name. The
+ * numbers are stored and sent over the network, so they are never changed or reused. */
 #define KTH_JOB_STATE_MAP(X)     \
     X(SCHEDULED, 1, "scheduled") \
     X(AVAILABLE, 2, "available") \
@@ -34,7 +34,8 @@ enum kth_job_state {
 
 #define KTH_JOB_STATE_COUNT 8 /* Size of an array indexed by state. Index 0 is unused. */
 
-/* X(NAME, number, name): the events in a job's history. */
+/* The events in a job's history. Each row gives the constant's suffix, its number and its lowercase
+ * name. */
 #define KTH_JOB_EVENT_MAP(X)                    \
     X(ENQUEUED, 1, "enqueued")                  \
     X(DUE, 2, "due")                            \
@@ -142,8 +143,8 @@ struct kth_bytes kth_job_meta(const struct kth_job *job);
 enum kth_unique_until {
     KTH_UNIQUE_START = 1, /* Until the job is claimed. */
     KTH_UNIQUE_DONE = 2,  /* Until the job is completed, cancelled or discarded. */
-    /* For span_ms after the enqueue, even if the job has finished. Removing the job releases the
-     * key early. */
+    /* The job holds the key for span_ms after the enqueue, even if the job finishes sooner.
+     * Removing the job releases the key early. */
     KTH_UNIQUE_SPAN = 3
 };
 
@@ -152,7 +153,8 @@ struct kth_unique {
     struct kth_bytes key;
     uint64_t span_ms; /* 0 unless `until` is KTH_UNIQUE_SPAN. */
     uint8_t until;    /* enum kth_unique_until */
-    /* The job was allowed to replace a holder of the key that had never been claimed. */
+    /* If true, this job was allowed to replace another job with the same key, provided that the
+     * other job had never been claimed. */
     bool replace;
 };
 

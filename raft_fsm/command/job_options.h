@@ -14,12 +14,13 @@
 #include "raft_fsm/base/bytes.h"
 #include "raft_fsm/command/job.h"
 
-/* These numbers are stored and sent over the network. Never change or reuse one. */
+/* The kinds of option. These numbers are stored and sent over the network, so they are never
+ * changed or reused. */
 enum job_option {
     /* Up to 16 tags. Each is {u8 size, bytes}, with 1 to 64 bytes of printable UTF-8. */
     JOB_OPTION_TAGS = 1,
     JOB_OPTION_META = 2,     /* Up to 4 KiB of opaque application data. */
-    JOB_OPTION_UNIQUE = 3,   /* {u8 until, u8 replace, u64 span_ms, key} */
+    JOB_OPTION_UNIQUE = 3,   /* The unique key and its rules; see struct job_unique. */
     JOB_OPTION_BATCH = 4,    /* The id of the job's batch. */
     JOB_OPTION_AFTER = 5,    /* The job's dependencies; see struct job_after. */
     JOB_OPTION_RERUN_OF = 6, /* The id of the original job. Set by the cluster. */
@@ -27,8 +28,9 @@ enum job_option {
      * compared with the stored job. They always come last, so that they can be stripped for clients
      * of earlier releases.
      *
-     * The namespace of the unique key is the queue pattern of the permission that allowed the
-     * enqueue. The cluster sets this option. Without it, the key is in the shared namespace. */
+     * Two equal unique keys conflict only within one namespace. A job's namespace is the queue
+     * pattern, such as "mail.*", of the permission that allowed the enqueue. The cluster sets this
+     * option. A job without this option has its key in the shared namespace. */
     JOB_OPTION_NAMESPACE = 254,
     /* Trace context that links the job to its producer, typically a W3C traceparent. It is 1 to 640
      * bytes of printable UTF-8, which the cluster never interprets. */
@@ -40,7 +42,8 @@ struct job_unique {
     struct slice space; /* The namespace. job_unique_put() does not write it. */
     uint64_t span_ms;   /* 1 to KTH_DELAY_MS_MAX with KTH_UNIQUE_SPAN, otherwise 0. */
     uint8_t until;      /* enum kth_unique_until */
-    uint8_t replace;    /* If 1, cancel a holder that was never claimed and take its key. */
+    /* If 1 and the job that holds the key was never claimed, cancel that job and take the key. */
+    uint8_t replace;
 };
 
 /* Validates an options block. Returns NULL if the block is valid, or else a message that names the

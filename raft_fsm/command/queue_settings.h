@@ -24,20 +24,24 @@ struct kth_queue_settings {
     uint64_t backoff_cap_ms;  /* Default: 86400000 (1 day). */
     /* How long completed jobs are kept. Default: the cluster's retention period. */
     uint64_t completed_ms;
-    uint64_t cancelled_ms; /* The same for cancelled jobs. */
-    uint64_t discarded_ms; /* The same for discarded jobs. */
+    /* How long cancelled jobs are kept. Default: the cluster's retention period. */
+    uint64_t cancelled_ms;
+    /* How long discarded jobs are kept. Default: the cluster's retention period. */
+    uint64_t discarded_ms;
     /* How many completed jobs are kept. The oldest are removed first. Default: unlimited. */
     uint32_t completed_count;
-    uint32_t cancelled_count; /* The same for cancelled jobs. */
-    uint32_t discarded_count; /* The same for discarded jobs. */
+    uint32_t cancelled_count; /* How many cancelled jobs are kept. Default: unlimited. */
+    uint32_t discarded_count; /* How many discarded jobs are kept. Default: unlimited. */
     uint32_t executing_max;   /* Cluster-wide concurrency limit. Default: unlimited. */
-    /* Rate limit: jobs claimed per rate_period_ms. Set both to 0 for no limit. */
+    /* The rate limit, as the number of jobs that may be claimed per rate_period_ms. Set both fields
+     * to 0 for no limit. */
     uint32_t rate_count;
-    uint32_t lease_ms;     /* Lease duration for jobs that set none. Default: 30000. */
-    uint16_t max_attempts; /* Attempt limit for jobs that set none. Default: 20. */
+    uint32_t lease_ms; /* The lease duration for jobs that do not set their own. Default: 30000. */
+    uint16_t max_attempts; /* The attempt limit for jobs that do not set their own. Default: 20. */
     uint8_t paused;        /* If 1, no jobs are claimed. Executing jobs continue. */
     uint8_t backoff;       /* enum kth_backoff */
-    /* Shortens each backoff by up to this percentage, based on the job id and the attempt. */
+    /* Shortens each backoff by up to this percentage. The exact amount is derived from the job id
+     * and the attempt number. */
     uint8_t jitter_percent;
     uint8_t reserved[3];
 };
@@ -55,7 +59,8 @@ struct kth_queue_settings {
 #define KTH_QUEUE_DISCARDED     0x200u
 #define KTH_QUEUE_ALL           0x3FFu
 
-/* X(type, name, mask bit): the settings, in encoding order. */
+/* The settings in encoding order. Each row gives a field's type, its name and the mask bit that
+ * selects it. */
 #define KTH_QUEUE_FIELDS(X)                        \
     X(u8, paused, KTH_QUEUE_PAUSED)                \
     X(u32, executing_max, KTH_QUEUE_EXECUTING_MAX) \

@@ -74,14 +74,14 @@ struct claimed_job {
     struct slice queue;
     struct slice worker;
     struct slice args;
-    uint32_t args_raw; /* As enqueued; see struct job_spec. */
+    uint32_t args_raw; /* Uncompressed size if args is an LZ4 block, otherwise 0. */
     struct slice options;
 };
 
 void claimed_job_encode(struct buffer *to, const struct claimed_job *job);
 bool claimed_job_next(struct reader *body, struct claimed_job *job_out);
 
-/* The result of commands that move one job, such as FAIL, SNOOZE, RELEASE, EXTEND and CANCEL. */
+/* The result of commands that act on one job, such as FAIL, SNOOZE, RELEASE, EXTEND and CANCEL. */
 struct moved_result {
     uint8_t state; /* The job's state after the command. */
     uint64_t available_at_ms;
@@ -109,8 +109,9 @@ bool held_lease_next(struct reader *from, struct held_lease *row_out);
  * session_opened). SESSION_END returns the u32 count of requeued jobs. TICK returns the u32 count
  * of moved jobs. */
 
-/* QUERY_JOB returns a job record. QUERY_JOBS returns a u16 count, a {u32 size, record without args}
- * for each job, and a slice16 cursor that is empty on the last page.
+/* QUERY_JOB returns a job record. QUERY_JOBS returns a u16 count, the jobs and a cursor. Each job
+ * is a u32 size followed by a job record without args. The cursor is a slice16 that is empty on the
+ * last page.
  *
  * QUERY_QUEUES and QUERY_SESSIONS return a u16 count, a queue_row or session_row for each item, and
  * a slice16 cursor. */
@@ -141,7 +142,8 @@ enum kth_status queue_result_decode(struct slice body, struct queue_result *resu
 /* The result of QUEUE_PURGE. While `more` is set, send the purge again with this order_max. */
 struct purge_result {
     uint32_t removed;
-    /* Jobs that remain in the state, including any that entered it after the purge started. */
+    /* The number of the queue's jobs that are still in the purged state, including jobs that
+     * entered that state after the purge started. */
     uint64_t left;
     uint64_t order_max;
     uint8_t more;
@@ -174,7 +176,9 @@ struct session_row {
     uint32_t ttl_ms;
     uint32_t leases;
     uint64_t opened_at_ms;
-    uint8_t wish; /* The control request. Always SESSION_WISH_NONE except in QUERY_WORKERS. */
+    /* The pending request to quiet or stop the worker (enum session_wish). Only QUERY_WORKERS sets
+     * this field. */
+    uint8_t wish;
 };
 #define FIELDS_session_row(F)                                                                     \
     F(id, id), F(u64, number), F(u32, pid), F(u32, ttl_ms), F(u32, leases), F(u64, opened_at_ms), \
@@ -197,7 +201,7 @@ struct stats_result {
     uint64_t failed_total;
     uint64_t expired_total; /* Leases that expired. */
     uint64_t applied_index;
-    uint64_t wall_ms; /* The two replicated clocks. */
+    uint64_t wall_ms; /* The cluster's replicated wall clock and lease clock. */
     uint64_t lease_ms;
     uint64_t state_bytes;
     uint64_t digest;
@@ -224,10 +228,11 @@ enum member_role {
 struct member_row {
     uint64_t id;
     uint8_t role;      /* enum member_role */
-    uint8_t is_leader; /* As far as the responding node knows. */
+    uint8_t is_leader; /* 1 if the responding node believes that this member is the leader. */
     uint8_t is_self;
-    uint8_t connected; /* Connected to the responding node, or is that node. */
-    uint64_t term;     /* The responding node's term in its own row, or 0 if unknown. */
+    uint8_t connected; /* 1 if this member is the responding node or is connected to it. */
+    /* The Raft term. Set in the responding node's own row, and 0 where the term is unknown. */
+    uint64_t term;
     /* The member's last log index. The leader reports it for every member, and other nodes only for
      * themselves. */
     uint64_t last_index;

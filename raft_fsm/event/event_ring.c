@@ -26,7 +26,8 @@ uint64_t event_ring_put(struct event_ring *ring, const struct event *event, uint
 {
     uint32_t slot = ring->last_slot + 1;
     if (event->seq != ring->last + 1 || ring->last == 0) {
-        /* The first event, or the first after a restore. */
+        /* Compute the slot directly, because this is the first event ever or the first event of a
+         * restore. */
         slot = event_ring_slot(ring->length, event->seq);
     } else if (slot == ring->length) {
         slot = 0;

@@ -8,7 +8,8 @@
 #include "raft_fsm/base/job_id.h"
 #include "raft_fsm/base/word_hash.h"
 
-#define EVENT_WORDS 5u /* See base/word_hash.h. */
+/* The number of 8-byte words of struct event that release 0.1.0 hashed. See base/word_hash.h. */
+#define EVENT_WORDS 5u
 
 struct event {
     uint64_t seq; /* Starts at 1. 0 marks an unused slot. */
@@ -54,8 +55,8 @@ static inline const struct event *event_ring_at(const struct event_ring *ring, u
 }
 
 /* Appends @event, which must be the next in sequence. If the ring is full, overwrites the oldest
- * event and sets *@queue_out to that event's queue. Returns the change in the sum of all hashes,
- * modulo 2^64. */
+ * event and sets *@queue_out to that event's queue. Returns the amount to add to the digest's sum
+ * of record hashes: the new event's hash minus the hash of any overwritten event, modulo 2^64. */
 uint64_t event_ring_put(struct event_ring *ring, const struct event *event, uint32_t *queue_out);
 
 uint64_t event_hash(const struct event *event);

@@ -93,7 +93,8 @@ void job_history_view(const struct job *job, struct kth_job *view)
     uint32_t count = job_history_count(job);
     uint32_t at = 0;
     if (job->history_total < KTH_HISTORY_MAX) {
-        /* Every transition is an event, so the first event shows the job's initial state. */
+        /* The enqueue event is not stored. The state that the job was enqueued in is the `from`
+         * state of the first stored event, or the current state if there is no such event. */
         uint8_t to = count > 0 ? job_history_at(job, 0)->from : job->state;
         view->history[at++] = (struct kth_job_history){
             .at_ms = job->inserted_ms,

@@ -1,7 +1,8 @@
 /* job_history.h - A job's most recent lifecycle events.
  *
  * The enqueue event is derived from the job record instead of being stored, so a new job needs no
- * history blob. The enqueue still counts as the first event, and is the first to be dropped. */
+ * history blob. The enqueue event still counts toward the limit of KTH_HISTORY_MAX events, and is
+ * dropped first when the history is full. */
 #ifndef KTH_RAFT_FSM_JOB_JOB_HISTORY_H
 #define KTH_RAFT_FSM_JOB_JOB_HISTORY_H
 
@@ -11,11 +12,15 @@
 #include "raft_fsm/base/word_hash.h"
 #include "raft_fsm/job/job_record.h"
 
-#define JOB_EVENT_WORDS 3u /* See base/word_hash.h. */
+/* The number of 8-byte words of struct job_event that release 0.1.0 hashed. See
+ * base/word_hash.h. */
+#define JOB_EVENT_WORDS 3u
 
 struct job_event {
     uint64_t at_ms;
-    uint64_t who; /* The session number, or 0 for a producer, an operator or a tick. */
+    /* The number of the session that caused the event, or 0 if a producer, an operator or a tick
+     * caused it. */
+    uint64_t who;
     uint8_t event;
     uint8_t from;
     uint8_t to;

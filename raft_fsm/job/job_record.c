@@ -77,7 +77,8 @@ bool job_payload_read(struct slice bytes, struct job_payload *payload_out)
         worker_size = at[1];
         options_size = get_u16(at + 2);
         args_raw = get_u32(at + 4);
-        if (options_size == 0 && args_raw == 0) return false; /* The short form is required. */
+        /* Such a payload must use the short form. */
+        if (options_size == 0 && args_raw == 0) return false;
     }
     if (worker_size == 0 || worker_size + options_size > bytes.size - before) return false;
     size_t args_at = before + worker_size + options_size;

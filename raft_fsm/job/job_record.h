@@ -16,9 +16,9 @@
 #include "raft_fsm/base/limits.h"
 #include "raft_fsm/command/job.h"
 
-/* The state of a removed job whose record is kept as a tombstone. The record has no blobs, and is
- * in no list or per-state counter. This state is internal and appears in snapshots, but clients get
- * "not found". */
+/* The state of a removed job whose record is kept as a tombstone. The record has no blobs, is not
+ * in any job list, and is not included in the job counts per state. This state is internal and
+ * appears in snapshots, but clients get "not found". */
 #define JOB_GONE 8u
 
 #define JOB_FLAG_DUE            1u  /* A retryable job whose backoff has elapsed. */
@@ -26,7 +26,8 @@
 #define JOB_FLAG_KEY            4u  /* The job holds its unique key. Valid in any state. */
 #define JOB_FLAG_WAITS          8u  /* A scheduled job that waits for its dependencies. */
 #define JOB_FLAG_MEMBER         16u /* The job's options name a batch. Cleared on removal. */
-#define JOB_FLAGS_KEPT          (JOB_FLAG_KEY | JOB_FLAG_MEMBER) /* Kept across transitions. */
+/* The flags that a job keeps when its state changes. */
+#define JOB_FLAGS_KEPT (JOB_FLAG_KEY | JOB_FLAG_MEMBER)
 
 /* What ended the last lease. Used to recognize a repeated request with the same lease token. These
  * values are stored in snapshots. */
@@ -40,7 +41,8 @@ enum job_end {
     JOB_END_LAST = JOB_END_LOST,
 };
 
-#define JOB_WORDS 19u /* See base/word_hash.h. */
+/* The number of 8-byte words of struct job that release 0.1.0 hashed. See base/word_hash.h. */
+#define JOB_WORDS 19u
 
 struct job {
     struct kth_id id;
@@ -65,10 +67,13 @@ struct job {
     uint64_t session;  /* Number of the session holding the lease, or 0. */
     uint32_t queue;    /* The queue's slot, which is also the queue's number. */
     uint32_t lease_ms;
-    uint32_t held_lease_ms; /* Length of the current lease. Heartbeats renew by this much. */
+    /* The length of the current lease. Each heartbeat moves the deadline to this long from now. */
+    uint32_t held_lease_ms;
     uint32_t attempts;
     uint32_t errors_dropped;
-    uint32_t history_total; /* Events since the enqueue, including dropped ones. Saturates. */
+    /* The number of events since the enqueue, including dropped events. The count stops at its
+     * maximum instead of wrapping around. */
+    uint32_t history_total;
     uint16_t priority;
     uint16_t max_attempts;
     uint8_t state; /* enum kth_job_state, JOB_GONE, or 0 for an unused slot. */
@@ -78,9 +83,11 @@ struct job {
 
     struct blob *payload; /* Encoded struct job_payload (see job_record.c). NULL for JOB_GONE. */
     struct blob *history; /* struct job_history, or NULL if there was no event after the enqueue. */
-    struct blob *errors;  /* error_count entries, or NULL. Sealed, like the result. */
-    /* The result of a completed job, or the progress {u8 percent, note} of an executing job. May be
-     * NULL. */
+    /* The job's last error_count errors, or NULL. Like the result, this blob is immutable and
+     * stores its own hash. */
+    struct blob *errors;
+    /* The result of a completed job. For an executing job, this blob instead holds the progress: a
+     * u8 percentage followed by a note. May be NULL. */
     struct blob *result;
 };
 
@@ -111,7 +118,8 @@ struct job_payload {
     uint32_t args_raw; /* Uncompressed size if args is an LZ4 block, otherwise 0. */
 };
 
-#define JOB_PAYLOAD_HEAD_MAX 8u /* Size of the long form's header. */
+/* The size of the header of a payload with options or compressed args. */
+#define JOB_PAYLOAD_HEAD_MAX 8u
 #define JOB_PAYLOAD_MAX \
     (JOB_PAYLOAD_HEAD_MAX + KTH_WORKER_NAME_MAX + KTH_OPTIONS_MAX + KTH_ARGS_MAX)
 
@@ -135,7 +143,7 @@ struct slice job_worker(const struct job *job);
 /* Replaces the result, or the progress of an executing job. An empty @result clears it. */
 void job_set_result(struct job *job, struct cow *cow, struct slice result);
 
-/* Returns true if @bytes is valid progress data: {u8 percent, note}. */
+/* Returns true if @bytes is valid progress data, which is a u8 percentage followed by a note. */
 bool job_progress_is_valid(struct slice bytes);
 
 /* Frees all blobs. */
@@ -148,14 +156,16 @@ uint64_t job_hash(const struct job *job);
  * first problem, or NULL. Does not verify the hashes of the blobs. */
 const char *job_invalid_reason(const struct job *job);
 
-/* Accounted bytes for the record, its links, its heap position and its index entries. */
+/* What each job adds to the state size for its record, list links, heap position and index
+ * entries. */
 #define JOB_FIXED_COST 256u
 
-/* Accounted bytes for each pending dependency. See chain_table.h. */
+/* What each pending dependency adds to the state size. See chain_table.h. */
 #define JOB_WAITS_COST 128u
 
-/* Returns the accounted size of the history. The formula is fixed to the layout of release 0.1.0: a
- * sum, plus 24-byte events allocated four at a time. */
+/* Returns what the job's history adds to the state size. The formula must not change. It reflects
+ * the layout of release 0.1.0, which stored the sum of the event hashes and allocated 24-byte
+ * events four at a time. */
 static inline uint64_t job_history_cost(const struct job *job)
 {
     if (job->history == NULL) return 0;

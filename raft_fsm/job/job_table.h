@@ -16,7 +16,7 @@ struct job_side {
      * discarded. */
     struct slot_link in_session;
     uint32_t session_slot; /* The session's slot while executing. */
-    uint32_t timer_place;  /* See timer_heap.h. */
+    uint32_t timer_place;  /* The job's position in its timer heap. See timer_heap.h. */
 };
 
 struct job_table {

@@ -39,7 +39,8 @@ uint64_t backoff_ms(const struct kth_queue_settings *settings, const struct kth_
     uint8_t key[KTH_ID_BYTES + 4];
     memcpy(key, id->bytes, KTH_ID_BYTES);
     put_u32(key + KTH_ID_BYTES, attempts);
-    uint64_t part = XXH3_64bits(key, sizeof(key)) >> 44; /* 20 bits */
+    /* A 20-bit fraction of the maximum jitter. */
+    uint64_t part = XXH3_64bits(key, sizeof(key)) >> 44;
     uint64_t most =
         delay / 100 * settings->jitter_percent + delay % 100 * settings->jitter_percent / 100;
     return delay - ((most * part) >> 20);

@@ -5,7 +5,9 @@
 
 #include "raft_fsm/base/memory.h"
 
-#define CAPACITY_KEPT 64u /* An empty queue keeps its bucket array up to this capacity. */
+/* When a queue has no claimable jobs left, its bucket array is freed only if the array has space
+ * for more than this many buckets. */
+#define CAPACITY_KEPT 64u
 
 void claimable_release(struct claimable *claimable)
 {

@@ -2,8 +2,8 @@
  *
  * A bucket has two FIFO lists: available jobs, and retryable jobs whose backoff has elapsed. The
  * lists are separate so that a query can list one state without filtering. A claim compares the
- * heads of both lists and takes the job with the lower order stamp. This is derived data. Not
- * thread-safe. */
+ * heads of both lists and takes the job that became claimable first, which has the lower order
+ * stamp. Snapshots do not store these lists, and a restore rebuilds them. Not thread-safe. */
 #ifndef KTH_RAFT_FSM_QUEUE_CLAIMABLE_H
 #define KTH_RAFT_FSM_QUEUE_CLAIMABLE_H
 
@@ -25,8 +25,8 @@ struct claimable {
 
 void claimable_release(struct claimable *claimable);
 
-/* Appends @slot to a list in the bucket for @priority. Adding a bucket moves all higher buckets,
- * which is at most 65,535 buckets of 20 bytes. */
+/* Appends @slot to a list in the bucket for @priority. If that bucket is new, all buckets of higher
+ * priority move up in the array. In the worst case, that moves 65,535 buckets of 20 bytes each. */
 void claimable_add(struct claimable *claimable, struct slot_links links, uint16_t priority,
                    bool due, uint32_t slot);
 

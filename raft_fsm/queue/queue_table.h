@@ -4,8 +4,9 @@
  * deleted or expires because it is idle (see state/idle_queues.h). A new queue gets the lowest free
  * slot. The slot is the queue's number, and is the same on every node, even after a restore.
  *
- * An expired queue keeps its name and number while events still refer to it. If the name is used
- * again during that time, the queue gets the same number. Not thread-safe. */
+ * Events identify their queue by number, so an expired queue keeps its name and number while any
+ * retained event refers to it. If a queue with that name is created during that time, the new queue
+ * gets the same number. Not thread-safe. */
 #ifndef KTH_RAFT_FSM_QUEUE_QUEUE_TABLE_H
 #define KTH_RAFT_FSM_QUEUE_QUEUE_TABLE_H
 
@@ -24,7 +25,8 @@
 #include "raft_fsm/queue/claimable.h"
 #include "raft_fsm/queue/rate.h"
 
-#define QUEUE_WORDS 30u /* See base/word_hash.h. */
+/* The number of 8-byte words of struct queue that release 0.1.0 hashed. See base/word_hash.h. */
+#define QUEUE_WORDS 30u
 
 struct queue {
     uint8_t name_size; /* 0 for an unused slot. */
@@ -34,18 +36,19 @@ struct queue {
     uint64_t served;                  /* Virtual time for weighted claims. See weights.h. */
     uint8_t name[KTH_QUEUE_NAME_MAX]; /* Zero-padded. */
 
-    /* Since feature level 2. */
+    /* The next two fields exist since feature level 2. */
     uint64_t expiry_ms; /* Wall time at which the queue may expire if idle, or 0 if unknown. */
     uint64_t expired;   /* 1 if the queue has expired. All fields except the name are then zero. */
 
-    /* Since feature level 3. */
+    /* The next field exists since feature level 3. */
     /* Who paused the queue and why, as an encoded pause_result in a sealed blob. May be NULL. */
     struct blob *pause;
 };
 
 struct queue_side {
-    /* One list per state for the jobs that are not claimable. [RETRYABLE] holds the jobs that are
-     * still in backoff. [0] and [AVAILABLE] are unused. */
+    /* The jobs that are not claimable, in one list per state. The list for retryable jobs holds
+     * only the jobs that are still in backoff. Index 0 and the list for available jobs are
+     * unused. */
     struct slot_list in_state[KTH_JOB_STATE_COUNT];
     struct claimable claimable;
     uint32_t counts[KTH_JOB_STATE_COUNT];
@@ -58,7 +61,8 @@ struct queue_side {
     uint32_t eviction_place;  /* Position in the heap of queues with completed jobs. */
     uint32_t idle_place;      /* Position in the heap of idle queues. */
     uint32_t free_place;      /* Position in the heap of free slots. */
-    /* Retained events with this queue number, including those of earlier queues in this slot. */
+    /* The number of retained events that refer to this queue number, including events of deleted
+     * queues that had the same number. */
     uint32_t events;
 };
 
@@ -71,7 +75,8 @@ struct queue_table {
     uint32_t expired_count;
 };
 
-/* The upper bound on queue numbers. Each expired queue needs at least one retained event. */
+/* The upper bound on queue numbers. An expired queue keeps its number only while a retained event
+ * refers to it, so at most KTH_EVENTS_MAX numbers belong to expired queues. */
 #define QUEUE_SLOTS_MAX (KTH_QUEUES_MAX + KTH_EVENTS_MAX)
 
 _Static_assert(sizeof(struct kth_queue_settings) == 80,
@@ -102,8 +107,9 @@ void queue_table_add_at(struct queue_table *table, uint32_t slot, struct slice n
 /* Extends the table to @slot_count slots during a restore, and marks the new slots as free. */
 void queue_table_reach(struct queue_table *table, uint32_t slot_count);
 
-/* Mark a queue as expired, or turn an expired queue into a new one. The queue must have no jobs and
- * no pause note, and must not be in a heap or in the wake list. */
+/* queue_table_expire() marks a queue as expired, and queue_table_renew() reuses an expired queue's
+ * record for a new queue. The queue must have no jobs and no recorded pause reason, and must not be
+ * in a heap or in the list of queues to wake. */
 void queue_table_expire(struct queue_table *table, uint32_t slot);
 void queue_table_renew(struct queue_table *table, uint32_t slot);
 
@@ -116,7 +122,8 @@ static inline uint32_t queue_table_count(const struct queue_table *table)
     return table->records.used - table->expired_count;
 }
 
-/* Return true if @slot holds a live queue or an expired queue, respectively. */
+/* queue_table_has() returns true if @slot holds a live queue. queue_table_has_expired() returns
+ * true if @slot holds an expired queue. */
 bool queue_table_has(const struct queue_table *table, uint32_t slot);
 bool queue_table_has_expired(const struct queue_table *table, uint32_t slot);
 

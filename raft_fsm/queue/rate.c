@@ -3,7 +3,8 @@
 #include "raft_fsm/base/assert.h"
 #include "raft_fsm/base/limits.h"
 
-/* Returns the bucket's capacity. The limits on both factors keep the product far below 2^64. */
+/* Returns the bucket's capacity, which is rate_count times rate_period_ms. Both settings are
+ * limited, so the product stays far below 2^64. */
 static uint64_t full(const struct kth_queue_settings *settings)
 {
     return settings->rate_count * settings->rate_period_ms;

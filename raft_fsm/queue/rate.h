@@ -1,9 +1,9 @@
 /* rate.h - A queue's rate limit, implemented as an integer token bucket.
  *
- * The bucket holds count * period units. Each millisecond adds count units, and claiming a job
- * takes period units. The bucket starts full, so one period can contain up to 2 * count claims, but
- * the long-term rate is count per period. Times are on the lease clock, which does not jump. All
- * functions are pure. */
+ * For a limit of `count` jobs per `period` milliseconds, the bucket holds up to count * period
+ * units. Each millisecond adds `count` units, and claiming a job takes `period` units. The bucket
+ * starts full, so a single period can see up to twice `count` claims, but the long-term rate
+ * matches the limit. Times are on the lease clock, which does not jump. All functions are pure. */
 #ifndef KTH_RAFT_FSM_QUEUE_RATE_H
 #define KTH_RAFT_FSM_QUEUE_RATE_H
 
@@ -30,8 +30,8 @@ void rate_take(struct rate *rate, const struct kth_queue_settings *settings, uin
 /* Refills the bucket for the time up to @now_ms. */
 void rate_fill(struct rate *rate, const struct kth_queue_settings *settings, uint64_t now_ms);
 
-/* Returns when the next claim becomes possible. Returns UINT64_MAX if the stored level already
- * allows a claim or if there is no limit. */
+/* Returns the time at which the bucket has refilled enough for the next claim. Returns UINT64_MAX
+ * if there is no need to wait, because rate->level already allows a claim or there is no limit. */
 uint64_t rate_due_ms(const struct rate *rate, const struct kth_queue_settings *settings);
 
 /* Returns true if the bucket is consistent with @settings. */

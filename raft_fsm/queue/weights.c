@@ -11,7 +11,8 @@ uint32_t weights_pick(struct weighted_queue *candidates, uint32_t count)
 {
     KTH_ASSERT(count > 0);
     uint32_t next = 0;
-    uint64_t gap_max = 0; /* The cost of one job at the lowest weight. */
+    /* The largest stride of any candidate, which belongs to the lowest weight. */
+    uint64_t gap_max = 0;
     for (uint32_t i = 0; i < count; i++) {
         if ((int64_t)(candidates[i].served - candidates[next].served) < 0) next = i;
         if (stride(candidates[i].weight) > gap_max) gap_max = stride(candidates[i].weight);

@@ -6,7 +6,9 @@
 #include "raft_fsm/base/text.h"
 #include "raft_fsm/command/command.h"
 
-#define SCHEDULE_COST 876u /* Bytes of the record and its timer in release 0.1.0. */
+/* What each schedule adds to the state size, excluding its text. This is the memory that a schedule
+ * and its timer used in release 0.1.0. */
+#define SCHEDULE_COST 876u
 
 void schedule_table_init(struct schedule_table *table, struct cow *cow)
 {

@@ -15,14 +15,16 @@
 #include "raft_fsm/base/word_hash.h"
 #include "raft_fsm/command/types/schedule_commands.h"
 
-#define SCHEDULE_WORDS 108u /* See base/word_hash.h. */
+/* The number of 8-byte words of struct schedule that release 0.1.0 hashed. See base/word_hash.h. */
+#define SCHEDULE_WORDS 108u
 
 struct schedule {
     uint64_t number;   /* 0 for an unused slot. */
     uint64_t revision; /* Changes on each edit. Uses the same counter as `number`. */
     uint64_t created_ms;
-    uint64_t changed_ms; /* Only occurrences after this time count. */
-    uint64_t due_ms;     /* The next occurrence, SCHEDULE_NEVER, or 0 if not planned yet. */
+    /* When the schedule last changed. Occurrences at or before this time do not run. */
+    uint64_t changed_ms;
+    uint64_t due_ms; /* The next occurrence, SCHEDULE_NEVER, or 0 if not planned yet. */
     /* When the leader next evaluates the schedule: due_ms, or later if the occurrence was
      * deferred. */
     uint64_t evaluate_ms;

@@ -15,7 +15,8 @@
 #include "raft_fsm/base/limits.h"
 #include "raft_fsm/base/word_hash.h"
 
-#define SESSION_WORDS 25u /* See base/word_hash.h. */
+/* The number of 8-byte words of struct session that release 0.1.0 hashed. See base/word_hash.h. */
+#define SESSION_WORDS 25u
 
 struct session {
     struct kth_id id;
@@ -31,7 +32,7 @@ struct session {
     uint8_t zero[6];
     uint8_t name[KTH_SESSION_NAME_MAX]; /* Zero-padded. */
     uint8_t host[KTH_SESSION_NAME_MAX];
-    /* Since feature level 2. */
+    /* The following fields exist since feature level 2. */
     uint8_t renewed; /* 1 if the session renews automatically while it holds jobs. */
     uint8_t wish;    /* The operator's control request (enum session_wish). */
     uint8_t later[6];
@@ -63,7 +64,8 @@ void session_table_release(struct session_table *table);
 /* Returns the slot of the session with @id, or SLOT_NONE. */
 uint32_t session_table_find(const struct session_table *table, const struct kth_id *id);
 
-/* Adds @session and returns its slot. Its id must be new, and its number must be the highest. */
+/* Adds @session and returns its slot. The session's id must be new, and its number must be higher
+ * than the number of every other session. */
 uint32_t session_table_add(struct session_table *table, const struct session *session);
 
 /* Removes the session, which must hold no jobs and must not be in a heap. */
@@ -89,9 +91,11 @@ uint64_t session_hash(const struct session *session);
 
 /* The status of a claim number within a session. */
 enum claim_seen {
-    CLAIM_NEW,     /* The number has not received jobs. */
-    CLAIM_GIVEN,   /* The number has already received jobs. */
-    CLAIM_TOO_OLD, /* At least KTH_CLAIM_WINDOW below the highest number that received jobs. */
+    CLAIM_NEW,   /* No claim with this number has received jobs. */
+    CLAIM_GIVEN, /* A claim with this number has already received jobs. */
+    /* The session no longer remembers this number, because it is at least KTH_CLAIM_WINDOW below
+     * the highest claim number that received jobs. */
+    CLAIM_TOO_OLD,
 };
 
 enum claim_seen session_claim_seen(const struct session *session, uint64_t claim_no);

@@ -11,9 +11,9 @@
 enum { AT_VERSION = 4, AT_KIND = 5, AT_ZERO = 6, AT_NUMBER = 8, AT_RAW = 12, AT_STORED = 16 };
 #define AT_CHECK 20u
 
-/* Compression accounts for most of a snapshot's CPU time. Compared with LZ4's default of 1, this
- * acceleration uses a fifth fewer instructions on jobs with JSON args, and makes the file a
- * sixteenth larger. */
+/* The acceleration parameter for LZ4. Compression accounts for most of a snapshot's CPU time. On
+ * jobs with JSON args, a value of 4 uses about 20% fewer instructions than LZ4's default of 1, and
+ * makes the file about 6% larger. */
 #define ACCELERATION 4
 
 static uint64_t chunk_check(const uint8_t *header, const uint8_t *stored, size_t size)
@@ -135,7 +135,7 @@ static enum kth_status chunk_open(struct chunk_reader *reader, const uint8_t *he
         return KTH_OK;
     }
     uint8_t *to = buffer_grow(&reader->stream, raw);
-    if (to == NULL) return KTH_ERR_FORMAT; /* An oversized record. */
+    if (to == NULL) return KTH_ERR_FORMAT; /* A record exceeds the size limit. */
     if (stored == raw) {
         memcpy(to, body, raw);
         return KTH_OK;
@@ -158,8 +158,8 @@ static enum kth_status stream_take(struct chunk_reader *reader, chunk_take take,
     return status;
 }
 
-/* Moves bytes from @piece to reader->in, up to a total of @size. Returns true once @size is
- * reached. */
+/* Moves bytes from @piece to reader->in until that buffer holds @size bytes. Returns false if
+ * @piece runs out first. */
 static bool gather(struct chunk_reader *reader, struct slice *piece, size_t size)
 {
     size_t part = size - reader->in.size;

@@ -46,7 +46,8 @@ enum kth_status head_decode(struct slice fields, uint64_t level_max, struct head
     return KTH_OK;
 }
 
-/* Returns true unless an expired queue has data other than its name. */
+/* Returns true if the queue has not expired, or if it has expired and all its data except the name
+ * was reset. */
 static bool expiry_is_valid(const struct queue *queue)
 {
     if (queue->expired == 0) return true;

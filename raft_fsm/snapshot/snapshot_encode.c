@@ -10,7 +10,9 @@
 #include "raft_fsm/snapshot/user_record.h"
 #include "raft_fsm/state/state.h"
 
-#define RECLAIM_PIECES 2048u /* Freeing this many takes a fraction of a millisecond. */
+/* How many leftover snapshot allocations to free per call. Freeing this many takes a fraction of a
+ * millisecond. */
+#define RECLAIM_PIECES 2048u
 
 struct fsm_snapshot {
     struct fsm_core core;
@@ -119,13 +121,14 @@ static uint8_t *next_u64(uint8_t *at, uint64_t v)
     return at + 8;
 }
 
-/* Writes a record's frame and the @size bytes at @fixed. The caller must then write another
- * @tail_size bytes. */
+/* Writes a record's size and type, followed by the @size bytes at @fixed. The caller must then
+ * write the remaining @tail_size bytes of the record. */
 static void put_record(struct chunk_writer *writer, uint8_t type, const uint8_t *fixed, size_t size,
                        size_t tail_size)
 {
     uint8_t frame[RECORD_FRAME_BYTES];
-    KTH_ASSERT(1 + size + tail_size <= RECORD_BYTES_MAX); /* A restore would reject the record. */
+    /* A restore would reject a larger record. */
+    KTH_ASSERT(1 + size + tail_size <= RECORD_BYTES_MAX);
     put_u32(frame, (uint32_t)(1 + size + tail_size));
     frame[4] = type;
     chunk_write(writer, frame, sizeof(frame));

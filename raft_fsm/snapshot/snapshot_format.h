@@ -23,7 +23,8 @@
 #define CHUNK_HEADER_BYTES 28u
 #define CHUNK_RAW_MAX      (248u * 1024)
 #define CHUNK_DATA         1u
-#define CHUNK_END          2u /* Has no data. Its number equals the number of data chunks. */
+/* The last chunk, which has no data. Its chunk number equals the number of data chunks. */
+#define CHUNK_END 2u
 
 _Static_assert(CHUNK_HEADER_BYTES + CHUNK_RAW_MAX + CHUNK_RAW_MAX / 255 + 16 <=
                    FSM_SNAPSHOT_PIECE_MAX,
@@ -37,11 +38,13 @@ static const uint8_t snapshot_magic[4] = {'K', 'S', 'N', 'P'};
 #define RECORD_SESSION 3u
 #define RECORD_JOB     4u
 
-/* Follows a session record if either field is nonzero: {u8 renewed, u8 wish}. */
+/* Follows the record of a session that has automatic renewal or a pending control request. Holds
+ * the u8 renewal flag and the u8 control request. */
 #define RECORD_SESSION_CONTROL       44u
 #define RECORD_SESSION_CONTROL_BYTES 2u
 
-/* Follows the record of a queue that has a pause note: an encoded pause_result. */
+/* Follows the record of a queue for which the pausing user and the reason were recorded. Holds an
+ * encoded pause_result. */
 #define RECORD_PAUSE 45u
 
 #define RECORD_SCHEDULE 40u
@@ -52,7 +55,8 @@ static const uint8_t snapshot_magic[4] = {'K', 'S', 'N', 'P'};
 /* Follows the events. Each record holds up to TOMBSTONES_PER_RECORD tombstones, oldest first. */
 #define RECORD_TOMBSTONES 42u
 
-/* Follows the head record if the cluster has set a state size limit: {u64 bytes}. */
+/* Follows the head record if the cluster has set a state size limit. Holds the limit in bytes as a
+ * u64. */
 #define RECORD_STATE_MAX       43u
 #define RECORD_STATE_MAX_BYTES 8u
 
@@ -68,7 +72,8 @@ static const uint8_t snapshot_magic[4] = {'K', 'S', 'N', 'P'};
 
 #define RECORD_FRAME_BYTES 5u /* u32 size of the type and fields, then u8 type. */
 
-/* Each field list calls X(width, name). */
+/* Each of the following field lists calls X with the integer type and the name of each field, in
+ * encoding order. */
 #define HEAD_CORE_FIELDS(X) \
     X(u64, index)           \
     X(u64, wall_ms)         \
@@ -103,9 +108,9 @@ static const uint8_t snapshot_magic[4] = {'K', 'S', 'N', 'P'};
     X(u64, state_bytes)    \
     X(u64, digest)
 
-/* A queue record has a u32 number, the KTH_QUEUE_FIELDS, the token bucket's u64 level and u64
- * at_ms, and u64 served. Since feature level 2, u64 expiry_ms and u8 expired follow. The name
- * comes last. */
+/* A queue record starts with the queue's u32 number and its settings (KTH_QUEUE_FIELDS). Three u64
+ * values follow: the token bucket's `level` and `at_ms`, and the virtual time `served`. Since
+ * feature level 2, the u64 `expiry_ms` and the u8 `expired` come next. The name comes last. */
 #define QUEUE_FIXED_BYTES (4u + KTH_QUEUE_FIELDS_BYTES + 24u)
 #define QUEUE_LATER_BYTES 9u
 
@@ -151,8 +156,8 @@ static const uint8_t snapshot_magic[4] = {'K', 'S', 'N', 'P'};
     X(u8, error_count)
 
 /* A schedule record has these fields, the last job's id, the name, and past_count outcomes. Each
- * outcome is SCHEDULE_PAST_FIELDS and a job id. The text comes last: {u32 size, cron expression,
- * time zone, job}. */
+ * outcome consists of SCHEDULE_PAST_FIELDS and a job id. The record ends with the cron expression,
+ * the time zone and the job template, preceded by their total size as a u32. */
 #define SCHEDULE_FIELDS(X) \
     X(u64, number)         \
     X(u64, revision)       \
@@ -180,9 +185,10 @@ static const uint8_t snapshot_magic[4] = {'K', 'S', 'N', 'P'};
 #define SCHEDULE_FIXED_BYTES \
     (73u + 16u + KTH_QUEUE_NAME_MAX + KTH_SCHEDULE_PAST_MAX * SCHEDULE_PAST_BYTES)
 
-/* A batch record has the two ids, BATCH_FIELDS, failed_count entries of {id, u8 state}, and the
- * text: {u32 size, description, callback job or owner}. Since level 3, u64 patient, u64 lost and
- * u64 owned follow. */
+/* A batch record starts with the batch's id, the outer batch's id and BATCH_FIELDS. Next come
+ * failed_count failed members, each as an id and a u8 state. The description and the callback job
+ * or owner follow, preceded by their total size as a u32. Since feature level 3, the record ends
+ * with `patient`, `lost` and `owned`, each as a u64. */
 #define BATCH_LATER_BYTES 24u
 #define BATCH_FIELDS(X) \
     X(u64, number)      \

@@ -25,7 +25,9 @@ struct fsm_restore {
     enum kth_status status; /* The first error. No input is read after an error. */
     bool has_head;
     struct head head;
-    struct session *sessions; /* Buffered until all are read, then added in order of number. */
+    /* The session records read so far. They are added to the state together, sorted by session
+     * number. */
+    struct session *sessions;
     uint32_t session_count;
     uint64_t event_last; /* The seq of the last event read, or 0. */
     bool sessions_added;
@@ -292,7 +294,9 @@ static enum kth_status restore_events(struct fsm_restore *restore, struct slice 
             return KTH_ERR_CORRUPT;
         }
         restore->event_last = event.seq;
-        queue_table_reach(&fsm->queues, event.queue + 1); /* The queue may have been deleted. */
+        /* The event's queue may have been deleted, so make sure that the queue table has a slot for
+         * its number. */
+        queue_table_reach(&fsm->queues, event.queue + 1);
         transition_event_put(fsm, &event);
     }
     return KTH_OK;
@@ -374,7 +378,7 @@ static enum kth_status sort_jobs(const struct fsm *fsm, uint64_t (*key_of)(const
                                  const struct ordered **sorted_out)
 {
     uint32_t count = fsm->jobs.records.used;
-    for (uint32_t slot = 0; slot < count; slot++) { /* Slots have no gaps after a restore. */
+    for (uint32_t slot = 0; slot < count; slot++) { /* The jobs occupy slots 0 to count - 1. */
         items[slot] = (struct ordered){.key = key_of(job_at(&fsm->jobs, slot)), .slot = slot};
     }
     const struct ordered *sorted = order_sort(items, spare, count);
@@ -402,7 +406,8 @@ static enum kth_status index_jobs(struct fsm *fsm, const struct ordered *sorted)
     for (uint32_t i = 0; i < fsm->jobs.records.used; i++) {
         uint32_t slot = sorted[i].slot;
         const struct job *job = job_at(&fsm->jobs, slot);
-        if (job->state == KTH_JOB_EXECUTING) { /* Tokens increase with order stamps. */
+        /* Jobs that were claimed later must have higher lease tokens. */
+        if (job->state == KTH_JOB_EXECUTING) {
             if (job->token <= token) return KTH_ERR_CORRUPT;
             token = job->token;
             uint32_t session = job_side_at(&fsm->jobs, slot)->session_slot;
@@ -415,7 +420,8 @@ static enum kth_status index_jobs(struct fsm *fsm, const struct ordered *sorted)
     return KTH_OK;
 }
 
-/* Links the batches in order of number. Slots have no gaps after a restore. */
+/* Adds the batches to the ordered list and the timer heap, in ascending order of batch number.
+ * After a restore, the batches occupy consecutive slots from 0. */
 static enum kth_status index_batches(struct fsm *fsm)
 {
     uint32_t count = fsm->batches.records.used;

@@ -1,7 +1,8 @@
 /* generated_ids.h - Ids of the jobs that the cluster creates for schedules and batches.
  *
- * These ids are predictable, so a client could enqueue a job with such an id first. Since feature
- * level 2, that no longer prevents the cluster from creating its job. */
+ * These ids are predictable, so a client could enqueue its own job with such an id first. At
+ * feature level 1, the cluster then cannot create its job. Since level 2, the cluster reserves the
+ * id or uses another id. */
 #ifndef KTH_RAFT_FSM_STATE_GENERATED_IDS_H
 #define KTH_RAFT_FSM_STATE_GENERATED_IDS_H
 

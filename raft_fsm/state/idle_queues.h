@@ -1,9 +1,9 @@
 /* idle_queues.h - Expires idle queues, so that short-lived queue names do not accumulate.
  *
  * A queue is idle if it has no jobs and only default settings. While there are more than
- * queues_kept queues, ticks expire each idle queue one day after its last job was removed. Expiry
- * starts at feature level 2, but the heap is maintained at every level so that an upgrade needs no
- * scan. Owner thread only. */
+ * queues_kept queues, ticks expire each idle queue one day after its last job was removed. Queues
+ * expire only from feature level 2. The heap of idle queues is maintained at every level, so that
+ * raising the level does not require a scan of all queues. Owner thread only. */
 #ifndef KTH_RAFT_FSM_STATE_IDLE_QUEUES_H
 #define KTH_RAFT_FSM_STATE_IDLE_QUEUES_H
 
@@ -25,7 +25,8 @@ static inline void idle_queue_job_added(struct fsm *fsm, uint32_t slot)
     if (queue_side_at(&fsm->queues, slot)->idle_place != 0) timer_heap_remove(&fsm->idle, slot);
 }
 
-/* Returns when the next queue expires, or UINT64_MAX if none currently will. */
+/* Returns when the next idle queue expires, or UINT64_MAX if no queue is currently set to
+ * expire. */
 uint64_t idle_queue_due(const struct fsm *fsm);
 
 #endif

@@ -20,7 +20,8 @@ void queue_limits_wake(struct fsm *fsm, uint32_t slot)
     slot_list_append(&fsm->woken, queue_woken_links(&fsm->queues), slot);
 }
 
-/* Wakes the claims blocked on a queue that may just have opened, if it has claimable jobs. */
+/* Wakes the claims that wait on the queue, if the queue has claimable jobs. Called when a pause or
+ * limit may have stopped blocking the queue. */
 static void wake_if_claimable(struct fsm *fsm, uint32_t slot)
 {
     if (queue_side_at(&fsm->queues, slot)->claimable.count > 0) queue_limits_wake(fsm, slot);

@@ -8,17 +8,19 @@
 
 #include "raft_fsm/state/state.h"
 
-/* Returns true if the queue at @slot is open. The queue may still be empty. */
+/* Returns true if the queue at @slot is not paused and is below its concurrency and rate limits.
+ * Does not check whether the queue has jobs. */
 bool queue_limits_is_open(const struct fsm *fsm, uint32_t slot);
 
-/* Adds the queue to the wake list, because a job became claimable or the queue opened. */
+/* Adds the queue to the list of queues whose waiting claims should be retried (see
+ * fsm_take_woken()). */
 void queue_limits_wake(struct fsm *fsm, uint32_t slot);
 
 /* Charges the queue's rate limit for one claimed job. */
 void queue_limits_on_claim(struct fsm *fsm, uint32_t slot);
 
-/* Wakes the queue if it just dropped below its concurrency limit. Call after a job has stopped
- * executing and the counters are updated. */
+/* Wakes the queue's waiting claims if the queue just dropped below its concurrency limit. Call
+ * after a job has stopped executing and the job counts are updated. */
 void queue_limits_on_lease_end(struct fsm *fsm, uint32_t slot);
 
 /* Wrap a change to the queue's record, including its settings, in these two calls. They update the
@@ -26,8 +28,8 @@ void queue_limits_on_lease_end(struct fsm *fsm, uint32_t slot);
 struct queue *queue_limits_change_begin(struct fsm *fsm, uint32_t slot);
 void queue_limits_change_end(struct fsm *fsm, uint32_t slot);
 
-/* Refills the bucket of the first queue in the rate-limit heap, and wakes the queue. The queue's
- * timer must be due. */
+/* Refills the token bucket of the rate-limited queue whose timer is earliest, and wakes that
+ * queue's waiting claims. The timer must be due. */
 void queue_limits_refill(struct fsm *fsm);
 
 /* Sets the rate-limit timer of a restored queue. */

@@ -64,8 +64,9 @@ static uint64_t threshold(uint64_t whole, bool three_quarters)
     return three_quarters ? half + half / 2 : half;
 }
 
-/* Returns true if the job count or the state size exceeds that fraction of its limit. Tombstones do
- * not count as jobs here, because evicting jobs would only create more tombstones. */
+/* Returns true if the job count or the state size exceeds half of its limit, or three quarters if
+ * @three_quarters is set. Tombstones do not count as jobs here, because evicting jobs would only
+ * create more tombstones. */
 static bool usage_exceeds(const struct fsm *fsm, bool three_quarters)
 {
     uint64_t jobs = fsm->jobs.records.used - fsm->jobs_gone;

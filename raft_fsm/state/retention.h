@@ -2,7 +2,7 @@
  *
  * Each queue sets a retention time and a maximum count for each of the three finished states. In
  * addition, the oldest completed jobs are evicted early while the state uses more than half of its
- * capacity, so that history does not block new work. A job is evicted no sooner than one minute
+ * capacity, so that old jobs do not block new enqueues. A job is evicted no sooner than one minute
  * after it completed, which lets a waiting client read the result. Above three quarters of the
  * capacity, that delay drops to one second. Owner thread only. */
 #ifndef KTH_RAFT_FSM_STATE_RETENTION_H

@@ -24,13 +24,16 @@
 #include "raft_fsm/tombstone/tombstone_table.h"
 #include "raft_fsm/user/user_table.h"
 
-#define CORE_WORDS 15u /* See base/word_hash.h. */
+/* The number of 8-byte words of struct fsm_core that release 0.1.0 hashed. See base/word_hash.h. */
+#define CORE_WORDS 15u
 
 struct fsm_core {
     uint64_t index;
     uint64_t wall_ms; /* Each replicated clock holds the highest value seen so far. */
     uint64_t lease_ms;
-    uint64_t seq; /* This and the following counters hold the last value issued. */
+    /* The last job sequence number issued. The counters from `order` to `event` also hold the last
+     * value issued. */
+    uint64_t seq;
     uint64_t order;
     uint64_t token;
     uint64_t session;
@@ -41,8 +44,10 @@ struct fsm_core {
     uint64_t completed;
     uint64_t failed; /* Attempts that failed, or whose lease or session expired. */
     uint64_t expired;
-    uint64_t level;           /* The feature level. See fsm_level(). */
-    uint64_t state_max_bytes; /* See fsm_state_max(). 0 if never set, as at level 1. */
+    uint64_t level; /* The feature level. See fsm_level(). */
+    /* The state size limit that the cluster has set (see fsm_state_max()). 0 if no limit was set,
+     * which is always the case at feature level 1. */
+    uint64_t state_max_bytes;
 };
 
 _Static_assert(OFFSET_AFTER(struct fsm_core, level) == CORE_WORDS * 8,
@@ -57,7 +62,7 @@ struct fsm {
     struct session_table sessions;
     struct schedule_table schedules;
     struct batch_table batches;
-    struct chain_table chains; /* Derived data. */
+    struct chain_table chains; /* The dependency graph, which a restore rebuilds from the jobs. */
     struct event_ring events;
     struct tombstone_table tombstones; /* Excludes JOB_GONE records, which are in `jobs`. */
     struct user_table users;
@@ -74,10 +79,13 @@ struct fsm {
     struct timer_heap calendar;    /* Wall clock: schedules, by next evaluation time. */
 
     uint64_t counts[KTH_JOB_STATE_COUNT];
-    uint64_t jobs_gone;   /* Number of JOB_GONE records. */
-    uint32_t reserved;    /* Reserved callback jobs. Each also reserves one queue. */
-    uint64_t hash_sum;    /* Sum of all record hashes, modulo 2^64. */
-    uint64_t state_bytes; /* Accounted size of the state, equal on every node. */
+    uint64_t jobs_gone; /* Number of JOB_GONE records. */
+    /* The number of callback jobs for which unfinished batches have reserved capacity. Each
+     * reservation also counts as one queue, in case the job's queue must be created. */
+    uint32_t reserved;
+    uint64_t hash_sum; /* Sum of all record hashes, modulo 2^64. */
+    /* The state size, computed from fixed costs so that it is equal on every node. */
+    uint64_t state_bytes;
 
     /* The dead-letter list: all discarded jobs, linked through job_side.in_session. */
     struct slot_list dead;
@@ -95,7 +103,9 @@ struct fsm {
     uint64_t *steps;
 };
 
-#define FSM_MOVE_STEPS 4u /* Steps counted for unlinking or linking one job. */
+/* The work that fsm_steps() counts for adding a job to its lists, or for removing the job from
+ * them. */
+#define FSM_MOVE_STEPS 4u
 
 static inline void fsm_step(const struct fsm *fsm, uint64_t count)
 {
@@ -116,11 +126,12 @@ void fsm_state_free(struct fsm *fsm);
  * at least one event. */
 void fsm_options_bound(struct fsm_options *options);
 
-/* Returns the digest, which combines the core, the record counts and the sum of record hashes. */
+/* Returns the digest, which is a hash of struct fsm_core, the record counts, and the sum of all
+ * record hashes. */
 uint64_t fsm_state_digest(const struct fsm *fsm);
 
-/* Return the timer heap that @job belongs in (NULL if none), and the job's due time in that
- * heap. */
+/* fsm_heap_of() returns the timer heap that @job belongs in, or NULL if the job needs no timer.
+ * fsm_job_due() returns the job's due time in that heap. */
 struct timer_heap *fsm_heap_of(struct fsm *fsm, const struct job *job);
 uint64_t fsm_job_due(const struct fsm *fsm, const struct job *job);
 

@@ -188,7 +188,8 @@ static void record(struct fsm *fsm, struct job *job, uint8_t what, uint8_t to, u
     job->state = to;
 }
 
-/* Reports and records a state change. Inlined because it runs several times for every job. */
+/* Changes the job's state, records the change in the job's history and publishes an event. Inlined
+ * because it runs several times for every job. */
 static inline void set_state(struct fsm *fsm, struct job *job, uint8_t what, uint8_t to,
                              uint64_t who)
 {
@@ -209,7 +210,8 @@ static void lease_clear(struct fsm *fsm, uint32_t slot, struct job *job, enum jo
     job->session = 0;
     job->held_lease_ms = 0;
     flags_set(job, 0);
-    /* Clear the progress. */
+    /* While a job executes, its result blob holds the reported progress, which ends with the
+     * lease. */
     if (job->result != NULL) job_set_result(job, &fsm->cow, slice_of(NULL, 0));
     job->end = (uint8_t)end;
     job_side_at(&fsm->jobs, slot)->session_slot = SLOT_NONE;
@@ -505,7 +507,8 @@ void transition_progress(struct fsm *fsm, uint32_t slot, struct slice progress)
     change_end(fsm, job);
 }
 
-/* Replaces a removed job with a tombstone. See transition_tombstone.h. */
+/* Replaces a removed job with a tombstone, which remembers the job's id and outcome. See
+ * transition_tombstone.h. */
 static void leave_tombstone(struct fsm *fsm, uint32_t slot, struct job *job)
 {
     if (fsm_has(fsm, FEATURE_TOMBSTONES) && !transition_chain_has(fsm, slot)) {

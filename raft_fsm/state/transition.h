@@ -12,7 +12,8 @@
 #include "raft_fsm/command/command.h"
 #include "raft_fsm/state/state.h"
 
-/* Stores a new scheduled or available job in @queue and returns its slot. The id must be new. */
+/* Stores a new scheduled or available job in @queue and returns its slot. No other job may have the
+ * same id. */
 uint32_t transition_enqueue(struct fsm *fsm, const struct job_spec *spec, uint64_t content_hash,
                             uint32_t queue);
 
@@ -55,8 +56,8 @@ void transition_release(struct fsm *fsm, uint32_t slot, enum job_end end);
 /* Moves a scheduled job to available, or makes a retryable job claimable. */
 void transition_due(struct fsm *fsm, uint32_t slot);
 
-/* Marks the dependency at index @place as satisfied. After the last dependency, the job becomes
- * available, or stays scheduled if its run time is still in the future. */
+/* Marks the job's dependency at index @place as satisfied. Once all dependencies are satisfied, the
+ * job becomes available, or stays scheduled if its run time is still in the future. */
 void transition_dependency_met(struct fsm *fsm, uint32_t slot, uint32_t place);
 
 /* Moves a scheduled, available or retryable job to cancelled. */
@@ -82,17 +83,18 @@ void transition_request_cancel(struct fsm *fsm, uint32_t slot);
 /* Renews the lease of an executing job so that it expires @lease_ms from now. */
 void transition_extend(struct fsm *fsm, uint32_t slot, uint32_t lease_ms);
 
-/* Stores @progress, {u8 percent, note}, until the job stops executing. */
+/* Stores @progress, which is a u8 percentage followed by a note, until the job stops executing. */
 void transition_progress(struct fsm *fsm, uint32_t slot, struct slice progress);
 
-/* Removes a finished job and leaves a tombstone. Since level 2, this frees @slot unless the job has
- * waiting dependents. */
+/* Removes a finished job and leaves a tombstone. Since feature level 2, the tombstone goes to a
+ * separate table and @slot is freed, unless other jobs still wait for this job. */
 void transition_remove(struct fsm *fsm, uint32_t slot);
 
 /* Deletes a JOB_GONE record. */
 void transition_forget(struct fsm *fsm, uint32_t slot);
 
-/* Adds a restored job to the lists, heaps, counters and digest. Call in order-stamp order. */
+/* Adds a restored job to the lists, heaps, counters and digest. Jobs must be added in ascending
+ * order of their order stamps, which keeps each list sorted. */
 void transition_index(struct fsm *fsm, uint32_t slot);
 
 #endif

@@ -50,8 +50,8 @@ static void create_callback_job(struct fsm *fsm, const struct batch *batch)
     if (!batch_makes_job(batch->when, batch->state == BATCH_SUCCEEDED)) return;
     schedule_job_decode(batch_job(batch), &spec);
     spec.id = batch_job_id(&batch->id);
-    /* The id is reserved while the batch is unfinished, but a client may have taken it at level
-     * 1. */
+    /* The callback job's id is reserved while the batch is unfinished. Feature level 1 had no such
+     * reservation, so a client may have taken the id before the upgrade. */
     if (fsm_has(fsm, FEATURE_BATCH_JOB_IDS)) spec.id = generated_ids_find_unused(fsm, &spec.id);
     if (job_table_find(&fsm->jobs, &spec.id) != SLOT_NONE) return;
     uint32_t queue = queue_table_find(&fsm->queues, spec.queue);
@@ -74,8 +74,9 @@ static void finish_batch(struct fsm *fsm, uint32_t slot)
 }
 
 /* Finishes the batch if it is closed and its outcome is final, then does the same for each
- * enclosing batch (at most KTH_BATCH_DEPTH_MAX). The callback job joins the outer batch before the
- * inner batch is counted as finished there. */
+ * enclosing batch (at most KTH_BATCH_DEPTH_MAX). The inner batch's callback job joins the outer
+ * batch before the inner batch counts as a finished member. The outer batch therefore cannot finish
+ * before that job. */
 static void settle(struct fsm *fsm, uint32_t slot)
 {
     const struct batch *batch = batch_at(&fsm->batches, slot);
@@ -88,7 +89,8 @@ static void settle(struct fsm *fsm, uint32_t slot)
         struct batch *outer = change_begin(fsm, slot);
         bool completed = inner->state == BATCH_SUCCEEDED;
         batch_count(outer, &inner->id, completed ? KTH_JOB_COMPLETED : KTH_JOB_DISCARDED);
-        if (!completed && outer->patient != 0) outer->lost++; /* A batch cannot be retried. */
+        /* Unlike a job, a failed inner batch cannot be retried. */
+        if (!completed && outer->patient != 0) outer->lost++;
         add(fsm, outer);
         batch = outer;
     }
@@ -247,7 +249,7 @@ void transition_batch_cancel(struct fsm *fsm, uint32_t slot)
     if (batch->state == BATCH_OPEN) {
         transition_batch_close(fsm, slot);
     } else {
-        settle(fsm, slot); /* The batch may have been waiting only for retries. */
+        settle(fsm, slot); /* A batch that was waiting only for retries can finish now. */
     }
 }
 

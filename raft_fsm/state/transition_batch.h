@@ -28,12 +28,13 @@ void transition_batch_cancel(struct fsm *fsm, uint32_t slot);
 /* Removes a finished batch. */
 void transition_batch_remove(struct fsm *fsm, uint32_t slot);
 
-/* Return the slot of the batch of @job, whose options must name one, or SLOT_NONE if the batch was
- * removed. transition_batch_of() also returns SLOT_NONE if the batch has finished. */
+/* Both functions return the slot of the batch that @job belongs to, or SLOT_NONE if that batch was
+ * removed. transition_batch_of() also returns SLOT_NONE if the batch has finished. The job's
+ * options must name a batch. */
 uint32_t transition_batch_of(const struct fsm *fsm, const struct job *job);
 uint32_t transition_batch_of_any(const struct fsm *fsm, const struct job *job);
 
-/* Adds a restored member job to its batch's list. Call in ascending seq order. */
+/* Adds a restored job to its batch's member list. Jobs must be added in enqueue order. */
 void transition_batch_list(struct fsm *fsm, uint32_t job);
 
 /* Unlinks a member job that is being removed. Returns the slot of its batch if the removal may make
@@ -42,8 +43,9 @@ void transition_batch_list(struct fsm *fsm, uint32_t job);
 uint32_t transition_batch_unlist(struct fsm *fsm, uint32_t job);
 void transition_batch_settle(struct fsm *fsm, uint32_t slot);
 
-/* Update the batch when a member job is enqueued, has finished, or is about to be retried after
- * finishing. A finished member may finish batches, which creates their callback jobs. */
+/* These functions update the batch when a member job is enqueued, finishes, or is about to be
+ * retried after finishing. When the last member finishes, the batch and its enclosing batches may
+ * finish too, which creates their callback jobs. */
 void transition_batch_join(struct fsm *fsm, uint32_t job);
 void transition_batch_ended(struct fsm *fsm, uint32_t job);
 void transition_batch_retried(struct fsm *fsm, uint32_t job);

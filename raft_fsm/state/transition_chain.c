@@ -10,7 +10,8 @@ static enum verdict verdict_of(const struct job *job)
     if (job->state == KTH_JOB_COMPLETED) return VERDICT_DONE;
     if (job_is_finished(job)) return VERDICT_FAILED;
     if (job->state != JOB_GONE) return VERDICT_NONE;
-    /* A JOB_GONE record has no final state, but only a completed job has JOB_END_COMPLETE. */
+    /* A removed job's record no longer has its final state. The job had completed if a complete
+     * command ended its last lease. */
     return job->end == JOB_END_COMPLETE ? VERDICT_DONE : VERDICT_GONE;
 }
 
@@ -38,7 +39,7 @@ static void refresh(struct fsm *fsm, uint32_t upstream, uint32_t group)
     const struct chain_group *waiting = chain_group_at(&fsm->chains, group);
     const struct job *job = job_at(&fsm->jobs, upstream);
     enum verdict verdict = verdict_of(job);
-    /* After a failure, the dependents in list[1] keep waiting for a retry. */
+    /* If the upstream job failed, the dependents in list[1] keep waiting for it to be retried. */
     bool ready = verdict != VERDICT_NONE && (waiting->count[0] > 0 || verdict != VERDICT_FAILED);
     chain_table_ready(&fsm->chains, group, job->seq, ready);
 }
@@ -87,7 +88,8 @@ void transition_chain_moved(struct fsm *fsm, uint32_t slot)
     if (group != SLOT_NONE) refresh(fsm, slot, group);
 }
 
-/* Releases or cancels the next dependent in @group. */
+/* Processes the next dependent in @group, by either marking its dependency as satisfied or
+ * cancelling the dependent. */
 static void process_next_dependent(struct fsm *fsm, uint32_t group)
 {
     const struct chain_group *waiting = chain_group_at(&fsm->chains, group);

@@ -1,19 +1,22 @@
-/* transition_chain.h - Job dependencies: releases or cancels dependents when an upstream job
- * finishes.
+/* transition_chain.h - Job dependencies. When a job finishes, these functions unblock or cancel the
+ * jobs that wait for it (its dependents).
  *
- * Finishing a job only marks its dependents as ready. transition_chain_work() then processes a
- * bounded number of them per call. The cost of finishing a job therefore does not depend on the
- * number of dependents, and cascading cancellations need no recursion. Owner thread only. */
+ * Finishing a job only marks its dependents as ready to be processed. transition_chain_work() then
+ * processes a limited number of dependents per call. The cost of finishing a job therefore does not
+ * depend on the number of dependents, and cascading cancellations need no recursion. Owner thread
+ * only. */
 #ifndef KTH_RAFT_FSM_STATE_TRANSITION_CHAIN_H
 #define KTH_RAFT_FSM_STATE_TRANSITION_CHAIN_H
 
 #include "raft_fsm/state/state.h"
 
-/* Returns a bit mask of the dependencies in @options that the job must wait for. Excludes completed
- * and removed jobs, and excludes failed jobs under JOB_AFTER_RUN. */
+/* Returns a bit mask of the dependencies in @options that the job must wait for. The job does not
+ * wait for a dependency that has completed or was removed. With JOB_AFTER_RUN, the job does not
+ * wait for a failed dependency either. */
 uint64_t transition_chain_pending(const struct fsm *fsm, struct slice options);
 
-/* Adds the edges of a waiting job. Returns false if one of its upstream jobs does not exist. */
+/* Adds an edge to the dependency graph for each job that the job at @slot waits for. Returns false
+ * if one of those jobs does not exist. */
 bool transition_chain_index(struct fsm *fsm, uint32_t slot);
 
 /* Removes all edges of a job that no longer waits for its dependencies. */
@@ -22,11 +25,13 @@ void transition_chain_leave(struct fsm *fsm, uint32_t slot);
 /* Returns true if the job at @slot has waiting dependents. */
 bool transition_chain_has(const struct fsm *fsm, uint32_t slot);
 
-/* Updates the dependents' readiness after the job at @slot finished, was removed or was retried. */
+/* Rechecks whether the dependents of the job at @slot can be processed. Call after that job
+ * finished, was removed or was retried. */
 void transition_chain_moved(struct fsm *fsm, uint32_t slot);
 
-/* Processes up to @work ready dependents, ordered by the upstream job's seq and then by their own.
- * Returns the number processed. */
+/* Unblocks or cancels up to @work dependents of finished jobs, and returns the number processed.
+ * The upstream jobs are handled in enqueue order, and so are the dependents of each upstream
+ * job. */
 uint32_t transition_chain_work(struct fsm *fsm, uint32_t work);
 
 #endif

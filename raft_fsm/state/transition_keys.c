@@ -9,8 +9,8 @@ static bool unique_of(const struct job *job, struct job_unique *unique_out)
     return job_unique_find(job_payload(job).options, unique_out);
 }
 
-/* Returns the slot of the job indexed under @key in namespace @space, even if its time span has
- * expired. Returns SLOT_NONE if there is none. */
+/* Returns the slot of the job indexed under @key in namespace @space, or SLOT_NONE. A job that took
+ * the key for a time span is returned even after that span has ended. */
 static uint32_t find(const struct fsm *fsm, struct slice key, struct slice space,
                      struct job_unique *unique_out)
 {
@@ -37,7 +37,7 @@ static uint32_t find_shared(const struct fsm *fsm, const struct job_unique *want
     return text_matches_pattern(wanted->space, queue) ? slot : SLOT_NONE;
 }
 
-/* Returns @slot, or SLOT_NONE if the job's time span has expired. */
+/* Returns @slot, or SLOT_NONE if that job took its unique key for a time span that has ended. */
 static uint32_t unless_expired(const struct fsm *fsm, uint32_t slot,
                                const struct job_unique *unique)
 {

@@ -4,29 +4,34 @@
  * namespace, each key has at most one holder. The caller must check for a holder before taking a
  * key.
  *
- * A job whose time span has expired no longer blocks the key. It stays in the index until another
- * job takes the key, so no timer is needed. Owner thread only. */
+ * A job can hold its key for a fixed time span. When the span ends, the job no longer blocks the
+ * key, but stays in the index until another job takes the key. The end of a span therefore needs no
+ * timer. Owner thread only. */
 #ifndef KTH_RAFT_FSM_STATE_TRANSITION_KEYS_H
 #define KTH_RAFT_FSM_STATE_TRANSITION_KEYS_H
 
 #include "raft_fsm/command/job_options.h"
 #include "raft_fsm/state/state.h"
 
-/* Returns the slot of the job that holds the key in @wanted, or SLOT_NONE. A key in the shared
- * namespace also blocks any namespace that matches its job's queue. This covers jobs that were
+/* Returns the slot of the job that holds the key in @wanted, or SLOT_NONE. A holder in the shared
+ * namespace counts too if its queue matches the namespace pattern of @wanted. For example, a holder
+ * in the queue mail.eu blocks the key in the namespace mail.*. This rule covers jobs that were
  * enqueued before their user had a namespace. */
 uint32_t keys_holder(const struct fsm *fsm, const struct job_unique *wanted);
 
-/* Releases the key of a job that is being replaced, regardless of how long it was to be held. */
+/* Releases the unique key of a job that is being replaced, even if the job's `until` rule would
+ * keep the key longer. */
 void keys_revoke(struct fsm *fsm, uint32_t slot);
 
-/* Returns the slot of the job whose unique key blocks a retry of @job, or SLOT_NONE. A time span
- * starts at the enqueue, so a retry does not reacquire such a key. */
+/* Returns the slot of another job that holds the unique key that @job needs for a retry, or
+ * SLOT_NONE. A key held for a time span never blocks a retry, because the span counts from the
+ * enqueue and a retry does not reacquire the key. */
 uint32_t keys_retry_blocker(const struct fsm *fsm, const struct job *job);
 
-/* Acquires the unique key, if any, for a new job or (with @is_retry) a finished job. Takes the key
- * from any previous holder. This function and the next two run in the middle of a transition, so
- * @job is the writable record. */
+/* Acquires the job's unique key, if it has one, and takes the key from any previous holder.
+ * @is_retry is false for a new job and true for a finished job that is being retried. keys_take(),
+ * keys_on_state_change() and keys_drop() run in the middle of a transition, so @job must be the
+ * writable record. */
 void keys_take(struct fsm *fsm, uint32_t slot, struct job *job, bool is_retry);
 
 /* Releases the key that the job holds if the job's new state requires it. */

@@ -16,8 +16,8 @@ void transition_queue_restore(struct fsm *fsm, uint32_t slot, struct slice name,
 void transition_queue_set(struct fsm *fsm, uint32_t slot,
                           const struct kth_queue_settings *settings);
 
-/* Records who paused the queue and why. The queue must be paused, unless @pause is NULL, which
- * clears the note. */
+/* Records who paused the queue and why. The queue must be paused. If @pause is NULL, clears that
+ * information instead, whether or not the queue is paused. */
 void transition_queue_set_pause_note(struct fsm *fsm, uint32_t slot,
                                      const struct pause_result *pause);
 

@@ -5,14 +5,16 @@
 
 #include "raft_fsm/state/state.h"
 
-/* Creates a schedule for the leader to plan, and returns its slot. The name must be new. */
+/* Creates a schedule and returns its slot. The name must be new. The leader computes the first
+ * occurrence later. */
 uint32_t transition_schedule_add(struct fsm *fsm, const struct command_schedule_set *set);
 
 /* Adds a restored record and takes ownership of its blob. */
 void transition_schedule_restore(struct fsm *fsm, const struct schedule *schedule);
 
-/* Replaces the schedule's text and policies, and assigns a new revision. If the cron expression or
- * the time zone changed, the leader must plan the schedule again. */
+/* Replaces the schedule's cron expression, time zone, job template and policies, and assigns a new
+ * revision. If the cron expression or the time zone changed, the leader must compute the next
+ * occurrence again. */
 void transition_schedule_change(struct fsm *fsm, uint32_t slot,
                                 const struct command_schedule_set *set);
 
@@ -23,8 +25,9 @@ void transition_schedule_remove(struct fsm *fsm, uint32_t slot);
 void transition_schedule_plan(struct fsm *fsm, uint32_t slot, uint64_t due_ms,
                               uint64_t evaluate_ms);
 
-/* Records an outcome with the current time as at_ms. @last is the job that blocks later occurrences
- * if overlap is not allowed. Pass NULL to keep the previous job. */
+/* Records the outcome of an occurrence, stamped with the current time. @last becomes the schedule's
+ * last job, which blocks later occurrences while it is unfinished if the schedule does not allow
+ * overlap. Pass NULL to leave the last job unchanged. */
 void transition_schedule_add_outcome(struct fsm *fsm, uint32_t slot,
                                      const struct schedule_past *past, const struct kth_id *last);
 

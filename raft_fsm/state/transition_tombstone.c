@@ -14,7 +14,7 @@ bool tombstone_find(const struct fsm *fsm, const struct kth_id *id, struct tombs
         .id = job->id,
         .content_hash = job->content_hash,
         .token = job->token,
-        /* Other states are not kept. */
+        /* A JOB_GONE record shows only whether the job had completed. */
         .state = job->end == JOB_END_COMPLETE ? KTH_JOB_COMPLETED : 0,
         .end = job->end,
     };

@@ -8,12 +8,13 @@
 
 #include "raft_fsm/state/state.h"
 
-/* Finds the tombstone for @id in either table. Returns false if there is none. */
+/* Finds the tombstone for @id, either in the tombstone table or as a JOB_GONE record in the job
+ * table. Returns false if there is none. */
 bool tombstone_find(const struct fsm *fsm, const struct kth_id *id, struct tombstone *found_out);
 
-/* tombstone_lease() returns the lease_find() status for a job that does not exist.
- * tombstone_state() returns the final state of a removed job, or 0 if it is unknown. At level 1,
- * both ignore tombstones. */
+/* tombstone_lease() returns the status that lease_find() reports for a job that was removed or
+ * never existed. tombstone_state() returns the final state of a removed job, or 0 if that state is
+ * unknown. At feature level 1, both functions treat a removed job as unknown. */
 enum kth_status tombstone_lease(const struct fsm *fsm, const struct kth_id *id, uint64_t token,
                                 enum job_end verb);
 uint8_t tombstone_state(const struct fsm *fsm, const struct kth_id *id);

@@ -10,13 +10,15 @@
 #include "raft_fsm/base/job_id.h"
 #include "raft_fsm/base/word_hash.h"
 
-#define TOMBSTONE_WORDS 6u /* See base/word_hash.h. */
+/* The number of 8-byte words of struct tombstone that the digest always includes. See
+ * base/word_hash.h. */
+#define TOMBSTONE_WORDS 6u
 
 struct tombstone {
     struct kth_id id;
     uint64_t content_hash; /* Used to recognize a repeated enqueue. */
     uint64_t token;        /* The last lease token, or 0 if the job was never claimed. */
-    uint64_t removed_ms;   /* On the lease clock, which never jumps. */
+    uint64_t removed_ms;   /* When the job was removed, on the lease clock, which never jumps. */
     uint8_t state;         /* The job's final state. */
     uint8_t end;           /* What ended the last lease (enum job_end). */
     uint8_t zero[6];

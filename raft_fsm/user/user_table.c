@@ -49,8 +49,8 @@ uint32_t user_table_after(const struct user_table *table, struct slice after)
 
 /* --- Lookup by access token --- */
 
-/* Returns the index key for an access token. The index uses only the upper 32 bits, which hold the
- * token's id. Token ids are unique within a user. */
+/* Returns the index key for an access token. The index uses only the upper 32 bits of the key, so
+ * the access token's id is placed there. No user has two access tokens with the same id. */
 static uint64_t index_key(const uint8_t hash[KTH_TOKEN_HASH_BYTES])
 {
     return (uint64_t)user_token_id(hash) << 32;

@@ -16,8 +16,10 @@
 #include "raft_fsm/base/limits.h"
 #include "raft_fsm/base/word_hash.h"
 
-#define USER_COST       4500u /* A user's contribution to the state size. */
-#define USER_WORDS      553u  /* See base/word_hash.h. */
+#define USER_COST 4500u /* A user's contribution to the state size. */
+/* The number of 8-byte words of struct user that the digest always includes. See
+ * base/word_hash.h. */
+#define USER_WORDS      553u
 #define USER_RIGHT_SIZE (2u + KTH_PATTERN_MAX)
 
 struct user_token {
@@ -32,9 +34,10 @@ struct user {
     uint8_t token_count;
     uint8_t zero;
     uint32_t rights_size;
-    uint8_t name[KTH_USER_NAME_MAX];                  /* Zero-padded, like the arrays below. */
-    struct user_token tokens[KTH_TOKENS_MAX];         /* Oldest first. */
-    uint8_t rights[KTH_RIGHTS_MAX * USER_RIGHT_SIZE]; /* See user_right_next(). */
+    uint8_t name[KTH_USER_NAME_MAX];          /* Zero-padded, like the arrays below. */
+    struct user_token tokens[KTH_TOKENS_MAX]; /* Oldest first. */
+    /* The encoded permissions. See user_right_next(). */
+    uint8_t rights[KTH_RIGHTS_MAX * USER_RIGHT_SIZE];
 };
 
 _Static_assert(OFFSET_AFTER(struct user, rights) == USER_WORDS * 8,

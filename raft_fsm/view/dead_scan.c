@@ -3,9 +3,12 @@
 #include "raft_fsm/job/job_errors.h"
 #include "raft_fsm/view/visibility.h"
 
-#define CURSOR_VERSION 1u    /* The cursor holds the id of the last scanned job. */
-#define CURSOR_SEEN    2u    /* The cursor holds the job's slot, because its id may be hidden. */
-#define SEARCH_UNIT    1024u /* This many byte comparisons cost as much as one job. */
+#define CURSOR_VERSION 1u /* This cursor format holds the id of the last scanned job. */
+/* This cursor format holds the job's slot instead, because the client may not be allowed to see the
+ * job's id. */
+#define CURSOR_SEEN 2u
+/* Searching error text uses one unit of the scan's budget for this many byte comparisons. */
+#define SEARCH_UNIT 1024u
 
 /* Returns the slot of the job that @cursor refers to, or SLOT_NONE if the job no longer exists. */
 static uint32_t anchor_of(const struct dead_scan *scan, struct slice cursor)

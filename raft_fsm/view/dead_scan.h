@@ -1,9 +1,10 @@
 /* dead_scan.h - Iterates over the dead-letter jobs that match a filter, in one queue or in all
  * queues, in the order in which they were discarded.
  *
- * The cursor holds the highest order stamp scanned, and an anchor: the last scanned job that is
- * still in the list. If the anchor has left the list, the next scan starts at the head and skips
- * the stamps already scanned. A job that stays discarded is returned exactly once.
+ * The cursor holds the highest order stamp scanned so far. It also identifies an anchor, which is
+ * the last scanned job that stayed in the list. The next scan resumes after the anchor. If the
+ * anchor has since left the list, the scan starts at the head and skips jobs up to the cursor's
+ * order stamp. A job that stays discarded is returned exactly once.
  *
  * A budget limits the work of each scan. A scan only reads the state. Owner thread only. */
 #ifndef KTH_RAFT_FSM_VIEW_DEAD_SCAN_H
@@ -18,17 +19,19 @@ struct dead_scan {
     const struct fsm *fsm; /* The caller sets the first four fields. */
     const struct dead_filter *filter;
     const struct fsm_visibility *visible; /* NULL if everything is visible. */
-    uint32_t budget;              /* Jobs left to scan. Searching an error text costs extra. */
+    /* How many more jobs the scan may visit. Searching a job's error text uses extra budget. */
+    uint32_t budget;
     const struct slot_list *list; /* NULL if the queue does not exist. */
     struct slot_links links;
     uint64_t order_max; /* The scan stops at jobs with a later order stamp. */
     uint64_t order;     /* The highest order stamp scanned. */
-    uint32_t at;        /* The anchor's slot, or SLOT_NONE to start at the head. */
-    bool ended;         /* The scan has reached the end. */
+    /* The slot of the job after which the scan continues, or SLOT_NONE to start at the head. */
+    uint32_t at;
+    bool ended; /* The scan has reached the end. */
 };
 
-/* Starts a scan at @cursor. Returns false if the cursor is invalid, or if only one of this scan and
- * the cursor's scan is restricted by visibility. */
+/* Starts a scan at @cursor, and returns false if the cursor is invalid. A cursor issued to a client
+ * that may see all queues is invalid for a restricted client, and vice versa. */
 bool dead_scan_begin(struct dead_scan *scan, struct slice cursor);
 
 /* Returns the next matching job, or SLOT_NONE at the end or when the budget is exhausted. Before

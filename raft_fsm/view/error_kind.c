@@ -110,7 +110,8 @@ size_t error_kind(struct slice reason, uint8_t to[KTH_ERROR_KIND_MAX])
         size_t used = folded > 0 || whole == 0 ? 1 : whole;
         if (size + used > KTH_ERROR_KIND_MAX) break;
         memcpy(to + size, folded > 0 ? (const uint8_t *)"#" : line.data + at, used);
-        /* Invalid UTF-8 would not survive a round trip to a client. */
+        /* Replace invalid UTF-8, because a client could not send the same bytes back as a
+         * filter. */
         if (whole == 0) to[size] = '?';
         size += used;
         at += folded > 0 ? folded : used;

@@ -16,7 +16,7 @@
 #define CURSOR_VERSION 1u
 #define STEPS_MAX      20000u
 #define BYTES_MAX      (8u * 1024 * 1024)
-#define BYTES_PER_STEP 512u /* Searching this many bytes costs about as much as following a link. */
+#define BYTES_PER_STEP 512u /* Searching this many bytes takes about as long as visiting one job. */
 
 /* --- Position --- */
 
@@ -102,8 +102,8 @@ static bool list_next(struct job_scan *scan)
     return scan->query->state == KTH_JOB_RETRYABLE;
 }
 
-/* Returns the first job to scan in @list. This is the job after the cursor's anchor if the anchor
- * is still in the list. */
+/* Returns the first job to scan in @list. If the last job that the previous page scanned is still
+ * in the list, the scan continues right after that job. */
 static uint32_t list_begin(const struct job_scan *scan, const struct slot_list *list)
 {
     const struct fsm *fsm = scan->fsm;

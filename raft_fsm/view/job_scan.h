@@ -3,9 +3,9 @@
  *
  * The cursor identifies the last scanned job by its list, order stamp and id. If that job (the
  * anchor) is still in the list, the next scan resumes after it. Otherwise the scan starts at the
- * head of the list and skips the stamps already scanned. If the budget runs out while skipping, the
- * cursor records the progress. A job that stays in its list is therefore returned exactly once,
- * even if other jobs change between pages.
+ * head of the list and uses the order stamp to skip the jobs already scanned. If the budget runs
+ * out while skipping, the cursor records how far the scan got. A job that stays in its list is
+ * therefore returned exactly once, even if other jobs change between pages.
  *
  * The budget limits both the jobs visited and the bytes searched. A scan only reads the state.
  * Owner thread only. */
@@ -18,7 +18,9 @@
 #define JOB_CURSOR_BYTES 29u
 
 struct job_scan_position {
-    bool waiting;      /* True for the list of unclaimable jobs, false for a priority bucket. */
+    /* True if the scan is in the list of jobs that are not claimable. False if the scan is in the
+     * claimable jobs of one priority. */
+    bool waiting;
     uint16_t priority; /* The bucket's priority. Unused if `waiting` is set. */
     uint64_t order;    /* The order stamp of the last scanned job. */
     struct kth_id anchor;
@@ -36,8 +38,8 @@ struct job_scan {
      * exist. */
     bool full;
     bool ended;          /* The scan has reached the end. */
-    uint32_t steps_left; /* Budget of links to follow. */
-    uint32_t bytes_left; /* Budget of bytes to search. */
+    uint32_t steps_left; /* How many more jobs the scan may visit. */
+    uint32_t bytes_left; /* How many more bytes the scan may search. */
     uint8_t *unpacked;   /* Scratch buffer of KTH_ARGS_MAX bytes, allocated on demand. */
 };
 
@@ -46,21 +48,22 @@ struct job_scan {
 enum kth_status job_scan_begin(struct job_scan *scan, const struct fsm *fsm,
                                const struct query_search *query);
 
-/* Returns the next matching job, or SLOT_NONE at the end or when the budget is exhausted. Call
- * job_scan_advance() to advance. Otherwise the cursor stays in front of the job. */
+/* Returns the next matching job, or SLOT_NONE at the end or when the budget is exhausted. The scan
+ * does not move past the job until the caller calls job_scan_advance(). Without that call, the next
+ * page starts with the same job. */
 uint32_t job_scan_next(struct job_scan *scan);
 void job_scan_advance(struct job_scan *scan);
 
-/* Like job_scan_advance(), but does not make the job the anchor. Use this for a job that will leave
- * its list after the scan. */
+/* Like job_scan_advance(), but the cursor does not use this job as the point to resume from. Use
+ * this function for a job that will leave its list after the scan. */
 void job_scan_advance_unanchored(struct job_scan *scan);
 
 /* Returns up to @size bytes of the job's decompressed args, valid until the next call. */
 struct slice job_scan_args(struct job_scan *scan, const struct job *job, size_t size);
 
-/* Set and encode the position, for scans that cover several queues or states (member_scan.h). An
- * empty @cursor means the start. job_scan_seek() returns false if @cursor is invalid for
- * @state. */
+/* These functions set the scan's position from a cursor and encode the position as a cursor. Scans
+ * over several queues or states use them (see member_scan.h). An empty @cursor means the start.
+ * job_scan_seek() returns false if @cursor is invalid for @state. */
 bool job_scan_seek(struct job_scan *scan, uint8_t state, struct slice cursor);
 void job_scan_cursor(const struct job_scan *scan, uint8_t to[JOB_CURSOR_BYTES]);
 

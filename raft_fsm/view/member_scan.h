@@ -1,7 +1,8 @@
-/* member_scan.h - Iterates over the retained members of a batch, by queue and then by state.
+/* member_scan.h - Iterates over the members of a batch that have not been removed, by queue and
+ * then by state.
  *
- * The cursor is {u32 queue, u8 state, job_scan.h cursor}. A scan only reads the state. Owner thread
- * only. */
+ * The cursor is a u32 queue number and a u8 job state, followed by a cursor from job_scan.h. A scan
+ * only reads the state. Owner thread only. */
 #ifndef KTH_RAFT_FSM_VIEW_MEMBER_SCAN_H
 #define KTH_RAFT_FSM_VIEW_MEMBER_SCAN_H
 
@@ -10,10 +11,13 @@
 #define MEMBER_CURSOR_BYTES (5u + JOB_CURSOR_BYTES)
 
 struct member_scan {
-    struct job_scan jobs; /* Use this for `full`, the step budget and job_scan_advance(). */
+    /* The scan of the current queue and state. Callers use it to set `full`, to read the remaining
+     * budget and to call job_scan_advance(). */
+    struct job_scan jobs;
     struct query_search query;
-    const struct fsm_visibility *visible; /* Hides members in other queues. May be NULL. */
-    uint8_t state_max;                    /* The last job state to scan. */
+    /* Members in queues that the client may not see are skipped. NULL if everything is visible. */
+    const struct fsm_visibility *visible;
+    uint8_t state_max; /* The last job state to scan. */
 };
 
 /* Starts a scan that visits at most @steps jobs. Returns false if @cursor is invalid. */

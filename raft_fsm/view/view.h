@@ -20,7 +20,8 @@ void view_queue_put(const struct fsm *fsm, uint32_t slot, struct buffer *out);
 /* Writes the result body of QUERY_BATCH for the batch at @slot. */
 void view_batch_put(const struct fsm *fsm, uint32_t slot, struct buffer *out);
 
-/* Writes one row of a job listing: {u32 size, job without args}. For @traces, see TRACED_TABLE. */
+/* Writes one row of a job listing, which is a u32 size followed by the job's record without args.
+ * The record includes the job's trace only if @traces is set. */
 void view_job_row_put(const struct fsm *fsm, uint32_t slot, bool traces, struct buffer *out);
 
 /* Like view_job_row_put(), but includes @args, a prefix of the job's args, and omits the result. */

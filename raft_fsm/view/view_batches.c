@@ -2,8 +2,11 @@
 #include "raft_fsm/view/view.h"
 #include "raft_fsm/view/visibility.h"
 
-#define PAGE_BYTES   (4u * 1024 * 1024) /* A page ends after this size, but has at least one row. */
-#define CURSOR_BYTES 12u /* The last batch's u64 number, and its u32 slot as a lookup hint. */
+/* A page ends once it reaches this many bytes, but always has at least one row. */
+#define PAGE_BYTES (4u * 1024 * 1024)
+/* A cursor holds the u64 number of the page's last batch, and that batch's u32 slot to speed up the
+ * lookup. */
+#define CURSOR_BYTES 12u
 
 static void put_row(const struct batch *batch, struct slice job, struct buffer *out)
 {

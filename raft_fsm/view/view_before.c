@@ -1,12 +1,15 @@
-/* view_before.c - Lists a job's upstream results: the members of the batch for a callback job, or
- * else the job's dependencies. */
+/* view_before.c - Lists a job's upstream results. For the callback job of a batch, these are the
+ * batch's members. For any other job, they are the job's dependencies. */
 #include "raft_fsm/command/job_options.h"
 #include "raft_fsm/state/transition_batch.h"
 #include "raft_fsm/view/view.h"
 #include "raft_fsm/view/visibility.h"
 
-#define PAGE_BYTES   (4u * 1024 * 1024) /* A page ends after this size, but has at least one row. */
-#define CURSOR_BYTES 20u /* u64 position and u32 slot of the last job, then u64 rows returned. */
+/* A page ends once it reaches this many bytes, but always has at least one row. */
+#define PAGE_BYTES (4u * 1024 * 1024)
+/* A cursor holds the u64 position and the u32 slot of the last visited job, and the u64 number of
+ * rows returned so far. */
+#define CURSOR_BYTES 20u
 #define RERUNS_MAX   16u
 
 struct before_page {
@@ -18,7 +21,8 @@ struct before_page {
     uint16_t rows;
     uint32_t looked;
     uint64_t given; /* Rows returned, including earlier pages. */
-    /* Position of the last visited job: a member's seq, or a dependency's index starting at 1. */
+    /* The position of the last visited job. For a batch member, this is the job's sequence number.
+     * For a dependency, this is its index in the list of dependencies, starting at 1. */
     uint64_t place;
     uint32_t slot;
     bool more;
@@ -46,7 +50,8 @@ static bool put(struct before_page *page, uint64_t place, uint32_t slot)
     return true;
 }
 
-/* Returns the member after the previous page's last member, even if that member was removed. */
+/* Returns the batch member that follows the last member of the previous page. This works even if
+ * the previous page's last member has since been removed. */
 static uint32_t member_after(const struct fsm *fsm, uint32_t batch, uint64_t seq, uint32_t slot)
 {
     struct slot_links links = batch_job_links(&fsm->batches);
@@ -125,8 +130,8 @@ static uint32_t batch_before(const struct fsm *fsm, const struct kth_id *id)
 }
 
 /* Returns true if the client may see the record of @batch, which includes its description and its
- * callback job's args. The queried job may be in a different queue than the callback job was,
- * because it can be a rerun or may have been moved. */
+ * callback job's args. Permission to see the queried job is not enough. That job may be a rerun or
+ * may have been moved, so its queue can differ from the callback job's original queue. */
 static bool may_see_batch(const struct fsm *fsm, const struct fsm_visibility *visible,
                           uint32_t batch)
 {

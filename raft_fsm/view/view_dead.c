@@ -2,8 +2,9 @@
 #include "raft_fsm/view/dead_scan.h"
 #include "raft_fsm/view/view.h"
 
-#define SCAN_MAX   20000u
-#define PAGE_BYTES (4u * 1024 * 1024) /* A page ends after this size, but has at least one row. */
+#define SCAN_MAX 20000u
+/* A page ends once it reaches this many bytes, but always has at least one row. */
+#define PAGE_BYTES (4u * 1024 * 1024)
 
 void view_dead(const struct fsm *fsm, const struct query_dead *query,
                const struct fsm_visibility *visible, struct buffer *out)

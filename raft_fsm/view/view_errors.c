@@ -9,7 +9,9 @@
 #include "raft_fsm/view/job_scan.h"
 #include "raft_fsm/view/view.h"
 
-#define PLACES 512u /* Hash table size: a power of two, over twice the group limit. */
+/* The size of the hash table of error groups. This must be a power of two and more than twice
+ * KTH_ERROR_GROUPS_MAX. */
+#define PLACES 512u
 
 struct group {
     struct error_row row;

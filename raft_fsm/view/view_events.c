@@ -1,12 +1,16 @@
 /* view_events.c - Lists events, and decides whether a long poll must wait.
  *
- * One query scans at most SCAN_MAX events, and the cursor lets the next page continue from there. A
- * selective filter therefore costs no more than one that matches everything. */
+ * One query scans at most SCAN_MAX events, and the cursor lets the next page continue from there.
+ * The cost of a query is therefore bounded even if its filter matches few events. */
 #include "raft_fsm/view/view.h"
 #include "raft_fsm/view/visibility.h"
 
-#define SCAN_MAX    65536u /* A client with limited visibility gets VISIBILITY_ROWS_MAX instead. */
-#define STEP_EVENTS 16u    /* Events are contiguous, so this many cost as much as one job. */
+/* The most events that one query scans. For a client that may not see all queues, the limit is
+ * VISIBILITY_ROWS_MAX instead. */
+#define SCAN_MAX 65536u
+/* Scanning this many events counts as one step of work, like visiting one job. Events are cheaper
+ * to scan because they are contiguous in memory. */
+#define STEP_EVENTS 16u
 
 struct scan {
     const struct fsm *fsm;
@@ -70,7 +74,7 @@ static void scan_count(const struct scan *scan)
 {
     uint64_t count = scan->seq - scan->begin;
     fsm_step(scan->fsm,
-             /* Each visibility check reads a queue. */
+             /* Each visibility check reads a queue, so it costs a full step. */
              scan->visible == NULL ? count / STEP_EVENTS : count);
 }
 

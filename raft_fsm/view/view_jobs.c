@@ -2,7 +2,8 @@
 #include "raft_fsm/view/member_scan.h"
 #include "raft_fsm/view/view.h"
 
-#define PAGE_BYTES (4u * 1024 * 1024) /* A page ends after this size, but has at least one row. */
+/* A page ends once it reaches this many bytes, but always has at least one row. */
+#define PAGE_BYTES (4u * 1024 * 1024)
 
 _Static_assert(PAGE_BYTES + KTH_RESULT_MAX + KTH_ERRORS_MAX * (KTH_REASON_MAX + 32u) + 4096u <
                    KTH_RESULT_BYTES_MAX,

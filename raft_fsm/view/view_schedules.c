@@ -3,7 +3,8 @@
 #include "raft_fsm/view/view.h"
 #include "raft_fsm/view/visibility.h"
 
-#define PAGE_BYTES (4u * 1024 * 1024) /* A page ends after this size, but has at least one row. */
+/* A page ends once it reaches this many bytes, but always has at least one row. */
+#define PAGE_BYTES (4u * 1024 * 1024)
 
 static void put_row(const struct schedule *schedule, struct slice job, struct buffer *out)
 {

@@ -5,12 +5,14 @@
 #include "raft_fsm/view/view.h"
 #include "raft_fsm/view/visibility.h"
 
-#define SESSION_CURSOR_BYTES 12u /* u64 session number, and u32 slot as a lookup hint. */
+/* A cursor holds the u64 number of the page's last session, and that session's u32 slot to speed up
+ * the lookup. */
+#define SESSION_CURSOR_BYTES 12u
 #define OLDEST_BUCKETS_MAX   64u
 
-/* Returns the earliest time at which a job at the head of a priority bucket became claimable, or 0
- * if there is none. Checks only the OLDEST_BUCKETS_MAX lowest priorities, because their jobs wait
- * the longest. */
+/* Returns when the queue's longest-waiting job became claimable, or 0 if no job is claimable.
+ * Checks only the first job of each of the OLDEST_BUCKETS_MAX lowest priorities, because
+ * low-priority jobs wait the longest. */
 static uint64_t oldest_available(const struct fsm *fsm, uint32_t queue)
 {
     const struct claimable *claimable = &queue_side_at(&fsm->queues, queue)->claimable;
@@ -91,9 +93,10 @@ void view_pause(const struct fsm *fsm, const struct command_queue_name *query,
     result_end(out, begin);
 }
 
-/* If a page ends at a hidden queue, the cursor must not reveal that queue's name. The cursor is
- * then {u8 0, u32 slot, u16 hash of the name}, followed by the last visible name. If the hidden
- * queue has been deleted, the next page resumes after the visible name. */
+/* If a page ends at a queue that the client may not see, the cursor must not reveal that queue's
+ * name. The cursor then consists of a zero byte, the hidden queue's u32 slot, a u16 hash of its
+ * name, and the name of the last visible queue. If the hidden queue has been deleted, the next page
+ * resumes after the visible queue. */
 #define UNNAMED_BYTES 7u
 
 static uint16_t name_mark(struct slice name)

@@ -10,9 +10,9 @@ static bool sees_all(const struct fsm_visibility *visible, uint8_t verbs)
     return visible->sees(visible, slice_of(NULL, 0), verbs);
 }
 
-/* Returns the name that permission checks use for @batch. This is the callback job's queue, or else
- * the owner pattern, which may be empty. A permission for the owner pattern or a wider pattern
- * applies to the batch. */
+/* Returns the name that permission checks use for @batch, which is the queue of its callback job.
+ * For a batch without a callback job, returns the batch's owner, a queue pattern that may be empty.
+ * A user can access such a batch with a permission on that pattern or on a wider pattern. */
 static struct slice queue_of(const struct batch *batch)
 {
     struct job_spec spec;
@@ -116,8 +116,8 @@ bool visibility_has_schedule(const struct fsm_visibility *visible, struct slice 
     return visible == NULL || visible->sees(visible, name, COMMAND_VERB_INSPECT);
 }
 
-/* A batch with no callback job and no owner has an empty name, so listing it requires permission
- * for all queues. */
+/* A batch with no callback job and no owner is not tied to any queue. Listings therefore show it
+ * only to clients with permission on all queues. */
 bool visibility_has_batch(const struct fsm_visibility *visible, const struct batch *batch)
 {
     return visible == NULL || visible->sees(visible, queue_of(batch), COMMAND_VERB_INSPECT);

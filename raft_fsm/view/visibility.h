@@ -17,8 +17,8 @@
 bool visibility_restrict(const struct fsm_visibility *visible, const struct fsm *fsm,
                          struct command *query);
 
-/* Return true if a listing may show the queue at @slot, the schedule, or the batch. @slot may be
- * unused. */
+/* Each of these functions returns true if a listing may show the given queue, schedule or batch to
+ * the client. @slot does not need to hold an existing queue. */
 bool visibility_finds_queue(const struct fsm_visibility *visible, const struct fsm *fsm,
                             uint32_t slot);
 bool visibility_has_schedule(const struct fsm_visibility *visible, struct slice name);

@@ -21,8 +21,9 @@ struct blob {
 struct blob *blob_new(const struct cow *cow, uint32_t size);
 
 /* Returns a sealed (immutable) blob that contains the concatenation of @parts, or NULL if all parts
- * are empty. The XXH3-64 hash of the contents is stored after the data. A record is rehashed on
- * every change, and the stored hash avoids reading the contents again each time. */
+ * are empty. The XXH3-64 hash of the contents is stored after the data. The record that owns the
+ * blob is rehashed on every change, and uses this stored hash instead of reading the contents
+ * again. */
 struct blob *blob_new_sealed(const struct cow *cow, const struct slice *parts, uint32_t count);
 
 static inline uint64_t blob_hash(const struct blob *blob)

@@ -1,11 +1,12 @@
 /* cow.h - Copy-on-write epochs and deferred freeing, which keep an open snapshot consistent.
  *
- * Each allocation that holds state, such as a page of records or a blob, records the epoch in which
- * it was created. Opening a snapshot increments the epoch. Until the snapshot closes, allocations
- * from earlier epochs are shared with it. The owner must copy a shared allocation before modifying
- * it, and must call cow_free() instead of free().
+ * An epoch is the period between opening two snapshots, identified by a counter. Each allocation
+ * that holds state, such as a page of records or a blob, records the epoch in which it was created.
+ * While a snapshot is open, it shares all allocations from earlier epochs with the live state. The
+ * state machine must copy a shared allocation before modifying it, and must call cow_free() instead
+ * of free().
  *
- * Only the owner's thread uses this module. The snapshot writer never reads an epoch. */
+ * Only the state machine's thread uses this module. The snapshot writer never reads an epoch. */
 #ifndef KTH_RAFT_FSM_BASE_CONTAINERS_COW_H
 #define KTH_RAFT_FSM_BASE_CONTAINERS_COW_H
 
@@ -16,8 +17,9 @@ struct cow_garbage; /* Opaque node in a list of allocations waiting to be freed.
 
 struct cow {
     uint32_t epoch;
-    bool frozen;                 /* A snapshot is open. */
-    struct cow_garbage *held;    /* Allocations that the open snapshot still reads. */
+    bool frozen; /* A snapshot is open. */
+    /* Allocations that the live state has discarded but the open snapshot still reads. */
+    struct cow_garbage *held;
     struct cow_garbage *waiting; /* Unused allocations, which are freed a few at a time. */
     uint64_t deferred_count;     /* Frees deferred since the last cow_drain(). */
 };
@@ -42,9 +44,9 @@ static inline bool cow_shared(const struct cow *cow, uint32_t epoch)
  * deferred until that snapshot has closed. */
 void cow_free(struct cow *cow, uint32_t epoch, void *memory);
 
-/* Frees up to @count deferred allocations, plus two for each free that was deferred since the last
- * call. The limit keeps a long list from stalling one command. The extra frees ensure that the list
- * shrinks however fast new items are added. */
+/* Frees up to @count deferred allocations, plus two for each cow_free() that was deferred since the
+ * last call. The limit keeps a large backlog from stalling one command. The two extra frees ensure
+ * that the backlog shrinks, however fast allocations are added to it. */
 void cow_drain(struct cow *cow, uint32_t count);
 
 #endif

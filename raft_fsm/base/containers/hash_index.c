@@ -9,8 +9,9 @@
 #define SIZE_MIN 64u
 #define MOVED    ((uint64_t)1 << 32) /* Marks an entry that was migrated or removed. */
 
-/* The number of old-table positions migrated per insert or remove. After a shrink, the next shrink
- * is at least (old table size / 16) operations away, so migration always finishes first. */
+/* How many positions of the old table each insert or remove migrates. Migration therefore takes
+ * (old table size / 16) operations. At least that many operations separate two shrinks, so a
+ * migration always finishes before the next shrink. */
 #define MOVE_STEP 16u
 
 static uint64_t entry_of(uint32_t tag, uint32_t slot)
@@ -102,7 +103,8 @@ static void move_some(struct hash_index *index, uint32_t count)
     }
 }
 
-/* Makes @table the current table and starts migrating the entries of the previous one. */
+/* Makes @table the current table, and starts migrating the entries of the previous table into
+ * it. */
 static void replace_now(struct hash_index *index, struct hash_table table)
 {
     index->old = index->now;
@@ -124,7 +126,8 @@ static void grow_if_needed(struct hash_index *index)
         index->next = table_new(size * 2);
     }
     if ((uint64_t)(index->count + 1) * 4 <= (uint64_t)size * 3) return;
-    /* Normally a no-op, because migration ends long before the next growth. */
+    /* Finish any earlier migration. Normally that migration ended long before the table has to grow
+     * again. */
     move_some(index, UINT32_MAX);
     replace_now(index, index->next);
 }

@@ -12,7 +12,9 @@
 #include <stdint.h>
 
 struct hash_table {
-    uint64_t *entry; /* The upper half of the hash, and slot + 1. Empty entries are 0. */
+    /* Each entry packs the upper 32 bits of a hash with the slot number plus 1. An empty entry is
+     * 0. */
+    uint64_t *entry;
     uint32_t mask;
 };
 
@@ -42,8 +44,8 @@ void hash_index_release(struct hash_index *index);
  * empty. */
 void hash_index_reserve(struct hash_index *index, uint32_t count);
 
-/* These functions iterate over the slots whose hash has the same upper half as @hash. They return
- * the next such slot, or SLOT_NONE at the end. */
+/* These functions iterate over the candidate slots for @hash, which are the slots inserted with the
+ * same upper 32 hash bits. Each call returns the next candidate, or SLOT_NONE at the end. */
 uint32_t hash_index_first(const struct hash_index *index, uint64_t hash, struct hash_probe *probe);
 uint32_t hash_index_next(const struct hash_index *index, struct hash_probe *probe);
 

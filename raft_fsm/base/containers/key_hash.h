@@ -1,8 +1,8 @@
 /* key_hash.h - Keyed hashes of client-chosen ids, names and keys, for use in hash indexes only.
  *
- * The hashes depend on a secret to prevent hash flooding. A client that could predict them could
- * create thousands of colliding ids and slow down every lookup. Neither the replicated state nor
- * any response depends on these hashes, so each node can use a different secret. Hashing is
+ * The hashes depend on a secret to prevent hash flooding. A client that could predict the hashes
+ * could create thousands of colliding ids and slow down every lookup. Neither the replicated state
+ * nor any response depends on these hashes, so each node can use a different secret. Hashing is
  * thread-safe. */
 #ifndef KTH_RAFT_FSM_BASE_CONTAINERS_KEY_HASH_H
 #define KTH_RAFT_FSM_BASE_CONTAINERS_KEY_HASH_H

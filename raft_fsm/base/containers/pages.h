@@ -1,10 +1,11 @@
 /* pages.h - A paged copy-on-write table of fixed-size records.
  *
  * Records are stored in pages of at most 64 KiB. Freezing the table for a snapshot copies only the
- * page pointers. The first write to a page after that copies the page, and the frozen table keeps
- * the original. A page is freed when its last record is removed.
+ * page pointers. The first write to a page after the freeze copies the page, and the frozen table
+ * keeps the original. A page is freed when its last record is removed.
  *
- * An unused slot reads as all zeros, so each record type needs a field that is never zero.
+ * A slot is the index of a record in the table. An unused slot reads as all zeros, so each record
+ * type needs a field that is never zero to show that its slot is in use.
  *
  * One thread owns the table. Another thread may read a frozen table, because its pages never
  * change. */
@@ -35,7 +36,7 @@ struct pages {
     uint32_t shift;      /* A page holds 1 << shift records. */
     uint32_t slot_count; /* One more than the highest slot ever used. */
     uint32_t used;
-    struct chunks free_slots; /* A stack of uint32_t. */
+    struct chunks free_slots; /* A stack of the slot numbers (uint32_t) that can be reused. */
     uint32_t free_count;
 };
 

@@ -1,8 +1,9 @@
 /* record_queue.h - A FIFO queue of immutable fixed-size records that can be frozen for a snapshot.
  *
  * Freezing copies only the page pointers. Records never change, so the frozen queue shares all its
- * pages with the live queue. New records are added beyond the end of the frozen queue, and a fully
- * consumed page is not freed until the snapshot closes (see cow.h).
+ * pages with the live queue. New records are appended after the last record that the frozen queue
+ * reads. A page whose records have all been dropped is not freed until the snapshot closes (see
+ * cow.h).
  *
  * One thread owns the queue. Another thread may read a frozen queue. */
 #ifndef KTH_RAFT_FSM_BASE_CONTAINERS_RECORD_QUEUE_H

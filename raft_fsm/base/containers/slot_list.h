@@ -1,7 +1,7 @@
 /* slot_list.h - Doubly linked lists of slots, with the links stored in a parallel array.
  *
- * A slot is the index of a record in its table. Slots can only be appended, so a list stays sorted
- * by the increasing order stamps that its records receive. Not thread-safe. */
+ * A slot is the index of a record in its table. Slots can be added only at the end of a list, so
+ * each list is ordered by insertion time. Not thread-safe. */
 #ifndef KTH_RAFT_FSM_BASE_CONTAINERS_SLOT_LIST_H
 #define KTH_RAFT_FSM_BASE_CONTAINERS_SLOT_LIST_H
 

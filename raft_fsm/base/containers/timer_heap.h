@@ -1,9 +1,10 @@
-/* timer_heap.h - An indexed min-heap of timers, totally ordered by (due, seq).
+/* timer_heap.h - An indexed min-heap of timers, ordered by due time and then by a unique sequence
+ * number.
  *
- * Each slot is in the heap at most once. A parallel array stores the heap position of each slot, so
- * a timer can be rescheduled or removed. Several heaps may share that array if no slot is in more
- * than one of them. The heap is derived from the records and rebuilt after a restore. Not
- * thread-safe. */
+ * Each timer belongs to the record in one table slot, and each slot is in the heap at most once. A
+ * parallel array stores the heap position of each slot, so a timer can be rescheduled or removed.
+ * Several heaps may share that array if no slot is in two of those heaps at once. The heap is
+ * derived from the records and rebuilt after a restore. Not thread-safe. */
 #ifndef KTH_RAFT_FSM_BASE_CONTAINERS_TIMER_HEAP_H
 #define KTH_RAFT_FSM_BASE_CONTAINERS_TIMER_HEAP_H
 
@@ -21,8 +22,8 @@ struct timer {
 struct timer_heap {
     struct chunks timers;
     uint32_t count;
-    /* The parallel array. Each item has a uint32_t at `offset` that holds the slot's heap position
-     * + 1, or 0 if the slot is not in a heap. */
+    /* The array that maps each slot to its heap position. Each item has a uint32_t at byte
+     * `offset`, which holds the position plus 1, or 0 if the slot is not in a heap. */
     const struct chunks *side;
     uint32_t offset;
 };
@@ -37,8 +38,8 @@ void timer_heap_add(struct timer_heap *heap, const struct timer *timer);
 void timer_heap_remove(struct timer_heap *heap, uint32_t slot);
 void timer_heap_move(struct timer_heap *heap, uint32_t slot, uint64_t due);
 
-/* Adds or reschedules the timer of @slot, or removes it if @due is UINT64_MAX. Uses @slot as the
- * timer's seq. */
+/* Adds or reschedules the timer of @slot, or removes the timer if @due is UINT64_MAX. Timers with
+ * the same due time are ordered by slot number. */
 void timer_heap_set(struct timer_heap *heap, uint32_t slot, uint64_t due);
 
 /* Returns the earliest timer, or NULL if the heap is empty. The pointer is valid until the heap
@@ -53,8 +54,8 @@ uint64_t timer_heap_due(const struct timer_heap *heap);
 uint32_t timer_heap_collect(const struct timer_heap *heap, uint64_t due, uint32_t *slots_out,
                             uint32_t count_max);
 
-/* Checks an invariant. Returns true if @timer is at the position that the parallel array records
- * and is not earlier than its parent. */
+/* Returns true if the heap holds @timer at the position recorded for its slot, and @timer is not
+ * due before its parent in the heap. Used by consistency checks. */
 bool timer_heap_contains(const struct timer_heap *heap, const struct timer *timer);
 
 #endif

@@ -8,8 +8,9 @@
 _Static_assert(KTH_PAGE_MAX == 1000 && KTH_BATCH_NOTE_MAX == 255 && KTH_WAIT_MS_MAX == 600000,
                "texts");
 
-/* Schedules derive job ids the same way, with an occurrence time as the seed. This seed is not a
- * valid time, so the two kinds of id do not collide. */
+/* The hash seed for the ids of callback jobs. Schedules derive their job ids with the same hash,
+ * seeded with the occurrence time. UINT64_MAX is not a valid time, so the id of a callback job does
+ * not collide with the id of a schedule's job. */
 #define JOB_ID_SEED UINT64_MAX
 
 struct kth_id batch_job_id(const struct kth_id *batch)
@@ -24,7 +25,7 @@ bool batch_makes_job(uint8_t when, bool succeeded)
 
 /* --- decode --- */
 
-/* Implements batch_job_check() for a job that is not empty. */
+/* Validates a callback job for batch_job_check(). @job must not be empty. */
 static enum kth_status job_check(struct slice job, const struct kth_id *outer, const char **why)
 {
     struct job_spec spec;

@@ -14,16 +14,17 @@
 
 struct job_spec;
 
-/* The lease on an executing batch member. The worker that holds this lease may add jobs to the
- * batch even after the batch is closed. Encoded as {member id, u64 lease token}, or all zeros if
- * absent. */
+/* Proves that the sender is running a member of a batch. Such a worker may add jobs to the batch
+ * even after the batch is closed. Encoded as the member's id and a u64 lease token, or as all zeros
+ * if the sender is not running a member. */
 struct batch_member_lease {
     struct kth_id member;
     uint64_t token; /* The member's current lease token. */
 };
 
-/* X(NAME, number, text): the batch outcomes for which the callback job is created. The numbers are
- * stored and sent over the network. Never change or reuse one. */
+/* The conditions under which a finished batch creates its callback job. Each row gives the
+ * constant's suffix, its number and its text. The numbers are stored and sent over the network, so
+ * they are never changed or reused. */
 #define BATCH_WHEN_MAP(X)        \
     X(ENDED, 0, "ended")         \
     X(SUCCEEDED, 1, "succeeded") \
@@ -45,7 +46,7 @@ struct command_batch_open {
     struct kth_id outer; /* The parent batch, or zero if this batch is not nested. */
     struct batch_member_lease member_lease;
     uint32_t need;     /* Members that must complete for the batch to succeed. 0 means all. */
-    uint8_t when;      /* enum batch_when: whether an end of that kind makes the job */
+    uint8_t when;      /* Which outcomes create the callback job (enum batch_when). */
     struct slice note; /* Description: at most KTH_BATCH_NOTE_MAX bytes of printable UTF-8. */
     /* The callback job as a job template, or empty if there is none. The callback job of a nested
      * batch is a member of the outer batch, so the outer batch waits for it. */
@@ -53,28 +54,29 @@ struct command_batch_open {
     /* If true, the batch does not fail while a failed member can still be retried. Implied by
      * version 2 of the command, which requires feature level 3. */
     bool patient;
-    /* A queue pattern that the cluster sets on a batch without a callback job. The batch belongs to
-     * the users who may enqueue to the matching queues. If the owner is empty, any user who knows
-     * the batch id can use the batch.
+    /* A queue pattern, such as "mail.*", that the cluster sets on a batch without a callback job.
+     * Only users who may enqueue to the matching queues can use the batch. If the owner is empty,
+     * any user who knows the batch id can use the batch.
      *
-     * Encoded only in version 3, as {slice16 owner, u8 patient} before the other fields. Version 3
-     * requires feature level 3. */
+     * Only version 3 of the command encodes the owner, as a slice16 followed by the u8 `patient`,
+     * before the other fields. Version 3 requires feature level 3. */
     struct slice owner;
 };
 #define FIELDS_command_batch_open(F)                                                               \
     F(id, id), F(id, outer), F(id, member_lease.member), F(u64, member_lease.token), F(u32, need), \
         F(u8, when), F(slice16, note), F(slice32, job)
 
-/* COMMAND_BATCH_CLOSE closes a batch, after which only its own members can add jobs.
- * COMMAND_BATCH_DELETE deletes a finished batch. */
+/* COMMAND_BATCH_CLOSE closes a batch. After that, only a worker that is running one of the batch's
+ * members can add jobs. COMMAND_BATCH_DELETE deletes a finished batch. */
 struct command_batch_id {
     struct kth_id id;
 };
 #define FIELDS_command_batch_id(F) F(id, id)
 
-/* COMMAND_BATCH_ADD enqueues jobs on behalf of a batch member. The body is {member lease, ENQUEUE
- * command}, and the result is that of an ENQUEUE. The lease is not part of the jobs' content, so a
- * later attempt of the member can safely send the same jobs again. */
+/* COMMAND_BATCH_ADD enqueues jobs on behalf of a running batch member. The body is a struct
+ * batch_member_lease followed by an ENQUEUE command, and the result has the format of an ENQUEUE
+ * result. The lease is ignored when repeated jobs are compared. If the member is retried with a new
+ * lease, its worker can therefore send the same jobs again without a conflict. */
 struct command_batch_add {
     struct batch_member_lease member_lease;
     struct slice jobs; /* Decode with command_decode_enqueue(). */
@@ -91,7 +93,7 @@ struct batch_members {
     struct kth_id id;
     uint32_t limit;      /* 1 to KTH_PAGE_MAX members. */
     struct slice cursor; /* Empty in the first request. */
-    bool traces;         /* See TRACED_TABLE. */
+    bool traces;         /* Include the jobs' traces in the result. See TRACED_TABLE. */
 };
 #define FIELDS_batch_members(F) F(id, id), F(u32, limit), F(slice16, cursor)
 
@@ -102,11 +104,13 @@ struct query_batch {
 };
 #define FIELDS_query_batch(F) F(id, id), F(u32, wait_ms)
 
-/* The source of a job's upstream results. */
+/* Identifies which jobs QUERY_BEFORE returns as the upstream jobs of the queried job. */
 enum before_kind {
     BEFORE_NOTHING = 0,
-    BEFORE_BATCH = 1, /* The members of the batch whose callback this job is. */
-    BEFORE_JOBS = 2,  /* The job's dependencies. */
+    /* The queried job is a batch's callback job. The upstream jobs are the members of that
+     * batch. */
+    BEFORE_BATCH = 1,
+    BEFORE_JOBS = 2, /* The job's dependencies. */
 };
 
 /* Returns true if a batch with the condition @when creates its callback job for this outcome. */
@@ -132,7 +136,8 @@ enum kth_status batch_job_check(struct slice job, const struct kth_id *outer, co
 
 void command_encode_batch_add(struct buffer *to, const struct batch_member_lease *member_lease,
                               const struct job_spec *specs, uint16_t count);
-/* Encodes a version 2 BATCH_OPEN, which is patient regardless of open->patient. */
+/* Encodes a version 2 BATCH_OPEN. Such a batch always waits for retries, regardless of
+ * open->patient. */
 void command_encode_batch_open_patient(struct buffer *to, const struct command_batch_open *open);
 /* Encodes a version 3 BATCH_OPEN, which includes it->owner and it->patient. */
 void command_encode_batch_open_owned(struct buffer *to, const struct command_batch_open *it);
@@ -141,8 +146,8 @@ void command_encode_batch_id(struct buffer *to, uint16_t type, const struct kth_
 
 /* --- results --- */
 
-/* X(NAME, number, text): the batch states. The numbers are stored and sent over the network. Never
- * change or reuse one. */
+/* The batch states. Each row gives the constant's suffix, its number and its text. The numbers are
+ * stored and sent over the network, so they are never changed or reused. */
 #define BATCH_STATE_MAP(X)       \
     X(OPEN, 1, "open")           \
     X(CLOSED, 2, "closed")       \
@@ -171,7 +176,9 @@ struct batch_row {
     uint64_t opened_ms;
     uint64_t closed_ms;
     uint64_t ended_ms;
-    uint64_t members; /* All members ever added. The next three count the finished members. */
+    /* The number of members ever added. The next three fields count the finished members by
+     * outcome. */
+    uint64_t members;
     uint64_t completed;
     uint64_t cancelled;
     uint64_t discarded;
@@ -183,7 +190,8 @@ struct batch_row {
     struct slice note;
     struct slice job; /* The callback job template. Lists of batches omit its args. */
 };
-/* The failures, the note and the job follow these fields. */
+/* In an encoded row, these fields are followed by the failed members, the description and the
+ * callback job. */
 #define FIELDS_batch_row(F)                                                                     \
     F(id, id), F(id, outer), F(u64, opened_ms), F(u64, closed_ms), F(u64, ended_ms),            \
         F(u64, members), F(u64, completed), F(u64, cancelled), F(u64, discarded), F(u32, need), \
@@ -200,15 +208,17 @@ void batch_row_encode(struct buffer *to, const struct batch_row *it);
 bool batch_row_next(struct reader *from, struct batch_row *row_out);
 
 /* The result of QUERY_BEFORE, which returns a job's upstream results. The request is a struct
- * batch_members with the id of the job. The result is {u8 kind, u64 gone}, then a batch row if the
- * kind is BEFORE_BATCH, then the body of a QUERY_JOBS result. */
+ * batch_members with the id of the job. The result starts with the u8 `kind` and the u64 `gone`. A
+ * batch row follows if the kind is BEFORE_BATCH. The rest has the format of a QUERY_JOBS result. */
 struct before_result {
     uint8_t kind; /* enum before_kind */
     /* The number of upstream jobs that are omitted because they were removed or the user may not
      * see them. The count is exact on the last page. Earlier pages count only the jobs removed so
      * far. */
     uint64_t gone;
-    struct batch_row batch; /* Set for BEFORE_BATCH, as is `row`, its encoded form. */
+    /* The decoded batch row. This field and `row`, the same row in encoded form, are set only for
+     * BEFORE_BATCH. */
+    struct batch_row batch;
     struct slice row;
     struct slice jobs; /* Job records with results and errors, but without args. */
 };

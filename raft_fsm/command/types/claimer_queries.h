@@ -1,10 +1,12 @@
-/* claimer_queries.h - The query for the queues that each session claims from; part of command.h.
+/* claimer_queries.h - The query that lists the queues from which each session claims jobs. Included
+ * by command.h.
  *
  * The leader serves QUERY_CLAIMERS from its memory, because claims that find no job never reach the
  * log. The body is a struct query_page. A leader of release 0.3.0 or older returns KTH_ERR_FORMAT.
  *
- * The result is {u16 count, rows, u8 complete, slice16 cursor}. `complete` is 0 if recent claims
- * may be missing, because the leader is new or its table is full. */
+ * The result is a u16 count, the rows, the u8 flag `complete` and a slice16 cursor. `complete` is 0
+ * if recent claims may be missing, because the leader was just elected or has no space to track
+ * more claims. */
 #ifndef KTH_RAFT_FSM_COMMAND_TYPES_CLAIMER_QUERIES_H
 #define KTH_RAFT_FSM_COMMAND_TYPES_CLAIMER_QUERIES_H
 
@@ -16,7 +18,9 @@
 /* One session and one queue that the session has claimed from. */
 struct claimer_row {
     struct kth_id session;
-    uint64_t idle_ms; /* Time since the last claim on the queue ended; 0 while a claim waits. */
+    /* Time since the session's last claim on this queue returned, or 0 if a claim is waiting for
+     * jobs now. */
+    uint64_t idle_ms;
     struct slice queue;
 };
 #define FIELDS_claimer_row(F) F(id, session), F(u64, idle_ms), F(slice16, queue)

@@ -25,7 +25,7 @@ struct query_dead {
     uint32_t limit; /* 1 to KTH_PAGE_MAX. */
     struct dead_filter filter;
     struct slice cursor;
-    bool traces; /* See TRACED_TABLE. */
+    bool traces; /* Include the jobs' traces in the result. See TRACED_TABLE. */
 };
 #define FIELDS_query_dead(F) F(u32, limit), DEAD_FILTER(F), F(slice16, cursor)
 
@@ -35,7 +35,7 @@ struct command_dead {
     uint8_t action;        /* DEAD_RETRY or DEAD_DELETE. */
     uint8_t keep_attempts; /* If 1, retried jobs keep their attempt count. */
     uint32_t limit;        /* 1 to KTH_DEAD_MAX jobs. */
-    uint64_t order_max;    /* 0 in the first command. */
+    uint64_t order_max;    /* 0 in the first command, then the value from the previous result. */
     struct dead_filter filter;
     struct slice cursor; /* Empty in the first command. */
 };

@@ -1,7 +1,7 @@
 /* event_commands.h - Long-polling queries that read the event stream or wait for a job to finish.
  *
  * The state machine always responds immediately. If a query has to wait (see fsm_query_waits()),
- * the leader holds it until its condition is met or wait_ms has passed. */
+ * the leader holds the query until there is something to report or wait_ms has passed. */
 #ifndef KTH_RAFT_FSM_COMMAND_TYPES_EVENT_COMMANDS_H
 #define KTH_RAFT_FSM_COMMAND_TYPES_EVENT_COMMANDS_H
 
@@ -19,7 +19,7 @@ struct command;
 struct query_wait {
     struct kth_id id;
     uint32_t wait_ms; /* At most KTH_WAIT_MS_MAX. */
-    bool traces;      /* See TRACED_TABLE. */
+    bool traces;      /* Include the job's trace in the result. See TRACED_TABLE. */
 };
 #define FIELDS_query_wait(F) F(id, id), F(u32, wait_ms)
 
@@ -47,7 +47,8 @@ void query_events_set_cursor(uint8_t *query, uint64_t cursor);
  * same result format as QUERY_JOB. */
 struct events_result {
     bool behind; /* Some events after the request's cursor were dropped. The page is empty. */
-    /* The cursor for the next page. If `behind` is set, it leads to the oldest retained event. */
+    /* The cursor for the next page. If `behind` is set, the next page starts at the oldest retained
+     * event. */
     uint64_t cursor;
 };
 #define FIELDS_events_result(F) F(flag, behind), F(u64, cursor)

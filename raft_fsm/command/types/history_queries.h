@@ -27,13 +27,14 @@ enum history_count {
 /* The metrics for one time step, encoded as HISTORY_SAMPLE_WORDS u32 values. */
 struct history_sample {
     uint32_t counts[HISTORY_COUNTS];
-    /* Available jobs at the end of the step. This field and the next two are 0 in the history of a
-     * task. */
+    /* The number of available jobs at the end of the step. `available`, `executing` and `oldest_s`
+     * are not tracked per task, so they are 0 in a task's history. */
     uint32_t available;
     uint32_t executing;
-    uint32_t oldest_s;                /* Seconds that the oldest available job had waited. */
-    uint32_t waited[HISTORY_BUCKETS]; /* Histogram of the wait before each started attempt. */
-    uint32_t took[HISTORY_BUCKETS];   /* Histogram of the run time of finished attempts. */
+    uint32_t oldest_s; /* Seconds that the oldest available job had waited. */
+    /* Histogram of how long jobs waited before they were claimed. */
+    uint32_t waited[HISTORY_BUCKETS];
+    uint32_t took[HISTORY_BUCKETS]; /* Histogram of the run time of finished attempts. */
 };
 #define HISTORY_SAMPLE_WORDS 49u
 _Static_assert(sizeof(struct history_sample) == 4 * HISTORY_SAMPLE_WORDS, "only words");
@@ -56,7 +57,8 @@ struct history_head {
 };
 #define FIELDS_history_head(F) F(u64, from_ms), F(u32, step_ms), F(u32, recent_ms)
 
-/* One of the queues whose oldest available job has waited longest. */
+/* A row in the list of queues with waiting jobs. The list contains the queues in which a job has
+ * been available for the longest time. */
 struct history_waiting {
     struct slice queue;
     uint64_t since_ms;
@@ -64,8 +66,8 @@ struct history_waiting {
 };
 #define FIELDS_history_waiting(F) F(slice16, queue), F(u64, since_ms), F(u64, available)
 
-/* The recent activity of a queue or task, encoded as {slice16 name, u32 counts, u64 error_at_ms,
- * slice16 error}. */
+/* The recent activity of a queue or task. Encoded as the slice16 name, one u32 per counter, the u64
+ * error_at_ms and the slice16 error. */
 struct history_recent {
     struct slice name;
     uint32_t counts[HISTORY_COUNTS];
@@ -100,10 +102,12 @@ struct vitals {
     uint64_t memory_bytes; /* Memory used by the process. */
     uint64_t state_bytes;
     uint32_t cpu_permille; /* Usage of one CPU core since the last report. */
-    /* Approximate p99 since the last report, or 0 if there were no log writes. */
+    /* The approximate 99th percentile of the log write latency since the last report, or 0 if there
+     * were no log writes. */
     uint32_t log_write_p99_us;
-    /* Reported only by the leader, as a u8 count followed by {u64 id, u32 ms} per member. Omitted
-     * entirely if the count is 0. */
+    /* The number of replication lags, which only the leader reports. The count is encoded as a u8,
+     * followed by a u64 node id and a u32 lag in milliseconds for each member. A count of 0 is not
+     * encoded. */
     uint32_t lag_count;
     struct vitals_lag lags[VITALS_LAGS_MAX];
 };
@@ -113,8 +117,9 @@ struct vitals {
         F(u32, log_write_p99_us)
 #define VITALS_BYTES_MAX 256u
 
-/* One row in the result of QUERY_VITALS, a query without a body. The result is a u16 count followed
- * by {u64 id, u64 age_ms, slice16 vitals} per node. */
+/* One row in the result of QUERY_VITALS, a query without a body. The result is a u16 count
+ * followed by one row per node. Each row is a u64 node id, the u64 age_ms and the statistics as
+ * a slice16. */
 struct vitals_row {
     uint64_t id;
     uint64_t age_ms; /* Time since the node reported these statistics. */
@@ -126,8 +131,9 @@ bool vitals_decode(struct slice bytes, struct vitals *vitals_out);
 void vitals_row_encode(struct buffer *to, uint64_t id, uint64_t age_ms, struct slice vitals);
 bool vitals_row_next(struct reader *body, struct vitals_row *row_out);
 
-/* Selects the most recent row that reports replication lags. Start with a zeroed @leader and call
- * this function for each @row. */
+/* Finds the leader's statistics, which are in the most recent row that reports replication lags,
+ * and copies that row to @leader. Start with a zeroed @leader and call this function for each
+ * @row. */
 void vitals_pick_leader(struct vitals_row *leader, const struct vitals_row *row);
 /* Stores the replication lag of node @id in *@ms_out. Returns false if the lag is unknown or @id is
  * the leader. */

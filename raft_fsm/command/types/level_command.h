@@ -12,7 +12,9 @@
 
 /* COMMAND_LEVEL. The result is the cluster's u32 level after the command. */
 struct command_level {
-    uint32_t level; /* At least 1. A value below the current level only reads the current level. */
+    /* At least 1. If the cluster is already at a higher level, the command changes nothing and
+     * returns that level. */
+    uint32_t level;
 };
 #define FIELDS_command_level(F) F(u32, level)
 

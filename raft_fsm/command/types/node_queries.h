@@ -10,17 +10,20 @@
 
 /* QUERY_BACKUP reads one piece of a snapshot file. */
 struct query_backup {
-    /* At offset 0, the log index that the snapshot must include. At later offsets, the index from
-     * the first result. */
+    /* In the first request (offset 0), the log index that the snapshot must include. In later
+     * requests, the `index` that the first result returned. */
     uint64_t index;
-    uint64_t offset; /* The end of the previous piece, or its start to read it again. */
+    /* The file offset to read from. This is the end of the previous piece, or the start of that
+     * piece to read it again. */
+    uint64_t offset;
 };
 #define FIELDS_query_backup(F) F(u64, index), F(u64, offset)
 
-/* The result of QUERY_BACKUP: {u64 index, u64 file_bytes, u32 piece size, piece}. */
+/* The result of QUERY_BACKUP. Encoded as the u64 index, the u64 file_bytes and the piece as a
+ * slice32. */
 struct backup_result {
-    /* The last log index in the snapshot. While the snapshot is being taken, a progress counter or
-     * 0. */
+    /* The last log index in the snapshot. While the snapshot is still being taken, this field is
+     * instead a counter that shows progress, or 0. */
     uint64_t index;
     uint64_t file_bytes; /* 0 while the snapshot is being taken. Repeat the query later. */
     struct slice piece;
@@ -33,7 +36,8 @@ enum node_about {
      * next node. */
     NODE_ABOUT_READY,
     NODE_ABOUT_METRICS, /* Metrics in the Prometheus text format. */
-    NODE_ABOUT_TIMES,   /* The next occurrences of `cron` in `zone`, as [ms, ms, ...]. */
+    /* The next occurrences of `cron` in `zone`, as a JSON array of times in milliseconds. */
+    NODE_ABOUT_TIMES,
 };
 #define NODE_TIMES_MAX 10u
 
@@ -44,7 +48,7 @@ struct query_node {
 };
 #define FIELDS_query_node(F) F(u8, about), F(slice16, cron), F(slice16, zone)
 
-/* The result of QUERY_NODE: {u8 good, u32 text size, text}. */
+/* The result of QUERY_NODE. Encoded as the u8 flag `good` and the text as a slice32. */
 struct node_result {
     /* False if the node is not ready or the cron expression is invalid. `text` then gives the
      * reason. */

@@ -19,9 +19,10 @@ struct job_spec;
 
 /* The policy for occurrences that were missed, for example because there was no leader. */
 enum schedule_missed {
-    SCHEDULE_MISSED_SKIP = 0, /* Run none of them. */
-    SCHEDULE_MISSED_ONCE = 1, /* Run the latest one. */
-    SCHEDULE_MISSED_ALL = 2,  /* Run the latest KTH_SCHEDULE_CATCH_UP_MAX. */
+    SCHEDULE_MISSED_SKIP = 0, /* Skip all missed occurrences. */
+    SCHEDULE_MISSED_ONCE = 1, /* Run only the latest missed occurrence. */
+    /* Run the latest missed occurrences, up to KTH_SCHEDULE_CATCH_UP_MAX. */
+    SCHEDULE_MISSED_ALL = 2,
 };
 
 /* The policy for an occurrence that is due while the schedule's previous job is unfinished. */
@@ -44,7 +45,7 @@ struct command_schedule_set {
 struct kth_id schedule_no_id(void);
 
 /* Returns the job id for an occurrence of the schedule @name. If another job already has this id,
- * the occurrence uses a different one. */
+ * the state machine gives the occurrence's job a different id. */
 struct kth_id schedule_job_id(struct slice name, uint64_t occurrence_ms);
 
 /* The body of COMMAND_SCHEDULE_DELETE, _PAUSE and _RESUME. Pausing and resuming are idempotent.
@@ -69,14 +70,16 @@ enum schedule_fire_what {
     SCHEDULE_FIRE_PLAN = 1, /* Sets the first due time. */
     SCHEDULE_FIRE_RUN = 2,  /* Creates the job for the occurrence at run_ms. */
     SCHEDULE_FIRE_SKIP = 3, /* Advances the schedule without creating a job. */
-    /* The leader could not compute the times and tries again at next_ms. */
+    /* The leader could not compute the occurrence times, for example because a time zone file is
+     * missing. The leader tries again at next_ms. */
     SCHEDULE_FIRE_DEFER = 4,
 };
 
 struct command_schedule_fire {
     struct slice name;
     uint64_t revision;
-    uint64_t due_ms;  /* The due time that the leader read, or 0 if there was none. */
+    /* The schedule's due time when the leader built this command, or 0 if no due time was set. */
+    uint64_t due_ms;
     uint64_t run_ms;  /* For RUN, the occurrence to run, at or after due_ms. Otherwise 0. */
     uint64_t next_ms; /* The next due time, or 0 if there are no more occurrences. */
     uint32_t missed;  /* For RUN and SKIP, the number of occurrences that are skipped. */
@@ -104,8 +107,9 @@ void command_encode_schedule_name(struct buffer *to, uint16_t type, struct slice
 
 /* --- results --- */
 
-/* SCHEDULE_SET, _PAUSE and _RESUME return {u8 what, u64 revision}. SCHEDULE_DELETE and _FIRE return
- * no body. SCHEDULE_RUN returns a moved_result for the new job. */
+/* The outcome of SCHEDULE_SET, SCHEDULE_PAUSE and SCHEDULE_RESUME, whose result is this value as a
+ * u8 followed by the schedule's u64 revision. SCHEDULE_DELETE and SCHEDULE_FIRE return no body.
+ * SCHEDULE_RUN returns a moved_result for the new job. */
 enum schedule_set_what { SCHEDULE_SAME = 0, SCHEDULE_CREATED = 1, SCHEDULE_CHANGED = 2 };
 
 struct schedule_set_result {
@@ -118,8 +122,8 @@ void schedule_set_result_encode(struct buffer *to, const struct schedule_set_res
 enum kth_status schedule_set_result_decode(struct slice body,
                                            struct schedule_set_result *result_out);
 
-/* X(NAME, number, text): the outcomes of an occurrence. The texts are released values of the HTTP
- * API and must not change. */
+/* The outcomes of an occurrence. Each row gives the constant's suffix, its number and its text. The
+ * HTTP API returns these texts, so they must not change. */
 #define SCHEDULE_OUTCOME_MAP(X)                 \
     X(RAN, 1, "ran")                            \
     X(MISSED, 2, "missed")                      \

@@ -8,8 +8,9 @@
 #include "raft_fsm/base/buffer.h"
 #include "raft_fsm/base/job_id.h"
 
-#define KTH_SEARCH_TEXT_MAX  255u /* Bytes of search text. */
-#define KTH_ERROR_KIND_MAX   200u /* Bytes in an error kind; see view/error_kind.h. */
+#define KTH_SEARCH_TEXT_MAX 255u /* Bytes of search text. */
+/* Bytes in an error kind, which is a normalized error message. See view/error_kind.h. */
+#define KTH_ERROR_KIND_MAX   200u
 #define KTH_ERROR_GROUPS_MAX 200u /* Error groups per page. */
 
 /* The body of QUERY_SEARCH and QUERY_ERRORS. Both use the order and cursor of QUERY_JOBS, and
@@ -18,15 +19,16 @@
 struct query_search {
     uint32_t limit; /* 1 to KTH_PAGE_MAX rows. Ignored by QUERY_ERRORS. */
     uint8_t state;
-    uint64_t since_ms; /* The job last changed at or after this time. */
-    uint64_t until_ms; /* The job last changed before this time, unless 0. */
+    uint64_t since_ms; /* Match only jobs that last changed at or after this time. */
+    uint64_t until_ms; /* Match only jobs that last changed before this time. 0 means no limit. */
     struct slice queue;
     struct slice cursor; /* Empty for the first page. */
-    struct slice worker; /* The task name. This filter and the next three are ignored if empty. */
+    /* Filters by task name. An empty `worker`, `tag`, `text` or `error` matches every job. */
+    struct slice worker;
     struct slice tag;
     struct slice text;  /* A substring of the args, the metadata or the last error. */
-    struct slice error; /* The kind of the last error. */
-    bool traces;        /* See TRACED_TABLE. */
+    struct slice error; /* Filters by the job's last error, normalized as in view/error_kind.h. */
+    bool traces;        /* Include the jobs' traces in the result. See TRACED_TABLE. */
     /* The remaining members are used only by QUERY_FIND. */
     bool newest;           /* Return the newest jobs first. */
     bool broad_match;      /* Ignore case, and search more fields for `text`. */
@@ -38,14 +40,15 @@ struct query_search {
         F(slice16, error)
 
 #define KTH_FIND_ARGS_MAX 200u /* A row includes at most this many bytes of args. */
-#define KTH_FIND_ID_MIN   8u   /* Minimum number of digits to match against an id. */
+/* Search text is compared with job ids only if it has at least this many digits. */
+#define KTH_FIND_ID_MIN 8u
 
-/* QUERY_FIND is the search for interactive use. The text can also match the task name, an option or
- * part of the job id. A limit of 0 returns only the number of matches. Jobs are ordered by time
- * within each priority.
+/* QUERY_FIND is the search for interactive use. Unlike in QUERY_SEARCH, the text can also match the
+ * task name, an option or part of the job id. A limit of 0 returns only the number of matches. Jobs
+ * are ordered by time within each priority.
  *
- * The result is a u16 count, a {u32 size, record with truncated args} for each job, the u32 number
- * of matches among the scanned jobs, and a slice16 cursor. */
+ * The result is a u16 count, the jobs, the u32 number of matches among the scanned jobs, and a
+ * slice16 cursor. Each job is a u32 size followed by a job record with truncated args. */
 struct query_find {
     struct query_search search;
 };
@@ -59,9 +62,10 @@ struct query_find {
  * slice16 cursor that is empty on the last page. */
 struct error_row {
     struct slice worker;
-    struct slice error; /* The error kind. */
+    struct slice error; /* The normalized error message that the group's jobs share. */
     uint32_t count;
-    uint64_t first_ms; /* The time of the earliest last error in the group. */
+    /* The earliest time at which a job in the group had its most recent error. */
+    uint64_t first_ms;
     uint64_t last_ms;  /* The time of the latest error in the group. */
     struct kth_id job; /* The job with the latest error. */
     struct slice text; /* The first line of the latest error. */

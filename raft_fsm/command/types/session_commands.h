@@ -27,8 +27,9 @@ enum session_wish {
 
 /* What happens when a session has been inactive for its time to live. */
 enum session_end_rule {
-    SESSION_END_UNCHANGED = 0, /* Keep the current rule. A new session uses LOST. */
-    /* Renew the session while it holds jobs, so only their leases can expire. */
+    /* Keep the session's current rule. A new session uses SESSION_END_LOST. */
+    SESSION_END_UNCHANGED = 0,
+    /* Keep the session open while it holds jobs. Each job's lease can still expire. */
     SESSION_END_RENEWED = 1,
     SESSION_END_LOST = 2, /* End the session and fail its jobs. */
 };
@@ -37,11 +38,14 @@ enum session_end_rule {
  * request after the command, as a u8. */
 struct command_session_wish {
     struct kth_id session;
-    uint8_t wish; /* The control request. It can only increase; a lower value changes nothing. */
+    /* The new control request. A session can only go from none to quiet to stop, so a lower value
+     * than the current request changes nothing. */
+    uint8_t wish;
 };
 #define FIELDS_command_session_wish(F) F(id, session), F(u8, wish)
 
-/* The result of SESSION_OPEN: {u64 number}, followed by {u8 wish} in version 2. */
+/* The result of SESSION_OPEN: the u64 session number. In version 2, the pending control request
+ * follows as a u8. */
 struct session_opened {
     uint64_t number;
     uint8_t wish;

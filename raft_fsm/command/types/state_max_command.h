@@ -2,8 +2,8 @@
  * command.h.
  *
  * Nodes can have different amounts of memory, but their state machines must enforce the same limit.
- * The leader therefore replicates the limit that the smallest voter can support. Until then, the
- * state machine's initial limit applies. */
+ * The leader therefore replicates the limit that the voter with the least memory can support. Until
+ * the first such command is applied, the state machine uses its initial limit. */
 #ifndef KTH_RAFT_FSM_COMMAND_TYPES_STATE_MAX_COMMAND_H
 #define KTH_RAFT_FSM_COMMAND_TYPES_STATE_MAX_COMMAND_H
 

@@ -66,7 +66,8 @@ bool user_name_is_valid(struct slice name)
     static const char reserved[] = "node-";
     if (!text_is_queue_name(name) || name.size > KTH_USER_NAME_MAX) return false;
     for (size_t i = 0; i < name.size; i++) {
-        if (name.data[i] == ':' || name.data[i] == '/') return false; /* Queue names only. */
+        /* Only queue names allow these. */
+        if (name.data[i] == ':' || name.data[i] == '/') return false;
     }
     return name.size < 5 || memcmp(name.data, reserved, 5) != 0;
 }

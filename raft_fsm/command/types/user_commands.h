@@ -16,7 +16,7 @@
 #include "raft_fsm/base/status.h"
 
 /* The user for clients that send no access token. This user always exists and has no access tokens.
- * Its permissions can be changed, but it cannot be deleted. */
+ * An administrator can change this user's permissions but cannot delete the user. */
 #define USER_ANONYMOUS "anonymous"
 
 /* A permission grants verbs on the queues or schedules that match a pattern. The pattern is an
@@ -53,7 +53,9 @@ enum { USER_SET_RIGHTS = 1, USER_ADD_TOKEN = 2 };
 struct command_user_set {
     /* USER_SET_RIGHTS, USER_ADD_TOKEN or both. Only USER_SET_RIGHTS can create a user. */
     uint8_t what;
-    uint8_t right_count; /* The new permissions replace all existing ones. */
+    /* The number of permissions in `rights`, which replace all of the user's existing
+     * permissions. */
+    uint8_t right_count;
     struct slice name;
     struct slice rights;                /* Empty without USER_SET_RIGHTS. */
     uint64_t expires_ms;                /* When the access token expires, or 0 for never. */
