@@ -29,7 +29,8 @@ void coalesce_close(struct coalesce *coalesce, void (*closed)(uv_handle_t *handl
     uv_close((uv_handle_t *)&coalesce->pace, closed);
 }
 
-/* Schedules another iteration and returns true if there was new activity in this iteration. */
+/* If this iteration had new activity, schedules another iteration and returns true. Returns false
+ * if it had none, or after COALESCE_ITERATIONS_MAX extra iterations in a row. */
 static bool poll_again(struct coalesce *coalesce, uint64_t activity)
 {
     bool came = activity != coalesce->seen;
@@ -56,7 +57,8 @@ bool coalesce_should_wait(struct coalesce *coalesce, const struct coalesce_input
     if (!input->is_ready) return false;
     if (is_too_early(coalesce, input)) {
         if (uv_is_active((uv_handle_t *)&coalesce->pace)) return true;
-        uv_update_time(coalesce->pace.loop); /* The timer counts from the loop's cached time. */
+        /* libuv measures the timeout from its cached time, so refresh that time first. */
+        uv_update_time(coalesce->pace.loop);
         (void)uv_timer_start(&coalesce->pace, on_pace, COALESCE_PACE_NS / 1000000, 0);
         return true;
     }

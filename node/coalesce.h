@@ -1,17 +1,17 @@
-/* coalesce.h - Group commit: coalesces concurrent commands into one log entry.
+/* coalesce.h - Group commit: combines concurrent commands into one log entry.
  *
- * A disk sync costs each node as much as dozens of commands, so a few large entries are better than
- * many small ones. Two rules delay the next entry:
+ * One disk sync costs a node as much as processing dozens of commands, so a few large entries are
+ * better than many small entries. Two rules delay the next entry:
  *
- * - If an event-loop iteration received requests, the loop polls again without blocking. This
- *   repeats until an iteration receives nothing, at most COALESCE_ITERATIONS_MAX times. The loop
- *   also polls again after sending responses, because those clients often send a new request at
- *   once.
- * - While an entry is in flight, the next entry waits until the first is applied, or for at most
- *   COALESCE_PACE_NS. If commits take longer than that, several entries are in flight at once. This
- *   rule does not apply with fewer than COALESCE_MANY outstanding commands.
+ * - If an event-loop iteration received requests, the loop polls for more requests without
+ *   blocking. This repeats until an iteration receives nothing, at most COALESCE_ITERATIONS_MAX
+ *   times. The loop also polls again after sending responses, because a client often sends its next
+ *   request as soon as it gets a response.
+ * - While an earlier entry is in flight, the next entry waits until the earlier entry is applied,
+ *   but for at most COALESCE_PACE_NS. If a commit takes longer, several entries are in flight at
+ *   once. This rule applies only if at least COALESCE_MANY commands are waiting for a response.
  *
- * A single command is delayed by about a microsecond. Loop thread only. */
+ * A command that arrives alone is delayed by about a microsecond. Loop thread only. */
 #ifndef KTH_NODE_COALESCE_H
 #define KTH_NODE_COALESCE_H
 
@@ -24,10 +24,11 @@
 #define COALESCE_MANY           8u
 
 struct coalesce {
-    uv_idle_t idle;  /* Keeps the loop from blocking while active. */
-    uv_timer_t pace; /* Ends the wait for an entry in flight. */
+    uv_idle_t idle;  /* While this handle is active, the event loop polls without blocking. */
+    uv_timer_t pace; /* Limits how long the next entry waits for an entry that is in flight. */
     uint64_t seen;
-    uint64_t left_ns; /* When the last entry was submitted, or 0 if the wait is over. */
+    /* When the last entry was submitted. Reset to 0 when the `pace` timer fires. */
+    uint64_t left_ns;
     uint32_t iterations;
 };
 

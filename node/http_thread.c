@@ -11,7 +11,8 @@
 #include "rpc/api/api.h"
 #include "rpc/net/address.h"
 
-/* Maximum number of sockets waiting for the node's loop. Many users may sign in at once. */
+/* Maximum number of new sockets that can wait for the node's loop thread to adopt them. The limit
+ * is high because many users may sign in at once. */
 #define ADOPTED_MAX 512u
 
 struct http_thread {
@@ -23,7 +24,7 @@ struct http_thread {
 
     /* Shared by both threads and protected by the lock. */
     uv_mutex_t lock;
-    int adopted[ADOPTED_MAX]; /* The node's ends of new socket pairs. */
+    int adopted[ADOPTED_MAX]; /* One end of each new socket pair, for the client port to adopt. */
     uint32_t adopted_count;
     bool reload;
     bool stop;
@@ -42,8 +43,9 @@ struct http_thread {
 
 /* ---- HTTP thread ---- */
 
-/* Opens an internal connection to the node. Returns the API's end of a socket pair, or -1. The
- * client port adopts the other end. */
+/* Opens an internal connection from the HTTP API to the node, using a socket pair. Returns the
+ * socket for the HTTP API, or -1 on failure. The client port adopts the other socket as a client
+ * connection. */
 static int open_fd(void *context)
 {
     struct http_thread *http = context;
@@ -133,9 +135,9 @@ static void on_thread_signal(uv_async_t *handle)
     uv_close((uv_handle_t *)&http->to_node, on_signal_closed);
 }
 
-/* Builds the list of allowed Host values from http_hosts and the advertised client address. That
- * address is added together with the client port, where no browser can load a page that
- * impersonates the node. */
+/* Builds the list of allowed hosts from http_hosts and the advertised client address. The list also
+ * decides which web pages may call the API, and that check compares the port too. The advertised
+ * host is therefore listed with the client port, which serves no web pages. */
 static void set_hosts(struct http_thread *http, const struct config *config)
 {
     struct address client;
@@ -185,7 +187,7 @@ enum kth_status http_thread_open(const struct http_thread_options *options,
     int code = uv_mutex_init(&http->lock);
     KTH_ASSERT(code == 0);
     code = uv_loop_init(&http->loop);
-    KTH_ASSERT(code == 0); /* The node asserts the same for its main loop. */
+    KTH_ASSERT(code == 0); /* Failure is fatal here, as it is for the node's main event loop. */
     enum kth_status status = start_api(http, options, err);
     if (status != KTH_OK) {
         release(http);

@@ -1,9 +1,9 @@
 /* http_thread.h - Runs the HTTP port on a separate thread.
  *
- * This keeps TLS handshakes and JSON processing from delaying the leader's heartbeats. The thread
- * reaches the node like any other client, over socket pairs that the client port adopts. The two
- * threads share only the mutex-protected fields in http_thread.c. Call these functions on the
- * node's loop thread. */
+ * The separate thread keeps TLS handshakes and JSON processing from delaying the leader's
+ * heartbeats. The thread sends requests to the node over socket pairs, which the client port treats
+ * like any other client connections. The two threads share only the mutex-protected fields in
+ * http_thread.c. Call these functions on the node's loop thread. */
 #ifndef KTH_NODE_HTTP_THREAD_H
 #define KTH_NODE_HTTP_THREAD_H
 
@@ -16,8 +16,8 @@ struct http_thread_options {
     uv_loop_t *loop;
     const struct config *config;
     struct server *server; /* Receives the requests; must outlive the HTTP thread. */
-    /* The node's local admin token, used on behalf of clients that authenticate with a
-     * certificate. */
+    /* The node's local admin token. The HTTP thread uses it to log in on behalf of clients that
+     * authenticate with a certificate. */
     const char *pass;
     uint32_t connections; /* Maximum number of connections; see HTTP_THREAD_FDS. */
     bool local_only;      /* The client port listens on loopback only. */
@@ -25,8 +25,9 @@ struct http_thread_options {
 
 #define HTTP_THREAD_CONNECTIONS 4096u
 
-/* File descriptors needed for @connections. Each connection has one socket. The rest cover internal
- * connections to the node and sockets that are being drained before they close. */
+/* Number of file descriptors that the HTTP port needs to serve @connections clients. Half are the
+ * clients' sockets. The other half is for internal connections to the node, and for sockets that
+ * are being drained before they close. */
 #define HTTP_THREAD_FDS(connections) (2u * (connections))
 
 /* Opens the configured HTTP port and starts the thread. With TLS, the thread loads a separate copy
@@ -38,8 +39,8 @@ uint16_t http_thread_port(const struct http_thread *http);
 /* Tells the HTTP thread to reload its certificates. */
 void http_thread_reload(struct http_thread *http);
 
-/* Finishes pending requests for at most @grace_ms, then stops the thread. Calls @closed once, on
- * the node's loop thread. */
+/* Waits up to @grace_ms for pending requests to finish, then stops the thread. Calls @closed once,
+ * on the node's loop thread. */
 void http_thread_close(struct http_thread *http, uint32_t grace_ms, void (*closed)(void *context),
                        void *context);
 

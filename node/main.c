@@ -54,8 +54,9 @@ static void on_reload(void)
     free(fresh);
 }
 
-/* Implements --check-config: runs every startup check that is possible without starting the node.
- * Root can read any file, so the process first switches to the service's user. */
+/* Implements --check-config, which runs every startup check that is possible without starting the
+ * node. If run as root, the process first switches to the owner of the data directory, because root
+ * would not notice files that the service cannot read. */
 static enum node_exit check(void)
 {
     struct tls *tls = NULL;
@@ -66,7 +67,7 @@ static enum node_exit check(void)
         status = config_load(process.argc, process.argv, environ, &process.config, &err);
     }
     if (status == KTH_OK) status = certificates_open(&process.config, &tls, &err);
-    /* Also rejects an expired certificate. */
+    /* Reload the certificates, because a reload also checks whether they have expired. */
     if (status == KTH_OK && tls != NULL) status = tls_reload(tls, &err);
     tls_free(tls);
     if (status == KTH_OK) return NODE_EXIT_OK;

@@ -67,7 +67,8 @@ static void on_prepare(uv_prepare_t *prepare)
     if (wake_ms == node->wake_ms) return;
     node->wake_ms = wake_ms;
     uint64_t after_ms = wake_ms > now.mono_ms ? wake_ms - now.mono_ms : 0;
-    uv_update_time(&node->loop); /* The timer counts from the loop's cached time. */
+    /* libuv measures the timeout from its cached time, so refresh that time first. */
+    uv_update_time(&node->loop);
     int code = uv_timer_start(&node->timer, on_timer, after_ms, 0);
     KTH_ASSERT(code == 0);
 }
@@ -130,10 +131,11 @@ static void init(struct node *node, const struct node_options *options)
     node_service_init(&node->service, options->config->node_id);
     first_admin_init(&node->first_admin, &node->service, options->config->first_admin);
     node->calendar = cron_calendar_new(ZONE_DIRECTORY);
-    KTH_ASSERT(node->calendar != NULL); /* The node cannot start without memory. */
+    KTH_ASSERT(node->calendar != NULL); /* Running out of memory during startup is fatal. */
     history_sampler_init(&node->sampler);
     (void)signal(SIGPIPE, SIG_IGN);
-    (void)signal(SIGXFSZ, SIG_IGN); /* Exceeding `ulimit -f` then fails the write with an error. */
+    /* A write that exceeds `ulimit -f` should return an error instead of killing the process. */
+    (void)signal(SIGXFSZ, SIG_IGN);
     int code = uv_loop_init(&node->loop);
     KTH_ASSERT(code == 0);
     (void)uv_prepare_init(&node->loop, &node->prepare);
@@ -155,9 +157,10 @@ enum node_exit node_run(const struct node_options *options)
     if (node == NULL) return NODE_EXIT_FATAL;
     init(node, options);
     node->exit = node_start(node);
-    /* libuv runs prepare handles in reverse order of starting. Starting this handle last ensures
-     * that entries are submitted before the peers and the server flush their output. The handle
-     * starts even after a failed startup, because the replica needs it to shut down. */
+    /* libuv runs the most recently started prepare handle first. This handle starts last, so log
+     * entries are submitted before the peer and client connections flush their output. The
+     * handle starts even if startup failed, because the replica cannot shut down unless
+     * on_prepare() runs. */
     int code = uv_prepare_start(&node->prepare, on_prepare);
     KTH_ASSERT(code == 0);
     if (node->exit == NODE_EXIT_OK) {

@@ -33,10 +33,11 @@ struct node {
     struct coalesce coalesce;
     uv_timer_t timer; /* Fires at the replica's next timeout. */
     uv_signal_t signals[NODE_SIGNALS];
-    uint64_t wake_ms;          /* When the timer fires, or 0 if it is not set. */
-    uint64_t hello_ms;         /* When to send this node's clock to the peers again. */
-    uint64_t connections_max;  /* The setting, reduced if file descriptors are scarce. */
-    uint32_t http_connections; /* The same limit for the HTTP port. */
+    uint64_t wake_ms;  /* When the timer fires, or 0 if it is not set. */
+    uint64_t hello_ms; /* When to send this node's clock to the peers again. */
+    /* The connections_max setting, reduced if the limit on open files is too low. */
+    uint64_t connections_max;
+    uint32_t http_connections; /* The connection limit of the HTTP port, reduced in the same way. */
     struct data_dir dir;
     uint32_t waited_ms; /* Time spent waiting for another process to release a lock or port. */
     bool dir_is_open;

@@ -13,12 +13,13 @@
 #include "raft_fsm/base/limits.h"
 #include "rpc/net/address.h"
 
-#define FDS_RESERVED 256u  /* Reserved for files, peers and connections to the leader. */
+/* File descriptors reserved for files, peers and connections to the leader. */
+#define FDS_RESERVED 256u
 #define BUSY_MS      3000u /* Total time that startup waits for a busy lock or port. */
 #define BUSY_STEP_MS 20u
 
-/* Blocked queries may use 1/HELD_PART of the memory. Each query needs about HELD_BYTES, including
- * its request. */
+/* Queries that wait for an event or a job may together use 1/16 (HELD_PART) of the available
+ * memory. Each waiting query needs about HELD_BYTES, including its request. */
 #define HELD_PART  16u
 #define HELD_BYTES 512u
 
@@ -119,7 +120,8 @@ static bool hello_check(void *context, const struct peer_hello *hello, struct er
     struct node *node = context;
     replica_set_time(node->replica, node_time());
     bool welcome = replica_hello_check(node->replica, hello, why);
-    /* The hello may contain the leader's client address, which waiting requests need. */
+    /* The hello may contain the leader's client address. Requests may be waiting for that address
+     * so that they can be forwarded. */
     leader_refresh(node);
     return welcome;
 }
@@ -148,9 +150,9 @@ static enum node_exit fail(struct node *node, const char *event, const struct er
     return code;
 }
 
-/* Sleeps briefly and returns true if @err is KTH_ERR_BUSY and another attempt is worthwhile. A
- * killed process keeps its locks and ports until its last thread exits, and an immediate restart
- * should still succeed. */
+/* If @err is KTH_ERR_BUSY and startup has not used up BUSY_MS, sleeps briefly and returns true so
+ * that the caller retries. This lets a node restart right after it was killed, because a killed
+ * process keeps its locks and ports until its last thread exits. */
 static bool wait_if_busy(struct node *node, const struct error *err)
 {
     if (err->status != KTH_ERR_BUSY || node->waited_ms >= BUSY_MS) return false;
@@ -160,8 +162,9 @@ static bool wait_if_busy(struct node *node, const struct error *err)
     return true;
 }
 
-/* Logs @err and returns the exit code. A full disk gets NODE_EXIT_FATAL so that the service manager
- * retries, because space may become available. Retrying cannot fix a corrupt directory. */
+/* Logs @err and returns the exit code. If the disk is full, the code is NODE_EXIT_FATAL, so that
+ * the service manager restarts the node and the node can start once there is space. Other errors,
+ * such as a corrupt directory, get a code that prevents restarts. */
 static enum node_exit fail_data_dir(struct node *node, const struct error *err)
 {
     enum node_exit code = err->status == KTH_ERR_NOSPACE ? NODE_EXIT_FATAL : NODE_EXIT_DATA;
@@ -224,7 +227,7 @@ static enum node_exit start_peers(struct node *node)
     const struct config *config = node->config;
     struct error err;
     struct peers_options options = {
-        /* The replica decides which peers to dial. */
+        /* No members are listed here, because the replica decides which peers to connect to. */
         .loop = &node->loop,
         .self_id = config->node_id,
         .listen = config->listen_peer,
@@ -380,9 +383,9 @@ static enum node_exit start_http(struct node *node)
     return NODE_EXIT_OK;
 }
 
-/* Raises the file descriptor limit. If the limit is still too low, reduces the connection limits so
- * that descriptors remain for files. The HTTP port then gets a quarter of the client descriptors,
- * or fewer if it cannot use that many. */
+/* Raises the limit on open files. If the limit is still too low, reduces the connection limits so
+ * that FDS_RESERVED descriptors stay free for other uses. Up to a quarter of the remaining
+ * descriptors is then set aside for the HTTP port. */
 static enum node_exit raise_limits(struct node *node)
 {
     uint64_t clients = node->config->connections_max;

@@ -51,8 +51,8 @@ static void on_replica_stopped(void *context)
 {
     struct node *node = context;
     struct peers *peers = node->peers;
-    /* The peers make no callbacks after peers_stop(), so the replica can be freed before they
-     * finish. */
+    /* The peer transport makes no callbacks into the replica after peers_stop(), so the replica can
+     * be freed while the connections are still closing. */
     if (peers != NULL) peers_stop(peers, on_peers_stopped, node);
     if (node->replica != NULL) replica_free(node->replica);
     node->replica = NULL;

@@ -4,7 +4,7 @@
 
 #include "node/interfaces/net.h"
 
-/* Returns the stateless, process-wide instance. */
+/* Returns the single shared instance of this network, which has no state. */
 struct net *null_net(void);
 
 #endif

@@ -1,5 +1,6 @@
 /* version.h - The node's version. A test checks that it matches the client library's version.
- * Between releases, it is the next version plus "~dev", which Debian sorts before the release. */
+ * Between releases, the version is the number of the next release followed by "~dev". Debian sorts
+ * such a version before the release itself. */
 #ifndef KTH_NODE_VERSION_H
 #define KTH_NODE_VERSION_H
 

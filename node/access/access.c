@@ -52,7 +52,7 @@ enum kth_status access_generate_pass(struct access *access, int dir_fd, struct e
 void access_vouch(const struct access *access, struct slice user,
                   char token_out[WIRE_TOKEN_MAX + 1])
 {
-    /* This prefix is reserved for callers with a local admin token. */
+    /* Only a caller that logged in with a local admin token has a name that starts with "node-". */
     static const char node[] = "node-";
     token_out[0] = '\0';
     if (user.size == 0) return;
@@ -61,8 +61,9 @@ void access_vouch(const struct access *access, struct slice user,
                    is_node ? 0 : (int)user.size, (const char *)user.data);
 }
 
-/* Returns the id of the node whose local admin token is @pass, or 0 if no known token matches. Sets
- * *@sure_out to false if the token could belong to a node whose hash is not known yet. */
+/* Returns the id of the node whose local admin token is @pass, or 0 if no known token matches.
+ * Sets *@sure_out to false if @pass could belong to a node that has not sent the hash of its
+ * token yet. */
 static uint64_t pass_owner(const struct access *access, const struct replica *replica,
                            struct slice pass, bool *sure_out)
 {
@@ -80,11 +81,12 @@ static uint64_t pass_owner(const struct access *access, const struct replica *re
 struct login_context { /* The inputs of one login. */
     const struct access *access;
     const struct replica *replica;
-    const struct fsm *fsm; /* NULL if there is no state yet. */
+    const struct fsm *fsm; /* NULL if the node has no replicated state yet. */
     uint64_t now_ms;
 };
 
-/* Returns the user name after the local admin token, as in "kthn_... mailer", or an empty slice. */
+/* Returns the user name that follows the local admin token, such as "mailer" in "kthn_... mailer".
+ * Returns an empty slice if there is no name. */
 static struct slice name_after_pass(struct slice token)
 {
     size_t size = SECRET_PASS_SIZE - 1;
@@ -121,8 +123,8 @@ static enum kth_status by_pass(const struct login_context *login, struct slice t
     return KTH_ERR_REFUSED;
 }
 
-/* Authenticates a client without an access token, as the user that its certificate names, or else
- * as `anonymous`. */
+/* Authenticates a client that sent no access token. The client becomes the user named in its
+ * certificate, or `anonymous` if there is no such user. */
 static enum kth_status by_certificate(const struct login_context *login, struct slice name,
                                       struct caller **caller_out, struct error *err)
 {
@@ -149,7 +151,7 @@ static enum kth_status find(const struct login_context *login,
                          "this cluster has no administrator yet: the leader will create one from "
                          "the first_admin setting");
     }
-    /* There is no data to protect yet. */
+    /* A node without replicated state has no data to protect, so allow everything. */
     if (login->fsm == NULL) return caller_new_superuser(0, caller_out, err);
     if (credentials->token.size == 0 || !feature_at(fsm_level(login->fsm), FEATURE_USERS)) {
         return by_certificate(login, credentials->certificate, caller_out, err);
@@ -187,8 +189,8 @@ void access_logout(struct caller *caller)
     free(caller);
 }
 
-/* Returns the earliest future expiry of a caller's token. Callers whose tokens have already expired
- * are about to be disconnected. */
+/* Returns the next time at which the access token of a connected caller expires, or UINT64_MAX.
+ * Skips tokens that have already expired, because those callers are about to be disconnected. */
 static uint64_t next_expiry(const struct access *access, uint64_t wall_ms)
 {
     uint64_t first_ms = UINT64_MAX;

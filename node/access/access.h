@@ -1,10 +1,12 @@
 /* access.h - Authenticates clients by access token, certificate or local admin token.
  *
- * The local admin token (the "pass") is valid for the lifetime of the node's process. It is stored
- * in DATA/pass, so reading it requires access to the data directory. The other members know its
- * hash. `kthn_...` alone has all permissions. `kthn_... NAME` has the permissions of the user NAME,
- * which is how a node forwards its clients' requests to the leader. See README.md. Loop thread
- * only. */
+ * The local admin token (the "pass") is valid until the node's process exits. The token is stored
+ * in the file `pass` in the data directory, so only users who can read that directory can use it.
+ * The other nodes know only the token's hash.
+ *
+ * A client that sends just the token (`kthn_...`) has all permissions. A client that appends a user
+ * name (`kthn_... NAME`) has the permissions of that user. A node uses the second form to forward
+ * its clients' requests to the leader. See README.md. Loop thread only. */
 #ifndef KTH_NODE_ACCESS_ACCESS_H
 #define KTH_NODE_ACCESS_ACCESS_H
 
@@ -20,9 +22,11 @@ struct access {
     char pass[SECRET_PASS_SIZE]; /* The local admin token, or "" if there is none. */
     struct peer_pass pass_hash;  /* The token's hash, which is sent to the peers. */
     struct ring callers;
-    bool is_closed;   /* Until a user exists, accept only local admin tokens. See first_admin.h. */
-    uint64_t wall_ms; /* Set before each login, to check token expiry. */
-    /* Wall-clock time when the first connected caller's token expires, or UINT64_MAX. */
+    bool is_closed; /* Until a user exists, accept only local admin tokens. See first_admin.h. */
+    /* The current time, set before each login to check whether a token has expired. */
+    uint64_t wall_ms;
+    /* The earliest wall-clock time at which the access token of any connected caller expires, or
+     * UINT64_MAX if no token expires. */
     uint64_t end_ms;
     uint64_t seen_index; /* fsm_users_index() when the callers were last checked. */
     uint64_t generation; /* Incremented whenever the callers must be checked again. */
@@ -50,7 +54,8 @@ static inline bool access_has_users(const struct access *access)
     return access->seen_index != 0;
 }
 
-/* The next three functions implement speak_for(), user() and vouch() of struct service_ops. */
+/* The next three functions implement the callbacks speak_for(), user() and vouch(), which struct
+ * service_ops in rpc/service.h documents. */
 void access_speak_for(struct caller *caller, bool inside, struct slice address);
 struct slice access_user(const struct caller *caller);
 void access_vouch(const struct access *access, struct slice user,

@@ -68,8 +68,8 @@ void audit_begin(struct audit_line *line, uint64_t wall_ms, const struct caller 
     audit_event_put_json(&line->out, caller, command);
 }
 
-/* Writes @line and returns true on success. If a full disk accepts only part of the line, that part
- * is truncated, so the file contains only complete lines. */
+/* Writes @line and returns true on success. If a full disk accepts only part of the line, removes
+ * that part again, so that the file contains only complete lines. */
 static bool write_line(const struct audit *audit, struct audit_line *line)
 {
     json_close_object(&line->out);

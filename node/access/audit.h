@@ -37,8 +37,9 @@ enum kth_status audit_reopen(struct audit *audit, struct error *err);
 void audit_begin(struct audit_line *line, uint64_t wall_ms, const struct caller *caller,
                  const struct command *command);
 
-/* Completes and writes @line. @why may be NULL. Returns an error only for the first failed write in
- * a row. The next successful write records how many lines were lost. */
+/* Completes @line with the command's outcome and writes it. @why may be NULL. If several writes
+ * fail in a row, only the first of them returns an error. The next successful write records how
+ * many lines were lost. */
 enum kth_status audit_end(struct audit *audit, struct audit_line *line, const char *status,
                           const char *why, struct error *err);
 

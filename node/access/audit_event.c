@@ -59,7 +59,9 @@ static void put_id(struct line *line, const char *key, const struct kth_id *id)
 {
     char text[KTH_ID_TEXT_SIZE];
     kth_id_format(id, text);
-    line->important = false; /* There may be thousands of these events. */
+    /* Events about a job, batch or session are frequent, so the log's rate limit applies to
+     * them. */
+    line->important = false;
     put_name(line, key, slice_text(text));
 }
 
@@ -71,7 +73,7 @@ static void put_user(struct line *line, const struct command_user_set *set)
     if ((set->what & USER_ADD_TOKEN) != 0) put_token(line, "added", user_token_id(set->hash));
 }
 
-/* Adds the fields of commands that do not refer to a queue. */
+/* Adds the fields of commands that change a user, the feature level or the cluster membership. */
 static void put_rest(struct line *line, const struct command *command)
 {
     switch (command->type) {
@@ -98,7 +100,8 @@ static void list_id(struct json_out *json, const struct kth_id *id)
     json_put_text(json, slice_text(text));
 }
 
-/* Adds the ids and queues of new jobs. Consecutive jobs in the same queue list that queue once. */
+/* Adds two arrays: the ids of the new jobs, and their queues. If consecutive jobs have the same
+ * queue, the queue is listed only once. */
 static void list_new_jobs(struct json_out *json, const struct command_enqueue *made)
 {
     struct command_enqueue jobs = *made;

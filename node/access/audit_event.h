@@ -1,8 +1,9 @@
-/* audit_event.h - Formats audit events, which record who ran which command on what.
+/* audit_event.h - Formats audit events, which record the user, the command and the object that the
+ * command acts on.
  *
- * The process log gets an event for each rejected request, and for each command that requires the
- * `manage` or `cluster` permission, along with its outcome. A cluster without users logs no such
- * events. The audit log gets the same fields as JSON. Loop thread only. */
+ * The process log gets an event for each rejected request. It also gets an event, with the outcome,
+ * for each command that requires the `manage` or `cluster` permission. A cluster without users logs
+ * no such events. The audit log gets the same fields as JSON. Loop thread only. */
 #ifndef KTH_NODE_ACCESS_AUDIT_EVENT_H
 #define KTH_NODE_ACCESS_AUDIT_EVENT_H
 
@@ -16,7 +17,7 @@ struct audit_event {
     /* The event affects a queue, a schedule, a user or a node, so it bypasses the log's rate
      * limit. */
     bool important;
-    /* "user=admin token=3cf2af67 client=... command=queue_purge queue=mail" */
+    /* For example, "user=admin token=3cf2af67 client=... command=queue_purge queue=mail". */
     char text[AUDIT_EVENT_TEXT_SIZE];
 };
 

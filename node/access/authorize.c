@@ -9,7 +9,7 @@
 #include "raft_fsm/base/assert.h"
 #include "raft_fsm/base/features.h"
 
-/* Offset of a command's second id, which follows the id of its main object. */
+/* Byte offset of the second id in an encoded command, such as the id of a parent batch. */
 #define EXTRA_ID_AT (COMMAND_HEADER_BYTES + sizeof(struct kth_id))
 
 /* ---- Rejections ---- */
@@ -89,7 +89,7 @@ static enum kth_status on_target(struct authorization *a, enum resolve_kind kind
     return put_id(a, offset, &resolved, err);
 }
 
-/* Resolves the id at @offset, which names a dependency or a batch to join. */
+/* Resolves the id at @offset, which names either a job to depend on or a batch to join. */
 static enum kth_status on_reference(struct authorization *a, enum resolve_kind kind, uint8_t verbs,
                                     size_t offset, struct error *err)
 {
@@ -102,8 +102,8 @@ static enum kth_status on_reference(struct authorization *a, enum resolve_kind k
 
 /* ---- New jobs ---- */
 
-/* Returns the offset of @place in the original command. The offset is also valid in the rewritten
- * copy. */
+/* Converts @place, a pointer into the original encoded command, to a byte offset. The offset is
+ * also valid in the rewritten copy of the command. */
 static size_t offset_of(const struct authorization *a, const uint8_t *place)
 {
     return (size_t)(place - a->command->bytes.data);
@@ -124,7 +124,7 @@ static enum kth_status on_options(struct authorization *a, struct slice options,
     struct slice value;
     enum kth_status status = KTH_OK;
     if (options.size == 0) return KTH_OK;
-#define OPTION_NOTHING(option, verbs) /* Refers to no object. */
+#define OPTION_NOTHING(option, verbs) /* The option names no job, batch or key. */
 #define OPTION_KEY(option, verbs) \
     if (job_option_find(options, option, &value)) a->asks_for_keys = true;
 #define OPTION_BATCH(option, verbs)                                   \
@@ -143,21 +143,23 @@ static enum kth_status on_options(struct authorization *a, struct slice options,
     return status;
 }
 
-/* Returns true if the caller uses scoped ids. Users who may enqueue to all queues share one id
- * namespace instead. */
+/* Returns true if the caller's new jobs and batches can be stored under scoped ids (see
+ * scoped_ids.h). Users who may enqueue to all queues always keep the ids that they chose. */
 static bool uses_scoped_ids(const struct authorization *a)
 {
     return (a->caller->rights.everywhere & COMMAND_VERB_ENQUEUE) == 0 &&
            feature_at(fsm_level(a->fsm), FEATURE_NAMESPACES);
 }
 
-/* Gives a new job a scoped id if necessary. The job's id directly precedes @content. */
+/* Replaces the id of a new job with a scoped id if necessary. @content points into the encoded
+ * command, just after the job's id. */
 static enum kth_status on_new_job(struct authorization *a, const struct job_spec *spec,
                                   struct slice content, struct error *err)
 {
     struct kth_id other;
     bool is_later = a->command->type != COMMAND_ENQUEUE && a->command->type != COMMAND_BATCH_ADD;
-    if (is_later || !uses_scoped_ids(a)) return KTH_OK; /* A job created later has no id yet. */
+    /* Other commands carry only a template for a later job, which has no id yet. */
+    if (is_later || !uses_scoped_ids(a)) return KTH_OK;
     enum kth_status status = scoped_id_of(a->caller, &spec->id, &other, err);
     if (status != KTH_OK) return status;
     if (!scoped_id_is_needed(a->caller, a->fsm, spec, content, &other)) return KTH_OK;
@@ -194,9 +196,10 @@ static enum kth_status on_jobs_in(struct authorization *a, struct slice bytes, s
 
 /* ---- Existing objects ---- */
 
-/* Replaces the session id with a per-user id, because a repeated claim returns the session's jobs
- * regardless of the queues requested. Callers who may claim from or manage all queues keep the
- * original id, so that operators can end any worker's session. */
+/* Replaces the session id with an id that is specific to the user. Otherwise, a user could repeat a
+ * claim under another user's session id and receive that session's jobs, from any queue. Callers
+ * who may claim from or manage all queues keep the original id, so that operators can end any
+ * worker's session. */
 static enum kth_status scope_session(struct authorization *a, struct error *err)
 {
     uint8_t verbs = COMMAND_VERB_CLAIM | COMMAND_VERB_MANAGE;
@@ -213,8 +216,8 @@ static bool has_batch(const struct authorization *a, const struct kth_id *id)
     return fsm_batch_queue(a->fsm, id, &queue);
 }
 
-/* Gives a new batch a scoped id if another user's batch has its id, as on_new_job() does for
- * jobs. */
+/* Replaces the id of a new batch with a scoped id if another user's batch already has the requested
+ * id. on_new_job() does the same for jobs. */
 static enum kth_status on_new_batch(struct authorization *a, const struct kth_id *id,
                                     struct error *err)
 {
@@ -232,8 +235,8 @@ static enum kth_status on_new_batch(struct authorization *a, const struct kth_id
                                              : KTH_OK;
 }
 
-/* Redirects a query to the caller's scoped id if the requested job or batch is not visible and the
- * scoped id exists. */
+/* Rewrites a query about a job or batch to use the caller's scoped id. This happens only if the
+ * caller sees nothing under the requested id, and a job or batch exists under the scoped id. */
 static enum kth_status on_query_target(struct authorization *a, uint8_t verbs, struct error *err)
 {
     const struct rights *rights = &a->caller->rights;
@@ -345,7 +348,8 @@ static enum kth_status extra_new_job(struct authorization *a, struct slice job, 
     return job.size == 0 ? KTH_OK : on_jobs_in(a, job, err);
 }
 
-/* Authorizes the command's secondary objects, which EXTRA_OBJECT_TABLE lists. */
+/* Authorizes the other objects that the command names besides its main object, such as a parent
+ * batch. EXTRA_OBJECT_TABLE lists these objects. */
 static enum kth_status check_extra_objects(struct authorization *a, struct error *err)
 {
     const struct command *command = a->command;
@@ -354,7 +358,7 @@ static enum kth_status check_extra_objects(struct authorization *a, struct error
 #define EXTRA_MADE(job, verb)   extra_new_job(a, job, err)
 #define EXTRA_BATCH(id, verb)   on_reference(a, RESOLVE_BATCH_TO_JOIN, verb, EXTRA_ID_AT, err)
 #define EXTRA_NEW(id, verb)     KTH_OK
-#define EXTRA_INSIDER(id, verb) KTH_OK /* See resolve.c. */
+#define EXTRA_INSIDER(id, verb) KTH_OK /* may_run_member() in resolve.c checks this. */
 #define EXTRA_FILTER(id, verb)  KTH_OK
 #define X(of, body, field, object, verb)         \
     if (status == KTH_OK && command->type == of) \
@@ -384,8 +388,8 @@ static enum kth_status check_object(struct authorization *a, uint8_t verbs, stru
     }
 }
 
-/* Records the caller's name in a pause command. The node sets the name because a client could forge
- * it. */
+/* Writes the caller's name into a pause command, as the user who paused the queue. The node sets
+ * the name because a client could forge it. */
 static enum kth_status set_paused_by(struct authorization *a, struct error *err)
 {
     struct command_queue_pause pause = a->command->queue_pause;
@@ -426,7 +430,7 @@ static enum kth_status check_permissions(struct authorization *a, struct error *
         enum kth_status status = check_object(a, verbs, err);
         return status == KTH_OK ? check_extra_objects(a, err) : status;
     }
-    /* Node information covers all queues. */
+    /* QUERY_NODE reveals data about all queues, so it requires permission for all queues. */
     if (a->command->type == QUERY_NODE) return on_queue(a, verbs, slice_of(NULL, 0), err);
     enum kth_status status = on_any(a, verbs, err);
     return status == KTH_OK ? on_query_target(a, verbs, err) : status;

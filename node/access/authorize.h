@@ -14,16 +14,17 @@ struct authorization {
     const struct caller *caller;
     const struct fsm *fsm;
     const struct command *command;
-    struct slice bytes;       /* The encoded command, replaced if the command is rewritten. */
-    struct buffer own;        /* Holds the rewritten command. The caller releases it. */
-    struct command rewritten; /* Decoded from `own`, unless that is empty. */
-    bool asks_for_keys;       /* The command creates a job with a unique key. */
+    struct slice bytes; /* The encoded command, replaced if the command is rewritten. */
+    struct buffer own;  /* Holds the rewritten command. Release it after authorize(). */
+    /* The rewritten command in decoded form. Valid only if `own` is not empty. */
+    struct command rewritten;
+    bool asks_for_keys; /* The command creates a job with a unique key. */
 };
 
 /* Decides whether the caller may send the command, and rewrites the command if necessary. After
- * KTH_OK, authorized_command() is valid. Otherwise returns KTH_ERR_REFUSED, KTH_ERR_NOMEM, or the
- * decoder's status if the rewritten command is invalid. Query results are filtered separately, by
- * the caller's visibility. */
+ * KTH_OK, authorized_command() returns the command to execute. On failure, returns KTH_ERR_REFUSED,
+ * KTH_ERR_NOMEM, or a decoding error if the rewritten command is invalid. This function does not
+ * filter query results; the state machine omits what the caller may not see. */
 enum kth_status authorize(struct authorization *auth, struct error *err);
 
 /* Returns the command to execute, which auth->bytes encodes. */
@@ -32,13 +33,15 @@ static inline const struct command *authorized_command(const struct authorizatio
     return auth->own.size > 0 ? &auth->rewritten : auth->command;
 }
 
-/* Only authorize() uses the next two functions. Unique keys, and batches without a callback job, do
- * not belong to a queue. They are placed in a namespace named after one of the caller's queue
- * patterns, so that another team cannot take them. Users who may enqueue to all queues share one
- * namespace. */
+/* Only authorize() uses the next two functions.
+ *
+ * Permissions apply to queues, but two kinds of object belong to no queue: unique keys, and batches
+ * without a callback job. To keep other teams from taking these objects, the node puts them in a
+ * namespace named after one of the caller's queue patterns. Users who may enqueue to all queues
+ * share one namespace. */
 
-/* Returns true if the command creates such a key or batch and the cluster's feature level supports
- * namespaces. */
+/* Returns true if the command needs a namespace, because it creates a unique key or a batch without
+ * a callback job. Returns false if the cluster's feature level does not support namespaces. */
 bool namespaces_are_needed(const struct authorization *auth);
 
 /* Writes the caller's namespaces into the command. Returns KTH_ERR_INVALID if the command becomes

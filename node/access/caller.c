@@ -92,7 +92,8 @@ enum kth_status caller_new_superuser(uint64_t id, struct caller **caller_out, st
 
 static bool has_same_rights(const struct caller *caller, struct slice list)
 {
-    bool has_no_list = caller->rights.list.size == 0; /* Logged in before there was any state. */
+    /* The list is empty if the caller logged in before the node had any replicated state. */
+    bool has_no_list = caller->rights.list.size == 0;
     return has_no_list ? (rights_of(list).everywhere & COMMAND_VERB_CLUSTER) != 0
                        : slice_equal(caller->rights.list, list);
 }

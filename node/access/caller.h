@@ -1,8 +1,8 @@
 /* caller.h - The authenticated identity and permissions of a connection.
  *
- * A caller holds a copy of its permissions, so requests and blocked queries need no lookup. The
- * connection is closed when the user's permissions change (see caller_is_still_valid()). Loop
- * thread only. */
+ * A caller holds a copy of the user's permissions, so the node does not have to look up the user
+ * for each request or waiting query. The node closes the connection when the user's permissions
+ * change (see caller_is_still_valid()). Loop thread only. */
 #ifndef KTH_NODE_ACCESS_CALLER_H
 #define KTH_NODE_ACCESS_CALLER_H
 
@@ -18,14 +18,16 @@ struct caller {
     struct fsm_visibility visible; /* Filters the caller's query results. */
     struct ring link;              /* Links the callers in struct access. */
     struct rights rights;
-    bool is_node; /* Used a local admin token, and has all permissions. */
-    /* A node acts for this user and supplies the client address. See access_speak_for(). */
+    bool is_node; /* The caller logged in with a local admin token, and has all permissions. */
+    /* True if a node opened this connection to forward requests for the user. That node may report
+     * the real client's address; see access_speak_for(). */
     bool is_vouched;
     uint8_t name_size;
-    uint32_t token;      /* Access token id, or 0 if authenticated by name. */
+    uint32_t token;      /* Id of the access token, or 0 if the caller logged in without one. */
     uint64_t expires_ms; /* When the access token expires, or 0 for never. */
     char name[KTH_USER_NAME_MAX + 1];
-    /* The name in the client's certificate if no user has that name, otherwise "". */
+    /* If the client's certificate names a user who does not exist, this is that name. Otherwise
+     * "". */
     char certificate[KTH_USER_NAME_MAX + 1];
     char client[ADDRESS_SHOW_MAX]; /* The client's address, for logging. */
     uint8_t list[];                /* The encoded permissions. */
@@ -40,12 +42,15 @@ enum kth_status caller_by_token(const struct fsm *fsm, struct slice token, uint6
 enum kth_status caller_by_name(const struct fsm *fsm, struct slice name, struct caller **caller_out,
                                struct error *err);
 
-/* Creates a caller with all permissions, for the local admin token of node @id. If @id is 0, the
- * caller is an anonymous client of a node that has no state yet. */
+/* Creates a caller with all permissions. @id is the node whose local admin token the client sent.
+ * Pass 0 for an anonymous client that connects before this node has any replicated state. */
 enum kth_status caller_new_superuser(uint64_t id, struct caller **caller_out, struct error *err);
 
-/* Returns false if @caller must authenticate again. That happens if its access token expired or was
- * revoked, its permissions changed, or its certificate now names a user. */
+/* Returns false if @caller must authenticate again, which happens in these cases:
+ *
+ * - The caller's access token has expired or was revoked.
+ * - The user was deleted, or the user's permissions have changed.
+ * - The caller logged in as `anonymous`, but the user named in its certificate now exists. */
 bool caller_is_still_valid(const struct caller *caller, const struct fsm *fsm, uint64_t now_ms);
 
 /* Returns true if @caller has the `cluster` permission, which makes further checks unnecessary. */

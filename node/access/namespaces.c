@@ -3,7 +3,7 @@
 #include "raft_fsm/base/features.h"
 
 struct caller_namespaces {
-    struct key_namespaces base; /* Must be first. */
+    struct key_namespaces base; /* Must be first, because find() casts from this field. */
     const struct rights *rights;
 };
 
@@ -13,7 +13,8 @@ static struct slice find(const struct key_namespaces *base, struct slice queue)
     return rights_key_namespace(own->rights, queue);
 }
 
-/* Encodes a BATCH_OPEN with an owner, for a batch without a callback job. */
+/* Encodes the BATCH_OPEN command again, with the caller's queue pattern as the batch's owner. Only
+ * a batch without a callback job needs an owner. */
 static void put_batch(struct buffer *to, const struct authorization *a)
 {
     struct command_batch_open open = authorized_command(a)->batch_open;
@@ -28,7 +29,8 @@ static void put_jobs(struct buffer *to, const struct authorization *a,
     const struct command *command = authorized_command(a);
     struct buffer job;
     if (command->type != COMMAND_SCHEDULE_SET) {
-        bool is_inside = command->type == COMMAND_BATCH_ADD; /* Ends with an embedded ENQUEUE. */
+        /* A BATCH_ADD command ends with an embedded ENQUEUE command. */
+        bool is_inside = command->type == COMMAND_BATCH_ADD;
         size_t head = is_inside ? a->bytes.size - command->batch_add.jobs.size : 0;
         buffer_put(to, a->bytes.data, head);
         command_put_namespaces(to, slice_of(a->bytes.data + head, a->bytes.size - head), spaces);

@@ -11,7 +11,8 @@ struct lookup {
     enum verdict if_unknown; /* The verdict for an id that does not exist. */
 };
 
-/* Returns true if the caller may work on a member of @batch. The state machine checks the lease. */
+/* Returns true if the command names a job in @batch and the caller may claim from that job's queue.
+ * The state machine later checks that the caller really holds the job's lease. */
 static bool may_run_member(const struct authorization *a, const struct kth_id *batch)
 {
     const struct command *command = a->command;
@@ -54,7 +55,7 @@ static enum kth_status resolve(const struct lookup *lookup, struct kth_id *id_in
     if (status != KTH_OK || may_use(lookup, id_inout)) return status;
     status = scoped_id_unowned(&given, id_inout, err);
     if (status != KTH_OK || verdict_on(lookup, id_inout) != VERDICT_DENIED) return status;
-    /* Only a user who computed this id on purpose can have taken it. */
+    /* The fallback id is in use, which happens only if another user computed it on purpose. */
     return error_set(err, KTH_ERR_REFUSED, "user '%s' has no permission for the %s with that id",
                      caller->name, lookup->kind == RESOLVE_JOB ? "job" : "batch");
 }

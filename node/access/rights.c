@@ -4,7 +4,7 @@
 #include "raft_fsm/base/text.h"
 #include "raft_fsm/command/command.h"
 
-/* Returns @verbs plus the verbs that they imply. */
+/* Returns @verbs plus the verbs that they imply. For example, `manage` implies `inspect`. */
 static uint8_t with_implied(uint8_t verbs)
 {
     if ((verbs & COMMAND_VERB_CLUSTER) != 0) return rights_all().everywhere;
@@ -52,8 +52,9 @@ bool rights_allow(const struct rights *rights, uint8_t verbs, struct slice queue
     return false;
 }
 
-/* Ranks patterns that match the same queue; a lower value is wider. Such patterns are prefixes of
- * each other, so the shortest wildcard pattern is the widest. */
+/* Returns a rank for comparing patterns that match the same queue. A pattern with a lower rank
+ * matches more queues. For example, "m*" ranks below "mail*", which ranks below the exact name
+ * "mail". */
 static size_t narrowness(struct slice pattern)
 {
     bool is_name = pattern.data[pattern.size - 1] != '*';

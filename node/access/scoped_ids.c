@@ -5,7 +5,8 @@
 #include "raft_fsm/base/assert.h"
 #include "rpc/net/secret.h"
 
-/* The prefix of scoped job and batch ids. A user with scoped ids cannot choose such an id. */
+/* Every scoped job or batch id starts with these bytes. If a restricted user chooses a job id that
+ * starts with them, the node replaces that id. */
 static const uint8_t mark[] = {'o', 'w', 'n', 0};
 
 static enum kth_status hash_of(struct slice owner, const struct kth_id *id,

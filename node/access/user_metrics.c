@@ -31,8 +31,8 @@ uint32_t user_metrics_collect(const struct access *access, struct metric_user *r
             continue;
         }
         if (place == count_max) continue;
-        /* If the array is full, drop the last row. That name sorts after all others, so it cannot
-         * return. */
+        /* If the array is full, the insertion drops the last row. The dropped name sorts after all
+         * remaining names, so it is never added again with an incomplete count. */
         if (count < count_max) count++;
         memmove(&rows_out[place + 1], &rows_out[place], (count - 1 - place) * sizeof(*rows_out));
         rows_out[place] = (struct metric_user){.name = name, .connections = 1};
@@ -40,7 +40,8 @@ uint32_t user_metrics_collect(const struct access *access, struct metric_user *r
     return count;
 }
 
-/* Scans one page of users and updates *@first_ms. Returns false after the last page. */
+/* Reads one page of the user list, and lowers *@first_ms to the earliest future token expiry on
+ * that page. Returns false after the last page. */
 static bool scan_page(const struct fsm *fsm, struct buffer *cursor, uint64_t now_ms,
                       uint64_t *first_ms)
 {

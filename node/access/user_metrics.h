@@ -6,8 +6,9 @@
 #include "node/access/access.h"
 #include "node/metrics/metrics.h"
 
-/* Counts connections per user, for the first @count_max names in sorted order. Returns the number
- * of rows. The names are valid until the next event-loop iteration. */
+/* Counts the connections of each user, and returns the number of rows stored in @rows_out. If more
+ * than @count_max users are connected, keeps the users whose names sort first. The names are valid
+ * until the next event-loop iteration. */
 uint32_t user_metrics_collect(const struct access *access, struct metric_user *rows_out,
                               uint32_t count_max);
 

@@ -4,7 +4,8 @@ enum kth_status certificates_open(const struct config *config, struct tls **tls_
                                   struct error *err)
 {
     char name[TLS_NODE_NAME_MAX];
-    bool has_peers = config->listen_peer[0] != '\0'; /* Only peers verify the node's name. */
+    /* Only other nodes check this node's name in its certificate, so a lone node needs no name. */
+    bool has_peers = config->listen_peer[0] != '\0';
     const struct tls_files files = {
         .ca = config->tls_ca,
         .cert = config->tls_cert,

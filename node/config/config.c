@@ -66,10 +66,10 @@ struct file_reader {
     FILE *file;
     struct config *config;
     struct error *err;
-    bool shared;            /* The file comes from KATHIKON_CONFIG, which the CLI also reads. */
+    bool shared; /* KATHIKON_CONFIG named the file, so it may also contain settings of the CLI. */
     enum kth_status status; /* The first error, which stops the parsing. */
     unsigned line;
-    bool hides_items; /* On this line, " ;" comments out what looks like list items. */
+    bool hides_items; /* On this line, list items seem to follow " ;", which starts a comment. */
     unsigned lines_of[CONFIG_KEYS]; /* The line that set each key, or 0. */
 };
 
@@ -349,8 +349,8 @@ static enum kth_status option_apply(struct config *config, const struct option *
     return status == KTH_OK ? KTH_OK : (err->status = KTH_ERR_MISUSE);
 }
 
-/* Parses the command line. This runs twice: first for --config and the mode, and again with
- * @settings after the other sources have been read. */
+/* Parses the command line. The first call, with @settings false, handles only --config and the
+ * mode. The second call applies the settings, after the file and the environment have been read. */
 static enum kth_status read_options(struct config *config, int argc, char *const *argv,
                                     bool settings, struct error *err)
 {
@@ -492,8 +492,8 @@ void config_print(const struct config *config, FILE *to)
             (void)fprintf(to, "# %s is not set\n", keys[i].name);
             continue;
         }
-        /* Print derived values as comments, so that they stay derived if the output is used as a
-         * configuration file. */
+        /* If a value was computed from other settings, print it as a comment. If the output is used
+         * as a configuration file, the node then computes the value again. */
         bool follows = where[0] == '\0' && keys[i].default_text[0] == '\0';
         if (follows) {
             (void)fprintf(to, "# from the other settings: %s = ", keys[i].name);

@@ -32,8 +32,8 @@ enum config_mode {
     CONFIG_CHECK,
     CONFIG_REJOIN, /* See offline.h. */
     CONFIG_FORCE,
-    CONFIG_RESTORE, /* Restores `path` into the data directory; see offline.h. */
-    CONFIG_VERIFY,  /* Verifies `path` and ignores all settings. */
+    CONFIG_RESTORE, /* Restores the backup `path` into the data directory; see offline.h. */
+    CONFIG_VERIFY,  /* Verifies the backup or data directory `path`, and ignores all settings. */
     CONFIG_HELP,
     CONFIG_VERSION,
 };
@@ -54,11 +54,12 @@ enum config_type {
 struct config_key {
     const char *name;
     enum config_type type;
-    size_t offset;            /* Offset of the field in struct config. */
-    const char *default_text; /* "" if there is no default, or it depends on other keys. */
+    size_t offset; /* Offset of the field in struct config. */
+    /* "" if there is no default, or if the default depends on other settings. */
+    const char *default_text;
     uint64_t min;
     uint64_t max;
-    const char *help; /* Description, without default_text and the range. */
+    const char *help; /* Description for --help, which appends the range and the default. */
 };
 
 struct config_member {
@@ -73,8 +74,10 @@ struct config_members {
 
 /* The origin of a value. */
 struct config_source {
-    char text[CONFIG_VALUE_MAX];      /* The value as the user wrote it. */
-    char where[CONFIG_PATH_MAX + 32]; /* "file:line", "KATHIKON_X", "--x", or "" for the default. */
+    char text[CONFIG_VALUE_MAX]; /* The value as the user wrote it. */
+    /* Where the value was set: "file:line", "KATHIKON_KEY" or "--key". Empty for a default
+     * value. */
+    char where[CONFIG_PATH_MAX + 32];
 };
 
 struct config {
@@ -84,7 +87,8 @@ struct config {
     char force_cluster[32];     /* The argument of --force-new-cluster. */
     char data[CONFIG_PATH_MAX];
     uint64_t node_id;
-    struct config_members members; /* Defaults to this node alone. Empty only with `join`. */
+    /* Defaults to just this node. The list is empty only if `join` is set. */
+    struct config_members members;
     bool join;
     char listen_peer[ADDRESSES_TEXT_MAX + 1]; /* "" for a single node without a peer port. */
     char listen_client[ADDRESSES_TEXT_MAX + 1];

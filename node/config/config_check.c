@@ -6,8 +6,8 @@
 #include "raft_fsm/base/assert.h"
 
 #define PAGE_BYTES       4096u
-#define HTTP_PORT_OFFSET 80u /* Added to the client port. */
-#define PORT_TEXT_MAX    6u  /* ":65535" */
+#define HTTP_PORT_OFFSET 80u /* The default HTTP port is the client port plus this number. */
+#define PORT_TEXT_MAX    6u  /* Length of the longest port suffix, ":65535". */
 
 static const struct config_member *self_of(const struct config *config)
 {
@@ -103,8 +103,8 @@ static enum kth_status check_members(struct config *config, struct error *err)
     return KTH_OK;
 }
 
-/* Makes this node the only member of a single-node cluster. Without a peer port, no nodes can be
- * added, and the member address in the log is only informational. */
+/* Makes this node the only member of a single-node cluster. If the node has no peer port, no other
+ * nodes can be added, and nothing connects to the member address that is chosen here. */
 static enum kth_status set_single_member(struct config *config, struct error *err)
 {
     if (config->join) return KTH_OK;
@@ -154,8 +154,9 @@ static enum kth_status check_client(struct config *config, struct error *err)
     return KTH_OK;
 }
 
-/* Sets the default listen_http: each loopback address of listen_client, with its port plus 80. If
- * the client port is 0, the system chooses the HTTP port too. */
+/* Sets the default for listen_http. For each loopback address in listen_client, HTTP listens on the
+ * same address and on the client port plus 80. If the client port is 0, the system chooses the HTTP
+ * port too. */
 static void default_http(struct config *config)
 {
     const struct config_source *source = &config->sources[config_key_index("listen_http")];
@@ -242,7 +243,7 @@ enum kth_status config_complete(struct config *config, struct error *err)
             err, KTH_ERR_INVALID,
             "data is required: specify this node's data directory (kathikond --data DIR)");
     }
-    /* The log consists of whole pages. */
+    /* Round down, because a log segment consists of whole pages. */
     config->segment_size -= config->segment_size % PAGE_BYTES;
     enum kth_status status = check_members(config, err);
     if (status == KTH_OK) status = check_times(config, err);

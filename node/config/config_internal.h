@@ -15,15 +15,16 @@ enum kth_status config_value_set(struct config *config, const struct config_key 
 /* Returns true if @key takes a list. */
 bool config_value_is_list(const struct config_key *key);
 
-/* Returns true if the text after " ;" in @line looks like list items rather than a comment, as in
- * "members = 1=a:1 ; 2=b:1". */
+/* Returns true if the text after " ;" in @line looks like list items, as in "members = 1=a:1 ;
+ * 2=b:1". The INI parser would silently drop those items as a comment. */
 bool config_value_hides_items(const char *line);
 
 /* Describes the valid values of @key for errors and --help, such as "100 to 60000 (ms)". */
 void config_value_range(const struct config_key *key, char text[CONFIG_RANGE_TEXT]);
 
-/* Fills in the derived settings. Then rejects conflicting settings, and settings that would expose
- * an unencrypted port to other machines without `insecure`. */
+/* Fills in the settings whose defaults depend on other settings, and rejects conflicting settings.
+ * Unless `insecure` is set, also rejects settings that would expose an unencrypted port to other
+ * machines. */
 enum kth_status config_complete(struct config *config, struct error *err);
 
 /* Checks the files tls_cert and tls_key for common mistakes, because the TLS library reports many

@@ -107,7 +107,8 @@ static enum kth_status address_set(const char *text, void *field, struct error *
     struct address address;
     enum kth_status status = address_parse(text, &address, err);
     if (status != KTH_OK) return status;
-    memcpy(field, text, strlen(text) + 1); /* address_parse() enforced ADDRESS_TEXT_MAX. */
+    /* The text fits, because address_parse() checked its length. */
+    memcpy(field, text, strlen(text) + 1);
     return KTH_OK;
 }
 
@@ -239,7 +240,8 @@ bool config_value_hides_items(const char *line)
     if (at == NULL) return false;
     at += strspn(at, between);
     if (is_item(at, strcspn(at, between))) return true;
-    /* Treat the remaining words as host names only if every word contains a dot. */
+    /* The text after the semicolon counts as a list of host names only if every word contains a
+     * dot. */
     bool any = false;
     for (; *at != '\0' && *at != '#'; at += strspn(at, between)) {
         size_t size = strcspn(at, between);
@@ -251,8 +253,8 @@ bool config_value_hides_items(const char *line)
     return any;
 }
 
-/* Strips quotes and whitespace from @given, unless it is the path of an existing file. In lists,
- * replaces semicolons with commas. */
+/* Copies @given to @text_out without its surrounding quotes and whitespace. The path of an existing
+ * file is copied unchanged. If @key takes a list, semicolons become commas. */
 static void normalize(const struct config_key *key, const char *given,
                       char text_out[CONFIG_VALUE_MAX])
 {

@@ -18,7 +18,7 @@ static void pem_read(const char *path, struct pem *pem)
 {
     struct stat about;
     pem->size = 0;
-    /* Reading would consume a pipe. */
+    /* Read only regular files. Reading a pipe here would leave no data for the TLS library. */
     if (stat(path, &about) != 0 || !S_ISREG(about.st_mode)) return;
     FILE *file = fopen(path, "re");
     if (file == NULL) return;
@@ -38,8 +38,8 @@ static bool has(const struct pem *pem, const char *words)
     return find(pem, pem->text, words) != NULL;
 }
 
-/* Returns true if @chain has several certificates and the first is a CA certificate from
- * @authority. */
+/* Returns true if @chain has several certificates and its first certificate also appears in
+ * @authority, the CA file. */
 static bool begins_with_ca(const struct pem *chain, const struct pem *authority)
 {
     const char *first = find(chain, chain->text, CERTIFICATE);

@@ -6,10 +6,13 @@
 
 #include "node/cron/cron.h"
 
-struct cached_zone {   /* A cached zone and the identity of its file. */
+/* A parsed time zone, with the file metadata that shows whether to reload it. */
+struct cached_zone {
     uint8_t name_size; /* 0 if the slot is unused. */
     uint8_t name[ZONE_NAME_MAX];
-    size_t target_size; /* 0 unless the name is an alias without a file. */
+    /* Length of the zone name that this alias points to. 0 unless the name is an alias that has no
+     * file. */
+    size_t target_size;
     char target[ZONE_NAME_MAX];
     uint64_t inode;
     int64_t changed_s;
@@ -18,7 +21,8 @@ struct cached_zone {   /* A cached zone and the identity of its file. */
 };
 
 struct cron_calendar {
-    struct schedule_planner planner; /* Must be first, so that free() on it frees everything. */
+    /* Must be first, so that callers can release the whole struct with free(planner). */
+    struct schedule_planner planner;
     const char *directory;
     uint32_t replace_next;
     struct cached_zone cached[ZONE_CACHE_SIZE];
@@ -119,7 +123,8 @@ static enum kth_status next(void *context, struct slice text, struct slice zone_
     enum kth_status status = cron_parse(text, &cron, err);
     if (status != KTH_OK) return status;
     status = zone_of(context, zone_name, &zone, err);
-    /* The replica would take KTH_ERR_NOT_FOUND to mean that the schedule never fires again. */
+    /* Do not return KTH_ERR_NOT_FOUND for a missing zone file, because that status tells the
+     * replica that the schedule never fires again. */
     if (status == KTH_ERR_NOT_FOUND) return KTH_ERR_IO;
     if (status != KTH_OK) return status;
     status = cron_next(&cron, zone, after_ms, next_ms_out);

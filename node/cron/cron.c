@@ -9,7 +9,8 @@ struct field {
     const char *name;
     uint8_t low;
     uint8_t high;
-    const char *names; /* Concatenated three-letter names, starting at `low`; or NULL. */
+    /* Three-letter names of the values from `low` up, as in "JANFEB...", or NULL. */
+    const char *names;
 };
 
 static const struct field fields[FIELD_COUNT] = {
@@ -28,7 +29,8 @@ struct text {
     struct error *err;
 };
 
-/* Reports a syntax error and returns false. Byte positions start at 1. */
+/* Reports a syntax error and returns false. The message gives the byte position, counting from
+ * 1. */
 static bool syntax_error(struct text *text, const char *what)
 {
     (void)error_set(text->err, KTH_ERR_INVALID, "cron: %s %s (byte %zu)", text->field->name, what,
@@ -151,9 +153,10 @@ static bool item(struct text *text, uint64_t *set)
     if (!star && !range(text, &low, &high, &two)) return false;
     if (take(text, '/')) {
         if (!step_of(text, &step)) return false;
-        if (!star && !two) high = text->field->high; /* a/n runs from a to the maximum. */
+        /* "a/n" means every nth value from a to the field's maximum. */
+        if (!star && !two) high = text->field->high;
     }
-    if (star && high == 7) high = 6; /* 7 is only an alias for Sunday. */
+    if (star && high == 7) high = 6; /* Stop at Saturday, because weekday 7 is Sunday again. */
     for (uint32_t n = low; n <= high; n += step) {
         *set |= (uint64_t)1 << n;
     }
@@ -211,10 +214,12 @@ static uint32_t field_count(struct slice text)
     return count;
 }
 
-/* Returns true if the expression matches some real date, unlike February 30. */
+/* Returns true if the expression matches at least one real date. An expression for February 30, for
+ * example, does not. */
 static bool can_match(const struct cron *cron)
 {
-    if (!cron->any_weekday) return true; /* A matching weekday is enough. */
+    /* If weekdays are given, those days match in every month. */
+    if (!cron->any_weekday) return true;
     for (uint8_t month = 1; month <= 12; month++) {
         if ((cron->months >> month & 1) == 0) continue;
         for (uint8_t day = 1; day <= civil_month_days(2000, month); day++) {
@@ -256,8 +261,8 @@ static enum kth_status fields_read(struct slice bytes, struct cron *cron_out, st
     return KTH_OK;
 }
 
-/* Returns true if @text looks like a crontab line: five valid fields, followed by text that is not
- * a day of the week. */
+/* Returns true if @text looks like a crontab line with a command. Such a line has five valid
+ * fields, followed by text that is not a day of the week. */
 static bool has_command(struct slice text)
 {
     struct cron unused;

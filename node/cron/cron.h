@@ -5,15 +5,18 @@
  * @annually, @monthly, @weekly, @daily, @midnight and @hourly can replace the fields.
  *
  * Each field is a comma-separated list. An item is `*`, a number or a range `a-b`. The suffix `/n`
- * selects every nth value, and `a/n` runs from a to the field's maximum. If neither day field
- * starts with `*`, a day matches when either field matches, as in traditional cron.
+ * selects every nth value, and `a/n` runs from a to the field's maximum. If an expression restricts
+ * both the day of the month and the day of the week, a day has to match only one of the two, as in
+ * traditional cron. A field that starts with `*` does not count as a restriction here.
  *
  * Daylight saving time follows the rules of Vixie cron:
  *
- * - If the minute or the hour starts with `*`, the schedule follows real time. It fires in both
- *   occurrences of a repeated hour and ignores skipped times.
- * - Any other expression names fixed times of day. It fires only in the first occurrence of a
- *   repeated hour. If it matches skipped times, it fires once, at the end of the gap.
+ * - If the minute or the hour starts with `*`, the schedule follows real time. When the clocks go
+ *   back, the schedule fires in both occurrences of the repeated hour. When the clocks go forward,
+ *   it does not fire for the skipped times.
+ * - Any other expression names fixed times of day. When the clocks go back, the schedule fires only
+ *   in the first occurrence of the repeated hour. When the clocks go forward past a run time, the
+ *   schedule fires once, right after the change.
  *
  * These functions read no clocks or files and are safe on any thread. */
 #ifndef KTH_NODE_CRON_CRON_H
@@ -27,8 +30,9 @@
 #include "raft_fsm/base/status.h"
 #include "rpc/net/error.h"
 
-#define CRON_TEXT_MAX  256u
-#define CRON_YEARS_MAX 12 /* Search limit. The next February 29 can be 8 years away. */
+#define CRON_TEXT_MAX 256u
+/* How far cron_next() searches. The next February 29 can be 8 years away. */
+#define CRON_YEARS_MAX 12
 
 struct cron { /* Each field is a bit set in which bit n stands for the value n. */
     uint64_t minutes;

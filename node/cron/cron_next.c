@@ -1,6 +1,7 @@
 /* cron_next.c - Finds the next run time of a cron expression.
  *
- * The search walks through the zone's spans, each of which has a constant UTC offset. */
+ * The search goes through the time zone one span at a time. A span is a period during which the UTC
+ * offset does not change. */
 #include "node/cron/civil.h"
 #include "node/cron/cron.h"
 #include "raft_fsm/base/assert.h"
@@ -8,7 +9,8 @@
 
 #define YEAR_SECONDS_MAX (366ll * CIVIL_DAY_SECONDS)
 #define DAY_MINUTES      1440u
-/* Bounds the search loop. A zone has one span per listed transition, and then two per year. */
+/* Maximum number of spans to search. Each transition in the zone file starts a span. After the last
+ * transition, daylight saving time starts two more spans per year. */
 #define SPANS_MAX (ZONE_TRANSITIONS_MAX + 4u * CRON_YEARS_MAX)
 
 static bool has(uint64_t set, uint32_t n)
@@ -78,7 +80,8 @@ static bool find_in_span(const struct cron *cron, const struct zone_span *span, 
         int64_t before = span->begin + span->offset_before;
         int64_t after = span->begin + span->offset;
         if (from == span->begin && before < after && find_local(cron, before, after, &found)) {
-            *found_out = span->begin; /* A skipped time fires at the end of the gap. */
+            /* The clocks jumped over the run time, so fire right after the jump. */
+            *found_out = span->begin;
             return true;
         }
         if (local < before) local = before; /* Do not fire again in a repeated hour. */

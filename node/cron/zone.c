@@ -136,7 +136,8 @@ static struct zone_span rule_span(const struct zone_rule *rule, int64_t at)
     };
     if (!rule->has_daylight) return span;
     int32_t year = civil_date_of(civil_floor_div(at, CIVIL_DAY_SECONDS)).year;
-    /* The nearest changes lie in the previous, current or next year. */
+    /* The daylight saving changes just before and after @at are in the previous, current or next
+     * year. */
     for (int32_t y = year - 1; y <= year + 1; y++) {
         int64_t change[2];
         zone_rule_year(rule, y, &change[0], &change[1]);
@@ -176,7 +177,9 @@ struct zone_span zone_span_at(const struct zone *zone, int64_t at)
     if (!zone->has_rule) return span;
     struct zone_span by_rule = rule_span(&zone->rule, at);
     if (by_rule.begin > span.begin) return by_rule;
-    span.end = by_rule.end; /* The last listed transition is later than the rule's latest change. */
+    /* The file's last transition is more recent than the rule's last change, so the rule determines
+     * only where the span ends. */
+    span.end = by_rule.end;
     return span;
 }
 

@@ -17,18 +17,23 @@
 #define ZONE_NAME_MAX        64u
 #define ZONE_FILE_BYTES_MAX  (64u * 1024)
 #define ZONE_TRANSITIONS_MAX 512u
-#define ZONE_OFFSET_MAX      (26 * 3600) /* Seconds east or west of UTC. */
+#define ZONE_OFFSET_MAX      (26 * 3600) /* Largest UTC offset in either direction, in seconds. */
 
 /* The day and time of a daylight saving change, as a POSIX TZ string specifies it. */
 struct zone_change {
-    /* 'M' selects @weekday in @week of @month. 'J' selects @day from 1 to 365, not counting
-     * February 29. 'N' selects @day from 0 to 365. */
+    /* How the day is specified:
+     *
+     * - 'M': @weekday in week number @week of @month.
+     * - 'J': @day of the year, from 1 to 365, where February 29 is never counted.
+     * - 'N': @day of the year, from 0 to 365, where February 29 is counted. */
     char kind;
     uint8_t month; /* 1 to 12 */
     uint8_t week;  /* 1 to 5, where 5 means the last. */
     uint8_t weekday;
     uint16_t day;
-    int32_t second; /* Local time of day before the change; can fall outside the day. */
+    /* Time of the change, in seconds after midnight on the clock as it was before the change. The
+     * value can be negative or exceed 24 hours. */
+    int32_t second;
 };
 
 struct zone_rule {
@@ -41,14 +46,16 @@ struct zone_rule {
 
 struct zone_transition {
     int64_t at;     /* Seconds since the Unix epoch. */
-    int32_t offset; /* Seconds east of UTC from then on. */
+    int32_t offset; /* The UTC offset after the transition, in seconds east of UTC. */
 };
 
 struct zone {
     int32_t offset_first; /* Offset before the first transition. */
     uint32_t count;
     struct zone_transition transition[ZONE_TRANSITIONS_MAX];
-    bool has_rule; /* @rule applies after the last transition. Otherwise the last offset stays. */
+    /* If true, @rule applies after the last transition. If false, the offset of the last transition
+     * applies forever. */
+    bool has_rule;
     struct zone_rule rule;
 };
 
@@ -93,12 +100,13 @@ void zone_rule_year(const struct zone_rule *rule, int32_t year, int64_t *begin_o
  * Debian 13 ships the files for old zone names in a separate package, tzdata-legacy. Even without
  * that package, tzdata.zi lists the current zone for each old name. */
 
-/* Resolves the alias @name through the "L TARGET NAME" lines of tzdata.zi, with a blocking read of
- * about 100 KB. Returns the length of the name stored in @target, or 0 if @name is not an alias. */
+/* Looks up the zone that the alias @name stands for, and stores that zone's name in @target.
+ * Returns the length of the stored name, or 0 if @name is not an alias. This blocks while it reads
+ * tzdata.zi (about 100 KB), which has a line "L TARGET NAME" for each alias. */
 size_t zone_link_find(const char *directory, struct slice name, char target[ZONE_NAME_MAX]);
 
-/* Finds a name in tzdata.zi that equals @name when case is ignored. Returns the length of the
- * stored name, or 0 if there is none. */
+/* Finds a zone name in tzdata.zi that equals @name when case is ignored, and stores it in @match.
+ * Returns the length of the name, or 0 if no name matches. */
 size_t zone_suggest(const char *directory, struct slice name, char match[ZONE_NAME_MAX]);
 
 #endif

@@ -26,7 +26,7 @@ static bool is_letter(uint8_t c)
     return (c >= 'A' && c <= 'Z') || (c >= 'a' && c <= 'z');
 }
 
-/* Parses a number of one to three digits that is at most @most. */
+/* Parses a number with one to three digits. Fails if the number is greater than @most. */
 static bool number(struct cursor *text, uint32_t most, uint32_t *out)
 {
     uint32_t value = 0;
@@ -103,7 +103,7 @@ bool zone_rule_parse(struct slice bytes, struct zone_rule *rule_out)
     struct zone_rule rule = {.has_daylight = false};
     int32_t west = 0;
     if (!name(&text) || !span(&text, &west)) return false;
-    rule.standard = -west; /* POSIX offsets are positive west of UTC. */
+    rule.standard = -west; /* POSIX counts offsets westward from UTC, so reverse the sign. */
     if (text.at < text.end) {
         rule.has_daylight = true;
         rule.daylight = rule.standard + 3600;
@@ -131,7 +131,8 @@ static int64_t change_at(const struct zone_change *change, int32_t year, int32_t
         day = civil_days(first);
         day += (7 + change->weekday - civil_weekday(day)) % 7;
         day += 7 * (change->week - 1);
-        /* Week 5 means the last week, which may be the fourth. */
+        /* Week 5 means the last such weekday of the month, so go back a week if the month has only
+         * four. */
         if (civil_date_of(day).month != change->month) day -= 7;
     } else {
         struct civil_date first = {.year = year, .month = 1, .day = 1};

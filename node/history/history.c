@@ -33,11 +33,12 @@ static bool has_failed(uint8_t event)
            event == KTH_EVENT_SESSION_LOST;
 }
 
-/* The amounts that one transition adds to each series. */
+/* The amounts that one job state transition adds to a time series. */
 struct addition {
     uint64_t step;
-    uint32_t counts; /* One bit for each enum history_count. */
-    uint32_t waited; /* Histogram bucket, or HISTORY_BUCKETS for none. */
+    uint32_t counts; /* The counters to increment, as a bit mask indexed by enum history_count. */
+    /* Histogram bucket of the job's waiting time, or HISTORY_BUCKETS if there is no such time. */
+    uint32_t waited;
     uint32_t took;
 };
 
@@ -130,7 +131,7 @@ void history_scan_begin(struct history *history, uint64_t wall_ms, const struct 
     history->next.count = 0;
 }
 
-/* Inserts the queue into @top if it is among the longest-waiting queues. */
+/* Inserts the queue into @top if its oldest available job has waited long enough to rank there. */
 static void top_add(struct history_top *top, const struct queue_row *row)
 {
     uint32_t at = top->count;
@@ -173,7 +174,7 @@ void history_scan_end(struct history *history, uint64_t wall_ms)
 
 /* ---- Query results ---- */
 
-/* Returns true if @queue is visible. The empty name means all queues. */
+/* Returns true if the caller may inspect @queue. An empty name asks about all queues. */
 static bool sees(const struct fsm_visibility *visible, struct slice queue)
 {
     return visible == NULL || visible->sees(visible, queue, COMMAND_VERB_INSPECT);
@@ -221,12 +222,13 @@ static void put_recent(const struct top_names *names, const struct fsm_visibilit
     end_rows(to, count_at, rows);
 }
 
-/* Returns the sum of the series of all visible queues. */
+/* Returns a time series that sums all tracked queues that the caller may see. */
 static const struct series *series_of_visible(struct history *history,
                                               const struct fsm_visibility *visible)
 {
     const struct top_names *queues = &history->queues;
-    /* Use the latest step, because the cluster's clock may be ahead of this node's clock. */
+    /* Find the latest time step of any queue. That step can be in this node's future, because the
+     * series follow the cluster's clock. */
     uint64_t step = 0;
     for (uint32_t i = 0; i < queues->series_count; i++) {
         if (queues->at[i].series->step > step) step = queues->at[i].series->step;
@@ -260,7 +262,8 @@ void history_put(struct history *history, uint16_t type, const struct query_hist
     if (of_queue || query->name.size > 0) {
         struct top_names *names = of_queue ? &history->queues : &history->workers;
         series_put(series_of(names, query->name, step), query->span_ms, &head, to);
-        buffer_put(to, "\0\0\0\0\0", 6); /* Three empty lists. */
+        /* Three empty lists: the waiting queues, and the recent totals of queues and of tasks. */
+        buffer_put(to, "\0\0\0\0\0", 6);
         return;
     }
     const bool sees_all = sees(visible, slice_of(NULL, 0));
@@ -274,6 +277,7 @@ void history_put(struct history *history, uint16_t type, const struct query_hist
     if (sees_all) {
         put_recent(&history->workers, NULL, to);
     } else {
-        buffer_put_u16(to, 0); /* Omit tasks, because they can span any queues. */
+        /* List no tasks, because a task can have jobs in queues that the caller may not see. */
+        buffer_put_u16(to, 0);
     }
 }

@@ -1,10 +1,10 @@
 /* history.h - In-memory time series of the last two days, for the whole cluster and for the busiest
  * queues and tasks. The code calls a task name a "worker", as the API does.
  *
- * The history counts job state transitions as the state machine applies them. It uses the
- * replicated clock, so all nodes have about the same data. The number of waiting jobs is sampled
- * periodically. After a restart, the history contains only the part of the log that was replayed.
- * Uses at most 18 MiB. Loop thread only. */
+ * The history counts job state transitions as the state machine applies them. It takes the time
+ * from the log entries, so all nodes have about the same data. The number of waiting jobs is
+ * sampled periodically. The history is not saved, so after a restart it covers only the log entries
+ * that the node replayed. It uses at most 18 MiB. Loop thread only. */
 #ifndef KTH_NODE_HISTORY_HISTORY_H
 #define KTH_NODE_HISTORY_HISTORY_H
 
@@ -14,8 +14,8 @@
 
 #define HISTORY_QUEUES  47u
 #define HISTORY_WORKERS 48u
-#define HISTORY_WAITING 20u /* Number of longest-waiting queues to track. */
-#define HISTORY_RECENT  30u /* Number of steps in the recent totals (5 minutes). */
+#define HISTORY_WAITING 20u /* How many queues to keep in the ranking by longest wait. */
+#define HISTORY_RECENT  30u /* The recent totals cover this many 10-second steps (5 minutes). */
 
 struct history_queue { /* A queue with waiting jobs. */
     uint64_t since_ms;
@@ -25,7 +25,7 @@ struct history_queue { /* A queue with waiting jobs. */
 };
 
 struct history_top {
-    uint32_t count; /* The queues are sorted by since_ms. */
+    uint32_t count; /* Number of queues in `at`, which is sorted with the longest wait first. */
     struct history_queue at[HISTORY_WAITING];
 };
 
@@ -54,8 +54,11 @@ void history_scan_queue(struct history *history, uint64_t wall_ms, const struct 
 void history_scan_end(struct history *history, uint64_t wall_ms);
 
 /* Appends the result body for @query, whose type is @type. The body has no samples if the requested
- * queue or task is not tracked. If @visible hides some queues, the overall history covers only the
- * tracked queues that are visible, and lists no tasks. NULL makes all queues visible. */
+ * queue or task is not tracked.
+ *
+ * @visible decides which queues the caller may see, and NULL allows all queues. If some queues are
+ * hidden, the cluster-wide history sums only the visible queues that are tracked, and lists no
+ * tasks. */
 void history_put(struct history *history, uint16_t type, const struct query_history *query,
                  const struct fsm_visibility *visible, uint64_t wall_ms, struct buffer *to);
 

@@ -2,7 +2,7 @@
 
 #include "raft_fsm/base/assert.h"
 
-#define COUNTED_WORDS HISTORY_COUNTS /* Counters at the start of a sample. */
+#define COUNTED_WORDS HISTORY_COUNTS /* Number of 32-bit counters at the start of a sample. */
 
 _Static_assert(offsetof(struct history_sample, available) == 4 * COUNTED_WORDS,
                "the counters must come first");
@@ -29,7 +29,8 @@ static void add(struct history_sample *to, const struct history_sample *from)
     keep_gauges(to, from);
 }
 
-/* Clears the samples after @from, up to and including @to. Gauges keep their last values. */
+/* Clears the samples of the steps after @from, up to and including step @to. The gauges, such as
+ * the number of available jobs, are copied from the sample of step @from. */
 static void clear(struct history_sample *samples, uint32_t count, uint64_t from, uint64_t to)
 {
     const struct history_sample last = samples[from % count];
@@ -87,7 +88,8 @@ void series_add(struct series *sum, const struct series *other)
     add_samples(sum->longs, other->longs, SERIES_LONG);
 }
 
-/* Returns the number of samples from @first to @last inclusive, limited by @wanted and @kept. */
+/* Returns the number of samples to report for the steps @first to @last, inclusive. The result is
+ * at most @wanted, and at most the @kept samples that the series stores. */
 static uint64_t count_of(uint64_t first, uint64_t last, uint64_t wanted, uint64_t kept)
 {
     uint64_t count = last - first + 1;

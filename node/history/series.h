@@ -9,15 +9,17 @@
 
 #define SERIES_STEP_MS   10000u
 #define SERIES_STEPS     360u
-#define SERIES_LONG_STEP 30u /* Short steps per long step. */
+#define SERIES_LONG_STEP 30u /* Number of 10-second steps in one 5-minute step. */
 #define SERIES_LONG      576u
 
 struct series {
-    uint64_t first; /* The first recorded step since the Unix epoch, or 0 if empty. */
-    uint64_t step;  /* The current step. */
+    /* The first step that was recorded, counted from the Unix epoch. 0 if the series is empty. */
+    uint64_t first;
+    uint64_t step; /* The current step. */
     uint64_t totals[HISTORY_COUNTS];
     struct history_sample steps[SERIES_STEPS];
-    struct history_sample longs[SERIES_LONG]; /* Excludes the current short step. */
+    /* The 5-minute samples. The current 10-second step is added only when it ends. */
+    struct history_sample longs[SERIES_LONG];
 };
 
 /* Advances the series to @step, clearing the samples in between. */
@@ -33,15 +35,17 @@ static inline struct history_sample *series_at(struct series *series, uint64_t s
 /* Returns the histogram bucket for a duration. */
 uint32_t series_bucket(uint64_t ms);
 
-/* Sums the counts of the last @steps short steps into @counts_out. */
+/* Sums the counters of the last @steps 10-second steps into @counts_out. */
 void series_recent(const struct series *series, uint32_t steps,
                    uint32_t counts_out[HISTORY_COUNTS]);
 
-/* Adds @other to @sum. @sum must be empty or at the same step as @other. */
+/* Adds the samples of @other to @sum. Unless @sum is empty, both series must have been advanced to
+ * the same step. */
 void series_add(struct series *sum, const struct series *other);
 
-/* Sets the step size and start time in @head, and appends @head to @to. Then appends a u16 count
- * and the available samples of the last @span_ms. If @series is NULL, the count is 0. */
+/* Encodes the last @span_ms of @series into @to. The output is @head, a u16 sample count, and the
+ * samples. This function first sets the step size and the start time in @head. If @series is NULL,
+ * the count is 0. */
 void series_put(const struct series *series, uint32_t span_ms, struct history_head *head,
                 struct buffer *to);
 

@@ -19,8 +19,8 @@ static const char *const level_names[] = {"error", "warning", "info", "debug"};
 static const char *const priorities[LEVEL_COUNT] = {"<3>", "<4>", "<6>", "<7>"};
 
 /* Returns true if @fd is the systemd journal. JOURNAL_STREAM holds the journal's "device:inode"
- * (see systemd.exec(5)). The value must be compared with @fd, because a process can inherit the
- * variable but write elsewhere. */
+ * (see systemd.exec(5)). It is not enough that the variable is set, because a process can inherit
+ * the variable while its output is redirected elsewhere. */
 static bool is_journal(int fd)
 {
     char own[64];

@@ -9,8 +9,9 @@
  * \xNN to prevent log injection.
  *
  * The log is rate limited to a burst of LOG_BURST lines and then LOG_PER_SECOND lines per second.
- * The number of dropped lines is logged later. Errors and log_write_important() bypass the rate
- * limit, and are dropped only if the log's reader stalls. Loop thread only. */
+ * The number of dropped lines is logged later. Errors and lines from log_write_important() bypass
+ * the rate limit. They are dropped only if the program that reads stderr stops reading. Loop thread
+ * only. */
 #ifndef KTH_NODE_LOG_LOG_H
 #define KTH_NODE_LOG_LOG_H
 
@@ -44,8 +45,8 @@ struct log {
  * of @fd. Tests may replace the clocks afterwards. */
 void log_init(struct log *log, int fd, enum log_level level);
 
-/* Starts a writer thread, so that logging never blocks on a slow reader. log_end() waits up to
- * LOG_END_MS for pending lines and stops the thread. */
+/* Starts a writer thread, so that logging never blocks even if stderr is read slowly. log_end()
+ * waits up to LOG_END_MS for pending lines and stops the thread. */
 void log_start(struct log *log);
 void log_end(struct log *log);
 

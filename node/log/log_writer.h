@@ -1,5 +1,6 @@
-/* log_writer.h - A thread that writes the process log. It keeps the event loop from blocking when
- * the reader stalls, such as a terminal after Ctrl-S or a hung logging driver. */
+/* log_writer.h - A thread that writes the process log. The thread keeps the event loop from
+ * blocking when nothing reads the output, for example after Ctrl-S in a terminal or when a
+ * container's logging driver hangs. */
 #ifndef KTH_NODE_LOG_LOG_WRITER_H
 #define KTH_NODE_LOG_LOG_WRITER_H
 

@@ -116,8 +116,8 @@ static void put_jobs(struct buffer *to, enum metric metric, struct slice queue,
     }
 }
 
-/* Writes the job counts per queue. Queues beyond the limit are summed under the empty name, which
- * no real queue can have. */
+/* Writes the job counts per queue. All queues after the first METRICS_QUEUES_MAX are summed and
+ * reported with an empty queue name, which no real queue can have. */
 static void write_jobs(const struct metrics *m, enum metric metric, struct buffer *to)
 {
     uint64_t rest[KTH_JOB_STATE_COUNT];
@@ -136,7 +136,8 @@ static void write_jobs(const struct metrics *m, enum metric metric, struct buffe
     if (m->numbers[METRIC_QUEUES] > METRICS_QUEUES_MAX) put_jobs(to, metric, slice_text(""), rest);
 }
 
-/* Writes the age or the paused flag for each of the first METRICS_QUEUES_MAX queues. */
+/* Writes one value for each of the first METRICS_QUEUES_MAX queues. Depending on @metric, the value
+ * is either the waiting time of the queue's oldest available job, or 1 if the queue is paused. */
 static void write_queues(const struct metrics *m, enum metric metric, struct buffer *to)
 {
     struct reader body;
@@ -183,7 +184,7 @@ static void write_moves(const struct metrics *m, enum metric metric, struct buff
 
 typedef void writer(const struct metrics *m, enum metric metric, struct buffer *to);
 
-/* The writers of the metrics that are not a plain integer. */
+/* The formatting function for each metric whose value is not a single integer. */
 static writer *const writers[METRIC_COUNT] = {
     [METRIC_BUILD_INFO] = write_build,
     [METRIC_LOG_WRITE] = write_times,

@@ -1,8 +1,8 @@
 /* metrics.h - Formats the node's metrics in the Prometheus text format.
  *
  * One table defines all metrics. Tests compare the documentation and the alert rules with that
- * table. The output size is bounded, because all queues after the first 100 are reported as one.
- * This module does no I/O. */
+ * table. The output size is bounded, because only the first 100 queues are reported individually.
+ * The job counts of the remaining queues are summed. This module does no I/O. */
 #ifndef KTH_NODE_METRICS_METRICS_H
 #define KTH_NODE_METRICS_METRICS_H
 
@@ -16,9 +16,9 @@
 #define METRICS_MEMBERS_MAX 16u
 #define METRICS_USERS_MAX   100u
 
-/* The columns are the id, name, type and help text, and the rows are in output order. Names get the
- * prefix "kathikon_", except for the standard process_ metrics. The metrics from LEVEL onward
- * describe the replicated state, and are omitted until the node has a state. */
+/* The table of metrics, in output order. The columns are the id, name, type and help text. Names
+ * get the prefix "kathikon_", except for the standard process_ metrics. The row LEVEL and all later
+ * rows describe the replicated state, and are omitted until the node has that state. */
 #define METRICS_MAP(X)                                                                             \
     X(BUILD_INFO, "build_info", "gauge", "Always 1. The version is in the label.")                 \
     X(IS_LEADER, "is_leader", "gauge", "1 on the leader, 0 on other nodes.")                       \
@@ -111,8 +111,9 @@ enum metric {
 struct metric_member {
     uint64_t id;
     bool connected;
-    uint64_t lag;    /* In log entries. Only the leader knows this. */
-    uint64_t lag_ms; /* Only the leader knows this. */
+    uint64_t lag; /* How many log entries the member is behind. Only the leader knows this. */
+    /* Age of the oldest log entry that the member lacks. Known only to the leader. */
+    uint64_t lag_ms;
     int64_t clock_ahead_ms;
 };
 
@@ -135,12 +136,14 @@ struct metrics {
     uint64_t numbers[METRIC_COUNT];
     uint32_t member_count; /* Excludes this node. */
     struct metric_member members[METRICS_MEMBERS_MAX];
-    /* Number of histogram buckets. @times has one more element, for the overflow. */
+    /* Number of buckets in the histogram of log write times. @times has one extra element, which
+     * counts the writes that were slower than the last bucket's limit. */
     uint32_t time_count;
     const uint32_t *time_limits_us; /* Upper bounds in ascending order. */
     const uint64_t *times;
     uint64_t time_total_us;
-    uint32_t user_count; /* The first users in order of name. */
+    /* Number of rows in `users`. If there are more users, the names that sort first are kept. */
+    uint32_t user_count;
     struct metric_user users[METRICS_USERS_MAX];
     uint64_t now_ms;                          /* Wall-clock time. */
     uint64_t job_counts[KTH_JOB_STATE_COUNT]; /* Totals over all queues. */

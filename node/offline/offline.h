@@ -20,9 +20,9 @@ enum node_exit offline_verify(const char *path);
  * the other nodes. */
 enum node_exit rescue_rejoin(const struct config *config);
 
-/* Turns the node into a new single-node cluster with the contents of its log. Unless
- * config->force_cluster is the id of the node's current cluster, this only explains what would be
- * lost. */
+/* Turns the node into a new single-node cluster that keeps the contents of the node's log. As a
+ * confirmation, config->force_cluster must be the id of the node's current cluster. Otherwise, the
+ * function changes nothing and only prints what would be lost. */
 enum node_exit rescue_force(const struct config *config);
 
 /* Formats @wall_ms like "2026-11-25T12:00:00Z". */

@@ -19,7 +19,8 @@ struct probe {
 static void hello_fill(void *context, struct peer_hello *hello)
 {
     const struct probe *probe = context;
-    /* Omit the known configurations, so that the probe has no effect on the other nodes. */
+    /* Leave the hello's configuration fields at 0, so that the other nodes do not act on this
+     * node's view of the membership. */
     hello->membership = PEER_MEMBER_FULL;
     hello->cluster_id = probe->identity->cluster_id;
     hello->instance = probe->identity->instance;
@@ -52,7 +53,8 @@ static bool is_available(const struct probe *probe, uint64_t id)
     return false;
 }
 
-/* Counts the sender if it is a voter. A node that was fenced off or lost its data cannot vote. */
+/* Counts the sender of @hello as available if it is a voter. A node that was fenced off or lost its
+ * data is not counted, because it cannot vote. */
 static bool hello_check(void *context, const struct peer_hello *hello, struct error *why)
 {
     struct probe *probe = context;
@@ -60,11 +62,11 @@ static bool hello_check(void *context, const struct peer_hello *hello, struct er
     bool is_voter = member != NULL && member->voter && member->instance == hello->instance &&
                     hello->membership == PEER_MEMBER_FULL &&
                     hello->cluster_id == probe->identity->cluster_id;
-    (void)error_set(why, KTH_ERR_REFUSED,
-                    "the probe received its response"); /* Never open a connection. */
+    /* Reject every connection, because the probe needs only the hello. */
+    (void)error_set(why, KTH_ERR_REFUSED, "the probe received its response");
     if (!is_voter || is_available(probe, hello->from)) return false;
     probe->available[probe->count++] = hello->from;
-    /* Stop from the timer, because the peers cannot be stopped inside this callback. */
+    /* Stop through the timer, because peers_stop() must not be called inside this callback. */
     if (has_majority(probe)) (void)uv_timer_start(&probe->timer, on_timeout, 0, 0);
     return false;
 }

@@ -7,12 +7,13 @@
 #include "node/replica/cluster/members.h"
 #include "node/storage/identity.h"
 
-/* Sends a hello to the other voters in @members, as the node @identity. Blocks for at most a few
- * seconds.
+/* Sends a hello to the other voters in @members, using this node's @identity. Blocks for at most a
+ * few seconds.
  *
- * Returns KTH_OK if no majority is reachable. Returns KTH_ERR_REFUSED if a majority is reachable,
- * counting this node if it is a voter; @err then lists those voters. Any other status means that
- * the probe could not run with these settings. */
+ * Returns KTH_OK if a majority of voters is not reachable, so a forced recovery may proceed.
+ * Returns KTH_ERR_REFUSED if a majority is reachable, and lists the reachable voters in @err. If
+ * this node is a voter, it counts as reachable. Any other status means that the probe could not run
+ * with these settings. */
 enum kth_status quorum_probe_check(const struct config *config, const struct identity *identity,
                                    const struct members *members, struct error *err);
 

@@ -73,8 +73,9 @@ static void print_note(void *context, const char *text)
     (void)fprintf(stderr, "kathikond: %s\n", text);
 }
 
-/* Finds the last entry of the log, or of the snapshot if no entries follow it. After an error,
- * @end_out describes the part that could be read. */
+/* Finds the last log entry and describes it in @end_out. If the log has no entries after the
+ * snapshot, uses the snapshot's last entry. After an error, @end_out describes the last entry that
+ * could be read. */
 static enum kth_status end_find(struct disk *disk, const struct config *config,
                                 struct log_end *end_out, struct error *err)
 {
@@ -108,9 +109,9 @@ static void on_file_name(void *context, const char *name)
     if (identity_is_data(name)) *found = true;
 }
 
-/* Returns true if the cluster appears to have other members that could rebuild this node. The
- * log takes precedence over the settings, because `join` stays set after all other members have
- * left. */
+/* Returns true if the cluster appears to have other members that could rebuild this node. Uses the
+ * membership in the log if there is one, and otherwise the settings. The settings are less
+ * reliable, because `join = yes` stays set even after all other members have left. */
 static bool has_others(struct disk *disk, const struct config *config)
 {
     struct log_end end = {.index = 0};
@@ -158,7 +159,8 @@ enum node_exit rescue_rejoin(const struct config *config)
 static void explain(const struct config *config, const struct identity *identity,
                     const struct log_end *end)
 {
-    char which[2 * CONFIG_PATH_MAX + 64]; /* The options that selected this node. */
+    /* The command-line options that select this node, for the suggested command. */
+    char which[2 * CONFIG_PATH_MAX + 64];
     if (config->file[0] != '\0') {
         (void)snprintf(which, sizeof(which), "--config %s", config->file);
     } else {

@@ -6,7 +6,8 @@
 #include "raft_fsm/base/assert.h"
 
 #define FIRST_BYTES (PEER_HEADER_BYTES + PEER_HELLO_BYTES_MAX)
-#define KEPT_BYTES  (256u * 1024) /* A larger buffer is freed after its frame. */
+/* A buffer larger than this is freed once its frame has been processed. */
+#define KEPT_BYTES (256u * 1024)
 
 static void advance(struct slice *input, size_t size)
 {

@@ -6,8 +6,10 @@
 #include "raft_fsm/base/assert.h"
 
 #define UNIDENTIFIED_BYTES_MAX (16u * 1024)
-#define QUEUE_BYTES            (64u * 1024) /* Only hellos are sent on inbound connections. */
-#define KEEPALIVE_S            15u
+/* Size limit of the send queue. It is small because this node sends only hellos on inbound
+ * connections. */
+#define QUEUE_BYTES (64u * 1024)
+#define KEEPALIVE_S 15u
 
 _Static_assert(sizeof(struct inbound) + PEER_HEADER_BYTES + PEER_HELLO_BYTES_MAX <
                    UNIDENTIFIED_BYTES_MAX,
@@ -55,8 +57,8 @@ static void on_closed(struct stream *stream, const struct error *why)
 static void on_due(struct deadline *deadline)
 {
     struct inbound *inbound = RING_OWNER(deadline, struct inbound, deadline);
-    /* A connection that sent nothing is a port probe, and a rejected connection has already been
-     * logged. Neither deserves a warning. */
+    /* Warn only if the peer sent data and the connection is still open. A connection that sent
+     * nothing is just a port check, and a rejected connection has already been logged. */
     bool should_warn = inbound->received && inbound->stream.state == STREAM_OPEN;
     log_rejection(inbound, should_warn ? PEER_LOG_WARNING : PEER_LOG_DEBUG,
                   "timed out waiting for the hello");
@@ -213,8 +215,8 @@ void inbound_accept(struct peers *peers, int fd)
         return;
     }
     if (peers->unidentified_count >= peers->options.connections_max) {
-        /* Members send their hello immediately, so the oldest unidentified connection is unlikely
-         * to be a member. */
+        /* Close the oldest connection that has not sent a hello. It is unlikely to come from a
+         * member, because members send their hello immediately. */
         inbound_close(RING_OWNER(peers->unidentified_list.next, struct inbound, unidentified));
     }
     options.context = inbound;

@@ -8,8 +8,8 @@
 #include <stdint.h>
 
 enum throttle_class {
-    THROTTLE_MEMBER,       /* About cluster members. */
-    THROTTLE_UNIDENTIFIED, /* About connections that have not identified themselves. */
+    THROTTLE_MEMBER,       /* Messages about cluster members. */
+    THROTTLE_UNIDENTIFIED, /* Messages about connections that have not identified themselves. */
     THROTTLE_DEBUG,
     THROTTLE_CLASSES,
 };

@@ -44,8 +44,8 @@ static void schedule_retry(struct outbound *outbound)
     if (outbound->tries < TRIES_MAX) outbound->tries++;
 }
 
-/* Logs a connection failure. The first failure, and then one per minute, is a warning. All others
- * are logged at debug level. */
+/* Logs a connection failure. The first failure is logged as a warning, and after that at most one
+ * failure per minute. The other failures are logged at debug level. */
 static void log_failure(struct outbound *outbound, bool was_up, const struct error *why)
 {
     struct peers *peers = outbound->peers;
@@ -84,7 +84,8 @@ static void on_closed(struct stream *stream, const struct error *why)
         log_failure(outbound, was_up, why->status == KTH_OK ? &outbound->why : why);
     }
     schedule_retry(outbound);
-    peers_closed_one(peers); /* May complete a shutdown. */
+    /* If this was the last open connection during a shutdown, the shutdown continues. */
+    peers_closed_one(peers);
     if (was_up && !is_stopped(outbound)) {
         peers->options.on_connection(peers->options.context, outbound->member_id, outbound->channel,
                                      false);
@@ -136,7 +137,8 @@ static enum kth_status handle_hello(struct outbound *outbound, struct slice fram
         peers_channel_name(outbound->channel), outbound->address.host, outbound->address.port);
     peers->options.on_connection(peers->options.context, outbound->member_id, outbound->channel,
                                  true);
-    /* The local hello may have changed during the handshake, and nothing else would resend it. */
+    /* If this node's hello changed during the handshake, send the new hello now. Nothing else would
+     * trigger a resend. */
     if (outbound->hello_changed && outbound_is_up(outbound)) send_hello(outbound);
     return KTH_OK;
 }

@@ -32,8 +32,9 @@ static uint32_t payload_max(uint16_t type)
     }
 }
 
-/* Returns the payload checksum. Seeding it with the type protects the whole header, because the
- * other fields are constant or follow from the frame's size. */
+/* Returns the checksum of the payload, seeded with the frame type so that a corrupt type is
+ * detected too. The other header fields need no checksum, because they are constant or must match
+ * the frame's size. */
 static uint64_t checksum(const uint8_t *payload, size_t size, uint16_t type)
 {
     return XXH3_64bits_withSeed(payload, size, type);

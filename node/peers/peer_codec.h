@@ -1,11 +1,12 @@
-/* peer_codec.h - Encodes and decodes the peer protocol's size-limited, checksummed frames.
+/* peer_codec.h - Encodes and decodes the frames that nodes send to each other.
  *
- * A frame is a 24-byte header followed by a payload. The header holds a u32 magic, a u32 payload
- * size, a u16 type, a u16 version, a u32 zero, and the u64 XXH3-64 of the payload, seeded with the
- * type. node/peers/README.md describes the payloads.
+ * A frame is a 24-byte header followed by a payload of limited size. The header holds a magic
+ * number, the payload size, the frame type, the protocol version and a checksum of the payload.
+ * node/peers/README.md gives the byte layout of the header and of each payload.
  *
- * libraft's decoder trusts its peers and its core trusts the caller, so this module validates every
- * message before libraft sees it. These are pure functions and are safe on any thread. */
+ * libraft validates neither the bytes that it decodes nor the messages that it is given, so this
+ * module validates every message before libraft sees it. These are pure functions and are safe on
+ * any thread. */
 #ifndef KTH_NODE_PEERS_PEER_CODEC_H
 #define KTH_NODE_PEERS_PEER_CODEC_H
 
@@ -17,12 +18,14 @@
 #include "raft_fsm/base/status.h"
 #include "rpc/net/error.h"
 
-#define PEER_HEADER_BYTES    24u
-#define PEER_FRAME_BYTES_MAX (8u * 1024 * 1024) /* Payload limit; fits the largest entry. */
+#define PEER_HEADER_BYTES 24u
+/* Maximum payload size. The largest log entry fits in one frame. */
+#define PEER_FRAME_BYTES_MAX (8u * 1024 * 1024)
 /* Payload limit for a hello, the only frame that an unidentified peer may send. */
 #define PEER_HELLO_BYTES_MAX 1024u
 #define PEER_ENTRIES_MAX     1024u /* Entries per AppendEntries frame. */
-/* A sender stops adding entries at this size. The last entry may exceed it. */
+/* A sender does not add a log entry that would take an AppendEntries frame over this size. The
+ * first entry is always sent, even if it is larger. */
 #define PEER_ENTRIES_BYTES   (1024u * 1024)
 #define PEER_ADDRESS_MAX     255u
 #define PEER_SERVERS_MAX     16u
@@ -39,7 +42,7 @@ enum peer_frame_type {
     PEER_FRAME_SNAPSHOT_CHUNK = 4,
     PEER_FRAME_SNAPSHOT_ACK = 5,
     PEER_FRAME_CAPACITY = 6, /* Requires feature level 2; unknown to older releases. */
-    PEER_FRAME_PASS = 7,     /* Requires feature level 2, as does the next type. */
+    PEER_FRAME_PASS = 7,     /* This type and the next also require feature level 2. */
     PEER_FRAME_VITALS = 8,
 };
 
@@ -50,10 +53,10 @@ enum peer_membership { PEER_MEMBER_NEW = 0, PEER_MEMBER_FOUNDING = 1, PEER_MEMBE
 /* The sender's data directory is empty, and the sender asks to rejoin. */
 #define PEER_HELLO_REJOIN 2u
 
-/* The handshake message. Both sides send it first on every connection, and again on the Raft
- * channel whenever its contents change. */
+/* The handshake message. Both sides send a hello first on every connection. On the Raft channel, a
+ * node sends another hello whenever any of the fields changes. */
 struct peer_hello {
-    uint64_t cluster_id; /* 0 for PEER_MEMBER_NEW. */
+    uint64_t cluster_id; /* 0 if `membership` is PEER_MEMBER_NEW. */
     uint64_t from;
     uint64_t to;
     uint8_t channel; /* enum net_channel */
@@ -67,7 +70,8 @@ struct peer_hello {
     uint64_t configuration;      /* Index of the newest configuration in the sender's log. */
     struct slice client_address; /* The sender's client port, as "host:port". */
     struct slice peer_address;   /* The sender's peer port; empty if it has none. */
-    /* Not encoded. True if the hello arrived on a connection that this node opened. */
+    /* True if the hello arrived on a connection that this node opened. This field is local and is
+     * not part of the frame. */
     bool answers;
 };
 
@@ -85,15 +89,17 @@ struct peer_snapshot_chunk {
     struct slice bytes; /* 1 to PEER_CHUNK_BYTES_MAX bytes. */
 };
 
-/* The response to a begin frame and to each chunk. */
+/* The receiver's response to the first frame of a snapshot transfer, and to each chunk. */
 struct peer_snapshot_ack {
     uint64_t transfer;
-    uint64_t offset; /* Next byte that the receiver expects; file_bytes when it is done. */
+    /* Offset of the next byte that the receiver expects. Equals the file size when the transfer is
+     * complete. */
+    uint64_t offset;
     /* Enum kth_status. Anything but KTH_OK means that the receiver cannot take the snapshot now. */
     uint16_t status;
 };
 
-/* Reports a follower's capacity to the leader: the maximum size of the state, in bytes. */
+/* Tells the leader how much replicated state a follower can hold, in bytes. */
 struct peer_capacity {
     uint64_t bytes; /* Never 0. */
 };
@@ -114,9 +120,9 @@ struct peer_message {
     uint8_t type; /* enum peer_frame_type */
     union {
         struct peer_hello hello;
-        /* The receiver of the message owns the entries: an array from malloc() and one payload
-         * buffer from raft_malloc(). See peer_message_release(). server_id is the sender.
-         * server_address is NULL, and the caller must set it. */
+        /* server_id is the sender. server_address is NULL, and the caller must set it. The caller
+         * owns the log entries, which consist of an array from malloc() and one payload buffer from
+         * raft_malloc(). Free them with peer_message_release(). */
         struct raft_message raft;
         struct peer_snapshot_begin begin;
         struct peer_snapshot_chunk chunk;
@@ -152,8 +158,8 @@ enum kth_status peer_header_decode(const uint8_t *header, uint8_t *type_out, uin
 enum kth_status peer_decode(const uint8_t *frame, size_t size, uint64_t from,
                             struct peer_message *message_out, struct error *err);
 
-/* Frees the entries array of a decoded message. If @free_payloads is set, also frees the buffer
- * that holds the payloads; leave it unset when libraft has taken ownership of that buffer. */
+/* Frees the entries array of a decoded message. If @free_payloads is true, also frees the buffer
+ * that holds the payloads. Pass false if libraft has taken ownership of that buffer. */
 void peer_message_release(struct peer_message *message, bool free_payloads);
 
 /* Each encoder returns a frame that the caller must free(), and stores its size in *@size_out. It

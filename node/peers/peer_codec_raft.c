@@ -6,8 +6,9 @@
 #include "raft_fsm/base/assert.h"
 #include "raft_fsm/base/limits.h"
 
-/* Every payload starts with a u8 type, u8 flags, a u16 zero, u16 features, a u16 capacity and a u64
- * term. node/peers/README.md describes the remaining fields. */
+/* Every Raft payload starts with the same fields: type (u8), flags (u8), a reserved zero (u16),
+ * features (u16), capacity (u16) and term (u64). node/peers/README.md describes the remaining
+ * fields. */
 #define START_BYTES        16u
 #define RESULT_BYTES       (START_BYTES + 16u)
 #define VOTE_BYTES         (START_BYTES + 24u)
@@ -18,10 +19,10 @@
 
 #define FLAG_DISRUPT_LEADER 1u /* In RequestVote. */
 #define FLAG_GRANTED        1u /* In a RequestVote result. */
-#define FLAG_PRE_VOTE       2u /* In both. */
+#define FLAG_PRE_VOTE       2u /* In RequestVote and in its result. */
 
-/* libraft uses a message's version to know which fields are set. Decoded messages have all
- * fields. */
+/* libraft reads a message's `version` field to learn which other fields are set. The decoder always
+ * sets all fields, so it uses these fixed versions. */
 #define VERSION_REQUEST_VOTE          2u
 #define VERSION_REQUEST_VOTE_RESULT   2u
 #define VERSION_APPEND_ENTRIES_RESULT 2u
@@ -153,8 +154,8 @@ static enum kth_status reject(struct error *err, const char *message, const char
                      (unsigned long long)value, rule);
 }
 
-/* Validates the index and term of a log entry that a message refers to. Either both are 0 or
- * neither is. */
+/* Validates the index and term of a log entry that a message refers to. The index may be 0 only if
+ * the entry's term is 0, and vice versa. */
 static enum kth_status check_position(const char *message, uint64_t index, uint64_t index_term,
                                       uint64_t term, struct error *err)
 {
@@ -208,7 +209,8 @@ static enum kth_status decode_timeout_now(struct reader *reader, struct raft_tim
                           timeout->term, err);
 }
 
-/* The entries of a frame, as they are validated before any memory is allocated. */
+/* The log entries of an AppendEntries frame, still in the frame's buffer. They are validated there
+ * before any memory is allocated. */
 struct entries {
     struct slice headers;
     struct slice bytes; /* All payloads, with padding. */
@@ -281,8 +283,8 @@ static enum kth_status take_entries(const struct entries *entries,
     append->n_entries = 0;
     if (entries->count == 0) return KTH_OK;
     struct raft_entry *array = calloc(entries->count, sizeof(*array));
-    /* Never allocate 0 bytes, because libraft recognizes a shared buffer by its non-NULL
-     * pointer. */
+    /* Allocate a buffer even if all payloads are empty, because libraft treats entries as sharing a
+     * buffer only if their raft_entry.batch pointer is not NULL. */
     uint8_t *payloads = array == NULL ? NULL : raft_malloc(size == 0 ? 8 : size);
     if (payloads == NULL) {
         free(array);
@@ -354,8 +356,8 @@ struct start {
     uint64_t term;
 };
 
-/* Validates the common fields: the size and flags that the type allows, and whether the type
- * carries features and capacity. */
+/* Validates the fields that all Raft messages start with. The payload size and the flags must be
+ * valid for the message type. Only result messages may set the features and capacity fields. */
 static enum kth_status check_start(const struct start *start, size_t size, struct error *err)
 {
     static const struct {

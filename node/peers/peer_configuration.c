@@ -1,8 +1,9 @@
 /* peer_configuration.c - Validates Raft configurations before libraft decodes them.
  *
  * libraft's decoder reads past the end of a truncated configuration, so it must see only validated
- * input. The encoding is a u8 format and a u64 count, followed by a u64 id, a NUL-terminated
- * address and a u8 role for each server. Zeros pad the result to a multiple of 8 bytes. */
+ * input. An encoded configuration starts with a format version (u8) and the number of servers
+ * (u64). Each server then has an id (u64), a NUL-terminated address and a role (u8). Zeros pad the
+ * result to a multiple of 8 bytes. */
 #include "node/peers/peer_codec.h"
 
 #define CONFIGURATION_FORMAT 1u

@@ -162,8 +162,8 @@ static enum kth_status open_port(const struct peers_options *options,
     return KTH_OK;
 }
 
-/* Creates the libuv handles. Nothing may fail from here on, because handles close
- * asynchronously. */
+/* Creates the libuv handles. Call this after every step that can fail, because a handle closes
+ * asynchronously and cannot simply be freed after an error. */
 static void start_handles(struct peers *peers, const struct listeners *listeners)
 {
     uv_loop_t *loop = peers->options.loop;
@@ -207,7 +207,8 @@ enum kth_status peers_start(const struct peers_options *options, struct peers **
         peers_free(peers);
         return status;
     }
-    peers->options.members = NULL; /* These point to the caller's memory. */
+    /* Do not keep these two pointers, because they point to the caller's memory. */
+    peers->options.members = NULL;
     peers->options.listen = NULL;
     start_handles(peers, &listeners);
     *peers_out = peers;

@@ -1,8 +1,8 @@
 /* peers.h - The peer transport: implements node/interfaces/net.h over TCP with libuv.
  *
- * A node opens one connection per channel to every other node. It sends messages only on its
- * outbound connections and receives them only on inbound ones, so two nodes never have to agree on
- * which of them connects.
+ * A node opens one connection per channel to every other node. A node sends messages only on the
+ * connections that it opened, and receives messages only on the connections that it accepted. Two
+ * nodes therefore never have to agree on which of them connects.
  *
  * An inbound connection must start with a hello of at most 1 KiB within 5 s. The hello must come
  * from a member of this cluster and be addressed to this node. Invalid input closes only the
@@ -25,16 +25,19 @@ struct peers;
 
 struct peers_member {
     uint64_t id;
-    const char *address; /* "host:port" or "[v6]:port". Names are resolved on each attempt. */
+    /* "host:port" or "[IPv6]:port". A host name is resolved again for each connection attempt. */
+    const char *address;
 };
 
 struct peers_options {
     uv_loop_t *loop;
     uint64_t self_id;
-    const char *listen;                 /* In the format of address_resolve(). */
-    bool insecure;                      /* Allow plain TCP outside loopback. */
-    const struct tls *tls;              /* NULL for plain TCP. */
-    const struct peers_member *members; /* The other members, without duplicates; copied. */
+    /* The addresses to listen on, in the format that address_resolve() accepts. */
+    const char *listen;
+    bool insecure;         /* Allow plain TCP outside loopback. */
+    const struct tls *tls; /* NULL for plain TCP. */
+    /* The other members, each listed once. peers_start() copies the array. */
+    const struct peers_member *members;
     uint32_t member_count;
     /* Limit on inbound connections that have not sent a hello; 0 means 64. */
     uint32_t connections_max;
@@ -43,9 +46,9 @@ struct peers_options {
     /* Fills in this node's hello for node hello->to. The `to` and `channel` fields are already
      * set. */
     void (*hello_fill)(void *context, struct peer_hello *hello);
-    /* Called for each well-formed hello on an inbound or outbound connection. Return false, with a
-     * reason for the log in @why, to reject the connection. A rejected peer still gets this node's
-     * hello, from which it can determine the reason. */
+    /* Called for each well-formed hello on an inbound or outbound connection. To reject the
+     * connection, return false and store a reason for the log in @why. A rejected peer still
+     * receives this node's hello, so that the peer can detect the mismatch too. */
     bool (*hello_check)(void *context, const struct peer_hello *hello, struct error *why);
     /* Called for each frame from member @from, except hellos. The frame is valid only during the
      * call. Return false for a malformed frame to close the connection. */

@@ -36,7 +36,8 @@ struct outbound {
     struct frame_reader reader;
     struct deadline deadline; /* Time of the next attempt, or the handshake timeout. */
     uv_getaddrinfo_t lookup;
-    /* Attempts since the last stable connection; selects the backoff and the address. */
+    /* Number of connection attempts since the connection was last stable. It determines the backoff
+     * delay and which of the host's addresses to try. */
     uint32_t tries;
     uint64_t up_since_ms;
     bool hello_changed;    /* The local hello changed during the handshake and must be resent. */
@@ -53,9 +54,8 @@ struct remote {
 };
 
 struct inbound {
-    struct ring link; /* In peers->inbound. */
-    struct ring
-        unidentified; /* In the list of unidentified connections until its hello is accepted. */
+    struct ring link;         /* In peers->inbound. */
+    struct ring unidentified; /* In peers->unidentified_list until the peer's hello is accepted. */
     struct peers *peers;
     struct stream stream;
     struct frame_reader reader;
@@ -78,7 +78,9 @@ struct peers {
     struct acceptor acceptor;
     uint64_t random;
     struct log_throttle throttle;
-    uint32_t open_count; /* Acceptor, streams and DNS lookups that shutdown waits for. */
+    /* Number of things that must close before shutdown can finish: the acceptor, the connections
+     * and the DNS lookups. */
+    uint32_t open_count;
     bool stopping;
     void (*stopped)(void *context);
     void *stopped_context;
@@ -148,11 +150,13 @@ void outbound_init(struct outbound *outbound, struct peers *peers, struct remote
                    enum net_channel channel, const struct address *address);
 void outbound_start(struct outbound *outbound);
 
-/* Stops reconnecting and closes the connection, which counts in peers->open_count until it is
- * closed. The transport must be stopping, or the remote node must have been removed. */
+/* Stops reconnecting and starts closing the connection. peers->open_count includes the connection
+ * until the close completes. Call this only if the transport is stopping or the remote node was
+ * removed. */
 void outbound_stop(struct outbound *outbound);
 
-/* Skips the remaining backoff. Call this when the remote node is known to be up. */
+/* Reconnects now instead of waiting for the backoff delay. Call this when the remote node is known
+ * to be up. */
 void outbound_retry_now(struct outbound *outbound);
 
 bool outbound_is_up(const struct outbound *outbound);

@@ -88,7 +88,8 @@ void peers_closed_one(struct peers *peers)
     KTH_ASSERT(peers->open_count > 0);
     peers->open_count--;
     if (peers->open_count > 0) return;
-    KTH_ASSERT(peers->stopping); /* The acceptor is counted until shutdown. */
+    /* The count reaches 0 only during shutdown, because it includes the acceptor. */
+    KTH_ASSERT(peers->stopping);
     KTH_ASSERT(ring_is_empty(&peers->inbound));
     deadlines_close(&peers->deadlines, on_deadlines_closed);
 }

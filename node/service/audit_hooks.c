@@ -19,7 +19,7 @@ bool audit_hook_can_skip(const struct node_service *service, const struct servic
     return is_open(service, ask->caller, ask->command) && service->audit == NULL;
 }
 
-/* The logs that record a command. */
+/* Which logs should record a command: the process log, the audit log, or both. */
 struct targets {
     bool log;
     bool audit;

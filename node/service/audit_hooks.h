@@ -10,19 +10,19 @@
 #include "node/service/service.h"
 
 /* Returns true if the request needs neither authorization nor auditing. This is the case if the
- * cluster has no users and the audit log is disabled, except for the command that creates the first
- * user. */
+ * cluster has no users and the audit log is disabled. The command that creates the first user is
+ * never skipped. */
 bool audit_hook_can_skip(const struct node_service *service, const struct service_call *ask);
 
 /* Arranges for the command to be logged when @proposal completes, if the command needs logging. */
 void audit_hook_watch(const struct node_service *service, const struct authorization *auth,
                       struct proposal *proposal);
 
-/* Finishes the audit of a @proposal whose callback will never run. @status is the reason for the
- * failure, or KTH_ERR_UNKNOWN if the proposal was canceled and its outcome is unknown. */
+/* Ends the auditing of @proposal when its completion callback will never run. @status is the reason
+ * for the failure, or KTH_ERR_UNKNOWN if the proposal was canceled and its outcome is unknown. */
 void audit_hook_abort(struct proposal *proposal, enum kth_status status);
 
-/* Logs a request that was handled without a proposal. */
+/* Logs a request that the node handled without writing to the Raft log, such as a backup. */
 void audit_hook_done(const struct node_service *service, const struct service_call *ask,
                      enum kth_status status);
 
@@ -33,8 +33,8 @@ void audit_hook_denied(const struct node_service *service, const struct service_
 void audit_hook_invalid(const struct node_service *service, const struct service_call *ask,
                         enum kth_status status, const struct error *err);
 
-/* Logs a forwarded anonymous request, because the leader will record this node's address instead of
- * the client's. */
+/* Logs a request that this node forwards to the leader for an anonymous client. The leader's log
+ * will show only this node's address, so this line records the client's address. */
 void audit_hook_forwarded(const struct node_service *service, const struct service_call *ask);
 
 #endif

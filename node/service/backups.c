@@ -34,14 +34,14 @@ static enum kth_status file_open(struct backup *backup)
     struct snapshot_meta meta;
     enum kth_status status = snapshot_reader_open(backup->disk, backup->file_index, &backup->reader,
                                                   &meta, &backup->err);
-    if (status == KTH_ERR_NOT_FOUND) return KTH_OK; /* A newer snapshot replaced it. */
+    if (status == KTH_ERR_NOT_FOUND) return KTH_OK; /* A newer snapshot has replaced the file. */
     if (status != KTH_OK) return status;
     backup->file_bytes = meta.file_bytes;
     return KTH_OK;
 }
 
-/* Finds the end of the next piece by reading and verifying whole chunks. piece_put() then reads the
- * same bytes again to send them. */
+/* Finds where the next piece of the download ends, by reading and verifying whole chunks of the
+ * snapshot file. piece_put() then reads the same bytes again to send them. */
 static enum kth_status piece_find(struct backup *backup)
 {
     bool is_end = false;
@@ -131,8 +131,8 @@ static void close_start(struct backup *backup)
     backup->disk->ops->run(backup->disk, DISK_LANE_POOL, &backup->work);
 }
 
-/* Queues the read. Rejected requests also take this path, because responses must be
- * asynchronous. */
+/* Queues the read on the thread pool. A rejected request is queued too, because the response must
+ * not be sent before backups_query() returns. */
 static void read_start(struct backup *backup, struct service_request *request)
 {
     backup->request = request;
@@ -141,7 +141,8 @@ static void read_start(struct backup *backup, struct service_request *request)
     backup->disk->ops->run(backup->disk, DISK_LANE_POOL, &backup->work);
 }
 
-/* Returns the download whose next or previous piece starts at @query->offset, or NULL. */
+/* Returns the download that @query continues, or NULL. The query may ask for the next piece of the
+ * file, or ask for the previous piece again. */
 static struct backup *find(struct backups *backups, const struct query_backup *query)
 {
     struct backup *repeated = NULL;
@@ -154,7 +155,8 @@ static struct backup *find(struct backups *backups, const struct query_backup *q
     return repeated;
 }
 
-/* Returns an unused slot, or else a slot whose client is idle, or NULL. */
+/* Returns a slot for a new download. If no slot is unused, takes over a slot whose client has been
+ * idle for BACKUP_IDLE_MS. Returns NULL if all slots are active. */
 static struct backup *find_free(struct backups *backups)
 {
     struct backup *found = NULL;
@@ -172,8 +174,8 @@ static struct backup *find_free(struct backups *backups)
     return found;
 }
 
-/* Selects the snapshot that covers log entry @index. If there is none, requests a new snapshot and
- * leaves backup->index at 0. */
+/* Selects a snapshot that includes log entry @index. If there is no such snapshot, asks the replica
+ * to take one and leaves backup->index at 0. */
 static enum kth_status snapshot_find(struct backup *backup, struct replica *replica, uint64_t index)
 {
     struct replica_status status;

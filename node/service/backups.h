@@ -13,10 +13,14 @@
 #include "raft_fsm/base/buffer.h"
 #include "rpc/service.h"
 
-#define BACKUPS_MAX        4u             /* Concurrent downloads. */
-#define BACKUP_PIECE_BYTES (1024u * 1024) /* Rounded up to the end of a snapshot chunk. */
-#define BACKUP_IDLE_MS     30000u         /* An idle slot can be reused after this time. */
-/* An idle file is closed after this time. A piece can take minutes on a slow connection. */
+#define BACKUPS_MAX 4u /* Concurrent downloads. */
+/* Size of one piece of a download. A piece is extended to the end of the snapshot chunk in which it
+ * ends. */
+#define BACKUP_PIECE_BYTES (1024u * 1024)
+/* After a client has been idle this long, a new download can take its slot. */
+#define BACKUP_IDLE_MS 30000u
+/* An unfinished download is abandoned after its client has been idle this long. The limit is high
+ * because sending one piece can take minutes on a slow connection. */
 #define BACKUP_KEEP_MS 300000u
 
 struct query_backup;
@@ -31,14 +35,17 @@ struct backup {
     bool again;                      /* The client requested the previous piece again. */
     struct disk_work work;
     struct snapshot_reader *reader; /* NULL if the file is not open. */
-    struct snapshot_reader *old;    /* The slot's previous file, which the pool thread closes. */
-    uint64_t file_index;            /* Log index of the snapshot. */
-    /* Log index reported to the client. It can exceed file_index if the later entries changed
-     * nothing. */
+    /* The file of the previous download in this slot, for a pool thread to close. */
+    struct snapshot_reader *old;
+    uint64_t file_index; /* Log index of the snapshot. */
+    /* Log index reported to the client. It is higher than file_index if the client asked for a
+     * later entry and the entries after the snapshot did not change the state. */
     uint64_t index;
     uint64_t file_bytes; /* 0 while the snapshot is being taken. */
-    uint64_t progress;   /* See replica_snapshot_progress(). */
-    uint64_t from;       /* The previous piece is the byte range [from, end). */
+    /* A counter that shows the client that the snapshot is making progress. See
+     * replica_snapshot_progress(). */
+    uint64_t progress;
+    uint64_t from; /* Offset of the last piece sent. That piece ends just before `end`. */
     uint64_t end;
     uint64_t used_ms;
     uint64_t downloaded_ms; /* When a download last finished, or 0 if none has. */
@@ -70,8 +77,8 @@ void backups_run(struct backups *backups, uint64_t mono_ms);
  * startup. */
 uint64_t backups_last_download_ms(const struct backups *backups);
 
-/* Releases all backups. Call this when no requests are pending and before closing the disk, which
- * waits for reads in progress. */
+/* Releases all backups. No requests may be pending. Call this before closing the disk, because
+ * closing the disk waits for the reads that are still in progress. */
 void backups_stop(struct backups *backups);
 
 #endif

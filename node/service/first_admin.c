@@ -24,7 +24,8 @@ void first_admin_release(struct first_admin *first)
 static void on_response(struct service_request *request, enum kth_status status,
                         struct slice result)
 {
-    struct first_user *user = (struct first_user *)(void *)request; /* The first member. */
+    /* The request is the first field of struct first_user. */
+    struct first_user *user = (struct first_user *)(void *)request;
     (void)status;
     (void)result;
     user->first->in_flight--;
@@ -69,8 +70,9 @@ static bool read_hash(struct first_admin *first, uint8_t hash[SECRET_HASH_BYTES]
     return false;
 }
 
-/* Proposes both users. `anonymous` loses its permissions first, so that the cluster stays closed if
- * only the first command commits. */
+/* Proposes the commands that create `anonymous` and `admin`. The command that leaves `anonymous`
+ * without permissions comes first, so anonymous clients get no access even if only that command
+ * commits. */
 static void create_users(struct first_admin *first)
 {
     static const uint8_t all[] = {COMMAND_VERB_CLUSTER, 0};

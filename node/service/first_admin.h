@@ -16,14 +16,15 @@ struct first_user { /* A pending command that creates one of the two users. */
 };
 
 struct first_admin {
-    const char *path; /* The access token file, or "" if there is nothing to do. */
+    /* Path of the access token file, or "" if no administrator needs to be created. */
+    const char *path;
     struct node_service *service;
     struct caller *self; /* This node, acting as the caller. */
     struct first_user users[2];
     uint32_t in_flight;
     uint64_t retry_ms;
     bool has_begun;
-    bool has_logged_error; /* The token file error has been logged. */
+    bool has_logged_error; /* An error about the token file has already been logged. */
 };
 
 /* Initializes @first. @path is the setting's value and must outlive @first. If @path is empty, a

@@ -49,7 +49,7 @@ static void sample_page(struct history_sampler *sampler, const struct node_servi
         history_scan_queue(sampler->history, wall_ms, &row);
     }
     struct slice cursor = read_slice16(&reader);
-    /* This node encoded the result. */
+    /* Decoding cannot fail, because this node encoded the result itself. */
     KTH_ASSERT(reader_done(&reader) && cursor.size <= sizeof(sampler->cursor));
     if (cursor.size > 0) memcpy(sampler->cursor, cursor.data, cursor.size);
     sampler->cursor_size = cursor.size;
@@ -62,8 +62,8 @@ void history_sampler_run(struct history_sampler *sampler, const struct node_serv
     bool is_scanning = sampler->cursor_size > 0;
     if (sampler->history == NULL) return;
     if (now.mono_ms < (is_scanning ? sampler->page_ms : sampler->scan_ms)) return;
-    /* Wait until the log is replayed. Sampling advances the series to the current time, and
-     * replayed entries belong to earlier steps. */
+    /* Do not sample until the log has been replayed. Sampling advances the series to the current
+     * time, so events that are replayed later would be counted at the wrong time. */
     if (service->replica == NULL || !replica_is_current(service->replica)) return;
     sampler->page_ms = now.mono_ms + PAGE_MS;
     if (!is_scanning) {
@@ -74,9 +74,10 @@ void history_sampler_run(struct history_sampler *sampler, const struct node_serv
     sample_page(sampler, service, now.wall_ms);
 }
 
-/* Returns true if the caller may run @query. A task can have jobs in any queue, so its history
- * requires permission for all queues, which the empty name represents. Any caller may request the
- * overall history, because that result is filtered. */
+/* Returns true if the caller may run @query. The history of a task requires permission for all
+ * queues, because a task can have jobs in any queue. An empty queue name checks for that
+ * permission. Any caller may request the cluster-wide history, because the result omits the queues
+ * that the caller may not see. */
 static bool may_see(const struct fsm_visibility *visible, const struct command *query)
 {
     bool is_of_queue = query->type == QUERY_QUEUE_HISTORY;

@@ -2,8 +2,8 @@
  * QUERY_QUEUE_HISTORY.
  *
  * Job state transitions do not reveal how many jobs are waiting, so the sampler scans all queues
- * every 10 seconds. It reads one page per second, so that a large number of queues cannot stall the
- * event loop. Loop thread only. */
+ * every 10 seconds. It reads one page of the queue list per second, so that a large number of
+ * queues cannot stall the event loop. Loop thread only. */
 #ifndef KTH_NODE_SERVICE_HISTORY_SAMPLER_H
 #define KTH_NODE_SERVICE_HISTORY_SAMPLER_H
 
@@ -27,7 +27,8 @@ struct history_sampler {
 void history_sampler_init(struct history_sampler *sampler);
 void history_sampler_release(struct history_sampler *sampler);
 
-/* Samples the next page if it is due. Call this at the end of every event-loop iteration. */
+/* Samples the next page of the queue list if that page is due. Call this at the end of every
+ * event-loop iteration. */
 void history_sampler_run(struct history_sampler *sampler, const struct node_service *service,
                          struct replica_time now);
 

@@ -1,9 +1,9 @@
 /* node_health.h - Liveness, readiness and metrics, served from local state.
  *
- * A node is ready if it can serve clients, has its vote and has caught up with the log. Only then
- * is it safe to stop the next node in a rolling restart. Liveness shows only that the event loop is
- * running. It does not depend on other nodes, because an isolated node must not be killed. Loop
- * thread only. */
+ * A node is ready if it can serve clients, is a voter and has caught up with the log. Only then is
+ * it safe to stop the next node in a rolling restart. Liveness shows only that the event loop is
+ * running. Liveness does not depend on other nodes, because a supervisor must not kill a node just
+ * for being cut off from the others. Loop thread only. */
 #ifndef KTH_NODE_SERVICE_NODE_HEALTH_H
 #define KTH_NODE_SERVICE_NODE_HEALTH_H
 

@@ -20,11 +20,12 @@ _Static_assert(_Alignof(struct proposal) <= _Alignof(uint64_t),
 
 static struct node_service *service_of(struct service *service)
 {
-    return (struct node_service *)(void *)service; /* The first member. */
+    /* The cast is valid because struct service is the first field. */
+    return (struct node_service *)(void *)service;
 }
 
-/* Casts away const. Callers only update cached copies of the replica's state, which has no visible
- * effect. */
+/* Returns @base as a struct node_service without const. This is safe because the callers modify
+ * only cached copies of the replica's state. */
 static struct node_service *mutable_service(const struct service *base)
 {
     return (struct node_service *)(uintptr_t)base; /* NOLINT(performance-no-int-to-ptr) */
@@ -63,8 +64,9 @@ static enum kth_status check(struct service *base, const struct caller *caller,
     return status;
 }
 
-/* Authorizes a request and audits a rejection. This is the only place that calls authorize(). Call
- * it only on the node that serves the request. After KTH_OK, the caller releases auth->own. */
+/* Authorizes a request, and logs the request if it is rejected. This is the only place that calls
+ * authorize(). Call this function only on the node that serves the request, not on a node that
+ * forwards it. After KTH_OK, the caller releases auth->own. */
 static enum kth_status authorize_request(const struct node_service *service,
                                          const struct service_call *ask, struct authorization *auth,
                                          struct error *err)
@@ -130,8 +132,9 @@ static enum kth_status submit(struct service *base, const struct service_call *a
     return replica_submit(service->replica, ask->command, proposal_init(request));
 }
 
-/* Serves a backup, which any node can do. A fenced-off node has the old cluster's state, so it
- * accepts only stale requests. */
+/* Serves a backup request. Any node can serve a backup, not only the leader. A fenced-off node
+ * still has the old cluster's state, so it serves a backup only if the request allows stale
+ * data. */
 static enum kth_status query_backup(struct node_service *service, const struct service_call *ask,
                                     struct service_request *request, struct error *err)
 {
@@ -173,7 +176,8 @@ static void cancel(struct service *base, struct service_request *request)
 {
     struct node_service *service = service_of(base);
     if (backups_cancel(&service->backups, request)) return;
-    KTH_ASSERT(service->replica != NULL); /* The replica holds the request. */
+    /* The replica must exist, because the request is still pending there. */
+    KTH_ASSERT(service->replica != NULL);
     replica_cancel(service->replica, proposal_of(request));
     audit_hook_abort(proposal_of(request), KTH_ERR_UNKNOWN);
 }
@@ -308,8 +312,8 @@ static void vouch(const struct service *base, struct slice user, char token_out[
 }
 
 /* Returns the client address to send with a forwarded request, or NULL if the leader will not log
- * the request. The leader cannot see the address, because all clients of a user share one
- * connection to the leader. */
+ * the request. The leader has no other way to learn the address, because this node forwards all
+ * requests of a user over one connection. */
 static const char *client_of(const struct service *base, const struct caller *caller, uint16_t type)
 {
     return mutable_service(base)->audit != NULL || command_is_audited(type) ? caller->client : NULL;

@@ -32,7 +32,7 @@ struct node_service {
     const struct node_vitals *vitals;
     uint64_t node_id;
     uint64_t requests; /* Total number of commands and queries. */
-    bool remote;       /* Other nodes may run on other machines. */
+    bool remote; /* Other nodes may be on other machines, because TLS or `insecure` is enabled. */
     bool leader_stale; /* The cached fields below need a refresh. */
     uint64_t leader_id;
     uint64_t cluster_id;

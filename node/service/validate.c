@@ -7,7 +7,8 @@
 #include "raft_fsm/fsm.h"
 #include "rpc/net/address.h"
 
-/* Checks that the other nodes could connect to a member at the address @given. */
+/* Checks that @given is a usable address for a member, so that the other nodes could connect to
+ * it. */
 static enum kth_status check_address(const struct node_service *service, struct slice given,
                                      struct error *err)
 {
@@ -85,9 +86,9 @@ static enum kth_status check_schedule(const struct node_service *service,
     return status == KTH_OK ? KTH_OK : KTH_ERR_INVALID;
 }
 
-/* Rejects a cursor that points at finished members. The state machine would cancel those members,
- * and the batch would count them twice. The check is here because every release must apply the log
- * in the same way. */
+/* Rejects a batch cancel whose cursor points at jobs that have already finished. The state machine
+ * would cancel those jobs, and the batch would count them twice. The state machine itself cannot
+ * reject the cursor, because every release must apply the log in the same way. */
 static enum kth_status check_batch_cancel(const struct batch_members *cancel, struct error *err)
 {
     if (!member_cursor_is_at_finished(cancel->cursor)) return KTH_OK;

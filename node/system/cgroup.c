@@ -16,8 +16,9 @@ static uint64_t limit_in(const char *path)
     return is_number ? bytes : UINT64_MAX;
 }
 
-/* Returns the smallest limit of @group and its ancestors. Missing directories are skipped, because
- * a container may see the host's path for @group while its own cgroup is mounted as the root. */
+/* Returns the smallest memory limit of the cgroup @group and its ancestors. Missing directories are
+ * skipped. Inside a container, @group may be a path that exists only on the host, while the
+ * container's cgroup is mounted as the root. */
 static uint64_t smallest(const char *dir, char *group, const char *name)
 {
     char path[PATH_MAX];

@@ -14,7 +14,8 @@
 
 #define STEP_BYTES (16 * 1024 * 1024)
 #define HUGE_BYTES (2 * 1024 * 1024)
-#define MMAP_BYTES (2 * STEP_BYTES) /* malloc() uses mmap() from this size up. */
+/* malloc() uses mmap() for allocations of at least this size. */
+#define MMAP_BYTES (2 * STEP_BYTES)
 
 struct piece {
     uint8_t *from;
@@ -76,8 +77,8 @@ static bool thread_start(void)
     return started && pthread_detach(thread) == 0;
 }
 
-/* Wakes the prefault thread if the heap has grown. Otherwise, this costs only a few instructions.
- * Safe on any thread. */
+/* Wakes the prefault thread if the heap has grown. If the heap has not grown, the check costs only
+ * a few instructions. Safe on any thread. */
 static void check_growth(void)
 {
     uint8_t *seen = atomic_load_explicit(&heap.end, memory_order_relaxed);
@@ -90,9 +91,10 @@ static void check_growth(void)
     (void)sem_post(&heap.changed);
 }
 
-/* Called after an allocation. Tables with millions of entries are outside the heap, so they are
- * prefaulted separately. It is harmless if a table is freed first, because prefaulting never
- * changes the contents of a page. */
+/* Called after an allocation. A very large allocation, such as a hash table with millions of
+ * entries, comes from mmap() instead of the heap, so it is prefaulted separately. Freeing the
+ * memory before it is prefaulted is harmless, because prefaulting never changes the contents of a
+ * page. */
 static void on_allocation(void *memory, size_t size)
 {
     check_growth();

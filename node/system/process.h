@@ -26,14 +26,15 @@ uint32_t process_level(void);
 
 /* Returns the smallest memory limit of this process's cgroup and its ancestors, or UINT64_MAX if
  * there is no limit. @own is a file in the format of /proc/self/cgroup, and @dir is the cgroup
- * mount point. libuv 1.44 in Debian 12 is not enough, because it reads only the root of cgroup
- * v1. */
+ * mount point. This replaces libuv's function, which in version 1.44 (Debian 12) reads only the
+ * root cgroup of cgroup v1. */
 uint64_t cgroup_memory_limit(const char *own, const char *dir);
 
 void process_pause(uint32_t ms);
 
-/* If running as root, permanently switches to the user that owns @path, or its nearest existing
- * ancestor. Does nothing for other users. Intended for read-only checks. */
+/* If the process runs as root, permanently switches to the user that owns @path. If @path does not
+ * exist, uses the owner of its nearest existing parent directory. Does nothing if the process is
+ * not root. Intended for read-only checks. */
 enum kth_status process_become_owner(const char *path, struct error *err);
 
 struct process_usage {
@@ -43,7 +44,8 @@ struct process_usage {
 
 struct process_usage process_usage(void);
 
-/* Returns the number of open file descriptors. The cost grows with that number. */
+/* Returns the number of open file descriptors. This lists them all, so it is slow if many are
+ * open. */
 uint64_t process_fds(void);
 
 #endif
