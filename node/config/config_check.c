@@ -75,8 +75,8 @@ static enum kth_status check_members(struct config *config, struct error *err)
 {
     if (config->join && config->members.count > 0) {
         return error_set(err, KTH_ERR_INVALID,
-                         "join = yes conflicts with members: set members to bootstrap a new "
-                         "cluster, or join to be added to an existing one");
+                         "join = yes conflicts with members: set only members to bootstrap a new "
+                         "cluster, or only join = yes to join an existing cluster");
     }
     if (config->join && config->listen_peer[0] == '\0') {
         return error_set(err, KTH_ERR_INVALID,

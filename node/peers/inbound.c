@@ -151,7 +151,7 @@ static enum kth_status handle_hello_update(struct inbound *inbound, struct slice
     if (status != KTH_OK) return status;
     if (message.hello.to != peers->options.self_id || message.hello.channel != inbound->channel) {
         return error_set(err, KTH_ERR_FORMAT,
-                         "the hello names another node or channel than this connection");
+                         "the hello's node id or channel does not match this connection");
     }
     (void)error_set(err, KTH_ERR_REFUSED, "the peer's hello was rejected");
     if (!peers->options.hello_check(peers->options.context, &message.hello, err)) {

@@ -117,8 +117,9 @@ static enum kth_status handle_hello(struct outbound *outbound, struct slice fram
         peer_decode(frame.data, frame.size, outbound->member_id, &message, err);
     if (status != KTH_OK) return status;
     if (message.hello.to != peers->options.self_id || message.hello.channel != outbound->channel) {
-        return error_set(err, KTH_ERR_FORMAT,
-                         "the peer's hello names another node or channel than this connection");
+        return error_set(
+            err, KTH_ERR_FORMAT,
+            "the node id or channel in the peer's hello does not match this connection");
     }
     message.hello.answers = true;
     (void)error_set(err, KTH_ERR_REFUSED, "the peer's hello was rejected");

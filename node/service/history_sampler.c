@@ -91,9 +91,10 @@ void history_sampler_respond(const struct history_sampler *sampler, const struct
                              struct buffer *result)
 {
     if (!may_see(visible, query)) {
-        result_encode_status(result, query->type, KTH_ERR_REFUSED,
-                             "this history requires the inspect permission on the queue, or on all "
-                             "queues for a task");
+        result_encode_status(
+            result, query->type, KTH_ERR_REFUSED,
+            "a queue's history requires the inspect permission on that queue, and a "
+            "task's history requires it on all queues");
         return;
     }
     if (sampler->history == NULL) {
