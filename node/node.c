@@ -34,12 +34,12 @@ static void on_timer(uv_timer_t *timer)
 static bool should_wait_for_commands(struct node *node)
 {
     struct replica_pipeline pipeline = replica_pipeline(node->replica);
-    struct coalesce_input input = {.activity = node->service.requests + pipeline.finished,
-                                   .commands = pipeline.commands,
-                                   .is_ready = pipeline.is_ready,
-                                   .has_in_flight = pipeline.in_flight > 0,
-                                   .now_ns = uv_hrtime()};
-    return coalesce_should_wait(&node->coalesce, &input);
+    struct group_commit_input input = {.activity = node->service.requests + pipeline.finished,
+                                       .commands = pipeline.commands,
+                                       .is_ready = pipeline.is_ready,
+                                       .has_in_flight = pipeline.in_flight > 0,
+                                       .now_ns = uv_hrtime()};
+    return group_commit_should_wait(&node->group_commit, &input);
 }
 
 /* Runs at the end of each event-loop iteration. Submits the pending commands and sets the timer. */
@@ -140,7 +140,7 @@ static void init(struct node *node, const struct node_options *options)
     KTH_ASSERT(code == 0);
     (void)uv_prepare_init(&node->loop, &node->prepare);
     (void)uv_timer_init(&node->loop, &node->timer);
-    coalesce_init(&node->coalesce, &node->loop);
+    group_commit_init(&node->group_commit, &node->loop);
     node->prepare.data = node;
     node->timer.data = node;
     for (size_t i = 0; i < NODE_SIGNALS; i++) {

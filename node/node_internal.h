@@ -3,8 +3,8 @@
 #ifndef KTH_NODE_NODE_INTERNAL_H
 #define KTH_NODE_NODE_INTERNAL_H
 
-#include "node/coalesce.h"
 #include "node/cron/calendar.h"
+#include "node/group_commit.h"
 #include "node/http_thread.h"
 #include "node/node.h"
 #include "node/peers/peers.h"
@@ -30,7 +30,7 @@ struct node {
     enum node_exit exit;
     uv_loop_t loop;
     uv_prepare_t prepare; /* Runs at the end of each event-loop iteration. */
-    struct coalesce coalesce;
+    struct group_commit group_commit;
     uv_timer_t timer; /* Fires at the replica's next timeout. */
     uv_signal_t signals[NODE_SIGNALS];
     uint64_t wake_ms;  /* When the timer fires, or 0 if it is not set. */

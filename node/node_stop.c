@@ -17,7 +17,7 @@ static void close_handles(struct node *node)
     if (node->service.audit != NULL) audit_close(node->service.audit);
     uv_close((uv_handle_t *)&node->prepare, ignore_closed);
     uv_close((uv_handle_t *)&node->timer, ignore_closed);
-    coalesce_close(&node->coalesce, ignore_closed);
+    group_commit_close(&node->group_commit, ignore_closed);
     for (size_t i = 0; i < NODE_SIGNALS; i++) {
         uv_close((uv_handle_t *)&node->signals[i], ignore_closed);
     }
