@@ -72,21 +72,23 @@ struct service_ops {
     /* Returns false if the caller's access token has expired or was revoked, or its permissions
      * have changed. */
     bool (*is_authorized)(struct service *service, const struct caller *caller);
-    /* user() returns the user on whose behalf the caller's requests are forwarded, or an empty name
-     * for an anonymous client. vouch() writes the token for the hello of that user's link to the
-     * leader. */
+    /* user() returns the name of the user on whose behalf the caller's requests are forwarded. The
+     * name is empty for an anonymous client. vouch() writes the token with which this node logs in
+     * to the leader on behalf of that user. */
     struct slice (*user)(const struct caller *caller);
     void (*vouch)(const struct service *service, struct slice user,
                   char token_out[WIRE_TOKEN_MAX + 1]);
-    /* Attributes the later requests of @caller to a client at @address, for logging. Does
-     * nothing unless the caller is @inside this process or is a node that forwards for a user.
-     * May be NULL. */
+    /* Attributes the later requests of @caller to a client at @address, for logging. Only two kinds
+     * of caller are trusted to do this: a connection from this process (@inside), and a node that
+     * forwards requests for a user. The call is ignored for other callers. May be NULL. */
     void (*speak_for)(struct caller *caller, bool inside, struct slice address);
-    /* Returns the address from speak_for(), or else the caller's own address. Returns NULL if the
-     * leader does not need an address for a command of @type. May be NULL. */
+    /* Returns the client address to send to the leader with a forwarded command of @type. That is
+     * the address from speak_for(), or else the caller's own address. Returns NULL if the leader
+     * does not need an address for the command. This callback may be NULL. */
     const char *(*client)(const struct service *service, const struct caller *caller,
                           uint16_t type);
-    /* Returns false if this node may be too far behind to identify its callers correctly. */
+    /* Returns false if this node's copy of the users may be too old to identify callers
+     * correctly. */
     bool (*is_current)(const struct service *service);
 
     /* Submits a command that the server has validated. Returns:

@@ -14,9 +14,9 @@ struct http_access {
     bool encrypted;    /* The HTTP port uses TLS. */
 };
 
-/* Checks whether a client may use a route of kind @body. Returns NULL if so, or an error message
- * otherwise. @is_client means that the client presented a trusted certificate. @is_local means that
- * the client connected to a loopback address. */
+/* Checks whether a client may use a route of kind @body. Returns NULL if access is allowed, and an
+ * error message otherwise. @is_client means that the client presented a trusted certificate.
+ * @is_local means that the client connected to a loopback address. */
 const char *access_check(const struct http_access *access, enum route_body body, bool is_client,
                          bool is_local);
 

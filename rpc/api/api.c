@@ -317,7 +317,8 @@ static void on_clients_closed(struct api_clients *api_clients)
     uv_close((uv_handle_t *)&api->grace, on_grace_closed);
 }
 
-/* Continues the shutdown. All requests have ended, but abandoned claims may remain. */
+/* Continues the shutdown after the HTTP server has stopped. All requests have ended, but claims
+ * whose client disconnected may still be in flight. */
 static void on_http_stopped(void *context)
 {
     struct api *api = context;

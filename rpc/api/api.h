@@ -22,14 +22,14 @@ struct api_options {
     bool local_only;
     /* Additional accepted host names, such as "a.example,b.example". Must outlive the API. */
     const char *hosts;
-    /* The local admin token, used for the node's own requests and for users identified by a
-     * certificate. */
+    /* The local admin token. The API authenticates with it for its own calls to the node, and on
+     * behalf of users who are identified by a client certificate. */
     struct token pass;
-    int (*open_fd)(void *context); /* See node_conn.h. */
+    int (*open_fd)(void *context); /* Opens an in-process socket to the node; see node_conn.h. */
     void *context;
     bool always_send_from; /* Sends the HTTP client's address with every call; see call_engine.h. */
     struct http_limits limits;
-    uint32_t hsts_s; /* See http.h. */
+    uint32_t hsts_s; /* The max-age of the HSTS header in seconds; see http.h. */
 };
 
 /* Opens the HTTP port. Returns the same errors as server_start(). */

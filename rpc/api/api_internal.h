@@ -12,11 +12,13 @@ struct api {
     struct api_options options;
     struct http *http;
     struct api_clients api_clients;
-    struct api_client *node; /* The node's own client, for probes; NULL until first used. */
-    struct ring claims;      /* Claims in flight, including those whose request has ended. */
-    struct ring requests;    /* All open requests. */
+    /* The client that authenticates as the node itself, for health probes. NULL until first
+     * used. */
+    struct api_client *node;
+    struct ring claims;   /* Claims in flight, including those whose request has ended. */
+    struct ring requests; /* All open requests. */
     bool stopping;
-    uv_timer_t grace; /* Cuts the open requests when the grace period ends. */
+    uv_timer_t grace; /* Aborts the open requests when the shutdown grace period ends. */
     void (*stopped)(void *context);
     void *stopped_context;
 };

@@ -59,7 +59,8 @@ void auth_challenge(struct api_request *request, struct slice message)
 {
     problem_write_http(401, "not_signed_in", "authentication required", message,
                        api_out(request)->to);
-    /* Basic is accepted but not advertised, because browsers would show a password dialog. */
+    /* The API accepts Basic authentication but advertises only Bearer, because Basic would make
+     * browsers show a password dialog. */
     exchange_add_header(request->exchange, "WWW-Authenticate", "Bearer realm=\"kathikon\"");
     if (request->by_cookie) auth_session_end(request);
     api_respond_problem(request, 401);
@@ -69,7 +70,8 @@ bool auth_is_required(const struct api_request *request, enum kth_status status)
 {
     const struct api_client *api_client = request->api_client;
     if (status != KTH_ERR_REFUSED || api_client == NULL) return false;
-    /* A membership change can be rejected for reasons unrelated to permissions. */
+    /* A membership change can get KTH_ERR_REFUSED for reasons unrelated to permissions, so that
+     * error does not mean that an anonymous client should authenticate. */
     uint16_t type = command_type_peek(buffer_slice(&request->upstream.call.command));
     return !node_conn_is_open(&api_client->node_conn) ||
            (api_client_is_anonymous(api_client) && type != QUERY_CHANGE);
@@ -100,7 +102,8 @@ void auth_with_token(struct api_request *request, const struct token *token,
                    "too many users are connected to this node; retry later");
         return;
     }
-    /* A metrics request is a single query, whose result also shows whether the token is valid. */
+    /* A metrics request needs no separate check of the access token. It sends a single query, which
+     * fails if the token is invalid. */
     if (node_conn_is_open(&request->api_client->node_conn) ||
         request->route->body == ROUTE_METRICS) {
         advance(request);
@@ -112,8 +115,8 @@ void auth_with_token(struct api_request *request, const struct token *token,
     api_call(request, on_result);
 }
 
-/* The node's own client is never evicted, so that probes still succeed when many other clients are
- * connected. */
+/* The API keeps a permanent reference to the client that acts as the node itself. Health probes
+ * therefore still succeed when many other clients are connected. */
 void auth_as_node(struct api_request *request, void (*then)(struct api_request *request))
 {
     struct api *api = request->api;
@@ -146,7 +149,7 @@ static void on_certificate_user(struct api_request *request)
 {
     char name[TLS_USER_SIZE];
     const struct call *call = &request->upstream.call;
-    /* A cluster that runs the first release has no users. */
+    /* A cluster that runs release 0.1.0 has no users. */
     bool has_no_users = call->status == KTH_ERR_VERSION || call->status == KTH_ERR_FORMAT;
     struct user_row row;
     bool user_exists = call->status == KTH_OK && exchange_client_user(request->exchange, name) &&
@@ -167,7 +170,7 @@ static void find_certificate_user(struct api_request *request)
     bool is_stale = request->stale;
     (void)exchange_client_user(request->exchange, name);
     request->handles_errors = true;
-    request->stale = true; /* Authentication uses the node's local state. */
+    request->stale = true; /* Look up the user in this node's local state, without the leader. */
     user_encode_find(slice_text(name), api_command(request));
     api_call(request, on_certificate_user);
     request->stale = is_stale;

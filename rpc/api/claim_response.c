@@ -29,8 +29,8 @@ static void release(const struct claimed_job *job, struct buffer *back)
     command_encode_release(back, &(struct command_release){.id = job->id, .token = job->token});
 }
 
-/* Fails a corrupt job permanently, as libkathikon does. A released job would be claimed again
- * forever. */
+/* Fails a job with corrupt arguments permanently, as libkathikon does. If the job were released
+ * instead, workers would claim it again and again. */
 static void fail(const struct claimed_job *job, struct buffer *back)
 {
     const struct command_fail command = {

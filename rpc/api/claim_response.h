@@ -8,9 +8,9 @@
 #include "raft_fsm/base/buffer.h"
 
 /* Writes the jobs in @claimed, the node's result, to @response as JSON. Some jobs may not fit,
- * because their arguments arrive compressed and can be much larger as JSON. Appends commands to
- * @back that release the jobs that do not fit and fail the jobs with corrupt arguments. Returns
- * false if there was not enough memory for any job. */
+ * because their arguments arrive compressed and can be much larger as JSON. For each job that does
+ * not fit, appends a release command to @back. For each job with corrupt arguments, appends a fail
+ * command. Returns false if there was not enough memory for even one job. */
 bool claim_response_write(struct slice claimed, bool text_only, struct buffer *response,
                           struct buffer *back);
 

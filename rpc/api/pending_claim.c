@@ -6,7 +6,7 @@
 #include "rpc/api/claim_response.h"
 #include "rpc/client/os.h"
 
-#define TRIES_MAX  4u     /* Retries with another session or a reopened one. */
+#define TRIES_MAX  4u     /* Retries when a pooled session is expired or full. */
 #define FULL_MS    60000u /* How long to skip a session that has reached its lease limit. */
 #define RELEASE_MS 30000u
 
@@ -177,7 +177,8 @@ void claim_abandon(struct claim *claim)
 {
     claim->request = NULL;
     if (claim->session == NULL) {
-        claim_drop(claim); /* The worker will retry with the same claim number. */
+        /* The worker has its own session, and recovers the jobs by repeating the claim number. */
+        claim_drop(claim);
     } else {
         claim_stop_waiting(claim);
     }

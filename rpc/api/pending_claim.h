@@ -23,11 +23,11 @@ struct claim {
     uint64_t wait_until_ms;
     bool opening; /* The session must be opened before claiming. */
     uint32_t tries;
-    struct buffer releases; /* Commands that give back undelivered jobs. */
+    struct buffer releases; /* Commands that release the jobs that did not reach the client. */
     struct reader left;     /* The unsent part of `releases`. */
 };
 
-/* Sends the claim. The claim frees itself after claim->request has been responded to or has
+/* Sends the claim. The claim frees itself once its HTTP request has received a response or has
  * ended. */
 void claim_send(struct claim *claim);
 

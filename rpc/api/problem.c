@@ -11,9 +11,9 @@ struct row {
     enum done done;
 };
 
-/* Maps every status, which a test verifies. 503 means that the request had no effect, and 504 means
- * that the outcome is unknown. The client retries in both cases. 409 and 507 are rejections by the
- * state machine. */
+/* Maps each kth_status to an HTTP status. A test verifies that none is missing. 503 means that the
+ * request had no effect, and 504 means that the outcome is unknown. The client retries in both
+ * cases. 409 and 507 are rejections by the state machine. */
 static const struct row rows[] = {
     {KTH_ERR_FORMAT, 400, "format", DONE_NO},
     {KTH_ERR_INVALID, 400, "invalid", DONE_NO},
@@ -48,7 +48,7 @@ static const struct row rows[] = {
     {KTH_ERR_LEASES, 507, "leases", DONE_NO},
     {KTH_ERR_SCHEDULES, 507, "schedules", DONE_NO},
     {KTH_ERR_BATCHES, 507, "batches", DONE_NO},
-    /* A node never returns these as errors, so they indicate a bug. */
+    /* A node never returns the following statuses as errors, so they indicate a bug. */
     {KTH_OK, 500, "internal", DONE_MAYBE},
     {KTH_ERR_MISUSE, 500, "internal", DONE_MAYBE},
     {KTH_ERR_CORRUPT, 500, "internal", DONE_MAYBE},

@@ -23,7 +23,8 @@
 #define REQUEST_TIMEOUT_MS_MAX 600000u
 #define REQUEST_BODY_MAX       (4u * 1024 * 1024)
 #define REQUEST_RESPONSE_MAX   (64u * 1024 * 1024)
-#define API_RUN_MS             2000u /* The largest run_ms for api_run_until(). */
+/* The largest run_ms that a client may request; see api_run_until(). */
+#define API_RUN_MS 2000u
 
 struct api;
 struct route;
@@ -56,7 +57,7 @@ struct api_request {
     /* For a long poll: encodes the query again for each attempt, with the remaining wait time. */
     void (*encode)(struct api_request *request, uint32_t wait_ms, struct buffer *to);
     uint64_t wait_until_ms;
-    bool handles_errors; /* Call `then` for errors too. */
+    bool handles_errors; /* If set, api_call() calls its continuation after an error too. */
 
     /* Called when the port starts closing, so that a waiting request can respond now. May be
      * NULL. */
@@ -67,8 +68,8 @@ struct api_request {
     void (*free_state)(void *handler_state);
 };
 
-/* Allocates @size zeroed bytes as request->handler_state. @free_state frees them when the request
- * ends. If allocation fails, rejects the request and returns NULL. */
+/* Allocates @size zeroed bytes as request->handler_state. @free_state is called to free that state
+ * when the request ends. If allocation fails, rejects the request and returns NULL. */
 void *api_state_alloc(struct api_request *request, size_t size,
                       void (*free_state)(void *handler_state));
 
@@ -81,8 +82,8 @@ bool api_state_copy(struct api_request *request, const void *data, size_t size);
  * request->handles_errors is set. */
 void api_call(struct api_request *request, void (*then)(struct api_request *request));
 
-/* Returns the time at which a request that makes many calls must respond with its partial result.
- * That time is @run_ms from now, or halfway to the deadline if that is sooner. */
+/* Returns the time at which a handler that makes many calls must stop and respond with a partial
+ * result. That time is @run_ms from now, or halfway to the request's deadline if that is sooner. */
 uint64_t api_run_until(const struct api_request *request, uint64_t run_ms);
 
 /* Sends an additional call, @upstream, with the request's client and deadline. The call runs in
@@ -93,9 +94,9 @@ bool api_call_parallel(struct api_request *request, struct node_call *upstream, 
 /* Reserves a slot for a long poll. If none is free, rejects the request and returns false. */
 bool api_reserve_wait_slot(struct api_request *request);
 
-/* Works like api_call(), for a query that the node may hold for up to @wait_ms. The wait is added
- * to the deadline. @encode is stored as request->encode. If the port closes during the wait, the
- * query is sent again without a wait. */
+/* Works like api_call(), for a long poll, which the node may hold for up to @wait_ms. Extends the
+ * request's deadline by @wait_ms, and stores @encode as request->encode. If the HTTP port starts
+ * closing during the wait, the query is sent again without a wait. */
 void api_call_long_poll(struct api_request *request, uint32_t wait_ms,
                         void (*encode)(struct api_request *request, uint32_t wait_ms,
                                        struct buffer *to),
@@ -129,8 +130,8 @@ void api_respond_deleted(struct api_request *request);
 /* Rejects the request and returns true if @fault holds an error. */
 bool api_reject_if_invalid(struct api_request *request, const struct field_error *fault);
 
-/* Rejects the request and returns true if the node returned an error. For handlers that set
- * handles_errors. */
+/* Rejects the request and returns true if the node returned an error. Only handlers that set
+ * handles_errors need this function. */
 bool api_reject_if_call_failed(struct api_request *request);
 
 /* Responds with 500 because the node's result could not be decoded. */
@@ -140,8 +141,9 @@ void api_reject_bad_result(struct api_request *request);
  * error. */
 bool api_reject_if_bad_result(struct api_request *request, enum kth_status status);
 
-/* Read a query parameter. A missing parameter yields @otherwise, false or an empty string. An
- * invalid number or flag sets @fault. */
+/* These functions read a query parameter as a number, a flag or a string. If the parameter is
+ * missing, they return @otherwise, false and an empty string respectively. An invalid number or
+ * flag sets @fault. */
 uint64_t api_number(const struct api_request *request, const char *name, uint64_t most,
                     uint64_t otherwise, struct field_error *fault);
 bool api_flag(const struct api_request *request, const char *name, struct field_error *fault);

@@ -14,7 +14,7 @@
 
 enum call_state {
     CALL_NEW,
-    CALL_QUEUED, /* The open states are QUEUED, PAUSED and SENT. See open_calls.h. */
+    CALL_QUEUED, /* A call is "open" while it is QUEUED, PAUSED or SENT. See open_calls.h. */
     CALL_PAUSED,
     CALL_SENT,
     CALL_OVER, /* The outcome is known, but `done` has not been called yet. */
@@ -25,10 +25,13 @@ struct call {
     /* The request, set by the caller. */
     struct buffer command; /* One encoded command. Freed by call_release(). */
     uint64_t deadline_ms;  /* On the os_now_ms() clock. */
-    uint32_t stall_ms;     /* If nonzero, new response bytes move the deadline to this far ahead. */
-    bool any_node;         /* The call does not need the leader. */
-    bool stale;            /* The node responds from its local state. Implies any_node. */
-    uint64_t cluster_id;   /* Send only to nodes of this cluster. 0: use calls->pinned_id. */
+    /* If nonzero, each new part of the response resets the deadline to this many milliseconds from
+     * now. */
+    uint32_t stall_ms;
+    bool any_node; /* The call does not need the leader. */
+    bool stale;    /* The node responds from its local state. Implies any_node. */
+    /* Send only to nodes of this cluster. If 0, the engine's pinned_id applies. */
+    uint64_t cluster_id;
     /* Address of the client on whose behalf the call is made, for the node's log. NULL: none. */
     const char *from;
     void *context; /* Caller's data for `prepare`. */
@@ -42,7 +45,7 @@ struct call {
     /* The result, valid in CALL_DONE. */
     enum kth_status status;
     struct slice body;    /* Body of a successful result. Owned by the call. */
-    uint64_t answered_by; /* Id of the responding node's cluster, or 0 if it has none. */
+    uint64_t answered_by; /* Cluster id of the node that responded, or 0 if it is in no cluster. */
     char message[CALL_ERROR_SIZE];
 
     /* Private to the engine. */
@@ -72,8 +75,8 @@ static inline bool call_is_open(const struct call *call)
     return call->state >= CALL_QUEUED && call->state <= CALL_SENT;
 }
 
-/* Returns true if the call changes state, and so may have taken effect without a response.
- * Membership changes count as writes. */
+/* Returns true if the call changes state. Such a call may have taken effect even if no response
+ * arrived. Membership changes count as writes. */
 bool call_is_write(const struct call *call);
 
 /* Returns the time left until @until_ms, capped at the longest wait that a node accepts. */

@@ -47,9 +47,9 @@ void call_engine_give_up(struct call_engine *calls)
     }
 }
 
-/* Extends the deadline of a call with stall_ms while its response arrives. Bytes that an earlier
- * attempt also received do not count, so a connection that keeps breaking cannot keep the call open
- * forever. */
+/* Extends the deadline of a call that has stall_ms set, as long as its response keeps arriving. A
+ * retry makes progress only once it has received more bytes than any earlier attempt. A connection
+ * that keeps breaking therefore cannot keep the call open forever. */
 static void extend_stall_deadline(struct call_engine *calls, uint64_t now_ms)
 {
     uint64_t request_id = 0;
@@ -92,12 +92,12 @@ static bool send_call(struct call_engine *calls, struct call *call, uint64_t now
     }
     if (!protocol_request(&calls->dial.protocol, &frame)) {
         open_calls_return(&calls->open, call, 0);
-        if (waits) return false; /* The buffer will drain. */
+        if (waits) return false; /* Try again after the output buffer has drained. */
         fail_memory(calls, call);
         return true;
     }
     if (calls->unanswered_since_ms == 0) calls->unanswered_since_ms = now_ms;
-    /* Measure silence from this request, not from the last bytes received. */
+    /* The node had no reason to send anything before this request, so start the ping timer now. */
     if (first) {
         calls->dial.received_at_ms = now_ms;
         calls->ping_at_ms = 0;
@@ -133,8 +133,9 @@ static void check_liveness(struct call_engine *calls, uint64_t now_ms)
     }
 }
 
-/* Returns the connect timeout for the next node. With several nodes, it is at most half the time
- * until the latest deadline, so that one unresponsive node cannot use up all of that time. */
+/* Returns the connect timeout for the next node. If several nodes are listed, the timeout is at
+ * most half of the time until the latest call deadline. One unresponsive node then cannot use up
+ * all of the remaining time. */
 static uint32_t connect_timeout_for_next(const struct call_engine *calls, uint64_t now_ms)
 {
     uint64_t most_ms = calls->connect_timeout_ms;
@@ -241,7 +242,8 @@ static void receive(struct call_engine *calls, uint64_t now_ms)
 static void step_once(struct call_engine *calls, uint64_t now_ms)
 {
     struct dial *dial = &calls->dial;
-    /* Read before checking deadlines, because this process may have been the slow one. */
+    /* Read before checking deadlines. If this process was stalled, a response may already be
+     * waiting in the socket. */
     receive(calls, now_ms);
     while (expire_one(calls, now_ms, now_ms)) {
     }

@@ -22,37 +22,41 @@
 #define CALL_ENGINE_SENT_MAX 256u /* Maximum calls in flight. Further calls are queued. */
 #define CALL_NODE_ERROR_SIZE 320u /* Small enough to fit in a call's error message. */
 
-/* How informative a node's error is, from least to most. When several nodes fail, timeout messages
- * quote the most informative error, until the same node produces a newer one. */
+/* Ranks node errors from least to most informative. When several nodes fail, a timeout message
+ * quotes the error with the highest rank. A newer error from the same node replaces that error,
+ * whatever its rank. */
 enum node_error_rank { NODE_ERROR_UNREACHABLE, NODE_ERROR_REPORTED, NODE_ERROR_SETTINGS };
 
 struct call_engine {
-    const char *name;            /* The program's name. Not owned. */
-    uint32_t connect_timeout_ms; /* For connecting to one node, and again for the handshake. */
+    const char *name; /* The program's name. Not owned. */
+    /* Timeout for connecting to one node. The handshake gets the same time again. */
+    uint32_t connect_timeout_ms;
     struct endpoints endpoints;
     struct dial dial;
     struct open_calls open;
     struct call_list over; /* Calls in CALL_OVER. */
     /* Current limit on calls in flight: sent_limit, or the node's limit if that is lower. */
     uint32_t sent_max;
-    uint32_t sent_limit;         /* CALL_ENGINE_SENT_MAX unless the owner changes it. */
-    uint32_t node;               /* Index of the connected endpoint. */
-    uint64_t cluster_id;         /* From the last welcome. 0: that node is not in a cluster yet. */
-    uint64_t pinned_id;          /* Send calls only to nodes of this cluster. 0: any node. */
-    bool pins;                   /* If true, the first result sets pinned_id. */
-    uint32_t redirects;          /* Redirects followed since the last response. */
-    uint32_t rejections;         /* Consecutive nodes that permanently rejected this client. */
+    uint32_t sent_limit; /* CALL_ENGINE_SENT_MAX unless the owner changes it. */
+    uint32_t node;       /* Index of the connected endpoint. */
+    /* The connected node's cluster, from its welcome frame. 0: the node is not in a cluster yet. */
+    uint64_t cluster_id;
+    uint64_t pinned_id;  /* Send calls only to nodes of this cluster. 0: any node. */
+    bool pins;           /* If true, pinned_id is set to the cluster that sends the first result. */
+    uint32_t redirects;  /* Redirects followed since the last response. */
+    uint32_t rejections; /* Consecutive nodes that permanently rejected this client. */
     uint32_t handshake_timeouts; /* Consecutive handshake timeouts. */
     uint64_t resume_at_ms;       /* Earliest time for the next connection. */
     bool fresh;                  /* A call was submitted since the last step. */
-    bool always_send_from; /* Send call->from with every call, not only with audited commands. */
-    bool draining;         /* The connection is draining and takes no new calls. */
+    /* Send call->from with every call, not only with commands that go into the audit log. */
+    bool always_send_from;
+    bool draining; /* The connection is draining and takes no new calls. */
     uint64_t drain_until_ms;
     uint64_t ping_at_ms; /* When the outstanding ping was sent. 0: none. */
-    /* Since when the node has left all calls unanswered. 0: none are outstanding. */
+    /* The node has responded to no call since this time. 0: no calls are in flight. */
     uint64_t unanswered_since_ms;
     char node_error[CALL_NODE_ERROR_SIZE]; /* The last node error. Cleared by a response. */
-    uint32_t node_error_source;            /* The endpoint that caused that error. */
+    uint32_t node_error_source;            /* Index of the endpoint that caused node_error. */
     uint8_t node_error_rank;               /* enum node_error_rank. */
 };
 
@@ -69,7 +73,8 @@ void call_engine_drop(struct call_engine *calls);
 /* Queues @call, which must be NEW or DONE. Its command must be encoded, unless it has `prepare`. */
 void call_engine_submit(struct call_engine *calls, struct call *call);
 
-/* Removes an open or OVER call without calling `done`. The call becomes NEW. */
+/* Removes @call from the engine without calling `done`. The call must be open or in CALL_OVER, and
+ * returns to CALL_NEW. */
 void call_engine_withdraw(struct call_engine *calls, struct call *call);
 
 /* Fails all open calls as if their deadlines had passed. Used when further waiting is pointless. */

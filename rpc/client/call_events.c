@@ -10,7 +10,8 @@
 #include "raft_fsm/command/result.h"
 #include "rpc/client/values/safe_text.h"
 
-#define REDIRECTS_MAX 3u   /* After this many redirects, stay with the node and let it forward. */
+/* After this many redirects, stay connected and let the node forward calls to the leader. */
+#define REDIRECTS_MAX 3u
 #define OVERLOADS_MAX 2u   /* Overload errors per call before trying another node. */
 #define DRAIN_MS      250u /* How long a draining connection waits for outstanding responses. */
 #define LATE_MS       900u /* Switch nodes after this long without a response to any call. */
@@ -26,8 +27,9 @@ void call_engine_finish(struct call_engine *calls, struct call *call, enum kth_s
     call_list_add(&calls->over, call);
 }
 
-/* Fails a rejected call. The status becomes KTH_ERR_UNKNOWN if an earlier attempt may have taken
- * effect, unless every node would have rejected the call in the same way. */
+/* Fails a call that a node rejected. If an earlier attempt may have taken effect, the status
+ * becomes KTH_ERR_UNKNOWN. Errors such as KTH_ERR_INVALID are kept, because the earlier attempt
+ * must have been rejected too. */
 static void finish_rejected(struct call_engine *calls, struct call *call, enum kth_status status,
                             struct slice text)
 {
@@ -115,8 +117,8 @@ bool call_engine_check_cluster(struct call_engine *calls, struct call *call, uin
 {
     char why[96] = "the node is not in a cluster yet";
     uint64_t wanted = call->cluster_id != 0 ? call->cluster_id : calls->pinned_id;
-    /* A node outside any cluster may join one after its welcome. A result from that node would then
-     * have no cluster id to pin. */
+    /* A node that was in no cluster at the handshake may join a cluster later. The engine would not
+     * know that cluster's id, and so could not set pinned_id from the node's result. */
     bool needs_id = calls->pins && !call->any_node;
     bool fits = wanted != 0 ? calls->cluster_id == wanted : calls->cluster_id != 0 || !needs_id;
     if (fits) return true;
@@ -167,9 +169,9 @@ static void finish_all(struct call_engine *calls, enum kth_status status)
 }
 
 /* Fails all calls early if no node will ever serve this client. One authentication failure is
- * enough, because all nodes have the same users and a node that cannot check returns
- * KTH_ERR_UNAVAILABLE. A version error must come from every node, because their releases may
- * differ. */
+ * enough, because all nodes have the same users. (A node that cannot check a login yet returns
+ * KTH_ERR_UNAVAILABLE instead.) A version error is final only if every node returns it, because
+ * nodes may run different releases. */
 static void give_up_if_hopeless(struct call_engine *calls, enum kth_status status)
 {
     if (status != KTH_ERR_VERSION && status != KTH_ERR_REFUSED) {
@@ -246,8 +248,9 @@ static bool on_result(struct call_engine *calls, struct call *call, struct slice
     return true;
 }
 
-/* Returns true if the only permitted node is permanently unavailable. A node that merely has no
- * leader sends the default text for the status, so any other text means a permanent error. */
+/* Returns true if the client may use only one node, and that node is permanently unavailable. A
+ * node that merely has no leader sends the default message for KTH_ERR_UNAVAILABLE, so any other
+ * message means a permanent error. */
 static bool is_permanent_error(const struct call_engine *calls, const struct wire_error *error)
 {
     return calls->endpoints.alone && error->status == KTH_ERR_UNAVAILABLE &&
@@ -288,7 +291,8 @@ static void on_call_error(struct call_engine *calls, struct call *call,
     case KTH_ERR_TIMEOUT: call_engine_record_timeout(calls, now_ms); break;
     case KTH_ERR_UNKNOWN:
         maybe_applied = true;
-        move = error->leader_id == 0 && calls->endpoints.count > 1; /* The node is partitioned. */
+        /* A node that knows no leader may be partitioned. */
+        move = error->leader_id == 0 && calls->endpoints.count > 1;
         break;
     case KTH_OK:
     case KTH_ERR_BUSY:

@@ -16,8 +16,8 @@ void call_engine_disconnect(struct call_engine *calls, uint64_t now_ms, bool fai
 void call_engine_connection_lost(struct call_engine *calls, uint64_t now_ms, const char *why);
 
 /* Records that a call timed out. If the node has not responded to any call for a while, switches to
- * another node. Pings cannot detect this case, because a partitioned node still responds to
- * pings. */
+ * another node. Pings cannot detect such a node, because a node that is cut off from the cluster
+ * still responds to pings. */
 void call_engine_record_timeout(struct call_engine *calls, uint64_t now_ms);
 
 /* Switches to another node. Returns false if only one node is listed. */

@@ -19,7 +19,8 @@ static void probe_start(struct probe *probe, const struct endpoint *node, const 
 {
     probe->calls.endpoints =
         (struct endpoints){.count = 1, .alone = true, .hinted = ENDPOINTS_NONE, .nodes = {*node}};
-    call_engine_init(&probe->calls, "", UINT32_MAX / 16); /* The call's deadline expires first. */
+    /* The connect timeout is effectively unlimited, so only the call's deadline applies. */
+    call_engine_init(&probe->calls, "", UINT32_MAX / 16);
     probe->calls.dial.program = model->program;
     probe->calls.dial.tls = model->tls;
     probe->calls.dial.get_token = model->get_token;

@@ -11,7 +11,8 @@
 
 struct cluster_survey {
     uint32_t count;
-    uint64_t cluster_ids[ENDPOINTS_MAX]; /* Per endpoint. 0: no response, or not in a cluster. */
+    /* The cluster id of each endpoint. 0: no response, or not in a cluster. */
+    uint64_t cluster_ids[ENDPOINTS_MAX];
 };
 
 /* Connects to all @endpoints in parallel, with the TLS settings, access token and program name of
@@ -20,12 +21,13 @@ struct cluster_survey {
 bool cluster_survey_run(const struct endpoints *endpoints, const struct dial *model,
                         uint64_t deadline_ms, struct cluster_survey *survey_out);
 
-/* Returns the newest cluster that a forced recovery created from another surveyed cluster, or 0 if
- * there is none. */
+/* Checks whether a forced recovery created one of the surveyed clusters from another surveyed
+ * cluster. Returns the id of the newest cluster that was created in this way, or 0 if there is
+ * none. */
 uint64_t cluster_survey_successor(const struct cluster_survey *survey);
 
-/* Returns a surveyed cluster other than @cluster_id and the clusters that it replaced, or 0 if
- * there is none. */
+/* Returns the id of a surveyed cluster that competes with @cluster_id, or 0 if there is none.
+ * Clusters that @cluster_id replaced through forced recovery do not count. */
 uint64_t cluster_survey_rival(const struct cluster_survey *survey, uint64_t cluster_id);
 
 #endif

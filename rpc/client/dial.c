@@ -26,7 +26,8 @@ void dial_init(struct dial *dial)
     protocol_init(&dial->protocol);
 }
 
-/* Closes the descriptor. The poller must release it first, because its number may be reused. */
+/* Closes the descriptor. The owner must stop polling it first, because the descriptor number may be
+ * reused. */
 static void drop_fd(struct dial *dial)
 {
     if (dial->fd < 0 && dial->lookup == NULL) return;
@@ -171,7 +172,7 @@ static bool queue_hello(struct dial *dial, const char *name)
         (void)snprintf(dial->why, sizeof dial->why, "%.255s", err.text);
         return false;
     }
-    /* The connection can be eavesdropped on. */
+    /* Without TLS, others can read the traffic of a TCP connection. */
     bool is_open = dial->tls == NULL && dial->open_fd == NULL;
     if (is_open && token.size > 0 && !dial->skip_ping) {
         protocol_hello_held(&dial->protocol, dial->program, name, token_slice(&token));
@@ -296,8 +297,8 @@ static bool is_secured(const struct dial *dial)
     return dial->secure != NULL && tls_is_ready(dial->secure->session);
 }
 
-/* Advances the handshake. Reads before checking the deadline, because this process may have been
- * the slow one. */
+/* Advances the handshake. Reads before checking the deadline, because the node's response may
+ * already be waiting if this process was stalled. */
 static bool step_handshake(struct dial *dial, uint64_t now_ms)
 {
     bool was_secured = is_secured(dial);
@@ -318,7 +319,8 @@ bool dial_step(struct dial *dial, uint64_t now_ms, const char *name)
         return false;
     }
     if (dial->state < DIAL_HANDSHAKE) return true;
-    /* Read before writing, so that a write error does not hide the goodbye of a departing node. */
+    /* Read before writing. A node that is shutting down sends a goodbye frame, which would be
+     * missed if the write failed first. */
     bool alive =
         dial->state == DIAL_HANDSHAKE ? step_handshake(dial, now_ms) : read_some(dial, now_ms);
     return alive && dial_flush(dial);
@@ -336,7 +338,8 @@ short dial_events(const struct dial *dial)
     if (dial->state == DIAL_CLOSED) return 0;
     bool waits = protocol_pending(&dial->protocol).size > 0;
     if (dial->secure != NULL) {
-        /* Plaintext waits for the TLS handshake, not for the socket to become writable. */
+        /* Pending plaintext cannot be sent until the TLS handshake is complete, so it is no reason
+         * to poll for writability before then. */
         waits = tls_socket_wants_to_send(dial->secure) ||
                 (waits && tls_is_ready(dial->secure->session));
     }

@@ -1,8 +1,9 @@
 /* dial.h - One non-blocking connection to one node, with deadlines for name resolution, connecting
  * and the handshake.
  *
- * States: CLOSED -> LOOKING (only for host names) -> CONNECTING (each address in turn) -> GREETING
- * (the handshake) -> OPEN -> CLOSED. Never raises SIGPIPE. Not thread-safe. */
+ * A connection passes through the states CLOSED, RESOLVING (only for host names), CONNECTING (to
+ * each address in turn), HANDSHAKE and OPEN, and then returns to CLOSED. This module never raises
+ * SIGPIPE. Not thread-safe. */
 #ifndef KTH_RPC_CLIENT_DIAL_H
 #define KTH_RPC_CLIENT_DIAL_H
 
@@ -28,7 +29,7 @@ enum dial_state {
 
 struct dial {
     enum dial_state state;
-    int fd;                /* -1: none. */
+    int fd;                /* The socket, or -1 if there is none. */
     struct lookup *lookup; /* Set while the host name is being resolved. */
     struct addrinfo *addresses;
     const struct addrinfo *address; /* The address being tried. */
@@ -54,16 +55,18 @@ struct dial {
     /* Called before the polled descriptor is closed. May be NULL. */
     void (*leave_fd)(void *context);
     void *leave_context;
-    /* Returns a connected non-blocking descriptor, or -1. NULL: connect with TCP. */
+    /* Replaces the TCP connect, unless NULL. Returns a connected non-blocking descriptor, or -1 on
+     * failure. */
     int (*open_fd)(void *context);
     void *open_context;
 };
 
 void dial_init(struct dial *dial);
 
-/* Starts connecting to @endpoint. The connection must be CLOSED. Connecting may take
- * @connect_ms. The handshake may then take @handshake_ms, and that time restarts once TLS is
- * established. Returns false and sets dial->why on immediate failure. */
+/* Starts connecting to @endpoint. The connection must be CLOSED. @connect_ms is the timeout for
+ * connecting, and @handshake_ms is the timeout for the handshake that follows. The handshake
+ * timeout restarts once TLS is established. Returns false and sets dial->why on immediate
+ * failure. */
 bool dial_start(struct dial *dial, const struct endpoint *endpoint, uint64_t now_ms,
                 uint32_t connect_ms, uint32_t handshake_ms);
 

@@ -139,7 +139,7 @@ static uint32_t find_node(const struct endpoints *endpoints, const struct endpoi
 static void quote(struct slice text, char shown[64])
 {
     size_t used = 0;
-    /* A password may precede the '@'. */
+    /* Omit everything up to the last '@', because that part may contain a password. */
     for (size_t at; (at = find_byte(text, '@')) < text.size;) {
         text = slice_of(text.data + at + 1, text.size - at - 1);
     }
@@ -240,8 +240,9 @@ bool endpoints_hint(struct endpoints *endpoints, struct slice address, uint64_t 
 
 void endpoints_learn(struct endpoints *endpoints, struct slice nodes)
 {
-    /* An unlisted leader in the extra slot may be the connected node, so it must keep its index. */
     if (endpoints->count == 1) return;
+    /* The slot after the list may hold a hinted leader to which the engine is connected. That
+     * leader must keep its index, so it joins the list before any other node is added. */
     bool has_leader = endpoints->nodes[endpoints->count].host[0] != '\0';
     if (has_leader && endpoints->count < ENDPOINTS_MAX && nodes.size > 0) endpoints->count++;
     while (nodes.size > 0 && endpoints->count < ENDPOINTS_MAX) {

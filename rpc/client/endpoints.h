@@ -1,11 +1,10 @@
-/* endpoints.h - The client's list of nodes, with round-robin selection, leader hints and
- * backoff.
+/* endpoints.h - The client's list of nodes, with round-robin selection, leader hints and backoff.
  *
  * Nodes are tried in rotation, with the most recently failed node last. The rotation starts at a
- * random node to spread the load of many clients. A hinted leader is tried first, once, even if
- * it is not in the list. If it fails, hints for it are ignored for ENDPOINT_HINT_IGNORE_MS.
- * After every node has failed once, the client pauses with a jittered backoff that doubles up to
- * ENDPOINTS_PAUSE_MS_MAX.
+ * random node to spread the load of many clients. When a node names the leader (a "hint"), that
+ * leader is tried next, even if it is not in the list. If the hinted leader fails, further hints
+ * for it are ignored for ENDPOINT_HINT_IGNORE_MS. After every node has failed once, the client
+ * pauses with a jittered backoff that doubles up to ENDPOINTS_PAUSE_MS_MAX.
  *
  * Does no I/O and reads no clock. Not thread-safe. */
 #ifndef KTH_RPC_CLIENT_ENDPOINTS_H
@@ -29,8 +28,9 @@
 struct endpoint {
     char host[ENDPOINT_HOST_MAX + 1]; /* Host name or IP address, without brackets. */
     uint16_t port;
-    uint64_t failed_no;    /* failure_no at this node's last failure. 0: healthy. */
-    uint64_t failed_at_ms; /* 0: healthy. */
+    /* Orders the nodes by their last failure; a copy of failure_no. 0: healthy. */
+    uint64_t failed_no;
+    uint64_t failed_at_ms; /* Time of the last failure. 0: healthy. */
     uint64_t cluster_id;   /* From the node's last welcome. 0: unknown. */
     bool is_http;          /* The port responded with HTTP last time. */
 };
@@ -43,8 +43,9 @@ struct endpoints {
     uint32_t streak;   /* Failures since the last success. */
     uint64_t failure_no;
     uint64_t random;
-    /* A hinted leader that has no slot yet, or an empty host. It takes precedence over `hinted`.
-     * The extra slot may describe the connected node, so only endpoints_take() overwrites it. */
+    /* A hinted leader that is not in the list. Its host is empty if there is no such hint. This
+     * hint takes precedence over `hinted`. Only endpoints_take() moves it to the extra slot in
+     * `nodes`, because until then that slot may describe the connected node. */
     struct endpoint unlisted;
     /* The extra slot holds a hinted leader that is not in the list. */
     struct endpoint nodes[ENDPOINTS_MAX + 1];
@@ -68,9 +69,9 @@ uint32_t endpoints_take(struct endpoints *endpoints);
  * node failed recently. */
 bool endpoints_hint(struct endpoints *endpoints, struct slice address, uint64_t now_ms);
 
-/* Adds unknown members from a node's list ("host:port,host:port"), to be tried last. Skips
- * malformed entries. Does nothing if only one node is configured, because that node may be a load
- * balancer or the specific target of a query. */
+/* Adds the cluster members in @nodes ("host:port,host:port") that are not listed yet. They are
+ * tried last, and malformed entries are skipped. Does nothing if only one node is configured,
+ * because that node may be a load balancer, or the user may want to query exactly that node. */
 void endpoints_learn(struct endpoints *endpoints, struct slice nodes);
 
 /* Record the result of using @node. A failed node is tried last. */

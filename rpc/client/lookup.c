@@ -16,7 +16,8 @@
 
 #define STACK_BYTES (256u * 1024)
 
-/* Shared by the caller and the resolver thread. The last to release it frees it. */
+/* The state that the caller and the resolver thread share. It is freed when both have released
+ * it. */
 struct lookup {
     atomic_uint owners;
     atomic_bool over; /* Set after `code` and `addresses` are written. */

@@ -18,7 +18,8 @@ static void on_timer(uv_timer_t *timer)
 static void on_poll(uv_poll_t *poll, int status, int events)
 {
     struct loop_driver *driver = poll->data;
-    (void)status; /* The engine gets errors from the socket itself. */
+    /* Ignore libuv's status, because the engine sees any error when it uses the socket. */
+    (void)status;
     (void)events;
     driver->step(driver);
 }

@@ -64,7 +64,7 @@ bool open_calls_add(struct open_calls *open, struct call *call)
 {
     KTH_ASSERT(call->state == CALL_NEW || call->state == CALL_DONE);
     size_t count = open_calls_count(open) + 1;
-    /* Reserve a paused slot too, because requeuing a call must not fail. */
+    /* Reserve capacity in the paused set too, because requeuing a call must not fail. */
     if (!ordered_set_reserve(&open->deadlines, count) ||
         !ordered_set_reserve(&open->paused, count) ||
         !ordered_set_reserve(queue_of(open, call), count)) {

@@ -13,7 +13,7 @@
 
 struct open_calls {
     struct ordered_set queued;      /* Queued calls, in submission order. */
-    struct ordered_set queued_slow; /* Queued slow calls, in submission order. */
+    struct ordered_set queued_slow; /* Queued long polls, in submission order. */
     struct ordered_set paused;      /* Paused calls, by the end of their backoff. */
     struct ordered_set deadlines;   /* All calls, by deadline. */
     struct request_ids sent;        /* Calls in flight, by request id. */
@@ -37,9 +37,9 @@ bool open_calls_add(struct open_calls *open, struct call *call);
 /* Removes @call, whichever open state it is in. The call becomes NEW. */
 void open_calls_remove(struct open_calls *open, struct call *call);
 
-/* Requeues calls whose backoff has ended, then returns the next call to send. Returns NULL if there
- * is none or @sent_max calls are in flight. Slow calls never take every slot, so a heartbeat can
- * always get through. */
+/* Requeues calls whose backoff has ended, then returns the next call to send. Returns NULL if no
+ * call is queued or @sent_max calls are in flight. Long polls never use all @sent_max slots, so a
+ * heartbeat can always be sent. */
 struct call *open_calls_next(struct open_calls *open, size_t sent_max, uint64_t now_ms);
 
 /* Marks the queued @call as in flight and assigns call->request_id. Returns false if memory runs

@@ -4,7 +4,8 @@
 
 #include "raft_fsm/base/assert.h"
 
-/* A 4-ary heap has half the levels of a binary heap, and so half the node updates. */
+/* A 4-ary heap has half as many levels as a binary heap, so each operation moves half as many
+ * entries. */
 #define CHILDREN     4u
 #define CAPACITY_MIN 16u
 

@@ -1,9 +1,9 @@
-/* ordered_set.h - An intrusive priority queue that supports removing any node. Nodes are ordered
- * by key, with a number as the tiebreaker.
+/* ordered_set.h - An intrusive priority queue that supports removing any node. Nodes are ordered by
+ * key, with a number as the tiebreaker.
  *
- * Nodes usually arrive in order and are appended to a linked list in O(1). The others go into a
- * heap in O(log n). Heap memory is reserved in advance, so adding a node cannot fail. Use
- * RING_OWNER to get from a node to the struct that contains it. Not thread-safe. */
+ * Nodes usually arrive in order and are appended to a linked list in O(1). Nodes that arrive out of
+ * order go into a heap in O(log n). Heap memory is reserved in advance, so adding a node cannot
+ * fail. Use RING_OWNER to get from a node to the struct that contains it. Not thread-safe. */
 #ifndef KTH_RPC_CLIENT_ORDERED_SET_H
 #define KTH_RPC_CLIENT_ORDERED_SET_H
 
@@ -52,8 +52,9 @@ void ordered_set_remove(struct ordered_set *set, struct ordered_set_node *node);
 struct ordered_set_node *ordered_set_first(const struct ordered_set *set);
 uint64_t ordered_set_first_key(const struct ordered_set *set);
 
-/* Returns the highest key, or 0 if the set is empty. Stops early at any key of at least @enough.
- * This usually takes one or two steps, but scans the whole heap if no key is that high. */
+/* Returns the highest key, or 0 if the set is empty. If the search finds a key of at least @enough,
+ * it may return that key instead. The search usually takes one or two steps, but scans the whole
+ * heap if all keys are below @enough. */
 uint64_t ordered_set_last_key(const struct ordered_set *set, uint64_t enough);
 
 #endif

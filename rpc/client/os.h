@@ -9,7 +9,8 @@
 /* Returns monotonic time in milliseconds, for deadlines. Never returns 0. */
 uint64_t os_now_ms(void);
 
-/* Converts an os_now_ms() time to a CLOCK_MONOTONIC timespec at which that time has passed. */
+/* Converts an os_now_ms() time to a CLOCK_MONOTONIC timespec. Once the clock reaches the timespec,
+ * os_now_ms() returns at least @now_ms. */
 struct timespec os_time_of(uint64_t now_ms);
 
 /* Returns milliseconds since the Unix epoch. */

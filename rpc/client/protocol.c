@@ -8,8 +8,9 @@
 
 #define IN_MAX (FRAME_HEADER_BYTES + FRAME_RESULT_BYTES_MAX + PROTOCOL_READ_BYTES)
 
-/* The bytes " /\r\n\r\n\r\n". Nodes ignore the request id of a hello. To an HTTP server, these
- * bytes end a malformed request, so the server responds immediately instead of waiting for more. */
+/* The request id of a hello, which nodes ignore. On the wire it is the bytes " /\r\n\r\n\r\n". If
+ * the client connects to an HTTP server by mistake, these bytes end a malformed HTTP request. The
+ * server then responds immediately instead of waiting for more input. */
 #define HELLO_REQUEST_ID 0x0a0d0a0d0a0d2f20u
 
 /* An empty buffer larger than this is freed. */
@@ -114,7 +115,8 @@ void protocol_on_behalf_of(struct protocol *protocol, const char *address)
 
 struct slice protocol_pending(const struct protocol *protocol)
 {
-    size_t end = protocol->held ? FRAME_HEADER_BYTES : protocol->out.size; /* Only the ping. */
+    /* While the hello is held back, only the ping in front of it may be sent. */
+    size_t end = protocol->held ? FRAME_HEADER_BYTES : protocol->out.size;
     if (end == protocol->out_sent) return slice_of(NULL, 0);
     return slice_of(protocol->out.data + protocol->out_sent, end - protocol->out_sent);
 }
@@ -229,7 +231,8 @@ static bool take_frame(struct protocol *protocol, const struct frame *frame,
     case FRAME_PING: {
         struct frame pong = *frame;
         pong.type = FRAME_PONG;
-        /* Drop the pong if the node is not reading, to bound the buffer. */
+        /* Skip the pong if the node is not reading, so that the output buffer cannot grow without
+         * limit. */
         if (protocol->out.size < PROTOCOL_READ_BYTES) (void)put_frame(protocol, &pong);
         return false;
     }

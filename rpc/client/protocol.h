@@ -19,7 +19,8 @@
 
 #define PROTOCOL_READ_BYTES (64u * 1024)
 
-/* Limit of the output buffer: one maximum-size request plus the same amount for earlier frames. */
+/* Size limit of the output buffer. It fits one request of the maximum size, even if that many bytes
+ * are already waiting. */
 #define PROTOCOL_OUT_MAX (2u * (FRAME_REQUEST_BYTES_MAX + FRAME_HEADER_BYTES))
 
 struct protocol {
@@ -38,8 +39,8 @@ enum protocol_event_type {
     PROTOCOL_ERROR,   /* Sets request_id and error. Request id 0 means a fatal connection error. */
     PROTOCOL_GOODBYE, /* Sets error. The node accepts no more requests on this connection. */
     PROTOCOL_PONG,
-    /* Sets status and why. The caller must close the connection. KTH_ERR_MISUSE means an HTTP
-     * port. */
+    /* Sets status and why. The caller must close the connection. The status KTH_ERR_MISUSE means
+     * that the client connected to an HTTP port. */
     PROTOCOL_BROKEN,
 };
 

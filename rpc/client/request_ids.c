@@ -23,8 +23,8 @@ static struct request_id_slot *slot_of(const struct request_ids *ids, uint64_t n
     return &ids->slots[number & (ids->capacity - 1)];
 }
 
-/* Doubles the capacity. Ids in distinct slots stay in distinct slots, so there are no
- * collisions. */
+/* Doubles the capacity. Two ids that differ modulo the old capacity also differ modulo the new
+ * capacity, so growing causes no collisions. */
 static bool grow(struct request_ids *ids)
 {
     size_t capacity = ids->capacity == 0 ? CAPACITY_MIN : ids->capacity * 2;

@@ -12,7 +12,7 @@
 
 /* ---- TLS handshakes ---- */
 
-/* Resumes a handshake after data has arrived or the client has disconnected. */
+/* Resumes a TLS handshake after data has arrived or the client has disconnected. */
 static void handshake_resume(struct socket_watch *watch)
 {
     struct http_connection *connection = RING_OWNER(watch, struct http_connection, watch);
@@ -22,9 +22,9 @@ static void handshake_resume(struct socket_watch *watch)
     http_run_soon(connection->http);
 }
 
-/* Suspends the connection until more handshake data arrives. libmicrohttpd treats a socket as
- * readable until one of its own reads would block, and does not see the reads that GnuTLS makes
- * during the handshake. Without the suspension, libmicrohttpd would busy-loop. */
+/* Suspends the connection until more TLS handshake data arrives, because libmicrohttpd would
+ * otherwise busy-loop. libmicrohttpd considers a socket readable until one of its own reads would
+ * block. During the handshake, GnuTLS does all the reading, so that never happens. */
 static void handshake_wait(struct tls_source *source)
 {
     struct http_connection *connection = RING_OWNER(source, struct http_connection, source);
@@ -52,7 +52,8 @@ void connection_abort(struct http_connection *connection)
     connection->is_cut = true;
 }
 
-/* Returns the oldest idle connection that has not been cut, or NULL if there is none. */
+/* Returns the oldest idle connection whose socket has not been shut down, or NULL if there is
+ * none. */
 static struct http_connection *find_idle(const struct http *http)
 {
     for (struct ring *link = http->idle.next; link != &http->idle; link = link->next) {
@@ -95,9 +96,10 @@ static struct http_connection *larger(struct http_connection *one, struct http_c
     return other->exchange->response_bytes > one->exchange->response_bytes ? other : one;
 }
 
-/* Cuts at most one connection to free memory, and returns true if it did. A client that is still
- * reading is cut only when the memory limit is exceeded. Its response may contain leased jobs,
- * which no other worker could claim until the leases expire. */
+/* Shuts down at most one connection to free memory, and returns true if it did. Prefers clients
+ * that have stopped reading. A client that is still reading is disconnected only when the memory
+ * limit is exceeded, because its response may contain leased jobs. No other worker could claim
+ * those jobs until the leases expire. */
 static bool free_memory_once(struct http *http)
 {
     uint64_t memory_max = http->options.limits.memory_bytes;
@@ -233,7 +235,8 @@ static void check_idle(struct http_connection *connection, uint64_t now_ms)
     if (now_ms - rate->since_ms >= allowed_ms) connection_cut(connection);
 }
 
-/* Cuts the connection if an upload is too slow or the client has stopped reading the response. */
+/* Shuts the connection down if an upload is too slow or the client has stopped reading the
+ * response. */
 static void check_rate(struct http_connection *connection, uint64_t now_ms)
 {
     const struct http_limits *limits = &connection->http->options.limits;

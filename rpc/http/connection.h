@@ -20,21 +20,22 @@ void connection_set_idle(struct http_connection *connection);
 
 void connection_cut(struct http_connection *connection);
 
-/* Cuts @connection with a TCP reset, so that the client can tell that the response failed. */
+/* Aborts @connection with a TCP reset, so that the client can tell that the response failed. */
 void connection_abort(struct http_connection *connection);
 
-/* Cuts connections that exceeded a timeout, and responds to requests whose deadline has passed. */
+/* Shuts down connections that exceeded a timeout, and responds to requests whose deadline has
+ * passed. */
 void connections_sweep(struct http *http);
 
-/* Frees memory when unsent responses use more than half of the memory limit. Cuts stalled clients,
- * starting with the largest response. If the whole limit is exceeded, also cuts clients that are
- * still reading. */
+/* Frees memory when unsent responses use more than half of the memory limit. Disconnects clients
+ * that have stopped reading, starting with the largest response. If the whole limit is exceeded,
+ * also disconnects clients that are still reading. */
 void connections_free_memory(struct http *http);
 
 /* Resumes all suspended connections, so that they can end while the server is stopping. */
 void connections_resume_all(struct http *http);
 
-/* Cuts the idle connections on which no new request has started. */
+/* Shuts down the idle connections on which no new request has started. */
 void connections_cut_idle(struct http *http);
 
 #endif

@@ -75,8 +75,8 @@ void exchange_end(struct exchange *exchange)
 
 /* ---- Suspending ---- */
 
-/* Handles a hangup or cut on a suspended connection. The next callback from libmicrohttpd ends the
- * exchange. */
+/* Handles a suspended connection that the client has closed or the server has shut down. The next
+ * callback from libmicrohttpd ends the exchange. */
 static void on_hangup(struct socket_watch *watch)
 {
     struct http_connection *connection = RING_OWNER(watch, struct http_connection, watch);

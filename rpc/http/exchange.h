@@ -107,7 +107,7 @@ enum exchange_more {
 void exchange_move_buffer(struct buffer *to, struct buffer *from);
 
 /* Declares the size of the stream that follows. Without a length, an HTTP/1.0 client cannot tell a
- * cut connection from the end of the stream. */
+ * broken connection from the end of the stream. */
 void exchange_set_length(struct exchange *exchange, uint64_t bytes);
 
 /* Starts a streamed response. The server calls @more whenever the client can accept more data.

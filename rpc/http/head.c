@@ -39,8 +39,9 @@ static bool has_control(const char *text)
     return false;
 }
 
-/* Returns the address where the next line must start, which is after the two zero bytes that
- * replaced CR and LF. If those bytes are missing, returns an address where no line can start. */
+/* Returns the address at which the next line must start. libmicrohttpd overwrites each CRLF with
+ * two zero bytes, and the next line follows them. If the two zero bytes are missing, returns an
+ * address where no line can start. */
 static const char *next_line(const char *last)
 {
     const char *end = last + strlen(last);
@@ -159,10 +160,10 @@ struct head_result head_validate(struct MHD_Connection *base, const struct head 
     } else {
         result.status = 0;
         if (coding != NULL) result.body_size = UINT64_MAX;
-        /* Contains only digits. */
+        /* libmicrohttpd has checked that Content-Length contains only digits. */
         if (length != NULL) result.body_size = strtoull(length, NULL, 10);
     }
-    /* Some larger values mean "chunked" internally. */
+    /* Reject lengths above INT64_MAX, because the server uses UINT64_MAX to mean "chunked". */
     if (length != NULL && result.body_size > INT64_MAX) {
         result.status = 413;
         result.why = "the request body is too large";

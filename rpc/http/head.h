@@ -1,8 +1,8 @@
 /* head.h - Validates request heads more strictly than libmicrohttpd, to prevent request smuggling.
  *
- * If a proxy and this server parse a request differently, the request can hide a second one. The
- * server therefore rejects any head that violates RFC 9112 or makes the end of the request
- * ambiguous. README.md lists the rejected forms. */
+ * If a proxy and this server parse a request differently, an attacker can hide a second request
+ * inside the first. The server therefore rejects any head that violates RFC 9112 or makes the end
+ * of the request ambiguous. README.md lists the rejected forms. */
 #ifndef KTH_RPC_HTTP_HEAD_H
 #define KTH_RPC_HTTP_HEAD_H
 
@@ -15,7 +15,7 @@
 
 struct head {
     const char *method;
-    struct target target;       /* Split in place. */
+    struct target target;       /* The request target, split into its parts. */
     const char *target_address; /* The target's address in libmicrohttpd's buffer. */
     size_t target_size;
     const char *version;

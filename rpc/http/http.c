@@ -9,7 +9,8 @@
 #include "rpc/http/head.h"
 #include "rpc/http/linger.h"
 
-/* Spare connections for libmicrohttpd, because a cut connection takes an iteration to close. */
+/* libmicrohttpd's connection limit is higher than the server's by this number. A connection that
+ * the server has shut down still counts in libmicrohttpd until the next event-loop iteration. */
 #define SPARE_CONNECTIONS 64u
 #define RESPONSE_HEAD_BYTES \
     (8u * 1024) /* Buffer space for the response head and for reading the body. */
@@ -28,9 +29,10 @@ void http_run_soon(struct http *http)
     KTH_ASSERT(code == 0);
 }
 
-/* Runs libmicrohttpd once, and schedules another run if work remains. Before version 1.0, neither
- * libmicrohttpd's descriptor nor MHD_get_timeout() reports a resumed connection as pending work.
- * The server configures no libmicrohttpd timeouts, so any timeout reported here is 0. */
+/* Runs libmicrohttpd once, and schedules another run if work remains. Before version 1.0,
+ * libmicrohttpd does not report a resumed connection as pending work, so the server tracks
+ * resumptions itself. The server configures no libmicrohttpd timeouts, so MHD_get_timeout() can
+ * only report a timeout of 0. */
 static void run(struct http *http)
 {
     MHD_UNSIGNED_LONG_LONG wait_ms = 0;
@@ -144,7 +146,7 @@ static void handles_open(struct http *http)
     if (code == 0) code = uv_idle_init(loop, &http->soon);
     if (code == 0) code = uv_timer_init(loop, &http->sweep);
     http->poll.data = http->soon.data = http->sweep.data = http;
-    http->handles = 5; /* Includes the watcher and the acceptor. */
+    http->handles = 5; /* The count includes the socket watcher and the acceptor. */
     if (code == 0) code = uv_poll_start(&http->poll, UV_READABLE, on_ready);
     if (code == 0) code = uv_timer_start(&http->sweep, on_sweep, SWEEP_MS, SWEEP_MS);
     KTH_ASSERT(code == 0); /* An epoll descriptor can always be polled. */

@@ -41,17 +41,24 @@ struct http_events {
 /* A field that is 0 gets the default shown in its comment. README.md describes what happens when
  * each limit is exceeded. */
 struct http_limits {
-    uint32_t connections; /* 4096. */
-    uint32_t
-        waiting; /* Slots for exchange_reserve_wait_slot(); three quarters of the connections. */
-    uint32_t head_bytes;     /* 16 KiB. */
-    uint32_t head_ms;        /* 60 s from the connect, or the first byte, to the end of the head. */
-    uint32_t idle_ms;        /* 75 s between requests; load balancers keep connections for 60 s. */
-    uint32_t min_rate_bytes; /* Minimum upload rate; 1 KiB per second. */
-    uint32_t min_rate_ms;    /* Window over which the upload rate is measured; 10 s. */
-    uint32_t stall_ms;       /* 30 s during which the client reads none of the response. */
-    uint32_t wait_ms;        /* 11 minutes to respond, unless exchange_set_deadline() is called. */
-    uint64_t memory_bytes;   /* 256 MiB for all request bodies and responses together. */
+    uint32_t connections; /* Maximum open connections. Default 4096. */
+    /* Maximum concurrent long polls and streams; see exchange_reserve_wait_slot(). Default:
+     * three quarters of `connections`. */
+    uint32_t waiting;
+    uint32_t head_bytes; /* Maximum size of a request head. Default 16 KiB. */
+    /* Time to receive a request head, counted from the connect or, for later requests, from their
+     * first byte. Default 60 s. */
+    uint32_t head_ms;
+    /* Idle time between requests. The default of 75 s exceeds the 60 s for which load balancers
+     * keep connections. */
+    uint32_t idle_ms;
+    uint32_t min_rate_bytes; /* Minimum upload rate per second. Default 1 KiB. */
+    uint32_t min_rate_ms;    /* Window over which the upload rate is measured. Default 10 s. */
+    uint32_t stall_ms;       /* How long a client may read none of its response. Default 30 s. */
+    /* Time for the application to respond, unless it calls exchange_set_deadline(). Default 11
+     * minutes. */
+    uint32_t wait_ms;
+    uint64_t memory_bytes; /* Memory for all request bodies and responses. Default 256 MiB. */
 };
 
 struct http_options {

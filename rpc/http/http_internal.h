@@ -14,8 +14,8 @@
 #include "rpc/net/acceptor.h"
 #include "rpc/net/ring.h"
 
-/* Urgent requests get a reserve of 1/16 of the connections, and may exceed the memory limit by
- * 1/16. */
+/* One sixteenth of the connections is reserved for urgent requests. Urgent requests may also exceed
+ * the memory limit by one sixteenth. */
 #define HTTP_RESERVE_DIVISOR 16u
 
 struct http {
@@ -57,10 +57,12 @@ struct http_connection {
     bool in_handshake;               /* Suspended until more TLS handshake data arrives. */
     struct buffer target;            /* Raw request target, zero-terminated. */
     const char *target_address;      /* The target's address in libmicrohttpd's buffer. */
-    bool has_begun;  /* A request head is arriving, or the first one is still expected. */
-    bool has_unread; /* Closed before the client had sent the whole request. */
-    bool is_cut;     /* The socket was shut down; the next event ends the connection. */
-    /* Transfer progress. When idle: the start time and the bytes received until then. */
+    bool has_begun; /* A request head is arriving, or the first one is still expected. */
+    /* The server is closing the connection before the client has sent the whole request. */
+    bool has_unread;
+    bool is_cut; /* The socket was shut down; the next event ends the connection. */
+    /* The progress of the current upload or response. For an idle connection, this holds the time
+     * at which it became idle and the bytes received until then. */
     struct min_rate rate;
 };
 
@@ -91,11 +93,12 @@ struct exchange {
     enum exchange_stage stage;
     bool is_dispatched; /* on_request was called, so on_end must be called too. */
     bool is_suspended;  /* Suspended in libmicrohttpd. */
-    bool is_watched;    /* Suspended long enough that its socket is watched for a hangup. */
-    bool is_woken;      /* Was resumed or got a response before it could be suspended. */
-    bool is_rejected;   /* The server sent an error, so the application's response is ignored. */
-    bool is_last;       /* The connection closes after this request. */
-    bool waits;         /* Holds a slot from exchange_reserve_wait_slot(). */
+    bool is_watched;    /* The socket is being watched for a hangup; see exchange_watch(). */
+    /* The application resumed the exchange or responded before the server could suspend it. */
+    bool is_woken;
+    bool is_rejected; /* The server sent an error, so the application's response is ignored. */
+    bool is_last;     /* The connection closes after this request. */
+    bool waits;       /* Holds a slot from exchange_reserve_wait_slot(). */
 
     struct {
         uint64_t size; /* 0 if there is no body, BODY_UNKNOWN if it is chunked. */
@@ -118,7 +121,8 @@ struct exchange {
 
     uint64_t deadline_ms; /* Applies while the exchange is suspended without a response. */
     void (*on_late)(struct exchange *exchange);
-    uint64_t memory_bytes; /* This exchange's share of the two counters in struct http. */
+    /* What this exchange contributes to http->memory_bytes and http->response_bytes. */
+    uint64_t memory_bytes;
     uint64_t response_bytes;
 };
 
@@ -136,8 +140,8 @@ struct exchange *exchange_new(struct http_connection *connection, const char *me
 /* Calls on_end if the application has seen the exchange, then frees the exchange. */
 void exchange_end(struct exchange *exchange);
 
-/* Suspends the exchange until exchange_resume(), which may already have been called. Call this only
- * from a libmicrohttpd callback. */
+/* Suspends the exchange until exchange_resume(). An exchange_resume() that came just before this
+ * call also counts. Call this only from a libmicrohttpd callback. */
 void exchange_suspend(struct exchange *exchange);
 
 /* Starts watching a suspended exchange's socket for a hangup. Only the periodic sweep calls this,

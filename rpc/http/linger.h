@@ -9,7 +9,9 @@
 
 #include "rpc/http/http_internal.h"
 
-#define LINGER_DIVISOR 16u   /* At most 1/16 of the connection limit; the oldest is closed first. */
+/* Lingering sockets are limited to 1/16 of the connection limit. At that number, the oldest is
+ * closed. */
+#define LINGER_DIVISOR 16u
 #define LINGER_MS      5000u /* How long each socket lingers. */
 
 /* Starts a lingering close just before libmicrohttpd closes @connection. Does nothing if the client

@@ -76,15 +76,15 @@ static bool parse_hosts_entry(const char *text, size_t size, struct authority *a
     return true;
 }
 
-/* Compares two ports, treating an empty port as the default port @default_port. */
+/* Compares two ports, treating an empty port as @default_port. */
 static bool is_port(const char *given, const char *wanted, const char *default_port)
 {
     return strcmp(*given == '\0' ? default_port : given, *wanted == '\0' ? default_port : wanted) ==
            0;
 }
 
-/* Returns true if @list contains @host. If the default port @default_port is not NULL, the ports
- * must match too. */
+/* Returns true if @list contains @host. Ports are compared only if @default_port is not NULL. A
+ * missing port then counts as @default_port. */
 static bool is_listed(const struct authority *host, const char *default_port, const char *list)
 {
     static const char between[] = ", \t";

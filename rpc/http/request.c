@@ -8,8 +8,10 @@
 
 /* If the response is ready before the request body has arrived, the server has two options. It can
  * respond immediately and close the connection, or discard the body first and then respond. */
-#define DISCARD_KEEPALIVE_MAX (64u * 1024) /* Limit for discarding a body to keep the connection. */
-/* Limit for discarding a body that has already started. */
+/* The largest unread body that the server discards in order to keep the connection open. */
+#define DISCARD_KEEPALIVE_MAX (64u * 1024)
+/* Once the server has started reading a body, it discards at most this much and then closes the
+ * connection. */
 #define DISCARD_MAX (64u * 1024 * 1024)
 
 /* ---- Request line ---- */
@@ -42,7 +44,7 @@ static bool should_discard_body(const struct exchange *exchange)
 static enum MHD_Result apply_decision(struct exchange *exchange)
 {
     bool has_body = exchange->stage == STAGE_DISPATCHED && exchange->body.size > 0;
-    exchange->is_woken = false; /* Any earlier wakeup is handled below. */
+    exchange->is_woken = false; /* The code below handles any wakeup that has already happened. */
     if (exchange->response.status == 0 && has_body && exchange->body.use != BODY_UNUSED) {
         exchange->stage = STAGE_BODY;
         return MHD_YES;

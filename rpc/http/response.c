@@ -24,8 +24,8 @@ static const struct {
 
 /* ---- Streams ---- */
 
-/* Requests the next chunk from the application. Returns false if there is no data, and
- * response.state then gives the reason. */
+/* Requests the next chunk from the application. Returns false if there is no data. In that case
+ * response.state says whether the stream is waiting, complete or failed. */
 static bool fetch_more(struct exchange *exchange)
 {
     struct buffer *bytes = &exchange->response.bytes;

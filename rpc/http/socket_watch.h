@@ -10,7 +10,8 @@
 #include <uv.h>
 
 struct socket_watch {
-    void (*on_event)(struct socket_watch *watch); /* May end this watch, but no other. */
+    /* The callback may call socket_watch_end() for its own socket, but not for any other. */
+    void (*on_event)(struct socket_watch *watch);
 };
 
 struct socket_watcher {

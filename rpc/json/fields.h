@@ -22,7 +22,7 @@
 #define FIELDS_MAX      32u
 #define FAULT_TEXT_SIZE 256u
 
-/* A validation error, which becomes a problem response. */
+/* A validation error, which the HTTP API reports as RFC 9457 problem details. */
 struct field_error {
     enum kth_status status; /* KTH_OK if there is no error. */
     const char *field;      /* The invalid field, or NULL. */
@@ -68,7 +68,7 @@ uint64_t field_number(struct fields *fields, size_t key, uint64_t least, uint64_
 uint64_t field_token(struct fields *fields, size_t key);
 bool field_bool(struct fields *fields, size_t key, bool otherwise);
 /* Returns a string field of at most @bytes_max bytes. A longer string is an error. The result is
- * empty if the field is missing or too long, and stays valid as long as the object and @texts. */
+ * empty if the field is missing or too long. It points into the JSON object or into @texts. */
 struct slice field_text(struct fields *fields, size_t key, size_t bytes_max);
 /* Returns an id field, or the zero id if the field is missing. */
 struct kth_id field_id(struct fields *fields, size_t key);
@@ -83,9 +83,10 @@ bool field_items(struct fields *fields, size_t key, const char *wanted,
  * field is missing. */
 size_t field_word(struct fields *fields, size_t key, const char *const *words, size_t otherwise);
 
-/* Reads a payload from one of three consecutive keys, starting at @json. The keys hold a verbatim
- * JSON value, a string, and base64 respectively. Returns false if none is present. A payload larger
- * than @bytes_max is an error and is returned empty. */
+/* Reads a payload from one of three consecutive keys, such as args, args_text and args_base64.
+ * @json is the index of the first key. The keys hold a verbatim JSON value, a string, and base64
+ * respectively. Returns false if none is present. A payload larger than @bytes_max is an error and
+ * is returned empty. */
 bool field_payload(struct fields *fields, size_t json, size_t bytes_max, struct slice *bytes_out);
 
 #endif

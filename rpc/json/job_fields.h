@@ -20,13 +20,15 @@ struct job_fields {
     size_t after_count;
     uint8_t if_failed; /* enum job_after_failed */
     struct slice trace;
-    struct batch_member_lease member_lease; /* Lets a running member add to a closed batch. */
+    /* Lets a running member of a closed batch add this job to the batch. */
+    struct batch_member_lease member_lease;
 };
 
 /* Fills @job_out from @spec, whose options must be valid. */
 void job_fields_decode(const struct job_spec *spec, struct job_fields *job_out);
 
-/* Fills @job_out from a stored job. Clears `unique.replace`, which applied only to the enqueue. */
+/* Fills @job_out from a stored job. Clears `unique.replace`, which matters only at the moment of
+ * the enqueue. */
 void job_fields_of_job(const struct kth_job *job, struct job_fields *job_out);
 
 /* Appends the encoded options of @job to @to and returns them. Each tag must fit KTH_TAG_MAX. */

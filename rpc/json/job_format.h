@@ -19,12 +19,17 @@
 #include "rpc/json/json_write.h"
 
 enum job_format {
-    JOB_FORMAT_HTTP,      /* A request or a response. */
-    JOB_FORMAT_HTTP_TEXT, /* For writing: a response that never shows a payload as verbatim JSON. */
-    JOB_FORMAT_IMPORT,    /* For job_read_imported(): another cluster's response. */
-    JOB_FORMAT_LINE,      /* A line of `enqueue --jsonl` or of a spool file. */
-    JOB_FORMAT_OPTIONS,   /* For reading: the outbox's `options`, a line with only the options. */
-    JOB_FORMAT_DUMP,      /* A line of `cluster dump`. Ignores unknown keys. */
+    JOB_FORMAT_HTTP, /* A request or a response. */
+    /* Only for writing: like JOB_FORMAT_HTTP, but payloads are always strings, never verbatim
+     * JSON. */
+    JOB_FORMAT_HTTP_TEXT,
+    /* Only for job_read_imported(): a job exported from another cluster's API. */
+    JOB_FORMAT_IMPORT,
+    JOB_FORMAT_LINE, /* A line of `enqueue --jsonl` or of a spool file. */
+    /* Only for reading: the `options` column of the outbox, which is a line with only the job's
+     * options. */
+    JOB_FORMAT_OPTIONS,
+    JOB_FORMAT_DUMP, /* A line of `cluster dump`. Ignores unknown keys. */
 };
 
 /* Reads @object, which must be valid JSON, into @job. A key that is absent leaves its field
@@ -35,14 +40,14 @@ enum job_format {
 bool job_read(struct slice object, enum job_format format, struct buffer *texts,
               struct job_fields *job, struct field_error *error_out);
 
-/* The parts of an imported job that still apply. */
+/* Selects which optional parts of an imported job to read. */
 struct job_import_parts {
     bool unique; /* The unique key and its options. */
     bool after;  /* The dependencies and if_failed. */
 };
 
-/* Like job_read(), for a job from another cluster's response. Ignores unknown keys, the batch and
- * the parts that @parts leaves out, even if their values are invalid. */
+/* Works like job_read(), for a job exported from another cluster. Ignores unknown keys, the job's
+ * batch, and the parts that are not selected in @parts. The ignored values are not validated. */
 bool job_read_imported(struct slice object, struct job_import_parts parts, struct buffer *texts,
                        struct job_fields *job, struct field_error *error_out);
 

@@ -151,7 +151,7 @@ bool claimed_json(struct json_out *out, const struct claimed_job *job, bool text
                                   .lease_ms = job->lease_ms};
     struct job_fields fields;
     job_fields_decode(&spec, &fields);
-    fields.unique.replace = 0; /* It applied only to the enqueue. */
+    fields.unique.replace = 0; /* This option matters only at the moment of the enqueue. */
     json_open_object(out);
     json_add_id(out, "id", &job->id);
     json_add_digits(out, "token", job->token);

@@ -11,9 +11,9 @@
 uint64_t job_since_ms(const struct kth_job *job);
 
 struct job_json_form {
-    bool row;       /* For a list: omits payloads and all errors but the last. */
+    bool row;       /* Writes a short list row, which omits payloads and all errors but the last. */
     bool result;    /* Includes the result in a row. */
-    bool found;     /* Adds the start of the arguments and job_since_ms() to a row. */
+    bool found;     /* For search results: adds the start of the arguments and job_since_ms(). */
     bool text_only; /* See payload_json(). */
 };
 

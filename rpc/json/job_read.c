@@ -5,7 +5,8 @@
 #include "rpc/json/job_format.h"
 #include "rpc/json/user_input.h"
 
-/* Each format accepts the keys up to a certain point in this list. */
+/* The order matters, because each format accepts a prefix of this list. For example, a line accepts
+ * the keys before LINE_KEYS. */
 enum key {
     MAX_ATTEMPTS,
     LEASE_MS,
@@ -103,8 +104,9 @@ static void read_id(struct fields *fields, enum key key, enum job_format format,
     }
 }
 
-/* Reads the payload at @key, or at one of the two keys that follow it. A form that only this format
- * has is first moved to the key that means the same over HTTP. */
+/* Reads the payload at @key, or at the _text or _base64 key that follows it. Dumps and lines have
+ * their own notations, which are first converted to the HTTP format. For example, a plain string
+ * under a dump's "args" is treated as "args_text". */
 static void read_payload(struct fields *fields, enum key key, enum job_format format,
                          struct slice *bytes)
 {
@@ -187,7 +189,8 @@ static void read_until(struct fields *fields, enum job_format format, struct job
 static void read_unique(struct fields *fields, enum job_format format, struct job_unique *unique)
 {
     read_text(fields, UNIQUE_KEY, KTH_KEY_MAX, &unique->key);
-    /* `cluster load` removes only the key from a line whose job must do without it. */
+    /* If `cluster load` has to drop a job's unique key, it removes only unique_key from the line.
+     * Ignore the related keys that remain. */
     if (format == JOB_FORMAT_DUMP && unique->key.data == NULL) return;
     read_until(fields, format, unique);
     unique->replace = field_bool(fields, UNIQUE_REPLACE, unique->replace != 0);
@@ -226,7 +229,8 @@ static void read_after(struct fields *fields, enum job_format format, struct job
 static void read_options(struct fields *fields, enum job_format format, struct job_fields *job)
 {
     struct job_spec *spec = &job->spec;
-    bool zero_is_unset = format == JOB_FORMAT_DUMP; /* For the job of a schedule. */
+    /* In a dump, the job of a schedule has 0 for a value that is not set. */
+    bool zero_is_unset = format == JOB_FORMAT_DUMP;
     spec->max_attempts = (uint16_t)field_number(fields, MAX_ATTEMPTS, zero_is_unset ? 0 : 1,
                                                 KTH_ATTEMPTS_MAX, spec->max_attempts);
     spec->lease_ms = (uint32_t)field_number(fields, LEASE_MS, zero_is_unset ? 0 : KTH_LEASE_MS_MIN,
@@ -258,7 +262,8 @@ static void read_spec(struct fields *fields, enum job_format format, struct job_
     spec->priority = (uint16_t)field_number(fields, PRIORITY, 0, KTH_PRIORITY_MAX, spec->priority);
 }
 
-/* Either key replaces both defaults. */
+/* Reads schedule_at_ms and schedule_in_ms. If either key is given, the defaults of both are
+ * discarded. */
 static void read_schedule(struct fields *fields, enum job_format format, struct job_spec *spec)
 {
     if (!field_is_given(fields, AT_MS) && !field_is_given(fields, IN_MS)) return;
@@ -314,7 +319,8 @@ static bool read_job(struct fields *fields, enum job_format format, struct job_f
     }
     read_options(fields, format, job);
     if (fields->texts->failed) {
-        fields->fault.status = KTH_OK; /* Any earlier error was only a consequence. */
+        /* Discard any earlier error, because running out of memory caused it. */
+        fields->fault.status = KTH_OK;
         field_error_set(&fields->fault, KTH_ERR_NOMEM, NULL, "out of memory while reading the job");
     }
     *error_out = fields->fault;

@@ -18,9 +18,11 @@ static void write_dump_payload(struct json_out *out, const char *name, struct sl
     json_close_object(out);
 }
 
-/* A spooled job must have the same bytes as a first attempt that may have reached the cluster, so
- * a payload is never written as verbatim JSON. Text with control characters would grow when
- * escaped, and the relay of 0.3.0 does not know meta_text. */
+/* Writes a payload for a line of a spool file. An earlier attempt to enqueue the job may have
+ * reached the cluster, and the retry must have exactly the same bytes. The payload is therefore
+ * written as text or base64, never as verbatim JSON. Text with control characters uses base64,
+ * because escaping would enlarge it. `meta` always uses base64, because the relay of release 0.3.0
+ * does not know meta_text. */
 static void write_line_payload(struct json_out *out, const char *name, struct slice bytes)
 {
     char key[32];
@@ -83,8 +85,8 @@ static void write_after(struct json_out *out, const struct job_fields *job, enum
 void job_write(struct json_out *out, const struct job_fields *job, enum job_format format)
 {
     const struct job_spec *spec = &job->spec;
-    bool dump = format == JOB_FORMAT_DUMP; /* A dump also has the numbers that are unset. */
-    bool line = format == JOB_FORMAT_LINE; /* A line omits whatever is unset. */
+    bool dump = format == JOB_FORMAT_DUMP; /* A dump writes 0 for a number that is not set. */
+    bool line = format == JOB_FORMAT_LINE; /* A line omits every field that is not set. */
     if (spec->queue.size > 0 || !line) json_add_text(out, "queue", spec->queue);
     json_add_text(out, "worker", spec->worker);
     if (spec->priority != 0 || !line) json_add_u64(out, "priority", spec->priority);

@@ -109,7 +109,8 @@ static bool in_object(const struct check *check)
     return (check->objects[level / 64] >> (level % 64) & 1) != 0;
 }
 
-/* Consumes an opening bracket, and then the first key or the closing bracket. */
+/* Consumes an opening bracket. If the object or array is empty, also consumes the closing bracket.
+ * Otherwise consumes the first key of an object. */
 static bool level_open(struct check *check, bool object, bool *open_out)
 {
     if (check->depth == check->depth_max) return wrong(check, "nested too deeply");

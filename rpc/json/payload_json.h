@@ -8,7 +8,8 @@
 
 #include "rpc/json/json_write.h"
 
-/* @text_only skips the first form, for clients whose parsers would round numbers to doubles. */
+/* Adds the payload to the open object in @out. If @text_only is set, the payload is never written
+ * as a JSON value, because some clients' parsers would round its numbers to doubles. */
 void payload_json(struct json_out *out, const char *name, struct slice bytes, bool text_only);
 
 #endif

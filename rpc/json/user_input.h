@@ -39,7 +39,7 @@ static inline struct slice user_input_bare(struct slice text)
             i++;
             continue;
         }
-        i = 0; /* Another one may follow. */
+        i = 0; /* Start over, to remove more. */
     }
     return text;
 }

@@ -12,8 +12,9 @@ static int spare_open(void)
     return open("/dev/null", O_RDONLY | O_CLOEXEC);
 }
 
-/* Accepts one connection with the spare descriptor and closes it, because a pending connection
- * would wake the event loop forever. Returns false if no connection could be accepted. */
+/* Drops one pending connection when the process is out of descriptors, because the connection would
+ * otherwise wake the event loop forever. Gives up the spare descriptor briefly to accept and close
+ * the connection. Returns false if no connection could be accepted. */
 static bool drop_connection(struct acceptor *acceptor, int listener)
 {
     if (acceptor->spare_fd >= 0) (void)close(acceptor->spare_fd);

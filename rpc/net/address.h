@@ -45,7 +45,9 @@ bool address_next(const char **at, char text_out[ADDRESS_TEXT_MAX + 2]);
 struct address_list {
     uint32_t count; /* At least 1. */
     struct sockaddr_storage at[ADDRESS_LIST_MAX];
-    uint8_t names[ADDRESS_LIST_MAX]; /* Position of each entry's host in the text; ascending. */
+    /* For each entry of `at`, the index of the address in the text that it was resolved from. The
+     * indexes never decrease. */
+    uint8_t names[ADDRESS_LIST_MAX];
 };
 
 /* Parses and resolves all addresses in @text. This blocks on DNS, so use it only at startup and in
@@ -71,8 +73,8 @@ bool address_is_any(const struct sockaddr *socket);
 /* Returns true if both addresses have the same IP address, regardless of port. */
 bool address_same_host(const struct sockaddr *one, const struct sockaddr *other);
 
-/* Returns the connect timeout for @first: @left_ms divided evenly among @first and the addresses
- * after it, rounded up. */
+/* Returns the timeout for connecting to @first. The time @left_ms is divided evenly among @first
+ * and the addresses that follow it in the list, and the result is rounded up. */
 uint64_t address_share_ms(const struct addrinfo *first, uint64_t left_ms);
 
 /* Returns the size of the socket address, or 0 if it is neither IPv4 nor IPv6. */

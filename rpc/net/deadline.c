@@ -18,7 +18,8 @@ static uint64_t tick_of(const struct deadlines *deadlines, const struct deadline
     return (deadline->due_ms + deadlines->tick_ms - 1) / deadlines->tick_ms;
 }
 
-/* Moves the deadlines of the revolution that starts at @tick into the first wheel. */
+/* Moves deadlines from the second wheel to the first, when the first wheel starts a new revolution
+ * at @tick. */
 static void revolution_begin(struct deadlines *deadlines, uint64_t tick)
 {
     struct ring *revolution = revolution_of(deadlines, tick);

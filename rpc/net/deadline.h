@@ -1,9 +1,9 @@
 /* deadline.h - A two-level timer wheel that runs many deadlines on one libuv timer.
  *
- * Each slot of the first wheel covers @tick_ms, and each slot of the second covers one revolution
- * of the first. Arming, moving and canceling a deadline take O(1) time and no system call, so an
- * idle timeout can be rearmed on every read. A distant deadline costs nothing until its revolution
- * begins.
+ * Each slot of the first wheel covers @tick_ms. Each slot of the second wheel covers one revolution
+ * of the first wheel. Arming, moving and canceling a deadline take O(1) time and no system call, so
+ * an idle timeout can be rearmed on every read. A distant deadline waits in the second wheel and
+ * costs nothing until shortly before it is due.
  *
  * A deadline never fires early, and fires at most about one tick late. Time comes from uv_now(), so
  * it does not advance within a callback. Loop thread only. */

@@ -21,10 +21,12 @@ struct listeners {
     uint16_t port; /* Port of the first socket. */
 };
 
-/* Listens on all addresses in @list. Port 0 selects the port of the first socket, which itself gets
- * any free port. [::] also accepts IPv4 clients, and an address that [::] or 0.0.0.0 covers gets no
- * separate socket. An address that this machine lacks is skipped if another address of the same
- * host name works.
+/* Listens on all addresses in @list. If the first address has port 0, its socket gets any free
+ * port. Later addresses with port 0 use the port of the first socket.
+ *
+ * A socket on [::] also accepts IPv4 clients. An address gets no separate socket if [::] or 0.0.0.0
+ * already covers it. An address that this machine does not have is skipped, provided that another
+ * address of the same host name works.
  *
  * Returns KTH_ERR_BUSY if a port is in use, KTH_ERR_NOT_FOUND if this machine has none of a host
  * name's addresses, and KTH_ERR_IO for other failures. No socket stays open after an error. */

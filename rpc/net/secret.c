@@ -6,9 +6,11 @@
 #include <string.h>
 #include <sys/random.h>
 
-/* A stock Faktory client responds to the challenge "i":1,"s":SALT with the hex form of
- * SHA-256(password ‖ SALT). The inner hash is that same value, so one stored hash works for every
- * protocol. The salt is fixed because salting adds nothing to a random token. */
+/* The stored hash of a token is computed with two rounds of SHA-256. The first round hashes the
+ * token followed by SALT, and the second round hashes the first result in hex. A standard Faktory
+ * client sends exactly that first result when the server's challenge has this salt and one
+ * iteration. One stored hash therefore works for every protocol. The salt is fixed because salting
+ * adds nothing to a random token. */
 #define SALT "6b617468696b6f6e"
 
 static void put_hex(char *to, const uint8_t *bytes, size_t count)

@@ -57,8 +57,8 @@ static unsigned gather(struct stream *stream, size_t *bytes_out)
     return write_queue_gather(&stream->queue, count_max, stream->group->parts, bytes_out);
 }
 
-/* Queues the TLS session's output after the earlier ciphertext and in front of all plaintext.
- * Returns false if allocation fails. */
+/* Inserts the TLS session's output into the write queue, between the pieces that are already
+ * encrypted and those that are still plaintext. Returns false if allocation fails. */
 static bool queue_ciphertext(struct stream *stream)
 {
     size_t size = 0;
@@ -111,7 +111,8 @@ static void mark_dirty(struct stream *stream)
     struct stream_group *group = stream->group;
     if (!ring_is_empty(&stream->dirty)) return;
     if (ring_is_empty(&group->dirty)) {
-        /* The prepare handle may already have run in this iteration. */
+        /* The prepare handle, which flushes the streams, may already have run in this iteration.
+         * Keep the event loop from blocking before the next flush. */
         (void)uv_idle_start(&group->idle, on_idle);
     }
     ring_add(&group->dirty, &stream->dirty);
@@ -408,7 +409,9 @@ void stream_connect(struct stream *stream, struct stream_group *group,
     init(stream, group, options);
     uv_loop_t *loop = group->prepare.loop;
     int code = uv_tcp_init_ex(loop, &stream->tcp, to->sa_family);
-    if (code != 0) { /* Without a socket, a handle is still needed to close asynchronously. */
+    /* Creating the socket failed. Initialize the handle without a socket, so that the stream can
+     * still close asynchronously. */
+    if (code != 0) {
         int again = uv_tcp_init(loop, &stream->tcp);
         KTH_ASSERT(again == 0);
     }

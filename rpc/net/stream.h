@@ -56,10 +56,11 @@ struct stream_events {
     void (*on_connected)(struct stream *stream);
     /* Delivers 1 to STREAM_READ_BYTES bytes, which are valid only during the call. */
     void (*on_read)(struct stream *stream, const uint8_t *data, size_t size);
-    /* Called when the write queue shrinks to drain_bytes after exceeding it. May be NULL. */
+    /* Called when a write queue that exceeded drain_bytes has shrunk to that size or less. May be
+     * NULL. */
     void (*on_drained)(struct stream *stream);
-    /* @why->status is KTH_ERR_CLOSED if the peer closed the connection, and KTH_OK after
-     * stream_close(). */
+    /* Called when the stream has closed. @why->status is KTH_ERR_CLOSED if the peer closed the
+     * connection, and KTH_OK after stream_close(). */
     void (*on_closed)(struct stream *stream, const struct error *why);
 };
 
@@ -122,8 +123,9 @@ void stream_connect(struct stream *stream, struct stream_group *group,
  * is closing. */
 bool stream_write(struct stream *stream, uint8_t *bytes, size_t size);
 
-/* Return the number of bytes that the kernel has not accepted yet, and the total that it has
- * accepted. A stream is stalled if bytes are queued and the total does not grow. */
+/* The first function returns the number of queued bytes that the kernel has not accepted yet. The
+ * second returns the total number of bytes that the kernel has accepted. A stream is stalled if
+ * bytes are queued and that total does not grow. */
 size_t stream_queued_bytes(const struct stream *stream);
 uint64_t stream_sent_bytes(const struct stream *stream);
 

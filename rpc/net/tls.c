@@ -18,10 +18,11 @@
 #include "raft_fsm/base/bytes.h"
 
 #define PRIORITIES "NORMAL:-VERS-ALL:+VERS-TLS1.3"
-#define OUT_MAX    (64u * 1024 * 1024) /* Far more than a write queue passes at once. */
+/* Limit on buffered ciphertext. A stream encrypts far less than this at once. */
+#define OUT_MAX (64u * 1024 * 1024)
 
-/* Reference-counted credentials from one load of the files. They outlive a reload while a session
- * uses them. */
+/* The certificates and key, as loaded from the files. They are reference-counted, so existing
+ * sessions keep their credentials after tls_reload(). */
 struct tls_keys {
     gnutls_certificate_credentials_t credentials;
     atomic_uint uses;
@@ -314,7 +315,9 @@ void tls_read_from(struct gnutls_session_int *gnutls, struct tls_source *source)
     gnutls_transport_ptr_t old_source = NULL;
     gnutls_transport_ptr_t sink = NULL;
     gnutls_transport_get_ptr2(gnutls, &old_source, &sink);
-    gnutls_transport_set_ptr2(gnutls, source, sink); /* Output keeps its old destination. */
+    /* Replace only the input side of the transport. GnuTLS keeps writing to the same
+     * destination. */
+    gnutls_transport_set_ptr2(gnutls, source, sink);
     gnutls_transport_set_pull_function(gnutls, on_source_pull);
     gnutls_transport_set_pull_timeout_function(gnutls, on_source_timeout);
     gnutls_handshake_set_hook_function(gnutls, GNUTLS_HANDSHAKE_FINISHED, GNUTLS_HOOK_POST,

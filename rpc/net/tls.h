@@ -30,7 +30,7 @@ struct tls_files {
     const char *ca;   /* Certificate of the trusted CA. */
     const char *cert; /* This side's certificate; NULL for a client without one. */
     const char *key;
-    /* If not NULL, `cert` must be a server certificate from the CA for this name. */
+    /* If not NULL, `cert` must be a server certificate that the CA issued for this name. */
     const char *name;
 };
 
@@ -41,9 +41,9 @@ struct tls;
 enum kth_status tls_new(const struct tls_files *files, struct tls **tls_out, struct error *err);
 void tls_free(struct tls *tls); /* Accepts NULL. Free all sessions first. */
 
-/* Reloads the same files for use by new sessions. Nothing changes on error. An expired certificate
- * is an error here, although tls_new() accepts one because the clock may still be wrong just after
- * boot. */
+/* Reloads the same files for use by new sessions. Nothing changes on error. This function rejects
+ * an expired certificate. tls_new() accepts an expired certificate, because the clock may still be
+ * wrong just after boot. */
 enum kth_status tls_reload(struct tls *tls, struct error *err);
 
 enum tls_role {
@@ -109,7 +109,7 @@ struct gnutls_session_int; /* The struct behind gnutls_session_t. */
 struct tls_keys *tls_keys_acquire(const struct tls *tls, struct gnutls_session_int *gnutls);
 void tls_keys_release(struct tls_keys *keys); /* Releases the reference. Accepts NULL. */
 
-/* The non-blocking socket from which such a session reads. */
+/* The non-blocking socket from which a GnuTLS session reads; see tls_read_from(). */
 struct tls_source {
     int fd;
     bool is_ready; /* The handshake is complete. */

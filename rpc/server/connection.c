@@ -9,7 +9,8 @@
 
 #define END_MS       5000u /* Time for the client to read the last bytes and close. */
 #define END_DRAIN_MS 1000u
-#define SLACK_BYTES  (64u * 1024) /* A queued buffer with more unused space is shrunk. */
+/* An output buffer with more unused capacity than this is shrunk before it is queued. */
+#define SLACK_BYTES (64u * 1024)
 
 size_t connection_unsent(const struct connection *connection)
 {
@@ -179,12 +180,14 @@ void connection_flush(struct connection *connection)
         size_t size = 0;
         size_t slack = connection->out.capacity - connection->out.size;
         uint8_t *bytes = buffer_take(&connection->out, &size);
-        if (slack > SLACK_BYTES) { /* A slow reader would pin the unused space. */
+        /* Free the unused capacity, because a slow client could keep the buffer queued for a long
+         * time. */
+        if (slack > SLACK_BYTES) {
             uint8_t *fitting = realloc(bytes, size);
             if (fitting != NULL) bytes = fitting;
         }
-        /* The next iteration probably needs a similar size. The cap keeps one large response from
-         * inflating later buffers. */
+        /* Remember the size for the next output buffer, which probably needs about as much. The cap
+         * keeps one large response from inflating later buffers. */
         connection->out_hint = size < STREAM_READ_BYTES ? size : STREAM_READ_BYTES;
         if (!stream_write(&connection->stream, bytes, size)) {
             if (connection->stream.state == STREAM_OPEN) {

@@ -37,16 +37,20 @@ enum connection_state {
 struct connection {
     struct stream stream;
     struct server *server;
-    struct ring link;    /* In server->connections. */
-    struct ring dirty;   /* In server->dirty while there is output to flush. */
-    struct ring resumed; /* In server->resumed, or in server->readers while a stale query waits. */
+    struct ring link;  /* In server->connections. */
+    struct ring dirty; /* In server->dirty while there is output to flush. */
+    /* In server->resumed when the connection can resume, or in server->readers while its stale
+     * query waits for a later iteration. */
+    struct ring resumed;
     enum connection_state state;
     struct caller *caller;           /* The authenticated client; NULL until login succeeds. */
     struct login_retry *login_retry; /* A failed login that is waiting for its retry, or NULL. */
     bool paused;
     bool goodbye;     /* The client was told to move to another node. */
     bool is_internal; /* An internal connection from this process's HTTP server. */
-    bool counted; /* Counts toward connections_max. False if it was accepted only to be rejected. */
+    /* The connection counts toward connections_max. False if the server accepted it only to send an
+     * error. */
+    bool counted;
     uint64_t skip_bytes; /* Remaining bytes of a frame that is being discarded. */
     struct buffer in;    /* Input that has not been handled yet. */
     struct buffer out;   /* Output for the next flush. */

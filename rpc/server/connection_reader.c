@@ -11,7 +11,8 @@
 #define KEEPALIVE_S    30u
 #define IN_KEPT_BYTES  (16u * 1024) /* A larger input buffer is freed when it empties. */
 #define OVERRUN_FACTOR 4u /* Unsent responses may reach this multiple of write_queue_max. */
-#define SPARE_DIVISOR  8u /* Slow handshakes time out once only 1/8 of connections_max is free. */
+/* The hello timeout is extended only while more than 1/8 of connections_max is free. */
+#define SPARE_DIVISOR 8u
 
 static struct connection *connection_of(struct stream *stream)
 {
@@ -94,8 +95,8 @@ static void on_stall(struct deadline *deadline)
 
 /* ---- Reading ---- */
 
-/* Rejects a frame that is larger than one read if memory is low. The frame's bytes are discarded
- * instead of buffered. */
+/* Rejects a large frame while memory is low. A frame is large if it does not fit in one read. The
+ * frame's bytes are discarded instead of buffered. */
 static void skip_if_large(struct connection *connection, struct slice rest, size_t frame_size)
 {
     struct server *server = connection->server;
@@ -117,8 +118,9 @@ static void reject_too_large(struct connection *connection, size_t payload_max)
     connection_reject(connection, KTH_ERR_TOO_LARGE, text);
 }
 
-/* Returns true if @frame is a stale query that must wait for a later iteration. Thousands of stale
- * queries could otherwise starve the event loop. */
+/* Returns true if @frame is a query with FRAME_FLAG_STALE that must wait for a later event-loop
+ * iteration. Such queries run immediately, so thousands of them could otherwise starve the event
+ * loop. */
 static bool must_wait(const struct connection *connection, const struct frame *frame)
 {
     const struct service *service = connection->server->options.service;
@@ -227,7 +229,7 @@ void connection_resume(struct connection *connection)
 {
     ring_remove(&connection->resumed);
     if (connection->state != CONNECTION_OPEN || !connection->paused) return;
-    /* The next response or drain event tries again. */
+    /* Stay paused. The server checks again when a request finishes or the write queue shrinks. */
     if (connection_must_pause(connection) || connection_is_full(connection)) return;
     connection->paused = false;
     take_kept_frames(connection);
@@ -313,7 +315,8 @@ static struct stream_options stream_options_of(const struct server_options *opti
         .queue_bytes_max = queue_bytes_max(options),
         .drain_bytes = options->write_queue_max / 2,
         .keepalive_s = KEEPALIVE_S,
-        /* Longer than the stall timeout, so that a stalled client is not reported as a lost one. */
+        /* The TCP timeout is longer than write_stall_ms. A client that stops reading is then
+         * reported as stalled, not as a lost connection. */
         .unacked_ms_max = 2 * options->write_stall_ms,
         .tls = options->tls,
         .tls_role = options->tls_clients ? TLS_SERVER_MUTUAL : TLS_SERVER,

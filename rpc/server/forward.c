@@ -8,7 +8,8 @@
 #include "raft_fsm/command/command.h"
 #include "rpc/server/server_internal.h"
 
-#define BACKOFF_MS 100u /* Delay after a link fails to become ready. */
+/* Delay before reconnecting after a connection to the leader could not be established. */
+#define BACKOFF_MS 100u
 
 static uint64_t now_ms(const struct forward *forward)
 {
@@ -26,9 +27,10 @@ static bool leads_to(const struct forward_link *link, const struct service_leade
     return link->leader_id == leader->id && slice_equal(slice_text(link->address), leader->address);
 }
 
-/* Returns the time at which a newly parked request fails. Waiting covers an election. If the leader
- * was lost long ago, this node is probably partitioned or wiped, and the client should try another
- * node immediately. */
+/* Returns the time at which a request that starts waiting for a leader now will fail. The wait is
+ * long enough for an election, and counts from when the leader was lost. If that was long ago, this
+ * node is probably partitioned or has lost its data, and the client should try another node
+ * immediately. */
 static uint64_t wait_until_ms(struct forward *forward)
 {
     uint64_t since_ms = forward->leaderless_ms != 0 ? forward->leaderless_ms : now_ms(forward);
@@ -140,7 +142,9 @@ static void on_link_closed(struct forward *forward, struct forward_link *link)
 static void on_link_rejected(struct forward *forward, struct forward_link *link, struct slice why)
 {
     const struct service *service = forward->server->options.service;
-    link->was_ready = true; /* Do not delay the links of other users. */
+    /* A rejected login is not a connection failure, so it must not delay the links of other
+     * users. */
+    link->was_ready = true;
     if (!service->ops->is_current(service)) return;
     (void)snprintf(forward->rejection.user, sizeof(forward->rejection.user), "%.*s",
                    (int)link->user_size, link->user);
@@ -174,7 +178,7 @@ void forward_init(struct forward *forward, struct server *server)
     deadline_init(&forward->retry, on_retry);
 }
 
-/* Retires one idle link, so that another user can open one. */
+/* Retires one idle link, so that a link for another user can be opened. */
 static void retire_idle_link(struct forward *forward)
 {
     for (struct ring *at = forward->links.next; at != &forward->links; at = at->next) {
@@ -216,8 +220,8 @@ static bool too_many_blocking(const struct forward *forward, const struct forwar
            forward->waiting_count >= waiting_max * FORWARD_USER_MAX;
 }
 
-/* Sends @request to the leader, or fails it. Returns false if there is no leader or no link with
- * free capacity. A new link is then opened if possible. */
+/* Sends @request to the leader, or fails it, and returns true. Returns false if there is no leader
+ * or no link has free capacity. In the second case, also opens a new link if possible. */
 static bool forward_send(struct forward *forward, struct request *request, struct slice bytes)
 {
     const struct service *service = forward->server->options.service;

@@ -36,10 +36,10 @@ struct forward {
     const struct forward_link_events *link_events;
     struct ring links;
     struct ring parked;
-    struct ring unparked; /* Parked requests that forward_pump() has yet to retry. */
+    struct ring unparked; /* Parked requests that the current forward_pump() has not retried yet. */
     uint32_t link_count;
     uint32_t sent_count;    /* Requests in flight on all links. */
-    uint32_t waiting_count; /* Blocking requests among them. */
+    uint32_t waiting_count; /* How many of the requests in flight are blocking requests. */
     uint64_t id_last;
     uint64_t connect_after_ms; /* No link is opened before this event-loop time. */
     struct {                   /* The latest login that the leader rejected. */
@@ -49,7 +49,8 @@ struct forward {
     } rejection;
     uint64_t leaderless_ms; /* When the node lost its leader, or 0 if it has one. */
     struct deadline retry;
-    bool leader_is_old; /* Set while opening links to a leader that runs a release before 0.3. */
+    /* The leader runs a release before 0.3, so new links skip the initial ping. */
+    bool leader_is_old;
     bool stopping;
 };
 

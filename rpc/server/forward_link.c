@@ -254,7 +254,8 @@ static void handle_welcome(struct forward_link *link, const struct frame *frame)
 }
 
 /* Returns true if this node's view of the users is up to date. A node that has just started may
- * treat a user as anonymous, so a rejection from the leader is not final until then. */
+ * mistake a user for anonymous. Until the node has caught up, it therefore does not treat the
+ * leader's rejection of a login as final. */
 static bool is_current(const struct forward_link *link)
 {
     const struct service *service = server_of(link)->options.service;
@@ -273,7 +274,8 @@ static void handle_response(struct forward_link *link, const struct frame *frame
         forward_link_close(link, kth_status_text(error.status));
         return;
     }
-    if (found == NULL) return; /* The request was recalled before its response arrived. */
+    /* The request was canceled or timed out before its response arrived. */
+    if (found == NULL) return;
     struct request *request = RING_OWNER(found, struct request, by_sent_id);
     detach(link, request);
     if (frame->type == FRAME_RESULT) {
@@ -370,8 +372,8 @@ static void on_connected(struct stream *stream)
     if (link->state == LINK_CLOSING) return;
     link->state = LINK_HANDSHAKING;
     clock_arm(link, time_left_ms(link));
-    /* Probe with a ping before sending the admin token in plaintext. A plain node port responds,
-     * but a TLS port does not. */
+    /* Send a ping before sending the local admin token without TLS. Only a node's plain TCP port
+     * responds to the ping, so the token never reaches a TLS port. */
     link->probing = server_of(link)->options.tls == NULL && link->user_size > 0 && !link->is_old;
     if (!link->probing) {
         send_hello(link);

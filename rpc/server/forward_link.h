@@ -17,7 +17,8 @@
 #include "rpc/server/id_table.h"
 #include "rpc/server/requests.h"
 
-#define FORWARD_CONNECT_MS 2000u /* Timeout from DNS lookup to welcome. */
+/* Timeout for the whole setup, from the DNS lookup to the leader's welcome frame. */
+#define FORWARD_CONNECT_MS 2000u
 #define FORWARD_RETIRE_MS  500u
 /* Maximum ping interval. The link closes if the leader stays silent until the next ping. */
 #define FORWARD_PING_MS 5000u
@@ -55,8 +56,8 @@ struct forward_link {
     enum forward_link_state state;
     bool retired;
     bool was_ready;
-    bool probing; /* The hello waits until a pong shows that the port is plain TCP. */
-    bool is_old;  /* The leader predates release 0.3 and needs the hello first. */
+    bool probing; /* The link has sent a ping, and sends the hello only after the pong. */
+    bool is_old;  /* The leader predates release 0.3 and rejects a ping before the hello. */
     uint64_t leader_id;
     uint64_t used_ms;  /* Event-loop time of the last request. */
     uint8_t user_size; /* 0 for anonymous clients. */
@@ -65,7 +66,7 @@ struct forward_link {
     bool looking_up;
     struct addrinfo *found;    /* All addresses of the leader's host name. */
     const struct addrinfo *to; /* The address being tried. */
-    uint64_t welcome_until_ms; /* In event-loop time. */
+    uint64_t welcome_until_ms; /* Deadline for the leader's welcome frame, in event-loop time. */
     struct buffer in;
     struct buffer out;
     size_t out_hint;

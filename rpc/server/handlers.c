@@ -47,7 +47,8 @@ static void respond_stale(struct connection *connection, const struct frame *fra
     buffer_release(&result);
 }
 
-/* Returns the timeout of a request, in milliseconds. A timeout from the client is capped. */
+/* Returns the timeout of a request, in milliseconds. If the client set a timeout, it is limited to
+ * the server's maximum. */
 static uint32_t deadline_of(const struct server *server, const struct frame *frame,
                             uint32_t wait_ms)
 {

@@ -8,7 +8,8 @@
 #include "rpc/net/secret.h"
 #include "rpc/server/server_internal.h"
 
-/* At most about 1/64 of connections_max may wait for a login retry. */
+/* The number of connections that wait for a login retry is limited to about 1/64 of
+ * connections_max. */
 #define RETRIES_DIVISOR 64u
 
 struct login_retry {

@@ -1,12 +1,12 @@
 /* handshake.h - The connection handshake (hello, login, welcome) and the revocation of access.
  *
- * A failed login is retried once after login_retry_ms, and the client gets an error only if the
- * retry fails too. The delay limits the cost of a client that reconnects in a loop, and lets
- * this node apply a recent change to the users. Meanwhile the connection is paused and holds
- * only its hello.
+ * The server retries a failed login once after login_retry_ms, and the client gets an error only if
+ * the retry fails too. The delay limits the cost of a client that reconnects in a loop. It also
+ * gives this node time to apply a recent change to the users. During the delay, the connection is
+ * paused and holds only its hello.
  *
- * Only a few logins may wait at once. When one more arrives, the oldest is retried early, so
- * invalid tokens cannot use up the connection slots. Loop thread only. */
+ * Only a few failed logins may wait at once. At that limit, the oldest login is retried early, so
+ * clients with invalid tokens cannot use up the connection slots. Loop thread only. */
 #ifndef KTH_RPC_SERVER_HANDSHAKE_H
 #define KTH_RPC_SERVER_HANDSHAKE_H
 

@@ -1,8 +1,9 @@
 /* id_table.h - An intrusive chained hash table that maps request ids to objects.
  *
- * The table allocates only its slot array, which grows with the count and never shrinks. The caller
- * must limit the count. Clients choose the ids, but each connection has a separate table, so
- * deliberate collisions lengthen only that client's chains. Not thread-safe. */
+ * The table allocates only its slot array, which grows with the number of entries and never
+ * shrinks. The caller must limit the number of entries. A client could choose ids that collide,
+ * but each connection has a separate table, so only that client's chains would grow. Not
+ * thread-safe. */
 #ifndef KTH_RPC_SERVER_ID_TABLE_H
 #define KTH_RPC_SERVER_ID_TABLE_H
 

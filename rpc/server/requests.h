@@ -36,20 +36,21 @@ enum request_state {
 struct request {
     struct service_request service;
     struct connection *connection;
-    struct id_link by_id;      /* In the connection's table, keyed by the client's id. */
-    struct ring link;          /* In the connection's list or in the pool. */
-    struct ring wait_link;     /* In the parked list or in a link's list. */
-    struct id_link by_sent_id; /* In the link's table, keyed by the forwarded id. */
-    struct forward_link *via;  /* The link, while FORWARDED. */
-    struct deadline deadline;  /* The request fails when this expires. */
-    uint64_t parked_until_ms;  /* While PARKED: event-loop time at which it fails. */
-    uint8_t *bytes;            /* While PARKED: the encoded command or query. */
+    struct id_link by_id;  /* In the connection's table, keyed by the client's id. */
+    struct ring link;      /* In the connection's list or in the pool. */
+    struct ring wait_link; /* In the list of parked requests, or in a forwarding link's list. */
+    /* In the forwarding link's table, keyed by the id that was sent to the leader. */
+    struct id_link by_sent_id;
+    struct forward_link *via; /* The link, while FORWARDED. */
+    struct deadline deadline; /* The request fails when this expires. */
+    uint64_t parked_until_ms; /* While PARKED: event-loop time at which it fails. */
+    uint8_t *bytes;           /* While PARKED: the encoded command or query. */
     size_t byte_count;
     uint16_t type;  /* enum command_type */
     uint16_t flags; /* Flags of the request frame. */
     bool blocks;    /* A claim that may wait for jobs. */
     enum request_state state;
-    /* While PARKED or FORWARDED: makes the holder release the request. */
+    /* Takes a PARKED or FORWARDED request back from the parked list or the forwarding link. */
     void (*recall)(struct request *request);
 };
 
@@ -82,7 +83,7 @@ void request_fail(struct request *request, enum kth_status status, const char *t
 struct wire_error;
 void request_fail_as(struct request *request, const struct wire_error *error);
 
-/* Recalls a request and ends it without a response. */
+/* Takes a request back with request_recall(), and ends it without a response. */
 void request_drop(struct request *request);
 
 /* Takes a request back from the service, the parked list or its link, and returns it to the NEW

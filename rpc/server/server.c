@@ -12,7 +12,8 @@
 #define EVICT_MS        100u /* Minimum interval between evictions. */
 #define EVICT_BYTES_MIN (1024u * 1024)
 #define TICK_MS         20u
-#define REJECTING_MAX   64u /* Excess connections that may be waiting for their error at once. */
+/* Limit on connections that are open only so that they can receive a rejection. */
+#define REJECTING_MAX 64u
 
 /* ---- Closing ---- */
 
@@ -101,8 +102,9 @@ static void on_idle(uv_idle_t *idle)
     }
 }
 
-/* Evicts the connection with the most unsent responses if memory is low. Clients that request much
- * and read little cause the shortage, so closing the worst one protects the others. */
+/* If memory is low, closes the connection with the most unsent responses. The shortage is caused by
+ * clients that send many requests and do not read the responses, so closing the worst offender
+ * protects the other clients. */
 static void evict_if_needed(struct server *server)
 {
     struct connection *worst = NULL;
@@ -283,12 +285,14 @@ void server_stats(const struct server *server, struct server_stats *stats_out)
 
 void server_leader_changed(struct server *server)
 {
-    server->leader_changed = true; /* Deferred, because the service may be the caller. */
+    /* Handle the change later, because this call may come from inside the service. */
+    server->leader_changed = true;
     server_wake(server);
 }
 
-/* Fails the blocking claims, which would otherwise delay the drain. A claim that has just been
- * applied is not lost, because a retry with the same id returns the same jobs. */
+/* Fails the claims that are waiting for jobs, which would otherwise delay the shutdown. If such a
+ * claim has just leased jobs, they are not lost, because the client's retry of that claim returns
+ * the same jobs. */
 static void fail_blocked_claims(struct connection *connection)
 {
     struct ring *next = NULL;
@@ -298,7 +302,8 @@ static void fail_blocked_claims(struct connection *connection)
         if (!request->blocks) continue;
         request_recall(request);
         request_fail(request, KTH_ERR_SHUTDOWN, NULL);
-        if (connection->state >= CONNECTION_ENDING) return; /* Its list is empty now. */
+        /* Sending the error closed the connection, which dropped its remaining requests. */
+        if (connection->state >= CONNECTION_ENDING) return;
     }
 }
 

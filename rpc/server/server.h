@@ -27,19 +27,20 @@ struct server_options {
     const char *listen;       /* In the format of address_resolve(); port 0 means any. */
     uint32_t connections_max; /* Further connections get KTH_ERR_OVERLOADED. Default 4096. */
     uint32_t requests_max;    /* Outstanding requests per connection. Default 1024. */
-    /* Unsent bytes per connection. Reading pauses at half of this, but responses to earlier
-     * requests may fill the queue to four times this size. Default 16 MiB. */
+    /* Limit on unsent bytes per connection. The server stops reading requests at half of this
+     * limit. Responses to requests that it has already read may fill the queue to four times the
+     * limit. Default 16 MiB. */
     uint32_t write_queue_max;
-    /* Bytes in all connection buffers, above which requests get KTH_ERR_OVERLOADED. Default 1
-     * GiB. */
+    /* Limit on the bytes in all connection buffers. Above the limit, requests get
+     * KTH_ERR_OVERLOADED. Default 1 GiB. */
     uint64_t memory_max;
-    /* Hello timeout, which extends to idle_ms while more than 1/8 of connections_max is free.
-     * Default 5000. */
+    /* Time for a client to send its hello. The server waits longer, up to idle_ms, while more than
+     * 1/8 of connections_max is free. Default 5000. */
     uint32_t hello_ms;
     uint32_t login_retry_ms; /* Delay before a failed login is retried. Default 500. */
     /* Timeout for a connection without input or outstanding requests. Default 60,000. */
     uint32_t idle_ms;
-    uint32_t write_stall_ms; /* Default 30,000. */
+    uint32_t write_stall_ms; /* How long a client may read none of its responses. Default 30,000. */
     uint32_t request_ms_max; /* Timeout for a request without a deadline. Default 60,000. */
     const struct tls *tls;   /* NULL for plain TCP. Also used for links to the leader. */
     bool tls_clients;        /* Require client certificates. */

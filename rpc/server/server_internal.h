@@ -40,13 +40,14 @@ struct server {
     struct ring dirty_links; /* Forwarding links with output to flush. */
     struct ring resumed;     /* Paused connections that can resume. */
     struct ring readers;     /* Connections whose stale query waits for a later iteration. */
-    struct deadline later;   /* Wakes the event loop for those connections. */
+    struct deadline later;   /* Wakes the event loop for the connections in `readers`. */
     struct request_pool pool;
     struct forward forward;
     bool leader_changed;
     struct ring login_retries; /* Failed logins that are waiting for their retry. */
     uint32_t login_retry_count;
-    uint64_t rights_index;  /* The service's value when connections were last checked. */
+    /* The service's rights_index() when the connections' permissions were last checked. */
+    uint64_t rights_index;
     uint32_t rejecting;     /* Connections that were accepted only to be rejected. */
     uint32_t request_count; /* Outstanding requests of all connections. */
     uint64_t memory;        /* Bytes in connection buffers and parked requests. */

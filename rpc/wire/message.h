@@ -15,8 +15,9 @@
 #define WIRE_TEXT_MAX        512u
 #define WIRE_NODES_MAX       512u
 
-/* HELLO: {u32 magic, u16 version_min, u16 version_max, slice16 client name, slice16 token}. The
- * token authenticates the client and may be empty (see "Authentication" in rpc/README.md). */
+/* The payload of a hello frame. Its fields are, in order: the magic (u32), the lowest and highest
+ * supported versions (u16 each), the client name and the token (slice16 each). The token
+ * authenticates the client and may be empty (see "Authentication" in rpc/README.md). */
 struct wire_hello {
     uint16_t version_min;
     uint16_t version_max;
@@ -24,8 +25,9 @@ struct wire_hello {
     struct slice token;
 };
 
-/* WELCOME: {u32 magic, u16 version, u64 node id, u64 cluster id, u64 leader id, slice16 leader
- * address, u32 payload limit, u32 limit on requests in flight, u32 idle_ms, slice16 nodes}.
+/* The payload of a welcome frame. Its fields are, in order: the magic (u32), the version (u16), the
+ * ids of the node, the cluster and the leader (u64 each), the leader's address (slice16), the
+ * payload limit, the limit on requests in flight and idle_ms (u32 each), and `nodes` (slice16).
  *
  * To keep an idle connection open, the client must send a frame, such as a ping, within idle_ms.
  * The leader address is empty if the leader is unknown. */
@@ -38,10 +40,12 @@ struct wire_welcome {
     uint32_t payload_max;
     uint32_t in_flight_max;
     uint32_t idle_ms;
-    struct slice nodes; /* As many members' client addresses as fit: "host:port,host:port". */
+    /* The members' client addresses as "host:port,host:port", as many as fit. */
+    struct slice nodes;
 };
 
-/* ERROR and GOODBYE: {u16 status, u64 leader id, slice16 leader address, slice16 message}. */
+/* The payload of an error or goodbye frame. Its fields are, in order: the status (u16), the
+ * leader's id (u64), the leader's address and the message (slice16 each). */
 struct wire_error {
     enum kth_status status;
     uint64_t leader_id;          /* 0 if unknown. */

@@ -54,8 +54,9 @@ void list_set_cursor(struct list *list, struct slice cursor)
     list->cursor = slice_of(list->cursor_bytes, cursor.size);
 }
 
-/* Payloads are written verbatim, so JSON payloads may contain line breaks between tokens. Replacing
- * those with spaces is safe, because JSON strings never contain a raw line break. */
+/* Ends a row. An NDJSON row must be one line, but payloads are written verbatim and may contain
+ * line breaks between JSON tokens. Replacing the line breaks with spaces is safe, because JSON
+ * strings never contain a raw line break. */
 void list_row_end(struct list *list)
 {
     struct buffer *body = &list->body;
@@ -85,7 +86,8 @@ static enum exchange_more on_more(struct exchange *exchange, struct buffer *to)
         return EXCHANGE_MORE;
     }
     if (list_export_has_more(list->whole)) {
-        request->deadline_ms = os_now_ms() + REQUEST_TIMEOUT_MS; /* Applies to each chunk. */
+        /* Restart the timeout for each chunk. */
+        request->deadline_ms = os_now_ms() + REQUEST_TIMEOUT_MS;
         list_export_run(list->whole, send_rows);
         return EXCHANGE_WAIT;
     }
@@ -213,7 +215,8 @@ static void on_result(struct api_request *request)
 static void send_query(struct list *list)
 {
     struct api_request *request = list->request;
-    if (list->started) request->deadline_ms = os_now_ms() + REQUEST_TIMEOUT_MS; /* Per page. */
+    /* Restart the timeout for each page. */
+    if (list->started) request->deadline_ms = os_now_ms() + REQUEST_TIMEOUT_MS;
     request->handles_errors = true;
     encode(list, api_command(request));
     api_call(request, on_result);

@@ -22,18 +22,19 @@ enum list_step {
 
 struct list_kind {
     const char *name; /* JSON key of the rows, such as "jobs". */
-    /* Encode the next query from list->limit and list->cursor, and decode its result. If NULL, the
-     * list uses `query` below. */
+    /* `encode` builds the next query from list->limit and list->cursor, and `decode` processes the
+     * result. If these functions are NULL, the list sends `query` (below) instead. */
     void (*encode)(struct list *list, struct buffer *to);
     enum list_step (*decode)(struct list *list, const struct call *call);
-    /* For whole=true (list_export.h): encode the query for one row, and write its result as JSON.
-     * NULL if the list does not support whole=true. */
+    /* These two functions implement whole=true (list_export.h). The first encodes the query for one
+     * row's full record, and the second writes that record as JSON. Both are NULL if the list does
+     * not support whole=true. */
     void (*encode_one)(struct slice key, struct buffer *to);
     bool (*put_one)(struct list *list, struct slice body);
-    /* A simple list sends `query` with a struct query_page. If the leader does not support that
-     * query, the list falls back to `older_query` (0 if there is none). The result is a u16 row
-     * count, the rows, and a slice16 cursor. `put_row` decodes and writes one row, and returns
-     * false if the row is malformed. */
+    /* A list without an `encode` function sends a query of type `query`, with a struct query_page.
+     * If the leader does not support that type, the list falls back to `older_query` (0 if there is
+     * none). The result is a u16 row count, the rows, and a slice16 cursor. `put_row` decodes and
+     * writes one row, and returns false if the row is malformed. */
     uint16_t query;
     uint16_t older_query;
     bool (*put_row)(struct list *list, struct reader *reader);
@@ -41,7 +42,7 @@ struct list_kind {
 
 struct job_filter {
     struct query_search by; /* State 0 matches any state. Limit, cursor and order are unused. */
-    struct kth_id batch;    /* Zero matches all jobs, in a batch or not. */
+    struct kth_id batch;    /* Only members of this batch. The zero id disables this condition. */
     bool any_case;          /* Case-insensitive text search; see struct query_find. */
 };
 
@@ -51,7 +52,7 @@ struct list {
     uint32_t limit;
     struct slice cursor; /* Empty for the first page. */
     bool ended;          /* There are no rows after the cursor. */
-    bool older;          /* The leader does not support the current query. */
+    bool older;          /* The leader rejected kind->query, so the list sends kind->older_query. */
     uint8_t cursor_bytes[CURSOR_BYTES_MAX];
     struct list_export *whole; /* NULL unless whole=true. */
     bool lines;
@@ -63,10 +64,12 @@ struct list {
     /* Used only by job lists. */
     struct job_filter jobs;
     uint16_t queue_limit; /* Queues to fetch in the next query; 0 means a full page. */
-    /* For a caller that consumes the jobs instead of sending them. `take_job` receives each job.
-     * `on_page` then reports the end of the page or a failure (request->upstream.call.status). */
+    /* A caller that processes the jobs itself, instead of sending them to the client, sets these
+     * callbacks. `take_job` receives each job. `on_page` is then called at the end of the page or
+     * after a failure, with the status in request->upstream.call.status. */
     void (*take_job)(struct list *list, const struct kth_job *job);
-    /* Replaces `take_job` to receive the errors of each page, grouped by kind. */
+    /* If set, the list fetches groups of similar errors instead of jobs, and passes each group to
+     * this callback. */
     void (*take_error)(struct list *list, const struct error_row *row);
     void (*on_page)(struct list *list, bool good);
 };

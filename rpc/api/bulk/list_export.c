@@ -8,7 +8,7 @@
 
 #define KEY_MAX     KTH_QUEUE_NAME_MAX /* The longest name or id. */
 #define CALL_SLOTS  8u                 /* Concurrent fetches when rows are small. */
-#define SMALL_BYTES (16u * 1024)       /* The largest average size of small rows. */
+#define SMALL_BYTES (16u * 1024)       /* Small rows average at most this size. */
 #define PIECE_BYTES (256u * 1024)      /* Bytes buffered before sending to the client. */
 
 struct key {
@@ -28,7 +28,7 @@ struct list_export {
     size_t count;
     size_t next;                /* Index of the next key to fetch. */
     size_t concurrency;         /* Current concurrency; 1 for rows that may be large. */
-    size_t round_size;          /* Calls in the current round. */
+    size_t round_size;          /* Number of rows that are being fetched together. */
     size_t open;                /* Calls still in flight. */
     const struct call *failure; /* The call that failed, or NULL. */
     struct call_slot slots[CALL_SLOTS];
@@ -139,7 +139,7 @@ static void send_query(struct list_export *export)
             call->status = KTH_ERR_NOMEM;
         }
     }
-    /* No rows are left, or no call could be sent. */
+    /* If no call is in flight, either no rows are left or no call could be sent. */
     if (export->open == 0) export->done(export->list, put_rows(export));
 }
 

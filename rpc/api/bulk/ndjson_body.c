@@ -22,7 +22,7 @@ struct ndjson_body {
     struct ndjson_line line;
     const struct ndjson_kind *kind;
     struct buffer partial; /* The start of an incomplete line. */
-    struct buffer waiting; /* Input received while all groups were in flight. */
+    struct buffer waiting; /* Input that arrived while no group was free to take more lines. */
     struct ndjson_group groups[GROUPS];
     struct ndjson_group *group; /* The group being filled, or NULL. */
     uint32_t sent;
@@ -37,7 +37,7 @@ struct ndjson_body {
     struct json_out errors_out;
     uint32_t error_count;
     struct buffer cancelled; /* Ids of the jobs imported as cancelled. */
-    uint64_t timeout_ms;     /* Applies to each command. */
+    uint64_t timeout_ms;     /* Timeout of each command, not of the whole request. */
 };
 
 static void lines_free(void *handler_state)
@@ -136,7 +136,7 @@ static struct ndjson_group *free_group(struct ndjson_body *lines)
     return NULL;
 }
 
-/* Returns true if @status was caused by the command's lines rather than by the cluster. */
+/* Returns true if @status means that the lines in the command are at fault, not the cluster. */
 static bool is_line_error(enum kth_status status)
 {
     return status != KTH_OK && problem_code(status) < 500;
@@ -280,7 +280,8 @@ static void buffer_partial(struct ndjson_body *lines, struct slice bytes)
     check_memory(lines);
 }
 
-/* Processes complete lines while a group is available, and buffers the remaining input. */
+/* Adds the complete lines in @bytes to commands until no group is free, and buffers the remaining
+ * input. */
 static void take_lines(struct ndjson_body *lines, struct slice bytes)
 {
     while (bytes.size > 0 && !lines->responded) {

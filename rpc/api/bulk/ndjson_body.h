@@ -1,9 +1,9 @@
 /* ndjson_body.h - Processes NDJSON request bodies of any length in bounded memory.
  *
- * Lines are grouped into commands, and several commands can be in flight at once. At that limit,
- * the API stops reading from the client. The response follows the last line and lists the first
- * 1,000 errors. A rejected line does not prevent other lines from being stored, and the client may
- * resend the same body. */
+ * Consecutive lines form a group, which is sent to the node as one command. A limited number of
+ * commands can be in flight at once, and at that limit the API stops reading from the client. The
+ * API responds after the last line and lists the first 1,000 errors. A rejected line does not
+ * prevent other lines from being stored, and the client may resend the same body. */
 #ifndef KTH_RPC_API_BULK_NDJSON_BODY_H
 #define KTH_RPC_API_BULK_NDJSON_BODY_H
 
@@ -19,7 +19,9 @@ struct ndjson_line {
     uint64_t number; /* Starts at 1. */
     struct buffer texts;
     struct buffer memory;
-    bool needs_follow_up; /* Set by `add` if the line needs a follow-up command; ends the group. */
+    /* `add` sets this if the line needs a second command, for example to pause an imported
+     * schedule. Such a line is the last in its group. */
+    bool needs_follow_up;
 };
 
 struct ndjson_group {
@@ -32,14 +34,15 @@ struct ndjson_group {
 
 struct ndjson_kind {
     uint32_t group_max; /* Maximum lines per command. */
-    /* Adds the valid JSON @value to @command, which is empty for the first line of a group.
-     * line->texts and line->memory have enough capacity for the line. Returns false if nothing was
-     * added. @fault then holds the error, or KTH_OK if the line was skipped. */
+    /* Adds one line, the valid JSON @value, to @command. The command is empty for the first line of
+     * a group. line->texts and line->memory have enough capacity for the line. Returns false if
+     * nothing was added. @fault then holds the error, or KTH_OK if the line was skipped. */
     bool (*add)(struct ndjson_line *line, struct slice value, struct buffer *command,
                 struct field_error *fault);
-    /* Reports the outcome of each line after a command succeeds. If NULL, every line counts as new.
-     * Returns true after replacing the group's command with a follow-up command, which covers the
-     * group's first `count` lines. */
+    /* Reports the outcome of each line after a command succeeds. If this callback is NULL, every
+     * line counts as new. To send a follow-up command, the callback replaces the group's command
+     * and returns true. The outcome of the follow-up then applies to the group's first `count`
+     * lines. */
     bool (*take)(struct ndjson_body *lines, struct ndjson_group *group);
 };
 

@@ -108,7 +108,8 @@ static void send_query(struct api_request *request)
     struct backup_stream *stream = request->handler_state;
     request->handles_errors = true;
     command_encode_query_backup(api_command(request), &stream->query);
-    request->deadline_ms = os_now_ms() + stream->timeout_ms; /* Applies to each chunk. */
+    /* Restart the timeout for each chunk. */
+    request->deadline_ms = os_now_ms() + stream->timeout_ms;
     api_call(request, on_piece);
 }
 

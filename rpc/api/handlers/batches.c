@@ -1,5 +1,5 @@
-/* batches.c - Routes for batches, which are groups of jobs with an optional callback job, and for
- * upstream results. */
+/* batches.c - Routes for batches, which are groups of jobs with an optional callback job. Also
+ * serves GET /v1/jobs/{id}/before, which returns the results of the jobs that a job waited for. */
 #include <string.h>
 
 #include "raft_fsm/base/limits.h"

@@ -14,7 +14,7 @@
 
 /* ---- Show ---- */
 
-#define NODES_MAX 16u /* Maximum nodes with statistics. */
+#define NODES_MAX 16u /* The response includes statistics for at most this many nodes. */
 
 struct node_report {
     uint64_t id;
@@ -23,7 +23,7 @@ struct node_report {
     char version[32];
 };
 
-/* Results of the earlier queries of this request. */
+/* The results that GET /v1/cluster has collected so far from its several queries. */
 struct cluster_view {
     struct stats_result stats;
     struct vitals_row leader; /* The version field is not valid. */
@@ -172,13 +172,14 @@ void cluster_show(struct api_request *request)
 
 /* ---- Changes ---- */
 
-/* The state of a cluster change, which is polled until it completes. */
+/* The state of a request that changes the membership. The request can poll until the node is a
+ * voter. */
 struct pending_change {
     uv_timer_t timer;
     struct query_change change;
     bool changed;
     bool votes;             /* The node has become a voter. */
-    uint64_t wait_until_ms; /* How long to wait for the node to become a voter. */
+    uint64_t wait_until_ms; /* When to stop waiting for the node to become a voter. 0: no wait. */
 };
 
 static void on_timer_closed(uv_handle_t *handle)
@@ -276,8 +277,8 @@ static void send_change(struct api_request *request)
     api_call(request, on_change);
 }
 
-/* Starts a cluster change. @votes means that the node should become a voter, which the request can
- * wait for. */
+/* Starts a cluster change. @votes means that the change makes a node a voter. The client can then
+ * pass wait_ms to wait until the node is a voter. */
 static void change(struct api_request *request, const struct query_change *change, bool votes)
 {
     struct field_error fault = {.status = KTH_OK};

@@ -1,5 +1,5 @@
 /* dashboard.c - Serves the dashboard. The static files in client/dashboard are embedded in the
- * binary, and fetch all their data from this same port. */
+ * binary. The dashboard fetches all its data from the HTTP API on the same port. */
 #include <stdio.h>
 #include <string.h>
 
@@ -49,15 +49,15 @@
     PART(message, "words.js", SCRIPT)       \
     PART(workers, "workers.js", SCRIPT)
 
-/* The policy allows only resources from this origin. Its last two directives stop scripts from
- * creating HTML from strings. */
+/* The Content-Security-Policy, which allows only resources from this origin. Its last two
+ * directives stop scripts from creating HTML from strings. */
 #define POLICY                                                                          \
     "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; "         \
     "connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'; " \
     "require-trusted-types-for 'script'; trusted-types 'none'"
 
-/* Embeds each file twice: plain and compressed. The Makefile creates both in the build directory,
- * without the comments. */
+/* Embeds each dashboard file twice, once plain and once compressed. The Makefile strips the file's
+ * comments and writes both versions to the build directory. */
 #define BYTES(id, path)                                                                 \
     __asm__(".section .rodata\n"                                                        \
             ".balign 8\n"                                                               \

@@ -42,8 +42,9 @@ static bool add_imported(struct ndjson_line *line, struct slice value, struct bu
     return true;
 }
 
-/* Looks up an imported job that was running its last attempt, before cancelling it. An earlier
- * import may have stored the job already, and a user may have retried it since. */
+/* Prepares a query for an imported job that was running its last attempt. The import cancels such a
+ * job, but must check its state first. An earlier import may have stored the job already, and a
+ * user may have retried it since. */
 static void query_imported_job(struct ndjson_group *group, const struct kth_id *id)
 {
     struct buffer *command = &group->upstream.call.command;

@@ -15,7 +15,7 @@
 
 #define STREAM    "text/event-stream"
 #define ALIVE_MS  15000u /* Keep-alive interval of an idle stream. */
-#define ANSWER_MS 5000u  /* Additional time for the cluster to respond. */
+#define ANSWER_MS 5000u  /* Time for the cluster to respond, in addition to the long poll's wait. */
 #define BEGIN_MS  200u   /* Start the stream after this long, even without a first result. */
 #define RETRY_MS  5000u  /* Reconnect delay for a client that could not be served. */
 #define PAGE      100u
@@ -25,7 +25,7 @@ struct event_stream {
     struct buffer queue; /* The queue name to filter by. */
     struct buffer body;  /* Stream data not yet passed to the client. */
     bool started;
-    bool refused; /* The stream ends after `body`. */
+    bool refused; /* An error event was written, so the stream ends after `body` is sent. */
     bool failed;
 };
 
@@ -126,9 +126,9 @@ static enum exchange_more on_more(struct exchange *exchange, struct buffer *to)
     return EXCHANGE_WAIT;
 }
 
-/* Writes the events in @body, followed by the cursor. An id without data does not fire an event,
- * but the client remembers the id (HTML standard, section 9.2.6). This keeps the cursor current for
- * a client whose filter rarely matches, or that has not received any event yet. */
+/* Converts the events in @body to Server-Sent Events, and then writes the cursor as an id without
+ * data. Such an id does not fire an event, but the client remembers it (HTML standard, section
+ * 9.2.6). The client's cursor thus advances even if no event matched its filter. */
 static void take_events(struct event_stream *stream, struct slice body)
 {
     struct reader reader;

@@ -18,7 +18,8 @@ struct samples {
 
 /* ---- One array per metric ---- */
 
-/* Writes an array of the u32 at @offset in each sample, multiplied by @factor. */
+/* Writes a JSON array with one number per sample: the u32 at @offset in the sample, multiplied by
+ * @factor. */
 static void put_figures(struct json_out *out, const struct samples *samples, const char *name,
                         size_t offset, uint64_t factor)
 {
@@ -108,7 +109,8 @@ static void put_error(struct json_out *out, const struct history_recent *row)
     json_close_object(out);
 }
 
-/* Writes the recent counts of each queue or task. @of is the name key, "queue" or "worker". */
+/* Writes an array called @list with the recent counts of each queue or task. @of is the JSON key
+ * for each row's name, either "queue" or "worker". */
 static void put_recent(struct json_out *out, struct reader *reader, const char *list,
                        const char *of)
 {

@@ -14,9 +14,10 @@
 #include "rpc/json/job_json.h"
 #include "rpc/json/json_read.h"
 
-#define CALL_SLOTS     64u
-#define NEXT_MAX       16384u /* Size of a continuation token before hex encoding. */
-#define FIRST_BODY_MAX (NEXT_MAX - CURSOR_BYTES_MAX - 64u) /* Limit for the first body. */
+#define CALL_SLOTS 64u
+#define NEXT_MAX   16384u /* Maximum size of a continuation token before hex encoding. */
+/* Maximum size of the first request's body, which must fit in the continuation token. */
+#define FIRST_BODY_MAX (NEXT_MAX - CURSOR_BYTES_MAX - 64u)
 #define REASON_MAX     200u
 
 struct filter_run;
@@ -30,19 +31,23 @@ struct call_slot {
 
 struct filter_run {
     struct api_request *request;
-    struct api_client *user_client; /* The user's client while acting as the node, or NULL. */
+    /* Saves the user's client while the request temporarily acts as the node. NULL otherwise. */
+    struct api_client *user_client;
     const struct job_action *action;
     bool dry;
-    bool purges;                 /* The action deletes unfinished jobs. */
-    struct buffer first_body;    /* The first request's body: the filter and the action's fields. */
-    struct buffer texts;         /* Decoded strings of that body; never reallocated. */
-    struct buffer action_fields; /* Only the action's fields, for job_action_encode(). */
-    uint64_t cutoff_ms;          /* Cluster time of the first request; later jobs are skipped. */
+    bool purges;              /* The action deletes unfinished jobs. */
+    struct buffer first_body; /* The first request's body: the filter and the action's fields. */
+    struct buffer texts;      /* Decoded strings of that body; never reallocated. */
+    /* The body's fields without the filter, for job_action_encode(). */
+    struct buffer action_fields;
+    /* Cluster time of the first request. Jobs that entered their state after this time are
+     * skipped. */
+    uint64_t cutoff_ms;
     uint64_t until_ms;
     uint64_t done;
     uint64_t refused;
     enum kth_status failure; /* The error that interrupted the current page, or KTH_OK. */
-    char why[REASON_MAX];    /* Message of that error, or of the first rejected job. */
+    char why[REASON_MAX];    /* The message of `failure`, or the error of the first rejected job. */
     struct list list;
     uint8_t before_bytes[CURSOR_BYTES_MAX];
     size_t before_size; /* Size of the cursor that starts the current page. */
@@ -83,8 +88,8 @@ bool job_action_filter_is_requested(struct slice body)
 
 /* ---- Response ---- */
 
-/* Writes the continuation token, which is the hex encoding of {u64 cutoff time, slice16 action
- * name, slice32 first request's body, list cursor}. */
+/* Writes the continuation token in hex. The token contains the cutoff time (u64), the action's name
+ * (slice16), the first request's body (slice32) and the list cursor, in that order. */
 static void put_next(struct filter_run *run, struct json_out *out)
 {
     struct buffer bytes;
@@ -125,9 +130,9 @@ static void page_fetch(struct filter_run *run)
     list_run(&run->list);
 }
 
-/* Responds early because the cluster is unavailable. The next request repeats the current page. No
- * job is processed twice, because a processed job has left the state or changed after the cutoff
- * time. */
+/* Responds early because the cluster is unavailable. The next request repeats the current page, but
+ * does not process any job twice. A job that was already processed is either in another state now,
+ * or has changed after the cutoff time. */
 static void stop_early(struct filter_run *run)
 {
     if (run->done + run->refused == 0) {
@@ -323,7 +328,8 @@ static void read_where(struct filter_run *run, struct slice where, struct field_
 
 enum { WHERE, DRY, NEXT, JOBS, RUN_KEYS };
 
-/* Copies the action's fields into a JSON object, in the form of a single-job request. */
+/* Copies the action's fields into a JSON object that looks like the body of a request for a single
+ * job. */
 static void put_action_fields(const struct fields *fields, struct buffer *to)
 {
     buffer_put_u8(to, '{');
@@ -451,7 +457,8 @@ static struct filter_run *run_new(struct api_request *request, const struct job_
     return run;
 }
 
-/* Parses the request's body, or the first request's body from the continuation token. */
+/* Parses the filter and the action's fields. They come from this request's body or, if
+ * @is_continuation, from the first request's body, which the continuation token contains. */
 static void read_body(struct filter_run *run, bool is_continuation, struct field_error *fault)
 {
     static const char *const keys[] = {"next"};
@@ -498,8 +505,9 @@ void job_action_filter_begin(struct api_request *request, const struct job_actio
         page_fetch(run);
         return;
     }
-    /* Read the cluster time as the node. The time is part of the cluster statistics, which a user
-     * who manages only some queues may not read. */
+    /* Query the cluster time with the node's own permissions. The time is part of the cluster
+     * statistics, and a user who manages only some queues is not allowed to read those
+     * statistics. */
     run->user_client = request->api_client;
     request->api_client = NULL;
     auth_as_node(request, query_clock);

@@ -1,10 +1,10 @@
 /* job_action_filter.h - Applies an action to all jobs that match a filter, {"where": {...}}.
  *
- * One request works for at most two seconds, or half of its timeout_ms if that is less. If jobs
+ * One request runs for at most two seconds, or half of its timeout_ms if that is less. If jobs
  * remain, the response contains a continuation token, `next`, which works on any node and after a
- * failover. Jobs that entered the state after the first request are skipped. Each job is therefore
- * processed once, and jobs that the user has not seen are unaffected. `"dry": true` only counts the
- * jobs. */
+ * failover. Jobs that entered the filter's state after the first request are skipped. Each job is
+ * therefore processed once, and newer jobs are unaffected. With `"dry": true`, the request only
+ * counts the jobs. */
 #ifndef KTH_RPC_API_HANDLERS_JOB_ACTION_FILTER_H
 #define KTH_RPC_API_HANDLERS_JOB_ACTION_FILTER_H
 

@@ -9,9 +9,10 @@
 /* One job in a request. */
 struct job_action_row {
     struct api_request *request;
-    uint64_t number;     /* 1-based position in a bulk request, or 0. */
-    struct kth_id job;   /* The job to act on. */
-    struct kth_id shown; /* The id for the response; a new id if the action creates a job. */
+    uint64_t number;   /* 1-based position in a bulk request, or 0. */
+    struct kth_id job; /* The job to act on. */
+    /* The id to return to the client. It is the new job's id if the action creates a job. */
+    struct kth_id shown;
 };
 
 struct job_action {
@@ -19,8 +20,8 @@ struct job_action {
     /* The accepted body keys, NULL-terminated. The first key identifies the job and is allowed only
      * in a bulk request. */
     const char *const keys[JOB_ACTION_KEYS_MAX + 1];
-    /* Encodes one command whose result job_action_write_result() can decode. Records errors in
-     * @fields. */
+    /* Encodes the action's command into @to, and records invalid input in @fields. The command's
+     * result must be in a format that job_action_write_result() can decode. */
     void (*encode)(struct fields *fields, struct job_action_row *row, struct buffer *to);
 };
 
@@ -33,8 +34,8 @@ void job_action_encode(const struct job_action *action, struct slice object,
                        struct job_action_row *row, struct buffer *to,
                        struct field_error *fault_out);
 
-/* Writes the result of @call as JSON: the job's id and state, or a problem. Returns the HTTP
- * status. */
+/* Writes the result of @call as JSON: the job's id and state on success, and an error object
+ * (problem.h) otherwise. Returns the HTTP status. */
 unsigned job_action_write_result(const struct call *call, const struct kth_id *shown,
                                  struct buffer *to);
 

@@ -1,5 +1,6 @@
 /* job_errors.c - GET /v1/jobs/errors, which groups failures by task and kind of error. The state
- * machine groups each page, and this handler merges pages for up to two seconds. */
+ * machine returns the groups for one page of jobs at a time. This handler fetches pages for up to
+ * two seconds and merges their groups. */
 #include <stdlib.h>
 
 #include "raft_fsm/base/limits.h"
@@ -7,7 +8,8 @@
 #include "rpc/api/routes.h"
 #include "rpc/client/os.h"
 
-#define GROUPS_MAX 1000u /* Paging stops when another page might exceed this limit. */
+/* Maximum error groups per response. Paging stops if another page might exceed the limit. */
+#define GROUPS_MAX 1000u
 
 struct group {
     struct error_row row; /* Its strings point into `bytes`. */

@@ -121,7 +121,8 @@ static void encode_jobs(const struct list *list, struct slice queue, struct slic
     }
 }
 
-/* Returns true if the cluster-wide dead-letter list of discarded jobs can serve this filter. */
+/* Returns true if the request can be served from the dead-letter list, which holds the discarded
+ * jobs of all queues. */
 static bool uses_dead_list(const struct list *list)
 {
     const struct query_search *by = &list->jobs.by;
@@ -215,7 +216,7 @@ static void encode_all(struct list *list, struct buffer *to)
     encode_jobs(list, position.name, position.jobs, to);
 }
 
-/* Finds the first queue in a page that has jobs in the requested state. */
+/* Decodes a page of queues, and finds the first queue that has jobs in the requested state. */
 static enum list_step decode_queues(struct list *list, struct slice body)
 {
     struct reader reader;
@@ -232,7 +233,8 @@ static enum list_step decode_queues(struct list *list, struct slice body)
     }
     struct slice next = read_slice16(&reader);
     if (!reader_done(&reader)) return LIST_MALFORMED;
-    if (found > 0 && found < count) { /* Repeat the query, ending at that queue. */
+    /* Fetch a shorter page that ends at this queue, to get the cursor that follows the queue. */
+    if (found > 0 && found < count) {
         list->queue_limit = found;
         return LIST_AGAIN;
     }

@@ -31,8 +31,8 @@ static void respond_user(struct api_request *request, struct slice name, struct 
     api_respond_object(request, 200);
 }
 
-/* Responds for an identity that has all permissions without being a stored user. That applies to
- * nodes, and to every client of a cluster that does not support users. */
+/* Responds for a caller who has all permissions but is not a stored user. Such a caller is either a
+ * node, or any client of a cluster that does not support users. */
 static void respond_admin(struct api_request *request, const char *name)
 {
     static const uint8_t all[] = {COMMAND_VERB_CLUSTER, 0};
@@ -72,7 +72,8 @@ static void on_users(struct api_request *request)
     struct user_row row;
     request->handles_errors = false;
     if (call->status == KTH_ERR_VERSION || call->status == KTH_ERR_FORMAT) {
-        respond_admin(request, USER_ANONYMOUS); /* The cluster runs the first release. */
+        /* The cluster runs release 0.1.0, which has no users. */
+        respond_admin(request, USER_ANONYMOUS);
         return;
     }
     if (api_reject_if_call_failed(request)) return;
@@ -104,7 +105,7 @@ static void send_query(struct api_request *request, struct slice cursor)
         api_reject_bad_result(request);
         return;
     }
-    /* Points into the previous result. */
+    /* Copy the cursor, because it points into the previous result. */
     if (cursor.size > 0) memcpy(name, cursor.data, cursor.size);
     request->handles_errors = true;
     command_encode_query_page(api_command(request), QUERY_USERS, &query);

@@ -152,7 +152,8 @@ static void set_paused(struct api_request *request, bool paused)
     api_call(request, on_queue);
 }
 
-/* Falls back to pausing without a reason below feature level 3 or with an older leader. */
+/* Handles the result of a pause command. Repeats the command without a reason if the cluster is
+ * below feature level 3 or the leader is too old to support reasons. */
 static void on_paused(struct api_request *request)
 {
     const struct call *call = &request->upstream.call;

@@ -29,9 +29,9 @@ struct bulk_pause {
     struct slice reason; /* Points into `reason_bytes`. */
     uint32_t done;
     uint32_t open;              /* Calls in flight. */
-    const struct call *failure; /* The first failed call; stops further calls. */
+    const struct call *failure; /* The first failed call. Once it is set, no more calls are sent. */
     struct json_cursor left;    /* The remaining queue names in the body. */
-    bool all;                   /* Page through all queues instead. */
+    bool all; /* Act on all queues, one page at a time, instead of the names in `left`. */
     struct buffer page;
     struct reader rows;
     uint16_t row_count;
@@ -181,7 +181,7 @@ static void ask_page(struct api_request *request, struct slice cursor)
     api_call(request, on_page);
 }
 
-/* Fetches the next page or responds. No call may be in flight. */
+/* Fetches the next page of queues, or responds if there is none. No call may be in flight. */
 static void end_page(struct bulk_pause *bulk)
 {
     if (bulk->failure != NULL) {

@@ -1,6 +1,7 @@
 /* search.c - GET /v1/jobs/search, which finds jobs across states and queues, sorted by their last
- * change. The state machine searches one queue and state at a time, in either direction. This
- * handler merges the results for up to two seconds and keeps the first `limit` jobs. */
+ * change. In this file, a "list" is the jobs of one queue that are in one state. The state machine
+ * searches one list at a time, newest or oldest first. This handler merges the results for up to
+ * two seconds and keeps the first `limit` jobs. */
 #include <stdlib.h>
 
 #include "raft_fsm/base/limits.h"
@@ -35,14 +36,15 @@ struct search {
     uint16_t left;
     struct queue_row queue;
     uint8_t state;
-    bool counting; /* The current list's rows are done; now counting its matches. */
+    /* No more rows are needed from this queue and state, only the number of matches. */
+    bool counting;
     size_t cursor_size;
     uint8_t cursor[CURSOR_BYTES_MAX];
 
     uint64_t matches[KTH_JOB_STATE_COUNT];
     uint32_t limit;
     uint32_t count;
-    struct search_hit best[ROWS_MAX]; /* In result order. */
+    struct search_hit best[ROWS_MAX]; /* The best rows so far, in the order of the response. */
 };
 
 static void search_free(void *handler_state)
@@ -84,8 +86,8 @@ static void keep(struct search *search, const struct kth_job *job, struct slice 
     search->best[at] = one;
 }
 
-/* Returns true if the result is full and a job with time @at_ms sorts after its last row. The rest
- * of that job's list can then be skipped. */
+/* Returns true if the result is full and a job with time @at_ms sorts after its last row. The
+ * search can then skip the remaining jobs of the current queue and state. */
 static bool is_past_last(const struct search *search, uint64_t at_ms)
 {
     if (search->count < search->limit) return false;
@@ -147,8 +149,8 @@ static void send_query(struct search *search, void (*then)(struct api_request *r
     api_call(search->request, then);
 }
 
-/* Returns true if the filter has conditions besides queue and state, so that a queue's totals
- * cannot serve as match counts. */
+/* Returns true if the filter has conditions besides queue and state. In that case the search must
+ * count the matches, instead of using each queue's job counts. */
 static bool has_extra_conditions(const struct search *search)
 {
     const struct query_search *by = &search->filter.by;
@@ -156,7 +158,8 @@ static bool has_extra_conditions(const struct search *search)
            by->since_ms + by->until_ms > 0 || !kth_id_is_zero(&by->session);
 }
 
-/* Finishes the current list, then either counts its matches or moves to the next state. */
+/* Stops collecting rows from the current queue and state. Then counts the matches there, if that is
+ * needed, or moves on to the next state. */
 static void end_list(struct search *search)
 {
     search->cursor_size = 0;
@@ -215,7 +218,9 @@ static void query_list(struct search *search)
     query.search.queue = search->queue.name;
     query.search.cursor = slice_of(search->cursor, search->cursor_size);
     uint64_t mark_ms = search->mark.at_ms;
-    if (search->has_mark && !search->counting) { /* keep() resolves ties at the cursor's time. */
+    /* Include jobs with the same time as the cursor. keep() drops those that the previous page
+     * returned. */
+    if (search->has_mark && !search->counting) {
         uint64_t until_ms = query.search.until_ms;
         if (search->newest && (until_ms == 0 || mark_ms < until_ms)) {
             query.search.until_ms = mark_ms + 1;
@@ -238,7 +243,8 @@ static void on_queues(struct api_request *request)
     if (api_reject_if_call_failed(request)) return;
     if (search->filter.by.queue.size == 0) {
         buffer_put(&search->page, call->body.data, call->body.size);
-    } else if (queue_result_decode(call->body, &one) == KTH_OK) { /* Make a one-row page. */
+    } else if (queue_result_decode(call->body, &one) == KTH_OK) {
+        /* Treat the single queue as a page with one row. */
         buffer_put_u16(&search->page, 1);
         queue_row_encode(&search->page, &one.row);
         buffer_put_slice16(&search->page, slice_of(NULL, 0));
@@ -266,14 +272,16 @@ static void query_queues(struct search *search, struct slice cursor)
     send_query(search, on_queues);
 }
 
-/* Returns true if the current list's rows are needed, rather than only their count. */
+/* Returns true if the search needs the jobs of the current queue and state, not only their
+ * number. */
 static bool needs_rows(const struct search *search)
 {
     uint8_t state = search->filter.by.state;
     return state == 0 || state == search->state;
 }
 
-/* Advances to the next non-empty list. Returns false at the end of the page of queues. */
+/* Advances to the next queue and state that has any jobs. Returns false at the end of the page of
+ * queues. */
 static bool next_list(struct search *search)
 {
     for (;;) {

@@ -51,7 +51,8 @@ void sessions_list(struct api_request *request)
 static void on_claimers(struct api_request *request)
 {
     const struct call *call = &request->upstream.call;
-    bool is_old_leader = call->status == KTH_ERR_FORMAT; /* It keeps no record of claims. */
+    /* An older leader does not record which queues each session claims from. */
+    bool is_old_leader = call->status == KTH_ERR_FORMAT;
     struct reader reader;
     struct claimer_row row;
     if (!is_old_leader && api_reject_if_call_failed(request)) return;
@@ -99,7 +100,8 @@ static void on_open(struct api_request *request)
     struct session_opened opened;
     const struct call *call = &request->upstream.call;
     uint8_t version = request->handles_errors ? SESSION_OPEN_VERSION : 1;
-    if (call->status == KTH_ERR_VERSION) { /* Feature level 1 has no control requests. */
+    /* Feature level 1 does not support control requests (quiet and stop). */
+    if (call->status == KTH_ERR_VERSION) {
         send_open(request, 1);
         return;
     }

@@ -170,7 +170,8 @@ void token_add(struct api_request *request)
 
 void token_delete(struct api_request *request)
 {
-    uint8_t bytes[KTH_TOKEN_HASH_BYTES] = {0}; /* Only the first four bytes are used. */
+    /* A token id is the first four bytes of the token's hash. */
+    uint8_t bytes[KTH_TOKEN_HASH_BYTES] = {0};
     struct slice text = request->names[1];
     if (text.size != ID_DIGITS || !cursor_read_into(text, bytes)) {
         api_reject(

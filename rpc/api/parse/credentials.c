@@ -75,8 +75,9 @@ struct slice credentials_half(const struct credentials_head *head)
     return is_one ? half : slice_of(NULL, 0);
 }
 
-/* Rebuilds an access token from its halves. Returns false if the result is not a token. Such a
- * cookie probably belongs to another program, because all ports of a host share cookies. */
+/* Rebuilds an access token from the cookie's half and the page's half. Returns false if the result
+ * is not a valid token. The cookie then probably belongs to another program, because all ports of a
+ * host share cookies. */
 static bool join_halves(struct slice half, const char *page, struct token *token_out)
 {
     uint8_t one[SECRET_RANDOM_MAX];

@@ -1,9 +1,10 @@
 /* credentials.h - Extracts the access token from an Authorization header or a browser session.
  *
  * Browsers send a cookie to every port of a host, so other programs on the host can read it. The
- * cookie therefore holds only one half of the token. The page holds the other half, in storage that
- * only this origin can read. Neither half reveals anything about the token. The halves are stored
- * only in the browser, work on every node behind the same host name, and expire with the token. */
+ * cookie therefore holds only one half of the token. The dashboard page holds the other half, in
+ * browser storage that only this origin can read. Neither half alone reveals anything about the
+ * token. Nodes store nothing about the session, so it works on every node behind the same host name
+ * and ends when the token expires. */
 #ifndef KTH_RPC_API_PARSE_CREDENTIALS_H
 #define KTH_RPC_API_PARSE_CREDENTIALS_H
 
@@ -24,7 +25,7 @@ struct credentials_head {
     /* "Bearer TOKEN", or Basic with the token as the password. Takes precedence over the cookie. */
     const char *authorization;
     const char *cookie;
-    const char *page;  /* The CREDENTIALS_PAGE header, which holds the page's half. */
+    const char *page;  /* The CREDENTIALS_PAGE header, with the dashboard's half of the token. */
     bool is_encrypted; /* The request arrived over TLS. */
 };
 #define CREDENTIALS_PAGE "Kathikon-Session"
@@ -43,7 +44,8 @@ struct credentials_halves {
  * bytes or @token is too long. */
 bool credentials_split(const struct token *token, struct credentials_halves *halves_out);
 
-/* Returns the half in the request's cookie, or an empty slice if there is none. */
+/* Returns the half of the access token that the request's cookie holds, or an empty slice if there
+ * is none. */
 struct slice credentials_half(const struct credentials_head *head);
 
 /* credentials_cookie() formats a Set-Cookie value that stores @half for 30 minutes. An empty @half

@@ -9,8 +9,9 @@
 #define IDEMPOTENCY_KEY_BYTES_MAX 255u
 
 /* Returns the first 16 bytes of the SHA-256 of @key, marked as a version 8 UUID. Clients can
- * compute the same id. For a bulk request, @line is the 1-based line number, and a zero byte and
- * the number's decimal digits are appended to the key. Otherwise @line is 0. */
+ * compute the same id. @line is 0 for a single job, and the 1-based line number in a bulk
+ * request. A nonzero @line is appended to the key before hashing, as a zero byte followed by
+ * decimal digits. */
 struct kth_id idempotency_key_id(struct slice key, uint64_t line);
 
 #endif

@@ -8,7 +8,7 @@
 static void compress_args(struct job_spec *spec, struct buffer *memory)
 {
     if (spec->args.size <= PAYLOAD_PACK_MIN) return;
-    uint8_t *to = memory->data + memory->size; /* The caller has reserved enough. */
+    uint8_t *to = memory->data + memory->size; /* The caller has reserved enough capacity. */
     size_t packed = payload_pack(spec->args, to);
     if (packed == 0) return;
     spec->args_raw = (uint32_t)spec->args.size;
@@ -45,15 +45,16 @@ enum state { SCHEDULED, RETRYABLE, AVAILABLE, EXECUTING };
 
 /* The state of an imported job in its source cluster. */
 struct progress {
-    size_t state; /* enum state; a higher number for a finished job. */
+    size_t state; /* An enum state, or a higher number if the job had finished. */
     uint64_t age_ms;
     uint64_t due_at_ms;     /* 0 unless the job was scheduled or retryable. */
     uint16_t attempts_left; /* 0 if the job has no max_attempts or no attempt left. */
     bool last_run;          /* The last attempt was running. */
-    bool holds_key;         /* A unique key, if the job has one, was still held. */
+    bool holds_key;         /* The job had not released its unique key, if it has one. */
 };
 
-/* Returns false if a unique key with the raw JSON value @until had been released. */
+/* Returns false if the job had already released its unique key in the source cluster. @until is the
+ * raw JSON value of the job's unique_until. */
 static bool holds_key(struct slice until, bool started, uint64_t age_ms)
 {
     uint64_t span_ms = 0;
@@ -94,7 +95,8 @@ static struct progress read_progress(struct slice object, struct buffer *texts,
     return progress;
 }
 
-/* Shortens the span of a unique key to what was left of it, or drops the key if nothing was. */
+/* Subtracts the job's age from the duration for which the job holds its unique key. Removes the key
+ * if that duration has passed. */
 static void trim_unique(struct job_unique *unique, uint64_t age_ms)
 {
     if (unique->until != KTH_UNIQUE_SPAN) return;

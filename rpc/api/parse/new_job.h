@@ -6,7 +6,7 @@
 #include "raft_fsm/command/types/batch_commands.h"
 #include "rpc/json/fields.h"
 
-/* The most by which a job's encoded options can exceed the size of their JSON. */
+/* A job's encoded options are at most this many bytes larger than their JSON. */
 #define NEW_JOB_MEMORY 256u
 
 struct new_job {
@@ -17,9 +17,9 @@ struct new_job {
 /* Reads a job to enqueue. Returns false and sets @fault_out if the job is invalid. A job without an
  * id gets the zero id.
  *
- * The result points into @object, @texts and @memory, which receives the compressed arguments and
- * the options. Neither buffer may move, so each must have spare capacity for the size of @object
- * plus NEW_JOB_MEMORY. */
+ * The result points into @object, @texts and @memory. @memory receives the compressed arguments and
+ * the options. @texts and @memory must not be reallocated, so each needs spare capacity for the
+ * size of @object plus NEW_JOB_MEMORY. */
 bool new_job_read(struct slice object, struct buffer *texts, struct buffer *memory,
                   struct new_job *job_out, struct field_error *fault_out);
 
@@ -28,8 +28,9 @@ struct imported_job {
     bool last_run; /* Its last attempt was running; see rpc/json/imported_job.h. */
 };
 
-/* Like new_job_read(), for a job as another cluster's API showed it. The result has the attempts
- * and the time that the job had left. Returns false without an error if the job had finished. */
+/* Works like new_job_read(), for a job that was exported from another cluster's API. The result
+ * keeps only the job's remaining attempts and remaining time. Returns false without an error if the
+ * job had finished. */
 bool imported_job_read(struct slice object, struct buffer *texts, struct buffer *memory,
                        struct imported_job *job_out, struct field_error *fault_out);
 

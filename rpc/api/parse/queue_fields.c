@@ -32,7 +32,8 @@ static uint64_t setting(struct fields *fields, size_t key, uint64_t most)
     return field_number(fields, key, 0, most, 0);
 }
 
-/* Overwrites @settings with the fields that are present. Returns the mask of their groups. */
+/* Overwrites @settings with the fields that are present. Returns a bit mask of the setting groups
+ * that those fields belong to. */
 static uint32_t take_settings(struct fields *fields, struct kth_queue_settings *settings)
 {
     uint32_t mask = 0;

@@ -5,9 +5,9 @@
 #include "raft_fsm/command/command.h"
 #include "rpc/json/fields.h"
 
-/* Overwrites @settings with the fields of @object, where null selects the default. Returns the mask
- * of the affected setting groups. A command sets whole groups, such as rate_count together with
- * rate_period_ms, so @settings must start with the queue's current values. */
+/* Overwrites @settings with the fields of @object, where null selects the default. A command
+ * changes settings in groups, such as rate_count together with rate_period_ms. @settings must
+ * therefore start with the queue's current values. Returns a bit mask of the affected groups. */
 uint32_t queue_settings_read(struct slice object, struct buffer *texts,
                              struct kth_queue_settings *settings, struct field_error *fault);
 

@@ -1,8 +1,9 @@
 /* api_clients.h - State for each HTTP access token: its connections to the node and its pooled
  * sessions.
  *
- * The node authenticates and limits these connections like any others, so one user cannot consume
- * another user's capacity. The pooled sessions hold the leases of claims that supplied no session.
+ * The node authenticates and limits these connections in the same way as external connections, so
+ * one user cannot consume another user's capacity. If an HTTP worker claims jobs without opening a
+ * session, a pooled session holds the leases.
  *
  * A client exists while a request or claim references it, and for as long as it has a connection or
  * a pooled session. The node closes a connection after one idle minute. Use this module only on the
@@ -15,11 +16,11 @@
 #include "rpc/client/values/token.h"
 #include "rpc/net/ring.h"
 
-/* With two connections per client, one of them for long polls, HTTP clients use at most a quarter
- * of the client port's connections. */
+/* Each client normally has two connections to the node, one for long polls and one for other calls.
+ * At this limit, HTTP clients therefore use about a quarter of the client port's connections. */
 #define API_CLIENTS_MAX 500u
 
-/* Urgent requests (route_is_urgent()) may exceed the limit by one tenth. */
+/* Urgent requests (route_is_urgent()) may exceed the limit on clients by one tenth. */
 #define API_CLIENTS_RESERVE_DIVISOR 10u
 
 /* At most half of the clients may be waiting for authentication, so a flood of invalid tokens

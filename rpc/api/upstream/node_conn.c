@@ -9,8 +9,10 @@
 #include "rpc/client/os.h"
 #include "rpc/net/ring.h"
 
-#define CONNECT_MS   2000u
-#define NO_TRACES_MS 10000u /* Then try traces again, in case the feature level was raised. */
+#define CONNECT_MS 2000u
+/* How long to omit trace context after the cluster rejects it. The feature level may have been
+ * raised by then. */
+#define NO_TRACES_MS 10000u
 
 struct node_conn_channel {
     struct node_conn *node_conn;

@@ -16,8 +16,9 @@
 
 #include "rpc/client/call_engine.h"
 
-#define NODE_CONN_LONG_POLLS_MAX 500u /* Long polls per channel. */
-#define NODE_CONN_CHANNELS_MAX   10u  /* Channel 0 carries the calls that do not wait. */
+/* Maximum long polls per channel (one connection to the node). */
+#define NODE_CONN_LONG_POLLS_MAX 500u
+#define NODE_CONN_CHANNELS_MAX   10u /* Channel 0 carries the calls that do not wait. */
 
 struct node_conn_channel;
 
@@ -28,9 +29,10 @@ struct node_conn {
     const struct token *token;
     bool always_send_from;                                      /* See call_engine.h. */
     struct node_conn_channel *channels[NODE_CONN_CHANNELS_MAX]; /* NULL until opened. */
-    uint64_t
-        no_traces_until_ms; /* Omit traces until this time, because the cluster rejected them. */
-    uv_timer_t close_timer; /* Makes closing asynchronous even if no channel was opened. */
+    /* Omit traces until this time, because the cluster rejected them. */
+    uint64_t no_traces_until_ms;
+    /* Calls `closed` from the event loop, even if no channel was ever opened. */
+    uv_timer_t close_timer;
     uint32_t closing;
     void (*closed)(struct node_conn *node_conn);
 };
@@ -55,8 +57,9 @@ bool node_conn_is_open(const struct node_conn *node_conn);
 /* Closes all connections. No call may be in flight. @closed is called from the event loop. */
 void node_conn_close(struct node_conn *node_conn, void (*closed)(struct node_conn *node_conn));
 
-/* Sends @upstream->call. Its `done` callback is called once from the event loop. @long_poll marks a
- * long poll. Returns false if there are too many long polls or allocation fails. */
+/* Sends @upstream->call, whose `done` callback is later called once from the event loop. Set
+ * @long_poll if the node may hold the call. Returns false if there are too many long polls or
+ * allocation fails. */
 bool node_conn_submit(struct node_conn *node_conn, struct node_call *upstream, bool long_poll);
 
 /* Resets a call that is not in flight, and returns its empty command buffer. */

@@ -122,5 +122,6 @@ void session_pool_give_back(struct session_pool *pool, struct lease_session *ses
 {
     session->used_ms = os_now_ms();
     ring_add(&pool->free, &session->link);
-    if (session->opened_ms == 0) forget(pool, session); /* The cluster has no such session. */
+    /* Drop a session that is not open in the cluster. */
+    if (session->opened_ms == 0) forget(pool, session);
 }

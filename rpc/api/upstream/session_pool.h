@@ -1,9 +1,11 @@
-/* session_pool.h - A pool of sessions that hold the leases of claims made without a session.
+/* session_pool.h - A pool of sessions that hold the leases for HTTP workers that have no session of
+ * their own.
  *
- * A pooled session serves one claim at a time, which keeps its claim numbers sequential, and is
- * then reused. It gets no heartbeats, so each lease expires independently. The pool reopens each
- * session every hour and never ends one, so restarting the node does not revoke any lease. After a
- * week without a claim the pool drops the session, which then expires within a day. */
+ * A pooled session serves one claim at a time, so that its claim numbers stay sequential. The
+ * session is then reused for other claims. It gets no heartbeats, so each lease expires
+ * independently. The pool renews each session every hour and never ends a session, so restarting
+ * the node does not revoke any lease. After a week without a claim the pool drops the session,
+ * which then expires within a day. */
 #ifndef KTH_RPC_API_UPSTREAM_SESSION_POOL_H
 #define KTH_RPC_API_UPSTREAM_SESSION_POOL_H
 
@@ -19,7 +21,8 @@ struct lease_session {
     uint64_t number;    /* The number of the last successful claim. */
     uint64_t opened_ms; /* os_now_ms() of the last renewal, or 0 if it must be opened. */
     uint64_t used_ms;
-    uint64_t full_until_ms; /* Skipped until then, because it reached its lease limit. */
+    /* The session has reached its lease limit and is not used until this time. */
+    uint64_t full_until_ms;
 };
 
 struct session_pool {
@@ -35,7 +38,7 @@ void session_pool_init(struct session_pool *pool, struct node_conn *node_conn);
 /* Frees the pool. All sessions must have been given back. */
 void session_pool_release(struct session_pool *pool);
 
-/* Renews one session that is due. Call this once per second. */
+/* Renews one session, if any is due for renewal. Call this once per second. */
 void session_pool_tick(struct session_pool *pool);
 
 /* Takes a session for one claim. Returns NULL at the session limit or if allocation fails. */

@@ -48,7 +48,8 @@ enum kth_status token_parse(struct slice text, const char *where, struct token *
         text = slice_of(equals + 1, text.size - (size_t)(equals + 1 - text.data));
         text = user_input_plain(text);
     }
-    /* Anything else could be an unrelated secret, and must not be sent to a node. */
+    /* Text that does not look like a token could be an unrelated secret, and must not be sent to a
+     * node. */
     bool good = is_token(text);
     if (good) {
         memcpy(token_out->text, text.data, text.size);
@@ -90,7 +91,8 @@ enum kth_status token_read_once(int fd, const char *where, struct token *token_o
 enum kth_status token_read(const char *path, struct token *token_out, struct error *err)
 {
     struct stat info;
-    /* Errors would print the token. */
+    /* Reject a token that was passed as the path. The errors below quote the path and would reveal
+     * the token. */
     if (strncmp(path, "kth_", 4) == 0 || strncmp(path, "kthn_", 5) == 0) {
         return error_set(err, KTH_ERR_INVALID,
                          "expected the path of a token file, not the access token itself");
