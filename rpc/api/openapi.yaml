@@ -132,9 +132,9 @@ paths:
         long as the job is retained and for 10 minutes afterwards. Without either, a retry creates a second job. Reusing an id with
         different content returns 409 `conflict`.
 
-        For a bulk enqueue, use `Content-Type: application/x-ndjson` and send any number of jobs, one per line. A line without an
-        `id` gets one derived from the `Idempotency-Key` and the line number. You can therefore resend a file with the same key
-        until the request succeeds.
+        For a bulk enqueue, use `Content-Type: application/x-ndjson` and send any number of jobs, one per line. A line without an `id`
+        gets an id derived from the `Idempotency-Key` and the line number. You can therefore resend a file with the same key until the
+        request succeeds.
       parameters:
         - {$ref: '#/components/parameters/IdempotencyKey'}
         - {$ref: '#/components/parameters/Import'}
@@ -944,7 +944,7 @@ paths:
       operationId: importQueues
       tags: [queues]
       summary: Import queues from another cluster
-      description: An existing entry with the same name is updated.
+      description: An existing queue or schedule with the same name is updated.
       parameters:
         - {name: import, in: query, required: true, example: 'true', schema: {const: true}}
         - {$ref: '#/components/parameters/Timeout'}
@@ -1136,7 +1136,7 @@ paths:
                       properties:
                         session: {$ref: '#/components/schemas/Id'}
                         queue: {type: string}
-                        idle_ms: {type: integer, description: 'Time since the last claim on this queue ended, or 0 while a claim waits'}
+                        idle_ms: {type: integer, description: 'The time since the session''s last claim on this queue ended, or 0 while a claim is waiting'}
                   complete:
                     type: boolean
                     description: |
@@ -1155,8 +1155,9 @@ paths:
       tags: [sessions]
       summary: Open a session
       description: |
-        You choose the session id. A session gives a long-running worker three benefits. The worker can recover the jobs of a lost
-        claim response, one heartbeat renews all its leases, and its jobs are requeued as soon as the session ends.
+        You choose the session id. A session gives a long-running worker three benefits. If the response to a claim is lost, the
+        worker can recover the claimed jobs. One heartbeat renews all of the worker's leases. The worker's jobs are requeued as soon as
+        the session ends.
 
         The session expires if no request refers to it for `ttl_ms`. Claims then return 409 `session`, and you must open the session
         again.
@@ -1258,7 +1259,7 @@ paths:
       requestBody: {$ref: '#/components/requestBodies/Nothing'}
       responses:
         '200':
-          description: The worker's control request, which cannot be withdrawn
+          description: The control request (`quiet` or `stop`) that now applies to the worker. It cannot be withdrawn
           content:
             application/json:
               schema:
@@ -1281,7 +1282,7 @@ paths:
       requestBody: {$ref: '#/components/requestBodies/Nothing'}
       responses:
         '200':
-          description: The worker's control request, which cannot be withdrawn
+          description: The control request (`quiet` or `stop`) that now applies to the worker. It cannot be withdrawn
           content:
             application/json:
               schema:
@@ -1329,7 +1330,7 @@ paths:
       operationId: importSchedules
       tags: [schedules]
       summary: Import schedules from another cluster
-      description: An existing entry with the same name is updated.
+      description: An existing queue or schedule with the same name is updated.
       parameters:
         - {name: import, in: query, required: true, example: 'true', schema: {const: true}}
         - {$ref: '#/components/parameters/Timeout'}
@@ -1403,7 +1404,7 @@ paths:
             example: {cron: 30 2 * * *, zone: Europe/Berlin, job: {worker: report, queue: reports, args: {of: today}}}
       responses:
         '200':
-          description: The schedule was updated or already matched. For a dry run, the next occurrences
+          description: The schedule was updated, or already had these settings. For a dry run, the next occurrences
           content:
             application/json:
               schema:
@@ -1450,7 +1451,7 @@ paths:
       requestBody: {$ref: '#/components/requestBodies/Nothing'}
       responses:
         '200':
-          description: The schedule was updated or already matched
+          description: The schedule was updated, or already had these settings
           content:
             application/json:
               schema: {$ref: '#/components/schemas/ScheduleSet'}
@@ -1553,7 +1554,7 @@ paths:
                 job: {$ref: '#/components/schemas/LaterJob'}
                 outer: {$ref: '#/components/schemas/Id', description: The parent batch. Batches can be nested up to 8 levels deep}
                 member: {$ref: '#/components/schemas/Id',
-                  description: 'If the parent batch is closed, the id of its running member that is opening this batch'}
+                  description: 'The id of the running job that opens this batch. Needed if the parent batch is closed, and the job must be a member of it'}
                 member_token: {$ref: '#/components/schemas/Token'}
             example: {id: 1d9f0c3e5a7b4b6c8d2e4f6a8b0c2d4e, note: import of June}
       responses:
@@ -1753,7 +1754,7 @@ paths:
             example: {rights: ['enqueue,claim:mail.*', 'inspect:*']}
       responses:
         '200':
-          description: The user was updated or already matched
+          description: The user was updated, or already had these permissions
           content:
             application/json:
               schema: {$ref: '#/components/schemas/UserSet'}
@@ -1787,7 +1788,8 @@ paths:
             hash=$(printf %s "${half%% *}" | sha256sum)
             curl --json "{\"hash\":\"${hash%% *}\"}" localhost:7680/v1/users/ci/tokens
 
-        A user can have four access tokens. A fifth token is accepted only if it can replace an expired one. This request is idempotent.
+        A user can have four access tokens. A fifth token is accepted only if one of the four has expired, and replaces that token. This
+        request is idempotent.
       parameters: [{$ref: '#/components/parameters/Timeout'}]
       requestBody:
         required: true
@@ -1898,10 +1900,10 @@ paths:
         its log.
 
         Without `queue` or `worker`, the statistics cover all jobs. The response then also lists the 20 queues whose next job has
-        waited longest, and the busiest queues and tasks of the last `recent_ms`. The arrays are empty for a queue or task that is
-        not among the busiest.
+        waited longest, and the busiest queues and tasks of the last `recent_ms`. A node keeps separate statistics only for the busiest
+        queues and tasks, so the arrays are empty if you filter by any other.
 
-        A user who may inspect only some queues gets totals for the busiest of those queues, and no statistics by task.
+        If you may inspect only some queues, the totals cover only the busiest of those queues, and there are no statistics by task.
       parameters:
         - {name: queue, in: query, description: Only this queue, schema: {$ref: '#/components/schemas/QueueName'}}
         - {name: worker, in: query, description: Only this task, schema: {type: string, maxLength: 255}}
@@ -1914,7 +1916,7 @@ paths:
         - {$ref: '#/components/parameters/Timeout'}
       responses:
         '200':
-          description: One array per statistic, with one item per step, oldest first
+          description: One array per statistic, with one value for each time step, oldest first
           content:
             application/json:
               schema: {$ref: '#/components/schemas/History'}
@@ -1998,7 +2000,7 @@ paths:
       operationId: upgrade
       tags: [cluster]
       summary: Enable the features of a new release
-      description: Raises the cluster's feature level. Send this request after all nodes run the new release. It cannot be undone.
+      description: Raises the cluster's feature level. Send this request after all nodes run the new release. The upgrade cannot be undone.
       parameters: [{$ref: '#/components/parameters/Timeout'}]
       requestBody: {$ref: '#/components/requestBodies/Nothing'}
       responses:
@@ -2132,7 +2134,7 @@ paths:
       summary: Get a static file of the dashboard
       responses:
         '200':
-          description: The backup file
+          description: The requested file
           content:
             image/svg+xml: {schema: {type: string}, example: <svg}
             text/css: {schema: {type: string}}
@@ -2209,8 +2211,8 @@ components:
       name: run_ms
       in: query
       description: |
-        With `where` or `next`, how long the node works before it responds. The node always finishes the jobs that it has started to
-        process
+        With `where` or `next`, how long the node works before it responds. The node may take longer, because it completes
+        the changes that it has already started
       schema: {type: integer, minimum: 0, maximum: 2000, default: 2000}
     Wait:
       name: wait_ms
@@ -2248,7 +2250,7 @@ components:
       in: query
       description: |
         If `true`, the lines were exported from another cluster with `whole=true`. Jobs keep their ids, remaining attempts and
-        remaining time. Finished jobs are skipped. An attempt that was running counts as used. If it was the job's last attempt, the
+        remaining time. Finished jobs are skipped. An attempt that was running counts as used. If that attempt was the job's last, the
         job is imported as cancelled, which requires the `manage` permission. Use `retry` to run such a job again
       schema: {type: boolean, default: false}
     Limit: {name: limit, in: query,
@@ -2322,7 +2324,7 @@ components:
       content:
         application/problem+json: {schema: {$ref: '#/components/schemas/Problem'}}
     SomeRefused:
-      description: The result for each job, where at least one job was rejected
+      description: At least one job was rejected. The response has the result for each job
       content:
         application/json: {schema: {$ref: '#/components/schemas/MovedMany'}}
     Completed:
@@ -2364,7 +2366,7 @@ components:
             properties: {deleted: {type: boolean}}
           example: {deleted: true}
     ScheduleSet:
-      description: The schedule was updated or already matched
+      description: The schedule was updated, or already had these settings
       content:
         application/json:
           schema: {$ref: '#/components/schemas/ScheduleSet'}
@@ -2464,7 +2466,7 @@ components:
           {type: boolean, default: false,
             description: 'If the job that holds the unique key is in the same queue and was never claimed, cancel that job and take
             over the key'}
-        member: {$ref: '#/components/schemas/Id', description: 'If `batch` is closed, the id of its running member that is adding this job'}
+        member: {$ref: '#/components/schemas/Id', description: 'The id of the running batch member that adds this job. Needed if `batch` is closed'}
         member_token: {$ref: '#/components/schemas/Token'}
         trace: {$ref: '#/components/schemas/Trace'}
       unevaluatedProperties: false
@@ -2604,8 +2606,8 @@ components:
         gone:
           type: integer
           description: |
-            The number of upstream jobs that are missing because they were removed or you may not inspect their queues. The number
-            is exact only on the last page
+            The number of upstream jobs that are not listed, because they were removed or you lack permission to inspect their queues.
+            The number is exact only on the last page
         batch: {$ref: '#/components/schemas/Batch'}
         jobs: {type: array, items: {$ref: '#/components/schemas/JobWithResult'}}
         cursor: {$ref: '#/components/schemas/Cursor'}
@@ -2752,7 +2754,7 @@ components:
         name: {$ref: '#/components/schemas/QueueName'}
         counts: {$ref: '#/components/schemas/Counts'}
         oldest_available_ms: {type: integer,
-          description: 'The time since which the first available job has been waiting, or 0 if no job is waiting'}
+          description: 'When the first available job started waiting, or 0 if no job is waiting'}
     QueueSettings:
       description: For every setting, 0 and `null` select the default
       type: object
@@ -2922,7 +2924,7 @@ components:
         from: {$ref: '#/components/schemas/State'}
         to: {$ref: '#/components/schemas/State'}
     Figures:
-      description: One item per step
+      description: One value for each time step
       type: array
       items: {type: integer, minimum: 0}
     Quantiles:
