@@ -85,8 +85,8 @@ static enum kth_status check_capacity(const struct fsm *fsm, const struct comman
     if (open->job.size == 0) return KTH_OK;
     struct kth_id job = batch_job_id(&open->id);
     if (id_is_known(fsm, &job)) {
-        *why =
-            "the id was used by an earlier batch whose callback job is still known; use a new id";
+        *why = "the id belonged to an earlier batch whose callback job still exists or was "
+               "removed recently; use a new id";
         return KTH_ERR_CONFLICT;
     }
     *why = job_count_error(fsm);

@@ -123,7 +123,8 @@ static struct outcome store(struct fsm *fsm, const struct job_spec *spec, uint64
                             uint32_t inside)
 {
     if (spec->schedule_at_ms == 0 && spec->schedule_in_ms > KTH_TIME_MS_MAX - fsm->core.wall_ms) {
-        return rejection(KTH_ERR_INVALID, "schedule_in_ms ends after the year 9999");
+        return rejection(KTH_ERR_INVALID,
+                         "schedule_in_ms is too large: the job would run after the year 9999");
     }
     const char *why = NULL;
     enum kth_status status = batch_check(fsm, spec, inside, &why);

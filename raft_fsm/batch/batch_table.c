@@ -246,7 +246,7 @@ static const char *level3_fields_error(const struct batch *batch)
     if (batch->owned > 1) return "a batch has an invalid owner flag";
     if (batch->patient > 1 || batch->lost > batch->cancelled + batch->discarded ||
         (batch->patient == 0 && batch->lost > 0)) {
-        return "a batch has lost members that did not fail";
+        return "a batch has an invalid retry flag or count of permanently failed members";
     }
     return NULL;
 }

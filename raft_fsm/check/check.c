@@ -69,21 +69,21 @@ static const char *check_job(const struct fsm *fsm, uint32_t slot, const struct 
 {
     const char *why = job_invalid_reason(job);
     if (why != NULL) return why;
-    if (!job_history_is_valid(job)) return "the sum of a history is wrong";
+    if (!job_history_is_valid(job)) return "the stored hash of a job's history is wrong";
     if (job->payload != NULL && job_payload_hash(blob_slice(job->payload)) != job->payload_hash) {
         return "the payload of a job has changed";
     }
     if (!blob_is_valid(job->errors) || !blob_is_valid(job->result)) {
         return "the errors or the result of a job have changed";
     }
-    if (!check_member_flag(job)) return "the flag of a member of a batch is wrong";
+    if (!check_member_flag(job)) return "a job's batch member flag contradicts its options";
     if (job_table_find(&fsm->jobs, &job->id) != slot) return "a job is not found by its id";
     if (job->state == JOB_GONE ? job->queue != 0 : !queue_table_has(&fsm->queues, job->queue)) {
         return "a job's queue does not exist";
     }
     if (job->seq > fsm->core.seq || job->order > fsm->core.order || job->token > fsm->core.token ||
         job->session > fsm->core.session) {
-        return "a job has a number above the counter";
+        return "a job has a seq, order stamp, lease token or session that was never issued";
     }
     if (job->state == KTH_JOB_EXECUTING) {
         why = check_holder(fsm, slot, job);
@@ -122,7 +122,7 @@ static const char *check_jobs(const struct fsm *fsm, struct recount *sum)
     }
     if (sum->leases != fsm->leases.count) return "the lease heap has extra entries";
     for (uint32_t state = 1; state < KTH_JOB_STATE_COUNT; state++) {
-        if (sum->counts[state] != fsm->counts[state]) return "a counter of a state is wrong";
+        if (sum->counts[state] != fsm->counts[state]) return "a total job count is wrong";
     }
     return NULL;
 }
@@ -235,7 +235,7 @@ static const char *check_queue(const struct fsm *fsm, uint32_t queue, struct rec
     }
     if (why != NULL) return why;
     for (uint32_t state = 1; state < KTH_JOB_STATE_COUNT; state++) {
-        if (counts[state] != side->counts[state]) return "a counter of a queue is wrong";
+        if (counts[state] != side->counts[state]) return "a queue's job count is wrong";
         sum->listed += counts[state];
     }
     sum->hash_sum += queue_hash(queue_at(&fsm->queues, queue), queue);
@@ -265,7 +265,7 @@ static const char *check_queues(const struct fsm *fsm, struct recount *sum)
     if (sum->idle != fsm->idle.count) return "the idle heap has extra entries";
     count += fsm->queues.expired_count;
     if (count + fsm->queues.free_slots.count != fsm->queues.records.slot_count) {
-        return "a free slot of a queue is lost";
+        return "a queue slot is neither in use nor free";
     }
     if (count != fsm->queues.by_name.count) return "the queue name index has the wrong size";
     if (sum->listed + sum->gone != sum->jobs) return "a job is in no list";
@@ -328,7 +328,7 @@ static const char *check_sessions(const struct fsm *fsm, struct recount *sum)
     for (; slot != SLOT_NONE; slot = slot_list_next(links, slot)) {
         const struct session *session = session_at(&fsm->sessions, slot);
         if (session->number <= number) return "sessions are out of order";
-        if (session->number > fsm->core.session) return "a session has a number above the counter";
+        if (session->number > fsm->core.session) return "a session's number was never issued";
         const char *why = check_session(fsm, slot, sum);
         if (why != NULL) return why;
         number = session->number;

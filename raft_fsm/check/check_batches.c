@@ -24,7 +24,7 @@ static const char *check_batch(const struct fsm *fsm, uint32_t slot, uint64_t pe
         return "the callback job of a batch is invalid";
     }
     if (batch->number > fsm->core.batch || batch->seq > fsm->core.seq) {
-        return "a batch has a number above the counter";
+        return "a batch has a number or seq that was never issued";
     }
     if (batch_table_find(&fsm->batches, &batch->id) != slot) {
         return "a batch is not found by its id";

@@ -13,7 +13,7 @@ static const char *check_schedule(const struct fsm *fsm, uint32_t slot)
         return "the job of a schedule is invalid";
     }
     if (schedule->revision > fsm->core.schedule) {
-        return "a schedule has a revision above the counter";
+        return "a schedule has a revision that was never issued";
     }
     if (schedule_table_find(&fsm->schedules, schedule_name(schedule)) != slot) {
         return "a schedule is not found by its name";

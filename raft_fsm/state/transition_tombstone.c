@@ -53,7 +53,7 @@ const char *tombstone_state_error(const struct fsm *fsm, const struct tombstone 
         return "a tombstone has an invalid lease end reason";
     }
     if (tombstone->token > fsm->core.token || tombstone->removed_ms > fsm->core.lease_ms) {
-        return "a removed job has a number above the counter";
+        return "a tombstone has a future lease token or removal time";
     }
     bool is_there = job_table_find(&fsm->jobs, &tombstone->id) != SLOT_NONE;
     return is_there ? "an id belongs to both a job and a tombstone" : NULL;

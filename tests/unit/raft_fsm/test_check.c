@@ -69,8 +69,8 @@ TEST(faults_in_sums_are_found)
     FAULT(fsm->hash_sum, fsm->hash_sum + 1, "the digest is wrong");
     FAULT(fsm->state_bytes, fsm->state_bytes - 1, "the size of the state is wrong");
     FAULT(fsm->jobs_gone, 1, "the number of removed jobs is wrong");
-    FAULT(fsm->counts[KTH_JOB_EXECUTING], 3, "a counter of a state is wrong");
-    FAULT(queue->counts[KTH_JOB_AVAILABLE], 1, "a counter of a queue is wrong");
+    FAULT(fsm->counts[KTH_JOB_EXECUTING], 3, "a total job count is wrong");
+    FAULT(queue->counts[KTH_JOB_AVAILABLE], 1, "a queue's job count is wrong");
     FAULT(fsm->jobs.records.used, 6, "the number of jobs is wrong");
     FAULT(fsm->jobs.by_id.count, 6, "the job id index has the wrong size");
     FAULT(fsm->queues.by_name.count, 2, "the queue name index has the wrong size");
@@ -91,17 +91,19 @@ TEST(faults_in_records_are_found)
     FAULT(one->priority, 1, "a job is in the wrong list");
     FAULT(one->attempts, 1, "the digest is wrong");
     FAULT(one->queue, 1, "a job's queue does not exist");
-    FAULT(one->seq, 100, "a job has a number above the counter");
-    FAULT(one->order, 100, "a job has a number above the counter");
+    FAULT(one->seq, 100,
+          "a job has a seq, order stamp, lease token or session that was never issued");
+    FAULT(one->order, 100,
+          "a job has a seq, order stamp, lease token or session that was never issued");
     FAULT(two->order, 1, "a list is out of order");
     FAULT(one->id.bytes[0], 99, "a job is not found by its id");
-    FAULT(one->state, KTH_JOB_CANCELLED, "a counter of a state is wrong");
+    FAULT(one->state, KTH_JOB_CANCELLED, "a total job count is wrong");
     FAULT(one->flags, JOB_FLAG_DUE, "the flags of a job do not fit its state");
     FAULT(one->payload->data[3], 0, "the payload of a job has changed");
     FAULT(five->result->data[0], 0, "the errors or the result of a job have changed");
     FAULT(seven->errors->data[0], 0xff, "the errors or the result of a job have changed");
     FAULT(((struct job_history *)blob_data(three->history))->sum, 0,
-          "the sum of a history is wrong");
+          "the stored hash of a job's history is wrong");
     FAULT(three->session, 2, "an executing job refers to the wrong session");
     FAULT(three->token, four->token, "the jobs of a session are out of order");
     FAULT(three->deadline_ms, 77, "a job is not in its heap");
@@ -194,7 +196,7 @@ TEST(faults_in_sessions_are_found)
     struct session *first = pages_edit(&fx->fsm->sessions.records, 0);
     struct session *second = pages_edit(&fx->fsm->sessions.records, 1);
     FAULT(second->number, 1, "sessions are out of order");
-    FAULT(second->number, 9, "a session has a number above the counter");
+    FAULT(second->number, 9, "a session's number was never issued");
     FAULT(second->id.bytes[0], 77, "a session is not found by its id");
     FAULT(first->claim_last, 2, "the digest is wrong");
     FAULT(second->deadline_ms, 2, "a session is not in its heap");
@@ -220,7 +222,7 @@ TEST(faults_in_queues_are_found)
     FAULT(side->retention_place, 0, "a queue is missing from the retention heap");
     FAULT(fx->fsm->retention.count, 2, "the retention heap has extra entries");
     FAULT(fx->fsm->rates.count, 1, "the rate-limit heap has extra entries");
-    FAULT(fx->fsm->queues.free_slots.count, 1, "a free slot of a queue is lost");
+    FAULT(fx->fsm->queues.free_slots.count, 1, "a queue slot is neither in use nor free");
 }
 
 EACH_TEST_WITH(setup, fixture_teardown)

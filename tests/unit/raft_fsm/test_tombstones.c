@@ -177,8 +177,8 @@ TEST_WITH(what_cannot_be_is_found_and_not_restored, setup, fixture_teardown)
     LIE(1, zero[5], 1, "a tombstone has nonzero padding");
     LIE(1, end, JOB_END_LAST + 1, "a tombstone has an invalid lease end reason");
     LIE(1, end, JOB_END_NONE, "a tombstone has an invalid lease end reason");
-    LIE(1, token, 4, "a removed job has a number above the counter");
-    LIE(1, removed_ms, now + 1, "a removed job has a number above the counter");
+    LIE(1, token, 4, "a tombstone has a future lease token or removal time");
+    LIE(1, removed_ms, now + 1, "a tombstone has a future lease token or removal time");
     LIE(1, removed_ms, KTH_TIME_MS_MAX + 1, "a job was removed after the year 9999");
     LIE(2, removed_ms, now - 1, "removed jobs are out of order");
     fx->fsm->core.level = 1;
