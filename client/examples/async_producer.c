@@ -21,7 +21,7 @@ struct producer {
     struct kth_new_job jobs[IN_FLIGHT_MAX];
 };
 
-/* One request in flight. The library writes to its job until the callback runs. */
+/* One request in flight. The library may write to `job` until the request's callback runs. */
 struct slot {
     struct producer *producer;
     struct kth_new_job *job;

@@ -20,8 +20,8 @@ static enum kth_status run(struct kth_client *client, const struct kth_claimed *
     return kth_complete(client, &job->id, job->token, result, (size_t)size);
 }
 
-/* Claims and runs one job, and increments @done if it completes. Returns false if there are no more
- * jobs or an error occurred, which is stored in @status_out. */
+/* Claims and runs one job, and increments @done if the job completes. Returns false if there are no
+ * more jobs or a call failed. Stores the status of the last call in @status_out. */
 static bool take_one(struct kth_client *client, const struct kth_claim_options *options,
                      unsigned long *done, enum kth_status *status_out)
 {

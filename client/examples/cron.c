@@ -41,7 +41,7 @@ int main(int argc, char **argv)
     schedule.job.worker = argv[3];
     if (argc == 5) schedule.zone = argv[4];
     schedule.skip_overlap = true; /* Skip a run while the previous job is unfinished. */
-    /* The call is idempotent, so a program can make it at every startup. */
+    /* kth_schedule_set() is idempotent, so a program can call it at every startup. */
     enum kth_status status = kth_schedule_set(client, &schedule, NULL);
     if (status == KTH_OK) status = kth_schedule(client, schedule.name, &list);
     if (status == KTH_OK) {

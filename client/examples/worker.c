@@ -53,7 +53,7 @@ int main(int argc, char **argv)
     enum kth_status status = kth_worker_handle(worker, "count", count_words, NULL, 10000);
     (void)signal(SIGTERM, on_signal);
     (void)signal(SIGINT, on_signal);
-    /* Finishes or requeues the running jobs before it returns. */
+    /* kth_worker_run() finishes or requeues the running jobs before it returns. */
     if (status == KTH_OK) status = kth_worker_run(worker);
     if (status != KTH_OK) (void)fprintf(stderr, "worker: %s\n", kth_worker_error(worker));
     kth_worker_close(worker);

@@ -149,7 +149,8 @@ func (c *Client) Wait(ctx context.Context, id string) (*Info, error) {
 func (c *Client) waitUntilFinished(ctx context.Context, path string, found any, state *string) error {
 	wait := 30 * time.Second // short enough for the idle timeouts of proxies
 	if len(c.nodes) > 1 {
-		wait = nodeTimeout / 2 // a hung node is detected only after this wait plus nodeTimeout
+		// Use a short poll, because detecting a hung node takes the poll time plus nodeTimeout.
+		wait = nodeTimeout / 2
 	}
 	for {
 		err := c.call(ctx, request{method: http.MethodGet, path: path, wait: wait}, found)
@@ -288,8 +289,8 @@ func (b *Batch) Wait(ctx context.Context) error {
 	return b.client.waitUntilFinished(ctx, b.path(""), b, &b.State)
 }
 
-// Results calls each for every job in the batch, and stops at the first error. It skips jobs that
-// were removed or that the user may not inspect, although Members counts them.
+// Results calls the function each once per job in the batch, and stops at the first error. It skips
+// jobs that were removed or that the user may not inspect. Members still counts those jobs.
 func (b *Batch) Results(ctx context.Context, each func(*Info) error) error {
 	_, err := b.client.pages(ctx, "/v1/jobs?whole=true&limit=1000&batch="+url.QueryEscape(b.ID), each)
 	return err
@@ -302,7 +303,7 @@ type page struct {
 	Cursor *string
 }
 
-// pages calls each for every job in a paginated list and returns the last page.
+// pages calls the function each once per job in a paginated list and returns the last page.
 func (c *Client) pages(ctx context.Context, path string, each func(*Info) error) (page, error) {
 	for at := ""; ; {
 		var got page

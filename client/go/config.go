@@ -32,7 +32,8 @@ type Config struct {
 
 func (c Config) withEnvironment() (_ Config, err error) {
 	if c.Timeout <= 0 {
-		text := or(os.Getenv("KATHIKON_TIMEOUT"), "10s") // outlasts a failover, but not a web server's timeout
+		// The default is longer than a failover, but shorter than a web server's timeout.
+		text := or(os.Getenv("KATHIKON_TIMEOUT"), "10s")
 		if c.Timeout, err = time.ParseDuration(text); err != nil || c.Timeout <= 0 {
 			return c, invalid("KATHIKON_TIMEOUT", "expected a duration with a unit, such as 30s or 500ms, not %q", text)
 		}
@@ -40,8 +41,8 @@ func (c Config) withEnvironment() (_ Config, err error) {
 	c.CA, c.Cert = or(c.CA, os.Getenv("KATHIKON_TLS_CA")), or(c.Cert, os.Getenv("KATHIKON_TLS_CERT"))
 	c.Key = or(c.Key, os.Getenv("KATHIKON_TLS_KEY"), c.Cert)
 	// A numeric KATHIKON_TOKEN is a lease token, which `kathikon work` sets for the commands that
-	// it runs. The CLI then passes its access token in KATHIKON_USER_TOKEN. That variable is read
-	// last so that a command can override it.
+	// it runs. The CLI then passes its access token in KATHIKON_USER_TOKEN. KATHIKON_USER_TOKEN is
+	// read last, so that a command can set its own access token.
 	switch named := strings.TrimSpace(os.Getenv("KATHIKON_TOKEN")); {
 	case c.Token != "" || c.TokenFile != "":
 	case strings.Trim(named, "0123456789") != "":
@@ -107,8 +108,8 @@ func (c Config) nodes() (string, error) {
 	return strings.Join(nodes, ","), nil
 }
 
-// tls returns the TLS configuration. As in libkathikon, a certificate signed by the cluster's CA is
-// checked for its key usage, not for its host name.
+// tls returns the TLS configuration. As in libkathikon, a certificate signed by the cluster's CA
+// must be valid for server use, but its host name is not checked.
 func (c Config) tls() (*tls.Config, error) {
 	found := &tls.Config{MinVersion: tls.VersionTLS12}
 	if c.CA != "" {
@@ -151,7 +152,8 @@ func (c *Client) authorization() ([]string, error) {
 	if text = strings.TrimSpace(text); tokenForm.MatchString(text) {
 		good = []string{"Bearer " + text}
 		c.token.Store(good)
-	} else if good == nil && c.config.Token+file != "" { // never send other content, which may be another secret
+	} else if good == nil && c.config.Token+file != "" {
+		// Never send text that is not an access token, because it may be an unrelated secret.
 		return nil, invalid("Token", "%s does not contain a valid access token", or(file, "the setting"))
 	}
 	return good, nil

@@ -20,8 +20,9 @@ const (
 )
 
 // engine is the state of a running worker, including the table of jobs that it holds. Each
-// heartbeat response is reconciled with that table in both directions, so neither the worker nor
-// the cluster can lose track of a job. mu guards all fields below it.
+// heartbeat response lists the jobs that the cluster has leased to this worker. The engine compares
+// that list with its table to find jobs that are missing from either. mu guards all fields below
+// it.
 type engine struct {
 	*Worker
 	embedded       bool            // keep running even if the cluster rejects the worker
@@ -30,18 +31,20 @@ type engine struct {
 	watchdog       watchdog
 	missed         int // consecutive claims without a response
 
-	mu              sync.Mutex
-	changed         *sync.Cond
-	session         string // empty if no session is open
-	number          int    // the cluster's number for the session; changes if it was recreated
-	claim           int    // sequence number of the pending claim
-	requested       int    // number of jobs that the pending claim requests
-	singleClaims    int    // number of upcoming claims that request only one job
-	cancelClaim     context.CancelFunc
-	held            map[string]*Running  // by lease token
-	busy            int                  // slots in use
-	hung            int                  // handlers still running after their time limit
-	untracked       map[string]int       // by lease token: jobs that only the cluster lists, with the claim that may deliver them
+	mu           sync.Mutex
+	changed      *sync.Cond
+	session      string // empty if no session is open
+	number       int    // the cluster's number for the session; changes if it was recreated
+	claim        int    // sequence number of the pending claim
+	requested    int    // number of jobs that the pending claim requests
+	singleClaims int    // number of upcoming claims that request only one job
+	cancelClaim  context.CancelFunc
+	held         map[string]*Running // by lease token
+	busy         int                 // slots in use
+	hung         int                 // handlers still running after their time limit
+	// Jobs that a heartbeat listed but that are not in held. Maps each lease token to the sequence
+	// number of the claim that may still deliver the job.
+	untracked       map[string]int
 	undecodable     *outcome             // outcome to report for claimed jobs that could not be decoded
 	since           map[string]time.Time // timestamps by kind of problem or unknown task name
 	lastHeartbeat   time.Time            // when the last successful heartbeat was sent
@@ -268,7 +271,9 @@ func (e *engine) claimJobs() error {
 		return err
 	}
 	e.set(func() {
-		if isUndecodable { // after the next heartbeat, release the jobs and claim them singly; fail a lone job
+		// After the next heartbeat, release the jobs and claim them one at a time to isolate the
+		// bad job. If the claim was for a single job, fail that job.
+		if isUndecodable {
 			e.undecodable, e.singleClaims = &outcome{"release", nil, err}, 2*e.Concurrency
 			if e.requested == 1 {
 				e.undecodable = permanentFailure(fmt.Errorf("its worker cannot read it: %w", err))
@@ -300,15 +305,17 @@ func (e *engine) queues() []string {
 
 func (r *Running) lease() time.Duration { return time.Duration(r.LeaseMS) * time.Millisecond }
 
-// heartbeat opens the session if necessary and sends a heartbeat when one is due. Heartbeats are
-// due three times per shortest lease.
+// heartbeat opens the session if necessary and sends a heartbeat when one is due. The interval
+// between heartbeats is a third of the shortest lease.
 func (e *engine) heartbeat() error {
 	e.mu.Lock()
 	interval := maxHeartbeatInterval
 	for _, one := range e.held {
 		interval = shortest(interval, one.lease()/3)
 		if time.Since(one.since) > one.lease() && time.Since(e.lastHeartbeat) > one.lease() {
-			one.stop("lost") // no response for a whole lease; still report, as the cluster checks the lease token
+			// No heartbeat has succeeded for a whole lease period. The job's outcome is still
+			// reported, because the cluster rejects it if the lease token is no longer valid.
+			one.stop("lost")
 		}
 	}
 	session, isDue, pollsControl := e.session, time.Since(e.lastHeartbeat) >= interval || e.undecodable != nil, time.Since(e.lastControlPoll) >= maxHeartbeatInterval

@@ -24,7 +24,7 @@ type Options struct {
 	Unique      string        `api:"unique_key"`     // unique key: no duplicate is created while a job holds it
 	UniqueUntil string        `api:"unique_until"`   // hold the key until "start" or "done" (default)
 	UniqueFor   time.Duration `api:"unique_until"`   // hold the key for this duration instead
-	Replace     bool          `api:"unique_replace"` // replace the key's holder if it was never claimed
+	Replace     bool          `api:"unique_replace"` // replace the job holding the unique key, unless it has been claimed
 	After       []string      `api:"after"`          // dependencies: ids of up to 64 jobs that must complete first
 	IfFailed    string        `api:"if_failed"`      // if a dependency fails: "cancel" (default), "run" or "wait"
 	Batch       string        `api:"batch"`          // id of the batch to join
@@ -186,9 +186,9 @@ type Manner struct {
 }
 
 // Handle registers do as the worker's handler for this task. Call it before the worker starts. If
-// the handler returns an error or panics, the attempt fails and the job is retried later. To change
-// that, return [Discard], [RetryAfter] or [Snooze]. A job whose arguments cannot be decoded is
-// discarded.
+// the handler returns an error or panics, the attempt fails and the job is retried later. For a
+// different outcome, return [Discard], [RetryAfter] or [Snooze]. A job whose arguments cannot be
+// decoded is discarded.
 //
 // The handler's context is cancelled when the handler should stop. Pass the context to [Current] to
 // get the running job.

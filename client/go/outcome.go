@@ -90,10 +90,10 @@ func (r *Running) Progress(percent int, note string) {
 	r.progress.Store(&fields{"token": r.Token, "percent": percent, "note": truncate(note, 255)})
 }
 
-// Before calls each for every upstream job: the jobs of the batch if this is a callback job, or the
-// dependencies in [Options.After]. Use Result for a job's return value and [Info.LastError] for its
-// failure reason. After the last job, Before returns [ErrResultsGone] if some jobs were removed or
-// the user may not inspect them.
+// Before calls the function each once per upstream job. For a callback job, the upstream jobs are
+// the batch's members. Otherwise they are the dependencies in [Options.After]. Use Result for a
+// job's return value and [Info.LastError] for its failure reason. After the last job, Before
+// returns [ErrResultsGone] if some jobs were removed or the user may not inspect them.
 func (r *Running) Before(each func(*Info) error) error {
 	if r.engine == nil {
 		return errors.New("kathikon: Before needs a cluster; use kathikontest.Node")
@@ -108,7 +108,7 @@ func (r *Running) Before(each func(*Info) error) error {
 // job runs a claimed job and reports its outcome. It frees the job's slot before it reports.
 func (e *engine) job(r *Running, isLate bool) {
 	defer r.cancel()
-	ending := &outcome{verb: "release"} // used if the job arrived after the worker went quiet
+	ending := &outcome{verb: "release"} // used if the job arrived after the worker stopped claiming
 	if one, isKnown := e.handlers[r.Task]; !isKnown {
 		ending = e.unknownTask(r)
 	} else if !isLate {
@@ -187,7 +187,7 @@ func (w *Worker) do(r *Running) (result any, err error) {
 		return failed
 	})
 	if err == nil {
-		err = failed // even if Around ignored the error
+		err = failed // the job fails even if Around ignored the handler's error
 	}
 	return result, err
 }
@@ -205,7 +205,7 @@ func (e *engine) notifyError(err error, r *Running) {
 }
 
 // trackHung counts a handler that is still running after its time limit. A goroutine cannot be
-// killed, so the worker stops when there are too many of them.
+// killed, so the worker stops when too many handlers hang.
 func (e *engine) trackHung(done <-chan *outcome) {
 	e.set(func() {
 		if e.hung++; e.hung > e.Concurrency {

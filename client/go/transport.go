@@ -16,7 +16,9 @@ import (
 	"time"
 )
 
-const nodeTimeout = 4 * time.Second // wait before trying another node; grows after each round
+// nodeTimeout is how long to wait for a response before trying another node. The time grows
+// whenever all nodes have been tried.
+const nodeTimeout = 4 * time.Second
 
 // Kinds of errors, for use with errors.Is. The returned error is an *[Error], which holds the
 // details.
@@ -166,9 +168,9 @@ func (c *Client) call(ctx context.Context, r request, response any) (err error) 
 	}
 }
 
-// try sends the request to one node and returns the response body. The node has held plus
-// tryTimeout to respond. sent reports whether the node may have received the request. Any error
-// other than an *Error means that no node responded.
+// try sends the request to one node and returns the response body. The node must respond within the
+// long-poll time (held) plus tryTimeout. sent reports whether the node may have received the
+// request. Any error other than an *Error means that no node responded.
 func (c *Client) try(ctx context.Context, node string, r request, header http.Header, body []byte, held, tryTimeout time.Duration) (
 	text []byte, sent bool, err error) {
 	auth, err := c.authorization()
@@ -181,7 +183,8 @@ func (c *Client) try(ctx context.Context, node string, r request, header http.He
 	var connected atomic.Bool
 	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { connected.Store(true) }})
 	ctx = context.WithValue(ctx, plaintextToken{}, auth != nil && strings.HasPrefix(node, "http:"))
-	// Give the node a slightly shorter timeout, so that it can still report that nothing changed.
+	// Give the node a slightly shorter timeout, so that it has time to report that the request had
+	// no effect.
 	query := fmt.Sprintf("?timeout_ms=%d", (tryTimeout*7/8 + time.Millisecond).Milliseconds())
 	if held > 0 && r.method == http.MethodGet {
 		query += fmt.Sprintf("&wait_ms=%d", held.Milliseconds())

@@ -130,6 +130,6 @@ func (r *Running) Run(program *exec.Cmd) error {
 	defer end()
 	go func() { <-over.Done(); kill() }()
 	err := program.Wait()
-	kill() // kill leftover children; the id cannot have been reused this quickly
+	kill() // kill leftover children; the process group id cannot have been reused this quickly
 	return err
 }

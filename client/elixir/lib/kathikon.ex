@@ -42,7 +42,8 @@ defmodule Kathikon do
       and `outcome: :duplicate`.
     * `:unique_until` - how long the job holds the key: `:done` (default), `:start` or a number of
       seconds.
-    * `:replace` - if `true`, replaces the key's holder if that job was never claimed.
+    * `:replace` - if `true`, replaces the job that holds the unique key, unless it has been
+      claimed.
     * `:after` - up to 64 dependencies, as jobs or ids, that must complete first.
     * `:if_failed` - what this job does if a dependency fails: `:cancel` (default), `:run` or
       `:wait`.
@@ -171,8 +172,8 @@ defmodule Kathikon do
   end
 
   # Returns the record of a job or batch once it has finished, or its current record at the timeout.
-  # Proxies tolerate long polls of 30 s. With several nodes the polls are shorter, so that a hung
-  # node is detected sooner.
+  # Each long poll lasts at most 30 s, so that proxies do not time out. With several nodes the polls
+  # are shorter, so that a hung node is detected sooner.
   defp wait_until_finished(path, opts, began \\ Transport.now()) do
     client = opts[:client] || Client.new()
     most = if tl(client.nodes) == [], do: 30_000, else: 5000
@@ -296,8 +297,9 @@ defmodule Kathikon do
     :ok
   end
 
-  # Runs a program, and kills its process group when the program exits or the port closes. This is
-  # safe because the VM (erl_child_setup.c) starts each port in a separate session.
+  # Runs a program, and kills its process group when the program exits or the port closes. The group
+  # never includes the Erlang VM, because the VM starts each port in a separate session (see
+  # erl_child_setup.c).
   @guard ~S"""
   exec 3<&0
   { cat <&3 >/dev/null; kill -KILL -$$; } &

@@ -14,16 +14,17 @@
  * kth_async_error() describes the error. A callback may use any function in this header, even
  * kth_async_close().
  *
- * Ownership: the library keeps no pointers to arguments except the `jobs` and `done` arrays, which
- * it writes to until the callback runs. The contents of a result are freed after the callback. To
- * keep a list or job, copy the pointer and set the field to NULL.
+ * Ownership: the library keeps no pointers to arguments except the array passed to
+ * kth_async_enqueue() or kth_async_complete(). The library writes to that array until the callback
+ * runs. The contents of a result are freed after the callback. To keep a result's list or job, copy
+ * the pointer and set that field of the result to NULL.
  *
  * Deadlines: each call has its own timeout_ms, where 0 means the handle's default. If a write's
  * outcome is unknown at the deadline, the status is KTH_ERR_UNKNOWN. Retry with the same job id or
  * lease token. If the write definitely had no effect, the status is KTH_ERR_TIMEOUT.
  *
  * Backpressure: while in_flight_max calls are in flight, new calls are rejected with
- * KTH_ERR_OVERLOADED. Retry them from a callback.
+ * KTH_ERR_OVERLOADED. Retry a rejected call from the callback of an earlier call.
  *
  * Errors: any call can return KTH_ERR_MISUSE or KTH_ERR_NOMEM, and returns KTH_ERR_CLOSED after
  * kth_async_close(). The callback receives the status that the blocking call of the same name would
@@ -45,8 +46,9 @@ struct kth_async_options {
     size_t size;         /* Set by kth_async_options_init(). */
     const char *nodes;   /* See struct kth_client_options. */
     uint32_t timeout_ms; /* Default deadline of a call. Default: 30,000. */
-    /* Time limit for connecting to one node, and again for its handshake. Default: 2,000. If
-     * several nodes are listed, the limit is at most half the time left for the calls. */
+    /* Time limit for connecting to one node. The handshake then gets the same limit again. Default:
+     * 2,000. If several nodes are listed, the limit is capped at half the time until the deadline
+     * of the pending calls, which leaves time to try another node. */
     uint32_t connect_timeout_ms;
     const char *name;        /* Shown to operators. NULL: the program's name. */
     uint32_t session_ttl_ms; /* Session timeout. 0: 60,000. */
@@ -103,10 +105,10 @@ KTH_API const char *kth_async_error(const struct kth_async *async);
 /* Returns the number of calls in flight. */
 KTH_API size_t kth_async_open_count(const struct kth_async *async);
 
-/* Stops waiting for the call with @ticket. Its callback runs soon, with the outcome if that is
- * already known. Otherwise the callback receives KTH_ERR_CLOSED if the call definitely had no
- * effect, or KTH_ERR_UNKNOWN if it may have. Returns KTH_ERR_NOT_FOUND if the call has already
- * finished. */
+/* Stops waiting for the call with @ticket. The call's callback runs soon, and receives the call's
+ * outcome if the outcome is already known. Otherwise the callback receives KTH_ERR_CLOSED if the
+ * call definitely had no effect, or KTH_ERR_UNKNOWN if it may have. Returns KTH_ERR_NOT_FOUND if
+ * the call has already finished. */
 KTH_API KTH_MUST enum kth_status kth_async_abandon(struct kth_async *async, uint64_t ticket);
 
 /* Enqueues jobs in one request. Each job's status is set when the callback runs. Returns
@@ -116,7 +118,8 @@ KTH_API KTH_MUST enum kth_status kth_async_enqueue(struct kth_async *async,
                                                    struct kth_async_call *call);
 
 /* Claims jobs. Returns KTH_ERR_BUSY if another claim is in flight. If a claim's outcome is unknown,
- * the next claim receives its jobs. If a heartbeat comes first, those jobs are requeued instead. */
+ * the next claim receives any jobs that the earlier claim leased. If you send a heartbeat before
+ * the next claim, those jobs are requeued instead. */
 KTH_API KTH_MUST enum kth_status kth_async_claim(struct kth_async *async,
                                                  const struct kth_claim_options *options,
                                                  struct kth_async_call *call);

@@ -59,8 +59,9 @@ struct kth_client_options {
      * KATHIKON_NODES environment variable, or 127.0.0.1:7600 if it is unset. */
     const char *nodes;
     uint32_t timeout_ms; /* Default deadline of a call. Default: 30,000. */
-    /* Time limit for connecting to one node, and again for its handshake. Default: 2,000. If
-     * several nodes are listed, the limit is at most half the time left for the calls. */
+    /* Time limit for connecting to one node. The handshake then gets the same limit again. Default:
+     * 2,000. If several nodes are listed, the limit is capped at half the time until the deadline
+     * of the pending calls, which leaves time to try another node. */
     uint32_t connect_timeout_ms;
     const char *name;        /* Shown in session lists and logs. NULL: the program's name. */
     uint32_t session_ttl_ms; /* Session timeout. 0: 60,000. */
@@ -115,13 +116,14 @@ KTH_API KTH_MUST enum kth_status kth_client_set_token_file(struct kth_client *cl
                                                            const char *path);
 
 /* Enables spooling, so that kth_enqueue() and kth_enqueue_many() keep working while the cluster is
- * unreachable or full. They then sync each job to a file in the directory @folder and set its
- * status to KTH_ERR_SPOOLED. `kathikon relay --spool` creates the directory and later enqueues each
- * spooled job once.
+ * unreachable or full. During such an outage, both functions write each job durably to a file in
+ * the directory @folder and set the job's status to KTH_ERR_SPOOLED. `kathikon relay --spool`
+ * creates the directory and later enqueues each spooled job once.
  *
  * Call this function before other threads use the handle. Jobs that belong to a batch are never
- * spooled. The first enqueue attempt converts a job's schedule_in_ms to schedule_at_ms. Returns
- * KTH_ERR_IO if the directory does not exist or is not writable. Since 0.3.0. */
+ * spooled. Before the first attempt to enqueue a job, the library converts the job's relative
+ * schedule_in_ms to an absolute schedule_at_ms. Returns KTH_ERR_IO if the directory does not exist
+ * or is not writable. Since 0.3.0. */
 KTH_API KTH_MUST enum kth_status kth_client_set_spool(struct kth_client *client,
                                                       const char *folder);
 
@@ -161,28 +163,32 @@ struct kth_new_job {
     /* Only one job in the cluster can hold a unique key at a time. At most 255 bytes. NULL:
      * none. */
     const char *unique_key;
-    /* How long KTH_UNIQUE_SPAN holds the key. Removing the job frees the key early. */
+    /* How long the job holds its unique key if unique_until is KTH_UNIQUE_SPAN. Removing the job
+     * frees the key early. */
     uint64_t unique_ms;
     int unique_until; /* enum kth_unique_until. Default: KTH_UNIQUE_DONE. */
-    /* Cancel the job that holds the key, if it is in the same queue and was never claimed. That job
-     * must not also be listed in `after`. */
+    /* If another job holds the unique key, cancel that job and enqueue this job instead. Applies
+     * only if the other job is in the same queue and was never claimed. The other job must not be
+     * listed in `after`. */
     bool unique_replace;
-    uint8_t if_failed; /* enum kth_if_failed. Applies to `after`. */
+    uint8_t if_failed; /* What happens if a job in `after` fails (enum kth_if_failed). */
     /* Dependencies: up to KTH_AFTER jobs that must complete before this job can be claimed. The
      * enqueue fails with KTH_ERR_NOT_FOUND if a dependency never existed, was removed without
      * completing, or was removed more than 10 minutes ago. */
     const struct kth_id *after;
     size_t after_count;
     struct kth_id batch; /* The batch that the job joins. Zero: none. */
-    /* A closed batch accepts new jobs only from a worker that is running one of its members. Give
-     * that member's id and lease token, the same for all jobs in a call. Zero: none. */
+    /* A closed batch accepts new jobs only from a worker that is running one of the batch's
+     * members. To add a job to a closed batch, give the running member's id and lease token here.
+     * All jobs in one call must name the same member. Zero: none. */
     struct kth_id member;
     uint64_t member_token;
     /* Output fields. */
     /* KTH_OK if the job was created, KTH_ERR_EXISTS if it was already stored, or an error. */
     enum kth_status status;
     uint8_t state; /* enum kth_job_state. 0 if the job was rejected, or finished and was removed. */
-    /* With KTH_ERR_DUPLICATE, the job that holds the key. `state` is then its state. */
+    /* Set after KTH_ERR_DUPLICATE to the id of the job that holds the unique key. `state` then
+     * describes that job. */
     struct kth_id holder;
     char error[128]; /* Error message if the job was rejected. */
 };
@@ -219,7 +225,7 @@ struct kth_claim_options {
      * starves. A queue with weight 0 is served only when the others are empty. NULL: serve the
      * queues in strict order. */
     const uint16_t *weights;
-    uint32_t count_max; /* Maximum number of jobs to claim. 0: 1. */
+    uint32_t count_max; /* Maximum number of jobs to claim. 0 means one job. */
     uint32_t lease_ms;  /* 0: each job's own lease time. */
     uint32_t wait_ms;   /* How long to wait if no job is available. 0: do not wait. */
 };
@@ -240,7 +246,7 @@ struct kth_claimed {
     const char *worker;  /* The task name, NUL-terminated. */
     const void *args;    /* Followed by a NUL that args_size does not count. */
     size_t args_size;
-    const void *meta; /* As enqueued, followed by a NUL. */
+    const void *meta; /* The job's metadata, followed by a NUL that meta_size does not count. */
     size_t meta_size;
     /* KTH_OK, or KTH_ERR_CORRUPT if the stored arguments are damaged. In that case args is
      * empty, and you should fail the job permanently. */
@@ -259,7 +265,8 @@ struct kth_claimed_list {
  * Returns KTH_ERR_SESSION if the session expired because the handle was idle for longer than its
  * TTL. The session's leases are then lost, and the next claim opens a new session. After
  * KTH_ERR_UNKNOWN, jobs may have been leased. The next claim from any thread receives those jobs,
- * whatever queues it names. If a heartbeat comes first, the jobs are requeued instead. */
+ * even if that claim names other queues. If you call kth_heartbeat() before the next claim, the
+ * jobs are requeued instead. */
 KTH_API KTH_MUST enum kth_status kth_claim(struct kth_client *client,
                                            const struct kth_claim_options *options,
                                            struct kth_claimed_list **list_out);
@@ -328,7 +335,8 @@ struct kth_held {
 
 struct kth_held_list {
     size_t count;
-    struct kth_held *leases; /* All leases that the handle holds. A missing lease was lost. */
+    /* All leases that the handle holds. Any lease that is not listed has been lost. */
+    struct kth_held *leases;
 };
 
 /* Renews all of the handle's leases, whichever thread claimed them. If the response to a claim was
@@ -338,7 +346,8 @@ KTH_API KTH_MUST enum kth_status kth_heartbeat(struct kth_client *client,
                                                struct kth_held_list **list_out);
 KTH_API void kth_held_list_free(struct kth_held_list *list);
 
-/* A control request from an operator to a worker. Each value includes the ones below it. */
+/* A control request from an operator to a worker. A higher value implies the lower values, so
+ * "stop" implies "quiet". */
 enum kth_wish {
     KTH_WISH_NONE = 0,
     KTH_WISH_QUIET = 1, /* Stop claiming, and finish the running jobs. */
@@ -400,8 +409,8 @@ struct kth_change {
 
 KTH_API void kth_change_init(struct kth_change *change);
 
-/* Changes the priority, scheduled time or queue of a waiting job. The job goes to the back of the
- * line at its new position. Repeating the same change has no effect.
+/* Changes the priority, scheduled time or queue of a waiting job. The job is placed after any
+ * waiting jobs with the same queue, priority and time. Repeating the same change has no effect.
  *
  * Returns KTH_ERR_EXECUTING if the job is running, KTH_ERR_STATE if it has finished, or
  * KTH_ERR_NOT_FOUND. Returns KTH_ERR_QUEUES or KTH_ERR_MEMORY if a new queue cannot be created. */
@@ -409,8 +418,8 @@ KTH_API KTH_MUST enum kth_status kth_change_job(struct kth_client *client, const
                                                 const struct kth_change *change,
                                                 uint8_t *state_out);
 
-/* Fetches one job. Free it with kth_job_free(). Compressed arguments are decompressed. If the
- * compressed block is damaged, args holds that block and args_raw is nonzero. */
+/* Fetches one job. Free it with kth_job_free(). Compressed arguments are decompressed. If they are
+ * damaged and cannot be decompressed, args holds the compressed bytes and args_raw is nonzero. */
 KTH_API KTH_MUST enum kth_status kth_get(struct kth_client *client, const struct kth_id *id,
                                          struct kth_job **job_out);
 KTH_API void kth_job_free(struct kth_job *job);
@@ -425,7 +434,7 @@ KTH_API size_t kth_job_after(const struct kth_job *job, struct kth_id ids_out[KT
 
 struct kth_job_list {
     size_t count;
-    struct kth_job *jobs; /* Without arguments and results. */
+    struct kth_job *jobs; /* The jobs' arguments and results are omitted. */
     char *cursor;         /* Cursor for the next page. NULL on the last page. */
 };
 
@@ -493,7 +502,8 @@ KTH_API KTH_MUST enum kth_status kth_dead_run(struct kth_client *client, struct 
 struct kth_queue {
     const char *name;
     uint64_t counts[KTH_JOB_STATE_COUNT]; /* Indexed by enum kth_job_state. */
-    uint64_t oldest_available_ms;         /* When the first claimable job began to wait. 0: none. */
+    /* When the job at the head of the queue began to wait. 0: no job is claimable. */
+    uint64_t oldest_available_ms;
 };
 
 struct kth_queue_list {
@@ -513,7 +523,8 @@ KTH_API void kth_queue_list_free(struct kth_queue_list *list);
 struct kth_queue_info {
     struct kth_queue queue;
     struct kth_queue_settings settings;
-    uint32_t rate_left; /* Claims that the rate limit allows now. UINT32_MAX: no limit. */
+    /* How many more jobs the rate limit allows workers to claim now. UINT32_MAX: no limit. */
+    uint32_t rate_left;
 };
 
 /* Fetches one queue with its settings. Free it with kth_queue_info_free(). Returns
@@ -545,7 +556,8 @@ struct kth_queue_note {
     char reason[201];
 };
 
-/* Fetches the note of a paused queue. Returns KTH_ERR_NOT_FOUND if the queue does not exist. */
+/* Fetches the note that records who paused a queue, when and why. Returns KTH_ERR_NOT_FOUND if the
+ * queue does not exist. */
 KTH_API KTH_MUST enum kth_status kth_queue_paused(struct kth_client *client, const char *queue,
                                                   struct kth_queue_note *note_out);
 
@@ -557,13 +569,14 @@ struct kth_purge {
     size_t size;    /* Set by kth_purge_init(). */
     int state;      /* Any enum kth_job_state except executing. */
     uint32_t limit; /* Jobs per call, from 1 to 1000. Default: 1000. */
-    /* For finished states, remove only jobs that finished before this time. 0: all. */
+    /* When purging finished jobs, remove only those that finished before this time. 0: no time
+     * limit. */
     uint64_t before_ms;
     uint64_t mark; /* 0 before the first call. Do not change it between calls. */
     /* Output fields. */
     uint32_t removed; /* Number of jobs that this call removed. */
-    uint64_t left;    /* Jobs still in the state, including those added since the first call. */
-    bool more;        /* If true, call again with the same struct. */
+    uint64_t left; /* Number of jobs still in `state`, including jobs added since the first call. */
+    bool more;     /* If true, call again with the same struct. */
 };
 
 KTH_API void kth_purge_init(struct kth_purge *purge);
@@ -589,7 +602,9 @@ KTH_API KTH_MUST enum kth_status kth_wait(struct kth_client *client, const struc
 
 struct kth_events_options {
     size_t size;
-    uint64_t cursor;   /* A list's cursor, KTH_EVENTS_NOW, or 0 for the oldest retained event. */
+    /* Where to start: the cursor of the previous event list, KTH_EVENTS_NOW, or 0 for the oldest
+     * retained event. */
+    uint64_t cursor;
     uint32_t limit;    /* Maximum number of events per list. 0: 1,000. */
     uint32_t wait_ms;  /* How long to wait if there is no event. 0: do not wait. */
     const char *queue; /* Only events in this queue. NULL: any. */
@@ -610,7 +625,8 @@ struct kth_event {
 };
 
 struct kth_event_list {
-    size_t count; /* Can be 0 before wait_ms has elapsed. Call again with the cursor. */
+    /* Can be 0 even if wait_ms has not elapsed. In that case, call again with `cursor`. */
+    size_t count;
     struct kth_event *events;
     uint64_t cursor; /* Cursor for the next call. */
 };
@@ -678,7 +694,7 @@ struct kth_schedule_past {
     uint64_t occurrence_ms; /* When the occurrence was due. 0: run manually. */
     uint64_t at_ms;         /* When the leader handled the occurrence. */
     struct kth_id job;      /* Zero if no job was created. */
-    uint32_t missed;        /* Number of missed occurrences, if that is the outcome. */
+    uint32_t missed;        /* Number of missed occurrences, if `outcome` is "missed". */
     uint8_t outcome;        /* See kth_schedule_outcome_text(). */
 };
 
@@ -696,8 +712,10 @@ struct kth_schedule {
     bool paused;
     uint64_t created_at_ms;
     uint64_t changed_at_ms;
-    uint64_t due_at_ms; /* Next occurrence, or KTH_NEVER. 0 if paused or not yet planned. */
-    uint64_t jobs;      /* Number of jobs created so far. */
+    /* Time of the next occurrence, or KTH_NEVER. 0 if the schedule is paused or the leader has not
+     * computed the time yet. */
+    uint64_t due_at_ms;
+    uint64_t jobs; /* Number of jobs created so far. */
     const char *queue;
     const char *worker;
     struct kth_bytes args;    /* Omitted by kth_schedules(). */
@@ -789,7 +807,9 @@ struct kth_new_batch {
      * Leave its `worker` NULL for no callback job. Its id, times, batch and output fields are
      * ignored. */
     struct kth_new_job job;
-    struct kth_id outer;  /* Parent batch that this batch and its callback job join. Zero: none. */
+    /* The parent batch, for nesting. This batch and its callback job become members of the parent.
+     * Zero: none. */
+    struct kth_id outer;
     struct kth_id member; /* Needed if the parent batch is closed. See struct kth_new_job. */
     uint64_t member_token;
     uint8_t when; /* enum kth_batch_when. 0: any outcome, even if jobs failed. */
@@ -808,9 +828,10 @@ KTH_API KTH_MUST enum kth_status kth_batch_open(struct kth_client *client,
                                                 struct kth_new_batch *batch);
 
 /* Opens a batch like kth_batch_open(), except that the batch waits for failed members to be
- * retried. It stays closed instead of failing, and succeeds once the retried members complete. It
- * fails only when so many failed members have been removed that success is impossible. Returns
- * KTH_ERR_VERSION below feature level 3. Since 0.3.0. */
+ * retried. When a member fails, the batch remains unfinished instead of failing, and it succeeds
+ * once the retried members complete. The batch fails only when so many failed members have been
+ * removed that success is impossible. Returns KTH_ERR_VERSION below feature level 3. Since
+ * 0.3.0. */
 KTH_API KTH_MUST enum kth_status kth_batch_open_patient(struct kth_client *client,
                                                         struct kth_new_batch *batch);
 
@@ -837,7 +858,7 @@ KTH_API KTH_MUST enum kth_status kth_batch_delete(struct kth_client *client,
 enum kth_batch_state {
     KTH_BATCH_OPEN = 1,
     KTH_BATCH_CLOSED = 2,
-    KTH_BATCH_SUCCEEDED = 3, /* This state and the next are final. */
+    KTH_BATCH_SUCCEEDED = 3, /* KTH_BATCH_SUCCEEDED and KTH_BATCH_FAILED are final states. */
     KTH_BATCH_FAILED = 4
 };
 
@@ -854,10 +875,13 @@ struct kth_batch_failure {
 struct kth_batch {
     struct kth_id id;
     struct kth_id outer; /* The parent batch. Zero: none. */
-    /* The callback job. Zero if there is none or the outcome did not trigger it. */
+    /* The id of the callback job. Zero if the batch has no callback job, or if the batch's outcome
+     * did not match `when`. */
     struct kth_id job;
-    uint8_t state;    /* enum kth_batch_state. */
-    uint32_t need;    /* UINT32_MAX if the batch was cancelled. */
+    uint8_t state; /* enum kth_batch_state. */
+    /* Number of members that must complete for the batch to succeed. 0: all. UINT32_MAX: the batch
+     * was cancelled. */
+    uint32_t need;
     uint64_t members; /* All members ever added. The next three fields count finished members. */
     /* A nested batch counts as completed if it succeeded, and as discarded if it failed. */
     uint64_t completed;
@@ -903,10 +927,11 @@ KTH_API KTH_MUST enum kth_status kth_batch_jobs(struct kth_client *client, const
 KTH_API void kth_batch_list_free(struct kth_batch_list *list);
 
 enum kth_before_kind {
-    KTH_BEFORE_NOTHING = 0, /* The job has no upstream jobs, or their batch was removed. */
-    KTH_BEFORE_BATCH = 1,   /* The job is a callback job, and `jobs` are the batch's members. */
-    /* `jobs` are the job's dependencies, or the members of a batch that the user is not permitted
-     * to see. */
+    /* The job has no upstream jobs, or it is the callback job of a batch that was removed. */
+    KTH_BEFORE_NOTHING = 0,
+    KTH_BEFORE_BATCH = 1, /* The job is a callback job, and `jobs` are the batch's members. */
+    /* `jobs` are the job's dependencies. A callback job also gets this kind if the user is not
+     * permitted to see its batch, and `jobs` are then the batch's members. */
     KTH_BEFORE_JOBS = 2
 };
 
@@ -964,18 +989,19 @@ typedef int kth_backup_sink(void *context, const void *bytes, size_t size);
  * keeps serving clients. The backup reflects a log entry at or after @index. Pass 0 for a recent
  * entry, or the applied_index from kth_stats() for the newest. Sets *@index_out to that entry's
  * index, unless @index_out is NULL. The backup comes from the connected node, or from a random node
- * if the handle is not connected. Use a new handle to avoid always loading the leader.
+ * if the handle is not connected. A handle that has been used is usually connected to the leader,
+ * so use a new handle to spread the load of backups.
  *
- * If @index came from this handle's last kth_stats(), only nodes of that cluster are used. If the
- * handle lists both a cluster created by `kathikond --force-new-cluster` and the cluster that it
- * replaced, only the new cluster is used. A fenced-off node serves a backup only after
- * kth_client_set_stale().
+ * If @index came from this handle's last kth_stats(), the backup comes only from the cluster that
+ * reported that index. After a forced recovery (`kathikond --force-new-cluster`), the handle may
+ * list nodes of both the old and the new cluster. Only the new cluster is then used. A fenced-off
+ * node serves a backup only after kth_client_set_stale().
  *
  * Blocks until the backup is complete. Returns KTH_ERR_TIMEOUT if there is no progress within the
  * handle's timeout. Returns KTH_ERR_CONFLICT if @index came from a replaced cluster, or if no
- * listed node belongs to its cluster. Returns KTH_ERR_NOT_FOUND if the node became unavailable
- * during the transfer, in which case you must start over. Returns KTH_ERR_IO if @sink aborted the
- * backup. */
+ * listed node belongs to the cluster that reported @index. Returns KTH_ERR_NOT_FOUND if the node
+ * became unavailable during the transfer, in which case you must start over. Returns KTH_ERR_IO if
+ * @sink aborted the backup. */
 KTH_API KTH_MUST enum kth_status kth_backup(struct kth_client *client, uint64_t index,
                                             kth_backup_sink *sink, void *context,
                                             uint64_t *index_out);
@@ -983,7 +1009,9 @@ KTH_API KTH_MUST enum kth_status kth_backup(struct kth_client *client, uint64_t 
 struct kth_member {
     uint64_t id;
     bool voter;
-    bool standby; /* A permanent non-voter. Other members become voters once they have caught up. */
+    /* The member never votes. Any other non-voter becomes a voter once it has caught up with the
+     * log. */
+    bool standby;
     bool leader;
     bool self; /* The node that responded. */
     bool connected;
@@ -1012,15 +1040,16 @@ KTH_API void kth_member_list_free(struct kth_member_list *list);
  * must be running there with `join = yes` and an empty data directory. It becomes a voter
  * automatically once it has caught up with the log (see kth_cluster()).
  *
- * Returns KTH_ERR_EXISTS if the node is a member at another address or another member has this
- * address. Returns KTH_ERR_TIMEOUT if the node does not respond, or KTH_ERR_REFUSED if it belongs
- * to another cluster.
+ * Returns KTH_ERR_EXISTS if the node is already a member with a different address, or if another
+ * member has @address. Returns KTH_ERR_TIMEOUT if the node does not respond, or KTH_ERR_REFUSED if
+ * it belongs to another cluster.
  *
- * The following applies to this function and the other five that change the cluster. The leader
- * makes one change at a time, and the functions return KTH_ERR_BUSY while another change is in
- * progress. They are safe to retry after any failure. If the change was already made, they return
- * KTH_OK and set *@changed_out to false. @changed_out may be NULL. kth_client_error() explains why
- * a change was rejected. */
+ * The following rules also apply to kth_cluster_remove(), kth_cluster_replace(),
+ * kth_cluster_role(), kth_cluster_transfer() and kth_cluster_snapshot(). The leader makes one
+ * change at a time, and the functions return KTH_ERR_BUSY while another change is in progress. They
+ * are safe to retry after any failure. If the change was already made, they return KTH_OK and set
+ * *@changed_out to false. @changed_out may be NULL. kth_client_error() explains why a change was
+ * rejected. */
 KTH_API KTH_MUST enum kth_status kth_cluster_add(struct kth_client *client, uint64_t id,
                                                  const char *address, bool *changed_out);
 
@@ -1031,7 +1060,8 @@ KTH_API KTH_MUST enum kth_status kth_cluster_remove(struct kth_client *client, u
                                                     bool *changed_out);
 
 /* Readmits member @id after it has lost its data directory or was reinstalled at a new @address.
- * Once the node responds at that address, it is removed and added again in one step. */
+ * Once the node responds at that address, the leader removes the member and adds it again in one
+ * step. */
 KTH_API KTH_MUST enum kth_status kth_cluster_replace(struct kth_client *client, uint64_t id,
                                                      const char *address, bool *changed_out);
 

@@ -80,8 +80,9 @@ KTH_API KTH_MUST enum kth_status kth_user_set(struct kth_client *client, const c
                                               const struct kth_user_change *change,
                                               int *outcome_out);
 
-/* Delete a user, or revoke one of a user's access tokens, and close the connections that use it.
- * Both functions return KTH_ERR_NOT_FOUND if the user or token does not exist. */
+/* kth_user_delete() deletes a user, and kth_user_revoke() revokes one of a user's access tokens.
+ * The cluster closes the connections that authenticated as that user or with that token. Both
+ * functions return KTH_ERR_NOT_FOUND if the user or token does not exist. */
 KTH_API KTH_MUST enum kth_status kth_user_delete(struct kth_client *client, const char *name);
 KTH_API KTH_MUST enum kth_status kth_user_revoke(struct kth_client *client, const char *name,
                                                  uint32_t token);

@@ -2,13 +2,14 @@
  *
  * kth_worker_run() claims one job per free thread and passes each job to the handler registered for
  * its task name (the job's `worker` field). A struct kth_task represents one running job. The
- * worker retries each outcome report until the cluster responds, and renews all leases with one
- * heartbeat. It sends the next claim right after a report, without waiting for the response, so a
- * busy worker needs one round trip per job.
+ * worker reports each job's outcome, and retries the report until the cluster responds. One
+ * heartbeat renews all leases. The worker sends the next claim right after a report, without
+ * waiting for the report's response, so a busy worker needs one round trip per job.
  *
  * A handler can check whether cancellation was requested and whether its lease is lost. A lease is
- * lost when the cluster reports so, or when the lease expires while no node is reachable. The
- * worker then discards the outcome, because another worker may have the job.
+ * lost when the cluster reports that the worker no longer holds it, or when the lease expires while
+ * no node is reachable. The worker then discards the outcome, because another worker may have the
+ * job.
  *
  * Threads: handlers run concurrently on the worker's threads. Call the kth_task_...() functions on
  * the handler's thread. While the handler runs, other threads may call kth_task_cancelled(),
@@ -16,7 +17,8 @@
  * may be called are kth_worker_stop() and kth_worker_stop_within(). Both are safe in signal
  * handlers.
  *
- * Processes: a worker belongs to the process that runs it. A child of fork() may close its copy.
+ * Processes: a worker belongs to the process that runs it. A child of fork() may close its copy of
+ * the worker.
  *
  * Times are in milliseconds. Since 0.1.0. */
 #ifndef KATHIKON_WORKER_H
@@ -65,8 +67,8 @@ KTH_API KTH_MUST enum kth_status kth_worker_open(const struct kth_worker_options
                                                  const char **error_out);
 
 /* Registers @handler for jobs with the task name @name. If @time_limit_ms is positive, an attempt
- * that takes longer fails and kth_task_lost() becomes true. A new thread then replaces the blocked
- * one.
+ * that takes longer fails and kth_task_lost() becomes true. A new thread then replaces the thread
+ * that is still running the handler.
  *
  * A job without a handler is requeued with a 10 s delay, because another worker may have a handler
  * for it. Such jobs start to fail 10 minutes after this worker first saw their task name.
@@ -104,19 +106,19 @@ KTH_API KTH_MUST enum kth_status kth_worker_set_token_file(struct kth_worker *wo
 
 /* Runs jobs until kth_worker_stop() is called, then shuts down gracefully. The worker stops
  * claiming, waits up to grace_ms for running handlers, and requeues the remaining jobs so that
- * other workers can run them immediately. If the cluster is unreachable, the worker waits for
- * it. Call this function only once per worker.
+ * other workers can run them immediately. If the cluster is unreachable, the worker waits for it.
+ * Call this function only once per worker.
  *
- * Returns KTH_OK if every handler has returned, or KTH_ERR_BUSY if some are still running and
- * their jobs were requeued. Returns KTH_ERR_VERSION, KTH_ERR_REFUSED or KTH_ERR_INVALID if the
- * cluster rejected the first claim, or rejected all claims for a minute. Returns KTH_ERR_NOMEM
- * if a thread cannot be created. Returns KTH_ERR_TIMEOUT if `concurrency` handlers exceeded
- * their time limit and none of them returned within a minute.
+ * Returns KTH_OK if every handler has returned, or KTH_ERR_BUSY if some are still running and their
+ * jobs were requeued. Returns KTH_ERR_VERSION, KTH_ERR_REFUSED or KTH_ERR_INVALID if the cluster
+ * rejected the first claim, or rejected all claims for a minute. Returns KTH_ERR_NOMEM if a thread
+ * cannot be created. Returns KTH_ERR_TIMEOUT if the number of handlers running past their time
+ * limit reached `concurrency` and none of them returned within a minute.
  *
- * If kathikon(1) is in the PATH, this function starts it as a watchdog process. The watchdog
- * fails the worker's jobs if this process dies, and exits with the worker. Starting it creates
- * one child process, which exits immediately and is reaped by the library. Setuid programs get
- * no watchdog. */
+ * If kathikon(1) is in the PATH, this function starts it as a watchdog process. The watchdog fails
+ * the worker's jobs if this process dies, and exits with the worker. To start the watchdog, the
+ * library creates an intermediate child process, which exits immediately and is reaped by the
+ * library. Setuid programs get no watchdog. */
 KTH_API KTH_MUST enum kth_status kth_worker_run(struct kth_worker *worker);
 
 /* Returns the error message of the last call, or "" if that call returned KTH_OK. Errors from

@@ -15,10 +15,11 @@ const bulkJobs = 1000; // maximum jobs per bulk request
 const bulkBytes = 4 << 20;
 const ended = ["completed", "cancelled", "discarded", "succeeded", "failed"]; // final states of jobs and batches
 const waitMs = 30000; // long-poll duration, short enough for proxies
-const probeMs = 1000; // retry interval and timeout while a client with a spool cannot reach the cluster
+const probeMs = 1000; // while jobs are being spooled, how often to try the cluster again, and the timeout of each try
 const withoutTracesMs = 600000; // how long to omit trace contexts after a node older than 0.3 rejects one
 
-// Yields the jobs and lines of each bulk request. The jobs are kept because a generator cannot be read twice.
+// Yields the jobs and lines of each bulk request. Callers need the jobs to resend or spool them, and cannot read the
+// input again if it is a generator.
 async function* bulkRequests(jobs, change) {
   let group = [];
   let lines = [];

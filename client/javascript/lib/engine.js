@@ -1,5 +1,6 @@
-// The worker engine. It keeps a table of claimed jobs and runs on the application's event loop. Every heartbeat
-// response is reconciled with the table in both directions, so neither side can lose track of a job.
+// The worker engine. It keeps a table of claimed jobs and runs on the application's event loop. Each heartbeat response
+// lists the jobs that the cluster has leased to this worker. The engine compares that list with its table to find jobs
+// that are missing from either.
 import {AsyncLocalStorage} from "node:async_hooks";
 import {hostname} from "node:os";
 import process from "node:process";
@@ -13,7 +14,9 @@ import {payload} from "./typed.js";
 
 const waitMs = 2000; // a claim's long-poll time, kept short so that a lost claim costs little
 const busyWaitMs = 1000; // the long-poll time after receiving jobs, in case their leases are short
-const overdueMs = 300; // when a claim response is this late, a heartbeat renews and lists any jobs that it contained
+// When a claim response is this late, it may be lost. The worker then sends a heartbeat, which lists any jobs that the
+// claim leased and renews their leases.
+const overdueMs = 300;
 const hungMs = 2000; // a claim's timeout per node, in addition to its long-poll time
 const untrackedBeatMs = 600; // heartbeat interval while a claim response may have been lost
 const beatMs = 20000; // maximum heartbeat interval
@@ -156,8 +159,8 @@ export class Engine {
     for (const job of jobs) this._job(job);
   }
 
-  // Recovers from a claim response that cannot be decoded. A heartbeat identifies the jobs, which are released and then
-  // claimed one at a time. A job that cannot be decoded by itself fails permanently.
+  // Recovers from a claim response that cannot be decoded. Finds the claimed jobs with a heartbeat, releases them, and
+  // then claims one job at a time to isolate the bad job. That job fails permanently.
   async _recoverUndecodable(error) {
     const {jobs} = await this.client.transport.call("POST", `/v1/sessions/${this.session.id}/heartbeat`, {});
     const untracked = jobs.filter(({token}) => !this.held.has(token));
@@ -302,14 +305,14 @@ export class Engine {
   // Runs the handler and returns {outcome, error, value}. Returns at the time limit even if the handler continues.
   async _run({run, timeLimitMs, backoffMs}, claimed, held) {
     const {controller, job} = held;
-    const given = payload(claimed, "args"); // missing or empty after `kathikon enqueue report`
+    const given = payload(claimed, "args"); // missing or empty if the CLI enqueued the job without arguments
     const args = given === undefined || given === null || given === "" ? {} : given;
     const began = now();
     let timer;
     const late = new Promise((resolve) => {
       if (timeLimitMs === Infinity) return;
       held.limit = {id: job.id, token: held.token, at: began + timeLimitMs};
-      this.keeper.tell({limit: held.limit}); // the watchdog enforces it if the event loop is blocked
+      this.keeper.tell({limit: held.limit}); // the watchdog enforces the time limit if the event loop is blocked
       timer = setTimeout(() => {
         controller.abort(new Stopped("time limit"));
         resolve({outcome: ofStop("time limit"), error: controller.signal.reason});

@@ -28,7 +28,7 @@ function watchdogMain(require, authHeader, withheldMessage) {
   const crashReportMs = 30000;
   const limits = new Map(); // by lease token: {id, at}
   const groups = new Set(); // process groups of handler processes
-  const plainHttp = new Set(); // nodes confirmed to use plain HTTP, which may be sent the access token
+  const plainHttp = new Set(); // nodes known to use plain HTTP. Only these nodes get the access token without TLS
   let settings, agents, session, last;
   let first = 0;
   let everyMs = controlPollMs;
@@ -41,7 +41,8 @@ function watchdogMain(require, authHeader, withheldMessage) {
 
   const nextNode = () => (first = (first + 1) % settings.nodes.length);
   const heard = () => ([pingSentAt, warned, pingAt] = [0, false, now() + pingMs]);
-  const warn = () => ([pingSentAt, warned] = [now(), true]); // restarts the timer, which now runs until hangsMs
+  // After a warning, restarts the blocked-loop timer, which then counts toward hangsMs.
+  const warn = () => ([pingSentAt, warned] = [now(), true]);
   // The system's monotonic clock, which the worker also uses.
   const now = () => Number(process.hrtime.bigint() / BigInt(1000000));
   const notify = (fields) => (parentPort ? parentPort.postMessage(fields) : process.connected && process.send(fields, () => undefined));
@@ -75,7 +76,8 @@ function watchdogMain(require, authHeader, withheldMessage) {
     });
   }
 
-  // Sends one request. As in transport.js, probes without the access token before sending it unencrypted.
+  // Sends one request. Before sending the access token without TLS, checks with an anonymous request that the port uses
+  // plain HTTP, as transport.js does.
   async function post(node, method, path, text, ms) {
     const who = authHeader(fs, settings.secret);
     if (who.Authorization && !node.tls && !plainHttp.has(node)) {
@@ -135,7 +137,8 @@ function watchdogMain(require, authHeader, withheldMessage) {
     return reply ? reply.jobs : [];
   }
 
-  // Polls for control requests, which also keeps the session alive. A changed number means that the session expired.
+  // Polls for control requests, which also keeps the session alive. A changed session number means that the session
+  // expired.
   async function pollControl() {
     controlPollAt = now() + controlPollMs;
     const {id, number, who} = session;

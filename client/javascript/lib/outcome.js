@@ -13,7 +13,8 @@ export function cut(text, bytes) {
   return all.length <= bytes ? all.toString() : all.subarray(0, bytes).toString().replace(/\uFFFD+$/, "");
 }
 
-// Formats a failure reason: a line like `TypeError: text`, which groups failures, then the stack, innermost first.
+// Formats a failure reason. The first line, such as `TypeError: text`, is used to group similar failures. The stack
+// trace follows, innermost frame first.
 export function reasonOf(error) {
   if (!(error instanceof Error) && !(error && error.name)) return cut(`Error: ${String(error)}`, reasonBytes);
   const frames = String(error.stack || "").split("\n").filter((line) => /^\s+at /.test(line) && !line.includes(packageUrl));

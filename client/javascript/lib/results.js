@@ -14,7 +14,8 @@ export async function paged(ask, gone, {partial = false} = {}) {
     gone: first.gone,
     async *[Symbol.asyncIterator]() {
       for (let page = first; ; page = await ask(page.cursor)) {
-        // Skip the check on middle pages, whose count includes jobs that were removed after they were returned.
+        // Check for missing jobs only on the first and last pages. On other pages, the count of missing jobs includes
+        // jobs that an earlier page returned and that were removed afterward.
         if (page === first || page.cursor === null) {
           results.gone = page.gone;
           if (page.missing && !partial) throw gone(page.missing);
@@ -51,7 +52,8 @@ export function before(transport, id, signal) {
   };
 }
 
-// Returns a function that fetches pages of a batch's jobs. Its cursor pairs the node's cursor with the jobs remaining.
+// Returns a function that fetches pages of a batch's jobs. The function's cursor holds both the node's cursor and the
+// number of jobs not returned yet.
 export function members(transport, id, signal) {
   const get = (path, query) => transport.call("GET", path, undefined, {query, signal});
   return async (cursor) => {

@@ -26,13 +26,15 @@ export function secretOf({token, tokenFile}, environment) {
   if (token) return {token};
   if (tokenFile) return {file: tokenFile};
   const named = environment.KATHIKON_TOKEN || "";
-  // `kathikon work` passes a numeric lease token to its commands in KATHIKON_TOKEN, so ignore digits. It passes its
-  // access token in KATHIKON_USER_TOKEN, which is read last so that a command can override it.
+  // `kathikon work` passes a numeric lease token to its commands in KATHIKON_TOKEN, so ignore a numeric value. The
+  // worker's access token is then in KATHIKON_USER_TOKEN, which is read last so that a command can set its own access
+  // token.
   if (!/^\d*$/.test(named)) return {token: named, where: "KATHIKON_TOKEN"};
   if (environment.KATHIKON_TOKEN_FILE) return {file: environment.KATHIKON_TOKEN_FILE};
   return environment.KATHIKON_USER_TOKEN ? {token: environment.KATHIKON_USER_TOKEN, where: "KATHIKON_USER_TOKEN"} : {};
 }
 
-// Returns the error message for a withheld access token. The watchdog also evaluates this function's source.
+// Returns the error message for when the access token was not sent because the plain HTTP check failed. The watchdog
+// also evaluates this function's source.
 export const tokenWithheld = ({host, port}) =>
   `${host}:${port} did not respond as a node over plain HTTP, so the access token was not sent; if it uses TLS, specify https://`;

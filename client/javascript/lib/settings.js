@@ -52,9 +52,10 @@ export function parseNative(text, tls) {
   throw new Invalid("KATHIKON_NODES: the HTTP port (client port + 80) exceeds 65535; set KATHIKON_URL to the nodes' HTTP addresses", {field: "url"});
 }
 
-// Reads and validates the TLS files, and returns their contents so that they can be passed to the watchdog. With the
-// cluster's CA, connections verify a certificate's purpose but not its host name, as libkathikon does, because node
-// certificates need no host names. Otherwise they use the system CAs and verify host names.
+// Reads and validates the TLS files, and returns their contents so that they can be passed to the watchdog. If the
+// cluster's CA is given, a node's certificate must be valid for server use, but its host name is not checked. This
+// matches libkathikon, and lets node certificates omit host names. Without that CA, connections use the system CAs and
+// verify host names.
 function readTls({ca, cert, key}) {
   const checked = (field, file, check) => {
     if (!file) return undefined;

@@ -65,7 +65,7 @@ export class Spool {
   }
 
   async _write(text) {
-    this.lastMs = Math.max(Date.now(), this.lastMs + 1); // increasing names keep the jobs in order
+    this.lastMs = Math.max(Date.now(), this.lastMs + 1); // file names sort by time, which keeps the jobs in order
     const name = `${String(this.lastMs).padStart(13, "0")}-${randomBytes(8).toString("hex")}.jobs`;
     const hidden = path.join(this.folder, `.${name}`);
     try {

@@ -12,10 +12,13 @@ import {httpPortOffset, authHeader} from "./settings.js";
 
 const pauseMs = 50; // initial retry backoff; doubles up to pauseMsMax
 const pauseMsMax = 1000;
-const responseTimeoutMs = 4000; // response timeout before trying another node; doubles after each round of all nodes
+// How long to wait for a response before trying another node. The time doubles whenever all nodes have been tried.
+const responseTimeoutMs = 4000;
 const livenessMs = 1000; // interval between liveness probes during a long poll
 const maxMs = 600000; // the longest timeout that a node accepts
-const transitMarginMs = 500; // the node's timeout is this much shorter than ours, so it can still report that nothing was applied
+// The timeout sent to the node is this much shorter than the client's timeout, so that the node has time to report that
+// the request had no effect.
+const transitMarginMs = 500;
 const sendBufferBytes = 16384; // a body up to this size fits in Linux's default socket send buffer (tcp_wmem)
 const idleMax = 32; // maximum idle connections per node
 
@@ -38,8 +41,8 @@ export class RetryPolicy {
     const left = Math.max(this.untilMs - Math.max(nowMs, this.waitUntilMs), 1);
     return Math.min(this.nodes > 1 ? left / 2 : left, maxMs);
   }
-  // Returns the backoff before the next try, or null if time has run out. Retry-After applies only after each full
-  // round of nodes.
+  // Returns the backoff before the next try, or null if time has run out. A Retry-After header is honored only after
+  // every node has been tried.
   pauseMs(nowMs, retryAfterMs) {
     let pause = Math.min(pauseMs * 2 ** this.failed, pauseMsMax) * (0.5 + this.rand() / 2);
     this.failed += 1;
@@ -77,12 +80,13 @@ export function sleep(ms, signal, sooner) {
   });
 }
 
-// Returns whether the bytes came from a client port, whose responses start with a size of at most 1 KiB
-// (rpc/README.md).
+// Returns whether the bytes came from a node's binary client port instead of its HTTP port. Responses from the client
+// port start with a length field of at most 1,024 (see rpc/README.md).
 const isFrame = (bytes) => Boolean(bytes) && bytes.length >= 4 && bytes.readUInt32LE(0) <= 1024;
 const wrongPort = (text) => ({error: new Invalid(text, {field: "url"}), wrongPort: true});
 
-// Returns whether the response came from a node rather than a proxy. Only backups, metrics and probes are not JSON.
+// Returns whether the response came from a node rather than a proxy. A node responds with JSON, except for backups,
+// metrics and health checks.
 function isFromNode(path, {statusCode, headers}) {
   const type = String(headers["content-type"]).split(";")[0];
   if (statusCode >= 300) return type === "application/problem+json";
@@ -166,8 +170,8 @@ export class Transport {
     }
   }
 
-  // Probes without the access token before sending it unencrypted. Concurrent calls share one probe. Returns null if a
-  // node responds, and otherwise the failure.
+  // Checks with an anonymous request that the port uses plain HTTP, before the access token is sent without TLS.
+  // Concurrent calls share one probe. Returns null if a node responds, and otherwise the failure.
   async _probePlainHttp(node, {ms}, signal) {
     if (!this.plainHttp.has(node)) {
       const asked = this._send(node, "GET", "/v1", undefined, {}, {ms: responseTimeoutMs}).then((reply) => {

@@ -16,8 +16,8 @@ export interface Attempt {
   /** Reports the job's progress, from 0 to 100 percent. Updates are sent in the background, and this never rejects. */
   progress(percent: number, note?: string): Promise<void>;
   /**
-   * Resolves to the upstream results: the outcomes of this job's `after` dependencies, or of the batch for which it is
-   * the callback job.
+   * Resolves to the upstream results: the outcomes of this job's `after` dependencies. For a callback job, these are
+   * the outcomes of the batch's members.
    */
   before(options?: ResultsOptions): Promise<Results>;
 }

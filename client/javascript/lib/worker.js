@@ -21,7 +21,8 @@ const deliberate = ["Retry", "Snooze", "Discard"]; // deliberate control flow, w
 const asError = (thrown) => thrown || new Error(String(thrown));
 
 export class Worker extends EventEmitter {
-  // See WorkerOptions in worker.d.ts. The default grace period is below the 10 s after which `docker stop` kills.
+  // See WorkerOptions in worker.d.ts. The default grace period is 8 s, because `docker stop` kills the process
+  // after 10 s.
   constructor({client, queues, concurrency = 4, graceMs = 8000, around, transaction, name, log} = {}) {
     super();
     if (queues !== undefined && !Array.isArray(queues)) throw new TypeError("queues must be an array of names, not a single string");
@@ -54,7 +55,8 @@ export class Worker extends EventEmitter {
   async run() {
     let since = 0;
     const stop = (name) => {
-      // Ignore a repeated SIGHUP, and SIGHUP without a terminal, because Node.js undoes the effect of `nohup`.
+      // Ignore a repeated SIGHUP. Also ignore SIGHUP if there is no terminal, because the worker may run under `nohup`,
+      // whose signal setting Node.js resets at startup.
       if (name === "SIGHUP" && (since || ![0, 1, 2].some((fd) => tty.isatty(fd)))) return;
       this.forced = since > 0;
       since = since || performance.now();

@@ -1,4 +1,5 @@
-/* async.c - Opens, steps and closes an asynchronous handle on its libuv loop. */
+/* async.c - Opens and closes an asynchronous handle, and runs the handle's I/O and callbacks on its
+ * libuv loop. */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -83,10 +84,13 @@ void kth_async_close(struct kth_async *async, void (*closed)(void *data), void *
 
 /* ---- Stepping ---- */
 
-/* Steps the engine and runs callbacks, which may start calls, abandon calls or close the handle. */
+/* Lets the call engine do its pending I/O, then runs the callbacks of finished calls. A callback
+ * may start calls, abandon calls or close the handle. */
 static void step(struct kth_async *async)
 {
-    struct ring settled; /* Operations that callbacks settle wait for the next iteration. */
+    /* The operations that have finished so far. If a callback finishes another operation, that
+     * operation waits for the next event-loop iteration. */
+    struct ring settled;
     if (!async->closing || async->ending) call_engine_step(&async->calls);
     ring_init(&settled);
     ring_move(&settled, &async->settled);
@@ -104,8 +108,8 @@ static void step(struct kth_async *async)
     }
 }
 
-/* Steps a forked child's copy of a handle that the parent uses. The connection, session and calls
- * belong to the parent, so no callbacks run in the child. */
+/* Replaces step() in a child of fork() that inherited a handle that the parent uses. The
+ * connection, session and calls belong to the parent, so no callbacks run in the child. */
 static void step_in_child(struct kth_async *async)
 {
     if (!async->closing) {
@@ -186,10 +190,10 @@ enum kth_status kth_async_open(uv_loop_t *loop, const struct kth_async_options *
     async->calls.endpoints = model->engine.calls.endpoints;
     call_engine_init(&async->calls, async->name, model->engine.calls.connect_timeout_ms);
     async->calls.dial.program = CLIENT_PROGRAM;
-    async->tls = model->tls; /* Take ownership. */
+    async->tls = model->tls; /* Take over the TLS context from the temporary handle. */
     async->calls.dial.tls = async->tls;
     model->tls = NULL;
-    async->credential = model->credential; /* Take ownership. */
+    async->credential = model->credential; /* Take over the credential from the temporary handle. */
     model->credential = (struct credential){0};
     async->calls.dial.get_token = credential_get;
     async->calls.dial.token_context = &async->credential;

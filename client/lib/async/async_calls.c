@@ -56,8 +56,9 @@ static void end_claim(struct operation *operation, struct kth_async_result *resu
     if (result->status == KTH_ERR_SESSION) client_session_clear(&async->session);
 }
 
-/* Releases orphaned leases (see claimed_set.h), unless a claim in flight may still return them. If
- * a release cannot be submitted now, it is retried after the next heartbeat. */
+/* Releases orphaned leases, which the session holds although no claim returned their jobs (see
+ * claimed_set.h). Does nothing if a claim in flight may still return those jobs. A release that
+ * cannot be submitted now is retried after the next heartbeat. */
 static void end_heartbeat(const struct operation *operation, struct kth_held_list *held)
 {
     struct kth_async *async = operation->async;
@@ -137,7 +138,8 @@ void operation_settle(struct operation *operation, const char *message)
     if (!ring_is_empty(&operation->in_settled)) return;
     ring_add(&operation->async->settled, &operation->in_settled);
     if (call->state == CALL_OVER) {
-        call_engine_withdraw(&operation->async->calls, call); /* The status is preserved. */
+        /* Withdrawing does not change the call's status. */
+        call_engine_withdraw(&operation->async->calls, call);
         return;
     }
     bool sent = call->state == CALL_SENT;
@@ -182,7 +184,8 @@ static void submit_open(struct operation *operation)
     call_engine_submit(&async->calls, &operation->call);
 }
 
-/* Submits a claim, after opening the session if it is new or needs a keepalive. */
+/* Submits a claim. First sends an open-session request if the session is new or needs a
+ * keepalive. */
 static void begin_claim(struct operation *operation)
 {
     const struct kth_async *async = operation->async;
@@ -193,8 +196,8 @@ static void begin_claim(struct operation *operation)
     }
 }
 
-/* Handles the response to a session open. If the session had expired, fails the claim and returns
- * false. */
+/* Handles the response to an open-session request. If the session had expired, fails the claim and
+ * returns false. */
 static bool take_opened(struct operation *operation)
 {
     struct call *call = &operation->call;

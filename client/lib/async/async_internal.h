@@ -35,9 +35,11 @@ struct operation {
     struct command_claim *claim; /* For OPERATION_OPEN and OPERATION_CLAIM. */
     char *queue_names;           /* Storage for the claim's queue names. */
     uint64_t wait_until_ms;
-    uint64_t interval_until_ms; /* End of the current wait interval. See kth_claim(). */
-    uint64_t sent_ms;           /* When the session open or heartbeat was submitted. */
-    struct kth_id session;      /* For OPERATION_HEARTBEAT. */
+    /* A long wait is split into intervals with a keepalive between them. This is when the current
+     * interval ends. */
+    uint64_t interval_until_ms;
+    uint64_t sent_ms;      /* When the open-session request or heartbeat was submitted. */
+    struct kth_id session; /* For OPERATION_HEARTBEAT. */
 };
 
 struct kth_async {
@@ -54,7 +56,8 @@ struct kth_async {
     enum kth_status refused;
     bool claiming;
     bool closing;
-    bool ending; /* Only the call that ends the session is still open. */
+    /* The handle is closing, and the only call in flight is the request that ends the session. */
+    bool ending;
     bool goodbye_over;
     struct call goodbye;
     void (*closed)(void *data);
@@ -62,7 +65,8 @@ struct kth_async {
     struct loop_driver driver;
     struct tls *tls; /* NULL: plain TCP. */
     struct credential credential;
-    struct error err; /* Storage for `why` after a credential error. */
+    /* Holds the message that `why` points to after an error with the access token. */
+    struct error err;
     char name[KTH_SESSION_NAME_MAX + 1];
 };
 
@@ -72,7 +76,8 @@ enum kth_status async_set_status(struct kth_async *async, enum kth_status status
 /* Runs the callback of @operation and frees the operation. */
 void operation_end(struct operation *operation);
 
-/* Withdraws @operation from the engine and sets its status, unless it already has one. */
+/* Withdraws @operation from the call engine. Sets the operation's status, unless the operation
+ * already has a status. */
 void operation_settle(struct operation *operation, const char *message);
 
 #endif

@@ -1,5 +1,4 @@
-/* backup.c - Downloads a snapshot in chunks from one node of the cluster that the index belongs
- * to. */
+/* backup.c - Implements kth_backup(), which downloads a snapshot from one node in chunks. */
 #include <inttypes.h>
 #include <time.h>
 
@@ -15,21 +14,28 @@ struct download {
     struct query_backup query;
     struct call call; /* Owns the bytes of result.piece. */
     struct backup_result result;
-    uint64_t cluster_id; /* 0: the first cluster that responds. */
+    uint64_t cluster_id; /* The cluster to download from. 0: whichever cluster responds first. */
     bool stale;
 };
 
-/* Tracks the progress of a node that has no snapshot for the index yet. */
+/* Tracks the progress of a node that does not yet have a snapshot that includes the requested log
+ * index. */
 struct wait {
-    uint64_t applied;     /* The highest applied index of any node queried so far. */
-    uint64_t counter;     /* The node's last progress counter. 0: none yet. */
-    uint64_t since_ms;    /* Time of the last progress or node switch. */
-    uint64_t deadline_ms; /* One timeout after the last progress. 0: no response yet. */
-    bool behind;          /* The node has not applied the index. */
+    uint64_t applied; /* The highest applied index of any node queried so far. */
+    /* The last counter that the node reported. The counter changes while the node makes progress.
+     * 0: none yet. */
+    uint64_t counter;
+    /* When the node last made progress, or when the download last switched nodes. */
+    uint64_t since_ms;
+    /* When to give up: the time of the last progress plus the handle's timeout. 0: no response
+     * yet. */
+    uint64_t deadline_ms;
+    bool behind; /* The node has not applied the requested log index yet. */
 };
 
-/* Chooses the cluster to download from. In order of preference, that is the pinned cluster, the
- * cluster whose kth_stats() returned @index, or a listed cluster created by a forced recovery. */
+/* Chooses the cluster to download from. The first choice is the cluster that the handle is pinned
+ * to. The second is the cluster whose kth_stats() returned @index. The third is a cluster in the
+ * node list that was created by a forced recovery. */
 static enum kth_status cluster_choose(struct kth_client *client, uint64_t index, uint64_t *id_out)
 {
     struct cluster_survey survey;
@@ -75,7 +81,8 @@ static enum kth_status piece_get(struct download *download)
 {
     enum kth_status status = piece_request(download);
     if (status == KTH_ERR_INVALID && download->stale) {
-        /* Older releases reject the flag but serve the request without it. */
+        /* Nodes of older releases reject the stale flag, but they serve the same request without
+         * the flag. */
         download->stale = false;
         status = piece_request(download);
     }
@@ -104,8 +111,9 @@ static enum kth_status applied_get(const struct download *download, uint64_t *ap
     return status;
 }
 
-/* Extends the deadline if the node has made progress. Switches away from a node that is stuck
- * before the index, because another listed node may have applied it. */
+/* Extends the deadline if the node has made progress. Switches to another listed node if this node
+ * has stalled before applying the requested log index, because the other node may have applied that
+ * index. */
 static enum kth_status progress_check(const struct download *download, struct wait *wait)
 {
     struct kth_client *client = download->client;
@@ -119,7 +127,9 @@ static enum kth_status progress_check(const struct download *download, struct wa
     if (wait->behind) {
         advanced = advanced || applied > wait->applied;
     } else if (counter == 0) {
-        advanced = true; /* Older releases report no counter while they write. */
+        /* Older releases report no progress counter while they write a snapshot, so assume
+         * progress. */
+        advanced = true;
     }
     wait->counter = counter;
     if (applied > wait->applied) wait->applied = applied;
@@ -153,9 +163,9 @@ static enum kth_status stall_fail(const struct download *download, const struct 
                        timeout_ms, wait->applied, download->query.index);
 }
 
-/* Polls for the first chunk while the node catches up and writes the snapshot. Each request gets
- * the full timeout, so a request that times out indicates a node or network failure and keeps its
- * own error. */
+/* Polls for the first chunk while the node catches up and writes the snapshot. Each poll gets the
+ * handle's full timeout. A poll that times out therefore means a node or network failure, and its
+ * error is returned unchanged. */
 static enum kth_status first_piece_get(struct download *download)
 {
     struct wait wait = {.since_ms = os_now_ms()};

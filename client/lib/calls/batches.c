@@ -154,7 +154,8 @@ static struct job_spec spec_of(const struct batch_row *row)
     return spec;
 }
 
-/* Returns true if the batch has a callback job that its outcome has not ruled out. */
+/* Returns true if the batch has a callback job, unless the batch finished with an outcome that does
+ * not trigger that job. */
 static bool makes_job(const struct batch_row *row)
 {
     if (row->job.size == 0) return false;

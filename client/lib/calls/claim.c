@@ -1,5 +1,5 @@
-/* claim.c - Claims jobs under leases. A claim keeps its number across retries until it gets a
- * response, so the jobs of a lost response are returned again. */
+/* claim.c - Claims jobs under leases. A retried claim reuses its sequence number, so the cluster
+ * returns the same jobs again if the first response was lost. */
 #include <stdlib.h>
 
 #include "client/lib/core/lists.h"
@@ -34,7 +34,7 @@ static void put_args(char **at, const struct claimed_job *job, struct kth_claime
     *at += claimed->args_size + 1;
 }
 
-/* Returns the extra space needed because the arguments may be compressed. */
+/* Returns how many extra bytes the next job needs for its decompressed arguments. */
 static size_t more_for_args(struct reader *reader)
 {
     struct claimed_job job;
@@ -99,7 +99,8 @@ void kth_held_list_free(struct kth_held_list *list)
 
 struct claim {
     struct command_claim command;
-    uint64_t wait_until_ms; /* End of the current wait interval. */
+    /* End of this request's long poll. kth_claim() splits a long wait into several requests. */
+    uint64_t wait_until_ms;
 };
 
 /* Encodes the claim with its remaining wait time before each attempt. */

@@ -21,7 +21,8 @@ static enum kth_status request_change(struct kth_client *client, enum cluster_ac
     return status;
 }
 
-/* Requests a change, and polls while the leader reports it in progress, as for a long snapshot. */
+/* Requests a cluster change, and polls for as long as the leader reports that the change is in
+ * progress. Taking a snapshot, for example, can be slow. */
 static enum kth_status change(struct kth_client *client, enum cluster_action action, uint64_t id,
                               const char *address, bool *changed_out)
 {

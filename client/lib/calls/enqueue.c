@@ -49,8 +49,8 @@ static const char *options_fault(const struct kth_new_job *job)
     return NULL;
 }
 
-/* Checks that @job can be encoded, and leaves all other validation to the cluster. If not, sets the
- * job's status and error message and returns false. */
+/* Checks that @job can be encoded, and leaves all other validation to the cluster. If the job
+ * cannot be encoded, sets its status and error message and returns false. */
 static bool check(struct kth_new_job *job)
 {
     const char *fault = options_fault(job);
@@ -168,7 +168,7 @@ enum kth_status enqueue_encode_template(struct kth_client *client, struct kth_ne
 static size_t request_bytes(const struct kth_new_job *job)
 {
     size_t names = strlen(job->worker) + (job->queue != NULL ? strlen(job->queue) : 0);
-    /* Larger arguments are counted by enqueue_memory(). */
+    /* Arguments above PAYLOAD_PACK_MIN are already included in enqueue_memory(). */
     size_t args = job->args_size > PAYLOAD_PACK_MIN ? 0 : job->args_size;
     return SPEC_FIXED_MAX + names + args + enqueue_memory(job);
 }
@@ -225,7 +225,8 @@ static bool encode_items(const struct bulk_call *bulk, const size_t *indexes, si
         specs[i] = enqueue_spec(&jobs[indexes[i]], &memory);
         if (trace != NULL) trace_add(&specs[i], trace, &memory);
     }
-    const struct kth_new_job *first = &jobs[indexes[0]]; /* All jobs have the same `member`. */
+    /* All jobs in a call have the same `member` field, so read it from the first job. */
+    const struct kth_new_job *first = &jobs[indexes[0]];
     if (good && kth_id_is_zero(&first->member)) {
         command_encode_enqueue(to, specs, (uint16_t)count);
     } else if (good) {
@@ -254,8 +255,8 @@ static void take_item(const struct bulk_call *bulk, size_t index, const struct i
     }
 }
 
-/* Fails a job whose request failed. Capacity and permission errors reject every job in the request.
- * After any other error, the job's outcome is unknown. */
+/* Sets the status of a job whose whole request failed. After a capacity or permission error, the
+ * job counts as rejected. After any other error, the job's outcome is unknown. */
 static void leave_item(const struct bulk_call *bulk, size_t index, enum kth_status status,
                        const char *message)
 {

@@ -1,5 +1,5 @@
-/* enqueue_traced.h - Enqueues jobs with trace context, for which the frozen struct kth_new_job has
- * no field. */
+/* enqueue_traced.h - Enqueues jobs with a trace context. The public struct kth_new_job has no field
+ * for a trace context, and cannot gain one without breaking the ABI. */
 #ifndef KTH_CLIENT_LIB_CALLS_ENQUEUE_TRACED_H
 #define KTH_CLIENT_LIB_CALLS_ENQUEUE_TRACED_H
 

@@ -1,5 +1,5 @@
-/* finish.c - Reports the outcome or progress of a leased job. The lease token fences each
- * report. */
+/* finish.c - Reports the outcome or progress of a leased job. Each report carries the lease token,
+ * so the cluster can reject a report from a worker that has lost the lease. */
 #include <stdlib.h>
 #include <string.h>
 

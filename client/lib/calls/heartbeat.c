@@ -1,5 +1,5 @@
-/* heartbeat.c - Keepalives for all of a handle's sessions. A heartbeat renews a session's leases.
- * Reopening a session fetches the operator's control request. */
+/* heartbeat.c - Sends the two kinds of keepalive for all of a handle's sessions. A heartbeat renews
+ * a session's leases. A repeated open-session request fetches the operator's control request. */
 #include <stdlib.h>
 
 #include "client/lib/core/lists.h"
@@ -24,8 +24,8 @@ struct beats {
 typedef void encode_beat(const struct kth_client *client, const struct kth_id *session,
                          struct buffer *to);
 
-/* Prepares one request for each open session. Busy sessions need not be acquired, because their id
- * and number do not change while they are open. */
+/* Prepares one request for each open session, even if another thread is claiming with that session.
+ * This is safe because a session's id and number do not change while it is open. */
 static void begin_beats(struct kth_client *client, struct beats *beats, encode_beat *encode)
 {
     shared_engine_lock(&client->engine);
@@ -81,8 +81,9 @@ static void encode_heartbeat(const struct kth_client *client, const struct kth_i
     command_encode_heartbeat(to, &(struct command_heartbeat){.session = *session});
 }
 
-/* Releases orphaned leases (see claimed_set.h), which this heartbeat has just renewed. Skips a busy
- * session, because its claim in flight may still return those jobs. */
+/* Releases orphaned leases, which the session holds although no claim returned their jobs (see
+ * claimed_set.h). Skips a session with a claim in flight, because that claim may still return those
+ * jobs. */
 static void release_orphans(struct kth_client *client, struct beat *beat, uint64_t deadline_ms)
 {
     struct client_session *session = beat->session;
@@ -125,7 +126,8 @@ static bool take_beats(struct kth_client *client, struct beats *beats, enum kth_
     return ended == beats->count;
 }
 
-/* Merges the leases of all sessions into one list. A single list is returned without copying. */
+/* Merges the leases of all sessions into one list. If there is only one list to merge, returns that
+ * list without copying it. */
 static enum kth_status join_lists(struct kth_client *client, struct beats *beats,
                                   struct kth_held_list **list_out)
 {

@@ -16,8 +16,8 @@ _Static_assert((int)KTH_IF_FAILED_CANCEL == (int)JOB_AFTER_CANCEL &&
 
 /* ---- One job ---- */
 
-/* One allocation for a job and its bytes. The job comes first, so that free() accepts its
- * address. */
+/* One allocation for a job and the bytes that its fields point to. The job is the first field, so
+ * calling free() on the job frees everything. */
 struct job_holder {
     struct kth_job job;
     uint8_t record[];
@@ -95,7 +95,8 @@ size_t kth_job_after(const struct kth_job *job, struct kth_id ids_out[KTH_AFTER]
 
 /* ---- Job lists ---- */
 
-/* Decodes a job from a copy of its record, which outlives the response. */
+/* Copies the next job record out of the response and decodes the copy, so that the job stays valid
+ * after the response is freed. */
 static bool take_job(struct reader *reader, void *row, char **texts)
 {
     struct slice record = read_slice32(reader);

@@ -9,7 +9,7 @@
 struct fetch {
     struct kth_client *client;
     struct waiter waiter;
-    struct call calls[WINDOW]; /* Job i uses calls[i % LANES]. */
+    struct call calls[WINDOW]; /* Job i uses calls[i % WINDOW]. */
     bool over[WINDOW];
     bool plain; /* The cluster does not support traces. */
     size_t width;
@@ -36,7 +36,8 @@ static void request_job(struct fetch *fetch, size_t index, const struct kth_id *
     submit(fetch, call);
 }
 
-/* Waits for one response. Resubmits the request without traces if the cluster rejects them. */
+/* Waits for one response. If the cluster is too old to return traces, resubmits the request without
+ * asking for them. */
 static void await_response(struct fetch *fetch)
 {
     struct call *call = shared_engine_take(&fetch->client->engine, &fetch->waiter);

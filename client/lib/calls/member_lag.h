@@ -1,4 +1,5 @@
-/* member_lag.h - Fetches replication lag, for which the frozen struct kth_member has no field. */
+/* member_lag.h - Fetches each member's replication lag. The public struct kth_member has no field
+ * for the lag, and cannot gain one without breaking the ABI. */
 #ifndef KTH_CLIENT_LIB_CALLS_MEMBER_LAG_H
 #define KTH_CLIENT_LIB_CALLS_MEMBER_LAG_H
 

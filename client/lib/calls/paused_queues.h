@@ -1,4 +1,5 @@
-/* paused_queues.h - Finds out which queues are paused, which the frozen struct kth_queue omits. */
+/* paused_queues.h - Finds out which queues are paused. The public struct kth_queue has no paused
+ * flag, and cannot gain one without breaking the ABI. */
 #ifndef KTH_CLIENT_LIB_CALLS_PAUSED_QUEUES_H
 #define KTH_CLIENT_LIB_CALLS_PAUSED_QUEUES_H
 

@@ -22,8 +22,8 @@ static enum kth_status begin_named(struct kth_client *client, const char *queue,
     return KTH_OK;
 }
 
-/* One allocation for a queue and its name. The info comes first, so that free() accepts its
- * address. */
+/* One allocation for a struct kth_queue_info and the queue's name. The struct is the first field,
+ * so calling free() on it frees everything. */
 struct queue_holder {
     struct kth_queue_info info;
     char name[KTH_QUEUE_NAME_MAX + 1];

@@ -137,7 +137,7 @@ enum kth_status kth_schedule_run(struct kth_client *client, const char *name,
 
 /* ---- Queries ---- */
 
-/* Returns the extra space needed because the arguments may be compressed. */
+/* Returns how many extra bytes the next schedule needs for its decompressed arguments. */
 static size_t more_for_args(struct reader *reader)
 {
     struct schedule_row row;

@@ -4,8 +4,8 @@
 #include "client/lib/core/lists.h"
 #include "raft_fsm/base/text.h"
 
-/* Fills in @session. The control request is stored in the byte before the name, because the frozen
- * struct kth_session has no field for it. */
+/* Fills in @session. The control request is stored in the byte before the name, because adding a
+ * field to the public struct kth_session would break the ABI. */
 static bool put_row(bool there, const struct session_row *row, struct kth_session *session,
                     char **texts)
 {
@@ -32,7 +32,8 @@ static bool take_worker(struct reader *reader, void *to, char **texts)
     return put_row(worker_row_next(reader, &row), &row, to, texts);
 }
 
-/* Decodes a row from a 0.1.0 leader, which has no control request. */
+/* Decodes a session row from a leader that runs release 0.1.0. Such rows have no control
+ * request. */
 static bool take_session(struct reader *reader, void *to, char **texts)
 {
     struct session_row row;

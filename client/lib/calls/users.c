@@ -18,7 +18,8 @@ static enum kth_status run(struct kth_client *client, struct call *call)
 {
     enum kth_status status = client_request(client, call);
     if (status != KTH_ERR_FORMAT) return status;
-    /* A 0.1.0 leader cannot decode the command. Return the error that a later leader would send. */
+    /* A leader that runs release 0.1.0 cannot decode the command. Return the error that a newer
+     * release sends at feature level 1. */
     return client_fail(client, KTH_ERR_VERSION,
                        "the cluster is at feature level 1, which has no users");
 }

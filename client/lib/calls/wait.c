@@ -1,5 +1,5 @@
-/* wait.c - Long polls for a job to finish and for job events. Both are queries, so after a failover
- * they are simply retried for the remaining time. */
+/* wait.c - Implements the long polls kth_wait() and kth_events(). Both are read-only, so after a
+ * failover the library simply retries them for the remaining wait time. */
 #include <stdlib.h>
 #include <string.h>
 

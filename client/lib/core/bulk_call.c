@@ -108,7 +108,8 @@ static void begin_part(struct run *run, struct part *part)
     shared_engine_submit(&run->client->engine, &run->waiter, &part->call);
 }
 
-/* Starts requests in all idle parts. Returns the number of requests in flight. */
+/* Starts a request in each idle part. A part is a slot for one request in flight. Returns the
+ * number of requests in flight. */
 static size_t begin_parts(struct run *run, size_t part_count)
 {
     size_t busy = 0;

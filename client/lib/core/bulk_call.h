@@ -5,12 +5,15 @@
 
 #include "client/lib/core/client.h"
 
-#define BULK_CALL_REQUESTS      8u
-#define BULK_CALL_REQUEST_BYTES (1024u * 1024) /* A single item may exceed this. */
+#define BULK_CALL_REQUESTS 8u
+/* Size limit of one request. A request with a single item may be larger. */
+#define BULK_CALL_REQUEST_BYTES (1024u * 1024)
 
 struct bulk_call {
     void *items;
-    const char *const *traces; /* One trace or NULL per job. NULL: no job has a trace. */
+    /* traces[i] is the trace context of job i, or NULL. The array is NULL if no job has a trace
+     * context. */
+    const char *const *traces;
     size_t count;
     size_t request_count_max;
     /* Returns the approximate encoded size of item @index, or 0 to skip the item. */
@@ -20,15 +23,16 @@ struct bulk_call {
                    struct buffer *to);
     /* Receives the cluster's result for item @index. */
     void (*take)(const struct bulk_call *bulk, size_t index, const struct item_result *result);
-    /* Called for an item without its own result. @status is the status of the item's request. */
+    /* Called instead of take() for an item that got no result, because its request failed or was
+     * not sent. @status is the status of that request. */
     void (*leave)(const struct bulk_call *bulk, size_t index, enum kth_status status,
                   const char *message);
     const char *what;    /* Name of the operation, for error messages. */
     uint32_t timeout_ms; /* 0: the handle's timeout. */
 };
 
-/* Passes the results in @body to the items at @indexes. Returns false and changes no item unless
- * the body has a valid result for each of them. */
+/* Passes each result in @body to the corresponding item in @indexes. If any item lacks a valid
+ * result, changes no item and returns false. */
 bool bulk_call_take_body(const struct bulk_call *bulk, const size_t *indexes, size_t count,
                          struct slice body);
 

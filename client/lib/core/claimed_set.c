@@ -5,7 +5,8 @@
 #include "raft_fsm/base/bytes.h"
 
 #define CAPACITY_MIN 16u
-#define HELD         UINT64_MAX /* Value of at_ms that marks a job found in the heartbeat result. */
+/* Stored in a job's at_ms to mark that the heartbeat response lists the job. */
+#define HELD UINT64_MAX
 
 /* Hashes a lease. The last 8 bytes of a job id are already random or hashed, and the splitmix64
  * finalizer spreads the lease token over all bits. */
@@ -59,7 +60,8 @@ void claimed_set_add(struct claimed_set *set, const struct kth_claimed_list *lis
     }
 }
 
-/* Rebuilds an incomplete set from the leases in @held. */
+/* Rebuilds the set after an overflow by adding every lease in @held. Returns the number of
+ * leases. */
 static size_t take_all(struct claimed_set *set, const struct kth_held_list *held)
 {
     set->incomplete = !reserve(set, held->count);

@@ -22,7 +22,7 @@
 #define NODES_DEFAULT              "127.0.0.1:7600"
 #define NODES_VARIABLE             "KATHIKON_NODES"
 
-/* Error message of a failed open, which has no handle to store it in. */
+/* Error message of a failed kth_client_open(), which has no handle to store the message in. */
 static _Thread_local char open_error[ENDPOINTS_WHY_SIZE + 64];
 
 /* This thread's last error message, and the number of the handle that it belongs to. */
@@ -170,7 +170,8 @@ void kth_client_close(struct kth_client *client, uint32_t timeout_ms)
 {
     if (client == NULL) return;
     if (fork_guard_is_foreign(&client->fork_guard)) {
-        /* If a parent thread held the lock at the fork, the state may be inconsistent. Leak it. */
+        /* If a thread of the parent held the lock during fork(), the handle may be inconsistent.
+         * Leak the handle instead of freeing it. */
         if (!shared_engine_drop(&client->engine)) return;
     } else {
         end_sessions(client, timeout_ms);
@@ -421,7 +422,8 @@ uint64_t client_wait_interval_end_ms(uint32_t ttl_ms, uint64_t now_ms, uint64_t 
     return piece_ms < until_ms ? piece_ms : until_ms;
 }
 
-/* An early response ends the wait, to avoid a busy loop against a node that does not wait. */
+/* If the node responded before the interval ended, the claim is not repeated. Repeating it would be
+ * a busy loop against a node that always responds immediately. */
 bool client_should_wait_again(bool repeated, uint64_t piece_ms, uint64_t now_ms, uint64_t until_ms)
 {
     if (repeated) return now_ms < until_ms;

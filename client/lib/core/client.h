@@ -24,20 +24,24 @@
 /* Maximum concurrent claims per handle. Further claims wait. */
 #define CLIENT_SESSIONS_MAX 64u
 
-/* A session gets a random id and is opened by the first claim. If the outcome of the open is
- * unknown, it is retried with the same id. A session has at most one claim in flight, because a
- * claim keeps its number until it gets a response. Concurrent claims therefore use separate
- * sessions. */
+/* A worker session. It gets a random id and is opened by the first claim. If the outcome of the
+ * open-session request is unknown, the request is retried with the same id. A session has at most
+ * one claim in flight, because the claim sequence number advances only after a response. Concurrent
+ * claims therefore use separate sessions. */
 struct client_session {
     struct kth_id id; /* Zero: no session. */
     bool busy;        /* A thread has acquired the session. */
     bool open;        /* The cluster has confirmed the session. */
-    /* Assigned by the cluster. A different number means that the session had expired. */
+    /* The session's number, assigned by the cluster. If a later response has a different number,
+     * the session expired and was recreated. */
     uint64_t number;
-    /* Time of the last keepalive, which is a session open or a heartbeat. */
+    /* Time of the last keepalive. Both an open-session request and a heartbeat count as
+     * keepalives. */
     _Atomic uint64_t keepalive_ms;
-    uint64_t claim_no; /* Number of the next claim, or of the claim whose outcome is unknown. */
-    bool in_doubt;     /* The outcome of the last claim or open is unknown. */
+    /* Sequence number of the next claim. After an unknown outcome, the next claim reuses the
+     * number. */
+    uint64_t claim_no;
+    bool in_doubt; /* The outcome of the last claim or open-session request is unknown. */
     struct claimed_set claimed_jobs;
 };
 
@@ -107,14 +111,14 @@ enum kth_status client_request_and_release(struct kth_client *client, struct cal
 void client_run_all(struct kth_client *client, struct call *calls, size_t count,
                     uint64_t deadline_ms);
 
-/* Initializes @call as a query, which is a stale read if the handle has enabled those. */
+/* Initializes @call as a query. The query is a stale read if the handle has stale reads enabled. */
 void client_query(const struct kth_client *client, struct call *call);
 
 /* Reports that the response to @what is malformed. Returns KTH_ERR_FORMAT. */
 enum kth_status client_fail_format(struct kth_client *client, const char *what);
 
-/* Sets the error message for a @status from decoding the response to @what, and returns @status.
- * @lack names what could not be allocated. */
+/* Sets the error message if @status shows that the response to the request @what could not be
+ * decoded, and returns @status. An out-of-memory message names @allocation, such as "the list". */
 enum kth_status client_decode_status(struct kth_client *client, enum kth_status status,
                                      const char *what, const char *allocation);
 
@@ -135,9 +139,10 @@ void client_open_encode(const char *name, uint32_t ttl_ms, const struct kth_id *
 void client_session_encode(const char *name, uint32_t ttl_ms, struct client_session *session,
                            struct buffer *to);
 
-/* Acquires a session for one claim, until client_session_release(). Prefers a session whose last
- * claim has an unknown outcome, to recover its jobs. Otherwise takes the first free session, so
- * that few are opened. Returns NULL if none becomes free before @deadline_ms. */
+/* Acquires a session for one claim. The caller owns the session until client_session_release().
+ * Prefers a session whose last claim has an unknown outcome, so that the new claim recovers any
+ * jobs that were leased. Otherwise takes the first free session, which keeps the number of open
+ * sessions low. Returns NULL if no session becomes free before @deadline_ms. */
 struct client_session *client_session_acquire(struct kth_client *client, uint64_t deadline_ms);
 void client_session_release(struct kth_client *client, struct client_session *session);
 
@@ -149,38 +154,41 @@ uint32_t client_keepalive_ms(uint32_t ttl_ms);
 bool client_session_is_fresh(const struct client_session *session, uint32_t ttl_ms,
                              uint64_t now_ms);
 
-/* Records the response to a session open sent at @sent_ms. Returns false if the session had
- * expired and lost its leases. */
+/* Records the response to an open-session request that was sent at @sent_ms. Returns false if the
+ * session had expired and lost its leases. */
 bool client_session_opened(struct client_session *session, struct slice answer, uint64_t sent_ms);
 
 /* Counts a heartbeat sent at @sent_ms as a keepalive, if the session still has the id @id. This
- * avoids separate keepalives, each of which would add a log entry to an otherwise idle cluster. */
+ * avoids extra open-session requests, each of which would add a log entry to an otherwise idle
+ * cluster. */
 void client_session_record_keepalive(struct client_session *session, const struct kth_id *id,
                                      uint64_t sent_ms);
 
-/* Returns the end of the next interval of a wait until @until_ms. The session sends a keepalive
- * between intervals. */
+/* Splits a long wait that lasts until @until_ms into intervals, and returns when the next interval
+ * ends. The session sends a keepalive between intervals. */
 uint64_t client_wait_interval_end_ms(uint32_t ttl_ms, uint64_t now_ms, uint64_t until_ms);
 
-/* Returns true if an empty claim that waited until @piece_ms should be repeated for the remaining
- * time. @repeated marks a retry of an earlier claim. Such a retry returns immediately if the
- * earlier claim's jobs have been requeued. */
+/* Returns true if a claim that returned no jobs should be sent again to wait until @until_ms.
+ * @piece_ms is when the claim's own long poll was due to end. @repeated is true if the claim reused
+ * the sequence number of an earlier claim. The cluster responds to such a claim immediately, with
+ * no jobs if the earlier claim's jobs have been requeued. */
 bool client_should_wait_again(bool repeated, uint64_t piece_ms, uint64_t now_ms, uint64_t until_ms);
 
-/* Opens the acquired @session, unless it needs no keepalive yet. Reopening does not renew leases,
- * which need heartbeats. If the session had expired, resets it and returns KTH_ERR_SESSION. */
+/* Sends an open-session request for the acquired @session, unless the session is open and needs no
+ * keepalive yet. The request keeps the session alive, but only heartbeats renew leases. If the
+ * session had expired, resets the session and returns KTH_ERR_SESSION. */
 enum kth_status client_session_open(struct kth_client *client, struct client_session *session,
                                     uint64_t deadline_ms);
 
-/* Returns true if the cluster may know @session, which must then be ended when the handle
- * closes. */
+/* Returns true if the cluster may have a record of @session. Such a session must be ended when the
+ * handle closes. */
 bool client_session_is_known(const struct client_session *session);
 
 /* Resets an acquired session that has ended, so that the next claim opens a new one. */
 void client_session_forget(struct kth_client *client, struct client_session *session);
 
-/* Resets @session if it still has the id @id. Skips a busy session, because the claiming thread
- * will get the error itself. */
+/* Resets @session after the cluster reported that session @id has ended, unless @session has a new
+ * id by now. Skips a session with a claim in flight, because that claim will get the same error. */
 void client_session_ended(struct kth_client *client, struct client_session *session,
                           const struct kth_id *id);
 
@@ -200,9 +208,9 @@ enum kth_status client_job_read(struct slice body, struct kth_job **job_out);
 /* Clears all state of @session. On a blocking handle, the caller holds engine.lock. */
 void client_session_clear(struct client_session *session);
 
-/* Records the @status of a claim or of a failed session open. @list is the result of a successful
- * claim. The claim number advances only if there is a list, so a retry returns the same jobs. On a
- * blocking handle, the caller holds engine.lock. */
+/* Records the @status of a claim or of a failed open-session request. @list is the result of a
+ * successful claim. The claim number advances only if there is a list, so a retry returns the same
+ * jobs. On a blocking handle, the caller holds engine.lock. */
 void client_session_claimed(struct client_session *session, enum kth_status status,
                             const struct kth_claimed_list *list);
 

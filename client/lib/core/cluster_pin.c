@@ -4,8 +4,8 @@
 
 #define BACKUP_WAIT_MS_MAX 15000u
 
-/* Reads the credential under the handle's lock. The survey itself runs without the lock, so that
- * other threads can continue their calls. */
+/* Reads the access token under the handle's lock. pin_survey() queries the nodes without holding
+ * the lock, so that other threads can continue their calls. */
 static bool token_get(void *context, struct token *token_out, struct error *err)
 {
     struct kth_client *client = context;

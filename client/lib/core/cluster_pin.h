@@ -1,4 +1,5 @@
-/* cluster_pin.h - Pins a handle to one cluster, for callers that combine several responses.
+/* cluster_pin.h - Pins a handle to one cluster, so that a caller that sends several requests gets
+ * all responses from the same cluster.
  *
  * After a forced recovery, a node list may contain nodes of both the old and the new cluster. A
  * pinned handle skips nodes of other clusters. Its calls fail with KTH_ERR_CONFLICT if no listed
@@ -9,11 +10,11 @@
 #include "client/lib/core/client.h"
 #include "rpc/client/cluster_survey.h"
 
-/* Determines how long a survey waits for unresponsive nodes. */
+/* Determines how long pin_survey() waits for unresponsive nodes. */
 enum pin_purpose {
     PIN_FOR_COMMAND, /* A quarter of the handle's timeout, capped at its connect timeout. */
-    /* Half of the handle's timeout, capped at 15 s. Longer because a wrong backup is noticed too
-     * late. */
+    /* Half of the handle's timeout, capped at 15 s. A backup waits longer than a command, because a
+     * backup of the wrong cluster may go unnoticed until it is restored. */
     PIN_FOR_BACKUP,
 };
 

@@ -7,9 +7,10 @@
 #define FILE_VARIABLE  "KATHIKON_TOKEN_FILE"
 #define USER_VARIABLE  "KATHIKON_USER_TOKEN"
 
-/* Returns true if @token is a lease token. `kathikon work` passes its commands the job's lease
- * token in TOKEN_VARIABLE and the worker's access token in USER_VARIABLE. USER_VARIABLE is read
- * last, so that a command can override it. */
+/* Returns true if @token is a lease token rather than an access token. When `kathikon work` runs a
+ * command, it puts the job's lease token in TOKEN_VARIABLE and the worker's access token in
+ * USER_VARIABLE. USER_VARIABLE is read last, so that the command can set its own access token in
+ * one of the other variables. */
 static bool is_lease_token(const char *token)
 {
     return strspn(token, "0123456789") == strlen(token);

@@ -6,21 +6,24 @@
 #include "client/lib/core/client.h"
 
 enum list_form {
-    LIST_PAGE,    /* u16 count, rows, and a cursor that users get as hex. */
-    LIST_BY_NAME, /* Like LIST_PAGE, but the cursor is returned as plain text. */
-    LIST_ALL,     /* u16 count and rows. */
-    LIST_LEASES,  /* u32 count and rows, without a page limit. */
-    LIST_ROW,     /* A single row. */
+    /* A u16 count, the rows, and a binary cursor, which the API returns as a hex string. */
+    LIST_PAGE,
+    /* Like LIST_PAGE, but the cursor is a name, which the API returns as plain text. */
+    LIST_BY_NAME,
+    LIST_ALL,    /* A u16 count and the rows, without a cursor. */
+    LIST_LEASES, /* A u32 count and the rows. The page size limit does not apply. */
+    LIST_ROW,    /* A single row. */
 };
 
 struct list_kind {
     enum list_form form;
     size_t row_bytes; /* Size of the public row struct. */
-    /* Decodes the next row into @row and copies its strings to *@texts. The strings may use as many
-     * bytes as the encoded row, whose length prefixes leave space for the NULs. Returns false if
-     * the row is malformed. */
+    /* Decodes the next row into @row and copies its strings to *@texts. The copies may use as many
+     * bytes as the encoded row. That is enough for the terminating NULs, because each encoded
+     * string has a length prefix. Returns false if the row is malformed. */
     bool (*take)(struct reader *reader, void *row, char **texts);
-    /* Returns the extra bytes that the next row's strings need. May be NULL. */
+    /* Returns how many bytes the next row's strings need beyond the row's encoded size. This
+     * callback may be NULL. */
     size_t (*more)(struct reader *reader);
     const char *what;       /* Names the request in decoding errors, such as "queues". */
     const char *allocation; /* Names the allocation in out-of-memory errors, such as "the list". */

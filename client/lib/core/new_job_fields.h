@@ -1,4 +1,5 @@
-/* new_job_fields.h - Converts the library's struct kth_new_job for the JSON reader and writer. */
+/* new_job_fields.h - Converts the public struct kth_new_job to the struct job_fields that the JSON
+ * code uses. */
 #ifndef KTH_CLIENT_LIB_CORE_NEW_JOB_FIELDS_H
 #define KTH_CLIENT_LIB_CORE_NEW_JOB_FIELDS_H
 

@@ -106,8 +106,8 @@ void shared_engine_submit(struct shared_engine *engine, struct waiter *waiter, s
 /* Drives the engine until one of @waiter's calls finishes. Releases the lock while polling. */
 static void drive(struct shared_engine *engine, const struct waiter *waiter)
 {
-    /* Created on first use, so that a handle opened before fork() does not share it with the
-     * child. */
+    /* The eventfd is created on first use, so that a handle opened before fork() does not share the
+     * eventfd with the child. */
     if (engine->wake_fd < 0) engine->wake_fd = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
     call_engine_step(&engine->calls);
     while (waiter->over.first == NULL) {

@@ -9,10 +9,10 @@
  * or NULL if memory runs out. Free only the array. */
 char **spawn_environment(char *const *settings, size_t count);
 
-/* Starts the program @name, searching PATH unless the name contains a slash. The process gets its
- * own session, so terminal signals do not reach it, and default signal handling. Its standard input
- * is @input, its output goes to /dev/null, and it inherits no other descriptors. Returns 0 or an
- * errno value. */
+/* Starts the program @name, searching PATH unless the name contains a slash. The process runs in
+ * its own POSIX session, so terminal signals do not reach it. Its signal handling is reset to the
+ * defaults. Its standard input is @input, its output goes to /dev/null, and it inherits no other
+ * descriptors. Returns 0 or an errno value. */
 int spawn_program(const char *name, char *const *argv, char **environment, int input,
                   pid_t *pid_out);
 

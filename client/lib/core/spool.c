@@ -14,8 +14,9 @@
 #include "rpc/client/os.h"
 #include "rpc/json/job_format.h"
 
-#define FILE_MODE   0640 /* The relay reads through the directory's group. */
-#define FREE_SHARE  10u  /* Spooling stops below one tenth of free space. */
+/* Group-readable, because the relay may run as another user in the directory's group. */
+#define FILE_MODE   0640
+#define FREE_SHARE  10u /* Spooling stops when less than 1/10 of the file system is free. */
 #define GROUP_BYTES (4u * 1024 * 1024)
 
 void spool_name(char name_out[SPOOL_NAME_SIZE])
@@ -63,8 +64,9 @@ enum kth_status spool_write(int folder, const char *name, struct slice text, str
 
 /* ---- The line of a job ---- */
 
-/* Returns true if the job can be spooled. A batch could finish before the relay sends its member,
- * and JSON strings must be UTF-8. */
+/* Returns true if the job can be spooled. A batch member cannot be spooled, because the batch could
+ * finish before the relay sends the job. The job's strings must be valid UTF-8, because the spool
+ * stores JSON. */
 static bool is_for_spool(const struct kth_new_job *job)
 {
     if (!kth_id_is_zero(&job->batch) || !kth_id_is_zero(&job->member)) return false;
@@ -126,8 +128,8 @@ static bool needs_spooling(const struct kth_new_job *job)
            job->status == KTH_ERR_QUEUES;
 }
 
-/* Fills @lines with one file's worth of jobs, starting at @from. Returns the index of the first job
- * that is left. */
+/* Fills @lines with one file's worth of jobs, starting at @from. Returns the index at which the
+ * next file starts. */
 static size_t lines_gather(const struct kth_new_job *jobs, size_t from, size_t count,
                            struct buffer *lines)
 {

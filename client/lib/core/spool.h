@@ -11,11 +11,11 @@
 
 #define SPOOL_JOBS_MAX  1000u              /* Per file. */
 #define SPOOL_BYTES_MAX (8u * 1024 * 1024) /* Per file. */
-#define SPOOL_NAME_SIZE 36u                /* "MS-RANDOM.jobs" */
+#define SPOOL_NAME_SIZE 36u /* Size of a file name of the form "MILLISECONDS-RANDOM.jobs". */
 #define SPOOL_END       ".jobs"
 
-/* Generates a file name. Names from one process increase, so its jobs keep their order.
- * Thread-safe. */
+/* Generates a file name. The names that one process generates sort in creation order, so the
+ * process's jobs stay in order. Thread-safe. */
 void spool_name(char name_out[SPOOL_NAME_SIZE]);
 
 /* Writes a file atomically and durably, replacing any file with the same name. Returns KTH_ERR_IO

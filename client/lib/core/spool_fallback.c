@@ -8,7 +8,8 @@
 #include "client/lib/core/spool.h"
 #include "rpc/client/os.h"
 
-/* While the cluster is unreachable, the interval between probes and the timeout of each. */
+/* While the cluster is unreachable, one enqueue per TRY_MS tries the cluster again, with TRY_MS as
+ * its timeout. */
 #define TRY_MS 1000u
 
 enum kth_status kth_client_set_spool(struct kth_client *client, const char *folder)
@@ -25,8 +26,8 @@ enum kth_status kth_client_set_spool(struct kth_client *client, const char *fold
     return KTH_OK;
 }
 
-/* Converts delays to absolute times. The relay must send the same content as the first attempt, and
- * a relative delay would start over. */
+/* Converts each job's delay to an absolute time. The relay must send exactly the same job as the
+ * first attempt did, and a relative delay would restart when the relay sends the job. */
 static void times_fix(struct kth_new_job *jobs, size_t count)
 {
     uint64_t now_ms = os_wall_ms();
@@ -70,7 +71,7 @@ enum kth_status spool_fallback_enqueue(struct kth_client *client, struct kth_new
         return KTH_OK;
     }
     if (try_ms != 0 && now_ms >= try_ms) {
-        /* Other threads keep spooling during the probe. */
+        /* Make other threads keep spooling while this thread tries the cluster. */
         atomic_store(&spool_fallback->try_ms, now_ms + 2 * TRY_MS);
         bulk->timeout_ms = TRY_MS;
     }

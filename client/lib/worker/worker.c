@@ -16,7 +16,8 @@
 
 #define CONCURRENCY_DEFAULT 4u
 #define GRACE_MS_DEFAULT    25000u
-#define CALL_MS             5000u /* Timeout of one call. Important calls are retried. */
+/* Timeout of one request. Claims, outcome reports and releases are retried after a timeout. */
+#define CALL_MS 5000u
 
 /* ---- Opening ---- */
 
@@ -215,7 +216,7 @@ static void drain(struct kth_worker *worker)
 {
     while (worker->open > 0) {
         uint64_t now_ms = os_now_ms();
-        /* Another thread may shorten the period. */
+        /* Reload the deadline, because another thread may shorten the grace period. */
         uint64_t until_ms = atomic_load(&worker->stop_by_ms);
         if (now_ms >= until_ms) break;
         uint64_t left = until_ms - now_ms;
@@ -283,10 +284,12 @@ void kth_worker_close(struct kth_worker *worker)
     (void)pthread_cond_broadcast(&worker->changed);
     (void)pthread_mutex_unlock(&worker->lock);
     for (uint32_t i = 0; i < worker->thread_count; i++) {
-        (void)pthread_join(worker->threads[i].id, NULL); /* The id no longer changes. */
+        /* No thread is replaced once `over` is set, so the id is stable. */
+        (void)pthread_join(worker->threads[i].id, NULL);
     }
-    /* Free any task that is left because its handler exited the last thread. Its job was already
-     * released when the grace period ended. */
+    /* A task can be left over if a handler exited the last thread, so that no thread was left to
+     * run the task. Free such tasks. Their jobs were already released when the grace period
+     * ended. */
     for (uint32_t i = 0; i < 2 * worker->concurrency; i++) {
         if (worker->tasks[i].state != TASK_FREE) worker_free_task(worker, &worker->tasks[i]);
     }

@@ -4,7 +4,8 @@
 #include "client/lib/worker/worker_internal.h"
 #include "rpc/client/os.h"
 
-#define WAIT_MS 1000u /* Wait time of one claim, which bounds how late a stop is noticed. */
+/* Long-poll time of one claim. The worker notices a stop request within this time. */
+#define WAIT_MS 1000u
 
 /* Returns how many jobs the worker may claim now. The caller holds the lock. */
 static uint32_t claimable_count(const struct kth_worker *worker)
@@ -16,7 +17,8 @@ static uint32_t claimable_count(const struct kth_worker *worker)
     if (worker->hung >= worker->concurrency) return 0;
     if (os_now_ms() < worker->backoff.until_ms) return 0;
     if (count > room) count = room;
-    if (count > 1 && worker->backoff.pause_ms > 0) count = 1; /* A single probe job. */
+    /* While backing off, claim only one job to test whether the problem is gone. */
+    if (count > 1 && worker->backoff.pause_ms > 0) count = 1;
     if (end->jobs_max != 0 && end->jobs_max - end->begun < count) {
         count = (uint32_t)(end->jobs_max - end->begun);
     }
@@ -24,8 +26,9 @@ static uint32_t claimable_count(const struct kth_worker *worker)
 }
 
 /* Frees the slots of handlers that are still running after their attempt timed out. A hung handler
- * keeps its thread, so a new thread takes over the slot. No thread is added once `concurrency`
- * handlers have hung, because the worker then stops claiming. The caller holds the lock. */
+ * keeps its thread, so a new thread takes over the slot. No thread is added once the number of hung
+ * handlers reaches `concurrency`, because the worker then stops claiming. The caller holds the
+ * lock. */
 static void free_hung_slots(struct kth_worker *worker)
 {
     for (uint32_t i = 0; i < 2 * worker->concurrency; i++) {
@@ -115,8 +118,8 @@ static void begin_task(struct kth_worker *worker, struct worker_jobs *jobs, size
     (void)pthread_cond_signal(&worker->ready);
 }
 
-/* Starts a job, or releases it if no slot is free. A slot can be missing because a retried claim
- * returns all jobs of the lost response. */
+/* Starts a job, or releases it if no slot is free. A retried claim returns all jobs of the lost
+ * response, which can be more jobs than there are free slots now. */
 static void begin_or_release(struct kth_worker *worker, struct worker_jobs *jobs, size_t index,
                              uint64_t sent_at_ms)
 {
@@ -164,9 +167,9 @@ static bool is_rejection(enum kth_status status)
            status == KTH_ERR_MISUSE;
 }
 
-/* Waits after a rejected claim and returns true if the worker should retry. A worker that was
- * served before retries for a while, because its access token may be rotated or its permission
- * restored. */
+/* Waits after a rejected claim and returns true if the worker should retry. If an earlier claim
+ * succeeded (@served), the worker retries for WORKER_GIVE_UP_MS, because its access token may be
+ * rotated or its permission restored. */
 static bool wait_after_rejection(struct kth_worker *worker, bool served, uint64_t *rejected_at_ms)
 {
     uint64_t now_ms = os_now_ms();
@@ -183,8 +186,9 @@ static bool wait_after_rejection(struct kth_worker *worker, bool served, uint64_
 enum kth_status worker_claim(struct kth_worker *worker)
 {
     struct kth_claim_options options;
-    uint64_t sent_at_ms = 0;     /* Leases from this claim cannot start earlier than this. */
-    uint64_t rejected_at_ms = 0; /* Start of the current run of rejections. 0: none. */
+    uint64_t sent_at_ms = 0; /* Leases from this claim cannot start earlier than this. */
+    /* When the cluster began to reject every claim. 0: claims are not being rejected. */
+    uint64_t rejected_at_ms = 0;
     bool served = false;
     bool stuck = false;
     kth_claim_options_init(&options);
@@ -204,8 +208,8 @@ enum kth_status worker_claim(struct kth_worker *worker)
                                "all handlers have exceeded their time limit and have not returned");
         }
         if (options.count_max == 0) return KTH_OK;
-        /* Keep the original time for a retried claim, because the first attempt may have leased its
-         * jobs. */
+        /* Keep the send time of the first attempt when retrying a claim, because the leases may
+         * have started with that attempt. */
         if (sent_at_ms == 0) sent_at_ms = os_now_ms();
         enum kth_status status = kth_claim(worker->client, &options, &list);
         begin_idle(worker, sent_at_ms);

@@ -10,7 +10,8 @@
 
 #define TICK_MS     100u  /* Interval for checking leases and time limits. */
 #define PROGRESS_MS 1000u /* Interval for sending progress reports. */
-/* Applies even to long leases, because a session expires after 60 s of silence. */
+/* Longest interval between heartbeats. It applies even with long leases, because a session expires
+ * after 60 s without a request. */
 #define BEAT_MS_MAX 20000u
 
 static int compare_held(const void *a, const void *b)
@@ -57,9 +58,9 @@ struct overdue {
     uint32_t limit_ms;
 };
 
-/* Finds the next unreported overdue task, starting at index *@at and advancing *@at past it. The
- * attempt fails regardless of what the handler does later. Returns false if there is no such
- * task. */
+/* Finds the next task that has exceeded its time limit and whose failure has not been reported. The
+ * search starts at index *@at and advances *@at past the task. The task's attempt fails regardless
+ * of what the handler does later. Returns false if there is no such task. */
 static bool find_overdue(struct kth_worker *worker, uint32_t *at, struct overdue *overdue_out)
 {
     bool found = false;
@@ -133,8 +134,8 @@ static bool take_progress(struct kth_worker *worker, uint32_t *at, struct progre
 }
 
 /* Sends progress reports. A report without a response is retried a second later, unless a newer
- * report replaces it. Rejections are ignored, because they mean either an unprintable note or a
- * lost lease, which heartbeats detect. */
+ * report replaces it. A rejected report is dropped. Either its note was not printable, or the lease
+ * is lost and the next heartbeat will detect the loss. */
 static void send_progress(struct kth_worker *worker)
 {
     struct progress progress;
@@ -161,7 +162,8 @@ void worker_queue_release(struct kth_worker *worker, const struct kth_claimed *j
     (void)pthread_cond_broadcast(&worker->changed);
 }
 
-/* Removes the first @count pending releases, except those that must be retried. */
+/* Removes the first @count entries from the list of pending releases, but keeps each entry whose
+ * request in @calls must be retried. */
 static void keep_unacknowledged(struct kth_worker *worker, const struct call *calls, size_t count)
 {
     struct worker_releases *releases = &worker->releases;
@@ -176,7 +178,8 @@ static void keep_unacknowledged(struct kth_worker *worker, const struct call *ca
     (void)pthread_mutex_unlock(&worker->lock);
 }
 
-/* Sends the pending releases. Those without a response are kept for the next attempt. */
+/* Sends the pending job releases. A release that gets no response stays pending and is sent again
+ * later. */
 static void send_releases(struct kth_worker *worker)
 {
     (void)pthread_mutex_lock(&worker->lock);
@@ -202,8 +205,8 @@ static void send_releases(struct kth_worker *worker)
 
 /* ---- Control requests: kathikon workers quiet, kathikon workers stop ---- */
 
-/* Periodically fetches and follows the operator's control request. Returns true if that request
- * served as a keepalive and no heartbeat is needed as well. */
+/* Periodically polls for the operator's control request (quiet or stop) and obeys it. Returns true
+ * if the poll kept the session alive and the worker is idle, so that no heartbeat is needed. */
 static bool poll_control_request(struct kth_worker *worker)
 {
     int wish = KTH_WISH_NONE;
@@ -218,7 +221,8 @@ static bool poll_control_request(struct kth_worker *worker)
     if (client_wish(worker->client, &wish, &heard) != KTH_OK) return false;
     if (wish >= KTH_WISH_QUIET) worker_quiet(worker);
     if (wish >= KTH_WISH_STOP) kth_worker_stop(worker);
-    /* A quiet worker never retries a claim, so it needs heartbeats to release orphaned leases. */
+    /* A worker that has stopped claiming never recovers the jobs of a lost claim response, so it
+     * needs heartbeats to release those jobs. */
     (void)pthread_mutex_lock(&worker->lock);
     bool idle = worker->open == 0 && !atomic_load(&worker->quiet);
     (void)pthread_mutex_unlock(&worker->lock);

@@ -28,11 +28,13 @@
 
 #define WORKER_CONCURRENCY_MAX 256u
 #define WORKER_HANDLERS_MAX    64u
-/* Per slot, one task runs while another is being reported. */
+/* Each handler slot needs two tasks: one for the running job, and one for the previous job while
+ * its outcome is being reported. */
 #define WORKER_TASKS_MAX       (2 * WORKER_CONCURRENCY_MAX)
 #define WORKER_RETRY_MS        200u  /* Retry delay while the cluster is unreachable. */
 #define WORKER_FINAL_REPORT_MS 2000u /* Time for final reports after the grace period. */
-/* The worker gives up if its requests are rejected, or all its slots are hung, for this long. */
+/* The worker gives up after this long if the cluster keeps rejecting its requests, or if all of its
+ * handlers stay hung. */
 #define WORKER_GIVE_UP_MS        60000u
 #define WORKER_REJECTED_RETRY_MS 5000u /* Retry delay after a rejection. */
 #define WORKER_UNKNOWN_MAX       64u
@@ -60,9 +62,10 @@ enum task_outcome {
 /* One job that this worker holds. */
 struct kth_task {
     struct kth_worker *worker;
-    enum task_state state; /* Locked. The job and its start time change only in TASK_FREE. */
-    struct ring in_state;  /* Link in tasks_free or tasks_ready. Locked. */
-    uint64_t number;       /* Changes each time the task is reused for a new job. */
+    /* Locked. The task's job and start time change only while the state is TASK_FREE. */
+    enum task_state state;
+    struct ring in_state; /* Link in tasks_free or tasks_ready. Locked. */
+    uint64_t number;      /* Changes each time the task is reused for a new job. */
     struct worker_jobs *jobs;
     const struct kth_claimed *job;
     uint64_t begun_at_ms;
@@ -70,8 +73,9 @@ struct kth_task {
     uint32_t time_limit_ms; /* The handler's time limit. */
     bool overdue;           /* The handler exceeded its limit, so the attempt fails. Locked. */
     bool overdue_reported;  /* The cluster has acknowledged that failure. Locked. */
-    bool hangs;             /* The handler has lost its slot but has not returned. Locked. */
-    bool progress_new;      /* There is unsent progress. Locked, like the next two fields. */
+    /* The handler is still running after its time limit, and no longer occupies a slot. Locked. */
+    bool hangs;
+    bool progress_new; /* There is unsent progress. Locked, like the next two fields. */
     uint8_t percent;
     char note[KTH_NOTE_MAX + 1];
     atomic_bool cancelled;
@@ -99,14 +103,16 @@ struct worker_handler {
 /* A thread that runs handlers. If a handler exits the thread, a replacement reuses this struct. */
 struct worker_thread {
     struct kth_worker *worker;
-    pthread_t id;     /* Locked. */
-    pthread_t before; /* The replaced thread, which must be joined if `follows` is set. */
+    pthread_t id; /* Locked. */
+    /* The thread that this thread replaced. This thread must join it if `follows` is set. */
+    pthread_t before;
     bool follows;
 };
 
 /* Jobs that the worker must release, kept until the cluster acknowledges each release. Heartbeats
  * renew all of the session's leases, so a forgotten lease would never expire. The worker does not
- * claim while this list is nonempty, which bounds it to all tasks plus one claim. */
+ * claim while this list is nonempty, so the list holds at most one job per task plus the jobs of
+ * one claim. */
 struct worker_releases {
     size_t count;
     bool fresh; /* A job was added since the last attempt to send. */
@@ -143,9 +149,9 @@ struct worker_limits {
 struct worker_watchdog {
     bool disabled;
     int socket; /* -1: there is no watchdog. */
-    /* Pid of the spawned process, which exits immediately and leaves the watchdog in its process
-     * group. The watchdog becomes a child of this process only if this process adopts orphans. 0:
-     * no child is left. */
+    /* The watchdog's process group, which is the pid of the intermediate process that starts the
+     * watchdog and then exits. The watchdog becomes a child of the worker process only if the
+     * worker process adopts orphans, for example as PID 1. 0: there is no child left to reap. */
     pid_t group;
     size_t setting_count;
     char *settings[8]; /* Environment variables for the watchdog. */
@@ -183,7 +189,8 @@ struct kth_worker {
     struct worker_limits end;
     kth_worker_listener *listener; /* May be NULL. */
     void *listener_data;
-    atomic_uint_fast64_t logged_at_ms; /* When an unreachable cluster was last logged. */
+    /* When the worker last logged that the cluster is unreachable. */
+    atomic_uint_fast64_t logged_at_ms;
     uint64_t control_polled_ms; /* When control requests were last polled. Heartbeat thread only. */
     size_t handler_count;
     size_t queue_count;
@@ -226,14 +233,15 @@ enum kth_status worker_claim(struct kth_worker *worker);
 /* Stops claiming, but lets running jobs continue without starting the grace period. Thread-safe. */
 void worker_quiet(struct kth_worker *worker);
 
-/* Drops a reference to @jobs, and frees them with the last one. */
+/* Drops a reference to @jobs, and frees @jobs if that was the last reference. */
 void worker_jobs_unref(struct kth_worker *worker, struct worker_jobs *jobs);
 
 /* Frees @task for another job. */
 void worker_free_task(struct kth_worker *worker, struct kth_task *task);
 
-/* Applies a heartbeat result to the tasks that started before @sent_at_ms. Renews those in @held
- * and marks the others as lost. A NULL @held means that all are lost. Sorts @held. */
+/* Applies a heartbeat response to the tasks that started before @sent_at_ms. A task whose lease is
+ * listed in @held gets a new expiry time, and every other such task is marked as lost. If @held is
+ * NULL, all of these tasks are lost. Sorts @held. */
 void worker_update_leases(struct kth_worker *worker, uint64_t sent_at_ms,
                           struct kth_held_list *held);
 

@@ -34,8 +34,8 @@ bool kth_task_lost(const struct kth_task *task)
 {
     if (atomic_load(&task->lost)) return true;
     if (os_now_ms() < atomic_load(&task->lease_until_ms)) return false;
-    /* The handler will now abandon its work, so the loss must be permanent. Release the job,
-     * because the cluster may still consider the lease valid. */
+    /* The handler will now abandon its work, so the task must stay lost even if a later heartbeat
+     * succeeds. Release the job, because the cluster may still consider the lease valid. */
     struct kth_worker *worker = task->worker;
     (void)pthread_mutex_lock(&worker->lock);
     if (!atomic_exchange(&worker->tasks[task - worker->tasks].lost, true)) {
@@ -210,9 +210,9 @@ static void log_rejection(struct kth_task *task, const char *reason)
 }
 
 /* Reports the outcome, retrying until a node responds. Retries continue even if the lease has
- * expired by the local clock, because the cluster's lease clock stops while there is no leader. An
- * outcome that is rejected as invalid is replaced by a failure. Returns false if the cluster
- * rejected the last report. */
+ * expired by the local clock, because the cluster's lease clock stops while there is no leader. If
+ * the cluster rejects the outcome as invalid, reports a permanent failure instead. Returns false if
+ * the cluster rejected the last report. */
 static bool report(struct kth_task *task)
 {
     bool taken = true;
@@ -224,7 +224,8 @@ static bool report(struct kth_task *task)
             worker_pause(task->worker, WORKER_RETRY_MS);
             continue;
         }
-        /* An expired access token may be rotated soon, so wait for that. */
+        /* The access token may have expired. Keep retrying for a while, in case it is being
+         * rotated. */
         if (status == KTH_ERR_REFUSED && os_now_ms() < begun_ms + WORKER_GIVE_UP_MS) {
             worker_log_throttled(task->worker, "report", reason);
             worker_pause(task->worker, WORKER_REJECTED_RETRY_MS);
@@ -243,7 +244,7 @@ static bool report(struct kth_task *task)
     return taken;
 }
 
-/* Waits until the heartbeat thread has reported that the task exceeded its time limit, if it did.
+/* If the task exceeded its time limit, waits until the heartbeat thread has reported that failure.
  * Returns false if the lease expires first by the local clock. */
 static bool wait_for_overdue_report(struct kth_task *task)
 {
@@ -263,7 +264,7 @@ static bool wait_for_overdue_report(struct kth_task *task)
 static void update_backoff(struct kth_worker *worker, const struct kth_task *task)
 {
     struct worker_backoff *backoff = &worker->backoff;
-    /* A released job does not count as run. */
+    /* A released job does not count toward the worker's jobs_max limit. */
     if (task->outcome == OUTCOME_RELEASE) worker->end.begun--;
     if (task->begun_at_ms <= backoff->since_ms || atomic_load(&task->lost)) return;
     if (!task->backs_off) {
@@ -343,7 +344,8 @@ static void run_handler(struct worker_thread *thread, struct kth_task *task,
     pthread_cleanup_push(on_thread_end, &run);
     (void)pthread_setcancelstate(PTHREAD_CANCEL_ENABLE, NULL);
     handler->run(task, handler->data);
-    pthread_testcancel(); /* A pending cancellation was meant for this job, not the next. */
+    /* Act on a pending pthread_cancel() now, so that it cannot affect the next job. */
+    pthread_testcancel();
     (void)pthread_setcancelstate(PTHREAD_CANCEL_DISABLE, NULL);
     pthread_cleanup_pop(0);
 }
@@ -375,7 +377,8 @@ static uint32_t unknown_snooze_ms(struct kth_worker *worker, const char *name)
     bool fails = now_ms - unknown->first_seen_ms >= UNKNOWN_MS;
     bool logs = unknown->logged_at_ms == 0 || now_ms - unknown->logged_at_ms >= UNKNOWN_LOG_MS;
     if (logs) unknown->logged_at_ms = now_ms;
-    if (!fails) worker->end.begun--; /* The job does not count as run. */
+    /* A snoozed job does not count toward the worker's jobs_max limit. */
+    if (!fails) worker->end.begun--;
     (void)pthread_mutex_unlock(&worker->lock);
     if (logs) {
         worker_log(worker, "this worker has no handler for '%s': such jobs %s", name,
@@ -418,8 +421,8 @@ static void *run_tasks(void *argument)
 {
     struct worker_thread *thread = argument;
     struct kth_worker *worker = thread->worker;
-    (void)pthread_setcancelstate(PTHREAD_CANCEL_DISABLE,
-                                 NULL); /* Only handlers may be cancelled. */
+    /* Allow thread cancellation only while a handler runs. */
+    (void)pthread_setcancelstate(PTHREAD_CANCEL_DISABLE, NULL);
     (void)pthread_mutex_lock(&worker->lock);
     bool follows = thread->follows;
     pthread_t before = thread->before;

@@ -13,7 +13,7 @@
 #include "client/lib/core/spawn.h"
 #include "client/lib/worker/worker_internal.h"
 
-#define REAP_POLLS   200 /* How often to poll for an exiting child before killing it. */
+#define REAP_POLLS   200 /* Number of times to poll for a child's exit before killing the child. */
 #define REAP_POLL_MS 5
 
 /* ---- Environment ---- */
@@ -146,7 +146,7 @@ void worker_watchdog_release(struct worker_watchdog *watchdog, bool mine)
     forget_settings(watchdog);
     if (!mine) return;
     for (int i = 0; i < 2 * REAP_POLLS && !worker_watchdog_reap(watchdog); i++) {
-        /* A real watchdog would have exited. */
+        /* A working watchdog would have exited by now, so kill its process group. */
         if (i == REAP_POLLS) (void)kill(-watchdog->group, SIGKILL);
         (void)poll(NULL, 0, REAP_POLL_MS);
     }

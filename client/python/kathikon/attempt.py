@@ -58,8 +58,8 @@ class Attempt:
         self._on_progress(percent, note)
 
     def before(self, partial: bool = False) -> Results:
-        """Return the upstream results: the outcomes of this job's `after` dependencies, or of the batch for which it is
-        the callback job.
+        """Return the upstream results: the outcomes of this job's `after` dependencies. For a callback job, these are
+        the outcomes of the batch's members.
 
         If any results are missing, iteration raises ResultsGone unless `partial` is true. In an async handler, use
         `before_async()` and `async for`.

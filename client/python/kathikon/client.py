@@ -26,7 +26,8 @@ BULK_BYTES = 4 << 20
 NDJSON = {"Content-Type": "application/x-ndjson"}
 FINISHED = {"completed", "cancelled", "discarded", "succeeded", "failed"}  # final states of jobs and batches
 LONG_POLL = 30.0  # long-poll duration in seconds, short enough for proxies
-PROBE_INTERVAL = 1.0  # retry interval and timeout, in seconds, while a client with a spool cannot reach the cluster
+# While jobs are being spooled, the seconds between tries of the cluster, and the timeout of each try.
+PROBE_INTERVAL = 1.0
 
 
 class Client:
@@ -153,7 +154,9 @@ class Client:
         return await self.transport.ask(pool, "POST", "/v1/jobs", job.body(), timeout=timeout)
 
     def _trace_context(self) -> str | None:
-        """Return the trace context for new jobs. Nodes of 0.2 and older reject it; it is then omitted for a minute."""
+        """Return the trace context for new jobs. Return None for a minute after a node of release 0.2 or older has
+        rejected a trace context.
+        """
         return trace.here() if time.monotonic() >= self._traces_from else None
 
     def _rejects_traces(self, why: str) -> bool:
@@ -369,7 +372,9 @@ class Batch:
 
 
 def _bulk_requests(jobs: Iterable[NewJob[Any]], context: str | None) -> Iterator[tuple[list[NewJob[Any]], bytes]]:
-    """Yield the jobs and body of each bulk request. The jobs are kept because a generator cannot be read twice."""
+    """Yield the jobs and body of each bulk request. Callers need the jobs to resend or spool them, and cannot read the
+    input again if it is a generator.
+    """
     group: list[NewJob[Any]] = []
     lines: list[bytes] = []
     size = 0

@@ -1,8 +1,8 @@
 """The worker engine: one thread whose event loop owns the table of claimed jobs.
 
-No other thread touches the table, so it needs no locks. Every heartbeat response is reconciled with the table in both
-directions, so neither the worker nor the cluster can lose track of a job. `_forever` and `_job` catch all exceptions.
-Durations are in seconds.
+No other thread touches the table, so it needs no locks. Each heartbeat response lists the jobs that the cluster has
+leased to this worker. The engine compares that list with its table to find jobs that are missing from either.
+`_forever` and `_job` catch all exceptions. Durations are in seconds.
 """
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ from .transport import Transport
 
 log = logging.getLogger("kathikon")
 
-CLAIM_WAIT = 1.5  # a claim's long-poll time, and also its response timeout, so a hung node costs 3 s
+CLAIM_WAIT = 1.5  # a claim's long-poll time. The response may take as long again, so a hung node delays a claim by 3 s
 REQUEST_TIMEOUT = 4.0  # timeout for all other requests
 HEARTBEAT_MAX = 20.0  # maximum heartbeat interval
 PAUSE, PAUSE_MAX = 0.1, 5.0  # exponential backoff after an error
@@ -62,7 +62,7 @@ class Engine:
         self.coroutines = Coroutines(loop)
         self.processes = Processes(partial(self.call, self._sync_watchdog))
         self._threads = Threads(self.loop)
-        # named: testing.node() must not redirect it
+        # Mark the URL as explicit (named), so that testing.node() does not redirect this transport.
         self._transport = Transport(replace(settings, secret=LastGood(settings.secret), named=True))
         self._watchdog = WatchdogLink(settings)
         self._identity = {"name": cut(name, 64), "host": cut(socket.gethostname(), 64), "pid": os.getpid()}
@@ -80,7 +80,9 @@ class Engine:
         self._claim_number = self._claim_count = 0  # the pending claim's sequence number and job count
         self._single_claims = 0  # remaining claims that request only one job
         self._waiting: asyncio.Future[Any] | None = None
-        self._untracked: dict[str, int] = {}  # lease tokens known only to the cluster, and the claim that may deliver them
+        # Jobs that a heartbeat listed but that the worker does not hold. Maps each lease token to the sequence number
+        # of the claim that may still deliver the job.
+        self._untracked: dict[str, int] = {}
         self._heartbeat_at = 0.0  # when the last successful heartbeat was sent
         self._served = False
         self._rejected_at: float | None = None
@@ -287,8 +289,8 @@ class Engine:
     async def _recover_undecodable(self, error: Exception) -> None:
         """Recover from a claim response that cannot be decoded.
 
-        A heartbeat identifies the jobs, which are released and then claimed one at a time. A job that cannot be decoded
-        by itself fails permanently.
+        Find the claimed jobs with a heartbeat, release them, and then claim one job at a time to isolate the bad job.
+        That job fails permanently.
         """
         found = await self._request("POST", f"/v1/sessions/{self._session}/heartbeat")
         untracked = [job for job in found["jobs"] if job["token"] not in self._held]
@@ -325,7 +327,7 @@ class Engine:
 
     async def _outcome(self, held: ClaimedJob) -> Outcome | None:
         attempt = held.attempt
-        if self._quiet:  # the claim response arrived after the worker went quiet
+        if self._quiet:  # the claim response arrived after the worker stopped claiming
             return "release", {}
         task = tasks.get(attempt.worker)
         if task is None:
@@ -344,7 +346,9 @@ class Engine:
         return task.with_backoff(attempt.attempt, outcome)
 
     def _unknown_task(self, name: str) -> Outcome:
-        """Return the outcome for an unknown task. During a deploy, new tasks can arrive before their workers."""
+        """Return the outcome for an unknown task. During a deploy, jobs of a new task can arrive before the workers
+        that handle them.
+        """
         now = time.monotonic()
         if len(self._unknown) >= 1000:
             self._unknown.clear()

@@ -16,7 +16,7 @@ class ClaimedJob:
     """A job that this worker has claimed, identified by its lease token."""
 
     def __init__(self, job: dict[str, Any], on_first_progress: Callable[[ClaimedJob], None]) -> None:
-        args = payload(job, "args")  # missing or empty after `kathikon enqueue report`
+        args = payload(job, "args")  # missing or empty if the CLI enqueued the job without arguments
         self.attempt = Attempt({**job, "args": {} if args in (None, "") else args, "meta": payload(job, "meta")}, self._progress)
         self.token: str = job["token"]
         self.lease = job["lease_ms"] / 1000

@@ -23,7 +23,9 @@ IDLE_MAX = 32  # maximum idle connections per node
 LIVENESS_INTERVAL = 1.0  # interval between liveness probes during a long poll
 PROBE_TIMEOUT = 4.0  # timeout for the probe that checks for plain HTTP
 HEAD_MAX = 1 << 16
-FRAME = rb"(?s).[\0-\4]\0\0"  # a response from the client port starts with its size, at most 1 KiB (rpc/README.md)
+# Matches a response from a node's binary client port, which starts with a length field of at most 1,024 (see
+# rpc/README.md).
+FRAME = rb"(?s).[\0-\4]\0\0"
 
 
 class Unreached(Exception):
@@ -90,7 +92,8 @@ class Pool:
     def __init__(self, settings: Settings) -> None:
         self.settings = settings
         self._idle: dict[Node, list[Stream]] = {}
-        self._plain_http: set[Node] = set()  # nodes confirmed to use plain HTTP, which may be sent the access token
+        # Nodes known to use plain HTTP. Only these nodes get the access token without TLS.
+        self._plain_http: set[Node] = set()
 
     async def pause(self, seconds: float) -> None:
         raise NotImplementedError
@@ -143,7 +146,9 @@ class Pool:
                     self._plain_http.discard(node)  # the next server on this port may use TLS
 
     async def _probe_plain_http(self, node: Node, seconds: float) -> None:
-        """Probe without the access token before sending it unencrypted. Raises Unreached unless a node responds."""
+        """Check with an anonymous request that the port uses plain HTTP, before the access token is sent without TLS.
+        Raises Unreached unless a node responds.
+        """
         with contextlib.suppress(Unanswered):
             if (await self.send(node, Request("GET", "/v1", {}, b"", seconds, seconds))).is_json():
                 self._plain_http.add(node)

@@ -1,7 +1,7 @@
 """The watchdog process. It renews leases even while a handler holds the GIL, and reports a crashed or hung worker.
 
-The worker sends this file's source to a new interpreter, so the file may import only the standard library. That also
-keeps the command line free of anything that `pkill -f` would match.
+The worker sends this file's source to a new interpreter, so the file may import only the standard library. Sending the
+source also keeps the package's name off the command line, so `pkill -f kathikon` does not kill the watchdog.
 
 The two processes exchange JSON lines. Each line from the worker holds its full state: {"session", "number", "who",
 "headers", "every", "ends", "groups", "limits"}. The worker replies to every line from the watchdog, so a missing reply
@@ -28,7 +28,9 @@ CRASH_REPORT_TIMEOUT = 60.0  # how long to retry the crash report; by then the s
 
 
 class Keeper:
-    """The watchdog. `parent` is the worker's pid, or 0 in a thread. `ask` is the poll interval for control requests."""
+    """The watchdog. `parent` is the worker's pid, or 0 if the watchdog runs as a thread of the worker. `ask` is the
+    poll interval for control requests.
+    """
 
     def __init__(self, read: int, write: int, parent: int, nodes: list[list[Any]], tls: list[str | None], ask: float) -> None:
         self.read, self.write, self.parent, self.nodes, self.tls, self.ask = read, write, parent, nodes, tls, ask
@@ -40,7 +42,8 @@ class Keeper:
 
     def run(self) -> None:
         if self.parent:
-            for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):  # systemd signals every process; the worker decides
+            # systemd signals every process of a service, but the watchdog must keep running until the worker exits.
+            for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
                 signal.signal(number, signal.SIG_IGN)
         os.set_blocking(self.write, False)
         self.send(ready=True)
@@ -183,7 +186,9 @@ def is_from_node(response: http.client.HTTPResponse) -> bool:
 
 
 def probe_plain_http(connection: http.client.HTTPConnection) -> None:
-    """Probe without the access token before sending it unencrypted. Raises ConnectionError unless a node responds."""
+    """Check with an anonymous request that the port uses plain HTTP, before the access token is sent without TLS.
+    Raises ConnectionError unless a node responds.
+    """
     connection.connect()
     with contextlib.suppress(OSError, http.client.HTTPException):
         connection.request("GET", "/v1")

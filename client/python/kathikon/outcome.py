@@ -93,7 +93,9 @@ def of_stop(reason: str | None) -> Outcome | None:
 
 
 def reason_of(error: BaseException) -> str:
-    """Format a failure reason: a line like `ValueError: text`, which groups failures, then the stack, innermost first."""
+    """Format a failure reason. The first line, such as `ValueError: text`, is used to group similar failures. The stack
+    trace follows, innermost frame first.
+    """
     first = traceback.format_exception_only(type(error), error)[-1].strip()
     frames = [frame for frame in traceback.extract_tb(error.__traceback__) if not frame.filename.startswith(PACKAGE_DIRECTORY)]
     locations = [f"  {frame.filename}:{frame.lineno} in {frame.name}" for frame in reversed(frames)]

@@ -62,7 +62,8 @@ class Results:
                 yield one
 
     def _outcomes(self, page: dict[str, Any]) -> Iterator[Outcome]:
-        # Skip the check on middle pages, whose count includes jobs that were removed after they were returned.
+        # Check for missing jobs only on the first and last pages. On other pages, the count of missing jobs includes
+        # jobs that an earlier page returned and that were removed afterward.
         if page is self._first or page["cursor"] is None:
             self.gone = page["gone"]
             if not self._partial and page["kind"] == "nothing":
@@ -84,8 +85,8 @@ def before(transport: Transport, id: str) -> Pages:
 
 
 def members(transport: Transport, id: str) -> Pages:
-    """Return a function that fetches pages of a batch's jobs. Its cursor pairs the node's cursor with the jobs
-    remaining.
+    """Return a function that fetches pages of a batch's jobs. The function's cursor holds both the node's cursor and
+    the number of jobs not returned yet.
     """
     async def pages(on_loop: bool, cursor: Any) -> dict[str, Any]:
         pool = await transport.streams() if on_loop else transport.blocking

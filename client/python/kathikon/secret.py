@@ -29,8 +29,9 @@ class Secret:
         self._where = "token"
         if not token and not file:
             named = variables.get("KATHIKON_TOKEN", "")
-            # `kathikon work` passes a numeric lease token to its commands in KATHIKON_TOKEN, so ignore digits. It
-            # passes its access token in KATHIKON_USER_TOKEN, which is read last so that a command can override it.
+            # `kathikon work` passes a numeric lease token to its commands in KATHIKON_TOKEN, so ignore a numeric value.
+            # The worker's access token is then in KATHIKON_USER_TOKEN, which is read last so that a command can set its
+            # own access token.
             self._token = None if re.fullmatch(r"\d*", named) else named
             self._file = None if self._token else variables.get("KATHIKON_TOKEN_FILE")
             self._where = "KATHIKON_TOKEN"

@@ -101,8 +101,9 @@ def parse_native(text: str, tls: bool) -> tuple[Node, ...]:
 def tls_context(authority: str | None, certificate: str | None, key: str | None) -> ssl.SSLContext:
     """Return a TLS context.
 
-    With the cluster's CA, verify a certificate's purpose but not its host name, as libkathikon does, because node
-    certificates need no host names. Otherwise use the system CAs and verify host names.
+    If the cluster's CA is given, a node's certificate must be valid for server use, but its host name is not checked.
+    This matches libkathikon, and lets node certificates omit host names. Without that CA, use the system CAs and verify
+    host names.
     """
     with _naming("tls_ca", authority):
         context = ssl.create_default_context(ssl.Purpose.SERVER_AUTH, cafile=authority)

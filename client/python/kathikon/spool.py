@@ -54,7 +54,8 @@ class Spool:
             self._write(b"".join(part))
 
     def _write(self, text: bytes) -> None:
-        self._last_ms = max(time.time_ns() // 1_000_000, self._last_ms + 1)  # increasing names keep the jobs in order
+        # File names sort by time, which keeps the jobs in order.
+        self._last_ms = max(time.time_ns() // 1_000_000, self._last_ms + 1)
         name = f"{self._last_ms:013}-{secrets.token_hex(8)}.jobs"
         hidden = os.path.join(self.folder, f".{name}")
         try:

@@ -23,9 +23,12 @@ from .settings import HTTP_PORT_OFFSET, Node, Settings
 
 PAUSE = 0.05  # initial retry backoff; doubles up to PAUSE_MAX
 PAUSE_MAX = 1.0
-RESPONSE_TIMEOUT = 4.0  # response timeout before trying another node; doubles after each round of all nodes
+# How long to wait for a response before trying another node. The time doubles whenever all nodes have been tried.
+RESPONSE_TIMEOUT = 4.0
 TIMEOUT_MAX = 600.0  # the longest timeout that a node accepts
-TRANSIT_MARGIN = 0.5  # the node's timeout is this much shorter than ours, so it can still report that nothing was applied
+# The timeout sent to the node is this much shorter than the client's timeout, so that the node has time to report that
+# the request had no effect.
+TRANSIT_MARGIN = 0.5
 
 
 class RetryPolicy:
@@ -55,7 +58,7 @@ class RetryPolicy:
     def pause(self, now: float, retry_after: float) -> float | None:
         """Return the backoff before the next try, or None if time has run out.
 
-        Retry-After applies only after each full round of nodes.
+        A Retry-After header is honored only after every node has been tried.
         """
         pause = min(PAUSE * 2**self.failed, PAUSE_MAX) * (0.5 + self.rand() / 2)
         self.failed += 1
@@ -65,7 +68,9 @@ class RetryPolicy:
 
 
 def is_from_node(target: str, response: Response) -> bool:
-    """Return whether the response came from a node rather than a proxy. Only backups, metrics and probes are not JSON."""
+    """Return whether the response came from a node rather than a proxy. A node responds with JSON, except for backups,
+    metrics and health checks.
+    """
     is_other = not target.startswith("/v1/") or target.startswith("/v1/cluster/backup?")
     return response.is_json() or (response.status < 300 and is_other)
 

@@ -24,7 +24,7 @@ from .trace import span
 
 log = logging.getLogger("kathikon")
 
-GRACE = 8.0  # seconds; `docker stop` kills the process after 10
+GRACE = 8.0  # in seconds; `docker stop` kills the process after 10 seconds
 
 
 class Worker:
@@ -175,7 +175,7 @@ class Worker:
                     raised = error
                     raise
         except BaseException as error:
-            raised = raised or error  # if the handler succeeded, the commit failed
+            raised = raised or error  # keep the handler's exception; without one, the error came from the commit
         assert raised is not None
         return of_error(raised, attempt, task.manner.discard_on), raised
 

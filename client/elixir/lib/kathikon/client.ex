@@ -15,7 +15,8 @@ defmodule Kathikon.Client do
   @client_port 7600
   # The default offset of a node's HTTP port from its client port.
   @http_port_offset 80
-  # Outlasts a failover, but not the 30 s request timeout of typical web servers.
+  # The default timeout is longer than a failover, but shorter than the 30 s request timeout of
+  # typical web servers.
   @timeout_ms 10_000
   @units %{"ms" => 1, "s" => 1000, "m" => 60_000, "h" => 3_600_000, "d" => 86_400_000}
   @settings [:url, :timeout, :token, :token_file, :tls_ca, :tls_cert, :tls_key]
@@ -130,8 +131,8 @@ defmodule Kathikon.Client do
     found || known || raise new(:invalid, "#{file} does not contain a valid access token")
   end
 
-  # Returns nil unless the text is an access token. Other content is never sent, because it may be
-  # an unrelated secret.
+  # Returns nil unless the text is an access token. Any other text is never sent to a node, because
+  # it may be an unrelated secret.
   defp bearer(text) do
     text = text |> String.trim_leading("\uFEFF") |> String.trim()
     if text =~ ~r/\Akth[!-~]{1,509}\z/, do: [{"Authorization", "Bearer " <> text}]

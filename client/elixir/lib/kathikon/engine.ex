@@ -1,8 +1,9 @@
 defmodule Kathikon.Engine do
   @moduledoc false
   # The GenServer behind a worker. It keeps a table of the jobs that the worker holds. Each
-  # heartbeat response is reconciled with that table in both directions, so neither the worker nor
-  # the cluster can lose track of a job. Handlers and requests run in separate, linked processes.
+  # heartbeat response lists the jobs that the cluster has leased to this worker. The engine
+  # compares that list with its table to find jobs that are missing from either. Handlers and
+  # requests run in separate, linked processes.
   use GenServer
   require Logger
   alias Kathikon.{Error, Job, Outcome, Transport, Watchdog}
@@ -12,7 +13,8 @@ defmodule Kathikon.Engine do
   # applies after a claim that returned jobs, because more jobs with short leases may follow.
   @wait_ms 2000
   @busy_wait_ms 1000
-  # When a claim is @overdue_ms late, a heartbeat renews and lists any jobs from its lost response.
+  # When a claim response is @overdue_ms late, it may be lost. The worker then sends a heartbeat,
+  # which lists any jobs that the claim leased and renews their leases.
   # The claim times out when it is @hung_ms late.
   @overdue_ms 300
   @hung_ms 2000
@@ -38,7 +40,7 @@ defmodule Kathikon.Engine do
   # - exit_reason: set when the worker should exit
   # - tasks: the linked processes, by purpose
   # - held: the jobs that the worker holds, by lease token
-  # - untracked: when each job that only the cluster lists was first seen, by lease token
+  # - untracked: jobs that heartbeats list but `held` lacks, as lease token => time first seen
   # - unknown: when each unknown task name was first seen
   defstruct [:client, :who, :workers, :queues, :concurrency, :grace_ms, :lasts, :session, :session_number] ++
               [:heartbeat_timer, :exit_reason, number: 1, count: 0, single_claims: 0, wait_ms: @busy_wait_ms] ++
@@ -152,7 +154,7 @@ defmodule Kathikon.Engine do
     do: %{s | count: if(single_claims > 1, do: 1, else: free), single_claims: max(0, single_claims - 1)}
 
   # Sends a claim. A retried claim keeps its sequence number and count, so the cluster resends the
-  # jobs from a lost response and their slots are still free.
+  # jobs from a lost response. The worker keeps slots free for those jobs.
   defp claim(s) do
     wait_ms = if s.quiet, do: 0, else: s.wait_ms
     hung_ms = if tl(s.client.nodes) == [], do: @hung_ms, else: 2 * @hung_ms
@@ -184,8 +186,8 @@ defmodule Kathikon.Engine do
   defp done(:claim, {:ok, %{"jobs" => jobs}}, s),
     do: Enum.reduce(jobs, %{claim_done(s) | wait_ms: if(jobs == [], do: @wait_ms, else: @busy_wait_ms)}, &take/2)
 
-  # The claim response could not be decoded. A heartbeat identifies the claimed jobs, which are
-  # released and then claimed one at a time. A job that is undecodable on its own fails permanently.
+  # The claim response could not be decoded. Find the claimed jobs with a heartbeat, release them,
+  # and then claim one job at a time to isolate the bad job. That job fails permanently.
   defp done(:claim, {:error, %{reason: :unreadable, message: why}}, s) do
     {client, path} = {s.client, "/v1/sessions/#{s.session}/heartbeat"}
     which = fn -> with {:ok, %{"jobs" => jobs}} <- Transport.call(client, "POST", path, %{}), do: {why, jobs} end

@@ -58,9 +58,9 @@ defmodule Kathikon.HTTP do
     end
   end
 
-  # Returns the TLS options. A certificate signed by the cluster's CA is checked for its purpose,
-  # not for its host name. Disabling SNI also disables the host name check in :ssl. Without a
-  # cluster CA, the system's CAs and host name verification apply.
+  # Returns the TLS options. A certificate signed by the cluster's CA must be valid for server use,
+  # but its host name is not checked. Disabling SNI also disables the host name check in :ssl.
+  # Without a cluster CA, the system's CAs and host name verification apply.
   defp tls_options(%{tls_ca: ca, tls_cert: cert, tls_key: key}) do
     match = {:customize_hostname_check, [match_fun: :public_key.pkix_verify_hostname_match_fun(:https)]}
     trusted = if ca, do: [cacertfile: ca, server_name_indication: :disable], else: [match | authorities()]
@@ -131,8 +131,8 @@ defmodule Kathikon.HTTP do
     String.to_integer(status)
   end
 
-  # Detects a node's client port, whose responses start with a length of at most 1 KiB (see
-  # rpc/README.md).
+  # Detects a URL that points to a node's binary client port instead of its HTTP port. Responses
+  # from the client port start with a length field of at most 1,024 (see rpc/README.md).
   defp status(<<size::little-32, _>>, _, _) when size <= 1024,
     do: throw({"this is a node's client port; use its HTTP port (80 higher by default)", false})
 

@@ -43,8 +43,8 @@ defmodule Kathikon.Outcome do
   def of_stop(:shutdown), do: {:release, %{}}
   def of_stop(:lost), do: nil
 
-  # Emits a :telemetry event if that library is loaded, which it is once a handler has been
-  # attached.
+  # Emits a :telemetry event if the :telemetry library is loaded. Attaching a telemetry handler
+  # loads the library, so no handler misses an event.
   def event(name, measured, about) do
     if function_exported?(:telemetry, :execute, 3),
       do: apply(:telemetry, :execute, [[:kathikon | name], measured, about])

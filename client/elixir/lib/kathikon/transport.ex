@@ -8,18 +8,20 @@ defmodule Kathikon.Transport do
   # The delay before a retry, which doubles up to the maximum.
   @pause_ms 50
   @pause_ms_max 1000
-  # How long to wait before trying another node. This doubles after each round.
+  # How long to wait for a response before trying another node. The time doubles whenever all nodes
+  # have been tried.
   @node_timeout_ms 4000
   # The longest timeout that a node accepts.
   @timeout_max_ms 600_000
-  # The node times out this much earlier, so that it can still report that nothing changed.
+  # The timeout sent to the node is this much shorter than the client's timeout, so that the node
+  # has time to report that the request had no effect.
   @response_margin_ms 500
 
   def now, do: System.monotonic_time(:millisecond)
 
   # Sends a request and returns {:ok, decoded response} or {:error, %Error{}}. `body` is a JSON
   # value, {content type, text} or nil. The options are :query, :headers, :wait (the long-poll time
-  # in ms) and :timeout (the time allowed in addition, in ms).
+  # in ms) and :timeout (the time allowed in addition to :wait, in ms).
   def call(client, method, path, body \\ nil, options \\ []) do
     wait_until = now() + Keyword.get(options, :wait, 0)
     call = %{client: client, method: method, path: path, body: body, options: options, failed: 0, maybe_done: false}

@@ -1,14 +1,14 @@
 defmodule Kathikon.Watchdog do
   @moduledoc false
   # Reports the jobs of crashed workers as failed. The first worker starts a small watchdog VM,
-  # which detects that the main VM has died when its stdin closes.
+  # whose stdin is a pipe from the main VM. When that pipe closes, the main VM has died.
   use GenServer
   require Logger
   alias Kathikon.{Client, Error, HTTP, JSON, Pool, Testing, Transport}
 
   # How long a worker waits for the watchdog VM to start.
   @start_ms 15_000
-  # Stop reporting a crash after this long, when the session has expired anyway.
+  # How long to retry the crash report. After this time, the session has expired anyway.
   @crash_report_ms 60_000
   # Jobs per request.
   @jobs_max 1000
@@ -70,7 +70,8 @@ defmodule Kathikon.Watchdog do
 
   def handle_info(_, s), do: {:noreply, s}
 
-  # The workers can outlive this process, so clear the state before the port closes.
+  # The workers can outlive this process. Clear the watchdog's state before the port closes, so that
+  # the watchdog does not report a crash.
   @impl true
   def terminate(_, s), do: update_watchdog(%{s | plans: %{}})
 

@@ -7,7 +7,7 @@ require_relative "task"
 module Kathikon
   # Runs Active Job jobs in a Kathikon worker.
   module ActiveJobs
-    # Marks an exception after which Rails does not retry the job.
+    # Marks an exception for which Rails has stopped retrying the job.
     module Final; end
 
     ANY = Task::HandlerOptions.new(owner: name, discard_on: [Final])

@@ -1,8 +1,9 @@
 # frozen_string_literal: true
 
 module Kathikon
-  # The queues that a worker claims from. The cluster rejects a whole claim for one bad queue, so an optional queue that would cause this
-  # is skipped with a warning. A required queue is never skipped.
+  # The queues that a worker claims from. The cluster rejects the whole claim if any of its queues
+  # is invalid or forbidden. Such a queue is therefore skipped with a warning if it is optional. A
+  # required queue is never skipped.
   class ClaimQueues
     NAME = %r{\A[A-Za-z0-9._:/-]{1,128}\z}
     COUNT_MAX = 64 # queues per claim

@@ -1,7 +1,9 @@
 # frozen_string_literal: true
 
 require "monitor"
-require "openssl" # net/http autoloads this on its first error, which could be an interrupted claim
+# Load OpenSSL now. Otherwise net/http autoloads it on the first error, which could be while a claim
+# is being interrupted.
+require "openssl"
 require_relative "attempt"
 require_relative "claim_queues"
 require_relative "keeper"
@@ -9,13 +11,16 @@ require_relative "task"
 
 module Kathikon
   # The core of a worker. It claims jobs, runs them and reports their outcomes. One lock guards the
-  # table of jobs that the worker holds. Each heartbeat response is reconciled with that table in
-  # both directions, so neither the worker nor the cluster can lose track of a job.
+  # table of jobs that the worker holds. Each heartbeat response lists the jobs that the cluster has
+  # leased to this worker. The engine compares that list with its table to find jobs that are
+  # missing from either.
   #
   # `forever` and `work_on` are the top frames of their threads, so they rescue every exception. All
   # durations are in seconds.
   class Engine
-    CLAIM_WAIT = 1.5 # long-poll time of a claim, and its response timeout, so a hung node costs 3 s
+    # A claim's long-poll time. The response may take as long again, so a hung node delays a claim
+    # by 3 s.
+    CLAIM_WAIT = 1.5
     REQUEST_TIMEOUT = 4.0 # timeout for all other requests
     HEARTBEAT_MAX = 20.0 # longest interval between heartbeats
     PAUSE, PAUSE_MAX = 0.1, 5.0 # delay after a failed iteration; doubles up to the maximum
@@ -209,8 +214,8 @@ module Kathikon
       end
     end
 
-    # Recovers from a claim response that could not be decoded. A heartbeat identifies the claimed
-    # jobs, which are released and then claimed one at a time. A job that is undecodable on its own
+    # Recovers from a claim response that could not be decoded. Finds the claimed jobs with a
+    # heartbeat, releases them, and then claims one job at a time to isolate the bad job. That job
     # fails permanently.
     def recover_undecodable(error)
       found = request("POST", "/v1/sessions/#{@session}/heartbeat")["jobs"]
@@ -257,7 +262,7 @@ module Kathikon
     end
 
     def ending_of(attempt)
-      return ["release", {}] if @quiet # the job arrived after the worker went quiet
+      return ["release", {}] if @quiet # the job arrived after the worker stopped claiming
       task = Task.find(attempt) or return unknown_task(attempt.worker)
       work = Thread.new { @worker.perform(task, attempt, self) }
       if work.join(task.time_limit)
@@ -278,8 +283,8 @@ module Kathikon
       stop_with(Error.new("#{count} handlers are still running after their time limit")) if count > @worker.concurrency
     end
 
-    # Returns the ending with the task's backoff added, unless the handler chose a delay or
-    # discarded the job.
+    # Returns the attempt's outcome (`ending`) with the task's backoff added, unless the handler
+    # chose a delay or discarded the job.
     def with_backoff(task, attempt, ending)
       backoff, number = task.backoff, attempt.attempt
       return ending unless backoff && ending&.first == "fail" && ending.last.keys == [:reason]
@@ -290,8 +295,8 @@ module Kathikon
       ending
     end
 
-    # Returns the ending for a job that has no handler. During a deploy, new tasks can arrive before
-    # the workers that handle them, so such jobs are snoozed at first.
+    # Returns the outcome for a job that has no handler. During a deploy, new tasks can arrive
+    # before the workers that handle them, so such jobs are snoozed at first.
     def unknown_task(name)
       @unknown.clear if @unknown.size >= 1000
       why = "unknown task #{name.inspect}#{Task.names.keys.sort.join(", ").sub(/\A(?=.)/, "; this worker has: ")}"

@@ -56,7 +56,9 @@ module Kathikon
     rescue Kept::Ended # nothing was sent
       retry
     ensure
-      finish(http) if http # after an error, a late response could be mistaken for the next one
+      # Close the connection after an error, because a late response could be mistaken for the
+      # response to the next request.
+      finish(http) if http
     end
 
     # Empties the pool. Connections inherited from a parent process are left open, because the
@@ -91,9 +93,9 @@ module Kathikon
       nil # already closed
     end
 
-    # Returns an unopened connection. As in libkathikon, a certificate signed by the cluster's CA is
-    # checked for its purpose, not for its host name. Without a cluster CA, the system's CAs and
-    # host name verification apply.
+    # Returns an unopened connection. As in libkathikon, a certificate signed by the cluster's CA
+    # must be valid for server use, but its host name is not checked. Without a cluster CA, the
+    # system's CAs and host name verification apply.
     def connection(node)
       http = Net::HTTP.new(node.host, node.port, nil).extend(Kept) # nil ignores the proxy environment variables
       http.max_retries, http.keep_alive_timeout, http.use_ssl = 0, 30, node.tls # Transport decides what to retry

@@ -15,7 +15,8 @@ module Kathikon
     REQUEST_TIMEOUT = 4.0 # longest timeout for a request
     BLOCKED_WARNING = 5.0 # warn when the worker has been blocked for this long
     BLOCKED_LIMIT = 600.0 # fail all jobs when the worker has been blocked for this long
-    CRASH_REPORT_LIMIT = 60.0 # stop reporting a crash after this long, when the session has expired anyway
+    # How long to retry the crash report. After this time, the session has expired anyway.
+    CRASH_REPORT_LIMIT = 60.0
 
     # `control_interval` is the time between polls for a control request (quiet or stop).
     def initialize(parent, control_interval, settings)
@@ -26,7 +27,9 @@ module Kathikon
     def headers = @worker["headers"]
 
     def run
-      %w[INT TERM HUP].each { |name| trap(name, "IGNORE") } # service managers signal every process; the worker decides
+      # Service managers signal every process of a service, but the watchdog must keep running until
+      # the worker exits.
+      %w[INT TERM HUP].each { |name| trap(name, "IGNORE") }
       send_to_worker(ready: true)
       while Process.ppid == @parent # EOF is not enough, because a fork of the worker may hold the pipe open
         if $stdin.wait_readable((due - Kathikon.now).clamp(0.0, POLL_INTERVAL))

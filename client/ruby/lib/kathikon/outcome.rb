@@ -4,8 +4,9 @@ require_relative "errors"
 require_relative "transport"
 
 module Kathikon
-  # Carries an ending that did not come from a handler's exception in this process. `meant` is true
-  # if the ending was intentional, so `on_error` is not called.
+  # Signals an unsuccessful attempt that has no local exception, such as a failure in a child
+  # process. `meant` is true if the handler chose that outcome deliberately, in which case
+  # `on_error` is not called.
   class Failed < StandardError
     attr_reader :ending, :meant
 
@@ -27,7 +28,7 @@ module Kathikon
 
     def failed(reason, **fields) = ["fail", { reason: cut(reason), **fields }]
 
-    # Returns the ending for a handler's result. A result that cannot be stored fails the job
+    # Returns the outcome for a handler's result. A result that cannot be stored fails the job
     # permanently, because a retry would fail in the same way.
     def of_result(value)
       return ["complete", {}] if value.nil?

@@ -24,8 +24,9 @@ module Kathikon
 
       def delivers_mail?(job, mailers) = mailers.any? { |mailer| mailer.delivery_job <= job }
 
-      # Returns the queue of a job class, or nil if it is unknown. Reading the arguments raises,
-      # because a `queue_as` block would compute the wrong name without real arguments.
+      # Returns the queue of a job class, or nil if it is unknown. The sample job raises if a
+      # `queue_as` block reads its arguments, because the block would compute the wrong name without
+      # real arguments.
       def of_job(job_class)
         job = job_class.new
         job.define_singleton_method(:arguments) { raise "it depends on the job's arguments" }

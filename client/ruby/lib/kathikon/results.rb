@@ -35,7 +35,9 @@ module Kathikon
       return enum_for(:each) unless block
       page = @first
       loop do
-        check(page) if page.equal?(@first) || page["cursor"].nil? # middle pages also count jobs removed after they were read
+        # Check for missing jobs only on the first and last pages. On other pages, the count of
+        # missing jobs includes jobs that an earlier page returned and that were removed afterward.
+        check(page) if page.equal?(@first) || page["cursor"].nil?
         page["jobs"].each { |job| block.call(outcome(job)) }
         page["cursor"] ? page = @pages.call(page["cursor"]) : (return self)
       end

@@ -9,7 +9,9 @@ module Kathikon
   class Settings
     CLIENT_PORT = 7600
     HTTP_PORT_OFFSET = 80 # default offset of a node's HTTP port from its client port
-    TIMEOUT = 10.0 # seconds; outlasts a failover, but not a web server's request timeout
+    # The default timeout in seconds. It is longer than a failover, but shorter than a web server's
+    # request timeout.
+    TIMEOUT = 10.0
     UNITS = { "ms" => 0.001, "s" => 1.0, "sec" => 1.0, "m" => 60.0, "min" => 60.0, "h" => 3600.0, "d" => 86_400.0, "w" => 604_800.0 }.freeze
 
     # `named` is true if the URL came from an argument instead of the environment.
@@ -82,8 +84,7 @@ module Kathikon
     INVISIBLE = "[ \t\r\n\v\f\u00a0\u200b\ufeff]*"
     QUOTED = /\A#{INVISIBLE}(?:"([^"]*)"|'([^']*)'|“([^”]*)”|‘([^’]*)’|(.*?))#{INVISIBLE}\z/m.freeze
 
-    # Returns a setting without surrounding quotes and invisible characters, as nodes parse their
-    # settings.
+    # Strips surrounding quotes and invisible characters from a setting, as the node does.
     def self.plain(text)
       text = text.to_s.dup.force_encoding(Encoding::UTF_8).scrub("?")
       found = QUOTED.match(text).captures.compact.first
@@ -92,8 +93,8 @@ module Kathikon
 
     def initialize(token, file, environment)
       # A numeric KATHIKON_TOKEN is a lease token, which `kathikon work` sets for the commands that
-      # it runs. The CLI then passes its access token in KATHIKON_USER_TOKEN. That variable is read
-      # last so that a command can override it.
+      # it runs. The CLI then passes its access token in KATHIKON_USER_TOKEN. KATHIKON_USER_TOKEN is
+      # read last, so that a command can set its own access token.
       environment = environment.reject { |name, text| name == "KATHIKON_TOKEN" && text.match?(/\A\d+\z/) }
       given = { "token" => token, "file" => file, **environment.slice("KATHIKON_TOKEN", "KATHIKON_TOKEN_FILE", "KATHIKON_USER_TOKEN") }
       @where, @token = given.find { |_, text| text }
@@ -101,14 +102,14 @@ module Kathikon
       headers # report an invalid token now, not on first use
     end
 
-    # Returns a copy for long-running use, which falls back to the last valid token while the file
-    # holds none.
+    # Returns a copy for long-running use, which keeps using the last valid token while the token
+    # file is invalid.
     def kept = dup.tap { |same| same.instance_variable_set(:@keep, true) }
 
     def headers
       return {} unless @token
       token = Secret.plain(Secret.plain(@file ? read : @token).sub(/\A(export\s+)?[A-Z_]+=/, "")) # accept NAME=token lines
-      # Never send other content to a node, because it may be an unrelated secret.
+      # Never send text that is not an access token, because it may be an unrelated secret.
       raise Invalid.new("#{@where} does not contain a valid access token", field: "token") unless token.match?(/\Akth[!-~]{1,509}\z/)
       @good = { "Authorization" => "Bearer #{token}" }
     rescue Invalid

@@ -66,7 +66,7 @@ module Kathikon
       def enqueue(**args) = Kathikon.client.enqueue(job(**args))
 
       # Calls `perform` with a job's arguments and returns the result. The arguments may be empty,
-      # as after `kathikon enqueue report`.
+      # for example if the CLI enqueued the job without arguments.
       def handle(args)
         args = {} if [nil, ""].include?(args)
         raise Discard, "the job's arguments must be a JSON object keyed by parameter name" unless args.is_a?(Hash)

@@ -28,8 +28,12 @@ module Kathikon
   # request is idempotent. The cluster recognizes a repeated creation by its id, a repeated claim by
   # its sequence number, and a repeated outcome by its lease token. All durations are in seconds.
   class Transport
-    RESPONSE_MARGIN = 0.5 # the node times out this much earlier, so it can still report that nothing changed
-    NODE_TIMEOUT = 4.0 # wait before trying another node; doubles after each round
+    # The timeout sent to the node is this much shorter than the client's timeout, so that the node
+    # has time to report that the request had no effect.
+    RESPONSE_MARGIN = 0.5
+    # How long to wait for a response before trying another node. The time doubles whenever all
+    # nodes have been tried.
+    NODE_TIMEOUT = 4.0
     TIMEOUT_MAX = 600.0 # the longest timeout that a node accepts
     PAUSE, PAUSE_MAX = 0.05, 1.0 # delay before a retry; doubles up to the maximum
 
@@ -41,7 +45,7 @@ module Kathikon
 
     def initialize(settings, secret = settings.secret)
       @settings, @secret, @connections = settings, secret, Connections.new(settings.tls)
-      @first = rand(settings.nodes.size) # changes only when that node fails
+      @first = rand(settings.nodes.size) # the node to try first; changes only when it fails
     end
 
     def settings = (@settings.named ? nil : Transport.override) || @settings
@@ -49,7 +53,7 @@ module Kathikon
 
     # Sends a request and returns the parsed response. `body` is a JSON-compatible value or a String
     # of NDJSON. `wait` is how long the node may hold a long poll, and `timeout` is the time allowed
-    # in addition.
+    # in addition to `wait`.
     def call(method, path, body = nil, query: {}, headers: {}, timeout: settings.timeout, wait: 0.0)
       return Transport.recorder.call(method, path, body) if Transport.recorder
       nodes, failed, maybe_done, last_error, wait_until = settings.nodes, 0, false, nil, Kathikon.now + wait

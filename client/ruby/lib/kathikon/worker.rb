@@ -72,8 +72,8 @@ module Kathikon
     # Stops claiming jobs in a worker started with `start`. Running jobs continue.
     def quiet = @engine&.quiet
 
-    # Runs the handler in the job's thread and returns the ending to report. The handler's exception
-    # fails the job even if `around` rescues it. Internal to the engine.
+    # Runs the handler in the job's thread and returns the outcome to report. The handler's
+    # exception fails the job even if `around` rescues it. Internal to the engine.
     def perform(task, attempt, engine)
       ending, raised = Endings.failed("the around callback did not run the job"), nil
       begin
