@@ -196,8 +196,9 @@ static enum kth_status next_piece_get(struct download *download, uint64_t file_b
     struct kth_client *client = download->client;
     enum kth_status status = piece_get(download);
     if (status == KTH_OK && download->result.file_bytes != file_bytes) {
-        return client_fail(client, KTH_ERR_NOT_FOUND,
-                           "the node continued with a different snapshot: start again");
+        return client_fail(
+            client, KTH_ERR_NOT_FOUND,
+            "the node switched to a different snapshot during the download; restart the backup");
     }
     if (status != KTH_ERR_TIMEOUT) return status;
     return client_fail(client, status,
@@ -217,7 +218,8 @@ static enum kth_status transfer(struct download *download, kth_backup_sink *sink
             return client_fail_format(download->client, "a backup");
         }
         if (sink(context, piece->data, piece->size) != 0) {
-            return client_fail(download->client, KTH_ERR_IO, "the sink stopped the backup");
+            return client_fail(download->client, KTH_ERR_IO,
+                               "the sink callback aborted the backup");
         }
         if (download->query.offset == file_bytes) break;
         status = next_piece_get(download, file_bytes);

@@ -137,7 +137,7 @@ enum kth_status kth_batch_cancel(struct kth_client *client, const struct kth_id 
         command_encode_batch_members(&call.command, COMMAND_BATCH_CANCEL, &cancel);
         status = client_request(client, &call);
         if (status == KTH_OK && !cancel_read(call.body, bytes, &cancel.cursor)) {
-            status = client_fail_format(client, "a cancel");
+            status = client_fail_format(client, "a cancel request");
         }
         call_release(&call);
     } while (status == KTH_OK && cancel.cursor.size > 0);

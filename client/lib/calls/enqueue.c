@@ -279,7 +279,8 @@ bool bulk_call_jobs(struct kth_new_job *jobs, size_t count, struct bulk_call *bu
         if (kth_id_is_zero(&jobs[i].id)) kth_id_new(&jobs[i].id);
         if (!kth_id_equal(&jobs[i].member, &jobs[0].member) ||
             jobs[i].member_token != jobs[0].member_token) {
-            reject(&jobs[i], KTH_ERR_MISUSE, "the jobs of one call must have the same member");
+            reject(&jobs[i], KTH_ERR_MISUSE,
+                   "all jobs in one call must have the same member and member_token");
         }
     }
     *bulk_out = (struct bulk_call){
@@ -290,7 +291,7 @@ bool bulk_call_jobs(struct kth_new_job *jobs, size_t count, struct bulk_call *bu
         .encode = encode_items,
         .take = take_item,
         .leave = leave_item,
-        .what = "an enqueue",
+        .what = "an enqueue request",
     };
     return true;
 }

@@ -69,7 +69,7 @@ void bulk_call_completions(struct kth_done *done, size_t count, struct bulk_call
         .encode = encode_items,
         .take = take_item,
         .leave = leave_item,
-        .what = "a complete",
+        .what = "a completion request",
     };
 }
 
@@ -150,7 +150,7 @@ enum kth_status kth_fail(struct kth_client *client, const struct kth_id *id, uin
     struct command_fail fail;
     client_fail_read(options, id, token, &fail);
     command_encode_fail(&call.command, &fail);
-    return client_request_state(client, &call, "a fail", state_out);
+    return client_request_state(client, &call, "a fail request", state_out);
 }
 
 enum kth_status kth_snooze(struct kth_client *client, const struct kth_id *id, uint64_t token,
@@ -159,7 +159,7 @@ enum kth_status kth_snooze(struct kth_client *client, const struct kth_id *id, u
     struct call call;
     if (!client_begin_job(client, id, &call)) return KTH_ERR_MISUSE;
     command_encode_snooze(&call.command, &(struct command_snooze){*id, token, delay_ms});
-    return client_request_state(client, &call, "a snooze", NULL);
+    return client_request_state(client, &call, "a snooze request", NULL);
 }
 
 enum kth_status kth_release(struct kth_client *client, const struct kth_id *id, uint64_t token)
@@ -167,7 +167,7 @@ enum kth_status kth_release(struct kth_client *client, const struct kth_id *id, 
     struct call call;
     if (!client_begin_job(client, id, &call)) return KTH_ERR_MISUSE;
     command_encode_release(&call.command, &(struct command_release){*id, token});
-    return client_request_state(client, &call, "a release", NULL);
+    return client_request_state(client, &call, "a release request", NULL);
 }
 
 /* Encodes a fail command, or a release command if @reason is NULL. */
@@ -204,7 +204,7 @@ enum kth_status kth_extend(struct kth_client *client, const struct kth_id *id, u
     struct call call;
     if (!client_begin_job(client, id, &call)) return KTH_ERR_MISUSE;
     command_encode_extend(&call.command, &(struct command_extend){*id, token, lease_ms});
-    return client_request_state(client, &call, "an extend", NULL);
+    return client_request_state(client, &call, "an extend request", NULL);
 }
 
 enum kth_status kth_progress(struct kth_client *client, const struct kth_id *id, uint64_t token,
@@ -230,5 +230,5 @@ enum kth_status kth_cancel(struct kth_client *client, const struct kth_id *id, b
     if (!client_begin_job(client, id, &call)) return KTH_ERR_MISUSE;
     cancel.id = *id;
     command_encode_cancel(&call.command, &cancel);
-    return client_request_state(client, &call, "a cancel", state_out);
+    return client_request_state(client, &call, "a cancel request", state_out);
 }

@@ -220,7 +220,7 @@ static enum kth_status take_wish(struct kth_client *client, const struct beat *b
         return client_fail(client, beat->call->status, "%s", beat->call->message);
     }
     if (session_opened_decode(beat->call->body, SESSION_OPEN_VERSION, &opened) != KTH_OK) {
-        return client_fail_format(client, "a session open");
+        return client_fail_format(client, "an open-session request");
     }
     if (opened.number != beat->number) {
         client_session_ended(client, beat->session, &beat->id);

@@ -59,7 +59,7 @@ enum kth_status kth_get(struct kth_client *client, const struct kth_id *id,
     client_query(client, &call);
     command_encode_query_job(&call.command, &(struct query_job){.id = *id});
     enum kth_status status = client_request(client, &call);
-    if (status == KTH_OK) status = client_job_decode(client, call.body, "a get", job_out);
+    if (status == KTH_OK) status = client_job_decode(client, call.body, "a get request", job_out);
     call_release(&call);
     return status;
 }
@@ -107,8 +107,8 @@ static bool take_job(struct reader *reader, void *row, char **texts)
     return kth_job_decode(copy, record.size, row) == KTH_OK;
 }
 
-const struct list_kind list_jobs = {LIST_PAGE, sizeof(struct kth_job), take_job, NULL, "a list",
-                                    "the list"};
+const struct list_kind list_jobs = {LIST_PAGE, sizeof(struct kth_job), take_job,
+                                    NULL,      "a list request",       "the list"};
 
 /* NOLINTNEXTLINE(readability-function-size): the signature is part of the public API */
 enum kth_status kth_list(struct kth_client *client, const char *queue, int state, uint32_t limit,

@@ -61,7 +61,7 @@ static enum kth_status deliver(struct fetch *fetch, const struct call *call,
         return client_fail(fetch->client, call->status, "%s", call->message);
     }
     fetch->width = call->body.size > LARGE_BYTES ? WINDOW_LARGE : WINDOW;
-    enum kth_status status = client_job_decode(fetch->client, call->body, "a get", &job);
+    enum kth_status status = client_job_decode(fetch->client, call->body, "a get request", &job);
     if (status == KTH_OK) status = take(context, job);
     kth_job_free(job);
     return status;

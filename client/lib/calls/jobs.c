@@ -35,7 +35,7 @@ enum kth_status kth_retry(struct kth_client *client, const struct kth_id *id, bo
     if (!client_begin_job(client, id, &call)) return KTH_ERR_MISUSE;
     struct command_retry retry = {.id = *id, .flags = keep_attempts ? RETRY_KEEP_ATTEMPTS : 0};
     command_encode_retry(&call.command, &retry);
-    return client_request_state(client, &call, "a retry", state_out);
+    return client_request_state(client, &call, "a retry request", state_out);
 }
 
 enum kth_status kth_rerun(struct kth_client *client, const struct kth_id *of,
@@ -49,7 +49,7 @@ enum kth_status kth_rerun(struct kth_client *client, const struct kth_id *of,
     }
     if (kth_id_is_zero(id_inout)) kth_id_new(id_inout);
     command_encode_rerun(&call.command, &(struct command_rerun){.of = *of, .id = *id_inout});
-    return client_request_state(client, &call, "a rerun", state_out);
+    return client_request_state(client, &call, "a rerun request", state_out);
 }
 
 enum kth_status kth_delete(struct kth_client *client, const struct kth_id *id)
@@ -95,7 +95,7 @@ enum kth_status kth_change_job(struct kth_client *client, const struct kth_id *i
         command.queue = slice_text(change->queue);
     }
     command_encode_change(&call.command, &command);
-    return client_request_state(client, &call, "a change", state_out);
+    return client_request_state(client, &call, "a change request", state_out);
 }
 
 /* ---- The dead-letter set ---- */

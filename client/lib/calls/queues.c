@@ -34,7 +34,7 @@ static enum kth_status decode_info(struct kth_client *client, struct slice body,
 {
     struct queue_result found;
     if (queue_result_decode(body, &found) != KTH_OK || !text_is_queue_name(found.row.name)) {
-        return client_fail_format(client, "a queue");
+        return client_fail_format(client, "a queue request");
     }
     struct queue_holder *holder = calloc(1, sizeof *holder);
     if (holder == NULL) {
@@ -116,7 +116,7 @@ enum kth_status kth_queue_paused(struct kth_client *client, const char *queue,
     command_encode_queue_name(&call.command, QUERY_PAUSE, &query);
     status = client_request(client, &call);
     if (status == KTH_OK && pause_result_decode(call.body, &pause) != KTH_OK) {
-        status = client_fail_format(client, "a pause");
+        status = client_fail_format(client, "a pause request");
     }
     if (status == KTH_OK) {
         *note_out = (struct kth_queue_note){.since_at_ms = pause.since_ms};
@@ -175,7 +175,7 @@ enum kth_status kth_queue_purge(struct kth_client *client, const char *queue,
     command_encode_queue_purge(&call.command, &command);
     status = client_request(client, &call);
     if (status == KTH_OK && purge_result_decode(call.body, &result) != KTH_OK) {
-        status = client_fail_format(client, "a purge");
+        status = client_fail_format(client, "a purge request");
     }
     call_release(&call);
     if (status != KTH_OK) return status;

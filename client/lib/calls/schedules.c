@@ -61,7 +61,7 @@ static enum kth_status set_result(struct kth_client *client, struct slice body, 
 {
     struct schedule_set_result result;
     if (schedule_set_result_decode(body, &result) != KTH_OK) {
-        return client_fail_format(client, "a schedule");
+        return client_fail_format(client, "a schedule request");
     }
     if (changed_out != NULL) *changed_out = result.what != SCHEDULE_SAME;
     return KTH_OK;
@@ -132,7 +132,7 @@ enum kth_status kth_schedule_run(struct kth_client *client, const char *name,
     command.id = *id_inout;
     call_init(&call, KTH_COMMAND_BYTES_MAX);
     command_encode_schedule_run(&call.command, &command);
-    return client_request_state(client, &call, "a run", state_out);
+    return client_request_state(client, &call, "a request to run a schedule", state_out);
 }
 
 /* ---- Queries ---- */

@@ -55,7 +55,7 @@ enum kth_status kth_wait(struct kth_client *client, const struct kth_id *id, uin
         call.context = &follow;
         (void)prepare_wait(&call, os_now_ms());
         enum kth_status status = client_run(client, &call, deadline_ms);
-        if (status == KTH_OK) status = client_job_decode(client, call.body, "a wait", &job);
+        if (status == KTH_OK) status = client_job_decode(client, call.body, "a wait request", &job);
         call_release(&call);
         if (status != KTH_OK) return status;
         if (has_ended(job)) {
