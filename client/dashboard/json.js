@@ -38,9 +38,11 @@ export function indent(text) {
 
 // Keys that Active Job adds to a serialized hash for its own use.
 const ACTIVE_JOB_KEYS = /^"_aj_(symbol_keys|ruby2_keywords|hash_with_indifferent_access)"$/;
+// Serializers whose value can be understood without the name of its type.
+const PLAIN_SERIALIZERS = /^"ActiveJob::Serializers::(Symbol|Module|BigDecimal|Date|DateTime|Time|TimeWithZone)Serializer"$/;
 
 // Returns the arguments of a Rails job as one line of JSON, or null if `text` is not an Active Job envelope.
-// Drops Active Job's internal keys, and shows a record as its GlobalID.
+// Drops Active Job's internal keys, shows a record as its GlobalID, and shows a symbol, date or time as its value.
 export function active_job_arguments(text) {
   let tokens;
   let at = 0;
@@ -61,6 +63,8 @@ export function active_job_arguments(text) {
     const close = tokens[at++];
     if (is_envelope) return null;
     if (items.length === 1 && items[0][0] === '"_aj_globalid"') return items[0][1];
+    const fields = new Map(items);
+    if (PLAIN_SERIALIZERS.test(fields.get('"_aj_serialized"')) && fields.has('"value"')) return fields.get('"value"');
     return open + items.map(([key, inner]) => (key ? `${key}: ${inner}` : inner)).join(", ") + close;
   }
   try {

@@ -5,9 +5,10 @@ from browser import BUSY, EMPTY, BrowserTest, ask
 
 ENVELOPE = json.dumps({
     "job_class": "InvoiceMailerJob", "job_id": "0b7e6c1e-52c4-4a3e-9d3b-6f1f0c8a7d21", "provider_job_id": None, "queue_name": "rails", "priority": None,
-    "arguments": [{"_aj_globalid": "gid://shop/Order/42"}, 1970670598291982290, {"note": "<b>]}</b>", "_aj_ruby2_keywords": ["note"]}],
+    "arguments": [{"_aj_globalid": "gid://shop/Order/42"}, 1970670598291982290, {"note": "<b>]}</b>", "_aj_ruby2_keywords": ["note"]},
+                  {"_aj_serialized": "ActiveJob::Serializers::SymbolSerializer", "value": "daily"}, {"_aj_serialized": "Money", "value": 5}],
     "executions": 0, "locale": "en"}, separators=(",", ":"))
-ARGUMENTS = '["gid://shop/Order/42", 1970670598291982290, {"note": "<b>]}</b>"}]'
+ARGUMENTS = '["gid://shop/Order/42", 1970670598291982290, {"note": "<b>]}</b>"}, "daily", {"_aj_serialized": "Money", "value": 5}]'
 
 
 class TermsTest(BrowserTest):
