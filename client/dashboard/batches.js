@@ -11,6 +11,8 @@ const CANCELLED = 4294967295; // The value of `need` in a cancelled batch.
 const STATUS = {open: "Open", closed: "Closed", succeeded: "Succeeded", failed: "Failed"};
 
 const finished = (batch) => batch.completed + batch.cancelled + batch.discarded;
+// Returns true if a batch with if_failed="wait" has no members left to run, but cannot finish.
+const awaits_retry = (batch) => batch.state === "closed" && finished(batch) === batch.members && batch.completed < batch.members;
 const name_of = (batch) => batch.note || `Batch of ${many(batch.members, "job")}` + (batch.job ? `, then ${batch.job.worker}` : "");
 
 const progress = (batch) => parts(`${count(finished(batch))} of ${count(batch.members)} finished`, [["completed", batch.completed],
@@ -137,7 +139,8 @@ export const batch = {
   },
   view: (at, one) => [
     lead_in(STATUS[one.state], one.need === CANCELLED && " (cancelled)", `. ${count(finished(one))} of ${many(one.members, "job")} finished`,
-      one.ended_at_ms ? ". The counts are final, even if members are retried." : "."),
+      one.ended_at_ms ? ". The counts are final, even if members are retried." :
+        awaits_retry(one) ? ". The batch is waiting for its failed members to be retried." : "."),
     progress(one),
     buttons(one),
     facts([

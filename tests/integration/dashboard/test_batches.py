@@ -65,6 +65,12 @@ class BatchesTest(BrowserTest):
         self.open(FLEET, "batches/" + batch)
         self.until_text("publish was not enqueued, because it runs only if the batch succeeds.")
 
+    def test_a_batch_that_waits_for_retries_says_so(self):
+        batch = self.make("repairs", 1, if_failed="wait")
+        discard(claim("repairs", 1)[0], "no")
+        self.open(FLEET, "batches/" + batch)
+        self.until_text("1 of 1 job finished. The batch is waiting for its failed members to be retried.")
+
     def test_a_large_batch_is_paginated_and_its_few_discarded_members_are_found(self):
         batch = self.make("large", MEMBERS)
         for job in claim("large", 30):
