@@ -195,13 +195,18 @@ const fold = (problems, query, words) => (problems.length <= SHOWN_MAX ? problem
 // Returns true if jobs are waiting in the queue and no worker serves it. Returns false if `serving` (see serving.js) is too
 // incomplete to be sure.
 export const is_unserved = (queue, serving) => Boolean(serving && serving.is_complete && !queue.paused &&
-  (queue.oldest_available_ms || queue.counts.available > 0) && !serving.by_queue.has(queue.name));
+  (queue.oldest_available_ms || queue.counts.available > 0) && !serving.by_queue.has(queue.name) && !serving.uncertain.has(queue.name));
 
-export const no_worker_text = (queue) => `No worker is serving queue ${queue.name}. ${waiting(queue)}. Start a worker for this queue.`;
+// Returns the warning for a queue without a worker. A worker that polls rarely looks the same as one that has crashed.
+export function no_worker_text(queue, serving) {
+  const last = serving.silent.get(queue.name);
+  return last ? `Queue ${queue.name} has no active worker. ${waiting(queue)}. Worker ${last.name} last claimed from it ${span(last.idle_ms)} ago, ` +
+    "so it has stopped or polls rarely." : `No worker is serving queue ${queue.name}. ${waiting(queue)}. Start a worker for this queue.`;
+}
 
 function unserved_queues({queues, serving}) {
   const found = queues.filter((queue) => is_unserved(queue, serving)).map((queue) => ({about: queue.name, since_ms: queue.oldest_available_ms,
-    fix: open("Workers"), jobs: waiting_jobs(queue), words: no_worker_text(queue)})).sort((a, b) => a.since_ms - b.since_ms);
+    fix: open("Workers"), jobs: waiting_jobs(queue), words: no_worker_text(queue, serving)})).sort((a, b) => a.since_ms - b.since_ms);
   return fold(found, {sort: "-Longest wait"}, "have waiting jobs and no worker.");
 }
 

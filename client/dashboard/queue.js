@@ -95,7 +95,7 @@ export default {
     const has_jobs = Object.values(queue.counts).some((jobs) => jobs > 0);
     return [
       lead_in(state_of(queue)),
-      is_unserved(queue, site.serving) && el("div.problem.warning", {key: "unserved"}, sign("warning"), el("p.words", no_worker_text(queue)),
+      is_unserved(queue, site.serving) && el("div.problem.warning", {key: "unserved"}, sign("warning"), el("p.words", no_worker_text(queue, site.serving)),
         to("View workers", ["workers"], null, "button")),
       bar(
         pause_button("queues", queue, {class: queue.paused && "main"}),

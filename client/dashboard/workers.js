@@ -1,7 +1,7 @@
 // The Workers page, which lists the worker processes with their queues and jobs, and lets an operator shut them down.
 import {ask, bar, button, count, el, get, lead_in, load_list, many, next_page, note, now, quiet, send, site, span, table, tag,
   to, under} from "./kit.js";
-import {load_serving, worker_name} from "./serving.js";
+import {is_pooled, load_serving, worker_name} from "./serving.js";
 
 // Returns the session with this id from a cache, which is refilled on a miss. Returns undefined if the session is unknown.
 const known = new Map();
@@ -35,8 +35,9 @@ function buttons(session) {
     said: () => `${who} will receive the request within 20 s.`,
   }), {class: "small", on: "*", whom: who});
   return bar(
-    session.wish === null && wish("quiet", "Quiet", "The worker stops claiming jobs and finishes its current jobs. The process keeps running."),
-    session.wish !== "stop" && wish("stop", "Shut down", "The worker stops claiming jobs and exits. Jobs that do not finish within its grace period are requeued."),
+    !is_pooled(session) && session.wish === null && wish("quiet", "Quiet", "The worker stops claiming jobs and finishes its current jobs. The process keeps running."),
+    !is_pooled(session) && session.wish !== "stop" &&
+      wish("stop", "Shut down", "The worker stops claiming jobs and exits. Jobs that do not finish within its grace period are requeued."),
     button("Release jobs…", () => release(session), {class: "small careful", on: "*", whom: who}));
 }
 
@@ -49,8 +50,9 @@ function queues(session) {
 }
 
 const COLUMNS = [
-  ["Worker", (session) => [el("span.lead", worker_name(session)), session.wish && tag(WISHES[session.wish], "held"),
-    under(session.pid ? "pid " + session.pid : "")], "", (session) => worker_name(session) + " " + session.opened_at_ms],
+  ["Worker", (session) => [el("span.lead", worker_name(session)), session.wish && !is_pooled(session) && tag(WISHES[session.wish], "held"),
+    under(is_pooled(session) ? "shared by workers without a session" : session.pid ? "pid " + session.pid : "")], "",
+  (session) => worker_name(session) + " " + session.opened_at_ms],
   ["Queues", queues, "names"],
   ["Jobs", (session) => (session.jobs ? to(count(session.jobs), ["jobs"], {state: "executing", session: session.id}, "lead") : "0"), "n"],
   ["Uptime", (session) => span(now() - session.opened_at_ms), "n low"],
