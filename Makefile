@@ -298,7 +298,7 @@ NEXT         := $(B)/next
 NEXT_SRC     := tests/unit/raft_fsm/test_digest.c
 NEXT_TEST    := $(B)/tests/next/test_digest
 NEXT_HEADERS := $(addprefix $(NEXT)/,$(wildcard raft_fsm/state/state.h \
-  $(foreach d,batch chain event job queue schedule session user,raft_fsm/$(d)/*.h)))
+  $(foreach d,batch dependency event job queue schedule session user,raft_fsm/$(d)/*.h)))
 $(NEXT)/%.h: %.h tests/unit/raft_fsm/next_release.awk
 	@mkdir -p $(@D)
 	$(Q)awk -f tests/unit/raft_fsm/next_release.awk $< > $@

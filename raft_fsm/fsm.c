@@ -64,7 +64,7 @@ uint64_t fsm_due_wall_ms(const struct fsm *fsm)
     removal = earlier(removal, timer_heap_due(&fsm->gone_timers));
     uint64_t due = earlier(removal_due(fsm, removal), timer_heap_due(&fsm->due));
     /* Any dependents that are ready to be processed need a tick immediately. */
-    return earlier(due, timer_heap_due(&fsm->chains.ready));
+    return earlier(due, timer_heap_due(&fsm->dependencies.ready));
 }
 
 uint64_t fsm_due_lease_ms(const struct fsm *fsm)

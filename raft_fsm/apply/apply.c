@@ -2,7 +2,7 @@
  * Otherwise each command produces one result. */
 #include "raft_fsm/apply/commands.h"
 #include "raft_fsm/command/layout.h"
-#include "raft_fsm/state/transition_chain.h"
+#include "raft_fsm/state/transition_dependency.h"
 
 /* For each log entry, free this many of the allocations that a closed snapshot left behind. */
 #define DRAIN_PER_ENTRY   64u
@@ -73,7 +73,9 @@ enum kth_status fsm_apply(struct fsm *fsm, uint64_t index, struct slice entry,
         status = command_split(&stream, &command);
         KTH_ASSERT(status == KTH_OK);
         apply_one(fsm, command, out);
-        if (fsm->chains.ready.count > 0) (void)transition_chain_work(fsm, KTH_CHAIN_WORK_MAX);
+        if (fsm->dependencies.ready.count > 0) {
+            (void)transition_dependency_work(fsm, KTH_DEPENDENCY_WORK_MAX);
+        }
     }
     cow_drain(&fsm->cow, DRAIN_PER_ENTRY + DRAIN_PER_COMMAND * header.count);
     return KTH_OK;

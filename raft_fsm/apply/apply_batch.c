@@ -1,7 +1,7 @@
 /* apply_batch.c - Commands that open, close, cancel and delete batches, and the rules for joining a
  * batch. */
 #include "raft_fsm/apply/commands.h"
-#include "raft_fsm/command/content.h"
+#include "raft_fsm/command/job_compare.h"
 #include "raft_fsm/state/transition.h"
 #include "raft_fsm/state/transition_batch.h"
 #include "raft_fsm/state/transition_tombstone.h"
@@ -67,7 +67,7 @@ static bool is_same(const struct fsm *fsm, const struct batch *batch,
     if (owner.size > 0 && open->owner.size > 0 && !slice_equal(owner, open->owner)) return false;
     return (same || was_cancelled(fsm, batch)) && kth_id_equal(&batch->outer, &open->outer) &&
            slice_equal(batch_note(batch), open->note) &&
-           content_same(batch_job(batch), open->job, fsm->core.level);
+           job_compare_templates(batch_job(batch), open->job, fsm->core.level);
 }
 
 /* Checks that the batch and its callback job can be stored. Returns KTH_OK, or an error with a

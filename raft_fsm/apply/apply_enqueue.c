@@ -1,6 +1,6 @@
 /* apply_enqueue.c - Enqueues jobs. Each job in a bulk request succeeds or fails independently. */
 #include "raft_fsm/apply/commands.h"
-#include "raft_fsm/command/content.h"
+#include "raft_fsm/command/job_compare.h"
 #include "raft_fsm/command/job_options.h"
 #include "raft_fsm/state/generated_ids.h"
 #include "raft_fsm/state/transition.h"
@@ -184,10 +184,10 @@ struct outcome enqueue_job(struct fsm *fsm, const struct job_spec *spec, uint64_
 static struct outcome enqueue_item(struct fsm *fsm, const struct job_spec *spec,
                                    struct slice content, uint32_t inside)
 {
-    uint64_t hash = content_hash_at(content, fsm->core.level);
+    uint64_t hash = job_compare_hash(content, fsm->core.level);
     struct outcome outcome = enqueue_job(fsm, spec, hash, inside);
     if (outcome.status != KTH_ERR_CONFLICT || spec->args_raw == 0) return outcome;
-    return enqueue_job(fsm, spec, content_hash_at(content, 1), inside);
+    return enqueue_job(fsm, spec, job_compare_hash(content, 1), inside);
 }
 
 /* Returns @content without the trace, stored in @memory. A repeated enqueue may carry a different
@@ -195,7 +195,7 @@ static struct outcome enqueue_item(struct fsm *fsm, const struct job_spec *spec,
 static struct slice without_trace(struct slice content, struct buffer *memory)
 {
     buffer_init(memory, content.size);
-    content_put_untraced(memory, content);
+    job_compare_put_untraced(memory, content);
     KTH_ASSERT(!memory->failed); /* Abort instead of diverging if out of memory. */
     return buffer_slice(memory);
 }
@@ -215,8 +215,8 @@ bool fsm_job_is_same(const struct fsm *fsm, const struct job_spec *spec, struct 
     uint64_t hash =
         removed != NULL ? removed->content_hash : job_at(&fsm->jobs, slot)->content_hash;
     if (spec->traced) content = without_trace(content, &memory);
-    bool same = content_hash_at(content, fsm->core.level) == hash || /* See enqueue_item(). */
-                (spec->args_raw != 0 && content_hash_at(content, 1) == hash);
+    bool same = job_compare_hash(content, fsm->core.level) == hash || /* See enqueue_item(). */
+                (spec->args_raw != 0 && job_compare_hash(content, 1) == hash);
     if (spec->traced) buffer_release(&memory);
     return same;
 }

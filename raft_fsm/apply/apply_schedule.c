@@ -9,7 +9,7 @@
 #include <xxhash.h>
 
 #include "raft_fsm/apply/commands.h"
-#include "raft_fsm/command/content.h"
+#include "raft_fsm/command/job_compare.h"
 #include "raft_fsm/state/generated_ids.h"
 #include "raft_fsm/state/transition_schedule.h"
 
@@ -33,7 +33,7 @@ static bool is_same(const struct schedule *schedule, const struct command_schedu
     return schedule->missed == set->missed && schedule->overlap == set->overlap &&
            slice_equal(schedule_cron(schedule), set->cron) &&
            slice_equal(schedule_zone(schedule), set->zone) &&
-           content_same(schedule_job(schedule), set->job, level);
+           job_compare_templates(schedule_job(schedule), set->job, level);
 }
 
 void apply_schedule_set(struct fsm *fsm, const struct command *command, struct buffer *out)

@@ -9,7 +9,7 @@
 #include "raft_fsm/state/retention.h"
 #include "raft_fsm/state/transition.h"
 #include "raft_fsm/state/transition_batch.h"
-#include "raft_fsm/state/transition_chain.h"
+#include "raft_fsm/state/transition_dependency.h"
 #include "raft_fsm/state/transition_queue.h"
 #include "raft_fsm/state/transition_session.h"
 #include "raft_fsm/state/transition_tombstone.h"
@@ -90,7 +90,7 @@ static uint32_t drop_finished(struct fsm *fsm, uint32_t work)
         moved++;
         /* Process the removed job's dependents now. They need the job's outcome, which is lost when
          * its JOB_GONE record expires. */
-        if (moved < work) moved += transition_chain_work(fsm, work - moved);
+        if (moved < work) moved += transition_dependency_work(fsm, work - moved);
     }
     return moved;
 }
@@ -153,7 +153,7 @@ void apply_tick(struct fsm *fsm, const struct command *command, struct buffer *o
     uint32_t work = fsm->options.tick_work_max;
     uint32_t moved = expire_leases(fsm, work);
     if (moved < work) moved += expire_sessions(fsm, work - moved);
-    if (moved < work) moved += transition_chain_work(fsm, work - moved);
+    if (moved < work) moved += transition_dependency_work(fsm, work - moved);
     if (moved < work) moved += make_due(fsm, work - moved);
     if (moved < work) moved += refill(fsm, work - moved);
     if (moved < work) moved += drop_finished(fsm, work - moved);

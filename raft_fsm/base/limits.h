@@ -94,8 +94,8 @@
 #define KTH_ZONE_MAX         64u  /* Bytes in a time zone name. */
 
 /* Dependencies per job. The limit is 64 because a job tracks them in a 64-bit mask. */
-#define KTH_AFTER_MAX      64u
-#define KTH_CHAIN_WORK_MAX 100u /* Dependent jobs that one command can unblock or cancel. */
+#define KTH_AFTER_MAX           64u
+#define KTH_DEPENDENCY_WORK_MAX 100u /* Dependent jobs that one command can unblock or cancel. */
 
 #define KTH_BATCHES_MAX 100000u
 /* The maximum nesting depth of batches. This also limits how many batches can finish as a result of

@@ -350,7 +350,7 @@ bool fsm_check(const struct fsm *fsm, const char **why_out)
     if (why == NULL) why = check_dead(fsm);
     if (why == NULL) why = check_schedules(fsm, &sum.hash_sum, &sum.state_bytes);
     if (why == NULL) why = check_batches(fsm, &sum.hash_sum, &sum.state_bytes);
-    if (why == NULL) why = check_chains(fsm);
+    if (why == NULL) why = check_dependencies(fsm);
     if (why == NULL) why = check_events(fsm, &sum.hash_sum);
     if (why == NULL) why = check_tombstones(fsm, &sum.hash_sum, &sum.state_bytes);
     if (why == NULL) why = check_users(fsm, &sum.hash_sum, &sum.state_bytes);

@@ -1,7 +1,7 @@
 /* command_traces.c - Command versions: requesting traces, and removing them for older clusters. */
 #include "raft_fsm/command/command.h"
-#include "raft_fsm/command/content.h"
 #include "raft_fsm/command/decode.h"
+#include "raft_fsm/command/job_compare.h"
 #include "raft_fsm/command/layout.h"
 
 /* Returns the newest supported version of command @type. */
@@ -72,7 +72,7 @@ static bool drop_from_jobs(struct buffer *command, size_t at)
     while (enqueue_next(&jobs, &spec, &content, &status, &why)) {
         buffer_put(&bare, spec.id.bytes, KTH_ID_BYTES);
         if (spec.traced) {
-            content_put_untraced(&bare, content);
+            job_compare_put_untraced(&bare, content);
         } else {
             buffer_put(&bare, content.data, content.size);
         }

@@ -160,7 +160,7 @@ const char *job_invalid_reason(const struct job *job);
  * entries. */
 #define JOB_FIXED_COST 256u
 
-/* What each pending dependency adds to the state size. See chain_table.h. */
+/* What each pending dependency adds to the state size. See dependency_table.h. */
 #define JOB_WAITS_COST 128u
 
 /* Returns what the job's history adds to the state size. The formula must not change. It reflects

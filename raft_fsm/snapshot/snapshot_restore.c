@@ -11,7 +11,7 @@
 #include "raft_fsm/state/state.h"
 #include "raft_fsm/state/transition.h"
 #include "raft_fsm/state/transition_batch.h"
-#include "raft_fsm/state/transition_chain.h"
+#include "raft_fsm/state/transition_dependency.h"
 #include "raft_fsm/state/transition_event.h"
 #include "raft_fsm/state/transition_keys.h"
 #include "raft_fsm/state/transition_queue.h"
@@ -454,7 +454,7 @@ static enum kth_status index_relations(struct fsm *fsm, const struct ordered *so
         uint8_t flags = job_at(&fsm->jobs, slot)->flags;
         if ((flags & JOB_FLAG_MEMBER) != 0) transition_batch_list(fsm, slot);
         if ((flags & JOB_FLAG_WAITS) == 0) continue;
-        if (!transition_chain_index(fsm, slot)) return KTH_ERR_CORRUPT;
+        if (!transition_dependency_index(fsm, slot)) return KTH_ERR_CORRUPT;
     }
     return KTH_OK;
 }

@@ -51,7 +51,7 @@ struct fsm *fsm_state_new(const struct fsm_options *options)
     session_table_init(&fsm->sessions, &fsm->cow);
     schedule_table_init(&fsm->schedules, &fsm->cow);
     batch_table_init(&fsm->batches, &fsm->cow);
-    chain_table_init(&fsm->chains);
+    dependency_table_init(&fsm->dependencies);
     event_ring_init(&fsm->events, &fsm->cow, fsm->options.events_max);
     tombstone_table_init(&fsm->tombstones, &fsm->cow);
     user_table_init(&fsm->users, &fsm->cow);
@@ -93,7 +93,7 @@ void fsm_state_free(struct fsm *fsm)
     user_table_release(&fsm->users);
     tombstone_table_release(&fsm->tombstones);
     event_ring_release(&fsm->events);
-    chain_table_release(&fsm->chains);
+    dependency_table_release(&fsm->dependencies);
     batch_table_release(&fsm->batches, &fsm->cow);
     schedule_table_release(&fsm->schedules, &fsm->cow);
     session_table_release(&fsm->sessions);

@@ -14,7 +14,7 @@
 #include "raft_fsm/base/containers/timer_heap.h"
 #include "raft_fsm/base/word_hash.h"
 #include "raft_fsm/batch/batch_table.h"
-#include "raft_fsm/chain/chain_table.h"
+#include "raft_fsm/dependency/dependency_table.h"
 #include "raft_fsm/event/event_ring.h"
 #include "raft_fsm/fsm.h"
 #include "raft_fsm/job/job_table.h"
@@ -62,7 +62,7 @@ struct fsm {
     struct session_table sessions;
     struct schedule_table schedules;
     struct batch_table batches;
-    struct chain_table chains; /* The dependency graph, which a restore rebuilds from the jobs. */
+    struct dependency_table dependencies; /* A restore rebuilds this graph from the jobs. */
     struct event_ring events;
     struct tombstone_table tombstones; /* Excludes JOB_GONE records, which are in `jobs`. */
     struct user_table users;

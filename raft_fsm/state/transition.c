@@ -7,7 +7,7 @@
 #include "raft_fsm/state/queue_limits.h"
 #include "raft_fsm/state/retention.h"
 #include "raft_fsm/state/transition_batch.h"
-#include "raft_fsm/state/transition_chain.h"
+#include "raft_fsm/state/transition_dependency.h"
 #include "raft_fsm/state/transition_event.h"
 #include "raft_fsm/state/transition_keys.h"
 #include "raft_fsm/state/transition_tombstone.h"
@@ -132,7 +132,7 @@ static struct job *leave(struct fsm *fsm, uint32_t slot)
 /* Notifies the dependents and the batch of a job that has finished or was removed. */
 static void notify_finished(struct fsm *fsm, uint32_t slot, const struct job *job)
 {
-    if (!chain_table_empty(&fsm->chains)) transition_chain_moved(fsm, slot);
+    if (!dependency_table_empty(&fsm->dependencies)) transition_dependency_moved(fsm, slot);
     if ((job->flags & JOB_FLAG_MEMBER) != 0) transition_batch_ended(fsm, slot);
 }
 
@@ -275,7 +275,7 @@ uint32_t transition_enqueue(struct fsm *fsm, const struct job_spec *spec, uint64
     struct kth_id batch;
     bool is_member = spec->options.size > 0 && job_batch_find(spec->options, &batch);
     if (is_member) job->flags |= JOB_FLAG_MEMBER;
-    if (spec->options.size > 0) job->waits_for = transition_chain_pending(fsm, spec->options);
+    if (spec->options.size > 0) job->waits_for = transition_dependency_pending(fsm, spec->options);
     bool waits = job->waits_for != 0;
     if (waits) {
         job->flags |= JOB_FLAG_WAITS;
@@ -287,7 +287,7 @@ uint32_t transition_enqueue(struct fsm *fsm, const struct job_spec *spec, uint64
     enter(fsm, slot, job);
     if (is_member) transition_batch_join(fsm, slot);
     if (waits) {
-        bool all_there = transition_chain_index(fsm, slot);
+        bool all_there = transition_dependency_index(fsm, slot);
         KTH_ASSERT(all_there);
     }
     return slot;
@@ -426,7 +426,7 @@ void transition_dependency_met(struct fsm *fsm, uint32_t slot, uint32_t place)
 void transition_cancel(struct fsm *fsm, uint32_t slot)
 {
     bool waits = (job_at(&fsm->jobs, slot)->flags & JOB_FLAG_WAITS) != 0;
-    if (waits) transition_chain_leave(fsm, slot);
+    if (waits) transition_dependency_leave(fsm, slot);
     struct job *job = leave(fsm, slot);
     if (waits) job->waits_for = 0;
     set_state(fsm, job, KTH_EVENT_CANCELLED, KTH_JOB_CANCELLED, 0);
@@ -449,7 +449,7 @@ void transition_retry(struct fsm *fsm, uint32_t slot, bool keep_attempts)
     job->finished_ms = 0;
     job->available_ms = fsm->core.wall_ms;
     enter(fsm, slot, job);
-    if (!chain_table_empty(&fsm->chains)) transition_chain_moved(fsm, slot);
+    if (!dependency_table_empty(&fsm->dependencies)) transition_dependency_moved(fsm, slot);
 }
 
 void transition_change(struct fsm *fsm, uint32_t slot, const struct job_change *change)
@@ -511,7 +511,7 @@ void transition_progress(struct fsm *fsm, uint32_t slot, struct slice progress)
  * transition_tombstone.h. */
 static void leave_tombstone(struct fsm *fsm, uint32_t slot, struct job *job)
 {
-    if (fsm_has(fsm, FEATURE_TOMBSTONES) && !transition_chain_has(fsm, slot)) {
+    if (fsm_has(fsm, FEATURE_TOMBSTONES) && !transition_dependency_has(fsm, slot)) {
         transition_tombstone_add(fsm, job);
         job_table_remove(&fsm->jobs, slot);
         return;

@@ -674,7 +674,7 @@ enum kth_status model_apply(struct model *model, struct slice entry, struct buff
     stream.offset = ENTRY_HEADER_BYTES;
     while (command_split(&stream, &command) == KTH_OK) {
         apply_command(model, command, results);
-        (void)model_chain_work(model, KTH_CHAIN_WORK_MAX);
+        (void)model_chain_work(model, KTH_DEPENDENCY_WORK_MAX);
     }
     return KTH_OK;
 }

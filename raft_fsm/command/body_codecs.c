@@ -1,5 +1,5 @@
-/* bodies.c - Generates the encoder and the decoder of each command body that has a field list (see
- * fields.h).
+/* body_codecs.c - Generates the encoder and the decoder of each command body that has a field list
+ * (see fields.h).
  *
  * Each decoder calls validate_BODY() to check the ranges of the fields. Those functions are
  * handwritten, in the same file as the related commands. */

@@ -20,16 +20,16 @@ static const char *check_waiting(const struct fsm *fsm, const struct job *job, u
 }
 
 /* Checks that a list's edges belong to the group's upstream job and are in enqueue order. */
-static const char *check_list(const struct fsm *fsm, const struct chain_group *group,
+static const char *check_list(const struct fsm *fsm, const struct dependency_group *group,
                               bool awaits_retry, uint64_t *edges)
 {
-    struct slot_links links = chain_edge_links(&fsm->chains);
+    struct slot_links links = dependency_edge_links(&fsm->dependencies);
     const struct kth_id *upstream = &job_at(&fsm->jobs, group->upstream - 1)->id;
     uint32_t count = 0;
     uint64_t seq = 0;
     uint32_t at = group->list[awaits_retry].first;
     for (; at != SLOT_NONE; at = slot_list_next(links, at)) {
-        const struct chain_edge *edge = chain_edge_at(&fsm->chains, at);
+        const struct dependency_edge *edge = dependency_edge_at(&fsm->dependencies, at);
         const struct job *dependent = job_at(&fsm->jobs, edge->dependent);
         struct job_after after;
         if ((dependent->flags & JOB_FLAG_WAITS) == 0 ||
@@ -51,14 +51,14 @@ static const char *check_list(const struct fsm *fsm, const struct chain_group *g
 
 static const char *check_group(const struct fsm *fsm, uint32_t slot, uint64_t *edges)
 {
-    const struct chain_group *group = chain_group_at(&fsm->chains, slot);
+    const struct dependency_group *group = dependency_group_at(&fsm->dependencies, slot);
     const struct job *job = job_at(&fsm->jobs, group->upstream - 1);
-    const uint32_t *place = chunks_at(&fsm->chains.group_side, slot);
+    const uint32_t *place = chunks_at(&fsm->dependencies.group_side, slot);
     bool ended = job_is_finished(job) || job->state == JOB_GONE;
     bool failed = ended && job->state != KTH_JOB_COMPLETED && job->state != JOB_GONE;
     bool ready = ended && (!failed || group->count[0] > 0);
     if (group->count[0] + group->count[1] == 0) return "a group of dependents is empty";
-    if (chain_table_group(&fsm->chains, group->upstream - 1) != slot) {
+    if (dependency_table_group(&fsm->dependencies, group->upstream - 1) != slot) {
         return "a group of dependents is not found by its upstream job";
     }
     if (ready != (*place != 0)) return "the ready heap is wrong for a group of dependents";
@@ -66,7 +66,7 @@ static const char *check_group(const struct fsm *fsm, uint32_t slot, uint64_t *e
     return why != NULL ? why : check_list(fsm, group, true, edges);
 }
 
-const char *check_chains(const struct fsm *fsm)
+const char *check_dependencies(const struct fsm *fsm)
 {
     uint64_t pairs = 0;
     uint64_t edges = 0;
@@ -76,12 +76,12 @@ const char *check_chains(const struct fsm *fsm)
         if (job == NULL || (job->flags & JOB_FLAG_WAITS) == 0) continue;
         why = check_waiting(fsm, job, &pairs);
     }
-    for (uint32_t slot = 0; slot < fsm->chains.groups.slot_count && why == NULL; slot++) {
-        const struct chain_group *group = pages_peek(&fsm->chains.groups, slot);
+    for (uint32_t slot = 0; slot < fsm->dependencies.groups.slot_count && why == NULL; slot++) {
+        const struct dependency_group *group = pages_peek(&fsm->dependencies.groups, slot);
         if (group != NULL && group->upstream != 0) why = check_group(fsm, slot, &edges);
     }
     if (why != NULL) return why;
-    if (pairs != edges || edges != fsm->chains.edges.used) {
+    if (pairs != edges || edges != fsm->dependencies.edges.used) {
         return "the number of dependency edges is wrong";
     }
     return NULL;

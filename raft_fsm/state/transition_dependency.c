@@ -1,4 +1,4 @@
-#include "raft_fsm/state/transition_chain.h"
+#include "raft_fsm/state/transition_dependency.h"
 
 #include "raft_fsm/state/transition.h"
 
@@ -15,7 +15,7 @@ static enum verdict verdict_of(const struct job *job)
     return job->end == JOB_END_COMPLETE ? VERDICT_DONE : VERDICT_GONE;
 }
 
-uint64_t transition_chain_pending(const struct fsm *fsm, struct slice options)
+uint64_t transition_dependency_pending(const struct fsm *fsm, struct slice options)
 {
     struct job_after after;
     uint64_t pending = 0;
@@ -36,15 +36,15 @@ uint64_t transition_chain_pending(const struct fsm *fsm, struct slice options)
 /* Updates whether the dependents of the job in slot @upstream are ready to be processed. */
 static void refresh(struct fsm *fsm, uint32_t upstream, uint32_t group)
 {
-    const struct chain_group *waiting = chain_group_at(&fsm->chains, group);
+    const struct dependency_group *waiting = dependency_group_at(&fsm->dependencies, group);
     const struct job *job = job_at(&fsm->jobs, upstream);
     enum verdict verdict = verdict_of(job);
     /* If the upstream job failed, the dependents in list[1] keep waiting for it to be retried. */
     bool ready = verdict != VERDICT_NONE && (waiting->count[0] > 0 || verdict != VERDICT_FAILED);
-    chain_table_ready(&fsm->chains, group, job->seq, ready);
+    dependency_table_ready(&fsm->dependencies, group, job->seq, ready);
 }
 
-bool transition_chain_index(struct fsm *fsm, uint32_t slot)
+bool transition_dependency_index(struct fsm *fsm, uint32_t slot)
 {
     const struct job *job = job_at(&fsm->jobs, slot);
     struct job_after after;
@@ -55,36 +55,37 @@ bool transition_chain_index(struct fsm *fsm, uint32_t slot)
         struct kth_id id = job_after_at(&after, i);
         uint32_t upstream = job_table_find(&fsm->jobs, &id);
         if (upstream == SLOT_NONE) return false;
-        struct chain_edge edge = {
+        struct dependency_edge edge = {
             .upstream = upstream + 1,
             .dependent = slot,
             .place = (uint8_t)i,
             .awaits_retry = after.failed == JOB_AFTER_WAIT,
         };
-        chain_table_add(&fsm->chains, &edge);
-        refresh(fsm, upstream, chain_table_group(&fsm->chains, upstream));
+        dependency_table_add(&fsm->dependencies, &edge);
+        refresh(fsm, upstream, dependency_table_group(&fsm->dependencies, upstream));
     }
     return true;
 }
 
-void transition_chain_leave(struct fsm *fsm, uint32_t slot)
+void transition_dependency_leave(struct fsm *fsm, uint32_t slot)
 {
     uint32_t edge;
-    while ((edge = chain_table_edge(&fsm->chains, slot)) != SLOT_NONE) {
-        uint32_t upstream = chain_edge_at(&fsm->chains, edge)->upstream - 1;
-        chain_table_remove(&fsm->chains, edge);
-        transition_chain_moved(fsm, upstream);
+    while ((edge = dependency_table_edge(&fsm->dependencies, slot)) != SLOT_NONE) {
+        uint32_t upstream = dependency_edge_at(&fsm->dependencies, edge)->upstream - 1;
+        dependency_table_remove(&fsm->dependencies, edge);
+        transition_dependency_moved(fsm, upstream);
     }
 }
 
-bool transition_chain_has(const struct fsm *fsm, uint32_t slot)
+bool transition_dependency_has(const struct fsm *fsm, uint32_t slot)
 {
-    return !chain_table_empty(&fsm->chains) && chain_table_group(&fsm->chains, slot) != SLOT_NONE;
+    return !dependency_table_empty(&fsm->dependencies) &&
+           dependency_table_group(&fsm->dependencies, slot) != SLOT_NONE;
 }
 
-void transition_chain_moved(struct fsm *fsm, uint32_t slot)
+void transition_dependency_moved(struct fsm *fsm, uint32_t slot)
 {
-    uint32_t group = chain_table_group(&fsm->chains, slot);
+    uint32_t group = dependency_table_group(&fsm->dependencies, slot);
     if (group != SLOT_NONE) refresh(fsm, slot, group);
 }
 
@@ -92,11 +93,11 @@ void transition_chain_moved(struct fsm *fsm, uint32_t slot)
  * cancelling the dependent. */
 static void process_next_dependent(struct fsm *fsm, uint32_t group)
 {
-    const struct chain_group *waiting = chain_group_at(&fsm->chains, group);
+    const struct dependency_group *waiting = dependency_group_at(&fsm->dependencies, group);
     uint32_t upstream = waiting->upstream - 1;
     enum verdict verdict = verdict_of(job_at(&fsm->jobs, upstream));
     uint32_t slot = waiting->list[waiting->count[0] > 0 ? 0 : 1].first;
-    const struct chain_edge edge = *chain_edge_at(&fsm->chains, slot);
+    const struct dependency_edge edge = *dependency_edge_at(&fsm->dependencies, slot);
     struct job_after after;
     bool names = job_after_find(job_payload(job_at(&fsm->jobs, edge.dependent)).options, &after);
     KTH_ASSERT(names);
@@ -104,16 +105,16 @@ static void process_next_dependent(struct fsm *fsm, uint32_t group)
         transition_cancel(fsm, edge.dependent); /* Also removes all of the dependent's edges. */
         return;
     }
-    chain_table_remove(&fsm->chains, slot);
-    transition_chain_moved(fsm, upstream);
+    dependency_table_remove(&fsm->dependencies, slot);
+    transition_dependency_moved(fsm, upstream);
     transition_dependency_met(fsm, edge.dependent, edge.place);
 }
 
-uint32_t transition_chain_work(struct fsm *fsm, uint32_t work)
+uint32_t transition_dependency_work(struct fsm *fsm, uint32_t work)
 {
     uint32_t moved = 0;
-    while (moved < work && fsm->chains.ready.count > 0) {
-        process_next_dependent(fsm, timer_heap_first(&fsm->chains.ready)->slot);
+    while (moved < work && fsm->dependencies.ready.count > 0) {
+        process_next_dependent(fsm, timer_heap_first(&fsm->dependencies.ready)->slot);
         moved++;
     }
     return moved;

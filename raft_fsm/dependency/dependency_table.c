@@ -1,13 +1,13 @@
-#include "raft_fsm/chain/chain_table.h"
+#include "raft_fsm/dependency/dependency_table.h"
 
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
-void chain_table_init(struct chain_table *table)
+void dependency_table_init(struct dependency_table *table)
 {
     cow_init(&table->own);
-    pages_init(&table->edges, &table->own, sizeof(struct chain_edge));
-    pages_init(&table->groups, &table->own, sizeof(struct chain_group));
+    pages_init(&table->edges, &table->own, sizeof(struct dependency_edge));
+    pages_init(&table->groups, &table->own, sizeof(struct dependency_group));
     chunks_init(&table->edge_links, sizeof(struct slot_link));
     chunks_init(&table->group_side, sizeof(uint32_t));
     hash_index_init(&table->by_upstream);
@@ -15,7 +15,7 @@ void chain_table_init(struct chain_table *table)
     timer_heap_init(&table->ready, &table->group_side, 0);
 }
 
-void chain_table_release(struct chain_table *table)
+void dependency_table_release(struct dependency_table *table)
 {
     timer_heap_release(&table->ready);
     hash_index_release(&table->by_upstream);
@@ -32,30 +32,30 @@ static uint64_t slot_hash(uint32_t slot)
     return XXH3_64bits(&slot, sizeof(slot));
 }
 
-uint32_t chain_table_group(const struct chain_table *table, uint32_t upstream)
+uint32_t dependency_table_group(const struct dependency_table *table, uint32_t upstream)
 {
     struct hash_probe probe;
     uint32_t group = hash_index_first(&table->by_upstream, slot_hash(upstream), &probe);
-    while (group != SLOT_NONE && chain_group_at(table, group)->upstream != upstream + 1) {
+    while (group != SLOT_NONE && dependency_group_at(table, group)->upstream != upstream + 1) {
         group = hash_index_next(&table->by_upstream, &probe);
     }
     return group;
 }
 
-uint32_t chain_table_edge(const struct chain_table *table, uint32_t dependent)
+uint32_t dependency_table_edge(const struct dependency_table *table, uint32_t dependent)
 {
     struct hash_probe probe;
     uint32_t edge = hash_index_first(&table->by_dependent, slot_hash(dependent), &probe);
-    while (edge != SLOT_NONE && chain_edge_at(table, edge)->dependent != dependent) {
+    while (edge != SLOT_NONE && dependency_edge_at(table, edge)->dependent != dependent) {
         edge = hash_index_next(&table->by_dependent, &probe);
     }
     return edge;
 }
 
-static uint32_t group_make(struct chain_table *table, uint32_t upstream)
+static uint32_t group_make(struct dependency_table *table, uint32_t upstream)
 {
     uint32_t slot = pages_take_slot(&table->groups);
-    struct chain_group *group = pages_edit(&table->groups, slot);
+    struct dependency_group *group = pages_edit(&table->groups, slot);
     group->upstream = upstream;
     slot_list_init(&group->list[0]);
     slot_list_init(&group->list[1]);
@@ -64,37 +64,38 @@ static uint32_t group_make(struct chain_table *table, uint32_t upstream)
     return slot;
 }
 
-void chain_table_add(struct chain_table *table, const struct chain_edge *edge)
+void dependency_table_add(struct dependency_table *table, const struct dependency_edge *edge)
 {
-    uint32_t at = chain_table_group(table, edge->upstream - 1);
+    uint32_t at = dependency_table_group(table, edge->upstream - 1);
     if (at == SLOT_NONE) at = group_make(table, edge->upstream);
     uint32_t slot = pages_take_slot(&table->edges);
-    struct chain_edge *record = pages_edit(&table->edges, slot);
+    struct dependency_edge *record = pages_edit(&table->edges, slot);
     *record = *edge;
     record->group = at;
     chunks_ensure(&table->edge_links, slot);
-    struct chain_group *group = pages_edit(&table->groups, at);
-    slot_list_append(&group->list[edge->awaits_retry], chain_edge_links(table), slot);
+    struct dependency_group *group = pages_edit(&table->groups, at);
+    slot_list_append(&group->list[edge->awaits_retry], dependency_edge_links(table), slot);
     group->count[edge->awaits_retry]++;
     hash_index_insert(&table->by_dependent, slot_hash(edge->dependent), slot);
 }
 
-void chain_table_remove(struct chain_table *table, uint32_t slot)
+void dependency_table_remove(struct dependency_table *table, uint32_t slot)
 {
-    const struct chain_edge *edge = chain_edge_at(table, slot);
+    const struct dependency_edge *edge = dependency_edge_at(table, slot);
     uint32_t at = edge->group;
-    struct chain_group *group = pages_edit(&table->groups, at);
-    slot_list_remove(&group->list[edge->awaits_retry], chain_edge_links(table), slot);
+    struct dependency_group *group = pages_edit(&table->groups, at);
+    slot_list_remove(&group->list[edge->awaits_retry], dependency_edge_links(table), slot);
     group->count[edge->awaits_retry]--;
     hash_index_remove(&table->by_dependent, slot_hash(edge->dependent), slot);
     pages_free_slot(&table->edges, slot);
     if (group->count[0] + group->count[1] > 0) return;
-    chain_table_ready(table, at, 0, false);
+    dependency_table_ready(table, at, 0, false);
     hash_index_remove(&table->by_upstream, slot_hash(group->upstream - 1), at);
     pages_free_slot(&table->groups, at);
 }
 
-void chain_table_ready(struct chain_table *table, uint32_t group, uint64_t seq, bool ready)
+void dependency_table_ready(struct dependency_table *table, uint32_t group, uint64_t seq,
+                            bool ready)
 {
     const uint32_t *place = chunks_at(&table->group_side, group);
     if ((*place != 0) == ready) return;

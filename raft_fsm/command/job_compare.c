@@ -1,4 +1,4 @@
-#include "raft_fsm/command/content.h"
+#include "raft_fsm/command/job_compare.h"
 
 #include <stdlib.h>
 
@@ -28,19 +28,19 @@ static bool hash_unpacked(struct slice content, size_t packed, uint32_t raw, uin
     return is_valid;
 }
 
-uint64_t content_hash_at(struct slice content, uint64_t level)
+uint64_t job_compare_hash(struct slice content, uint64_t level)
 {
     KTH_ASSERT(content.size >= SPEC_BYTES - KTH_ID_BYTES);
     uint32_t packed = get_u32(content.data + SPEC_ARGS_SIZE - KTH_ID_BYTES);
     uint32_t raw = get_u32(content.data + SPEC_ARGS_RAW - KTH_ID_BYTES);
     bool counts_raw = feature_at(level, FEATURE_UNPACKED_CONTENT) && raw != 0 &&
-                      raw <= CONTENT_RAW_MIN + (uint64_t)CONTENT_RAW_TIMES * packed;
+                      raw <= JOB_COMPARE_RAW_MIN + (uint64_t)JOB_COMPARE_RAW_TIMES * packed;
     uint64_t hash;
     if (counts_raw && hash_unpacked(content, packed, raw, &hash)) return hash;
     return XXH3_64bits(content.data, content.size);
 }
 
-void content_put_untraced(struct buffer *to, struct slice content)
+void job_compare_put_untraced(struct buffer *to, struct slice content)
 {
     /* The SPEC_ offsets count from the job id, which precedes @content. */
     const uint8_t *sizes = content.data - KTH_ID_BYTES;
@@ -67,10 +67,10 @@ static uint64_t job_content_hash(struct slice job, uint64_t level)
     KTH_ASSERT(status == KTH_OK); /* The job was validated on arrival. */
     bool is_there = enqueue_next(&jobs, &spec, &content, &status, &why);
     KTH_ASSERT(is_there);
-    return content_hash_at(content, level);
+    return job_compare_hash(content, level);
 }
 
-bool content_same(struct slice job, struct slice other, uint64_t level)
+bool job_compare_templates(struct slice job, struct slice other, uint64_t level)
 {
     if (slice_equal(job, other)) return true;
     if (!feature_at(level, FEATURE_UNPACKED_CONTENT)) return false;

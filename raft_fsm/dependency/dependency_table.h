@@ -1,11 +1,11 @@
-/* chain_table.h - The dependency graph between jobs.
+/* dependency_table.h - The dependency graph between jobs.
  *
  * Each edge connects a waiting job (the dependent) to one job that it waits for (the upstream job).
  * Edges can be looked up by either job. The graph is derived from the records of the waiting jobs.
  * A restore adds the jobs in enqueue order, so the dependents of a job are always listed in that
  * order. Jobs are identified by slot. Not thread-safe. */
-#ifndef KTH_RAFT_FSM_CHAIN_CHAIN_TABLE_H
-#define KTH_RAFT_FSM_CHAIN_CHAIN_TABLE_H
+#ifndef KTH_RAFT_FSM_DEPENDENCY_DEPENDENCY_TABLE_H
+#define KTH_RAFT_FSM_DEPENDENCY_DEPENDENCY_TABLE_H
 
 #include <stddef.h>
 
@@ -14,7 +14,7 @@
 #include "raft_fsm/base/containers/slot_list.h"
 #include "raft_fsm/base/containers/timer_heap.h"
 
-struct chain_edge {
+struct dependency_edge {
     uint32_t upstream;  /* The upstream job's slot plus 1, or 0 for an unused edge. */
     uint32_t dependent; /* The dependent job's slot. */
     uint32_t group;
@@ -24,7 +24,7 @@ struct chain_edge {
 };
 
 /* The dependents of one upstream job. */
-struct chain_group {
+struct dependency_group {
     uint32_t upstream; /* The upstream job's slot plus 1. */
     uint32_t zero;     /* Pads the record to a multiple of 8 bytes. */
     uint32_t count[2]; /* The lengths of the two lists. */
@@ -33,7 +33,7 @@ struct chain_group {
     struct slot_list list[2];
 };
 
-struct chain_table {
+struct dependency_table {
     /* This table has its own copy-on-write state, which is never frozen, because snapshots do not
      * include the graph. */
     struct cow own;
@@ -48,43 +48,45 @@ struct chain_table {
     struct timer_heap ready;
 };
 
-void chain_table_init(struct chain_table *table);
-void chain_table_release(struct chain_table *table);
+void dependency_table_init(struct dependency_table *table);
+void dependency_table_release(struct dependency_table *table);
 
 /* Returns true if no job waits for another job. */
-static inline bool chain_table_empty(const struct chain_table *table)
+static inline bool dependency_table_empty(const struct dependency_table *table)
 {
     return table->edges.used == 0;
 }
 
 /* Appends an edge to its group's list, creating the group if necessary. */
-void chain_table_add(struct chain_table *table, const struct chain_edge *edge);
+void dependency_table_add(struct dependency_table *table, const struct dependency_edge *edge);
 
 /* Removes an edge, and also its group if the group becomes empty. */
-void chain_table_remove(struct chain_table *table, uint32_t slot);
+void dependency_table_remove(struct dependency_table *table, uint32_t slot);
 
 /* Returns the group that lists the dependents of the job in slot @upstream, or SLOT_NONE if that
  * job has no dependents. */
-uint32_t chain_table_group(const struct chain_table *table, uint32_t upstream);
+uint32_t dependency_table_group(const struct dependency_table *table, uint32_t upstream);
 
 /* Returns any one edge of the dependent job in slot @dependent, or SLOT_NONE if it has none. */
-uint32_t chain_table_edge(const struct chain_table *table, uint32_t dependent);
+uint32_t dependency_table_edge(const struct dependency_table *table, uint32_t dependent);
 
 /* Adds the group to the `ready` heap or removes it, depending on @ready. */
-void chain_table_ready(struct chain_table *table, uint32_t group, uint64_t seq, bool ready);
+void dependency_table_ready(struct dependency_table *table, uint32_t group, uint64_t seq,
+                            bool ready);
 
-static inline const struct chain_edge *chain_edge_at(const struct chain_table *table, uint32_t edge)
+static inline const struct dependency_edge *dependency_edge_at(const struct dependency_table *table,
+                                                               uint32_t edge)
 {
     return pages_at(&table->edges, edge);
 }
 
-static inline const struct chain_group *chain_group_at(const struct chain_table *table,
-                                                       uint32_t group)
+static inline const struct dependency_group *
+dependency_group_at(const struct dependency_table *table, uint32_t group)
 {
     return pages_at(&table->groups, group);
 }
 
-static inline struct slot_links chain_edge_links(const struct chain_table *table)
+static inline struct slot_links dependency_edge_links(const struct dependency_table *table)
 {
     return (struct slot_links){&table->edge_links, 0};
 }

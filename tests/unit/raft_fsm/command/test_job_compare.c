@@ -1,8 +1,8 @@
-/* test_content.c - Tests when two enqueues count as the same job, and the limits of that
+/* test_job_compare.c - Tests when two enqueues count as the same job, and the limits of that
  * comparison. */
 
 #include "raft_fsm/command/command.h"
-#include "raft_fsm/command/content.h"
+#include "raft_fsm/command/job_compare.h"
 #include "tests/support/packed.h"
 #include "tests/support/test.h"
 
@@ -24,7 +24,7 @@ static uint64_t hash_of(size_t size, unsigned first, uint64_t level)
     assert_int_equal(command_decode(buffer_slice(&bytes), &command, NULL), KTH_OK);
     assert_true(enqueue_next(&command.enqueue, &spec, &content, &status, NULL));
     assert_int_equal(status, KTH_OK);
-    uint64_t hash = content_hash_at(content, level);
+    uint64_t hash = job_compare_hash(content, level);
     buffer_release(&bytes);
     return hash;
 }
@@ -47,10 +47,10 @@ TEST(from_level_2_on_it_does_not_matter_how_args_are_packed)
 TEST(what_would_unpack_to_more_than_its_share_is_left_packed)
 {
     size_t most = 0;
-    for (size_t size = CONTENT_RAW_MIN; hash_of(size, 1, 2) == hash_of(size, 2, 2); size++) {
+    for (size_t size = JOB_COMPARE_RAW_MIN; hash_of(size, 1, 2) == hash_of(size, 2, 2); size++) {
         most = size;
     }
     size_t packed = packed_fill('x', most, 1).size;
-    assert_int_equal(most, CONTENT_RAW_MIN + CONTENT_RAW_TIMES * packed);
+    assert_int_equal(most, JOB_COMPARE_RAW_MIN + JOB_COMPARE_RAW_TIMES * packed);
     assert_true(hash_of(KTH_ARGS_MAX, 1, 2) == hash_of(KTH_ARGS_MAX, 1, 1));
 }
