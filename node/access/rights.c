@@ -69,8 +69,9 @@ struct slice rights_key_namespace(const struct rights *rights, struct slice queu
     if ((rights->everywhere & COMMAND_VERB_ENQUEUE) != 0) return widest;
     while (user_right_next(&list, &right)) {
         if ((right.verbs & COMMAND_VERB_ENQUEUE) == 0 ||
-            !text_matches_pattern(right.pattern, queue))
+            !text_matches_pattern(right.pattern, queue)) {
             continue;
+        }
         bool is_wider = widest.size == 0 || narrowness(right.pattern) < narrowness(widest);
         if (is_wider) widest = right.pattern;
     }

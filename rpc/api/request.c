@@ -44,8 +44,9 @@ void api_respond(struct api_request *request, unsigned code)
 {
     buffer_put_u8(&request->response, '\n'); /* For readability in a terminal. */
     exchange_respond(request->exchange, code, JSON_TYPE, &request->response);
-    if (request->upstream.channel == NULL)
+    if (request->upstream.channel == NULL) {
         call_reset(&request->upstream.call); /* Frees a large result. */
+    }
 }
 
 void api_respond_if_valid(struct api_request *request, unsigned code, bool good)

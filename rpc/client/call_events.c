@@ -257,6 +257,15 @@ static bool is_permanent_error(const struct call_engine *calls, const struct wir
            !slice_equal(error->text, slice_text(kth_status_text(error->status)));
 }
 
+static void record_failed_attempt(struct call_engine *calls, struct call *call,
+                                  const struct wire_error *error, bool maybe_applied)
+{
+    set_node_error(calls, NODE_ERROR_REPORTED, " responded: ", error->text,
+                   kth_status_text(error->status));
+    call->attempts++;
+    if (maybe_applied) call->maybe_applied = true;
+}
+
 /* Retries or fails @call after an error that came from the node instead of the state machine. */
 static void on_call_error(struct call_engine *calls, struct call *call,
                           const struct wire_error *error, uint64_t now_ms)
@@ -274,8 +283,7 @@ static void on_call_error(struct call_engine *calls, struct call *call,
     case KTH_ERR_UNAVAILABLE: move = calls->endpoints.count > 1; break;
     case KTH_ERR_OVERLOADED:
     case KTH_ERR_NOMEM:
-        /* Reconnecting costs the node more than waiting, so switch only if the overload
-         * persists. */
+        /* Reconnecting costs the node more than waiting, so move only if the overload persists. */
         move = calls->endpoints.count > 1 && call->attempts >= OVERLOADS_MAX;
         break;
     case KTH_ERR_SHUTDOWN:
@@ -323,10 +331,7 @@ static void on_call_error(struct call_engine *calls, struct call *call,
     case KTH_ERR_MEMORY:
     case KTH_ERR_DUPLICATE: finish_rejected(calls, call, error->status, error->text); return;
     }
-    set_node_error(calls, NODE_ERROR_REPORTED, " responded: ", error->text,
-                   kth_status_text(error->status));
-    call->attempts++;
-    if (maybe_applied) call->maybe_applied = true;
+    record_failed_attempt(calls, call, error, maybe_applied);
     uint32_t pause_ms = pause ? endpoints_backoff_ms(&calls->endpoints, call->attempts) : 0;
     open_calls_return(&calls->open, call, now_ms + pause_ms);
     if (move && !calls->draining) {

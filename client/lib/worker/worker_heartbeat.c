@@ -212,8 +212,9 @@ static bool poll_control_request(struct kth_worker *worker)
     int wish = KTH_WISH_NONE;
     bool heard = false;
     uint64_t now_ms = os_now_ms();
-    if (worker->control_polled_ms == 0)
+    if (worker->control_polled_ms == 0) {
         worker->control_polled_ms = now_ms; /* The worker has just started. */
+    }
     if (now_ms < worker->control_polled_ms + client_keepalive_ms(worker->client->session_ttl_ms)) {
         return false;
     }

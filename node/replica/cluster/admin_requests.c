@@ -51,8 +51,9 @@ static void finish(struct replica *r, enum kth_status status, const char *format
     r->admin.current.action = 0;
     r->admin.current.address[0] = '\0';
     r->snapshot_task.wanted = false;
-    if (had_candidate)
+    if (had_candidate) {
         peer_table_update(r); /* Disconnect from the node if it did not become a member. */
+    }
     if (client != NULL) respond(r, client, status, text);
 }
 
@@ -115,8 +116,9 @@ static void transfer(struct replica *r)
 {
     uint64_t id = r->admin.current.id;
     const struct member *member = members_find_const(&r->members, id);
-    if (r->leader_transfer.done == on_transferred)
+    if (r->leader_transfer.done == on_transferred) {
         return; /* The transfer is already in progress. */
+    }
     if (r->leader_transfer.done != NULL) {
         finish(r, KTH_ERR_SHUTDOWN, "the leader is shutting down: try again");
     } else if (id == r->options.id) {

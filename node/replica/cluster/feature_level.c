@@ -37,8 +37,9 @@ void feature_level_bootstrap(struct replica *r)
 {
     uint32_t level = (uint32_t)fsm_level_known(r->fsm);
     if (!r->feature_level.is_new_cluster || fsm_applied_index(r->fsm) > 0 ||
-        level <= fsm_level(r->fsm))
+        level <= fsm_level(r->fsm)) {
         return;
+    }
     struct buffer command;
     buffer_init(&command, 64);
     command_encode_level(&command, &(struct command_level){.level = level});

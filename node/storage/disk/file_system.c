@@ -40,8 +40,8 @@ struct file_system file_system_known(uint32_t magic, const char *release)
     struct file_system info = {.syncs_writes = false};
     unsigned major = 0;
     unsigned minor = 0;
-    (void)sscanf(release, "%u.%u", &major,
-                 &minor); /* NOLINT(cert-err34-c): trusted kernel string */
+    /* NOLINTNEXTLINE(cert-err34-c): the kernel's version string is trusted. */
+    (void)sscanf(release, "%u.%u", &major, &minor);
     (void)snprintf(info.name, sizeof(info.name), "0x%x", magic);
     for (size_t i = 0; i < sizeof(known) / sizeof(known[0]); i++) {
         if (known[i].magic != magic) continue;

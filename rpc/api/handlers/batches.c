@@ -212,8 +212,9 @@ static void on_before(struct api_request *request)
     static const char *const kinds[] = {"nothing", "batch", "jobs"};
     struct before_result before;
     if (api_reject_if_bad_result(request,
-                                 before_result_decode(request->upstream.call.body, &before)))
+                                 before_result_decode(request->upstream.call.body, &before))) {
         return;
+    }
     struct json_out *out = api_object(request);
     json_add_text(out, "kind", slice_text(kinds[before.kind]));
     json_add_u64(out, "gone", before.gone);

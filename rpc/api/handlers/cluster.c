@@ -157,8 +157,9 @@ static void on_stats(struct api_request *request)
 {
     struct cluster_view view = {.count = 0};
     if (api_reject_if_bad_result(request,
-                                 stats_result_decode(request->upstream.call.body, &view.stats)))
+                                 stats_result_decode(request->upstream.call.body, &view.stats))) {
         return;
+    }
     if (!api_state_copy(request, &view, sizeof view)) return;
     command_encode_query_plain(api_command(request), QUERY_VITALS);
     api_call(request, on_vitals);
@@ -249,8 +250,9 @@ static void on_change(struct api_request *request)
     struct pending_change *pending = request->handler_state;
     enum change_outcome outcome;
     if (api_reject_if_bad_result(request,
-                                 change_result_decode(request->upstream.call.body, &outcome)))
+                                 change_result_decode(request->upstream.call.body, &outcome))) {
         return;
+    }
     if (outcome == CHANGE_UNDER_WAY) {
         (void)uv_timer_start(&pending->timer, on_again, POLL_MS, 0);
         return;

@@ -52,8 +52,9 @@ void job_apply_action(struct api_request *request)
         job_action_encode(action, request->body, &row, command, &fault);
     }
     if (api_reject_if_invalid(request, &fault) ||
-        !api_state_copy(request, &row.shown, sizeof row.shown))
+        !api_state_copy(request, &row.shown, sizeof row.shown)) {
         return;
+    }
     request->handles_errors = true;
     api_call(request, on_one);
 }

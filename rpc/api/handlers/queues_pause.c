@@ -257,8 +257,9 @@ static void pause_many(struct api_request *request, bool paused)
         (void)field_items(&fields, QUEUES, "expected an array of names", &bulk->left);
     }
     if (api_reject_if_invalid(request, &fields.fault) ||
-        api_reject_if_invalid(request, &nothing.fault))
+        api_reject_if_invalid(request, &nothing.fault)) {
         return;
+    }
     if (bulk->all) {
         ask_page(request, slice_of(NULL, 0));
     } else if (validate_names(request, bulk->left)) {

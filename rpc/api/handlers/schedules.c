@@ -111,9 +111,10 @@ static void on_set(struct api_request *request)
 {
     static const char *const outcomes[] = {"same", "created", "changed"};
     struct schedule_set_result result;
-    if (api_reject_if_bad_result(request,
-                                 schedule_set_result_decode(request->upstream.call.body, &result)))
+    if (api_reject_if_bad_result(
+            request, schedule_set_result_decode(request->upstream.call.body, &result))) {
         return;
+    }
     struct json_out *out = api_object(request);
     json_add_text(out, "name", request->names[0]);
     json_add_text(out, "outcome", slice_text(outcomes[result.what % 3]));

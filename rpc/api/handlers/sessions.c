@@ -106,8 +106,9 @@ static void on_open(struct api_request *request)
         return;
     }
     if (api_reject_if_call_failed(request)) return;
-    if (api_reject_if_bad_result(request, session_opened_decode(call->body, version, &opened)))
+    if (api_reject_if_bad_result(request, session_opened_decode(call->body, version, &opened))) {
         return;
+    }
     struct json_out *out = api_object(request);
     json_add_u64(out, "number", opened.number);
     put_wish(out, opened.wish);

@@ -59,8 +59,9 @@ static void on_set(struct api_request *request)
     static const char *const outcomes[] = {"same", "created", "changed"};
     uint8_t outcome;
     if (api_reject_if_bad_result(request,
-                                 user_set_result_decode(request->upstream.call.body, &outcome)))
+                                 user_set_result_decode(request->upstream.call.body, &outcome))) {
         return;
+    }
     struct json_out *out = api_object(request);
     json_add_text(out, "name", request->names[0]);
     json_add_text(out, "outcome", slice_text(outcomes[outcome % 3]));
@@ -124,8 +125,9 @@ static void on_token(struct api_request *request)
     uint8_t outcome;
     const uint32_t *id = request->handler_state;
     if (api_reject_if_bad_result(request,
-                                 user_set_result_decode(request->upstream.call.body, &outcome)))
+                                 user_set_result_decode(request->upstream.call.body, &outcome))) {
         return;
+    }
     struct json_out *out = api_object(request);
     json_put_key(out, "id");
     user_json_token_id(out, *id);
