@@ -174,7 +174,24 @@ static struct buffer *user(const char *name, uint8_t verbs, const char *pattern,
     return command;
 }
 
-/* ---- The cluster, with its door closed ---- */
+/* Sends @command, which creates the access token @token, and waits until every running node accepts
+ * that token. A node that lags by more than half a second rejects it at first. */
+static void issue_token(unsigned node, const char *as, struct buffer *command, const char *token)
+{
+    uint64_t end = now_ms() + scaled_ms(20000);
+    assert_int_equal(ask_as(node, as, command), KTH_OK);
+    for (unsigned i = 0; i < cluster.count; i++) {
+        enum kth_status status = cluster.nodes[i].pid == 0 ? KTH_OK : KTH_ERR_REFUSED;
+        while (status != KTH_OK) {
+            struct raw raw;
+            assert_true(now_ms() < end);
+            status = log_in(&raw, i, token);
+            raw_close(&raw);
+        }
+    }
+}
+
+/* ---- The cluster, with anonymous access disabled ---- */
 
 static int setup(void **state)
 {
@@ -188,7 +205,7 @@ static int setup(void **state)
     follower = (leader + 1) % 3;
     assert_int_equal(ask_as(follower, "", stats()), KTH_OK); /* it is open at first */
     assert_int_equal(ask_as(leader, "", user(USER_ANONYMOUS, 0, "", NULL)), KTH_ERR_REFUSED);
-    assert_int_equal(ask_as(follower, "", user("admin", COMMAND_VERB_CLUSTER, "", admin)), KTH_OK);
+    issue_token(follower, "", user("admin", COMMAND_VERB_CLUSTER, "", admin), admin);
     assert_int_equal(ask_as(follower, "", user(USER_ANONYMOUS, 0, "", NULL)), KTH_ERR_REFUSED);
     assert_int_equal(ask_as(follower, admin, user(USER_ANONYMOUS, 0, "", NULL)), KTH_OK);
     return 0;
@@ -210,7 +227,7 @@ TEST(rights_hold_at_the_leader_and_through_another_node)
 {
     char token[SECRET_TOKEN_SIZE];
     uint8_t verbs = COMMAND_VERB_ENQUEUE | COMMAND_VERB_MANAGE;
-    assert_int_equal(ask_as(leader, admin, user("ci", verbs, "build.*", token)), KTH_OK);
+    issue_token(leader, admin, user("ci", verbs, "build.*", token), token);
     assert_int_equal(ask_as(leader, admin, enqueue("mail", 1)), KTH_OK);
     for (unsigned i = 0; i < 2; i++) {
         struct raw raw;
@@ -271,7 +288,7 @@ TEST(nobody_gets_work_of_another_queue_by_its_session)
 {
     char token[SECRET_TOKEN_SIZE];
     struct raw raw;
-    assert_int_equal(ask_as(leader, admin, user("thief", COMMAND_VERB_CLAIM, "a", token)), KTH_OK);
+    issue_token(leader, admin, user("thief", COMMAND_VERB_CLAIM, "a", token), token);
     assert_int_equal(log_in(&raw, leader, admin), KTH_OK);
     assert_int_equal(ask(&raw, session(7)), KTH_OK);
     assert_int_equal(ask(&raw, enqueue("vault", 30)), KTH_OK);
@@ -292,7 +309,7 @@ TEST(who_loses_his_rights_is_out_before_the_answer)
 {
     char token[SECRET_TOKEN_SIZE];
     struct raw at[2];
-    assert_int_equal(ask_as(leader, admin, user("temp", COMMAND_VERB_CLAIM, "t", token)), KTH_OK);
+    issue_token(leader, admin, user("temp", COMMAND_VERB_CLAIM, "t", token), token);
     for (uint8_t i = 0; i < 2; i++) {
         assert_int_equal(log_in(&at[i], i == 0 ? leader : follower, token), KTH_OK);
         assert_int_equal(ask(&at[i], session(i)), KTH_OK);
@@ -417,7 +434,7 @@ TEST(who_loses_his_rights_after_a_fail_over_is_out_everywhere)
     struct raw held[4];
     const unsigned left[] = {(leader + 1) % 3, (leader + 2) % 3}; /* one leads then */
     uint8_t verbs = COMMAND_VERB_CLAIM | COMMAND_VERB_INSPECT;
-    assert_int_equal(ask_as(leader, admin, user("roamer", verbs, "roam*", token)), KTH_OK);
+    issue_token(leader, admin, user("roamer", verbs, "roam*", token), token);
     assert_int_equal(ask_as(leader, admin, enqueue("roam", 50)), KTH_OK);
     for (uint8_t i = 0; i < 2; i++) {
         hold(&held[i], left[i], token, (uint8_t)(50 + i));
