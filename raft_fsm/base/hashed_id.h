@@ -1,7 +1,7 @@
 /* hashed_id.h - Deterministic ids: version 8 UUIDs that contain a hash.
  *
- * The cluster assigns these ids to the jobs that it creates itself, so every node computes the same
- * id, even if the command is repeated. */
+ * The jobs of schedules and the callback jobs of batches get these ids. An id depends only on its
+ * inputs, so every node computes the same one, even if the command is repeated. */
 #ifndef KTH_RAFT_FSM_BASE_HASHED_ID_H
 #define KTH_RAFT_FSM_BASE_HASHED_ID_H
 

@@ -1,8 +1,9 @@
 /* generated_ids.h - Ids of the jobs that the cluster creates for schedules and batches.
  *
  * These ids are predictable, so a client could enqueue its own job with such an id first. At
- * feature level 1, the cluster then cannot create its job. Since level 2, the cluster reserves the
- * id or uses another id. */
+ * feature level 1, the cluster then cannot create its job. Since level 2, an unfinished batch
+ * reserves its callback job's id, and the cluster picks another id if a generated one is already
+ * taken. */
 #ifndef KTH_RAFT_FSM_STATE_GENERATED_IDS_H
 #define KTH_RAFT_FSM_STATE_GENERATED_IDS_H
 

@@ -174,9 +174,9 @@ static enum kth_status index_get(const struct cli *cli, uint64_t spent_ms, uint6
     return status;
 }
 
-/* Downloads the backup and returns the exit code. The main client gets the log index to cover from
- * the leader, and a second client downloads the data. With --stale, the main client gets both from
- * the same node. */
+/* Downloads the backup and returns the exit code. The main client asks the leader for its applied
+ * index. A second client downloads a backup that covers that index. With --stale, the main client
+ * gets both from the same node. */
 static int fetch(struct cli *cli, uint64_t spent_ms, struct backup_file *file, uint64_t *index_out)
 {
     struct kth_client *second = NULL;

@@ -5,9 +5,8 @@
  * one user cannot consume another user's capacity. If an HTTP worker claims jobs without opening a
  * session, a pooled session holds the leases.
  *
- * A client exists while a request or claim references it, and for as long as it has a connection or
- * a pooled session. The node closes a connection after one idle minute. Use this module only on the
- * event-loop thread. */
+ * A struct api_client is freed once it has no references, open connections or pooled sessions. The
+ * node closes a connection after one idle minute. Use this module only on the event-loop thread. */
 #ifndef KTH_RPC_API_UPSTREAM_API_CLIENTS_H
 #define KTH_RPC_API_UPSTREAM_API_CLIENTS_H
 
