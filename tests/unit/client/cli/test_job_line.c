@@ -91,6 +91,7 @@ TEST(options_alone_are_no_job)
     assert_int_equal(job.max_attempts, 3);
     assert_string_equal(job.unique_key, "k");
     job_line_close(&line);
+    kth_new_job_init(&job);
     assert_int_equal(
         job_line_open(&line, slice_text("{\"worker\":\"w\"}"), JOB_FORMAT_OPTIONS, &job, &err),
         KTH_ERR_INVALID);
