@@ -61,8 +61,8 @@ static void warn_if_open(struct node *node)
     bool closed = !found || (rights_of(anonymous.rights).everywhere & COMMAND_VERB_CLUSTER) == 0;
     if (closed) return;
     node_log(node, LOG_LEVEL_WARNING, "event=open_to_all",
-             "any client that reaches the client port has full access: run kathikon user set NAME "
-             "cluster, then kathikon user set anonymous none");
+             "any client that reaches the client port has full access. To require access tokens, "
+             "run 'kathikon user set NAME cluster', then 'kathikon user set anonymous none'");
 }
 
 static void leader_refresh(struct node *node)
@@ -399,8 +399,8 @@ static enum node_exit raise_limits(struct node *node)
     if (limit == 0 || limit >= wanted) return NODE_EXIT_OK;
     if (limit <= FDS_RESERVED) {
         (void)error_set(&err, KTH_ERR_LIMIT,
-                        "the limit on open files is %llu, but the node needs %u in addition to "
-                        "client connections: raise the limit (ulimit -n, LimitNOFILE)",
+                        "the limit on open files is %llu, but the node needs %u for itself, plus "
+                        "one for each client connection: raise the limit (ulimit -n, LimitNOFILE)",
                         (unsigned long long)limit, FDS_RESERVED);
         return fail(node, "event=few_descriptors", &err, NODE_EXIT_CONFIG);
     }

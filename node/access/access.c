@@ -108,13 +108,14 @@ static enum kth_status by_pass(const struct login_context *login, struct slice t
     bool sure;
     uint64_t owner = pass_owner(login->access, login->replica, slice_of(token.data, size), &sure);
     if (owner == 0) {
-        return error_set(
-            err, sure ? KTH_ERR_REFUSED : KTH_ERR_UNAVAILABLE,
-            "unknown local admin token: a node generates a new one each time it starts");
+        return error_set(err, sure ? KTH_ERR_REFUSED : KTH_ERR_UNAVAILABLE,
+                         "unknown local admin token: the node generates a new token each time it "
+                         "starts, so read the token file again");
     }
     if (name.size == 0) return caller_new_superuser(owner, caller_out, err);
     if (login->fsm == NULL) {
-        return error_set(err, KTH_ERR_UNAVAILABLE, "this node has not loaded the users yet");
+        return error_set(err, KTH_ERR_UNAVAILABLE,
+                         "this node has not loaded the users yet: try again");
     }
     enum kth_status status = caller_by_name(login->fsm, name, caller_out, err);
     if (status == KTH_OK) (*caller_out)->is_vouched = true;

@@ -422,7 +422,8 @@ static enum kth_status check_permissions(struct authorization *a, struct error *
         if (status != KTH_OK) return status;
     }
     if (verbs == COMMAND_VERB_NOBODY) {
-        return error_set(err, KTH_ERR_REFUSED, "only the leader can propose this command");
+        return error_set(err, KTH_ERR_REFUSED,
+                         "only the leader can propose this command: clients cannot send it");
     }
     if (caller_is_superuser(a->caller) || verbs == COMMAND_VERB_ANYBODY) return KTH_OK;
     if ((verbs & COMMAND_VERB_CLUSTER) != 0) return reject_needs_cluster(a, err);

@@ -69,11 +69,10 @@ enum kth_status namespaces_assign(struct authorization *a, struct error *err)
     }
     if (encoded.failed) {
         buffer_release(&encoded);
-        return error_set(
-            err, KTH_ERR_INVALID,
-            "the request is too large, because the node adds up to %u bytes for each unique "
-            "key: send fewer jobs per request",
-            KTH_PATTERN_MAX);
+        return error_set(err, KTH_ERR_INVALID,
+                         "the request is too large after the node adds a prefix of up to %u bytes "
+                         "to each unique key: send fewer jobs per request",
+                         KTH_PATTERN_MAX);
     }
     buffer_release(&a->own);
     a->own = encoded;

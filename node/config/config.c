@@ -144,7 +144,8 @@ static int on_setting(void *user, const char *section, const char *name, const c
     struct file_reader *reader = user;
     char text[192];
     if (reader->status != KTH_OK) return 0;
-    if (section[0] != '\0') return file_error(reader, "sections are not supported");
+    if (section[0] != '\0')
+        return file_error(reader, "sections are not supported: remove the [section] line");
     if (strstr(value, " #") != NULL || strstr(value, "\t#") != NULL) {
         return file_error(reader,
                           "a # comment cannot follow a value: put the comment on a separate line");
@@ -169,8 +170,8 @@ static int on_setting(void *user, const char *section, const char *name, const c
     }
     *line = reader->line;
     if (reader->hides_items && config_value_is_list(key)) {
-        return file_error(reader,
-                          "a ; after a space starts a comment: separate the items with commas");
+        return file_error(reader, "a ';' after a space starts a comment, so the rest of this list "
+                                  "would be ignored: separate the items with commas");
     }
     char where[CONFIG_PATH_MAX + 32];
     (void)snprintf(where, sizeof(where), "%s:%u", reader->config->file, reader->line);

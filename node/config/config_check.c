@@ -227,11 +227,11 @@ static enum kth_status check_times(struct config *config, struct error *err)
 {
     if (config->heartbeat == 0) config->heartbeat = config->election_timeout / 10;
     if (config->heartbeat > config->election_timeout / 2) {
-        return error_set(err, KTH_ERR_INVALID,
-                         "heartbeat = %llu is more than half of election_timeout = %llu: followers "
-                         "would hold elections while the leader is alive",
-                         (unsigned long long)config->heartbeat,
-                         (unsigned long long)config->election_timeout);
+        return error_set(
+            err, KTH_ERR_INVALID,
+            "heartbeat = %llu is more than half of election_timeout = %llu, which would cause "
+            "needless elections: lower heartbeat or raise election_timeout",
+            (unsigned long long)config->heartbeat, (unsigned long long)config->election_timeout);
     }
     return KTH_OK;
 }

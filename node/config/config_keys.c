@@ -19,8 +19,9 @@ static const struct config_key keys[] = {
     KEY(node_id, CONFIG_NUMBER, "1", 1, INT64_MAX,
         "This node's id. It must be unique in the cluster and must never change."),
     KEY(members, CONFIG_MEMBERS_LIST, "", 0, 0,
-        "The initial members of the cluster and their peer addresses. If empty, the node forms a "
-        "single-node cluster. Used only on the first start."),
+        "The nodes that form a new cluster, each with its id and the address at which the other "
+        "nodes reach it. If empty, the node forms a single-node cluster. Used only on the first "
+        "start."),
     KEY(join, CONFIG_BOOL, "no", 0, 0,
         "Wait to be added to a running cluster (kathikon cluster add) instead of bootstrapping a "
         "new one."),
@@ -30,44 +31,49 @@ static const struct config_key keys[] = {
     KEY(listen_client, CONFIG_ADDRESSES, "127.0.0.1:7600", 0, 0,
         "The addresses on which this node listens for clients."),
     KEY(advertise_client, CONFIG_ADDRESS, "", 0, 0,
-        "The address that clients and other nodes use to reach the client port. Default: the first "
-        "non-loopback address of listen_client, or else its first address."),
+        "The address that clients and other nodes use to reach this node's client port. Default: "
+        "the first address in listen_client that is not a loopback address. If all are loopback "
+        "addresses, the first is used."),
     KEY(listen_http, CONFIG_ADDRESSES, "", 0, 0,
         "The addresses on which this node serves the JSON API, dashboard, metrics and health "
-        "probes. An empty value disables HTTP. Default: the client port + 80, on each loopback "
-        "address of listen_client."),
+        "probes. An empty value disables HTTP. Default: the loopback addresses in listen_client, "
+        "with 80 added to the port number. For example, 127.0.0.1:7600 gives 127.0.0.1:7680."),
     KEY(http_hosts, CONFIG_HOSTS, "", 0, 0,
-        "Host names that the HTTP port accepts in addition to its address, localhost and the names "
-        "in the certificate, such as a.example,b.example."),
+        "Additional host names that HTTP clients may use to reach this node, such as "
+        "a.example,b.example. The node always accepts its own address, localhost and the names in "
+        "its certificate."),
     KEY(http_tls, CONFIG_BOOL, "no", 0, 0,
         "Serve HTTPS with this node's certificate, for clients on other machines."),
     KEY(http_idle, CONFIG_MS, "75000", 1000, 86400000,
         "How long the HTTP port keeps an idle connection open. This must exceed the idle timeout "
         "of your load balancer, which is often 60 s."),
     KEY(http_hsts, CONFIG_NUMBER, "0", 0, 730,
-        "With http_tls, the number of days that browsers must use HTTPS for all ports of this host "
-        "name (HSTS). 0 disables HSTS."),
+        "The number of days for which browsers must use only HTTPS for this node's host name, on "
+        "every port (HSTS). Requires http_tls. 0 disables HSTS."),
     KEY(first_admin, CONFIG_TEXT, "", 0, 0,
-        "A file with an access token (see kathikon token). A cluster without users rejects all "
-        "clients until it has created the user 'admin' with this token. 'anonymous' gets no "
-        "permissions."),
+        "A file with the access token for the first administrator (see kathikon token). A new "
+        "cluster rejects all clients until it has created the user 'admin' with this token. "
+        "Clients without a token get no permissions."),
     KEY(audit_log, CONFIG_TEXT, "", 0, 0,
         "A file to which the node appends one line of JSON for each command that changes state and "
         "for each rejected request. SIGHUP reopens the file."),
     KEY(election_timeout, CONFIG_MS, "1000", 100, 60000,
-        "Followers start an election if the leader is silent for one to two times this long."),
+        "How long a node waits to hear from the leader before it starts an election. The actual "
+        "wait is random, between this value and twice this value."),
     KEY(heartbeat, CONFIG_MS, "", 10, 30000,
         "The interval between the leader's heartbeats. Default: one tenth of election_timeout."),
     KEY(log_level, CONFIG_LEVEL, "info", 0, 0,
         "The lowest severity to log. SIGHUP reloads this setting."),
     KEY(segment_size, CONFIG_SIZE, "64M", 8 * MIB, 256 * MIB, "The size of each Raft log file."),
     KEY(snapshot_min, CONFIG_SIZE, "64M", 64 * KIB, 1024 * GIB,
-        "The minimum amount of new log data that triggers a snapshot. The new data must also be as "
-        "large as the previous snapshot."),
+        "How much the Raft log must grow before the node takes a new snapshot. If the previous "
+        "snapshot is larger than this value, the log must grow by the size of that snapshot."),
     KEY(log_keep, CONFIG_SIZE, "64M", 0, 1024 * GIB,
-        "How much of the log to keep after a snapshot, so that lagging nodes can catch up."),
+        "How much of the Raft log to keep after taking a snapshot. A node that falls behind by "
+        "less than this can catch up without downloading a snapshot."),
     KEY(io_uring, CONFIG_BOOL, "yes", 0, 0,
-        "Write the Raft log with io_uring if the system allows it. Otherwise, use a thread."),
+        "Write the Raft log with Linux's io_uring interface if the system allows it. Otherwise, "
+        "the node writes the log from a background thread."),
     KEY(tls_ca, CONFIG_TEXT, "", 0, 0,
         "The certificate of the cluster's certificate authority (CA). If set, the client and peer "
         "ports accept only TLS."),
@@ -91,8 +97,8 @@ static const struct config_key keys[] = {
     KEY(grace, CONFIG_MS, "5000", 0, 600000,
         "How long a graceful shutdown waits for pending requests."),
     KEY(max_inflight_batches, CONFIG_NUMBER, "4", 1, 64,
-        "The maximum number of Raft log entries being written and replicated at once. This is "
-        "unrelated to batches of jobs."),
+        "The maximum number of Raft log entries that the leader writes and replicates at the same "
+        "time. Despite its name, this setting does not affect batches of jobs."),
 };
 
 _Static_assert(sizeof(keys) / sizeof(keys[0]) == CONFIG_KEYS, "CONFIG_KEYS must match the table");

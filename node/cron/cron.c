@@ -33,14 +33,15 @@ struct text {
  * 1. */
 static bool syntax_error(struct text *text, const char *what)
 {
-    (void)error_set(text->err, KTH_ERR_INVALID, "cron: %s %s (byte %zu)", text->field->name, what,
-                    (size_t)(text->at - text->begin) + 1);
+    (void)error_set(text->err, KTH_ERR_INVALID, "cron: %s %s, at character %zu of the expression",
+                    text->field->name, what, (size_t)(text->at - text->begin) + 1);
     return false;
 }
 
 static bool range_error(struct text *text)
 {
-    (void)error_set(text->err, KTH_ERR_INVALID, "cron: %s must be %u to %u (byte %zu)",
+    (void)error_set(text->err, KTH_ERR_INVALID,
+                    "cron: %s must be %u to %u, at character %zu of the expression",
                     text->field->name, text->field->low, text->field->high,
                     (size_t)(text->at - text->begin) + 1);
     return false;
@@ -333,7 +334,7 @@ enum kth_status cron_parse(struct slice text, struct cron *cron_out, struct erro
         if (match == NULL) {
             return error_set(err, KTH_ERR_INVALID,
                              "cron: unknown preset; use @yearly, @annually, @monthly, @weekly, "
-                             "@daily, @midnight, @hourly or five fields (byte 1)");
+                             "@daily, @midnight, @hourly or five fields");
         }
         return fields_read(slice_text(match), cron_out, err);
     }

@@ -112,7 +112,7 @@ static enum kth_status reject(const struct probe *probe, struct error *err)
     return error_set(err, KTH_ERR_REFUSED,
                      "a majority of voters is available (%.80s), so nothing was changed: start "
                      "this node normally. To force a new cluster anyway, stop the other voters "
-                     "first. For a test copy, restore a backup",
+                     "first. To copy a cluster, restore a backup",
                      nodes);
 }
 

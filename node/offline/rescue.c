@@ -132,8 +132,8 @@ static enum kth_status quarantine(struct disk *disk, const struct config *config
         return error_set(
             err, KTH_ERR_REFUSED,
             "this node appears to be the only member, so no other node can rebuild it. Nothing was "
-            "changed. Restore a backup into a new directory (kathikond --restore). If other nodes "
-            "do have the jobs, start with an empty directory and join = yes");
+            "changed. Restore a backup into a new directory (kathikond --restore). If the cluster "
+            "does have other nodes, start this node with an empty directory and join = yes");
     }
     return quarantine_data_dir(disk, config->node_id, random_nonzero(), files_out, err);
 }
@@ -148,7 +148,7 @@ enum node_exit rescue_rejoin(const struct config *config)
     offline_disk_close(&dir);
     if (status != KTH_OK) return fail(&err);
     (void)printf("Moved %u files to %s/" QUARANTINE_PREFIX
-                 "*. Delete them once the node is a voter again.\n"
+                 "*. Delete them once 'kathikon cluster status' shows this node as a voter.\n"
                  "Start node %llu now. The other nodes will rebuild it automatically.\n",
                  files, config->data, (unsigned long long)config->node_id);
     return NODE_EXIT_OK;
@@ -196,7 +196,8 @@ static enum node_exit force(struct disk *disk, const struct config *config)
     if (identity_read(disk, &identity, &err) != KTH_OK) return fail(&err);
     if (identity.cluster_id == 0 || identity.founding || identity.node_id != config->node_id) {
         (void)error_set(&err, KTH_ERR_REFUSED,
-                        "'%.150s' is not the data directory of a member with node_id %llu",
+                        "'%.150s' is not the data directory of a member with node_id %llu: check "
+                        "the data and node_id settings",
                         config->data, (unsigned long long)config->node_id);
         return fail(&err);
     }

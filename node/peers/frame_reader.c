@@ -23,7 +23,8 @@ static enum kth_status find_size(const struct frame_reader *reader, const uint8_
     enum kth_status status = peer_header_decode(header, &type, &payload_bytes, err);
     if (status != KTH_OK) return status;
     if (reader->hello_only && type != PEER_FRAME_HELLO) {
-        return error_set(err, KTH_ERR_FORMAT, "expected a hello, got frame type %u", type);
+        return error_set(err, KTH_ERR_FORMAT,
+                         "expected a handshake as the first message, got frame type %u", type);
     }
     *size_out = PEER_HEADER_BYTES + (size_t)payload_bytes;
     return KTH_OK;

@@ -61,7 +61,7 @@ static void on_due(struct deadline *deadline)
      * nothing is just a port check, and a rejected connection has already been logged. */
     bool should_warn = inbound->received && inbound->stream.state == STREAM_OPEN;
     log_rejection(inbound, should_warn ? PEER_LOG_WARNING : PEER_LOG_DEBUG,
-                  "timed out waiting for the hello");
+                  "timed out waiting for the other node's handshake");
     inbound_close(inbound);
 }
 
@@ -100,7 +100,8 @@ static enum kth_status check_hello(struct inbound *inbound, const struct peer_he
     }
     if (hello->to != peers->options.self_id) {
         return error_set(err, KTH_ERR_REFUSED,
-                         "the hello is addressed to node %llu, but this is node %llu",
+                         "the other node expected node %llu at this address, but this is node "
+                         "%llu: check the members' addresses",
                          (unsigned long long)hello->to, (unsigned long long)peers->options.self_id);
     }
     return KTH_OK;
@@ -117,7 +118,7 @@ static enum kth_status handle_first_hello(struct inbound *inbound, struct slice 
     if (status == KTH_OK) status = check_hello(inbound, hello, err);
     if (status != KTH_OK) return status;
     enum net_channel channel = (enum net_channel)hello->channel;
-    (void)error_set(err, KTH_ERR_REFUSED, "the peer's hello was rejected");
+    (void)error_set(err, KTH_ERR_REFUSED, "this node rejected the other node's handshake");
     if (!peers->options.hello_check(peers->options.context, hello, err)) {
         /* Reply with a hello anyway, so that the peer can see why it was rejected. */
         log_rejection(inbound, PEER_LOG_WARNING, err->text);
@@ -133,7 +134,7 @@ static enum kth_status handle_first_hello(struct inbound *inbound, struct slice 
     deadline_cancel(&inbound->deadline);
     replace_older(inbound);
     if (!send_hello(inbound, hello->from, channel)) {
-        return error_set(err, KTH_ERR_NOMEM, "cannot send hello: out of memory");
+        return error_set(err, KTH_ERR_NOMEM, "cannot send the handshake: out of memory");
     }
     for (unsigned i = 0; i < PEERS_CHANNELS; i++) {
         struct outbound *outbound = peers_outbound_find(peers, hello->from, (enum net_channel)i);
@@ -151,9 +152,10 @@ static enum kth_status handle_hello_update(struct inbound *inbound, struct slice
     if (status != KTH_OK) return status;
     if (message.hello.to != peers->options.self_id || message.hello.channel != inbound->channel) {
         return error_set(err, KTH_ERR_FORMAT,
-                         "the hello's node id or channel does not match this connection");
+                         "the other node sent a handshake for a different node or channel than "
+                         "this connection's");
     }
-    (void)error_set(err, KTH_ERR_REFUSED, "the peer's hello was rejected");
+    (void)error_set(err, KTH_ERR_REFUSED, "this node rejected the other node's handshake");
     if (!peers->options.hello_check(peers->options.context, &message.hello, err)) {
         return KTH_ERR_REFUSED;
     }

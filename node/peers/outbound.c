@@ -101,7 +101,7 @@ static void send_hello(struct outbound *outbound)
     outbound->hello_changed = false;
     if (frame == NULL || !stream_write(&outbound->stream, frame, size)) {
         struct error err;
-        (void)error_set(&err, KTH_ERR_NOMEM, "cannot send hello: out of memory");
+        (void)error_set(&err, KTH_ERR_NOMEM, "cannot send the handshake: out of memory");
         close_why(outbound, &err);
     }
 }
@@ -117,12 +117,12 @@ static enum kth_status handle_hello(struct outbound *outbound, struct slice fram
         peer_decode(frame.data, frame.size, outbound->member_id, &message, err);
     if (status != KTH_OK) return status;
     if (message.hello.to != peers->options.self_id || message.hello.channel != outbound->channel) {
-        return error_set(
-            err, KTH_ERR_FORMAT,
-            "the node id or channel in the peer's hello does not match this connection");
+        return error_set(err, KTH_ERR_FORMAT,
+                         "the other node sent a handshake for a different node or channel than "
+                         "this connection's");
     }
     message.hello.answers = true;
-    (void)error_set(err, KTH_ERR_REFUSED, "the peer's hello was rejected");
+    (void)error_set(err, KTH_ERR_REFUSED, "this node rejected the other node's handshake");
     if (!peers->options.hello_check(peers->options.context, &message.hello, err)) {
         return KTH_ERR_REFUSED;
     }
@@ -275,7 +275,8 @@ static void on_due(struct deadline *deadline)
         try_now(outbound);
     } else if (outbound->state == OUTBOUND_OPENING) {
         struct error err;
-        (void)error_set(&err, KTH_ERR_TIMEOUT, "no hello within %u ms",
+        (void)error_set(&err, KTH_ERR_TIMEOUT,
+                        "the other node did not complete the handshake within %u ms",
                         outbound->peers->options.hello_ms);
         close_why(outbound, &err);
     }

@@ -47,7 +47,9 @@ enum kth_status peer_header_decode(const uint8_t *header, uint8_t *type_out, uin
     uint16_t type = get_u16(header + 8);
     uint16_t version = get_u16(header + 10);
     if (get_u32(header) != PEER_MAGIC) {
-        return error_set(err, KTH_ERR_FORMAT, "this is not the peer protocol of kathikond");
+        return error_set(err, KTH_ERR_FORMAT,
+                         "the other side does not use the peer protocol of kathikond: check that "
+                         "clients use the client port and nodes use the peer port");
     }
     if (version != PEER_VERSION) {
         return error_set(err, KTH_ERR_VERSION,
@@ -238,7 +240,7 @@ enum kth_status peer_decode(const uint8_t *frame, size_t size, uint64_t from,
         return error_set(err, KTH_ERR_FORMAT, "frame checksum mismatch");
     }
     if (from == 0 && type != PEER_FRAME_HELLO) {
-        return error_set(err, KTH_ERR_FORMAT, "frame type %u arrived before the hello", type);
+        return error_set(err, KTH_ERR_FORMAT, "frame type %u arrived before the handshake", type);
     }
 
     struct reader reader;

@@ -238,7 +238,8 @@ static enum kth_status check_entry(const uint8_t *header, struct slice bytes, ui
         enum kth_status status = peer_configuration_decode(bytes, NULL);
         if (status == KTH_ERR_NOMEM) return error_set(err, status, "out of memory");
         if (status != KTH_OK) {
-            return error_set(err, status, "%s: an entry contains an invalid configuration", name);
+            return error_set(err, status,
+                             "%s: a log entry contains an invalid list of cluster members", name);
         }
     }
     return KTH_OK;

@@ -97,7 +97,8 @@ static void apply_change(struct replica *r, uint64_t index, struct slice payload
     if (payload.size > SNAPSHOT_CONFIGURATION_MAX ||
         peer_configuration_decode(payload, &event.configuration.conf) != KTH_OK) {
         struct error err;
-        (void)error_set(&err, KTH_ERR_CORRUPT, "the configuration in log entry %llu is corrupt",
+        (void)error_set(&err, KTH_ERR_CORRUPT,
+                        "the list of cluster members in log entry %llu is corrupt",
                         (unsigned long long)index);
         replica_fail(r, &err);
         return;

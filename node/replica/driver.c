@@ -204,7 +204,8 @@ bool driver_start(struct replica *r)
         struct slice bytes = slice_of(r->snapshot.configuration, r->snapshot.configuration_size);
         if (peer_configuration_decode(bytes, &metadata.configuration) != KTH_OK) {
             struct error err;
-            (void)error_set(&err, KTH_ERR_CORRUPT, "the snapshot's configuration is corrupt");
+            (void)error_set(&err, KTH_ERR_CORRUPT,
+                            "the snapshot's list of cluster members is corrupt");
             replica_fail(r, &err);
             return false;
         }
@@ -280,8 +281,9 @@ static void update_readiness(struct replica *r)
     if (fsm_wall_ms(r->fsm) > wall_ms + CLOCK_AHEAD_MS) {
         replica_log_event(
             r, 1,
-            "event=log_clock_ahead ms=%llu text=\"an earlier leader's clock was ahead, so "
-            "scheduled jobs follow the time in the log until real time catches up\"",
+            "event=log_clock_ahead ms=%llu text=\"an earlier leader recorded a time that is later "
+            "than this node's clock. The cluster's time never moves backward, so scheduled jobs "
+            "may run early until this clock catches up. Check the clocks of all nodes\"",
             (unsigned long long)(fsm_wall_ms(r->fsm) - wall_ms));
     }
     replica_log_event(r, 2, "event=leader_ready term=%llu applied=%llu",

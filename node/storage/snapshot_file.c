@@ -28,7 +28,7 @@ struct snapshot_writer {
     struct snapshot_end end;
 };
 
-#define RECEIVED_ADVICE "the leader sent this file and will create and send a new snapshot"
+#define RECEIVED_ADVICE "this copy came from the leader, which will send a new snapshot"
 
 struct snapshot_reader {
     struct disk *disk;

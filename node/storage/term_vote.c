@@ -61,8 +61,8 @@ static enum kth_status newer_find(const struct term_vote *a, const struct term_v
     bool follows = newer->counter - older->counter == 1 && newer->term >= older->term;
     if (!same(a, b) && !follows) {
         return error_set(err, KTH_ERR_CORRUPT,
-                         "'meta-a' and 'meta-b' contradict each other (was one replaced by an old "
-                         "copy?); " STORAGE_ADVICE);
+                         "the files 'meta-a' and 'meta-b' contradict each other (was one replaced "
+                         "by an old copy?); " STORAGE_ADVICE);
     }
     *term_vote_out = *newer;
     return KTH_OK;
@@ -87,9 +87,9 @@ static enum kth_status values_find(const struct term_vote_copy *copies,
     }
     /* A new file is renamed into place only when it is complete, so an invalid file cannot result
      * from a crash during the first write. */
-    return error_set(
-        err, KTH_ERR_CORRUPT,
-        "the term and vote are lost: neither 'meta-a' nor 'meta-b' is valid; " STORAGE_ADVICE);
+    return error_set(err, KTH_ERR_CORRUPT,
+                     "this node's election records are lost: neither 'meta-a' nor 'meta-b' is "
+                     "valid; " STORAGE_ADVICE);
 }
 
 /* Writes the current values to both files, starting with the outdated copy. The up-to-date copy is

@@ -114,7 +114,8 @@ void connection_goodbye(struct connection *connection, enum kth_status status, c
 void connection_evict(struct connection *connection)
 {
     connection_log(connection, 1, "event=client_stalled",
-                   "connection memory is exhausted and this client has the most unread responses");
+                   "the node reached memory_max and disconnected this client, which had the most "
+                   "unread responses");
     connection_close(connection);
 }
 

@@ -61,7 +61,8 @@ static void on_clock(struct deadline *deadline)
             break;
         }
         if (extend_hello_timeout(connection)) break;
-        (void)snprintf(text, sizeof(text), "no hello received within %u ms", connection->waited_ms);
+        (void)snprintf(text, sizeof(text), "the client did not send its handshake within %u ms",
+                       connection->waited_ms);
         connection_reject(connection, KTH_ERR_TIMEOUT, text);
         break;
     case CONNECTION_OPEN:

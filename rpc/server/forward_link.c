@@ -212,7 +212,7 @@ static void send_hello(struct forward_link *link)
     secret_wipe(token, sizeof(token));
     struct frame frame = {.type = FRAME_HELLO, .payload = buffer_slice(&payload)};
     if (payload.failed || !put(link, &frame)) {
-        forward_link_close(link, "out of memory while sending the hello");
+        forward_link_close(link, "out of memory while sending the handshake to the leader");
     }
     buffer_release(&payload);
 }

@@ -138,7 +138,8 @@ void handshake_begin(struct connection *connection, const struct frame *frame)
         return;
     }
     if (frame->type != FRAME_HELLO) {
-        connection_reject(connection, KTH_ERR_FORMAT, "the first frame must be a hello");
+        connection_reject(connection, KTH_ERR_FORMAT,
+                          "the first frame must be the handshake (a hello frame)");
         return;
     }
     enum kth_status status = wire_hello_decode(frame->payload, &hello);
@@ -146,7 +147,7 @@ void handshake_begin(struct connection *connection, const struct frame *frame)
         connection_reject(connection, status,
                           status == KTH_ERR_VERSION
                               ? "this node supports only version 1 of the protocol"
-                              : "the hello is malformed");
+                              : "the client's handshake (hello frame) is malformed");
         return;
     }
     status = log_in(connection, &hello, &err);

@@ -159,7 +159,9 @@ static void on_stepped_down(void *context, enum kth_status status)
     /* If the transfer succeeded, the client is redirected to the new leader, which removes or
      * demotes this node. */
     if (r->admin.current.action == 0 || status == KTH_OK) return;
-    finish(r, KTH_ERR_TIMEOUT, "node %llu is the leader, and no other node took over within %u ms",
+    finish(r, KTH_ERR_TIMEOUT,
+           "node %llu must give up leadership first, but no other node took over within %u ms: try "
+           "again",
            (unsigned long long)r->options.id, r->options.election_timeout_ms);
 }
 
@@ -273,7 +275,7 @@ static void replace(struct replica *r)
     }
     if (r->raft.configuration_uncommitted_index != 0) return;
     if (change->id == r->options.id) {
-        finish(r, KTH_OK, "the node is the leader and has the whole log");
+        finish(r, KTH_OK, "the node is the leader, so it already has all of the cluster's data");
         return;
     }
     const struct peer *peer = connected_candidate(r);
@@ -341,7 +343,10 @@ static void set_role(struct replica *r, bool voter)
     } else if (member->permanent == !voter && (voter || !member->voter)) {
         if (r->raft.configuration_uncommitted_index == 0) finish(r, KTH_OK, "done");
     } else if (!voter && member->voter && members_voters(&r->members) == 1) {
-        finish(r, KTH_ERR_STATE, "node %llu is the only voter", (unsigned long long)change->id);
+        finish(r, KTH_ERR_STATE,
+               "node %llu is the only voter, and a cluster needs at least one: add another voter "
+               "first",
+               (unsigned long long)change->id);
     } else if (!voter && change->id == r->options.id) {
         if (r->leader_transfer.done == NULL) leader_transfer_start(r, 0, on_stepped_down, r);
     } else if (membership_can_change(r, voter ? 0 : change->id, &change->why)) {

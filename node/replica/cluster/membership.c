@@ -90,7 +90,8 @@ static bool voters_have_configuration(struct replica *r, uint64_t leaving, struc
         }
     }
     (void)error_set(why, KTH_ERR_TIMEOUT,
-                    "too few of the other voters are up: the cluster would lose its majority");
+                    "too few of the other voters are up, so this change would leave the cluster "
+                    "without a majority: start the stopped nodes first");
     return ready > voters / 2;
 }
 
@@ -98,11 +99,11 @@ bool membership_can_change(struct replica *r, uint64_t leaving, struct error *wh
 {
     const char *text = NULL;
     if (!r->ready || leader_transfer_is_active(r) || raft_transferee(&r->raft) != 0) {
-        text = "the leader is not ready";
+        text = "the leader is not ready, because it was just elected or is transferring leadership";
     } else if (r->raft.configuration_uncommitted_index != 0) {
-        text = "the last membership change is not committed yet: too few voters are up";
+        text = "a majority has not confirmed the last membership change yet: too few voters are up";
     } else if (r->applied_term != raft_current_term(&r->raft)) {
-        text = "the new leader has not committed an entry yet: too few voters are up";
+        text = "the new leader cannot write to a majority of nodes yet: too few voters are up";
         barrier_submit(r);
     }
     if (text == NULL) return voters_have_configuration(r, leaving, why);

@@ -57,12 +57,12 @@ void lost_tail_detect(struct replica *r, struct peer *peer,
     }
     peer->reached_index = result->last_log_index;
     log_retention_note_progress(r, peer);
-    replica_log_event(
-        r, 1,
-        "event=log_end_lost peer=%llu acknowledged=%llu has=%llu text=\"the peer's disk lost "
-        "entries that it had synced. The leader is resending them. Check that disk\"",
-        (unsigned long long)peer->id, (unsigned long long)match,
-        (unsigned long long)result->last_log_index);
+    replica_log_event(r, 1,
+                      "event=log_end_lost peer=%llu acknowledged=%llu has=%llu text=\"the peer "
+                      "lost data that its disk had reported as safely written. The leader is "
+                      "resending the data. Check the peer's disk\"",
+                      (unsigned long long)peer->id, (unsigned long long)match,
+                      (unsigned long long)result->last_log_index);
 }
 
 /* ---- The known commit index ---- */
@@ -98,8 +98,9 @@ bool lost_tail_may_vote(struct replica *r, const struct raft_request_vote *reque
         known->log_ms = r->now.mono_ms;
         replica_log_event(
             r, 1,
-            "event=vote_withheld peer=%llu committed=%llu text=\"neither the candidate nor this "
-            "node has all committed entries: start a node that has them\"",
+            "event=vote_withheld peer=%llu committed=%llu text=\"this node did not vote for the "
+            "peer, because both lack data that the cluster has acknowledged. Start the stopped "
+            "nodes, so that a node with all the data can become the leader\"",
             (unsigned long long)request->candidate_id, (unsigned long long)known->index);
     }
     return false;

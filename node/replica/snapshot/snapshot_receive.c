@@ -180,7 +180,9 @@ static void step_install(struct replica *r, const struct peer *leader)
     install->conf_index = meta->configuration_index;
     struct slice configuration = slice_of(meta->configuration, meta->configuration_size);
     if (peer_configuration_decode(configuration, &install->conf) != KTH_OK) {
-        replica_log_event(r, 1, "event=snapshot_receive_failed error=\"bad configuration\"");
+        replica_log_event(r, 1,
+                          "event=snapshot_receive_failed error=\"the snapshot's list of cluster "
+                          "members is invalid\"");
         return;
     }
     install->data.base = raft_malloc(1); /* A placeholder. The real data is in the file. */

@@ -51,10 +51,12 @@ static enum kth_status state_restore(struct snapshot_store *store, struct fsm **
     if (status != KTH_OK) return status;
     if (meta->index != store->last_index || meta->term != store->last_term) {
         return error_set(err, KTH_ERR_CORRUPT,
-                         "the snapshot's index or term differs from what the leader announced");
+                         "the received snapshot is not the one that the leader announced (its "
+                         "index or term differs)");
     }
     if (!has_members(meta)) {
-        return error_set(err, KTH_ERR_CORRUPT, "the snapshot has no valid configuration");
+        return error_set(err, KTH_ERR_CORRUPT,
+                         "the received snapshot does not contain a valid list of cluster members");
     }
     status = snapshot_receiver_read(store->receiver, &reader, err);
     if (status != KTH_OK) return status;

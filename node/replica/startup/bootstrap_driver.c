@@ -123,11 +123,11 @@ static void warn_wiped(struct replica *r)
     if (r->now.mono_ms < r->wiped_warn_ms || r->rejoin) return;
     r->wiped_warn_ms = r->now.mono_ms + LOG_REPEAT_MS;
     if (!r->bootstrap.emptied) {
-        replica_log_event(
-            r, 1,
-            "event=cluster_without_us text=\"another member previously ran alone and already has a "
-            "cluster without this node. Run kathikon cluster add "
-            "there, or empty that member's data directory to bootstrap a cluster of all members\"");
+        replica_log_event(r, 1,
+                          "event=cluster_without_us text=\"another member previously ran alone and "
+                          "already has a cluster without this node. To join that cluster, run "
+                          "kathikon cluster add against that member. To bootstrap a new cluster "
+                          "instead, empty that member's data directory, which deletes its jobs\"");
         return;
     }
     replica_log_event(
@@ -201,12 +201,11 @@ void bootstrap_driver_run(struct replica *r)
  * and then configures it as one of three. */
 static void warn_members_ignored(struct replica *r)
 {
-    replica_log_event(
-        r, 1,
-        "event=members_ignored text=\"this data directory holds a one-node cluster, "
-        "and the members setting applies only at bootstrap. Run kathikon cluster add for "
-        "each other node, or empty the directory, which deletes its jobs, to bootstrap a new "
-        "cluster\"");
+    replica_log_event(r, 1,
+                      "event=members_ignored text=\"the members setting is ignored, because this "
+                      "data directory already holds a one-node cluster. To grow that cluster, run "
+                      "kathikon cluster add for each other node. To bootstrap a new cluster "
+                      "instead, empty the directory, which deletes its jobs\"");
 }
 
 /* Opens a data directory that was restored from a backup and does not belong to a cluster yet. */
@@ -226,10 +225,9 @@ static enum kth_status open_restored(struct replica *r, struct error *err)
         r->instance = replica_random(r);
     }
     if (same) return KTH_OK;
-    return error_set(
-        err, KTH_ERR_REFUSED,
-        "the backup was restored with a different list of members than is configured now: "
-        "empty the data directory and restore the backup again");
+    return error_set(err, KTH_ERR_REFUSED,
+                     "the members setting has changed since the backup was restored: empty the "
+                     "data directory and restore the backup again");
 }
 
 /* Opens a data directory that does not belong to a cluster yet, and assigns it an instance id. */
@@ -281,7 +279,8 @@ enum kth_status bootstrap_driver_open(struct replica *r, struct error *err)
     if (identity.cluster_id == 0 && !restored) return open_new(r, &identity, err);
     if (identity.node_id != r->options.id) {
         return error_set(err, KTH_ERR_REFUSED,
-                         "the data directory belongs to node %llu, but this is node %llu",
+                         "the data directory belongs to node %llu, but this is node %llu: check "
+                         "the data and node_id settings",
                          (unsigned long long)identity.node_id, (unsigned long long)r->options.id);
     }
     if (restored) return open_restored(r, err);

@@ -121,7 +121,8 @@ enum kth_status recovery_restore(const struct fsm_options *options, struct resto
     }
     if (fsm_digest(fsm) != from.digest) {
         fsm_free(fsm);
-        return error_set(err, KTH_ERR_CORRUPT, "the snapshot's digest does not match its contents");
+        return error_set(err, KTH_ERR_CORRUPT,
+                         "the snapshot is corrupt: its digest does not match its contents");
     }
     *fsm_out = fsm;
     return KTH_OK;
@@ -174,21 +175,22 @@ static enum kth_status log_check(struct replica *r, struct error *err)
     }
     uint64_t last = first + r->recovered.count - 1;
     if (r->recovered.entries[r->recovered.count - 1].term > r->term_vote.term) {
-        return error_set(
-            err, KTH_ERR_CORRUPT,
-            "the log has entries of term %llu, but the term file says %llu: " STORAGE_ADVICE,
-            r->recovered.entries[r->recovered.count - 1].term,
-            (unsigned long long)r->term_vote.term);
+        return error_set(err, KTH_ERR_CORRUPT,
+                         "the log is newer than the meta-* files (election term %llu versus "
+                         "%llu): " STORAGE_ADVICE,
+                         r->recovered.entries[r->recovered.count - 1].term,
+                         (unsigned long long)r->term_vote.term);
     }
     if (first > index + 1) {
-        return error_set(
-            err, KTH_ERR_CORRUPT,
-            "the log begins at entry %llu, but no snapshot precedes it: " STORAGE_ADVICE,
-            (unsigned long long)first);
+        return error_set(err, KTH_ERR_CORRUPT,
+                         "data is missing: the log begins at entry %llu, but no snapshot holds the "
+                         "earlier entries: " STORAGE_ADVICE,
+                         (unsigned long long)first);
     }
     if (index == 0) {
         if (r->recovered.entries[0].type == RAFT_CHANGE) return KTH_OK;
-        return error_set(err, KTH_ERR_CORRUPT, "the log does not begin with a configuration");
+        return error_set(err, KTH_ERR_CORRUPT,
+                         "the log is corrupt: it does not begin with the list of cluster members");
     }
     bool continues = first == index + 1;
     bool reaches = last >= index && first <= index &&
@@ -300,7 +302,8 @@ enum kth_status recovery_bootstrap(struct replica *r, struct error *err)
     if (r->recovered.count > 0 || r->snapshot.index > 0) return KTH_OK;
     if (r->term_vote.term > 1 || r->term_vote.voted_for != 0) {
         return error_set(err, KTH_ERR_CORRUPT,
-                         "the log is empty, but this node has already voted: " STORAGE_ADVICE);
+                         "data is missing: the log is empty, but this node has already voted in an "
+                         "election: " STORAGE_ADVICE);
     }
     enum kth_status status = KTH_OK;
     if (r->term_vote.term == 0) status = term_vote_write(&r->term_vote, 1, 0, err);

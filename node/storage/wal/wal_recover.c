@@ -161,7 +161,7 @@ static enum kth_status check_after_end(struct recovery *r, uint32_t offset)
         bool header_valid = header->segment_bytes - offset >= WAL_RECORD_BYTES &&
                             wal_record_decode(r->bytes + offset, header->nonce, offset, &record);
         if (header_valid && record.mark > out->end) {
-            return damaged(r, out->end, "a later record proves that this data was durable");
+            return damaged(r, out->end, "data that was safely written is no longer readable");
         }
         if (header_valid || (!header->recycled && get_u64(r->bytes + offset) != 0)) {
             dirty_end = offset + (header_valid ? WAL_RECORD_BYTES : 8u);

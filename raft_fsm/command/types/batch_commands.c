@@ -41,7 +41,8 @@ static enum kth_status job_check(struct slice job, const struct kth_id *outer, c
                       why);
     }
     if (kth_id_equal(&batch, outer)) return KTH_OK;
-    return reject("the callback job must belong to the outer batch, if any, and to no other", why);
+    return reject(
+        "a callback job can be a member only of the batch that its own batch is nested in", why);
 }
 
 enum kth_status batch_job_check(struct slice job, const struct kth_id *outer, const char **why)

@@ -107,8 +107,8 @@ static void abort_request(struct ndjson_body *lines, enum kth_status status, con
     unsigned long long done = lines->new_count + lines->exists_count + lines->refused_count;
     lines->responded = true;
     (void)snprintf(text, sizeof text,
-                   "%s; %llu lines were processed. Resend the whole body with the same ids or "
-                   "the same Idempotency-Key",
+                   "%s; %llu lines were processed. Resend the whole body, with the same job ids or "
+                   "the same Idempotency-Key to avoid duplicates",
                    message, done);
     api_reject(lines->line.request, status, NULL, text);
 }

@@ -395,7 +395,9 @@ static void read_next(struct filter_run *run, struct slice text, struct field_er
         field_error_set(fault, KTH_ERR_INVALID, "next",
                         "next: expected the value from the previous response");
     } else if (!slice_equal(action, slice_text(run->action->name))) {
-        field_error_set(fault, KTH_ERR_INVALID, "next", "next: this value belongs to /v1/jobs/%.*s",
+        field_error_set(fault, KTH_ERR_INVALID, "next",
+                        "next: this value came from a response of /v1/jobs/%.*s and is valid only "
+                        "for that route",
                         (int)(action.size < 16 ? action.size : 16), (const char *)action.data);
     } else {
         buffer_put(&run->first_body, first_body.data, first_body.size);

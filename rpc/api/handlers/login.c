@@ -92,8 +92,9 @@ static void on_users(struct api_request *request)
     } else if (self.token == 0 && self.name.size == 0) {
         respond_admin(request, "node");
     } else {
-        api_reject(request, KTH_ERR_UNAVAILABLE, NULL,
-                   "the users changed during the request; retry it");
+        api_reject(
+            request, KTH_ERR_UNAVAILABLE, NULL,
+            "the cluster's users were modified while this request was running; retry the request");
     }
 }
 

@@ -144,10 +144,11 @@ struct slice later_job_read(struct slice object, struct buffer *texts, struct bu
         /* @fault has the reason. */
     } else if (!kth_id_is_zero(&job.spec.id) || !kth_id_is_zero(&job.member_lease.member)) {
         field_error_set(fault, KTH_ERR_INVALID, "job",
-                        "job: the job of a schedule or a batch cannot have an id or a member");
+                        "job: a recurring job or a batch's callback job cannot have an \"id\" or "
+                        "\"member\" field");
     } else if (job.spec.traced) {
         field_error_set(fault, KTH_ERR_INVALID, "trace",
-                        "trace: the job of a schedule or a batch cannot have a trace");
+                        "trace: a recurring job or a batch's callback job cannot have a trace");
     } else {
         schedule_job_encode(to, &job.spec);
         if (to->failed) {

@@ -55,7 +55,8 @@ uint32_t queue_settings_read(struct slice object, struct buffer *texts,
     uint32_t mask = take_settings(&fields, settings);
     if (mask == 0) {
         field_error_set(&fields.fault, KTH_ERR_INVALID, NULL,
-                        "nothing to change: give at least one of the settings that GET returns");
+                        "nothing to change: give at least one queue setting (a GET request for the "
+                        "queue lists them)");
     }
     *fault = fields.fault;
     return mask;

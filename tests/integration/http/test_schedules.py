@@ -29,7 +29,7 @@ class SchedulesTest(ApiTest):
             with self.subTest(dry=dry):
                 words = self.refused(send("PUT", self.path, {**self.keys, "cron": "30 2 * 13 *", "dry": dry}), 400, "invalid")
                 self.assertIn("month", words)
-                self.assertIn("(byte 8)", words)
+                self.assertIn("at character 8 of", words)
                 wrong = send("PUT", self.path, {**self.keys, "zone": "Europe/Berlim", "dry": dry})
                 self.assertIn("Europe/Berlim", self.refused(wrong, 400, "invalid"))
                 self.assertEqual(wrong.json.get("field"), "zone" if dry else None)

@@ -172,7 +172,7 @@ TEST(what_cannot_be_opened_is_refused_with_a_reason)
     schedule_job_encode(&job, &spec);
     open.job = buffer_slice(&job);
     open.outer = fx_id(2);
-    refuses(fx, &open, "must belong to the outer batch");
+    refuses(fx, &open, "can be a member only of the batch");
     buffer_release(&job);
 }
 

@@ -48,7 +48,7 @@ TEST(garbage_closes_that_connection_and_nothing_else)
     }
     assert_int_equal(node_of(fixture, 1)->hello_count, hellos);
     assert_int_equal(node_of(fixture, 1)->note_count[1], 4);
-    assert_non_null(strstr(node_of(fixture, 1)->notes, "not the peer protocol"));
+    assert_non_null(strstr(node_of(fixture, 1)->notes, "not use the peer protocol"));
     check_unharmed(fixture);
 }
 
@@ -101,7 +101,7 @@ TEST(a_hello_from_or_for_someone_else_is_refused)
     }
     assert_int_equal(node_of(fixture, 1)->hello_count, count);
     assert_non_null(
-        strstr(node_of(fixture, 1)->notes, "hello is addressed to node 3, but this is node 1"));
+        strstr(node_of(fixture, 1)->notes, "expected node 3 at this address, but this is node 1"));
     check_unharmed(fixture);
 }
 
@@ -140,7 +140,7 @@ TEST(a_stranger_that_trickles_its_hello_is_closed_in_time)
     free(frame);
     assert_true(sent < size - 1);
     assert_int_equal(close(fd), 0);
-    assert_non_null(strstr(node_of(fixture, 1)->notes, "timed out waiting for the hello"));
+    assert_non_null(strstr(node_of(fixture, 1)->notes, "waiting for the other node's handshake"));
     assert_int_equal(node_of(fixture, 1)->hello_count, 0);
 }
 
@@ -391,7 +391,7 @@ TEST(a_dialled_node_must_answer_with_its_hello_in_time)
     node_start(fixture, 1, NODE(2));
     int fd = take_dialled(fixture, listener, NET_CHANNEL_RAFT);
     RUN_UNTIL(fixture, stranger_is_closed(fd, NULL));
-    RUN_UNTIL(fixture, strstr(one->notes, "no hello within 300 ms") != NULL);
+    RUN_UNTIL(fixture, strstr(one->notes, "complete the handshake within 300 ms") != NULL);
     assert_int_equal(close(fd), 0);
     assert_int_equal(one->up_count, 0);
     assert_int_equal(close(listener), 0);

@@ -122,7 +122,7 @@ TEST(what_would_stop_the_cluster_is_refused)
     uint64_t up = other_than(other_than(leader));
     ask = done_change(CLUSTER_REMOVE, up);
     assert_int_equal(ask.result, KTH_ERR_TIMEOUT);
-    assert_non_null(strstr(ask.text, "would lose its majority"));
+    assert_non_null(strstr(ask.text, "without a majority"));
     assert_int_equal(done_change(CLUSTER_REMOVE, other_than(leader)).result,
                      KTH_OK); /* the dead one may go */
     assert_voters(2);

@@ -223,7 +223,7 @@ TEST(who_takes_no_answers_costs_nobody_his_work)
     for (uint64_t id = 1; id <= 16; id++) {
         client_request(hog, id, FRAME_FLAG_STALE, command_stats_bytes());
     }
-    for (uint64_t id = 1; strstr(node->note, "connection memory is exhausted") == NULL; id += 2) {
+    for (uint64_t id = 1; strstr(node->note, "the node reached memory_max") == NULL; id += 2) {
         client_heartbeat(other, id, 0);
         expect_result(other, id);
         client_request(other, id + 1, 0, buffer_slice(&probe));
