@@ -183,6 +183,9 @@ func (j *Job[R]) Result(ctx context.Context) (result R, err error) {
 type JobError struct{ Job *Info }
 
 func (e *JobError) Error() string {
+	if len(e.Job.Errors) == 0 {
+		return fmt.Sprintf("kathikon: job %s was %s", e.Job.ID, e.Job.State)
+	}
 	return fmt.Sprintf("kathikon: job %s was %s: %s", e.Job.ID, e.Job.State, e.Job.LastError())
 }
 

@@ -165,7 +165,7 @@ defmodule Kathikon do
 
       cond do
         job.state == :completed -> {:ok, job.result}
-        ended -> {:error, %{Error.new(:failed, "job #{job.id} was #{job.state}: #{Results.error(job)}") | job: job}}
+        ended -> {:error, %{Error.new(:failed, Results.failure_message(job)) | job: job}}
         true -> {:error, %{Error.new(:timeout, "job #{job.id} has not finished yet: it is #{job.state}") | job: job}}
       end
     end

@@ -187,8 +187,8 @@ export class Client {
     const job = await this._waitFinished(jobPath(id), {...options, timeoutMs: Math.max(0, until - performance.now())});
     if (job.state === "completed") return payload(job, "result");
     if (!ended.includes(job.state)) throw new TimeoutError(`job ${id} has not finished yet: it is ${job.state}`);
-    const last = job.errors.length > 0 ? job.errors[job.errors.length - 1].reason : "no error was reported";
-    throw new JobFailed(`job ${id} was ${job.state}: ${last}`, job);
+    const last = job.errors.length > 0 ? `: ${job.errors[job.errors.length - 1].reason}` : "";
+    throw new JobFailed(`job ${id} was ${job.state}${last}`, job);
   }
 
   // Waits for a job or batch to finish and returns its record. On timeout, returns the current record.

@@ -237,8 +237,8 @@ class Client:
             return payload(job, "result")
         if job["state"] not in FINISHED:
             raise TimeoutError(f"job {id} has not finished yet: it is {job['state']}")
-        last = job["errors"][-1]["reason"] if job["errors"] else "no error was reported"
-        raise errors.JobFailed(f"job {id} was {job['state']}: {last}", job)
+        last = f": {job['errors'][-1]['reason']}" if job["errors"] else ""
+        raise errors.JobFailed(f"job {id} was {job['state']}{last}", job)
 
     async def _wait_finished(self, pool: Pool, path: str, timeout: float | timedelta | None) -> dict[str, Any]:
         """Wait for a job or batch to finish and return its record. On timeout, return the current record."""

@@ -60,4 +60,12 @@ defmodule Kathikon.Results do
   # Returns the job's last failure reason, or nil if the job completed.
   def error(%{state: :completed}), do: nil
   def error(%{errors: errors}), do: List.last(errors)[:reason]
+
+  # Describes a discarded or cancelled job, with its last failure reason if it has one.
+  def failure_message(job) do
+    case error(job) do
+      nil -> "job #{job.id} was #{job.state}"
+      reason -> "job #{job.id} was #{job.state}: #{reason}"
+    end
+  end
 end

@@ -78,7 +78,7 @@ module Kathikon
       job = wait_until_finished(path(:jobs, id), timeout)
       return Kathikon.payload(job, "result") if job["state"] == "completed"
       raise NotYet, "job #{id} has not finished yet: it is #{job["state"]}" unless ENDED.include?(job["state"])
-      raise JobFailed.new("job #{id} was #{job["state"]}: #{job["errors"].last&.fetch("reason") || "no error was reported"}", job: job)
+      raise JobFailed.new(["job #{id} was #{job["state"]}", job["errors"].last&.fetch("reason")].compact.join(": "), job: job)
     end
 
     # Cancels a job, or asks its worker to stop it if it is running. Raises Conflict if the job has
