@@ -18,5 +18,5 @@ const struct cli_flag waiting_flags[] = {{"for", "DURATION", "timeout for the wa
                                          CLI_FLAGS_END};
 
 const struct cli_flag stale_flags[] = {
-    {"stale", .help = "allow a stale read from one node, even if there is no leader"},
+    {"stale", .help = "read from one node even without a leader; the data may be outdated"},
     CLI_FLAGS_END};

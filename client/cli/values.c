@@ -85,7 +85,7 @@ bool value_color(const char *option, const char *text, enum cli_color *color_out
         *color_out = (enum cli_color)i;
         return true;
     }
-    cli_message("%s: '%s' is not one of auto, always, never", option, text);
+    cli_message("%s: invalid value '%s'; expected 'auto', 'always' or 'never'", option, text);
     return false;
 }
 

@@ -307,7 +307,8 @@ static bool step_handshake(struct dial *dial, uint64_t now_ms)
         dial->deadline_ms = now_ms + dial->handshake_ms;
     }
     if (now_ms < dial->deadline_ms || dial->received_at_ms == now_ms) return true;
-    (void)snprintf(dial->why, sizeof dial->why, "the handshake timed out");
+    (void)snprintf(dial->why, sizeof dial->why,
+                   "the node accepted the connection, but the handshake timed out");
     dial->handshake_timed_out = true;
     return false;
 }

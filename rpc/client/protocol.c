@@ -188,19 +188,21 @@ static bool take_welcome(struct protocol *protocol, const struct frame *frame,
     if (frame->type == FRAME_ERROR || frame->type == FRAME_GOODBYE) {
         event->type = PROTOCOL_ERROR;
         if (wire_error_decode(frame->payload, &event->error) == KTH_OK) return true;
-        return set_broken(protocol, event, KTH_ERR_FORMAT,
-                          "the node rejected the handshake with a malformed error");
+        return set_broken(
+            protocol, event, KTH_ERR_FORMAT,
+            "the node rejected the connection, and its error message could not be decoded");
     }
     if (frame->type != FRAME_WELCOME) {
-        return set_broken(protocol, event, KTH_ERR_FORMAT,
-                          "the server's first frame is not a welcome");
+        return set_broken(
+            protocol, event, KTH_ERR_FORMAT,
+            "the server did not respond like a Kathikon node; check the address and port");
     }
     enum kth_status status = wire_welcome_decode(frame->payload, &event->welcome);
     if (status != KTH_OK) {
         return set_broken(protocol, event, status,
                           status == KTH_ERR_VERSION
                               ? "the node uses a newer protocol version; upgrade this client"
-                              : "the node sent a malformed welcome");
+                              : "cannot decode the node's response to the connection request");
     }
     protocol->welcomed = true;
     event->type = PROTOCOL_WELCOME;
@@ -226,7 +228,8 @@ static bool take_frame(struct protocol *protocol, const struct frame *frame,
     case FRAME_GOODBYE:
         event->type = frame->type == FRAME_ERROR ? PROTOCOL_ERROR : PROTOCOL_GOODBYE;
         if (wire_error_decode(frame->payload, &event->error) == KTH_OK) return true;
-        return set_broken(protocol, event, KTH_ERR_FORMAT, "the node sent a malformed error");
+        return set_broken(protocol, event, KTH_ERR_FORMAT,
+                          "the node reported an error that could not be decoded");
     case FRAME_PONG: event->type = PROTOCOL_PONG; return true;
     case FRAME_PING: {
         struct frame pong = *frame;
@@ -241,7 +244,8 @@ static bool take_frame(struct protocol *protocol, const struct frame *frame,
     case FRAME_REQUEST:
     case FRAME_CANCEL: break;
     }
-    return set_broken(protocol, event, KTH_ERR_FORMAT, "the node sent an unexpected frame type");
+    return set_broken(protocol, event, KTH_ERR_FORMAT,
+                      "the node sent a type of message that this client does not expect");
 }
 
 static bool is_http(const struct protocol *protocol, struct slice bytes)
@@ -253,7 +257,7 @@ static bool is_http(const struct protocol *protocol, struct slice bytes)
 /* Returns an error message that guesses what sent @bytes, which do not start a valid frame. */
 static const char *describe_bad_frame(const struct protocol *protocol, struct slice bytes)
 {
-    if (protocol->welcomed) return "the node sent a frame that exceeds the size limit";
+    if (protocol->welcomed) return "the node sent a message that exceeds this client's size limit";
     if (is_http(protocol, bytes)) {
         return "this is an HTTP port; use the node's client port instead (7600 by default)";
     }
@@ -282,7 +286,7 @@ bool protocol_next(struct protocol *protocol, struct protocol_event *event_out)
         if (size == 0 || size > rest.size) return false;
         if (frame_decode(slice_of(rest.data, size), &frame) != KTH_OK) {
             return set_broken(protocol, event_out, KTH_ERR_FORMAT,
-                              "the server sent a damaged frame or is not a Kathikon node");
+                              "the server sent damaged data or is not a Kathikon node");
         }
         protocol->in_used += size;
         if (take_frame(protocol, &frame, event_out)) return true;

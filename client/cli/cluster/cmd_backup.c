@@ -32,7 +32,7 @@ static const char *from; /* The value of --from, or NULL for any node. */
 
 static const struct cli_flag backup_flags[] = {
     {"from", "HOST:PORT", "take the backup from this node (default: a random node)", .text = &from},
-    {"stale", .help = "back up the node's state even if it has no leader or is fenced off"},
+    {"stale", .help = "back up a node even without a leader; recent jobs may be missing"},
     CLI_FLAGS_END};
 
 struct backup_file {
@@ -196,8 +196,8 @@ static int fetch(struct cli *cli, uint64_t spent_ms, struct backup_file *file, u
     if (second == NULL) stale_warn(cli);
     if (second == NULL && index == 0) {
         cli_message(
-            "cluster backup: the node has applied nothing since it started, so the backup would be "
-            "empty. Stop the node and copy its data directory instead");
+            "cluster backup: the backup would be empty, because the node has not loaded any jobs "
+            "from its log since it started. Stop the node and copy its data directory instead");
         return CLI_REFUSED;
     }
     struct kth_client *client = second != NULL ? second : cli->client;
@@ -380,7 +380,7 @@ const struct cli_command command_cluster_backup = {
     "write an online backup to a file (- for stdout)\n"
     "The backup contains everything that was acknowledged before the command started. Check it\n"
     "with `kathikond --verify FILE`, and start a new cluster from it with `kathikond --restore\n"
-    "FILE`. If --nodes lists nodes from before and after a forced recovery\n"
-    "(--force-new-cluster), the new cluster is backed up.\n\n"
+    "FILE`. If --nodes lists nodes of both the old and the new cluster after a forced recovery\n"
+    "(--force-new-cluster), the command backs up the new cluster.\n\n"
     "--timeout limits the time without progress, not the whole backup.\n",
     backup_flags, backup_run};

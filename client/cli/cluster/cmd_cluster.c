@@ -224,8 +224,10 @@ static int status_run(struct cli *cli)
 const struct cli_command command_cluster_status = {
     "cluster status", "",
     "show the nodes, their roles and their replication lag\n"
-    "LAST is each node's last log index, as known to the responding node. BEHIND is the age of\n"
-    "the oldest entry that the node lacks, as reported by the leader within the last 5 seconds.\n"
-    "A joining node becomes a voter once it has caught up. An emptied node has lost its data\n"
-    "directory and is excluded until you run `kathikon cluster replace`.\n",
+    "LAST is the number of the newest change in each node's log, as far as the responding node\n"
+    "knows. BEHIND is the age of the oldest change that a node has not received yet. The leader\n"
+    "reported that age within the last 5 seconds.\n\n"
+    "A node shown as `joining` is still copying data, and then becomes a voter (a node that\n"
+    "counts toward the majority). A node shown as `emptied` has lost its data directory, and\n"
+    "takes no part in the cluster until you run `kathikon cluster replace`.\n",
     NULL, status_run};

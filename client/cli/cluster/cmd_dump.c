@@ -93,14 +93,13 @@ static int print_summary(const struct dump_jobs *jobs)
 {
     cli_message("%llu jobs", (unsigned long long)(jobs->jobs - jobs->late));
     if (jobs->late > 0) {
-        cli_message("%llu more lines are for jobs that were enqueued or requeued during the dump; "
-                    "a job that "
-                    "appears twice is loaded only once",
+        cli_message("the dump has %llu more lines for jobs that were enqueued or requeued while it "
+                    "ran; if a job appears twice, `cluster load` imports it only once",
                     (unsigned long long)jobs->late);
     }
     if (jobs->members > 0) {
-        cli_message("%llu of the jobs belong to batches, which a dump omits; use cluster backup "
-                    "to keep them",
+        cli_message("%llu of the jobs belong to batches; the dump has these jobs but not their "
+                    "batches, so use cluster backup to keep the batches",
                     (unsigned long long)jobs->members);
     }
     if (jobs->moved == 0) return CLI_OK;
@@ -139,6 +138,6 @@ const struct cli_command command_cluster_dump = {
     "export queues, schedules and jobs as JSON Lines\n"
     "Use this to migrate to another version or system. For backups, prefer `cluster backup`,\n"
     "which is faster, includes everything, and does not require stopping the workers.\n\n"
-    "With --stale, you can dump a node that was fenced off by a forced recovery. `cluster load`\n"
-    "then adds the missing jobs to the new cluster.\n",
+    "With --stale, you can dump a node that a forced recovery (--force-new-cluster) left out of\n"
+    "the new cluster. `cluster load` then adds the jobs that the new cluster lacks.\n",
     stale_flags, dump_run};

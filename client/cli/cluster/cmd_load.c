@@ -91,7 +91,7 @@ static enum kth_status load_schedule(struct load *load, struct dump_line *line)
     schedule.skip_overlap = dump_line_is_true(line, DUMP_SKIP_OVERLAP);
     if (schedule.name == NULL || schedule.cron == NULL ||
         !line_number(line->values[DUMP_MISSED], KTH_MISSED_ALL, &missed)) {
-        return invalid_line(load, "name, cron or missed is missing");
+        return invalid_line(load, "a schedule needs the keys name, cron and missed");
     }
     schedule.missed = (uint8_t)missed;
     struct kth_client *client = load->cli->client;

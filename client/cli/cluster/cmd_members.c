@@ -96,7 +96,8 @@ const struct cli_command command_cluster_add = {
     "cluster add", "NODE HOST:PORT",
     "add a node to the cluster\n"
     "Start the node first, with `join = yes` and an empty data directory. HOST:PORT is its peer\n"
-    "address. The node becomes a voter once it has caught up with the leader.\n",
+    "address, where the other nodes connect to it. Once the node has copied the cluster's data,\n"
+    "it becomes a voter, which means that it counts toward the majority.\n",
     wait_flags, add_run};
 
 static int remove_run(struct cli *cli)

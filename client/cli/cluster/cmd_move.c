@@ -152,7 +152,7 @@ static int move_run(struct cli *cli)
 
 const struct cli_command command_cluster_move = {
     "cluster move", "NODE,NODE,...",
-    "make these nodes the only voters, and move leadership to them\n"
+    "make the listed nodes the only voters, and one of them the leader\n"
     "Use this for a planned switchover to standbys in another data center, and to switch back.\n"
     "Clients keep working. The other voters become standbys and keep all data. The move is\n"
     "rejected if a listed node lags by more than 1,000 log entries. After a failure, run the same\n"

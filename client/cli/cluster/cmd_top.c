@@ -26,7 +26,7 @@ static uint64_t frames;
 static const struct cli_flag flags[] = {
     {"interval", "DURATION", "refresh interval, 100ms to 1h (default: 1s)",
      .ms = {INTO(interval_ms), 100, 3600000}},
-    {"frames", "N", "exit after N frames (default without a terminal: 1)",
+    {"frames", "N", "exit after N refreshes (default without a terminal: 1)",
      .number = {INTO(frames), 1, UINT32_MAX}},
     CLI_FLAGS_END};
 
@@ -303,8 +303,8 @@ static int top_run(struct cli *cli)
     return top_show(&top, screen);
 }
 
-const struct cli_command command_top = {
-    "top", "",
-    "monitor queues, throughput, workers and nodes live\n"
-    "Press q to quit. Without a terminal, or with --json, frames are printed one after another.\n",
-    flags, top_run};
+const struct cli_command command_top = {"top", "",
+                                        "monitor queues, throughput, workers and nodes live\n"
+                                        "Press q to quit. Without a terminal, or with --json, each "
+                                        "refresh is printed below the last.\n",
+                                        flags, top_run};

@@ -56,6 +56,6 @@ static int upgrade_run(struct cli *cli)
 const struct cli_command command_cluster_upgrade = {
     "cluster upgrade", "",
     "enable new features once all nodes run the new release\n"
-    "This raises the cluster's feature level. Until then, the cluster behaves like the earlier\n"
-    "release, and each node can still be rolled back.\n",
+    "This raises the cluster's feature level. Until you run this command, the cluster behaves\n"
+    "like the earlier release, and each node can still be rolled back.\n",
     NULL, upgrade_run};

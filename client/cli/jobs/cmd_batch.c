@@ -170,8 +170,7 @@ static int close_run(struct cli *cli)
 }
 
 const struct cli_command command_batch_close = {
-    "batch close", "ID", "close a batch, so that it finishes when its last job does", NULL,
-    close_run};
+    "batch close", "ID", "close a batch to new jobs, so that it can finish", NULL, close_run};
 
 static int cancel_run(struct cli *cli)
 {
@@ -234,7 +233,7 @@ static bool when_parse(const char *text)
         given.when = (uint8_t)when;
         return true;
     }
-    cli_message("--when: '%s' is not one of ended, succeeded, failed", text);
+    cli_message("--when: invalid value '%s'; expected 'ended', 'succeeded' or 'failed'", text);
     return false;
 }
 
@@ -254,7 +253,9 @@ static bool if_failed_parse(const char *text)
     bool waits = strcmp(text, "wait") == 0;
     open_batch = waits ? kth_batch_open_patient : kth_batch_open;
     if (waits || strcmp(text, "end") == 0) return true;
-    cli_message("--if-failed: '%s' is not one of end, wait", text);
+    cli_message("--if-failed: invalid value '%s'; expected 'end' (let the batch fail) or 'wait' "
+                "(wait for its failed jobs to be retried)",
+                text);
     return false;
 }
 
@@ -265,9 +266,9 @@ static bool in_parse(const char *text)
 }
 
 static const struct cli_flag open_flags[] = {
-    {"then", "WORKER", "task of a callback job to enqueue when the batch finishes",
+    {"then", "WORKER", "when the batch finishes, enqueue a callback job with this task name",
      .text = &given.job.worker},
-    {"when", "END", "when to enqueue the callback: ended (default), succeeded or failed",
+    {"when", "OUTCOME", "enqueue the callback only for this outcome (see above)",
      "ended|succeeded|failed", .take = when_parse},
     {"args", "TEXT", "arguments of the callback job", .text = &job_args},
     {"queue", "NAME", "queue of the callback job (default: default)", .text = &given.job.queue},
@@ -276,11 +277,12 @@ static const struct cli_flag open_flags[] = {
     {"max-attempts", "N", "maximum attempts of the callback job (default: the queue's, or 20)",
      .number = {INTO(given.job.max_attempts), 1, UINT16_MAX}},
     {"note", "TEXT", "a description of the batch", .text = &given.note},
-    {"need", "N", "jobs that must complete for success: N, any or all (default)", "all|any",
+    {"need", "N", "how many jobs must complete: a number, `any`, or `all` (default)", "all|any",
      .take = need_parse},
-    {"if-failed", "WHAT", "if jobs fail: end (default), or wait for them to be retried", "end|wait",
-     .take = if_failed_parse},
-    {"in", "ID", "nest the new batch and its callback job in this batch", .take = in_parse},
+    {"if-failed", "RULE", "`end` (default) lets the batch fail; `wait` waits for job retries",
+     "end|wait", .take = if_failed_parse},
+    {"in", "ID", "nest the new batch and its callback job in the batch with this id",
+     .take = in_parse},
     {"id", "ID", "batch id, used as an idempotency key", .id = &given.id},
     CLI_FLAGS_END};
 
@@ -315,6 +317,9 @@ static int open_run(struct cli *cli)
 const struct cli_command command_batch_open = {
     "batch open", "",
     "open a batch and print its id\n"
-    "Add jobs with `enqueue --batch ID`, then run `batch close ID`. By default, the callback job\n"
-    "is enqueued even if some of the jobs failed.\n",
+    "Add jobs with `enqueue --batch ID`, then run `batch close ID`. A callback job (--then) runs\n"
+    "after the batch has finished.\n\n"
+    "With `--when succeeded`, the callback job is enqueued only if the batch succeeded. With\n"
+    "`--when failed`, it is enqueued only if the batch failed. The default, `--when ended`,\n"
+    "enqueues it in both cases.\n",
     open_flags, open_run};

@@ -94,7 +94,8 @@ static int before_run(struct cli *cli)
 const struct cli_command command_before = {
     "before", "ID",
     "show the results of a job's dependencies or of its batch\n"
-    "For a callback job, lists the members of its batch. For any other job, lists its\n"
-    "dependencies. Each line has the id, state, task name, and result or last error. With --json,\n"
-    "each line is an object. If some jobs are missing, the exit code is 3.\n",
+    "For a batch's callback job, the command lists the jobs in that batch. For any other job, it\n"
+    "lists the job's dependencies. Each line has the id, state, task name, and result or last\n"
+    "error. With --json, each line is an object. If some of those jobs were deleted, or you lack\n"
+    "permission to inspect them, the exit code is 3.\n",
     NULL, before_run};

@@ -230,7 +230,7 @@ static bool missed_parse(const char *text)
         given.missed = i;
         return true;
     }
-    cli_message("--missed: '%s' is not one of skip, once, all", text);
+    cli_message("--missed: invalid value '%s'; expected 'skip', 'once' or 'all'", text);
     return false;
 }
 
@@ -238,7 +238,7 @@ static bool overlap_parse(const char *text)
 {
     given.skip_overlap = strcmp(text, "skip") == 0;
     if (given.skip_overlap || strcmp(text, "allow") == 0) return true;
-    cli_message("--overlap: '%s' is not one of allow, skip", text);
+    cli_message("--overlap: invalid value '%s'; expected 'allow' or 'skip'", text);
     return false;
 }
 
@@ -246,9 +246,9 @@ static const struct cli_flag set_flags[] = {
     {"worker", "NAME", "task name of the jobs (required)", .text = &job_given.job.worker},
     JOB_FLAGS,
     {"zone", "ZONE", "time zone, such as Europe/Berlin (default: UTC)", .text = &given.zone},
-    {"missed", "RULE", "how to catch up on missed runs: skip, once (default) or all",
+    {"missed", "RULE", "missed runs: `skip` them, run `once` (default), or run `all`",
      "skip|once|all", .take = missed_parse},
-    {"overlap", "RULE", "if the previous job is unfinished: allow (default) or skip the run",
+    {"overlap", "RULE", "`allow` (default) or `skip` a run while the last job is unfinished",
      "allow|skip", .take = overlap_parse},
     CLI_FLAGS_END};
 

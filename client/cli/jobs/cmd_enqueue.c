@@ -41,7 +41,7 @@ static bool after_parse(const char *text)
 static bool if_failed_parse(const char *text)
 {
     if (job_if_failed_read(text, &job_given.job.if_failed)) return true;
-    cli_message("--if-failed: '%s' is not one of cancel, run, wait", text);
+    cli_message("--if-failed: invalid value '%s'; expected 'cancel', 'run' or 'wait'", text);
     return false;
 }
 
@@ -64,11 +64,11 @@ static const struct cli_flag flags[] = {
     {"batch", "ID", "add the job to this batch", .take = batch_parse},
     {"after", "ID,...", "dependencies: run only after these jobs complete (at most 64)",
      .take = after_parse},
-    {"if-failed", "RULE", "if a dependency fails or is cancelled: cancel (default), run or wait",
+    {"if-failed", "RULE", "what to do if a dependency fails or is cancelled (see above)",
      "cancel|run|wait", .take = if_failed_parse},
-    {"spool", "DIR", "if the cluster is down, save the job here for `relay --spool`",
+    {"spool", "DIR", "if the cluster is down, save the job in DIR; a relay sends it later",
      .text = &given.spool},
-    {"jsonl", "FILE", "bulk enqueue one job per line of this file (- for stdin)",
+    {"jsonl", "FILE", "enqueue one job for each line of this file (- for stdin)",
      .text = &given.jsonl},
     CLI_FLAGS_END};
 
@@ -152,5 +152,8 @@ const struct cli_command command_enqueue = {
     "With --jsonl, each line is a JSON object with these keys: worker (required), args, queue,\n"
     "priority, max_attempts, lease_ms, schedule_at_ms, schedule_in_ms, tags, meta, unique_key,\n"
     "unique_until, unique_replace, after, if_failed, batch, id. Flags provide the defaults for\n"
-    "missing keys. A line with an id is idempotent: sending it again creates no second job.\n",
+    "missing keys. A line with an id is idempotent: sending it again creates no second job.\n\n"
+    "If a dependency (--after) is discarded or cancelled, the new job is cancelled by default\n"
+    "(`--if-failed cancel`). With `--if-failed run`, the new job runs anyway. With\n"
+    "`--if-failed wait`, it keeps waiting until you retry the dependency.\n",
     flags, enqueue_run};

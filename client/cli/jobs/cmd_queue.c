@@ -305,7 +305,7 @@ static const struct cli_flag set_flags[] = {
      .ms = {INTO(given.lease_ms), 0, DAY_MS}},
     {"max-attempts", "N", "maximum attempts for jobs that do not set one (0: the default)",
      .number = {INTO(given.max_attempts), 0, UINT16_MAX}},
-    {"backoff", "KIND", "retry backoff: quadratic, exponential or fixed; requires base and cap",
+    {"backoff", "KIND", "how retry delays grow: quadratic, exponential or fixed",
      "quadratic|exponential|fixed", .take = backoff_parse},
     {"backoff-base", "DURATION", "delay before the first retry (0: the default)",
      .ms = {INTO(given.backoff_base_ms), 0, DELAY_MAX}},
@@ -313,10 +313,12 @@ static const struct cli_flag set_flags[] = {
      .ms = {INTO(given.backoff_cap_ms), 0, DELAY_MAX}},
     {"jitter", "PERCENT", "shorten each retry delay by a random amount up to this percentage",
      .number = {INTO(given.jitter_percent), 0, 100}},
-    {"keep-completed", "24h,1000", "retention of completed jobs: an age, a count, both, or default",
+    {"keep-completed", "24h,1000", "how long and how many completed jobs to keep",
      .text = &keep[0]},
-    {"keep-cancelled", "24h,1000", "retention of cancelled jobs", .text = &keep[1]},
-    {"keep-discarded", "24h,1000", "retention of discarded (dead-letter) jobs", .text = &keep[2]},
+    {"keep-cancelled", "24h,1000", "how long and how many cancelled jobs to keep",
+     .text = &keep[1]},
+    {"keep-discarded", "24h,1000", "how long and how many discarded (dead-letter) jobs to keep",
+     .text = &keep[2]},
     CLI_FLAGS_END};
 
 static int set_run(struct cli *cli)
@@ -343,7 +345,12 @@ static int set_run(struct cli *cli)
 }
 
 const struct cli_command command_queues_set = {
-    "queues set", "QUEUE", "set rate limit, concurrency limit, retry backoff or retention",
+    "queues set", "QUEUE",
+    "set rate limit, concurrency limit, retry backoff or retention\n"
+    "Settings that you omit stay unchanged. --backoff requires --backoff-base and "
+    "--backoff-cap.\n\n"
+    "Each --keep flag takes an age (24h), a number of jobs (1000), or both (24h,1000). The word\n"
+    "`default` restores the default, which keeps any number of jobs for 7 days.\n",
     set_flags, set_run};
 
 /* --- delete, purge --- */

@@ -12,14 +12,14 @@
          .number = {INTO(job_given.job.priority), 0, UINT16_MAX}},                                 \
         {"max-attempts", "N", "maximum attempts, including retries (default: the queue's, or 20)", \
          .number = {INTO(job_given.job.max_attempts), 1, UINT16_MAX}},                             \
-        {"lease", "DURATION", "lease (heartbeat) timeout (default: the queue's, or 30s)",          \
+        {"lease", "DURATION", "time allowed between heartbeats (default: the queue's, or 30s)",    \
          .ms = {INTO(job_given.job.lease_ms), 1000, 86400000}},                                    \
         {"tag", "TAG", "tag to search by; can be given up to 16 times", .take = job_tag_parse},    \
         {"meta", "TEXT", "metadata passed to the handler, up to 4 KiB", .text = &job_given.meta},  \
         {"unique", "KEY", "unique key: reject the job while another job holds this key",           \
          .text = &job_given.job.unique_key},                                                       \
         {"unique-until", "WHEN",                                                                   \
-         "hold the key until start, until done (default), or for a duration",                      \
+         "hold the unique key until `start`, `done` (default), or a duration",                     \
          .take = job_until_parse},                                                                 \
     {                                                                                              \
         "replace", .help = "cancel the job that holds the unique key, if it has never run"         \

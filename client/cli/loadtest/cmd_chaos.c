@@ -350,7 +350,7 @@ static bool target_parse(const char *text)
         given.target = (enum target)i;
         return true;
     }
-    cli_message("--target: '%s' is not one of leader, follower, any", text);
+    cli_message("--target: invalid value '%s'; expected 'leader', 'follower' or 'any'", text);
     return false;
 }
 

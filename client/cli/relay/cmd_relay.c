@@ -32,9 +32,9 @@ static const struct cli_flag flags[] = {
      .text = &given.table},
     {"poll", "DURATION", "poll interval (default: 20ms)",
      .ms = {INTO(given.times.poll_ms), 1, POLL_MS_MAX}},
-    {"exit-when-idle", "DURATION", "exit after this long without a job",
+    {"exit-when-idle", "DURATION", "exit after being idle for this long",
      .ms = {INTO(given.times.idle_ms), 1, POLL_MS_MAX}},
-    {"status", .help = "print the backlog, its age and the number of rejected rows or files"},
+    {"status", .help = "print how many rows or files are waiting or rejected, then exit"},
     CLI_FLAGS_END};
 
 static int schema_print(void)

@@ -37,7 +37,8 @@ static enum kth_status line_job(struct slice text, struct job_line *line,
         why = "id: is required, because a retry would otherwise create a second job";
     }
     if (job.schedule_in_ms != 0) {
-        why = "schedule_in_ms would restart on every retry; use schedule_at_ms";
+        why = "schedule_in_ms is not allowed, because its delay would restart each time the relay "
+              "resends the job; use schedule_at_ms";
     }
     if (why == NULL) {
         *job_out = job;

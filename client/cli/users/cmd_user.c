@@ -122,10 +122,10 @@ static int change(struct cli *cli, const char *name, const char *rights,
     enum kth_status status = kth_user_set(cli->client, name, &wanted, &outcome);
     if (status == KTH_ERR_UNKNOWN && token->generated) {
         int code = users_failed(cli, cli->command->name, status);
-        cli_message(
-            "if the change was applied, its access token is lost; run kathikon user token %s to "
-            "create another",
-            name);
+        cli_message("the change may have succeeded, but its new access token cannot be shown; run "
+                    "kathikon user token %s to "
+                    "create another",
+                    name);
         return code;
     }
     if (status != KTH_OK) return users_failed(cli, cli->command->name, status);
@@ -138,7 +138,7 @@ static int change(struct cli *cli, const char *name, const char *rights,
 
 static const struct cli_flag set_flags[] = {
     TOKEN_FLAGS,
-    {"no-token", .help = "create no access token, for a user with a client certificate"},
+    {"no-token", .help = "create no access token; use this if the user has a TLS certificate"},
     CLI_FLAGS_END};
 
 #define RIGHTS_SIZE (KTH_RIGHTS_MAX * (USER_RIGHT_TEXT_SIZE + 1u))

@@ -317,16 +317,16 @@ static bool queues_parse(const char *text)
 
 static const struct cli_flag flags[] = {
     {"exec", "COMMAND", "command to run with /bin/sh for each job", .text = &given.command},
-    {"queue", "NAME[=N][,...]", "queues to claim from, in order or by weight (default: default)",
-     .take = queues_parse},
-    {"concurrency", "N", "concurrency limit of this worker, 1 to 256 (default: 1)",
+    {"queue", "NAME[=N][,...]",
+     "queues to take jobs from, in order or by weight (default: default)", .take = queues_parse},
+    {"concurrency", "N", "how many jobs this worker runs at once, 1 to 256 (default: 1)",
      .number = {INTO(given.slots_max), 1, SLOTS_MAX}},
     {"lease", "DURATION", "override each job's lease timeout",
      .ms = {INTO(given.lease_ms), 1000, 86400000}},
     {"max-jobs", "N", "exit after N jobs", .number = {INTO(given.jobs_max), 1, UINT64_MAX}},
-    {"exit-when-idle", "DURATION", "exit after this long without a job",
+    {"exit-when-idle", "DURATION", "exit after being idle for this long",
      .ms = {INTO(given.idle_ms), 1, 86400000}},
-    {"grace", "DURATION", "graceful shutdown timeout for running jobs (default: 6s)",
+    {"grace", "DURATION", "how long running jobs may continue at shutdown (default: 6s)",
      .ms = {INTO(given.grace_ms), 0, 86400000}},
     CLI_FLAGS_END};
 

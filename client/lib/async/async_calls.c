@@ -257,7 +257,8 @@ static struct operation *begin(struct kth_async *async, const struct kth_async_c
         (void)async_set_status(async, KTH_ERR_CLOSED, "the handle was closed");
     } else if (async->tickets.count >= async->open_max) {
         (void)async_set_status(async, KTH_ERR_OVERLOADED,
-                               "in_flight_max calls are already in flight; retry from a callback");
+                               "too many calls are in progress (the limit is in_flight_max); retry "
+                               "when a callback reports that one has finished");
     }
     if (async->refused != KTH_OK) return NULL;
     struct operation *operation = calloc(1, sizeof *operation);
@@ -385,7 +386,10 @@ enum kth_status kth_async_claim(struct kth_async *async, const struct kth_claim_
     const char *why = NULL;
     struct operation *operation = begin(async, call, OPERATION_CLAIM);
     if (operation == NULL) return refusal(async);
-    if (async->claiming) return drop(operation, KTH_ERR_BUSY, "another claim is in flight");
+    if (async->claiming) {
+        return drop(operation, KTH_ERR_BUSY,
+                    "another claim is in progress on this handle; wait for its callback");
+    }
     kth_claim_options_init(&defaults);
     if (options == NULL) options = &defaults;
     operation->claim = calloc(1, sizeof *operation->claim);
@@ -515,7 +519,7 @@ enum kth_status kth_async_abandon(struct kth_async *async, uint64_t ticket)
     }
     struct operation *operation = request_ids_find(&async->tickets, ticket);
     if (operation == NULL) {
-        return async_set_status(async, KTH_ERR_NOT_FOUND, "no call in flight has this ticket");
+        return async_set_status(async, KTH_ERR_NOT_FOUND, "no call in progress has this ticket");
     }
     operation_settle(operation, "the caller abandoned the call");
     loop_driver_soon(&async->driver);

@@ -49,7 +49,7 @@ static enum kth_status cluster_choose(struct kth_client *client, uint64_t index,
     shared_engine_unlock(&client->engine);
     if (source != 0 && successor != 0 && source != successor) {
         return client_fail(client, KTH_ERR_CONFLICT,
-                           "index %" PRIu64 " came from cluster %016" PRIx64
+                           "the requested backup position %" PRIu64 " came from cluster %016" PRIx64
                            ", but cluster %016" PRIx64 " has replaced it: list only the nodes of "
                            "one cluster",
                            index, source, successor);
@@ -157,8 +157,8 @@ static enum kth_status stall_fail(const struct download *download, const struct 
             timeout_ms);
     }
     return client_fail(client, KTH_ERR_TIMEOUT,
-                       "no progress for %u ms: the node has applied entry %" PRIu64
-                       ", but the backup needs entry %" PRIu64
+                       "no progress for %u ms: the node has caught up only to change %" PRIu64
+                       ", but the backup needs change %" PRIu64
                        "; check its connection to the leader, or use another node",
                        timeout_ms, wait->applied, download->query.index);
 }

@@ -36,9 +36,9 @@ static enum kth_status reject_verb(struct slice name, struct error *err)
     char shown[SHOWN];
     struct suggest nearest;
     if (slice_equal(name, slice_text(USER_RIGHTS_CLUSTER))) {
-        return error_set(
-            err, KTH_ERR_INVALID,
-            "cluster grants every permission and cannot be combined with other verbs or a queue");
+        return error_set(err, KTH_ERR_INVALID,
+                         "'cluster' already allows everything, so it cannot be combined with other "
+                         "permissions or a queue");
     }
     suggest_init(&nearest, name);
     for (size_t i = 0; i < VERBS; i++) {

@@ -71,7 +71,7 @@ batch=$("$kathikon" batch open --then alarm --when failed --queue ends) || fail 
 is "$batch" .job null || fail 'a job for a failure that was none'
 "$kathikon" batch open --when failed >/dev/null 2>&1 && fail '--when without --then'
 "$kathikon" batch open --then x --when never >"$scratch/out" 2>&1 && fail 'an unknown --when'
-expect_text "$scratch/out" 'not one of ended, succeeded, failed'
+expect_text "$scratch/out" "expected 'ended', 'succeeded' or 'failed'"
 passed 'a batch makes its job only for the end that was asked for'
 
 # ---- cancelled, with more members than one command takes ----

@@ -56,7 +56,7 @@ force "$id" || fail "the cluster is not forced: $(cat "$scratch/out")"
 # ---- One old node restarts alone, and cannot apply its log ----
 node_start r 1
 "$kathikon" --nodes "${old%%,*}" cluster dump --stale >/dev/null 2>"$scratch/out"
-expect_text "$scratch/out" 'has applied its log only up to entry'
+expect_text "$scratch/out" 'has loaded its log only up to change'
 "$kathikon" --nodes "${old%%,*}" cluster backup --stale "$scratch/empty" >"$scratch/out" 2>&1 && fail 'an empty backup was written'
 expect_text "$scratch/out" 'the backup would be empty'
 [ ! -e "$scratch/empty" ] || fail 'the rejected backup left a file'
@@ -105,7 +105,7 @@ done
 expect_text "$scratch/out" 'To read a node of the old cluster, list only that node'
 pick_port
 backup "$new,127.0.0.1:$port" || fail "a backup with a node down: $(cat "$scratch/out")"
-expect_text "$scratch/out" "127.0.0.1:$port did not report its cluster id"
+expect_text "$scratch/out" "127.0.0.1:$port did not say which cluster it belongs to"
 expect_no_backup 1 'belongs to cluster' "$new" --from "${old%%,*}"
 "$kathikon" --nodes "$new" cluster wait "${old%%,*}" --for 0s >"$scratch/out" 2>&1 && fail 'a node of the old cluster counts as ready'
 expect_text "$scratch/out" 'belongs to cluster'

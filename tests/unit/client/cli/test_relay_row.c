@@ -103,7 +103,8 @@ TEST(a_line_that_would_be_another_job_each_time_is_refused)
         {"{\"worker\":\"w\"}",
          "id: is required, because a retry would otherwise create a second job"},
         {"{\"worker\":\"w\",\"id\":\"000102030405060708090a0b0c0d0e0f\",\"schedule_in_ms\":5}",
-         "schedule_in_ms would restart on every retry; use schedule_at_ms"},
+         "schedule_in_ms is not allowed, because its delay would restart each time the relay "
+         "resends the job; use schedule_at_ms"},
     };
     for (size_t i = 0; i < sizeof(lines) / sizeof(*lines); i++) {
         const struct relay_row row = {.line = slice_text(lines[i][0])};

@@ -264,7 +264,7 @@ TEST(it_times_out_if_no_node_reaches_the_index)
         nodes[i].counter = 100 * i; /* a change of node is not progress */
     }
     expect_backup(client_for(3), KTH_ERR_TIMEOUT,
-                  "applied entry 5, but the backup needs entry 420");
+                  "caught up only to change 5, but the backup needs change 420");
 }
 
 TEST(it_times_out_if_the_snapshot_does_not_grow)

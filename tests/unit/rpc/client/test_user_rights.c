@@ -48,8 +48,8 @@ TEST(what_is_no_right_is_told_and_changes_nothing)
         {"claim,:mail", "unknown verb ''"},
         {"enqueue,claim", "write enqueue,claim:mail.* or, for all queues, enqueue,claim:*"},
         {"claim:", "does not name a queue"},
-        {"cluster:*", "cluster grants every permission and cannot be combined"},
-        {"cluster,claim:*", "cluster grants every permission and cannot be combined"},
+        {"cluster:*", "'cluster' already allows everything, so it cannot be combined"},
+        {"cluster,claim:*", "'cluster' already allows everything, so it cannot be combined"},
         {"claim:a*b", "a prefix followed by *"},
         {"claim:a b", "a prefix followed by *"},
     };
