@@ -23,7 +23,7 @@ check_block_kinds() { # PAGE
   } END { exit bad }' "$1"
 }
 
-# Starts the webhook recipe's endpoint. It rejects the first delivery, and logs the key and body of each one.
+# Starts the webhook recipe's endpoint. It responds with 503, 301 and then 200, and logs each delivery's key and body.
 start_endpoint() {
   pick_port
   export WEBHOOK_URL=http://127.0.0.1:$port/
@@ -31,13 +31,14 @@ start_endpoint() {
 import sys
 from http.server import BaseHTTPRequestHandler, HTTPServer
 
-statuses = [503]
+statuses = [503, 301]
 
 class Endpoint(BaseHTTPRequestHandler):
     def do_POST(self):
         body = self.rfile.read(int(self.headers["Content-Length"]))
         print(self.headers["Idempotency-Key"], body.decode(), flush=True)
-        self.send_response(statuses.pop() if statuses else 200)
+        self.send_response(statuses.pop(0) if statuses else 200)
+        self.send_header("Location", "/moved")
         self.end_headers()
 
 HTTPServer(("127.0.0.1", int(sys.argv[1])), Endpoint).serve_forever()
@@ -74,7 +75,7 @@ run_page() { # PAGE NAME
   done
   if [ -e output ]; then grep -Fxf output printed | diff output - || { cat printed; return 1; }; fi
   if [ "$2" = recipes ]; then
-    uniq -c deliveries | matches -Ex ' *2 [0-9a-f]{32} \{"order":7\}' || { echo "deliveries: $(cat deliveries)"; return 1; }
+    uniq -c deliveries | matches -Ex ' *3 [0-9a-f]{32} \{"order":7\}' || { echo "deliveries: $(cat deliveries)"; return 1; }
   fi
 }
 
