@@ -19,17 +19,18 @@ Rows = Iterator[tuple[str, ...]]  # the heading, then the rows
 
 # The macros in braces come from limits.h. `size` and `time` format bytes and milliseconds.
 LIMITS = {
-    "Jobs in one bulk request": "{KTH_ENQUEUE_COUNT_MAX}",
-    "One claim": "{KTH_CLAIM_COUNT_MAX} jobs from {KTH_CLAIM_QUEUES_MAX} queues, and about {KTH_CLAIM_BYTES_MAX:size}",
-    "Wait time of a claim": "{KTH_WAIT_MS_MAX:time}",
+    "Jobs that one request can enqueue or update": "{KTH_ENQUEUE_COUNT_MAX}",
+    "Jobs returned by one claim":
+        "{KTH_CLAIM_COUNT_MAX} jobs from {KTH_CLAIM_QUEUES_MAX} queues, about {KTH_CLAIM_BYTES_MAX:size} in total",
+    "Time that a claim can wait for jobs": "{KTH_WAIT_MS_MAX:time}",
     "Result of a job": "{KTH_RESULT_MAX:size}",
     "Error message of an attempt": "truncated to {KTH_REASON_MAX:size}",
     "History of a job": "the last {KTH_ERRORS_MAX} errors and {KTH_HISTORY_MAX} events",
     "Progress note": "{KTH_NOTE_MAX:size}",
-    "Sessions": "{KTH_SESSIONS_MAX}, each with {KTH_SESSION_LEASES_MAX} leases",
+    "Worker sessions": "{KTH_SESSIONS_MAX}, each with {KTH_SESSION_LEASES_MAX} leases",
     "Queues": "{KTH_QUEUES_MAX}",
     "Schedules": "{KTH_SCHEDULES_MAX}",
-    "Batches": "{KTH_BATCHES_MAX}, nested {KTH_BATCH_DEPTH_MAX} deep",
+    "Batches": "{KTH_BATCHES_MAX}, nested up to {KTH_BATCH_DEPTH_MAX} levels deep",
     "Users": "{KTH_USERS_MAX}, each with {KTH_RIGHTS_MAX} permissions and {KTH_TOKENS_MAX} access tokens",
     "Events kept for subscribers": "{KTH_EVENTS_MAX}",
     "Rows in one page of a list": "{KTH_PAGE_MAX}",

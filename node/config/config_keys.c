@@ -23,8 +23,8 @@ static const struct config_key keys[] = {
         "nodes reach it. If empty, the node forms a single-node cluster. Used only on the first "
         "start."),
     KEY(join, CONFIG_BOOL, "no", 0, 0,
-        "Wait to be added to a running cluster (kathikon cluster add) instead of bootstrapping a "
-        "new one."),
+        "Wait to be added to a running cluster (kathikon cluster add) instead of creating a new "
+        "cluster."),
     KEY(listen_peer, CONFIG_ADDRESSES, "", 0, 0,
         "The addresses on which this node listens for other nodes. Default: this node's address in "
         "members."),
@@ -32,12 +32,13 @@ static const struct config_key keys[] = {
         "The addresses on which this node listens for clients."),
     KEY(advertise_client, CONFIG_ADDRESS, "", 0, 0,
         "The address that clients and other nodes use to reach this node's client port. Default: "
-        "the first address in listen_client that is not a loopback address. If all are loopback "
-        "addresses, the first is used."),
+        "the first non-loopback address in listen_client, or its first address if all are "
+        "loopback."),
     KEY(listen_http, CONFIG_ADDRESSES, "", 0, 0,
         "The addresses on which this node serves the JSON API, dashboard, metrics and health "
-        "probes. An empty value disables HTTP. Default: the loopback addresses in listen_client, "
-        "with 80 added to the port number. For example, 127.0.0.1:7600 gives 127.0.0.1:7680."),
+        "probes. An empty value disables HTTP. By default, HTTP is served only on the loopback "
+        "addresses in listen_client. The default HTTP port is 80 higher than the client port, "
+        "such as 7680 for 7600."),
     KEY(http_hosts, CONFIG_HOSTS, "", 0, 0,
         "Additional host names that HTTP clients may use to reach this node, such as "
         "a.example,b.example. The node always accepts its own address, localhost and the names in "
@@ -79,7 +80,7 @@ static const struct config_key keys[] = {
         "ports accept only TLS."),
     KEY(tls_cert, CONFIG_TEXT, "", 0, 0, "This node's certificate, signed by the cluster's CA."),
     KEY(tls_key, CONFIG_TEXT, "", 0, 0,
-        "The private key for tls_cert. SIGHUP reloads all three TLS files."),
+        "The private key for tls_cert. SIGHUP reloads tls_ca, tls_cert and tls_key."),
     KEY(tls_clients, CONFIG_BOOL, "no", 0, 0,
         "Require clients to present a certificate signed by the cluster's CA."),
     KEY(insecure, CONFIG_BOOL, "no", 0, 0,
