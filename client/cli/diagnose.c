@@ -173,8 +173,8 @@ bool leader_check(const struct kth_member_list *list)
         const struct kth_member *member = &list->members[i];
         if (member->leader) return false;
         if (strcmp(member->state, "left behind") == 0) {
-            cli_message("node %" PRIu64
-                        " is fenced off: a forced recovery created a new cluster without it",
+            cli_message("node %" PRIu64 " is fenced off: a forced recovery (--force-new-cluster) "
+                        "created a new cluster without this node",
                         member->id);
             return true;
         }

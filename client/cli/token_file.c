@@ -12,7 +12,8 @@ void token_file_restrict_stdout(void)
     if (fstat(STDOUT_FILENO, &info) != 0 || !S_ISREG(info.st_mode) || info.st_size > 0) return;
     mode_t others = info.st_mode & (S_IRWXG | S_IRWXO);
     if (others == 0 || fchmod(STDOUT_FILENO, (info.st_mode & 07777) & ~others) == 0) return;
-    cli_message("warning: other users can read the file that the access token is written to");
+    cli_message("warning: other users can read the output file, which will contain the access "
+                "token; run chmod 600 on the file");
 }
 
 void token_file_check_mode(void)

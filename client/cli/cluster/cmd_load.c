@@ -129,10 +129,9 @@ static void print_last_attempt(const struct kth_id *id)
 {
     char text[KTH_ID_TEXT_SIZE];
     kth_id_format(id, text);
-    cli_message(
-        "job %s was running its last attempt and is stored as cancelled; to run it again, use "
-        "`kathikon retry %s`",
-        text, text);
+    cli_message("job %s was on its last attempt during the dump, so it was loaded as cancelled; to "
+                "run it again, use `kathikon retry %s`",
+                text, text);
 }
 
 /* Cancels a failed job that this load has just enqueued again. The job was scheduled for the far
@@ -448,7 +447,9 @@ static int load_run(struct cli *cli)
         (unsigned long long)load.others, (unsigned long long)load.stored,
         (unsigned long long)load.existing, (unsigned long long)load.ended);
     if (members > 0) {
-        cli_message("%llu jobs were loaded without their batch", (unsigned long long)members);
+        cli_message(
+            "%llu jobs were loaded without their batch, because a dump does not contain batches",
+            (unsigned long long)members);
     }
     return bad ? CLI_REFUSED : cli_exit_of(status);
 }

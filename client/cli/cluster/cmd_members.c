@@ -136,7 +136,9 @@ static bool address_find(const struct cli *cli, uint64_t id, char *address, size
     (void)snprintf(address, size, "%s", member == NULL ? "" : member->peer_address);
     kth_member_list_free(list);
     if (address[0] != '\0') return true;
-    cli_message("node %" PRIu64 " is not a member; specify its current peer address", id);
+    cli_message("node %" PRIu64
+                " is not a member; specify its current peer address (HOST:PORT) after the node id",
+                id);
     *code_out = CLI_NOT_FOUND;
     return false;
 }
@@ -155,13 +157,11 @@ static int replace_run(struct cli *cli)
     }
     enum kth_status status = kth_cluster_replace(cli->client, id, address, &changed);
     if (status == KTH_OK) code = wait_for_vote(cli, id, false);
-    return code != CLI_OK
-               ? code
-               : report(
-                     cli, status, id, changed,
-                     changed
-                         ? "the node has rejoined with its new data directory"
-                         : "nothing to do: the cluster already knows this node's data directory");
+    return code != CLI_OK ? code
+                          : report(cli, status, id, changed,
+                                   changed ? "the node has rejoined with its new data directory"
+                                           : "nothing to do: the node is already a member with its "
+                                             "current data directory");
 }
 
 const struct cli_command command_cluster_replace = {

@@ -15,7 +15,9 @@ enum ready ready_evaluate(const struct kth_member_list *list, uint64_t id, uint6
     if (self == NULL) {
         why = "it is not in a cluster yet, because the node or its data directory is new";
     } else if (id != 0 && self->id != id) {
-        (void)snprintf(why_out, WHY_SIZE, "node %" PRIu64 " responds at its address", self->id);
+        (void)snprintf(why_out, WHY_SIZE,
+                       "node %" PRIu64 " responds at its address instead; check the node addresses",
+                       self->id);
         return READY_NO;
     } else if (leader == NULL || !leader->connected) {
         why = "it has no connection to a leader";

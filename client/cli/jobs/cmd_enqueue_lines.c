@@ -223,9 +223,9 @@ static int lines_run(struct lines *reader)
                 (unsigned long long)reader->created, (unsigned long long)reader->existing,
                 (unsigned long long)reader->rejected);
     if (reader->spooled > 0) {
-        cli_message(
-            "the cluster did not accept %llu more jobs; they were spooled for a relay to deliver",
-            (unsigned long long)reader->spooled);
+        cli_message("%llu more jobs were spooled because the cluster did not accept them; a relay "
+                    "will deliver them",
+                    (unsigned long long)reader->spooled);
     }
     if (status == KTH_ERR_IO && ferror(stdout) != 0) {
         cli_message("cannot write the job ids; the lines after line %llu were not sent",

@@ -327,7 +327,7 @@ static int cancel_run(struct cli *cli)
     enum kth_status status = kth_cancel(cli->client, &id, cli_given(cli, "request"), &state);
     if (status == KTH_ERR_EXECUTING) {
         int code = cli_failed(cli, cli->argv[0], status);
-        cli_message("pass --request to ask the worker to stop the job");
+        cli_message("the job is running; pass --request to ask its worker to stop it");
         return code;
     }
     if (status != KTH_OK) return cli_failed(cli, cli->argv[0], status);

@@ -34,7 +34,7 @@ static enum kth_status line_job(struct slice text, struct job_line *line,
     enum kth_status status = job_line_open(line, text, JOB_FORMAT_LINE, &job, err);
     if (status != KTH_OK) return status;
     if (kth_id_is_zero(&job.id)) {
-        why = "id: is required, because a retry would otherwise create a second job";
+        why = "id: is required, so that the relay can resend the job without creating a duplicate";
     }
     if (job.schedule_in_ms != 0) {
         why = "schedule_in_ms is not allowed, because its delay would restart each time the relay "

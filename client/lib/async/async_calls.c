@@ -412,7 +412,10 @@ enum kth_status kth_async_heartbeat(struct kth_async *async, struct kth_async_ca
 {
     struct operation *operation = begin(async, call, OPERATION_HEARTBEAT);
     if (operation == NULL) return refusal(async);
-    if (!async->session.open) return drop(operation, KTH_ERR_SESSION, "there is no session");
+    if (!async->session.open) {
+        return drop(operation, KTH_ERR_SESSION,
+                    "this handle has no open session; claim jobs before you send a heartbeat");
+    }
     operation->session = async->session.id;
     operation->sent_ms = os_now_ms();
     struct command_heartbeat heartbeat = {.session = async->session.id};

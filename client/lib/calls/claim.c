@@ -157,7 +157,7 @@ enum kth_status client_claim_read(const struct kth_claim_options *options,
         }
         if (options->weights == NULL) continue;
         if (options->weights[i] > KTH_WEIGHT_MAX) {
-            return reject(KTH_ERR_INVALID, "a weight is over the limit of 1000", why_out);
+            return reject(KTH_ERR_INVALID, "a queue weight is over the limit of 1000", why_out);
         }
         command->weights[i] = options->weights[i];
     }
@@ -206,7 +206,8 @@ enum kth_status kth_claim(struct kth_client *client, const struct kth_claim_opti
     struct client_session *session = client_session_acquire(client, deadline_ms);
     if (session == NULL) {
         return client_fail(client, KTH_ERR_TIMEOUT,
-                           "timed out because 64 other threads are claiming with this handle");
+                           "timed out because 64 other threads are claiming jobs with this client, "
+                           "which is the limit");
     }
     /* Split a long wait into intervals with keepalives between them, so the session does not
      * expire. */

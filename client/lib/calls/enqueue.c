@@ -33,7 +33,7 @@ static void reject(struct kth_new_job *job, enum kth_status status, const char *
  * NULL. */
 static const char *options_fault(const struct kth_new_job *job)
 {
-    if (job->tag_count > KTH_TAGS_MAX) return "there are more than 16 tags";
+    if (job->tag_count > KTH_TAGS_MAX) return "a job can have at most 16 tags";
     for (size_t i = 0; i < job->tag_count; i++) {
         if (job->tags == NULL || job->tags[i] == NULL) return "a tag is NULL";
         size_t size = strlen(job->tags[i]);

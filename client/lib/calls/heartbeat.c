@@ -163,7 +163,8 @@ static enum kth_status begin_heartbeats(struct kth_client *client, struct beats 
     struct client_session *session = client_session_acquire(client, deadline_ms);
     if (session == NULL) {
         return client_fail(client, KTH_ERR_TIMEOUT,
-                           "timed out because 64 other threads are claiming with this handle");
+                           "timed out because 64 other threads are claiming jobs with this client, "
+                           "which is the limit");
     }
     enum kth_status status = client_session_open(client, session, deadline_ms);
     client_session_release(client, session);

@@ -58,7 +58,9 @@ enum kth_status spool_write(int folder, const char *name, struct slice text, str
         (void)unlinkat(folder, hidden, 0);
         return error_sys(err, error, "cannot write to the spool");
     }
-    if (fsync(folder) != 0) return error_sys(err, errno, "cannot sync the spool");
+    if (fsync(folder) != 0) {
+        return error_sys(err, errno, "cannot flush the spool directory to disk");
+    }
     return KTH_OK;
 }
 
@@ -105,8 +107,9 @@ enum kth_status spool_open(const char *path, int *folder_out, struct error *err)
     if (folder < 0 || faccessat(folder, ".", W_OK | X_OK, AT_EACCESS) != 0) {
         int error = errno;
         if (folder >= 0) (void)close(folder);
-        return error_sys(err, error,
-                         "no writable spool at %s; run kathikon relay --spool to create it", path);
+        return error_sys(
+            err, error,
+            "no writable spool directory at %s; run kathikon relay --spool DIR to create it", path);
     }
     *folder_out = folder;
     return KTH_OK;

@@ -35,7 +35,7 @@ has() { # NUMBER
 
 "$kathikon" enqueue w --spool "$spool" 2>said
 [ $? -eq 2 ] || fail "there is no folder, and enqueue says $(cat said)"
-expect_text said 'run kathikon relay --spool to create it'
+expect_text said 'run kathikon relay --spool DIR to create it'
 "$kathikon" relay --spool "$spool" --status 2>said
 [ $? -eq 4 ] || fail "there is no folder, and --status says $(cat said)"
 node_start

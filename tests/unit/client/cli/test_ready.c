@@ -62,7 +62,7 @@ TEST(another_node_is_not_taken_for_it)
     char why[WHY_SIZE];
     answer_init(&answer);
     assert_int_equal(ready_evaluate(&answer.list, 3, 70, why), READY_NO);
-    assert_string_equal(why, "node 2 responds at its address");
+    assert_string_equal(why, "node 2 responds at its address instead; check the node addresses");
     assert_int_equal(ready_evaluate(&answer.list, 0, 70, why), READY_YES); /* any was asked for */
 }
 

@@ -101,7 +101,7 @@ TEST(a_line_that_would_be_another_job_each_time_is_refused)
 {
     static const char *const lines[][2] = {
         {"{\"worker\":\"w\"}",
-         "id: is required, because a retry would otherwise create a second job"},
+         "id: is required, so that the relay can resend the job without creating a duplicate"},
         {"{\"worker\":\"w\",\"id\":\"000102030405060708090a0b0c0d0e0f\",\"schedule_in_ms\":5}",
          "schedule_in_ms is not allowed, because its delay would restart each time the relay "
          "resends the job; use schedule_at_ms"},
