@@ -197,7 +197,7 @@ static enum node_exit force(struct disk *disk, const struct config *config)
     if (identity.cluster_id == 0 || identity.founding || identity.node_id != config->node_id) {
         (void)error_set(&err, KTH_ERR_REFUSED,
                         "'%.150s' is not the data directory of a member with node_id %llu: check "
-                        "the data and node_id settings",
+                        "the 'data' and 'node_id' settings",
                         config->data, (unsigned long long)config->node_id);
         return fail(&err);
     }

@@ -20,7 +20,8 @@ static enum kth_status check_address(const struct peers_options *options,
         return error_set(err, why.status, "node %llu: %.200s", id, why.text);
     }
     if (address_out->port == 0) {
-        return error_set(err, KTH_ERR_INVALID, "node %llu: address '%.128s' has port 0", id,
+        return error_set(err, KTH_ERR_INVALID,
+                         "node %llu: address '%.128s' has port 0; specify the node's peer port", id,
                          member->address);
     }
     if (!options->insecure && options->tls == NULL && address_numeric(address_out, &to) &&

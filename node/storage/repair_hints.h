@@ -5,7 +5,7 @@
 /* An older copy of the directory is unsafe, because it lacks later votes and acknowledged
  * entries. */
 #define STORAGE_ADVICE                                                                        \
-    "do not use an older copy; run kathikond --rejoin to rebuild this node from the running " \
-    "cluster, or restore a backup if no other node is left"
+    "do not use an older copy of the data directory; run kathikond --rejoin to rebuild this " \
+    "node, or restore a backup if no other node is left"
 
 #endif

@@ -28,7 +28,7 @@ struct snapshot_writer {
     struct snapshot_end end;
 };
 
-#define RECEIVED_ADVICE "this copy came from the leader, which will send a new snapshot"
+#define RECEIVED_ADVICE "this snapshot was received from the leader, which will send a new one"
 
 struct snapshot_reader {
     struct disk *disk;
@@ -286,7 +286,9 @@ enum kth_status snapshot_reader_next(struct snapshot_reader *reader, struct slic
     uint64_t left = reader->meta.file_bytes - reader->offset;
     enum kth_status status = check_shutdown(reader->disk, err);
     if (status != KTH_OK) return status;
-    if (left < sizeof(head)) return damaged(reader, "the end chunk is missing", err);
+    if (left < sizeof(head)) {
+        return damaged(reader, "the end chunk is missing, so the file is incomplete", err);
+    }
     status = ops->read(reader->file, reader->offset, head, sizeof(head), err);
     if (status != KTH_OK) return status;
     if (!snapshot_chunk_decode(head, &chunk)) return damaged(reader, "invalid chunk header", err);

@@ -61,8 +61,8 @@ static enum kth_status newer_find(const struct term_vote *a, const struct term_v
     bool follows = newer->counter - older->counter == 1 && newer->term >= older->term;
     if (!same(a, b) && !follows) {
         return error_set(err, KTH_ERR_CORRUPT,
-                         "the files 'meta-a' and 'meta-b' contradict each other (was one replaced "
-                         "by an old copy?); " STORAGE_ADVICE);
+                         "the election records 'meta-a' and 'meta-b' contradict each other (one "
+                         "file may be outdated); " STORAGE_ADVICE);
     }
     *term_vote_out = *newer;
     return KTH_OK;

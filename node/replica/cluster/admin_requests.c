@@ -127,10 +127,10 @@ static void transfer(struct replica *r)
         finish(r, KTH_ERR_NOT_FOUND, "node %llu is not a member of the cluster",
                (unsigned long long)id);
     } else if (id != 0 && !member->voter) {
-        finish(
-            r, KTH_ERR_STATE,
-            "node %llu is not a voter, so it cannot become the leader: see kathikon cluster role",
-            (unsigned long long)id);
+        finish(r, KTH_ERR_STATE,
+               "node %llu is not a voter, so it cannot become the leader: make it a voter with "
+               "kathikon cluster role",
+               (unsigned long long)id);
     } else if (r->peer_count == 0) {
         finish(r, KTH_ERR_STATE, "there is no other node to transfer leadership to");
     } else {
@@ -160,8 +160,8 @@ static void on_stepped_down(void *context, enum kth_status status)
      * demotes this node. */
     if (r->admin.current.action == 0 || status == KTH_OK) return;
     finish(r, KTH_ERR_TIMEOUT,
-           "node %llu must give up leadership first, but no other node took over within %u ms: try "
-           "again",
+           "node %llu must give up leadership before this change, but no other node took over "
+           "within %u ms: try again",
            (unsigned long long)r->options.id, r->options.election_timeout_ms);
 }
 
@@ -200,7 +200,8 @@ static const struct peer *connected_candidate(struct replica *r)
     }
     if (change->why.status == KTH_OK) {
         (void)error_set(&change->why, KTH_ERR_TIMEOUT,
-                        "node %llu does not respond at %s: start it there with join = yes",
+                        "node %llu does not respond at %s: start the node at that address with the "
+                        "setting join = yes",
                         (unsigned long long)change->id, change->address);
     }
     return NULL;
@@ -275,7 +276,9 @@ static void replace(struct replica *r)
     }
     if (r->raft.configuration_uncommitted_index != 0) return;
     if (change->id == r->options.id) {
-        finish(r, KTH_OK, "the node is the leader, so it already has all of the cluster's data");
+        finish(r, KTH_OK,
+               "the node is the leader and already has all of the cluster's data, so it was not "
+               "replaced");
         return;
     }
     const struct peer *peer = connected_candidate(r);

@@ -94,8 +94,10 @@ static enum kth_status check_cluster(const struct replica *r, const struct peer_
                                      struct error *why)
 {
     if (hello->to != r->options.id) {
-        return error_set(why, KTH_ERR_REFUSED, "the peer expected node %llu, but this is node %llu",
-                         (unsigned long long)hello->to, (unsigned long long)r->options.id);
+        return error_set(
+            why, KTH_ERR_REFUSED,
+            "the peer expected node %llu, but this is node %llu: check the members' addresses",
+            (unsigned long long)hello->to, (unsigned long long)r->options.id);
     }
     if (hello->cluster_id == 0 || r->bootstrap.state == BOOTSTRAP_NEW) return KTH_OK;
     if (hello->cluster_id == r->bootstrap.cluster_id) return KTH_OK;

@@ -83,8 +83,8 @@ static bool voters_have_configuration(struct replica *r, uint64_t leaving, struc
             if (is_up(r, member)) ready++;
         } else if (leaving == 0 || (is_up(r, member) && !is_wiped(r, member))) {
             (void)error_set(why, KTH_ERR_TIMEOUT,
-                            "node %llu has not received the last membership change: start it, or "
-                            "remove or replace it first",
+                            "node %llu has not received the last membership change: first start, "
+                            "remove or replace that node",
                             (unsigned long long)member->id);
             return false;
         }

@@ -123,11 +123,12 @@ static void warn_wiped(struct replica *r)
     if (r->now.mono_ms < r->wiped_warn_ms || r->rejoin) return;
     r->wiped_warn_ms = r->now.mono_ms + LOG_REPEAT_MS;
     if (!r->bootstrap.emptied) {
-        replica_log_event(r, 1,
-                          "event=cluster_without_us text=\"another member previously ran alone and "
-                          "already has a cluster without this node. To join that cluster, run "
-                          "kathikon cluster add against that member. To bootstrap a new cluster "
-                          "instead, empty that member's data directory, which deletes its jobs\"");
+        replica_log_event(
+            r, 1,
+            "event=cluster_without_us text=\"another member previously ran alone and already has a "
+            "cluster without this node. To join that cluster, run kathikon cluster add with that "
+            "member in --nodes. To bootstrap a new cluster instead, empty that member's data "
+            "directory, which deletes its jobs\"");
         return;
     }
     replica_log_event(
@@ -146,11 +147,11 @@ static enum kth_status run_action(struct replica *r, enum bootstrap_action actio
     case BOOTSTRAP_CREATE: return join(r, cluster_id_new(r), err);
     case BOOTSTRAP_JOIN:
         if ((cluster_id & 0xffff) == members_hash(r)) return join(r, cluster_id, err);
-        return error_set(err, KTH_ERR_REFUSED,
-                         "node %llu is bootstrapping the cluster with a different list of members "
-                         "or a different backup than this "
-                         "node: use the same on all nodes",
-                         (unsigned long long)r->bootstrap.members[0].id);
+        return error_set(
+            err, KTH_ERR_REFUSED,
+            "node %llu is bootstrapping the cluster with a different list of members or a "
+            "different backup than this node: use the same list and backup on all nodes",
+            (unsigned long long)r->bootstrap.members[0].id);
     case BOOTSTRAP_COMPLETE: return complete(r, err);
     case BOOTSTRAP_ENTER: return enter(r, err);
     case BOOTSTRAP_WIPED: warn_wiped(r); return KTH_OK;
@@ -280,7 +281,7 @@ enum kth_status bootstrap_driver_open(struct replica *r, struct error *err)
     if (identity.node_id != r->options.id) {
         return error_set(err, KTH_ERR_REFUSED,
                          "the data directory belongs to node %llu, but this is node %llu: check "
-                         "the data and node_id settings",
+                         "the 'data' and 'node_id' settings",
                          (unsigned long long)identity.node_id, (unsigned long long)r->options.id);
     }
     if (restored) return open_restored(r, err);

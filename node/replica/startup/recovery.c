@@ -176,8 +176,8 @@ static enum kth_status log_check(struct replica *r, struct error *err)
     uint64_t last = first + r->recovered.count - 1;
     if (r->recovered.entries[r->recovered.count - 1].term > r->term_vote.term) {
         return error_set(err, KTH_ERR_CORRUPT,
-                         "the log is newer than the meta-* files (election term %llu versus "
-                         "%llu): " STORAGE_ADVICE,
+                         "the meta-* files are outdated (the log has election term %llu, but they "
+                         "have term %llu); " STORAGE_ADVICE,
                          r->recovered.entries[r->recovered.count - 1].term,
                          (unsigned long long)r->term_vote.term);
     }

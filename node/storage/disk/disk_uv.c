@@ -98,7 +98,9 @@ static enum kth_status names_add(struct names *names, const char *name, struct e
     if (strcmp(name, ".") == 0 || strcmp(name, "..") == 0) return KTH_OK;
     if (strlen(name) >= DISK_NAME_MAX) return KTH_OK; /* The node never creates such long names. */
     if (names->count == NAMES_MAX) {
-        return error_set(err, KTH_ERR_LIMIT, "the data directory holds more than %u files",
+        return error_set(err, KTH_ERR_LIMIT,
+                         "the data directory holds more than %u files, which is the limit: move "
+                         "unrelated files elsewhere",
                          NAMES_MAX);
     }
     if (names->count == names->capacity) {

@@ -123,8 +123,9 @@ static void add(struct wal *wal, struct wal_record *record, struct slice payload
     if (!wal_fits(wal, span, entry ? WAL_RESERVE_BYTES : WAL_RECORD_BYTES) && !next_segment(wal)) {
         KTH_ASSERT(!entry); /* The caller checked wal_free_bytes(). */
         struct error err;
-        (void)error_set(&err, KTH_ERR_NOSPACE,
-                        "cannot install a snapshot: the log has no space left");
+        (void)error_set(
+            &err, KTH_ERR_NOSPACE,
+            "cannot install a snapshot from the leader: the log has no space left on disk");
         wal_fail(wal, &err);
         return;
     }

@@ -39,8 +39,9 @@ static void collect_segment(void *context, const char *name)
     uint64_t seq;
     if (r->status != KTH_OK || !wal_name_parse(name, &seq)) return;
     if (seq == 0 || seq > WAL_SEQ_MAX || out->segment_count == SEGMENTS_MAX) {
-        r->status = error_set(r->err, KTH_ERR_CORRUPT,
-                              "'%s' is not a log segment that this node created", name);
+        r->status = error_set(
+            r->err, KTH_ERR_CORRUPT,
+            "'%s' is named like a log segment, but this node cannot have created it", name);
         return;
     }
     if (out->segment_count > 0) {
@@ -119,7 +120,7 @@ static enum kth_status apply_record(struct recovery *r, uint64_t pos,
     if (record->mark > out->mark) out->mark = record->mark;
     if (record->kind == WAL_KIND_MARK || record->kind == WAL_KIND_END) return KTH_OK;
     if (record->index == 0 || record->index > WAL_INDEX_MAX) {
-        return damaged(r, pos, "entry index out of range");
+        return damaged(r, pos, "a log entry's index is out of range");
     }
 
     /* The first entry or reset can have any index, because earlier entries were compacted. A later

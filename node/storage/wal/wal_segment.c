@@ -172,7 +172,8 @@ static enum kth_status header_check(uint64_t seq, const struct buffer *bytes,
     }
     if (header.seq != seq) {
         return error_set(err, KTH_ERR_CORRUPT,
-                         "wal-%016llx holds segment %016llx: a file was renamed or copied; %s",
+                         "wal-%016llx holds segment %016llx instead of its own, so a file was "
+                         "renamed or copied; %s",
                          (unsigned long long)seq, (unsigned long long)header.seq, STORAGE_ADVICE);
     }
     if (header.segment_bytes != bytes->size) {
