@@ -432,9 +432,9 @@ enum node_exit node_start(struct node *node)
               "event=start version=%s node=%llu members=%u data=%s", NODE_VERSION,
               (unsigned long long)config->node_id, config->members.count, config->data);
     if (config->insecure) {
-        node_log(
-            node, LOG_LEVEL_WARNING, "event=insecure",
-            "other machines may be able to reach the ports without encryption or authentication");
+        node_log(node, LOG_LEVEL_WARNING, "event=insecure",
+                 "insecure = yes, so other machines may be able to connect to this node without "
+                 "encryption or authentication");
     }
     node->is_local = is_local(config->listen_client);
     enum node_exit exit = raise_limits(node);

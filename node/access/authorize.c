@@ -130,10 +130,11 @@ static enum kth_status on_options(struct authorization *a, struct slice options,
 #define OPTION_BATCH(option, verbs)                                   \
     if (status == KTH_OK && job_option_find(options, option, &value)) \
         status = on_reference(a, RESOLVE_BATCH_TO_JOIN, verbs, offset_of(a, value.data), err);
-#define OPTION_ORIGIN(option, verbs)                                  \
-    if (status == KTH_OK && job_option_find(options, option, &value)) \
-        status = error_set(err, KTH_ERR_REFUSED,                      \
-                           "a new job cannot set rerun_of; rerun the job instead");
+#define OPTION_ORIGIN(option, verbs)                                                             \
+    if (status == KTH_OK && job_option_find(options, option, &value))                            \
+        status = error_set(err, KTH_ERR_REFUSED,                                                 \
+                           "the rerun_of field cannot be set when enqueuing; to run a finished " \
+                           "job again, use the rerun command");
 #define OPTION_JOBS(option, verbs)                                    \
     if (status == KTH_OK && job_option_find(options, option, &value)) \
         status = option_jobs(a, verbs, value, err);
@@ -224,7 +225,9 @@ static enum kth_status on_new_batch(struct authorization *a, const struct kth_id
     struct slice queue;
     struct kth_id other;
     if (a->command->batch_open.owner.size > 0) {
-        return error_set(err, KTH_ERR_REFUSED, "a client cannot set the owner of a batch");
+        return error_set(err, KTH_ERR_REFUSED,
+                         "a request to open a batch cannot specify an owner, because the node sets "
+                         "the owner itself");
     }
     if (!uses_scoped_ids(a)) return KTH_OK;
     enum kth_status status = scoped_id_of(a->caller, id, &other, err);

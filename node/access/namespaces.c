@@ -69,10 +69,11 @@ enum kth_status namespaces_assign(struct authorization *a, struct error *err)
     }
     if (encoded.failed) {
         buffer_release(&encoded);
-        return error_set(err, KTH_ERR_INVALID,
-                         "the request is too large after the node adds a prefix of up to %u bytes "
-                         "to each unique key: send fewer jobs per request",
-                         KTH_PATTERN_MAX);
+        return error_set(
+            err, KTH_ERR_INVALID,
+            "the request is too large: send fewer jobs per request. The size includes a namespace "
+            "prefix of up to %u bytes that the node adds to each unique key",
+            KTH_PATTERN_MAX);
     }
     buffer_release(&a->own);
     a->own = encoded;

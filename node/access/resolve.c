@@ -56,7 +56,8 @@ static enum kth_status resolve(const struct lookup *lookup, struct kth_id *id_in
     status = scoped_id_unowned(&given, id_inout, err);
     if (status != KTH_OK || verdict_on(lookup, id_inout) != VERDICT_DENIED) return status;
     /* The fallback id is in use, which happens only if another user computed it on purpose. */
-    return error_set(err, KTH_ERR_REFUSED, "user '%s' has no permission for the %s with that id",
+    return error_set(err, KTH_ERR_REFUSED,
+                     "user '%s' has no permission to use the %s that the request refers to",
                      caller->name, lookup->kind == RESOLVE_JOB ? "job" : "batch");
 }
 

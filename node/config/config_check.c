@@ -87,15 +87,15 @@ static enum kth_status check_members(struct config *config, struct error *err)
     const struct config_member *self = self_of(config);
     if (self == NULL) {
         return error_set(err, KTH_ERR_INVALID,
-                         "members does not include this node (node_id = %llu)",
+                         "the members setting does not include this node (node_id = %llu)",
                          (unsigned long long)config->node_id);
     }
     for (uint32_t i = 0; i < config->members.count; i++) {
         const struct config_member *member = &config->members.at[i];
         if (!has_port(member->address) || is_wildcard(member->address)) {
             return error_set(err, KTH_ERR_INVALID,
-                             "members: node %llu needs an address that the others can connect to, "
-                             "not %s",
+                             "members: the address of node %llu (%s) is a wildcard address or has "
+                             "port 0; specify an address that the other nodes can connect to",
                              (unsigned long long)member->id, member->address);
         }
     }
@@ -112,10 +112,11 @@ static enum kth_status set_single_member(struct config *config, struct error *er
     choose_address(config->listen_peer[0] == '\0' ? "127.0.0.1:7700" : config->listen_peer,
                    self.address);
     if (is_wildcard(self.address) || !has_port(self.address)) {
-        return error_set(err, KTH_ERR_INVALID,
-                         "other nodes cannot connect to listen_peer = %s: specify this node's "
-                         "address with members = %llu=HOST:PORT",
-                         self.address, (unsigned long long)config->node_id);
+        return error_set(
+            err, KTH_ERR_INVALID,
+            "listen_peer = %s is a wildcard address or has port 0; specify the address at which "
+            "other nodes can reach this node with members = %llu=HOST:PORT",
+            self.address, (unsigned long long)config->node_id);
     }
     config->members = (struct config_members){.count = 1, .at = {self}};
     return KTH_OK;
@@ -137,10 +138,10 @@ static enum kth_status check_client(struct config *config, struct error *err)
         }
     }
     if (!alone && (is_wildcard(config->advertise_client) || !has_port(config->advertise_client))) {
-        return error_set(
-            err, KTH_ERR_INVALID,
-            "clients cannot connect to advertise_client = %s: specify a concrete host and port",
-            config->advertise_client);
+        return error_set(err, KTH_ERR_INVALID,
+                         "advertise_client = %s is a wildcard address or has port 0; specify the "
+                         "host and port at which clients can reach this node",
+                         config->advertise_client);
     }
     char open[ADDRESS_TEXT_MAX + 2];
     if (!config->insecure && config->tls_ca[0] == '\0' &&

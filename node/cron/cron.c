@@ -254,9 +254,9 @@ static enum kth_status fields_read(struct slice bytes, struct cron *cron_out, st
         .follows_real_time = stars[0] || stars[1],
     };
     if (!can_match(&cron)) {
-        return error_set(
-            err, KTH_ERR_INVALID,
-            "cron: none of the given months has that day, so the schedule would never run");
+        return error_set(err, KTH_ERR_INVALID,
+                         "cron: the day of the month does not exist in any of the given months, so "
+                         "the schedule would never run");
     }
     *cron_out = cron;
     return KTH_OK;

@@ -93,8 +93,8 @@ void history_sampler_respond(const struct history_sampler *sampler, const struct
     if (!may_see(visible, query)) {
         result_encode_status(
             result, query->type, KTH_ERR_REFUSED,
-            "a queue's history requires the inspect permission on that queue, and a "
-            "task's history requires it on all queues");
+            "viewing a queue's history requires the inspect permission on that queue; viewing a "
+            "task's history requires the inspect permission on all queues");
         return;
     }
     if (sampler->history == NULL) {

@@ -26,7 +26,9 @@ static const char *follower_unready_reason(const struct replica_status *status)
         }
         if (member->id == status->id) votes = member->voter || member->permanent;
     }
-    if (!votes) return "the node is not a voter yet, so it is not a full member of the cluster";
+    if (!votes)
+        return "the node is not a full member of the cluster yet: it does not count toward the "
+               "majority";
     return status->caught_up ? NULL : "the node has not caught up with the leader yet";
 }
 
@@ -43,7 +45,8 @@ static const char *unready_reason(const struct node_health *health)
         return "no leader is known: check that a majority of nodes is running";
     }
     if (status.leader_id == status.id) {
-        return status.ready ? NULL : "the leader is still loading the latest changes from its log";
+        return status.ready ? NULL
+                            : "the leader is not ready yet: it is still loading the latest changes";
     }
     return follower_unready_reason(&status);
 }

@@ -22,8 +22,8 @@ static enum kth_status check_address(const struct node_service *service, struct 
     bool is_number = address_numeric(&address, &to);
     if (address.port == 0 || (is_number && address_is_any((const struct sockaddr *)&to))) {
         return error_set(err, KTH_ERR_INVALID,
-                         "cannot connect to address %.64s: specify the host and port that the "
-                         "other nodes should use",
+                         "%.64s is a wildcard address or has port 0; specify the host and port at "
+                         "which the other nodes can reach the node",
                          text);
     }
     if (service->remote || !is_number || address_is_loopback((const struct sockaddr *)&to)) {
@@ -51,13 +51,14 @@ static enum kth_status check_level(const struct node_service *service, uint32_t 
 {
     if (level > process_level()) {
         return error_set(err, KTH_ERR_INVALID,
-                         "feature level %u is not supported: the highest level of this node is %u",
+                         "feature level %u is not supported: this node's release supports feature "
+                         "levels up to %u",
                          level, process_level());
     }
     if (may_raise_level(service, level)) return KTH_OK;
     return error_set(err, KTH_ERR_VERSION,
-                     "not all nodes are known to support feature level %u: check that every node "
-                     "is running and upgraded",
+                     "the leader cannot confirm that all nodes support feature level %u: check "
+                     "that every node is running and upgraded",
                      level);
 }
 
@@ -70,9 +71,10 @@ static enum kth_status check_user(const struct caller *caller, const struct comm
                   slice_equal(set->name, slice_text(USER_ANONYMOUS)) &&
                   (rights_of(set->rights).everywhere & COMMAND_VERB_CLUSTER) == 0;
     if (!closes || !caller_is_anonymous(caller)) return KTH_OK;
-    return error_set(err, KTH_ERR_REFUSED,
-                     "you must authenticate before you can restrict 'anonymous': create an access "
-                     "token with kathikon user set NAME cluster, and set KATHIKON_TOKEN");
+    return error_set(
+        err, KTH_ERR_REFUSED,
+        "restricting the user 'anonymous' without an access token would lock you out. First run "
+        "'kathikon user set NAME cluster', then set KATHIKON_TOKEN to the token that it prints");
 }
 
 static enum kth_status check_schedule(const struct node_service *service,
@@ -93,8 +95,8 @@ static enum kth_status check_batch_cancel(const struct batch_members *cancel, st
 {
     if (!member_cursor_is_at_finished(cancel->cursor)) return KTH_OK;
     return error_set(err, KTH_ERR_INVALID,
-                     "invalid cursor: send the cursor that the previous batch cancel returned, or "
-                     "an empty one");
+                     "invalid cursor: send an empty cursor to start cancelling the batch, or the "
+                     "cursor from the previous response to continue");
 }
 
 enum kth_status node_validate(struct service *base, const struct caller *caller,

@@ -14,6 +14,6 @@ const char *access_check(const struct http_access *access, enum route_body body,
                "probes. Set http_tls = yes to enable the API";
     }
     if (!access->local_only || is_local) return NULL;
-    return "remote clients can access only metrics and health probes, because listen_client is a "
-           "loopback address";
+    return "clients on other machines can access only metrics and health probes, because this "
+           "node's listen_client setting contains only loopback addresses";
 }

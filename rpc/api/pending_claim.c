@@ -68,7 +68,8 @@ static void deliver(struct claim *claim)
                              api_out(request)->to, &claim->releases)) {
         api_respond(request, 200);
     } else {
-        api_reject(request, KTH_ERR_NOMEM, NULL, "the node has no memory for the response");
+        api_reject(request, KTH_ERR_NOMEM, NULL,
+                   "the node ran out of memory while building the response");
     }
     request->handler_state = NULL;
     claim->request = NULL;

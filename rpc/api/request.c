@@ -309,7 +309,8 @@ bool api_wants_text(const struct api_request *request)
 void api_payloads(const struct api_request *request, struct field_error *fault)
 {
     if (api_text(request, "payloads").size == 0 || api_wants_text(request)) return;
-    field_error_set(fault, KTH_ERR_INVALID, "payloads", "payloads: the only valid value is text");
+    field_error_set(fault, KTH_ERR_INVALID, "payloads",
+                    "payloads: expected \"text\"; omit this parameter to get the default format");
 }
 
 void api_page(struct api_request *request, uint32_t *limit_out, struct slice *cursor_out,

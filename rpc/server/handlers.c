@@ -17,7 +17,8 @@ static const char *request_error(const struct frame *frame, const struct command
 {
     if ((frame->flags & ~FLAGS_KNOWN) != 0) return "the frame has unknown flags";
     if (command_info(command->type)->kind == COMMAND_KIND_LEADERS) {
-        return "only the leader can propose a tick or schedule fire command";
+        return "clients cannot send the commands that advance the clock or run a schedule; only "
+               "the leader issues them";
     }
     if ((frame->flags & FRAME_FLAG_STALE) != 0 && !command_is_query(command->type)) {
         return "the stale flag is valid only for queries";

@@ -21,7 +21,8 @@ static bool add_new(struct ndjson_line *line, struct slice value, struct buffer 
     if (!new_job_read(value, &line->texts, &line->memory, &job, fault)) return false;
     if (!kth_id_is_zero(&job.member_lease.member)) {
         field_error_set(fault, KTH_ERR_INVALID, "member",
-                        "member: not supported in a bulk request");
+                        "member: this field is not supported in a bulk request; enqueue this job "
+                        "in a separate request");
         return false;
     }
     if (kth_id_is_zero(&job.spec.id)) {

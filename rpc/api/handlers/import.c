@@ -13,7 +13,7 @@ static void begin(struct api_request *request, const struct ndjson_kind *kind)
     struct field_error fault = {.status = KTH_OK};
     if (!api_flag(request, "import", &fault)) {
         field_error_set(&fault, KTH_ERR_INVALID, "import",
-                        "import: this route requires import=true");
+                        "import: add import=true to the query string to confirm the import");
     }
     if (!api_reject_if_invalid(request, &fault)) ndjson_begin(request, kind);
 }

@@ -321,7 +321,7 @@ static void read_where(struct filter_run *run, struct slice where, struct field_
         strcmp(run->action->name, "delete") == 0 && !any && filter.by.state <= KTH_JOB_RETRYABLE;
     if (fields.fault.status == KTH_OK && !job_list_set(&run->list, &filter)) {
         field_error_set(&fields.fault, KTH_ERR_INVALID, "next",
-                        "next: expected the value from the previous response");
+                        "next: expected the \"next\" value from the previous response, unchanged");
     }
     *fault = fields.fault;
 }
@@ -357,7 +357,7 @@ static void read_first_body(struct filter_run *run, struct field_error *fault)
     struct job_action_row row = {.request = run->request, .job = {{1}}};
     if (json_check(buffer_slice(&run->first_body), JSON_DEPTH, &body, &err) != KTH_OK) {
         field_error_set(fault, KTH_ERR_INVALID, "next",
-                        "next: expected the value from the previous response");
+                        "next: expected the \"next\" value from the previous response, unchanged");
         return;
     }
     for (size_t i = 1; run->action->keys[i] != NULL; i++) {
@@ -393,12 +393,12 @@ static void read_next(struct filter_run *run, struct slice text, struct field_er
     struct slice cursor = good ? read_slice(&reader, reader_left(&reader)) : first_body;
     if (first_body.size == 0 || cursor.size > CURSOR_BYTES_MAX) {
         field_error_set(fault, KTH_ERR_INVALID, "next",
-                        "next: expected the value from the previous response");
+                        "next: expected the \"next\" value from the previous response, unchanged");
     } else if (!slice_equal(action, slice_text(run->action->name))) {
-        field_error_set(fault, KTH_ERR_INVALID, "next",
-                        "next: this value came from a response of /v1/jobs/%.*s and is valid only "
-                        "for that route",
-                        (int)(action.size < 16 ? action.size : 16), (const char *)action.data);
+        field_error_set(
+            fault, KTH_ERR_INVALID, "next",
+            "next: this value was returned by /v1/jobs/%.*s, so it can be sent only to that route",
+            (int)(action.size < 16 ? action.size : 16), (const char *)action.data);
     } else {
         buffer_put(&run->first_body, first_body.data, first_body.size);
         list_set_cursor(&run->list, cursor);
@@ -476,7 +476,7 @@ static void read_body(struct filter_run *run, bool is_continuation, struct field
         buffer_put(&run->first_body, request->body.data, request->body.size);
         if (run->first_body.failed) {
             field_error_set(fault, KTH_ERR_TOO_LARGE, NULL,
-                            "the request body is too large for a filter");
+                            "the request body is too large: send a shorter filter");
         }
     }
     if (fault->status == KTH_OK && !buffer_reserve(&run->texts, run->first_body.size)) {

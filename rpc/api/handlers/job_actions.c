@@ -153,7 +153,7 @@ void job_action_encode(const struct job_action *action, struct slice object,
         row->job = field_id(&fields, 0);
     } else if (fields.values[0].size > 0) {
         field_error_set(&fields.fault, KTH_ERR_INVALID, action->keys[0],
-                        "%s: not allowed, because the path already identifies the job",
+                        "%s: remove this field, because the URL path already identifies the job",
                         action->keys[0]);
     }
     row->shown = row->job;

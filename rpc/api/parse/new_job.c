@@ -147,8 +147,9 @@ struct slice later_job_read(struct slice object, struct buffer *texts, struct bu
                         "job: a recurring job or a batch's callback job cannot have an \"id\" or "
                         "\"member\" field");
     } else if (job.spec.traced) {
-        field_error_set(fault, KTH_ERR_INVALID, "trace",
-                        "trace: a recurring job or a batch's callback job cannot have a trace");
+        field_error_set(
+            fault, KTH_ERR_INVALID, "trace",
+            "trace: a recurring job or a batch's callback job cannot have a \"trace\" field");
     } else {
         schedule_job_encode(to, &job.spec);
         if (to->failed) {

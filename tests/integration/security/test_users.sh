@@ -86,7 +86,7 @@ expect_text "$scratch/warned" "other users can read the access token in $scratch
 chmod 600 "$scratch/admin"
 "$kathikon" --token-file "$scratch/admin" whoami 2>&1 >/dev/null | grep . && fail 'it warns of a file of its owner alone'
 expect_text "$scratch/out" 'clients without an access token still have full access'
-refused 1 'you must authenticate before' user set anonymous none
+refused 1 'would lock you out' user set anonymous none
 "$kathikon" user set mailer 'enqueue,claim,enqueue:mail.*' 'inspect:*' --expires 30d >"$scratch/mailer" 2>/dev/null || fail 'no second user'
 is_token "$scratch/mailer"
 [ "$(row '.users[] | select(.name == "mailer").rights')" = '["enqueue,claim:mail.*","inspect:*"]' ] || fail "rights: $(row .)"

@@ -354,9 +354,9 @@ TEST(members_that_make_no_cluster_are_refused_by_name)
         {"a=127.0.0.1:1", "an id of at least 1"},
         {"127.0.0.1:1", "ID=host:port"},
         {"1=127.0.0.1", "no port"},
-        {"1=127.0.0.1:0,2=127.0.0.1:2", "node 1 needs an address"},
-        {"1=0.0.0.0:1,2=127.0.0.1:2", "node 1 needs an address"},
-        {"1=[0::0]:1,2=127.0.0.1:2", "node 1 needs an address"},
+        {"1=127.0.0.1:0,2=127.0.0.1:2", "the address of node 1 ("},
+        {"1=0.0.0.0:1,2=127.0.0.1:2", "the address of node 1 ("},
+        {"1=[0::0]:1,2=127.0.0.1:2", "the address of node 1 ("},
     };
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
         char arguments[256];
@@ -421,7 +421,7 @@ TEST(a_port_may_have_several_addresses)
     assert_int_equal(load("--data /d --listen_peer [::1]:1,10.0.0.1:2 --insecure yes", ""), KTH_OK);
     assert_string_equal(config.members.at[0].address, "10.0.0.1:2");
     refused(KTH_ERR_INVALID, "--data /d --listen_peer 0.0.0.0:1,[::1]:1 --insecure yes",
-            "cannot connect to listen_peer = 0.0.0.0:1");
+            "listen_peer = 0.0.0.0:1 is a wildcard address");
 }
 
 TEST(a_list_of_addresses_is_refused_by_the_wrong_one)
@@ -464,7 +464,7 @@ TEST(others_must_be_told_where_clients_are_served)
     refused(KTH_ERR_INVALID, arguments, "advertise_client is required");
     (void)snprintf(arguments, sizeof(arguments),
                    "%s --listen_client 0.0.0.0:7600 --advertise_client [::]:7600", members);
-    refused(KTH_ERR_INVALID, arguments, "cannot connect to advertise_client");
+    refused(KTH_ERR_INVALID, arguments, "port at which clients can reach this node");
     (void)snprintf(arguments, sizeof(arguments),
                    "%s --listen_client 0.0.0.0:7600 --advertise_client q:7600", members);
     assert_int_equal(load(arguments, ""), KTH_OK);
