@@ -144,8 +144,9 @@ static int on_setting(void *user, const char *section, const char *name, const c
     struct file_reader *reader = user;
     char text[192];
     if (reader->status != KTH_OK) return 0;
-    if (section[0] != '\0')
+    if (section[0] != '\0') {
         return file_error(reader, "sections are not supported: remove the [section] line");
+    }
     if (strstr(value, " #") != NULL || strstr(value, "\t#") != NULL) {
         return file_error(reader,
                           "a # comment cannot follow a value: put the comment on a separate line");

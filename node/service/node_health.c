@@ -26,9 +26,10 @@ static const char *follower_unready_reason(const struct replica_status *status)
         }
         if (member->id == status->id) votes = member->voter || member->permanent;
     }
-    if (!votes)
+    if (!votes) {
         return "the node is not a full member of the cluster yet: it does not count toward the "
                "majority";
+    }
     return status->caught_up ? NULL : "the node has not caught up with the leader yet";
 }
 
