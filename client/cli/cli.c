@@ -67,9 +67,9 @@ static void warn_of_silent_nodes(const struct cli *cli, const struct cluster_sur
     for (uint32_t i = 0; i < survey->count; i++) {
         if (survey->cluster_ids[i] != 0) continue;
         endpoint_show(&cli->client->engine.calls.endpoints.nodes[i], address);
-        cli_message("warning: %s did not say which cluster it belongs to, so this backup may be "
-                    "out of date. If you ran --force-new-cluster on that node, repeat the backup "
-                    "when the node responds",
+        cli_message("warning: %s did not say which cluster it belongs to. If you ran "
+                    "--force-new-cluster on that node, this backup may be out of date; repeat the "
+                    "backup when the node responds",
                     address);
     }
 }
@@ -92,10 +92,10 @@ static bool cluster_pin(struct cli *cli)
     uint64_t one = successor != 0 ? successor : cluster_survey_rival(&survey, 0);
     uint64_t other = cluster_survey_rival(&survey, one);
     if (other != 0) {
-        cli_message(
-            "warning: the listed nodes belong to unrelated clusters, %016" PRIx64 " and %016" PRIx64
-            ", so this command could reach either cluster; list only the nodes of one cluster",
-            one, other);
+        cli_message("warning: the listed nodes belong to unrelated clusters, %016" PRIx64
+                    " and %016" PRIx64 ", so this command could reach either cluster; list only "
+                    "the nodes of one cluster in --nodes or KATHIKON_NODES",
+                    one, other);
     }
     cli->lists_old_cluster = successor != 0;
     pin_set(cli->client, successor);

@@ -146,7 +146,8 @@ static bool apply_file(struct cli *cli)
         return true;
     }
     if (length < 0 || (size_t)length >= sizeof(path)) {
-        cli_message("the path of the configuration file is too long");
+        cli_message("the path of the configuration file is too long; set KATHIKON_CONFIG to a "
+                    "shorter path");
         return false;
     }
     bool is_explicit = given != NULL && given[0] != '\0';
@@ -175,7 +176,7 @@ bool config_start(struct cli *cli)
         const char *value = getenv(variables[i].name);
         if (value == NULL || value[0] == '\0') continue;
         if (cli_global_set(cli, variables[i].key, value)) continue;
-        cli_message("this value comes from the environment variable %s", variables[i].name);
+        cli_message("the invalid value comes from the environment variable %s", variables[i].name);
         return false;
     }
     return true;

@@ -173,8 +173,9 @@ bool leader_check(const struct kth_member_list *list)
         const struct kth_member *member = &list->members[i];
         if (member->leader) return false;
         if (strcmp(member->state, "left behind") == 0) {
-            cli_message("node %" PRIu64 " is fenced off: a forced recovery (--force-new-cluster) "
-                        "created a new cluster without this node",
+            cli_message("node %" PRIu64
+                        " is fenced off: a forced recovery (--force-new-cluster) created a new "
+                        "cluster without this node; set --nodes to the nodes of the new cluster",
                         member->id);
             return true;
         }
@@ -183,7 +184,7 @@ bool leader_check(const struct kth_member_list *list)
         reachable += member->self || member->connected;
     }
     if (reachable > voters / 2) {
-        cli_message("there is no leader: an election is in progress");
+        cli_message("there is no leader: an election is in progress; try again in a few seconds");
     } else {
         cli_message("there is no leader: of %zu voters, %zu %s reachable and %zu are required; "
                     "jobs cannot be "

@@ -30,8 +30,8 @@ bool value_number(const char *option, const char *text, uint64_t low, uint64_t h
         *number_out = number;
         return true;
     }
-    cli_message("%s: '%s' is not a number from %llu to %llu", option, text, (unsigned long long)low,
-                (unsigned long long)high);
+    cli_message("%s: '%s' is not a whole number from %llu to %llu", option, text,
+                (unsigned long long)low, (unsigned long long)high);
     return false;
 }
 

@@ -126,7 +126,9 @@ static int list_print(const struct cli *cli, const struct kth_batch_list *list)
         table_bytes(&table, &(struct kth_bytes){batch->note, strlen(batch->note)}, 255);
     }
     table_print(&table);
-    if (list->cursor != NULL) cli_message("more results: use --cursor %s", list->cursor);
+    if (list->cursor != NULL) {
+        cli_message("more results: repeat the command with --cursor %s", list->cursor);
+    }
     return CLI_OK;
 }
 

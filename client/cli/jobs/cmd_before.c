@@ -79,12 +79,13 @@ static int before_run(struct cli *cli)
     while (print_page(cli, &id, &page, &code)) {
     }
     if (code == CLI_OK && page->kind == KTH_BEFORE_NOTHING) {
-        cli_message("the job has no dependencies, or its batch was deleted");
+        cli_message("nothing to show: the job has no dependencies, or it is the callback job of a "
+                    "batch that was deleted");
     }
     if (code == CLI_OK && page->gone > 0) {
-        cli_message(
-            "%llu jobs are missing: they were deleted, or you lack permission to inspect them",
-            (unsigned long long)page->gone);
+        cli_message("%llu jobs are missing from this list: they were deleted, or you lack "
+                    "permission to inspect them",
+                    (unsigned long long)page->gone);
         code = CLI_NOT_FOUND;
     }
     kth_before_free(page);

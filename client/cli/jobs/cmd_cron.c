@@ -118,7 +118,9 @@ static int list_print(const struct cli *cli, const struct kth_schedule_list *lis
         table_cell(&table, "%" PRIu64, schedule->jobs);
     }
     table_print(&table);
-    if (list->cursor != NULL) cli_message("more results: use --cursor %s", list->cursor);
+    if (list->cursor != NULL) {
+        cli_message("more results: repeat the command with --cursor %s", list->cursor);
+    }
     return CLI_OK;
 }
 
@@ -259,7 +261,11 @@ static int set_run(struct cli *cli)
     job_flags_begin();
     if (!cli_read(cli)) return CLI_USAGE;
     given.job = *job_flags_end(cli);
-    if (given.job.worker == NULL) return cli_usage(cli, "--worker is required");
+    if (given.job.worker == NULL) {
+        return cli_usage(
+            cli,
+            "--worker is required: it sets the task name of the jobs that the schedule enqueues");
+    }
     if (!job_flags_check(cli)) return CLI_USAGE;
     given.name = cli->argv[0];
     struct slice plain = user_input_plain(slice_text(cli->argv[1]));

@@ -60,7 +60,8 @@ static int list_print(const struct job_pages *found)
     }
     table_print(&table);
     if (found->cursor != NULL) {
-        cli_message("there may be more results: use --cursor %s", found->cursor);
+        cli_message("there may be more results: repeat the command with --cursor %s",
+                    found->cursor);
     }
     return CLI_OK;
 }
@@ -109,7 +110,8 @@ static int run_all(struct cli *cli, const struct dead *dead)
     uint64_t done = 0;
     int code = count_discarded(cli, dead, &count);
     if (code != CLI_OK) return code;
-    code = cli_confirm(cli, "up to %" PRIu64 " discarded jobs that match will be %s", count, verb);
+    code = cli_confirm(cli, "up to %" PRIu64 " discarded jobs that match the filter will be %s",
+                       count, verb);
     if (code != CLI_OK) return code;
     kth_dead_run_init(&run);
     run.action = retry ? KTH_DEAD_RETRY : KTH_DEAD_DELETE;
@@ -118,7 +120,9 @@ static int run_all(struct cli *cli, const struct dead *dead)
     do {
         enum kth_status status = kth_dead_run(cli->client, &run);
         if (status != KTH_OK) {
-            cli_message("%" PRIu64 " jobs were processed before the error", done);
+            cli_message("%" PRIu64
+                        " jobs were %s before the following error; repeat the command to continue",
+                        done, verb);
             return cli_failed(cli, "dead", status);
         }
         done += run.done;

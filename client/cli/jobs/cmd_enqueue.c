@@ -97,9 +97,9 @@ static int enqueue_one(struct cli *cli, struct kth_new_job *job)
     if (enqueue_connect(cli, given.spool)) {
         enum kth_status status = kth_enqueue(cli->client, job);
         if (status == KTH_ERR_SPOOLED) {
-            cli_message(
-                "the cluster did not accept the job; it was saved in %s for a relay to deliver",
-                given.spool);
+            cli_message("the cluster did not confirm the job, so it was saved in %s; a relay "
+                        "(kathikon relay --spool) will deliver it",
+                        given.spool);
             status = KTH_OK;
         }
         code = status == KTH_OK ? job_print(cli, job) : cli_failed(cli, "enqueue", status);

@@ -95,7 +95,8 @@ static void job_report_unknown(struct lines *reader, const struct kth_new_job *j
         return;
     }
     progress_clear(&reader->progress);
-    cli_message("line %llu: the outcome is unknown; send this job again with \"id\":\"%s\"",
+    cli_message("line %llu: the job may or may not have been enqueued; to avoid a duplicate, send "
+                "this job again with \"id\":\"%s\"",
                 (unsigned long long)number, text);
 }
 
@@ -167,7 +168,7 @@ static bool object_add(struct lines *reader, struct slice text, uint64_t number)
         reader->count + reader->created + reader->existing + reader->rejected + reader->spooled ==
         0;
     if (text.size > LINE_MAX_BYTES) {
-        line_reject(reader, number, "longer than the limit of 4 MiB");
+        line_reject(reader, number, "the job's JSON is longer than the limit of 4 MiB");
         return !reader->in.spread;
     }
     if (first && !reader->in.spread && looks_like_csv(text)) {
@@ -223,17 +224,19 @@ static int lines_run(struct lines *reader)
                 (unsigned long long)reader->created, (unsigned long long)reader->existing,
                 (unsigned long long)reader->rejected);
     if (reader->spooled > 0) {
-        cli_message("%llu more jobs were spooled because the cluster did not accept them; a relay "
-                    "will deliver them",
+        cli_message("%llu more jobs were saved in the --spool directory because the cluster did "
+                    "not confirm them; a relay (kathikon relay --spool) will deliver them",
                     (unsigned long long)reader->spooled);
     }
     if (status == KTH_ERR_IO && ferror(stdout) != 0) {
-        cli_message("cannot write the job ids; the lines after line %llu were not sent",
+        cli_message("cannot write the job ids to standard output, so the command stopped; the "
+                    "lines after line %llu were not sent",
                     (unsigned long long)reader->in.number);
         return CLI_REFUSED;
     }
     if (reader->open > 0) {
-        cli_message("the outcome of %llu lines is unknown, starting at line %llu",
+        cli_message("the outcome of %llu lines is unknown, starting at line %llu; to avoid "
+                    "duplicates, send those jobs again with the ids that were printed for them",
                     (unsigned long long)reader->open, (unsigned long long)reader->first_unknown);
     }
     if (status != KTH_OK) {

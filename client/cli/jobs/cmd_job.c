@@ -259,7 +259,9 @@ static int jobs_print(const struct cli *cli, const struct job_pages *found, bool
         if (mixed) table_cell(&table, "%s", kth_job_state_text(job->state));
     }
     table_print(&table);
-    if (found->cursor != NULL) cli_message("more results: use --cursor %s", found->cursor);
+    if (found->cursor != NULL) {
+        cli_message("more results: repeat the command with --cursor %s", found->cursor);
+    }
     return CLI_OK;
 }
 

@@ -175,7 +175,7 @@ static int set_named(struct cli *cli, const char *queue, const struct kth_queue_
     if (status != KTH_OK && !may_be_new) return cli_failed(cli, queue, status);
     int code = set_one(cli, queue, KTH_QUEUE_PAUSED, settings);
     if (code == CLI_OK && is_new) {
-        cli_message("%s: the queue did not exist and was created", queue);
+        cli_message("%s: the queue did not exist and was created as a paused queue", queue);
     }
     return code;
 }
@@ -199,8 +199,9 @@ static int set_all(struct cli *cli, const struct kth_queue_settings *settings)
         (void)snprintf(cursor, sizeof(cursor), "%s", list->cursor == NULL ? "" : list->cursor);
         kth_queue_list_free(list);
     } while (cursor[0] != '\0');
-    cli_message("queues that are created later will not be %s",
-                settings->paused != 0 ? "paused" : "changed");
+    cli_message(
+        "--all applies only to existing queues; queues that are created later will not be %s",
+        settings->paused != 0 ? "paused" : "changed");
     return CLI_OK;
 }
 
@@ -339,7 +340,9 @@ static int set_run(struct cli *cli)
     for (size_t i = 0; i < sizeof(bits) / sizeof(*bits); i++) {
         if (cli_given(cli, set_flags[i].name)) mask |= bits[i];
     }
-    if (mask == 0) return cli_usage(cli, "specify at least one setting to change");
+    if (mask == 0) {
+        return cli_usage(cli, "specify at least one setting to change, such as --rate 100/1m");
+    }
     if (!cli_connect(cli)) return CLI_USAGE;
     return set_one(cli, cli->argv[0], mask, &given);
 }
@@ -384,7 +387,10 @@ static int purge_all(struct cli *cli, const char *queue)
     do {
         enum kth_status status = kth_queue_purge(cli->client, queue, &purge);
         if (status != KTH_OK) {
-            cli_message("%" PRIu64 " jobs were removed before the error", removed);
+            cli_message(
+                "%" PRIu64
+                " jobs were removed before the following error; repeat the command to continue",
+                removed);
             return cli_failed(cli, queue, status);
         }
         removed += purge.removed;

@@ -53,8 +53,10 @@ static bool token_read_file(const char *path, struct given_token *token)
         fd < 0 ? error_unreadable(&err, errno, path) : token_read_once(fd, path, &read, &err);
     if (fd >= 0 && !is_stdin) (void)close(fd);
     if (status == KTH_OK && !secret_is(SECRET_TOKEN_PREFIX, token_slice(&read))) {
-        status =
-            error_set(&err, KTH_ERR_INVALID, "%.160s does not contain a user's access token", path);
+        status = error_set(
+            &err, KTH_ERR_INVALID,
+            "%.160s does not contain a user's access token; generate one with kathikon token",
+            path);
     }
     if (status != KTH_OK) {
         cli_message("--token-from: %s", err.text);
@@ -102,7 +104,7 @@ static int report(const struct cli *cli, const char *name, const char *done,
     }
     cli_message("user '%s': %s%s%s", name, done, id[0] == '\0' ? "" : ", token id ", id);
     if (!token->generated) return CLI_OK;
-    cli_message("store this access token now; it cannot be shown again");
+    cli_message("store the new access token (on standard output) now; it cannot be shown again");
     (void)puts(token->text);
     return CLI_OK;
 }
@@ -203,8 +205,8 @@ static int set_user(struct cli *cli, const char *rights, struct given_token *tok
     users_free(&found);
     if (there && cli_given(cli, "expires") && token->text[0] == '\0') {
         return cli_usage(cli,
-                         "'%s' already exists, and --expires applies only to a new token; use "
-                         "kathikon user token",
+                         "'%s' already exists, and --expires applies only to a new token; to "
+                         "create one, use kathikon user token",
                          name);
     }
     bool wanted = !there && !anonymous && !cli_given(cli, "no-token");

@@ -114,7 +114,9 @@ static void print_shutdown_notice(struct work *work)
 {
     if (atomic_exchange(&work->shutdown_announced, true)) return;
     flockfile(stderr);
-    cli_message("shutting down; waiting for %u running jobs", atomic_load(&work->running));
+    cli_message(
+        "shutting down; waiting for %u running jobs to finish within the grace period (--grace)",
+        atomic_load(&work->running));
     funlockfile(stderr);
 }
 
@@ -158,7 +160,7 @@ static void complete(struct kth_task *task, const struct child *child)
     }
     if (!child->result_cut) return;
     (void)snprintf(message, sizeof message,
-                   "the result was truncated to the first %u bytes of the output",
+                   "the result was truncated to the first %u bytes of the command's output",
                    CHILD_RESULT_MAX);
     print_job_message(child->job, message);
 }
@@ -191,7 +193,8 @@ static void run_job(struct kth_task *task, void *data)
     if (child == NULL) {
         char message[128];
         char why[64];
-        (void)snprintf(message, sizeof message, "cannot run the command: %s",
+        (void)snprintf(message, sizeof message,
+                       "cannot run the command: %s; returning the job to its queue",
                        strerror_r(errno, why, sizeof why));
         print_job_message(kth_task_job(task), message);
         /* Requeue the job without counting an attempt, because the problem is on this machine. */
@@ -202,7 +205,9 @@ static void run_job(struct kth_task *task, void *data)
     enum ending ending = serve(work, task, child);
     (void)atomic_fetch_sub(&work->running, 1);
     if (ending == LEASE_GONE) {
-        print_job_message(child->job, "the lease was lost, so the command was killed");
+        print_job_message(
+            child->job,
+            "the lease was lost, so the command was killed; another worker may run the job again");
     } else if (ending == GRACE_OVER) {
         kth_task_release(task);
     } else if (WIFEXITED(child->wait_status) && WEXITSTATUS(child->wait_status) == 0) {

@@ -57,7 +57,9 @@ static int print_table(const struct kth_session_list *list)
         table_cell(&table, "%s", wish == NULL ? "-" : wish);
     }
     table_print(&table);
-    if (list->cursor != NULL) cli_message("more results: use --cursor %s", list->cursor);
+    if (list->cursor != NULL) {
+        cli_message("more results: repeat the command with --cursor %s", list->cursor);
+    }
     return CLI_OK;
 }
 
@@ -100,7 +102,10 @@ static int find_numbered(struct cli *cli, uint64_t number, struct kth_id *id_out
         more = list->cursor != NULL;
     }
     kth_session_list_free(list);
-    if (code != CLI_OK) cli_message("no worker has session %" PRIu64, number);
+    if (code != CLI_OK) {
+        cli_message("no worker has session %" PRIu64 "; run kathikon workers to list the sessions",
+                    number);
+    }
     return code;
 }
 
@@ -111,7 +116,10 @@ static int find_session(struct cli *cli, const char *text, struct kth_id *id_out
     errno = 0;
     uint64_t number = strtoull(text, &end, 10);
     if (errno != 0 || end == text || *end != '\0' || strspn(text, "0123456789") != strlen(text)) {
-        return cli_usage(cli, "'%s' is not a session number or a session id (32 hex digits)", text);
+        return cli_usage(cli,
+                         "'%s' is not a session number or a session id (32 hex digits); run "
+                         "kathikon workers to list the sessions",
+                         text);
     }
     return find_numbered(cli, number, id_out);
 }
@@ -124,7 +132,7 @@ static int send_control_request(struct cli *cli, const char *text, int wish)
     if (code != CLI_OK) return code;
     enum kth_status status = kth_session_steer(cli->client, &id, wish, &held);
     if (status == KTH_ERR_SESSION) {
-        cli_message("no worker has session %s", text);
+        cli_message("no worker has session %s; run kathikon workers to list the sessions", text);
         return CLI_NOT_FOUND;
     }
     if (status != KTH_OK) return cli_failed(cli, cli->command->name, status);

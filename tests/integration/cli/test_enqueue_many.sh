@@ -51,7 +51,7 @@ code=$?
 kill -CONT "$node"
 [ "$code" -eq 5 ] || [ "$code" -eq 4 ] || fail "exit code $code without an answer"
 [ ! -s "$scratch/ids" ] || fail 'an id was printed as if the job were stored'
-sed -n 's/.*line [0-9]*: the outcome is unknown.*"id":"\([0-9a-f-]*\)".*/\1/p' "$scratch/said" >"$scratch/open"
+sed -n 's/.*line [0-9]*: the job may or may not have been enqueued.*"id":"\([0-9a-f-]*\)".*/\1/p' "$scratch/said" >"$scratch/open"
 [ "$(wc -l <"$scratch/open")" -eq 2 ] || fail "it says: $(cat "$scratch/said")"
 expect_text "$scratch/said" 'the outcome of 2 lines is unknown, starting at line 1'
 sed 's/.*/{"worker":"w","queue":"again","id":"&"}/' "$scratch/open" >"$scratch/two"

@@ -140,7 +140,7 @@ wait "$worker" || fail 'the worker failed'
 head -c 5000000 /dev/zero | tr '\0' 'x' >"$scratch/long.jsonl"
 printf '\n{"worker":"after"}\n' >>"$scratch/long.jsonl"
 "$kathikon" enqueue --jsonl "$scratch/long.jsonl" >"$scratch/out" 2>"$scratch/err" && fail 'a line of 5 MB was taken'
-grep -q 'line 1: longer than the limit of 4 MiB' "$scratch/err" || fail "no word about the long line: $(cat "$scratch/err")"
+grep -q "line 1: the job's JSON is longer than the limit of 4 MiB" "$scratch/err" || fail "no word about the long line: $(cat "$scratch/err")"
 [ "$(wc -l <"$scratch/out")" -eq 1 ] || fail 'the line after the long one was lost'
 has_state "$id" completed || fail "the job of the file is $(field "$id" .state)"
 passed 'C46 arguments of a file arrive byte for byte; a line that is too long is named'
