@@ -63,7 +63,9 @@ static bool hello_check(void *context, const struct peer_hello *hello, struct er
                     hello->membership == PEER_MEMBER_FULL &&
                     hello->cluster_id == probe->identity->cluster_id;
     /* Reject every connection, because the probe needs only the hello. */
-    (void)error_set(why, KTH_ERR_REFUSED, "the probe received its response");
+    (void)error_set(
+        why, KTH_ERR_REFUSED,
+        "this connection only checked whether the other node is running; closing it is expected");
     if (!is_voter || is_available(probe, hello->from)) return false;
     probe->available[probe->count++] = hello->from;
     /* Stop through the timer, because peers_stop() must not be called inside this callback. */
@@ -110,9 +112,9 @@ static enum kth_status reject(const struct probe *probe, struct error *err)
                                  (unsigned long long)probe->available[i]);
     }
     return error_set(err, KTH_ERR_REFUSED,
-                     "a majority of voters is available (%.80s), so nothing was changed: start "
-                     "this node normally. To force a new cluster anyway, stop the other voters "
-                     "first. To copy a cluster, restore a backup",
+                     "a majority of voters is available (node ids: %.50s), so nothing was changed: "
+                     "start this node normally. To force a new cluster anyway, stop the other "
+                     "voters first. To copy a cluster, restore a backup",
                      nodes);
 }
 
@@ -127,7 +129,9 @@ enum kth_status quorum_probe_check(const struct config *config, const struct ide
     if (status != KTH_OK) return status;
     if (uv_loop_init(&probe.loop) != 0) {
         tls_free(tls);
-        return error_set(err, KTH_ERR_NOMEM, "cannot create an event loop");
+        return error_set(
+            err, KTH_ERR_NOMEM,
+            "cannot check whether the other voters are running: cannot create an event loop");
     }
     status = start(&probe, config, tls, err);
     (void)uv_run(&probe.loop, UV_RUN_DEFAULT);

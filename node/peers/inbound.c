@@ -93,16 +93,17 @@ static enum kth_status check_hello(struct inbound *inbound, const struct peer_he
     char name[TLS_NODE_NAME_MAX];
     tls_node_name(hello->from, name);
     if (peers->options.tls != NULL && !stream_peer_has_name(&inbound->stream, name)) {
-        return error_set(
-            err, KTH_ERR_REFUSED,
-            "the peer claims to be node %llu but does not have that node's certificate",
-            (unsigned long long)hello->from);
+        return error_set(err, KTH_ERR_REFUSED,
+                         "the peer claims to be node %llu but does not have that node's "
+                         "certificate: check the peer's node_id and TLS certificate",
+                         (unsigned long long)hello->from);
     }
     if (hello->to != peers->options.self_id) {
-        return error_set(err, KTH_ERR_REFUSED,
-                         "the other node expected node %llu at this address, but this is node "
-                         "%llu: check the members' addresses",
-                         (unsigned long long)hello->to, (unsigned long long)peers->options.self_id);
+        return error_set(
+            err, KTH_ERR_REFUSED,
+            "the other node expected node %llu at this address, but this is node %llu: check that "
+            "each node id has the right address in the members setting or in kathikon cluster add",
+            (unsigned long long)hello->to, (unsigned long long)peers->options.self_id);
     }
     return KTH_OK;
 }
@@ -171,7 +172,8 @@ static enum kth_status handle_frame(struct inbound *inbound, struct slice frame,
     }
     if (!peers->options.on_frame(peers->options.context, inbound->member_id, inbound->channel,
                                  frame.data, frame.size)) {
-        return error_set(err, KTH_ERR_FORMAT, "the peer sent a malformed frame");
+        return error_set(err, KTH_ERR_FORMAT,
+                         "the peer sent a malformed frame, so this node closed the connection");
     }
     return KTH_OK;
 }

@@ -276,7 +276,8 @@ static void on_due(struct deadline *deadline)
     } else if (outbound->state == OUTBOUND_OPENING) {
         struct error err;
         (void)error_set(&err, KTH_ERR_TIMEOUT,
-                        "the other node did not complete the handshake within %u ms",
+                        "the other node did not complete the handshake within %u ms: check that "
+                        "the address is its peer port and that both nodes use the same TLS setup",
                         outbound->peers->options.hello_ms);
         close_why(outbound, &err);
     }

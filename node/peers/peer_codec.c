@@ -53,18 +53,21 @@ enum kth_status peer_header_decode(const uint8_t *header, uint8_t *type_out, uin
     }
     if (version != PEER_VERSION) {
         return error_set(err, KTH_ERR_VERSION,
-                         "the peer uses protocol version %u, but this node supports version %u",
+                         "the peer uses protocol version %u, but this node supports version %u: "
+                         "run the same release on both nodes",
                          version, PEER_VERSION);
     }
     if (payload_max(type) == 0) {
-        return error_set(err, KTH_ERR_FORMAT, "frame type %u is unknown", type);
+        return error_set(err, KTH_ERR_FORMAT,
+                         "frame type %u is unknown: the other node may run a newer release", type);
     }
     if (get_u32(header + 12) != 0) {
         return error_set(err, KTH_ERR_FORMAT, "reserved field of the frame header must be 0");
     }
     if (size > payload_max(type)) {
-        return error_set(err, KTH_ERR_TOO_LARGE, "payload of frame type %u has %u bytes, limit %u",
-                         type, size, payload_max(type));
+        return error_set(err, KTH_ERR_TOO_LARGE,
+                         "payload of frame type %u has %u bytes, but the limit is %u bytes", type,
+                         size, payload_max(type));
     }
     *type_out = (uint8_t)type;
     *payload_out = size;
@@ -237,7 +240,9 @@ enum kth_status peer_decode(const uint8_t *frame, size_t size, uint64_t from,
     }
     struct slice payload = slice_of(frame + PEER_HEADER_BYTES, payload_bytes);
     if (checksum(payload.data, payload.size, type) != get_u64(frame + 16)) {
-        return error_set(err, KTH_ERR_FORMAT, "frame checksum mismatch");
+        return error_set(
+            err, KTH_ERR_FORMAT,
+            "frame checksum mismatch: a message from the other node was damaged in transit");
     }
     if (from == 0 && type != PEER_FRAME_HELLO) {
         return error_set(err, KTH_ERR_FORMAT, "frame type %u arrived before the handshake", type);

@@ -98,7 +98,8 @@ static void apply_change(struct replica *r, uint64_t index, struct slice payload
         peer_configuration_decode(payload, &event.configuration.conf) != KTH_OK) {
         struct error err;
         (void)error_set(&err, KTH_ERR_CORRUPT,
-                        "the list of cluster members in log entry %llu is corrupt",
+                        "the list of cluster members in Raft log entry %llu is corrupt, so this "
+                        "node cannot continue",
                         (unsigned long long)index);
         replica_fail(r, &err);
         return;

@@ -78,7 +78,8 @@ bool driver_step(struct replica *r, struct raft_event *event)
     if (rv != 0) {
         if (submit) return false;
         struct error err;
-        (void)error_set(&err, KTH_ERR_STATE, "libraft failed to process event %d: %s",
+        (void)error_set(&err, KTH_ERR_STATE,
+                        "internal error: libraft failed to process an event of type %d: %s",
                         (int)event->type, raft_strerror(rv));
         replica_fail(r, &err);
         return false;
@@ -205,7 +206,8 @@ bool driver_start(struct replica *r)
         if (peer_configuration_decode(bytes, &metadata.configuration) != KTH_OK) {
             struct error err;
             (void)error_set(&err, KTH_ERR_CORRUPT,
-                            "the snapshot's list of cluster members is corrupt");
+                            "the snapshot's list of cluster members is corrupt, so this node "
+                            "cannot start from the snapshot");
             replica_fail(r, &err);
             return false;
         }

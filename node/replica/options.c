@@ -25,10 +25,14 @@ enum kth_status options_check(const struct replica_options *options, struct erro
 {
     if (raft_version_number() != RAFT_VERSION_TESTED) {
         return error_set(err, KTH_ERR_VERSION,
-                         "libraft %d is linked, but only version %d is supported",
+                         "libraft %d is linked, but only version %d is supported: rebuild "
+                         "kathikond with that version",
                          raft_version_number(), RAFT_VERSION_TESTED);
     }
-    if (options->id == 0) return error_set(err, KTH_ERR_INVALID, "node id 0 is not allowed");
+    if (options->id == 0) {
+        return error_set(err, KTH_ERR_INVALID,
+                         "node id 0 is not allowed: set node_id to 1 or higher");
+    }
     if (options->member_count > REPLICA_MEMBERS_MAX) {
         return error_set(err, KTH_ERR_INVALID, "too many members: %u (the limit is %u)",
                          options->member_count, REPLICA_MEMBERS_MAX);
@@ -60,14 +64,19 @@ static enum kth_status take_member(struct members *members, const struct replica
 {
     size_t length = strlen(from->address);
     unsigned long long id = from->id;
-    if (id == 0) return error_set(err, KTH_ERR_INVALID, "member id 0 is not allowed");
+    if (id == 0) {
+        return error_set(err, KTH_ERR_INVALID,
+                         "member id 0 is not allowed: node ids in the members setting start at 1");
+    }
     if (length == 0 || length > KTH_MEMBER_ADDRESS_MAX) {
         return error_set(err, KTH_ERR_INVALID,
                          "the address of member %llu must be 1 to %u bytes long", id,
                          KTH_MEMBER_ADDRESS_MAX);
     }
     if (members_find_const(members, id) != NULL) {
-        return error_set(err, KTH_ERR_INVALID, "member %llu is listed twice", id);
+        return error_set(
+            err, KTH_ERR_INVALID,
+            "member %llu is listed twice in the members setting: give each node its own id", id);
     }
     uint32_t at = members->count++;
     for (; at > 0 && members->at[at - 1].id > id; at--) {
@@ -90,7 +99,9 @@ enum kth_status options_load(struct replica *r, struct error *err)
     }
     const struct member *self = members_find_const(&r->members, r->options.id);
     if (self == NULL && r->members.count > 0) {
-        return error_set(err, KTH_ERR_INVALID, "node %llu is not in the list of members",
+        return error_set(err, KTH_ERR_INVALID,
+                         "node %llu is not in the list of members: add it to the members setting, "
+                         "or correct node_id",
                          (unsigned long long)r->options.id);
     }
     const char *address = r->options.address;

@@ -82,7 +82,8 @@ void replica_query_stale(struct replica *r, struct slice query,
 {
     if (r->fsm == NULL) {
         result_encode_status(result, command_type_peek(query), KTH_ERR_UNAVAILABLE,
-                             "this node has not joined a cluster yet");
+                             "this node has not joined a cluster yet: start the other members, or "
+                             "add this node with kathikon cluster add");
         return;
     }
     uint64_t before = fsm_steps(r->fsm);

@@ -21,7 +21,9 @@ static enum kth_status quarantine_file(struct disk *disk, const char *name, stru
     char to[DISK_NAME_MAX + sizeof(QUARANTINE_PREFIX)];
     (void)snprintf(to, sizeof(to), QUARANTINE_PREFIX "%s", name);
     if (strlen(to) < DISK_NAME_MAX) return disk->ops->rename(disk, name, to, err);
-    return error_set(err, KTH_ERR_INVALID, "cannot rename '%s': the new name would be too long",
+    return error_set(err, KTH_ERR_INVALID,
+                     "cannot set '%s' aside, because its new name would be too long: move the file "
+                     "out of the data directory and try again",
                      name);
 }
 

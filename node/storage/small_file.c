@@ -30,7 +30,8 @@ static enum kth_status read_open(struct disk *disk, struct disk_file *handle, co
     enum kth_status status = disk->ops->size(handle, &size, err);
     if (status != KTH_OK) return status;
     if (size != SMALL_FILE_BYTES) {
-        return error_set(err, KTH_ERR_CORRUPT, "'%s' is %llu bytes long instead of %u", name,
+        return error_set(err, KTH_ERR_CORRUPT,
+                         "'%s' is damaged: it is %llu bytes long instead of %u", name,
                          (unsigned long long)size, SMALL_FILE_BYTES);
     }
     return disk->ops->read(handle, 0, file->bytes, SMALL_FILE_BYTES, err);
@@ -54,8 +55,9 @@ enum kth_status small_file_read(struct disk *disk, const char *name,
     }
     if (get_u32(file.bytes + OFFSET_VERSION) != format->version) {
         return error_set(err, KTH_ERR_VERSION,
-                         "'%s' has format version %u, but this kathikond supports version %u", name,
-                         get_u32(file.bytes + OFFSET_VERSION), format->version);
+                         "'%s' has format version %u, but this kathikond supports version %u: run "
+                         "the release that wrote the file",
+                         name, get_u32(file.bytes + OFFSET_VERSION), format->version);
     }
     *file_out = file;
     return KTH_OK;

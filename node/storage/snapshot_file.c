@@ -28,7 +28,7 @@ struct snapshot_writer {
     struct snapshot_end end;
 };
 
-#define RECEIVED_ADVICE "this snapshot was received from the leader, which will send a new one"
+#define RECEIVED_ADVICE "this snapshot came from the leader, which will send it again automatically"
 
 struct snapshot_reader {
     struct disk *disk;
@@ -200,8 +200,10 @@ static enum kth_status header_read(struct snapshot_reader *reader, struct error 
     if (status != KTH_OK) return status;
     status = snapshot_header_decode(header, &reader->meta);
     if (status == KTH_ERR_VERSION) {
-        return error_set(err, status, "'%s' was written by a newer version of kathikond",
-                         reader->name);
+        return error_set(
+            err, status,
+            "'%s' was written by a newer version of kathikond: run that version or a later one",
+            reader->name);
     }
     if (status != KTH_OK) return damaged(reader, "invalid header", err);
     reader->meta.file_bytes = size;
@@ -382,7 +384,7 @@ static enum kth_status receiver_check(struct snapshot_receiver *receiver,
         status = snapshot_reader_next(reader, &piece, &end, err);
     }
     if (status == KTH_OK && meta->index == 0) {
-        status = damaged(reader, "the snapshot index is 0", err);
+        status = damaged(reader, "the header gives log index 0, which no snapshot can have", err);
     }
     snapshot_reader_close(reader);
     return status;

@@ -141,8 +141,9 @@ uint32_t claimers_respond(const struct claimers *claimers, const struct fsm *fsm
 {
     uint8_t cursor[4];
     if (page->cursor.size != 0 && page->cursor.size != sizeof cursor) {
-        result_encode_status(result, QUERY_CLAIMERS, KTH_ERR_INVALID,
-                             "invalid cursor: use the cursor of the previous page");
+        result_encode_status(
+            result, QUERY_CLAIMERS, KTH_ERR_INVALID,
+            "invalid cursor: pass the cursor that was returned with the previous page, unchanged");
         return 0;
     }
     const uint32_t first = page->cursor.size == 0 ? 0 : get_u32(page->cursor.data);

@@ -74,7 +74,8 @@ static void put_claimers(struct replica *r, const struct proposal *proposal, str
     } else if (visible != NULL &&
                !visible->sees(visible, slice_of(NULL, 0), COMMAND_VERB_INSPECT)) {
         result_encode_status(result, QUERY_CLAIMERS, KTH_ERR_REFUSED,
-                             "totals and workers require the inspect permission on all queues");
+                             "reading cluster totals or listing workers requires an access token "
+                             "with the inspect permission on all queues");
     } else {
         budget_take(
             &r->reads.steps[READ_PAGES],

@@ -107,7 +107,8 @@ static void on_transferred(void *context, enum kth_status status)
                (unsigned long long)leader, id);
     } else {
         finish(r, KTH_ERR_TIMEOUT,
-               "node %llu did not become the leader within %u ms: node %llu is still the leader",
+               "node %llu did not become the leader within %u ms: node %llu is still the leader; "
+               "check the target node with kathikon cluster status, then try again",
                id, r->options.election_timeout_ms, (unsigned long long)r->options.id);
     }
 }
@@ -120,7 +121,8 @@ static void transfer(struct replica *r)
         return; /* The transfer is already in progress. */
     }
     if (r->leader_transfer.done != NULL) {
-        finish(r, KTH_ERR_SHUTDOWN, "the leader is shutting down: try again");
+        finish(r, KTH_ERR_SHUTDOWN,
+               "the leader is shutting down: try again when another node has become the leader");
     } else if (id == r->options.id) {
         finish(r, KTH_OK, "the node is already the leader");
     } else if (id != 0 && member == NULL) {
@@ -132,7 +134,9 @@ static void transfer(struct replica *r)
                "kathikon cluster role",
                (unsigned long long)id);
     } else if (r->peer_count == 0) {
-        finish(r, KTH_ERR_STATE, "there is no other node to transfer leadership to");
+        finish(r, KTH_ERR_STATE,
+               "there is no other node to transfer leadership to: this node is the cluster's only "
+               "member");
     } else {
         leader_transfer_start(r, id, on_transferred, r);
     }
@@ -146,7 +150,10 @@ static void submit(struct replica *r, struct members *next)
     if (status == KTH_OK) {
         r->admin.current.changed = true;
     } else if (status == KTH_ERR_EXISTS) {
-        finish(r, status, "another member already has the address %s", r->admin.current.address);
+        finish(r, status,
+               "another member already has the address %s: use a different address, or remove that "
+               "member first",
+               r->admin.current.address);
     } else if (status == KTH_ERR_TOO_LARGE) {
         finish(r, status,
                "the combined length of all member addresses is too large: use shorter addresses");
@@ -172,7 +179,9 @@ static bool remove_member(struct replica *r)
     const struct member *member = members_find_const(&r->members, change->id);
     if (member == NULL) return r->raft.configuration_uncommitted_index == 0;
     if (member->voter && members_voters(&r->members) == 1) {
-        finish(r, KTH_ERR_STATE, "node %llu is the only voter: add another voter first",
+        finish(r, KTH_ERR_STATE,
+               "node %llu is the only voter, and a cluster needs at least one: add another voter "
+               "first",
                (unsigned long long)change->id);
     } else if (change->id == r->options.id) {
         if (r->leader_transfer.done == NULL) leader_transfer_start(r, 0, on_stepped_down, r);
@@ -191,7 +200,8 @@ static const struct peer *connected_candidate(struct replica *r)
     const struct peer *peer = replica_peer(r, change->id);
     if (!r->has_port) {
         finish(r, KTH_ERR_REFUSED,
-               "node %llu has no peer port: restart it with listen_peer = HOST:PORT",
+               "node %llu has no peer port, so other nodes cannot connect to it: restart it with "
+               "listen_peer = HOST:PORT",
                (unsigned long long)r->options.id);
         return NULL;
     }
@@ -230,7 +240,9 @@ static void add_member(struct replica *r)
     const struct peer *peer = connected_candidate(r);
     if (peer == NULL) return;
     if (r->members.count == REPLICA_MEMBERS_MAX) {
-        finish(r, KTH_ERR_LIMIT, "the cluster already has the maximum of %u members",
+        finish(r, KTH_ERR_LIMIT,
+               "the cluster already has the maximum of %u members: remove a member before you add "
+               "another",
                REPLICA_MEMBERS_MAX);
     } else if (membership_can_change(r, 0, &change->why)) {
         struct members next = r->members;
@@ -251,8 +263,10 @@ static void add(struct replica *r)
     if (member == NULL) {
         add_member(r);
     } else if (strcmp(member->address, change->address) != 0) {
-        finish(r, KTH_ERR_EXISTS, "node %llu is already a member, at %s",
-               (unsigned long long)change->id, member->address);
+        finish(
+            r, KTH_ERR_EXISTS,
+            "node %llu is already a member, at %s: to add a different node, use an unused node id",
+            (unsigned long long)change->id, member->address);
     } else if (r->raft.configuration_uncommitted_index == 0) {
         finish(r, KTH_OK, "done");
     }
@@ -266,7 +280,8 @@ static void replace(struct replica *r)
     struct admin_request *change = &r->admin.current;
     const struct member *member = members_find_const(&r->members, change->id);
     if (change->address[0] == '\0') {
-        finish(r, KTH_ERR_NOT_FOUND, "node %llu is not a member: give its address to add it",
+        finish(r, KTH_ERR_NOT_FOUND,
+               "node %llu is not a member: to add it, give its peer address (HOST:PORT) as well",
                (unsigned long long)change->id);
         return;
     }
@@ -398,7 +413,9 @@ static void snapshot(struct replica *r)
     }
     change->changed = true;
     r->snapshot_task.wanted = true;
-    (void)error_set(&change->why, KTH_ERR_TIMEOUT, "the leader could not start the snapshot");
+    (void)error_set(
+        &change->why, KTH_ERR_TIMEOUT,
+        "the leader could not start the snapshot; check the leader's log for the cause");
 }
 
 /* ---- Dispatch ---- */

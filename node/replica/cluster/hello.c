@@ -96,13 +96,15 @@ static enum kth_status check_cluster(const struct replica *r, const struct peer_
     if (hello->to != r->options.id) {
         return error_set(
             why, KTH_ERR_REFUSED,
-            "the peer expected node %llu, but this is node %llu: check the members' addresses",
+            "the peer expected node %llu, but this is node %llu: check that each node id has the "
+            "right address in the members setting or in kathikon cluster add",
             (unsigned long long)hello->to, (unsigned long long)r->options.id);
     }
     if (hello->cluster_id == 0 || r->bootstrap.state == BOOTSTRAP_NEW) return KTH_OK;
     if (hello->cluster_id == r->bootstrap.cluster_id) return KTH_OK;
     return error_set(why, KTH_ERR_REFUSED,
-                     "node %llu belongs to cluster %016llx, but this is cluster %016llx",
+                     "node %llu belongs to cluster %016llx, but this is cluster %016llx: check "
+                     "that node's peer address and data directory",
                      (unsigned long long)hello->from, (unsigned long long)hello->cluster_id,
                      (unsigned long long)r->bootstrap.cluster_id);
 }

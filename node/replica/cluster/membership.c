@@ -99,11 +99,14 @@ bool membership_can_change(struct replica *r, uint64_t leaving, struct error *wh
 {
     const char *text = NULL;
     if (!r->ready || leader_transfer_is_active(r) || raft_transferee(&r->raft) != 0) {
-        text = "the leader is not ready, because it was just elected or is transferring leadership";
+        text = "the leader is not ready, because it was just elected or is transferring "
+               "leadership; try again";
     } else if (r->raft.configuration_uncommitted_index != 0) {
-        text = "a majority has not confirmed the last membership change yet: too few voters are up";
+        text = "a majority has not confirmed the last membership change yet: too few voters are "
+               "up; start the stopped nodes";
     } else if (r->applied_term != raft_current_term(&r->raft)) {
-        text = "the new leader cannot write to a majority of nodes yet: too few voters are up";
+        text = "the new leader cannot write to a majority of nodes yet: too few voters are up; "
+               "start the stopped nodes";
         barrier_submit(r);
     }
     if (text == NULL) return voters_have_configuration(r, leaving, why);

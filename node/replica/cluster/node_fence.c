@@ -49,10 +49,10 @@ bool node_fence_on_hello(struct replica *r, const struct peer_hello *hello, stru
     bool is_old_peer = hello->cluster_id == r->bootstrap.cluster_id &&
                        members_find_const(&r->committed, hello->from) != NULL;
     fence->old_peer = is_old_peer ? hello->from : 0;
-    (void)error_set(
-        why, KTH_ERR_REFUSED,
-        "this node is fenced off: a forced recovery replaced its cluster with cluster %016llx",
-        (unsigned long long)fence->by);
+    (void)error_set(why, KTH_ERR_REFUSED,
+                    "this node is fenced off: a forced recovery replaced its cluster with cluster "
+                    "%016llx; see event=left_behind in this node's log for how to rejoin",
+                    (unsigned long long)fence->by);
     return true;
 }
 

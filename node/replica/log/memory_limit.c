@@ -100,11 +100,11 @@ static void warn_if_low(struct replica *r)
     if (is_short == r->memory_limit.is_short) return;
     r->memory_limit.is_short = is_short;
     if (is_short) {
-        replica_log_event(
-            r, 1,
-            "event=room_short bytes=%llu most=%llu text=\"jobs have nearly reached the memory "
-            "limit (state_max). New jobs will be rejected at the limit\"",
-            (unsigned long long)fsm_state_bytes(r->fsm), (unsigned long long)limit);
+        replica_log_event(r, 1,
+                          "event=room_short bytes=%llu most=%llu text=\"jobs have nearly reached "
+                          "the memory limit (state_max). New jobs will be rejected at the limit. "
+                          "Delete jobs, or raise state_max on all nodes\"",
+                          (unsigned long long)fsm_state_bytes(r->fsm), (unsigned long long)limit);
     } else {
         replica_log_event(r, 2, "event=room_back bytes=%llu most=%llu",
                           (unsigned long long)fsm_state_bytes(r->fsm), (unsigned long long)limit);

@@ -168,8 +168,8 @@ static void warn_no_space(struct replica *r)
     r->capacity.is_awaited = true;
     replica_log_event(
         r, 1,
-        "event=space_awaited needs=%llu text=\"there is not enough disk space for the log. "
-        "The node will start as soon as space is freed\"",
+        "event=space_awaited needs=%llu text=\"there is not enough disk space for the log: free "
+        "space on the data directory's disk. The node will start as soon as space is freed\"",
         (unsigned long long)capacity_to_begin_bytes(r));
 }
 

@@ -117,12 +117,15 @@ enum kth_status recovery_restore(const struct fsm_options *options, struct resto
     struct fsm *fsm = NULL;
     status = fsm_restore_end(restore, &fsm);
     if (status != KTH_OK) {
-        return error_set(err, status, "the snapshot is invalid: %s", kth_status_text(status));
+        return error_set(err, status,
+                         "the snapshot cannot be loaded, because its contents are invalid: %s",
+                         kth_status_text(status));
     }
     if (fsm_digest(fsm) != from.digest) {
         fsm_free(fsm);
-        return error_set(err, KTH_ERR_CORRUPT,
-                         "the snapshot is corrupt: its digest does not match its contents");
+        return error_set(
+            err, KTH_ERR_CORRUPT,
+            "the snapshot is corrupt: its digest (checksum) does not match its contents");
     }
     *fsm_out = fsm;
     return KTH_OK;
@@ -267,7 +270,9 @@ enum kth_status recovery_members(const struct replica *r, struct raft_buffer *to
 {
     enum kth_status status = members_encode(&r->members, to);
     if (status == KTH_ERR_EXISTS) {
-        return error_set(err, KTH_ERR_INVALID, "two members have the same address");
+        return error_set(err, KTH_ERR_INVALID,
+                         "two members have the same address: give each node its own HOST:PORT in "
+                         "the members setting");
     }
     if (status != KTH_OK) {
         return error_set(err, status, "the list of members cannot be stored: %s",
@@ -291,7 +296,9 @@ static enum kth_status members_append(struct replica *r, uint64_t index, uint64_
         r->bootstrap_op = wal_append(r->wal, &entry, 1);
         entry_found(r, &entry);
     } else {
-        status = error_set(err, KTH_ERR_NOSPACE, "not enough disk space for the log");
+        status =
+            error_set(err, KTH_ERR_NOSPACE,
+                      "not enough disk space for the log: free space on the data directory's disk");
     }
     raft_free(bytes.base);
     return status;

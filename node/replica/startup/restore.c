@@ -14,8 +14,8 @@ static enum kth_status directory_check(struct disk *disk, struct error *err)
     if (status == KTH_ERR_NOT_FOUND) return KTH_OK;
     if (status != KTH_OK && status != KTH_ERR_CORRUPT) return status;
     return error_set(err, KTH_ERR_REFUSED,
-                     "the data directory is not empty, and a restore never overwrites data: "
-                     "move the directory away first");
+                     "the data directory is not empty, and a restore never overwrites data: move "
+                     "the directory away first, or set 'data' to an empty directory");
 }
 
 /* NOLINTNEXTLINE(readability-function-size): the six parameters form no natural group. */

@@ -9,7 +9,8 @@ static enum kth_status check_invariants(const struct fsm *fsm, struct error *err
 {
     const char *why = NULL;
     if (fsm_check(fsm, &why)) return KTH_OK;
-    return error_set(err, KTH_ERR_CORRUPT, "the state is inconsistent: %s", why);
+    return error_set(err, KTH_ERR_CORRUPT,
+                     "verification failed, because the stored state is inconsistent: %s", why);
 }
 
 static enum kth_status entries_apply(struct replica *r, struct error *err)

@@ -42,7 +42,8 @@ static enum kth_status restrict_permissions(int fd, const char *path, struct err
 {
     struct stat info;
     if (fstat(fd, &info) != 0) {
-        return error_sys(err, errno, "cannot stat the data directory '%s'", path);
+        return error_sys(err, errno, "cannot read the permissions of the data directory '%s'",
+                         path);
     }
     if ((info.st_mode & S_IWOTH) != 0) {
         return error_set(
@@ -86,7 +87,9 @@ static enum kth_status lock_take(int lock_fd, int how, const char *path, struct 
     if (flock(lock_fd, how | LOCK_NB) == 0) return KTH_OK;
     int number = errno;
     if (number == EWOULDBLOCK) {
-        return error_set(err, KTH_ERR_BUSY, "the data directory '%s' is in use by another process",
+        return error_set(err, KTH_ERR_BUSY,
+                         "the data directory '%s' is in use by another process: stop the kathikond "
+                         "that uses it, or choose another directory",
                          path);
     }
     bool has_none = number == ENOLCK || number == EOPNOTSUPP || number == ENOSYS;

@@ -89,7 +89,8 @@ enum kth_status file_read(struct disk_file *file, uint64_t offset, void *to, siz
         if (n < 0 && errno == EINTR) continue;
         if (n < 0) return file_failed(file, err, errno, "read");
         if (n == 0) {
-            return error_set(err, KTH_ERR_FORMAT, "unexpected end of file in '%s' at byte %llu",
+            return error_set(err, KTH_ERR_FORMAT,
+                             "unexpected end of file in '%s' at byte %llu: the file is truncated",
                              file->name, (unsigned long long)offset);
         }
         at += n;

@@ -224,7 +224,9 @@ static enum kth_status single_read(struct disk_file *file, uint64_t offset, void
 static enum kth_status single_size(struct disk_file *file, uint64_t *size_out, struct error *err)
 {
     struct stat info;
-    if (fstat(file->fd, &info) != 0) return error_sys(err, errno, "cannot stat the file");
+    if (fstat(file->fd, &info) != 0) {
+        return error_sys(err, errno, "cannot read the size of the file");
+    }
     *size_out = (uint64_t)info.st_size;
     return KTH_OK;
 }

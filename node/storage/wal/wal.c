@@ -123,9 +123,9 @@ static void add(struct wal *wal, struct wal_record *record, struct slice payload
     if (!wal_fits(wal, span, entry ? WAL_RESERVE_BYTES : WAL_RECORD_BYTES) && !next_segment(wal)) {
         KTH_ASSERT(!entry); /* The caller checked wal_free_bytes(). */
         struct error err;
-        (void)error_set(
-            &err, KTH_ERR_NOSPACE,
-            "cannot install a snapshot from the leader: the log has no space left on disk");
+        (void)error_set(&err, KTH_ERR_NOSPACE,
+                        "cannot install a snapshot from the leader: the log has no space left on "
+                        "disk; free space on the data directory's disk and restart the node");
         wal_fail(wal, &err);
         return;
     }
@@ -173,7 +173,7 @@ uint64_t wal_append(struct wal *wal, const struct wal_entry *entries, size_t cou
         };
         if (!wal_index_push(&wal->index, &item)) {
             struct error err;
-            (void)error_set(&err, KTH_ERR_NOMEM, "out of memory for the log index");
+            (void)error_set(&err, KTH_ERR_NOMEM, "out of memory while indexing the Raft log");
             wal_fail(wal, &err);
         }
     }
@@ -220,7 +220,8 @@ static enum kth_status create_first_segment(struct wal *wal, struct error *err)
     if (status != KTH_OK) return status;
     if (!wal_segment_push(wal, &header, writer)) {
         wal->disk->ops->close(writer);
-        return error_set(err, KTH_ERR_NOMEM, "out of memory for the list of log segments");
+        return error_set(err, KTH_ERR_NOMEM,
+                         "out of memory while tracking the Raft log files (wal-*)");
     }
     wal->end = wal_pos(1, WAL_HEADER_BYTES);
     return KTH_OK;

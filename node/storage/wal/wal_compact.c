@@ -101,7 +101,8 @@ static void segment_work_done(struct disk_work *work)
         if (segment_work->created != NULL &&
             !wal_segment_push(wal, &segment_work->new_header, segment_work->created)) {
             wal->disk->ops->close(segment_work->created);
-            (void)error_set(&err, KTH_ERR_NOMEM, "out of memory for the list of log segments");
+            (void)error_set(&err, KTH_ERR_NOMEM,
+                            "out of memory while tracking the Raft log files (wal-*)");
             wal_fail(wal, &err);
         }
         if (wal->space_short) {

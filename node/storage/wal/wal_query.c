@@ -66,7 +66,8 @@ enum kth_status wal_read(struct wal *wal, uint64_t index, struct wal_entry *entr
 {
     const struct wal_item *item = wal_index_find(&wal->index, index);
     if (item == NULL) {
-        return error_set(err, KTH_ERR_NOT_FOUND, "entry %llu is not in the log",
+        return error_set(err, KTH_ERR_NOT_FOUND,
+                         "cannot read Raft log entry %llu: it is not in this node's log",
                          (unsigned long long)index);
     }
     size_t size = item->payload_bytes;

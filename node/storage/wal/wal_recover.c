@@ -39,9 +39,10 @@ static void collect_segment(void *context, const char *name)
     uint64_t seq;
     if (r->status != KTH_OK || !wal_name_parse(name, &seq)) return;
     if (seq == 0 || seq > WAL_SEQ_MAX || out->segment_count == SEGMENTS_MAX) {
-        r->status = error_set(
-            r->err, KTH_ERR_CORRUPT,
-            "'%s' is named like a log segment, but this node cannot have created it", name);
+        r->status = error_set(r->err, KTH_ERR_CORRUPT,
+                              "'%s' is named like a log segment, but this node cannot have created "
+                              "it: if the file was copied here, move it out of the data directory",
+                              name);
         return;
     }
     if (out->segment_count > 0) {
@@ -57,8 +58,8 @@ static void collect_segment(void *context, const char *name)
         size_t capacity = r->capacity == 0 ? 16 : r->capacity * 2;
         struct wal_segment *segments = realloc(out->segments, capacity * sizeof(segments[0]));
         if (segments == NULL) {
-            r->status =
-                error_set(r->err, KTH_ERR_NOMEM, "out of memory for the list of log segments");
+            r->status = error_set(r->err, KTH_ERR_NOMEM,
+                                  "out of memory while tracking the Raft log files (wal-*)");
             return;
         }
         out->segments = segments;
@@ -143,7 +144,7 @@ static enum kth_status apply_record(struct recovery *r, uint64_t pos,
         .type = record->type,
     };
     if (!wal_index_push(index, &item)) {
-        return error_set(r->err, KTH_ERR_NOMEM, "out of memory for the log index");
+        return error_set(r->err, KTH_ERR_NOMEM, "out of memory while indexing the Raft log");
     }
     return KTH_OK;
 }

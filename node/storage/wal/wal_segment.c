@@ -82,8 +82,9 @@ static enum kth_status file_create(struct disk *disk, uint32_t bytes, struct dis
     /* Check first, so that a doomed attempt does not fill a nearly full disk completely. */
     if (free_bytes < bytes) {
         return error_set(err, KTH_ERR_NOSPACE,
-                         "a log segment needs %u bytes, but the disk has only %llu free", bytes,
-                         (unsigned long long)free_bytes);
+                         "a log segment needs %u bytes, but the disk has only %llu free: free "
+                         "space on the data directory's disk",
+                         bytes, (unsigned long long)free_bytes);
     }
     const int flags = DISK_OPEN_WRITE | DISK_OPEN_CREATE | DISK_OPEN_LOG;
     status = disk->ops->open(disk, WAL_NAME_TMP, flags, file_out, err);
@@ -163,7 +164,9 @@ static enum kth_status header_check(uint64_t seq, const struct buffer *bytes,
     struct wal_header header = {0};
     enum kth_status status = wal_header_decode(bytes->data, &header);
     if (status == KTH_ERR_VERSION) {
-        return error_set(err, status, "wal-%016llx was written by a newer version of kathikond",
+        return error_set(err, status,
+                         "wal-%016llx was written by a newer version of kathikond: run that "
+                         "version or a later one",
                          (unsigned long long)seq);
     }
     if (status != KTH_OK) {

@@ -368,7 +368,7 @@ TEST(a_header_is_judged_before_its_payload_comes)
         assert_int_equal(type, limits[i].type);
         assert_int_equal(size, limits[i].limit);
     }
-    assert_non_null(strstr(err.text, "limit 258"));
+    assert_non_null(strstr(err.text, "limit is 258 bytes"));
     memcpy(header, sample->frame, sizeof(header));
     put_u16(header + 10, PEER_VERSION + 1);
     assert_int_equal(peer_header_decode(header, &type, &size, &err), KTH_ERR_VERSION);
