@@ -111,7 +111,9 @@ static void on_signal(uv_signal_t *handle, int number)
         return;
     }
     if (node->phase == NODE_STOPPING) {
-        node_log(node, LOG_LEVEL_ERROR, "event=stopped_at_once", "received a second signal");
+        node_log(node, LOG_LEVEL_ERROR, "event=stopped_at_once",
+                 "received a second signal to stop, so the node exits without finishing pending "
+                 "requests");
         _exit(NODE_EXIT_FATAL);
     }
     log_write(node->log, LOG_LEVEL_INFO, "node", "event=stop signal=%d grace_ms=%llu", number,

@@ -110,12 +110,14 @@ static enum kth_status by_pass(const struct login_context *login, struct slice t
     if (owner == 0) {
         return error_set(err, sure ? KTH_ERR_REFUSED : KTH_ERR_UNAVAILABLE,
                          "unknown local admin token: the node generates a new token each time it "
-                         "starts, so read the token file again");
+                         "starts, so read the file '%s' in its data directory again",
+                         ACCESS_PASS_NAME);
     }
     if (name.size == 0) return caller_new_superuser(owner, caller_out, err);
     if (login->fsm == NULL) {
-        return error_set(err, KTH_ERR_UNAVAILABLE,
-                         "this node has not loaded the users yet: try again");
+        return error_set(
+            err, KTH_ERR_UNAVAILABLE,
+            "this node cannot authenticate you because it has not loaded the users yet: try again");
     }
     enum kth_status status = caller_by_name(login->fsm, name, caller_out, err);
     if (status == KTH_OK) (*caller_out)->is_vouched = true;
@@ -149,8 +151,8 @@ static enum kth_status find(const struct login_context *login,
     }
     if (login->access->is_closed && (login->fsm == NULL || fsm_users_index(login->fsm) == 0)) {
         return error_set(err, KTH_ERR_UNAVAILABLE,
-                         "this cluster has no administrator yet: the leader will create one from "
-                         "the first_admin setting");
+                         "this cluster has no administrator yet: try again after the leader has "
+                         "created the user 'admin' from the first_admin setting");
     }
     /* A node without replicated state has no data to protect, so allow everything. */
     if (login->fsm == NULL) return caller_new_superuser(0, caller_out, err);
@@ -173,7 +175,8 @@ enum kth_status access_login(struct access *access, const struct replica *replic
     enum kth_status status = find(&login, credentials, caller_out, err);
     if (status == KTH_ERR_REFUSED && (replica == NULL || !replica_is_current(replica))) {
         return error_set(err, KTH_ERR_UNAVAILABLE,
-                         "this node does not have an up-to-date list of users: try again");
+                         "this node cannot authenticate you until it has caught up with the "
+                         "leader: try again, or connect to another node");
     }
     if (status != KTH_OK) return status;
     (void)snprintf((*caller_out)->client, sizeof((*caller_out)->client), "%s", credentials->client);

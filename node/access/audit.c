@@ -21,7 +21,9 @@ static enum kth_status open_file(const char *path, int *fd_out, struct error *er
     }
     if (fstat(fd, &file) != 0 || !S_ISREG(file.st_mode)) {
         (void)close(fd);
-        return error_set(err, KTH_ERR_IO, "'%.150s' is not a regular file", path);
+        return error_set(err, KTH_ERR_IO,
+                         "'%.150s' is not a regular file: audit_log cannot be a pipe or a device",
+                         path);
     }
     *fd_out = fd;
     return KTH_OK;

@@ -41,8 +41,10 @@ static enum kth_status of_user(const struct fsm_user *user, struct caller **call
                          "this cluster requires authentication: send an access token "
                          "(KATHIKON_TOKEN or KATHIKON_TOKEN_FILE)");
     }
-    return error_set(err, KTH_ERR_REFUSED, "user '%.*s' has no permissions", (int)user->name.size,
-                     (const char *)user->name.data);
+    return error_set(
+        err, KTH_ERR_REFUSED,
+        "user '%.*s' has no permissions: an administrator can grant them with 'kathikon user set'",
+        (int)user->name.size, (const char *)user->name.data);
 }
 
 enum kth_status caller_by_token(const struct fsm *fsm, struct slice token, uint64_t now_ms,
@@ -55,12 +57,16 @@ enum kth_status caller_by_token(const struct fsm *fsm, struct slice token, uint6
                          "invalid access token: expected kth_ followed by 64 hex digits");
     }
     if (!fsm_user_by_token(fsm, hash, &user)) {
-        return error_set(err, KTH_ERR_REFUSED, "no user has access token %08x",
+        return error_set(err, KTH_ERR_REFUSED,
+                         "no user has access token %08x (the token's id): the token was revoked, "
+                         "is mistyped, or belongs to another cluster",
                          user_token_id(hash));
     }
     if (user.token_expires_ms != 0 && user.token_expires_ms <= now_ms) {
-        return error_set(err, KTH_ERR_REFUSED, "access token %08x of user '%.*s' has expired",
-                         user.token, (int)user.name.size, (const char *)user.name.data);
+        return error_set(
+            err, KTH_ERR_REFUSED,
+            "access token %08x of user '%.*s' has expired: ask an administrator for a new token",
+            user.token, (int)user.name.size, (const char *)user.name.data);
     }
     enum kth_status status = of_user(&user, caller_out, err);
     if (status != KTH_OK) return status;

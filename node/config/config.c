@@ -93,8 +93,9 @@ static char *read_line(char *to, int size, void *stream)
     while (used < size - 1 && (c = getc(reader->file)) != EOF) {
         if (c == '\0' || (c < ' ' && c != '\t' && c != '\n' && c != '\r')) {
             reader->line++;
-            (void)file_error(reader, c == '\0' ? "the file is UTF-16 or binary: save it as UTF-8"
-                                               : "control characters are not allowed");
+            (void)file_error(reader, c == '\0'
+                                         ? "the file is UTF-16 or binary: save it as UTF-8"
+                                         : "the line contains a control character: remove it");
             return NULL;
         }
         if (used > 0 && to[used - 1] == '\r' && c != '\r' && c != '\n') {
@@ -110,7 +111,7 @@ static char *read_line(char *to, int size, void *stream)
     to[used] = '\0';
     reader->line++;
     if (c != '\n' && c != EOF) {
-        (void)file_error(reader, "the line is too long");
+        (void)file_error(reader, "the line is too long: the limit is 8 KiB");
         return NULL;
     }
     reader->hides_items = config_value_hides_items(to);
@@ -166,7 +167,9 @@ static int on_setting(void *user, const char *section, const char *name, const c
     }
     unsigned *line = &reader->lines_of[key - config_keys()];
     if (*line != 0) {
-        (void)snprintf(text, sizeof(text), "%s is already set on line %u", key->name, *line);
+        (void)snprintf(text, sizeof(text),
+                       "%s is already set on line %u: remove one of the two lines", key->name,
+                       *line);
         return file_error(reader, text);
     }
     *line = reader->line;

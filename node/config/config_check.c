@@ -87,7 +87,8 @@ static enum kth_status check_members(struct config *config, struct error *err)
     const struct config_member *self = self_of(config);
     if (self == NULL) {
         return error_set(err, KTH_ERR_INVALID,
-                         "the members setting does not include this node (node_id = %llu)",
+                         "the members setting does not include this node (node_id = %llu): add "
+                         "this node to members, or correct node_id",
                          (unsigned long long)config->node_id);
     }
     for (uint32_t i = 0; i < config->members.count; i++) {
@@ -219,20 +220,24 @@ static enum kth_status check_tls(const struct config *config, struct error *err)
     if (ca == (config->tls_cert[0] != '\0') && ca == (config->tls_key[0] != '\0')) {
         const char *key = config->tls_clients ? "tls_clients" : "http_tls";
         if (ca || !(config->tls_clients || config->http_tls)) return KTH_OK;
-        return error_set(err, KTH_ERR_INVALID, "%s = yes requires tls_ca", key);
+        return error_set(err, KTH_ERR_INVALID, "%s = yes requires tls_ca, tls_cert and tls_key",
+                         key);
     }
-    return error_set(err, KTH_ERR_INVALID, "tls_ca, tls_cert and tls_key must be set together");
+    return error_set(err, KTH_ERR_INVALID,
+                     "tls_ca, tls_cert and tls_key must be set together: set all three to use TLS, "
+                     "or none of them");
 }
 
 static enum kth_status check_times(struct config *config, struct error *err)
 {
     if (config->heartbeat == 0) config->heartbeat = config->election_timeout / 10;
     if (config->heartbeat > config->election_timeout / 2) {
-        return error_set(
-            err, KTH_ERR_INVALID,
-            "heartbeat = %llu is more than half of election_timeout = %llu, which would cause "
-            "needless elections: lower heartbeat or raise election_timeout",
-            (unsigned long long)config->heartbeat, (unsigned long long)config->election_timeout);
+        return error_set(err, KTH_ERR_INVALID,
+                         "heartbeat = %llu ms is more than half of election_timeout = %llu ms, "
+                         "which would cause "
+                         "needless elections: lower heartbeat or raise election_timeout",
+                         (unsigned long long)config->heartbeat,
+                         (unsigned long long)config->election_timeout);
     }
     return KTH_OK;
 }

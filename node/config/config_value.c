@@ -159,8 +159,10 @@ static enum kth_status member_add(struct config_members *members, const char *te
                              (unsigned long long)member.id);
         }
         if (strcmp(members->at[i].address, member.address) == 0) {
-            return error_set(err, KTH_ERR_INVALID, "nodes %llu and %llu have the same address",
-                             (unsigned long long)members->at[i].id, (unsigned long long)member.id);
+            return error_set(
+                err, KTH_ERR_INVALID,
+                "nodes %llu and %llu have the same address: give each node its own host or port",
+                (unsigned long long)members->at[i].id, (unsigned long long)member.id);
         }
     }
     if (members->count == CONFIG_MEMBERS_MAX) {

@@ -304,8 +304,8 @@ static enum kth_status field_count_error(struct slice text, uint32_t count, stru
     }
     if (count > FIELD_COUNT && has_command(text)) {
         return error_set(err, KTH_ERR_INVALID,
-                         "cron: remove the command after the five fields; the schedule's task name "
-                         "(worker) determines what runs");
+                         "cron: remove the command after the five fields; a schedule enqueues a "
+                         "job and does not run a shell command");
     }
     if (count == FIELD_COUNT + 1) {
         return error_set(err, KTH_ERR_INVALID,

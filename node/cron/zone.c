@@ -93,15 +93,17 @@ enum kth_status zone_decode(struct slice file, struct zone *zone_out, struct err
     struct block block;
     uint64_t size = 0;
     if (!block_read(file, 4, &block, &size)) {
-        return error_set(err, KTH_ERR_FORMAT, "not a TZif file");
+        return error_set(err, KTH_ERR_FORMAT, "the file is not in the time zone (TZif) format");
     }
     if (file.data[4] < '2' || file.data[4] > '9') {
         return error_set(err, KTH_ERR_FORMAT,
-                         "TZif version 1 is not supported because its data ends in 2037");
+                         "TZif version 1 is not supported because its data ends in 2037; update "
+                         "the tzdata package");
     }
     struct slice rest = skip_bytes(file, HEADER_BYTES + size);
     if (!block_read(rest, 8, &block, &size)) {
-        return error_set(err, KTH_ERR_FORMAT, "the file is truncated");
+        return error_set(err, KTH_ERR_FORMAT,
+                         "the file is truncated; reinstall the tzdata package");
     }
     if (block.leaps != 0) {
         return error_set(err, KTH_ERR_FORMAT, "zones with leap seconds are not supported");
@@ -111,14 +113,18 @@ enum kth_status zone_decode(struct slice file, struct zone *zone_out, struct err
                          "the number of transitions or time types is out of range");
     }
     if (!transitions_read(rest.data + HEADER_BYTES, &block, zone_out)) {
-        return error_set(err, KTH_ERR_FORMAT, "the file has invalid transitions");
+        return error_set(
+            err, KTH_ERR_FORMAT,
+            "the file has an invalid list of clock changes; reinstall the tzdata package");
     }
     struct slice footer = skip_bytes(rest, HEADER_BYTES + size);
     zone_out->has_rule = footer.size > 2;
     if (!zone_out->has_rule) return KTH_OK;
     if (footer.data[0] != '\n' || footer.data[footer.size - 1] != '\n' ||
         !zone_rule_parse(slice_of(footer.data + 1, footer.size - 2), &zone_out->rule)) {
-        return error_set(err, KTH_ERR_FORMAT, "the TZ string in the footer is invalid");
+        return error_set(err, KTH_ERR_FORMAT,
+                         "the daylight saving rule at the end of the file is invalid; reinstall "
+                         "the tzdata package");
     }
     return KTH_OK;
 }
@@ -205,7 +211,10 @@ static enum kth_status file_read(const char *path, uint8_t *bytes, size_t *size_
     int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
     if (fd < 0) {
         if (errno == ENOENT || errno == ENOTDIR) {
-            return error_set(err, KTH_ERR_NOT_FOUND, "zone file '%s' does not exist", path);
+            return error_set(err, KTH_ERR_NOT_FOUND,
+                             "zone file '%s' does not exist: check the zone name, and that tzdata "
+                             "is installed on the node",
+                             path);
         }
         return error_sys(err, errno, "cannot open zone file '%s'", path);
     }

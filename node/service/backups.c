@@ -210,9 +210,9 @@ enum kth_status backups_query(struct backups *backups, struct replica *replica,
     if (query->offset == 0) {
         backup->status = snapshot_find(backup, replica, query->index);
     } else {
-        backup->status = error_set(
-            &backup->err, KTH_ERR_NOT_FOUND,
-            "the requested backup is not in progress on this node: start the backup again");
+        backup->status = error_set(&backup->err, KTH_ERR_NOT_FOUND,
+                                   "cannot continue the backup because it is not in progress on "
+                                   "this node: start the backup again");
     }
     read_start(backup, request);
     return KTH_OK;

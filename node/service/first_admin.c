@@ -60,7 +60,9 @@ static bool read_hash(struct first_admin *first, uint8_t hash[SECRET_HASH_BYTES]
     bool good = token_read(first->path, &token, &err) == KTH_OK;
     if (good && !secret_hash(token_slice(&token), hash)) {
         good = false;
-        (void)error_set(&err, KTH_ERR_INVALID, "the file does not contain a user's access token");
+        (void)error_set(&err, KTH_ERR_INVALID,
+                        "the first_admin file does not contain a user's access token: generate a "
+                        "token with 'kathikon token'");
     }
     token_wipe(&token);
     if (good || first->has_logged_error || first->service->on_line == NULL) return good;

@@ -22,7 +22,7 @@ static const char *follower_unready_reason(const struct replica_status *status)
     for (uint32_t i = 0; i < status->member_count; i++) {
         const struct replica_member_status *member = &status->members[i];
         if (member->id == status->leader_id && !member->connected) {
-            return "the leader is unreachable";
+            return "this node cannot reach the leader";
         }
         if (member->id == status->id) votes = member->voter || member->permanent;
     }
@@ -41,7 +41,10 @@ static const char *unready_reason(const struct node_health *health)
     if (health->server == NULL || health->service->replica == NULL) return "the node is starting";
     replica_status(health->service->replica, &status);
     if (status.fenced_by != 0) return NODE_FENCED_MESSAGE;
-    if (status.role == REPLICA_NEW) return "the cluster has not been bootstrapped yet";
+    if (status.role == REPLICA_NEW) {
+        return "this node is not in a cluster yet: it is waiting for the other members to start, "
+               "or for 'kathikon cluster add'";
+    }
     if (status.leader_id == 0) {
         return "no leader is known: check that a majority of nodes is running";
     }

@@ -115,7 +115,7 @@ static enum kth_status check_service(const struct node_service *service, struct 
     if (service->replica == NULL) return KTH_ERR_SHUTDOWN;
     if (!replica_is_fenced(service->replica)) return KTH_OK;
     return error_set(err, KTH_ERR_UNAVAILABLE,
-                     NODE_FENCED_MESSAGE "; connect to that cluster instead");
+                     NODE_FENCED_MESSAGE "; connect to a node of the new cluster instead");
 }
 
 static enum kth_status submit(struct service *base, const struct service_call *ask,

@@ -82,7 +82,7 @@ enum kth_status process_become_owner(const char *path, struct error *err)
     gid_t group = user == NULL ? info.st_gid : user->pw_gid;
     int code = user == NULL ? setgroups(0, NULL) : initgroups(user->pw_name, group);
     if (code != 0 || setgid(group) != 0 || setuid(info.st_uid) != 0) {
-        return error_sys(err, errno, "cannot switch to user %u, the owner of '%.120s'",
+        return error_sys(err, errno, "cannot switch from root to user id %u, the owner of '%.120s'",
                          (unsigned)info.st_uid, path);
     }
     return KTH_OK;

@@ -31,7 +31,8 @@ bool auth_session_begin(struct api_request *request)
 {
     struct credentials_halves halves;
     if (!credentials_split(&request->api_client->token, &halves)) {
-        api_reject(request, KTH_ERR_IO, NULL, "cannot create a session: no random bytes available");
+        api_reject(request, KTH_ERR_IO, NULL,
+                   "cannot sign in: the node could not get random bytes from the operating system");
         return false;
     }
     set_cookie(request, slice_text(halves.cookie));
@@ -98,8 +99,9 @@ void auth_with_token(struct api_request *request, const struct token *token,
     request->api_client =
         api_clients_acquire(&request->api->api_clients, token, route_is_urgent(request->route));
     if (request->api_client == NULL) {
-        api_reject(request, KTH_ERR_OVERLOADED, NULL,
-                   "too many users are connected to this node; retry later");
+        api_reject(
+            request, KTH_ERR_OVERLOADED, NULL,
+            "too many different access tokens are in use on this node's HTTP port; retry later");
         return;
     }
     /* A metrics request needs no separate check of the access token. It sends a single query, which

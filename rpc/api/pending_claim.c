@@ -69,7 +69,8 @@ static void deliver(struct claim *claim)
         api_respond(request, 200);
     } else {
         api_reject(request, KTH_ERR_NOMEM, NULL,
-                   "the node ran out of memory while building the response");
+                   "the node ran out of memory while building the response, so no jobs were "
+                   "delivered; claim again");
     }
     request->handler_state = NULL;
     claim->request = NULL;

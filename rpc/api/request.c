@@ -115,7 +115,9 @@ void api_respond_deleted(struct api_request *request)
 
 void api_reject_bad_result(struct api_request *request)
 {
-    api_reject(request, KTH_ERR_CORRUPT, NULL, "cannot decode the response from the node");
+    api_reject(request, KTH_ERR_CORRUPT, NULL,
+               "the HTTP API cannot decode the node's internal response, so the request may or may "
+               "not have taken effect");
 }
 
 /* ---- Calling the node ---- */
@@ -172,7 +174,7 @@ static void submit(struct api_request *request, bool held)
     if (node_conn_submit(&request->api_client->node_conn, &request->upstream, held)) return;
     call->status = KTH_ERR_OVERLOADED;
     (void)snprintf(call->message, sizeof call->message,
-                   "too many requests are waiting on this node");
+                   "too many requests are waiting on this node; retry later");
     finish_call(request);
 }
 
@@ -222,7 +224,8 @@ uint64_t api_run_until(const struct api_request *request, uint64_t run_ms)
 bool api_reserve_wait_slot(struct api_request *request)
 {
     if (exchange_reserve_wait_slot(request->exchange)) return true;
-    api_reject(request, KTH_ERR_OVERLOADED, NULL, "too many requests are waiting on this node");
+    api_reject(request, KTH_ERR_OVERLOADED, NULL,
+               "too many requests are waiting on this node; retry later");
     return false;
 }
 
@@ -323,7 +326,8 @@ void api_page(struct api_request *request, uint32_t *limit_out, struct slice *cu
     *cursor_out = slice_of(NULL, 0);
     if (!cursor_read(cursor, request->cursor, cursor_out)) {
         field_error_set(fault, KTH_ERR_INVALID, "cursor",
-                        "cursor: expected the cursor of the previous page");
+                        "cursor: expected the cursor of the previous page; copy it unchanged from "
+                        "that response, or omit it to get the first page");
     }
 }
 

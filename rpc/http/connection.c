@@ -258,7 +258,8 @@ static void check_deadline(struct exchange *exchange, uint64_t now_ms)
     if (on_late != NULL) on_late(exchange);
     if (exchange->response.status == 0) {
         exchange_reject(exchange, 504,
-                        "the server timed out before it could respond; retry the request");
+                        "the server timed out before it could respond, so the request may or may "
+                        "not have taken effect; retry the request");
     }
 }
 

@@ -238,7 +238,7 @@ void exchange_read_body(struct exchange *exchange, size_t bytes_max,
     KTH_ASSERT(exchange->body.use == BODY_UNUSED || exchange->is_rejected);
     if (exchange->is_rejected) return;
     if (size != BODY_UNKNOWN && size > bytes_max) {
-        exchange_reject(exchange, 413, "the request body is too large");
+        exchange_reject(exchange, 413, "the request body is too large; send less data per request");
         return;
     }
     if (size != BODY_UNKNOWN && !exchange_has_memory(exchange, size)) {
@@ -319,7 +319,9 @@ void exchange_respond(struct exchange *exchange, unsigned status, const char *ty
     }
     if (body != NULL && body->failed) {
         buffer_release(body);
-        exchange_reject(exchange, 500, "the response is too large, or the server is out of memory");
+        exchange_reject(exchange, 500,
+                        "the response is too large, or the server is out of memory; for a list, "
+                        "request fewer items with the limit parameter");
         return;
     }
     if (body != NULL) exchange_move_buffer(&exchange->response.bytes, body);

@@ -65,7 +65,8 @@ static enum MHD_Result on_header(void *context, enum MHD_ValueKind kind, const c
     for (size_t i = 0; i < SINGLE_COUNT; i++) {
         if (strcasecmp(name, single[i]) != 0) continue;
         if (scan->values[i] != NULL) {
-            scan->why = "the request repeats a header that may appear only once";
+            scan->why = "the request repeats a header that may appear only once, such as Host or "
+                        "Content-Length";
         }
         scan->values[i] = value;
     }
@@ -139,7 +140,8 @@ struct head_result head_validate(struct MHD_Connection *base, const struct head 
     struct head_result result = {.status = 400};
     if (head_size(base) > head->bytes_max) {
         result.status = 431;
-        result.why = "the request headers are too large";
+        result.why =
+            "the request headers are too large; send fewer or shorter headers, including cookies";
         return result;
     }
     result.why = find_error(base, head, &scan);
@@ -166,7 +168,7 @@ struct head_result head_validate(struct MHD_Connection *base, const struct head 
     /* Reject lengths above INT64_MAX, because the server uses UINT64_MAX to mean "chunked". */
     if (length != NULL && result.body_size > INT64_MAX) {
         result.status = 413;
-        result.why = "the request body is too large";
+        result.why = "the request body is too large; send less data per request";
     }
     return result;
 }

@@ -68,7 +68,8 @@ static void validate_head(struct exchange *exchange, const char *version)
     struct http_connection *connection = exchange->connection;
     char *text = (char *)connection->target.data;
     if (connection->target.failed || text == NULL) {
-        exchange_reject(exchange, 431, "the request URL is too long");
+        exchange_reject(exchange, 431,
+                        "the request URL is too long; shorten the path or the query string");
         return;
     }
     struct head head = {
@@ -103,7 +104,7 @@ static void put_piece(struct exchange *exchange, struct slice piece)
 {
     struct buffer *bytes = &exchange->body.bytes;
     if (piece.size > bytes->size_max - bytes->size) {
-        exchange_reject(exchange, 413, "the request body is too large");
+        exchange_reject(exchange, 413, "the request body is too large; send less data per request");
         return;
     }
     buffer_put(bytes, piece.data, piece.size);

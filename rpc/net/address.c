@@ -55,7 +55,7 @@ enum kth_status address_parse(const char *text, struct address *address_out, str
     const char *colon = host_end == NULL ? NULL : host_end + (bracketed ? 1 : 0);
     if (colon == NULL || *colon != ':') {
         return error_set(err, KTH_ERR_INVALID,
-                         "address '%.80s' has no port: write host:port or [v6]:port", text);
+                         "address '%.80s' has no port: write host:port or [IPv6]:port", text);
     }
     if (!bracketed && strchr(colon + 1, ':') != NULL) {
         return error_set(err, KTH_ERR_INVALID,
@@ -273,7 +273,11 @@ enum kth_status address_resolve(const char *text, struct address_list *list_out,
         if (status != KTH_OK) return status;
         names++;
     }
-    if (names == 0) return error_set(err, KTH_ERR_INVALID, "there is no address in '%.64s'", text);
+    if (names == 0) {
+        return error_set(err, KTH_ERR_INVALID,
+                         "there is no address in '%.64s': write host:port, such as 127.0.0.1:7600",
+                         text);
+    }
     *list_out = list;
     return KTH_OK;
 }

@@ -135,8 +135,9 @@ void connection_send(struct connection *connection, const struct frame *frame)
     if (out->size == 0) (void)buffer_reserve(out, connection->out_hint);
     frame_encode(out, frame);
     if (out->failed) {
-        connection_log(connection, 1, "event=client_stalled",
-                       "the client's unread responses exceed the write queue limit");
+        connection_log(
+            connection, 1, "event=client_stalled",
+            "the node disconnected this client because it had too many unread responses");
         connection_close(connection);
         return;
     }
@@ -193,7 +194,8 @@ void connection_flush(struct connection *connection)
         if (!stream_write(&connection->stream, bytes, size)) {
             if (connection->stream.state == STREAM_OPEN) {
                 connection_log(connection, 1, "event=client_stalled",
-                               "the client's write queue is full");
+                               "the node disconnected this client because too much data was "
+                               "waiting to be sent to it");
             }
             connection_close(connection);
             return;

@@ -70,7 +70,8 @@ static void on_clock(struct deadline *deadline)
             clock_arm(connection, options->idle_ms);
             break;
         }
-        (void)snprintf(text, sizeof(text), "the connection was idle for %u ms", options->idle_ms);
+        (void)snprintf(text, sizeof(text), "closing the connection because it was idle for %u ms",
+                       options->idle_ms);
         connection_goodbye(connection, KTH_ERR_TIMEOUT, text);
         break;
     case CONNECTION_ENDING: connection_close(connection); break;
@@ -114,7 +115,8 @@ static void skip_if_large(struct connection *connection, struct slice rest, size
 static void reject_too_large(struct connection *connection, size_t payload_max)
 {
     char text[96];
-    (void)snprintf(text, sizeof(text), "the frame's payload is larger than the limit of %zu bytes",
+    (void)snprintf(text, sizeof(text),
+                   "the request (frame payload) is larger than the limit of %zu bytes",
                    payload_max);
     connection_reject(connection, KTH_ERR_TOO_LARGE, text);
 }
@@ -143,7 +145,7 @@ static size_t next_frame(struct connection *connection, struct slice rest, struc
         skip_if_large(connection, rest, size);
     } else if (frame_decode(slice_of(rest.data, size), frame_out) != KTH_OK) {
         connection_reject(connection, KTH_ERR_FORMAT,
-                          "a frame has an invalid checksum, type or size");
+                          "the node received a frame with an invalid checksum, type or size");
     } else if (frame_out->type == FRAME_REQUEST && connection_is_full(connection)) {
         connection_pause(connection);
     } else if (must_wait(connection, frame_out)) {

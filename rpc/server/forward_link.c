@@ -60,8 +60,8 @@ static void fail_sent(struct forward_link *link)
         detach(link, request);
         if (request_is_write(request)) {
             request_fail(request, KTH_ERR_UNKNOWN,
-                         "the connection to the leader was lost before the response arrived; retry "
-                         "the request");
+                         "this node lost its connection to the leader, so the request may or may "
+                         "not have taken effect; retry the request");
         } else {
             request_fail(request, KTH_ERR_UNAVAILABLE, NULL);
         }
@@ -132,7 +132,7 @@ void forward_link_flush(struct forward_link *link)
     uint8_t *bytes = buffer_take(&link->out, &size);
     link->out_hint = size < STREAM_READ_BYTES ? size : STREAM_READ_BYTES;
     if (!stream_write(&link->stream, bytes, size)) {
-        forward_link_close(link, "the write queue is full");
+        forward_link_close(link, "too much data is waiting to be sent to the leader");
     }
 }
 
@@ -323,7 +323,7 @@ static size_t take_frames(struct forward_link *link, struct slice bytes)
         size_t size = frame_peek_size(rest, FRAME_RESULT_BYTES_MAX);
         if (size == 0 || (size != SIZE_MAX && rest.size < size)) break;
         if (size == SIZE_MAX || frame_decode(slice_of(rest.data, size), &frame) != KTH_OK) {
-            forward_link_close(link, "a frame is damaged or too large");
+            forward_link_close(link, "the leader sent a frame that is damaged or too large");
             break;
         }
         used += size;
@@ -455,7 +455,7 @@ static void on_clock(struct deadline *deadline)
 {
     struct forward_link *link = RING_OWNER(deadline, struct forward_link, clock);
     if (link->retired) {
-        forward_link_close(link, "the node is no longer the leader");
+        forward_link_close(link, "the node at this address is no longer the leader");
     } else if (has_next_address(link)) {
         stream_close(&link->stream); /* on_closed() tries the next address. */
     } else if (link->state != LINK_READY || link->pinged) {

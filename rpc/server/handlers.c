@@ -15,13 +15,15 @@
  * valid. */
 static const char *request_error(const struct frame *frame, const struct command *command)
 {
-    if ((frame->flags & ~FLAGS_KNOWN) != 0) return "the frame has unknown flags";
+    if ((frame->flags & ~FLAGS_KNOWN) != 0) {
+        return "the request frame sets a flag that this node's release does not support";
+    }
     if (command_info(command->type)->kind == COMMAND_KIND_LEADERS) {
         return "clients cannot send the commands that advance the clock or run a schedule; only "
                "the leader issues them";
     }
     if ((frame->flags & FRAME_FLAG_STALE) != 0 && !command_is_query(command->type)) {
-        return "the stale flag is valid only for queries";
+        return "the stale flag is valid only for queries, not for commands that change data";
     }
     return NULL;
 }
@@ -106,9 +108,10 @@ static void handle_request(struct connection *connection, const struct frame *fr
     const char *why = NULL;
 
     if (id == 0 || id_table_find(&connection->by_id, id) != NULL) {
-        connection_reject(connection, KTH_ERR_INVALID,
-                          id == 0 ? "the request id must not be 0"
-                                  : "the request id is already used by an outstanding request");
+        connection_reject(
+            connection, KTH_ERR_INVALID,
+            id == 0 ? "the request id must not be 0"
+                    : "the request id is already used by an unfinished request on this connection");
         return;
     }
     if (server->state != SERVER_OPEN) {

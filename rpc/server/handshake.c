@@ -201,6 +201,6 @@ void handshake_review_access(struct server *server)
         buffer_clear(&connection->out); /* Unsent responses may contain jobs. */
         connection_reject(connection, KTH_ERR_REFUSED,
                           "this user's permissions changed, or the access token expired or was "
-                          "revoked; reconnect");
+                          "revoked; reconnect with a valid access token");
     }
 }

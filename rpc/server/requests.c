@@ -25,8 +25,9 @@ static void on_deadline(struct deadline *deadline)
     bool may_have_happened = request->state != REQUEST_PARKED && request_is_write(request);
     request_recall(request);
     if (may_have_happened) {
-        request_fail(request, KTH_ERR_UNKNOWN,
-                     "the deadline passed before the outcome was known; retry the request");
+        request_fail(
+            request, KTH_ERR_UNKNOWN,
+            "the request timed out, and it may or may not have taken effect; retry the request");
     } else {
         request_fail(request, KTH_ERR_TIMEOUT, NULL);
     }

@@ -189,7 +189,7 @@ TEST(lines_that_are_no_settings_are_named)
         {"data = /d\njust words\n", ":2: expected 'key = value'"},
         {"[node]\ndata = /d\n", ":2: sections are not supported"},
         {"data = /d\ngrace = 1\ngrace = 2\n", ":3: grace is already set on line 2"},
-        {"data = /d\ngrace = \x01\n", ":2: control characters"},
+        {"data = /d\ngrace = \x01\n", ":2: the line contains a control character"},
         {"data = /d # the disk\n", ":1: a # comment cannot follow a value"},
         {"# all\rdata = /d\r", ":1: a line ends in a bare carriage return"},
     };
@@ -477,7 +477,7 @@ TEST(a_heartbeat_must_come_before_followers_lose_patience)
 {
     assert_int_equal(load("--data /d --heartbeat 500", ""), KTH_OK);
     refused(KTH_ERR_INVALID, "--data /d --heartbeat 501",
-            "heartbeat = 501 is more than half of election_timeout = 1000");
+            "heartbeat = 501 ms is more than half of election_timeout = 1000 ms");
 }
 
 TEST(without_a_data_folder_it_says_how_to_give_one)

@@ -288,7 +288,8 @@ TEST(a_request_that_nobody_answers_gets_an_answer)
     const struct http_limits limits = {.wait_ms = SHORT_MS};
     owner_start(&limits, NULL);
     expect(guest_ask("GET /wait" HEAD "\r\n"), 504,
-           "the server timed out before it could respond; retry the request\n");
+           "the server timed out before it could respond, so the request may or may not have taken "
+           "effect; retry the request\n");
 }
 
 /* ---- All at once ---- */
