@@ -176,7 +176,9 @@ static enum kth_status wait_ready(struct kth_testing_node *node, uint32_t timeou
         if (os_now_ms() >= until_ms) break;
         (void)poll(NULL, 0, POLL_MS);
     }
-    (void)snprintf(error, sizeof error, "kathikond is not ready after %u ms", (unsigned)timeout_ms);
+    (void)snprintf(error, sizeof error,
+                   "the test node (kathikond) did not become ready within %u ms",
+                   (unsigned)timeout_ms);
     return KTH_ERR_TIMEOUT;
 }
 

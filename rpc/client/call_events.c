@@ -115,7 +115,7 @@ bool call_engine_try_another(struct call_engine *calls, uint64_t now_ms)
 
 bool call_engine_check_cluster(struct call_engine *calls, struct call *call, uint64_t now_ms)
 {
-    char why[96] = "the node is not in a cluster yet";
+    char why[96] = "the node is not in a cluster yet; it is new, or is waiting to be added";
     uint64_t wanted = call->cluster_id != 0 ? call->cluster_id : calls->pinned_id;
     /* A node that was in no cluster at the handshake may join a cluster later. The engine would not
      * know that cluster's id, and so could not set pinned_id from the node's result. */

@@ -58,7 +58,7 @@ static const char *split(struct slice text, struct slice *host_out, struct slice
     bool bracketed = text.size > 0 && text.data[0] == '[';
     size_t end = find_byte(text, bracketed ? ']' : ':');
     if (bracketed) {
-        if (end == text.size) return "the closing bracket is missing";
+        if (end == text.size) return "the closing bracket is missing from the IPv6 address";
         *host_out = slice_of(text.data + 1, end - 1);
         end++;
     } else {

@@ -264,7 +264,7 @@ static const char *describe_bad_frame(const struct protocol *protocol, struct sl
     if (bytes.data[0] == 0x15 && bytes.data[1] == 3) { /* A TLS alert (RFC 8446). */
         return "the node requires TLS; set tls_ca (KATHIKON_TLS_CA)";
     }
-    return "the server is not a Kathikon node";
+    return "the server is not a Kathikon node; check the address and port";
 }
 
 bool protocol_next(struct protocol *protocol, struct protocol_event *event_out)

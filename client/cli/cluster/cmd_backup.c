@@ -220,7 +220,9 @@ static int fetch(struct cli *cli, uint64_t spent_ms, struct backup_file *file, u
 static int report(const struct cli *cli, const struct backup_file *file, uint64_t index)
 {
     if (file->streams) {
-        cli_message("%s: %" PRIu64 " bytes, up to entry %" PRIu64, file->path, file->bytes, index);
+        cli_message("wrote the backup to %s (%" PRIu64 " bytes, up to Raft log entry %" PRIu64 ")",
+                    strcmp(file->path, "-") == 0 ? "standard output" : file->path, file->bytes,
+                    index);
         return CLI_OK;
     }
     if (cli->json) {
@@ -248,7 +250,9 @@ static bool part_open(struct backup_file *file)
             return false;
         }
         if (flock(file->fd, LOCK_EX | LOCK_NB) != 0) {
-            cli_message("%s: another backup is writing to this file", file->part);
+            cli_message("%s: another backup is writing to this file; wait for it to finish, or "
+                        "choose a different file name",
+                        file->part);
             break;
         }
         if (fstat(file->fd, &mine) == 0 && stat(file->part, &there) == 0 &&
@@ -335,7 +339,7 @@ static int names_find(const struct cli *cli, struct backup_file *file)
     }
     int size = snprintf(file->part, sizeof(file->part), "%s.part", file->name);
     if (size < 0 || (size_t)size >= sizeof(file->part) || strlen(file->path) >= PATH_MAX) {
-        return cli_usage(cli, "the file name is too long");
+        return cli_usage(cli, "the path of the backup file is too long; choose a shorter path");
     }
     return code;
 }

@@ -42,7 +42,11 @@ static int queues_print(const struct cli *cli, const struct kth_queue_list *list
         if (paused[i]) table_color(&table, COLOR_YELLOW);
     }
     table_print(&table);
-    if (list->cursor != NULL) cli_message("more results: use --cursor %s", list->cursor);
+    if (list->cursor != NULL) {
+        cli_message(
+            "there are more queues; to see the next page, repeat the command with --cursor %s",
+            list->cursor);
+    }
     return CLI_OK;
 }
 

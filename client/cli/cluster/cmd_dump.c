@@ -91,7 +91,7 @@ static enum kth_status schedules_put(const struct cli *cli)
 /* Prints the summary and any warnings about the dump's consistency. Returns the exit code. */
 static int print_summary(const struct dump_jobs *jobs)
 {
-    cli_message("%llu jobs", (unsigned long long)(jobs->jobs - jobs->late));
+    cli_message("dumped %llu jobs", (unsigned long long)(jobs->jobs - jobs->late));
     if (jobs->late > 0) {
         cli_message("the dump has %llu more lines for jobs that were enqueued or requeued while it "
                     "ran; if a job appears twice, `cluster load` imports it only once",
@@ -121,7 +121,8 @@ static int dump_run(struct cli *cli)
     if (status == KTH_OK) status = dump_jobs_put(&jobs);
     dump_jobs_end(&jobs);
     if (ferror(stdout) != 0 || fflush(stdout) != 0) {
-        cli_message("cluster dump: cannot write the output");
+        cli_message("cluster dump: cannot write to standard output, so the dump is incomplete; "
+                    "check for a full disk or a closed pipe");
         return CLI_REFUSED;
     }
     if (status == KTH_ERR_BEHIND) {

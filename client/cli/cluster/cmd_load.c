@@ -53,13 +53,13 @@ struct load {
 
 static enum kth_status invalid_line(const struct load *load, const char *why)
 {
-    cli_message("line %llu: %s", (unsigned long long)load->number, why);
+    cli_message("cannot load line %llu: %s", (unsigned long long)load->number, why);
     return KTH_ERR_INVALID;
 }
 
 static enum kth_status failed(const struct load *load, enum kth_status status)
 {
-    cli_message("line %llu: %s", (unsigned long long)load->number,
+    cli_message("cannot load line %llu: %s", (unsigned long long)load->number,
                 kth_client_error(load->cli->client));
     return status;
 }
@@ -68,7 +68,8 @@ static enum kth_status load_queue(struct load *load, struct dump_line *line)
 {
     struct kth_queue_settings settings;
     const char *name = dump_line_text(line, DUMP_NAME);
-    const char *why = name == NULL ? "the queue has no name" : dump_line_queue(line, &settings);
+    const char *why = name == NULL ? "the key 'name' is missing from this queue"
+                                   : dump_line_queue(line, &settings);
     if (why != NULL) return invalid_line(load, why);
     enum kth_status status = kth_queue_set(load->cli->client, name, KTH_QUEUE_ALL, &settings, NULL);
     if (status != KTH_OK) return failed(load, status);
@@ -163,7 +164,7 @@ static enum kth_status job_rejected(struct load *load, const struct kth_new_job 
 {
     char id[KTH_ID_TEXT_SIZE];
     kth_id_format(&job->id, id);
-    cli_message("job %s: %s", id,
+    cli_message("cannot load job %s: %s", id,
                 job->error[0] != '\0' ? job->error : kth_status_text(job->status));
     load->refused = job->status;
     return job->status == KTH_ERR_NOT_FOUND || job->status == KTH_ERR_DUPLICATE ? KTH_OK
@@ -177,7 +178,9 @@ static enum kth_status defer_without_key(struct load *load, size_t index)
 {
     char id[KTH_ID_TEXT_SIZE];
     kth_id_format(&load->jobs[index].id, id);
-    cli_message("job %s is stored without its unique key: %s", id, load->jobs[index].error);
+    cli_message(
+        "job %s will be loaded without its unique key, because another job has that key (%s)", id,
+        load->jobs[index].error);
     load->changed = true;
     load->deferred_count++;
     struct line *line = &load->lines[index].job.line;
@@ -283,9 +286,9 @@ static enum kth_status load_job(struct load *load, struct dump_line *line, bool 
     uint64_t at_ms = 0;
     struct error err;
     enum kth_status status;
-    if (state == NULL) return invalid_line(load, "state is missing");
+    if (state == NULL) return invalid_line(load, "the key 'state' is missing from this job");
     if (id_text == NULL || !kth_id_parse(id_text, &id)) {
-        return invalid_line(load, "id is missing or invalid");
+        return invalid_line(load, "the key 'id' is missing or is not a valid job id");
     }
     if (is_left_out(load, line, &id, state, &status)) return status;
     kth_new_job_init(job);
@@ -335,7 +338,9 @@ static enum kth_status load_line(struct load *load, struct slice text)
     } else if (kind != NULL && strcmp(kind, "job") == 0) {
         status = load_job(load, line, &kept);
     } else {
-        status = invalid_line(load, "kind must be queue, schedule or job");
+        status = invalid_line(
+            load,
+            "the key 'kind' must be queue, schedule or job, as in the output of `cluster dump`");
     }
     if (!kept) job_line_close(&line->job);
     if (load->count < GROUP_MAX && load->bytes < GROUP_BYTES_MAX) return status;
@@ -441,11 +446,11 @@ static int load_run(struct cli *cli)
     if (load.deferred != NULL) (void)fclose(load.deferred);
     if (load.failed != NULL) (void)fclose(load.failed);
     buffer_release(&load.awaited);
-    cli_message(
-        "%llu queues and schedules, %llu jobs; %llu jobs already existed, %llu finished jobs "
-        "were skipped",
-        (unsigned long long)load.others, (unsigned long long)load.stored,
-        (unsigned long long)load.existing, (unsigned long long)load.ended);
+    cli_message("loaded: %llu queues and schedules, %llu jobs; %llu jobs already existed, %llu "
+                "finished jobs "
+                "were skipped",
+                (unsigned long long)load.others, (unsigned long long)load.stored,
+                (unsigned long long)load.existing, (unsigned long long)load.ended);
     if (members > 0) {
         cli_message(
             "%llu jobs were loaded without their batch, because a dump does not contain batches",

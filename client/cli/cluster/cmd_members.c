@@ -73,7 +73,9 @@ static int wait_for_vote(const struct cli *cli, uint64_t id, bool given)
         printed = true;
         (void)nanosleep(&pause, NULL);
     }
-    cli_message("node %" PRIu64 " was removed from the cluster during the wait", id);
+    cli_message("node %" PRIu64 " was removed from the cluster before it became a voter; to add it "
+                "again, use kathikon cluster add",
+                id);
     return CLI_REFUSED;
 }
 

@@ -61,7 +61,8 @@ static enum kth_status fetch_leader_list(struct moving *moving, struct kth_membe
         return KTH_OK;
     }
     kth_member_list_free(list);
-    (void)snprintf(moving->why, sizeof(moving->why), "the leader is changing");
+    (void)snprintf(moving->why, sizeof(moving->why),
+                   "the cluster is changing its leader; try again shortly");
     return KTH_ERR_UNAVAILABLE;
 }
 
@@ -69,7 +70,8 @@ static enum kth_status fetch_leader_list(struct moving *moving, struct kth_membe
  * and sets *@code_out, if the user does not confirm the move. */
 static bool run_next_step(struct moving *moving, const struct kth_member_list *list, int *code_out)
 {
-    static const char *const done[] = {"", "is now a voter", "is now the leader", "is a standby"};
+    static const char *const done[] = {"", "is now a voter", "is now the leader",
+                                       "is now a standby"};
     struct kth_client *client = moving->cli->client;
     uint64_t id = 0;
     bool changed = false;

@@ -88,7 +88,10 @@ static enum ready poll_members(struct wait *wait, const struct kth_member_list *
         return all;
     }
     if (wait->missing_ms == 0) wait->missing_ms = os_now_ms();
-    (void)snprintf(wait->why, sizeof(wait->why), "node %" PRIu64 " is not a member", wait->id);
+    (void)snprintf(wait->why, sizeof(wait->why),
+                   "node %" PRIu64
+                   " is not a member of the cluster; kathikon cluster status lists the node ids",
+                   wait->id);
     return READY_NO;
 }
 

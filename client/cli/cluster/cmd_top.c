@@ -218,7 +218,7 @@ static bool frame_write(struct top *top, bool screen)
     size_t frame_size = 0;
     if (top->cli->json) {
         if (top->status == KTH_OK) return frame_json(top) && fflush(stdout) == 0;
-        cli_message("no response: %s", top->error);
+        cli_message("top: cannot get the statistics from the cluster: %s", top->error);
         return true;
     }
     top->rows = SIZE_MAX;

@@ -38,7 +38,8 @@ static int upgrade_run(struct cli *cli)
     kth_member_list_free(list);
     if (!known) {
         cli_message("%s", why);
-        cli_message("cluster upgrade: all nodes must be up; nothing was changed");
+        cli_message("cluster upgrade: nothing was changed, because every node must confirm that it "
+                    "supports the new features; try again when all nodes are up");
         return CLI_REFUSED;
     }
     if (level > stats.level) {

@@ -42,7 +42,7 @@ const char *dump_line_queue(const struct dump_line *line, struct kth_queue_setti
     size_t at = 0;
     if (json_pick(line->job.line.object, names, sizeof(names) / sizeof(*names), values,
                   &duplicate) != KTH_OK) {
-        return "a setting appears twice";
+        return "a queue setting appears twice on this line";
     }
 #define X(width, field, mask)                                                          \
     if (!line_number(values[at++], (__typeof__(settings.field))UINT64_MAX, &number)) { \

@@ -25,11 +25,13 @@ bool move_read(const char *text, struct move *move_out)
         uint64_t id = 0;
         if (!value_number("NODE,NODE,...", number, 1, INT64_MAX, &id)) return false;
         if (is_wanted(&move, id)) {
-            cli_message("node %" PRIu64 " is listed twice", id);
+            cli_message("node %" PRIu64 " is listed twice in NODE,NODE,...; list each node once",
+                        id);
             return false;
         }
         if (move.count == MOVE_NODES_MAX) {
-            cli_message("a cluster can have at most %u nodes", MOVE_NODES_MAX);
+            cli_message("too many nodes are listed; a cluster can have at most %u nodes",
+                        MOVE_NODES_MAX);
             return false;
         }
         move.nodes[move.count++] = id;
@@ -59,14 +61,18 @@ enum kth_status move_check(const struct move *move, const struct kth_member_list
             return KTH_ERR_STATE;
         }
         if (!member->connected) {
-            (void)snprintf(why_out, WHY_SIZE, "node %" PRIu64 " is not responding to the leader",
+            (void)snprintf(why_out, WHY_SIZE,
+                           "node %" PRIu64 " is not responding to the leader; check that it is "
+                           "running and reachable, then try again",
                            id);
             return KTH_ERR_UNAVAILABLE;
         }
         if (last > member->last_index + MOVE_ENTRIES_MAX) {
             (void)snprintf(why_out, WHY_SIZE,
-                           "node %" PRIu64 " lags by %" PRIu64 " log entries; the limit is %u", id,
-                           last - member->last_index, MOVE_ENTRIES_MAX);
+                           "node %" PRIu64 " lags by %" PRIu64
+                           " log entries, and a move allows at most %u; try again when the node "
+                           "has caught up with the leader",
+                           id, last - member->last_index, MOVE_ENTRIES_MAX);
             return KTH_ERR_STATE;
         }
     }

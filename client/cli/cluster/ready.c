@@ -22,7 +22,7 @@ enum ready ready_evaluate(const struct kth_member_list *list, uint64_t id, uint6
     } else if (leader == NULL || !leader->connected) {
         why = "it has no connection to a leader";
     } else if (!self->voter && !self->standby) {
-        why = "it is not a voter yet";
+        why = "it is still joining the cluster and is not a voter yet";
     } else if (self->applied_index < entry) {
         why = "it has not caught up with the leader yet";
         ready = READY_BEHIND;

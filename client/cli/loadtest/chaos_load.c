@@ -291,8 +291,8 @@ static bool queue_create(const struct chaos_load *load)
                                             : kth_queue_set(client, load->options.queue,
                                                             KTH_QUEUE_COMPLETED, &settings, NULL);
     if (status != KTH_OK) {
-        (void)fprintf(stderr, "kathikon: cannot create queue '%s': %s\n", load->options.queue,
-                      kth_status_text(status));
+        (void)fprintf(stderr, "kathikon: cannot create the temporary queue '%s': %s\n",
+                      load->options.queue, kth_status_text(status));
     }
     kth_client_close(client, 1000);
     return status == KTH_OK;
@@ -330,7 +330,8 @@ struct chaos_load *chaos_load_start(const struct chaos_load_options *options)
     bool has_memory =
         load->acked != NULL && load->done != NULL && (load->records != NULL || !options->records);
     if (!has_memory) {
-        (void)fprintf(stderr, "kathikon: not enough memory to track %llu jobs\n",
+        (void)fprintf(stderr,
+                      "kathikon: not enough memory to track %llu jobs; lower --rate or --for\n",
                       (unsigned long long)options->jobs_max);
     }
     if (has_memory && (options->forgets || queue_create(load)) && threads_start(load)) return load;

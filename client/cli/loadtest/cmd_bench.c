@@ -253,7 +253,7 @@ static bool run_phase(struct bench *bench, enum phase phase)
     if (atomic_load(&bench->failed)) {
         cli_message("%s", bench->error);
     } else {
-        cli_message("%s after %" PRIu64 " of %" PRIu64 " jobs",
+        cli_message("the benchmark is incomplete: it %s after %" PRIu64 " of %" PRIu64 " jobs",
                     stop_requested ? "stopped" : "ended", done, bench->jobs);
     }
     return false;
@@ -275,7 +275,8 @@ static void clean(const struct bench *bench)
     }
     enum kth_status status = kth_queue_delete(client, bench->queue);
     if (status != KTH_OK && status != KTH_ERR_NOT_FOUND) {
-        cli_message("cannot delete queue '%s': %s", bench->queue, kth_client_error(client));
+        cli_message("cannot delete the temporary queue '%s', so it may remain in the cluster: %s",
+                    bench->queue, kth_client_error(client));
     }
 }
 

@@ -221,8 +221,8 @@ static bool fault_run(struct chaos *chaos, const struct node *node, enum fault h
     chaos->counts[how]++;
     chaos->outages[chaos->faults++] = served_ms - begin_ms;
     if (!chaos->cli->json) {
-        cli_message("node %" PRIu64 " %s: available again after %" PRIu64 " ms", node->id,
-                    fault_texts[how], served_ms - begin_ms);
+        cli_message("node %" PRIu64 " %s; the cluster was available again after %" PRIu64 " ms",
+                    node->id, fault_texts[how], served_ms - begin_ms);
     }
     return restored;
 }
@@ -319,7 +319,8 @@ static void queue_remove(const struct chaos *chaos)
     } while (purge.more);
     enum kth_status status = kth_queue_delete(client, chaos->queue);
     if (status != KTH_OK && status != KTH_ERR_NOT_FOUND) {
-        cli_message("cannot delete queue '%s': %s", chaos->queue, kth_client_error(client));
+        cli_message("cannot delete the temporary queue '%s', so it may remain in the cluster: %s",
+                    chaos->queue, kth_client_error(client));
     }
 }
 
@@ -330,7 +331,10 @@ static int finish(struct chaos *chaos)
     bool broken = verdict.lost > 0 || verdict.doubled > 0;
     bool whole = known && chaos->trouble[0] == '\0' && chaos->faults > 0;
     if (chaos->trouble[0] != '\0') cli_message("%s", chaos->trouble);
-    if (!known) cli_message("cannot verify the jobs because the cluster is not responding");
+    if (!known) {
+        cli_message(
+            "cannot check whether any jobs were lost, because the cluster is not responding");
+    }
     if (chaos->faults > 0) qsort(chaos->outages, chaos->faults, sizeof(uint64_t), order);
     verdict_print(chaos, &verdict, broken ? "broken" : whole ? "kept" : "unfinished");
     if (broken) return CLI_BROKEN; /* Keep the queue for investigation. */
@@ -457,7 +461,9 @@ static int chaos_main(struct cli *cli)
     given.cli = cli;
     if (!cli_read(cli) || !arguments_check(&given)) return CLI_USAGE;
     if (given.for_ms / 1000 * given.rate > CHAOS_JOBS_MAX) {
-        return cli_usage(cli, "--for and --rate would exceed the limit of %u jobs", CHAOS_JOBS_MAX);
+        return cli_usage(
+            cli, "--for and --rate would exceed the limit of %u jobs per test; lower either value",
+            CHAOS_JOBS_MAX);
     }
     if (!cli_connect(cli)) return CLI_USAGE;
     int code = confirm_test(&given);

@@ -76,7 +76,8 @@ static void message_flatten(const char *message, char line[ERROR_TEXT_SIZE])
     while (size > 0 && copy[size - 1] == ' ') {
         size--;
     }
-    safe_text_set(line, ERROR_TEXT_SIZE, slice_of(copy, size), "the connection was lost");
+    safe_text_set(line, ERROR_TEXT_SIZE, slice_of(copy, size),
+                  "the connection to PostgreSQL was lost");
 }
 
 enum kth_status relay_db_init(struct relay_db *db, const char *from, const char *table,
@@ -85,7 +86,9 @@ enum kth_status relay_db_init(struct relay_db *db, const char *from, const char 
     memset(db, 0, sizeof(*db));
     if (relay_dsn_parse(from, db->from, err) != KTH_OK) return err->status;
     if (!names_build(db, table)) {
-        return error_set(err, KTH_ERR_INVALID, "'%s' is not a valid table name", table);
+        return error_set(err, KTH_ERR_INVALID,
+                         "'%s' is not a valid table name; --table expects NAME or SCHEMA.NAME",
+                         table);
     }
     db->pq = relay_pq_load(err);
     if (db->pq == NULL) return err->status;
@@ -263,8 +266,16 @@ static enum kth_status server_check(struct relay_db *db, struct error *err)
     bool replica = number_at(db, result, 0, 0) == 1;
     bool old = number_at(db, result, 0, 1) < VERSION_MIN;
     db->pq->PQclear(result);
-    if (replica) return fail(db, "this server is a replica; connect to the primary", "", err);
-    if (old) return fail(db, "this server is older than PostgreSQL 13", "", err);
+    if (replica) {
+        return fail(db, "this server is a replica; point --from at the PostgreSQL primary", "",
+                    err);
+    }
+    if (old) {
+        return fail(
+            db,
+            "this server is older than PostgreSQL 13, the oldest version that the relay supports",
+            "", err);
+    }
     return KTH_OK;
 }
 

@@ -28,8 +28,9 @@ const struct relay_pq *relay_pq_load(struct error *err)
     for (size_t i = 0; i < sizeof(functions) / sizeof(*functions); i++) {
         void *address = dlsym(library, functions[i].name);
         if (address == NULL) {
-            (void)error_set(err, KTH_ERR_VERSION, "%s lacks the function %s", LIBRARY,
-                            functions[i].name);
+            (void)error_set(err, KTH_ERR_VERSION,
+                            "%s lacks the function %s; install a newer PostgreSQL client library",
+                            LIBRARY, functions[i].name);
             return NULL;
         }
         /* ISO C cannot cast a data pointer to a function pointer, so copy the bytes (dlsym(3)). */

@@ -28,7 +28,9 @@ enum kth_status relay_spool_init(struct relay_spool *spool, const char *path, co
     const struct group *found = NULL;
     if (group != NULL) found = getgrnam(group); /* NOLINT(concurrency-mt-unsafe): one thread */
     if (group != NULL && found == NULL) {
-        return error_set(err, KTH_ERR_INVALID, "--group: unknown group '%s'", group);
+        return error_set(
+            err, KTH_ERR_INVALID,
+            "--group: unknown group '%s'; specify a Unix group that exists on this machine", group);
     }
     spool->path = path;
     spool->group = found != NULL ? found->gr_gid : NO_GROUP;
@@ -382,7 +384,7 @@ static enum kth_status file_settle(const struct relay_spool *spool,
         status = spool_write(spool->dir_fd, file->name, buffer_slice(&stay), err);
     } else if (status == KTH_OK && stay.size == 0 && unlinkat(spool->dir_fd, file->name, 0) != 0 &&
                errno != ENOENT) {
-        status = error_sys(err, errno, "cannot delete %s", file->name);
+        status = error_sys(err, errno, "cannot delete the spool file %s", file->name);
     }
     buffer_release(&stay);
     buffer_release(&refused);

@@ -204,7 +204,9 @@ static bool take_opened(struct operation *operation)
     struct client_session *session = &operation->async->session;
     if (client_session_opened(session, call->body, operation->sent_ms)) return true;
     call->status = KTH_ERR_SESSION;
-    (void)snprintf(call->message, sizeof call->message, "the session has ended");
+    (void)snprintf(call->message, sizeof call->message,
+                   "the session has ended, so this client no longer holds its claimed jobs; claim "
+                   "again to start a new session");
     return false;
 }
 
@@ -313,7 +315,8 @@ static enum kth_status submit_items(struct operation *operation, struct kth_asyn
     const struct bulk_call *bulk = &operation->bulk;
     size_t bytes = 0;
     if (bulk->count > bulk->request_count_max) {
-        return drop(operation, KTH_ERR_TOO_LARGE, "the request exceeds the limit of 1000 items");
+        return drop(operation, KTH_ERR_TOO_LARGE,
+                    "the request exceeds the limit of 1000 items; split it into several calls");
     }
     operation->indexes = calloc(bulk->count + 1, sizeof *operation->indexes);
     if (operation->indexes == NULL) {
@@ -334,7 +337,8 @@ static enum kth_status submit_items(struct operation *operation, struct kth_asyn
         return KTH_OK;
     }
     if (bytes > KTH_COMMAND_BYTES_MAX - 64) {
-        return drop(operation, KTH_ERR_TOO_LARGE, "the request exceeds the limit of 4 MiB");
+        return drop(operation, KTH_ERR_TOO_LARGE,
+                    "the request exceeds the limit of 4 MiB; split it into several calls");
     }
     if (!bulk->encode(bulk, operation->indexes, operation->index_count, &operation->call.command)) {
         return drop(operation, KTH_ERR_NOMEM, "not enough memory for the request");
@@ -522,7 +526,9 @@ enum kth_status kth_async_abandon(struct kth_async *async, uint64_t ticket)
     }
     struct operation *operation = request_ids_find(&async->tickets, ticket);
     if (operation == NULL) {
-        return async_set_status(async, KTH_ERR_NOT_FOUND, "no call in progress has this ticket");
+        return async_set_status(
+            async, KTH_ERR_NOT_FOUND,
+            "no call in progress has this ticket; the call may have finished already");
     }
     operation_settle(operation, "the caller abandoned the call");
     loop_driver_soon(&async->driver);

@@ -49,8 +49,9 @@ static enum kth_status cluster_choose(struct kth_client *client, uint64_t index,
     shared_engine_unlock(&client->engine);
     if (source != 0 && successor != 0 && source != successor) {
         return client_fail(client, KTH_ERR_CONFLICT,
-                           "the requested backup position %" PRIu64 " came from cluster %016" PRIx64
-                           ", but cluster %016" PRIx64 " has replaced it: list only the nodes of "
+                           "the log index requested for the backup, %" PRIu64
+                           ", came from cluster %016" PRIx64 ", but cluster %016" PRIx64
+                           " has replaced it: list only the nodes of "
                            "one cluster",
                            index, source, successor);
     }
@@ -182,7 +183,8 @@ static enum kth_status first_piece_get(struct download *download)
         if (next_ms >= wait.deadline_ms) return stall_fail(download, &wait);
         if (next_ms >= end_ms) {
             return client_fail(download->client, KTH_ERR_TIMEOUT,
-                               "the node did not finish its snapshot within an hour");
+                               "the node did not finish its snapshot within an hour; check that "
+                               "node's disk and log");
         }
         const struct timespec pause = os_time_of(pause_ms);
         (void)nanosleep(&pause, NULL);
@@ -202,7 +204,7 @@ static enum kth_status next_piece_get(struct download *download, uint64_t file_b
     }
     if (status != KTH_ERR_TIMEOUT) return status;
     return client_fail(client, status,
-                       "the transfer stalled after %" PRIu64 " of %" PRIu64 " bytes: %s",
+                       "the backup download stalled after %" PRIu64 " of %" PRIu64 " bytes: %s",
                        download->query.offset, file_bytes, download->call.message);
 }
 
@@ -219,7 +221,8 @@ static enum kth_status transfer(struct download *download, kth_backup_sink *sink
         }
         if (sink(context, piece->data, piece->size) != 0) {
             return client_fail(download->client, KTH_ERR_IO,
-                               "the sink callback aborted the backup");
+                               "the backup is incomplete, because the sink callback (which stores "
+                               "the data) aborted it");
         }
         if (download->query.offset == file_bytes) break;
         status = next_piece_get(download, file_bytes);

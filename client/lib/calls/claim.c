@@ -133,14 +133,18 @@ enum kth_status client_claim_read(const struct kth_claim_options *options,
                       why_out);
     }
     if (command->count_max > KTH_CLAIM_COUNT_MAX) {
-        return reject(KTH_ERR_INVALID, "count_max is over the limit of 1000", why_out);
+        return reject(KTH_ERR_INVALID, "count_max is over the limit of 1000 jobs per claim",
+                      why_out);
     }
     if (options->lease_ms != 0 &&
         (options->lease_ms < KTH_LEASE_MS_MIN || options->lease_ms > KTH_LEASE_MS_MAX)) {
-        return reject(KTH_ERR_INVALID, "lease_ms must be 0 or between 1000 and 86400000", why_out);
+        return reject(KTH_ERR_INVALID,
+                      "lease_ms must be 0 (for the default) or between 1000 and 86400000 (1 second "
+                      "to 24 hours)",
+                      why_out);
     }
     if (options->wait_ms > KTH_WAIT_MS_MAX) {
-        return reject(KTH_ERR_INVALID, "wait_ms is over the limit of 600000", why_out);
+        return reject(KTH_ERR_INVALID, "wait_ms is over the limit of 600000 (10 minutes)", why_out);
     }
     if (options->queues == NULL) return KTH_OK;
     if (options->queue_count < 1 || options->queue_count > KTH_CLAIM_QUEUES_MAX) {

@@ -33,7 +33,8 @@ static enum kth_status change(struct kth_client *client, enum cluster_action act
     while (status == KTH_OK && outcome == CHANGE_UNDER_WAY) {
         if (os_now_ms() >= end_ms) {
             return client_fail(client, KTH_ERR_TIMEOUT,
-                               "the leader did not finish its snapshot within an hour");
+                               "the leader did not finish its snapshot within an hour; check that "
+                               "node's disk and log");
         }
         status = request_change(client, action, id, address, &outcome);
     }

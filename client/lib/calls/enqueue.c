@@ -58,11 +58,11 @@ static bool check(struct kth_new_job *job)
     job->state = 0;
     job->status = KTH_ERR_UNKNOWN;
     if (job->worker == NULL) {
-        reject(job, KTH_ERR_INVALID, "worker is missing");
+        reject(job, KTH_ERR_INVALID, "worker is missing; set it to the job's task name");
     } else if (strlen(job->worker) > KTH_WORKER_NAME_MAX) {
-        reject(job, KTH_ERR_INVALID, "worker is longer than 255 bytes");
+        reject(job, KTH_ERR_INVALID, "worker (the task name) is longer than 255 bytes");
     } else if (job->queue != NULL && strlen(job->queue) > KTH_QUEUE_NAME_MAX) {
-        reject(job, KTH_ERR_INVALID, "queue is longer than 128 bytes");
+        reject(job, KTH_ERR_INVALID, "the queue name is longer than 128 bytes");
     } else if (job->after == NULL && job->after_count > 0) {
         reject(job, KTH_ERR_MISUSE, "after is NULL, but after_count is not 0");
     } else if (job->after_count > KTH_AFTER_MAX) {

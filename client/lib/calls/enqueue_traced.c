@@ -9,7 +9,8 @@ enum kth_status enqueue_traced(struct kth_client *client, struct kth_new_job *jo
     size_t wrong = 0;
     if (!client_begin(client)) return KTH_ERR_MISUSE;
     if (!bulk_call_jobs(jobs, count, &bulk, &wrong)) {
-        return client_fail(client, KTH_ERR_MISUSE, "jobs[%zu].size is wrong", wrong);
+        return client_fail(client, KTH_ERR_MISUSE,
+                           "jobs[%zu].size is wrong: call kth_new_job_init() first", wrong);
     }
     bulk.traces = traces;
     enum kth_status status = bulk_call_run(client, &bulk);

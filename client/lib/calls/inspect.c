@@ -131,7 +131,7 @@ enum kth_status kth_find(struct kth_client *client, const struct kth_job_filter 
     const char *queue = filter->queue == NULL ? "default" : filter->queue;
     int state = filter->state;
     if (strlen(queue) > KTH_QUEUE_NAME_MAX) {
-        return client_fail(client, KTH_ERR_INVALID, "queue is longer than 128 bytes");
+        return client_fail(client, KTH_ERR_INVALID, "the queue name is longer than 128 bytes");
     }
     if (state <= 0 || state >= KTH_JOB_STATE_COUNT) {
         return client_fail(client, KTH_ERR_INVALID, "state is not a valid enum kth_job_state");

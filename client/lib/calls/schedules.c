@@ -46,13 +46,14 @@ static enum kth_status begin_named(struct kth_client *client, const char *name,
 static enum kth_status set_check(struct kth_client *client, const struct kth_new_schedule *schedule)
 {
     if (schedule->cron == NULL || schedule->cron[0] == '\0') {
-        return client_fail(client, KTH_ERR_INVALID, "cron is missing");
+        return client_fail(client, KTH_ERR_INVALID,
+                           "cron is missing; set it to a cron expression such as '0 3 * * *'");
     }
     if (strlen(schedule->cron) > KTH_CRON_MAX) {
         return client_fail(client, KTH_ERR_INVALID, "cron is longer than 256 bytes");
     }
     if (schedule->zone != NULL && strlen(schedule->zone) > KTH_ZONE_MAX) {
-        return client_fail(client, KTH_ERR_INVALID, "zone is longer than 64 bytes");
+        return client_fail(client, KTH_ERR_INVALID, "the time zone name is longer than 64 bytes");
     }
     return KTH_OK;
 }

@@ -21,7 +21,8 @@ static enum kth_status run(struct kth_client *client, struct call *call)
     /* A leader that runs release 0.1.0 cannot decode the command. Return the error that a newer
      * release sends at feature level 1. */
     return client_fail(client, KTH_ERR_VERSION,
-                       "the cluster is at feature level 1, which has no users");
+                       "the cluster is at feature level 1, which has no users; upgrade all nodes, "
+                       "then run kathikon cluster upgrade");
 }
 
 /* ---- Listing ---- */

@@ -116,7 +116,7 @@ static enum kth_status events_check(struct kth_client *client,
         return client_fail(client, KTH_ERR_INVALID, "state is not a valid enum kth_job_state");
     }
     if (options->queue != NULL && strlen(options->queue) > KTH_QUEUE_NAME_MAX) {
-        return client_fail(client, KTH_ERR_INVALID, "queue is longer than 128 bytes");
+        return client_fail(client, KTH_ERR_INVALID, "the queue name is longer than 128 bytes");
     }
     return KTH_OK;
 }
@@ -153,10 +153,10 @@ enum kth_status kth_events(struct kth_client *client, struct kth_events_options 
     if (result.behind) {
         free(list);
         options->cursor = result.cursor;
-        return client_fail(
-            client, KTH_ERR_BEHIND,
-            "the events after the cursor are no longer retained; the oldest retained event is %llu",
-            (unsigned long long)result.cursor + 1);
+        return client_fail(client, KTH_ERR_BEHIND,
+                           "the events after the cursor are no longer retained, so they were "
+                           "missed; reading can continue at event number %llu",
+                           (unsigned long long)result.cursor + 1);
     }
     *list_out = list;
     return KTH_OK;

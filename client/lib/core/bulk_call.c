@@ -137,8 +137,9 @@ static void fail_rest(struct run *run)
 {
     for (; run->next < run->bulk->count; run->next++) {
         if (run->bulk->bytes(run->bulk, run->next) == 0) continue;
-        run->bulk->leave(run->bulk, run->next, KTH_ERR_UNKNOWN,
-                         "not sent because an earlier request failed");
+        run->bulk->leave(
+            run->bulk, run->next, KTH_ERR_UNKNOWN,
+            "not sent, because an earlier part of the same bulk call failed; send it again");
     }
 }
 

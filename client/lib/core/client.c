@@ -444,7 +444,9 @@ enum kth_status client_session_open(struct kth_client *client, struct client_ses
         bool same = client_session_opened(session, call.body, now_ms);
         shared_engine_unlock(&client->engine);
         if (!same) {
-            status = client_fail(client, KTH_ERR_SESSION, "the session has ended");
+            status = client_fail(client, KTH_ERR_SESSION,
+                                 "the session has ended, so this client no longer holds its "
+                                 "claimed jobs; claim again to start a new session");
             client_session_forget(client, session);
         }
     } else {

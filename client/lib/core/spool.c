@@ -158,8 +158,9 @@ enum kth_status spool_jobs(int folder, struct kth_new_job *jobs, size_t count, s
         }
         if (status != KTH_OK || lines.size == 0) continue;
         if (!has_free_space(folder)) {
-            status =
-                error_set(err, KTH_ERR_IO, "less than a tenth of the spool's file system is free");
+            status = error_set(
+                err, KTH_ERR_IO,
+                "cannot spool jobs while less than a tenth of the spool's file system is free");
             break;
         }
         spool_name(name);

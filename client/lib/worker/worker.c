@@ -144,10 +144,12 @@ enum kth_status kth_worker_handle(struct kth_worker *worker, const char *name, k
     }
     const struct worker_handler *known = worker_handler_find(worker, name);
     if (known != NULL && known != &worker->others) {
-        return worker_fail(worker, KTH_ERR_EXISTS, "'%s' already has a handler", name);
+        return worker_fail(worker, KTH_ERR_EXISTS, "task '%s' already has a handler in this worker",
+                           name);
     }
     if (worker->handler_count == WORKER_HANDLERS_MAX) {
-        return worker_fail(worker, KTH_ERR_LIMIT, "the limit of 64 handlers has been reached");
+        return worker_fail(worker, KTH_ERR_LIMIT,
+                           "cannot register the handler: a worker can have at most 64 handlers");
     }
     struct worker_handler *at = &worker->handlers[worker->handler_count++];
     (void)snprintf(at->name, sizeof at->name, "%s", name);
@@ -266,7 +268,9 @@ enum kth_status kth_worker_run(struct kth_worker *worker)
     (void)pthread_mutex_unlock(&worker->lock);
     worker_watchdog_dismiss(&worker->watchdog);
     if (status != KTH_OK || !busy) return status;
-    return worker_fail(worker, KTH_ERR_BUSY, "some handlers were still running after grace_ms");
+    return worker_fail(worker, KTH_ERR_BUSY,
+                       "the worker stopped, but some handlers were still running after the "
+                       "shutdown grace period (grace_ms)");
 }
 
 void kth_worker_close(struct kth_worker *worker)

@@ -205,7 +205,8 @@ enum kth_status worker_claim(struct kth_worker *worker)
         options.count_max = wait_free(worker, &stuck);
         if (stuck) {
             return worker_fail(worker, KTH_ERR_TIMEOUT,
-                               "all handlers have exceeded their time limit and have not returned");
+                               "the worker stopped, because all handlers have exceeded their time "
+                               "limit and have not returned; restart the process");
         }
         if (options.count_max == 0) return KTH_OK;
         /* Keep the send time of the first attempt when retrying a claim, because the leases may

@@ -560,7 +560,8 @@ TEST(a_worker_whose_places_all_hang_ends_with_an_error)
     }
     (void)pthread_join(bench.thread, NULL);
     assert_string_equal(kth_worker_error(bench.worker),
-                        "all handlers have exceeded their time limit and have not returned");
+                        "the worker stopped, because all handlers have exceeded their time limit "
+                        "and have not returned; restart the process");
     close_worker(KTH_ERR_TIMEOUT);
 }
 
@@ -617,7 +618,7 @@ TEST(wrong_options_are_told)
     assert_int_equal(kth_worker_handle(worker, "w", quick, NULL, 0), KTH_OK);
     assert_string_equal(kth_worker_error(worker), "");
     assert_int_equal(kth_worker_handle(worker, "w", quick, NULL, 0), KTH_ERR_EXISTS);
-    assert_string_equal(kth_worker_error(worker), "'w' already has a handler");
+    assert_string_equal(kth_worker_error(worker), "task 'w' already has a handler in this worker");
     kth_worker_close(worker); /* one that never ran */
 }
 
