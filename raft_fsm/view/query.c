@@ -15,7 +15,8 @@ void fsm_query(const struct fsm *fsm, struct slice query, const struct fsm_visib
     }
     if (!visibility_restrict(visible, fsm, &command)) {
         result_encode_status(result, command.type, KTH_ERR_REFUSED,
-                             "totals and workers require the inspect permission on all queues");
+                             "reading cluster totals or listing workers requires an access token "
+                             "with the inspect permission on all queues");
         return;
     }
     switch (command.type) {

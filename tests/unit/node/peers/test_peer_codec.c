@@ -469,8 +469,8 @@ TEST(entries_that_would_corrupt_a_log_are_refused)
         {"append_entries", 48 + 12, 0, 4, "entry type"},
         {"append_entries", 48 + 12, 4, 4, "entry type"},
         {"append_entries", 48 + 12, 0x101, 4, "entry type"},
-        {"append_entries", 48 + 12, RAFT_CHANGE, 4, "configuration"},
-        {"append_entries", 48 + 48 + 12, RAFT_CHANGE, 4, "configuration"}, /* of 0 bytes */
+        {"append_entries", 48 + 12, RAFT_CHANGE, 4, "cluster members"},
+        {"append_entries", 48 + 48 + 12, RAFT_CHANGE, 4, "cluster members"}, /* of 0 bytes */
     };
     EXPECT_REFUSALS(*state, changes);
 }

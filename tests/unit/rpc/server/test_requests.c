@@ -153,7 +153,7 @@ TEST(a_request_that_makes_no_sense_is_refused_by_name_and_the_connection_goes_on
 
     command_encode_tick(&bytes);
     client_request(client, 1, 0, buffer_slice(&bytes));
-    expect_error(client, FRAME_ERROR, 1, KTH_ERR_INVALID, "tick");
+    expect_error(client, FRAME_ERROR, 1, KTH_ERR_INVALID, "only the leader issues them");
 
     client_request(client, 2, 0, command_claim_bytes(KTH_WAIT_MS_MAX + 1));
     expect_error(client, FRAME_ERROR, 2, KTH_ERR_INVALID, "wait_ms");
