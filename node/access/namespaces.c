@@ -71,8 +71,8 @@ enum kth_status namespaces_assign(struct authorization *a, struct error *err)
         buffer_release(&encoded);
         return error_set(
             err, KTH_ERR_INVALID,
-            "the request is too large: send fewer jobs per request. The size includes a namespace "
-            "prefix of up to %u bytes that the node adds to each unique key",
+            "the request is too large: send fewer jobs per request. The node adds your queue "
+            "pattern (up to %u bytes) to each unique key, which counts toward the size",
             KTH_PATTERN_MAX);
     }
     buffer_release(&a->own);

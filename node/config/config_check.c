@@ -113,11 +113,10 @@ static enum kth_status set_single_member(struct config *config, struct error *er
     choose_address(config->listen_peer[0] == '\0' ? "127.0.0.1:7700" : config->listen_peer,
                    self.address);
     if (is_wildcard(self.address) || !has_port(self.address)) {
-        return error_set(
-            err, KTH_ERR_INVALID,
-            "listen_peer = %s is a wildcard address or has port 0; specify the address at which "
-            "other nodes can reach this node with members = %llu=HOST:PORT",
-            self.address, (unsigned long long)config->node_id);
+        return error_set(err, KTH_ERR_INVALID,
+                         "listen_peer = %s is a wildcard address or has port 0; set members = "
+                         "%llu=HOST:PORT to an address that other nodes can reach",
+                         self.address, (unsigned long long)config->node_id);
     }
     config->members = (struct config_members){.count = 1, .at = {self}};
     return KTH_OK;

@@ -81,9 +81,10 @@ void replica_query_stale(struct replica *r, struct slice query,
                          const struct fsm_visibility *visible, struct buffer *result)
 {
     if (r->fsm == NULL) {
-        result_encode_status(result, command_type_peek(query), KTH_ERR_UNAVAILABLE,
-                             "this node has not joined a cluster yet: start the other members, or "
-                             "add this node with kathikon cluster add");
+        result_encode_status(
+            result, command_type_peek(query), KTH_ERR_UNAVAILABLE,
+            "this node has not joined a cluster yet: start the other members, or "
+            "run kathikon cluster add (cluster replace if this node lost its data)");
         return;
     }
     uint64_t before = fsm_steps(r->fsm);

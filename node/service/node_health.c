@@ -43,7 +43,7 @@ static const char *unready_reason(const struct node_health *health)
     if (status.fenced_by != 0) return NODE_FENCED_MESSAGE;
     if (status.role == REPLICA_NEW) {
         return "this node is not in a cluster yet: it is waiting for the other members to start, "
-               "or for 'kathikon cluster add'";
+               "or for 'kathikon cluster add' or 'kathikon cluster replace'";
     }
     if (status.leader_id == 0) {
         return "no leader is known: check that a majority of nodes is running";

@@ -205,7 +205,7 @@ static bool take_opened(struct operation *operation)
     if (client_session_opened(session, call->body, operation->sent_ms)) return true;
     call->status = KTH_ERR_SESSION;
     (void)snprintf(call->message, sizeof call->message,
-                   "the session has ended, so this client no longer holds its claimed jobs; claim "
+                   "the session has ended, so its leases are gone; claim "
                    "again to start a new session");
     return false;
 }

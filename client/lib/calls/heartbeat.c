@@ -172,7 +172,7 @@ static enum kth_status begin_heartbeats(struct kth_client *client, struct beats 
     begin_beats(client, beats, encode_heartbeat);
     if (beats->count > 0) return KTH_OK;
     return client_fail(client, KTH_ERR_SESSION,
-                       "the session has ended, so this client no longer holds its claimed jobs; "
+                       "the session has ended, so its leases are gone; "
                        "claim again to start a new session");
 }
 
@@ -227,9 +227,9 @@ static enum kth_status take_wish(struct kth_client *client, const struct beat *b
     }
     if (opened.number != beat->number) {
         client_session_ended(client, beat->session, &beat->id);
-        return client_fail(client, KTH_ERR_SESSION,
-                           "the session has ended, so this client no longer holds its claimed "
-                           "jobs; claim again to start a new session");
+        return client_fail(
+            client, KTH_ERR_SESSION,
+            "the session has ended, so its leases are gone; claim again to start a new session");
     }
     note_beat(client, beat);
     if (opened.wish > *wish) *wish = opened.wish;

@@ -445,8 +445,8 @@ enum kth_status client_session_open(struct kth_client *client, struct client_ses
         shared_engine_unlock(&client->engine);
         if (!same) {
             status = client_fail(client, KTH_ERR_SESSION,
-                                 "the session has ended, so this client no longer holds its "
-                                 "claimed jobs; claim again to start a new session");
+                                 "the session has ended, so its leases are gone; claim again to "
+                                 "start a new session");
             client_session_forget(client, session);
         }
     } else {

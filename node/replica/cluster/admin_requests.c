@@ -151,8 +151,8 @@ static void submit(struct replica *r, struct members *next)
         r->admin.current.changed = true;
     } else if (status == KTH_ERR_EXISTS) {
         finish(r, status,
-               "another member already has the address %s: use a different address, or remove that "
-               "member first",
+               "another member already has the address %s; check the address, and compare it with "
+               "kathikon cluster status",
                r->admin.current.address);
     } else if (status == KTH_ERR_TOO_LARGE) {
         finish(r, status,

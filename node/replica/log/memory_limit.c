@@ -103,7 +103,7 @@ static void warn_if_low(struct replica *r)
         replica_log_event(r, 1,
                           "event=room_short bytes=%llu most=%llu text=\"jobs have nearly reached "
                           "the memory limit (state_max). New jobs will be rejected at the limit. "
-                          "Delete jobs, or raise state_max on all nodes\"",
+                          "Delete finished jobs, or raise state_max on all nodes\"",
                           (unsigned long long)fsm_state_bytes(r->fsm), (unsigned long long)limit);
     } else {
         replica_log_event(r, 2, "event=room_back bytes=%llu most=%llu",

@@ -40,8 +40,8 @@ static void collect_segment(void *context, const char *name)
     if (r->status != KTH_OK || !wal_name_parse(name, &seq)) return;
     if (seq == 0 || seq > WAL_SEQ_MAX || out->segment_count == SEGMENTS_MAX) {
         r->status = error_set(r->err, KTH_ERR_CORRUPT,
-                              "'%s' is named like a log segment, but this node cannot have created "
-                              "it: if the file was copied here, move it out of the data directory",
+                              "the log segment '%s' has an invalid number, or the data directory "
+                              "has more than 65536 segments",
                               name);
         return;
     }

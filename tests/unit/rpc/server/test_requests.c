@@ -162,7 +162,7 @@ TEST(a_request_that_makes_no_sense_is_refused_by_name_and_the_connection_goes_on
     expect_error(client, FRAME_ERROR, 3, KTH_ERR_INVALID, "stale");
 
     client_request(client, 4, 0x8000, command_heartbeat_bytes(4));
-    expect_error(client, FRAME_ERROR, 4, KTH_ERR_INVALID, "flags");
+    expect_error(client, FRAME_ERROR, 4, KTH_ERR_INVALID, "sets a flag");
 
     struct slice whole = command_heartbeat_bytes(5);
     memcpy(damaged, whole.data, whole.size);
@@ -221,7 +221,7 @@ TEST(a_command_past_its_deadline_is_of_unknown_outcome)
 {
     struct client *client = client_greet(0);
     client_heartbeat(client, 1, 30);
-    expect_error(client, FRAME_ERROR, 1, KTH_ERR_UNKNOWN, "deadline");
+    expect_error(client, FRAME_ERROR, 1, KTH_ERR_UNKNOWN, "timed out");
     assert_int_equal(fake->cancelled_count, 1);
 }
 
@@ -245,8 +245,8 @@ TEST(a_request_without_a_deadline_gets_the_servers)
     client_request(client, 2, 0, command_claim_bytes(200)); /* which its wait comes on top of */
     client_heartbeat(client, 1, 0);
     uint64_t begin_ms = rig_now_ms();
-    expect_error(client, FRAME_ERROR, 1, KTH_ERR_UNKNOWN, "deadline");
-    expect_error(client, FRAME_ERROR, 2, KTH_ERR_UNKNOWN, "deadline");
+    expect_error(client, FRAME_ERROR, 1, KTH_ERR_UNKNOWN, "timed out");
+    expect_error(client, FRAME_ERROR, 2, KTH_ERR_UNKNOWN, "timed out");
     assert_true(rig_now_ms() - begin_ms >= 200);
 }
 
@@ -269,7 +269,7 @@ TEST(a_number_in_use_or_zero_ends_the_connection)
     struct client *client = client_greet(0);
     client_heartbeat(client, 5, 0);
     client_heartbeat(client, 5, 0);
-    expect_error(client, FRAME_ERROR, 0, KTH_ERR_INVALID, "outstanding");
+    expect_error(client, FRAME_ERROR, 0, KTH_ERR_INVALID, "already used");
     assert_true(client_ended(client));
     client_close(client);
     RIG_WAIT(fake->pending_count == 0);
