@@ -70,8 +70,8 @@ struct peers {
     struct peers_options options;
     struct ring remotes;
     struct ring inbound;
-    struct ring
-        unidentified_list; /* Inbound connections without an accepted hello, oldest first. */
+    /* Inbound connections without an accepted hello, oldest first. */
+    struct ring unidentified_list;
     uint32_t unidentified_count;
     struct stream_group group;
     struct deadlines deadlines;
