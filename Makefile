@@ -97,10 +97,9 @@ KTH_CFLAGS   := $(KTH_CPPFLAGS) $(WARN) $(HARDEN) $(VARIANT_CFLAGS)
 KTH_LDFLAGS  := $(HARDEN_LINK) $(VARIANT_CFLAGS)
 
 # The sanitized build of some 250 test programs takes much longer than running them. Not optimizing the tests' own code halves their
-# compile time, and gold, if it is installed, halves their link time.
+# compile time.
 ifeq ($(VARIANT),asan)
   $(B)/tests/unit/%.o $(B)/tests/integration/%.o: private KTH_CFLAGS += -O0
-  KTH_LDFLAGS += $(if $(shell command -v ld.gold),-fuse-ld=gold)
 endif
 
 # ---- Sources and layers: lowest first. A program links the archives at or below its layer. ----
