@@ -104,8 +104,8 @@ scripts = $(foreach s,$(1),$(or $(wildcard tests/integration/*/test_$s.sh),$(if 
 FIRST_SCRIPTS  := $(call scripts,http_api jobs_operate golden readme)
 FIRST_PROGRAMS := $(addprefix $(B)/tests/integration/,cluster/test_failover library/test_client)
 # The tests of `make check-long`. Any other script in tests/integration belongs to `make check`.
-LONG_SCRIPTS := $(call scripts,relay_killed spool_killed workers clients clients_failover client_elixir client_go client_packages \
-  client_ruby dashboard relay outbox_page http_proxy syscall_filters runbooks demo demo_shutdown deploy dist manifests)
+LONG_SCRIPTS := $(call scripts,relay_killed spool_killed workers client_python client_javascript clients_failover client_elixir client_go \
+  client_packages client_ruby dashboard relay outbox_page http_proxy syscall_filters runbooks demo demo_shutdown deploy dist manifests)
 ALL_SCRIPTS  := $(filter-out $(call scripts,compatibility upgrade package_compatibility),$(sort $(wildcard tests/integration/*/test_*.sh)))
 ifneq ($(VARIANT),release) # Most long tests cover scripts, pages and other programs, which sanitizers cannot check.
   ALL_SCRIPTS := $(filter-out $(LONG_SCRIPTS) $(call scripts,readme seeds),$(ALL_SCRIPTS)) \

@@ -95,7 +95,7 @@ for page; do
   case $name in outbox | spool) continue ;; esac # The tests in tests/integration/relay run these pages.
   check_block_kinds "$page" || fail "$page has an untested block"
   if [ "$name" = django ]; then
-    check_tested_elsewhere "$page" tests/integration/clients/test_clients.sh
+    check_tested_elsewhere "$page" tests/integration/clients/test_client_python.sh
   else
     mkdir "$scratch/$name"
     (cd "$scratch/$name" && run_page "$page" "$name") >"$scratch/log" 2>&1 || fail "$page: $(cat "$scratch/log")"
