@@ -88,9 +88,8 @@ static enum kth_status check_schedule(const struct node_service *service,
     return status == KTH_OK ? KTH_OK : KTH_ERR_INVALID;
 }
 
-/* Rejects a batch cancel whose cursor points at jobs that have already finished. The state machine
- * would cancel those jobs, and the batch would count them twice. The state machine itself cannot
- * reject the cursor, because every release must apply the log in the same way. */
+/* Rejects a batch cancel whose cursor points at jobs that have already finished. Below feature level
+ * 4, the state machine would cancel those jobs, and the batch would count them twice. */
 static enum kth_status check_batch_cancel(const struct batch_members *cancel, struct error *err)
 {
     if (!member_cursor_is_at_finished(cancel->cursor)) return KTH_OK;

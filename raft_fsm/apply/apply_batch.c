@@ -196,7 +196,9 @@ void apply_batch_cancel(struct fsm *fsm, const struct command *command, struct b
         result_encode_status(out, command->type, KTH_ERR_STATE, "the batch has already finished");
         return;
     }
-    if (!member_scan_begin(&probe, fsm, batch, 0, cancel->cursor)) {
+    bool at_finished =
+        fsm_has(fsm, FEATURE_CANCEL_CURSORS) && member_cursor_is_at_finished(cancel->cursor);
+    if (at_finished || !member_scan_begin(&probe, fsm, batch, 0, cancel->cursor)) {
         result_encode_status(
             out, command->type, KTH_ERR_INVALID,
             "invalid cursor: use the cursor from the previous response to this command");

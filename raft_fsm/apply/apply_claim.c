@@ -9,8 +9,9 @@
 
 #define CLAIMED_BYTES_ABOUT 64u /* Approximate size of a job in a result, without its strings. */
 
-static void put_claimed(const struct fsm *fsm, uint32_t slot, bool traces, struct buffer *out)
+static void put_claimed(const struct fsm *fsm, uint32_t slot, uint8_t version, struct buffer *out)
 {
+    uint8_t options[KTH_OPTIONS_MAX];
     const struct job *job = job_at(&fsm->jobs, slot);
     struct job_payload payload = job_payload(job);
     struct claimed_job claimed = {
@@ -26,11 +27,8 @@ static void put_claimed(const struct fsm *fsm, uint32_t slot, bool traces, struc
         .worker = payload.worker,
         .args = payload.args,
         .args_raw = payload.args_raw,
-        .options = payload.options,
+        .options = job_options_for_reader(payload.options, version, options),
     };
-    if (claimed.options.size > 0 && !traces) {
-        claimed.options = job_options_untraced(claimed.options);
-    }
     claimed_job_encode(out, &claimed);
 }
 
@@ -52,7 +50,7 @@ static void claim_repeated(const struct fsm *fsm, uint32_t session,
     uint32_t slot = session_side_at(&fsm->sessions, session)->jobs.first;
     for (; slot != SLOT_NONE; slot = slot_list_next(links, slot)) {
         if (job_at(&fsm->jobs, slot)->claim_no != claim->claim_no) continue;
-        put_claimed(fsm, slot, claim->traces, out);
+        put_claimed(fsm, slot, claim->version, out);
         count++;
     }
     set_count(out, count_at, count);
@@ -177,7 +175,7 @@ static void claim_new(struct fsm *fsm, uint32_t session, const struct command_cl
         uint32_t slot = fsm_claimable_first(fsm, queue);
         picker_commit(fsm, &picker);
         transition_claim(fsm, slot, &grant);
-        put_claimed(fsm, slot, claim->traces, out);
+        put_claimed(fsm, slot, claim->version, out);
         count++;
     }
     if (count > 0) transition_session_claimed(fsm, session, claim->claim_no);

@@ -190,12 +190,17 @@ static struct outcome enqueue_item(struct fsm *fsm, const struct job_spec *spec,
     return enqueue_job(fsm, spec, job_compare_hash(content, 1), inside);
 }
 
-/* Returns @content without the trace, stored in @memory. A repeated enqueue may carry a different
- * trace, so the trace is not part of the content hash. */
-static struct slice without_trace(struct slice content, struct buffer *memory)
+/* Returns the part of the enqueue item @item that is hashed. A repeated enqueue may carry a
+ * different trace or call time, so those options are left out. The result may be stored in @memory,
+ * which the caller must release. */
+static struct slice content_of(const struct job_spec *spec, struct slice item,
+                               struct buffer *memory)
 {
-    buffer_init(memory, content.size);
-    job_compare_put_untraced(memory, content);
+    buffer_init(memory, item.size);
+    if (spec->options.size == 0 || job_options_content(spec->options).size == spec->options.size) {
+        return item;
+    }
+    job_compare_put_content(memory, item);
     KTH_ASSERT(!memory->failed); /* Abort instead of diverging if out of memory. */
     return buffer_slice(memory);
 }
@@ -214,10 +219,10 @@ bool fsm_job_is_same(const struct fsm *fsm, const struct job_spec *spec, struct 
     if (slot == SLOT_NONE && removed == NULL) return false;
     uint64_t hash =
         removed != NULL ? removed->content_hash : job_at(&fsm->jobs, slot)->content_hash;
-    if (spec->traced) content = without_trace(content, &memory);
+    content = content_of(spec, content, &memory);
     bool same = job_compare_hash(content, fsm->core.level) == hash || /* See enqueue_item(). */
                 (spec->args_raw != 0 && job_compare_hash(content, 1) == hash);
-    if (spec->traced) buffer_release(&memory);
+    buffer_release(&memory);
     return same;
 }
 
@@ -232,9 +237,10 @@ static void enqueue_all(struct fsm *fsm, struct command_enqueue jobs, uint32_t i
     buffer_put_u16(out, jobs.count);
     while (enqueue_next(&jobs, &spec, &content, &status, &why)) {
         struct outcome outcome = rejection(status, why);
-        if (spec.traced) content = without_trace(content, &memory);
-        if (status == KTH_OK) outcome = enqueue_item(fsm, &spec, content, inside);
-        if (spec.traced) buffer_release(&memory);
+        if (status == KTH_OK) {
+            outcome = enqueue_item(fsm, &spec, content_of(&spec, content, &memory), inside);
+            buffer_release(&memory);
+        }
         item_result_encode(out, outcome.status, outcome.state, outcome.why);
         if (outcome.status == KTH_ERR_DUPLICATE) {
             buffer_put(out, outcome.holder.bytes, KTH_ID_BYTES);
@@ -255,7 +261,7 @@ void apply_batch_add(struct fsm *fsm, const struct command *command, struct buff
     const char *why = NULL;
     enum kth_status status = command_decode_enqueue(command->batch_add.jobs, &jobs, &why);
     KTH_ASSERT(status == KTH_OK); /* Already validated with the enclosing command. */
-    if (jobs.traces && !fsm_has(fsm, FEATURE_TRACES)) {
+    if (command_min_level(command->batch_add.jobs) > fsm->core.level) {
         result_encode_status(out, COMMAND_BATCH_ADD, KTH_ERR_VERSION, WHY_LEVEL);
         return;
     }

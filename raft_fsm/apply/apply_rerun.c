@@ -9,15 +9,12 @@
 /* Writes the options of the copy. The copy does not inherit the batch or the dependencies. */
 static void copy_options(struct slice from, const struct kth_id *of, struct buffer *to)
 {
-    static const enum job_option kinds[] = {JOB_OPTION_TAGS, JOB_OPTION_META, JOB_OPTION_UNIQUE};
-    for (size_t i = 0; i < sizeof(kinds) / sizeof(kinds[0]); i++) {
-        struct slice value;
-        if (job_option_find(from, kinds[i], &value)) job_option_put(to, kinds[i], value);
-    }
+    job_option_copy(to, from, JOB_OPTION_TAGS);
+    job_option_copy(to, from, JOB_OPTION_META);
+    job_option_copy(to, from, JOB_OPTION_UNIQUE);
     job_option_put(to, JOB_OPTION_RERUN_OF, slice_of(of->bytes, KTH_ID_BYTES));
-    /* Copy the original job's namespace and trace, which are always the last options. */
-    struct slice later = job_options_untraced(from);
-    buffer_put(to, from.data + later.size, from.size - later.size);
+    job_option_copy(to, from, JOB_OPTION_NAMESPACE);
+    job_option_copy(to, from, JOB_OPTION_TRACE);
     KTH_ASSERT(!to->failed); /* Abort instead of diverging if out of memory. */
 }
 

@@ -1,7 +1,6 @@
 #include "raft_fsm/command/command.h"
 
 #include "raft_fsm/base/assert.h"
-#include "raft_fsm/base/features.h"
 #include "raft_fsm/command/decode.h"
 #include "raft_fsm/command/layout.h"
 
@@ -32,14 +31,6 @@ const struct command_info *command_info(uint16_t type)
     };
     bool is_known = type < sizeof(infos) / sizeof(infos[0]) && infos[type].since > 0;
     return is_known ? &infos[type] : &unknown;
-}
-
-uint8_t command_min_level(struct slice command)
-{
-    uint16_t type = command_type_peek(command);
-    uint8_t since = command_info(type)->since;
-    if (since == 0 || command.data[HEADER_VERSION] <= COMMAND_VERSION) return since;
-    return type == COMMAND_SESSION_OPEN ? FEATURE_SESSION_CONTROL : FEATURE_TRACES;
 }
 
 bool command_is_write(uint16_t type)

@@ -49,7 +49,6 @@ enum kth_status decode_enqueue(struct slice body, struct command *out, const cha
     if (offset != body.size) return malformed(why);
 
     out->enqueue.count = count;
-    out->enqueue.traces = false;
     out->enqueue.items = slice_of(body.data + ITEMS_AT, body.size - ITEMS_AT);
     return KTH_OK;
 }
@@ -74,19 +73,9 @@ enum kth_status decode_complete(struct slice body, struct command *out, const ch
     return KTH_OK;
 }
 
-/* Validates the options of @spec and sets spec->traced. Returns an error message, or NULL if the
- * options are valid. */
-static const char *options_error(struct job_spec *spec, bool traces)
-{
-    if (!traces) return job_options_untraced_error(spec->options);
-    const char *fault = job_options_error(spec->options);
-    if (fault == NULL) spec->traced = job_options_untraced(spec->options).size < spec->options.size;
-    return fault;
-}
-
 /* Returns an error message for the first invalid field of @spec, or NULL if all fields are
  * valid. */
-static const char *spec_error(struct job_spec *spec, bool traces)
+static const char *spec_error(const struct job_spec *spec, uint8_t version)
 {
     if (kth_id_is_zero(&spec->id)) return WHY_ID;
     if (!text_is_queue_name(spec->queue)) return WHY_QUEUE;
@@ -107,7 +96,7 @@ static const char *spec_error(struct job_spec *spec, bool traces)
     if (spec->schedule_in_ms > KTH_DELAY_MS_MAX) {
         return "schedule_in_ms is out of range; it must be at most 315360000000 (10 years)";
     }
-    return spec->options.size == 0 ? NULL : options_error(spec, traces);
+    return spec->options.size == 0 ? NULL : job_options_version_error(spec->options, version);
 }
 
 bool enqueue_next(struct command_enqueue *jobs, struct job_spec *spec_out,
@@ -129,7 +118,6 @@ bool enqueue_next(struct command_enqueue *jobs, struct job_spec *spec_out,
         .worker = slice_of(bytes + queue_size, worker_size),
         .args = slice_of(options + options_size, get_u32(at + SPEC_ARGS_SIZE)),
         .args_raw = get_u32(at + SPEC_ARGS_RAW),
-        .traced = false,
         .options = slice_of(options, options_size),
         .priority = get_u16(at + SPEC_PRIORITY),
         .max_attempts = get_u16(at + SPEC_MAX_ATTEMPTS),
@@ -137,7 +125,7 @@ bool enqueue_next(struct command_enqueue *jobs, struct job_spec *spec_out,
         .schedule_at_ms = get_u64(at + SPEC_SCHEDULE_AT),
         .schedule_in_ms = get_u64(at + SPEC_SCHEDULE_IN),
     };
-    const char *fault = spec_error(spec_out, jobs->traces);
+    const char *fault = spec_error(spec_out, jobs->version);
     jobs->count--;
     jobs->items = slice_of(at + size, jobs->items.size - size);
     KTH_ASSERT(jobs->count > 0 || jobs->items.size == 0);

@@ -40,14 +40,14 @@ uint64_t job_compare_hash(struct slice content, uint64_t level)
     return XXH3_64bits(content.data, content.size);
 }
 
-void job_compare_put_untraced(struct buffer *to, struct slice content)
+void job_compare_put_content(struct buffer *to, struct slice content)
 {
     /* The SPEC_ offsets count from the job id, which precedes @content. */
     const uint8_t *sizes = content.data - KTH_ID_BYTES;
     size_t options_at = (size_t)SPEC_BYTES - KTH_ID_BYTES + get_u16(sizes + SPEC_QUEUE_SIZE) +
                         get_u16(sizes + SPEC_WORKER_SIZE);
     struct slice options = slice_of(content.data + options_at, get_u16(sizes + SPEC_OPTIONS_SIZE));
-    size_t left = job_options_untraced(options).size;
+    size_t left = job_options_content(options).size;
     size_t args_at = options_at + options.size;
     size_t begin = to->size;
     buffer_put(to, content.data, options_at + left);

@@ -21,8 +21,8 @@
  * level. */
 uint64_t job_compare_hash(struct slice content, uint64_t level);
 
-/* Appends a copy of @content without the trace and namespace options. */
-void job_compare_put_untraced(struct buffer *to, struct slice content);
+/* Appends a copy of @content without the options that job_options_content() omits. */
+void job_compare_put_content(struct buffer *to, struct slice content);
 
 /* Returns true if two job templates (see schedule_job_encode()) are equal under the rules of
  * feature level @level. */

@@ -2,9 +2,8 @@
 
 #include <stddef.h>
 
-#include "raft_fsm/base/limits.h"
 #include "raft_fsm/base/text.h"
-#include "raft_fsm/command/types/user_commands.h"
+#include "raft_fsm/command/command.h"
 
 const char *const job_after_failed_names[] = {"cancel", "run", "wait", NULL};
 
@@ -16,7 +15,7 @@ _Static_assert(KTH_OPTIONS_MAX == 8192 && KTH_AFTER_MAX == 64, "texts");
 _Static_assert(KTH_JOB_TAGS_MAX == KTH_TAGS_MAX, "job.h is installed alone, limits.h is not");
 _Static_assert(KTH_KEY_MAX == 255 && KTH_DELAY_MS_MAX == 315360000000, "texts");
 _Static_assert(KTH_TAGS_MAX == 16 && KTH_TAG_MAX == 64 && KTH_META_MAX == 4096, "texts");
-_Static_assert(KTH_TRACE_MAX == 640, "texts");
+_Static_assert(KTH_TRACE_MAX == 640 && KTH_TIME_MS_MAX == 253402300799999, "texts");
 
 static const char *tags_error(struct slice tags)
 {
@@ -88,6 +87,10 @@ static const char *option_error(uint8_t kind, struct slice value)
     case JOB_OPTION_AFTER: return after_error(value);
     case JOB_OPTION_RERUN_OF:
         return is_id(value) ? NULL : "rerun_of must be 16 bytes that are not all zero";
+    case JOB_OPTION_CALLED_AT:
+        return value.size == 8 && get_u64(value.data) >= 1 && get_u64(value.data) <= KTH_TIME_MS_MAX
+                   ? NULL
+                   : "the call time is out of range; it must be 1 to 253402300799999 (year 9999)";
     case JOB_OPTION_NAMESPACE:
         return user_pattern_is_valid(value)
                    ? NULL
@@ -111,9 +114,19 @@ static bool option_next(struct reader *reader, uint8_t *kind_out, struct slice *
     return !reader->failed;
 }
 
-/* Validates a block, treating kinds from @kind_end upward as unknown. Returns an error message, or
- * NULL if the block is valid. */
-static const char *block_error(struct slice options, unsigned kind_end)
+/* Returns the command version that introduced option @kind. An unknown kind is invalid in every
+ * version. */
+static uint8_t kind_version(uint8_t kind)
+{
+    switch (kind) {
+    case JOB_OPTION_NAMESPACE:
+    case JOB_OPTION_TRACE: return COMMAND_VERSION_TRACED;
+    case JOB_OPTION_CALLED_AT: return COMMAND_VERSION_LEVEL_4;
+    default: return COMMAND_VERSION;
+    }
+}
+
+const char *job_options_version_error(struct slice options, uint8_t version)
 {
     if (options.size > KTH_OPTIONS_MAX) return "the job's options are larger than 8192 bytes";
     struct reader reader;
@@ -123,7 +136,7 @@ static const char *block_error(struct slice options, unsigned kind_end)
     reader_init(&reader, options);
     while (option_next(&reader, &kind, &value)) {
         if (kind <= before) return "the job's options are not in ascending order of kind";
-        if (kind >= kind_end) return WHY_UNKNOWN;
+        if (kind_version(kind) > version) return WHY_UNKNOWN;
         const char *fault = option_error(kind, value);
         if (fault != NULL) return fault;
         before = kind;
@@ -133,12 +146,20 @@ static const char *block_error(struct slice options, unsigned kind_end)
 
 const char *job_options_error(struct slice options)
 {
-    return block_error(options, JOB_OPTION_TRACE + 1);
+    return job_options_version_error(options, UINT8_MAX);
 }
 
-const char *job_options_untraced_error(struct slice options)
+uint8_t job_options_version(struct slice options)
 {
-    return block_error(options, JOB_OPTION_NAMESPACE);
+    struct reader reader;
+    struct slice value;
+    uint8_t kind = 0;
+    uint8_t version = COMMAND_VERSION;
+    reader_init(&reader, options);
+    while (option_next(&reader, &kind, &value)) {
+        if (kind_version(kind) > version) version = kind_version(kind);
+    }
+    return version;
 }
 
 bool job_option_find(struct slice options, enum job_option kind, struct slice *value_out)
@@ -155,17 +176,47 @@ bool job_option_find(struct slice options, enum job_option kind, struct slice *v
     return false;
 }
 
-struct slice job_options_untraced(struct slice options)
+struct slice job_options_content(struct slice options)
 {
     struct reader reader;
     struct slice value;
     uint8_t kind = 0;
     size_t end = 0;
     reader_init(&reader, options);
-    while (option_next(&reader, &kind, &value) && kind < JOB_OPTION_NAMESPACE) {
+    while (option_next(&reader, &kind, &value) && kind < JOB_OPTION_CALLED_AT) {
         end = reader.offset;
     }
     return slice_of(options.data, end);
+}
+
+struct slice job_options_for_reader(struct slice options, uint8_t version,
+                                    uint8_t memory[KTH_OPTIONS_MAX])
+{
+    if (options.size == 0 || job_options_version(options) <= version) return options;
+    struct reader reader;
+    struct slice value;
+    uint8_t kind = 0;
+    size_t size = 0;
+    reader_init(&reader, options);
+    while (option_next(&reader, &kind, &value)) {
+        if (kind_version(kind) > version) continue;
+        memcpy(memory + size, value.data - OPTION_HEADER_BYTES, OPTION_HEADER_BYTES + value.size);
+        size += OPTION_HEADER_BYTES + value.size;
+    }
+    return slice_of(memory, size);
+}
+
+uint64_t job_called_at_ms(struct slice options)
+{
+    struct slice value;
+    return job_option_find(options, JOB_OPTION_CALLED_AT, &value) ? get_u64(value.data) : 0;
+}
+
+void job_called_at_put(struct buffer *to, uint64_t called_at_ms)
+{
+    uint8_t value[8];
+    put_u64(value, called_at_ms);
+    job_option_put(to, JOB_OPTION_CALLED_AT, slice_of(value, sizeof value));
 }
 
 bool job_option_has_tag(struct slice options, struct slice tag)
@@ -260,6 +311,12 @@ void job_option_put(struct buffer *to, enum job_option kind, struct slice value)
     buffer_put_u8(to, (uint8_t)kind);
     buffer_put_u8(to, 0);
     buffer_put_slice16(to, value);
+}
+
+void job_option_copy(struct buffer *to, struct slice from, enum job_option kind)
+{
+    struct slice value;
+    if (job_option_find(from, kind, &value)) job_option_put(to, kind, value);
 }
 
 /* ---- Public accessors, declared in job.h ---- */

@@ -12,6 +12,7 @@
 
 #include "raft_fsm/base/buffer.h"
 #include "raft_fsm/base/bytes.h"
+#include "raft_fsm/base/limits.h"
 #include "raft_fsm/command/job.h"
 
 /* The kinds of option. These numbers are stored and sent over the network, so they are never
@@ -24,11 +25,13 @@ enum job_option {
     JOB_OPTION_BATCH = 4,    /* The id of the job's batch. */
     JOB_OPTION_AFTER = 5,    /* The job's dependencies; see struct job_after. */
     JOB_OPTION_RERUN_OF = 6, /* The id of the original job. Set by the cluster. */
-    /* The last two options describe the job's producer. They are ignored when a repeated enqueue is
-     * compared with the stored job. They always come last, so that they can be stripped for clients
-     * of earlier releases.
+    /* The remaining options describe the job's producer and are not part of the job's content: they
+     * are ignored when a repeated enqueue is compared with the stored job.
      *
-     * Two equal unique keys conflict only within one namespace. A job's namespace is the queue
+     * The call time is the wall clock of the producer when it tried to enqueue the job, as a u64 of
+     * 1 to KTH_TIME_MS_MAX milliseconds. The relay sets it for jobs that arrive late. */
+    JOB_OPTION_CALLED_AT = 252,
+    /* Two equal unique keys conflict only within one namespace. A job's namespace is the queue
      * pattern, such as "mail.*", of the permission that allowed the enqueue. The cluster sets this
      * option. A job without this option has its key in the shared namespace. */
     JOB_OPTION_NAMESPACE = 254,
@@ -50,11 +53,25 @@ struct job_unique {
  * option and its limit. */
 const char *job_options_error(struct slice options);
 
-/* Like job_options_error(), but also rejects the namespace and trace options. */
-const char *job_options_untraced_error(struct slice options);
+/* Like job_options_error(), but also rejects options that command @version does not have. */
+const char *job_options_version_error(struct slice options, uint8_t version);
 
-/* Returns @options without the namespace and trace options. @options must be valid. */
-struct slice job_options_untraced(struct slice options);
+/* Returns the lowest version of the types in TRACED_TABLE that can carry @options. */
+uint8_t job_options_version(struct slice options);
+
+/* Returns the leading options that are part of the job's content. */
+struct slice job_options_content(struct slice options);
+
+/* Returns the options that a client can decode if it sent command @version. The result points into
+ * @options or @memory. @options must be valid. */
+struct slice job_options_for_reader(struct slice options, uint8_t version,
+                                    uint8_t memory[KTH_OPTIONS_MAX]);
+
+/* Returns the job's call time, or 0 if it has none. @options must be valid. */
+uint64_t job_called_at_ms(struct slice options);
+
+/* Appends the call time option, under the same rules as job_option_put(). */
+void job_called_at_put(struct buffer *to, uint64_t called_at_ms);
 
 /* Stores the value of option @kind in *@value_out. Returns false if the option is absent. @options
  * must be valid. */
@@ -78,6 +95,9 @@ void job_unique_put(struct buffer *to, const struct job_unique *unique);
 /* Appends an option to the block in @to. Options must be appended in ascending order of kind. An
  * oversized value marks the buffer as failed. */
 void job_option_put(struct buffer *to, enum job_option kind, struct slice value);
+
+/* Appends the option @kind of the block @from, if the block has it. */
+void job_option_copy(struct buffer *to, struct slice from, enum job_option kind);
 
 /* What happens to a job when one of its dependencies is discarded or cancelled. */
 enum job_after_failed {

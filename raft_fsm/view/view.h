@@ -21,8 +21,8 @@ void view_queue_put(const struct fsm *fsm, uint32_t slot, struct buffer *out);
 void view_batch_put(const struct fsm *fsm, uint32_t slot, struct buffer *out);
 
 /* Writes one row of a job listing, which is a u32 size followed by the job's record without args.
- * The record includes the job's trace only if @traces is set. */
-void view_job_row_put(const struct fsm *fsm, uint32_t slot, bool traces, struct buffer *out);
+ * The record includes only the options of command @version. */
+void view_job_row_put(const struct fsm *fsm, uint32_t slot, uint8_t version, struct buffer *out);
 
 /* Like view_job_row_put(), but includes @args, a prefix of the job's args, and omits the result. */
 void view_job_found_put(const struct fsm *fsm, uint32_t slot, struct slice args,

@@ -44,7 +44,7 @@ static bool put(struct before_page *page, uint64_t place, uint32_t slot)
         !visibility_has_queue(page->visible, fsm, job_at(&fsm->jobs, slot)->queue)) {
         return true;
     }
-    view_job_row_put(fsm, slot, page->query->traces, page->out);
+    view_job_row_put(fsm, slot, page->query->version, page->out);
     page->rows++;
     page->given++;
     return true;

@@ -129,7 +129,7 @@ void view_events(const struct fsm *fsm, const struct query_events *query,
 void view_wait(const struct fsm *fsm, const struct query_wait *query,
                const struct fsm_visibility *visible, struct buffer *out)
 {
-    struct query_job job = {.id = query->id, .traces = query->traces};
+    struct query_job job = {.id = query->id, .version = query->version};
     size_t begin = out->size;
     view_job(fsm, &job, visible, out);
     /* Change the result's type from QUERY_JOB to QUERY_WAIT. */

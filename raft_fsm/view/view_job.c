@@ -51,10 +51,12 @@ void view_job_fill(const struct fsm *fsm, uint32_t slot, struct kth_job *view_ou
     job_history_view(job, view_out);
 }
 
-static void cut_trace(struct kth_job *view)
+/* Removes the options that a client of command @version cannot decode. */
+static void hide_later_options(struct kth_job *view, uint8_t version,
+                               uint8_t memory[KTH_OPTIONS_MAX])
 {
-    view->options =
-        bytes_of(job_options_untraced(slice_of(view->options.data, view->options.size)));
+    struct slice options = slice_of(view->options.data, view->options.size);
+    view->options = bytes_of(job_options_for_reader(options, version, memory));
 }
 
 static void put_row(struct kth_job *view, struct slice args, struct buffer *out)
@@ -70,11 +72,12 @@ static void put_row(struct kth_job *view, struct slice args, struct buffer *out)
     }
 }
 
-void view_job_row_put(const struct fsm *fsm, uint32_t slot, bool traces, struct buffer *out)
+void view_job_row_put(const struct fsm *fsm, uint32_t slot, uint8_t version, struct buffer *out)
 {
     struct kth_job view;
+    uint8_t options[KTH_OPTIONS_MAX];
     view_job_fill(fsm, slot, &view);
-    if (!traces) cut_trace(&view);
+    hide_later_options(&view, version, options);
     put_row(&view, slice_of(NULL, 0), out);
 }
 
@@ -82,7 +85,10 @@ void view_job_row_put(const struct fsm *fsm, uint32_t slot, bool traces, struct 
 void view_job_found_put(const struct fsm *fsm, uint32_t slot, struct slice args, struct buffer *out)
 {
     struct kth_job view;
+    uint8_t options[KTH_OPTIONS_MAX];
     view_job_fill(fsm, slot, &view);
+    /* Version 1 of QUERY_FIND was released with traces. */
+    hide_later_options(&view, COMMAND_VERSION_TRACED, options);
     view.result = (struct kth_bytes){.data = NULL};
     put_row(&view, args, out);
 }
@@ -106,8 +112,9 @@ void view_job(const struct fsm *fsm, const struct query_job *query,
         return;
     }
     struct kth_job view;
+    uint8_t options[KTH_OPTIONS_MAX];
     view_job_fill(fsm, slot, &view);
-    if (!query->traces) cut_trace(&view);
+    hide_later_options(&view, query->version, options);
     hide_inputs(&view, visible);
     size_t begin = result_begin(out, QUERY_JOB);
     size_t size = kth_job_encoded_size(&view);

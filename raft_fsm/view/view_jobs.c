@@ -23,7 +23,7 @@ static void put_page(const struct fsm *fsm, uint16_t type, const struct query_se
     size_t count_at = out->size;
     buffer_put_u16(out, 0);
     for (uint32_t slot; (slot = job_scan_next(&scan)) != SLOT_NONE && !scan.full;) {
-        view_job_row_put(fsm, slot, query->traces, out);
+        view_job_row_put(fsm, slot, query->version, out);
         job_scan_advance(&scan);
         rows++;
         scan.full = rows == query->limit || out->size - count_at > PAGE_BYTES;
@@ -45,7 +45,7 @@ void view_jobs(const struct fsm *fsm, const struct query_jobs *query,
         .cursor = query->cursor,
         .worker = query->worker,
         .tag = query->tag,
-        .traces = query->traces,
+        .version = query->version,
     };
     put_page(fsm, QUERY_JOBS, &search, out);
 }
@@ -109,7 +109,7 @@ void view_members(const struct fsm *fsm, const struct batch_members *query,
     size_t count_at = out->size;
     buffer_put_u16(out, 0);
     for (uint32_t slot; (slot = member_scan_next(&scan)) != SLOT_NONE && !scan.jobs.full;) {
-        view_job_row_put(fsm, slot, query->traces, out);
+        view_job_row_put(fsm, slot, query->version, out);
         job_scan_advance(&scan.jobs);
         rows++;
         scan.jobs.full = rows == query->limit || out->size - count_at > PAGE_BYTES;

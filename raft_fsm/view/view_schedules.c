@@ -34,8 +34,8 @@ static void put_plain_row(const struct schedule *schedule, bool is_short, struct
 {
     struct job_spec spec;
     schedule_job_decode(schedule_job(schedule), &spec);
-    spec.options = job_options_untraced(spec.options);
-    spec.traced = false;
+    uint8_t options[KTH_OPTIONS_MAX];
+    spec.options = job_options_for_reader(spec.options, COMMAND_VERSION, options);
     if (is_short) {
         spec.args = slice_of(NULL, 0);
         spec.args_raw = 0;

@@ -19,7 +19,7 @@
 #include "raft_fsm/base/status.h"
 #include "rpc/json/json_read.h"
 
-#define FIELDS_MAX      32u
+#define FIELDS_MAX      48u
 #define FAULT_TEXT_SIZE 256u
 
 /* A validation error, which the HTTP API reports as RFC 9457 problem details. */

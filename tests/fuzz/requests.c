@@ -91,7 +91,6 @@ static struct job_spec some_job(struct requests *r, const struct request_queue *
         .worker = slice_text("w"),
         .args = slice_text(queue->secret),
         .options = block,
-        .traced = job_options_untraced(block).size < block.size,
     };
 }
 

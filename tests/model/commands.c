@@ -209,7 +209,6 @@ static void add_asker(struct commands *commands, struct job_spec *spec)
     }
     if (both != 0) job_option_put(&option, JOB_OPTION_TRACE, slice_text(trace));
     spec->options = joined(spec->options, buffer_slice(&option));
-    spec->traced = true;
     buffer_release(&option);
 }
 
@@ -282,7 +281,7 @@ static void put_claim(struct commands *commands, const struct model *model, stru
     struct buffer command;
     buffer_init(&command, KTH_COMMAND_BYTES_MAX);
     command_encode_claim(&command, &claim);
-    if (percent(commands, 30)) command_request_traces(&command);
+    if (percent(commands, 30)) command_raise_version(&command, COMMAND_VERSION_TRACED);
     buffer_put(to, command.data, command.size);
     buffer_release(&command);
 }

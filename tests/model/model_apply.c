@@ -161,7 +161,7 @@ static void apply_batch_add(struct model *model, const struct command_batch_add 
     struct command_enqueue jobs;
     const char *why = NULL;
     if (command_decode_enqueue(add->jobs, &jobs, &why) != KTH_OK) return;
-    if (jobs.traces && model->level < 3) {
+    if (jobs.version > 1 && model->level < jobs.version + 1u) {
         result_encode_status(results, COMMAND_BATCH_ADD, KTH_ERR_VERSION, NULL);
         return;
     }
@@ -324,7 +324,7 @@ static void apply_claim(struct model *model, const struct command_claim *claim,
     while ((job = model_held_next(model, session->row.number, after)) != NULL) {
         after = job->view.token;
         if (job->claim_no != claim->claim_no) continue;
-        put_claimed(results, job, claim->traces);
+        put_claimed(results, job, claim->version > 1);
         count++;
     }
     put_u16(results->data + count_at, count);

@@ -319,7 +319,7 @@ static void expect_job_line(struct world *world, const char *name, struct words 
     buffer_init(&query, KTH_COMMAND_BYTES_MAX);
     buffer_init(&answer, KTH_RESULT_BYTES_MAX);
     command_encode_query_job(&query, &question);
-    command_request_traces(&query);
+    command_raise_version(&query, COMMAND_VERSION_TRACED);
     struct result_header header = world_ask(world, &query, &answer);
     if (words_take_flag(words, "gone")) {
         if (header.status != KTH_ERR_NOT_FOUND) blame("'%s' is there", name);

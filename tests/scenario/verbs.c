@@ -147,7 +147,6 @@ static void put_enqueue(struct world *world, struct words *words)
     if (space != NULL) job_option_put(&options, JOB_OPTION_NAMESPACE, slice_text(space));
     const char *trace = words_take(words, "trace");
     if (trace != NULL) job_option_put(&options, JOB_OPTION_TRACE, slice_text(trace));
-    spec.traced = trace != NULL || space != NULL;
     struct batch_member_lease member_lease = take_insider(world, words);
     spec.options = buffer_slice(&options);
     uint16_t count = 0;

@@ -204,7 +204,6 @@ static void trace_add(struct job_spec *spec, const char *trace, struct buffer *m
     buffer_put(memory, spec->options.data, spec->options.size);
     job_option_put(memory, JOB_OPTION_TRACE, slice_text(trace));
     spec->options = slice_of(memory->data + begin, memory->size - begin);
-    spec->traced = true;
 }
 
 static bool encode_items(const struct bulk_call *bulk, const size_t *indexes, size_t count,

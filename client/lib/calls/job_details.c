@@ -18,7 +18,7 @@ struct fetch {
 
 static void submit(struct fetch *fetch, struct call *call)
 {
-    if (fetch->plain) (void)command_drop_traces(&call->command);
+    if (fetch->plain) (void)command_lower_version(&call->command, COMMAND_VERSION);
     fetch->over[call - fetch->calls] = false;
     fetch->open++;
     shared_engine_submit(&fetch->client->engine, &fetch->waiter, call);
@@ -30,7 +30,7 @@ static void request_job(struct fetch *fetch, size_t index, const struct kth_id *
     call_reset(call);
     buffer_clear(&call->command);
     command_encode_query_job(&call->command, &(struct query_job){.id = *id});
-    command_request_traces(&call->command);
+    command_raise_version(&call->command, COMMAND_VERSION_TRACED);
     call->stale = fetch->client->stale;
     call->deadline_ms = client_deadline_ms(fetch->client, 0);
     submit(fetch, call);
@@ -42,7 +42,7 @@ static void await_response(struct fetch *fetch)
 {
     struct call *call = shared_engine_take(&fetch->client->engine, &fetch->waiter);
     fetch->open--;
-    if (call->status == KTH_ERR_VERSION && command_drop_traces(&call->command)) {
+    if (call->status == KTH_ERR_VERSION && command_lower_version(&call->command, COMMAND_VERSION)) {
         fetch->plain = true;
         call_reset(call);
         submit(fetch, call);

@@ -93,7 +93,7 @@ struct batch_members {
     struct kth_id id;
     uint32_t limit;      /* 1 to KTH_PAGE_MAX members. */
     struct slice cursor; /* Empty in the first request. */
-    bool traces;         /* Include the jobs' traces in the result. See TRACED_TABLE. */
+    uint8_t version;     /* See TRACED_TABLE. */
 };
 #define FIELDS_batch_members(F) F(id, id), F(u32, limit), F(slice16, cursor)
 

@@ -25,7 +25,7 @@ struct query_dead {
     uint32_t limit; /* 1 to KTH_PAGE_MAX. */
     struct dead_filter filter;
     struct slice cursor;
-    bool traces; /* Include the jobs' traces in the result. See TRACED_TABLE. */
+    uint8_t version; /* See TRACED_TABLE. */
 };
 #define FIELDS_query_dead(F) F(u32, limit), DEAD_FILTER(F), F(slice16, cursor)
 

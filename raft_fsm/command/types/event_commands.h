@@ -19,7 +19,7 @@ struct command;
 struct query_wait {
     struct kth_id id;
     uint32_t wait_ms; /* At most KTH_WAIT_MS_MAX. */
-    bool traces;      /* Include the job's trace in the result. See TRACED_TABLE. */
+    uint8_t version;  /* See TRACED_TABLE. */
 };
 #define FIELDS_query_wait(F) F(id, id), F(u32, wait_ms)
 

@@ -45,7 +45,11 @@ enum kth_status job_template_check(struct slice job, const char **why)
     struct job_unique unique;
     struct slice trace;
     bool has_space = job_unique_find(spec.options, &unique) && unique.space.size > 0;
-    if (jobs.traces && (!has_space || job_option_find(spec.options, JOB_OPTION_TRACE, &trace))) {
+    if (jobs.version > COMMAND_VERSION_TRACED) {
+        return reject("a recurring or callback job must be encoded in version 1 or 2", why);
+    }
+    if (jobs.version > COMMAND_VERSION &&
+        (!has_space || job_option_find(spec.options, JOB_OPTION_TRACE, &trace))) {
         return reject("a recurring or callback job cannot have a trace", why);
     }
     struct job_after after;

@@ -28,7 +28,7 @@ struct query_search {
     struct slice tag;
     struct slice text;  /* A substring of the args, the metadata or the last error. */
     struct slice error; /* Filters by the job's last error, normalized as in view/error_kind.h. */
-    bool traces;        /* Include the jobs' traces in the result. See TRACED_TABLE. */
+    uint8_t version;    /* See TRACED_TABLE. */
     /* The remaining members are used only by QUERY_FIND. */
     bool newest;           /* Return the newest jobs first. */
     bool broad_match;      /* Ignore case, and search more fields for `text`. */

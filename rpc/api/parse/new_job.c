@@ -20,7 +20,6 @@ static void compress_args(struct job_spec *spec, struct buffer *memory)
 static bool encode(struct job_fields *job, struct buffer *memory, struct field_error *fault)
 {
     job->spec.options = job_fields_encode_options(job, memory);
-    job->spec.traced = job->trace.size > 0;
     if (memory->failed) {
         field_error_set(fault, KTH_ERR_NOMEM, NULL, "out of memory while reading the job");
         return false;
@@ -146,7 +145,7 @@ struct slice later_job_read(struct slice object, struct buffer *texts, struct bu
         field_error_set(fault, KTH_ERR_INVALID, "job",
                         "job: a recurring job or a batch's callback job cannot have an \"id\" or "
                         "\"member\" field");
-    } else if (job.spec.traced) {
+    } else if (job_options_version(job.spec.options) > COMMAND_VERSION) {
         field_error_set(
             fault, KTH_ERR_INVALID, "trace",
             "trace: a recurring job or a batch's callback job cannot have a \"trace\" field");

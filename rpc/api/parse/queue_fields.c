@@ -10,6 +10,7 @@ enum {
     KEY_name = KEYS,
     SHOWN_KEYS
 };
+_Static_assert(SHOWN_KEYS <= FIELDS_MAX, "struct fields must hold every key");
 
 static const char *const keys[SHOWN_KEYS] = {
 #define X(width, name, mask) #name,

@@ -3,8 +3,9 @@
  * Calls use the client protocol (rpc/client) over in-process sockets. Permissions, limits,
  * forwarding and deadlines therefore work as they do for any other client.
  *
- * Commands carry trace context (TRACED_TABLE in raft_fsm/command). If the cluster does not support
- * traces, this module resends the command without them, transparently to the caller.
+ * Claims, enqueues and queries are sent in their newest version (TRACED_TABLE in raft_fsm/command).
+ * If the cluster rejects that version, this module resends the command in an older one, provided
+ * that the command loses only traces or details of its result.
  *
  * Long polls, such as claims and waits, use separate connections so that they never delay a call
  * that finishes a job. Connections are opened on demand. Use this module only on the event-loop
@@ -29,8 +30,10 @@ struct node_conn {
     const struct token *token;
     bool always_send_from;                                      /* See call_engine.h. */
     struct node_conn_channel *channels[NODE_CONN_CHANNELS_MAX]; /* NULL until opened. */
-    /* Omit traces until this time, because the cluster rejected them. */
-    uint64_t no_traces_until_ms;
+    /* Until this time, commands are sent in at most version_max, because the cluster rejected a
+     * later version. */
+    uint64_t version_until_ms;
+    uint8_t version_max;
     /* Calls `closed` from the event loop, even if no channel was ever opened. */
     uv_timer_t close_timer;
     uint32_t closing;

@@ -16,7 +16,6 @@ static void enqueue_traced(struct fixture *fx)
     job_option_put(&options, JOB_OPTION_TAGS, slice_text("\2eu"));
     job_option_put(&options, JOB_OPTION_TRACE, slice_text(TRACE));
     spec.options = buffer_slice(&options);
-    spec.traced = true;
     assert_int_equal(fx_apply(fx), KTH_OK);
     assert_int_equal(fx_enqueue_spec(fx, &spec), KTH_OK);
     buffer_release(&options);
@@ -62,7 +61,7 @@ static void assert_shown(struct fixture *fx, bool traces, bool is_list)
     struct slice body;
     struct reader reader;
     struct kth_job job;
-    if (traces) command_request_traces(&fx->query);
+    if (traces) command_raise_version(&fx->query, COMMAND_VERSION_TRACED);
     assert_int_equal(fx_ask(fx, &body), KTH_OK);
     if (is_list) {
         reader_init(&reader, body);

@@ -637,7 +637,6 @@ static const char *space_of(uint16_t type, const char *rights, const char *named
     struct error err;
     put_key(&options, named);
     specs[1].options = buffer_slice(&options);
-    specs[1].traced = named != NULL;
     buffer_init(&sample.bytes, 4096);
     buffer_init(&sample.job, 4096);
     if (type == COMMAND_ENQUEUE) command_encode_enqueue(&sample.bytes, specs, 2);

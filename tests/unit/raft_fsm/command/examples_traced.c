@@ -17,7 +17,6 @@ static const struct job_spec *traced_specs(void)
     job_option_put(&options, JOB_OPTION_TRACE, slice_text(TRACE));
     memcpy(bytes, options.data, options.size);
     specs[0].options = slice_of(bytes, options.size);
-    specs[0].traced = true;
     buffer_release(&options);
     return specs;
 }
@@ -37,7 +36,6 @@ void example_enqueue_spaces(struct buffer *to)
     job_option_put(&options, JOB_OPTION_NAMESPACE, slice_text("mail.*"));
     job_option_put(&options, JOB_OPTION_TRACE, slice_text(TRACE));
     spec.options = buffer_slice(&options);
-    spec.traced = true;
     command_encode_enqueue(to, &spec, 1);
     buffer_release(&options);
 }
@@ -58,5 +56,5 @@ void example_claim_2(struct buffer *to)
         .queues = {slice_text("default")},
     };
     command_encode_claim(to, &claim);
-    command_request_traces(to);
+    command_raise_version(to, COMMAND_VERSION_TRACED);
 }

@@ -70,12 +70,12 @@ TEST(each_fault_is_named)
 TEST(a_trace_is_the_last_and_can_be_cut)
 {
     struct slice options = slice_of("\1\0\2\0\1x\377\0\2\0t1", 12);
-    struct slice untraced = job_options_untraced(options);
+    struct slice untraced = job_options_content(options);
     assert_null(job_options_error(options));
     assert_int_equal(untraced.size, 6);
-    assert_null(job_options_untraced_error(untraced));
-    assert_non_null(strstr(job_options_untraced_error(options), "does not support"));
-    assert_int_equal(job_options_untraced(untraced).size, 6);
+    assert_null(job_options_version_error(untraced, 1));
+    assert_non_null(strstr(job_options_version_error(options, 1), "does not support"));
+    assert_int_equal(job_options_content(untraced).size, 6);
 }
 
 TEST(so_is_the_space_of_a_unique_key)
@@ -83,11 +83,26 @@ TEST(so_is_the_space_of_a_unique_key)
     struct slice options = slice_of("\3\0\13\0\2\0\0\0\0\0\0\0\0\0k\376\0\2\0a*\377\0\1\0t", 26);
     struct job_unique unique;
     assert_null(job_options_error(options));
-    assert_int_equal(job_options_untraced(options).size, 15);
+    assert_int_equal(job_options_content(options).size, 15);
     assert_true(job_unique_find(options, &unique));
     assert_true(slice_equal(unique.space, slice_text("a*")));
-    assert_true(job_unique_find(job_options_untraced(options), &unique));
+    assert_true(job_unique_find(job_options_content(options), &unique));
     assert_int_equal(unique.space.size, 0);
+}
+
+TEST(each_reader_gets_only_the_options_of_its_version)
+{
+    uint8_t memory[KTH_OPTIONS_MAX];
+    struct slice all = slice_of("\1\0\2\0\1x\374\0\10\0\7\0\0\0\0\0\0\0\377\0\2\0t1", 24);
+    struct slice traced = slice_of("\1\0\2\0\1x\377\0\2\0t1", 12);
+    assert_int_equal(job_options_version(all), 3);
+    assert_int_equal(job_called_at_ms(all), 7);
+    assert_null(job_options_version_error(all, 3));
+    assert_non_null(job_options_version_error(all, 2));
+    assert_true(slice_equal(job_options_for_reader(all, 3, memory), all));
+    assert_true(slice_equal(job_options_for_reader(all, 2, memory), traced));
+    assert_true(slice_equal(job_options_for_reader(all, 1, memory), job_options_content(all)));
+    assert_int_equal(job_options_content(all).size, 6);
 }
 
 TEST(sizes_are_refused_above_their_limits)

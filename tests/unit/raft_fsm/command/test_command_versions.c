@@ -22,9 +22,9 @@ static void assert_becomes(void (*traced)(struct buffer *to), void (*plain)(stru
     buffer_init(&wanted, KTH_COMMAND_BYTES_MAX);
     traced(&bytes);
     plain(&wanted);
-    assert_true(command_drop_traces(&bytes));
+    assert_true(command_lower_version(&bytes, COMMAND_VERSION));
     assert_true(slice_equal(buffer_slice(&bytes), buffer_slice(&wanted)));
-    assert_false(command_drop_traces(&bytes));
+    assert_false(command_lower_version(&bytes, COMMAND_VERSION));
     buffer_release(&bytes);
     buffer_release(&wanted);
 }
@@ -46,11 +46,11 @@ TEST(who_does_not_ask_for_traces_is_understood_by_each_release)
         buffer_clear(&bytes);
         buffer_clear(&again);
         command_examples[i].encode(&bytes);
-        if (command_drop_traces(&bytes)) continue; /* it is about them */
+        if (command_lower_version(&bytes, COMMAND_VERSION)) continue; /* it is about them */
         buffer_put(&again, bytes.data, bytes.size);
-        command_request_traces(&bytes);
+        command_raise_version(&bytes, COMMAND_VERSION_TRACED);
         assert_int_equal(command_decode(buffer_slice(&bytes), &command, NULL), KTH_OK);
-        (void)command_drop_traces(&bytes);
+        (void)command_lower_version(&bytes, COMMAND_VERSION);
         assert_true(slice_equal(buffer_slice(&bytes), buffer_slice(&again)));
     }
     buffer_release(&bytes);

@@ -1,0 +1,152 @@
+/* command_versions.c - Command versions: which exist, which feature level each one requires, and
+ * how a command is rewritten for a newer or an older cluster. */
+#include "raft_fsm/command/command.h"
+#include "raft_fsm/command/decode.h"
+#include "raft_fsm/command/job_compare.h"
+#include "raft_fsm/command/job_options.h"
+#include "raft_fsm/command/layout.h"
+
+#define NO_JOBS SIZE_MAX
+
+/* Returns the feature level of a version after the first, or 0 if @type has no such version. */
+static uint8_t version_level(uint16_t type, uint8_t version)
+{
+    static const struct {
+        uint16_t type;
+        uint8_t version;
+        uint8_t level;
+    } rows[] = {
+#define X(known, number, since) {known, number, since},
+        VERSION_TABLE(X)
+#undef X
+    };
+    for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+        if (rows[i].type == type && rows[i].version == version) return rows[i].level;
+    }
+    return 0;
+}
+
+uint8_t command_min_level(struct slice command)
+{
+    uint16_t type = command_type_peek(command);
+    uint8_t since = command_info(type)->since;
+    if (since == 0 || command.data[HEADER_VERSION] <= COMMAND_VERSION) return since;
+    return version_level(type, command.data[HEADER_VERSION]);
+}
+
+enum kth_status command_check_version(const uint8_t *header, const char **why)
+{
+    uint8_t version = header[HEADER_VERSION];
+    if (version > COMMAND_VERSION && version_level(get_u16(header + HEADER_TYPE), version) == 0) {
+        *why = "the command version is newer than this node supports";
+        return KTH_ERR_VERSION;
+    }
+    if (version < COMMAND_VERSION || header[HEADER_ZERO] != 0) {
+        *why = "the command header is corrupt";
+        return KTH_ERR_FORMAT;
+    }
+    return KTH_OK;
+}
+
+void command_note_version(struct command *command, uint16_t type, uint8_t version)
+{
+    switch (type) {
+    /* A version 2 BATCH_OPEN has no owner and always waits for retries (`patient`). Version 3 has
+     * an owner and encodes `patient` as a field. */
+    case COMMAND_BATCH_OPEN:
+        if (version == 2) command->batch_open.patient = true;
+        break;
+#define X(known, body) \
+    case known: command->body.version = version; break;
+        TRACED_TABLE(X)
+#undef X
+    default: break;
+    }
+}
+
+/* Returns the offset of the header whose version selects the job options of @command, or NO_JOBS if
+ * the command carries no jobs. */
+static size_t jobs_header_at(struct slice command)
+{
+    size_t inner = COMMAND_HEADER_BYTES + MEMBER_LEASE_BYTES;
+    switch (command_type_peek(command)) {
+    case COMMAND_BATCH_ADD: return command.size >= inner + COMMAND_HEADER_BYTES ? inner : NO_JOBS;
+#define X(known, body) case known:
+        TRACED_TABLE(X)
+#undef X
+        return 0;
+    default: return NO_JOBS;
+    }
+}
+
+uint8_t command_jobs_version(struct slice command)
+{
+    size_t at = jobs_header_at(command);
+    return at == NO_JOBS ? COMMAND_VERSION : command.data[at + HEADER_VERSION];
+}
+
+void command_raise_version(struct buffer *command, uint8_t version)
+{
+    size_t at = jobs_header_at(buffer_slice(command));
+    if (at != NO_JOBS && command->data[at + HEADER_VERSION] < version) {
+        command->data[at + HEADER_VERSION] = version;
+    }
+}
+
+/* Returns true if a job in @jobs has an option that requires version 3. */
+static bool needs_level_4(struct command_enqueue jobs)
+{
+    struct job_spec spec;
+    enum kth_status status;
+    while (enqueue_next(&jobs, &spec, NULL, &status, NULL)) {
+        if (job_options_version(spec.options) > COMMAND_VERSION_TRACED) return true;
+    }
+    return false;
+}
+
+/* Removes the traces from @jobs, the enqueue that runs from offset @at to the end of @command.
+ * Returns false if allocation fails. */
+static bool drop_traces(struct buffer *command, size_t at, struct command_enqueue jobs)
+{
+    struct job_spec spec;
+    struct slice content;
+    struct buffer bare;
+    enum kth_status status;
+    buffer_init(&bare, command->size);
+    buffer_put(&bare, command->data, at + COMMAND_HEADER_BYTES + ITEMS_AT);
+    while (enqueue_next(&jobs, &spec, &content, &status, NULL)) {
+        buffer_put(&bare, spec.id.bytes, KTH_ID_BYTES);
+        if (status == KTH_OK) {
+            job_compare_put_content(&bare, content);
+        } else {
+            buffer_put(&bare, content.data, content.size);
+        }
+    }
+    bool is_whole = !bare.failed;
+    if (is_whole) {
+        put_u32(bare.data, (uint32_t)(bare.size - COMMAND_HEADER_BYTES));
+        put_u32(bare.data + at, (uint32_t)(bare.size - at - COMMAND_HEADER_BYTES));
+        buffer_clear(command);
+        buffer_put(command, bare.data, bare.size); /* Cannot fail: the command did not grow. */
+    }
+    buffer_release(&bare);
+    return is_whole;
+}
+
+bool command_lower_version(struct buffer *command, uint8_t version)
+{
+    if (version < COMMAND_VERSION || command_jobs_version(buffer_slice(command)) <= version) {
+        return false;
+    }
+    size_t at = jobs_header_at(buffer_slice(command));
+    struct slice inner = slice_of(command->data + at, command->size - at);
+    if (command_type_peek(inner) == COMMAND_ENQUEUE) {
+        struct command_enqueue jobs;
+        const char *why = NULL;
+        if (command_decode_enqueue(inner, &jobs, &why) != KTH_OK || needs_level_4(jobs))
+            return false;
+        if (version == COMMAND_VERSION && !drop_traces(command, at, jobs)) return false;
+    }
+    command->data[at + HEADER_VERSION] = version;
+    return true;
+}

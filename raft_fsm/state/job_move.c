@@ -1,0 +1,175 @@
+#include "raft_fsm/state/job_move.h"
+
+#include "raft_fsm/job/job_history.h"
+#include "raft_fsm/state/idle_queues.h"
+#include "raft_fsm/state/queue_limits.h"
+#include "raft_fsm/state/retention.h"
+#include "raft_fsm/state/transition.h"
+#include "raft_fsm/state/transition_batch.h"
+#include "raft_fsm/state/transition_dependency.h"
+#include "raft_fsm/state/transition_event.h"
+#include "raft_fsm/state/transition_keys.h"
+
+/* --- Record changes that update the digest and the state size --- */
+
+struct job *move_edit_begin(struct fsm *fsm, uint32_t slot)
+{
+    struct job *job = pages_edit(&fsm->jobs.records, slot);
+    fsm->hash_sum -= job_hash(job);
+    fsm->state_bytes -= job_cost(job);
+    return job;
+}
+
+void move_edit_end(struct fsm *fsm, const struct job *job)
+{
+    fsm->hash_sum += job_hash(job);
+    fsm->state_bytes += job_cost(job);
+}
+
+/* --- Lists, heaps and counters --- */
+
+/* Returns true if the queue limits the number of finished jobs that it retains. */
+static bool retention_has_count_limit(const struct fsm *fsm, uint32_t queue)
+{
+    const struct kth_queue_settings *settings = &queue_at(&fsm->queues, queue)->settings;
+    return (settings->completed_count | settings->cancelled_count | settings->discarded_count) != 0;
+}
+
+static void index_add(struct fsm *fsm, uint32_t slot, const struct job *job)
+{
+    fsm_step(fsm, FSM_MOVE_STEPS);
+    if (job->state == JOB_GONE) {
+        fsm->jobs_gone++;
+    } else {
+        struct queue_side *queue = queue_side_at(&fsm->queues, job->queue);
+        struct slot_links links = job_state_links(&fsm->jobs);
+        idle_queue_job_added(fsm, job->queue);
+        fsm->counts[job->state]++;
+        queue->counts[job->state]++;
+        if (job_is_claimable(job)) {
+            bool due = job->state == KTH_JOB_RETRYABLE;
+            claimable_add(&queue->claimable, links, job->priority, due, slot);
+        } else {
+            slot_list_append(&queue->in_state[job->state], links, slot);
+        }
+        bool first = queue->in_state[job->state].first == slot;
+        if (job_is_finished(job) && (first || retention_has_count_limit(fsm, job->queue))) {
+            retention_changed(fsm, job->queue);
+        }
+        if (job->state == KTH_JOB_DISCARDED) {
+            slot_list_append(&fsm->dead, job_session_links(&fsm->jobs), slot);
+        }
+    }
+    if (job->state == KTH_JOB_EXECUTING) {
+        uint32_t session = job_side_at(&fsm->jobs, slot)->session_slot;
+        struct session_side *side = session_side_at(&fsm->sessions, session);
+        slot_list_append(&side->jobs, job_session_links(&fsm->jobs), slot);
+        side->job_count++;
+    }
+    struct timer_heap *heap = fsm_heap_of(fsm, job);
+    if (heap != NULL) {
+        struct timer timer = {.due = fsm_job_due(fsm, job), .seq = job->seq, .slot = slot};
+        timer_heap_add(heap, &timer);
+    }
+}
+
+static void index_remove(struct fsm *fsm, uint32_t slot, const struct job *job)
+{
+    fsm_step(fsm, FSM_MOVE_STEPS);
+    if (job->state == JOB_GONE) {
+        fsm->jobs_gone--;
+    } else {
+        struct queue_side *queue = queue_side_at(&fsm->queues, job->queue);
+        struct slot_links links = job_state_links(&fsm->jobs);
+        bool first = queue->in_state[job->state].first == slot;
+        fsm->counts[job->state]--;
+        queue->counts[job->state]--;
+        if (job_is_claimable(job)) {
+            bool due = job->state == KTH_JOB_RETRYABLE;
+            claimable_remove(&queue->claimable, links, job->priority, due, slot);
+        } else {
+            slot_list_remove(&queue->in_state[job->state], links, slot);
+        }
+        if (job_is_finished(job) && (first || retention_has_count_limit(fsm, job->queue))) {
+            retention_changed(fsm, job->queue);
+        }
+        if (job->state == KTH_JOB_EXECUTING) queue_limits_on_lease_end(fsm, job->queue);
+        if (job->state == KTH_JOB_DISCARDED) {
+            slot_list_remove(&fsm->dead, job_session_links(&fsm->jobs), slot);
+        }
+    }
+    if (job->state == KTH_JOB_EXECUTING) {
+        uint32_t session = job_side_at(&fsm->jobs, slot)->session_slot;
+        struct session_side *side = session_side_at(&fsm->sessions, session);
+        slot_list_remove(&side->jobs, job_session_links(&fsm->jobs), slot);
+        side->job_count--;
+    }
+    struct timer_heap *heap = fsm_heap_of(fsm, job);
+    if (heap != NULL) timer_heap_remove(heap, slot);
+}
+
+void transition_index(struct fsm *fsm, uint32_t slot)
+{
+    const struct job *job = job_at(&fsm->jobs, slot);
+    index_add(fsm, slot, job);
+    fsm->hash_sum += job_hash(job);
+    fsm->state_bytes += job_cost(job);
+}
+
+/* --- State transitions --- */
+
+struct job *move_leave(struct fsm *fsm, uint32_t slot)
+{
+    struct job *job = move_edit_begin(fsm, slot);
+    index_remove(fsm, slot, job);
+    return job;
+}
+
+/* Notifies the dependents and the batch of a job that has finished or was removed. */
+static void notify_finished(struct fsm *fsm, uint32_t slot, const struct job *job)
+{
+    if (!dependency_table_empty(&fsm->dependencies)) transition_dependency_moved(fsm, slot);
+    if ((job->flags & JOB_FLAG_MEMBER) != 0) transition_batch_ended(fsm, slot);
+}
+
+void move_enter(struct fsm *fsm, uint32_t slot, struct job *job)
+{
+    if ((job->flags & JOB_FLAG_KEY) != 0) keys_on_state_change(fsm, slot, job);
+    job->order = ++fsm->core.order;
+    index_add(fsm, slot, job);
+    move_edit_end(fsm, job);
+    if (job_is_claimable(job)) queue_limits_wake(fsm, job->queue);
+    if (job->state >= KTH_JOB_COMPLETED) notify_finished(fsm, slot, job);
+}
+
+void move_notify_observer(const struct fsm *fsm, const struct job *job, uint8_t what, uint8_t to,
+                          struct slice error)
+{
+    bool attempt_ends = job->state == KTH_JOB_EXECUTING && to != KTH_JOB_EXECUTING;
+    const struct fsm_transition move = {
+        .queue = queue_name(&fsm->queues, job->queue),
+        .worker = job_worker(job),
+        .error = error,
+        .at_ms = fsm->core.wall_ms,
+        .since_ms = what == KTH_EVENT_CLAIMED ? job->available_ms
+                    : attempt_ends            ? job->started_ms
+                                              : 0,
+        .event = what,
+        .state = to,
+    };
+    fsm->observer(fsm->observer_context, &move);
+}
+
+void move_record(struct fsm *fsm, struct job *job, uint8_t what, uint8_t to, uint64_t who)
+{
+    struct job_event event = {
+        .at_ms = fsm->core.wall_ms,
+        .who = who,
+        .event = what,
+        .from = job->state,
+        .to = to,
+    };
+    job_history_add(job, &fsm->cow, &event);
+    transition_event(fsm, job, what, job->state, to);
+    job->state = to;
+}

@@ -1,0 +1,58 @@
+/* job_move.h - The steps that every job state transition is made of. Private to the files that
+ * implement transition.h.
+ *
+ * A transition calls move_leave(), changes the record, and then calls move_enter(). A change that
+ * keeps the job in its lists is enclosed in move_edit_begin() and move_edit_end() instead. */
+#ifndef KTH_RAFT_FSM_STATE_JOB_MOVE_H
+#define KTH_RAFT_FSM_STATE_JOB_MOVE_H
+
+#include "raft_fsm/state/state.h"
+
+/* Takes the job out of the digest and the state size, and returns its writable record. */
+struct job *move_edit_begin(struct fsm *fsm, uint32_t slot);
+
+/* Adds the changed job to the digest and the state size. */
+void move_edit_end(struct fsm *fsm, const struct job *job);
+
+/* Unlinks the job from its lists and heap, and returns its writable record. */
+struct job *move_leave(struct fsm *fsm, uint32_t slot);
+
+/* Links the job at the end of the list for its new state. A requeued job always goes to the back,
+ * regardless of why it was requeued. */
+void move_enter(struct fsm *fsm, uint32_t slot, struct job *job);
+
+/* Changes the job's state, records the change in the job's history and publishes an event. */
+void move_record(struct fsm *fsm, struct job *job, uint8_t what, uint8_t to, uint64_t who);
+
+void move_notify_observer(const struct fsm *fsm, const struct job *job, uint8_t what, uint8_t to,
+                          struct slice error);
+
+/* Reports a transition to the metrics observer. Call before changing the job's timestamps. @error
+ * is the error of a failed attempt, otherwise empty. */
+static inline void move_observe(const struct fsm *fsm, const struct job *job, uint8_t what,
+                                uint8_t to, struct slice error)
+{
+    if (fsm->observer != NULL) move_notify_observer(fsm, job, what, to, error);
+}
+
+/* Combines move_observe() and move_record(). Inlined because it runs several times for every job. */
+static inline void move_set_state(struct fsm *fsm, struct job *job, uint8_t what, uint8_t to,
+                                  uint64_t who)
+{
+    move_observe(fsm, job, what, to, slice_of(NULL, 0));
+    move_record(fsm, job, what, to, who);
+}
+
+/* Replaces the state-specific flags, and preserves JOB_FLAGS_KEPT. */
+static inline void move_set_flags(struct job *job, uint8_t flags)
+{
+    job->flags = (uint8_t)((job->flags & JOB_FLAGS_KEPT) | flags);
+}
+
+static inline void move_finish(struct fsm *fsm, struct job *job)
+{
+    job->finished_ms = fsm->core.wall_ms;
+    move_set_flags(job, 0);
+}
+
+#endif

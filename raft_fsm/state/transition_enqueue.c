@@ -1,0 +1,77 @@
+/* transition_enqueue.c - Stores new jobs. */
+#include "raft_fsm/state/job_move.h"
+#include "raft_fsm/state/transition.h"
+#include "raft_fsm/state/transition_batch.h"
+#include "raft_fsm/state/transition_dependency.h"
+#include "raft_fsm/state/transition_event.h"
+#include "raft_fsm/state/transition_keys.h"
+
+static struct job_payload payload_of(const struct job_spec *spec)
+{
+    return (struct job_payload){
+        .worker = spec->worker,
+        .options = spec->options,
+        .args = spec->args,
+        .args_raw = spec->args_raw,
+    };
+}
+
+uint64_t transition_enqueue_cost(const struct job_spec *spec)
+{
+    struct job empty = {.state = KTH_JOB_AVAILABLE};
+    struct job_payload payload = payload_of(spec);
+    struct job_after after = {.count = 0};
+    if (spec->options.size > 0) (void)job_after_find(spec->options, &after);
+    return job_cost(&empty) + 16 + job_payload_size(&payload) + after.count * JOB_WAITS_COST;
+}
+
+static uint32_t or_else(uint32_t value, uint32_t otherwise)
+{
+    return value != 0 ? value : otherwise;
+}
+
+uint32_t transition_enqueue(struct fsm *fsm, const struct job_spec *spec, uint64_t content_hash,
+                            uint32_t queue)
+{
+    uint64_t now = fsm->core.wall_ms;
+    uint64_t at = spec->schedule_at_ms;
+    if (at == 0 && spec->schedule_in_ms > 0) at = now + spec->schedule_in_ms;
+
+    uint32_t slot = job_table_add(&fsm->jobs, &spec->id);
+    struct job *job = pages_edit(&fsm->jobs.records, slot);
+    job->seq = ++fsm->core.seq;
+    job->content_hash = content_hash;
+    job->inserted_ms = now;
+    job->scheduled_ms = at;
+    job->available_ms = at > now ? at : now;
+    job->queue = queue;
+    const struct kth_queue_settings *settings = &queue_at(&fsm->queues, queue)->settings;
+    job->lease_ms = or_else(spec->lease_ms, or_else(settings->lease_ms, KTH_LEASE_MS_DEFAULT));
+    job->priority = spec->priority;
+    job->max_attempts = (uint16_t)or_else(spec->max_attempts,
+                                          or_else(settings->max_attempts, KTH_ATTEMPTS_DEFAULT));
+    job->state = at > now ? KTH_JOB_SCHEDULED : KTH_JOB_AVAILABLE;
+    struct job_payload payload = payload_of(spec);
+    job_set_payload(job, &fsm->cow, &payload);
+    if (spec->options.size > 0) keys_take(fsm, slot, job, false);
+    fsm->core.enqueued++;
+    struct kth_id batch;
+    bool is_member = spec->options.size > 0 && job_batch_find(spec->options, &batch);
+    if (is_member) job->flags |= JOB_FLAG_MEMBER;
+    if (spec->options.size > 0) job->waits_for = transition_dependency_pending(fsm, spec->options);
+    bool waits = job->waits_for != 0;
+    if (waits) {
+        job->flags |= JOB_FLAG_WAITS;
+        job->state = KTH_JOB_SCHEDULED;
+        job->available_ms = at > now ? at : 0;
+    }
+    move_observe(fsm, job, KTH_EVENT_ENQUEUED, job->state, slice_of(NULL, 0));
+    transition_event(fsm, job, KTH_EVENT_ENQUEUED, 0, job->state);
+    move_enter(fsm, slot, job);
+    if (is_member) transition_batch_join(fsm, slot);
+    if (waits) {
+        bool all_there = transition_dependency_index(fsm, slot);
+        KTH_ASSERT(all_there);
+    }
+    return slot;
+}

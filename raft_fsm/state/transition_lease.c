@@ -1,0 +1,148 @@
+/* transition_lease.c - The transitions that start, change and end a lease. */
+#include "raft_fsm/job/job_errors.h"
+#include "raft_fsm/queue/backoff.h"
+#include "raft_fsm/state/job_move.h"
+#include "raft_fsm/state/queue_limits.h"
+#include "raft_fsm/state/transition.h"
+
+static void lease_clear(struct fsm *fsm, uint32_t slot, struct job *job, enum job_end end)
+{
+    job->deadline_ms = 0;
+    job->claim_no = 0;
+    job->session = 0;
+    job->held_lease_ms = 0;
+    move_set_flags(job, 0);
+    /* While a job executes, its result blob holds the reported progress, which ends with the
+     * lease. */
+    if (job->result != NULL) job_set_result(job, &fsm->cow, slice_of(NULL, 0));
+    job->end = (uint8_t)end;
+    job_side_at(&fsm->jobs, slot)->session_slot = SLOT_NONE;
+}
+
+void transition_claim(struct fsm *fsm, uint32_t slot, const struct claim *claim)
+{
+    uint64_t number = session_at(&fsm->sessions, claim->session)->number;
+    struct job *job = move_leave(fsm, slot);
+    move_set_state(fsm, job, KTH_EVENT_CLAIMED, KTH_JOB_EXECUTING, number);
+    job->started_ms = fsm->core.wall_ms;
+    job->token = ++fsm->core.token;
+    job->claim_no = claim->claim_no;
+    job->session = number;
+    job->held_lease_ms = claim->lease_ms != 0 ? claim->lease_ms : job->lease_ms;
+    job->deadline_ms = fsm->core.lease_ms + job->held_lease_ms;
+    move_set_flags(job, 0);
+    job->end = JOB_END_NONE;
+    job_side_at(&fsm->jobs, slot)->session_slot = claim->session;
+    move_enter(fsm, slot, job);
+    queue_limits_on_claim(fsm, job->queue);
+}
+
+void transition_complete(struct fsm *fsm, uint32_t slot, struct slice result)
+{
+    struct job *job = move_leave(fsm, slot);
+    move_set_state(fsm, job, KTH_EVENT_COMPLETED, KTH_JOB_COMPLETED, job->session);
+    lease_clear(fsm, slot, job, JOB_END_COMPLETE);
+    job->attempts++;
+    job_set_result(job, &fsm->cow, result);
+    move_finish(fsm, job);
+    fsm->core.completed++;
+    move_enter(fsm, slot, job);
+}
+
+void transition_fail(struct fsm *fsm, uint32_t slot, const struct failure *failure)
+{
+    struct job *job = move_leave(fsm, slot);
+    bool by_worker = failure->event == KTH_EVENT_FAILED;
+    job->attempts++;
+    uint8_t to = KTH_JOB_RETRYABLE;
+    if ((job->flags & JOB_FLAG_CANCEL_REQUEST) != 0) {
+        to = KTH_JOB_CANCELLED;
+    } else if (failure->permanent || job->attempts >= job->max_attempts) {
+        to = KTH_JOB_DISCARDED;
+    }
+    move_observe(fsm, job, failure->event, to, failure->reason);
+    move_record(fsm, job, failure->event, to, by_worker ? job->session : 0);
+    lease_clear(fsm, slot, job, by_worker ? JOB_END_FAIL : JOB_END_LOST);
+    job_errors_add(job, &fsm->cow, fsm->core.wall_ms, job->attempts, failure->reason);
+    fsm->core.failed++;
+    if (failure->event == KTH_EVENT_LEASE_EXPIRED) fsm->core.expired++;
+    if (to == KTH_JOB_RETRYABLE) {
+        uint64_t delay = failure->delay_ms;
+        if (!failure->has_delay) {
+            delay =
+                backoff_ms(&queue_at(&fsm->queues, job->queue)->settings, &job->id, job->attempts);
+        }
+        job->available_ms = fsm->core.wall_ms + delay;
+        if (delay == 0) move_set_flags(job, JOB_FLAG_DUE);
+    } else {
+        move_finish(fsm, job);
+    }
+    move_enter(fsm, slot, job);
+}
+
+/* Ends an attempt without counting it. If a cancel was requested, the job is cancelled instead of
+ * moving to @to. */
+static struct job *end_attempt_uncounted(struct fsm *fsm, uint32_t slot, uint8_t event, uint8_t to,
+                                         enum job_end end)
+{
+    struct job *job = move_leave(fsm, slot);
+    if ((job->flags & JOB_FLAG_CANCEL_REQUEST) != 0) to = KTH_JOB_CANCELLED;
+    move_set_state(fsm, job, event, to, job->session);
+    lease_clear(fsm, slot, job, end);
+    if (to == KTH_JOB_CANCELLED) move_finish(fsm, job);
+    return job;
+}
+
+void transition_confirm_cancel(struct fsm *fsm, uint32_t slot)
+{
+    struct job *job =
+        end_attempt_uncounted(fsm, slot, KTH_EVENT_CANCELLED, KTH_JOB_CANCELLED, JOB_END_FAIL);
+    move_enter(fsm, slot, job);
+}
+
+void transition_snooze(struct fsm *fsm, uint32_t slot, uint64_t delay_ms)
+{
+    struct job *job =
+        end_attempt_uncounted(fsm, slot, KTH_EVENT_SNOOZED, KTH_JOB_SCHEDULED, JOB_END_SNOOZE);
+    if (job->state == KTH_JOB_SCHEDULED) {
+        job->scheduled_ms = fsm->core.wall_ms + delay_ms;
+        job->available_ms = job->scheduled_ms;
+    }
+    move_enter(fsm, slot, job);
+}
+
+void transition_release(struct fsm *fsm, uint32_t slot, enum job_end end)
+{
+    struct job *job = end_attempt_uncounted(fsm, slot, KTH_EVENT_RELEASED, KTH_JOB_AVAILABLE, end);
+    if (job->state == KTH_JOB_AVAILABLE) job->available_ms = fsm->core.wall_ms;
+    move_enter(fsm, slot, job);
+}
+
+void transition_request_cancel(struct fsm *fsm, uint32_t slot)
+{
+    struct job *job = move_edit_begin(fsm, slot);
+    move_set_state(fsm, job, KTH_EVENT_CANCEL_REQUESTED, KTH_JOB_EXECUTING, 0);
+    job->flags |= JOB_FLAG_CANCEL_REQUEST;
+    move_edit_end(fsm, job);
+}
+
+void transition_extend(struct fsm *fsm, uint32_t slot, uint32_t lease_ms)
+{
+    uint64_t deadline = fsm->core.lease_ms + lease_ms;
+    const struct job *now = job_at(&fsm->jobs, slot);
+    fsm_step(fsm, 1);
+    if (now->deadline_ms == deadline && now->held_lease_ms == lease_ms) return;
+    struct job *job = move_edit_begin(fsm, slot);
+    job->held_lease_ms = lease_ms;
+    job->deadline_ms = deadline;
+    timer_heap_move(&fsm->leases, slot, deadline);
+    move_edit_end(fsm, job);
+}
+
+void transition_progress(struct fsm *fsm, uint32_t slot, struct slice progress)
+{
+    if (slice_equal(blob_slice(job_at(&fsm->jobs, slot)->result), progress)) return;
+    struct job *job = move_edit_begin(fsm, slot);
+    job_set_result(job, &fsm->cow, progress);
+    move_edit_end(fsm, job);
+}

@@ -1,0 +1,45 @@
+/* transition_remove.c - Removes finished jobs. */
+#include "raft_fsm/state/idle_queues.h"
+#include "raft_fsm/state/job_move.h"
+#include "raft_fsm/state/transition.h"
+#include "raft_fsm/state/transition_batch.h"
+#include "raft_fsm/state/transition_dependency.h"
+#include "raft_fsm/state/transition_keys.h"
+#include "raft_fsm/state/transition_tombstone.h"
+
+/* Replaces a removed job with a tombstone, which remembers the job's id and outcome. See
+ * transition_tombstone.h. */
+static void leave_tombstone(struct fsm *fsm, uint32_t slot, struct job *job)
+{
+    if (fsm_has(fsm, FEATURE_TOMBSTONES) && !transition_dependency_has(fsm, slot)) {
+        transition_tombstone_add(fsm, job);
+        job_table_remove(&fsm->jobs, slot);
+        return;
+    }
+    job->state = JOB_GONE;
+    job->flags = 0;
+    job->available_ms = fsm->core.wall_ms;
+    job->error_count = 0;
+    job->history_total = 0;
+    job->errors_dropped = 0;
+    job->queue = 0; /* The queue may be deleted before the tombstone expires. */
+    move_enter(fsm, slot, job);
+}
+
+void transition_remove(struct fsm *fsm, uint32_t slot)
+{
+    uint32_t batch = SLOT_NONE;
+    struct job *job = move_leave(fsm, slot);
+    idle_queue_job_removed(fsm, job->queue);
+    if ((job->flags & JOB_FLAG_KEY) != 0) keys_drop(fsm, slot, job);
+    if ((job->flags & JOB_FLAG_MEMBER) != 0) batch = transition_batch_unlist(fsm, slot);
+    job_free_blobs(job, &fsm->cow);
+    leave_tombstone(fsm, slot, job);
+    if (batch != SLOT_NONE) transition_batch_settle(fsm, batch);
+}
+
+void transition_forget(struct fsm *fsm, uint32_t slot)
+{
+    (void)move_leave(fsm, slot);
+    job_table_remove(&fsm->jobs, slot);
+}
