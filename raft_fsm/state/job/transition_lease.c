@@ -1,7 +1,7 @@
 /* transition_lease.c - The transitions that start, change and end a lease. */
 #include "raft_fsm/job/job_errors.h"
 #include "raft_fsm/queue/backoff.h"
-#include "raft_fsm/state/job_move.h"
+#include "raft_fsm/state/job/job_move.h"
 #include "raft_fsm/state/queue_limits.h"
 #include "raft_fsm/state/transition.h"
 

@@ -3,8 +3,8 @@
  *
  * A transition calls move_leave(), changes the record, and then calls move_enter(). A change that
  * keeps the job in its lists is enclosed in move_edit_begin() and move_edit_end() instead. */
-#ifndef KTH_RAFT_FSM_STATE_JOB_MOVE_H
-#define KTH_RAFT_FSM_STATE_JOB_MOVE_H
+#ifndef KTH_RAFT_FSM_STATE_JOB_JOB_MOVE_H
+#define KTH_RAFT_FSM_STATE_JOB_JOB_MOVE_H
 
 #include "raft_fsm/state/state.h"
 

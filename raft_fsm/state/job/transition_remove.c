@@ -1,6 +1,6 @@
 /* transition_remove.c - Removes finished jobs. */
 #include "raft_fsm/state/idle_queues.h"
-#include "raft_fsm/state/job_move.h"
+#include "raft_fsm/state/job/job_move.h"
 #include "raft_fsm/state/transition.h"
 #include "raft_fsm/state/transition_batch.h"
 #include "raft_fsm/state/transition_dependency.h"

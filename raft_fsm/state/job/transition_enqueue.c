@@ -1,5 +1,5 @@
 /* transition_enqueue.c - Stores new jobs. */
-#include "raft_fsm/state/job_move.h"
+#include "raft_fsm/state/job/job_move.h"
 #include "raft_fsm/state/transition.h"
 #include "raft_fsm/state/transition_batch.h"
 #include "raft_fsm/state/transition_dependency.h"

@@ -1,4 +1,4 @@
-#include "raft_fsm/state/job_move.h"
+#include "raft_fsm/state/job/job_move.h"
 
 #include "raft_fsm/job/job_history.h"
 #include "raft_fsm/state/idle_queues.h"
