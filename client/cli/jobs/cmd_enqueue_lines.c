@@ -124,14 +124,14 @@ static void job_report(struct lines *reader, const struct kth_new_job *job, uint
 }
 
 /* Sends the pending jobs and returns the status. If the jobs need several requests, the requests
- * normally run concurrently. They run in sequence if a job has dependencies, because a dependency
- * could be in an earlier request. */
+ * normally run concurrently. They run in sequence if a job has dependencies or a unique key,
+ * because its outcome can then depend on a job in an earlier request. */
 static enum kth_status group_send(struct lines *reader)
 {
     enum kth_status status = KTH_OK;
     bool ordered = false;
     for (size_t i = 0; i < reader->count; i++) {
-        ordered = ordered || reader->jobs[i].after_count > 0;
+        ordered = ordered || reader->jobs[i].after_count > 0 || reader->jobs[i].unique_key != NULL;
     }
     for (size_t i = 0, end = 0; status == KTH_OK && end < reader->count;) {
         struct kth_new_job *jobs = &reader->jobs[end];

@@ -25,6 +25,8 @@ struct ndjson_body {
     struct buffer waiting; /* Input that arrived while no group was free to take more lines. */
     struct ndjson_group groups[GROUPS];
     struct ndjson_group *group; /* The group being filled, or NULL. */
+    /* A complete group that waits for the earlier groups to finish, or NULL. */
+    struct ndjson_group *held;
     uint32_t sent;
     bool skipping; /* Discarding the rest of an oversized line. */
     bool ended;
@@ -125,12 +127,13 @@ static void check_memory(struct ndjson_body *lines)
 
 static struct ndjson_group *free_group(struct ndjson_body *lines)
 {
+    if (lines->held != NULL) return NULL; /* Later lines must not overtake the held group. */
     for (size_t i = 0; i < GROUPS; i++) {
         if (lines->groups[i].upstream.channel != NULL) continue;
         struct ndjson_group *group = &lines->groups[i];
         (void)node_conn_reset(&group->upstream);
         group->count = 0;
-        group->needs_follow_up = false;
+        group->needs_follow_up = group->needs_order = false;
         return group;
     }
     return NULL;
@@ -197,6 +200,11 @@ static void on_group(struct call *call)
         submit(group);
         return;
     }
+    if (lines->held != NULL && lines->sent == 0) {
+        struct ndjson_group *held = lines->held;
+        lines->held = NULL;
+        submit(held);
+    }
     struct buffer waiting = lines->waiting;
     buffer_init(&lines->waiting, LINE_BYTES_MAX * 2);
     take_lines(lines, buffer_slice(&waiting));
@@ -210,7 +218,11 @@ static void send_group(struct ndjson_body *lines)
     struct ndjson_group *group = lines->group;
     if (group->count == 0) return;
     lines->group = NULL;
-    submit(group);
+    if (group->needs_order && lines->sent > 0) {
+        lines->held = group;
+    } else {
+        submit(group);
+    }
 }
 
 /* ---- Lines ---- */
@@ -222,7 +234,7 @@ static void take_line(struct ndjson_body *lines, struct slice line)
     struct slice value;
     struct ndjson_group *group = lines->group;
     struct buffer *command = &group->upstream.call.command;
-    lines->line.needs_follow_up = false;
+    lines->line.needs_follow_up = lines->line.needs_order = false;
     buffer_clear(&lines->line.texts);
     buffer_clear(&lines->line.memory);
     bool good = buffer_reserve(&lines->line.texts, line.size + 1) &&
@@ -235,6 +247,7 @@ static void take_line(struct ndjson_body *lines, struct slice line)
         group->numbers[group->count++] = lines->line.number;
         bool is_full = group->count == lines->kind->group_max || command->size >= GROUP_BYTES;
         group->needs_follow_up = lines->line.needs_follow_up;
+        if (lines->line.needs_order) group->needs_order = true;
         if (is_full || group->needs_follow_up) send_group(lines);
         return;
     }

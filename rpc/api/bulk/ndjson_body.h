@@ -22,12 +22,16 @@ struct ndjson_line {
     /* `add` sets this if the line needs a second command, for example to pause an imported
      * schedule. Such a line is the last in its group. */
     bool needs_follow_up;
+    /* `add` sets this if the line's outcome depends on earlier lines. A leader change can reorder
+     * the commands in flight, so the line's group is sent only after all earlier groups finish. */
+    bool needs_order;
 };
 
 struct ndjson_group {
     struct node_call upstream;
     struct ndjson_body *lines;
     bool needs_follow_up; /* The last line needs a follow-up command. */
+    bool needs_order;     /* At least one line depends on earlier lines. */
     uint32_t count;
     uint64_t numbers[NDJSON_GROUP_MAX]; /* Line numbers. */
 };

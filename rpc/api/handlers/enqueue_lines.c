@@ -1,6 +1,7 @@
 /* enqueue_lines.c - POST /v1/jobs for bulk enqueue and import, with one job per NDJSON line. */
 #include "raft_fsm/base/limits.h"
 #include "raft_fsm/command/command.h"
+#include "raft_fsm/command/job_options.h"
 #include "raft_fsm/command/result.h"
 #include "rpc/api/bulk/ndjson_body.h"
 #include "rpc/api/parse/new_job.h"
@@ -8,8 +9,11 @@
 #include "rpc/json/imported_job.h"
 
 /* Appends a job to the enqueue command in @command, starting the command if necessary. */
-static void add_spec(struct buffer *command, const struct job_spec *spec)
+static void add_spec(struct ndjson_line *line, struct buffer *command, const struct job_spec *spec)
 {
+    struct slice ignored;
+    line->needs_order = job_option_find(spec->options, JOB_OPTION_AFTER, &ignored) ||
+                        job_option_find(spec->options, JOB_OPTION_UNIQUE, &ignored);
     if (command->size == 0) command_encode_enqueue(command, NULL, 0);
     command_add_job(command, spec);
 }
@@ -29,7 +33,7 @@ static bool add_new(struct ndjson_line *line, struct slice value, struct buffer 
         job.spec.id = api_new_id(line->request, line->number, fault);
     }
     if (fault->status != KTH_OK) return false;
-    add_spec(command, &job.spec);
+    add_spec(line, command, &job.spec);
     return true;
 }
 
@@ -38,7 +42,7 @@ static bool add_imported(struct ndjson_line *line, struct slice value, struct bu
 {
     struct imported_job job;
     if (!imported_job_read(value, &line->texts, &line->memory, &job, fault)) return false;
-    add_spec(command, &job.spec);
+    add_spec(line, command, &job.spec);
     line->needs_follow_up = job.last_run;
     return true;
 }
