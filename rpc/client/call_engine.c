@@ -10,6 +10,7 @@
 #define PONG_MS        2000u /* Disconnect if the ping gets no reply within this time. */
 #define DOUBLED_MAX    3u    /* Maximum doublings of the handshake timeout. */
 #define CONNECT_MS_MIN 100u  /* Lower bound of the connect timeout. */
+#define REPLY_MS_MAX   100u  /* Upper bound of call->reply_ms. */
 #define STEPS_MAX      256   /* Iterations per call_engine_step(), to bound a flood of responses. */
 #define PENDING_MAX    (4u * 1024 * 1024) /* Stop adding requests above this many unsent bytes. */
 
@@ -69,6 +70,15 @@ static void fail_memory(struct call_engine *calls, struct call *call)
     call_engine_finish(calls, call, call->maybe_applied ? KTH_ERR_UNKNOWN : KTH_ERR_NOMEM);
 }
 
+/* Returns how much earlier than the client the node should give up on @call. The node's timeout
+ * error says whether a write may have taken effect, so that error must arrive in time. A long poll
+ * needs all of its time. */
+static uint32_t reply_ms_of(const struct call *call, uint64_t now_ms)
+{
+    if (!call_is_write(call) || call->prepare != NULL || call->deadline_ms <= now_ms) return 0;
+    return (uint32_t)earlier((call->deadline_ms - now_ms) / 4, REPLY_MS_MAX);
+}
+
 /* Writes @call to the output buffer. Returns false if nothing more can be sent for now. */
 static bool send_call(struct call_engine *calls, struct call *call, uint64_t now_ms)
 {
@@ -80,6 +90,13 @@ static bool send_call(struct call_engine *calls, struct call *call, uint64_t now
         return true;
     }
     uint64_t left = call->deadline_ms - now_ms;
+    if (left > call->reply_ms) {
+        left -= call->reply_ms;
+    } else if (call->attempts > 0 && !call->maybe_applied) {
+        /* Nothing has taken effect. A retry this late would only make the outcome unknown. */
+        open_calls_return(&calls->open, call, call->deadline_ms);
+        return true;
+    }
     struct frame frame = {
         .request_id = call->request_id,
         .type = FRAME_REQUEST,
@@ -193,9 +210,11 @@ void call_engine_submit(struct call_engine *calls, struct call *call)
     call_reset(call);
     if (call->stale) call->any_node = true;
     calls->fresh = true;
-    bool good = call->prepare == NULL || call->prepare(call, os_now_ms());
+    uint64_t now_ms = os_now_ms();
+    bool good = call->prepare == NULL || call->prepare(call, now_ms);
     if (good && !call->command.failed) {
         call->type = command_type_peek(buffer_slice(&call->command));
+        call->reply_ms = reply_ms_of(call, now_ms);
         if (open_calls_add(&calls->open, call)) return;
     }
     fail_memory(calls, call);

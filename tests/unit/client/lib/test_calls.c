@@ -102,6 +102,23 @@ TEST(a_lost_answer_is_asked_for_again_with_the_same_bytes)
     }
 }
 
+TEST(a_write_that_every_attempt_rejects_times_out_with_a_known_outcome)
+{
+    struct plan plan = {.action = FAKE_ERROR, .status = KTH_ERR_TIMEOUT, .times = UINT32_MAX};
+    for (uint32_t timeout_ms = 400; timeout_ms < 1400; timeout_ms += 50) {
+        begin(planned, &plan, timeout_ms);
+        assert_int_equal(enqueue_one(handle), KTH_ERR_TIMEOUT);
+        end(0);
+        /* The node must give up first, so that its response arrives before the client's timeout. */
+        assert_in_range(node->requests[0].deadline_ms, 1, timeout_ms - 100);
+        /* A retry in the reserved time would have a later deadline than the attempt before it. */
+        for (uint32_t i = 1; i < node->request_count; i++) {
+            assert_true(node->requests[i].deadline_ms <= node->requests[i - 1].deadline_ms);
+        }
+        teardown(NULL);
+    }
+}
+
 TEST(an_unknown_outcome_is_asked_for_again_too)
 {
     struct plan plan = {
