@@ -60,7 +60,7 @@ static void on_prepare(uv_prepare_t *prepare)
         node->hello_ms = now.mono_ms + HELLO_AGAIN_MS;
         peers_hello_changed(node->peers);
     }
-    backups_run(&node->service.backups, now.mono_ms);
+    backups_run(&node->service.backups, node->replica, now.mono_ms);
     history_sampler_run(&node->sampler, &node->service, now);
     vitals_run(&node->vitals, node->replica, node->disk, now.mono_ms);
     uint64_t wake_ms = replica_timeout_ms(node->replica);

@@ -275,6 +275,10 @@ void replica_status(const struct replica *replica, struct replica_status *status
  * snapshot with a lower index qualifies if the later entries changed nothing. */
 bool replica_snapshot_covers(const struct replica *replica, uint64_t index);
 
+/* Reports that the snapshot file at @index is corrupt. If that file is the newest snapshot, the
+ * replica replaces it with a snapshot of the state in memory. */
+void replica_replace_snapshot(struct replica *replica, uint64_t index);
+
 /* Requests a snapshot that covers entry @index. The snapshot is taken once that entry is
  * applied. */
 void replica_want_snapshot(struct replica *replica, uint64_t index);

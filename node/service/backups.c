@@ -96,6 +96,12 @@ static void read_done(struct disk_work *work)
     backup->busy = false;
     backup->request = NULL;
     backup->used_ms = backup->owner->now_ms;
+    if (backup->status == KTH_ERR_CORRUPT || backup->status == KTH_ERR_FORMAT) {
+        backup->owner->damaged_index = backup->file_index;
+        (void)error_set(&backup->err, backup->status,
+                        "this node's snapshot file is corrupt, so the node is writing a new "
+                        "snapshot from memory: start the backup again, and check the node's disk");
+    }
     if (backup->status != KTH_OK) {
         buffer_clear(&backup->result);
         result_encode_status(&backup->result, QUERY_BACKUP, backup->status, backup->err.text);
@@ -228,9 +234,11 @@ bool backups_cancel(struct backups *backups, const struct service_request *reque
     return false;
 }
 
-void backups_run(struct backups *backups, uint64_t mono_ms)
+void backups_run(struct backups *backups, struct replica *replica, uint64_t mono_ms)
 {
     backups->now_ms = mono_ms;
+    if (backups->damaged_index != 0) replica_replace_snapshot(replica, backups->damaged_index);
+    backups->damaged_index = 0;
     for (size_t i = 0; i < BACKUPS_MAX; i++) {
         struct backup *backup = &backups->at[i];
         if (backup->reader == NULL || backup->busy) continue;

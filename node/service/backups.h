@@ -28,7 +28,7 @@ struct snapshot_reader;
 struct backups;
 
 struct backup {
-    const struct backups *owner;
+    struct backups *owner;
     struct disk *disk;
     struct service_request *request; /* NULL if no client is waiting. */
     bool busy;                       /* A pool thread is using this backup. */
@@ -57,6 +57,7 @@ struct backup {
 struct backups {
     struct disk *disk; /* NULL before startup and after shutdown. */
     uint64_t now_ms;
+    uint64_t damaged_index; /* A snapshot that failed verification and is not yet reported, or 0. */
     struct backup at[BACKUPS_MAX];
 };
 
@@ -70,8 +71,9 @@ enum kth_status backups_query(struct backups *backups, struct replica *replica,
 /* Cancels @request. Returns false if it is not a pending backup request. */
 bool backups_cancel(struct backups *backups, const struct service_request *request);
 
-/* Closes the files of abandoned downloads. This is cheap enough to call on every iteration. */
-void backups_run(struct backups *backups, uint64_t mono_ms);
+/* Closes the files of abandoned downloads, and has @replica replace a snapshot that a download
+ * found to be corrupt. This is cheap enough to call on every iteration. */
+void backups_run(struct backups *backups, struct replica *replica, uint64_t mono_ms);
 
 /* Returns the monotonic time of the last complete download, or 0 if there was none since
  * startup. */

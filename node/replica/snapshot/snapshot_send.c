@@ -46,7 +46,7 @@ static void on_rejected(struct replica *r, struct peer *peer, enum kth_status st
     peer->snapshot_rejections++;
     peer->snapshot_retry_ms = r->now.mono_ms + (BACKOFF_MS << doubled);
     bool damaged = status == KTH_ERR_CORRUPT || status == KTH_ERR_FORMAT;
-    if (damaged) r->snapshot_task.damaged = true;
+    if (damaged) r->snapshot_task.damaged_index = r->snapshot.index;
     replica_log_event(r, 1, "event=snapshot_refused peer=%llu index=%llu why=\"%s\"%s",
                       (unsigned long long)peer->id, (unsigned long long)r->snapshot.index,
                       kth_status_text(status), damaged ? " next=\"taking a new snapshot\"" : "");

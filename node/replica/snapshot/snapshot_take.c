@@ -94,6 +94,7 @@ static void take_finish(struct replica *r)
     if (index < r->snapshot.index) return; /* A newer snapshot was installed in the meantime. */
     /* An equal index means that this snapshot replaced a corrupt snapshot. */
     if (index == r->snapshot.index) {
+        r->snapshot_task.damaged_index = 0;
         r->snapshot.file_bytes = task->file_bytes;
         return;
     }
@@ -187,9 +188,14 @@ static bool is_unchanged(const struct replica *r)
     return r->snapshot.index > 0 && r->snapshot_task.changed_index <= r->snapshot.index;
 }
 
+static bool is_damaged(const struct replica *r)
+{
+    return r->snapshot.index > 0 && r->snapshot_task.damaged_index == r->snapshot.index;
+}
+
 static bool is_snapshot_due(const struct replica *r)
 {
-    if (r->snapshot_task.wanted || r->snapshot_task.damaged) return true;
+    if (r->snapshot_task.wanted || is_damaged(r)) return true;
     if (r->snapshot_task.wanted_index > r->snapshot.index && !is_unchanged(r)) {
         return r->applied_index >= r->snapshot_task.wanted_index;
     }
@@ -208,7 +214,7 @@ void snapshot_take_consider(struct replica *r)
     scan_changes(r);
     bool restores = store->busy && store->verify;
     if (task->busy || restores || r->phase != PHASE_RUNNING) return;
-    bool is_current = r->applied_index <= r->snapshot.index && !task->damaged;
+    bool is_current = r->applied_index <= r->snapshot.index && !is_damaged(r);
     if (is_current || r->now.mono_ms < task->retry_ms) return;
     if (r->configuration_index == 0 || !is_snapshot_due(r)) return;
     task->snapshot = fsm_snapshot_begin(r->fsm);
@@ -218,7 +224,7 @@ void snapshot_take_consider(struct replica *r)
         back_off(r);
         return;
     }
-    task->wanted = task->damaged = false;
+    task->wanted = false;
     task->fsm = r->fsm;
     task->meta.index = r->applied_index;
     task->meta.term = r->applied_term;
@@ -234,7 +240,7 @@ void snapshot_take_consider(struct replica *r)
 
 bool replica_snapshot_covers(const struct replica *r, uint64_t index)
 {
-    if (r->snapshot.index == 0) return false;
+    if (r->snapshot.index == 0 || is_damaged(r)) return false;
     return r->snapshot.index >= index ||
            (r->snapshot_task.scanned_index >= index && is_unchanged(r));
 }
@@ -243,6 +249,15 @@ void replica_want_snapshot(struct replica *r, uint64_t index)
 {
     if (index > r->snapshot_task.wanted_index) r->snapshot_task.wanted_index = index;
     r->snapshot_task.retry_ms = 0; /* Retry at once, because space may have been freed. */
+    if (replica_is_up(r)) snapshot_take_consider(r);
+}
+
+void replica_replace_snapshot(struct replica *r, uint64_t index)
+{
+    if (index != r->snapshot.index || is_damaged(r)) return;
+    r->snapshot_task.damaged_index = index;
+    replica_log_event(r, 1, "event=snapshot_damaged index=%llu next=\"taking a new snapshot\"",
+                      (unsigned long long)index);
     if (replica_is_up(r)) snapshot_take_consider(r);
 }
 

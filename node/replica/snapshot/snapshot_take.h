@@ -26,8 +26,9 @@ struct snapshot_task {
     uint64_t retry_ms;  /* Earliest time to retry after a failure. */
     uint64_t failed_ms; /* Time of the last failure, or 0 if there is none to report. */
     bool wanted; /* A snapshot was requested, so take one regardless of the size of the log. */
-    /* The newest snapshot is corrupt. Replace it even if no entry has been applied since. */
-    bool damaged;
+    /* Index of a snapshot that was found to be corrupt, or 0. While that snapshot is the newest,
+     * it must be replaced even if no entry has been applied since. */
+    uint64_t damaged_index;
 };
 
 void snapshot_take_consider(struct replica *r);

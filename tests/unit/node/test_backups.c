@@ -186,7 +186,7 @@ TEST(pieces_make_up_the_file_also_after_it_has_lost_its_name)
     buffer_init(&copy, file.size);
     buffer_put(&copy, file.data, file.size);
     unsigned pieces = 1;
-    backups_run(&backups, 7);
+    backups_run(&backups, cluster_replica(cluster, 1), 7);
     while (all.size + fetch.size < fetch.file_bytes) {
         assert_int_equal(backups_last_download_ms(&backups), 0);
         buffer_put(&all, fetch.piece, fetch.size);
@@ -238,6 +238,23 @@ TEST(a_state_that_has_not_changed_is_not_written_again)
     fetch_free(&changed);
 }
 
+TEST(an_idle_node_replaces_a_corrupt_snapshot_instead_of_offering_it_again)
+{
+    struct fetch fetch;
+    char name[DISK_NAME_MAX];
+    fetch_run(&fetch, 1, 0);
+    fetch_free(&fetch);
+    (void)snprintf(name, sizeof(name), "snapshot-%016llx", (unsigned long long)snapshot_index());
+    disk_mem_flip(cluster_disk(cluster, 1), name, 100000, 0);
+    fetch_run(&fetch, 1, 0);
+    assert_int_equal(fetch.status, KTH_ERR_CORRUPT);
+
+    backups_run(&backups, cluster_replica(cluster, 1), 1);
+    fetch_run(&fetch, 1, 0);
+    assert_int_equal(fetch.status, KTH_OK);
+    fetch_free(&fetch);
+}
+
 TEST(a_piece_whose_answer_was_lost_is_given_again)
 {
     struct fetch first;
@@ -275,9 +292,9 @@ TEST(one_that_nobody_fetches_is_given_up)
 {
     struct fetch first;
     struct fetch late;
-    backups_run(&backups, 1000);
+    backups_run(&backups, cluster_replica(cluster, 1), 1000);
     fetch_run(&first, 1, 0);
-    backups_run(&backups, 1000 + BACKUP_KEEP_MS);
+    backups_run(&backups, cluster_replica(cluster, 1), 1000 + BACKUP_KEEP_MS);
     fetch_run(&late, first.index, first.size);
     assert_int_equal(late.status, KTH_ERR_NOT_FOUND);
     fetch_free(&first);
@@ -286,10 +303,10 @@ TEST(one_that_nobody_fetches_is_given_up)
 TEST(a_slow_client_keeps_its_file_until_another_needs_the_slot)
 {
     struct fetch fetch;
-    backups_run(&backups, 1000);
+    backups_run(&backups, cluster_replica(cluster, 1), 1000);
     fetch_run(&fetch, 1, 0);
     fetch_free(&fetch);
-    backups_run(&backups, 1000 + BACKUP_IDLE_MS);
+    backups_run(&backups, cluster_replica(cluster, 1), 1000 + BACKUP_IDLE_MS);
     uint64_t index = fetch.index;
     uint64_t offset = fetch.size;
     for (size_t i = 1; i < BACKUPS_MAX; i++) { /* these take the free slots */
@@ -301,7 +318,7 @@ TEST(a_slow_client_keeps_its_file_until_another_needs_the_slot)
     fetch_free(&fetch);
     assert_int_equal(ask(&fetch, 1, 0), KTH_ERR_OVERLOADED);
 
-    backups_run(&backups, 1000 + 3 * BACKUP_IDLE_MS);
+    backups_run(&backups, cluster_replica(cluster, 1), 1000 + 3 * BACKUP_IDLE_MS);
     fetch_run(&fetch, index, offset);
     assert_int_equal(fetch.status, KTH_OK);
     fetch_free(&fetch);
