@@ -70,7 +70,7 @@ static enum kth_status fetch_leader_list(struct moving *moving, struct kth_membe
  * and sets *@code_out, if the user does not confirm the move. */
 static bool run_next_step(struct moving *moving, const struct kth_member_list *list, int *code_out)
 {
-    static const char *const done[] = {"", "is now a voter", "is now the leader",
+    static const char *const done[] = {"", "is being promoted to voter", "is now the leader",
                                        "is now a standby"};
     struct kth_client *client = moving->cli->client;
     uint64_t id = 0;

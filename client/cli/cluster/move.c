@@ -111,6 +111,17 @@ void move_describe(const struct move *move, const struct kth_member_list *list,
                    move->count < 3 ? ", and losing any voter will stop the cluster" : "");
 }
 
+/* Returns a voter that is not in @move and is down or has lost its data, or 0 if there is none. */
+static uint64_t find_down_voter(const struct move *move, const struct kth_member_list *list)
+{
+    for (size_t i = 0; i < list->count; i++) {
+        const struct kth_member *member = &list->members[i];
+        if (!member->voter || member->leader || is_wanted(move, member->id)) continue;
+        if (!member->connected || strcmp(member->state, "emptied") == 0) return member->id;
+    }
+    return 0;
+}
+
 enum move_step move_next(const struct move *move, const struct kth_member_list *list,
                          uint64_t *id_out)
 {
@@ -127,6 +138,11 @@ enum move_step move_next(const struct move *move, const struct kth_member_list *
         const struct kth_member *member = &list->members[i];
         if (member->voter) voters++;
         if (!member->standby && !is_wanted(move, member->id)) too_many = member->id;
+    }
+    uint64_t down = find_down_voter(move, list);
+    if (down != 0) { /* The leader promotes no node while a voter is down. */
+        *id_out = down;
+        return MOVE_STANDBY;
     }
     if (lacks != 0 && (votes == 0 || voters <= move->count)) {
         *id_out = lacks;

@@ -1,6 +1,7 @@
 /* move.h - Plans the steps of `cluster move`, which makes another set of nodes the voters.
  *
- * Voters are swapped one at a time, so that the cluster always has enough voters. Each step is
+ * Old voters that are down become standbys first. The remaining voters are then swapped one at a
+ * time, so that the cluster always has enough voters. Each step is
  * derived from the current member list, so an interrupted move resumes where it stopped. This
  * module makes no requests. */
 #ifndef KTH_CLIENT_CLI_CLUSTER_MOVE_H

@@ -72,7 +72,7 @@ expect_voters '4 5 6'
 passed 'the same command goes on after a kill'
 
 leader=$(cluster_leader "$nodes_c")
-begin 1,2,3 'node 1 is now a voter'
+begin 1,2,3 'node 1 is being promoted to voter'
 node_stop c "$leader" KILL # it is to lose its vote, and not needed
 wait "$moving" || fail "without the old leader: $(cat "$scratch/out")"
 node_start c "$leader"

@@ -43,11 +43,12 @@ static void carry_out(struct cluster *cluster, enum move_step step, uint64_t id)
     }
 }
 
+/* Returns the number of voters that are up. */
 static size_t voters(const struct cluster *cluster)
 {
     size_t count = 0;
     for (size_t i = 0; i < NODES; i++) {
-        count += cluster->members[i].voter;
+        count += cluster->members[i].voter && cluster->members[i].connected;
     }
     return count;
 }
@@ -99,6 +100,14 @@ TEST(a_move_that_broke_off_goes_on_where_it_was)
     cluster_init(&cluster);
     cluster.members[5].standby = false; /* node 6 is to get a vote by itself, and is not wanted */
     expect_steps(&cluster, "1,2,3", "-6");
+}
+
+TEST(an_old_voter_that_is_down_is_demoted_before_any_promotion)
+{
+    struct cluster cluster;
+    cluster_init(&cluster);
+    cluster.members[2].connected = false;
+    expect_steps(&cluster, "4,5,6", "-3 +4 +5 !4 -1 +6 -2");
 }
 
 static void expect_found(const struct cluster *cluster, enum kth_status status, const char *words)
