@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "raft_fsm/base/features.h"
 #include "rpc/client/values/token.h"
 
 #define NAME     "admin"
@@ -50,13 +51,22 @@ static void propose(struct first_admin *first, const struct command_user_set *se
     buffer_release(&bytes);
 }
 
+/* Logs @why the administrator cannot be created, unless that was the last reason logged. */
+static void log_obstacle(struct first_admin *first, const struct error *why)
+{
+    char text[sizeof(why->text) + 48];
+    if (first->logged_status == why->status || first->service->on_line == NULL) return;
+    first->logged_status = why->status;
+    (void)snprintf(text, sizeof(text), "event=no_first_admin why=\"%s\"", why->text);
+    first->service->on_line(first->service->context, 0, true, text);
+}
+
 /* Reads the access token and stores its hash in @hash. Returns false if the file is missing or
  * invalid. The node keeps rejecting clients until the file is fixed. */
 static bool read_hash(struct first_admin *first, uint8_t hash[SECRET_HASH_BYTES])
 {
     struct token token = {.size = 0};
     struct error err;
-    char text[sizeof(err.text) + 48];
     bool good = token_read(first->path, &token, &err) == KTH_OK;
     if (good && !secret_hash(token_slice(&token), hash)) {
         good = false;
@@ -65,11 +75,8 @@ static bool read_hash(struct first_admin *first, uint8_t hash[SECRET_HASH_BYTES]
                         "token with 'kathikon token'");
     }
     token_wipe(&token);
-    if (good || first->has_logged_error || first->service->on_line == NULL) return good;
-    first->has_logged_error = true;
-    (void)snprintf(text, sizeof(text), "event=no_first_admin why=\"%s\"", err.text);
-    first->service->on_line(first->service->context, 0, true, text);
-    return false;
+    if (!good) log_obstacle(first, &err);
+    return good;
 }
 
 /* Proposes the commands that create `anonymous` and `admin`. The command that leaves `anonymous`
@@ -109,7 +116,14 @@ void first_admin_run(struct first_admin *first, uint64_t now_ms)
     bool has_users = fsm_users_index(fsm) != 0 && !first->has_begun;
     if (has_users || fsm_user_find(fsm, slice_text(NAME), &user)) {
         first->path = "";
-    } else if (replica_check_leader(replica) == KTH_OK) {
-        create_users(first);
+        return;
     }
+    if (replica_check_leader(replica) != KTH_OK) return;
+    if (feature_at(fsm_level(fsm), FEATURE_USERS)) {
+        create_users(first);
+        return;
+    }
+    struct error why;
+    (void)error_set(&why, KTH_ERR_VERSION, ACCESS_NEEDS_USERS);
+    log_obstacle(first, &why);
 }

@@ -24,7 +24,7 @@ struct first_admin {
     uint32_t in_flight;
     uint64_t retry_ms;
     bool has_begun;
-    bool has_logged_error; /* An error about the token file has already been logged. */
+    enum kth_status logged_status; /* Status of the last error that was logged. */
 };
 
 /* Initializes @first. @path is the setting's value and must outlive @first. If @path is empty, a

@@ -49,6 +49,18 @@ expect_text "$scratch/out" 'no administrator yet'
 refused 1 'send an access token' stats
 within 20 grep -q 'event=did.*command=user_set name=admin status=ok' "$scratch/closed.log" || fail 'the log does not tell of the first user'
 
+# ---- first_admin on a backup from feature level 1, which has no users ----
+(
+  pick_port
+  "$kathikond" --data "$scratch/level1.data" --restore tests/golden/0.1.0/backup.bin >"$scratch/level1.log" 2>&1 || fail 'the restore failed'
+  env "$mark=1" "$kathikond" --data "$scratch/level1.data" --listen_client "127.0.0.1:$port" --first_admin "$scratch/first" 2>"$scratch/level1.log" &
+  export KATHIKON_NODES=127.0.0.1:$port
+  within 20 grep -q 'event=no_first_admin.*cluster upgrade' "$scratch/level1.log" || fail "the log names no remedy: $(cat "$scratch/level1.log")"
+  "$kathikon" --token-file "$scratch/level1.data/pass" --yes cluster upgrade >/dev/null || fail 'the remedy does not work'
+  "$kathikon" --token-file "$scratch/first" --timeout $((30 * factor))s stats >/dev/null || fail 'the administrator was not created'
+  kill $!
+) || exit 1
+
 # ---- The audit log: also of what comes over HTTP, and through a rotation ----
 http_enqueue() { # QUEUE: prints the port that the request came from
   curl -s -o /dev/null -w '%{local_port}' -H "Authorization: Bearer $(cat "$scratch/first")" --json "{\"worker\":\"w\",\"queue\":\"$1\"}" \
