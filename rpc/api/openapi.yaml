@@ -1855,7 +1855,8 @@ paths:
         The response sets a cookie and contains a `session` value. Later requests need both. The browser sends the cookie, and the
         page sends `session` in the `Kathikon-Session` header.
 
-        The cookie expires 30 minutes after the last request with a `Kathikon-Act` header, which marks a user action. Other clients
+        The browser deletes the cookie 30 minutes after the last request with a `Kathikon-Act` header, which marks a user action.
+        The node does not enforce this timeout, so a copy of both values works for as long as the access token does. Other clients
         do not need a session, because they send the access token with each request.
       parameters: [{$ref: '#/components/parameters/Timeout'}]
       requestBody:
@@ -1884,7 +1885,9 @@ paths:
       operationId: logout
       tags: [users]
       summary: End a browser session
-      description: Deletes the session cookie. The access token stays valid.
+      description: |
+        Deletes the session cookie in this browser. Nodes store nothing about a session, so a copy of the cookie and the `session`
+        value works until the access token expires or is revoked.
       parameters: [{$ref: '#/components/parameters/Timeout'}]
       responses:
         '200': {$ref: '#/components/responses/Deleted'}
