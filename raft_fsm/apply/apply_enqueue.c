@@ -49,7 +49,8 @@ struct outcome duplicate_key_outcome(const struct fsm *fsm, uint32_t slot)
 
 /* Returns the slot of the job that holds the unique key of @spec, or SLOT_NONE. Sets *@replace_out
  * if @spec has the `replace` option and may replace that job. A job can be replaced only if it was
- * never claimed and, since feature level 2, only if it is in the same queue as @spec. */
+ * never claimed and, since feature level 2, only if it is in the same queue as @spec. A job that
+ * arrives late cannot replace a newer job. */
 static uint32_t key_holder_of(const struct fsm *fsm, const struct job_spec *spec, bool *replace_out)
 {
     struct job_unique unique;
@@ -61,7 +62,10 @@ static uint32_t key_holder_of(const struct fsm *fsm, const struct job_spec *spec
     bool waits = job->state == KTH_JOB_SCHEDULED || job->state == KTH_JOB_AVAILABLE;
     bool is_near = !fsm_has(fsm, FEATURE_NEAR_REPLACE) ||
                    slice_equal(queue_name(&fsm->queues, job->queue), spec->queue);
-    *replace_out = job->token == 0 && waits && is_near;
+    bool is_newer = job_called_at_ms(spec->options) != 0 &&
+                    transition_call_ms(job_payload(job).options, job->inserted_ms) >
+                        transition_call_ms(spec->options, fsm->core.wall_ms);
+    *replace_out = job->token == 0 && waits && is_near && !is_newer;
     return key_holder;
 }
 
@@ -119,6 +123,15 @@ static bool waits_for(const struct job_spec *spec, const struct kth_id *id)
     return false;
 }
 
+/* Returns true if a duplicate must be stored as cancelled. The producer of a job with a call time
+ * has not seen the result of the enqueue, and may wait for the job or depend on it. A member of a
+ * batch is never stored in this way, because the batch would fail. */
+static bool duplicate_is_stored(const struct job_spec *spec)
+{
+    struct kth_id batch;
+    return job_called_at_ms(spec->options) != 0 && !job_batch_find(spec->options, &batch);
+}
+
 static struct outcome store(struct fsm *fsm, const struct job_spec *spec, uint64_t content_hash,
                             uint32_t inside)
 {
@@ -135,8 +148,9 @@ static struct outcome store(struct fsm *fsm, const struct job_spec *spec, uint64
     }
     bool replace;
     uint32_t key_holder = key_holder_of(fsm, spec, &replace);
-    if (key_holder != SLOT_NONE && !replace) return duplicate_key_outcome(fsm, key_holder);
-    if (key_holder != SLOT_NONE && waits_for(spec, &job_at(&fsm->jobs, key_holder)->id)) {
+    bool is_duplicate = key_holder != SLOT_NONE && !replace;
+    if (is_duplicate && !duplicate_is_stored(spec)) return duplicate_key_outcome(fsm, key_holder);
+    if (replace && waits_for(spec, &job_at(&fsm->jobs, key_holder)->id)) {
         return rejection(KTH_ERR_INVALID, "a job cannot depend on the job that it replaces");
     }
     uint32_t queue = queue_table_find(&fsm->queues, spec->queue);
@@ -152,7 +166,11 @@ static struct outcome store(struct fsm *fsm, const struct job_spec *spec, uint64
         }
         queue = transition_queue_add(fsm, spec->queue);
     }
-    if (key_holder != SLOT_NONE) {
+    if (is_duplicate) {
+        transition_enqueue_duplicate(fsm, spec, content_hash, queue, key_holder);
+        return duplicate_key_outcome(fsm, key_holder);
+    }
+    if (replace) {
         transition_cancel(fsm, key_holder);
         /* Cancelling the key's holder may have finished a batch, and that batch's new callback job
          * may have the id that is being enqueued. */

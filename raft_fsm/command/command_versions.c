@@ -143,8 +143,9 @@ bool command_lower_version(struct buffer *command, uint8_t version)
     if (command_type_peek(inner) == COMMAND_ENQUEUE) {
         struct command_enqueue jobs;
         const char *why = NULL;
-        if (command_decode_enqueue(inner, &jobs, &why) != KTH_OK || needs_level_4(jobs))
+        if (command_decode_enqueue(inner, &jobs, &why) != KTH_OK || needs_level_4(jobs)) {
             return false;
+        }
         if (version == COMMAND_VERSION && !drop_traces(command, at, jobs)) return false;
     }
     command->data[at + HEADER_VERSION] = version;

@@ -17,6 +17,15 @@
 uint32_t transition_enqueue(struct fsm *fsm, const struct job_spec *spec, uint64_t content_hash,
                             uint32_t queue);
 
+/* Like transition_enqueue(), but stores the job as cancelled, with an error that names the job in
+ * slot @holder, which keeps the unique key. The new job must not be a member of a batch. */
+void transition_enqueue_duplicate(struct fsm *fsm, const struct job_spec *spec,
+                                  uint64_t content_hash, uint32_t queue, uint32_t holder);
+
+/* Returns when the producer enqueued a job that has @options and was stored at @inserted_ms. That
+ * is the job's call time, unless the job has none or the producer's clock was ahead. */
+uint64_t transition_call_ms(struct slice options, uint64_t inserted_ms);
+
 /* Returns how many bytes enqueueing @spec adds to the state size. */
 uint64_t transition_enqueue_cost(const struct job_spec *spec);
 

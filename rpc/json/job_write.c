@@ -95,6 +95,9 @@ void job_write(struct json_out *out, const struct job_fields *job, enum job_form
     if (spec->schedule_at_ms != 0 && line) {
         json_add_u64(out, "schedule_at_ms", spec->schedule_at_ms);
     }
+    if (spec->schedule_in_ms != 0 && line) {
+        json_add_u64(out, "schedule_in_ms", spec->schedule_in_ms);
+    }
     if (job->tag_count > 0 || !line) {
         json_add_array(out, "tags");
         for (size_t i = 0; i < job->tag_count; i++) {

@@ -184,16 +184,28 @@ static struct slice some_after(struct commands *commands)
     return options;
 }
 
-/* Options of more kinds as one block: those of @more have the higher kinds. Valid for 16 calls. */
+/* Options of more kinds as one block: those of @more have the higher kinds. Valid for 32 calls. */
 static struct slice joined(struct slice options, struct slice more)
 {
-    static uint8_t bytes[16][2048];
+    static uint8_t bytes[32][2048];
     static unsigned next;
-    uint8_t *at = bytes[next++ % 16];
+    uint8_t *at = bytes[next++ % 32];
     KTH_ASSERT(options.size + more.size <= sizeof bytes[0]);
     if (options.size > 0) memcpy(at, options.data, options.size);
     if (more.size > 0) memcpy(at + options.size, more.data, more.size);
     return slice_of(at, options.size + more.size);
+}
+
+/* Adds a call time around the present time, so that either of two jobs can be the newer one. */
+static void add_call_time(struct commands *commands, struct job_spec *spec)
+{
+    struct buffer option;
+    uint64_t called_ms = commands->wall_ms + 1000 - below(commands, 20000);
+    if (percent(commands, 10)) called_ms = prng_edge(&commands->prng, 1, KTH_TIME_MS_MAX);
+    buffer_init(&option, KTH_OPTIONS_MAX);
+    job_called_at_put(&option, called_ms);
+    spec->options = joined(spec->options, buffer_slice(&option));
+    buffer_release(&option);
 }
 
 /* Who asked for the job: a space, a trace, or both. */
@@ -226,6 +238,7 @@ static void put_enqueue(struct commands *commands, const struct model *model, st
         if (percent(commands, 20)) {
             specs[i].options = joined(specs[i].options, some_after(commands));
         }
+        if (percent(commands, model->level >= 4 ? 25 : 1)) add_call_time(commands, &specs[i]);
         if (percent(commands, 20)) add_asker(commands, &specs[i]);
         if (percent(commands, 5)) specs[i].id = some_job_id(commands);
         if (i > 0 && percent(commands, 20)) {
@@ -281,7 +294,7 @@ static void put_claim(struct commands *commands, const struct model *model, stru
     struct buffer command;
     buffer_init(&command, KTH_COMMAND_BYTES_MAX);
     command_encode_claim(&command, &claim);
-    if (percent(commands, 30)) command_raise_version(&command, COMMAND_VERSION_TRACED);
+    if (percent(commands, 30)) command_raise_version(&command, (uint8_t)(2 + below(commands, 2)));
     buffer_put(to, command.data, command.size);
     buffer_release(&command);
 }

@@ -181,7 +181,7 @@ static bool same_job(const struct fsm *fsm, const struct model_job *job, struct 
     char id[KTH_ID_TEXT_SIZE];
     kth_id_format(&question.id, id);
     command_encode_query_job(query, &question);
-    command_raise_version(query, COMMAND_VERSION_TRACED);
+    command_raise_version(query, COMMAND_VERSION_LEVEL_4);
     enum kth_status status = ask(fsm, query, answer, &body);
     if (status != (job->gone ? KTH_ERR_NOT_FOUND : KTH_OK)) {
         SAY("job %s: fsm says %s, in the model it is %s", id, kth_status_name(status),

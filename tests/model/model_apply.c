@@ -1,5 +1,6 @@
 /* model_apply.c - The model's commands. Each function runs its checks before it changes
  * anything. */
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "raft_fsm/base/assert.h"
@@ -13,7 +14,16 @@ static uint32_t or_else(uint32_t value, uint32_t otherwise)
     return value != 0 ? value : otherwise;
 }
 
-void model_add_job(struct model *model, const struct job_spec *spec, struct slice content)
+/* Returns the call time in @options if it is before @stored_ms, otherwise @stored_ms. */
+static uint64_t call_ms(struct slice options, uint64_t stored_ms)
+{
+    struct slice value;
+    if (!job_option_find(options, JOB_OPTION_CALLED_AT, &value)) return stored_ms;
+    return get_u64(value.data) < stored_ms ? get_u64(value.data) : stored_ms;
+}
+
+static struct model_job *job_new(struct model *model, const struct job_spec *spec,
+                                 struct slice content)
 {
     struct model_job *job = model_alloc(model, sizeof *job);
     struct model_job **list = realloc(model->jobs, (model->job_count + 1) * sizeof *list);
@@ -23,7 +33,9 @@ void model_add_job(struct model *model, const struct job_spec *spec, struct slic
     const struct kth_queue_settings *settings = &model_queue_make(model, spec->queue)->settings;
     uint32_t attempts = or_else(settings->max_attempts, KTH_ATTEMPTS_DEFAULT);
     uint64_t at = spec->schedule_at_ms;
-    if (at == 0 && spec->schedule_in_ms != 0) at = model->wall_ms + spec->schedule_in_ms;
+    if (at == 0 && spec->schedule_in_ms != 0) {
+        at = call_ms(spec->options, model->wall_ms) + spec->schedule_in_ms;
+    }
     bool later = at > model->wall_ms;
     job->content = model_copy(model, content);
     job->view = (struct kth_job){
@@ -42,6 +54,32 @@ void model_add_job(struct model *model, const struct job_spec *spec, struct slic
         .available_at_ms = later ? at : model->wall_ms,
     };
     model->totals.enqueued++;
+    return job;
+}
+
+static void add_duplicate(struct model *model, const struct job_spec *spec, struct slice content,
+                          const struct model_job *holder)
+{
+    char id[KTH_ID_TEXT_SIZE];
+    char reason[64];
+    struct model_job *job = job_new(model, spec, content);
+    uint8_t state =
+        job->view.scheduled_at_ms > model->wall_ms ? KTH_JOB_SCHEDULED : KTH_JOB_AVAILABLE;
+    model_note(model, job, KTH_EVENT_ENQUEUED, state, 0);
+    job->view.state = state;
+    job->displaced = true;
+    model_cancel(model, job);
+    kth_id_format(&holder->view.id, id);
+    (void)snprintf(reason, sizeof reason, "duplicate of job %s", id);
+    job->view.errors[job->view.error_count++] = (struct kth_job_error){
+        .at_ms = model->wall_ms, .reason = model_bytes(model_copy(model, slice_text(reason)))};
+}
+
+void model_add_job(struct model *model, const struct job_spec *spec, struct slice content)
+{
+    struct model_job *job = job_new(model, spec, content);
+    uint64_t at = job->view.scheduled_at_ms;
+    bool later = at > model->wall_ms;
     job->waits = model_chain_pending(model, spec->options);
     if (job->waits != 0) {
         job->view.available_at_ms = later ? at : 0;
@@ -82,8 +120,16 @@ enum kth_status model_enqueue(struct model *model, const struct job_spec *spec,
     bool replace = holder != NULL && job_unique_find(spec->options, &unique) &&
                    unique.replace != 0 && holder->view.token == 0 &&
                    holder->view.state <= KTH_JOB_AVAILABLE &&
+                   call_ms(model_slice(holder->view.options), holder->view.inserted_at_ms) <=
+                       call_ms(spec->options, model->wall_ms) &&
                    (model->level < 2 || slice_equal(model_slice(holder->view.queue), spec->queue));
     if (holder != NULL && !replace) {
+        struct slice value;
+        if (job_option_find(spec->options, JOB_OPTION_CALLED_AT, &value) &&
+            !job_option_find(spec->options, JOB_OPTION_BATCH, &value)) {
+            if (!model_has_room(model)) return KTH_ERR_LIMIT;
+            add_duplicate(model, spec, content, holder);
+        }
         *state_out = holder->view.state;
         return KTH_ERR_DUPLICATE;
     }
@@ -100,12 +146,13 @@ enum kth_status model_enqueue(struct model *model, const struct job_spec *spec,
     return KTH_OK;
 }
 
-/* What a job has without its space and its trace, which are the last of its options. */
+/* Returns @options without the call time, namespace and trace, which are the last options. */
 static struct slice untraced(struct slice options)
 {
-    static const enum job_option kinds[] = {JOB_OPTION_NAMESPACE, JOB_OPTION_TRACE};
+    static const enum job_option kinds[] = {JOB_OPTION_CALLED_AT, JOB_OPTION_NAMESPACE,
+                                            JOB_OPTION_TRACE};
     size_t size = options.size;
-    for (size_t i = 0; i < 2; i++) {
+    for (size_t i = 0; i < 3; i++) {
         struct slice value;
         if (job_option_find(options, kinds[i], &value)) size -= 4 + value.size;
     }
@@ -169,9 +216,10 @@ static void apply_batch_add(struct model *model, const struct command_batch_add 
                   results);
 }
 
-static void put_claimed(struct buffer *results, const struct model_job *job, bool traces)
+static void put_claimed(struct buffer *results, const struct model_job *job, uint8_t version)
 {
-    struct slice options = model_slice(job->view.options);
+    uint8_t memory[KTH_OPTIONS_MAX];
+    struct slice options = job_options_for_reader(model_slice(job->view.options), version, memory);
     struct claimed_job claimed = {
         .id = job->view.id,
         .token = job->view.token,
@@ -185,7 +233,7 @@ static void put_claimed(struct buffer *results, const struct model_job *job, boo
         .worker = model_slice(job->view.worker),
         .args = model_slice(job->view.args),
         .args_raw = job->view.args_raw,
-        .options = traces ? options : untraced(options),
+        .options = options,
     };
     claimed_job_encode(results, &claimed);
 }
@@ -324,7 +372,7 @@ static void apply_claim(struct model *model, const struct command_claim *claim,
     while ((job = model_held_next(model, session->row.number, after)) != NULL) {
         after = job->view.token;
         if (job->claim_no != claim->claim_no) continue;
-        put_claimed(results, job, claim->version > 1);
+        put_claimed(results, job, claim->version);
         count++;
     }
     put_u16(results->data + count_at, count);
@@ -610,7 +658,8 @@ static void apply_command(struct model *model, struct slice bytes, struct buffer
         result_encode_status(results, type, status, NULL);
         return;
     }
-    if (bytes.data[6] >= 2 && model->level < (type == COMMAND_SESSION_OPEN ? 2 : 3)) {
+    uint32_t needed = type == COMMAND_BATCH_OPEN ? 3u : bytes.data[6] + 1u;
+    if (bytes.data[6] >= 2 && model->level < (type == COMMAND_SESSION_OPEN ? 2 : needed)) {
         result_encode_status(results, type, KTH_ERR_VERSION, NULL);
         return;
     }

@@ -11,8 +11,16 @@ CREATE TABLE IF NOT EXISTS kathikon_outbox (
   priority   int NOT NULL DEFAULT 0 CHECK (priority BETWEEN 0 AND 65535),
   run_at     timestamptz CHECK (run_at < '10000-01-01 00:00:00+00'),
   options    jsonb CHECK (jsonb_typeof(options) = 'object'), -- {"unique_key": "invoice:17", "max_attempts": 3, "tags": ["eu"]}
-  created_at timestamptz NOT NULL DEFAULT now()
+  created_at timestamptz NOT NULL DEFAULT clock_timestamp()
 ) WITH (autovacuum_vacuum_scale_factor = 0, autovacuum_vacuum_threshold = 10000, autovacuum_vacuum_cost_delay = 0);
+
+-- Earlier releases recorded the start of the transaction. The relay needs the time of the insert to
+-- keep a row with unique_replace from replacing a newer job.
+DO $do$ BEGIN
+  IF EXISTS (SELECT FROM pg_attrdef WHERE adrelid = 'kathikon_outbox'::regclass AND pg_get_expr(adbin, adrelid) = 'now()') THEN
+    ALTER TABLE kathikon_outbox ALTER created_at SET DEFAULT clock_timestamp();
+  END IF;
+END $do$;
 
 -- Rows that were rejected permanently, with the reason.
 CREATE TABLE IF NOT EXISTS kathikon_refused (

@@ -22,6 +22,12 @@
 #define AGE_S                         \
     "CASE WHEN isfinite(created_at) " \
     "THEN greatest(extract(epoch FROM now() - created_at), 0)::bigint ELSE 0 END"
+/* A row's call time in Unix milliseconds, or 0. Takes the table's name. In a table from an earlier
+ * release, created_at is the start of the transaction, which does not tell which row is newer. */
+#define CALLED_MS                                                                               \
+    "CASE WHEN created_at BETWEEN 'epoch' AND '9999-01-01' AND EXISTS (SELECT FROM pg_attrdef " \
+    "WHERE adrelid = '%s'::regclass AND pg_get_expr(adbin, adrelid) = 'clock_timestamp()') "    \
+    "THEN floor(extract(epoch FROM created_at) * 1000)::bigint ELSE 0 END"
 
 /* Embeds relay.sql. The compiler does not report this dependency, so the Makefile lists it. */
 __asm__(".section .rodata\n"
@@ -317,7 +323,7 @@ enum kth_status relay_db_peek(struct relay_db *db, uint64_t from, uint64_t *firs
 }
 
 /* The result columns of the query in select_put(). */
-enum { SEQ, ID, WORKER, ARGS, QUEUE, PRIORITY, RUN_AT, OPTIONS, AGE };
+enum { SEQ, ID, WORKER, ARGS, QUEUE, PRIORITY, RUN_AT, OPTIONS, AGE, CALLED };
 
 /* Builds the statements that open a transaction and select the next rows to relay.
  *
@@ -336,13 +342,13 @@ static void select_put(const struct relay_db *db, uint64_t from, struct buffer *
         "SELECT seq, id, worker, args, queue, priority, CASE WHEN run_at IS NULL THEN '' "
         "WHEN isfinite(run_at) THEN "
         "(extract(epoch FROM date_trunc('milliseconds', run_at)) * 1000)::bigint::text "
-        "ELSE run_at::text END, options, " AGE_S " FROM "
+        "ELSE run_at::text END, options, " AGE_S ", " CALLED_MS " FROM "
         "(SELECT *, row_number() OVER (ORDER BY seq) AS place, sum(128 + octet_length(worker) + "
         "octet_length(args) + octet_length(queue) + coalesce(octet_length(options::text), 0)) "
         "OVER (ORDER BY seq) AS bytes FROM (SELECT * FROM %s WHERE "
         "(SELECT pg_try_advisory_xact_lock(%d, '%s'::regclass::oid::int)) AND seq > %llu "
         "ORDER BY seq LIMIT %u) AS next) AS sized WHERE place = 1 OR bytes <= %u ORDER BY seq",
-        db->outbox, LOCK_CLASS, db->outbox, (unsigned long long)from, RELAY_ROWS_MAX,
+        db->outbox, db->outbox, LOCK_CLASS, db->outbox, (unsigned long long)from, RELAY_ROWS_MAX,
         BULK_CALL_REQUEST_BYTES);
 }
 
@@ -353,6 +359,7 @@ static void row_read(const struct relay_db *db, int at, struct relay_row *row_ou
         texts[column] = db->pq->PQgetvalue(db->taken, at, column);
     }
     *row_out = (struct relay_row){
+        .called_ms = number_at(db, db->taken, at, CALLED),
         .seq = number_at(db, db->taken, at, SEQ),
         .id = texts[ID],
         .worker = texts[WORKER],

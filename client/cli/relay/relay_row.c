@@ -1,5 +1,6 @@
 #include "client/cli/relay/relay_row.h"
 
+#include "client/lib/calls/enqueue_late.h"
 #include "raft_fsm/base/limits.h"
 
 /* Parses the priority, and returns false if it is invalid. The table's CHECK constraints normally
@@ -23,29 +24,23 @@ static bool time_read(const char *text, uint64_t *ms_out)
 }
 
 /* Parses a spool line and returns the status. The line must produce an identical job each time it
- * is sent, so it needs a job id and cannot use a relative time. */
+ * is sent, so it needs a job id. */
 static enum kth_status line_job(struct slice text, struct job_line *line,
                                 struct kth_new_job *job_out, struct error *err)
 {
     struct kth_new_job job;
-    const char *why = NULL;
     kth_new_job_init(&job);
     job.queue = ""; /* The default queue. */
     enum kth_status status = job_line_open(line, text, JOB_FORMAT_LINE, &job, err);
     if (status != KTH_OK) return status;
-    if (kth_id_is_zero(&job.id)) {
-        why = "id: is required, so that the relay can resend the job without creating a duplicate";
-    }
-    if (job.schedule_in_ms != 0) {
-        why = "schedule_in_ms is not allowed, because its delay would restart each time the relay "
-              "resends the job; use schedule_at_ms";
-    }
-    if (why == NULL) {
+    if (!kth_id_is_zero(&job.id)) {
         *job_out = job;
         return KTH_OK;
     }
     job_line_close(line);
-    return error_set(err, KTH_ERR_INVALID, "%s", why);
+    return error_set(
+        err, KTH_ERR_INVALID,
+        "id: is required, so that the relay can resend the job without creating a duplicate");
 }
 
 enum kth_status relay_row_job(const struct relay_row *row, struct job_line *line,
@@ -75,4 +70,14 @@ enum kth_status relay_row_job(const struct relay_row *row, struct job_line *line
     }
     *job_out = job;
     return KTH_OK;
+}
+
+uint64_t relay_row_call_time(const struct relay_row *row, const struct kth_new_job *job)
+{
+    /* The cluster stores a duplicate that has a call time. All of an application's jobs pass
+     * through its outbox, so those duplicates could fill the cluster. An outbox row therefore has a
+     * call time only where the time protects a newer job. */
+    if (row->line.size == 0) return job->unique_replace ? row->called_ms : 0;
+    if (job->unique_key == NULL && job->schedule_in_ms == 0) return 0;
+    return row->called_ms != 0 ? row->called_ms : CALL_TIME_UNKNOWN;
 }

@@ -9,7 +9,9 @@
 
 /* An outbox row with its columns in PostgreSQL's text format, or a spool line. */
 struct relay_row {
-    struct slice line; /* A spool line. If it is not empty, the other fields are unused. */
+    struct slice line; /* A spool line. If it is not empty, the columns are unused. */
+    /* When the producer enqueued the job, in Unix milliseconds, or 0 if that time is unknown. */
+    uint64_t called_ms;
     uint64_t seq;
     const char *id;
     const char *worker;
@@ -24,5 +26,8 @@ struct relay_row {
  * must close @line. On failure, @err has the reason and there is nothing to close. */
 enum kth_status relay_row_job(const struct relay_row *row, struct job_line *line,
                               struct kth_new_job *job_out, struct error *err);
+
+/* Returns the call time to send with @job, which was read from @row, or 0 if the job needs none. */
+uint64_t relay_row_call_time(const struct relay_row *row, const struct kth_new_job *job);
 
 #endif

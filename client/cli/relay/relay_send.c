@@ -10,6 +10,7 @@ struct sending {
     const struct relay_cluster *cluster;
     struct relay_outcome *outcomes;
     struct kth_new_job jobs[RELAY_ROWS_MAX]; /* The jobs of the valid rows. */
+    uint64_t call_times[RELAY_ROWS_MAX];
     struct job_line lines[RELAY_ROWS_MAX];
     size_t row_indexes[RELAY_ROWS_MAX]; /* The row index of each job. */
     size_t count;
@@ -57,11 +58,13 @@ static void outcomes_record(struct sending *sending, size_t begin, size_t end,
     }
 }
 
-/* Sends the jobs in sequential requests, because a job can depend on an earlier one. Returns the
- * status of the last request. */
-static enum kth_status jobs_send(const struct relay_cluster *cluster, struct kth_new_job *jobs,
-                                 size_t count)
+/* Sends @count jobs from index @first in sequential requests, because a job can depend on an
+ * earlier one. Returns the status of the last request. */
+static enum kth_status jobs_send(struct sending *sending, size_t first, size_t count)
 {
+    const struct relay_cluster *cluster = sending->cluster;
+    struct kth_new_job *jobs = &sending->jobs[first];
+    const uint64_t *call_times = &sending->call_times[first];
     enum kth_status status = KTH_OK;
     /* Preset an error, because a call that fails early may leave a job's status at 0 (KTH_OK). */
     for (size_t i = 0; i < count; i++) {
@@ -69,7 +72,7 @@ static enum kth_status jobs_send(const struct relay_cluster *cluster, struct kth
     }
     for (size_t begin = 0, end = 0; status == KTH_OK && begin < count; begin = end) {
         end = begin + enqueue_fits(&jobs[begin], count - begin);
-        status = cluster->enqueue(cluster->context, &jobs[begin], end - begin);
+        status = cluster->enqueue(cluster->context, &jobs[begin], &call_times[begin], end - begin);
     }
     return status;
 }
@@ -91,10 +94,9 @@ static size_t forbidden_find(const struct sending *sending, size_t end)
 static void queue_send(struct sending *sending, size_t begin, size_t end)
 {
     const struct relay_cluster *cluster = sending->cluster;
-    struct kth_new_job *jobs = &sending->jobs[begin];
     size_t forbidden = forbidden_find(sending, begin);
     enum kth_status status = KTH_ERR_REFUSED;
-    if (forbidden == begin) status = jobs_send(cluster, jobs, end - begin);
+    if (forbidden == begin) status = jobs_send(sending, begin, end - begin);
     /* Reject the rows only if the relay lacks permission for this particular queue. If the cluster
      * denies all requests, the access token is invalid, so keep the rows for a retry. */
     bool refused =
@@ -137,7 +139,10 @@ static void row_read(struct sending *sending, const struct relay_row *row, size_
     enum kth_status status = relay_row_job(row, &sending->lines[at], &sending->jobs[at], &err);
     enum relay_fate fate = status == KTH_OK ? RELAY_RETRY : fate_of(status);
     outcome_set(&sending->outcomes[place], fate, err.text);
-    if (status == KTH_OK) sending->row_indexes[sending->count++] = place;
+    if (status == KTH_OK) {
+        sending->call_times[at] = relay_row_call_time(row, &sending->jobs[at]);
+        sending->row_indexes[sending->count++] = place;
+    }
     /* Memory ran out while parsing the row, so record the error and retry the row later. */
     if (fate == RELAY_RETRY && sending->status == KTH_OK) sending->status = status;
 }
@@ -155,7 +160,7 @@ enum kth_status relay_send(const struct relay_cluster *cluster, const struct rel
         row_read(&sending, &rows[i], i);
     }
     if (sending.count > 0) {
-        enum kth_status status = jobs_send(cluster, sending.jobs, sending.count);
+        enum kth_status status = jobs_send(&sending, 0, sending.count);
         if (status == KTH_ERR_REFUSED) {
             queues_send(&sending);
         } else {

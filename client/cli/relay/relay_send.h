@@ -25,8 +25,9 @@ struct relay_outcome {
 /* The cluster operations that the relay needs. */
 struct relay_cluster {
     void *context;
-    /* Behaves like kth_enqueue_many(). */
-    enum kth_status (*enqueue)(void *context, struct kth_new_job *jobs, size_t count);
+    /* Behaves like enqueue_late(). */
+    enum kth_status (*enqueue)(void *context, struct kth_new_job *jobs, const uint64_t *call_times,
+                               size_t count);
     /* Returns true if the cluster responds and accepts the relay's access token. */
     bool (*answers)(void *context);
     uint64_t (*now_ms)(void);

@@ -6,6 +6,7 @@
 
 #include "client/cli/output.h"
 #include "client/cli/relay/relay_watermark.h"
+#include "client/lib/calls/enqueue_late.h"
 #include "rpc/client/os.h"
 
 #define BACKOFF_MS_MIN   50u /* Initial backoff after a failure. It doubles each time. */
@@ -53,11 +54,12 @@ static void timeout_set(const struct cli *cli, uint32_t most_ms)
     kth_client_set_timeout(cli->client, shorter ? cli->timeout_ms : most_ms);
 }
 
-static enum kth_status cluster_enqueue(void *context, struct kth_new_job *jobs, size_t count)
+static enum kth_status cluster_enqueue(void *context, struct kth_new_job *jobs,
+                                       const uint64_t *call_times, size_t count)
 {
     const struct cli *cli = context;
     timeout_set(cli, RELAY_SEND_MS);
-    return kth_enqueue_many(cli->client, jobs, count);
+    return enqueue_late(cli->client, jobs, call_times, count);
 }
 
 static bool cluster_answers(void *context)
@@ -222,7 +224,9 @@ int relay_serve(struct cli *cli, const struct relay_source *source, const struct
         /* Log an unreadable row only if the error persists, because another relay may already have
          * moved the row to the rejected rows. */
         bool lasts = relay.backoff_ms == BACKOFF_MS_MAX;
-        if (status == KTH_ERR_IO || (status == KTH_ERR_FORMAT && lasts)) {
+        /* KTH_ERR_UNKNOWN means that the relay could not flush a change to the spool. */
+        if (status == KTH_ERR_IO || status == KTH_ERR_UNKNOWN ||
+            (status == KTH_ERR_FORMAT && lasts)) {
             relay_log_throttled(source->down_event, "why=%s", err.text);
         }
         if (status == KTH_OK) {

@@ -14,11 +14,10 @@
 #include "client/lib/core/spool.h"
 #include "rpc/client/os.h"
 
-#define REFUSED      "refused"
-#define ABANDONED_S  3600 /* Age at which a producer's temporary file counts as abandoned. */
-#define NAMED_MS_MIN 1000000000000ull /* The smallest 13-digit timestamp. */
-#define NO_GROUP     ((gid_t)-1)
-#define TEXT_BYTES   (SPOOL_BYTES_MAX + 1)
+#define REFUSED     "refused"
+#define ABANDONED_S 3600 /* Age at which a producer's temporary file counts as abandoned. */
+#define NO_GROUP    ((gid_t)-1)
+#define TEXT_BYTES  (SPOOL_BYTES_MAX + 1)
 
 /* ---- The directory ---- */
 
@@ -128,9 +127,9 @@ static void remove_abandoned(int dir_fd, const char *name)
 /* Returns a file's age from the timestamp in its name, or 0 if the name has no timestamp. */
 static uint64_t age_s(const char *name)
 {
-    uint64_t ms = strtoull(name, NULL, 10);
+    uint64_t ms = spool_name_ms(name);
     uint64_t now_ms = os_wall_ms();
-    return ms > NAMED_MS_MIN && ms < now_ms ? (now_ms - ms) / 1000 : 0;
+    return ms != 0 && ms < now_ms ? (now_ms - ms) / 1000 : 0;
 }
 
 /* Counts the job files in the spool's subdirectory @name and finds the age of the oldest file. If
@@ -180,8 +179,9 @@ static enum kth_status file_load(struct relay_spool *spool, const char *name, st
      * named pipe. */
     int fd = openat(spool->dir_fd, name, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
     if (fd < 0 && errno == ENOENT) return KTH_ERR_NOT_FOUND;
-    if (fd < 0 && (errno == EMFILE || errno == ENFILE || errno == ENOMEM)) {
-        return error_sys(err, errno, "cannot open a spool file");
+    /* Other errors, such as an I/O error, say nothing about the file. ENXIO means a socket. */
+    if (fd < 0 && errno != EACCES && errno != EPERM && errno != ELOOP && errno != ENXIO) {
+        return error_sys(err, errno, "cannot open the spool file %s", name);
     }
     if (fd < 0) {
         return error_set(
@@ -189,7 +189,9 @@ static enum kth_status file_load(struct relay_spool *spool, const char *name, st
             "the relay cannot open the file: permission denied, or it is a symbolic link");
     }
     enum kth_status status = KTH_OK;
-    if (fstat(fd, &info) != 0 || !S_ISREG(info.st_mode)) {
+    if (fstat(fd, &info) != 0) {
+        status = error_sys(err, errno, "cannot read the spool file %s", name);
+    } else if (!S_ISREG(info.st_mode)) {
         status = error_set(err, KTH_ERR_FORMAT, "not a regular file");
     } else if (info.st_size > (off_t)SPOOL_BYTES_MAX) {
         status = error_set(err, KTH_ERR_FORMAT,
@@ -200,7 +202,9 @@ static enum kth_status file_load(struct relay_spool *spool, const char *name, st
     for (ssize_t got = 1; status == KTH_OK && got != 0;) {
         got = read(fd, text->data + text->size, SPOOL_BYTES_MAX - text->size);
         if (got > 0) text->size += (size_t)got;
-        if (got < 0 && errno != EINTR) status = error_sys(err, errno, "cannot read the file");
+        if (got < 0 && errno != EINTR) {
+            status = error_sys(err, errno, "cannot read the spool file %s", name);
+        }
     }
     (void)close(fd);
     return status;
@@ -208,7 +212,7 @@ static enum kth_status file_load(struct relay_spool *spool, const char *name, st
 
 /* Adds a row for each line in spool->text after offset @begin. Returns false if the round would
  * exceed RELAY_ROWS_MAX rows. */
-static bool rows_add(struct relay_spool *spool, size_t begin)
+static bool rows_add(struct relay_spool *spool, size_t begin, uint64_t called_ms)
 {
     const uint8_t *at = spool->text.data + begin;
     const uint8_t *end = spool->text.data + spool->text.size;
@@ -217,8 +221,8 @@ static bool rows_add(struct relay_spool *spool, size_t begin)
         if (line_end == NULL) line_end = end;
         if (line_end > at) {
             if (spool->row_count == RELAY_ROWS_MAX) return false;
-            spool->rows[spool->row_count++] =
-                (struct relay_row){.line = slice_of(at, (size_t)(line_end - at))};
+            spool->rows[spool->row_count++] = (struct relay_row){
+                .line = slice_of(at, (size_t)(line_end - at)), .called_ms = called_ms};
         }
         at = line_end + 1;
     }
@@ -231,7 +235,7 @@ static enum kth_status file_take(struct relay_spool *spool, const char *name, st
     size_t begin = spool->text.size;
     size_t first = spool->row_count;
     enum kth_status status = file_load(spool, name, err);
-    if (status == KTH_OK && !rows_add(spool, begin)) {
+    if (status == KTH_OK && !rows_add(spool, begin, spool_name_ms(name))) {
         status =
             first > 0
                 ? KTH_ERR_LIMIT
@@ -262,8 +266,8 @@ static enum kth_status save_rejected(const struct relay_spool *spool, const char
         return error_sys(err, errno, "cannot open the directory %s/" REFUSED, spool->path);
     }
     (void)snprintf(to, sizeof(to), "%s", name);
-    /* If a file with this name already exists, generate a new name. */
-    if (faccessat(dir_fd, to, F_OK, AT_SYMLINK_NOFOLLOW) == 0) spool_name(to);
+    /* If a file with this name already exists, generate a new name with the same call time. */
+    if (faccessat(dir_fd, to, F_OK, AT_SYMLINK_NOFOLLOW) == 0) spool_name(spool_name_ms(name), to);
     (void)snprintf(why_to, sizeof(why_to), "%.*s.why", (int)(strlen(to) - strlen(SPOOL_END)), to);
     enum kth_status status = spool_write(dir_fd, why_to, why, err);
     if (status == KTH_OK && lines != NULL) {
@@ -407,6 +411,10 @@ static enum kth_status spool_source_settle(void *context, const struct relay_out
     for (size_t i = 0; i < spool->row_count; i++) {
         /* Rescan the directory, so that the next round retries this file. */
         if (outcomes[i].fate == RELAY_RETRY) spool->name_next = spool->name_count;
+    }
+    /* A deleted file that reappeared after a long outage would run its jobs again. */
+    if (spool->file_count > 0 && fsync(spool->dir_fd) != 0 && status == KTH_OK) {
+        status = error_sys(err, errno, "cannot flush the directory %s to disk", spool->path);
     }
     directory_close(spool);
     return status;

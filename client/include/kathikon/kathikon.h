@@ -121,9 +121,10 @@ KTH_API KTH_MUST enum kth_status kth_client_set_token_file(struct kth_client *cl
  * creates the directory and later enqueues each spooled job once.
  *
  * Call this function before other threads use the handle. Jobs that belong to a batch are never
- * spooled. Before the first attempt to enqueue a job, the library converts the job's relative
- * schedule_in_ms to an absolute schedule_at_ms. Returns KTH_ERR_IO if the directory does not exist
- * or is not writable. Since 0.3.0. */
+ * spooled. A spooled job's schedule_in_ms counts from the start of the enqueue call. If a file was
+ * written but could not be made durable, the enqueue returns KTH_ERR_UNKNOWN; repeat it with the
+ * same job id. Returns KTH_ERR_IO if the directory does not exist or is not writable. Since
+ * 0.3.0. */
 KTH_API KTH_MUST enum kth_status kth_client_set_spool(struct kth_client *client,
                                                       const char *folder);
 

@@ -100,7 +100,8 @@ static void put_tags(const struct kth_new_job *job, struct buffer *to)
     if (size > 0) job_option_put(to, JOB_OPTION_TAGS, slice_of(bytes, size));
 }
 
-static struct slice put_options(const struct kth_new_job *job, struct buffer *to)
+static struct slice put_options(const struct kth_new_job *job, uint64_t called_ms,
+                                struct buffer *to)
 {
     size_t begin = to->size;
     put_tags(job, to);
@@ -122,10 +123,13 @@ static struct slice put_options(const struct kth_new_job *job, struct buffer *to
     if (job->after_count > 0) {
         job_after_put(to, job->if_failed, job->after, job->after_count);
     }
+    if (called_ms != 0) job_called_at_put(to, called_ms);
     return slice_of(to->data + begin, to->size - begin);
 }
 
-struct job_spec enqueue_spec(const struct kth_new_job *job, struct buffer *memory)
+/* Like enqueue_spec(), but adds the call time @called_ms unless it is 0. */
+static struct job_spec spec_of(const struct kth_new_job *job, uint64_t called_ms,
+                               struct buffer *memory)
 {
     struct job_spec spec = {
         .id = job->id,
@@ -139,13 +143,18 @@ struct job_spec enqueue_spec(const struct kth_new_job *job, struct buffer *memor
         .schedule_in_ms = job->schedule_in_ms,
     };
     KTH_ASSERT(memory->capacity - memory->size >= enqueue_memory(job));
-    spec.options = put_options(job, memory);
+    spec.options = put_options(job, called_ms, memory);
     size_t packed = payload_pack(spec.args, memory->data + memory->size);
     if (packed > 0) {
         spec.args_raw = (uint32_t)job->args_size;
         spec.args = slice_of(buffer_grow(memory, packed), packed);
     }
     return spec;
+}
+
+struct job_spec enqueue_spec(const struct kth_new_job *job, struct buffer *memory)
+{
+    return spec_of(job, 0, memory);
 }
 
 enum kth_status enqueue_encode_template(struct kth_client *client, struct kth_new_job job,
@@ -221,7 +230,8 @@ static bool encode_items(const struct bulk_call *bulk, const size_t *indexes, si
     bool good = specs != NULL && buffer_reserve(&memory, bytes);
     for (size_t i = 0; good && i < count; i++) {
         const char *trace = trace_of(bulk, indexes[i]);
-        specs[i] = enqueue_spec(&jobs[indexes[i]], &memory);
+        uint64_t called_ms = bulk->call_times == NULL ? 0 : bulk->call_times[indexes[i]];
+        specs[i] = spec_of(&jobs[indexes[i]], called_ms, &memory);
         if (trace != NULL) trace_add(&specs[i], trace, &memory);
     }
     /* All jobs in a call have the same `member` field, so read it from the first job. */

@@ -14,6 +14,8 @@ struct bulk_call {
     /* traces[i] is the trace context of job i, or NULL. The array is NULL if no job has a trace
      * context. */
     const char *const *traces;
+    /* call_times[i] is the call time of job i (JOB_OPTION_CALLED_AT), or 0. The array may be NULL. */
+    const uint64_t *call_times;
     size_t count;
     size_t request_count_max;
     /* Returns the approximate encoded size of item @index, or 0 to skip the item. */

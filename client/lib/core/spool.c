@@ -5,6 +5,8 @@
 #include <limits.h>
 #include <stdatomic.h>
 #include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
@@ -12,26 +14,40 @@
 #include "client/lib/core/new_job_fields.h"
 #include "raft_fsm/base/text.h"
 #include "rpc/client/os.h"
+#include "rpc/client/values/safe_text.h"
 #include "rpc/json/job_format.h"
 
 /* Group-readable, because the relay may run as another user in the directory's group. */
 #define FILE_MODE   0640
 #define FREE_SHARE  10u /* Spooling stops when less than 1/10 of the file system is free. */
+#define NAME_DIGITS 13u
 #define GROUP_BYTES (4u * 1024 * 1024)
 
-void spool_name(char name_out[SPOOL_NAME_SIZE])
+void spool_name(uint64_t called_ms, char name_out[SPOOL_NAME_SIZE])
+{
+    uint64_t random = 0;
+    os_random_fill(&random, sizeof random);
+    (void)snprintf(name_out, SPOOL_NAME_SIZE, "%013llu-%016llx" SPOOL_END,
+                   (unsigned long long)called_ms, (unsigned long long)random);
+}
+
+uint64_t spool_name_ms(const char *name)
+{
+    if (strspn(name, "0123456789") != NAME_DIGITS || name[0] == '0') return 0;
+    return strtoull(name, NULL, 10);
+}
+
+/* Returns the time for the name of this process's next file. That is @called_ms, unless an earlier
+ * file has the same or a later time, because the relay delivers files in name order. */
+static uint64_t next_file_ms(uint64_t called_ms)
 {
     static _Atomic uint64_t last_ms;
-    uint64_t random = 0;
     uint64_t before_ms = atomic_load(&last_ms);
     uint64_t ms = 0;
     do {
-        ms = os_wall_ms();
-        if (ms <= before_ms) ms = before_ms + 1;
+        ms = called_ms > before_ms ? called_ms : before_ms + 1;
     } while (!atomic_compare_exchange_weak(&last_ms, &before_ms, ms));
-    os_random_fill(&random, sizeof random);
-    (void)snprintf(name_out, SPOOL_NAME_SIZE, "%013llu-%016llx" SPOOL_END, (unsigned long long)ms,
-                   (unsigned long long)random);
+    return ms;
 }
 
 /* Returns 0 or errno. */
@@ -58,10 +74,10 @@ enum kth_status spool_write(int folder, const char *name, struct slice text, str
         (void)unlinkat(folder, hidden, 0);
         return error_sys(err, error, "cannot write to the spool");
     }
-    if (fsync(folder) != 0) {
-        return error_sys(err, errno, "cannot flush the spool directory to disk");
-    }
-    return KTH_OK;
+    if (fsync(folder) == 0) return KTH_OK;
+    (void)error_sys(err, errno, "wrote a spool file, but cannot flush the spool directory to disk");
+    err->status = KTH_ERR_UNKNOWN;
+    return KTH_ERR_UNKNOWN;
 }
 
 /* ---- The line of a job ---- */
@@ -145,7 +161,19 @@ static size_t lines_gather(const struct kth_new_job *jobs, size_t from, size_t c
     return at;
 }
 
-enum kth_status spool_jobs(int folder, struct kth_new_job *jobs, size_t count, struct error *err)
+/* Sets the status and the message of the @jobs that lines_gather() wrote. */
+static void jobs_mark(struct kth_new_job *jobs, size_t count, enum kth_status status,
+                      const char *why)
+{
+    for (size_t i = 0; i < count; i++) {
+        if (!needs_spooling(&jobs[i]) || !is_for_spool(&jobs[i])) continue;
+        jobs[i].status = status;
+        safe_text_set(jobs[i].error, sizeof jobs[i].error, slice_text(why), "");
+    }
+}
+
+enum kth_status spool_jobs(int folder, struct kth_new_job *jobs, size_t count, uint64_t called_ms,
+                           struct error *err)
 {
     char name[SPOOL_NAME_SIZE];
     struct buffer lines;
@@ -163,13 +191,12 @@ enum kth_status spool_jobs(int folder, struct kth_new_job *jobs, size_t count, s
                 "cannot spool jobs while less than a tenth of the spool's file system is free");
             break;
         }
-        spool_name(name);
+        spool_name(next_file_ms(called_ms), name);
         status = spool_write(folder, name, buffer_slice(&lines), err);
-        for (size_t i = from; status == KTH_OK && i < next; i++) {
-            if (!needs_spooling(&jobs[i]) || !is_for_spool(&jobs[i])) continue;
-            jobs[i].status = KTH_ERR_SPOOLED;
-            (void)snprintf(jobs[i].error, sizeof jobs[i].error, "%s",
-                           kth_status_text(KTH_ERR_SPOOLED));
+        if (status == KTH_OK) {
+            jobs_mark(&jobs[from], next - from, KTH_ERR_SPOOLED, kth_status_text(KTH_ERR_SPOOLED));
+        } else if (status == KTH_ERR_UNKNOWN) {
+            jobs_mark(&jobs[from], next - from, KTH_ERR_UNKNOWN, err->text);
         }
     }
     buffer_release(&lines);

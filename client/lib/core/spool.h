@@ -14,15 +14,18 @@
 #define SPOOL_NAME_SIZE 36u /* Size of a file name of the form "MILLISECONDS-RANDOM.jobs". */
 #define SPOOL_END       ".jobs"
 
-/* Generates a file name. The names that one process generates sort in creation order, so the
- * process's jobs stay in order. Thread-safe. */
-void spool_name(char name_out[SPOOL_NAME_SIZE]);
+/* Generates a new file name for jobs whose enqueue call started at @called_ms. Thread-safe. */
+void spool_name(uint64_t called_ms, char name_out[SPOOL_NAME_SIZE]);
+
+/* Returns the time in the file name @name, or 0 unless the name starts with a number of exactly 13
+ * digits, which is a time from 2001 to 2286. */
+uint64_t spool_name_ms(const char *name);
 
 /* Writes a file atomically and durably, replacing any file with the same name. Returns KTH_ERR_IO
- * on failure. */
+ * if no file was written, and KTH_ERR_UNKNOWN if the file exists but may not survive a crash. */
 enum kth_status spool_write(int folder, const char *name, struct slice text, struct error *err);
 
-/* Appends the line for @job, which must have an id and no schedule_in_ms. Returns false and appends
+/* Appends the line for @job, which must have an id. Returns false and appends
  * nothing if the job cannot be spooled. */
 bool spool_line(const struct kth_new_job *job, struct buffer *to);
 
@@ -31,7 +34,10 @@ bool spool_line(const struct kth_new_job *job, struct buffer *to);
 enum kth_status spool_open(const char *path, int *folder_out, struct error *err);
 
 /* Spools the @jobs that got no response or were rejected for lack of capacity, and sets their
- * status to KTH_ERR_SPOOLED. Leaves the other jobs unchanged. */
-enum kth_status spool_jobs(int folder, struct kth_new_job *jobs, size_t count, struct error *err);
+ * status to KTH_ERR_SPOOLED. Leaves the other jobs unchanged. @called_ms is the wall clock at the
+ * start of the enqueue call. Fails like spool_write(). After KTH_ERR_UNKNOWN, the jobs in the last
+ * file have that status. */
+enum kth_status spool_jobs(int folder, struct kth_new_job *jobs, size_t count, uint64_t called_ms,
+                           struct error *err);
 
 #endif

@@ -26,25 +26,12 @@ enum kth_status kth_client_set_spool(struct kth_client *client, const char *fold
     return KTH_OK;
 }
 
-/* Converts each job's delay to an absolute time. The relay must send exactly the same job as the
- * first attempt did, and a relative delay would restart when the relay sends the job. */
-static void times_fix(struct kth_new_job *jobs, size_t count)
-{
-    uint64_t now_ms = os_wall_ms();
-    for (size_t i = 0; i < count; i++) {
-        if (jobs[i].schedule_at_ms == 0 && jobs[i].schedule_in_ms != 0) {
-            jobs[i].schedule_at_ms = now_ms + jobs[i].schedule_in_ms;
-        }
-        jobs[i].schedule_in_ms = 0;
-    }
-}
-
-static bool all_answered(const struct kth_new_job *jobs, size_t count)
+static bool has_status(const struct kth_new_job *jobs, size_t count, enum kth_status status)
 {
     for (size_t i = 0; i < count; i++) {
-        if (jobs[i].status == KTH_ERR_UNKNOWN) return false;
+        if (jobs[i].status == status) return true;
     }
-    return true;
+    return false;
 }
 
 static bool is_unreachable(enum kth_status status)
@@ -65,10 +52,12 @@ enum kth_status spool_fallback_enqueue(struct kth_client *client, struct kth_new
     struct spool_fallback *spool_fallback = &client->spool_fallback;
     uint64_t now_ms = os_now_ms();
     uint64_t try_ms = atomic_load(&spool_fallback->try_ms);
-    times_fix(jobs, bulk->count);
-    if (now_ms < try_ms && spool_jobs(spool_fallback->folder, jobs, bulk->count, &err) == KTH_OK &&
-        all_answered(jobs, bulk->count)) {
-        return KTH_OK;
+    uint64_t called_ms = os_wall_ms();
+    enum kth_status spooled = KTH_OK;
+    if (now_ms < try_ms) {
+        spooled = spool_jobs(spool_fallback->folder, jobs, bulk->count, called_ms, &err);
+        if (spooled == KTH_ERR_UNKNOWN) return client_fail(client, spooled, "%s", err.text);
+        if (!has_status(jobs, bulk->count, KTH_ERR_UNKNOWN)) return KTH_OK;
     }
     if (try_ms != 0 && now_ms >= try_ms) {
         /* Make other threads keep spooling while this thread tries the cluster. */
@@ -78,11 +67,14 @@ enum kth_status spool_fallback_enqueue(struct kth_client *client, struct kth_new
     enum kth_status status = bulk_call_run(client, bulk);
     atomic_store(&spool_fallback->try_ms, is_unreachable(status) ? os_now_ms() + TRY_MS : 0);
     if (status != KTH_OK && !is_unreachable(status) && !is_full(status)) return status;
-    if (spool_jobs(spool_fallback->folder, jobs, bulk->count, &err) != KTH_OK) {
-        if (status == KTH_OK) return KTH_OK; /* Each job has its own status. */
-        char message[CLIENT_ERROR_SIZE];
-        (void)snprintf(message, sizeof message, "%s", kth_client_error(client));
-        return client_fail(client, status, "%s; spooling also failed: %s", message, err.text);
-    }
-    return all_answered(jobs, bulk->count) ? KTH_OK : status;
+    spooled = spool_jobs(spool_fallback->folder, jobs, bulk->count, called_ms, &err);
+    if (spooled == KTH_ERR_UNKNOWN) return client_fail(client, spooled, "%s", err.text);
+    if (status == KTH_OK) return KTH_OK; /* Each job has its own status. */
+    if (spooled == KTH_OK && !has_status(jobs, bulk->count, KTH_ERR_UNKNOWN)) return KTH_OK;
+    /* The call must not report that nothing was done while the relay has jobs to deliver. */
+    if (has_status(jobs, bulk->count, KTH_ERR_SPOOLED)) status = KTH_ERR_UNKNOWN;
+    if (spooled == KTH_OK) return status;
+    char message[CLIENT_ERROR_SIZE];
+    (void)snprintf(message, sizeof message, "%s", kth_client_error(client));
+    return client_fail(client, status, "%s; spooling also failed: %s", message, err.text);
 }

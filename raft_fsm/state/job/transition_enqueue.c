@@ -1,10 +1,13 @@
 /* transition_enqueue.c - Stores new jobs. */
+#include "raft_fsm/job/job_errors.h"
 #include "raft_fsm/state/job/job_move.h"
 #include "raft_fsm/state/transition.h"
 #include "raft_fsm/state/transition_batch.h"
 #include "raft_fsm/state/transition_dependency.h"
 #include "raft_fsm/state/transition_event.h"
 #include "raft_fsm/state/transition_keys.h"
+
+#define DUPLICATE_OF "duplicate of job "
 
 static struct job_payload payload_of(const struct job_spec *spec)
 {
@@ -30,12 +33,22 @@ static uint32_t or_else(uint32_t value, uint32_t otherwise)
     return value != 0 ? value : otherwise;
 }
 
-uint32_t transition_enqueue(struct fsm *fsm, const struct job_spec *spec, uint64_t content_hash,
-                            uint32_t queue)
+uint64_t transition_call_ms(struct slice options, uint64_t inserted_ms)
+{
+    uint64_t called_ms = options.size == 0 ? 0 : job_called_at_ms(options);
+    return called_ms != 0 && called_ms < inserted_ms ? called_ms : inserted_ms;
+}
+
+/* Adds the record of a scheduled or available job, and returns its slot. The caller must finish
+ * with move_enter(). */
+static uint32_t record_add(struct fsm *fsm, const struct job_spec *spec, uint64_t content_hash,
+                           uint32_t queue)
 {
     uint64_t now = fsm->core.wall_ms;
     uint64_t at = spec->schedule_at_ms;
-    if (at == 0 && spec->schedule_in_ms > 0) at = now + spec->schedule_in_ms;
+    if (at == 0 && spec->schedule_in_ms > 0) {
+        at = transition_call_ms(spec->options, now) + spec->schedule_in_ms;
+    }
 
     uint32_t slot = job_table_add(&fsm->jobs, &spec->id);
     struct job *job = pages_edit(&fsm->jobs.records, slot);
@@ -53,8 +66,22 @@ uint32_t transition_enqueue(struct fsm *fsm, const struct job_spec *spec, uint64
     job->state = at > now ? KTH_JOB_SCHEDULED : KTH_JOB_AVAILABLE;
     struct job_payload payload = payload_of(spec);
     job_set_payload(job, &fsm->cow, &payload);
-    if (spec->options.size > 0) keys_take(fsm, slot, job, false);
     fsm->core.enqueued++;
+    return slot;
+}
+
+static void announce(struct fsm *fsm, const struct job *job)
+{
+    move_observe(fsm, job, KTH_EVENT_ENQUEUED, job->state, slice_of(NULL, 0));
+    transition_event(fsm, job, KTH_EVENT_ENQUEUED, 0, job->state);
+}
+
+uint32_t transition_enqueue(struct fsm *fsm, const struct job_spec *spec, uint64_t content_hash,
+                            uint32_t queue)
+{
+    uint32_t slot = record_add(fsm, spec, content_hash, queue);
+    struct job *job = pages_edit(&fsm->jobs.records, slot);
+    if (spec->options.size > 0) keys_take(fsm, slot, job, false);
     struct kth_id batch;
     bool is_member = spec->options.size > 0 && job_batch_find(spec->options, &batch);
     if (is_member) job->flags |= JOB_FLAG_MEMBER;
@@ -63,10 +90,9 @@ uint32_t transition_enqueue(struct fsm *fsm, const struct job_spec *spec, uint64
     if (waits) {
         job->flags |= JOB_FLAG_WAITS;
         job->state = KTH_JOB_SCHEDULED;
-        job->available_ms = at > now ? at : 0;
+        job->available_ms = job->scheduled_ms > job->inserted_ms ? job->scheduled_ms : 0;
     }
-    move_observe(fsm, job, KTH_EVENT_ENQUEUED, job->state, slice_of(NULL, 0));
-    transition_event(fsm, job, KTH_EVENT_ENQUEUED, 0, job->state);
+    announce(fsm, job);
     move_enter(fsm, slot, job);
     if (is_member) transition_batch_join(fsm, slot);
     if (waits) {
@@ -74,4 +100,18 @@ uint32_t transition_enqueue(struct fsm *fsm, const struct job_spec *spec, uint64
         KTH_ASSERT(all_there);
     }
     return slot;
+}
+
+void transition_enqueue_duplicate(struct fsm *fsm, const struct job_spec *spec,
+                                  uint64_t content_hash, uint32_t queue, uint32_t holder)
+{
+    char reason[sizeof DUPLICATE_OF - 1 + KTH_ID_TEXT_SIZE] = DUPLICATE_OF;
+    kth_id_format(&job_at(&fsm->jobs, holder)->id, reason + sizeof DUPLICATE_OF - 1);
+    uint32_t slot = record_add(fsm, spec, content_hash, queue);
+    struct job *job = pages_edit(&fsm->jobs.records, slot);
+    announce(fsm, job);
+    move_set_state(fsm, job, KTH_EVENT_CANCELLED, KTH_JOB_CANCELLED, 0);
+    job_errors_add(job, &fsm->cow, fsm->core.wall_ms, 0, slice_text(reason));
+    move_finish(fsm, job);
+    move_enter(fsm, slot, job);
 }

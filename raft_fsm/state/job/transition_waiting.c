@@ -1,7 +1,7 @@
 /* transition_waiting.c - The transitions of jobs that wait or have finished. */
-#include "raft_fsm/state/transition.h"
 #include "raft_fsm/state/idle_queues.h"
 #include "raft_fsm/state/job/job_move.h"
+#include "raft_fsm/state/transition.h"
 #include "raft_fsm/state/transition_batch.h"
 #include "raft_fsm/state/transition_dependency.h"
 #include "raft_fsm/state/transition_keys.h"

@@ -103,6 +103,19 @@ offers() { # LEVEL
   [ "$("$kathikon" --timeout 2s --json cluster status | jq .level_possible)" = "$1" ]
 }
 
+# relay_late EXPECTED NUMBER...: relays delayed unique jobs with these ids from a spool file that is ten minutes old.
+called_ms=$(($(date +%s) - 600))000
+relay_late() {
+  local number
+  mkdir -p "$scratch/spool"
+  for number in "${@:2}"; do
+    printf '{"id":"%032x","worker":"late","queue":"late","priority":%d,"unique_key":"%s","schedule_in_ms":60000}\n' \
+      "$number" "$number" "$number"
+  done >"$scratch/spool/$called_ms-0.jobs"
+  "$kathikon" relay --spool "$scratch/spool" --exit-when-idle 100ms 2>"$scratch/out" || fail "relay: $(cat "$scratch/out")"
+  expect_text "$scratch/out" "$1 duplicate=0 refused=0"
+}
+
 # ---- Back and forth ----
 for node in 1 2 3; do declare "kathikond_$node=$before"; done
 cluster_start c 3
@@ -112,6 +125,11 @@ level=$(sed -n 's/^#define FSM_LEVEL \([0-9]*\)u$/\1/p' raft_fsm/fsm.h)
 [ "$level" -gt "$known" ] || level=$((known + 1))
 printf '#!/bin/sh\nKTH_PRETEND_LEVEL=%d exec "%s" "$@"\n' "$level" "$kathikond" >"$ours"
 chmod +x "$ours"
+
+# Nodes without call times get a fixed time instead of a delay. Job 2 had arrived before its producer spooled it.
+"$kathikon" enqueue late --queue late --id "$(printf %032x 2)" --priority 2 --unique 2 --in 1m >/dev/null || fail 'enqueue'
+relay_late 'new=1 known=1' 1 2
+[ "$("$kathikon" --json show "$(printf %032x 1)" | jq .scheduled_at_ms)" = $((called_ms + 60000)) ] || fail 'the delay does not count from the call'
 
 : >"$scratch/refused"
 loaders=()
@@ -174,5 +192,12 @@ expect_text "$scratch/c/3.log" "feature level $level, and this kathikond knows o
 starts 3 "$ours"
 within 15 trace_is 00-t || fail 'a trace is not stored'
 everything raised "$release/lib"
+relay_late 'new=1 known=2' 1 2 3
+# Job 3 has a call time, which the programs of the earlier release cannot decode and must not see.
+for words in "show $(printf %032x 3)" 'jobs --queue late' 'cluster dump' 'work --queue late --exec true --max-jobs 1'; do
+  # shellcheck disable=SC2086 # the words are separate arguments
+  unless_hung "$release/bin/kathikon" $words >"$scratch/out" 2>&1 || fail "the earlier release fails at $words: $(cat "$scratch/out")"
+done
+"$release/bin/kathikon" wait "$(printf %032x 3)" >"$scratch/out" 2>&1 || fail "the earlier release cannot wait: $(cat "$scratch/out")"
 agree
 passed "feature level $level is switched on once all nodes know it; the earlier release refuses it, and its programs work on"

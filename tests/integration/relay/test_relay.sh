@@ -67,6 +67,27 @@ once
 rows outbox 0 || fail 'rows are left'
 passed 'a job if and only if its transaction was committed, with the rights of ordinary users'
 
+# ---- A row with unique_replace does not replace a newer job ----
+
+replacing() { # ARGS
+  sql "SELECT kathikon_enqueue('sync', '$1', 'replacing', options => '{\"unique_key\": \"sync\", \"unique_replace\": true}')"
+}
+older=$(replacing 1)
+sql "UPDATE kathikon_outbox SET created_at = created_at - interval '1 minute'"
+newer=$("$kathikon" enqueue sync --queue replacing --unique sync --replace) || fail enqueue
+once
+[ "$(field "$older" .state) $(field "$newer" .state)" = 'cancelled available' ] || fail 'an older row replaced a newer job'
+# A table of release 0.3.0 has the start of the transaction, which must not decide.
+sql 'ALTER TABLE kathikon_outbox ALTER created_at SET DEFAULT now()'
+last=$(replacing 2)
+sql "UPDATE kathikon_outbox SET created_at = created_at - interval '1 minute'"
+once
+[ "$(field "$last" .state)" = available ] || fail 'a row from a long transaction was dropped'
+"$kathikon" relay --schema | "$postgres_bin/psql" -qX -v ON_ERROR_STOP=1 2>/dev/null || fail 'the schema cannot be updated'
+[ "$(sql "SELECT count(*) FROM pg_attrdef WHERE pg_get_expr(adbin, adrelid) = 'clock_timestamp()'")" = 1 ] || fail 'the old default remains'
+"$kathikon" cancel "$last" >/dev/null || fail cancel
+passed 'an older row does not replace a newer job'
+
 # ---- What becomes of a row ----
 
 "$kathikon" enqueue holder --unique invoice:17 >/dev/null || fail enqueue

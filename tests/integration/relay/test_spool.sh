@@ -96,6 +96,50 @@ once
 expect_text said 'event=did new=0 known=2 duplicate=0 refused=0'
 passed 'a job that had arrived is the same one'
 
+# ---- The time in a file's name is the time of the call ----
+
+ago=$(($(date +%s) - 600))000
+newer=$("$kathikon" enqueue w --unique latest --replace) || fail 'enqueue'
+"$kathikon" enqueue w --id "$(id_of 101)" --in 1h --spool "$spool" >/dev/null || fail 'enqueue'
+{
+  line 101 ',"schedule_in_ms":3600000'
+  line 102 ',"schedule_in_ms":3600000,"queue":"late"'
+  line 103 ',"unique_key":"latest","unique_replace":true'
+} >"$spool/$ago-0.jobs"
+line 104 ',"schedule_in_ms":3600000' >"$spool/9999999999999-0.jobs"
+line 105 ',"schedule_in_ms":3600000' >"$spool/0000000000000-0.jobs"
+once
+expect_text said 'event=did new=3 known=1 duplicate=1 refused=0'
+job_is() { # NUMBER FILTER
+  "$kathikon" --json show "$(id_of "$1")" >out
+  jq -e "$2" out >/dev/null || fail "job $1 is $(cat out)"
+}
+job_is 102 ".available_at_ms == $ago + 3600000"
+job_is 103 ".state == \"cancelled\" and .errors[0].reason == \"duplicate of job $newer\""
+job_is 104 '.available_at_ms == .inserted_at_ms + 3600000'
+job_is 105 '.available_at_ms == .inserted_at_ms + 3600000'
+passed 'a delay counts from the call, and a spooled job does not replace a newer job'
+
+# ---- I/O errors ----
+
+# failing CALL PATH COMMAND...: runs the command, whose first such system call on that path fails.
+failing() {
+  strace -f -qq -o /dev/null -P "$2" -e trace="$1" -e inject="$1":error=EIO:when=1 "${@:3}"
+}
+pick_port
+KATHIKON_NODES=127.0.0.1:$port failing fsync "$spool" "$kathikon" --timeout 100ms enqueue w --id "$(id_of 111)" --spool "$spool" 2>said
+[ $? -eq 5 ] || fail "the spool directory cannot be flushed, and enqueue says $(cat said)"
+expect_text said "run the command again with --id $(id_of 111)"
+line 112 >"$spool/112.jobs"
+failing openat 112.jobs "$kathikon" relay --spool "$spool" --exit-when-idle 100ms 2>said || fail "relay: $(cat said)"
+expect_text said 'cannot open the spool file 112.jobs'
+expect_text said 'new=2 known=0 duplicate=0 refused=0'
+line 113 >"$spool/113.jobs"
+failing fsync "$spool" "$kathikon" relay --spool "$spool" --exit-when-idle 100ms 2>said || fail "relay: $(cat said)"
+expect_text said "cannot flush the directory $spool"
+port=${KATHIKON_NODES##*:}
+passed 'an I/O error neither hides a spooled job from its producer nor rejects a good file'
+
 # ---- Each answer has its end ----
 
 { line 1; line 2 ',"priority":-1'; line 3 ',"unique_key":"k"'; echo 'no JSON'; printf '{"worker":"w"}\n'; line 4; } >"$spool/b.jobs"

@@ -285,4 +285,24 @@ TEST(a_cancel_goes_on_behind_members_that_it_cancelled)
     }
 }
 
+TEST(from_level_4_a_cancel_rejects_a_cursor_that_points_at_finished_members)
+{
+    struct fixture *fx = *state;
+    struct fx_cursor cursor = {.size = 0};
+    command_encode_level(fx_next(fx), &(struct command_level){FEATURE_CANCEL_CURSORS});
+    assert_int_equal(fx_apply(fx), KTH_OK);
+    (void)open_batch(fx, 100);
+    for (uint64_t n = 1; n <= 3; n++) {
+        put_member(fx, n, 100, "default");
+    }
+    assert_true(cancel_more(fx, 100, 1, &cursor));
+    cursor.bytes[4] = KTH_JOB_CANCELLED; /* The state whose list is scanned. */
+    const struct batch_members cancel = {
+        .id = fx_id(100), .limit = 10, .cursor = slice_of(cursor.bytes, cursor.size)};
+    assert_true(member_cursor_is_at_finished(cancel.cursor));
+    command_encode_batch_members(fx_next(fx), COMMAND_BATCH_CANCEL, &cancel);
+    assert_int_equal(fx_apply(fx), KTH_ERR_INVALID);
+    assert_int_equal(fx_stats(fx).counts[KTH_JOB_CANCELLED], 1);
+}
+
 EACH_TEST_WITH(fixture_setup, fixture_teardown)

@@ -72,6 +72,7 @@ TEST(a_spooled_job_is_the_same_bytes_as_its_first_try)
                                    .after = after,
                                    .after_count = 2,
                                    .if_failed = KTH_IF_FAILED_WAIT};
+    jobs[2].schedule_in_ms = 5000;
     jobs[2].unique_key = "";
     jobs[2].unique_until = KTH_UNIQUE_START;
     jobs[2].args = " {\"n\": 1.50} ";
@@ -97,20 +98,39 @@ TEST(a_spooled_job_is_the_same_bytes_as_its_first_try)
     assert_false(spool_line(&jobs[1], &text));
 }
 
-TEST(a_line_that_would_be_another_job_each_time_is_refused)
+TEST(a_line_without_an_id_is_rejected)
 {
-    static const char *const lines[][2] = {
-        {"{\"worker\":\"w\"}",
-         "id: is required, so that the relay can resend the job without creating a duplicate"},
-        {"{\"worker\":\"w\",\"id\":\"000102030405060708090a0b0c0d0e0f\",\"schedule_in_ms\":5}",
-         "schedule_in_ms is not allowed, because its delay would restart each time the relay "
-         "resends the job; use schedule_at_ms"},
-    };
-    for (size_t i = 0; i < sizeof(lines) / sizeof(*lines); i++) {
-        const struct relay_row row = {.line = slice_text(lines[i][0])};
-        assert_int_equal(relay_row_job(&row, &line, &job, &err), KTH_ERR_INVALID);
-        assert_string_equal(err.text, lines[i][1]);
-    }
+    const struct relay_row row = {.line = slice_text("{\"worker\":\"w\"}")};
+    assert_int_equal(relay_row_job(&row, &line, &job, &err), KTH_ERR_INVALID);
+    assert_string_equal(
+        err.text,
+        "id: is required, so that the relay can resend the job without creating a duplicate");
+}
+
+TEST(only_a_plausible_file_name_has_a_call_time)
+{
+    assert_int_equal(spool_name_ms("1798253165508-bf136ee3f956219b.jobs"), 1798253165508);
+    assert_int_equal(spool_name_ms("0000000000001-0000000000000000.jobs"), 0);
+    assert_int_equal(spool_name_ms("20261226120000-export.jobs"), 0);
+    assert_int_equal(spool_name_ms("7.jobs"), 0);
+    assert_int_equal(spool_name_ms("orders.jobs"), 0);
+}
+
+TEST(a_job_gets_a_call_time_only_if_the_time_changes_its_outcome)
+{
+    const struct relay_row spooled = {.line = slice_text("{}"), .called_ms = 7};
+    const struct relay_row unnamed = {.line = slice_text("{}")};
+    const struct relay_row inserted = {.called_ms = 7};
+    const struct kth_new_job plain = {.worker = "w"};
+    const struct kth_new_job delayed = {.schedule_in_ms = 1};
+    const struct kth_new_job unique = {.unique_key = "k"};
+    const struct kth_new_job replacing = {.unique_key = "k", .unique_replace = true};
+    assert_int_equal(relay_row_call_time(&spooled, &plain), 0);
+    assert_int_equal(relay_row_call_time(&spooled, &delayed), 7);
+    assert_int_equal(relay_row_call_time(&spooled, &unique), 7);
+    assert_int_equal(relay_row_call_time(&unnamed, &unique), KTH_TIME_MS_MAX);
+    assert_int_equal(relay_row_call_time(&inserted, &unique), 0);
+    assert_int_equal(relay_row_call_time(&inserted, &replacing), 7);
 }
 
 /* If this test fails, a row that is in flight during an upgrade is rejected as a conflicting

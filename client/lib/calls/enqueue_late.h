@@ -1,0 +1,20 @@
+/* enqueue_late.h - Enqueues jobs on behalf of a producer whose call has long returned. The cluster
+ * needs the time of that call, for which struct kth_new_job has no field. */
+#ifndef KTH_CLIENT_LIB_CALLS_ENQUEUE_LATE_H
+#define KTH_CLIENT_LIB_CALLS_ENQUEUE_LATE_H
+
+#include "client/lib/core/client.h"
+
+/* The call time of a job that is late by an unknown amount. The cluster treats a call time in the
+ * future as the present. */
+#define CALL_TIME_UNKNOWN KTH_TIME_MS_MAX
+
+/* Like kth_enqueue_many(), but sends call_times[i] (Unix milliseconds, or 0 for none) with jobs[i].
+ * Each job needs an id.
+ *
+ * A cluster below feature level 4 does not support call times. It gets each delay as a fixed time,
+ * counted from the call. */
+enum kth_status enqueue_late(struct kth_client *client, struct kth_new_job *jobs,
+                             const uint64_t *call_times, size_t count);
+
+#endif
