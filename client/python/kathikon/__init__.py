@@ -1,6 +1,7 @@
 """Client and worker for Kathikon, a replicated job queue."""
 from .attempt import Attempt, current
-from .client import Batch, Client
+from .batch import Batch
+from .client import Client
 from .errors import (
     Conflict,
     Discard,
@@ -21,12 +22,12 @@ from .job import Job, Made, NewJob, Options
 from .results import Outcome, Results
 from .spool import Spool
 from .task import Task, task
-from .worker import Worker
+from .worker import Worker, stop_workers
 
 __version__ = "0.4.0.dev0"
 
 __all__ = [
     "Attempt", "Batch", "Client", "Conflict", "Discard", "Error", "Full", "Invalid", "Job", "JobFailed", "Made", "NewJob", "NotFound",
     "Options", "Outcome", "OutcomeUnknown", "Refused", "Results", "ResultsGone", "Retry", "Snooze", "Spool", "Stopped", "Task", "Unavailable", "Worker",
-    "current", "task",
+    "current", "stop_workers", "task",
 ]

@@ -8,7 +8,7 @@ import os
 import sys
 import threading
 
-from . import django
+from . import django, logs
 from .client import Client
 from .errors import Error
 from .worker import GRACE, Worker
@@ -22,7 +22,7 @@ def main() -> int:
     parser.add_argument("--concurrency", type=int, default=4, metavar="N", help="maximum number of concurrent jobs (default: 4)")
     parser.add_argument("--grace", type=float, default=GRACE, metavar="SECONDS", help="time for jobs to finish after SIGTERM (default: 8)")
     chosen = parser.parse_args()
-    logging.basicConfig(level=logging.INFO, format="%(asctime)s %(levelname)s %(name)s: %(message)s")
+    logging.basicConfig(level=logging.INFO, format=logs.FORMAT)
     django.set_up()
     for module in chosen.modules:
         importlib.import_module(module)
@@ -38,6 +38,7 @@ def main() -> int:
 
 if __name__ == "__main__":
     code = main()
+    logs.flush()
     # Force an exit after one second. Exit handlers can run, but a thread left by a job cannot keep the process alive.
     last = threading.Timer(1.0, os._exit, (code,))
     last.daemon = True

@@ -36,6 +36,8 @@ class Attempt:
         self.meta: Any = job.get("meta")
         self.trace: str | None = job.get("trace")  # the producer's W3C trace context
         self.stop_reason: str | None = None
+        self.is_worker_stopping: Callable[[], bool] = lambda: False
+        self._token: str | None = job.get("token")  # the lease token
         self.pages = pages  # fetches pages of upstream results
         self._on_progress = on_progress
         self._lock = threading.Lock()
@@ -43,7 +45,14 @@ class Attempt:
 
     def facts(self) -> dict[str, Any]:
         """Return the fields that a child process needs to rebuild this attempt."""
-        return {name: getattr(self, name) for name in FIELDS}
+        return {**{name: getattr(self, name) for name in FIELDS}, "token": self._token}
+
+    @property
+    def stopping(self) -> bool:
+        """Whether the worker is shutting down. This is true from the start of the grace period, so a long job has time
+        to save a checkpoint. `stop_reason` becomes "shutdown" only shortly before the grace period ends.
+        """
+        return self.is_worker_stopping()
 
     def check(self) -> None:
         """Raise `Stopped` if the handler should stop. The handler may clean up, but should let the exception propagate."""
@@ -92,6 +101,16 @@ class Attempt:
 
 
 running: ContextVar[Attempt] = ContextVar("kathikon.attempt")
+
+
+def membership(batch: str | None) -> dict[str, str]:
+    """Return the request fields that let the running job add to its own batch, even if that batch is closed. Return no
+    fields for any other batch.
+    """
+    attempt = running.get(None)
+    if batch is None or attempt is None or attempt.batch != batch or attempt._token is None:
+        return {}
+    return {"member": attempt.id, "member_token": attempt._token}
 
 
 def current() -> Attempt:

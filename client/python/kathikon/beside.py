@@ -3,7 +3,6 @@ from __future__ import annotations
 
 import asyncio
 import json
-import logging
 import os
 import pkgutil
 import subprocess
@@ -12,9 +11,8 @@ import threading
 from typing import IO, Any
 
 from .keeper import Keeper
+from .logs import log
 from .settings import Settings
-
-log = logging.getLogger("kathikon")
 
 CONTROL_POLL = 20.0  # seconds between polls for control requests
 START_TIMEOUT = 5.0  # startup timeout in seconds

@@ -2,21 +2,25 @@
 from __future__ import annotations
 
 import functools
+import itertools
 import logging
 import os
 import time
 from collections.abc import Iterable, Iterator, Mapping
+from dataclasses import dataclass, field
 from datetime import timedelta
 from types import TracebackType
 from typing import Any, TypeVar
 from urllib.parse import quote
 
 from . import errors, trace
+from .attempt import membership
+from .batch import Batch
 from .http1 import Pool, now
-from .job import Job, Made, NewJob, new_id
-from .results import Results, members, payload
+from .job import FINISHED, Job, Made, NewJob, new_id
+from .results import payload
 from .settings import seconds, settings
-from .spool import Spool, dated
+from .spool import Spool, call_time_ms
 from .transport import Transport, to_json
 
 log = logging.getLogger("kathikon")
@@ -24,10 +28,20 @@ R = TypeVar("R")
 BULK_JOBS = 1000  # maximum jobs per bulk request
 BULK_BYTES = 4 << 20
 NDJSON = {"Content-Type": "application/x-ndjson"}
-FINISHED = {"completed", "cancelled", "discarded", "succeeded", "failed"}  # final states of jobs and batches
 LONG_POLL = 30.0  # long-poll duration in seconds, short enough for proxies
 # While jobs are being spooled, the seconds between tries of the cluster, and the timeout of each try.
 PROBE_INTERVAL = 1.0
+
+
+@dataclass
+class Tally:
+    """The running totals of a bulk enqueue, which become a `Made`."""
+
+    new: int = 0
+    exists: int = 0
+    duplicates: dict[str, str] = field(default_factory=dict)
+    spooled: int = 0
+    ids: dict[str, str] = field(default_factory=dict)
 
 
 class Client:
@@ -94,18 +108,18 @@ class Client:
         return await self._enqueue(await self.transport.streams(), job)
 
     async def _enqueue(self, pool: Pool, job: NewJob[R]) -> Job[R]:
-        if self._spool is not None:
-            job = dated(job)
-        if self._is_offline() and await pool.offload(self._try_spool, [job]):
+        called_ms = call_time_ms()
+        if self._is_offline() and await pool.offload(self._try_spool, job, called_ms):
             return Job(job.id, "", "spooled", self)
         try:
             response = await self._store(pool, job)
         except errors.Conflict as error:
             if error.type != "duplicate" or error.holder is None:
                 raise
+            _warn_if_member(job, error.holder)
             return Job(error.holder, "", "duplicate", self)
         except (errors.Unavailable, errors.OutcomeUnknown) as error:
-            if self._spool is not None and await pool.offload(self._try_spool, [job], error):
+            if self._spool is not None and await pool.offload(self._try_spool, job, called_ms, error):
                 return Job(job.id, "", "spooled", self)
             if isinstance(error, errors.OutcomeUnknown):
                 error.job = job
@@ -127,17 +141,21 @@ class Client:
         self._offline_until = time.monotonic() + 2 * PROBE_INTERVAL
         return PROBE_INTERVAL
 
-    def _try_spool(self, jobs: list[NewJob[Any]], error: errors.Error | None = None) -> bool:
-        """Write jobs to the spool and return whether that succeeded.
+    def _try_spool(self, given: NewJob[Any] | list[NewJob[Any]], called_ms: int, error: errors.Error | None = None) -> bool:
+        """Write jobs to the spool and return whether that succeeded. Raises OutcomeUnknown if they may be relayed.
 
         Batch members are not spooled, because the batch could finish before they are relayed.
         """
+        jobs = given if isinstance(given, list) else [given]
         if self._spool is None or any(job.options.batch is not None for job in jobs):
             return False
         if error is not None:
             self._offline_until = 0.0 if isinstance(error, errors.Full) else time.monotonic() + PROBE_INTERVAL  # a full cluster is still reachable
         try:
-            self._spool.write(jobs)
+            self._spool.write(jobs, called_ms)
+        except errors.OutcomeUnknown as unknown:
+            unknown.job = given
+            raise
         except OSError as failure:
             log.warning("cannot spool %d jobs: %s", len(jobs), failure)
             return False
@@ -145,13 +163,14 @@ class Client:
 
     async def _store(self, pool: Pool, job: NewJob[Any]) -> Any:
         context, timeout = self._trace_context(), self._probe_timeout()
+        body = {**job.body(), **membership(job.options.batch)}
         if context is not None:
             try:
-                return await self.transport.ask(pool, "POST", "/v1/jobs", {**job.body(), "trace": context}, timeout=timeout)
+                return await self.transport.ask(pool, "POST", "/v1/jobs", {**body, "trace": context}, timeout=timeout)
             except errors.Invalid as error:
                 if not self._rejects_traces(str(error)):
                     raise
-        return await self.transport.ask(pool, "POST", "/v1/jobs", job.body(), timeout=timeout)
+        return await self.transport.ask(pool, "POST", "/v1/jobs", body, timeout=timeout)
 
     def _trace_context(self) -> str | None:
         """Return the trace context for new jobs. Return None for a minute after a node of release 0.2 or older has
@@ -171,37 +190,61 @@ class Client:
         If the cluster rejects a job, it still stores the other jobs in that request. This method then raises an error
         that names the rejected job, and sends no more requests.
         """
-        new = exists = spooled = 0
-        duplicates: dict[str, str] = {}
-        for group, body in _bulk_requests(jobs if self._spool is None else map(dated, jobs), self._trace_context()):
-            if self._is_offline() and self._try_spool(group):
-                spooled += len(group)
-                continue
-            try:
-                response = self.transport.call("POST", "/v1/jobs", body, headers=NDJSON, timeout=self._probe_timeout())
-                if any(self._rejects_traces(problem["detail"]) for problem in response["errors"]):
-                    response = self.transport.call("POST", "/v1/jobs", b"\n".join(to_json(job.body()) for job in group), headers=NDJSON)
-            except (errors.Unavailable, errors.OutcomeUnknown) as error:
-                if self._try_spool(group, error):
-                    spooled += len(group)
-                    continue
-                if isinstance(error, errors.OutcomeUnknown):
-                    error.job = group
-                raise
-            self._offline_until = 0.0
-            new += response["new"]
-            exists += response["exists"]
-            for problem in response["errors"]:
-                job = group[problem["line"] - 1]
-                rejection = errors.from_response(problem["status"], problem)
-                if isinstance(rejection, errors.Full) and self._try_spool([job], rejection):
-                    spooled += 1
-                    continue
-                if not isinstance(rejection, errors.Conflict) or rejection.type != "duplicate" or rejection.holder is None:
-                    rejection.args = (f"job {job.id} ({job.worker}): {rejection}",)
-                    raise rejection
-                duplicates[job.id] = rejection.holder
-        return Made(new, exists, duplicates, spooled)
+        tally = Tally()
+        for needs_lease, run in itertools.groupby(jobs, lambda job: bool(membership(job.options.batch))):
+            if needs_lease:  # a bulk request cannot carry the running member's lease token
+                for job in run:
+                    self._send_single(job, tally)
+            else:
+                for group, body in _bulk_requests(run, self._trace_context()):
+                    self._send_bulk(group, body, tally)
+        return Made(**vars(tally))
+
+    def _send_single(self, job: NewJob[Any], tally: Tally) -> None:
+        try:
+            stored = self.enqueue(job)
+        except errors.Error as error:
+            if isinstance(error, errors.OutcomeUnknown):
+                error.job = [job]
+            raise _naming(job, error) from None
+        tally.new += stored.outcome == "new"
+        tally.exists += stored.outcome == "exists"
+        if stored.outcome == "duplicate":
+            tally.duplicates[job.id] = stored.id
+        elif stored.id != job.id:
+            tally.ids[job.id] = stored.id
+
+    def _send_bulk(self, group: list[NewJob[Any]], body: bytes, tally: Tally) -> None:
+        called_ms = call_time_ms()
+        if self._is_offline() and self._try_spool(group, called_ms):
+            tally.spooled += len(group)
+            return
+        try:
+            response = self.transport.call("POST", "/v1/jobs", body, headers=NDJSON, timeout=self._probe_timeout())
+            if any(self._rejects_traces(problem["detail"]) for problem in response["errors"]):
+                response = self.transport.call("POST", "/v1/jobs", b"\n".join(to_json(job.body()) for job in group), headers=NDJSON)
+        except (errors.Unavailable, errors.OutcomeUnknown) as error:
+            if self._try_spool(group, called_ms, error):
+                tally.spooled += len(group)
+                return
+            if isinstance(error, errors.OutcomeUnknown):
+                error.job = group
+            raise
+        self._offline_until = 0.0
+        tally.new += response["new"]
+        tally.exists += response["exists"]
+        tally.ids.update((group[scoped["line"] - 1].id, scoped["id"]) for scoped in response.get("ids", ()))
+        rejected = [(group[problem["line"] - 1], errors.from_response(problem["status"], problem)) for problem in response["errors"]]
+        overflow = [job for job, rejection in rejected if isinstance(rejection, errors.Full) and job.options.batch is None]
+        is_spooled = bool(overflow) and self._try_spool(overflow, called_ms)
+        for job, rejection in rejected:
+            if isinstance(rejection, errors.Full) and job.options.batch is None and is_spooled:
+                tally.spooled += 1
+            elif isinstance(rejection, errors.Conflict) and rejection.type == "duplicate" and rejection.holder is not None:
+                _warn_if_member(job, rejection.holder)
+                tally.duplicates[job.id] = rejection.holder
+            else:
+                raise _naming(job, rejection)
 
     def get(self, id: str) -> dict[str, Any]:
         """Return the job's full record. Raises NotFound if the job does not exist."""
@@ -212,8 +255,8 @@ class Client:
         """Wait for a job to finish and return its handler's return value.
 
         `timeout` is in seconds or a timedelta; by default there is no limit. Raises JobFailed if the job was discarded
-        or cancelled, and TimeoutError if the timeout expires. Set `coming` for a spooled job, to keep waiting until it
-        reaches the cluster instead of raising NotFound.
+        or cancelled, and TimeoutError if the timeout expires. Set `coming` for a spooled job or a batch's callback job,
+        to keep waiting until the job exists instead of raising NotFound.
         """
         return now(self._result(self.transport.blocking, id, timeout, coming))
 
@@ -274,7 +317,8 @@ class Client:
         self.request("PUT", f"/v1/schedules/{quote(name, '')}", {**{k: v for k, v in wanted.items() if v}, "job": job.later()})
 
     def batch(self, then: NewJob[Any] | None = None, *, when: str | None = None, if_failed: str | None = None,
-              note: str | None = None) -> Batch:
+              note: str | None = None, key: str | None = None, need: int | None = None, duplicates: str = "warn",
+              outer: str | None = None) -> Batch:
         """Open a batch: a group of jobs with an optional callback job, `then`.
 
             with client.batch(then=publish.job()) as batch:
@@ -286,8 +330,17 @@ class Client:
 
         With if_failed="wait" (feature level 3), the batch waits for failed members to be retried. It succeeds once they
         complete, and fails if they are removed.
+
+        need: the number of members that must complete for the batch to succeed. The default is all members.
+        key: an idempotency key, such as `current().id` in a handler. Opening the batch again continues it, so an
+        exception in the block leaves it open. Every attempt must add the same jobs in the same order, or give each job
+        a key. Raises Conflict if the batch was cancelled.
+        duplicates: a job whose unique key is held does not become a member. "warn" logs that, and "error" raises
+        Conflict.
+        outer: the id of a batch that this batch is a member of, such as `current().batch`.
         """
-        return Batch(self, then, {"when": when, "if_failed": if_failed, "note": note})
+        fields = {"when": when, "if_failed": if_failed, "note": note, "need": need, "outer": outer}
+        return Batch(self, {**fields, "job": None if then is None else then.later()}, key, duplicates)
 
     def request(self, method: str, path: str, body: Any = None, query: Mapping[str, Any] | None = None) -> Any:
         """Call any API route with the client's usual timeout, retries and errors, and return the decoded response.
@@ -298,77 +351,15 @@ class Client:
         return self.transport.call(method, path, body, query=query, headers=headers)
 
 
-class Batch:
-    """An open batch. A `with` block closes the batch on exit, or cancels it if the block raises an exception."""
+def _naming(job: NewJob[Any], error: errors.Error) -> errors.Error:
+    """Return the error with the job's id and task name in its message."""
+    error.args = (f"job {job.id} ({job.worker}): {error}",)
+    return error
 
-    def __init__(self, client: Client, then: NewJob[Any] | None, options: Mapping[str, str | None]) -> None:
-        self.id = new_id()
-        self._client = client
-        wanted = {"id": self.id, **options, "job": None if then is None else then.later()}
-        client.transport.call("POST", "/v1/batches", {key: value for key, value in wanted.items() if value is not None})
 
-    def enqueue(self, job: NewJob[R]) -> Job[R]:
-        """Enqueue a job as a member of this batch. See `Client.enqueue()`."""
-        return self._client.enqueue(self._as_member(job))
-
-    def enqueue_many(self, jobs: Iterable[NewJob[Any]]) -> Made:
-        """Enqueue jobs as members of this batch. See `Client.enqueue_many()`."""
-        return self._client.enqueue_many(self._as_member(job) for job in jobs)
-
-    def close(self) -> None:
-        """Close the batch to new jobs. The batch finishes once all its members have finished."""
-        self._client.transport.call("POST", f"/v1/batches/{self.id}/close")
-
-    def cancel(self) -> None:
-        """Cancel all unfinished members and ask running members to stop. The callback job does not run."""
-        self._client.transport.call("POST", f"/v1/batches/{self.id}/cancel")
-
-    def wait(self, timeout: float | timedelta | None = None) -> dict[str, Any]:
-        """Wait until the batch is closed and all its members have finished, and return its record.
-
-        The record has `state` ("succeeded" or "failed") and the counts `members`, `completed`, `cancelled` and
-        `discarded`. Raises TimeoutError after `timeout` (seconds or a timedelta; no limit by default).
-        """
-        return now(self._wait(self._client.transport.blocking, timeout))
-
-    async def wait_async(self, timeout: float | timedelta | None = None) -> dict[str, Any]:
-        """Async version of `wait()`."""
-        return await self._wait(await self._client.transport.streams(), timeout)
-
-    async def _wait(self, pool: Pool, timeout: float | timedelta | None) -> dict[str, Any]:
-        found = await self._client._wait_finished(pool, f"/v1/batches/{self.id}", timeout)
-        if found["state"] not in FINISHED:
-            raise TimeoutError(f"batch {self.id} has not finished yet: it is {found['state']}, and {found['completed']} of {found['members']} jobs "
-                               "are completed")
-        return found
-
-    def results(self, partial: bool = False) -> Results:
-        """Return the members' current outcomes, without waiting for them to finish.
-
-        If any results are missing, iteration raises ResultsGone unless `partial` is true.
-        """
-        pages = members(self._client.transport, self.id)
-        return Results(pages, now(pages(False, None)), partial)
-
-    async def results_async(self, partial: bool = False) -> Results:
-        """Async version of `results()`. Iterate over the result with `async for`."""
-        pages = members(self._client.transport, self.id)
-        return Results(pages, await pages(True, None), partial)
-
-    def _as_member(self, job: NewJob[R]) -> NewJob[R]:
-        return job.with_options(batch=self.id)
-
-    def __enter__(self) -> Batch:
-        return self
-
-    def __exit__(self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None) -> None:
-        if kind is None:
-            self.close()
-            return
-        try:
-            self.cancel()
-        except errors.Error as failure:  # do not mask the block's exception
-            log.warning("cannot cancel batch %s, so it stays open: %s", self.id, failure)
+def _warn_if_member(job: NewJob[Any], holder: str) -> None:
+    if job.options.batch is not None:
+        log.warning("job %s (%s) is a duplicate of job %s, so batch %s does not wait for it", job.id, job.worker, holder, job.options.batch)
 
 
 def _bulk_requests(jobs: Iterable[NewJob[Any]], context: str | None) -> Iterator[tuple[list[NewJob[Any]], bytes]]:

@@ -8,13 +8,13 @@ from __future__ import annotations
 
 import asyncio
 import logging
-import math
 import os
 import signal
 import socket
 import threading
 import time
 from collections.abc import Awaitable, Callable, Coroutine
+from contextlib import suppress
 from dataclasses import replace
 from functools import partial
 from typing import Any
@@ -24,25 +24,29 @@ from .attempt import Attempt
 from .beside import WatchdogLink
 from .held import ClaimedJob
 from .job import new_id
-from .outcome import REASON_BYTES, Failed, Outcome, cut, reason_of
-from .places import Coroutines, Processes, Threads
+from .logs import Throttled, log
+from .outcome import UNSUPPORTED, Failed, Outcome, after_rejection
+from .places import Coroutines, Threads
+from .processes import Processes
+from .reason import REASON_BYTES, cut, headline, reason_of
 from .secret import LastGood
 from .settings import Settings
 from .task import tasks
 from .transport import Transport
-
-log = logging.getLogger("kathikon")
+from .unsupported import Unsupported
 
 CLAIM_WAIT = 1.5  # a claim's long-poll time. The response may take as long again, so a hung node delays a claim by 3 s
 REQUEST_TIMEOUT = 4.0  # timeout for all other requests
 HEARTBEAT_MAX = 20.0  # maximum heartbeat interval
 PAUSE, PAUSE_MAX = 0.1, 5.0  # exponential backoff after an error
 REJECTED_MAX = 60.0  # a standalone worker exits after the cluster has rejected it for this long
-UNKNOWN_SNOOZE = 10.0  # a job with an unknown task name is snoozed for this long
-UNKNOWN_MAX = 600.0  # such jobs start to fail after this long, which leaves time to deploy a worker that knows the task
+CLAIM_JOBS_MAX = 1000  # the cluster's limit on the jobs in one claim
+SESSION_JOBS_MAX = 4096  # the cluster's limit on the jobs that one worker holds
 CLEANUP_TIME = 2.0  # the last part of the grace period, in which stopped handlers can clean up
 CLOSE_TIMEOUT = 1.0  # timeout for closing the session at shutdown
 SHORT_WAIT = 0.5  # interval between progress updates, and the cleanup time in a forced shutdown
+
+engines: set[Engine] = set()  # the running engines of this process
 
 
 class Engine:
@@ -88,12 +92,13 @@ class Engine:
         self._rejected_at: float | None = None
         self._heartbeat_interval = HEARTBEAT_MAX
         self._watchdog_ready = False  # whether the watchdog is renewing leases
-        self._warned: dict[str, float] = {}
-        self._unknown: dict[str, float] = {}  # when each unknown task name was first seen
+        self._warn = Throttled().warn
+        self._unsupported = Unsupported()
 
     # ---- Safe to call from any thread or signal handler ----
 
     def start(self) -> None:
+        engines.add(self)
         threading.Thread(target=self._run, name="kathikon engine", daemon=True).start()
 
     def stop(self, at_once: bool = False) -> None:
@@ -103,10 +108,16 @@ class Engine:
         self.call(self._be_quiet)
 
     def handle_signals(self, numbers: bytes) -> None:
-        """Handle signals, on the event loop. A closing terminal repeats SIGHUP, so SIGHUP never forces a shutdown."""
+        """Shut down all engines of this process, so that they share one grace period. Call this on the event loop.
+
+        A closing terminal repeats SIGHUP, so SIGHUP never forces a shutdown.
+        """
         for number in numbers:
             if number in (signal.SIGTERM, signal.SIGINT, signal.SIGHUP):
-                self._stop(at_once=self._stopping and number != signal.SIGHUP)
+                at_once = self._stopping and number != signal.SIGHUP
+                self._stop(at_once)
+                for other in engines - {self}:
+                    other.stop(at_once)
 
     def call(self, function: Callable[[], object]) -> None:
         try:
@@ -119,6 +130,7 @@ class Engine:
             self.loop.run_until_complete(self._work())
             self.loop.run_until_complete(self.loop.shutdown_asyncgens())
         finally:
+            engines.discard(self)
             self.loop.close()
             self.over.set()
 
@@ -140,6 +152,11 @@ class Engine:
         await self._until_idle(cleanup_time)
         if self._forced:
             self._forced = False
+            await self._until_idle(SHORT_WAIT)
+        if not self._embedded:  # the process is about to exit, which would skip the handlers' `finally` blocks
+            for held in self._held.values():
+                if held.work is not None:
+                    self._threads.interrupt(held.work)
             await self._until_idle(SHORT_WAIT)
         left = len(self._held)
         self._held.clear()
@@ -227,19 +244,9 @@ class Engine:
             log.error("shutting down: %s", error)
         self._stop()
 
-    def _warn(self, what: str, seconds: float, text: str, *fields: object, level: int = logging.WARNING) -> bool:
-        """Log a message at most once per `seconds` for each key. Return whether it was logged."""
-        now = time.monotonic()
-        if now < self._warned.get(what, -math.inf) + seconds:
-            return False
-        if len(self._warned) >= 1000:
-            self._warned.clear()
-        self._warned[what] = now
-        log.log(level, text, *fields)
-        return True
-
     def _report_error(self, error: BaseException, attempt: Attempt | None = None) -> None:
-        self._threads.run(partial(self._on_error, error, attempt))
+        with suppress(RuntimeError):  # no thread can be started
+            self._threads.run(partial(self._on_error, error, attempt))
 
     async def _request(self, method: str, path: str, body: Any = None, timeout: float = REQUEST_TIMEOUT, wait: float = 0.0) -> Any:
         return await self._transport.ask(await self._transport.streams(), method, path, body, timeout=timeout, wait=wait)
@@ -254,7 +261,7 @@ class Engine:
             self._claim_number, self._claim_count, self._heartbeat_at = 1, 0, time.monotonic()
             self._sync_watchdog()
         if not self._claim_count:
-            free = self._concurrency - self._busy
+            free = min(self._concurrency - self._busy, SESSION_JOBS_MAX - len(self._held), CLAIM_JOBS_MAX)
             if self._quiet or free <= 0 or not self._watchdog_ready:
                 return await self._wait_for_change()
             self._single_claims = max(0, self._single_claims - 1)
@@ -279,6 +286,7 @@ class Engine:
 
     def _take(self, job: dict[str, Any]) -> ClaimedJob:
         held = self._held[job["token"]] = ClaimedJob(job, lambda held: self.call(lambda: self._spawn(self._progress_loop(held))))
+        held.attempt.is_worker_stopping = lambda: self._stopping
         task = tasks.get(held.attempt.worker)
         if task is not None and task.manner.time_limit is not None:
             held.limit_at = held.since + task.manner.time_limit
@@ -290,15 +298,16 @@ class Engine:
         """Recover from a claim response that cannot be decoded.
 
         Find the claimed jobs with a heartbeat, release them, and then claim one job at a time to isolate the bad job.
-        That job fails permanently.
+        That job is requeued like a job with an unknown task name.
         """
         found = await self._request("POST", f"/v1/sessions/{self._session}/heartbeat")
         untracked = [job for job in found["jobs"] if job["token"] not in self._held]
         log.error("cannot decode %d claimed jobs: %s", len(untracked), error)
         self._report_error(error)
         for job in untracked:
-            reason = {"reason": f"its worker cannot read it: {reason_of(error)}", "permanent": True}
-            await self._report_outcome(job["id"], job["token"], *(("fail", reason) if self._claim_count == 1 else ("release", {})))
+            is_isolated = self._claim_count == 1
+            outcome = self._unsupported.outcome(f"its worker cannot read it: {headline(error)}") if is_isolated else ("release", {})
+            await self._report_outcome(job["id"], job["token"], *outcome)
         self._single_claims = 2 * len(untracked) + 1
         self._claim_number, self._claim_count = self._claim_number + 1, 0
 
@@ -331,35 +340,31 @@ class Engine:
             return "release", {}
         task = tasks.get(attempt.worker)
         if task is None:
-            return self._unknown_task(attempt.worker)
-        work = self._threads.run(partial(self._do, attempt))
+            return self._unsupported.outcome(f"unknown task {attempt.worker!r}; this worker has: {', '.join(sorted(tasks))}")
+        work = held.work = self._threads.run(partial(self._do, attempt))
         await asyncio.wait([work], timeout=task.manner.time_limit)
-        if work.done():
-            return task.with_backoff(attempt.attempt, work.result())
+        outcome = work.result() if work.done() else self._time_out(attempt, work, task.manner.process)
+        held.work = None
+        if outcome is not None and outcome[0] == UNSUPPORTED:
+            outcome = self._unsupported.outcome(outcome[1]["reason"])
+        if outcome is not None and outcome[0] == "fail" and task.manner.backoff is not None:
+            return await self._threads.run(partial(task.with_backoff, attempt.attempt, outcome))  # application code may block
+        return outcome
+
+    def _time_out(self, attempt: Attempt, work: asyncio.Future[Outcome | None], can_be_killed: bool) -> Outcome:
+        """Ask a handler that has reached its time limit to stop, and return the failure."""
         outcome = "fail", {"reason": "time limit"}
         attempt.stop("time limit")
         self._report_error(Failed(outcome), attempt)
-        self._hung.add(work)  # another thread takes over the slot until this handler stops
-        work.add_done_callback(self._hung.discard)
+        if not can_be_killed:
+            self._hung.add(work)  # another thread takes over the slot until this handler stops
+            work.add_done_callback(self._hung.discard)
         if len(self._hung) > self._concurrency:
             self._end(errors.Error(f"{len(self._hung)} handlers are still running after their time limit"))
-        return task.with_backoff(attempt.attempt, outcome)
-
-    def _unknown_task(self, name: str) -> Outcome:
-        """Return the outcome for an unknown task. During a deploy, jobs of a new task can arrive before the workers
-        that handle them.
-        """
-        now = time.monotonic()
-        if len(self._unknown) >= 1000:
-            self._unknown.clear()
-        why = f"unknown task {name!r}; this worker has: {', '.join(sorted(tasks))}"
-        if now >= self._unknown.setdefault(name, now) + UNKNOWN_MAX:
-            return "fail", {"reason": why}
-        self._warn(f"task {name}", 60, "%s. Requeuing its jobs for another worker", why)
-        return "snooze", {"delay_ms": round(UNKNOWN_SNOOZE * 1000)}
+        return outcome
 
     async def _report_outcome(self, id: str, token: str, verb: str, fields: dict[str, Any]) -> None:
-        """Report an outcome, retrying until a node responds. An invalid outcome is reported as a permanent failure."""
+        """Report an outcome, retrying until a node responds. An invalid outcome is replaced once with a simpler one."""
         pause, rejected = PAUSE, False
         while True:
             if "reason" in fields:
@@ -374,7 +379,7 @@ class Engine:
                     pause = min(2 * pause, PAUSE_MAX)
                 elif isinstance(error, errors.Invalid) and not rejected:
                     log.warning("job %s: the cluster rejected the outcome: %s", id, error)
-                    verb, fields, rejected = "fail", {"reason": f"the cluster rejected the outcome: {error}", "permanent": True}, True
+                    (verb, fields), rejected = after_rejection((verb, fields), str(error)), True
                 else:
                     log.warning("job %s: the outcome was not recorded: %s", id, error)
                     return
@@ -391,7 +396,7 @@ class Engine:
         if held.progress is not None:
             percent, note = held.progress
             try:
-                fields = {"token": held.token, "percent": percent, "note": cut(str(note), 255)}
+                fields = {"token": held.token, "percent": percent, "note": cut(note, 255)}
                 await self._request("POST", f"/v1/jobs/{held.attempt.id}/progress", fields)
             except (errors.Error, TypeError) as error:
                 log.info("job %s: progress was not stored: %s", held.attempt.id, error)
@@ -467,6 +472,10 @@ class Engine:
                 self._stop()
             else:
                 self._be_quiet()
+
+
+if hasattr(os, "register_at_fork"):  # a child has none of the engines' threads
+    os.register_at_fork(after_in_child=engines.clear)
 
 
 def is_session_gone(error: errors.Error) -> bool:

@@ -9,9 +9,10 @@ import os
 import signal
 import sys
 from collections.abc import Coroutine
-from contextlib import suppress
 from types import TracebackType
 from typing import Any, NoReturn
+
+from . import logs
 
 
 class Boundary:
@@ -44,9 +45,7 @@ def _exit(error: BaseException) -> NoReturn:
             code = (error.code or 0) & 0xFF
         else:
             print(error.code, file=sys.stderr)
-        for stream in (sys.stdout, sys.stderr):
-            with suppress(AttributeError, OSError, ValueError):  # the stream may be None, broken or closed
-                stream.flush()
+        logs.flush()
         if isinstance(error, KeyboardInterrupt):
             signal.signal(signal.SIGINT, signal.SIG_DFL)
             signal.raise_signal(signal.SIGINT)

@@ -1,15 +1,15 @@
 """The engine's record of a claimed job."""
 from __future__ import annotations
 
-import logging
+import asyncio
 import time
 from collections.abc import Callable
 from typing import Any
 
 from .attempt import Attempt
+from .logs import log
+from .reason import text_of
 from .results import payload
-
-log = logging.getLogger("kathikon")
 
 
 class ClaimedJob:
@@ -23,13 +23,14 @@ class ClaimedJob:
         self.since = time.monotonic()
         self.limit_at: float | None = None
         self.is_running = True
+        self.work: asyncio.Future[Any] | None = None  # the handler's thread, once it has started
         self.progress: tuple[int, str] | None = None  # the latest progress
         self.sent_progress: tuple[int, str] | None = None  # the progress last sent to the cluster
         self._on_first_progress = on_first_progress
 
     def _progress(self, percent: int, note: str) -> None:
         """Record progress without blocking. Runs in the handler's thread."""
-        first, self.progress = self.progress is None, (percent, note)
+        first, self.progress = self.progress is None, (percent, text_of(note))
         if first:
             self._on_first_progress(self)
 
@@ -44,8 +45,9 @@ class ClaimedJob:
         if verb == "complete":
             log.info("job %s (%s) done in %.2f s", attempt.id, attempt.worker, took)
         elif verb == "fail" and "confirm_cancel" not in fields:
-            log.warning("job %s (%s) failed after %.2f s, attempt %d of %d: %s", attempt.id, attempt.worker, took, attempt.attempt,
-                        attempt.max_attempts, fields["reason"])
+            fate = "is discarded" if "permanent" in fields or attempt.attempt >= attempt.max_attempts else "will be retried"
+            log.warning("job %s (%s) failed after %.2f s, attempt %d of %d, and %s: %s", attempt.id, attempt.worker, took, attempt.attempt,
+                        attempt.max_attempts, fate, fields["reason"])
         else:
             what = {"fail": "was cancelled", "snooze": "was snoozed", "release": "was requeued"}[verb]
             log.info("job %s (%s) %s after %.2f s", attempt.id, attempt.worker, what, took)

@@ -340,7 +340,10 @@ class Streams(Pool):
 class _Pair:
     def __init__(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         self._reader, self._writer = reader, writer
-        self.close = writer.transport.abort
+
+    def close(self) -> None:
+        self._writer.transport.abort()
+        self._writer.close()  # otherwise, newer Python versions warn that the writer was not closed
 
     async def send(self, data: bytes, seconds: float) -> None:
         self._writer.write(data)

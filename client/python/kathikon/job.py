@@ -1,19 +1,25 @@
 """Producer-side job types: options, unsent jobs and enqueued jobs."""
 from __future__ import annotations
 
+import difflib
 import hashlib
 import uuid
-from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, field, replace
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass, field, fields, replace
 from datetime import datetime, timedelta
 from typing import TYPE_CHECKING, Any, Generic, TypeVar
 
-from .settings import milliseconds
+from .settings import delay_ms, milliseconds
 
 if TYPE_CHECKING:
     from .client import Client
 
 R = TypeVar("R")
+FINISHED = {"completed", "cancelled", "discarded", "succeeded", "failed"}  # final states of jobs and batches
+
+
+class GeneratedId(str):
+    """An id that the package chose at random. Unlike a plain string, it can be referenced weakly."""
 
 
 def new_id() -> str:
@@ -50,7 +56,8 @@ class Options:
     Durations are in seconds or timedeltas.
 
     priority: within a queue, jobs with a higher priority run first.
-    delay, at: the earliest time to run the job, as a duration from now or a timezone-aware datetime.
+    delay, at: the earliest time to run the job, as a duration from now or a timezone-aware datetime. A negative
+    delay means no delay.
     lease: how long a worker keeps the job without sending a heartbeat.
     unique: a unique key. While one job holds the key, no other job with that key is created.
     unique_until: when the job releases its unique key: "done" (the default), "start", or after a duration.
@@ -86,7 +93,7 @@ class Options:
             "priority": self.priority,
             "max_attempts": self.max_attempts,
             "lease_ms": None if self.lease is None else milliseconds(self.lease, "lease"),
-            "schedule_in_ms": None if self.delay is None else milliseconds(self.delay, "delay"),
+            "schedule_in_ms": None if self.delay is None else delay_ms(self.delay, "delay"),
             "schedule_at_ms": None if self.at is None else at_ms(self.at),
             "tags": None if self.tags is None else list(self.tags),
             "meta": self.meta,
@@ -100,6 +107,19 @@ class Options:
         return {key: value for key, value in keys.items() if value is not None}
 
 
+def changed(options: Options, changes: Mapping[str, Any], others: Iterable[str] = ()) -> Options:
+    """Return the options with the changes applied. Raises TypeError for an unknown name, and suggests the closest job
+    option or the closest of the `others`.
+    """
+    known = [option.name for option in fields(Options)]
+    for name in changes:
+        if name not in known:
+            closest = difflib.get_close_matches(name, [*known, *others], 1)
+            hint = f"did you mean {closest[0]!r}?" if closest else f"the job options are {', '.join(known)}"
+            raise TypeError(f"unknown option {name!r}; {hint}")
+    return replace(options, **changes)
+
+
 @dataclass(frozen=True)
 class NewJob(Generic[R]):
     """A job that has not been sent yet. `worker` is the task name.
@@ -111,14 +131,20 @@ class NewJob(Generic[R]):
     args: Mapping[str, Any]
     options: Options = Options()
     id: str = ""
+    _generated: GeneratedId | None = field(default=None, repr=False, compare=False, kw_only=True)
 
     def __post_init__(self) -> None:
         if not self.id:
             object.__setattr__(self, "id", id_of_key(self.options.key) if self.options.key else new_id())
+            object.__setattr__(self, "_generated", None if self.options.key else GeneratedId(self.id))
+
+    def generated_id(self) -> GeneratedId | None:
+        """Return the id if it is random, or None if the application chose the id or a key."""
+        return self._generated if self._generated == self.id else None
 
     def with_options(self, **options: Any) -> NewJob[R]:
         """Return a copy with the given options changed. The copy keeps the id unless the options include `key`."""
-        return replace(self, options=replace(self.options, **options), id="" if "key" in options else self.id)
+        return replace(self, options=changed(self.options, options), id="" if "key" in options else self.id)
 
     def body(self) -> dict[str, Any]:
         return {"id": self.id, **self.later()}
@@ -168,9 +194,11 @@ class Made:
 
     `new`, `exists` and `spooled` count the jobs that were created, already enqueued, and written to the spool.
     `duplicates` maps the id of each skipped job to the id of the job that holds its unique key.
+    `ids` maps the id of a job to the scoped id that it was stored under, if another team already uses the first id.
     """
 
     new: int
     exists: int
     duplicates: Mapping[str, str]
     spooled: int = 0
+    ids: Mapping[str, str] = field(default_factory=dict)

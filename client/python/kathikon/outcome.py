@@ -2,23 +2,23 @@
 from __future__ import annotations
 
 import inspect
-import traceback
+import json
 from collections.abc import Callable, Coroutine
-from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from . import errors, forks
 from .attempt import Attempt
-from .settings import milliseconds
+from .logs import log
+from .reason import headline, reason_of, text_of
+from .settings import delay_ms
 from .transport import to_json
 
 if TYPE_CHECKING:
     from .task import Task
 
-REASON_BYTES = 4096  # the cluster's limit on a failure reason
 RESULT_BYTES = 65536  # the cluster's limit on a result
-
-PACKAGE_DIRECTORY = str(Path(__file__).parent)
+# The verb for a job that this worker cannot run but a newer worker might. The engine turns it into a snooze or a failure.
+UNSUPPORTED = "unsupported"
 
 Outcome = tuple[str, dict[str, Any]]
 
@@ -37,49 +37,72 @@ class Failed(Exception):
 
 def is_deliberate(error: BaseException) -> bool:
     """Return whether the exception is deliberate control flow, such as Retry, rather than an unexpected error."""
+    error = _unwrapped(error)
     return isinstance(error, (errors.Retry, errors.Snooze, errors.Discard, errors.Stopped)) or isinstance(error, Failed) and error.meant
+
+
+def _unwrapped(error: BaseException) -> BaseException:
+    """Return the first exception of a group, such as a TaskGroup's, if all of them are the same kind of control flow.
+    Return any other exception unchanged.
+    """
+    if isinstance(error, BaseExceptionGroup):
+        members = [_unwrapped(member) for member in error.exceptions]
+        for kind in errors.Stopped, errors.Snooze, errors.Retry, errors.Discard:
+            if all(isinstance(member, kind) for member in members):
+                return members[0]
+    return error
 
 
 def of_call(task: Task[Any, Any, Any], attempt: Attempt, wait: Callable[[Coroutine[Any, Any, Any]], Any]) -> Outcome:
     """Run the handler and return its successful outcome, or raise. `wait` runs an async handler's coroutine."""
     if not isinstance(attempt.args, dict):
-        raise Failed(("fail", {"reason": "the job's arguments must be a JSON object keyed by parameter name", "permanent": True}))
+        raise Failed((UNSUPPORTED, {"reason": f"task {task.name}: the job's arguments must be a JSON object keyed by parameter name"}))
     with forks.Boundary():
-        value = task.function(**attempt.args)
+        try:
+            value = task.function(**attempt.args)
+        except TypeError as error:
+            if error.__traceback__ is None or error.__traceback__.tb_next is not None:
+                raise
+            # The traceback has no frame of the handler, so the call itself failed.
+            raise Failed((UNSUPPORTED, {"reason": headline(error)})) from error
     if inspect.iscoroutine(value):
         value = wait(forks.guarded(value))
-    outcome = of_result(value)
-    if outcome[0] != "complete":
-        raise Failed(outcome)
-    return outcome
+    return of_result(value, attempt)
 
 
-def of_result(value: Any) -> Outcome:
-    """Return the outcome for a return value. A value that cannot be stored fails the job permanently."""
+def of_result(value: Any, attempt: Attempt) -> Outcome:
+    """Return the outcome for a return value. The work succeeded, so a value that cannot be stored is only dropped."""
     if value is None:
         return "complete", {}
     try:
-        size = len(to_json(value))
-    except TypeError as error:
-        return "fail", {"reason": f"TypeError: the result: {error}", "permanent": True}
-    if size > RESULT_BYTES:
-        return "fail", {"reason": f"ValueError: the result has {size} bytes; the limit is {RESULT_BYTES}", "permanent": True}
-    return "complete", {"result": value}
+        text = to_json(value)
+        if len(text) <= RESULT_BYTES:
+            return "complete", {"result": json.loads(text)}  # a copy, which the application cannot change later
+        why = f"the result has {len(text)} bytes, and the limit is {RESULT_BYTES}"
+    except Exception as error:
+        why = text_of(error)
+    log.warning("job %s (%s) is completed without its result: %s", attempt.id, attempt.worker, why)
+    return "complete", {}
 
 
 def of_error(error: BaseException, attempt: Attempt, discard_on: tuple[type[Exception], ...] = ()) -> Outcome | None:
     """Return the outcome for an exception, or None if the lease is lost and there is nothing to report."""
+    error = _unwrapped(error)
     if isinstance(error, Failed):
         return error.outcome
-    if isinstance(error, errors.Stopped):
+    if isinstance(error, errors.Stopped) and attempt.stop_reason is not None:
         return of_stop(attempt.stop_reason)
-    if isinstance(error, errors.Snooze):
-        return "snooze", {"delay_ms": max(1, milliseconds(error.delay, "Snooze"))}
-    if isinstance(error, errors.Retry):
-        after = {} if error.after is None else {"retry_in_ms": milliseconds(error.after, "Retry")}
-        return "fail", {"reason": str(error) or "Retry", **after}
+    try:
+        if isinstance(error, errors.Snooze):
+            return "snooze", {"delay_ms": max(1, delay_ms(error.delay, "Snooze", clamp=True))}
+        if isinstance(error, errors.Retry):
+            after = {} if error.after is None else {"retry_in_ms": delay_ms(error.after, "Retry", clamp=True)}
+            return "fail", {"reason": reason_of(error, text_of(error) or "Retry"), **after}
+    except Exception as invalid:  # the delay is not a duration
+        invalid.__cause__ = error
+        return "fail", {"reason": reason_of(invalid)}
     if isinstance(error, errors.Discard):
-        return "fail", {"reason": str(error) or "Discard", "permanent": True}
+        return "fail", {"reason": reason_of(error, text_of(error) or "Discard"), "permanent": True}
     return "fail", {"reason": reason_of(error), **({"permanent": True} if isinstance(error, discard_on) else {})}
 
 
@@ -92,16 +115,11 @@ def of_stop(reason: str | None) -> Outcome | None:
     return ("release", {}) if reason == "shutdown" else None
 
 
-def reason_of(error: BaseException) -> str:
-    """Format a failure reason. The first line, such as `ValueError: text`, is used to group similar failures. The stack
-    trace follows, innermost frame first.
+def after_rejection(outcome: Outcome, why: str) -> Outcome:
+    """Return the outcome to report instead of one that the cluster rejected as invalid. The new outcome discards the job
+    only if the handler asked for that.
     """
-    first = traceback.format_exception_only(type(error), error)[-1].strip()
-    frames = [frame for frame in traceback.extract_tb(error.__traceback__) if not frame.filename.startswith(PACKAGE_DIRECTORY)]
-    locations = [f"  {frame.filename}:{frame.lineno} in {frame.name}" for frame in reversed(frames)]
-    return cut("\n".join([first, *locations]), REASON_BYTES)
-
-
-def cut(text: str, most: int) -> str:
-    """Truncate to `most` bytes of UTF-8 at a character boundary. Unencodable characters become `?`."""
-    return text.encode("utf-8", "replace")[:most].decode("utf-8", "ignore")
+    verb, fields = outcome
+    if verb == "complete":
+        return "complete", {}
+    return "fail", {"reason": f"the cluster rejected the outcome: {why}", **({"permanent": True} if "permanent" in fields else {})}

@@ -3,7 +3,7 @@ from __future__ import annotations
 
 import base64
 from collections.abc import AsyncIterator, Callable, Coroutine, Iterator, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any
 from urllib.parse import quote
 
@@ -20,7 +20,7 @@ Pages = Callable[[bool, Any], Coroutine[Any, Any, dict[str, Any]]]
 @dataclass(frozen=True)
 class Outcome:
     """A job's outcome. `result` is the handler's return value. `error` is the last error of a job that did not
-    complete.
+    complete. `args` are the job's arguments.
     """
 
     id: str
@@ -28,6 +28,7 @@ class Outcome:
     state: str
     result: Any
     error: str | None
+    args: Any = field(default=None, compare=False)
 
 
 class Results:
@@ -116,7 +117,7 @@ async def _batches_in(transport: Transport, pool: Pool, id: str) -> int:
 
 def _outcome(job: Mapping[str, Any]) -> Outcome:
     error = job["errors"][-1]["reason"] if job["errors"] and job["state"] != "completed" else None
-    return Outcome(job["id"], job["worker"], job["state"], payload(job, "result"), error)
+    return Outcome(job["id"], job["worker"], job["state"], payload(job, "result"), error, payload(job, "args"))
 
 
 def payload(job: Mapping[str, Any], name: str) -> Any:

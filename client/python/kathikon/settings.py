@@ -16,6 +16,7 @@ from .secret import Secret, plain
 CLIENT_PORT = 7600
 HTTP_PORT_OFFSET = 80  # the default HTTP port is the client port plus this offset
 TIMEOUT = 10.0  # seconds; longer than a failover, shorter than the typical 30 s timeout of a web server
+DURATION_MAX = 315_360_000  # ten years in seconds, which is the longest delay that a node accepts
 UNITS = {"ms": 0.001, "s": 1.0, "sec": 1.0, "m": 60.0, "min": 60.0, "h": 3600.0, "d": 86400.0, "w": 604800.0}
 
 
@@ -50,7 +51,7 @@ def seconds(value: float | timedelta, name: str) -> float:
         value = value.total_seconds()
     if isinstance(value, bool) or not isinstance(value, (int, float)):
         raise TypeError(f"{name}: expected seconds or a timedelta, not {value!r}")
-    if not 0 <= value <= 315_360_000:
+    if not 0 <= value <= DURATION_MAX:
         raise ValueError(f"{name} must be between 0 seconds and 10 years, not {value!r}")
     return float(value)
 
@@ -59,6 +60,19 @@ def milliseconds(value: float | timedelta, name: str) -> int:
     """Return a duration in whole milliseconds. A positive duration never rounds down to zero."""
     exact = seconds(value, name) * 1000
     return max(round(exact), 1 if exact > 0 else 0)
+
+
+def delay_ms(value: float | timedelta, name: str, clamp: bool = False) -> int:
+    """Return a delay in whole milliseconds. A negative delay is already over, so it becomes 0. With `clamp`, a delay
+    beyond the node's limit becomes that limit.
+    """
+    if isinstance(value, timedelta):
+        value = value.total_seconds()
+    if isinstance(value, (int, float)) and value < 0:
+        value = 0
+    elif isinstance(value, (int, float)) and value > DURATION_MAX and clamp:
+        value = DURATION_MAX
+    return milliseconds(value, name)
 
 
 def parse_duration(text: str, name: str) -> float:

@@ -63,4 +63,5 @@ def _reset_child() -> None:
     _unblock()
 
 
-os.register_at_fork(before=_block, after_in_parent=_unblock, after_in_child=_reset_child)
+if hasattr(os, "register_at_fork"):  # Windows has no fork
+    os.register_at_fork(before=_block, after_in_parent=_unblock, after_in_child=_reset_child)

@@ -2,22 +2,36 @@
 from __future__ import annotations
 
 import base64
-import itertools
 import os
 import secrets
+import threading
 import time
-from collections.abc import Sequence
-from datetime import datetime, timedelta, timezone
-from typing import Any, TypeVar
+from collections.abc import Iterator, Sequence
+from typing import Any
 
-from .errors import Invalid
+from .errors import Invalid, OutcomeUnknown
 from .job import NewJob
-from .settings import seconds
 from .transport import to_json
 
-R = TypeVar("R")
-FILE_JOBS = 1000
+FILE_JOBS = 1000  # the relay's limits for one file
+FILE_BYTES = 8 << 20
 FREE_SHARE = 10  # stop spooling when less than 1/10 of the file system is free
+
+_named = threading.Lock()  # guards _latest_ms
+_latest_ms = 0  # the latest time in the name of a file that this process has written
+
+
+class MaybeSpooled(OutcomeUnknown, OSError):
+    """Writing failed after the relay could already see some of the jobs."""
+
+
+def call_time_ms() -> int:
+    """Return the time for a call that starts now, in milliseconds since the epoch.
+
+    The time becomes the file's name. It is later than the name of every file that this process has written, which keeps
+    the jobs in order. The cluster counts a spooled job's delay from this time.
+    """
+    return max(time.time_ns() // 1_000_000, _latest_ms + 1)
 
 
 class Spool:
@@ -30,45 +44,56 @@ class Spool:
         if not os.path.isdir(folder) or not os.access(folder, os.W_OK | os.X_OK):
             raise Invalid(f"spool: {folder} is not a writable directory; kathikon relay --spool creates it", field="spool")
         self.folder = folder
-        self._last_ms = 0
 
     def enqueue(self, job: NewJob[Any]) -> str:
         """Write a job to the spool and return its id once it is on disk.
 
-        Raises Invalid for a batch member, and OSError if the write fails or the disk is more than 90% full.
+        Raises Invalid for a batch member, and OSError if the write fails or the disk is more than 90% full. If the job
+        may be relayed despite the failure, the OSError is also an OutcomeUnknown.
         """
-        self.write([dated(job)])
+        try:
+            self.write([job], call_time_ms())
+        except OutcomeUnknown as error:
+            error.job = job
+            raise
         return job.id
 
-    def write(self, jobs: Sequence[NewJob[Any]]) -> None:
-        """Write jobs to files, each atomically. Pass the jobs through dated() first. Raises OSError if the disk is
-        nearly full.
-        """
+    def write(self, jobs: Sequence[NewJob[Any]], called_ms: int) -> None:
+        """Write jobs to files, each atomically. `called_ms` comes from call_time_ms(). Raises as `enqueue()` does."""
         if any(job.options.batch is not None for job in jobs):
             raise Invalid("batch: batch members cannot be spooled, because the batch may finish before they are relayed", field="batch")
         disk = os.statvfs(self.folder)
         if disk.f_bavail < disk.f_blocks // FREE_SHARE or disk.f_favail < disk.f_files // FREE_SHARE:
             raise OSError(f"the file system of {self.folder} has less than 10% free")
-        lines = iter([line(job) for job in jobs])
-        while part := list(itertools.islice(lines, FILE_JOBS)):
-            self._write(b"".join(part))
+        texts = list(_files(jobs))
+        is_visible = False
+        try:
+            for number, text in enumerate(texts):
+                self._publish(_name(called_ms + number), text)
+                is_visible = True
+                self._sync_directory()
+        except OSError as error:
+            if not is_visible:
+                raise
+            which = f"job {jobs[0].id}" if len(jobs) == 1 else f"{len(jobs)} jobs, starting with {jobs[0].id},"
+            raise MaybeSpooled(f"{which} may or may not be in the spool {self.folder}: {error}; it is safe to resend with the same id",
+                               "unknown") from error
 
-    def _write(self, text: bytes) -> None:
-        # File names sort by time, which keeps the jobs in order.
-        self._last_ms = max(time.time_ns() // 1_000_000, self._last_ms + 1)
-        name = f"{self._last_ms:013}-{secrets.token_hex(8)}.jobs"
+    def _publish(self, name: str, text: bytes) -> None:
         hidden = os.path.join(self.folder, f".{name}")
         try:
             with open(hidden, "xb") as file:
                 os.fchmod(file.fileno(), 0o640)  # override the umask: the relay may be another user in the group
                 file.write(text)
                 file.flush()
-                os.fdatasync(file.fileno())
+                getattr(os, "fdatasync", os.fsync)(file.fileno())  # macOS has no fdatasync
             os.rename(hidden, os.path.join(self.folder, name))
         except BaseException:
             if os.path.exists(hidden):
                 os.unlink(hidden)
             raise
+
+    def _sync_directory(self) -> None:
         folder = os.open(self.folder, os.O_RDONLY | os.O_DIRECTORY)
         try:
             os.fsync(folder)
@@ -76,12 +101,28 @@ class Spool:
             os.close(folder)
 
 
-def dated(job: NewJob[R]) -> NewJob[R]:
-    """Return the job with its delay converted to an absolute time, so that every resend describes the same job."""
-    delay = job.options.delay
-    if delay is None or job.options.at is not None:
-        return job
-    return job.with_options(delay=None, at=datetime.now(timezone.utc) + timedelta(seconds=seconds(delay, "delay")))
+def _name(time_ms: int) -> str:
+    global _latest_ms
+    with _named:
+        _latest_ms = max(_latest_ms, time_ms)
+    return f"{time_ms:013}-{secrets.token_hex(8)}.jobs"
+
+
+def _files(jobs: Sequence[NewJob[Any]]) -> Iterator[bytes]:
+    """Yield the content of each file. Raises Invalid for a job that no file can hold."""
+    lines: list[bytes] = []
+    size = 0
+    for job in jobs:
+        text = line(job)
+        if len(text) > FILE_BYTES:
+            raise Invalid(f"args: job {job.id} has {len(text)} bytes, and a spool file holds at most {FILE_BYTES}", field="args")
+        if len(lines) == FILE_JOBS or size + len(text) > FILE_BYTES:
+            yield b"".join(lines)
+            lines, size = [], 0
+        lines.append(text)
+        size += len(text)
+    if lines:
+        yield b"".join(lines)
 
 
 def line(job: NewJob[Any]) -> bytes:
@@ -90,3 +131,7 @@ def line(job: NewJob[Any]) -> bytes:
     if "meta" in body:
         body["meta_base64"] = base64.b64encode(to_json(body.pop("meta"))).decode()
     return to_json(body) + b"\n"
+
+
+if hasattr(os, "register_at_fork"):  # a child must not inherit the lock from a thread that the child does not have
+    os.register_at_fork(before=_named.acquire, after_in_parent=_named.release, after_in_child=_named.release)

@@ -3,18 +3,26 @@ from __future__ import annotations
 
 import functools
 import inspect
-import logging
+import sys
 from collections.abc import Callable, Coroutine, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, fields
 from datetime import timedelta
+from types import UnionType
 from typing import Any, Generic, ParamSpec, Protocol, TypeVar, overload
 
 from .client import default
-from .job import Job, NewJob, Options
+from .job import Job, NewJob, Options, changed
+from .logs import log
 from .outcome import Outcome
-from .settings import milliseconds, seconds
+from .settings import delay_ms, seconds
 
-log = logging.getLogger("kathikon")
+if sys.version_info >= (3, 14):
+    from annotationlib import Format
+
+    # Annotations are evaluated lazily, so they may use names that only a type checker imports.
+    _signature = functools.partial(inspect.signature, annotation_format=Format.FORWARDREF)
+else:
+    _signature = inspect.signature
 
 P = ParamSpec("P")
 C = TypeVar("C")  # the return type of a direct call; a coroutine for an async function
@@ -43,7 +51,7 @@ class Task(Generic[P, C, R]):
         self.defaults = options
         self.manner = manner
         self.place = f"{function.__module__}.{function.__qualname__}"
-        self._signature = inspect.signature(function)
+        self._signature = _signature(function)
         for parameter in self._signature.parameters.values():
             if parameter.kind in (parameter.POSITIONAL_ONLY, parameter.VAR_POSITIONAL):
                 raise TypeError(f"task {name}: job arguments are passed by name, so the parameter {parameter} is not supported")
@@ -54,7 +62,7 @@ class Task(Generic[P, C, R]):
 
     def options(self, **options: Any) -> Task[P, C, R]:
         """Return a copy of the task with the given job options changed. See `Options`."""
-        return Task(self.name, self.function, replace(self.defaults, **options), self.manner)
+        return Task(self.name, self.function, changed(self.defaults, options), self.manner)
 
     def job(self, *args: P.args, **kwargs: P.kwargs) -> NewJob[R]:
         """Return a NewJob with these arguments, without enqueuing it."""
@@ -81,8 +89,8 @@ class Task(Generic[P, C, R]):
             return outcome
         try:
             after = backoff(attempt) if callable(backoff) else backoff[min(attempt, len(backoff)) - 1]
-            return "fail", {**outcome[1], "retry_in_ms": milliseconds(after, "backoff")}
-        except Exception:
+            return "fail", {**outcome[1], "retry_in_ms": delay_ms(after, "backoff", clamp=True)}
+        except BaseException:
             log.exception("task %s: invalid backoff; using the queue's backoff instead", self.name)
             return outcome
 
@@ -131,8 +139,12 @@ def task(
         backoff = [seconds(each, "backoff") for each in backoff]
         if not backoff:
             raise ValueError("backoff must contain at least one delay")
-    manner = HandlerOptions(limit, tuple(discard_on), process, backoff)
-    defaults = Options(**options)
+    discarded = () if isinstance(discard_on, type) else tuple(discard_on)
+    if isinstance(discard_on, type) or not all(isinstance(kind, (type, tuple, UnionType)) for kind in discarded):
+        raise TypeError(f"discard_on takes a tuple of exception classes, such as (KeyError,), not {discard_on!r}")
+    manner = HandlerOptions(limit, discarded, process, backoff)
+    defaults = changed(Options(), options, [option.name for option in fields(HandlerOptions)])
+    defaults.body()  # report an invalid value now rather than at the first enqueue
 
     def decorate(function: Callable[..., Any], /) -> Task[Any, Any, Any]:
         place = f"{function.__module__}.{function.__qualname__}"

@@ -10,85 +10,35 @@
 """
 from __future__ import annotations
 
-import asyncio
-import inspect
-import json
 import os
 import re
 import subprocess
 import tempfile
 import time
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 from dataclasses import replace
 from pathlib import Path
-from typing import Any
 from unittest import mock
 
-from .attempt import Attempt, running
-from .client import Client, default
-from .http1 import Pool
-from .job import Job, Made, NewJob
+from .client import default
+from .recorder import Recorded
 from .secret import Secret
 from .settings import parse_url
-from .task import tasks
-from .transport import Transport, all_transports, to_json
+from .transport import all_transports
 
-
-class Recorded(list[NewJob[Any]]):
-    """The recorded jobs, in enqueue order. Their arguments have been through JSON, as a worker would receive them.
-
-    `calls` lists all other requests, such as batches, schedules and cancellations, as (method, path, body) tuples.
-    """
-
-    def __init__(self) -> None:
-        super().__init__()
-        self.calls: list[tuple[str, str, Any]] = []
-
-    def take(self, job: NewJob[Any]) -> None:
-        body = json.loads(to_json(job.body()))
-        self.append(NewJob(job.worker, body["args"], job.options, job.id))
-
-    def run(self) -> None:
-        """Run the recorded jobs inline, including any jobs that they enqueue. Exceptions propagate to the caller."""
-        for job in self:
-            facts = {"id": job.id, "worker": job.worker, "queue": job.options.queue or "default", "attempt": 1, "max_attempts": 1,
-                     "tags": list(job.options.tags or ()), "args": job.args, "meta": job.options.meta}
-            token = running.set(Attempt(facts, lambda percent, note: None))
-            try:
-                value = tasks[job.worker].function(**job.args)
-                if inspect.iscoroutine(value):
-                    asyncio.run(value)
-            finally:
-                running.reset(token)
+__all__ = ["Recorded", "node", "recorded"]
 
 
 @contextmanager
 def recorded() -> Iterator[Recorded]:
     """Record all clients' requests instead of sending them, and yield a `Recorded` list.
 
-    A call that needs a real response, such as waiting for a result, raises RuntimeError.
+    A call that needs a real response, such as waiting for a result, raises RuntimeError. An embedded worker that is
+    started inside the block runs no jobs.
     """
     jobs = Recorded()
-
-    async def enqueue(client: Client, pool: Pool, job: NewJob[Any]) -> Job[Any]:
-        jobs.take(job)
-        return Job(job.id, "available", "new", client)
-
-    def enqueue_many(client: Client, many: Iterable[NewJob[Any]]) -> Made:
-        before = len(jobs)
-        for job in many:
-            jobs.take(job)
-        return Made(len(jobs) - before, 0, {})
-
-    async def ask(transport: Transport, pool: Pool, method: str, path: str, body: Any = None, **more: Any) -> Any:
-        if method == "GET" or path in ("/v1/jobs", "/v1/jobs/claim"):
-            raise RuntimeError(f"{method} {path} needs a real response, which recorded() cannot provide; use node()")
-        jobs.calls.append((method, path, None if body is None else json.loads(to_json(body))))
-        return {}
-
-    with (mock.patch.object(Client, "_enqueue", enqueue), mock.patch.object(Client, "enqueue_many", enqueue_many),
-          mock.patch.object(Transport, "ask", ask)):
+    with jobs.recording():
         yield jobs
 
 

@@ -4,10 +4,11 @@ from __future__ import annotations
 import functools
 import importlib
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from typing import Any
 
 from .attempt import Attempt
+from .reason import text_of, type_name
 
 TRACE_BYTES = 640  # the cluster's limit on a trace context
 
@@ -42,12 +43,15 @@ def span(attempt: Attempt) -> Iterator[Callable[[BaseException], None]]:
     trace, propagate = api
     parent, _, state = (attempt.trace or "").partition(" ")
     sender = propagate.extract({"traceparent": parent, "tracestate": state} if parent else {})
-    facts = {"messaging.system": "kathikon", "messaging.destination.name": attempt.queue, "messaging.message.id": attempt.id}
+    facts = {"messaging.system": "kathikon", "messaging.operation.name": "process", "messaging.operation.type": "process",
+             "messaging.destination.name": attempt.queue, "messaging.message.id": attempt.id}
     tracer = trace.get_tracer("kathikon")
     with tracer.start_as_current_span(attempt.worker, context=sender, kind=trace.SpanKind.CONSUMER, attributes=facts) as job:
 
         def failed(error: BaseException) -> None:
-            job.record_exception(error)
-            job.set_status(trace.Status(trace.StatusCode.ERROR, str(error)))
+            job.set_attribute("error.type", type_name(error))
+            job.set_status(trace.Status(trace.StatusCode.ERROR, text_of(error)))
+            with suppress(Exception):  # OpenTelemetry calls the exception's __str__, which may raise
+                job.record_exception(error)
 
         yield failed

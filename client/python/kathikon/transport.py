@@ -25,6 +25,7 @@ PAUSE = 0.05  # initial retry backoff; doubles up to PAUSE_MAX
 PAUSE_MAX = 1.0
 # How long to wait for a response before trying another node. The time doubles whenever all nodes have been tried.
 RESPONSE_TIMEOUT = 4.0
+DOUBLINGS_MAX = 16  # keeps the backoff from overflowing a float during a long outage
 TIMEOUT_MAX = 600.0  # the longest timeout that a node accepts
 # The timeout sent to the node is this much shorter than the client's timeout, so that the node has time to report that
 # the request had no effect.
@@ -48,7 +49,7 @@ class RetryPolicy:
     def response_timeout(self, now: float) -> float:
         """Return the response timeout, excluding long-poll time. It is short if there is another node to try."""
         most = self.to_send(now)
-        return most if self.nodes == 1 else min(most, RESPONSE_TIMEOUT * 2.0 ** (self.failed // self.nodes))
+        return most if self.nodes == 1 else min(most, RESPONSE_TIMEOUT * 2.0 ** min(self.failed // self.nodes, DOUBLINGS_MAX))
 
     def to_send(self, now: float) -> float:
         """Return the send timeout: the time remaining, or half of it if there is another node to try."""
@@ -60,7 +61,7 @@ class RetryPolicy:
 
         A Retry-After header is honored only after every node has been tried.
         """
-        pause = min(PAUSE * 2**self.failed, PAUSE_MAX) * (0.5 + self.rand() / 2)
+        pause = min(PAUSE * 2 ** min(self.failed, DOUBLINGS_MAX), PAUSE_MAX) * (0.5 + self.rand() / 2)
         self.failed += 1
         if self.failed % self.nodes == 0:
             pause = max(pause, min(retry_after, PAUSE_MAX))
@@ -85,9 +86,11 @@ def rejection(response: Response) -> errors.Error:
 
 def to_json(value: Any) -> bytes:
     """Encode compact JSON, as JavaScript does. Raises TypeError rather than silently converting a value to a string."""
-    _check_keys(value)
     try:
+        _check_keys(value)
         return json.dumps(value, separators=(",", ":"), ensure_ascii=False, allow_nan=False).encode()
+    except RecursionError:
+        raise TypeError("not JSON serializable: the value contains itself or is nested too deeply") from None
     except ValueError as error:
         raise TypeError(f"not JSON serializable: {error}") from None
 
@@ -265,4 +268,5 @@ def _after_fork() -> None:
         transport.blocking.close()
 
 
-os.register_at_fork(after_in_child=_after_fork)
+if hasattr(os, "register_at_fork"):  # Windows has no fork
+    os.register_at_fork(after_in_child=_after_fork)

@@ -2,27 +2,26 @@
 from __future__ import annotations
 
 import asyncio
-import logging
 import os
 import socket
 import sys
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import AbstractContextManager, contextmanager, nullcontext
+from contextlib import AbstractContextManager, ContextDecorator, contextmanager, nullcontext
 from datetime import timedelta
 from types import TracebackType
 from typing import Any
 
+from . import results, signals
 from .attempt import Attempt, running
 from .beside import WATCHDOG_MARKER
 from .client import Client, default
-from .engine import Engine
-from . import results, signals
+from .engine import Engine, engines
+from .errors import Error
+from .logs import log
 from .outcome import Outcome, is_deliberate, of_call, of_error
 from .settings import seconds
 from .task import Task, tasks
 from .trace import span
-
-log = logging.getLogger("kathikon")
 
 GRACE = 8.0  # in seconds; `docker stop` kills the process after 10 seconds
 
@@ -47,6 +46,8 @@ class Worker:
     name: the worker name that operators see. The default is the program's file name.
     """
 
+    _is_disabled = False  # testing.recorded() sets this, so that an embedded worker does not run real jobs
+
     def __init__(
         self,
         client: Client | None = None,
@@ -61,6 +62,13 @@ class Worker:
     ) -> None:
         if os.environ.get(WATCHDOG_MARKER):
             os._exit(0)
+        if os.name != "posix":
+            raise Error("a worker needs Linux, macOS or another POSIX system; on Windows, the package can only enqueue and manage jobs")
+        for option, hook in ("around", around), ("transaction", transaction), ("on_error", on_error):
+            if hook and (not callable(hook) or isinstance(hook, ContextDecorator)):
+                raise TypeError(f"{option} must be a function that the worker can call with a job, not {hook!r}")
+        if not isinstance(concurrency, int):
+            raise TypeError(f"concurrency must be an integer, not {concurrency!r}")
         if isinstance(queues, str):
             raise TypeError("queues must be a list of names, not a single string")
         if concurrency < 1:
@@ -86,8 +94,8 @@ class Worker:
     def run(self) -> None:
         """Process jobs until SIGTERM, SIGINT, SIGHUP or `stop()`, then shut down gracefully.
 
-        A second SIGTERM or SIGINT skips the grace period. Call this from the main thread. Raises Error if the cluster
-        rejects the worker or too many handlers hang.
+        A signal also shuts down the process's embedded workers, and a second SIGTERM or SIGINT skips the grace period.
+        Call this from the main thread. Raises Error if the cluster rejects the worker or too many handlers hang.
         """
         engine = self._engine_with(embedded=False)
         with _signals(engine):
@@ -111,7 +119,8 @@ class Worker:
             self._engine.quiet()
 
     def __enter__(self) -> Worker:
-        self._start(self._engine_with(embedded=True))
+        if not self._is_disabled:
+            self._start(self._engine_with(embedded=True))
         return self
 
     def __exit__(self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None) -> None:
@@ -120,7 +129,8 @@ class Worker:
             self._engine.over.wait()
 
     async def __aenter__(self) -> Worker:
-        self._start(self._engine_with(embedded=True, loop=asyncio.get_running_loop()))
+        if not self._is_disabled:
+            self._start(self._engine_with(embedded=True, loop=asyncio.get_running_loop()))
         return self
 
     async def __aexit__(self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None) -> None:
@@ -175,7 +185,8 @@ class Worker:
                     raised = error
                     raise
         except BaseException as error:
-            raised = raised or error  # keep the handler's exception; without one, the error came from the commit
+            if raised is None:  # keep the handler's exception; without one, the error came from the commit
+                raised = error
         assert raised is not None
         return of_error(raised, attempt, task.manner.discard_on), raised
 
@@ -184,8 +195,17 @@ class Worker:
             return
         try:
             self.on_error(error, attempt)
-        except Exception:
+        except BaseException:
             log.exception("on_error raised an exception")
+
+
+def stop_workers() -> None:
+    """Start a graceful shutdown of all workers in this process, so that they share one grace period.
+
+    Call this from the signal handler of an application that embeds workers. It is safe to call from any thread.
+    """
+    for engine in list(engines):
+        engine.stop()
 
 
 @contextmanager

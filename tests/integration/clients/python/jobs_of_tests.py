@@ -5,7 +5,7 @@ import os
 import signal
 import time
 
-from kathikon import Discard, Retry, Snooze, current, task
+from kathikon import Client, Discard, Retry, Snooze, current, task
 
 LEASE = 2 * int(os.environ.get("KTH_TIME_FACTOR", "1"))  # seconds
 OVER_LEASE = 1.25 * LEASE
@@ -143,3 +143,17 @@ async def add_up_async(partial: bool = False) -> list:
 @task("py.sum_process", process=True, max_attempts=1, **MINE)
 def add_up_in_process(partial: bool = False) -> list:
     return add_up(partial)
+
+
+@task("py.grow", max_attempts=1, **MINE)
+def grow() -> int:
+    """Adds three jobs and a nested batch to its own batch, and enqueues one job outside of that batch."""
+    member = ping.options(batch=current().batch)
+    with Client() as client, client.batch(outer=current().batch):
+        client.enqueue(member.job())
+        return client.enqueue_many([member.job(), ping.job(), member.job()]).new
+
+
+@task("py.grow_process", process=True, max_attempts=1, **MINE)
+def grow_in_process() -> int:
+    return grow()

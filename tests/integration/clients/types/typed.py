@@ -18,6 +18,8 @@ user: dict[str, int] = load_user.enqueue(7).result()
 also: Job[str] = Client().enqueue(send_mail.options(delay=60).job("ada@example.org"))
 with Client().batch(then=send_mail.job("ada@example.org"), if_failed="wait") as batch:
     batch.enqueue(send_mail.options(after=[good, also.id]).job("bob@example.org"))
+with Client().batch(key="june", need=1, duplicates="error") as keyed, keyed.batch() as nested:
+    callback: str | None = nested.job_id
 errors: list[str | None] = [one.error for one in batch.results() if batch.wait(timeout=60)["state"] == "failed"]
 
 send_mail.enqueue(4711)  # type: ignore[arg-type]

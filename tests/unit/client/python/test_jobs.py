@@ -1,5 +1,9 @@
 """Tests how jobs are encoded for a request."""
 import asyncio
+import socket
+import subprocess
+import sys
+import tempfile
 import unittest
 from datetime import datetime, timedelta, timezone
 from enum import Enum
@@ -9,7 +13,7 @@ import kathikon
 from kathikon.job import at_ms, id_of_key
 from kathikon.task import tasks
 from kathikon.testing import recorded
-from kathikon.transport import to_json
+from kathikon.transport import RetryPolicy, to_json
 
 
 def send_mail(to: str, *, template: str = "hello", **more: int) -> str:
@@ -76,8 +80,47 @@ class JobTest(unittest.TestCase):
         self.assertEqual(at_ms(datetime(1970, 1, 1, 1, tzinfo=timezone.utc)), 3600000)
         with self.assertRaisesRegex(TypeError, "a list of strings"):
             self.task.options(tags="red").job("ada").body()
-        with self.assertRaises(TypeError):
+        with self.assertRaisesRegex(TypeError, "unknown option 'max_attemps'; did you mean 'max_attempts'"):
             self.task.options(max_attemps=3)
+
+    def test_options_are_validated_at_startup(self):
+        for options, message in (({"timelimit": 1}, "did you mean 'time_limit'"), ({"lease": "1m"}, "lease: expected seconds"),
+                                 ({"discard_on": KeyError}, "tuple of exception"), ({"discard_on": ["KeyError"]}, "tuple of exception")):
+            with self.subTest(options), self.assertRaisesRegex(TypeError, message):
+                kathikon.task("other", **options)
+        for options in {"around": "name"}, {"on_error": 7}, {"concurrency": 2.5}:
+            with self.subTest(options), self.assertRaisesRegex(TypeError, f"^{next(iter(options))} must be"):
+                kathikon.Worker(**options)
+
+    def test_a_negative_delay_means_no_delay(self):
+        self.assertEqual(self.task.options(delay=-2).job("ada").body()["schedule_in_ms"], 0)
+
+    def test_annotations_are_not_evaluated(self):
+        annotation = "OnlyForTypeCheckers" if sys.version_info >= (3, 14) else "'OnlyForTypeCheckers'"
+        scope = {"__name__": "lazy"}
+        exec(f"def send(to: {annotation}) -> None: ...", scope)
+        self.assertEqual(kathikon.task("lazy")(scope["send"]).options(priority=1).job("ada").args, {"to": "ada"})
+
+
+class PortabilityTest(unittest.TestCase):
+    def test_the_package_imports_without_the_names_that_windows_and_macos_lack(self):
+        program = """
+import asyncio, os, random, secrets, signal, socket, subprocess, unittest.mock, uuid
+for module, names in ((os, "register_at_fork fork fdatasync statvfs killpg O_DIRECTORY"), (socket, "AF_UNIX MSG_DONTWAIT"),
+                      (signal, "SIGHUP SIGKILL SIGUSR1 pthread_sigmask")):
+    for name in names.split():
+        delattr(module, name)
+import kathikon, kathikon.testing
+with kathikon.testing.recorded() as jobs:
+    kathikon.Client().enqueue(kathikon.NewJob("w", {}))
+print(len(jobs))
+"""
+        self.assertEqual(subprocess.check_output([sys.executable, "-B", "-c", program], text=True), "1\n")
+
+    def test_the_backoff_does_not_overflow_in_a_long_outage(self):
+        policy = RetryPolicy(2, 1e6, 0, lambda: 1.0)
+        policy.failed = 5000
+        self.assertEqual((policy.pause(0, 0), policy.response_timeout(0)), (1.0, 600.0))
 
 
 class RecordedTest(unittest.TestCase):
@@ -116,6 +159,43 @@ class RecordedTest(unittest.TestCase):
         self.assertEqual([path.partition(batch.id)[2] or path for _, path, _ in jobs.calls],
                          ["/v1/batches", "/close", "/v1/schedules/nightly", f"/v1/jobs/{part.id}/cancel"])
         self.assertEqual(jobs.calls[0][2]["job"]["worker"], "mail.boss")
+
+    def test_a_callback_job_is_listed_and_runs_with_the_results_of_its_members(self):
+        seen = []
+
+        @kathikon.task("double")
+        def double(n: int) -> int:
+            if n == 2:
+                raise kathikon.Discard("no such row")
+            return 2 * n
+
+        @kathikon.task("report")
+        def report(name: str) -> None:
+            before = kathikon.current().before()
+            seen.append((name, before.state, [(one.args["n"], one.result, one.error) for one in before]))
+
+        with recorded() as jobs, kathikon.Client().batch(report.job("outer"), need=2) as outer:
+            first = outer.enqueue(double.job(1))
+            with outer.batch(report.job("inner")) as inner:
+                inner.enqueue_many(double.job(n) for n in (2, 3))
+            with outer.batch(report.job("never"), when="failed"):
+                report.options(after=[first]).enqueue("after")
+        self.assertEqual([job.args["name"] for job in jobs.callbacks], ["outer", "inner", "never"])
+        self.assertEqual(jobs.callbacks[0].id, outer.job_id)
+        jobs.run(callbacks=True)
+        self.assertEqual(seen, [("after", None, [(1, 2, None)]), ("inner", "failed", [(2, None, "no such row"), (3, 6, None)]),
+                                ("outer", "succeeded", [(1, 2, None)])])
+
+    def test_spools_workers_and_a_run_after_the_block_do_not_reach_a_cluster(self):
+        closed = self.enterContext(socket.socket())
+        closed.bind(("127.0.0.1", 0))
+        client = kathikon.Client(f"http://127.0.0.1:{closed.getsockname()[1]}", timeout=0)
+        first = kathikon.task("first")(lambda: client.schedule("nightly", "0 2 * * *", first.job()))
+        with recorded() as jobs, tempfile.TemporaryDirectory() as folder, kathikon.Worker(client) as worker:
+            kathikon.Spool(folder).enqueue(first.job())
+            self.assertIsNone(worker._engine)
+        jobs.run()
+        self.assertEqual([path for _, path, _ in jobs.calls], ["/v1/schedules/nightly"])
 
     def test_outside_of_a_worker_there_is_no_job(self):
         with self.assertRaisesRegex(LookupError, "must be called from a job handler"):

@@ -1,9 +1,12 @@
 """Tests how a job's outcome is determined, without a cluster or threads."""
+import math
 import unittest
+from datetime import timedelta
 
 from kathikon import Discard, Retry, Snooze, Stopped
 from kathikon.attempt import Attempt
-from kathikon.outcome import REASON_BYTES, of_error, of_result
+from kathikon.outcome import after_rejection, of_error, of_result
+from kathikon.reason import ERRORS_MAX, REASON_BYTES, reason_of
 
 
 def attempt():
@@ -53,10 +56,75 @@ class OutcomeTest(unittest.TestCase):
         except ValueError as error:
             self.assertRegex(self.of(error)[1]["reason"], r"(?s)^ValueError: x\n  .*test_outcome.py:\d+ in test_")
 
-    def test_a_result_that_cannot_be_stored_fails_for_good(self):
-        self.assertEqual(of_result(None), ("complete", {}))
-        self.assertEqual(of_result([1]), ("complete", {"result": [1]}))
-        for value in ({1}, "x" * 65535):
-            verb, words = of_result(value)
-            self.assertEqual((verb, words["permanent"]), ("fail", True))
-        self.assertEqual(of_result("x" * 65534)[0], "complete")
+    def test_a_result_that_cannot_be_stored_is_dropped_with_a_warning(self):
+        self.assertEqual(of_result(None, attempt()), ("complete", {}))
+        self.assertEqual(of_result("x" * 65534, attempt()), ("complete", {"result": "x" * 65534}))
+        cycle = []
+        cycle.append(cycle)
+        for value in ({1}, "x" * 65535, cycle, math.nan):
+            with self.assertLogs("kathikon", "WARNING") as logged:
+                self.assertEqual(of_result(value, attempt()), ("complete", {}))
+            self.assertIn("job 1 (w) is completed without its result", logged.output[0])
+
+    def test_delays_are_clamped_to_the_limits_of_a_node(self):
+        self.assertEqual(self.of(Snooze(timedelta(seconds=-2))), ("snooze", {"delay_ms": 1}))
+        self.assertEqual(self.of(Snooze(math.inf)), ("snooze", {"delay_ms": 315_360_000_000}))
+        self.assertEqual(self.of(Retry("busy", after=-2)), ("fail", {"reason": "busy", "retry_in_ms": 0}))
+
+    def test_a_delay_that_is_not_a_duration_fails_the_attempt_and_keeps_the_reason(self):
+        verb, fields = self.of(Retry("busy", after="soon"))
+        self.assertEqual((verb, list(fields)), ("fail", ["reason"]))
+        self.assertRegex(fields["reason"], r"(?s)^TypeError: Retry: .*'soon'.*Retry: busy")
+
+    def test_control_flow_passes_through_a_task_group_unless_an_error_accompanies_it(self):
+        self.assertEqual(self.of(BaseExceptionGroup("", [Stopped(), Stopped()]), "shutdown"), ("release", {}))
+        self.assertEqual(self.of(ExceptionGroup("", [ExceptionGroup("", [Snooze(1)])])), ("snooze", {"delay_ms": 1000}))
+        self.assertEqual(list(self.of(ExceptionGroup("", [Discard(), KeyError()]))[1]), ["reason"])
+
+    def test_stopped_without_a_stop_request_is_an_ordinary_failure(self):
+        self.assertEqual(self.of(Stopped()), ("fail", {"reason": "kathikon.errors.Stopped"}))
+
+    def test_a_rejected_outcome_discards_the_job_only_if_the_handler_asked_for_that(self):
+        self.assertEqual(after_rejection(("complete", {"result": 1}), "why"), ("complete", {}))
+        self.assertEqual(after_rejection(("snooze", {"delay_ms": 1}), "why"), ("fail", {"reason": "the cluster rejected the outcome: why"}))
+        self.assertTrue(after_rejection(("fail", {"reason": "", "permanent": True}), "why")[1]["permanent"])
+
+
+class ReasonTest(unittest.TestCase):
+    def test_notes_causes_and_group_members_follow_the_outermost_error(self):
+        member = KeyError("price")
+        member.add_note("in row 7")
+        error = RuntimeError("the import failed")
+        error.__cause__ = ExceptionGroup("rows", [member])
+        self.assertEqual(reason_of(error).splitlines(), [
+            "RuntimeError: the import failed", "Caused by: ExceptionGroup: rows (1 sub-exception)", "Group member: KeyError: 'price'",
+            "  Note: in row 7"])
+
+    def test_the_context_is_included_unless_it_is_suppressed(self):
+        error = ValueError("outer")
+        error.__context__ = KeyError("inner")
+        self.assertEqual(reason_of(error), "ValueError: outer\nWhile handling: KeyError: 'inner'")
+        error.__suppress_context__ = True
+        self.assertEqual(reason_of(error), "ValueError: outer")
+
+    def test_a_long_message_does_not_push_out_the_cause(self):
+        error = ValueError("x" * 9000)
+        error.__cause__ = KeyError("inner")
+        self.assertTrue(reason_of(error).endswith("x\nCaused by: KeyError: 'inner'"))
+        self.assertEqual(len(reason_of(error)), REASON_BYTES)
+
+    def test_cycles_and_large_groups_are_bounded(self):
+        first, second = KeyError(1), KeyError(2)
+        first.__cause__, second.__cause__ = second, first
+        self.assertEqual(reason_of(first), "KeyError: 1\nCaused by: KeyError: 2")
+        lines = reason_of(ExceptionGroup("many", [KeyError(n) for n in range(1000)])).splitlines()
+        self.assertEqual(lines[ERRORS_MAX:], ["More exceptions were omitted."])
+
+    def test_an_exception_that_cannot_be_formatted_keeps_its_type(self):
+        class Odd(Exception):
+            __notes__ = 7
+
+            def __str__(self):
+                raise SystemExit
+
+        self.assertRegex(reason_of(Odd()), r"Odd: <str\(\) failed>$")

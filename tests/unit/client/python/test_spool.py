@@ -52,7 +52,7 @@ class SpoolTest(unittest.TestCase):
         sent, written = self.asked[0][0], self.lines()[0]
         self.assertEqual(written.pop("meta_base64"), "eyJ4Ijoiw6QifQ==")
         self.assertEqual({**written, "meta": {"x": "ä"}}, sent)
-        self.assertNotIn("schedule_in_ms", sent)
+        self.assertEqual(sent["schedule_in_ms"], 5000)
         self.assertEqual({stat.S_IMODE(os.stat(os.path.join(self.folder, name)).st_mode) for name in os.listdir(self.folder)}, {0o640})
 
     def test_while_no_node_answers_one_call_a_second_tries_for_a_moment(self):
@@ -92,6 +92,40 @@ class SpoolTest(unittest.TestCase):
         with self.assertLogs("kathikon"), self.assertRaises(errors.Refused):
             self.client.enqueue(NewJob("w", {}))
         self.assertEqual(self.lines(), [])
+
+    def times(self):
+        return [int(name[:13]) for name in sorted(os.listdir(self.folder))]
+
+    def test_a_file_is_named_after_the_start_of_its_call_and_names_increase(self):
+        self.patch("kathikon.spool._latest_ms", 0)
+        self.patch("kathikon.spool.time.time_ns", lambda: (5000 + 10000 * len(self.asked)) * 1_000_000)  # a request takes 10 s
+        self.client.enqueue(NewJob("w", {}))
+        for _ in range(2):
+            kathikon.Spool(self.folder).enqueue(NewJob("w", {}))
+        self.assertEqual(self.times(), [5000, 15000, 15001])
+
+    def test_a_file_stays_within_the_size_that_the_relay_accepts(self):
+        self.patch("kathikon.spool.FILE_BYTES", 300)
+        self.client.enqueue_many(NewJob("w", {"n": n, "text": "x" * 50}) for n in range(5))
+        self.assertEqual([line["args"]["n"] for line in self.lines()], list(range(5)))
+        self.assertEqual([time - self.times()[0] for time in self.times()], [0, 1, 2])
+        with self.assertRaisesRegex(errors.Invalid, "holds at most 300"):
+            self.client.enqueue(NewJob("w", {"text": "x" * 300}))
+
+    def test_a_failed_sync_of_the_directory_is_an_unknown_outcome(self):
+        self.patch("kathikon.spool.os.fsync", mock.Mock(side_effect=OSError("I/O error")))
+        job = NewJob("w", {})
+        for enqueue in (self.client.enqueue, self.client.enqueue, kathikon.Spool(self.folder).enqueue):
+            with self.assertRaisesRegex(errors.OutcomeUnknown, job.id) as caught:
+                enqueue(job)
+            self.assertIs(caught.exception.job, job)
+        self.assertIsInstance(caught.exception, OSError)
+        self.assertEqual(len(self.lines()), 3)
+
+    def test_a_bulk_enqueue_returns_the_scoped_ids_of_the_response(self):
+        self.answer = {"new": 2, "exists": 0, "errors": [], "ids": [{"line": 2, "id": "scoped"}]}
+        jobs = [NewJob("w", {}), NewJob("w", {})]
+        self.assertEqual(self.client.enqueue_many(jobs).ids, {jobs[1].id: "scoped"})
 
     def test_a_forgotten_relay_shows_at_the_start(self):
         with self.assertRaisesRegex(errors.Invalid, "kathikon relay --spool creates it"):

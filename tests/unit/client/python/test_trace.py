@@ -42,6 +42,8 @@ class SpanTest(unittest.TestCase):
         start = api.get_tracer.return_value.start_as_current_span
         self.assertEqual((start.call_args.args, start.call_args.kwargs["context"]), (("mail.send",), {"traceparent": "00-a-b-01", "tracestate": "x=1"}))
         start.return_value.__enter__.return_value.record_exception.assert_called_once_with(error)
+        start.return_value.__enter__.return_value.set_attribute.assert_called_once_with("error.type", "ValueError")
+        self.assertEqual(start.call_args.kwargs["attributes"]["messaging.operation.name"], "process")
 
     def test_without_it_nothing_happens(self):
         with mock.patch.dict(sys.modules, {"opentelemetry": None}), trace.span(self.attempt()) as failed:

@@ -10,6 +10,7 @@ import threading
 import time
 import traceback
 import unittest
+import warnings
 from unittest import mock
 
 from kathikon import Client, Conflict, Full, Invalid, NewJob, OutcomeUnknown, Refused, Unavailable
@@ -390,6 +391,7 @@ class ClientTest(Case):
         node = MadeUpNode()
         transport = self.nodes(node)
         transport.call("GET", "/x")
+        self.enterContext(warnings.catch_warnings(action="ignore", category=DeprecationWarning))  # the fake node has threads
         if (child := os.fork()) == 0:
             try:
                 transport.call("GET", "/child")

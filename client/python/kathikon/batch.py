@@ -1,0 +1,154 @@
+"""Batches: groups of jobs with an optional callback job."""
+from __future__ import annotations
+
+import itertools
+import logging
+import weakref
+from collections.abc import Iterable, Mapping
+from datetime import timedelta
+from types import TracebackType
+from typing import TYPE_CHECKING, Any, TypeVar
+
+from . import errors
+from .attempt import membership
+from .http1 import Pool, now
+from .job import FINISHED, GeneratedId, Job, Made, NewJob, id_of_key, new_id
+from .results import Results, members
+
+if TYPE_CHECKING:
+    from .client import Client
+
+log = logging.getLogger("kathikon")
+R = TypeVar("R")
+CANCELLED = 0xFFFFFFFF  # the `need` of a cancelled batch
+
+
+class Batch:
+    """A batch that `Client.batch()` has opened. A `with` block closes the batch on exit.
+
+    id: the batch's id.
+    job_id: the id that the callback job has once the cluster creates it, or None if the batch has no callback job.
+    """
+
+    def __init__(self, client: Client, fields: Mapping[str, Any], key: str | None, duplicates: str) -> None:
+        if duplicates not in ("warn", "error"):
+            raise ValueError(f'duplicates must be "warn" or "error", not {duplicates!r}')
+        # This id is the one that a node derives from an Idempotency-Key. Unlike a header, it allows any text as the key.
+        wanted = {"id": new_id() if key is None else id_of_key(key), **fields, **membership(fields["outer"])}
+        opened = client.transport.call("POST", "/v1/batches", {name: value for name, value in wanted.items() if value is not None})
+        self.id: str = opened["id"]
+        self.job_id: str | None = opened.get("job_id")
+        if key is not None and opened["need"] == CANCELLED:
+            raise errors.Conflict(f"batch {self.id} with the key {key!r} was cancelled; use another key to start again", "conflict")
+        self._client = client
+        self._duplicates = duplicates
+        self._is_keyed = key is not None
+        self._is_filled = self._is_keyed and opened["state"] != "open"  # an earlier attempt added all members
+        self._positions = itertools.count()
+        # The key that each job was given, for as long as the application can refer to that job.
+        self._keys: weakref.WeakKeyDictionary[GeneratedId, str] = weakref.WeakKeyDictionary()
+
+    def enqueue(self, job: NewJob[R]) -> Job[R]:
+        """Enqueue a job as a member of this batch. See `Client.enqueue()`."""
+        member = self._as_member(job)
+        if self._is_filled:
+            return Job(member.id, "", "exists", self._client)
+        stored = self._client.enqueue(member)
+        if stored.outcome == "duplicate":
+            self._check_duplicate(member.id, stored.id)
+        return stored
+
+    def enqueue_many(self, jobs: Iterable[NewJob[Any]]) -> Made:
+        """Enqueue jobs as members of this batch. See `Client.enqueue_many()`."""
+        if self._is_filled:
+            return Made(0, sum(1 for _ in map(self._as_member, jobs)), {})
+        made = self._client.enqueue_many(map(self._as_member, jobs))
+        for id, holder in made.duplicates.items():
+            self._check_duplicate(id, holder)
+        return made
+
+    def batch(self, then: NewJob[Any] | None = None, *, key: str | None = None, **options: Any) -> Batch:
+        """Open a nested batch, which is a member of this batch. See `Client.batch()` for the options."""
+        if key is None and self._is_keyed:
+            key = self._next_key()
+        return self._client.batch(then, key=key, outer=self.id, **options)
+
+    def close(self) -> None:
+        """Close the batch to new jobs. The batch finishes once all its members have finished."""
+        self._client.transport.call("POST", f"/v1/batches/{self.id}/close")
+
+    def cancel(self) -> None:
+        """Cancel all unfinished members and ask running members to stop. The callback job does not run."""
+        self._client.transport.call("POST", f"/v1/batches/{self.id}/cancel")
+
+    def wait(self, timeout: float | timedelta | None = None) -> dict[str, Any]:
+        """Wait until the batch is closed and all its members have finished, and return its record.
+
+        The record has `state` ("succeeded" or "failed") and the counts `members`, `completed`, `cancelled` and
+        `discarded`. Raises TimeoutError after `timeout` (seconds or a timedelta; no limit by default).
+        """
+        return now(self._wait(self._client.transport.blocking, timeout))
+
+    async def wait_async(self, timeout: float | timedelta | None = None) -> dict[str, Any]:
+        """Async version of `wait()`."""
+        return await self._wait(await self._client.transport.streams(), timeout)
+
+    async def _wait(self, pool: Pool, timeout: float | timedelta | None) -> dict[str, Any]:
+        found = await self._client._wait_finished(pool, f"/v1/batches/{self.id}", timeout)
+        if found["state"] not in FINISHED:
+            raise TimeoutError(f"batch {self.id} has not finished yet: it is {found['state']}, and {found['completed']} of {found['members']} jobs "
+                               "are completed")
+        return found
+
+    def results(self, partial: bool = False) -> Results:
+        """Return the members' current outcomes, without waiting for them to finish.
+
+        If any results are missing, iteration raises ResultsGone unless `partial` is true.
+        """
+        pages = members(self._client.transport, self.id)
+        return Results(pages, now(pages(False, None)), partial)
+
+    async def results_async(self, partial: bool = False) -> Results:
+        """Async version of `results()`. Iterate over the result with `async for`."""
+        pages = members(self._client.transport, self.id)
+        return Results(pages, await pages(True, None), partial)
+
+    def _as_member(self, job: NewJob[R]) -> NewJob[R]:
+        """Return the job as a member. A keyed batch replaces a random id with one that every attempt derives alike."""
+        member = job.with_options(batch=self.id)
+        if not self._is_keyed:
+            return member
+        if isinstance(job.options.after, (list, tuple)):
+            member = member.with_options(after=[self._stored_as(dependency) for dependency in job.options.after])
+        generated = job.generated_id()
+        if generated is None:
+            return member
+        if generated not in self._keys:
+            self._keys[generated] = self._next_key()
+        return member.with_options(key=self._keys[generated])
+
+    def _stored_as(self, dependency: str | Job[Any] | NewJob[Any]) -> str | Job[Any] | NewJob[Any]:
+        """Return the id that this batch gave to a dependency, or else the dependency itself."""
+        generated = dependency.generated_id() if isinstance(dependency, NewJob) else None
+        return id_of_key(self._keys[generated]) if generated is not None and generated in self._keys else dependency
+
+    def _next_key(self) -> str:
+        return f"batch:{self.id}:{next(self._positions)}"
+
+    def _check_duplicate(self, id: str, holder: str) -> None:
+        if self._duplicates == "error":
+            error = errors.Conflict(f"job {id} was not added to batch {self.id}, because job {holder} holds its unique key", "duplicate")
+            error.holder = holder
+            raise error
+
+    def __enter__(self) -> Batch:
+        return self
+
+    def __exit__(self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None) -> None:
+        if kind is None:
+            self.close()
+        elif not self._is_keyed:  # a keyed batch stays open for the next attempt
+            try:
+                self.cancel()
+            except errors.Error as failure:  # do not mask the block's exception
+                log.warning("cannot cancel batch %s, so it stays open: %s", self.id, failure)

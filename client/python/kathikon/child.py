@@ -1,0 +1,100 @@
+"""The child process that runs handlers with process=True. processes.py is the worker's side."""
+from __future__ import annotations
+
+import asyncio
+import importlib
+import io
+import json
+import logging
+import signal
+import socket
+import sys
+import threading
+from types import FrameType
+from typing import Any
+
+from . import django, errors, logs, signals
+from .attempt import Attempt, running
+from .outcome import Outcome, is_deliberate, of_call, of_error
+from .processes import STOPPING, send
+from .task import tasks
+
+
+class Runner:
+    """Runs the jobs that the worker sends, one at a time."""
+
+    def __init__(self, pipe: socket.socket, notices: socket.socket) -> None:
+        self._pipe, self._notices = pipe, notices
+        self._lines = pipe.makefile(encoding="utf-8")
+        self._lock = threading.Lock()  # a handler's threads share the pipe
+        self._attempt: Attempt | None = None  # set while the handler can be interrupted
+
+    def serve(self) -> None:
+        signal.signal(signal.SIGUSR1, self._interrupt)
+        with self._pipe, self._notices, self._lines:
+            for line in self._lines:
+                outcome, meant = self._run(json.loads(line))
+                logs.flush()
+                self._send({"outcome": outcome, "meant": meant})
+
+    def _run(self, wanted: dict[str, Any]) -> tuple[Outcome | None, bool]:
+        """Return the job's outcome, and whether the handler chose that outcome deliberately."""
+        attempt = Attempt(wanted["job"], lambda percent, note: self._send({"progress": [percent, str(note)]}), self._pages)
+        attempt.is_worker_stopping = lambda: STOPPING in self._read_notices()
+        running.set(attempt)
+        discard_on: tuple[type[Exception], ...] = ()
+        try:
+            importlib.import_module(wanted["module"])
+            if wanted["log_level"] is not None:  # this call does nothing if the application has configured logging
+                logging.basicConfig(level=wanted["log_level"], format=logs.FORMAT)
+            task = tasks[attempt.worker]
+            discard_on = task.manner.discard_on
+            with django.for_each_job(attempt):
+                try:
+                    self._attempt = attempt
+                    self._interrupt()  # the signal may have arrived during the import
+                    return of_call(task, attempt, asyncio.run), False
+                finally:
+                    self._attempt = None
+        except BaseException as error:
+            return of_error(error, attempt, discard_on), is_deliberate(error)
+
+    def _read_notices(self) -> list[str]:
+        """Return all notices so far. They stay in the socket, because the worker sends no more jobs after a notice."""
+        try:
+            return self._notices.recv(256, socket.MSG_PEEK | socket.MSG_DONTWAIT).decode().splitlines()
+        except OSError:
+            return []
+
+    def _interrupt(self, number: int = 0, frame: FrameType | None = None) -> None:
+        """Raise Stopped in the handler if the worker has sent a stop reason."""
+        reasons = [notice for notice in self._read_notices() if notice != STOPPING]
+        if reasons and self._attempt is not None and self._attempt.stop_reason is None:
+            self._attempt.stop_reason = reasons[0]
+            self._attempt.check()
+
+    def _send(self, message: dict[str, Any]) -> None:
+        with self._lock:
+            send(self._pipe, message)
+
+    async def _pages(self, on_loop: bool, cursor: str | None) -> dict[str, Any]:
+        with self._lock:
+            send(self._pipe, {"before": cursor})
+            message = json.loads(self._lines.readline())
+        if "refused" in message:
+            kind, *about = message["refused"]
+            raise getattr(errors, kind)(*about)
+        page: dict[str, Any] = message["page"]
+        return page
+
+
+@signals.caught()  # a service manager signals all processes of a service, and the worker decides when this one exits
+def main() -> None:
+    """Run jobs until the worker exits. The arguments are the file descriptors of the two sockets."""
+    pipe, notices = (socket.socket(fileno=int(argument)) for argument in sys.argv[1:])
+    pipe.set_inheritable(False)
+    notices.set_inheritable(False)
+    if isinstance(sys.stdout, io.TextIOWrapper):
+        sys.stdout.reconfigure(line_buffering=True)  # keep the output of a handler that crashes or is killed
+    django.set_up()
+    Runner(pipe, notices).serve()

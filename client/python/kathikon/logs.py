@@ -1,0 +1,51 @@
+"""The worker's logger, and the output of worker processes."""
+from __future__ import annotations
+
+import logging
+import math
+import sys
+import time
+import traceback
+from contextlib import suppress
+from typing import Any
+
+FORMAT = "%(asctime)s %(levelname)s %(name)s: %(message)s"
+
+
+class GuardedLogger(logging.LoggerAdapter):  # type: ignore[type-arg]
+    """A logger that never raises. Log filters and handlers are application code, which must not stop a worker."""
+
+    def log(self, level: int, msg: object, *args: object, **kwargs: Any) -> None:
+        try:
+            self.logger.log(level, msg, *args, stacklevel=2, **kwargs)
+        except BaseException:
+            with suppress(Exception):
+                traceback.print_exc()
+
+
+log = GuardedLogger(logging.getLogger("kathikon"))
+
+
+class Throttled:
+    """Limits how often a recurring message is logged."""
+
+    def __init__(self) -> None:
+        self._logged_at: dict[str, float] = {}
+
+    def warn(self, key: str, seconds: float, text: str, *fields: object, level: int = logging.WARNING) -> bool:
+        """Log a message at most once per `seconds` for each key. Return whether it was logged."""
+        now = time.monotonic()
+        if now < self._logged_at.get(key, -math.inf) + seconds:
+            return False
+        if len(self._logged_at) >= 1000:
+            self._logged_at.clear()
+        self._logged_at[key] = now
+        log.log(level, text, *fields)
+        return True
+
+
+def flush() -> None:
+    """Flush the standard streams, before an exit that would lose their buffers."""
+    for stream in (sys.stdout, sys.stderr):
+        with suppress(AttributeError, OSError, ValueError):  # the stream may be None, broken or closed
+            stream.flush()

@@ -1,0 +1,181 @@
+"""The process pool for tasks with process=True. child.py is the program that each process runs."""
+from __future__ import annotations
+
+import json
+import logging
+import math
+import os
+import signal
+import socket
+import subprocess
+import sys
+import time
+from collections.abc import Callable
+from contextlib import suppress
+from typing import TYPE_CHECKING, Any
+
+from . import errors
+from .attempt import Attempt
+from .http1 import is_readable, now
+from .keeper import end_session
+from .outcome import Failed, Outcome, of_stop
+
+if TYPE_CHECKING:
+    from .task import Task
+
+POLL_INTERVAL = 0.1  # seconds between checks that a child process is alive and that its job should continue
+STOP_TIME = 1.0  # seconds for a stopped handler's `finally` blocks, before its process is killed
+EXIT_TIME = 0.5  # seconds for the idle processes' exit handlers at shutdown
+STOPPING = "stopping"  # the notice that the worker is shutting down; any other notice is a stop reason
+
+
+class Processes:
+    """A pool of reusable child processes for tasks with process=True. Calls `changed` whenever `leaders` changes."""
+
+    def __init__(self, changed: Callable[[], object]) -> None:
+        self.leaders: set[int] = set()
+        self._changed = changed
+        self._idle: list[Child] = []
+
+    def run(self, task: Task[Any, Any, Any], attempt: Attempt) -> Outcome:
+        """Run the job in a child process and return its successful outcome. Raises `Failed` otherwise."""
+        child = self._take()
+        try:
+            return child.run(task, attempt)
+        finally:
+            if child.is_alive() and attempt.stop_reason is None:
+                self._idle.append(child)
+            else:
+                self._end(child)
+
+    def _take(self) -> Child:
+        while True:
+            try:
+                child = self._idle.pop()
+            except IndexError:
+                child = Child()
+                self.leaders.add(child.pid)
+                self._changed()
+                return child
+            if child.is_alive():
+                return child
+            self._end(child)
+
+    def _end(self, child: Child) -> None:
+        child.end()
+        self.leaders.discard(child.pid)
+        self._changed()
+
+    def close(self) -> None:
+        """Let the idle processes exit, and then kill all processes that remain."""
+        idle, self._idle = self._idle, []
+        for child in idle:
+            child.ask_to_exit()
+        until = time.monotonic() + EXIT_TIME
+        while any(child.is_alive() for child in idle) and time.monotonic() < until:
+            time.sleep(0.01)
+        for child in idle:
+            self._end(child)
+        for leader in list(self.leaders):
+            end_session(leader)
+
+
+class Child:
+    """A new interpreter (not a fork) that communicates in JSON lines.
+
+    The child is a session leader, so its descendants can be killed with it. A second socket carries notices from the
+    worker, which the child can read while its handler is running.
+    """
+
+    def __init__(self) -> None:
+        self._buffer = b""
+        self._knows_of_shutdown = False
+        self._kill_at = math.inf
+        self._pipe, their_pipe = socket.socketpair()
+        self._notices, their_notices = socket.socketpair()
+        with their_pipe, their_notices:
+            descriptors = [their_pipe.fileno(), their_notices.fileno()]
+            self._process = subprocess.Popen(
+                [sys.executable, "-c", "from kathikon import child; child.main()", *map(str, descriptors)],
+                stdin=subprocess.DEVNULL,
+                pass_fds=descriptors,
+                env={**os.environ, "PYTHONPATH": os.pathsep.join(path or os.getcwd() for path in sys.path)},
+                start_new_session=True,
+            )
+        self.pid = self._process.pid
+
+    def is_alive(self) -> bool:
+        return self._process.poll() is None
+
+    def run(self, task: Task[Any, Any, Any], attempt: Attempt) -> Outcome:
+        root = logging.getLogger()
+        try:
+            send(self._pipe, {"module": task.function.__module__, "job": attempt.facts(), "log_level": root.level if root.handlers else None})
+            while message := self._next(attempt):
+                if "progress" in message:
+                    attempt.progress(*message["progress"])
+                elif "before" in message:
+                    send(self._pipe, _page(attempt, message["before"]))
+                elif message["outcome"] and message["outcome"][0] == "complete":
+                    return "complete", message["outcome"][1]
+                elif attempt.stop_reason is not None:
+                    break
+                else:
+                    raise Failed(message["outcome"] and (message["outcome"][0], message["outcome"][1]), message["meant"])
+        except ConnectionError:
+            pass  # the child has exited
+        code = self.end()
+        if attempt.stop_reason is not None:
+            raise Failed(of_stop(attempt.stop_reason), meant=True)
+        how = signal.Signals(-code).name if code < 0 else f"exit code {code}"
+        raise Failed(("fail", {"reason": f"its process ended: {how}"}))
+
+    def _next(self, attempt: Attempt) -> Any:
+        """Return the child's next message, or None if the child has exited or must be killed. A fork of the child may
+        keep the pipe open.
+        """
+        while b"\n" not in self._buffer:
+            self._notify(attempt)
+            if time.monotonic() >= self._kill_at:
+                return None
+            if is_readable(self._pipe, POLL_INTERVAL):
+                data = self._pipe.recv(1 << 16)
+                if not data:
+                    return None
+                self._buffer += data
+            elif self._process.poll() is not None:
+                return None
+        line, _, self._buffer = self._buffer.partition(b"\n")
+        return json.loads(line)
+
+    def _notify(self, attempt: Attempt) -> None:
+        """Send each notice once. A stop also interrupts the handler with a signal."""
+        if attempt.stopping and not self._knows_of_shutdown:
+            self._knows_of_shutdown = True
+            self._notices.sendall(f"{STOPPING}\n".encode())
+        if attempt.stop_reason is not None and self._kill_at == math.inf:
+            self._kill_at = time.monotonic() + STOP_TIME
+            self._notices.sendall(f"{attempt.stop_reason}\n".encode())
+            self._process.send_signal(signal.SIGUSR1)
+
+    def ask_to_exit(self) -> None:
+        with suppress(OSError):
+            self._pipe.shutdown(socket.SHUT_WR)
+
+    def end(self) -> int:
+        end_session(self.pid)
+        self._pipe.close()
+        self._notices.close()
+        return self._process.wait()
+
+
+def send(pipe: socket.socket, what: Any) -> None:
+    pipe.sendall(json.dumps(what).encode() + b"\n")
+
+
+def _page(attempt: Attempt, cursor: str | None) -> dict[str, Any]:
+    """Fetch a page of upstream results for a child process, which has no client."""
+    try:
+        return {"page": now(attempt.pages(False, cursor))}
+    except errors.Error as error:
+        return {"refused": [type(error).__name__, str(error), error.type, error.status]}

@@ -1,0 +1,160 @@
+"""The recorder behind `testing.recorded()`. It keeps jobs in a list, and runs them without a cluster."""
+from __future__ import annotations
+
+import asyncio
+import inspect
+import json
+from collections.abc import Iterable, Iterator
+from contextlib import contextmanager
+from dataclasses import dataclass, replace
+from typing import Any
+from unittest import mock
+
+from .attempt import Attempt, running
+from .batch import Batch
+from .client import Client
+from .errors import Discard
+from .http1 import Pool
+from .job import Job, Made, NewJob, new_id
+from .outcome import of_result
+from .spool import Spool
+from .task import tasks
+from .transport import Transport, to_json
+from .worker import Worker
+
+
+@dataclass
+class RecordedBatch:
+    fields: dict[str, Any]  # the request that opened the batch
+    callback: NewJob[Any] | None = None
+    state: str = "open"  # then "closed", and finally "succeeded" or "failed"
+
+
+class Recorded(list[NewJob[Any]]):
+    """The recorded jobs, in enqueue order. Their arguments have been through JSON, as a worker would receive them.
+
+    `calls` lists all other requests, such as batches, schedules and cancellations, as (method, path, body) tuples.
+    """
+
+    def __init__(self) -> None:
+        super().__init__()
+        self.calls: list[tuple[str, str, Any]] = []
+        self._batches: dict[str, RecordedBatch] = {}
+        self._finished: dict[str, dict[str, Any]] = {}  # the records of the jobs that have run, by id
+
+    @property
+    def callbacks(self) -> list[NewJob[Any]]:
+        """The callback jobs of the recorded batches."""
+        return [batch.callback for batch in self._batches.values() if batch.callback is not None]
+
+    def take(self, job: NewJob[Any]) -> None:
+        self.append(_as_received(job))
+
+    def run(self, *, callbacks: bool = False) -> None:
+        """Run the recorded jobs inline, including any jobs that they enqueue. Exceptions propagate to the caller.
+
+        With `callbacks`, each closed batch then finishes, and its callback job runs with the members' results. A member
+        that raises Discard counts as discarded instead of failing the test.
+        """
+        with self.recording():
+            done = 0
+            while True:
+                for job in self[done:]:
+                    done += 1
+                    self._run(job, self._dependencies(job), may_discard=callbacks and job.options.batch is not None)
+                if done == len(self) and not (callbacks and self._finish_next_batch()):
+                    return
+
+    @contextmanager
+    def recording(self) -> Iterator[None]:
+        """Redirect all clients and spools to this recorder."""
+        async def enqueue(client: Client, pool: Pool, job: NewJob[Any]) -> Job[Any]:
+            self.take(job)
+            return Job(job.id, "available", "new", client)
+
+        def enqueue_many(sender: object, jobs: Iterable[NewJob[Any]], called_ms: int = 0) -> Made:
+            before = len(self)
+            for job in jobs:
+                self.take(job)
+            return Made(len(self) - before, 0, {})
+
+        async def ask(transport: Transport, pool: Pool, method: str, path: str, body: Any = None, **more: Any) -> Any:
+            return self._respond(method, path, body)
+
+        def batch(client: Client, then: NewJob[Any] | None = None, **options: Any) -> Batch:
+            opened = open_batch(client, then, **options)
+            if then is not None:
+                opened.job_id = opened.job_id or new_id()
+                self._batches[opened.id].callback = _as_received(replace(then, id=opened.job_id))
+            return opened
+
+        with (mock.patch.multiple(Client, _enqueue=enqueue, enqueue_many=enqueue_many, batch=batch), mock.patch.object(Transport, "ask", ask),
+              mock.patch.object(Spool, "write", enqueue_many), mock.patch.object(Worker, "_is_disabled", True)):
+            yield
+
+    def _respond(self, method: str, path: str, body: Any) -> dict[str, Any]:
+        if method == "GET" or path in ("/v1/jobs", "/v1/jobs/claim"):
+            raise RuntimeError(f"{method} {path} needs a real response, which recorded() cannot provide; use node()")
+        self.calls.append((method, path, None if body is None else json.loads(to_json(body))))
+        match path.split("/")[2:]:
+            case ["batches"] if body and "id" in body:
+                batch = self._batches.setdefault(body["id"], RecordedBatch(body))
+                return {"id": body["id"], "state": batch.state, "need": body.get("need", 0), "job_id": batch.callback and batch.callback.id}
+            case ["batches", id, "close"] if id in self._batches and self._batches[id].state == "open":
+                self._batches[id].state = "closed"
+            case ["batches", id, "cancel"] if id in self._batches:
+                self._batches[id].state = "failed"
+        return {}
+
+    def _run(self, job: NewJob[Any], upstream: dict[str, Any], may_discard: bool = False) -> None:
+        """Run a job whose `before()` returns the page `upstream`, and keep the job's outcome."""
+        async def pages(on_loop: bool, cursor: Any) -> dict[str, Any]:
+            return {**upstream, "cursor": None}
+
+        facts = {"id": job.id, "worker": job.worker, "queue": job.options.queue or "default", "attempt": 1, "max_attempts": 1,
+                 "tags": list(job.options.tags or ()), "args": job.args, "meta": job.options.meta, "batch": job.options.batch}
+        attempt = Attempt(facts, lambda percent, note: None, pages)
+        token = running.set(attempt)
+        try:
+            value = tasks[job.worker].function(**job.args)
+            if inspect.iscoroutine(value):
+                value = asyncio.run(value)
+            self._finished[job.id] = {**facts, "state": "completed", "errors": [], **of_result(value, attempt)[1]}
+        except Discard as error:
+            if not may_discard:
+                raise
+            self._finished[job.id] = {**facts, "state": "discarded", "errors": [{"reason": str(error) or "Discard"}]}
+        finally:
+            running.reset(token)
+
+    def _dependencies(self, job: NewJob[Any]) -> dict[str, Any]:
+        ids = job.options.body().get("after", [])
+        found = [self._finished[id] for id in ids if id in self._finished]
+        return {"kind": "jobs" if ids else "nothing", "jobs": found, "gone": len(ids) - len(found)}
+
+    def _finish_next_batch(self) -> bool:
+        """Finish a closed batch whose nested batches have finished, and run its callback job. Return False if there is
+        no such batch.
+        """
+        for id, batch in self._batches.items():
+            nested = [other.state for other in self._batches.values() if other.fields.get("outer") == id]
+            if batch.state == "closed" and not {"open", "closed"} & set(nested):
+                jobs = [job for job in self._finished.values() if job["batch"] == id]
+                members = len(jobs) + len(nested)
+                completed = sum(job["state"] == "completed" for job in jobs) + nested.count("succeeded")
+                has_succeeded = completed >= (batch.fields.get("need") or members)
+                if not has_succeeded and batch.fields.get("if_failed") == "wait":
+                    continue
+                batch.state = "succeeded" if has_succeeded else "failed"
+                counts = {"id": id, "state": batch.state, "members": members, "completed": completed, "cancelled": 0, "discarded": members - completed}
+                if batch.callback is not None and batch.fields.get("when", "ended") in ("ended", batch.state):
+                    self._run(batch.callback, {"kind": "batch", "batch": counts, "jobs": jobs, "gone": 0})
+                return True
+        return False
+
+
+open_batch = Client.batch  # the real method, which the recorder wraps
+
+
+def _as_received(job: NewJob[Any]) -> NewJob[Any]:
+    return NewJob(job.worker, json.loads(to_json(job.body()))["args"], job.options, job.id)

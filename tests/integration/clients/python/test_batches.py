@@ -1,0 +1,88 @@
+"""Tests keyed batches, growing batches and duplicates in batches against a real node."""
+import os
+import unittest
+
+import jobs_of_tests as jobs
+from kathikon import Client, Conflict, NewJob, Worker
+from kathikon.testing import node
+
+DEADLINE = 30 * int(os.environ.get("KTH_TIME_FACTOR", "1"))
+
+
+def setUpModule():
+    global client
+    unittest.enterModuleContext(node())
+    client = unittest.enterModuleContext(Client())
+    unittest.enterModuleContext(Worker(client, ["python"]))
+
+
+def idle(n, **options):
+    return NewJob("idle", {"n": n}).with_options(queue="idle", **options)
+
+
+def record(batch):
+    return client.request("GET", f"/v1/batches/{batch.id}")
+
+
+class KeyedBatchTest(unittest.TestCase):
+    def fill(self, fails):
+        with client.batch(idle(0), key="Müller\r\n1") as batch:
+            first = idle(1)
+            outcomes = [batch.enqueue(first).outcome, batch.enqueue(idle(2, after=[first])).outcome]
+            with batch.batch() as nested:
+                outcomes.append(nested.enqueue(idle(3)).outcome)
+            if fails:
+                raise KeyError("halfway")
+            made = batch.enqueue_many([idle(4), idle(5, key="own key")])
+        return batch, outcomes, (made.new, made.exists)
+
+    def test_each_attempt_continues_the_batch_and_adds_every_member_once(self):
+        self.assertRaises(KeyError, self.fill, fails=True)
+        self.assertEqual(self.fill(fails=False)[1:], (["exists"] * 3, (2, 0)))
+        batch, *repeated = self.fill(fails=False)
+        self.assertEqual(repeated, [["exists"] * 3, (0, 2)])
+        self.assertEqual((record(batch)["state"], record(batch)["members"]), ("closed", 5))
+
+    def test_ids_follow_the_formula_that_all_packages_share(self):
+        by_header = client.transport.call("POST", "/v1/batches", {}, headers={"Idempotency-Key": "shared"})
+        batch, job = client.batch(key="shared"), idle(0)
+        self.assertEqual(batch.id, by_header["id"])
+        own = NewJob("idle", {}, id="1" * 32)
+        ids = [batch.enqueue(member).id for member in (own, job, job, idle(1))]
+        self.assertEqual(ids, [own.id, *(idle(0, key=f"batch:{batch.id}:{n}").id for n in (0, 0, 1))])
+
+    def test_a_cancelled_batch_cannot_be_opened_again(self):
+        client.batch(key="cancelled").cancel()
+        with self.assertRaisesRegex(Conflict, "was cancelled"):
+            client.batch(key="cancelled")
+
+
+class MemberTest(unittest.TestCase):
+    def test_a_member_adds_jobs_and_batches_to_its_closed_batch(self):
+        for task in jobs.grow, jobs.grow_in_process:
+            with self.subTest(task.name):
+                jobs.ping.enqueue().result(DEADLINE)  # a queue must exist before it can be paused
+                client.request("POST", "/v1/queues/python/pause")
+                with client.batch() as batch:
+                    job = batch.enqueue(task.job())
+                client.request("POST", "/v1/queues/python/resume")
+                self.assertEqual(job.result(DEADLINE), 3)
+                self.assertEqual(batch.wait(DEADLINE)["completed"], 5)
+
+    def test_a_duplicate_is_a_warning_or_an_error(self):
+        holder = client.enqueue(idle(0, unique="held"))
+        with self.assertLogs("kathikon", "WARNING") as logged:
+            self.assertEqual(client.batch().enqueue(idle(1, unique="held")).outcome, "duplicate")
+            strict = client.batch(duplicates="error")
+            for enqueue in strict.enqueue, lambda job: strict.enqueue_many([job]):
+                with self.assertRaises(Conflict) as caught:
+                    enqueue(idle(1, unique="held"))
+                self.assertEqual(caught.exception.holder, holder.id)
+        self.assertEqual(sum(f"is a duplicate of job {holder.id}" in line for line in logged.output), 3)
+
+    def test_a_batch_succeeds_with_the_members_that_it_needs_and_names_its_callback_job(self):
+        with client.batch(jobs.ping.job(), need=1, when="succeeded") as batch:
+            batch.enqueue_many([jobs.greet.job("ada"), jobs.say.job("never")])
+        self.assertEqual(batch.wait(DEADLINE)["state"], "succeeded")
+        self.assertEqual(client.result(batch.job_id, DEADLINE), "pong")
+        self.assertEqual([one.args for one in batch.results()], [{"to": "ada"}, {"what": "never"}])

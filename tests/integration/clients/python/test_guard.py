@@ -1,0 +1,138 @@
+"""Application code cannot stop a worker, and the worker does not harm its handlers."""
+import asyncio
+import logging
+import os
+import subprocess
+import sys
+import time
+import unittest
+from unittest import mock
+
+import unruly_tasks as tasks
+from kathikon import Client, JobFailed, NewJob, Worker, stop_workers
+from kathikon.testing import node
+
+DEADLINE = 30 * int(os.environ.get("KTH_TIME_FACTOR", "1"))
+
+
+class Case(unittest.TestCase):
+    def setUp(self):
+        self.enterContext(node())  # on a shared node, a requeued job would reach the next test's worker
+        self.client = self.enterContext(Client())
+
+    def wait_until(self, condition):
+        until = time.monotonic() + DEADLINE
+        while not condition():
+            self.assertLess(time.monotonic(), until)
+            time.sleep(0.02)
+
+    def running(self, *jobs):
+        self.wait_until(lambda: all("progress" in self.client.get(job.id) for job in jobs))
+        return jobs
+
+    def reason(self, job):
+        with self.assertRaises(JobFailed) as caught:
+            job.result(DEADLINE)
+        return caught.exception.job["errors"][-1]["reason"]
+
+
+class GuardTest(Case):
+    def test_handlers_hooks_backoff_functions_and_loggers_affect_only_their_own_job(self):
+        logger = logging.getLogger("kathikon")
+        self.enterContext(mock.patch.object(logger, "isEnabledFor", lambda level: True))
+        self.enterContext(mock.patch.object(logger, "filters", [lambda record: sys.exit(5)]))
+        self.enterContext(mock.patch("traceback.print_exc"))
+        with Worker(self.client, ["unruly"], concurrency=2, grace=DEADLINE, on_error=lambda error, job: sys.exit(6)):
+            bystander, = self.running(tasks.checkpoint.enqueue())
+            for task in tasks.throw, tasks.throw_async, tasks.throw_in_subtask, tasks.throw_in_process:
+                for name in tasks.ERRORS:
+                    with self.subTest(task=task.name, error=name):
+                        self.assertIn(name, self.reason(task.enqueue(name)).splitlines()[0])
+            self.assertIsNone(tasks.clock.enqueue().result(DEADLINE))
+        self.assertEqual(bystander.result(DEADLINE), ["saved", None])
+
+    def test_an_exit_call_does_not_stop_the_event_loop_of_the_application(self):
+        async def application():
+            async with Worker(self.client, ["unruly"]):
+                for name in "SystemExit", "CancelledError":
+                    with self.assertRaisesRegex(JobFailed, name):
+                        await (await tasks.throw_async.enqueue_async(name)).result_async(DEADLINE)
+
+        with self.assertLogs("kathikon", "WARNING"):
+            asyncio.run(application())
+
+    def test_arguments_that_do_not_fit_are_requeued_but_a_type_error_in_the_handler_fails(self):
+        with self.assertLogs("kathikon", "WARNING") as logged, Worker(self.client, ["unruly"], concurrency=5000):
+            for args in {"a": 1, "b": 2, "currency": "EUR"}, {"a": 1}, [1, 2]:
+                job = self.client.enqueue(NewJob("add", args, tasks.add.defaults))
+                self.wait_until(lambda: self.client.get(job.id)["state"] == "scheduled")
+                self.assertEqual(self.client.get(job.id)["attempts"], 0)
+            self.assertRegex(self.reason(tasks.add.enqueue(1, "2")), "^TypeError: unsupported operand")
+            retried = tasks.add.options(max_attempts=1000).enqueue(1, "2")
+            self.wait_until(lambda: self.client.get(retried.id)["errors"])
+        for expected in "'currency'.*Requeuing", "attempt 1 of 1, and is discarded", "attempt 1 of 1000, and will be retried":
+            self.assertRegex("\n".join(logged.output), expected)
+
+    def test_producers_workers_and_watchdogs_accept_an_ipv6_address(self):
+        url = os.environ["KATHIKON_URL"].replace("127.0.0.1", "[::ffff:127.0.0.1]")  # this works even if loopback has no ::1
+        with Client(url) as client, mock.patch("kathikon.beside.CONTROL_POLL", 0.1), Worker(client, ["unruly"]) as worker:
+            self.assertEqual(client.enqueue(tasks.add.job(1, 2)).result(DEADLINE), 3)
+            client.request("POST", f"/v1/sessions/{worker._engine._session}/quiet")
+            self.wait_until(lambda: worker._engine._quiet)
+
+
+class ShutdownTest(Case):
+    def start(self, *arguments):
+        environment = {name: value for name, value in os.environ.items() if name != "PYTHONUNBUFFERED"}
+        program = subprocess.Popen([sys.executable, "-B", *arguments], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, env=environment)
+        self.addCleanup(program.communicate)
+        self.addCleanup(program.kill)
+        return program
+
+    def terminate(self, program):
+        program.terminate()
+        output = program.communicate(timeout=DEADLINE)[0]
+        self.assertEqual(program.returncode, 0, output)
+        return output
+
+    def test_a_signal_is_visible_at_once_to_the_handlers_of_all_workers(self):
+        program = self.start("-c", """
+import unruly_tasks
+from kathikon import Worker
+with Worker(queues=["embedded"], grace=3600) as embedded:
+    Worker(queues=["unruly"], grace=3600).run()
+    embedded._engine.over.wait()
+""")
+        jobs = self.running(tasks.checkpoint.enqueue(), tasks.checkpoint_in_process.enqueue(), tasks.checkpoint.options(queue="embedded").enqueue())
+        self.terminate(program)
+        self.assertEqual([job.result(DEADLINE) for job in jobs], [["saved", None]] * 3)
+
+    def test_stop_workers_stops_all_embedded_workers(self):
+        with Worker(self.client, ["one"], grace=3600), Worker(self.client, ["two"], grace=3600):
+            jobs = self.running(*(tasks.checkpoint.options(queue=queue).enqueue() for queue in ("one", "two")))
+            stop_workers()
+            self.assertEqual([job.result(DEADLINE) for job in jobs], [["saved", None]] * 2)
+
+    def test_finally_blocks_run_when_the_grace_period_is_over(self):
+        program = self.start("-c", f"""
+import unruly_tasks
+from kathikon import Worker, engine, processes
+engine.SHORT_WAIT = processes.STOP_TIME = {DEADLINE}
+Worker(grace=0.5).run()
+""")
+        jobs = self.running(tasks.lock.enqueue(0.01), tasks.lock_in_process.enqueue(3600))
+        output = self.terminate(program)
+        self.assertIn("unlocked lock at shutdown", output)
+        self.assertIn("unlocked lock.process at shutdown", output)
+        self.assertEqual([self.client.get(job.id)["attempts"] for job in jobs], [0, 0])
+
+    def test_the_output_log_and_exit_handlers_of_a_child_process_are_kept(self):
+        program = self.start("-c", f"""
+from kathikon import __main__, processes
+processes.EXIT_TIME = {DEADLINE}
+__main__.main()
+""", "unruly_tasks")
+        tasks.speak.enqueue().result(DEADLINE)
+        output = self.terminate(program)
+        for expected in "printed", "INFO shop: logged", "exit handler":
+            self.assertIn(expected, output)
