@@ -1,14 +1,15 @@
 #!/usr/bin/env bash
 # Tests the Python package: its unit tests, a real node, its documented examples, and its type declarations. Arguments select
-# parts by name.
+# parts by name. KTH_PYTHON selects the interpreter, which needs Django.
 # shellcheck source=tests/integration/clients/parts.sh
 . "$(dirname "${BASH_SOURCE[0]}")/parts.sh"
 export PYTHONPATH=$root/client/python
+interpreter=${KTH_PYTHON:-/usr/bin/python3}
 
 python() {
   local folder
   for folder in unit/client/python integration/clients/python; do
-    (cd "$root/tests/$folder" && /usr/bin/python3 -B -W error -m unittest discover 2>&1) || return 1
+    (cd "$root/tests/$folder" && "$interpreter" -B -W error -m unittest discover 2>&1) || return 1
   done
 }
 
@@ -16,7 +17,7 @@ types() {
   mypy --strict --cache-dir="$scratch/mypy" "$root/tests/integration/clients/types/typed.py"
 }
 
-# Runs the web applications of the Django guide.
+# Runs the web applications of the Django guide, always with Debian's Python and frameworks.
 recipes() {
   mkdir "$scratch/recipes" && cd "$scratch/recipes" || return 1
   blocks "$root/docs/guides/django.md" .
@@ -33,12 +34,26 @@ with TestClient(app) as web:
     assert web.get(f"/jobs/{job}").json() == {"state": "completed"}'
 }
 
+# Runs a Django project with the worker command and the test of the Django guide.
+django() {
+  local worker
+  cp -r "$root/tests/integration/clients/python/django_project" "$scratch" && cd "$scratch/django_project" || return 1
+  blocks "$root/docs/guides/django.md" .
+  mv worker.py shop/management/commands && mv tests.py shop || return 1
+  use_node django
+  unless_hung "$interpreter" -B manage.py test shop && unless_hung "$interpreter" -B manage.py migrate --run-syncdb || return 1
+  "$interpreter" -B manage.py worker --concurrency 1 >emails &
+  worker=$!
+  unless_hung "$interpreter" -B manage.py rehearse && kill "$worker" && wait "$worker" || return 1
+  [ "$(sed -n 's/^To: //p' emails | xargs)" = 'ada@example.org flaky@example.org' ]
+}
+
 pages() {
-  mkdir "$scratch/page" && PATH=/usr/bin:$PATH run_readme python "$scratch/page"
+  mkdir "$scratch/page" && PATH=$(dirname "$(command -v "$interpreter")"):$PATH run_readme python "$scratch/page"
 }
 
 tls() {
-  check_tls /usr/bin/python3 -B -c 'from kathikon import *; print(Client().enqueue(NewJob("w", {})).outcome)'
+  check_tls "$interpreter" -B -c 'from kathikon import *; print(Client().enqueue(NewJob("w", {})).outcome)'
 }
 
 # The package has the server's version, in Python's notation.
@@ -46,5 +61,5 @@ versions() {
   grep -qxF "__version__ = \"${version/\~dev/.dev0}\"" "$root/client/python/kathikon/__init__.py"
 }
 
-[ $# -gt 0 ] || set -- versions python tls pages recipes types
+[ $# -gt 0 ] || set -- versions python tls pages recipes django types
 run_parts "$@"

@@ -1,0 +1,9 @@
+"""A Django project that uses the worker command and the test of docs/guides/django.md. test_client_python.sh adds both."""
+import os
+import sys
+
+from django.core.management import execute_from_command_line
+
+if __name__ == "__main__":
+    os.environ.setdefault("DJANGO_SETTINGS_MODULE", "settings")
+    execute_from_command_line(sys.argv)
