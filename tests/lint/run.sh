@@ -229,8 +229,13 @@ golang() {
 
 # NODE_PATH points to Debian's modules, which only Debian's own Node.js finds by default.
 javascript() {
-  files -name '*.js' -o -name '*.mjs' |
-    NODE_PATH=/usr/share/nodejs:/usr/lib/nodejs each eslint -f unix --no-eslintrc -c tests/lint/eslint.json
+  local program options=(-f unix --no-eslintrc -c tests/lint/eslint.json)
+  export NODE_PATH=/usr/share/nodejs:/usr/lib/nodejs
+  files -name '*.js' -o -name '*.mjs' | each eslint "${options[@]}" || return 1
+  # The JavaScript package stores its helper programs as strings.
+  for program in client/javascript/lib/*_program.js; do
+    sed '/String\.raw.$/d; /^.;$/d' "$program" | eslint "${options[@]}" --env node --global globalThis,structuredClone --stdin || return 1
+  done
 }
 
 # Checks formatting, and finds mistakes that Ruby would report only at run time.

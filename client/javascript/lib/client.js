@@ -1,13 +1,15 @@
 // The client: enqueues and manages jobs, batches and schedules. index.d.ts is the API reference.
 import {Buffer} from "node:buffer";
 import process from "node:process";
+import {membership, openBatch, reportDuplicate} from "./batch.js";
 import {Conflict, Full, JobFailed, NotFound, OutcomeUnknown, TimeoutError, Unavailable, fromResponse} from "./errors.js";
 import {Job, parseEnqueueArgs, laterBody, newBody, newId, withId} from "./job.js";
 import {textOf} from "./json.js";
-import {members, paged, resultsGone} from "./results.js";
-import {settings} from "./settings.js";
-import {Spool, dated} from "./spool.js";
-import {here, mayTrace} from "./trace.js";
+import {checkNames} from "./options.js";
+import {environmentOf, settings} from "./settings.js";
+import {shared} from "./shared.js";
+import {Spool, fileNames} from "./spool.js";
+import {here} from "./trace.js";
 import {Transport} from "./transport.js";
 import {numberOf, payload} from "./typed.js";
 
@@ -19,24 +21,35 @@ const probeMs = 1000; // while jobs are being spooled, how often to try the clus
 const withoutTracesMs = 600000; // how long to omit trace contexts after a node older than 0.3 rejects one
 
 // Yields the jobs and lines of each bulk request. Callers need the jobs to resend or spool them, and cannot read the
-// input again if it is a generator.
-async function* bulkRequests(jobs, change) {
+// input again if it is a generator. A job for the running job's own batch is yielded alone and without a line, because
+// bulk requests cannot carry a lease token.
+async function* bulkRequests(jobs) {
   let group = [];
   let lines = [];
   let size = 0;
   for await (const one of jobs) {
-    const job = change(withId(one));
+    const job = withId(one);
     const line = textOf(newBody(job));
     const bytes = Buffer.byteLength(line) + 1;
-    if (group.length === bulkJobs || (group.length > 0 && size + bytes > bulkBytes)) {
+    const isAlone = membership(job.batch) !== null;
+    if (group.length > 0 && (isAlone || group.length === bulkJobs || size + bytes > bulkBytes)) {
       yield {group, lines};
       [group, lines, size] = [[], [], 0];
+    }
+    if (isAlone) {
+      yield {group: [job]};
+      continue;
     }
     group.push(job);
     lines.push(line);
     size += bytes;
   }
   if (group.length > 0) yield {group, lines};
+}
+
+// Records in the summary of a bulk enqueue that the cluster stored a job under a scoped id.
+function noteId(made, job, id) {
+  made.ids = (made.ids || new Map()).set(job.id, id);
 }
 
 const rejectsTraces = (text) => /^trace: no such key/.test(text);
@@ -49,8 +62,9 @@ export class Client {
   // Takes {url, timeoutMs, token, tokenFile, tls: {ca, cert, key}, spool}. Omitted options come from the environment.
   constructor(options = {}) {
     this.transport = new Transport(settings(options));
-    const folder = options.spool || process.env.KATHIKON_SPOOL;
+    const folder = options.spool || environmentOf(process.env).KATHIKON_SPOOL;
     this.spool = folder ? new Spool(folder) : null;
+    this.isSpoolGiven = Boolean(options.spool);
     this.awayUntil = 0; // spool without trying the cluster until this time; 0 while the cluster responds
     this.tracesFrom = 0; // omit trace contexts until this time
   }
@@ -67,62 +81,70 @@ export class Client {
 
   // Enqueues a job, given (task name, args, options) or a job from newJob(). Resolves once a majority of nodes have it.
   async enqueue(worker, args, options) {
-    const {job: given, signal} = parseEnqueueArgs(worker, args, options);
-    const job = this.spool ? dated(given) : given;
-    const body = newBody(job);
+    const {job, signal, duplicates} = parseEnqueueArgs(worker, args, options);
+    const body = {...newBody(job), ...membership(job.batch)};
     try {
-      const reply = await this._storeOrSpool([job], (timeoutMs) =>
+      const reply = await this._storeOrSpool([job], fileNames(), (timeoutMs) =>
         this._traced((trace) => this.transport.call("POST", "/v1/jobs", {...body, ...trace}, {signal, timeoutMs})));
       return new Job(this, reply || {id: job.id, outcome: "spooled"});
     } catch (error) {
-      if (error instanceof Conflict && error.type === "duplicate") return new Job(this, {id: error.holder, outcome: "duplicate"});
       if (error instanceof OutcomeUnknown) error.job = job;
-      throw error;
+      if (!(error instanceof Conflict && error.type === "duplicate")) throw error;
+      if (job.batch) reportDuplicate(job, error.holder, duplicates);
+      return new Job(this, {id: error.holder, outcome: "duplicate"});
     }
   }
 
   // Enqueues any number of jobs, up to 1,000 per request. If the cluster rejects a job, it still stores the other jobs
   // in that request, and the error names the rejected job.
-  async enqueueMany(jobs, {signal} = {}) {
+  async enqueueMany(jobs, {signal, duplicates} = {}) {
     const made = {new: 0, exists: 0, spooled: 0, duplicates: new Map()};
-    const headers = {"Content-Type": "application/x-ndjson"};
-    for await (const {group, lines} of bulkRequests(jobs, this.spool ? dated : (job) => job)) {
-      const textOfAll = (trace) => (trace ? lines.map((line) => `${line.slice(0, -1)},${JSON.stringify(trace).slice(1)}`) : lines).join("\n");
-      let reply;
+    const call = {made, signal, duplicates, nextName: fileNames()};
+    for await (const {group, lines} of bulkRequests(jobs)) {
       try {
-        reply = await this._storeOrSpool(group, (timeoutMs) =>
-          this._traced((trace) => this.transport.call("POST", "/v1/jobs", textOfAll(trace), {headers, signal, timeoutMs})));
+        await (lines ? this._enqueueLines(group, lines, call) : this._enqueueAlone(group[0], call));
       } catch (error) {
         if (error instanceof OutcomeUnknown) error.job = group;
         throw error;
-      }
-      if (!reply) {
-        made.spooled += group.length;
-        continue;
-      }
-      made.new += reply.new;
-      made.exists += reply.exists;
-      for (const problem of reply.errors) {
-        const job = group[problem.line - 1];
-        const error = fromResponse(problem.status, problem);
-        if (error instanceof Full && (await this._trySpool([job]))) {
-          made.spooled++;
-          continue;
-        }
-        if (error.type !== "duplicate") {
-          error.message = `job ${job.id} (${job.worker}): ${error.message}`;
-          throw error;
-        }
-        made.duplicates.set(job.id, error.holder);
       }
     }
     return made;
   }
 
+  async _enqueueAlone(job, {made, signal, duplicates}) {
+    const {id, outcome} = await this.enqueue(job, {signal, duplicates});
+    if (outcome === "duplicate") made.duplicates.set(job.id, id);
+    else made[outcome] += 1;
+    if (outcome !== "duplicate" && id !== job.id.replace(/-/g, "").toLowerCase()) noteId(made, job, id);
+  }
+
+  async _enqueueLines(group, lines, {made, signal, duplicates, nextName}) {
+    const headers = {"Content-Type": "application/x-ndjson"};
+    const textOfAll = (trace) => (trace ? lines.map((line) => `${line.slice(0, -1)},${JSON.stringify(trace).slice(1)}`) : lines).join("\n");
+    const reply = await this._storeOrSpool(group, nextName, (timeoutMs) =>
+      this._traced((trace) => this.transport.call("POST", "/v1/jobs", textOfAll(trace), {headers, signal, timeoutMs})));
+    if (!reply) {
+      made.spooled += group.length;
+      return;
+    }
+    made.new += reply.new;
+    made.exists += reply.exists;
+    for (const {line, id} of reply.ids || []) noteId(made, group[line - 1], id);
+    for (const problem of reply.errors) {
+      const job = group[problem.line - 1];
+      const error = fromResponse(problem.status, problem);
+      if (error instanceof Full && (await this._trySpool([job], nextName))) made.spooled += 1;
+      else if (error.type === "duplicate") {
+        made.duplicates.set(job.id, error.holder);
+        if (job.batch) reportDuplicate(job, error.holder, duplicates);
+      } else throw Object.assign(error, {message: `job ${job.id} (${job.worker}): ${error.message}`});
+    }
+  }
+
   // Returns the cluster's response, or null if the jobs were spooled because the cluster is unreachable or full. During
   // an outage, about one call per second probes the cluster with a short timeout.
-  async _storeOrSpool(jobs, send) {
-    if (performance.now() < this.awayUntil && (await this._trySpool(jobs))) return null;
+  async _storeOrSpool(jobs, nextName, send) {
+    if (performance.now() < this.awayUntil && (await this._trySpool(jobs, nextName))) return null;
     const isOffline = this.awayUntil > 0;
     if (isOffline) this.awayUntil = performance.now() + 2 * probeMs; // other calls spool in the meantime
     try {
@@ -133,19 +155,22 @@ export class Client {
       const canSpool = error instanceof Unavailable || error instanceof OutcomeUnknown;
       if (!this.spool || !canSpool) throw error;
       this.awayUntil = error instanceof Full ? 0 : performance.now() + probeMs;
-      if (await this._trySpool(jobs)) return null;
+      if (await this._trySpool(jobs, nextName)) return null;
       throw error;
     }
   }
 
   // Writes jobs to the spool and returns whether that succeeded. Batch members are not spooled, because the batch could
   // finish before they are relayed.
-  async _trySpool(jobs) {
+  async _trySpool(jobs, nextName) {
     if (!this.spool || jobs.some((job) => job.batch)) return false;
+    // The environment's spool leads to a real cluster, which a client of a test's node must not reach.
+    if (!this.isSpoolGiven && this.transport.settings.nodes === shared.testNodes) return false;
     try {
-      await this.spool.write(jobs);
+      await this.spool.write(jobs, nextName);
       return true;
     } catch (error) {
+      if (error instanceof OutcomeUnknown) throw error;
       process.emitWarning(`cannot spool ${jobs.length} jobs: ${error.message}`);
       return false;
     }
@@ -153,7 +178,7 @@ export class Client {
 
   // Calls send() with the current trace context, if any. Retries without the context if the node does not support it.
   async _traced(send) {
-    const trace = mayTrace() && performance.now() >= this.tracesFrom ? await here() : undefined;
+    const trace = performance.now() >= this.tracesFrom ? here() : undefined;
     if (!trace) return send();
     try {
       const reply = await send({trace});
@@ -221,70 +246,22 @@ export class Client {
   }
 
   // Creates or updates a cron schedule, for example "0 6 * * *" with {zone: "Asia/Tokyo"}.
-  async schedule(name, cron, job, {zone, missed, skipOverlap, signal} = {}) {
+  async schedule(name, cron, job, options = {}) {
+    checkNames(options, ["zone", "missed", "skipOverlap", "signal"], "schedule");
+    const {zone, missed, skipOverlap, signal} = options;
     const body = {cron, zone, missed, skip_overlap: skipOverlap, job: laterBody(job)};
     await this.request("PUT", `/v1/schedules/${encodeURIComponent(name)}`, body, undefined, {signal});
   }
 
   // Opens a batch with an optional callback job, `then`. If `fill` is given, calls it with the batch and then closes
-  // the batch, or cancels the batch if `fill` throws.
-  async batch({then, when, ifFailed, note, signal} = {}, fill) {
-    const id = newId();
-    await this.transport.call("POST", "/v1/batches", {id, when, if_failed: ifFailed, note, job: then && laterBody(then)}, {signal});
-    const batch = new Batch(this, id);
-    if (!fill) return batch;
-    try {
-      await fill(batch);
-    } catch (error) {
-      // A failure to cancel must not mask the original error.
-      await batch.cancel().catch((failure) => process.emitWarning(`cannot cancel batch ${id}, so it stays open: ${failure.message}`));
-      throw error;
-    }
-    await batch.close({signal});
-    return batch;
+  // the batch.
+  batch(options = {}, fill) {
+    return openBatch(this, options, fill);
   }
 
   // Calls any API route (see `/openapi.yaml` on a node) with the client's usual timeout, retries and errors.
   request(method, path, body, query, {signal} = {}) {
     const headers = method === "POST" ? {"Idempotency-Key": newId()} : {};
     return this.transport.call(method, path, body, {query, headers, signal});
-  }
-}
-
-// An open batch.
-export class Batch {
-  constructor(client, id) {
-    Object.defineProperty(this, "client", {value: client});
-    this.id = id;
-  }
-  enqueue(worker, args, options) {
-    const {job, signal} = parseEnqueueArgs(worker, args, options);
-    return this.client.enqueue({...job, batch: this.id}, {signal});
-  }
-  enqueueMany(jobs, options) {
-    const batch = this.id;
-    async function* own() {
-      for await (const job of jobs) yield {...job, batch};
-    }
-    return this.client.enqueueMany(own(), options);
-  }
-  // Closes the batch to new jobs. The batch finishes once all its members have finished.
-  async close({signal} = {}) {
-    await this.client.transport.call("POST", `/v1/batches/${this.id}/close`, undefined, {signal});
-  }
-  // Waits for the batch to finish and returns its state and counts. A failed batch also resolves.
-  async wait(options) {
-    const found = await this.client._waitFinished(`/v1/batches/${this.id}`, options);
-    if (ended.includes(found.state)) return found;
-    const done = `${found.completed} of ${found.members} jobs are completed`;
-    throw new TimeoutError(`batch ${this.id} has not finished yet: it is ${found.state}, and ${done}`);
-  }
-  // Returns the members' current outcomes, without waiting for them to finish.
-  results({signal, ...options} = {}) {
-    return paged(members(this.client.transport, this.id, signal), resultsGone, options);
-  }
-  // Cancels all unfinished members and asks running members to stop. The callback job does not run.
-  async cancel({signal} = {}) {
-    await this.client.transport.call("POST", `/v1/batches/${this.id}/cancel`, undefined, {signal});
   }
 }

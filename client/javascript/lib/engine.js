@@ -1,15 +1,17 @@
 // The worker engine. It keeps a table of claimed jobs and runs on the application's event loop. Each heartbeat response
 // lists the jobs that the cluster has leased to this worker. The engine compares that list with its table to find jobs
 // that are missing from either.
-import {AsyncLocalStorage} from "node:async_hooks";
 import {hostname} from "node:os";
 import process from "node:process";
 import {Invalid, KathikonError, NotFound, OutcomeUnknown, Refused, Stopped, Unavailable} from "./errors.js";
 import {newId} from "./job.js";
 import {Keeper} from "./keeper.js";
-import {cut, delayed, ofStop, reasonOf} from "./outcome.js";
+import {afterRejection, delayed, ofStop} from "./outcome.js";
 import {Executors} from "./places.js";
-import {before, paged, resultsGone} from "./results.js";
+import {cut, reasonOf} from "./reason.js";
+import {before, paged} from "./results.js";
+import {safely} from "./safely.js";
+import {shared} from "./shared.js";
 import {payload} from "./typed.js";
 
 const waitMs = 2000; // a claim's long-poll time, kept short so that a lost claim costs little
@@ -28,11 +30,12 @@ const unknownDelayMs = 10000;
 const progressMs = 500;
 const namesMax = 1000; // maximum number of remembered task names and warnings
 const maxMs = 2 ** 31 - 1; // Node.js turns a longer timer into 1 ms
-
-export const running = new AsyncLocalStorage(); // the current job, for attributing uncaught exceptions
+const claimMax = 1000; // the cluster's limit on the jobs in one claim
+const leasesMax = 4096; // the cluster's limit on the jobs that one session holds
 
 const isSessionGone = (error) => error instanceof NotFound || error.type === "session";
 const isTransient = (error) => error instanceof Unavailable || error instanceof OutcomeUnknown || error.status >= 500;
+const textOf = (error) => (typeof error === "string" ? error : error instanceof KathikonError ? error.message : reasonOf(error));
 const now = () => Number(process.hrtime.bigint() / BigInt(1000000)); // the same clock as the watchdog's
 const sleep = (ms) => new Promise((resolve) => setTimeout(resolve, Math.min(ms, maxMs)));
 
@@ -56,11 +59,12 @@ export class Engine {
     this.waitMs = busyWaitMs;
     this.overdue = false; // the claim response is late
     this.quiet = false;
+    this.stopping = false; // the worker is shutting down
     this.over = false;
     this.everyMs = beatMs;
     const said = (fields) => this._onWatchdogMessage(fields);
     this.keeper = new Keeper(client.transport.settings, {said, hello: () => this._watchdogState(), log});
-    this.executors = new Executors((fields) => this.keeper.tell(fields));
+    this.executors = new Executors({tell: (fields) => this.keeper.tell(fields), onLateError: (id, error) => this._lateError(id, error)});
   }
 
   // ---- Waiting and warnings ----
@@ -82,7 +86,11 @@ export class Engine {
     if (now() < (this.warnedAt.get(about) || -Infinity) + everyMs) return;
     if (this.warnedAt.size >= namesMax) this.warnedAt.clear();
     this.warnedAt.set(about, now());
-    this.log(`kathikon: ${about}: ${error instanceof KathikonError ? error.message : error.stack || error}`, level, error);
+    this.log(`kathikon: ${about}: ${textOf(error)}`, level, error);
+  }
+
+  _lateError(id, error) {
+    this._warn(`job ${id} caused an unhandled error after its attempt had ended`, error, 0, "error");
   }
 
   // ---- Claims ----
@@ -127,13 +135,13 @@ export class Engine {
     const {transport} = this.client;
     const canClaim = () => {
       if (this.quiet) return this.count > 0 && this.untracked.size > 0; // fetch the jobs of a lost response
-      return this.count > 0 || (this.free > 0 && this.held.size < 2 * this.concurrency);
+      return this.count > 0 || (this.free > 0 && this.held.size < Math.min(2 * this.concurrency, leasesMax));
     };
     await this.until(() => this.over || !this.session || canClaim());
     if (this.over || !this.session) return;
     if (this.count === 0) {
       this.singleClaims = Math.max(0, this.singleClaims - 1);
-      this.count = this.singleClaims > 0 ? 1 : this.free;
+      this.count = this.singleClaims > 0 ? 1 : Math.min(this.free, claimMax, leasesMax - this.held.size);
       this.free -= this.count;
     }
     const body = {queues, count: this.count, session: this.session.id, number: this.number};
@@ -160,13 +168,13 @@ export class Engine {
   }
 
   // Recovers from a claim response that cannot be decoded. Finds the claimed jobs with a heartbeat, releases them, and
-  // then claims one job at a time to isolate the bad job. That job fails permanently.
+  // then claims one job at a time to isolate the bad job. That job is treated like one with an unknown task name.
   async _recoverUndecodable(error) {
     const {jobs} = await this.client.transport.call("POST", `/v1/sessions/${this.session.id}/heartbeat`, {});
     const untracked = jobs.filter(({token}) => !this.held.has(token));
     this._warn(`cannot decode ${untracked.length} claimed jobs`, error, 0, "error");
-    const alone = ["fail", {reason: `its worker cannot read it: ${error.message}`, permanent: true}];
-    await Promise.all(untracked.map(({id, token}) => this._reportOutcome(id, token, this.count === 1 ? alone : ["release", {}])));
+    const outcome = this.count === 1 ? this._leaveToOthers("", `been unable to decode jobs (${error.message})`) : ["release", {}];
+    await Promise.all(untracked.map(({id, token}) => this._reportOutcome(id, token, outcome)));
     this.singleClaims = 2 * untracked.length + 1;
     return [];
   }
@@ -176,6 +184,13 @@ export class Engine {
     this.quiet = true;
     if (this.claims) this.claims.abort(new Stopped("quiet"));
     this.wake();
+  }
+
+  // Stops claiming jobs and makes `job.stopping` true.
+  announceShutdown() {
+    this.stopping = true;
+    this.executors.announceShutdown();
+    this.stopClaiming();
   }
 
   _lose() {
@@ -192,6 +207,11 @@ export class Engine {
   _watchdogState() {
     const limits = [...this.held.values()].filter(({limit}) => limit).map(({limit}) => ({limit}));
     return [...(this.session ? [{session: this.session}] : []), {everyMs: this.everyMs}, ...limits];
+  }
+
+  // Tells the watchdog why the process is about to exit, and which attempt is responsible, if any.
+  blame(attempt, error) {
+    this.keeper.tell({last: {job: attempt && attempt.id, reason: reasonOf(error)}});
   }
 
   _onWatchdogMessage({jobs, id, sent, over, wish, trouble}) {
@@ -240,8 +260,10 @@ export class Engine {
 
   async _job(claimed) {
     const {id, token, lease_ms: leaseMs} = claimed;
-    const controller = new AbortController();
-    const held = {id, token, leaseMs, controller, since: now(), until: now() + leaseMs, ended: false, pendingProgress: null, limit: null};
+    const inner = new AbortController();
+    // The signal's listeners are the handler's code, so they run as part of its attempt.
+    const controller = {signal: inner.signal, abort: (reason) => shared.attempts.run(held, () => inner.abort(reason))};
+    const held = {id, token, batch: claimed.batch, leaseMs, controller, since: now(), until: now() + leaseMs, ended: false, pendingProgress: null, limit: null};
     held.job = this._attemptOf(claimed, held);
     this.held.set(token, held);
     if (leaseMs / 3 < this.everyMs) this.keeper.tell({everyMs: (this.everyMs = leaseMs / 3)});
@@ -252,9 +274,7 @@ export class Engine {
     } catch (error) {
       end = {outcome: ["fail", {reason: reasonOf(error)}], error};
     }
-    held.ended = true;
-    this.free += 1;
-    this.wake();
+    this._freeSlot(held);
     const completes = end.outcome && end.outcome[0] === "complete"; // "completed" is emitted only after the result is stored
     if (!completes && !end.unknown) this.ended(held.job, end);
     if (end.outcome && held.pendingProgress) await this._sendProgress(held);
@@ -264,7 +284,14 @@ export class Engine {
     this.wake();
   }
 
+  _freeSlot(held) {
+    held.ended = true;
+    this.free += 1;
+    this.wake();
+  }
+
   _attemptOf(claimed, held) {
+    const isStopping = () => this.stopping;
     return {
       id: claimed.id,
       worker: claimed.worker,
@@ -275,11 +302,14 @@ export class Engine {
       batch: claimed.batch,
       meta: payload(claimed, "meta"),
       signal: held.controller.signal,
-      before: (options) => paged(before(this.client.transport, claimed.id, held.controller.signal), resultsGone, options),
+      get stopping() {
+        return isStopping();
+      },
+      before: (options) => paged(before(this.client.transport, claimed.id, held.controller.signal), options),
       // Sends the latest progress, at most twice a second. Never rejects.
       progress: async (percent, note = "") => {
         const first = !held.pendingProgress && !held.sendingProgress;
-        held.pendingProgress = {percent, note: cut(note, 255)};
+        held.pendingProgress = {percent: Math.min(Math.max(0, Math.round(percent)), 100), note: cut(note, 255)};
         if (first) this._progress(held);
       },
     };
@@ -302,14 +332,22 @@ export class Engine {
     );
   }
 
-  // Runs the handler and returns {outcome, error, value}. Returns at the time limit even if the handler continues.
+  // Runs the handler and returns {outcome, error, value}. Returns at the time limit, or when guard.js calls
+  // held.fail(), even if the handler continues.
   async _run({run, timeLimitMs, backoffMs}, claimed, held) {
     const {controller, job} = held;
     const given = payload(claimed, "args"); // missing or empty if the CLI enqueued the job without arguments
     const args = given === undefined || given === null || given === "" ? {} : given;
     const began = now();
     let timer;
-    const late = new Promise((resolve) => {
+    let isOver = false;
+    const interrupted = new Promise((resolve) => {
+      held.fail = (error) => {
+        if (isOver) return this._lateError(job.id, error);
+        isOver = true;
+        resolve({outcome: ["fail", {reason: reasonOf(error)}], error});
+        return controller.abort(new Stopped("lost"));
+      };
       if (timeLimitMs === Infinity) return;
       held.limit = {id: job.id, token: held.token, at: began + timeLimitMs};
       this.keeper.tell({limit: held.limit}); // the watchdog enforces the time limit if the event loop is blocked
@@ -318,24 +356,32 @@ export class Engine {
         resolve({outcome: ofStop("time limit"), error: controller.signal.reason});
       }, Math.min(timeLimitMs, maxMs));
     });
-    const end = await Promise.race([running.run(job, run, args, job, claimed.trace), late]);
+    const end = await Promise.race([interrupted, shared.attempts.run(held, run, args, job, claimed.trace)]);
+    isOver = true;
     clearTimeout(timer);
     if (held.limit) this.keeper.tell({ended: held.token});
-    return {...end, outcome: delayed(end.outcome, backoffMs, job.attempt), tookMs: now() - began};
+    const failed = (error) => this._warn(`job ${job.id}: backoffMs failed, so the queue's backoff applies`, error, 0, "error");
+    const backoff = () => safely(() => shared.attempts.run(held, backoffMs, job.attempt), failed);
+    return {...end, outcome: backoffMs ? delayed(end.outcome, backoff) : end.outcome, tookMs: now() - began};
   }
 
-  // Returns the outcome for an unknown task. During a deploy a newer worker may know the task, so the job is snoozed.
   _unknown({id, worker}) {
-    const since = this.unknown.get(worker) || now();
-    if (this.unknown.size >= namesMax) this.unknown.clear();
-    this.unknown.set(worker, since);
     this._warn(`no handler for task ${worker}`, `requeuing job ${id}`, rejectedMs);
+    return this._leaveToOthers(worker, `had no handler for ${worker}`);
+  }
+
+  // Returns the outcome for a job that this worker cannot run. During a deploy a newer worker may be able to, so the
+  // job is snoozed at first. `task` is empty if the job could not be decoded.
+  _leaveToOthers(task, problem) {
+    const since = this.unknown.get(task) || now();
+    if (this.unknown.size >= namesMax) this.unknown.clear();
+    this.unknown.set(task, since);
     if (now() < since + unknownMs) return ["snooze", {delay_ms: unknownDelayMs}];
-    return ["fail", {reason: `this worker has had no handler for ${worker} for ${unknownMs / 60000} minutes`}];
+    return ["fail", {reason: `this worker has ${problem} for ${unknownMs / 60000} minutes`}];
   }
 
   // Reports an outcome, retrying until a node responds. Returns the stored outcome, or null if none was stored. An
-  // invalid outcome is reported as a permanent failure instead.
+  // invalid outcome is replaced once by a simpler one.
   async _reportOutcome(id, token, [verb, fields]) {
     let refused = false;
     for (let pause = 100; !this.over; pause = Math.min(2 * pause, pauseMsMax)) {
@@ -346,7 +392,7 @@ export class Engine {
         if (error instanceof Invalid && !refused) {
           this._warn(`job ${id}: the cluster rejected the outcome`, error, 0);
           refused = true;
-          [verb, fields] = ["fail", {reason: cut(`the cluster rejected the outcome: ${error.message}`, 4096), permanent: true}];
+          [verb, fields] = afterRejection([verb, fields], error.message);
           continue;
         }
         this._warn(`job ${id}: cannot report the outcome`, error);

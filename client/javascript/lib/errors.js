@@ -4,7 +4,7 @@
 export class KathikonError extends Error {
   constructor(text, {type = "", status = 0, field, holder} = {}) {
     super(text);
-    this.name = this.constructor.name;
+    this.name = names.get(this.constructor) || this.constructor.name;
     this.type = type;
     this.status = status;
     if (field) this.field = field;
@@ -40,6 +40,10 @@ export class ResultsGone extends KathikonError {}
 // The job or batch did not finish within the timeout.
 export class TimeoutError extends KathikonError {}
 
+// The classes' names, which a minifier would otherwise change.
+const classes = {KathikonError, Unavailable, Full, OutcomeUnknown, Invalid, Refused, NotFound, Conflict, JobFailed, ResultsGone, TimeoutError};
+const names = new Map(Object.entries(classes).map(([name, kind]) => [kind, name]));
+
 function kindOf(status) {
   const kinds = {401: Refused, 403: Refused, 404: NotFound, 409: Conflict, 503: Unavailable, 504: OutcomeUnknown, 507: Full};
   return kinds[status] || (status >= 500 ? KathikonError : Invalid);
@@ -54,8 +58,8 @@ export function fromResponse(status, problem) {
 
 // A handler throws this to fail the attempt. The job is retried after `afterMs`, or by default after the usual backoff.
 export class Retry extends Error {
-  constructor(reason = "", {afterMs} = {}) {
-    super(reason);
+  constructor(reason = "", {afterMs, ...options} = {}) {
+    super(reason, options);
     this.name = "Retry";
     this.afterMs = afterMs;
   }
@@ -72,8 +76,8 @@ export class Snooze extends Error {
 
 // A handler throws this to fail the job permanently.
 export class Discard extends Error {
-  constructor(reason = "") {
-    super(reason);
+  constructor(reason = "", options = {}) {
+    super(reason, options);
     this.name = "Discard";
   }
 }

@@ -19,7 +19,7 @@ export interface Options {
   maxAttempts?: number;
   /** How long a worker keeps the job without sending a heartbeat, in milliseconds. */
   leaseMs?: number;
-  /** The minimum delay before the job runs, in milliseconds. */
+  /** The minimum delay before the job runs, in milliseconds. A negative delay means 0. */
   delayMs?: number;
   /**
    * The earliest time to run the job: a Date, milliseconds since the epoch, or a string with a time zone, such as
@@ -45,6 +45,7 @@ export interface Options {
   after?: Array<string | {readonly id: string}>;
   /** What happens to this job if a dependency does not complete. */
   ifFailed?: "cancel" | "run" | "wait";
+  /** The id of the batch to join. A handler can pass `job.batch` to add to its own batch, even after it was closed. */
   batch?: string;
 }
 
@@ -86,6 +87,8 @@ export interface Made {
   /** The number of jobs written to the local spool. */
   spooled: number;
   duplicates: Map<string, string>;
+  /** Maps the id that was sent to the stored id, for jobs that got a scoped id. Absent if there are no such jobs. */
+  ids?: Map<string, string>;
 }
 
 /** An enqueued job. */
@@ -127,7 +130,7 @@ export interface ClientOptions {
   tls?: {ca?: string; cert?: string; key?: string};
   /**
    * A directory served by `kathikon relay --spool`. If the cluster is unreachable or full, the client writes new jobs
-   * there instead of rejecting. Batch members are never spooled. Requires Node.js 18.15. Default: KATHIKON_SPOOL.
+   * there instead of rejecting. Batch members are never spooled. Default: KATHIKON_SPOOL.
    */
   spool?: string;
 }
@@ -138,7 +141,10 @@ export interface ClientOptions {
  */
 export class Spool {
   constructor(folder: string);
-  /** Writes a job to the spool and resolves to its id once it is on disk. Rejects if the disk is more than 90% full. */
+  /**
+   * Writes a job to the spool and resolves to its id once it is on disk. Rejects if the disk is more than 90% full.
+   * Rejects with OutcomeUnknown if the file was written but could not be made durable.
+   */
   enqueue(worker: string | DefinedJob<any, any>, args?: unknown, options?: Options): Promise<string>;
   enqueue(job: NewJob): Promise<string>;
 }
@@ -198,10 +204,11 @@ export class Client<Jobs extends Record<keyof Jobs, JobType> = AnyJobs> {
    * With `ifFailed: "wait"` (feature level 3), the batch waits for failed members to be retried. It succeeds once they
    * complete, and fails if they are removed.
    *
-   * If you pass `fill`, the batch is closed when that function finishes, or cancelled if it throws.
+   * If you pass `fill`, the batch is closed when that function finishes, or cancelled if it throws. A batch with a
+   * `key` stays open instead, for the next attempt.
    */
   batch(
-    options?: CallOptions & {then?: NewJob<Jobs>; when?: "ended" | "succeeded" | "failed"; ifFailed?: "end" | "wait"; note?: string},
+    options?: CallOptions & {then?: NewJob<Jobs>; when?: "ended" | "succeeded" | "failed"; ifFailed?: "end" | "wait"; note?: string} & BatchOptions,
     fill?: (batch: Batch<Jobs>) => unknown,
   ): Promise<Batch<Jobs>>;
   /** Calls any API route with the client's usual timeout, retries and errors, and resolves to the decoded response. */
@@ -214,9 +221,31 @@ export class Client<Jobs extends Record<keyof Jobs, JobType> = AnyJobs> {
   ): Promise<any>;
 }
 
+export interface BatchOptions {
+  /** The number of members that must complete for the batch to succeed. Default: all members. */
+  need?: number;
+  /**
+   * An idempotency key, such as `job.id` in a handler. The same key opens the same batch again.
+   *
+   * A member without its own `key` or `id` gets a key from its position, so add the same jobs in the same order every
+   * time. That key also replaces the random id from newJob(). If the batch is already closed, its methods send no jobs
+   * and report `exists`. If the batch was cancelled, opening it rejects with Conflict.
+   */
+  key?: string;
+  /** The id of the parent batch. A handler can pass `job.batch`, even after that batch was closed. */
+  outer?: string;
+  /**
+   * A job whose unique key is already held does not join the batch, and the batch does not wait for the holder. By
+   * default the process emits a warning. With "error", enqueuing that job rejects with Conflict.
+   */
+  duplicates?: "warn" | "error";
+}
+
 /** An open batch, which accepts new members. */
 export class Batch<Jobs extends Record<keyof Jobs, JobType> = AnyJobs> {
   readonly id: string;
+  /** The id of the callback job, if the batch has one. The job exists only after the batch has finished. */
+  readonly callbackId?: string;
   enqueue<Name extends Names<Jobs>>(
     worker: Name,
     args?: Jobs[Name]["args"],
@@ -225,6 +254,8 @@ export class Batch<Jobs extends Record<keyof Jobs, JobType> = AnyJobs> {
   enqueue<Args, Result>(worker: DefinedJob<Args, Result>, args: Args, options?: Options & CallOptions): Promise<Job<Result>>;
   enqueue(job: NewJob<Jobs>, options?: CallOptions): Promise<Job>;
   enqueueMany(jobs: Iterable<NewJob<Jobs>> | AsyncIterable<NewJob<Jobs>>, options?: CallOptions): Promise<Made>;
+  /** Opens a nested batch, which counts as one member. It takes the same arguments as `Client.batch()`. */
+  batch: Client<Jobs>["batch"];
   /** Closes the batch to new jobs. The batch finishes once all its members have finished. */
   close(options?: CallOptions): Promise<void>;
   /**
@@ -319,7 +350,7 @@ export class TimeoutError extends KathikonError {}
  * by default after the usual backoff.
  */
 export class Retry extends Error {
-  constructor(reason?: string, options?: {afterMs?: number});
+  constructor(reason?: string, options?: {afterMs?: number; cause?: unknown});
 }
 /** Throw this in a handler to run the job again after `delayMs`, without using an attempt. */
 export class Snooze extends Error {
@@ -327,9 +358,12 @@ export class Snooze extends Error {
 }
 /** Throw this in a handler to fail the job permanently, with no more retries. */
 export class Discard extends Error {
-  constructor(reason?: string);
+  constructor(reason?: string, options?: {cause?: unknown});
 }
-/** The value of `job.signal.reason`, which explains why the handler should stop. "lost" means the lease was lost. */
+/**
+ * The value of `job.signal.reason`, which explains why the handler should stop. "lost" means that the lease was lost,
+ * or that the attempt has already failed because of an unhandled rejection or a call to `process.exit()`.
+ */
 export class Stopped extends Error {
   readonly message: "cancelled" | "lost" | "time limit" | "shutdown";
 }

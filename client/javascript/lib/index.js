@@ -1,4 +1,5 @@
-export {Batch, Client} from "./client.js";
+export {Batch} from "./batch.js";
+export {Client} from "./client.js";
 export {Job, defineJob, newJob} from "./job.js";
 export {Spool} from "./spool.js";
 export {

@@ -2,6 +2,7 @@
 import {Buffer} from "node:buffer";
 import {createHash, randomUUID} from "node:crypto";
 import {check} from "./json.js";
+import {checkNames} from "./options.js";
 import {numberOf, timeOf} from "./typed.js";
 
 export function newId() {
@@ -37,8 +38,9 @@ const names = {
   batch: "batch",
 };
 
+const optionNames = [...Object.keys(names), "args", "id", "key"];
 const counts = ["priority", "maxAttempts"];
-const durations = ["leaseMs", "delayMs"]; // rounded, because computed durations may be fractional
+const withRandomId = new WeakSet(); // the jobs whose id withId() chose at random
 
 function idsOf(jobs) {
   if (!Array.isArray(jobs)) throw new TypeError("after takes an array of jobs or job ids, not a single value");
@@ -53,7 +55,8 @@ function valueOf(option, value) {
   if (option === "at") return timeOf(value, option);
   if (option === "after") return idsOf(value);
   if (counts.includes(option)) return numberOf(value, option);
-  if (durations.includes(option) || (option === "uniqueUntil" && typeof value === "number")) return Math.round(numberOf(value, option));
+  if (option === "delayMs") return Math.max(0, Math.round(numberOf(value, option))); // a computed time may have passed
+  if (option === "leaseMs" || (option === "uniqueUntil" && typeof value === "number")) return Math.round(numberOf(value, option));
   return value;
 }
 
@@ -74,9 +77,9 @@ const whole = (job) => (job.worker instanceof DefinedJob ? {...job.worker.option
 // Returns a job's body without an id, as a schedule or a batch's callback job needs. Throws on an unknown option.
 export function laterBody(given, body = {}) {
   const job = whole(given);
+  checkNames(job, optionNames, "job");
   for (const [option, value] of Object.entries(job)) {
     if (value === undefined || option === "args" || option === "id" || option === "key") continue;
-    if (!(option in names)) throw new TypeError(`${option} is not a job option; valid options: ${Object.keys(names).join(", ")}, id, key`);
     if (value !== null || option === "meta") body[names[option]] = valueOf(option, value);
   }
   if (typeof job.worker !== "string" || !job.worker) throw new TypeError("worker (the task name) must be a non-empty string");
@@ -93,12 +96,19 @@ export function newJob(worker, args = {}, options = {}) {
 
 export function withId(given) {
   const job = whole(given);
-  return job.id ? job : {...job, id: job.key ? idOfKey(job.key) : newId()};
+  if (job.id) return job;
+  const identified = {...job, id: job.key ? idOfKey(job.key) : newId()};
+  if (!job.key) withRandomId.add(identified);
+  return identified;
 }
 
-// Normalizes the arguments of enqueue(), either (name, args, options) or (job, options), to {job, signal}.
+// Returns whether the application chose the id or key of a job from withId().
+export const hasOwnId = (job) => !withRandomId.has(job);
+
+// Normalizes the arguments of enqueue(), either (name, args, options) or (job, options), to {job, signal}. Only
+// a batch passes `duplicates`.
 export function parseEnqueueArgs(worker, args, options) {
-  if (typeof worker === "object" && !(worker instanceof DefinedJob)) return {job: withId(worker), signal: args && args.signal};
+  if (typeof worker === "object" && !(worker instanceof DefinedJob)) return {...args, job: withId(worker)};
   const {signal, ...rest} = options || {};
   return {job: newJob(worker, args, rest), signal};
 }

@@ -1,20 +1,24 @@
 // Strict JSON encoding. It rejects values that JSON.stringify would silently change, such as a Date or NaN.
 
+// Returns whether the value is a plain object, even from another realm such as a Jest sandbox.
+function isPlain(value) {
+  if (typeof value !== "object") return false;
+  const kind = Object.getPrototypeOf(value);
+  return kind === null || (Object.getPrototypeOf(kind) === null && Object.hasOwn(kind, "isPrototypeOf"));
+}
+
 // Throws TypeError if the value cannot be represented in JSON.
-export function check(value, path) {
+export function check(value, path, parents = []) {
   if (value === null || typeof value === "string" || typeof value === "boolean" || Number.isFinite(value)) return;
-  if (Array.isArray(value)) {
-    value.forEach((item, i) => check(item, `${path}[${i}]`));
+  if (parents.includes(value)) throw new TypeError(`${path} is not JSON serializable: it contains itself`);
+  if (Array.isArray(value) || isPlain(value)) {
+    parents.push(value);
+    if (Array.isArray(value)) value.forEach((item, i) => check(item, `${path}[${i}]`, parents));
+    else for (const [key, item] of Object.entries(value)) if (item !== undefined) check(item, `${path}.${key}`, parents);
+    parents.pop();
     return;
   }
-  if (typeof value === "object") {
-    const kind = Object.getPrototypeOf(value);
-    if (kind === Object.prototype || kind === null) {
-      for (const [key, item] of Object.entries(value)) if (item !== undefined) check(item, `${path}.${key}`);
-      return;
-    }
-  }
-  const what = typeof value === "object" ? `a ${value.constructor.name}` : String(value);
+  const what = typeof value === "object" ? `a ${(value.constructor || Object).name}` : typeof value === "function" ? "a function" : String(value);
   throw new TypeError(`${path} is not JSON serializable: it is ${what}`);
 }
 

@@ -1,39 +1,27 @@
 // Maps a handler's return value or error to a job outcome: an API verb and its request body.
 import {Buffer} from "node:buffer";
 import {toJson} from "./json.js";
+import {cut, reasonBytes, reasonOf, withCauses} from "./reason.js";
 
-const reasonBytes = 4096; // the cluster's limit on a failure reason
 const resultBytes = 65536; // the cluster's limit on a result
+const delayMsMax = 315360000000; // the cluster's limit on a delay: 10 years
 
-const packageUrl = new URL(".", import.meta.url).href;
+const isDelay = (ms) => typeof ms === "number" && !Number.isNaN(ms);
+const clamped = (ms) => Math.min(Math.max(0, Math.round(ms)), delayMsMax);
 
-// Truncates a string to `bytes` bytes of UTF-8 at a character boundary. A lone surrogate becomes U+FFFD.
-export function cut(text, bytes) {
-  const all = Buffer.from(String(text));
-  return all.length <= bytes ? all.toString() : all.subarray(0, bytes).toString().replace(/\uFFFD+$/, "");
-}
-
-// Formats a failure reason. The first line, such as `TypeError: text`, is used to group similar failures. The stack
-// trace follows, innermost frame first.
-export function reasonOf(error) {
-  if (!(error instanceof Error) && !(error && error.name)) return cut(`Error: ${String(error)}`, reasonBytes);
-  const frames = String(error.stack || "").split("\n").filter((line) => /^\s+at /.test(line) && !line.includes(packageUrl));
-  return cut([`${error.name}: ${error.message}`, ...frames].join("\n"), reasonBytes);
-}
-
-// Returns the outcome for a return value. A value that cannot be stored fails the job permanently.
-export function ofResult(value) {
+// Returns the outcome for a return value. The work has succeeded, so a value that cannot be stored still completes the
+// job. `onDropped` then receives the explanation.
+export function ofResult(value, onDropped) {
   if (value === undefined || value === null) return ["complete", {}];
-  let size;
   try {
-    size = Buffer.byteLength(toJson(value, "the result"));
+    const text = toJson(value, "the result");
+    const size = Buffer.byteLength(text);
+    if (size <= resultBytes) return ["complete", {result: JSON.parse(text)}]; // a copy, which the application cannot change
+    onDropped(`the result has ${size} bytes, and the limit is ${resultBytes}`);
   } catch (error) {
-    return ["fail", {reason: `TypeError: ${error.message}`, permanent: true}];
+    onDropped(reasonOf(error).split("\n")[0]);
   }
-  if (size > resultBytes) {
-    return ["fail", {reason: `RangeError: the result has ${size} bytes; the limit is ${resultBytes}`, permanent: true}];
-  }
-  return ["complete", {result: value}];
+  return ["complete", {}];
 }
 
 // Returns the outcome for a handler that stopped on request, or null if the lease is lost.
@@ -43,26 +31,41 @@ export function ofStop(reason) {
   return reason === "shutdown" ? ["release", {}] : null;
 }
 
-// Returns the outcome for a thrown error. Errors are matched by name, because an error from a thread loses its class.
-export function ofError(error, signal, discardOn = []) {
-  if (signal.aborted && (error === signal.reason || (error && error.name === "AbortError"))) return ofStop(signal.reason.message);
+// Errors are matched by name, because an error from a thread or from another copy of this package has another class.
+function classify(error, signal, discardOn) {
   const name = error && error.name;
-  if (name === "Ended") return ["fail", {reason: error.message}];
-  if (name === "Snooze" && "delayMs" in error) return ["snooze", {delay_ms: Math.max(1, Math.round(error.delayMs))}];
+  if (signal.aborted && (error === signal.reason || name === "AbortError")) return ofStop(signal.reason.message);
+  if (name === "Ended") return ["fail", {reason: cut(error.message, reasonBytes)}];
+  if (name === "Snooze" && isDelay(Number(error.delayMs))) return ["snooze", {delay_ms: Math.max(1, clamped(error.delayMs))}];
   if (name === "Retry" && "afterMs" in error) {
-    const later = Number.isFinite(error.afterMs) ? {retry_in_ms: Math.max(0, Math.round(error.afterMs))} : {};
-    return ["fail", {reason: cut(error.message || "Retry", reasonBytes), ...later}];
+    const later = Number.isFinite(error.afterMs) ? {retry_in_ms: clamped(error.afterMs)} : {};
+    return ["fail", {reason: withCauses(error.message || "Retry", error), ...later}];
   }
-  if (name === "Discard") return ["fail", {reason: cut(error.message || "Discard", reasonBytes), permanent: true}];
+  if (name === "Discard") return ["fail", {reason: withCauses(error.message || "Discard", error), permanent: true}];
   const isPermanent = discardOn.some((kind) => error instanceof kind || name === kind.name);
   return ["fail", {reason: reasonOf(error), ...(isPermanent ? {permanent: true} : {})}];
 }
 
-// Returns the outcome with a retry delay from `backoffMs`, which is a list or a function of the attempt number.
-export function delayed(outcome, backoffMs, attempt) {
-  if (!outcome || backoffMs === undefined) return outcome;
-  const [verb, fields] = outcome;
+// Returns the outcome for any thrown value, and never throws.
+export function ofError(error, signal, discardOn = []) {
+  try {
+    return classify(error, signal, discardOn);
+  } catch {
+    return ["fail", {reason: reasonOf(error)}];
+  }
+}
+
+// Returns the outcome with the retry delay that `backoff()` returns, unless the outcome already decides the retry.
+export function delayed(outcome, backoff) {
+  const [verb, fields] = outcome || [];
   if (verb !== "fail" || fields.permanent || fields.confirm_cancel || "retry_in_ms" in fields) return outcome;
-  const ms = typeof backoffMs === "function" ? backoffMs(attempt) : backoffMs[Math.min(attempt, backoffMs.length) - 1];
-  return [verb, Number.isFinite(ms) ? {...fields, retry_in_ms: Math.max(0, Math.round(ms))} : fields];
+  const ms = backoff();
+  return Number.isFinite(ms) ? [verb, {...fields, retry_in_ms: clamped(ms)}] : outcome;
+}
+
+// Returns the outcome to report after the cluster has rejected one as invalid. It never discards a job that the
+// handler did not discard.
+export function afterRejection([verb, fields], why) {
+  if (verb === "complete") return [verb, {}];
+  return ["fail", {reason: cut(`the cluster rejected the outcome: ${why}`, reasonBytes), ...(fields.permanent ? {permanent: true} : {})}];
 }

@@ -5,48 +5,9 @@ import {spawn} from "node:child_process";
 import {readFileSync, readdirSync} from "node:fs";
 import process from "node:process";
 import {Worker as Thread} from "node:worker_threads";
+import {executorProgram} from "./executor_program.js";
 import {mark} from "./keeper.js";
-import {paged} from "./results.js";
-
-// The entry point of the thread or process. It is evaluated from its source so that bundlers need no extra file. It
-// must therefore not refer to anything else in this module.
-function executorMain(require, name, resultsOf) {
-  const {parentPort} = require("node:worker_threads");
-  const port = parentPort || process;
-  const notify = (fields) => (parentPort ? parentPort.postMessage(fields) : process.send(fields));
-  const progress = async (percent, note = "") => notify({progress: [percent, note]});
-  const asked = new Map(); // by request number: pending requests for pages of upstream results
-  let count = 0;
-  const ask = (cursor) =>
-    new Promise((resolve, reject) => {
-      asked.set((count += 1), {resolve, reject});
-      notify({ask: count, cursor});
-    });
-  const gone = (message) => Object.assign(new Error(message), {name: "ResultsGone"});
-  const before = (options) => resultsOf(ask, gone, options);
-  delete process.env[name];
-  // The thread's /proc path distinguishes its child processes from those of other threads.
-  const task = parentPort && process.platform === "linux" ? require("node:fs").readlinkSync("/proc/thread-self") : null;
-  notify({task});
-  port.on("message", async ({module, args, job, asked: number, page, refused}) => {
-    if (number) {
-      const {resolve, reject} = asked.get(number);
-      asked.delete(number);
-      if (page) resolve(page);
-      else reject(Object.assign(new Error(refused.message), refused));
-      return;
-    }
-    try {
-      const handler = (await import(module)).default;
-      notify({value: await handler(args, {...job, progress, before})});
-    } catch (error) {
-      const {name: kind = "Error", message = String(error), stack = ""} = error || {};
-      const own = {};
-      for (const key of ["afterMs", "delayMs"]) if (error && key in error) own[key] = error[key];
-      notify({error: {name: kind, message, stack, ...own}});
-    }
-  });
-}
+import {shared} from "./shared.js";
 
 function kill(pid) {
   try {
@@ -87,68 +48,85 @@ function optionsOfNode() {
   return left;
 }
 
+// Rebuilds an error, with its causes, from the copy that a thread or process sent.
+function errorOf({cause, errors, ...fields}) {
+  const inner = {...(cause && {cause: errorOf(cause)}), ...(errors && {errors: errors.filter(Boolean).map(errorOf)})};
+  return Object.assign(new Error(fields.message), fields, inner);
+}
+
 class Executor {
   // With asProcess, starts a process in a new process group and registers the group with the watchdog.
-  constructor(module, asProcess, tell) {
+  constructor(module, asProcess, {tell, onLateError}) {
     Object.assign(this, {module, asProcess, tell, alive: true, task: null});
-    const text = `(${executorMain})(require, ${JSON.stringify(mark)}, ${paged})`;
     if (asProcess) {
-      this.runner = spawn(process.execPath, [...optionsOfNode(), "-e", text], {
+      this.runner = spawn(process.execPath, [...optionsOfNode(), "-e", executorProgram], {
         detached: true, stdio: ["ignore", "inherit", "inherit", "ipc"], serialization: "advanced", env: {...process.env, [mark]: "1"},
       });
-      if (this.runner.channel) this.runner.channel.unref();
+      if (this.runner.channel && this.runner.channel.unref) this.runner.channel.unref();
       if (this.runner.pid) tell({group: this.runner.pid});
     } else {
-      this.runner = new Thread(text, {eval: true, name: "kathikon handler"});
+      this.runner = new Thread(executorProgram, {eval: true, name: "kathikon handler"});
     }
+    this.runner.on("error", () => this.end()).on("exit", () => this.end()); // run() reports both
+    this.runner.on("message", (message) => {
+      const fields = (message && message.kathikon) || {};
+      if (fields.task) this.task = fields.task;
+      if (fields.late) onLateError(fields.id, errorOf(fields.late));
+      if (fields.fatal) this.end();
+      this.runner.emit("fields", fields);
+    });
     this.runner.unref();
-    this.runner.on("error", () => undefined); // run() handles errors
-    this.runner.on("exit", () => this.end());
   }
 
   _send(fields) {
-    if (this.asProcess) this.runner.send(fields, () => undefined);
-    else this.runner.postMessage(fields);
+    if (!this.asProcess) this.runner.postMessage({kathikon: fields});
+    else if (this.runner.connected) this.runner.send({kathikon: fields}, () => undefined);
   }
 
   // Fetches a page of upstream results for the thread or process, which has no client.
-  async _sendPage({ask: asked, cursor}, pages) {
+  async _sendPage({request, cursor}, pages) {
     try {
-      this._send({asked, page: await pages(cursor)});
+      this._send({request, page: await pages(cursor)});
     } catch ({name, message, type, status}) {
-      this._send({asked, refused: {name, message, type, status}});
+      this._send({request, error: {name, message, type, status}});
     }
   }
 
-  // Resolves to the handler's return value. Rejects if the handler throws or its thread or process exits. pages(cursor)
-  // fetches upstream results.
-  run(args, {id, worker, queue, attempt, maxAttempts, tags, batch, meta, signal, progress}, pages) {
+  // Resolves to {value}, or to {dropped} with an explanation if the return value cannot be sent. Rejects if the handler
+  // throws or its thread or process exits. pages(cursor) fetches upstream results.
+  run(args, {id, worker, queue, attempt, maxAttempts, tags, batch, meta, signal, progress}, {pages, stopping}) {
     const {runner} = this;
-    const facts = {id, worker, queue, attempt, maxAttempts, tags, batch, meta};
+    const job = {id, worker, queue, attempt, maxAttempts, tags, batch, meta};
+    const {token} = shared.attempts.getStore();
     return new Promise((resolve, reject) => {
       const stop = () => this.end();
       const done = (settle, value) => {
         signal.removeEventListener("abort", stop);
-        runner.removeListener("message", onMessage).removeListener("error", failed).removeListener("exit", ended);
+        runner.removeListener("fields", onFields).removeListener("error", failed).removeListener("exit", ended);
         settle(value);
       };
-      const onMessage = (received) => {
-        if ("task" in received) this.task = received.task;
-        else if (received.progress) progress(...received.progress);
-        else if (received.ask) this._sendPage(received, pages);
-        else if (received.error) done(reject, Object.assign(new Error(received.error.message), received.error));
-        else done(resolve, received.value);
+      const onFields = (fields) => {
+        if (fields.progress) progress(...fields.progress);
+        else if (fields.request) this._sendPage(fields, pages);
+        else if (fields.error) done(reject, errorOf(fields.error));
+        else if (fields.dropped || "value" in fields) done(resolve, fields);
       };
       const failed = (error) => done(reject, error);
       const ended = (code, by) => {
         const how = this.asProcess ? `its process ended: ${by || `exit code ${code}`}` : `the handler's thread exited: exit code ${code}`;
         done(reject, signal.aborted ? signal.reason : Object.assign(new Error(how), {name: "Ended"}));
       };
-      runner.on("message", onMessage).on("error", failed).on("exit", ended);
+      runner.on("fields", onFields).on("error", failed).on("exit", ended);
       signal.addEventListener("abort", stop);
+      this.announce(stopping);
       if (signal.aborted) stop();
-      else this._send({module: this.module, args, job: facts});
+      else this._send({module: this.module, args, job, token, testNodes: shared.testNodes});
     });
+  }
+
+  // Sends the flag behind `job.stopping`. A thread shares its memory, and a process gets a copy.
+  announce(stopping) {
+    this._send({stopping: this.asProcess ? Int32Array.from(stopping) : stopping});
   }
 
   // Terminates the thread or process, and all processes that it started.
@@ -167,23 +145,35 @@ class Executor {
 }
 
 export class Executors {
-  constructor(tell) {
-    Object.assign(this, {tell, idle: []});
+  // tell(fields): sends a message to the watchdog.
+  // onLateError(id, error): receives an error that a job's code threw after the job had finished.
+  constructor(callbacks) {
+    Object.assign(this, {callbacks, idle: [], busy: new Set(), stopping: new Int32Array(new SharedArrayBuffer(4))});
   }
 
   async run(url, asProcess, args, job, pages) {
     const at = asProcess ? -1 : this.idle.findIndex((one) => one.alive && one.module === url.href);
-    const executor = at < 0 ? new Executor(url.href, asProcess, this.tell) : this.idle.splice(at, 1)[0];
+    // An executor outlives the attempt that starts it, so its events must not belong to that attempt.
+    const start = () => shared.attempts.run(undefined, () => new Executor(url.href, asProcess, this.callbacks));
+    const executor = at < 0 ? start() : this.idle.splice(at, 1)[0];
+    this.busy.add(executor);
     try {
-      return await executor.run(args, job, pages);
+      return await executor.run(args, job, {pages, stopping: this.stopping});
     } finally {
+      this.busy.delete(executor);
       if (asProcess) executor.end();
       this.idle = this.idle.filter((one) => one.alive);
       if (executor.alive) this.idle.push(executor);
     }
   }
 
+  // Makes `job.stopping` true in all handler modules.
+  announceShutdown() {
+    Atomics.store(this.stopping, 0, 1);
+    for (const executor of this.busy) executor.announce(this.stopping);
+  }
+
   end() {
-    return Promise.all(this.idle.splice(0).map((executor) => executor.end()));
+    return Promise.all([...this.idle.splice(0), ...this.busy].map((executor) => executor.end()));
   }
 }

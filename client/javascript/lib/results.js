@@ -4,9 +4,8 @@ import {payload} from "./typed.js";
 
 const pageJobs = 1000; // a node returns fewer jobs per page if the results are large
 
-// Returns a Results object that fetches pages with `ask(cursor)`. `gone(text)` creates the error for missing results.
-// places.js evaluates this function's source, so it must not refer to anything else in this module.
-export async function paged(ask, gone, {partial = false} = {}) {
+// Returns a Results object that fetches pages with `ask(cursor)`.
+export async function paged(ask, {partial = false} = {}) {
   const first = await ask(null);
   const results = {
     state: first.batch && first.batch.state,
@@ -18,7 +17,7 @@ export async function paged(ask, gone, {partial = false} = {}) {
         // jobs that an earlier page returned and that were removed afterward.
         if (page === first || page.cursor === null) {
           results.gone = page.gone;
-          if (page.missing && !partial) throw gone(page.missing);
+          if (page.missing && !partial) throw new ResultsGone(page.missing);
         }
         yield* page.outcomes;
         if (page.cursor === null) return;
@@ -27,8 +26,6 @@ export async function paged(ask, gone, {partial = false} = {}) {
   };
   return results;
 }
-
-export const resultsGone = (text) => new ResultsGone(text);
 
 function outcomeOf(job) {
   const {id, worker, state, errors} = job;

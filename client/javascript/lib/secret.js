@@ -1,20 +1,23 @@
 // Access tokens: reads and validates the token, which is sent only in the Authorization header.
+import fs from "node:fs";
+import {addressOf, plain} from "./typed.js";
+
+export const tokenPattern = /^kth[!-~]{1,509}$/;
 
 // Returns {Authorization}, or {} without an access token. A token file is read on every call, so the token can be
-// rotated at run time. While the file is invalid, the last valid token is used. The watchdog evaluates this function's
-// source, so it must not refer to anything else in this module.
-export function authorization(fs, secret = {}) {
+// rotated at run time. While the file is invalid, the last valid token is used.
+export function authorization(secret = {}) {
   const {token, file, where = "token"} = secret;
   let text = token;
   try {
     if (file) {
       if (!fs.statSync(file).isFile()) throw new Error(`${file} is not a regular file`); // a pipe could be read only once
-      text = fs.readFileSync(file, "utf8").replace(/^\ufeff/, "");
+      text = fs.readFileSync(file, "utf8");
     }
     if (text === undefined) return {};
     // Never send anything but an access token, because the value could be an unrelated secret.
-    if (!/^kth[!-~]{1,509}$/.test(text.trim())) throw new Error(`${file || where} does not contain a valid access token`);
-    secret.good = {Authorization: `Bearer ${text.trim()}`};
+    if (!tokenPattern.test(plain(text))) throw new Error(`${file || where} does not contain a valid access token`);
+    secret.good = {Authorization: `Bearer ${plain(text)}`};
   } catch (error) {
     if (!secret.good) throw error;
   }
@@ -34,7 +37,6 @@ export function secretOf({token, tokenFile}, environment) {
   return environment.KATHIKON_USER_TOKEN ? {token: environment.KATHIKON_USER_TOKEN, where: "KATHIKON_USER_TOKEN"} : {};
 }
 
-// Returns the error message for when the access token was not sent because the plain HTTP check failed. The watchdog
-// also evaluates this function's source.
-export const tokenWithheld = ({host, port}) =>
-  `${host}:${port} did not respond as a node over plain HTTP, so the access token was not sent; if it uses TLS, specify https://`;
+// Returns the error message for when the access token was not sent because the plain HTTP check failed.
+export const tokenWithheld = (node) =>
+  `${addressOf(node)} did not respond as a node over plain HTTP, so the access token was not sent; if it uses TLS, specify https://`;

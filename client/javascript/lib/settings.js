@@ -3,27 +3,26 @@ import {X509Certificate, createPrivateKey} from "node:crypto";
 import fs from "node:fs";
 import process from "node:process";
 import {Invalid} from "./errors.js";
+import {checkNames} from "./options.js";
 import {authorization, secretOf} from "./secret.js";
-import {numberOf} from "./typed.js";
+import {shared} from "./shared.js";
+import {numberOf, plain} from "./typed.js";
 
 const clientPort = 7600;
 export const httpPortOffset = 80; // the default HTTP port is the client port plus this offset
 const usualTimeoutMs = 10000; // longer than a failover, shorter than the typical 30 s timeout of a web server
-const units = {ms: 1, s: 1000, m: 60000, h: 3600000, d: 86400000};
-
-// The node that testing.js started, if any. It overrides the environment for clients created without a url.
-export const testOverride = {nodes: null};
+const units = {ms: 1, s: 1000, sec: 1000, m: 60000, min: 60000, h: 3600000, d: 86400000, w: 604800000};
 
 // Parses a duration in the CLI's format, such as `30s`, `500ms` or `2m`, and returns milliseconds.
 export function parseDuration(text, name) {
-  const found = /^\s*(\d+)(ms|s|m|h|d)\s*$/.exec(text);
+  const found = /^(\d+)\s*(ms|s|sec|m|min|h|d|w)$/.exec(plain(text));
   if (!found) throw new Invalid(`${name}: expected a number with a unit (ms, s, m, h or d), such as 30s, not ${JSON.stringify(text)}`, {field: name});
   return Number(found[1]) * units[found[2]];
 }
 
 // Parses a list such as `http://a:7680,http://b:7680`. An address without a scheme defaults to HTTP and `port`.
 export function parseUrl(text, port = clientPort + httpPortOffset) {
-  const parts = text.split(",").map((part) => part.trim()).filter(Boolean);
+  const parts = plain(text).split(/[\s,;]+/).filter(Boolean);
   if (parts.length === 0) throw new Invalid("the URL contains no node address", {field: "url"});
   return parts.map((part) => {
     const bare = !part.includes("://");
@@ -40,7 +39,7 @@ export function parseUrl(text, port = clientPort + httpPortOffset) {
     }
     const usual = bare ? port : tls ? 443 : 80;
     // URL omits a port that is the scheme's default.
-    const given = url.port || (/:0*80$/.test(part) ? 80 : usual);
+    const given = url.port || (/:0*80\/?$/.test(part) ? 80 : usual);
     return {host: url.hostname.replace(/^\[|\]$/g, ""), port: Number(given), tls};
   });
 }
@@ -74,8 +73,18 @@ function readTls({ca, cert, key}) {
   };
 }
 
+// Returns the KATHIKON_ variables, without surrounding quotes and invisible characters.
+export function environmentOf(variables) {
+  const names = Object.keys(variables).filter((name) => name.startsWith("KATHIKON_"));
+  return Object.fromEntries(names.map((name) => [name, plain(variables[name] || "")]));
+}
+
 // Builds the settings from the options, falling back to the environment.
-export function settings({url, timeoutMs, token, tokenFile, tls = {}} = {}, environment = process.env) {
+export function settings(options = {}, variables = process.env) {
+  checkNames(options, ["url", "timeoutMs", "token", "tokenFile", "tls", "spool"], "client");
+  const {url, timeoutMs, token, tokenFile, tls = {}} = options;
+  checkNames(tls, ["ca", "cert", "key"], "TLS");
+  const environment = environmentOf(variables);
   const files = {
     ca: tls.ca || environment.KATHIKON_TLS_CA,
     cert: tls.cert || environment.KATHIKON_TLS_CERT,
@@ -85,10 +94,10 @@ export function settings({url, timeoutMs, token, tokenFile, tls = {}} = {}, envi
   const nodes = given ? parseUrl(given) : parseNative(environment.KATHIKON_NODES || "127.0.0.1", Boolean(files.ca));
   const text = environment.KATHIKON_TIMEOUT;
   const usual = text ? parseDuration(text, "KATHIKON_TIMEOUT") : usualTimeoutMs;
-  const isTested = () => !url && testOverride.nodes !== null;
+  const isTested = () => !url && Boolean(shared.testNodes);
   const found = {
     get nodes() {
-      return isTested() ? testOverride.nodes : nodes;
+      return isTested() ? shared.testNodes : nodes;
     },
     timeoutMs: timeoutMs === undefined ? usual : numberOf(timeoutMs, "timeoutMs", {endless: true}),
     tls: nodes.some((node) => node.tls) ? readTls(files) : undefined,
@@ -103,7 +112,7 @@ export function settings({url, timeoutMs, token, tokenFile, tls = {}} = {}, envi
 // Returns the Authorization header, if any. Throws Invalid if the access token is unusable.
 export function authHeader({secret}) {
   try {
-    return authorization(fs, secret);
+    return authorization(secret);
   } catch (error) {
     throw new Invalid(error.message, {field: "token"});
   }

@@ -3,18 +3,25 @@ import {Buffer} from "node:buffer";
 import {randomBytes} from "node:crypto";
 import fs from "node:fs";
 import path from "node:path";
-import {Invalid} from "./errors.js";
-import {newBody, withId} from "./job.js";
+import {Invalid, OutcomeUnknown} from "./errors.js";
+import {newBody, parseEnqueueArgs} from "./job.js";
 import {textOf} from "./json.js";
-import {numberOf} from "./typed.js";
 
-const fileJobs = 1000;
+const fileJobs = 1000; // the relay's limits on one file
+const fileBytes = 8 << 20;
 const freeShare = 10; // stop spooling when less than 1/10 of the file system is free
 
-// Returns the job with its delay converted to an absolute time, so that every resend describes the same job.
-export function dated(job) {
-  if (job.delayMs === undefined || job.delayMs === null || job.at !== undefined) return job;
-  return {...job, delayMs: undefined, at: Date.now() + Math.round(numberOf(job.delayMs, "delayMs"))};
+const filesPerCall = 1n << 20n;
+let lastMs = 0;
+let lastSerial = randomBytes(8).readBigUInt64BE() >> 1n; // random, so that names differ between processes
+
+// Returns a function that generates the file names for a call that starts now. The relay passes the time in a name to
+// the cluster as the time of the call. A serial number orders the calls within one millisecond, because adding to the
+// time instead would move it into the future in a process that enqueues more than 1,000 jobs per second.
+export function fileNames() {
+  const ms = (lastMs = Math.max(Date.now(), lastMs));
+  let serial = (lastSerial += filesPerCall);
+  return () => `${String(ms).padStart(13, "0")}-${(serial++).toString(16).padStart(16, "0")}.jobs`;
 }
 
 // Encodes a job as a spool line. It matches the HTTP body, except that `meta` is encoded as a string.
@@ -22,6 +29,22 @@ function lineOf(job) {
   const {meta, ...body} = newBody(job);
   if (meta !== undefined) body.meta_base64 = Buffer.from(textOf(meta)).toString("base64");
   return `${textOf(body)}\n`;
+}
+
+// Returns the contents of the files that hold the jobs.
+function filesOf(jobs) {
+  const files = [];
+  for (const job of jobs) {
+    const line = lineOf(job);
+    const bytes = Buffer.byteLength(line);
+    if (bytes > fileBytes) throw new Invalid(`job ${job.id} has ${bytes} bytes, and the limit for a spool file is ${fileBytes}`, {field: "args"});
+    const last = files[files.length - 1];
+    if (last && last.lines.length < fileJobs && last.bytes + bytes <= fileBytes) {
+      last.lines.push(line);
+      last.bytes += bytes;
+    } else files.push({lines: [line], bytes});
+  }
+  return files.map(({lines}) => lines.join(""));
 }
 
 async function synced(name, flags, mode, does) {
@@ -43,30 +66,40 @@ export class Spool {
       throw new Invalid(`spool: ${folder} is not a writable directory (${error.code}); kathikon relay --spool creates it`, {field: "spool"});
     }
     this.folder = folder;
-    this.lastMs = 0;
   }
 
   // Writes a job to the spool and resolves to its id once it is on disk.
   async enqueue(worker, args, options) {
-    const job = withId(typeof worker === "object" && args === undefined ? worker : {worker, args, ...options});
+    const {job} = parseEnqueueArgs(worker, args, options);
     if (job.batch) throw new Invalid("batch: batch members cannot be spooled, because the batch may finish before they are relayed", {field: "batch"});
-    await this.write([dated(job)]);
+    await this.write([job]).catch((error) => {
+      throw error instanceof OutcomeUnknown ? Object.assign(error, {job}) : error;
+    });
     return job.id;
   }
 
-  // Writes jobs to files, each atomically. Pass the jobs through dated() first. Rejects if the disk is nearly full.
-  async write(jobs) {
+  // Writes jobs to files, each atomically. Rejects if the disk is nearly full, and with OutcomeUnknown if the write
+  // fails after a file has become visible to the relay.
+  async write(jobs, nextName = fileNames()) {
     const disk = await fs.promises.statfs(this.folder);
     if (disk.bavail < Math.floor(disk.blocks / freeShare) || disk.ffree < Math.floor(disk.files / freeShare)) {
       throw new Error(`the file system of ${this.folder} has less than 10% free`);
     }
-    const lines = jobs.map(lineOf);
-    for (let at = 0; at < lines.length; at += fileJobs) await this._write(lines.slice(at, at + fileJobs).join(""));
+    let isVisible = false;
+    try {
+      for (const text of filesOf(jobs)) {
+        await this._publish(nextName(), text);
+        isVisible = true;
+        await synced(this.folder, "r", 0, () => {});
+      }
+    } catch (error) {
+      if (!isVisible) throw error;
+      const which = jobs.length === 1 ? `job ${jobs[0].id}` : `${jobs.length} jobs, starting with ${jobs[0].id},`;
+      throw new OutcomeUnknown(`${which} may be in the spool ${this.folder}, but the write failed: ${error.message}; resend with the same id`, {type: "unknown"});
+    }
   }
 
-  async _write(text) {
-    this.lastMs = Math.max(Date.now(), this.lastMs + 1); // file names sort by time, which keeps the jobs in order
-    const name = `${String(this.lastMs).padStart(13, "0")}-${randomBytes(8).toString("hex")}.jobs`;
+  async _publish(name, text) {
     const hidden = path.join(this.folder, `.${name}`);
     try {
       await synced(hidden, "wx", 0o600, async (file) => {
@@ -78,6 +111,5 @@ export class Spool {
       await fs.promises.rm(hidden, {force: true});
       throw error;
     }
-    await synced(this.folder, "r", 0, () => {});
   }
 }

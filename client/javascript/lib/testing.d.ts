@@ -3,8 +3,16 @@ import {Worker} from "./worker.js";
 
 /** The recorded jobs, in enqueue order and as a worker would receive them. */
 export interface Recorded extends Array<Options & {worker: string; args: any; id: string}> {
-  /** Runs the recorded jobs inline with the worker's handlers, including any jobs that they enqueue. */
-  run(worker: Worker<any>): Promise<void>;
+  /**
+   * Runs the recorded jobs inline with the worker's handlers, including any jobs that they enqueue. A handler's error
+   * rejects the call.
+   *
+   * With `callbacks`, also runs the callback job of each closed batch, and `job.before()` returns the members' results.
+   * A member that throws Discard then counts as a failed member instead of rejecting the call.
+   */
+  run(worker: Worker<any>, options?: {callbacks?: boolean}): Promise<void>;
+  /** The callback jobs of the recorded batches. */
+  readonly callbacks: Array<Options & {worker: string; args: any; id: string}>;
   /** All other write requests: batches, schedules, and job cancellations, retries and deletions. */
   readonly calls: Array<{method: string; path: string; body?: any}>;
 }
@@ -12,7 +20,8 @@ export interface Recorded extends Array<Options & {worker: string; args: any; id
 export function recorded<Result>(test: (jobs: Recorded) => Promise<Result>): Promise<Result>;
 
 /**
- * Starts a single-node cluster in a temporary directory. Until `stop()`, all clients created without a `url` use it.
+ * Starts a single-node cluster in a temporary directory. Until `stop()`, all clients created without a `url` use it,
+ * including clients in handler modules. `stop()` also stops the workers that use the node.
  *
  * - `program`: the path of kathikond. Default: $KATHIKOND, then kathikond on the PATH.
  * - `settings`: extra lines for the node's configuration file.

@@ -9,6 +9,7 @@ import {Invalid, KathikonError, OutcomeUnknown, Unavailable, fromResponse} from 
 import {textOf} from "./json.js";
 import {tokenWithheld} from "./secret.js";
 import {httpPortOffset, authHeader} from "./settings.js";
+import {addressOf} from "./typed.js";
 
 const pauseMs = 50; // initial retry backoff; doubles up to pauseMsMax
 const pauseMsMax = 1000;
@@ -191,7 +192,7 @@ export class Transport {
     const reply = await this._send({host, tls, port: clientPort}, "GET", "/healthz", undefined, {}, {ms: 1000}, signal);
     if (!reply.status) return null;
     const usual = clientPort - httpPortOffset;
-    return wrongPort(`${host}:${clientPort} is a node's HTTP port; KATHIKON_NODES needs its client port (${usual} by default)`);
+    return wrongPort(`${addressOf({host, port: clientPort})} is a node's HTTP port; KATHIKON_NODES needs its client port (${usual} by default)`);
   }
 
   // Resolves to whether the node responds to a probe. All waiting calls share the result for one second.
@@ -244,7 +245,7 @@ export class Transport {
       };
       const failed = (error) => {
         const stale = request.reusedSocket && (error.code === "ECONNRESET" || error.code === "EPIPE");
-        const where = `${node.host}:${node.port}`;
+        const where = addressOf(node);
         if (isFrame(error.rawPacket)) {
           const usual = node.port + httpPortOffset;
           done(wrongPort(`${where} is a node's client port; use its HTTP port (${usual} by default)`));
@@ -277,7 +278,7 @@ export class Transport {
           const {statusCode, statusMessage} = response;
           const what = `HTTP status ${statusCode} (${statusMessage}) did not come from a node`;
           if (isFromNode(path, response)) done(new Reply(response, Buffer.concat(parts)));
-          else done({error: new KathikonError(`${node.host}:${node.port}: ${what}`), sent});
+          else done({error: new KathikonError(`${addressOf(node)}: ${what}`), sent});
         });
       });
       request.end(text);

@@ -4,6 +4,19 @@ import {Buffer} from "node:buffer";
 // Detects a timestamp in seconds. As milliseconds, these values would fall between 1970 and 1974.
 const isOfSeconds = (ms) => ms > 1e8 && ms < 1.5e11;
 const iso = /^\d{4}-\d\d-\d\d[T ]\d\d:\d\d(:\d\d(\.\d+)?)? ?(Z|[+-]\d\d:?\d\d)$/i;
+const invisible = /^[\s\u200b]+|[\s\u200b]+$/g;
+const quotes = ['""', "''", "\u201c\u201d", "\u2018\u2019", "\u201e\u201c", "\u201e\u201d", "\u00ab\u00bb"];
+
+// Strips surrounding quotes and invisible characters from a setting, as the node and the CLI do.
+export function plain(setting) {
+  const text = setting.replace(invisible, "");
+  const inner = text.slice(1, -1);
+  const isQuoted = text.length > 1 && quotes.includes(text[0] + text.slice(-1)) && !inner.includes(text.slice(-1));
+  return isQuoted ? inner.replace(invisible, "") : text;
+}
+
+// Formats a node's address, with brackets around an IPv6 address.
+export const addressOf = ({host, port}) => (String(host).includes(":") ? `[${host}]:${port}` : `${host}:${port}`);
 
 // Returns milliseconds since the epoch, given a Date, a number, or an ISO 8601 string with a time zone.
 export function timeOf(value, name) {
@@ -11,7 +24,7 @@ export function timeOf(value, name) {
   if (text && !iso.test(text)) {
     throw new TypeError(`${name}: ${JSON.stringify(value)} is ambiguous; use the format "2026-12-24T18:00:00+01:00" or pass a Date`);
   }
-  const ms = text ? Date.parse(text.replace(" ", "T").replace(" ", "")) : typeof value === "number" ? value : value.getTime();
+  const ms = text ? Date.parse(text.replace(" ", "T").replace(" ", "")) : typeof value === "number" ? value : value.getTime && value.getTime();
   if (!Number.isFinite(ms)) {
     throw new TypeError(`${name} is not a valid date; use new Date("2026-12-24T18:00"), not new Date("24.12.2026 18:00")`);
   }

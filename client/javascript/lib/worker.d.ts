@@ -13,6 +13,11 @@ export interface Attempt {
   readonly meta: unknown;
   /** Aborted when the handler should stop. Pass it to `fetch` and similar APIs. Its reason is a `Stopped`. */
   readonly signal: AbortSignal;
+  /**
+   * True from the moment that a shutdown begins. A long handler can check it between steps, save its place and throw
+   * Snooze. `signal` is aborted only 2 seconds before the end of the grace period.
+   */
+  readonly stopping: boolean;
   /** Reports the job's progress, from 0 to 100 percent. Updates are sent in the background, and this never rejects. */
   progress(percent: number, note?: string): Promise<void>;
   /**
@@ -81,11 +86,15 @@ export class Worker<Jobs extends Record<keyof Jobs, JobType> = AnyJobs> {
   on(event: "error", listener: (error: Error) => void): this;
   off(event: "completed" | "failed" | "error", listener: (...about: any[]) => void): this;
   /**
-   * Processes jobs until SIGTERM, SIGINT, SIGHUP or stop(), then shuts down gracefully. After a signal, the process
-   * exits by the end of the grace period. Rejects if the cluster rejects the worker.
+   * Processes jobs until SIGTERM, SIGINT, SIGHUP or stop(), then shuts down gracefully. A signal stops all of the
+   * program's workers, and the process exits by the end of the longest grace period. Rejects if the worker cannot start
+   * or the cluster rejects it.
    */
   run(): Promise<void>;
-  /** Runs the worker inside an application until end(). It does not handle signals or exit the process. */
+  /**
+   * Runs the worker inside an application until end(). It does not handle signals or exit the process. If the worker
+   * cannot start, it emits `error`. Without a listener, it logs the error and sets `process.exitCode` to 1.
+   */
   start(): this;
   /** Shuts down gracefully after start(). Resolves once all jobs have finished or been requeued after the grace period. */
   end(): Promise<void>;

@@ -1,35 +1,52 @@
 // The public worker API: handlers, events and shutdown. worker.d.ts is the API reference.
 import {EventEmitter} from "node:events";
 import process from "node:process";
-import tty from "node:tty";
 import {Client} from "./client.js";
-import {Engine, running} from "./engine.js";
+import {Engine} from "./engine.js";
 import {Stopped} from "./errors.js";
+import {guardProcess} from "./guard.js";
 import {mark} from "./keeper.js";
 import {DefinedJob} from "./job.js";
-import {ofError, ofResult, reasonOf} from "./outcome.js";
+import {checkFunctions, checkNames} from "./options.js";
+import {ofError, ofResult} from "./outcome.js";
+import {reasonOf} from "./reason.js";
 import {before} from "./results.js";
+import {safely} from "./safely.js";
+import {shared} from "./shared.js";
+import {withSignals} from "./shutdown.js";
 import {traced} from "./trace.js";
 import {numberOf} from "./typed.js";
 
 const cleanupMs = 2000; // the last part of the grace period, in which aborted handlers can clean up
 const closeTimeoutMs = 1000; // timeout for closing the session
-const maxMs = 2 ** 31 - 1; // Node.js turns a longer timer into 1 ms
-const signals = ["SIGTERM", "SIGINT", "SIGHUP"];
 const deliberate = ["Retry", "Snooze", "Discard"]; // deliberate control flow, which does not emit "failed"
+const workerOptions = ["client", "queues", "concurrency", "graceMs", "around", "transaction", "name", "log"];
+const handlerOptions = ["timeLimitMs", "discardOn", "backoffMs", "process"];
 
 const asError = (thrown) => thrown || new Error(String(thrown));
+const logProblems = (text, level) => level !== "info" && console.error(text);
+
+// Returns a function of the attempt number, given the backoffMs option.
+function backoffOf(option) {
+  if (option === undefined || option === null || typeof option === "function") return option;
+  if (!Array.isArray(option)) throw new TypeError("backoffMs must be an array of delays, such as [1000, 60000], or a function of the attempt number");
+  const delays = option.map((ms) => numberOf(ms, "a delay in backoffMs", {endless: true}));
+  return (attempt) => delays[Math.min(attempt, delays.length) - 1];
+}
 
 export class Worker extends EventEmitter {
   // See WorkerOptions in worker.d.ts. The default grace period is 8 s, because `docker stop` kills the process
   // after 10 s.
-  constructor({client, queues, concurrency = 4, graceMs = 8000, around, transaction, name, log} = {}) {
+  constructor(options = {}) {
     super();
+    checkNames(options, workerOptions, "worker");
+    const {client, queues, concurrency = 4, graceMs = 8000, around, transaction, name, log} = options;
+    checkFunctions({around, transaction, log});
     if (queues !== undefined && !Array.isArray(queues)) throw new TypeError("queues must be an array of names, not a single string");
     this.concurrency = Math.floor(numberOf(concurrency, "concurrency"));
     if (this.concurrency < 1) throw new RangeError(`concurrency must be at least 1, not ${concurrency}`);
     Object.assign(this, {queues, graceMs: numberOf(graceMs, "graceMs", {endless: true}), around, transaction});
-    this.log = log || ((text, level) => level !== "info" && console.error(text));
+    this.log = (text, level) => safely(() => (log || logProblems)(text, level), (error) => console.error(`${text}\nkathikon: log() failed: ${reasonOf(error)}`));
     this.client = client || new Client();
     this.name = name || process.argv.slice(1, 2).join("").split("/").pop() || "node";
     this.handlers = new Map();
@@ -41,42 +58,33 @@ export class Worker extends EventEmitter {
 
   // Registers a task's handler: a function (args, job), or the URL of a module whose default export is such a function.
   // A module runs in a separate thread, or with {process: true} in a separate process.
-  handle(job, handler, {timeLimitMs = Infinity, discardOn = [], backoffMs, process: asProcess = false} = {}) {
+  handle(job, handler, given = {}) {
+    checkNames(given, handlerOptions, "handler");
+    const {timeLimitMs = Infinity, discardOn = [], backoffMs, process: asProcess = false} = given;
     const {name, options} = job instanceof DefinedJob ? job : {name: job, options: {}};
     if (typeof handler !== "function" && !(handler instanceof URL)) throw new TypeError(`${name}: the handler must be a function or the URL of a module`);
     if (asProcess && !(handler instanceof URL)) throw new TypeError(`${name}: {process: true} requires a module, such as new URL("./handler.js", import.meta.url)`);
+    if (!Array.isArray(discardOn) || discardOn.some((kind) => typeof kind !== "function")) throw new TypeError(`${name}: discardOn must be an array of error classes`);
     const limit = numberOf(timeLimitMs, "timeLimitMs", {endless: true});
-    this.handlers.set(name, {handler, timeLimitMs: limit, discardOn, backoffMs, asProcess, queue: options.queue || "default"});
+    this.handlers.set(name, {handler, timeLimitMs: limit, discardOn, backoffMs: backoffOf(backoffMs), asProcess, queue: options.queue || "default"});
     return this;
   }
 
-  // Processes jobs until SIGTERM, SIGINT, SIGHUP or stop(). A second signal skips the grace period. After a signal, the
-  // process exits at the end of the grace period even if handlers have left work pending.
-  async run() {
-    let since = 0;
-    const stop = (name) => {
-      // Ignore a repeated SIGHUP. Also ignore SIGHUP if there is no terminal, because the worker may run under `nohup`,
-      // whose signal setting Node.js resets at startup.
-      if (name === "SIGHUP" && (since || ![0, 1, 2].some((fd) => tty.isatty(fd)))) return;
-      this.forced = since > 0;
-      since = since || performance.now();
-      this.stop();
-    };
-    for (const name of signals) process.on(name, stop);
-    try {
-      await this._work(false);
-    } finally {
-      for (const name of signals) process.removeListener(name, stop);
-      const left = this.forced ? 0 : this.graceMs - (performance.now() - since);
-      if (since) setTimeout(() => process.exit(), Math.min(Math.max(left, closeTimeoutMs), maxMs)).unref();
-    }
+  // Processes jobs until SIGTERM, SIGINT, SIGHUP or stop().
+  run() {
+    return withSignals(() => (this.running = this._work(false)));
   }
 
   // Runs the worker inside an application until end(). It does not handle signals or exit the process.
   start() {
     this.keepAlive = setInterval(() => undefined, 1 << 30); // keeps the process alive if an operator stops the worker
-    this.working = this._work(true);
-    this.working.catch((error) => this._error(error));
+    this.running = this.working = this._work(true);
+    this.working.catch((error) => {
+      // The worker could not start. If the program has nothing else to do, it now exits with an error.
+      clearInterval(this.keepAlive);
+      if (this.listenerCount("error") === 0) process.exitCode = 1;
+      this._error(error);
+    });
     return this;
   }
 
@@ -94,7 +102,14 @@ export class Worker extends EventEmitter {
 
   _stop() {
     this.isStopping = true;
-    if (this.engine) this.engine.wake();
+    if (this.engine) this.engine.announceShutdown();
+  }
+
+  // Stops the worker, however it was started, and resolves when it has stopped. With `forced`, skips the grace period.
+  _shutDown(forced) {
+    this.forced = forced;
+    this.stop();
+    return this.running.catch(() => undefined); // run() or start() reports the error
   }
 
   // Stops claiming jobs. Running jobs continue.
@@ -117,28 +132,23 @@ export class Worker extends EventEmitter {
     });
     this.engine = engine;
     if (this.isQuiet) engine.stopClaiming();
-    // An uncaught exception ends the process unless the application handles it. Tell the watchdog which job threw it.
-    const stray = (error) => {
-      if (process.listenerCount("uncaughtException") > 0 || process.hasUncaughtExceptionCaptureCallback()) return;
-      const job = running.getStore();
-      engine.keeper.tell({last: {job: job && job.id, reason: reasonOf(error)}});
-    };
-    process.on("uncaughtExceptionMonitor", stray);
+    shared.workers.add(this);
+    guardProcess();
     const alive = setInterval(() => undefined, 1 << 30); // keeps the process alive while the worker is idle
     try {
       await Promise.race([engine.run(queues), engine.until(() => this.isStopping)]);
     } finally {
       await this._finish(engine);
       clearInterval(alive);
-      process.removeListener("uncaughtExceptionMonitor", stray);
-      [this.engine, this.isStopping] = [null, false]; // the worker can be started again
+      shared.workers.delete(this);
+      [this.engine, this.isStopping, this.forced] = [null, false, false]; // the worker can be started again
     }
   }
 
   async _finish(engine) {
     const done = () => engine.held.size === 0 || this.forced;
     const cleanup = Math.min(cleanupMs, this.graceMs / 2);
-    engine.stopClaiming();
+    engine.announceShutdown();
     this.log(`kathikon: shutting down; running jobs: ${engine.held.size}`, "info");
     await engine.until(done, this.graceMs - cleanup);
     for (const {controller} of engine.held.values()) controller.abort(new Stopped("shutdown"));
@@ -159,19 +169,24 @@ export class Worker extends EventEmitter {
 
   _handlerFor(name) {
     const known = this.handlers.get(name);
-    return known && {...known, run: (args, job, trace) => traced(job, trace, () => this._attempt(known, args, job))};
+    const onError = (error) => this._error(error, `kathikon: tracing failed: ${reasonOf(error)}`);
+    return known && {...known, run: (args, job, trace) => traced(job, trace, () => this._attempt(known, args, job), onError)};
   }
 
   // Runs one attempt and returns {outcome, value, error}. Never rejects.
   async _attempt({handler, asProcess, discardOn}, args, job) {
     const isModule = handler instanceof URL;
     const end = {};
-    let resultError; // the error thrown for a result that cannot be stored
+    const onDropped = (why) => this.log(`kathikon: job ${job.id} (${job.worker}) completes without a result: ${why}`, "warning");
+    const call = async () => {
+      if (!isModule) return {value: await handler(args, job)};
+      return this.engine.executors.run(handler, asProcess, args, job, before(this.client.transport, job.id, job.signal));
+    };
     const does = async () => {
       try {
-        end.value = await (isModule ? this.engine.executors.run(handler, asProcess, args, job, before(this.client.transport, job.id, job.signal)) : handler(args, job));
-        end.outcome = ofResult(end.value);
-        if (end.outcome[0] === "fail") throw (resultError = new TypeError(end.outcome[1].reason.replace(/^\w+: /, "")));
+        const {value, dropped} = await call();
+        if (dropped) onDropped(dropped);
+        Object.assign(end, {value, outcome: ofResult(value, onDropped)});
       } catch (error) {
         end.error = asError(error);
         throw end.error;
@@ -195,7 +210,7 @@ export class Worker extends EventEmitter {
     } catch (error) {
       end.error = asError(error);
     }
-    if (end.error && end.error !== resultError) end.outcome = ofError(end.error, job.signal, discardOn);
+    if (end.error) end.outcome = ofError(end.error, job.signal, discardOn);
     return end;
   }
 
@@ -206,25 +221,24 @@ export class Worker extends EventEmitter {
       this.log(`${what} done in ${(tookMs / 1000).toFixed(2)} s`, "info");
       this._emit("completed", job, value);
     } else if (verb === "fail" && !fields.confirm_cancel) {
-      this.log(`${what} failed, attempt ${job.attempt} of ${job.maxAttempts}: ${fields.reason}`, "warning");
-      if (!error || !deliberate.includes(error.name)) this._emit("failed", job, error || new Error(fields.reason));
+      const next = fields.permanent || job.attempt >= job.maxAttempts ? "discarded" : "will be retried";
+      this.log(`${what} failed, attempt ${job.attempt} of ${job.maxAttempts}, ${next}: ${fields.reason}`, "warning");
+      const isDeliberate = safely(() => error && deliberate.includes(error.name), () => undefined);
+      if (!isDeliberate) this._emit("failed", job, error || new Error(fields.reason));
     } else {
       const went = {fail: "was cancelled", snooze: "was snoozed", release: "was requeued"};
       this.log(`${what} ${went[verb] || "lost its lease"}`, "info");
     }
   }
 
-  // Emits an event. An exception from a listener is logged and does not affect the worker.
+  // Emits an event. A listener's exception or rejection is logged, and affects neither the worker nor other listeners.
   _emit(event, ...about) {
-    try {
-      this.emit(event, ...about);
-    } catch (error) {
-      this.log(`kathikon: a "${event}" listener failed: ${error && error.stack}`, "error");
-    }
+    const onError = (error) => this.log(`kathikon: a "${event}" listener failed: ${reasonOf(error)}`, "error");
+    for (const listener of this.rawListeners(event)) safely(() => listener.apply(this, about), onError);
   }
 
   // Passes an error in the worker itself to the "error" listeners, or logs it if there are none. Never throws.
-  _error(error, text = `kathikon: ${error && error.stack}`) {
+  _error(error, text = `kathikon: ${reasonOf(error)}`) {
     if (this.listenerCount("error") > 0) this._emit("error", error instanceof Error ? error : new Error(text));
     else this.log(text, "error");
   }

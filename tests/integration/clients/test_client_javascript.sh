@@ -3,6 +3,8 @@
 # parts by name.
 # shellcheck source=tests/integration/clients/parts.sh
 . "$(dirname "${BASH_SOURCE[0]}")/parts.sh"
+# shellcheck source=tests/integration/clients/javascript/service/check.sh
+. "$root/tests/integration/clients/javascript/service/check.sh"
 
 # The tests import the package from node_modules, as a program does.
 mkdir -p "$scratch/js/node_modules"
@@ -11,7 +13,7 @@ cp "$root"/tests/unit/client/javascript/* "$root"/tests/integration/clients/{jav
 cd "$scratch/js" || exit 1
 
 javascript() {
-  node --test .
+  node --test ./*.test.mjs
 }
 
 types() {
@@ -37,10 +39,37 @@ tls() {
   check_tls node --input-type=module -e "import {Client} from 'kathikon'; console.log((await new Client().enqueue('w', {})).outcome)"
 }
 
+# Bundles the TypeScript service with esbuild, and runs each bundle without node_modules.
+bundled() {
+  local options
+  use_node bundled
+  cp -r "$root/tests/integration/clients/javascript/service" .
+  for options in '--format=esm --minify --out-extension:.js=.mjs' '--format=cjs --minify --keep-names --out-extension:.js=.cjs'; do
+    rm -rf "$scratch/dist"
+    # shellcheck disable=SC2086 # The options are separate words.
+    esbuild service/{main,invoice}.ts --bundle --platform=node --target=node18 --log-level=error --outdir="$scratch/dist" $options &&
+      check_service "$scratch"/dist/invoice.* node "$scratch"/dist/main.* || return 1
+  done
+}
+
+# The worker trusts the node only through an option in NODE_OPTIONS, which the watchdog needs too.
+trust() {
+  "$root/deploy/tls/make-certs" certs ca && "$root/deploy/tls/make-certs" certs node 1 127.0.0.1 || return 1
+  use_node trust --tls_ca certs/ca.crt --tls_cert certs/node-1.crt --tls_key certs/node-1.key --http_tls yes
+  unset NODE_EXTRA_CA_CERTS
+  NODE_OPTIONS=--use-openssl-ca SSL_CERT_FILE=certs/ca.crt KATHIKON_URL=https://127.0.0.1:$((port + 80)) unless_hung node heartbeat.mjs
+}
+
+ipv6() {
+  pick_port
+  "$kathikond" --data "$scratch/ipv6" --listen_client "[::1]:$port" 2>"$scratch/log" &
+  KATHIKON_NODES="[::1]:$port" unless_hung node heartbeat.mjs
+}
+
 # The package has the server's version, in npm's notation.
 versions() {
   grep -qF "\"version\": \"${version/\~/-}\"" "$root/client/javascript/package.json"
 }
 
-[ $# -gt 0 ] || set -- versions javascript tls pages recipes types
+[ $# -gt 0 ] || set -- versions javascript tls trust ipv6 pages recipes bundled types
 run_parts "$@"

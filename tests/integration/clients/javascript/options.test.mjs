@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import {once} from "node:events";
 import process from "node:process";
 import {after, before, test} from "node:test";
-import {Client, Discard, JobFailed, defineJob} from "kathikon";
+import {Client, Conflict, Discard, JobFailed, defineJob, newJob} from "kathikon";
 import {node} from "kathikon/testing";
 import {Worker} from "kathikon/worker";
 
@@ -72,11 +72,11 @@ test("a transaction sees that a job fails, and its own failure counts", async (t
   worker.handle("good", () => 1).handle("bad", () => Promise.reject(new Error("in the middle"))).handle("late", () => 1);
   worker.handle("odd", () => new Date()).start();
   assert.equal(await (await client.enqueue("good", {}, once1)).result(soon), 1);
-  for (const [name, reason] of [["bad", /in the middle/], ["late", /no commit/], ["odd", /is not JSON serializable/]]) {
+  for (const [name, reason] of [["bad", /in the middle/], ["late", /no commit/]]) {
     await assert.rejects((await client.enqueue(name, {}, once1)).result(soon), reason);
   }
-  assert.deepEqual(said.slice(0, 2), ["committed", "rolled back: in the middle"]);
-  assert.match(said[2], /rolled back: .*is not JSON serializable/);
+  assert.equal(await (await client.enqueue("odd", {}, once1)).result(soon), undefined);
+  assert.deepEqual(said, ["committed", "rolled back: in the middle", "committed"]);
 });
 
 test("a handler says how long its failed jobs wait", async (t) => {
@@ -112,4 +112,86 @@ test("a wait can be given up", async () => {
   const wait = job.result({...soon, signal: giving.signal});
   giving.abort(new Error("the visitor has left"));
   await assert.rejects(wait, /the visitor has left/);
+});
+
+test("a logger, a backoff function and a listener that fail do not change a job's outcome", async (t) => {
+  const printed = t.mock.method(console, "error", () => undefined);
+  const {worker} = working(t, {log: () => assert.fail("no log")});
+  worker.on("failed", () => Promise.reject(new Error("no listener")));
+  worker.handle("hooks", () => Promise.reject(new Error("the real reason")), {backoffMs: () => assert.fail("no backoff")});
+  worker.handle("fine", () => 1).start();
+  await assert.rejects((await client.enqueue("hooks", {}, once1)).result(soon), /the real reason/);
+  assert.equal(await (await client.enqueue("fine")).result(soon), 1);
+  const text = printed.mock.calls.map((call) => call.arguments[0]).join("\n");
+  for (const line of [/backoffMs failed.*no backoff/, /attempt 1 of 1, discarded/, /listener failed: Error: no listener/]) assert.match(text, line);
+});
+
+const idle = {worker: "nobody", queue: "nobody"};
+const stored = (batch) => client.request("GET", `/v1/batches/${batch.id}`);
+
+test("a batch with a key is filled only once", async () => {
+  const options = {key: "payroll ü", then: idle};
+  const outcomes = [];
+  const fill = (stops) => async (batch) => {
+    outcomes.push((await batch.enqueue(newJob("nobody", {}, idle))).outcome);
+    await batch.batch({}, (inner) => inner.enqueue(idle));
+    if (stops) throw new Error("killed");
+    outcomes.push((await batch.enqueueMany([idle, idle])).new);
+  };
+  await assert.rejects(client.batch(options, fill(true)), /killed/);
+  const [first, second] = [await client.batch(options, fill(false)), await client.batch(options, fill(false))];
+  assert.deepEqual(outcomes, ["new", "exists", 2, "exists", 0]);
+  const {state, members, job_id: callbackId} = await stored(first);
+  assert.deepEqual([second.id, second.callbackId, state, members], [first.id, callbackId, "closed", 4]);
+  assert.equal((await client.enqueue({...idle, batch: first.id, key: `batch:${first.id}:0`})).outcome, "exists");
+  await first.cancel();
+  await assert.rejects(client.batch(options), /was cancelled/);
+  const byHeader = await client.transport.call("POST", "/v1/batches", {}, {headers: {"Idempotency-Key": "plain"}});
+  assert.equal((await client.batch({key: "plain"})).id, byHeader.id);
+});
+
+test("a duplicate in a batch is a warning, or an error on request", async () => {
+  const job = {...idle, unique: "held"};
+  const holder = await client.enqueue(job);
+  const warned = once(process, "warning");
+  await client.batch({}, (batch) => batch.enqueue(job));
+  assert.match((await warned)[0].message, new RegExp(`did not join batch .* job ${holder.id} holds`));
+  for (const fill of [(batch) => batch.enqueue(job), (batch) => batch.enqueueMany([job])]) {
+    await assert.rejects(client.batch({duplicates: "error"}, fill), (error) => error instanceof Conflict && error.holder === holder.id);
+  }
+});
+
+test("a member adds to its closed batch from a function, a thread and a process", async (t) => {
+  const {worker} = working(t);
+  const url = new URL("./grows.mjs", import.meta.url);
+  worker.handle("function grows", (await import(url)).default).handle("thread grows", url).handle("process grows", url, {process: true});
+  worker.handle("leaf", () => 1).handle("broken", () => Promise.reject(new Discard()));
+  const names = ["function grows", "thread grows", "process grows", "broken"];
+  const batch = await client.batch({need: 12}, (open) => open.enqueueMany(names.map((name) => ({worker: name, ...once1}))));
+  worker.start();
+  const {state, members, completed} = await batch.wait(soon);
+  assert.deepEqual([state, members, completed], ["succeeded", 13, 12]);
+});
+
+test("a handler module's causes, stray errors and unusable results are reported", async (t) => {
+  const {worker, lines} = working(t, {concurrency: 1});
+  const url = new URL("./unruly.mjs", import.meta.url);
+  worker.handle("thread", url).handle("process", url, {process: true}).start();
+  for (const name of ["thread", "process"]) {
+    const result = async (how) => (await client.enqueue(name, {how}, once1)).result(soon);
+    await assert.rejects(result("cause"), /Error: outer[^]*Caused by: RangeError: inner/);
+    await assert.rejects(result("stray"), /Error: stray/);
+    assert.equal(await result("function"), undefined);
+    assert.equal(await result("message"), "after a message");
+  }
+  assert.equal(lines.filter((line) => line.includes("completes without a result")).length, 2);
+  for (const how of ["leave", "trigger"]) assert.equal(await (await client.enqueue("thread", {how}, once1)).result(soon), how);
+  assert.match(lines.join("\n"), /after its attempt had ended: Error: left behind/);
+});
+
+test("stopping a test's node stops the workers that use it", async () => {
+  const other = await node();
+  const worker = new Worker({log: () => undefined}).handle("w", () => 1).start();
+  await other.stop();
+  assert.equal(worker.engine, null);
 });

@@ -1,5 +1,6 @@
 // A worker that runs as a service. Usage: program.mjs GRACE_MS
-import process from "node:process";
+import assert from "node:assert/strict";
+import process, {exit} from "node:process";
 import {Worker} from "kathikon/worker";
 
 const worker = new Worker({queues: ["program"], graceMs: Number(process.argv[2])});
@@ -14,5 +15,10 @@ worker.handle("js.wait", (args, job) => new Promise((resolve, reject) => {
 worker.handle("js.stray", () => new Promise(() => {
   setTimeout(() => Promise.reject(new Error("an await was forgotten")), 10);
 }));
+worker.handle("js.throws", () => new Promise(() => {
+  setTimeout(() => assert.fail("thrown in a callback"), 10);
+}));
+worker.handle("js.exits", ({later}) => new Promise(() => (later ? setTimeout(() => exit(3), 10) : process.exit(3))));
+worker.handle("js.forgets", () => void new Promise((resolve, reject) => worker.once("completed", () => reject(new Error("too late")))));
 worker.handle("js.leaves", new URL("./leaves.mjs", import.meta.url), {process: true});
 worker.run();

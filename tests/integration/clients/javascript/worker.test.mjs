@@ -1,6 +1,6 @@
 // Tests producers and workers against a real node.
 import assert from "node:assert/strict";
-import {spawn} from "node:child_process";
+import {spawn, spawnSync} from "node:child_process";
 import {readFileSync, readdirSync} from "node:fs";
 import process from "node:process";
 import {after, before, test} from "node:test";
@@ -164,13 +164,19 @@ function started(graceMs, stdio = "inherit", environment = {}) {
   return {program, ended: new Promise((resolve) => program.on("exit", (code, signal) => resolve(signal || code)))};
 }
 
-test("a stray exception fails the job that it came from, and the others go back", async () => {
-  const {ended} = started(1000, "ignore");
+test("a rejection or an exit call fails only its job, and after an uncaught exception the others are requeued", async (t) => {
+  const {program, ended} = started(1000, "ignore");
+  t.after(() => program.kill("SIGKILL"));
   const wait = await client.enqueue("js.wait", {}, {queue: "program"});
   assert.ok(await within(20, isExecuting(wait)));
-  const stray = await client.enqueue("js.stray", {}, {queue: "program", maxAttempts: 1});
+  const enqueue = (name, args) => client.enqueue(name, args, {queue: "program", maxAttempts: 1});
+  const reason = async (name, args) => (await failure(await enqueue(name, args))).errors[0].reason;
+  await (await enqueue("js.forgets")).result({timeoutMs: 30000 * factor});
+  assert.match(await reason("js.stray"), /^Error: an await was forgotten\n +at /);
+  for (const later of [false, true]) assert.match(await reason("js.exits", {later}), /^Error: the handler called process.exit\(3\)/);
+  assert.ok(await isExecuting(wait)());
+  assert.match(await reason("js.throws"), /thrown in a callback/);
   assert.equal(await ended, 1);
-  assert.match((await failure(stray)).errors[0].reason, /^Error: an await was forgotten\n +at /);
   assert.ok(await within(20, async () => (await client.get(wait.id)).state === "available"));
   assert.equal((await client.get(wait.id)).attempts, 0);
   await wait.cancel();
@@ -229,4 +235,15 @@ test("a second signal ends it now", async () => {
   program.kill("SIGINT");
   assert.equal(await ended, 0);
   await wait.cancel();
+});
+
+test("a worker that cannot start exits with an error", () => {
+  const noHelpers = 'process.execPath = "/none"; threads.Worker = class { constructor() { throw new Error("no threads"); } }; syncBuiltinESMExports();';
+  const imports = 'import {syncBuiltinESMExports} from "node:module"; import threads from "node:worker_threads"; import {Worker} from "kathikon/worker";';
+  for (const method of ["run", "start"]) {
+    const script = `${imports} ${noHelpers} new Worker().handle("w", () => 1).${method}();`;
+    const {status, stderr} = spawnSync(process.execPath, ["--input-type=module", "-e", script], {timeout: 60000 * factor});
+    assert.match(String(stderr), /cannot start the watchdog, .*: no threads/);
+    assert.equal(status, 1);
+  }
 });

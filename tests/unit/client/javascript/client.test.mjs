@@ -10,13 +10,14 @@ import process from "node:process";
 import {test} from "node:test";
 import {createServer as createTls} from "node:tls";
 import {inspect} from "node:util";
+import {runInNewContext} from "node:vm";
 import {Client, Conflict, Discard, Full, Invalid, OutcomeUnknown, Refused, Retry, Snooze, Stopped, Unavailable, newJob} from "kathikon";
 import {recorded} from "kathikon/testing";
 import {Worker} from "kathikon/worker";
 import {Keeper} from "./node_modules/kathikon/lib/keeper.js";
 import {idOfKey, laterBody} from "./node_modules/kathikon/lib/job.js";
 import {toJson} from "./node_modules/kathikon/lib/json.js";
-import {ofError, ofResult} from "./node_modules/kathikon/lib/outcome.js";
+import {delayed, ofError, ofResult} from "./node_modules/kathikon/lib/outcome.js";
 import {parseUrl, settings, authHeader} from "./node_modules/kathikon/lib/settings.js";
 import {payload} from "./node_modules/kathikon/lib/typed.js";
 import {RetryPolicy} from "./node_modules/kathikon/lib/transport.js";
@@ -366,9 +367,92 @@ test("errors say what becomes of a job", () => {
   const stopped = new AbortController();
   stopped.abort(new Stopped("shutdown"));
   assert.deepEqual(ofError(stopped.signal.reason, stopped.signal), ["release", {}]);
-  assert.equal(ofResult(new Date())[1].permanent, true);
-  assert.equal(ofResult("x".repeat(65535))[1].permanent, true);
+});
+
+test("a result that cannot be stored is dropped, and the job completes", () => {
+  const cyclic = {};
+  cyclic.self = cyclic;
+  for (const [value, why] of [[new Date(), /it is a Date/], ["x".repeat(65535), /65537 bytes.*65536/], [cyclic, /self.*contains itself/]]) {
+    let warning;
+    assert.deepEqual(ofResult(value, (text) => (warning = text)), ["complete", {}]);
+    assert.match(warning, why);
+  }
   assert.deepEqual(ofResult(), ["complete", {}]);
+  assert.deepEqual(ofResult(runInNewContext("({a: [1]})"), assert.fail), ["complete", {result: {a: [1]}}]);
+});
+
+test("delays are clamped to the cluster's limits", () => {
+  const {signal} = new AbortController();
+  const tenYears = 315360000000;
+  assert.deepEqual([-2, Infinity].map((ms) => ofError(new Snooze(ms), signal)[1].delay_ms), [1, tenYears]);
+  assert.deepEqual([-2, 1e300].map((afterMs) => ofError(new Retry("", {afterMs}), signal)[1].retry_in_ms), [0, tenYears]);
+  assert.equal(delayed(["fail", {}], () => 2 ** 60)[1].retry_in_ms, tenYears);
+  assert.match(ofError(new Snooze(NaN), signal)[1].reason, /^Snooze: snoozed for NaN ms/);
+  assert.equal(laterBody({worker: "w", delayMs: -5}).schedule_in_ms, 0);
+});
+
+test("a reason includes causes and group members, and is bounded", () => {
+  const {signal} = new AbortController();
+  const reason = (error) => ofError(error, signal)[1].reason;
+  const heads = (error) => reason(error).split("\n").filter((line) => !line.startsWith(" "));
+  const inner = new RangeError("inner");
+  const outer = new Error("outer", {cause: Object.assign(new Error("group"), {errors: [inner, {status: 503}]})});
+  inner.cause = outer;
+  assert.deepEqual(heads(outer), ["Error: outer", "Caused by: Error: group", "Error 1 of 2: RangeError: inner", "Error 2 of 2: Error: { status: 503 }"]);
+  assert.deepEqual(heads(new Discard("gone", {cause: "404"})), ["gone", "Caused by: Error: 404"]);
+  let chain = new Error("root");
+  for (let i = 0; i < 1000; i++) chain = new Error("x".repeat(5000), {cause: chain});
+  assert.ok(Buffer.byteLength(reason(chain)) <= 4096);
+  assert.equal(heads(chain).length, 11);
+  assert.match(reason(new Proxy({}, {get: assert.fail})), /cannot be formatted/);
+});
+
+test("an unknown or invalid option is rejected with advice", async () => {
+  const client = new Client();
+  assert.throws(() => new Client({timeout: 5}), /timeout is not a client option; did you mean timeoutMs\?/);
+  assert.throws(() => new Worker({queue: "mail"}), /did you mean queues\?/);
+  assert.throws(() => new Worker({around: {}}), /around must be a function/);
+  for (const [options, why] of [[{backoff: [1]}, /did you mean backoffMs/], [{backoffMs: 5}, /must be an array/], [{discardOn: Error}, /must be an array/]]) {
+    assert.throws(() => new Worker().handle("w", () => 1, options), why);
+  }
+  await recorded(async () => {
+    await assert.rejects(client.batch({than: {worker: "w"}}), /did you mean then\?/);
+    await assert.rejects(client.schedule("s", "* * * * *", {worker: "w"}, {timezone: "UTC"}), /timezone is not a schedule option; valid options: zone/);
+  });
+});
+
+test("settings are parsed as in the other packages", () => {
+  const found = settings({}, {KATHIKON_URL: ' "a:1; [::1]:2 b:80/"\r', KATHIKON_TIMEOUT: "'2 min'", KATHIKON_TOKEN: "\u201ckth_a\u201d"});
+  assert.deepEqual(found.nodes.map(({host, port}) => [host, port]), [["a", 1], ["::1", 2], ["b", 80]]);
+  assert.deepEqual([found.timeoutMs, authHeader(found).Authorization], [120000, "Bearer kth_a"]);
+});
+
+test("the ids in a node's response replace the ids that were sent", async (t) => {
+  const node = await madeUpNode(t, [200, {new: 2, exists: 0, errors: [], ids: [{line: 2, id: "scoped"}]}], [201, {id: "scoped batch", state: "open"}]);
+  const client = clientOf(t, [node]);
+  const jobs = [newJob("w"), newJob("w")];
+  assert.deepEqual([...(await client.enqueueMany(jobs)).ids], [[jobs[1].id, "scoped"]]);
+  assert.equal((await client.batch({key: "k"})).id, "scoped batch");
+});
+
+test("recorded() runs callback jobs with their members' results", async () => {
+  const client = new Client({url: "http://127.0.0.1:1"});
+  const seen = [];
+  const worker = new Worker({client}).handle("part", ({n}) => n || Promise.reject(new Discard("zero")));
+  worker.handle("total", async ({name}, job) => {
+    const before = await job.before();
+    for await (const {result, error} of before) seen.push([name, before.state, error || result]);
+  });
+  await recorded(async (jobs) => {
+    const fill = (batch) => batch.enqueueMany([0, 7].map((n) => ({worker: "part", args: {n}, priority: 3})));
+    const then = (name) => ({worker: "total", args: {name}});
+    const batch = await client.batch({then: then("enough"), need: 1}, fill);
+    await client.batch({then: then("never"), when: "succeeded"}, fill);
+    assert.deepEqual([jobs[0].priority, jobs.callbacks[0].id, jobs.callbacks.length], [3, batch.callbackId, 2]);
+    await assert.rejects(jobs.run(worker), /zero/);
+    await jobs.run(worker, {callbacks: true});
+  });
+  assert.deepEqual(seen, [["enough", "succeeded", "zero"], ["enough", "succeeded", 7]]);
 });
 
 test("recorded() writes enqueues down and runs them", async () => {

@@ -4,8 +4,9 @@ import {test} from "node:test";
 import {Invalid, OutcomeUnknown} from "kathikon";
 import {Engine} from "./node_modules/kathikon/lib/engine.js";
 
-// A worker with two places whose claims get these answers, one after the other. It ends when there are none left.
+// Runs an engine whose claims get these answers in turn, until none are left. A leading number sets the concurrency.
 async function claims(t, ...answers) {
+  const concurrency = typeof answers[0] === "number" ? answers.shift() : 2;
   const sent = [];
   const call = async (method, path, body) => {
     if (method === "PUT") return {number: 1};
@@ -19,7 +20,7 @@ async function claims(t, ...answers) {
   };
   const client = {transport: {call, settings: {nodes: [{}]}}};
   const does = () => ({run: async () => ({outcome: ["complete", {}]}), timeLimitMs: Infinity});
-  const engine = new Engine({client, name: "", concurrency: 2, does, ended: () => undefined, log: () => undefined});
+  const engine = new Engine({client, name: "", concurrency, does, ended: () => undefined, log: () => undefined});
   t.after(() => engine.keeper.end());
   await engine.run(["q"]);
   return sent;
@@ -37,9 +38,24 @@ test("jobs that cannot be read go back, and come one by one", async (t) => {
   const sent = await claims(t, new SyntaxError("Unexpected token"), new SyntaxError("Unexpected token"), {jobs: []});
   const paths = sent.map(([path, {count}]) => (count ? `${path} ${count}` : path));
   assert.deepEqual(paths.slice(0, 4), ["/v1/jobs/claim 2", "/v1/jobs/a/release", "/v1/jobs/b/release", "/v1/jobs/claim 1"]);
-  assert.deepEqual(sent[4][1], {token: "1", reason: "its worker cannot read it: Unexpected token", permanent: true});
+  assert.deepEqual(sent[4], ["/v1/jobs/a/snooze", {token: "1", delay_ms: 10000}]);
 });
 
 test("a refusal at the start ends it at once", async (t) => {
   await assert.rejects(claims(t, new Invalid("no such queue"), {jobs: []}), /no such queue/);
+});
+
+test("a claim asks for at most 1,000 jobs", async (t) => {
+  assert.equal((await claims(t, 2000, {jobs: []}))[0][1].count, 1000);
+});
+
+test("a rejected report never discards a job", async () => {
+  const sent = [];
+  const call = async (method, path, body) => sent.push([path, body]) % 2 === 1 && Promise.reject(new Invalid("too deep"));
+  const engine = new Engine({client: {transport: {call, settings: {nodes: []}}}, log: () => undefined});
+  engine.keeper.end();
+  await engine._reportOutcome("a", "1", ["complete", {result: 1}]);
+  await engine._reportOutcome("a", "1", ["snooze", {delay_ms: 1}]);
+  assert.deepEqual(sent[1], ["/v1/jobs/a/complete", {token: "1"}]);
+  assert.deepEqual(sent[3], ["/v1/jobs/a/fail", {token: "1", reason: "the cluster rejected the outcome: too deep"}]);
 });

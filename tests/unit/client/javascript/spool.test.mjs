@@ -34,7 +34,7 @@ test("a job that no node took is written as it was sent", async (t) => {
   const {meta_base64: meta, ...line} = lines()[0];
   assert.equal(meta, "eyJ4Ijoiw6QifQ==");
   assert.deepEqual({...line, meta: {x: "ä"}}, asked[0].body);
-  assert.ok(asked[0].body.schedule_at_ms > 0 && !("schedule_in_ms" in asked[0].body));
+  assert.equal(line.schedule_in_ms, 5000);
   assert.equal(fs.statSync(join(folder, fs.readdirSync(folder)[0])).mode & 0o777, 0o640);
 });
 
@@ -77,4 +77,35 @@ test("what is refused, or of a batch, or finds no room, is not written", async (
   await assert.rejects(client.enqueue("w"), Refused);
   assert.deepEqual(fs.readdirSync(folder), []);
   assert.throws(() => new Client({url: "http://127.0.0.1:1", spool: join(folder, "none")}), /kathikon relay --spool creates it/);
+});
+
+test("a file's name has the time at which its call started", async (t) => {
+  const {client, folder, lines} = begin(t);
+  const startMs = Date.now() + 1000;
+  const clock = t.mock.method(Date, "now", () => startMs);
+  const calls = [];
+  client.transport.call = () => new Promise((resolve, reject) => calls.push(reject));
+  const jobs = [0, 1].map((n) => client.enqueue("w", {n}));
+  clock.mock.mockImplementation(() => startMs + 10000);
+  for (const n of [1, 0]) {
+    calls[n](new Unavailable("no node"));
+    await jobs[n];
+  }
+  assert.deepEqual(lines().map(({args}) => args.n), [0, 1]);
+  for (const name of fs.readdirSync(folder)) assert.match(name, new RegExp(`^${startMs}-[0-9a-f]{16}\\.jobs$`));
+});
+
+test("a failed sync of the directory is an unknown outcome", async (t) => {
+  const {client, folder, lines} = begin(t);
+  const {open} = fs.promises;
+  t.mock.method(fs.promises, "open", (name, ...rest) => (name === folder ? Promise.reject(new Error("EIO")) : open(name, ...rest)));
+  for (const sender of [client, new Spool(folder)]) {
+    const error = await sender.enqueue("w").catch((caught) => caught);
+    assert.ok(error instanceof OutcomeUnknown);
+    assert.equal(error.job.id, lines().pop().id);
+  }
+});
+
+test("a job that is too large for the relay is not spooled", async (t) => {
+  await assert.rejects(new Spool(begin(t).folder).enqueue("w", "x".repeat(8 << 20)), /the limit for a spool file is 8388608/);
 });

@@ -1,28 +1,19 @@
 // Tests trace propagation with a minimal OpenTelemetry stub and a fake node.
 import assert from "node:assert/strict";
 import {createServer} from "node:http";
-import {cpSync, mkdirSync, writeFileSync} from "node:fs";
 import {test} from "node:test";
+import {Client} from "kathikon";
+import {traced} from "./node_modules/kathikon/lib/trace.js";
 
 /* global globalThis */
-const api = `
-export const ROOT_CONTEXT = {};
-export const SpanKind = {CONSUMER: 4};
-export const SpanStatusCode = {ERROR: 2};
-export const context = {active: () => globalThis.activeTrace};
-export const propagation = {inject: (from, to) => Object.assign(to, from), extract: (root, from) => from};
-export const trace = {getTracer: () => ({startActiveSpan: (name, options, parent, does) => does(globalThis.newSpan(name, parent))})};
-`;
-// In a program of its own, so that no other test finds it.
-const folder = new URL("./traced/node_modules/@opentelemetry/api/", import.meta.url);
-mkdirSync(folder, {recursive: true});
-writeFileSync(new URL("index.js", folder), api);
-writeFileSync(new URL("package.json", folder), '{"name": "@opentelemetry/api", "type": "module", "exports": "./index.js"}');
-cpSync(new URL("./node_modules/kathikon", import.meta.url), new URL("./traced/node_modules/kathikon", import.meta.url), {recursive: true});
-const lib = "./traced/node_modules/kathikon/lib";
+// The providers that an OpenTelemetry SDK registers.
+globalThis[Symbol.for("opentelemetry.js.api.1")] = {
+  context: {active: () => globalThis.activeTrace},
+  propagation: {inject: (from, to) => Object.assign(to, from), extract: (root, from) => from},
+  trace: {getTracer: () => ({startActiveSpan: (name, options, parent, does) => does(globalThis.newSpan(name, parent, options))})},
+};
 
 test("jobs carry the trace of their sender to nodes that know traces", async (t) => {
-  const {Client} = await import(`${lib}/index.js`);
   const bodies = [];
   const old = {type: "urn:kathikon:invalid", detail: "trace: no such key; there are id, queue"};
   const made = {new: 1, exists: 0, errors: []};
@@ -52,15 +43,25 @@ test("jobs carry the trace of their sender to nodes that know traces", async (t)
 });
 
 test("an attempt is a span, child of its sender's, and has its error", async () => {
-  const {traced} = await import(`${lib}/trace.js`);
   const said = [];
-  const words = ["recordException", "setStatus", "end"].map((word) => [word, (about) => said.push([word, about && (about.message || about)])]);
-  globalThis.newSpan = (name, parent) => said.push([name, parent]) && Object.fromEntries(words);
+  const words = ["setAttribute", "recordException", "setStatus", "end"].map((word) => [word, (about) => said.push([word, about && (about.message || about)])]);
+  globalThis.newSpan = (name, parent, {attributes}) => said.push([name, parent, attributes["messaging.operation.name"]]) && Object.fromEntries(words);
   await traced({worker: "mail.send"}, "00-a-b-01 x=1", async () => ({error: new Error("no such user")}));
   assert.deepEqual(said, [
-    ["mail.send", {traceparent: "00-a-b-01", tracestate: "x=1"}],
+    ["mail.send", {traceparent: "00-a-b-01", tracestate: "x=1"}, "process"],
+    ["setAttribute", "error.type"],
     ["recordException", "no such user"],
     ["setStatus", "no such user"],
     ["end", undefined],
   ]);
+});
+
+test("a tracer that throws does not change the attempt", async () => {
+  const errors = [];
+  for (const newSpan of [() => assert.fail("no span"), () => ({end: () => assert.fail("no end")})]) {
+    globalThis.newSpan = newSpan;
+    let runs = 0;
+    assert.deepEqual(await traced({}, "", async () => ({value: ++runs}), (error) => errors.push(error.message)), {value: 1});
+  }
+  assert.deepEqual(errors, ["no span", "no end"]);
 });

@@ -1,0 +1,118 @@
+// Batches: groups of jobs with an optional callback job. index.d.ts is the API reference.
+import process from "node:process";
+import {Conflict, TimeoutError} from "./errors.js";
+import {Job, hasOwnId, idOfKey, laterBody, newId, parseEnqueueArgs, withId} from "./job.js";
+import {checkFunctions, checkNames} from "./options.js";
+import {members, paged} from "./results.js";
+import {shared} from "./shared.js";
+import {numberOf} from "./typed.js";
+
+const cancelledNeed = 4294967295; // the `need` of a cancelled batch
+const optionNames = ["then", "when", "ifFailed", "note", "need", "key", "outer", "duplicates", "signal"];
+
+// Returns the fields that let a running job add to its own batch after the batch is closed, or null for other callers.
+export function membership(batch) {
+  const attempt = shared.attempts.getStore();
+  return batch && attempt && !attempt.ended && attempt.batch === batch ? {member: attempt.id, member_token: attempt.token} : null;
+}
+
+// Warns or throws because a job did not join its batch: the job `holder` already has its unique key.
+export function reportDuplicate(job, holder, duplicates) {
+  const text = `job ${job.id} (${job.worker}) did not join batch ${job.batch}, because job ${holder} holds its unique key`;
+  if (duplicates === "error") throw new Conflict(text, {type: "duplicate", status: 409, holder});
+  process.emitWarning(`${text}; the batch will not wait for that job`);
+}
+
+// Opens a batch. If `fill` is given, calls it with the batch and then closes the batch.
+export async function openBatch(client, options, fill) {
+  checkNames(options, optionNames, "batch");
+  checkFunctions({fill});
+  const {then, when, ifFailed, note, need, key, outer, duplicates = "warn", signal} = options;
+  if (!["warn", "error"].includes(duplicates)) throw new TypeError(`duplicates must be "warn" or "error", not ${JSON.stringify(duplicates)}`);
+  const isKeyed = key !== undefined;
+  const id = isKeyed ? idOfKey(key) : newId(); // the id that the node would derive from an Idempotency-Key
+  const body = {id, when, if_failed: ifFailed, note, job: then && laterBody(then)};
+  if (need !== undefined) body.need = numberOf(need, "need");
+  if (outer) Object.assign(body, {outer}, membership(outer));
+  const stored = await client.transport.call("POST", "/v1/batches", body, {signal});
+  if (isKeyed && stored.need === cancelledNeed) {
+    throw new Conflict(`batch ${stored.id} with the key ${JSON.stringify(key)} was cancelled; use another key to start over`, {type: "state", status: 409});
+  }
+  const batch = new Batch(client, stored.id || id, {callbackId: stored.job_id, isKeyed, isFilled: isKeyed && stored.state !== "open", duplicates});
+  if (!fill) return batch;
+  try {
+    await fill(batch);
+  } catch (error) {
+    // A keyed batch stays open for the next attempt. A failure to cancel must not mask the original error.
+    if (!isKeyed) await batch.cancel().catch((failure) => process.emitWarning(`cannot cancel batch ${batch.id}, so it stays open: ${failure.message}`));
+    throw error;
+  }
+  await batch.close({signal});
+  return batch;
+}
+
+export class Batch {
+  // isFilled: an earlier call with the same key has already added the members and closed the batch.
+  constructor(client, id, {callbackId, isKeyed = false, isFilled = false, duplicates} = {}) {
+    Object.defineProperty(this, "client", {value: client});
+    Object.defineProperty(this, "filling", {value: {isKeyed, isFilled, duplicates, position: 0}});
+    Object.defineProperty(this, "callbackId", {value: callbackId});
+    this.id = id;
+  }
+
+  // Returns the key for the next member that has none. It is the same in every attempt that adds members in this order.
+  _nextKey() {
+    return `batch:${this.id}:${this.filling.position++}`;
+  }
+
+  _member(job) {
+    const needsKey = this.filling.isKeyed && !hasOwnId(job);
+    return withId({...job, batch: this.id, ...(needsKey ? {id: undefined, key: this._nextKey()} : {})});
+  }
+
+  async enqueue(worker, args, options) {
+    const {job, signal} = parseEnqueueArgs(worker, args, options);
+    const member = this._member(job);
+    if (this.filling.isFilled) return new Job(this.client, {id: member.id, outcome: "exists"});
+    return this.client.enqueue(member, {signal, duplicates: this.filling.duplicates});
+  }
+
+  async enqueueMany(jobs, options) {
+    const own = async function* (batch) {
+      for await (const job of jobs) yield batch._member(withId(job));
+    };
+    if (!this.filling.isFilled) return this.client.enqueueMany(own(this), {...options, duplicates: this.filling.duplicates});
+    let exists = 0;
+    for (const all = own(this); !(await all.next()).done; ) exists += 1;
+    return {new: 0, exists, spooled: 0, duplicates: new Map()};
+  }
+
+  // Opens a nested batch, which counts as one member of this batch.
+  batch(options = {}, fill) {
+    const key = options.key === undefined && this.filling.isKeyed ? this._nextKey() : options.key;
+    return this.client.batch({...options, key, outer: this.id}, fill);
+  }
+
+  // Closes the batch to new jobs. The batch finishes once all its members have finished.
+  async close({signal} = {}) {
+    if (!this.filling.isFilled) await this.client.transport.call("POST", `/v1/batches/${this.id}/close`, undefined, {signal});
+  }
+
+  // Waits for the batch to finish and returns its state and counts. A failed batch also resolves.
+  async wait(options) {
+    const found = await this.client._waitFinished(`/v1/batches/${this.id}`, options);
+    if (["succeeded", "failed"].includes(found.state)) return found;
+    const done = `${found.completed} of ${found.members} jobs are completed`;
+    throw new TimeoutError(`batch ${this.id} has not finished yet: it is ${found.state}, and ${done}`);
+  }
+
+  // Returns the members' current outcomes, without waiting for them to finish.
+  results({signal, ...options} = {}) {
+    return paged(members(this.client.transport, this.id, signal), options);
+  }
+
+  // Cancels all unfinished members and asks running members to stop. The callback job does not run.
+  async cancel({signal} = {}) {
+    await this.client.transport.call("POST", `/v1/batches/${this.id}/cancel`, undefined, {signal});
+  }
+}

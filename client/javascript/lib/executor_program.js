@@ -1,0 +1,112 @@
+// The program that runs handler modules in a thread or a child process; places.js starts it. Like the watchdog's
+// program, it is a string, so it cannot contain template literals. It runs both as a script and as an ES module.
+export const executorProgram = String.raw`
+Promise.all(["async_hooks", "fs", "module", "url", "worker_threads"].map((name) => import("node:" + name))).then((builtins) => {
+  const [{AsyncLocalStorage}, fs, {createRequire}, {pathToFileURL}, {parentPort}] = builtins;
+  const port = parentPort || process;
+  const sharedKey = Symbol.for("kathikon.shared.1"); // see shared.js
+  const shared = globalThis[sharedKey] || (globalThis[sharedKey] = {attempts: new AsyncLocalStorage(), workers: new Set()});
+  const requests = new Map(); // by request number: pending requests for pages of upstream results
+  let requestCount = 0;
+  let prepared;
+  let stopping; // nonzero once the worker is shutting down; a thread shares this memory with the worker
+
+  // Handlers and module loaders can use the same channel, so the worker's messages are wrapped.
+  const notify = (fields) => (parentPort ? parentPort.postMessage({kathikon: fields}) : process.send({kathikon: fields}));
+  const progress = async (percent, note = "") => notify({progress: [Number(percent), String(note)]});
+  const fetchPage = (cursor) =>
+    new Promise((resolve, reject) => {
+      requests.set((requestCount += 1), {resolve, reject});
+      notify({request: requestCount, cursor});
+    });
+
+  // Returns a Results object, as paged() in results.js does.
+  async function before({partial = false} = {}) {
+    const first = await fetchPage(null);
+    const results = {state: first.batch && first.batch.state, counts: first.batch, gone: first.gone};
+    results[Symbol.asyncIterator] = async function* () {
+      for (let page = first; page; page = page.cursor !== null && (await fetchPage(page.cursor))) {
+        const isCounted = page === first || page.cursor === null;
+        if (isCounted) results.gone = page.gone;
+        if (isCounted && page.missing && !partial) throw Object.assign(new Error(page.missing), {name: "ResultsGone"});
+        yield* page.outcomes;
+      }
+    };
+    return results;
+  }
+
+  // Returns a copy of an error and its causes that can be sent to the worker.
+  function describe(error, seen = new Set()) {
+    try {
+      seen.add(error);
+      const {name = "Error", message = String(error), stack = "", cause, errors} = Object(error);
+      const copy = {name: String(name), message: String(message), stack: String(stack)};
+      const inner = (one) => (seen.has(one) || seen.size > 32 ? undefined : describe(one, seen));
+      for (const key of ["afterMs", "delayMs", "code"]) if (key in Object(error) && typeof error[key] !== "function") copy[key] = error[key];
+      if (cause !== undefined) copy.cause = inner(cause);
+      if (Array.isArray(errors)) copy.errors = errors.slice(0, 32).map(inner);
+      return structuredClone(copy);
+    } catch {
+      return {name: "Error", message: "the handler threw a value that cannot be formatted", stack: ""};
+    }
+  }
+
+  // If the program runs under tsx, registers tsx in this thread. On older versions of Node.js, tsx registers itself
+  // only in the main thread.
+  async function registerTsx(module) {
+    const options = [...process.execArgv, ...(process.env.NODE_OPTIONS || "").split(" ")].map((one) => one.replace(/^--import=/, ""));
+    const loader = options.find((one) => /^(tsx(\/esm)?|file:.*\/tsx\/dist\/loader\.mjs)$/.test(one));
+    if (!loader) return;
+    // The CommonJS build of this API cannot register its hooks.
+    const api = createRequire(loader.startsWith("file:") ? loader : module).resolve("tsx/esm/api").replace(/\.cjs$/, ".mjs");
+    (await import(pathToFileURL(api))).register();
+  }
+
+  async function run({module, args, job, token, testNodes}) {
+    const attempt = {id: job.id, token, batch: job.batch, ended: false};
+    shared.testNodes = testNodes;
+    const {signal} = new AbortController(); // never aborted, because the worker terminates the handler instead
+    const given = {...job, signal, progress, before, get stopping() { return Atomics.load(stopping, 0) !== 0; }};
+    let value;
+    try {
+      if (parentPort && !prepared) prepared = registerTsx(module).catch(() => undefined); // JavaScript loads without tsx
+      await prepared;
+      const exported = (await import(module)).default;
+      // A module that was compiled to CommonJS has its default export one level down.
+      const handler = typeof exported === "function" ? exported : exported && exported.default;
+      if (typeof handler !== "function") throw new TypeError("the default export of " + module + " is not a function");
+      value = await shared.attempts.run(attempt, handler, args, given);
+    } catch (error) {
+      return notify({error: describe(error)});
+    } finally {
+      attempt.ended = true;
+    }
+    try {
+      return notify({value});
+    } catch (error) {
+      return notify({dropped: "the result is not JSON serializable: " + describe(error).message});
+    }
+  }
+
+  port.on("message", ({kathikon: fields = {}}) => {
+    if (fields.stopping) stopping = fields.stopping;
+    if (fields.module) run(fields);
+    if (!fields.request) return;
+    const {resolve, reject} = requests.get(fields.request);
+    requests.delete(fields.request);
+    if (fields.page) resolve(fields.page);
+    else reject(Object.assign(new Error(fields.error.message), fields.error));
+  });
+
+  // A thread is reused, so an error that an earlier job left behind must not fail the current job.
+  process.on("uncaughtException", (error) => {
+    if (process.listenerCount("uncaughtException") > 1) return; // the handler's module handles such errors itself
+    const attempt = shared.attempts.getStore();
+    notify(attempt && attempt.ended ? {late: describe(error), id: attempt.id} : {error: describe(error), fatal: true});
+  });
+
+  delete process.env.KTH_JS_SECOND;
+  // The thread's /proc path distinguishes its child processes from those of other threads.
+  if (parentPort && fs.existsSync("/proc/thread-self")) notify({task: fs.readlinkSync("/proc/thread-self")});
+});
+`;

@@ -1,0 +1,49 @@
+// Limits the damage that application code can do to the worker's other jobs.
+//
+// An unhandled rejection or a call to process.exit() in a handler fails only that handler's attempt. An uncaught
+// exception still ends the process, because Node.js cannot safely resume after one. The watchdog is then told which job
+// was responsible, so that it requeues the other jobs without counting an attempt.
+import {syncBuiltinESMExports} from "node:module";
+import process from "node:process";
+import {shared} from "./shared.js";
+
+const handlesExceptions = () => process.listenerCount("uncaughtException") > 0 || process.hasUncaughtExceptionCaptureCallback();
+
+// Installs the guards, once for the program. They have no effect on code that a handler did not start. An attempt in
+// `shared.attempts` has fail(error), which ends the attempt.
+export function guardProcess() {
+  if (shared.isGuarded) return;
+  shared.isGuarded = true;
+  const exitCalls = new WeakSet(); // the errors that process.exit() has thrown
+  let isCrashing = false;
+
+  const {exit} = process;
+  process.exit = (...given) => {
+    const attempt = shared.attempts.getStore();
+    // An application's own crash handler runs in the failed handler's context, and must be able to exit.
+    if (!attempt || attempt.ended || handlesExceptions() || process.listenerCount("unhandledRejection") > 0) return exit.apply(process, given);
+    const error = new Error(`the handler called process.exit(${given.join()}); call worker.stop() to stop the worker`);
+    exitCalls.add(error);
+    attempt.fail(error);
+    throw error;
+  };
+  syncBuiltinESMExports(); // for `import {exit} from "node:process"`
+
+  process.on("uncaughtExceptionMonitor", (error, origin) => {
+    if (handlesExceptions()) return;
+    const attempt = shared.attempts.getStore();
+    if (attempt && (origin === "unhandledRejection" || exitCalls.has(error))) {
+      process.once("uncaughtException", () => undefined); // Node.js emits this event next, and continues if it has a listener
+      if (!exitCalls.has(error)) attempt.fail(error);
+      return;
+    }
+    isCrashing = true;
+    for (const worker of shared.workers) worker.engine.blame(attempt, error);
+  });
+
+  process.on("exit", (code) => {
+    const attempt = shared.attempts.getStore();
+    if (!attempt || isCrashing) return;
+    for (const worker of shared.workers) worker.engine.blame(attempt, new Error(`the handler called process.exit(${code})`));
+  });
+}

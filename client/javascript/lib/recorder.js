@@ -1,0 +1,142 @@
+// Records what clients would send, and runs the recorded jobs without a cluster. testing.d.ts is the API reference.
+import {Client} from "./client.js";
+import {Job, newBody, newId, parseEnqueueArgs, withId} from "./job.js";
+import {checkNames} from "./options.js";
+import {ofResult} from "./outcome.js";
+import {paged} from "./results.js";
+import {Spool} from "./spool.js";
+import {Transport} from "./transport.js";
+
+// Requests that can be recorded because the client needs nothing from their responses that only a cluster knows.
+const recordable = [
+  /^POST \/v1\/batches(\/[^/]+\/(close|cancel))?$/,
+  /^PUT \/v1\/schedules\/[^/]+$/,
+  /^(POST \/v1\/jobs\/[^/]+\/(cancel|retry)|DELETE \/v1\/jobs\/[^/]+)$/,
+];
+
+// Returns the job with arguments that have been through JSON, as a worker would receive them.
+const asReceived = (job) => ({...job, args: JSON.parse(JSON.stringify(newBody(job))).args});
+
+// One call of Recorded.run().
+class Run {
+  constructor(jobs, worker, callbacks) {
+    Object.assign(this, {jobs, worker, callbacks, next: 0});
+    this.outcomes = new Map(); // by the id of a finished job or batch
+  }
+
+  async all() {
+    do while (this.next < this.jobs.length) await this._job(this.jobs[this.next++]);
+    while (this.callbacks && (await this._finishBatch()));
+  }
+
+  async _job(job, page = this._dependencies(job)) {
+    const known = this.worker.handlers.get(job.worker);
+    if (!known) throw new Error(`the worker has no handler for the recorded task ${job.worker}`);
+    const exported = known.handler instanceof URL ? (await import(/* webpackIgnore: true */ known.handler.href)).default : known.handler;
+    const handler = exported.default || exported;
+    const attempt = {
+      id: job.id, worker: job.worker, queue: job.queue || "default", tags: job.tags || [], meta: job.meta, batch: job.batch,
+      attempt: 1, maxAttempts: 1, stopping: false, signal: new AbortController().signal,
+      progress: async () => undefined,
+      before: (options) => paged(async () => ({gone: 0, cursor: null, ...page}), options),
+    };
+    const outcome = {id: job.id, worker: job.worker};
+    try {
+      const [, {result}] = ofResult(await handler(job.args, attempt), () => undefined);
+      this.outcomes.set(job.id, {...outcome, state: "completed", result, error: undefined});
+    } catch (error) {
+      if (!(this.callbacks && job.batch && error && error.name === "Discard")) throw error;
+      this.outcomes.set(job.id, {...outcome, state: "discarded", result: undefined, error: error.message});
+    }
+  }
+
+  _dependencies({after = []}) {
+    const outcomes = after.map((one) => this.outcomes.get(one.id || one)).filter(Boolean);
+    const gone = after.length - outcomes.length;
+    return {outcomes, gone, missing: after.length === 0 || gone > 0 ? "this job's upstream jobs were not recorded and run" : undefined};
+  }
+
+  // Finishes one closed batch whose members have all finished, and runs its callback job. Returns false if there is none.
+  async _finishBatch() {
+    const batches = [...this.jobs.batches.values()];
+    const membersOf = ({id}) => [...this.jobs.filter(({batch}) => batch === id), ...batches.filter(({outer}) => outer === id)];
+    const batch = batches.find((one) => one.isClosed && !this.outcomes.has(one.id) && membersOf(one).every(({id}) => this.outcomes.has(id)));
+    if (!batch) return false;
+    const members = membersOf(batch).map(({id}) => this.outcomes.get(id));
+    const failed = members.filter(({state}) => state !== "completed").map(({id, state}) => ({id, state}));
+    const completed = members.length - failed.length;
+    const state = !batch.isCancelled && completed >= (batch.need || members.length) ? "succeeded" : "failed";
+    this.outcomes.set(batch.id, {id: batch.id, state: state === "succeeded" ? "completed" : "discarded"});
+    if (batch.callback && !batch.isCancelled && ["ended", state].includes(batch.when || "ended")) {
+      const counts = {id: batch.id, state, members: members.length, completed, cancelled: 0, discarded: failed.length, failed};
+      await this._job(batch.callback, {batch: counts, outcomes: members.filter(({worker}) => worker)});
+    }
+    return true;
+  }
+}
+
+// The recorded jobs, in enqueue order.
+class Recorded extends Array {
+  static get [Symbol.species]() {
+    return Array; // map() and similar methods return plain arrays
+  }
+  constructor(...all) {
+    super(...all);
+    Object.defineProperties(this, {calls: {value: []}, batches: {value: new Map()}});
+  }
+  get callbacks() {
+    return [...this.batches.values()].map(({callback}) => callback).filter(Boolean);
+  }
+  take(job) {
+    this.push(asReceived(job));
+    return job;
+  }
+  // Records a request and returns the response that a node would give.
+  answer(method, path, body) {
+    if (!recordable.some((known) => known.test(`${method} ${path}`))) throw new Error(`${method} ${path} needs a real response, which recorded() cannot provide; use node()`);
+    this.calls.push({method, path, body});
+    const [, id, verb] = /^\/v1\/batches\/([^/]+)\/(\w+)$/.exec(path) || [];
+    if (this.batches.has(id)) Object.assign(this.batches.get(id), {isClosed: true}, verb === "cancel" && {isCancelled: true});
+    if (path !== "/v1/batches" || !body) return {};
+    if (!this.batches.has(body.id)) this.batches.set(body.id, {...body, jobId: body.job && newId()});
+    const batch = this.batches.get(body.id);
+    return {id: batch.id, state: batch.isClosed ? "closed" : "open", job_id: batch.jobId};
+  }
+  // Runs the recorded jobs inline with the worker's handlers, including any jobs that they enqueue. Errors propagate.
+  async run(worker, options = {}) {
+    checkNames(options, ["callbacks"], "run()");
+    await new Run(this, worker, options.callbacks).all();
+  }
+}
+
+// Records all clients' requests while `test(jobs)` runs. Enqueued jobs go into `jobs` and other writes into
+// `jobs.calls`. A call that needs a real response throws.
+export async function recorded(test) {
+  const jobs = new Recorded();
+  const {batch: openBatch} = Client.prototype;
+  const replacements = [
+    [Client.prototype, "enqueue", async function (...given) {
+      return new Job(this, {id: jobs.take(parseEnqueueArgs(...given).job).id, state: "available", outcome: "new"});
+    }],
+    [Client.prototype, "enqueueMany", async (many) => {
+      const before = jobs.length;
+      for await (const job of many) jobs.take(withId(job));
+      return {new: jobs.length - before, exists: 0, spooled: 0, duplicates: new Map()};
+    }],
+    // The request has the callback job in the API's form, so the job is taken from the options instead.
+    [Client.prototype, "batch", async function (options = {}, fill) {
+      const batch = await openBatch.call(this, options, fill);
+      if (options.then) jobs.batches.get(batch.id).callback = asReceived(withId({...options.then, id: batch.callbackId}));
+      return batch;
+    }],
+    [Spool.prototype, "enqueue", async (...given) => jobs.take(parseEnqueueArgs(...given).job).id],
+    [Transport.prototype, "call", async (method, path, body) => jobs.answer(method, path, body)],
+  ];
+  const originals = replacements.map(([owner, name]) => [owner, name, owner[name]]);
+  for (const [owner, name, method] of replacements) owner[name] = method;
+  try {
+    return await test(jobs);
+  } finally {
+    for (const [owner, name, method] of originals) owner[name] = method;
+  }
+}

@@ -1,0 +1,243 @@
+// The watchdog's program; keeper.js starts it. It renews leases even while a handler blocks the event loop, polls for
+// control requests, and reports a crash if the worker's process dies.
+//
+// The program is a string, because bundlers rewrite functions and do not copy extra files. It therefore cannot contain
+// template literals.
+export const watchdogProgram = String.raw`
+const {parentPort} = require("node:worker_threads");
+const {Buffer} = require("node:buffer");
+const fs = require("node:fs");
+const web = {true: require("node:https"), false: require("node:http")};
+const port = parentPort || process;
+const parent = process.ppid;
+const blockedMs = 5000; // warn when the event loop has been blocked for this long
+const hangsMs = 600000; // fail all jobs when it stays blocked for this long
+const controlPollMs = 20000; // interval between polls for control requests
+const pingMs = 1000; // interval between pings to the worker's event loop
+const lateMs = 1000; // the watchdog fails a job this long after its time limit
+const crashReportMs = 30000;
+const limits = new Map(); // by lease token: {id, at}
+const groups = new Set(); // process groups of handler processes
+const plainHttp = new Set(); // nodes known to use plain HTTP. Only these nodes get the access token without TLS
+let settings, agents, session, last;
+let first = 0;
+let everyMs = controlPollMs;
+let beatAt = 0;
+let controlPollAt = 0;
+let pingAt = 0;
+let pingSentAt = 0; // when the ping that awaits a reply was sent, or 0
+let warned = false;
+let ending = false;
+
+const nextNode = () => (first = (first + 1) % settings.nodes.length);
+const heard = () => ([pingSentAt, warned, pingAt] = [0, false, now() + pingMs]);
+// After a warning, restarts the blocked-loop timer, which then counts toward hangsMs.
+const warn = () => ([pingSentAt, warned] = [now(), true]);
+// The system's monotonic clock, which the worker also uses.
+const now = () => Number(process.hrtime.bigint() / BigInt(1000000));
+const notify = (fields) => (parentPort ? parentPort.postMessage(fields) : process.connected && process.send(fields, () => undefined));
+const jobsOf = (reply) => JSON.parse(reply.text).jobs;
+
+// Returns the Authorization header, if any. A token file is read every time, as authorization() in secret.js does.
+function authorization() {
+  const {secret} = settings;
+  try {
+    const text = secret.file && fs.statSync(secret.file).isFile() ? fs.readFileSync(secret.file, "utf8") : "";
+    const token = text.replace(/^\W+|\W+$/g, ""); // without quotes and invisible characters
+    if (settings.tokenPattern.test(token)) secret.good = {Authorization: "Bearer " + token};
+  } catch {
+    // keep the last valid token
+  }
+  return secret.good || {};
+}
+
+function exchange(node, method, path, text, who, ms) {
+  return new Promise((resolve, reject) => {
+    const headers = {"Content-Type": "application/json", "Content-Length": Buffer.byteLength(text), ...who};
+    const options = {host: node.host, port: node.port, method, path, headers, agent: agents[node.tls], autoSelectFamily: true};
+    const failed = (error) => {
+      clearTimeout(late);
+      plainHttp.delete(node);
+      reject(error);
+    };
+    const request = web[node.tls].request(options, (response) => {
+      const parts = [];
+      response.on("data", (part) => parts.push(part));
+      response.on("error", failed);
+      response.on("end", () => {
+        clearTimeout(late);
+        const status = response.statusCode;
+        const type = String(response.headers["content-type"]).split(";")[0];
+        if (type === (status < 300 ? "application/json" : "application/problem+json")) resolve({status, text: Buffer.concat(parts).toString()});
+        else failed(new Error("HTTP status " + status + " did not come from a node"));
+      });
+    });
+    const late = setTimeout(() => request.destroy(new Error("no response")), ms);
+    request.on("socket", (socket) => socket.connecting && socket.once("end", () => plainHttp.delete(node)));
+    request.on("error", failed);
+    request.end(text);
+  });
+}
+
+// Sends one request. Before sending the access token without TLS, checks with an anonymous request that the port uses
+// plain HTTP, as transport.js does.
+async function post(node, method, path, text, ms) {
+  const who = authorization();
+  if (who.Authorization && !node.tls && !plainHttp.has(node)) {
+    await exchange(node, "GET", "/v1", "", {}, ms).catch((error) => {
+      throw error.code === "ECONNREFUSED" ? error : new Error(node.withheld);
+    });
+    plainHttp.add(node);
+  }
+  return exchange(node, method, path, text, who, ms);
+}
+
+// Tries the nodes in turn and returns the first response below status 500. Throws once the time is up.
+async function send(method, path, body, ms) {
+  const until = now() + ms;
+  const {nodes} = settings;
+  for (let failed = 0; ; failed++) {
+    const left = Math.max(until - now(), 1);
+    const timeoutMs = nodes.length > 1 ? Math.min(left / 2, 4000) : left;
+    let why;
+    try {
+      const reply = await post(nodes[first], method, path + "?timeout_ms=" + Math.round(timeoutMs), JSON.stringify(body), timeoutMs + 500);
+      if (reply.status < 500) return reply;
+      why = reply.text;
+    } catch (error) {
+      why = error.message || error.code;
+    }
+    nextNode();
+    const pause = Math.min(50 * 2 ** failed, 1000);
+    if (now() + pause >= until) throw new Error(why);
+    await new Promise((resolve) => setTimeout(resolve, pause));
+  }
+}
+
+const fail = (id, token, reason) => send("POST", "/v1/jobs/" + id + "/fail", {token, reason}, crashReportMs);
+
+// Sends a request about the session and returns the response. On failure, notifies the worker and returns null.
+async function ask(method, path, body) {
+  const sent = now();
+  const {id} = session;
+  try {
+    const reply = await send(method, "/v1/sessions/" + id + path, body, Math.max(everyMs, 1000));
+    if (reply.status < 300) return {sent, ...JSON.parse(reply.text)};
+    if (reply.status === 404 || reply.status === 409) notify({over: id});
+    else notify({trouble: reply.text, sent});
+  } catch (error) {
+    notify({trouble: error.message, sent});
+  }
+  return null;
+}
+
+async function beat() {
+  beatAt = Infinity;
+  const {id} = session;
+  const reply = await ask("POST", "/heartbeat", {});
+  if (reply) notify({...reply, id});
+  beatAt = now() + everyMs;
+  return reply ? reply.jobs : [];
+}
+
+// Polls for control requests, which also keeps the session alive. A changed session number means that the session
+// expired.
+async function pollControl() {
+  controlPollAt = now() + controlPollMs;
+  const {id, number, who} = session;
+  const reply = await ask("PUT", "", who);
+  if (reply && reply.number !== number) notify({over: id});
+  else if (reply && reply.wish) notify({wish: reply.wish});
+}
+
+// Pings the worker's event loop. Warns once if the loop is blocked, and fails all jobs if it stays blocked.
+async function watchLoop() {
+  if (!pingSentAt && now() >= pingAt) {
+    pingSentAt = now();
+    notify({ask: true});
+  }
+  const held = pingSentAt ? now() - pingSentAt : 0;
+  if (held < (warned ? hangsMs : blockedMs)) return;
+  const hangs = warned;
+  warn();
+  const jobs = await beat();
+  if (hangs) await Promise.all(jobs.map(({id, token}) => fail(id, token, "the worker hangs")));
+  else if (jobs.length > 0) {
+    fs.writeSync(2, "kathikon: a handler has blocked the event loop for " + Math.round(held / 1000) + " s; move it to a handler module\n");
+  }
+}
+
+// Returns whether Ctrl+Z or a debugger has suspended the worker. Its leases should then be left to expire.
+function isStopped() {
+  try {
+    return !parentPort && /\) [Tt] /.test(fs.readFileSync("/proc/" + parent + "/stat", "latin1"));
+  } catch {
+    return false;
+  }
+}
+
+// Reports the worker's crash. If one job caused it, fails that job and releases the others.
+async function end() {
+  if (ending) return;
+  ending = true;
+  // Close stderr, so that a process reading the worker's stderr from a pipe does not wait for the watchdog.
+  fs.closeSync(2);
+  fs.openSync(require("node:os").devNull, "w"); // reuses file descriptor 2
+  for (const group of groups) {
+    try {
+      process.kill(-group, "SIGKILL");
+    } catch {
+      // the group has already exited
+    }
+  }
+  if (session) {
+    const path = "/v1/sessions/" + session.id;
+    const jobs = jobsOf(await send("POST", path + "/heartbeat", {}, crashReportMs)) || [];
+    await Promise.all(jobs.map(({id, token}) => {
+      if (last && last.job && id !== last.job) return send("POST", "/v1/jobs/" + id + "/release", {token}, crashReportMs);
+      return fail(id, token, last ? last.reason : "the worker's process ended");
+    }));
+    await send("DELETE", path, {}, crashReportMs);
+  }
+  process.exit();
+}
+const gone = () => end().catch(() => process.exit(1));
+
+function tick() {
+  if (!parentPort && process.ppid !== parent) gone(); // a fork of the worker may hold the IPC channel open
+  if (ending || !session || (pingSentAt && now() > pingSentAt + pingMs && isStopped())) return;
+  for (const [token, {id, at}] of limits) {
+    if (now() < at + lateMs) continue;
+    limits.delete(token);
+    fail(id, token, "time limit").catch((error) => notify({trouble: error.message}));
+  }
+  watchLoop().catch((error) => notify({trouble: error.message}));
+  if (now() >= controlPollAt) pollControl();
+  if (now() >= beatAt) beat();
+}
+
+port.on("message", (fields) => {
+  if (fields.settings) {
+    settings = fields.settings;
+    const {tls} = settings;
+    const named = tls && tls.ca ? {checkServerIdentity: () => undefined} : {};
+    agents = {true: new web.true.Agent({keepAlive: true, ...tls, ...named}), false: new web.false.Agent({keepAlive: true})};
+  }
+  if ("session" in fields) [session, controlPollAt] = [fields.session, now() + controlPollMs];
+  if (fields.everyMs) [everyMs, beatAt] = [fields.everyMs, Math.min(beatAt, now() + fields.everyMs)];
+  if (fields.beat) beatAt = Math.min(beatAt, now());
+  if (fields.limit) limits.set(fields.limit.token, fields.limit);
+  if (fields.ended) limits.delete(fields.ended);
+  if (fields.group) groups.add(fields.group);
+  if (fields.noGroup) groups.delete(fields.noGroup);
+  if (fields.last) last = fields.last;
+  if (fields.heard) heard();
+  if (fields.bye) process.exit();
+});
+if (!parentPort) {
+  process.on("disconnect", gone);
+  for (const name of ["SIGTERM", "SIGINT", "SIGHUP"]) process.on(name, () => undefined);
+}
+setInterval(tick, 200);
+notify({ready: true});
+`;

@@ -1,0 +1,80 @@
+#!/usr/bin/env bash
+# Runs the TypeScript service in service/ with the newest esbuild, webpack, tsx and Next.js, and checks the type declarations and
+# tracing with the newest TypeScript and OpenTelemetry. The script installs these from npm, so CI does not run it. Arguments select
+# parts by name. Set KTH_NODE_MODULES to a node_modules directory that already has the packages to skip the installation.
+# shellcheck source=tests/integration/clients/parts.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../parts.sh"
+# shellcheck source=tests/integration/clients/javascript/service/check.sh
+. "$root/tests/integration/clients/javascript/service/check.sh"
+export NEXT_TELEMETRY_DISABLED=1 PATH=$scratch/app/node_modules/.bin:$PATH
+
+mkdir "$scratch/app" && cd "$scratch/app" || exit 1
+echo '{"private": true}' >package.json
+if [ -n "${KTH_NODE_MODULES:-}" ]; then
+  cp -al "$KTH_NODE_MODULES" node_modules
+else
+  npm install --no-audit --no-fund esbuild webpack webpack-cli tsx next react react-dom typescript @types/node @opentelemetry/api \
+    @opentelemetry/sdk-trace-node >"$scratch/said" 2>&1
+fi || fail "cannot install the packages: $(cat "$scratch/said")"
+cp -r "$root/client/javascript" node_modules/kathikon
+cp -r "$root/tests/integration/clients/javascript/"{service,traces.mjs} .
+use_node node
+
+with_esbuild() {
+  local format options
+  for format in esm:mjs cjs:cjs; do
+    for options in '' --minify --keep-names '--minify --keep-names'; do
+      # shellcheck disable=SC2086 # The options are separate words.
+      esbuild service/{main,invoice}.ts --bundle --platform=node --format="${format%:*}" --out-extension:.js=".${format#*:}" \
+        --outdir="$scratch/esbuild" $options &&
+        check_service "$scratch/esbuild/invoice.${format#*:}" node "$scratch/esbuild/main.${format#*:}" || return 1
+    done
+  done
+}
+
+# Compiles the service to JavaScript modules in plain/, for the tools that have no TypeScript loader here.
+strip_types() {
+  esbuild service/*.ts --outdir=plain
+}
+
+with_webpack() {
+  strip_types || return 1
+  echo 'module.exports = {mode: "production", target: "node", entry: {main: "./plain/main.js", invoice: "./plain/invoice.js"},
+    output: {library: {type: "commonjs2"}}};' >webpack.config.js
+  webpack --fail-on-warnings -o "$scratch/webpack" && check_service "$scratch/webpack/invoice.js" node "$scratch/webpack/main.js"
+}
+
+with_tsx() {
+  local type
+  for type in commonjs module; do
+    echo "{\"type\": \"$type\"}" >service/package.json
+    check_service "$PWD/service/invoice.ts" tsx service/main.ts &&
+      check_service "$PWD/service/invoice.ts" node --import tsx service/main.ts || return 1
+  done
+}
+
+# The workers start in instrumentation.js, and a route enqueues. NEXT_MANUAL_SIG_HANDLE leaves SIGTERM to the workers.
+with_next() {
+  local bundler
+  strip_types && esbuild service/invoice.ts --bundle --platform=node --outfile=invoice.cjs && mkdir -p app/orders || return 1
+  echo 'import {order} from "../../plain/shop.js";
+    export const POST = async (request) => Response.json(await order(await request.json()));' >app/orders/route.js
+  echo 'export async function register() {
+    if (process.env.NEXT_RUNTIME === "nodejs") (await import("./plain/shop.js")).runWorkers().then(() => process.exit());
+  }' >instrumentation.js
+  for bundler in --turbopack --webpack; do
+    next build "$bundler" && NEXT_MANUAL_SIG_HANDLE=true check_service "$PWD/invoice.cjs" next start -H 127.0.0.1 || return 1
+  done
+}
+
+types() {
+  tsc --noEmit --strict --target es2022 --module esnext --moduleResolution bundler --types node service/*.ts
+}
+
+traces() {
+  esbuild traces.mjs --bundle --minify --platform=node --outfile="$scratch/traces.cjs" &&
+    unless_hung node traces.mjs && unless_hung node "$scratch/traces.cjs"
+}
+
+[ $# -gt 0 ] || set -- types traces with_esbuild with_webpack with_tsx with_next
+run_parts "$@"

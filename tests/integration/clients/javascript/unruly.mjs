@@ -1,0 +1,27 @@
+// A handler module that misbehaves in the way that its arguments name.
+import process from "node:process";
+import {setImmediate as nextTurn} from "node:timers/promises";
+import {parentPort} from "node:worker_threads";
+
+let rejectLeftover;
+
+const ways = {
+  cause: () => Promise.reject(new Error("outer", {cause: new RangeError("inner")})),
+  stray: () => new Promise(() => void Promise.reject(new Error("stray"))),
+  function: () => ({callback() {}}),
+  message() {
+    if (parentPort) parentPort.postMessage("ready");
+    else process.send({ready: true});
+    return "after a message";
+  },
+  leave() {
+    new Promise((resolve, reject) => (rejectLeftover = reject));
+    return "leave";
+  },
+  trigger() {
+    rejectLeftover(new Error("left behind"));
+    return nextTurn("trigger");
+  },
+};
+
+export default ({how}) => ways[how]();
