@@ -14,6 +14,13 @@ module Kathikon
     # Returns the library's logger. The default logger writes warnings and errors to stderr.
     def logger = @logger ||= Logger.new($stderr, level: Logger::WARN, progname: "kathikon")
 
+    # Writes to the logger. A broken logger must not affect jobs, so its exceptions are ignored.
+    def log(level, text)
+      logger.public_send(level, text)
+    rescue StandardError, ScriptError, SystemExit, SystemStackError
+      nil
+    end
+
     # Returns the client that all tasks share. By default it is configured from the environment.
     def client = @client ||= Client.new
   end

@@ -1,10 +1,11 @@
 #!/usr/bin/env bash
 # Tests the Ruby package: its unit tests, a real node, Rails, its documented examples, and the built gem. Arguments select parts
-# by name.
+# by name. The tests use the first Ruby on the PATH. The parts `rails` and `rails_queues` need Rails, so the default list omits
+# them for a Ruby that is not Debian's and lacks it.
 # shellcheck source=tests/integration/shell/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
 package=$root/client/ruby
-export KATHIKOND=$kathikond RUBYLIB=$package/lib PATH=/usr/bin:$PATH TMPDIR=$scratch MT_NO_PLUGINS=1 "$mark=1"
+export KATHIKOND=$kathikond RUBYLIB=$package/lib TMPDIR=$scratch MT_NO_PLUGINS=1 "$mark=1"
 export KATHIKON_TIMEOUT=$((30 * factor))s KTH_TIME_FACTOR=$factor SEED=1 # the order of the tests
 
 unit() {
@@ -69,7 +70,27 @@ gem() {
     [ "$(ruby -e 'require "kathikon"; puts Kathikon::VERSION')" = "${version/\~/.}" ]
 }
 
-[ $# -gt 0 ] || set -- unit worker forks rails rails_queues tls page gem
+# Debian has Bundler as a library, but names its program after the Ruby version.
+bundle() {
+  ruby -e 'load Gem.bin_path("bundler", "bundle")' -- "$@"
+}
+
+# Bundler installs the gem from a Git URL with the line that the README shows.
+bundler() {
+  export HOME=$scratch/home BUNDLE_USER_HOME=$scratch/bundle GEM_HOME=$scratch/bundled
+  unset RUBYLIB
+  mkdir -p "$scratch/repository/client" "$scratch/application" && cp -r "$package" "$scratch/repository/client" &&
+    cd "$scratch/repository" && git init -q && git add . && git -c user.name=test -c user.email=test@example.org commit -qm gem &&
+    cd "$scratch/application" && grep '^gem .*git:' "$package/README.md" | sed "s|git: \"[^\"]*\"|git: \"file://$scratch/repository\"|" >Gemfile &&
+    bundle install && bundle exec ruby -e 'require "kathikon/worker"' && bundle exec kathikon-ruby --help | grep -q concurrency
+}
+
+if [ $# -eq 0 ]; then
+  set -- unit worker forks tls page gem bundler
+  if [ "$(command -v ruby)" -ef /usr/bin/ruby ] || ruby -e 'gem "railties"' 2>/dev/null; then
+    set -- "$@" rails rails_queues
+  fi
+fi
 for part; do
   ("$part") >"$scratch/said" 2>&1 || fail "$part: $(cat "$scratch/said")"
   passed "$part"

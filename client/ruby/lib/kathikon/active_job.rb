@@ -1,58 +1,25 @@
 # frozen_string_literal: true
 
 require "active_job"
-require_relative "rails_queues"
+require "active_support/core_ext/object/deep_dup"
+require "bigdecimal"
+require "time"
 require_relative "task"
+require_relative "active_job/payload"
+require_relative "active_job/execution"
+require_relative "active_job/rails_worker"
 
 module Kathikon
-  # Runs Active Job jobs in a Kathikon worker.
+  # Runs Active Job jobs in a Kathikon worker, and lets clients accept them in place of NewJobs.
   module ActiveJobs
-    # Marks an exception for which Rails has stopped retrying the job.
-    module Final; end
-
     ANY = Task::HandlerOptions.new(owner: name, discard_on: [Final])
     Task.others = ->(attempt) { ANY if attempt.args.is_a?(Hash) && attempt.args.key?("job_class") }
-
-    # Rails reports how it handled an exception only through these notifications, which fire in the
-    # job's thread.
-    ActiveSupport::Notifications.subscribe(/\A(discard|retry_stopped|enqueue_retry)\.active_job\z/) do |name, *, fields|
-      Thread.current.thread_variable_set(:kathikon_event, [fields[:job].job_id, name[/\w+/].to_sym, fields[:error]])
+    NewJob.converter = lambda do |job, repeatable:, **options|
+      next unless job.is_a?(ActiveJob::Base)
+      Payload.new_job(job, repeatable: repeatable, **options).tap { |new| job.provider_job_id = new.id unless repeatable }
     end
 
-    class << self
-      def handle(data)
-        attempt = Kathikon.current
-        before = data["executions"].to_i + attempt.attempt - 1 # include the cluster's retries after crashes and unhandled errors
-        Thread.current.thread_variable_set(:kathikon_event, nil)
-        ActiveJob::Base.execute({ **data, "provider_job_id" => attempt.id, "executions" => before })
-        what, error = event_of(data)
-        raise error.extend(Final) if what == :discard && error
-        "tried again after #{error.class}: #{error.message}" if what == :enqueue_retry && error
-      rescue StandardError => e
-        raise Unknown if e.is_a?(NameError) && data["job_class"].safe_constantize.nil? # a newer deploy may define the class
-        raise event_of(data).first == :retry_stopped ? e.extend(Final) : e
-      end
-
-      # Loads the Rails application's jobs and tasks, and sets the worker options so that each job
-      # runs inside the Rails reloader, like a web request.
-      def prepare(options)
-        application = ::Rails.application
-        application.eager_load!
-        unless options[:queues]
-          options[:optional_queues] = RailsQueues.inferred
-          options[:queues] = [*Task.names.values.map(&:queue), *RailsQueues.declared].map(&:to_s).uniq
-        end
-        options[:around] = ->(_, &work) { application.reloader.wrap(&work) }
-      end
-
-      private
-
-      # Returns the last notification for this job as [event, exception], or an empty array.
-      def event_of(data)
-        id, *event = Thread.current.thread_variable_get(:kathikon_event)
-        id == data["job_id"] ? event : []
-      end
-    end
+    def self.handle(_data) = Execution.new(Kathikon.current).run
   end
 end
 
@@ -60,45 +27,64 @@ module ActiveJob
   module QueueAdapters
     # The Active Job adapter. Enable it with `config.active_job.queue_adapter = :kathikon`.
     #
-    # A job's id in the cluster is its Rails `job_id`. Each retry by `retry_on` is a new job in the
-    # cluster, with a new id but the same Rails `job_id`.
+    # A job's `provider_job_id` is its id in the cluster. A job that is enqueued inside the block of
+    # Client#batch joins that batch.
     class KathikonAdapter
-      BASE_PRIORITY = 1000 # the cluster priority for Rails priority 0 or nil; Rails runs lower numbers first
+      BASE_PRIORITY = Kathikon::ActiveJobs::Payload::BASE_PRIORITY
+      # Holds the NewJob after OutcomeUnknown, so that enqueueing the object again creates no second job.
+      UNCONFIRMED = :@kathikon_unconfirmed
 
       def enqueue(job) = enqueue_at(job, nil)
 
       def enqueue_at(job, timestamp)
-        new = build_job(job, timestamp)
+        execution = Kathikon::ActiveJobs::Execution.of(job)
+        return execution.run_again(job, timestamp, $!) if execution
+        new = take_unconfirmed(job) || build_job(job, timestamp)
+        job.provider_job_id = destination.enqueue(new).id
+      rescue Kathikon::OutcomeUnknown
+        job.instance_variable_set(UNCONFIRMED, new)
+        raise
+      rescue Kathikon::Conflict => e
+        # When a batch with a key is filled again, `wait` gives a later time than it did at first.
+        raise unless timestamp && e.type == "conflict" && Kathikon::Batch.current&.key
         job.provider_job_id = new.id
-        Kathikon.client.enqueue(new)
-      rescue Kathikon::Conflict
-        raise unless retries?(job) # an earlier attempt enqueued this retry before its worker died
       end
 
       # Enqueues jobs in bulk for `perform_all_later`. Returns the number of jobs.
       def enqueue_all(jobs)
-        many = jobs.map { |job| build_job(job, job.scheduled_at) }
-        Kathikon.client.enqueue_many(many)
-        jobs.zip(many) { |job, new| job.provider_job_id, job.successfully_enqueued = new.id, true }
-        jobs.size
+        if Kathikon::Batch.current&.key && jobs.any?(&:scheduled_at)
+          jobs.each { |job| enqueue_at(job, job.scheduled_at) }
+        else
+          many = jobs.map { |job| build_job(job, job.scheduled_at) }
+          ids = destination.enqueue_many(many).ids
+          jobs.zip(many) { |job, new| job.provider_job_id = ids.fetch(new.id, new.id) }
+        end
+        jobs.each { |job| job.successfully_enqueued = true }.size
       end
 
       # Tells Rails to enqueue only after the transaction commits, because jobs are stored outside
       # the application's database.
       def enqueue_after_transaction_commit? = true
 
-      # Returns whether the current job should stop. Active Job continuations call this.
-      def stopping? = !Kathikon.current&.stop_reason.nil?
+      # Returns whether the worker is shutting down. Active Job continuations call this, and then
+      # enqueue the rest of the job. A job that was cancelled, lost its lease or reached its time
+      # limit must not go on in that way, so this method then raises Kathikon::Stopped.
+      def stopping?(_job = nil)
+        attempt = Kathikon.current or return false
+        attempt.check unless attempt.stop_reason == "shutdown"
+        attempt.stopping?
+      end
 
       private
 
-      def build_job(job, timestamp)
-        name = retries?(job) ? { key: "#{Kathikon.current.id} again" } : { id: job.job_id }
-        Kathikon::NewJob.new(job.class.name, job.serialize, queue: job.queue_name, at: timestamp && Time.at(timestamp.to_f),
-                                                            priority: (BASE_PRIORITY - job.priority.to_i).clamp(0, 65_535), **name)
-      end
+      def destination = Kathikon::Batch.current || Kathikon.client
+      def take_unconfirmed(job) = job.instance_variable_defined?(UNCONFIRMED) && job.remove_instance_variable(UNCONFIRMED)
 
-      def retries?(job) = Kathikon.current&.args.is_a?(Hash) && Kathikon.current.args["job_id"] == job.job_id
+      def build_job(job, timestamp)
+        batch = Kathikon::Batch.current
+        new = Kathikon::ActiveJobs::Payload.new_job(job, at: timestamp, repeatable: !batch&.key.nil?)
+        batch ? batch.member(new) : new
+      end
     end
   end
 end

@@ -29,6 +29,7 @@ module Kathikon
       while (message = listen)
         return message[:end] if message.key?(:end)
         return if @attempt.stop_reason
+        announce_shutdown
         @attempt.progress(*message[:progress])
       end
     rescue SystemCallError
@@ -48,10 +49,18 @@ module Kathikon
       dead = false
       until @pipe.wait_readable(POLL_INTERVAL)
         return if dead || @attempt.stop_reason
+        announce_shutdown
         dead = Watchdog.state(@pid).start_with?("Z")
       end
       message = @pipe.recv(MESSAGE_MAX)
-      JSON.parse(message, symbolize_names: true) unless message.to_s.empty?
+      JSON.parse(message, symbolize_names: true, max_nesting: false) unless message.to_s.empty?
+    end
+
+    # Sends one message. The child knows from a readable socket that the worker is stopping.
+    def announce_shutdown
+      @announced ||= @attempt.stopping? && @pipe.send("stopping", 0)
+    rescue SystemCallError
+      nil # the child has exited, but its outcome may still be in the socket
     end
 
     def how_it_ended
@@ -66,8 +75,10 @@ module Kathikon
       Process.setsid
       pipe.recv(MESSAGE_MAX).to_s.empty? && exit!(0)
       @attempt.on_progress = ->(latest_progress) { pipe.send(JSON.generate(progress: latest_progress), 0) }
-      pipe.send(JSON.generate(end: work.call), 0)
-      [$stdout, $stderr].each(&:flush)
+      @attempt.shutdown_probe = -> { pipe.wait_readable(0) }
+      [STDOUT, STDERR].each { |stream| stream.sync = true unless stream.closed? } # the worker kills this process without warning
+      pipe.send(JSON.generate({ end: work.call }, max_nesting: false), 0)
+      nil until pipe.recv(MESSAGE_MAX).to_s.empty? # exiting with an unread message would reset the socket
     ensure
       exit!(0)
     end

@@ -37,7 +37,7 @@ module Kathikon
 
     def skip(queues, why)
       @optional -= queues
-      Kathikon.logger.warn("not serving #{queues.map(&:inspect).join(", ")}: #{why}") if queues.any?
+      Kathikon.log(:warn, "not serving #{queues.map(&:inspect).join(", ")}: #{why}") if queues.any?
     end
   end
 end

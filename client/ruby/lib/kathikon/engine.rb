@@ -30,8 +30,17 @@ module Kathikon
     CLEANUP = 2.0 # final part of the grace period, after handlers are asked to stop
     EXIT_TIMEOUT = 1.0 # how long to wait for the cluster at exit
     TICK = 0.5 # interval of progress updates, and the time that handlers get in a forced shutdown
+    CLAIM_MAX, LEASES_MAX = 1000, 4096 # the cluster's limits on the jobs of one claim and of one session
 
     class Cut < Exception; end # interrupts a claim that is long-polling
+
+    @registry, @registry_lock = {}, Mutex.new # maps each engine that has not ended to its process id
+
+    class << self
+      def running = @registry_lock.synchronize { @registry.select { |_, pid| pid == Process.pid }.keys }
+      def register(engine) = @registry_lock.synchronize { @registry[engine] = Process.pid }
+      def unregister(engine) = @registry_lock.synchronize { @registry.delete(engine) }
+    end
 
     attr_reader :error # the error that made the worker stop, if any
 
@@ -47,22 +56,31 @@ module Kathikon
       @changed = @lock.new_cond
       @held, @untracked, @unknown, @warned, @groups, @hung = {}, {}, {}, {}, [], []
       @busy, @single_claims, @heartbeat_at, @every = 0, 0, 0.0, HEARTBEAT_MAX
+      @handlers = {} # the threads of the handlers that are running, by lease token
+      Engine.register(self)
     end
 
     # ---- Startup and shutdown ----
 
     def run
-      log.info("serving queues #{@queues.to_a.join(", ")} with concurrency #{@worker.concurrency}")
+      log(:info, "serving queues #{@queues.to_a.join(", ")} with concurrency #{@worker.concurrency}")
       loops = %i[claim listen flush_progress].map { |step| Thread.new { Thread.handle_interrupt(Cut => :never) { forever(step) } } }
       @claimer = loops.first
       wait { @stopping }
       quiet
       drain
       left = change { @held.size.tap { @ended = @held.clear } }
+      kill_handlers unless @embedded
       loops.each(&:kill).each { |step| step.join(EXIT_TIMEOUT) }
       close_session
-      log.info("stopped; #{left} jobs requeued")
+      log(:info, "stopped; #{left} jobs requeued")
+    ensure
+      Engine.unregister(self)
+      change { @finished = true }
     end
+
+    # Waits until `run` has returned.
+    def join = wait { @finished }
 
     def stop(at_once: false) = change { @stopping, @at_once = true, @at_once || at_once }
 
@@ -84,7 +102,7 @@ module Kathikon
 
     private
 
-    def log = Kathikon.logger
+    def log(...) = Kathikon.log(...)
     def change = @lock.synchronize { yield.tap { @changed.broadcast } }
     def interrupt_claim = @claimer&.raise(Cut)
     def request(method, path, body = nil, timeout: REQUEST_TIMEOUT, wait: 0.0) = @transport.call(method, path, body, timeout: timeout, wait: wait)
@@ -97,7 +115,7 @@ module Kathikon
     end
 
     def drain
-      log.info("shutting down; #{@held.size} running jobs have #{@worker.grace} s to finish") if @held.any?
+      log(:info, "shutting down; #{@held.size} running jobs have #{@worker.grace} s to finish") if @held.any?
       cleanup = [CLEANUP, @worker.grace / 2].min
       wait(@worker.grace - cleanup) { @held.empty? || @at_once }
       @lock.synchronize { @held.values }.each { |attempt| attempt.stop("shutdown") }
@@ -105,11 +123,18 @@ module Kathikon
       wait(TICK) { @held.empty? } if @at_once
     end
 
+    # Kills the handlers that outlasted the grace period, as Ruby does at exit. Their `ensure` blocks
+    # then run before another worker gets their jobs.
+    def kill_handlers
+      threads, limit = @lock.synchronize { @handlers.values + @hung }.each(&:kill), Kathikon.now + TICK
+      sleep(0.01) while threads.any?(&:alive?) && Kathikon.now < limit
+    end
+
     def close_session
       request("DELETE", "/v1/sessions/#{@session}", timeout: EXIT_TIMEOUT) if @opened
       @opened = nil
     rescue Error => e
-      log.warn("cannot close the session; the watchdog will keep trying for a minute: #{e.message}")
+      log(:warn, "cannot close the session; the watchdog will keep trying for a minute: #{e.message}")
     ensure
       update_watchdog
       @watchdog.close(at_once: @opened.nil?)
@@ -134,8 +159,10 @@ module Kathikon
 
     def handle_error(error)
       if !error.is_a?(Error)
-        log.error("internal error in the worker; continuing: #{Endings.reason_of(error)}")
+        log(:error, "internal error in the worker; continuing: #{Endings.reason_of(error)}")
         notify_error(error)
+      elsif error.type == "watchdog"
+        stop_with(error)
       elsif error.is_a?(NotFound) || error.type == "session"
         lose_session
       elsif transient?(error)
@@ -158,17 +185,19 @@ module Kathikon
 
     def stop_with(error)
       @error ||= error
-      log.error("shutting down: #{error.message}") if @embedded # otherwise Worker#run raises the error
+      log(:error, "shutting down: #{error.message}") if @embedded # otherwise Worker#run raises the error
       stop
     end
 
+    # Logs a warning at most once in `seconds` for each `what`. Returns whether it did.
     def warn_throttled(what, seconds, text)
       @lock.synchronize do
         return if Kathikon.now < @warned.fetch(what, -Float::INFINITY) + seconds
         @warned.clear if @warned.size >= 1000
         @warned[what] = Kathikon.now
       end
-      log.warn(text)
+      log(:warn, text)
+      true
     end
 
     # ---- Claiming jobs ----
@@ -207,7 +236,7 @@ module Kathikon
     # and returns nil.
     def free_slots
       @lock.synchronize do
-        free = @worker.concurrency - @busy
+        free = [@worker.concurrency - @busy, CLAIM_MAX, LEASES_MAX - @held.size].min
         return @changed.wait && nil if @quiet || free <= 0 || !@watchdog_ready
         @single_claims = [0, @single_claims - 1].max
         @single_claims.positive? ? 1 : free
@@ -216,13 +245,13 @@ module Kathikon
 
     # Recovers from a claim response that could not be decoded. Finds the claimed jobs with a
     # heartbeat, releases them, and then claims one job at a time to isolate the bad job. That job
-    # fails permanently.
+    # is left to another worker, like a job with an unknown task name.
     def recover_undecodable(error)
       found = request("POST", "/v1/sessions/#{@session}/heartbeat")["jobs"]
       untracked = @lock.synchronize { found.reject { |job| @held.key?(job["token"]) } }
-      log.error("cannot decode #{untracked.size} claimed jobs: #{error.message}")
+      log(:error, "cannot decode #{untracked.size} claimed jobs: #{error.message}")
       notify_error(error)
-      ending = @requested == 1 ? Endings.failed("its worker cannot read it: #{Endings.reason_of(error)}", permanent: true) : ["release", {}]
+      ending = @requested == 1 ? unknown_task("?", "its worker cannot read it: #{error.class}") : ["release", {}]
       untracked.each { |job| report(job["id"], job["token"], *ending) }
       @single_claims, @number, @requested = (2 * untracked.size) + 1, @number + 1, nil
     end
@@ -230,7 +259,7 @@ module Kathikon
     def begin_work(attempts)
       attempts.each do |attempt|
         limit = Task.find(attempt)&.time_limit
-        attempt.limit_at = limit && (attempt.since + limit)
+        attempt.limit_at, attempt.shutdown_probe = limit && (attempt.since + limit), -> { @stopping }
         change { @held[attempt.token], @busy = attempt, @busy + 1 }
       end
       # Update the watchdog before any handler starts, because a handler may never release the
@@ -256,24 +285,31 @@ module Kathikon
       send_progress(attempt)
       return if ending.nil? || @ended
       log_end(attempt, *ending)
-      report(attempt.id, attempt.token, *ending)
+      report(attempt.id, attempt.token, ending.first, ending.last.except(:dropped))
     ensure
-      change { @held.delete(attempt.token) }
+      change { [@held, @handlers].each { |table| table.delete(attempt.token) } }
     end
 
     def ending_of(attempt)
       return ["release", {}] if @quiet # the job arrived after the worker stopped claiming
       task = Task.find(attempt) or return unknown_task(attempt.worker)
-      work = Thread.new { @worker.perform(task, attempt, self) }
-      if work.join(task.time_limit)
-        ending = work.value
-      else
-        attempt.stop("time limit")
-        ending = Endings.of_stop("time limit")
-        notify_error(Error.new("time limit"), attempt)
-        track_hung(work)
+      ending = Endings.failed("the handler's thread was killed or called Thread.exit")
+      work = Thread.new do
+        ending = @worker.perform(task, attempt, self)
+      rescue Exception => e # Ruby would pass a SystemExit on to the main thread
+        ending = Endings.failed(Endings.reason_of(e))
       end
-      ending == :unknown ? unknown_task(attempt.worker) : with_backoff(task, attempt, ending)
+      @lock.synchronize { @handlers[attempt.token] = work }
+      return with_backoff(task, attempt, time_out(attempt, work)) unless work.join(task.time_limit)
+      ending&.first == "unknown" ? unknown_task(attempt.worker, ending.last[:reason]) : with_backoff(task, attempt, ending)
+    end
+
+    # Returns the outcome for a handler that has reached its time limit.
+    def time_out(attempt, work)
+      attempt.stop("time limit")
+      notify_error(Error.new("time limit", type: "time_limit"), attempt)
+      track_hung(work)
+      Endings.of_stop("time limit")
     end
 
     # Tracks a handler that is still running after its time limit. Its slot is reused, but too many
@@ -289,24 +325,26 @@ module Kathikon
       backoff, number = task.backoff, attempt.attempt
       return ending unless backoff && ending&.first == "fail" && ending.last.keys == [:reason]
       after = backoff.respond_to?(:call) ? backoff.call(number) : backoff[[number, backoff.size].min - 1]
-      Endings.failed(ending.last[:reason], retry_in_ms: Settings.milliseconds(after, "backoff"))
-    rescue StandardError => e
-      log.error("task #{attempt.worker}: invalid backoff; using the queue's backoff instead: #{e.message}")
+      Endings.failed(ending.last[:reason], retry_in_ms: Settings.delay_ms(after, "backoff"))
+    rescue Exception => e
+      log(:error, "task #{attempt.worker}: invalid backoff; using the queue's backoff instead: #{Endings.message_of(e)}")
       ending
     end
 
-    # Returns the outcome for a job that has no handler. During a deploy, new tasks can arrive
-    # before the workers that handle them, so such jobs are snoozed at first.
-    def unknown_task(name)
+    # Returns the outcome for a job that has no handler, or whose arguments have the given `problem`.
+    # During a deploy, new jobs can arrive before the workers that handle them, so such jobs are
+    # snoozed at first.
+    def unknown_task(name, problem = nil)
       @unknown.clear if @unknown.size >= 1000
-      why = "unknown task #{name.inspect}#{Task.names.keys.sort.join(", ").sub(/\A(?=.)/, "; this worker has: ")}"
-      return Endings.failed(why) if Kathikon.now >= (@unknown[name] ||= Kathikon.now) + UNKNOWN_LIMIT
+      why = "task #{name.inspect}: #{problem}" if problem
+      why ||= "unknown task #{name.inspect}#{Task.names.keys.sort.join(", ").sub(/\A(?=.)/, "; this worker has: ")}"
+      return Endings.failed(why) if Kathikon.now >= (@unknown[[name, problem]] ||= Kathikon.now) + UNKNOWN_LIMIT
       warn_throttled(name, 60, "#{why}. Requeuing its jobs for another worker")
       ["snooze", { delay_ms: (UNKNOWN_SNOOZE * 1000).round }]
     end
 
     # Sends a job's outcome and retries until a node responds. If the cluster rejects the outcome as
-    # invalid, fails the job permanently with that error as the reason.
+    # invalid, sends a simpler one: a completion without the result, or else a failure.
     def report(id, token, verb, fields, refused: false)
       pause = PAUSE
       begin
@@ -319,9 +357,10 @@ module Kathikon
           pause = [2 * pause, PAUSE_MAX].min
           retry
         end
-        log.warn("job #{id}: the outcome was not recorded: #{e.message}")
+        log(:warn, "job #{id}: the outcome was not recorded: #{e.message}")
         return if refused || !e.is_a?(Invalid)
-        report(id, token, *Endings.failed("the cluster rejected the outcome: #{e.message}", permanent: true), refused: true)
+        failure = Endings.failed("the cluster rejected the outcome: #{e.message}", **fields.slice(:permanent, :confirm_cancel))
+        report(id, token, *(verb == "complete" ? [verb, {}] : failure), refused: true)
       end
     end
 
@@ -336,7 +375,7 @@ module Kathikon
       attempt.sent_progress = progress
       request("POST", "/v1/jobs/#{attempt.id}/progress", { token: attempt.token, percent: progress.first, note: progress.last })
     rescue StandardError => e
-      log.info("job #{attempt.id}: progress was not stored: #{e.message}")
+      log(:info, "job #{attempt.id}: progress was not stored: #{e.message}")
     end
 
     def log_end(attempt, verb, fields)
@@ -344,7 +383,11 @@ module Kathikon
       what = { "complete" => "done", "snooze" => "was snoozed", "release" => "was requeued", "fail" => "was cancelled" }[verb]
       what = "failed in attempt #{attempt.attempt} of #{attempt.max_attempts}" if failed
       text = format("job %s (%s) %s after %.2f s", attempt.id, attempt.worker, what, Kathikon.now - attempt.since)
-      failed ? log.warn("#{text}: #{fields[:reason].lines.first(2).join.chomp}") : log.info(text)
+      warn_throttled([:result, attempt.worker], 3600, "#{text}, but its result was dropped: #{fields[:dropped]}") if fields[:dropped]
+      return log(:info, text) unless failed
+      fate = fields[:permanent] || attempt.attempt >= attempt.max_attempts ? "was discarded" : "will be retried"
+      lines = fields[:reason].lines(chomp: true)
+      log(:warn, "#{text} and #{fate}: #{(lines.first(2) | lines.grep(/\Acaused by /)).join("\n")}")
     end
 
     # ---- Leases ----
@@ -386,7 +429,7 @@ module Kathikon
       interrupt_claim if (untracked.keys - @untracked.keys).any? # the claim's response may have been lost, so resend the claim
       untracked.each do |token, job|
         next unless @untracked[token] && (@untracked[token] < @number || !@requested)
-        log.error("job #{job["id"]}: the cluster assigned it to this worker, but it is not running here")
+        log(:error, "job #{job["id"]}: the cluster assigned it to this worker, but it is not running here")
         Thread.new { report(job["id"], token, *Endings.failed("the worker lost track of the job")) }
       end
       @untracked = untracked.to_h { |token, _| [token, @untracked[token] || @number] }
@@ -397,7 +440,7 @@ module Kathikon
     def lose(why, &which)
       @lock.synchronize { @held.values }.select(&which).each do |attempt|
         next if attempt.stop_reason == "lost"
-        log.warn("job #{attempt.id} (#{attempt.worker}) lost its lease and will be retried: #{why}")
+        log(:warn, "job #{attempt.id} (#{attempt.worker}) lost its lease and will be retried: #{why}")
         attempt.stop("lost")
       end
     end
@@ -411,7 +454,7 @@ module Kathikon
 
     def apply_control(control)
       return if control.nil? || control == @control
-      log.info("received a control request: #{@control = control}")
+      log(:info, "received a control request: #{@control = control}")
       control == "stop" ? stop : quiet
     end
   end

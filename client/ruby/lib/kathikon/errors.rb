@@ -59,6 +59,8 @@ module Kathikon
   class Discard < StandardError; end
   # This worker has no handler for the job, but another worker may have one.
   class Unknown < StandardError; end
+  # This worker cannot decode the job's arguments, but a worker with newer code may be able to.
+  class Undecodable < Unknown; end
   # Raised by `Kathikon.current.check` when the handler should stop. It is not a StandardError, so a
   # bare `rescue` does not catch it.
   class Stopped < Exception; end

@@ -9,7 +9,7 @@ module Kathikon
   end
 
   Response = Struct.new(:status, :body, :retry_after) do
-    def content = body.empty? ? nil : JSON.parse(body)
+    def content = body.empty? ? nil : JSON.parse(body, max_nesting: 1000)
   end
 
   # The request did not reach the node, so nothing changed.

@@ -33,10 +33,33 @@ module Kathikon
     attr_reader :worker, :args, :options, :id
 
     def initialize(worker, args = {}, **options)
-      unknown = options.keys - OPTIONS.keys
-      raise ArgumentError, "unknown job option: #{unknown.join(", ")}. Pass the job's arguments in braces" if unknown.any?
-      @worker, @args, @options = worker, args, options
+      Settings.check_options(options, OPTIONS.keys, "job", "Pass the job's arguments in braces")
+      @worker, @args, @options, @random_id = worker, args, options, !options[:id] && !options[:key]
       @id = options[:id]&.delete("-") || (options[:key] ? NewJob.id_of(options[:key]) : NewJob.new_id)
+    end
+
+    class << self
+      attr_accessor :converter # converts another kind of job, such as an Active Job, or returns nil
+
+      # Returns the NewJob for the arguments of Client#enqueue. `repeatable` asks the converter for a
+      # job that has the same content each time.
+      def from(job, args = {}, repeatable: false, **options)
+        return new(job, args, **options) if job.is_a?(String) || job.is_a?(Symbol)
+        return options.empty? ? job : job.with(**options) if job.is_a?(NewJob)
+        converter&.call(job, repeatable: repeatable || !options[:key].nil?, **options) or
+          raise TypeError, "expected a job, such as SendMail.job(...) or MailJob.new(...), not #{job.is_a?(Module) ? job : "a #{job.class}"}"
+      end
+
+      # Returns the request body for a schedule's job or a callback job.
+      def template(job) = from(job, repeatable: true).later
+
+      # Returns the ids for the `after` option.
+      def ids_of(jobs)
+        (jobs.is_a?(Array) ? jobs : [jobs].compact).map do |job|
+          next job if job.is_a?(String)
+          job.respond_to?(:provider_job_id) ? job.provider_job_id || job.job_id : job.id
+        end
+      end
     end
 
     def self.new_id = SecureRandom.uuid.delete("-")
@@ -44,6 +67,7 @@ module Kathikon
     # Returns the id that a node derives from an `Idempotency-Key`: the first 16 bytes of the key's
     # SHA-256, as a UUIDv8.
     def self.id_of(key)
+      raise TypeError, "key must be a String, not #{key.inspect}" unless key.is_a?(String)
       raise ArgumentError, "key must be 1 to 255 bytes long, not #{key.bytesize}" unless key.bytesize.between?(1, 255)
       Digest::SHA256.hexdigest(key)[0, 32].tap do |id|
         id[12] = "8"
@@ -53,7 +77,13 @@ module Kathikon
 
     # Returns a copy with the given options merged in. The copy keeps the id unless you pass `key`
     # or `id`.
-    def with(**options) = NewJob.new(@worker, @args, **@options, id: options[:key] ? nil : @id, **options)
+    def with(**options)
+      copy = NewJob.new(@worker, @args, **@options, id: options[:key] ? nil : @id, **options)
+      copy.tap { copy.random_id = @random_id if copy.id == @id && !options[:id] }
+    end
+
+    # Returns whether the job was given neither a key nor an id.
+    def random_id? = @random_id
 
     def body = { "id" => @id, **later }
 
@@ -64,25 +94,30 @@ module Kathikon
       { "worker" => @worker, **options.to_h { |name, value| [OPTIONS[name], api_value(name, value)] }, "args" => @args }
     end
 
+    protected
+
+    attr_writer :random_id
+
     private
 
     def api_value(name, value)
       case name
-      when :delay, :lease then Settings.milliseconds(value, name)
+      when :delay then Settings.milliseconds(value.is_a?(Numeric) && value.negative? ? 0 : value, name)
+      when :lease then Settings.milliseconds(value, name)
       when :unique_until then value.is_a?(Numeric) ? Settings.milliseconds(value, name) : value
-      when :at then value.strftime("%s%L").to_i
-      when :after then (value.is_a?(Array) ? value : [value]).map { |job| job.is_a?(String) ? job : job.id }
+      when :at then [value.strftime("%s%L").to_i, 0].max
+      when :after then NewJob.ids_of(value)
       else value
       end
     end
   end
 
-  # A reference to an enqueued job. `outcome` is "new", "exists" if the same job was sent before, or
-  # "duplicate". For "duplicate", `id` identifies the job that holds the unique key.
+  # A reference to an enqueued job. `outcome` is "new", "exists" if the same job was sent before,
+  # "spooled" or "duplicate". For "duplicate", `id` identifies the job that holds the unique key.
   Job = Struct.new(:id, :state, :outcome, :client) do
     # Waits for the job to finish and returns its handler's result. Raises JobFailed if the job was
     # discarded or cancelled, and NotYet after `timeout` seconds. By default it waits indefinitely.
-    def result(timeout: nil) = client.result(id, timeout: timeout)
+    def result(timeout: nil) = client.result(id, timeout: timeout, spooled: outcome == "spooled")
 
     # Cancels the job, or asks its worker to stop it if it is running.
     def cancel = client.cancel(id)
@@ -93,5 +128,14 @@ module Kathikon
   # The summary of a bulk enqueue. `new` counts the jobs that were created, and `exists` counts the
   # jobs that had been sent before. `duplicates` maps the id of each skipped job to the id of the
   # job holding its unique key.
-  Made = Struct.new(:new, :exists, :duplicates)
+  Made = Struct.new(:new, :exists, :duplicates) do
+    # Returns the number of jobs that were written to the spool.
+    def spooled = @spooled || 0
+
+    # Maps the id of each job that the cluster stored under a scoped id to that scoped id.
+    def ids = @ids ||= {}
+
+    # Counts jobs with the given outcome. Internal to the client.
+    def add(outcome, count) = outcome == "spooled" ? @spooled = spooled + count : self[outcome] += count
+  end
 end

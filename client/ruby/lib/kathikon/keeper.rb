@@ -133,6 +133,7 @@ module Kathikon
   # it dies.
   class WatchdogProcess
     CONTROL_INTERVAL = 20.0 # seconds between polls for a control request
+    STARTS_MAX = 10 # consecutive starts without a message from the process
     # The command line omits the application's name, so that `pkill -f` aimed at the worker does not
     # match the watchdog.
     START = "Process.setsid; $stdout.sync = true; require 'json'; file, given = JSON.parse($stdin.gets, symbolize_names: true); " \
@@ -144,14 +145,18 @@ module Kathikon
       @given = [Process.pid, CONTROL_INTERVAL, { url: url, tls_ca: files[0], tls_cert: files[1], tls_key: files[2] }]
     end
 
+    # Returns the watchdog's next message. Raises an Error of type "watchdog" if the process cannot
+    # start.
     def listen
-      start unless @from
-      line = @from.gets
-      return JSON.parse(line) if line
-      Kathikon.logger.warn("the watchdog process exited; restarting it")
-      close
-      sleep(0.1)
-      listen
+      STARTS_MAX.times do
+        start unless @from
+        line = @from.gets
+        return JSON.parse(line) if line
+        Kathikon.log(:warn, "the watchdog process exited; restarting it")
+        close
+        sleep(0.1)
+      end
+      raise Error.new("the watchdog process (#{RbConfig.ruby}) exited #{STARTS_MAX} times at startup; see its output above", type: "watchdog")
     end
 
     # Sends the worker's state without blocking. If the pipe is full, only the newest unsent state
@@ -190,6 +195,13 @@ module Kathikon
       [theirs, theirs_to].each(&:close)
       to.puts(JSON.generate([__FILE__, @given]))
       @out, @to = +"", to
+    rescue Errno::EPIPE
+      to.close # `listen` detects that the process has exited
+    rescue SystemCallError => e
+      [theirs, to, @from, theirs_to].compact.each(&:close)
+      @from = nil
+      raise unless e.is_a?(Errno::ENOENT) || e.is_a?(Errno::EACCES) # other errors may be temporary
+      raise Error.new("cannot start the watchdog process: #{e.message}", type: "watchdog")
     end
   end
 end

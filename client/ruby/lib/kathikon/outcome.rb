@@ -18,25 +18,27 @@ module Kathikon
 
   # Converts a handler's result or exception into an ending: the [API verb, body fields] pair that
   # reports the attempt's outcome. A nil ending means that the worker has lost the job and has
-  # nothing to report.
+  # nothing to report. The verb "unknown" means that this worker cannot run the job.
   module Endings
     REASON_BYTES = 4096 # longest failure reason that the cluster stores
     RESULT_BYTES = 65_536 # largest result that the cluster accepts
+    CAUSES_MAX = 5 # causes in a failure reason
+    CAUSE_BYTES = 512 # longest description of one cause
     CONTROL_FLOW = [Retry, Snooze, Discard, Unknown, Stopped].freeze # control flow, not errors
 
     module_function
 
     def failed(reason, **fields) = ["fail", { reason: cut(reason), **fields }]
 
-    # Returns the outcome for a handler's result. A result that cannot be stored fails the job
-    # permanently, because a retry would fail in the same way.
+    # Returns the outcome for a handler's result. The work has succeeded, so a result that cannot be
+    # stored is left out, and `dropped` says why. The engine logs that field instead of sending it.
     def of_result(value)
-      return ["complete", {}] if value.nil?
-      size = Kathikon.to_json(value).bytesize
-      return ["complete", { result: value }] if size <= RESULT_BYTES
-      raise Failed, failed("ArgumentError: the result has #{size} bytes; the limit is #{RESULT_BYTES}", permanent: true)
-    rescue TypeError => e
-      raise Failed, failed("TypeError: the result: #{e.message}", permanent: true)
+      return ["complete", {}] if nil.equal?(value)
+      text = Kathikon.to_json([value]) # the report also nests the result one level deep
+      size = text.bytesize - 2
+      ["complete", size <= RESULT_BYTES ? { result: JSON.parse(text).first } : { dropped: "it has #{size} bytes; the limit is #{RESULT_BYTES}" }]
+    rescue StandardError => e
+      ["complete", { dropped: message_of(e) }]
     end
 
     def intentional?(error) = error.is_a?(Failed) ? error.meant : CONTROL_FLOW.any? { |kind| error.is_a?(kind) }
@@ -45,10 +47,11 @@ module Kathikon
       case error
       when Failed then error.ending
       when Stopped then of_stop(attempt.stop_reason)
-      when Unknown then :unknown
-      when Snooze then ["snooze", { delay_ms: [1, Settings.milliseconds(error.delay, "Snooze")].max }]
-      when Retry then failed(error.message, **(error.after ? { retry_in_ms: Settings.milliseconds(error.after, "Retry") } : {}))
-      when Discard then failed(error.message, permanent: true)
+      when Undecodable then ["unknown", { reason: cut("cannot decode the arguments: #{error.message}") }]
+      when Unknown then ["unknown", {}]
+      when Snooze then ["snooze", { delay_ms: [1, Settings.delay_ms(error.delay, "Snooze")].max }]
+      when Retry then failed(with_causes(error), **(error.after ? { retry_in_ms: Settings.delay_ms(error.after, "Retry") } : {}))
+      when Discard then failed(with_causes(error), permanent: true)
       when *discard_on then failed(reason_of(error), permanent: true)
       else failed(reason_of(error))
       end
@@ -59,14 +62,31 @@ module Kathikon
     end
 
     # Returns the failure reason for an exception. The first line, such as `KeyError: message`, is
-    # used to group failures. The backtrace follows, innermost frame first.
-    def reason_of(error)
-      text = begin
-        cut(error.message)
-      rescue StandardError => e # error_highlight in Ruby 3.1 can raise for a NoMethodError
-        "(reading the message raised #{e.class})"
+    # used to group failures. The causes follow, and then the backtrace, innermost frame first.
+    def reason_of(error) = ["#{error.class}: #{with_causes(error)}", *frames_of(error)].join("\n  ")
+
+    # Returns the exception's message, followed by a line for each cause. A long message is cut to
+    # leave room for the causes.
+    def with_causes(error)
+      chain = [error]
+      while chain.size <= CAUSES_MAX && (cause = Exception.instance_method(:cause).bind_call(chain.last))
+        break if chain.any? { |seen| seen.equal?(cause) }
+        chain << cause
       end
-      ["#{error.class}: #{text}", *error.backtrace&.reject { |place| place.start_with?(__dir__) }].join("\n  ")
+      causes = chain.drop(1).map { |one| cut("\ncaused by #{one.class}: #{[message_of(one), *frames_of(one).first].join("\n  ")}", CAUSE_BYTES) }
+      causes.empty? ? message_of(error) : cut(message_of(error), REASON_BYTES - ((causes.size + 1) * CAUSE_BYTES)) + causes.join
+    end
+
+    def message_of(error)
+      cut(error.message)
+    rescue Exception => e # error_highlight in Ruby 3.1 can raise for a NoMethodError
+      "(reading the message raised #{e.class})"
+    end
+
+    def frames_of(error)
+      error.backtrace.to_a.reject { |frame| frame.start_with?(__dir__) }.first(100).map { |frame| cut(frame) }
+    rescue Exception
+      []
     end
 
     # Returns `text` as valid UTF-8, cut at a character boundary to fit the byte limit. Invalid

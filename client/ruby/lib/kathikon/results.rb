@@ -23,7 +23,12 @@ module Kathikon
 
     PAGE = 1000 # jobs per page; a node returns fewer if the results are large
 
+    CONTINUED_AS = "kathikon_continued_as" # the key in the result of an Active Job that continues as a new job
+
     attr_reader :counts, :gone
+
+    # Returns the id of the job that continues `job`, or nil.
+    def self.successor(job) = (job["result"][CONTINUED_AS] if job["result"].is_a?(Hash))
 
     # The block returns the page for a cursor. The first page has a nil cursor.
     def initialize(partial, &pages)
@@ -38,7 +43,8 @@ module Kathikon
         # Check for missing jobs only on the first and last pages. On other pages, the count of
         # missing jobs includes jobs that an earlier page returned and that were removed afterward.
         check(page) if page.equal?(@first) || page["cursor"].nil?
-        page["jobs"].each { |job| block.call(outcome(job)) }
+        # In a batch, a job that continues as a new job is represented by that new job.
+        page["jobs"].each { |job| block.call(outcome(job)) unless @counts && Results.successor(job) }
         page["cursor"] ? page = @pages.call(page["cursor"]) : (return self)
       end
     end

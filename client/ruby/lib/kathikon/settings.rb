@@ -12,17 +12,18 @@ module Kathikon
     # The default timeout in seconds. It is longer than a failover, but shorter than a web server's
     # request timeout.
     TIMEOUT = 10.0
+    SECONDS_MAX = 315_360_000 # the cluster's limit on a delay, which is 10 years
     UNITS = { "ms" => 0.001, "s" => 1.0, "sec" => 1.0, "m" => 60.0, "min" => 60.0, "h" => 3600.0, "d" => 86_400.0, "w" => 604_800.0 }.freeze
 
     # `named` is true if the URL came from an argument instead of the environment.
-    attr_reader :nodes, :timeout, :tls, :secret, :named
+    attr_reader :nodes, :timeout, :tls, :secret, :named, :spool
 
-    def initialize(url: nil, timeout: nil, token: nil, token_file: nil, tls_ca: nil, tls_cert: nil, tls_key: nil, environment: ENV)
+    def initialize(url: nil, timeout: nil, token: nil, token_file: nil, tls_ca: nil, tls_cert: nil, tls_key: nil, spool: nil, environment: ENV)
       variables = environment.to_h.select { |name, _| name.start_with?("KATHIKON_") }.transform_values { |text| Secret.plain(text) }
       variables.delete_if { |_, text| text.empty? }
       @tls = { authority: tls_ca || variables["KATHIKON_TLS_CA"], certificate: tls_cert || variables["KATHIKON_TLS_CERT"],
                key: tls_key || variables["KATHIKON_TLS_KEY"] }
-      @named = !url.nil?
+      @named, @spool = !url.nil?, spool || variables["KATHIKON_SPOOL"]
       url ||= variables["KATHIKON_URL"]
       @nodes = url ? nodes_of(url, CLIENT_PORT + HTTP_PORT_OFFSET) : from_client_ports(variables["KATHIKON_NODES"] || "127.0.0.1")
       @timeout = timeout ? Settings.seconds(timeout, "timeout") : duration(variables["KATHIKON_TIMEOUT"])
@@ -34,7 +35,7 @@ module Kathikon
     # Validates a number or an ActiveSupport::Duration and returns it as seconds.
     def self.seconds(value, name)
       raise TypeError, "#{name}: expected seconds, not #{value.inspect}" unless value.is_a?(Numeric)
-      return value.to_f if value.to_f.between?(0, 315_360_000)
+      return value.to_f if value.to_f.between?(0, SECONDS_MAX)
       raise ArgumentError, "#{name} must be between 0 seconds and 10 years, not #{value.inspect}"
     end
 
@@ -42,6 +43,17 @@ module Kathikon
     def self.milliseconds(value, name)
       exact = seconds(value, name) * 1000
       [exact.round, exact.positive? ? 1 : 0].max
+    end
+
+    # Converts a computed delay to milliseconds, clamped to the range that the cluster accepts.
+    def self.delay_ms(value, name) = milliseconds(value.is_a?(Numeric) && !value.to_f.nan? ? value.to_f.clamp(0, SECONDS_MAX) : value, name)
+
+    # Raises ArgumentError if `options` has a key that is not among the `known` ones.
+    def self.check_options(options, known, owner, advice = "The options are #{known.join(", ")}")
+      unknown = options.keys - known
+      return if unknown.empty?
+      nearest = DidYouMean::SpellChecker.new(dictionary: known).correct(unknown.first).first if defined?(DidYouMean::SpellChecker)
+      raise ArgumentError, "unknown #{owner} option: #{unknown.join(", ")}. #{"Did you mean #{nearest}? " if nearest}#{advice}"
     end
 
     private

@@ -17,6 +17,17 @@ module Kathikon
     # instead of the class, because the class may be reloaded.
     HandlerOptions = Struct.new(:owner, :queue, :time_limit, :discard_on, :process, :backoff, keyword_init: true) do
       def do(attempt) = Object.const_get(owner).handle(attempt.args)
+
+      # Normalizes the options and returns self. Raises ArgumentError or TypeError, with `where` in
+      # the message, if an option is invalid.
+      def validate(where)
+        self.time_limit &&= time_limit == Float::INFINITY ? nil : Settings.seconds(time_limit, "#{where}: time_limit")
+        odd = discard_on.find { |kind| !kind.is_a?(Module) && !kind.respond_to?(:call) }
+        raise ArgumentError, "#{where}: discard_on expects exception classes, not #{odd.inspect}" if odd
+        return self if !backoff || backoff.respond_to?(:call)
+        self.backoff = Array(backoff).each { |delay| Settings.delay_ms(delay, "#{where}: backoff") }
+        backoff.empty? ? raise(ArgumentError, "#{where}: backoff needs at least one delay") : self
+      end
     end
 
     @names = {}
@@ -31,7 +42,9 @@ module Kathikon
 
     # The class methods of a task.
     module Definition
-      attr_reader :task_name, :defaults
+      attr_reader :task_name
+
+      def defaults = @defaults || raise(ArgumentError, %(#{self} is not a task yet; call `task "name"` in the class))
 
       # Registers this class under `task_name`. Raises ArgumentError if the name is taken or an
       # option is unknown.
@@ -46,17 +59,20 @@ module Kathikon
       #
       # All other options are those of NewJob, and become defaults for the task's jobs.
       def task(task_name, time_limit: nil, discard_on: [], process: false, backoff: nil, **defaults)
-        known = Task.names[task_name]&.owner || name
-        raise ArgumentError, "task #{task_name}: the name is already used by #{known || "an anonymous class"}" unless name && known == name
-        NewJob.new(task_name, {}, **defaults) # reject unknown options when the task is defined
+        raise ArgumentError, "task #{task_name}: the class has no name; assign it to a constant before you call task" unless name
+        known = Task.names[task_name.to_s]&.owner || name
+        raise ArgumentError, "task #{task_name}: the name is already used by #{known}" unless known == name
+        Settings.check_options(defaults, [*NewJob::OPTIONS.keys, :time_limit, :discard_on, :process, :backoff], "task")
+        NewJob.new(task_name, {}, **defaults).body # reject invalid values when the task is defined
+        options = HandlerOptions.new(owner: name, queue: defaults[:queue] || "default", time_limit: time_limit,
+                                     discard_on: Array(discard_on), process: process, backoff: backoff)
+        Task.names[task_name.to_s] = options.validate("task #{task_name}")
         @task_name, @defaults = task_name, defaults
-        Task.names[task_name] = HandlerOptions.new(owner: name, queue: defaults.fetch(:queue, "default"), time_limit: time_limit,
-                                                   discard_on: Array(discard_on), process: process, backoff: backoff)
       end
 
       # Returns a copy of the task with different job options: `SendMail.set(delay:
       # 3600).enqueue(to: "you@example.org")`.
-      def set(**options) = dup.tap { |same| same.instance_variable_set(:@defaults, { **@defaults, **options }) }
+      def set(**options) = dup.tap { |same| same.instance_variable_set(:@defaults, { **defaults, **options }) }
 
       # Returns a NewJob with its id assigned, without sending it.
       def job(**args) = NewJob.new(task_name, args, **defaults)
@@ -69,8 +85,21 @@ module Kathikon
       # for example if the CLI enqueued the job without arguments.
       def handle(args)
         args = {} if [nil, ""].include?(args)
-        raise Discard, "the job's arguments must be a JSON object keyed by parameter name" unless args.is_a?(Hash)
-        new.perform(**args.transform_keys(&:to_sym))
+        raise Undecodable, "expected a JSON object keyed by parameter name" unless args.is_a?(Hash)
+        keywords, instance = args.transform_keys(&:to_sym), new
+        check_keywords(Kernel.instance_method(:method).bind_call(instance, :perform).parameters, keywords.keys)
+        instance.perform(**keywords)
+      end
+
+      private
+
+      # Raises Undecodable if the job was enqueued for another version of `perform`.
+      def check_keywords(parameters, given)
+        names = parameters.group_by(&:first).transform_values { |pairs| pairs.map(&:last) }
+        missing = names.fetch(:keyreq, []) - given
+        raise Undecodable, "perform needs the keyword #{missing.first}" if missing.any?
+        unknown = given - names.values_at(:key, :keyreq).flatten
+        raise Undecodable, "perform has no keyword #{unknown.first}" if unknown.any? && (names.keys - %i[key keyreq block]).empty?
       end
     end
   end

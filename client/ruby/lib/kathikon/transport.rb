@@ -3,6 +3,8 @@
 require_relative "settings"
 
 module Kathikon
+  JSON_DEPTH_MAX = 100 # the nesting limit of Ruby's JSON generator
+
   # Returns compact JSON. Raises TypeError for a value that JSON cannot represent, instead of
   # silently converting it to a string.
   def self.to_json(value)
@@ -11,15 +13,16 @@ module Kathikon
     raise TypeError, "not JSON serializable: #{e.message}"
   end
 
-  def self.check_json(value)
+  def self.check_json(value, depth = 0)
+    raise TypeError, "not JSON serializable: the value is circular or more than #{JSON_DEPTH_MAX} levels deep" if depth > JSON_DEPTH_MAX
     case value
     when Hash
-      odd = value.keys.find { |key| !key.is_a?(String) && !key.is_a?(Symbol) }
-      raise TypeError, "not JSON serializable: the key #{odd.inspect[0, 200]} is not a string" if odd
-      value.each_value { |item| check_json(item) }
-    when Array then value.each { |item| check_json(item) }
+      odd = value.keys.grep_v(String).grep_v(Symbol)
+      raise TypeError, "not JSON serializable: the key #{odd.first.inspect[0, 200]} is not a string" if odd.any?
+      value.each_value { |item| check_json(item, depth + 1) }
+    when Array then value.each { |item| check_json(item, depth + 1) }
     when nil, true, false, String, Symbol, Integer, Float then value
-    else raise TypeError, "not JSON serializable: #{value.inspect[0, 200]}"
+    else raise TypeError, "not JSON serializable: an instance of #{value.class}"
     end
   end
   private_class_method :check_json
@@ -39,8 +42,9 @@ module Kathikon
 
     class << self
       # Test hooks. `recorder` handles all requests instead of a cluster. `override` holds the
-      # settings for clients without an explicit URL.
-      attr_accessor :recorder, :override
+      # settings for clients without an explicit URL. If `isolated` is true, such clients need one
+      # of the two.
+      attr_accessor :recorder, :override, :isolated
     end
 
     def initialize(settings, secret = settings.secret)
@@ -49,13 +53,15 @@ module Kathikon
     end
 
     def settings = (@settings.named ? nil : Transport.override) || @settings
+    def overridden? = !settings.equal?(@settings)
     def close = @connections.close
 
     # Sends a request and returns the parsed response. `body` is a JSON-compatible value or a String
     # of NDJSON. `wait` is how long the node may hold a long poll, and `timeout` is the time allowed
     # in addition to `wait`.
     def call(method, path, body = nil, query: {}, headers: {}, timeout: settings.timeout, wait: 0.0)
-      return Transport.recorder.call(method, path, body) if Transport.recorder
+      return Transport.recorder.call(method, path, body, *headers["Idempotency-Key"]) if Transport.recorder
+      check_isolation(method, path)
       nodes, failed, maybe_done, last_error, wait_until = settings.nodes, 0, false, nil, Kathikon.now + wait
       loop do
         node, retry_after, held = nodes[(@first + failed) % nodes.size], 0, [wait_until - Kathikon.now, 0.0].max
@@ -83,6 +89,11 @@ module Kathikon
 
     private
 
+    def check_isolation(method, path)
+      return unless Transport.isolated && !@settings.named && !overridden?
+      raise Invalid, "a test sent #{method} #{path} to the configured cluster; use Kathikon::Testing.recorded or Kathikon::Testing.node"
+    end
+
     # Returns the timeout for one try. A node may hang, so this leaves time for other nodes if there
     # are any.
     def try_timeout(left, failed)
@@ -106,7 +117,7 @@ module Kathikon
         method == "GET" ? query.update(fields) : body = { **body, **fields }
       end
       headers = { "Content-Type" => "application/json", **headers } if body
-      headers = { **headers, **@secret.headers } if settings.equal?(@settings)
+      headers = { **headers, **@secret.headers } unless overridden?
       body = Kathikon.to_json(body) unless body.nil? || body.is_a?(String)
       @connections.send_request(node, method, "#{path}?#{URI.encode_www_form(query)}", headers, body, held + try_timeout)
     end

@@ -5,6 +5,7 @@ require_relative "child"
 require_relative "engine"
 require_relative "forks"
 require_relative "signals"
+require_relative "tracing"
 
 module Kathikon
   # Claims and runs jobs for all tasks that this program defines. Options:
@@ -20,11 +21,21 @@ module Kathikon
   #   the worker itself. It is not called for Retry, Snooze or Discard.
   # - `name`: the name shown to operators. The default is the program's name.
   class Worker
+    OPTIONS = %i[client queues optional_queues concurrency grace around on_error name].freeze
+
+    # Gracefully shuts down all workers of this process at the same time, so that they share one
+    # grace period, and waits for them.
+    def self.stop_all = Engine.running.each(&:stop).each(&:join)
+
     attr_reader :client, :queues, :optional_queues, :concurrency, :grace, :name
 
     def initialize(client: Kathikon.client, queues: nil, concurrency: 4, grace: 8.0, around: nil, on_error: nil, name: $PROGRAM_NAME,
-                   optional_queues: [])
-      raise ArgumentError, "concurrency must be at least 1, not #{concurrency}" unless concurrency.positive?
+                   optional_queues: [], **unknown)
+      Settings.check_options(unknown, OPTIONS, "worker")
+      raise ArgumentError, "concurrency must be at least 1, not #{concurrency.inspect}" unless concurrency.is_a?(Integer) && concurrency.positive?
+      { around: around, on_error: on_error }.compact.each do |option, hook|
+        raise ArgumentError, "#{option} must be a lambda or respond to call, not #{hook.inspect}" unless hook.respond_to?(:call)
+      end
       @client, @concurrency, @grace, @name = client, concurrency, Settings.seconds(grace, "grace"), File.basename(name)
       @around, @on_error = around || ->(_, &work) { work.call }, on_error
       @queues, @optional_queues = Array(queues || Task.names.values.map(&:queue).uniq), optional_queues
@@ -32,16 +43,21 @@ module Kathikon
     end
 
     # Runs the worker as a standalone program, and shuts down gracefully on SIGTERM, SIGINT, SIGHUP
-    # or an operator's stop request. A second SIGTERM or SIGINT skips the grace period. Raises a
-    # Kathikon::Error if the cluster rejects the worker or too many handlers hang.
+    # or an operator's stop request. A second SIGTERM or SIGINT skips the grace period. A signal also
+    # stops the process's other workers. Raises a Kathikon::Error if the cluster rejects the worker or
+    # too many handlers hang.
     def run
       engine, signals = Engine.new(self, false), Thread::Queue.new # a trap handler must not take locks
-      before = Signals.catch { |name| signals << name }
+      before, signaled = Signals.catch { |name| signals << name }, false
       listener = Thread.new do
-        engine.stop if signals.pop
-        engine.stop(at_once: signals.pop != "HUP") while true # closing a terminal can send SIGHUP more than once
+        Engine.running.each(&:stop) if (signaled = signals.pop)
+        loop do
+          at_once = signals.pop != "HUP" # closing a terminal can send SIGHUP more than once
+          Engine.running.each { |other| other.stop(at_once: at_once) }
+        end
       end
       engine.run
+      Worker.stop_all if signaled
       raise engine.error if engine.error
     ensure
       listener&.kill
@@ -72,33 +88,39 @@ module Kathikon
     # Stops claiming jobs in a worker started with `start`. Running jobs continue.
     def quiet = @engine&.quiet
 
-    # Runs the handler in the job's thread and returns the outcome to report. The handler's
-    # exception fails the job even if `around` rescues it. Internal to the engine.
+    # Runs the handler in the job's thread and returns the outcome to report. Internal to the engine.
     def perform(task, attempt, engine)
-      ending, raised = Endings.failed("the around callback did not run the job"), nil
-      begin
-        work = proc do # not a lambda, because Active Record passes a transaction argument
-          ending = task.process ? in_process(task, attempt, engine) : Endings.of_result(Forks.boundary { task.do(attempt) })
-        rescue Exception => e
-          raise raised = e
-        end
-        attempt.run { @around.call(attempt, &work) }
-      rescue Exception => e
-        raised ||= e # keep the handler's exception if there is one
+      Tracing.span(attempt) do |record|
+        ending, error = call_handler(task, attempt, engine)
+        next ending unless error
+        notify_error(error, attempt) unless Endings.intentional?(error)
+        Endings.of_error(error, attempt, task.discard_on).tap { |outcome| record.call(error) if outcome&.first == "fail" }
       end
-      return ending unless raised
-      notify_error(raised, attempt) unless Endings.intentional?(raised)
-      Endings.of_error(raised, attempt, task.discard_on)
     end
 
     # Calls the `on_error` callback. Internal to the engine.
     def notify_error(error, attempt)
       @on_error&.call(error, attempt)
-    rescue StandardError => e
-      Kathikon.logger.error("on_error raised an exception: #{e.message}")
+    rescue Exception => e
+      Kathikon.log(:error, "on_error raised an exception: #{Endings.message_of(e)}")
     end
 
     private
+
+    # Returns the handler's outcome and the exception that overrides it, if any. The handler's
+    # exception fails the job even if `around` rescues it.
+    def call_handler(task, attempt, engine)
+      ending, raised = Endings.failed("the around callback did not run the job"), nil
+      work = proc do # not a lambda, because Active Record passes a transaction argument
+        ending = task.process ? in_process(task, attempt, engine) : Endings.of_result(Forks.boundary { task.do(attempt) })
+      rescue Exception => e
+        raise raised = e
+      end
+      attempt.run { @around.call(attempt, &work) }
+      [ending, raised]
+    rescue Exception => e
+      [nil, raised || e]
+    end
 
     def in_process(task, attempt, engine)
       child = Child.new(attempt) do

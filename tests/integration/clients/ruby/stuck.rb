@@ -3,13 +3,16 @@
 require "fiddle"
 require "kathikon"
 
-# A task that is stuck in an uninterruptible library call.
+# A task that is stuck in an uninterruptible library call, or that sleeps while it holds a lock.
 class Stuck
   include Kathikon::Task
   task "stuck", queue: "stuck"
 
-  def perform
+  def perform(locks: false)
     Kathikon.current.progress(1)
+    sleep if locks
     Fiddle::Function.new(Fiddle::Handle::DEFAULT["sleep"], [Fiddle::TYPE_INT], Fiddle::TYPE_INT).call(600)
+  ensure
+    puts "unlocked" if locks
   end
 end

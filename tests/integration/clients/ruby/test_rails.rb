@@ -4,19 +4,30 @@ require "fileutils"
 require "minitest/autorun"
 require "tmpdir"
 
+ROOT = File.expand_path("../../../..", __dir__)
 SHOP = Dir.mktmpdir
 FileUtils.cp_r("#{__dir__}/shop/.", SHOP)
-FileUtils.touch(ENV["CHARGED"] = "#{SHOP}/charged")
+
+# The guide's named examples become part of the application. Each script is followed by its output.
+GUIDE = File.read("#{ROOT}/docs/guides/rails.md")
+EXAMPLES = GUIDE.scan(/^```ruby (\S+)\n(.*?)^```\n(?:\n```text output\n(.*?)^```\n)?/m)
+EXAMPLES.each { |name, code, _| File.write("#{SHOP}/#{"app/jobs/" if name.end_with?("_job.rb")}#{name}", code) }
+File.delete("#{SHOP}/app/jobs/import_job.rb") unless (CONTINUABLE = $LOAD_PATH.resolve_feature_path("active_job/continuable") ||
+                                                                    Gem.find_files("active_job/continuable.rb").any?)
+
 require "#{SHOP}/config/environment"
 require "kathikon/testing"
+require "kathikon/worker"
+ActiveRecord::Migration.suppress_messages { load "#{SHOP}/db/schema.rb" }
+ActiveRecord::Base.connection.execute("PRAGMA journal_mode = WAL") # readers in one process must not block a writer in the other
 
-# Tests a Rails application. This test enqueues the jobs, and the worker program runs them.
+# Tests a Rails application with Action Mailer and a database. This test enqueues the jobs, and the worker program runs them.
 class RailsTest < Minitest::Test
-  PACKAGE = File.expand_path("../../../../client/ruby", __dir__)
+  LEASE = 2 * Integer(ENV.fetch("KTH_TIME_FACTOR", 1))
   there, done = Thread::Queue.new, Thread::Queue.new
   life = Thread.new { Kathikon::Testing.node { |url| there << url and done.pop } }
   there.pop
-  worker = spawn(RbConfig.ruby, "-I#{PACKAGE}/lib", "#{PACKAGE}/exe/kathikon-ruby", chdir: SHOP, err: "#{SHOP}/log")
+  worker = spawn(RbConfig.ruby, "-I#{ROOT}/client/ruby/lib", "#{ROOT}/client/ruby/exe/kathikon-ruby", chdir: SHOP, err: "#{SHOP}/log")
   Minitest.after_run do
     Process.kill(:TERM, worker)
     good = Process.wait2(worker).last.success?
@@ -28,66 +39,187 @@ class RailsTest < Minitest::Test
   end
 
   def client = Kathikon.client
+  def result(job) = client.result(job.provider_job_id, timeout: 15 * LEASE)
+  def ending(job) = client.wait_until_finished("/v1/jobs/#{job.provider_job_id}", 15 * LEASE)
+  def first_lines(record) = record["errors"].map { |error| error["reason"][/.*/] }
 
-  # What became of a job, once it has ended.
-  def ending(id) = client.wait_until_finished("/v1/jobs/#{id}", nil)
-
-  # The calls that a job has had, once they are so many: what it says, its id in the cluster, and the number of the call.
-  def calls(job, count)
-    sleep 0.02 until (lines = File.readlines(ENV.fetch("CHARGED")).grep(/ #{job.job_id} /)).size >= count
-    lines.map { |line| [line.split(" #{job.job_id} ").first, *line.split.last(2)] }
+  def record_when(job)
+    loop do # the test runner stops the test if this hangs
+      record = client.get(job.provider_job_id)
+      yield(record) ? (return record) : sleep(0.02)
+    end
   end
 
-  def test_a_job_keeps_its_id_and_its_arguments
-    job = ChargeJob.perform_later("good", card: :visa)
-    assert_equal [job.job_id.delete("-"), "completed"], ending(job.provider_job_id).values_at("id", "state")
-    assert_match(/good visa\z/, calls(job, 1).first.first)
+  EXAMPLES.select(&:last).each do |name, _, output|
+    define_method("test_the_guides_#{name.delete_suffix(".rb")}_example") do
+      assert_equal output, capture_io { load "#{SHOP}/#{name}" }.first
+    end
   end
 
-  def test_one_that_rails_retries_is_another_job_with_the_same_id_for_rails
-    job = ChargeJob.perform_later("tired")
-    assert_match(/tried again after .*the bank is busy/, ending(job.provider_job_id)["result"])
-    assert_equal %w[1 2 3], calls(job, 3).map(&:last)
-    assert_equal 3, calls(job, 3).uniq { |call| call[1] }.size
+  def test_every_ruby_example_in_the_guide_is_run
+    assert_equal GUIDE.scan(/^```ruby/).size, (EXAMPLES.count { |name, _, output| output || name.end_with?("_job.rb") })
   end
 
-  def test_after_the_last_retry_and_when_rails_discards_it_a_job_has_failed_for_good
-    last = calls(ChargeJob.perform_later("busy"), 3).last
-    assert_equal ["discarded", 1], ending(last[1]).values_at("state", "attempts")
-    closed = ending(ChargeJob.perform_later("closed").provider_job_id)
-    assert_equal ["discarded", 1], closed.values_at("state", "attempts")
-    assert_match(/\AChargeJob::Closed: the bank has closed\n/, closed["errors"].last["reason"])
+  def test_an_email_is_sent_without_a_warning_about_its_result
+    assert_nil result(OrderMailer.receipt(Order.create!(email: "eve@example.org", total: 5)).deliver_later)
+    assert_includes File.read("#{SHOP}/outbox/eve@example.org"), "You paid 5.0."
+    refute_match(/MailDeliveryJob.*dropped/, File.read("#{SHOP}/log"))
   end
 
-  def test_what_rails_does_not_handle_is_tried_again_by_the_cluster
-    client.request("PATCH", "/v1/queues/money", { backoff: "fixed", backoff_base_ms: 3_600_000 }) # only this test retries it
-    job = ChargeJob.perform_later("on fire")
-    sleep 0.02 until client.get(job.provider_job_id)["state"] == "retryable"
+  def test_a_job_keeps_its_id_and_a_decimal_argument
+    job = ScriptJob.perform_later(value: BigDecimal("19.99"))
+    assert_equal job.job_id.delete("-"), job.provider_job_id
+    assert_equal [job.job_id, "BigDecimal", "19.99"], result(job).values_at("job_id", "class", "value")
+  end
+
+  def test_a_job_object_that_is_enqueued_twice_runs_twice
+    job = ScriptJob.new
+    ids = [job.enqueue.provider_job_id, job.enqueue.provider_job_id, client.enqueue(job).id]
+    assert_equal [job.job_id] * 3, (ids.uniq.map { |id| client.result(id)["job_id"] })
+  end
+
+  def test_a_job_object_that_is_enqueued_again_after_an_unknown_outcome_runs_once
+    job, stored = ScriptJob.new, nil
+    client.define_singleton_method(:enqueue) do |new|
+      singleton_class.remove_method(:enqueue)
+      (stored = enqueue(new)) && raise(Kathikon::OutcomeUnknown)
+    end
+    assert_raises(Kathikon::OutcomeUnknown) { job.enqueue }
+    assert_equal stored.id, job.enqueue(priority: 1).provider_job_id
+  end
+
+  def test_retry_on_fails_the_same_job_and_counts_each_exception_separately
+    job = ScriptJob.perform_later("Busy", "Retry", "Slow", "Busy")
+    assert_equal 5, result(job)["executions"]
+    assert_equal ["ScriptJob::Busy: step Busy", "again", "ScriptJob::Slow: step Slow", "ScriptJob::Busy: step Busy"], first_lines(ending(job))
+  end
+
+  def test_retry_on_sets_the_delay_and_the_job_can_be_cancelled_meanwhile
+    job = ScriptJob.perform_later("Later")
+    record = record_when(job) { |found| found["state"] == "retryable" }
+    assert_operator record["available_at_ms"] - record["inserted_at_ms"], :>, 3_000_000
+    assert_equal "cancelled", client.cancel(job.provider_job_id)["state"]
+  end
+
+  def test_a_job_is_discarded_when_rails_gives_up_and_only_unhandled_errors_are_reported
+    { %w[Busy Busy Busy] => 3, %w[Slow Slow] => 2, %w[Closed] => 1 }.each do |steps, attempts|
+      record = ending(ScriptJob.perform_later(*steps))
+      assert_equal ["discarded", ["ScriptJob::#{steps.first}: step #{steps.first}"] * attempts], [record["state"], first_lines(record)]
+    end
+    assert_equal ["step Busy"], File.readlines("#{SHOP}/reported", chomp: true).grep_v(/IOError|Serializer/) if Rails.respond_to?(:error)
+  end
+
+  def test_the_cluster_retries_what_rails_does_not_handle
+    client.request("PATCH", "/v1/queues/shop_scripts", { backoff: "fixed", backoff_base_ms: 3_600_000 }) # only this test retries it
+    job = ScriptJob.perform_later("IOError")
+    record_when(job) { |record| record["errors"].any? }
     client.retry(job.provider_job_id)
-    assert_equal "completed", ending(job.provider_job_id)["state"]
-    assert_equal [%w[1 2], 1], [calls(job, 2).map(&:last), calls(job, 2).uniq { |call| call[1] }.size]
+    assert_equal 2, result(job)["executions"]
+  end
+
+  def test_a_retry_that_the_stored_job_cannot_express_continues_as_a_new_job_in_the_same_batch
+    moved = limited = nil
+    batch = client.batch do |open|
+      moved = ScriptJob.perform_later("Moved")
+      limited = open.enqueue(ScriptJob.new("Busy", "Busy", "Busy"), max_attempts: 1)
+    end
+    assert_equal [moved.job_id, 2, 5], result(moved).values_at("job_id", "executions", "priority")
+    assert_raises(Kathikon::JobFailed) { limited.result }
+    assert_equal ["failed", %w[completed discarded]], [batch.wait["state"], batch.results.map(&:state).sort]
+  end
+
+  def test_a_batch_fails_if_a_member_keeps_failing_under_retry_on
+    batch = client.batch { ScriptJob.perform_later("Slow", "Slow") }
+    assert_equal ["failed", 1, 1], batch.wait.values_at("state", "members", "discarded")
+  end
+
+  def test_a_batch_with_a_key_recognizes_active_jobs
+    ids = Array.new(2) do
+      jobs = []
+      assert_raises(KeyError) do
+        client.batch(key: "twice", then: ScriptJob.new) do
+          jobs << ScriptJob.perform_later << ScriptJob.set(wait: 1.hour).perform_later
+          raise KeyError
+        end
+      end
+      jobs.map(&:provider_job_id)
+    end
+    assert_equal ids.first.uniq, ids.last
+  end
+
+  def test_each_run_of_a_schedule_has_its_own_job_id
+    client.schedule("leap", "0 6 29 2 *", ScriptJob.new)
+    ids = Array.new(2) { client.request("POST", "/v1/schedules/leap/run")["id"] }
+    assert_equal ids, (ids.uniq.map { |id| client.result(id)["job_id"].delete("-") })
+    assert_match(/such as .*MailJob.new/, assert_raises(TypeError) { client.schedule("leap", "0 6 29 2 *", ScriptJob) }.message)
   end
 
   def test_time_priority_and_queue_are_those_of_the_job
-    job = ChargeJob.set(wait_until: Time.now + 3600, priority: 10, queue: :later).perform_later("good")
-    assert_equal ["scheduled", 990, "later"], client.get(job.provider_job_id).values_at("state", "priority", "queue")
+    job = ScriptJob.set(wait_until: Time.now + 3600, priority: 10, queue: :later).perform_later
+    assert_equal ["scheduled", 990, "shop_later"], client.get(job.provider_job_id).values_at("state", "priority", "queue")
   end
 
   def test_many_are_stored_at_once
-    many = Array.new(3) { ChargeJob.new("good") }
+    many = Array.new(3) { ScriptJob.new }
     many.each { |job| job.define_singleton_method(:successfully_enqueued=) { |_| nil } } if Rails::VERSION::MAJOR < 7
     assert_equal 3, ActiveJob::Base.queue_adapter.enqueue_all(many)
-    assert_equal ["completed"], (many.map { |job| ending(job.provider_job_id)["state"] }).uniq
+    assert_equal many.map(&:job_id), (many.map { |job| result(job)["job_id"] })
   end
 
-  def test_a_class_that_is_not_there_yet_is_waited_for
-    job = client.enqueue("NewJob", { job_class: "NewJob", job_id: "1" }, queue: "money")
-    sleep 0.02 until client.get(job.id)["history"].any? { |item| item["event"] == "snoozed" }
+  def test_a_class_or_serializer_that_is_not_deployed_yet_is_waited_for
+    [{ job_class: "NewJob", job_id: "1" }, { job_class: "ScriptJob", job_id: "2", arguments: [{ _aj_serialized: "NewSerializer" }] }].each do |args|
+      job = client.enqueue(args[:job_class], args, queue: "shop_scripts")
+      sleep 0.02 until (event = client.get(job.id)["history"][2])
+      assert_equal "snoozed", event["event"]
+      job.cancel
+    end
+  end
+
+  # Starts a worker that serves only `job`, and yields once the job is running.
+  def with_own_worker(job)
+    client.request("PATCH", "/v1/queues/#{job.queue_name}", { lease_ms: LEASE * 1000 }) # a cancel request arrives with a heartbeat
+    job.enqueue
+    Kathikon::Worker.new(queues: [job.queue_name], grace: 3600).start do
+      record_when(job) { |record| record["progress"] }
+      yield
+    end
+  end
+
+  def sweep(queue) = SweepJob.new.tap { |job| job.queue_name = queue }
+
+  def test_a_long_job_saves_its_place_at_the_start_of_a_shutdown
+    with_own_worker(job = sweep("deploy")) { nil }
+    Kathikon::Worker.new(queues: ["deploy"]).start { assert_equal "resumed", result(job) }
+  end
+
+  def test_a_long_job_that_is_cancelled_does_not_continue
+    with_own_worker(job = sweep("cancel")) do
+      client.cancel(job.provider_job_id)
+      assert_equal "cancelled", ending(job)["state"]
+    end
+  end
+
+  if CONTINUABLE
+    def test_the_guides_continuation_resumes_at_its_cursor
+      orders, seen, job = Array.new(3) { Order.create! }, Thread::Queue.new, ImportJob.new.set(queue: "import")
+      ImportJob.resume_options = { wait: 0 }
+      ImportJob.define_method(:import) do |order|
+        next unless orders.include?(order)
+        seen << order.id
+        Kathikon.current.progress(1)
+        sleep 0.02 until Kathikon.current.stopping? || resumptions.positive?
+      end
+      with_own_worker(job) { nil }
+      assert_equal 1, seen.size
+      Kathikon::Worker.new(queues: [job.queue_name]).start { result(job) }
+      assert_equal orders.map(&:id), Array.new(seen.size) { seen.pop }
+    end
   end
 
   def test_changed_code_is_loaded_again
-    source = "#{SHOP}/app/jobs/charge_job.rb"
-    File.write(source, File.read(source).sub("\#{bank}", "new \#{bank}"))
-    assert_match(/\Anew good/, calls(ChargeJob.perform_later("good"), 1).first.first)
+    source = "#{SHOP}/app/jobs/script_job.rb"
+    result(ScriptJob.perform_later)
+    File.write(source, File.read(source).sub('"version" => 1', '"version" => 2'))
+    assert_equal 2, result(ScriptJob.perform_later)["version"]
   end
 end

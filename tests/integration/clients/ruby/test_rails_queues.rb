@@ -93,11 +93,12 @@ class RailsQueuesTest < Minitest::Test
 
   def test_a_queue_that_cannot_be_determined_or_claimed_is_skipped_with_a_warning
     application({ tenant: "queue_as { arguments.join }", broken: "queue_as { raise 'no tenant' }", odd: "queue_as { 'a b' }",
-                  plain: "" })
+                  typo: "queue_as 'low priority'", plain: "" })
     start_worker
     result_of(enqueue("PlainJob.perform_later").first)
     assert_equal %w[default], served_queues
-    [/TenantJob: it depends on the job's arguments.*--queue/, /BrokenJob: no tenant/, /"a b": not a valid/].each { |text| assert_match(text, log) }
+    [/TenantJob: it depends on the job's arguments.*--queue/, /BrokenJob: no tenant/,
+     /"low priority", "a b": not a valid/].each { |text| assert_match(text, log) }
   end
 
   def test_the_queue_option_turns_discovery_off

@@ -3,6 +3,8 @@
 require "kathikon/testing"
 require "kathikon/worker"
 require "minitest/autorun"
+require "stringio"
+require_relative "../../../unit/client/ruby/replace"
 
 # Tasks of this test.
 module Tasks
@@ -20,6 +22,22 @@ module Tasks
     sleep 0.01 until Kathikon.current.stop_reason
     Kathikon.current.check
   end
+  task(:Crawl, "crawl") do |depth:|
+    sleep 0.01 until Kathikon.client.request("GET", "/v1/batches/#{Kathikon.current.batch}")["state"] == "closed"
+    next 1 if depth.positive?
+    Crawl.set(batch: Kathikon.current.batch).enqueue(depth: 1)
+    Kathikon.client.enqueue_many([Crawl.set(batch: Kathikon.current.batch).job(depth: 2)])
+    Kathikon.client.batch(outer: Kathikon.current.batch) { |inner| inner.enqueue(Add.job(a: 1)) } && 0
+  end
+  task(:Clock, "clock") { Time.now }
+  task(:Exit, "exit", backoff: ->(_) { exit }) { |how:| how == "thread" ? Thread.exit : exit }
+  [false, true].each do |process|
+    task("Checkpoint#{process}", "checkpoint.#{process}", process: process) do
+      Kathikon.current.progress(1)
+      sleep 0.01 until Kathikon.current.stopping?
+      Kathikon.current.stop_reason || "early"
+    end
+  end
   task(:Hang, "hang", time_limit: 0.1) { sleep }
   task(:Alone, "alone", process: true) do |dies: false|
     Kathikon.current.progress(7, "alone")
@@ -35,6 +53,7 @@ class WorkerTest < Minitest::Test
   done = Thread::Queue.new
   life = Thread.new { Kathikon::Testing.node { |url| there << url and done.pop } }
   there.pop
+  CLIENT_PORT = File.read(Dir["#{Dir.tmpdir}/kathikon-node-*-#{Process.pid}-*/log"].first)[/ event=ready .* port=(\d+)/, 1]
   Minitest.after_run do
     done << true
     life.join
@@ -114,6 +133,102 @@ class WorkerTest < Minitest::Test
     assert_equal ["failed", 1], batch.wait.values_at("state", "cancelled")
   end
 
+  def fill_payroll(interrupt: false)
+    outcomes = []
+    batch = client.batch(key: "payroll", then: job) do |open|
+      outcomes << open.enqueue(job).outcome
+      open.batch { |inner| outcomes << inner.enqueue(job).outcome }
+      raise KeyError if interrupt
+      outcomes << open.enqueue_many([job, job(key: "own")]).to_a.first(2)
+    end
+    [batch, outcomes]
+  end
+
+  def test_a_batch_with_a_key_is_filled_once
+    assert_raises(KeyError) { fill_payroll(interrupt: true) }
+    batch, outcomes = fill_payroll
+    assert_equal ["exists", "exists", [2, 0]], outcomes
+    assert_equal ["exists", "exists", [0, 2]], fill_payroll.last
+    assert_equal ["closed", 4, batch.callback_id], client.request("GET", "/v1/batches/#{batch.id}").values_at("state", "members", "job_id")
+    assert_equal [batch.id] * 2, (["batch:#{batch.id}:2", "own"].map { |key| client.get(Kathikon::NewJob.id_of(key))["batch"] })
+    batch.cancel
+    assert_match(/was cancelled/, assert_raises(Kathikon::Conflict) { fill_payroll }.message)
+  end
+
+  def test_a_duplicate_in_a_batch_is_a_warning_or_an_error
+    holder = client.enqueue(job(unique: "taken"))
+    with_log do |said|
+      client.batch { |open| open.enqueue(job(unique: "taken")) }
+      assert_match(/does not wait for a nobody job, because job #{holder.id}/, said.string)
+      error = assert_raises(Kathikon::Conflict) { client.batch(duplicates: "error") { |open| open.enqueue_many([job(unique: "taken")]) } }
+      assert_equal holder.id, error.holder
+    end
+  end
+
+  def test_a_member_adds_to_its_closed_batch_which_needs_only_some_members
+    Kathikon::Worker.new(queues: ["ruby"], concurrency: 2000).start do # more slots than one claim may fill
+      batch = client.batch(need: 4) do |open|
+        open.enqueue(Tasks::Crawl.set(max_attempts: 1).job(depth: 0))
+        open.enqueue(job).cancel
+      end
+      assert_equal ["succeeded", 5, 4], batch.wait.values_at("state", "members", "completed")
+    end
+  end
+
+  def test_code_that_exits_affects_only_its_own_job
+    logger = Kathikon.logger = Logger.new(said = StringIO.new)
+    logger.define_singleton_method(:warn) { |text| super(text) && exit }
+    Kathikon::Worker.new(queues: ["ruby"], on_error: ->(*) { exit }).start do
+      { "thread" => /Thread.exit/, "process" => /SystemExit/ }.each do |how, reason|
+        assert_match reason, assert_raises(Kathikon::JobFailed) { Tasks::Exit.set(max_attempts: 1).enqueue(how: how).result }.message
+      end
+      assert_equal ["luck", nil], [Tasks::Flaky.enqueue.result, Tasks::Clock.enqueue.result]
+    end
+    [/1 of 1 .* and was discarded/, /1 of 20 .* and will be retried/, /result was dropped: .*Time/].each { |text| assert_match text, said.string }
+  ensure
+    Kathikon.logger = nil
+  end
+
+  def test_all_workers_learn_of_a_shutdown_at_once
+    jobs = [Tasks::Checkpointfalse, Tasks::Checkpointtrue].map do |task|
+      Kathikon::Worker.new(queues: [task.task_name], grace: 3600).start
+      task.set(queue: task.task_name).enqueue.tap { |job| until_it { client.get(job.id)["progress"] } }
+    end
+    Kathikon::Worker.stop_all
+    assert_equal %w[early early], (jobs.map { |job| job.result(timeout: 0) })
+  end
+
+  def test_a_worker_whose_watchdog_cannot_start_exits_with_an_error
+    Replace.during(RbConfig, :ruby, "/nonexistent/ruby") do
+      assert_match(/cannot start the watchdog/, with_log { assert_raises(Kathikon::Error) { Kathikon::Worker.new.run }.message })
+    end
+  end
+
+  def test_a_trace_reaches_the_worker_through_the_cluster
+    parent = "00-#{"1" * 32}-#{"2" * 16}-01 shop=1"
+    seen = Thread::Queue.new
+    Kathikon::Worker.new(queues: ["ruby"], around: ->(attempt, &work) { (seen << attempt.trace) && work.call }).start do
+      Replace.during(Kathikon::Tracing, :context, parent) { [Tasks::Add.enqueue(a: 1), client.enqueue_many([Tasks::Add.job(a: 1)])] }
+      assert_equal [parent, parent], [seen.pop, seen.pop]
+    end
+  end
+
+  def test_the_relay_delivers_what_was_spooled_in_an_outage
+    Dir.mktmpdir do |directory|
+      closed = TCPServer.open("127.0.0.1", 0) { |server| "http://127.0.0.1:#{server.addr[1]}" }
+      offline = Kathikon::Client.new(closed, timeout: 0.05, spool: directory)
+      one, many = job(meta: { by: "ada" }, key: "spooled"), [job, job]
+      assert_equal ["spooled", 2], [offline.enqueue(one).outcome, offline.enqueue_many(many).spooled]
+      assert_raises(Kathikon::NotYet) { client.result(one.id, timeout: 0, spooled: true) }
+      relay = spawn({ "KATHIKON_NODES" => "127.0.0.1:#{CLIENT_PORT}" }, "#{File.dirname(ENV.fetch("KATHIKOND"))}/kathikon", "relay",
+                    "--spool", directory, err: File::NULL)
+      until_it { Dir["#{directory}/*.jobs"].empty? }
+      assert_equal %w[exists exists exists], ([one, *many].map { |spooled| client.enqueue(spooled).outcome })
+    ensure
+      Process.kill(:TERM, relay) && Process.wait(relay) if relay
+    end
+  end
+
   def test_handlers_fail_stop_and_run_alone
     Kathikon::Worker.new(queues: ["ruby"]).start do
       assert_equal "luck", Tasks::Flaky.enqueue.result
@@ -171,13 +286,17 @@ class WorkerTest < Minitest::Test
     end
   end
 
-  def test_what_nobody_can_end_does_not_keep_the_program
+  def test_at_exit_ensure_blocks_run_and_a_stuck_handler_does_not_keep_the_program
     package = File.expand_path("../../../../client/ruby", __dir__)
-    program = spawn(RbConfig.ruby, "-I#{package}/lib", "#{package}/exe/kathikon-ruby", "--grace", "0.1", "#{__dir__}/stuck.rb", err: File::NULL)
-    stuck = client.enqueue("stuck", {}, queue: "stuck")
-    until_it { client.get(stuck.id)["progress"] }
+    output, theirs = IO.pipe
+    program = spawn(RbConfig.ruby, "-I#{package}/lib", "#{package}/exe/kathikon-ruby", "--grace", "0.1", "#{__dir__}/stuck.rb",
+                    out: theirs, err: File::NULL)
+    theirs.close
+    stuck, locked = [{}, { locks: true }].map { |args| client.enqueue("stuck", args, queue: "stuck") }
+    until_it { [stuck, locked].all? { |job| client.get(job.id)["progress"] } }
     Process.kill(:TERM, program)
     assert_predicate Process.wait2(program).last, :success?
+    assert_equal "unlocked\n", output.read
     until_it { client.get(stuck.id)["history"].last["event"] == "released" } # its keeper says so if the cluster is slow
   end
 
@@ -189,6 +308,18 @@ class WorkerTest < Minitest::Test
       assert_equal %w[POST POST], jobs.calls.map(&:first)
       jobs.run
       assert_raises(RuntimeError) { client.get("1") }
+    end
+  end
+
+  def test_the_recorder_keeps_options_and_runs_callback_jobs
+    Kathikon::Testing.recorded do |jobs|
+      batch = client.batch(then: Tasks::Sum.job, key: "sums") { |open| open.enqueue_many([1, 2].map { |a| Tasks::Add.set(delay: 60).job(a: a) }) }
+      client.batch(then: Tasks::Sum.job, when: "succeeded") { |open| open.enqueue(Tasks::Flaky.job) }
+      assert_equal [60, 2], [jobs.first.options[:delay], jobs.callbacks.size]
+      assert_equal [[batch.callback_id, 5]], (jobs.run_callbacks.map { |job| [job.id, job.result] })
+      assert_equal %w[completed completed discarded], jobs.map(&:state)
+      Tasks::Sum.set(after: jobs.first.id).enqueue
+      assert_equal 2, jobs.last.perform
     end
   end
 end

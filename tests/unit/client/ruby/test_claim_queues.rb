@@ -3,11 +3,11 @@
 require "kathikon"
 require "kathikon/claim_queues"
 require "minitest/autorun"
-require "minitest/mock"
+require_relative "replace"
 
 # Tests which optional queues a worker keeps.
 class ClaimQueuesTest < Minitest::Test
-  def run = Kathikon.stub(:logger, Logger.new(File::NULL)) { super }
+  def run = Replace.during(Kathikon, :logger, Logger.new(File::NULL)) { super }
 
   def kept(required, optional, *rights)
     queues = Kathikon::ClaimQueues.new(required, optional)

@@ -33,9 +33,8 @@ class JobsTest < Minitest::Test
     [Time.now, { 1 => 2 }, [Object.new], Float::NAN, "caf\xE9"].each { |value| assert_raises(TypeError) { Kathikon.to_json(value) } }
   end
 
-  def attempt = Kathikon::Attempt.new({ "id" => "1", "worker" => "fragile", "attempt" => 1, "args" => {} })
-
-  def perform(around: nil, told: [], &handler)
+  def perform(around: nil, told: [], args: {}, &handler)
+    attempt = Kathikon::Attempt.new({ "id" => "1", "worker" => "fragile", "attempt" => 1, "args" => args })
     Fragile.define_method(:perform, &handler)
     worker = Kathikon::Worker.new(client: nil, around: around, on_error: ->(error, _) { told << error })
     worker.perform(Kathikon::Task.names["fragile"], attempt, nil)
@@ -49,10 +48,9 @@ class JobsTest < Minitest::Test
     assert_equal ["snooze", { delay_ms: 1500 }], perform { raise Kathikon::Snooze, 1.5 }
     assert_equal ["fail", { reason: "busy", retry_in_ms: 2000 }], perform { raise Kathikon::Retry.new("busy", after: 2) }
     assert_equal ["fail", { reason: "no", permanent: true }], perform { raise Kathikon::Discard, "no" }
-    assert_equal :unknown, perform { raise Kathikon::Unknown }
+    assert_equal ["unknown", {}], perform { raise Kathikon::Unknown }
     assert_equal [true, "KeyError: gone"], perform { raise KeyError, "gone" }.last.then { |it| [it[:permanent], it[:reason].lines.first.chomp] }
     assert_match(/\AIOError: x\n  .*test_jobs.rb:\d+:in/, perform { raise IOError, "x" }.last[:reason])
-    assert_match(/the limit is 65536/, perform { "x" * 70_000 }.last[:reason])
     assert_match(/SystemExit/, perform { exit }.last[:reason])
   end
 
@@ -64,9 +62,8 @@ class JobsTest < Minitest::Test
       seen << e.message
     end
     assert_match(/IOError: x/, perform(around: hides, told: told) { raise IOError, "x" }.last[:reason])
-    assert_match(/ArgumentError/, perform(around: hides) { "x" * 70_000 }.last[:reason])
     assert_equal ["x"], told.map(&:message)
-    assert_equal 2, seen.size
+    assert_equal ["x"], seen
     assert_match(/IOError: commit/, perform(around: ->(_, &work) { [work.call, raise(IOError, "commit")] }) { 1 }.last[:reason])
     assert_equal ["complete", { result: 1 }], (perform(around: ->(_, &work) { Array.new(1, &work) }) { 1 }) # which gives it an argument
     assert_match(/did not run the job/, perform(around: ->(_) {}) { 1 }.last[:reason])
@@ -78,8 +75,64 @@ class JobsTest < Minitest::Test
     assert_equal "é", Kathikon::Endings.cut("\xE9".dup.force_encoding("ISO-8859-1"))
   end
 
-  def test_a_name_has_one_task
-    error = assert_raises(ArgumentError) { Class.new { include Kathikon::Task }.task("fragile") }
-    assert_match(/already used by .*Fragile/, error.message)
+  def test_a_delay_is_clamped_to_the_limits_of_the_cluster
+    assert_equal ["snooze", { delay_ms: 1 }], perform { raise Kathikon::Snooze, -2 }
+    assert_equal ["snooze", { delay_ms: 315_360_000_000 }], perform { raise Kathikon::Snooze, Float::INFINITY }
+    assert_equal ["fail", { reason: "busy", retry_in_ms: 0 }], perform { raise Kathikon::Retry.new("busy", after: -2) }
+    assert_equal 0, Kathikon::NewJob.new("w", delay: -2).body["schedule_in_ms"]
+  end
+
+  def test_a_job_whose_result_cannot_be_stored_completes_without_it
+    circular = [].tap { |list| list << list }
+    deep = 99.times.reduce([]) { |inner, _| [inner] }
+    { Time.now => /Time/, "x" * 70_000 => /the limit is 65536/, circular => /circular/, deep => /nesting/ }.each do |value, why|
+      verb, fields = perform { value }
+      assert_equal ["complete", [:dropped]], [verb, fields.keys]
+      assert_match why, fields[:dropped]
+    end
+    assert_equal "complete", perform { BasicObject.new }.first
+  end
+
+  def test_arguments_for_another_version_of_the_handler_are_left_to_another_worker
+    assert_equal ["unknown", { reason: "cannot decode the arguments: perform has no keyword b" }], perform(args: { "a" => 1, "b" => 2 }) { |a:| a }
+    assert_match(/needs the keyword a/, perform { |a:| a }.last[:reason])
+    assert_equal "unknown", perform(args: [1]) { nil }.first
+    assert_equal ["complete", { result: 1 }], perform(args: { "b" => 2 }) { |**all| all.size }
+    assert_equal ["complete", { result: 1 }], perform(args: { "b" => 2 }) { |hash| hash.size }
+    assert_equal "fail", perform { Integer("x") }.first
+  end
+
+  def test_a_reason_includes_the_causes_even_if_the_message_is_long
+    reason = perform do
+      Integer("seven")
+    rescue ArgumentError
+      raise "import failed #{"x" * 9000}"
+    end.last[:reason]
+    assert_match(/\ARuntimeError: import failed x+\ncaused by ArgumentError: .*seven.*\n  .*test_jobs.rb/, reason)
+    assert_match(/\Ano\ncaused by IOError: disk/, perform { raise Kathikon::Discard.new("no"), cause: IOError.new("disk") }.last[:reason])
+  end
+
+  def test_an_exception_that_cannot_describe_itself_still_has_a_reason
+    broken = Class.new(StandardError) { def message = exit }
+    assert_match(/reading the message raised SystemExit/, perform { raise broken }.last[:reason])
+  end
+
+  def define_task(name, **options) = self.class.const_set("Task#{self.class.constants.size}", Class.new).include(Kathikon::Task).task(name, **options)
+
+  def test_a_task_needs_a_named_class_and_an_unused_name
+    assert_match(/already used by .*Fragile/, assert_raises(ArgumentError) { define_task("fragile") }.message)
+    assert_match(/the class has no name/, assert_raises(ArgumentError) { Class.new { include Kathikon::Task }.task("new") }.message)
+    assert_match(/is not a task yet/, assert_raises(ArgumentError) { Class.new { include Kathikon::Task }.job }.message)
+  end
+
+  def test_options_are_validated_at_startup
+    { { time_limit: "5" } => /time_limit/, { backoff: [] } => /backoff/, { backoff: ["1"] } => /backoff/, { discard_on: "KeyError" } => /discard_on/,
+      { time_limt: 5 } => /Did you mean time_limit/ }.each do |options, message|
+      assert_match message, assert_raises(ArgumentError, TypeError) { define_task("invalid", **options) }.message
+    end
+    refute Kathikon::Task.names.key?("invalid")
+    assert_match(/Did you mean grace/, assert_raises(ArgumentError) { Kathikon::Worker.new(grase: 2) }.message)
+    assert_match(/around must be/, assert_raises(ArgumentError) { Kathikon::Worker.new(around: :wrap) }.message)
+    assert_match(/Did you mean then/, assert_raises(ArgumentError) { Kathikon.client.batch(than: nil) }.message)
   end
 end

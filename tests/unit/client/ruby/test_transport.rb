@@ -3,6 +3,8 @@
 require "kathikon"
 require "minitest/autorun"
 require "socket"
+require "tmpdir"
+require_relative "replace"
 
 # Tests which requests are retried, where and when, against fake nodes.
 class TransportTest < Minitest::Test
@@ -13,11 +15,11 @@ class TransportTest < Minitest::Test
 
   # Starts a fake node and returns its address. Each request gets the next answer: a status, type and body, or :cut or :hang.
   # A client with an access token sends GET /v1 first.
-  def node(*answers)
-    server = TCPServer.new("127.0.0.1", 0)
+  def node(*answers, host: "127.0.0.1")
+    server = TCPServer.new(host, 0)
     (@servers ||= []) << server
     Thread.new { serve(server, answers) }.report_on_exception = false
-    "http://127.0.0.1:#{server.addr[1]}"
+    "http://#{server.local_address.inspect_sockaddr}"
   end
 
   def serve(server, answers)
@@ -146,5 +148,32 @@ class TransportTest < Minitest::Test
       assert_equal ["priority: too high", "invalid", "priority"], [error.message, error.type, error.field]
     end
     assert_equal 5, @requests.size
+  end
+
+  def test_an_ipv6_address_is_in_brackets_in_the_host_header
+    skip "this machine has no IPv6 loopback address" if Socket.ip_address_list.none?(&:ipv6_loopback?)
+    client(url = node(good, host: "::1")).enqueue("w")
+    assert_includes @heads.first, "Host: #{url.delete_prefix("http://")}\r\n"
+  end
+
+  def test_a_bulk_enqueue_reports_scoped_ids
+    jobs = Array.new(2) { Kathikon::NewJob.new("w") }
+    summary = JSON.generate(new: 2, exists: 0, errors: [], ids: [{ line: 2, id: "7" }])
+    assert_equal({ jobs.last.id => "7" }, client(node([200, "application/json", summary])).enqueue_many(jobs).ids)
+  end
+
+  def test_a_node_that_rejects_traces_gets_jobs_without_them
+    old = client(node([400, PROBLEM, JSON.generate(detail: "trace: unknown key")], good, good))
+    Replace.during(Kathikon::Tracing, :context, "parent") { 2.times { old.enqueue("w") } }
+    assert_equal [true, false, false], (@requests.map { |request| request.include?("parent") })
+  end
+
+  def test_a_full_cluster_spools_only_the_jobs_that_it_rejected
+    jobs = Array.new(2) { Kathikon::NewJob.new("w") }
+    summary = JSON.generate(new: 1, exists: 0, errors: [{ line: 2, status: 507 }])
+    Dir.mktmpdir do |directory|
+      made = client(node([207, "application/json", summary]), spool: directory).enqueue_many(jobs)
+      assert_equal [1, 1, [jobs.last.id]], [made.new, made.spooled, Dir["#{directory}/*"].map { |file| JSON.parse(File.read(file))["id"] }]
+    end
   end
 end

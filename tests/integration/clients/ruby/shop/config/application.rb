@@ -1,6 +1,9 @@
 # frozen_string_literal: true
 
+require "logger"
 require "rails"
+require "active_record/railtie"
+require "action_mailer/railtie"
 require "active_job/railtie"
 require "kathikon"
 
@@ -14,4 +17,7 @@ class Shop < Rails::Application
   config.logger = Logger.new($stderr)
   config.log_level = :fatal
   config.active_job.queue_adapter = :kathikon
+  config.active_job.queue_name_prefix = "shop"
+  config.action_mailer.delivery_method = :file
+  config.action_mailer.file_settings = { location: "#{config.root}/outbox" }
 end

@@ -44,7 +44,7 @@ module Kathikon
       end
 
       def unknown(owner, error)
-        Kathikon.logger.warn("cannot determine the queue of #{owner}: #{error.message[/.*/]}. To serve it, list all queues with --queue")
+        Kathikon.log(:warn, "cannot determine the queue of #{owner}: #{error.message[/.*/]}. To serve it, list all queues with --queue")
         nil
       end
     end

@@ -1,0 +1,117 @@
+# frozen_string_literal: true
+
+module Kathikon
+  module ActiveJobs
+    # Marks an exception for which Rails has stopped retrying the job.
+    module Final; end
+    # Marks an exception that the job handled with `discard_on` or a `retry_on` block.
+    module Handled; end
+
+    # One attempt at an Active Job. It turns what Rails does with the job into the attempt's outcome.
+    #
+    # Rails retries a job by enqueueing it again. After an exception, that becomes a failure of the
+    # same job in the cluster. A stored job cannot change, so a job that has changed itself, such as
+    # a continuation, goes on as a new job. So does a job that has used up the cluster's attempts.
+    class Execution
+      # Fields that may change without changing what the job does. Tracing libraries add more, whose
+      # names start with an underscore.
+      BOOKKEEPING = [*Payload::PER_RUN.keys, "executions", "exception_executions", "resumptions", "locale", "timezone"].freeze
+      # Rails counts attempts for each `retry_on`. The counts are stored in the last line of the
+      # failure reason, after this label.
+      COUNTS = "\nretry_on counts: "
+      FRAMEWORK_JOB = /\A(Action(Mailer|Mailbox|Text)|Active(Storage|Record))::/
+
+      # Returns the current thread's execution if it is running `job`, or nil.
+      def self.of(job)
+        execution = Thread.current.thread_variable_get(:kathikon_execution)
+        execution if execution&.job_id == job.job_id
+      end
+
+      # Rails reports that it gave up on a job only through these notifications, which fire in the
+      # job's thread.
+      ActiveSupport::Notifications.subscribe(/\A(discard|retry_stopped)\.active_job\z/) do |*, fields|
+        of(fields[:job])&.final_error = fields[:error]
+      end
+
+      attr_reader :job_id
+      attr_writer :final_error
+
+      def initialize(attempt)
+        @attempt, @data = attempt, attempt.args
+        @job_id = @data["job_id"] || Payload.uuid(attempt.id)
+      end
+
+      # Runs the job and returns its result.
+      def run
+        value = execute
+        return { Results::CONTINUED_AS => @successor } if @successor
+        raise @failure if @failure
+        raise @final_error.extend(Final, Handled) if @final_error
+        return if value.is_a?(Exception) || FRAMEWORK_JOB.match?(@data["job_class"]) # `rescue_from` returns the exception
+        Payload.map_decimals(value) { |decimal| decimal.to_s("F") }
+      end
+
+      # Handles a request from Rails to run this job again at `timestamp`. `error` is the exception
+      # that Rails is handling, if any.
+      def run_again(job, timestamp, error)
+        counts = "#{COUNTS}#{JSON.generate(job.exception_executions.to_h)}"
+        return continue_as_new_job(job, timestamp) unless error.is_a?(StandardError) && same_job?(job, counts)
+        reason = Endings.cut(Endings.reason_of(error), Endings::REASON_BYTES - counts.bytesize) + counts
+        @failure = Failed.new(Endings.failed(reason, retry_in_ms: Settings.delay_ms(timestamp.to_f - Time.now.to_f, "wait")), true)
+      end
+
+      private
+
+      def execute
+        outer = Thread.current.thread_variable_get(:kathikon_execution)
+        Thread.current.thread_variable_set(:kathikon_execution, self)
+        ActiveJob::Base.execute(current_data)
+      rescue StandardError => e
+        raise Unknown if e.is_a?(NameError) && @data["job_class"].to_s.safe_constantize.nil? # a newer deploy may define the class
+        raise Undecodable, e.message if !@final_error && needs_newer_code?(e)
+        raise @final_error ? e.extend(Final) : e
+      ensure
+        Thread.current.thread_variable_set(:kathikon_execution, outer)
+      end
+
+      # Returns whether an argument names a serializer or model that this worker lacks.
+      def needs_newer_code?(error)
+        error.is_a?(ActiveJob::DeserializationError) && [NameError, ArgumentError].include?(error.cause.class)
+      end
+
+      # Returns the stored job, updated with the attempts that the cluster has counted.
+      def current_data
+        { **@data.deep_dup, "job_id" => @job_id, "provider_job_id" => @attempt.id, "exception_executions" => retry_counts,
+                            "executions" => @data["executions"].to_i + @attempt.attempt - 1,
+                            "enqueued_at" => @data["enqueued_at"] || @attempt.enqueued_at.utc.iso8601(3) }
+      end
+
+      # Returns the attempts that each `retry_on` has used. If the worker cannot read the job's
+      # errors, every earlier attempt counts toward every `retry_on`.
+      def retry_counts
+        stored = @data["exception_executions"].to_h
+        return stored.dup if @attempt.attempt == 1
+        latest = @attempt.errors.filter_map { |error| error["reason"].to_s[/#{COUNTS}(\{.*\})\z/o, 1] }.last
+        latest ? JSON.parse(latest) : stored.dup
+      rescue Error, JSON::ParserError
+        Hash.new { |_, name| stored[name].to_i + @attempt.attempt - 1 }.update(stored.transform_values { |count| count + @attempt.attempt - 1 })
+      end
+
+      def same_job?(job, counts)
+        return false if @attempt.attempt >= @attempt.max_attempts || counts.bytesize > Endings::REASON_BYTES / 2
+        essence(JSON.parse(Kathikon.to_json(Payload.serialize(job)))) == essence(@data)
+      end
+
+      def essence(data) = data.except(*BOOKKEEPING).reject { |name, value| name.start_with?("_") || value.nil? }
+
+      # Enqueues the job that continues this one. It joins this job's batch, so the batch waits for it.
+      def continue_as_new_job(job, timestamp)
+        successor = Payload.new_job(job, at: timestamp, key: "#{@attempt.id} again", batch: @attempt.batch)
+        @successor = Kathikon.client.enqueue(successor).id
+      rescue Conflict => e
+        raise unless e.type == "conflict"
+        @successor = successor.id # an earlier attempt enqueued the successor before its worker died
+      end
+    end
+  end
+end

@@ -1,0 +1,47 @@
+# frozen_string_literal: true
+
+module Kathikon
+  module ActiveJobs
+    # Converts Active Jobs to NewJobs.
+    module Payload
+      BASE_PRIORITY = 1000 # the cluster priority for Rails priority 0 or nil; Rails runs lower numbers first
+      # These fields differ each time that the same job is built. Where they are nil, the worker
+      # fills them in from the cluster's job.
+      PER_RUN = %w[job_id provider_job_id enqueued_at scheduled_at].to_h { |name| [name, nil] }.freeze
+
+      # The serializer for BigDecimal arguments. Before 7.1, Rails leaves them to the adapter.
+      module Decimal
+        def self.serialize(value) = { "_aj_serialized" => name, "value" => value.to_s }
+        def self.deserialize(data) = BigDecimal(data["value"])
+      end
+
+      class << self
+        # Returns the NewJob for an Active Job. Its id is the Rails `job_id`, unless the job object
+        # was enqueued before. A `repeatable` job has the same content each time that it is built, as
+        # schedules and idempotency keys require.
+        def new_job(job, at: job.scheduled_at, repeatable: false, **options)
+          data = repeatable ? serialize(job).merge(PER_RUN) : serialize(job)
+          options = { id: job.job_id, **options } unless repeatable || options[:key] || job.provider_job_id
+          NewJob.new(job.class.name, data, queue: job.queue_name, at: at && Time.at(at.to_f),
+                                           priority: (BASE_PRIORITY - job.priority.to_i).clamp(0, 65_535), **options)
+        end
+
+        def serialize(job) = map_decimals(job.serialize) { |decimal| Decimal.serialize(decimal) }
+
+        # Returns a copy of `value` in which the block has replaced each BigDecimal.
+        def map_decimals(value, depth = 0, &block)
+          return value if depth > JSON_DEPTH_MAX
+          case value
+          when Hash then value.to_h { |key, item| [key, map_decimals(item, depth + 1, &block)] }
+          when Array then value.map { |item| map_decimals(item, depth + 1, &block) }
+          when BigDecimal then yield value
+          else value
+          end
+        end
+
+        # Returns the cluster's job id in the format of a Rails `job_id`.
+        def uuid(id) = id.unpack("a8a4a4a4a12").join("-")
+      end
+    end
+  end
+end

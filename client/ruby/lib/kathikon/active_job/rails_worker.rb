@@ -1,0 +1,48 @@
+# frozen_string_literal: true
+
+require_relative "../claim_queues"
+require_relative "rails_queues"
+
+module Kathikon
+  module ActiveJobs
+    # Configures a worker for the Rails application.
+    module RailsWorker
+      class << self
+        # Loads the application's jobs and tasks, and returns the options for Worker.new. Without
+        # `queues`, the worker serves the queues that the application uses.
+        def options(queues: nil, **others)
+          ::Rails.application.eager_load!
+          { **(queues ? { queues: queues } : discover_queues), around: method(:wrap), on_error: method(:report), **others }
+        end
+
+        private
+
+        # A declared queue that no claim could name becomes optional, so that the worker skips it with
+        # a warning and still runs the other jobs.
+        def discover_queues
+          declared = [*Task.names.values.map(&:queue), *RailsQueues.declared].map(&:to_s).uniq
+          required = declared.grep(ClaimQueues::NAME).first(ClaimQueues::COUNT_MAX)
+          { queues: required, optional_queues: declared | RailsQueues.inferred }
+        end
+
+        # Runs a job inside the Rails reloader, like a web request. The reloader reports every
+        # exception to Rails.error, so an exception that is not an error is raised outside of it.
+        def wrap(_attempt)
+          expected = nil
+          ::Rails.application.reloader.wrap do
+            yield
+          rescue Exception => e
+            e.is_a?(Handled) || Endings.intentional?(e) ? expected = e : raise
+          end
+          raise expected if expected
+        end
+
+        # Reports the errors that the reloader does not see: time limits and the worker's own errors.
+        def report(error, attempt)
+          return unless ::Rails.respond_to?(:error) && (attempt.nil? || (error.is_a?(Error) && error.type == "time_limit"))
+          ::Rails.error.report(error, handled: false, context: { job_id: attempt&.id, task: attempt&.worker }.compact)
+        end
+      end
+    end
+  end
+end

@@ -1,0 +1,131 @@
+# frozen_string_literal: true
+
+require_relative "attempt"
+require_relative "job"
+
+module Kathikon
+  # A group of jobs that are tracked together. Create one with Client#batch.
+  class Batch
+    OPTIONS = %i[then when if_failed note need key duplicates outer].freeze
+    CANCELLED = (1 << 32) - 1 # the `need` of a cancelled batch
+
+    # Returns the batch whose block is running, or nil.
+    def self.current = Thread.current[:kathikon_batch]
+
+    # `callback_id` is the id that the callback job will have, or nil if the batch has none.
+    attr_reader :id, :key, :callback_id
+
+    def initialize(client, **options)
+      Settings.check_options(options, OPTIONS, "batch")
+      @client, @key, @duplicates, @lock, @position = client, options[:key], options[:duplicates] || "warn", Mutex.new, -1
+      raise ArgumentError, %(duplicates must be "warn" or "error", not #{@duplicates.inspect}) unless %w[warn error].include?(@duplicates.to_s)
+      found = create(options)
+      @id, @callback_id, @filled = found["id"], found["job_id"], @key && found["state"] != "open"
+      return unless @key && found["need"] == CANCELLED
+      raise Conflict.new("batch #{@id} (key #{@key.inspect}) was cancelled; use another key to start again", type: "state", status: 409)
+    end
+
+    # Works like Client#enqueue, but adds the job to this batch. The same applies to `enqueue_many`.
+    def enqueue(job, args = {}, **options)
+      job = member(job, args, **options)
+      return Job.new(job.id, "", "exists", @client) if @filled
+      @client.enqueue(job).tap { |stored| reject_duplicate(stored.id) if stored.outcome == "duplicate" }
+    end
+
+    def enqueue_many(jobs)
+      members = jobs.lazy.map { |job| member(job) }
+      return Made.new(0, members.count, {}) if @filled
+      @client.enqueue_many(members).tap { |made| reject_duplicate(made.duplicates.values.first) if made.duplicates.any? }
+    end
+
+    # Works like Client#batch, but opens the batch as a member of this one.
+    def batch(key: nil, **options, &block) = @client.batch(**options, outer: @id, key: key || (@key && next_key), &block)
+
+    # Returns the NewJob that `enqueue` sends. Internal to the package.
+    def member(job, args = {}, **options)
+      job = NewJob.from(job, args, repeatable: !@key.nil?, **options)
+      @key && job.random_id? ? job.with(batch: @id, key: next_key) : job.with(batch: @id)
+    end
+
+    # Yields this batch and then closes it. Internal to the client.
+    def fill
+      outer, Thread.current[:kathikon_batch] = Batch.current, self
+      begin
+        yield self
+      rescue Exception
+        abandon unless @key
+        raise
+      ensure
+        Thread.current[:kathikon_batch] = outer
+      end
+      tap(&:close)
+    end
+
+    # Closes the batch to new jobs. The batch finishes when all its jobs have finished.
+    def close = call("POST", "/v1/batches/#{@id}/close")
+
+    # Cancels the batch's unfinished jobs and asks workers to stop the running ones. The callback
+    # job does not run.
+    def cancel = call("POST", "/v1/batches/#{@id}/cancel")
+
+    # Cancels the batch after an exception. A failure to cancel is only logged, so that it does not
+    # hide the original exception.
+    def abandon
+      cancel
+    rescue Error => e
+      Kathikon.log(:warn, "cannot cancel batch #{@id}, so it stays open: #{e.message}")
+    end
+
+    # Waits until the batch is closed and all its jobs have finished. Returns a Hash with the
+    # "state" ("succeeded" or "failed") and the counts "members", "completed", "cancelled" and
+    # "discarded". Raises NotYet after `timeout` seconds. By default it waits indefinitely.
+    def wait(timeout: nil)
+      found = @client.wait_until_finished("/v1/batches/#{@id}", timeout)
+      return found if Client::ENDED.include?(found["state"])
+      raise NotYet, "batch #{@id} has not finished yet: it is #{found["state"]}, and #{found["completed"]} of #{found["members"]} jobs are completed"
+    end
+
+    # Returns the current Results of the batch's jobs, without waiting for them to finish. If some
+    # jobs are missing, iterating raises ResultsGone unless `partial` is true.
+    def results(partial: false)
+      left = nil
+      Results.new(partial) do |cursor|
+        batch = call("GET", "/v1/batches/#{@id}") unless cursor
+        page = call("GET", "/v1/jobs", query: { batch: @id, whole: true, limit: Results::PAGE, cursor: cursor }.compact)
+        left = (batch ? batch["members"] : left) - page["jobs"].size
+        missing = page["cursor"] || left <= 0 ? 0 : [left - batches_inside, 0].max
+        { "batch" => batch, "gone" => missing, **page }
+      end
+    end
+
+    private
+
+    def call(...) = @client.transport.call(...)
+    def next_key = "batch:#{@id}:#{@lock.synchronize { @position += 1 }}"
+
+    # Opens the batch in the cluster, or finds the batch that has the key. Returns its record.
+    def create(options)
+      outer = options[:outer].is_a?(Batch) ? options[:outer].id : options[:outer]
+      body = { id: (NewJob.new_id unless @key), **options.slice(:when, :if_failed, :note, :need), outer: outer,
+               job: options[:then] && NewJob.template(options[:then]), **Kathikon.membership(outer) }
+      call("POST", "/v1/batches", body.compact, headers: @key ? { "Idempotency-Key" => header_key } : {})
+    end
+
+    def header_key
+      return @key if @key.is_a?(String) && @key.bytesize.between?(1, 255) && @key == @key.strip && !@key.match?(/[[:cntrl:]]/)
+      raise ArgumentError, "key must be a String of 1 to 255 bytes without control characters or surrounding spaces, not #{@key.inspect}"
+    end
+
+    def reject_duplicate(holder)
+      return unless @duplicates.to_s == "error"
+      raise Conflict.new("a job did not join batch #{@id}, because job #{holder} already holds its unique key",
+                         type: "duplicate", status: 409, holder: holder)
+    end
+
+    # Counts nested batches, which are members of this batch but do not appear in the job list.
+    def batches_inside(cursor = nil)
+      page = call("GET", "/v1/batches", query: { limit: Results::PAGE, cursor: cursor }.compact)
+      page["batches"].count { |batch| batch["outer"] == @id } + (page["cursor"] ? batches_inside(page["cursor"]) : 0)
+    end
+  end
+end

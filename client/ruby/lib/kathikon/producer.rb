@@ -1,0 +1,146 @@
+# frozen_string_literal: true
+
+require_relative "attempt"
+require_relative "spool"
+require_relative "tracing"
+
+module Kathikon
+  # The part of a Client that sends new jobs. It adds the trace context, and falls back to the spool
+  # if the cluster is unreachable or full. All durations are in seconds.
+  class Producer
+    BULK_JOBS, BULK_BYTES = 1000, 4 << 20 # per request; such a request also fits in one spool file
+    # During an outage, the time between tries of the cluster, and the timeout of each try.
+    PROBE_INTERVAL = 1.0
+    TRACE_PAUSE = 60.0 # how long to omit trace contexts after a node of release 0.2 or older rejected one
+
+    def initialize(client, spool)
+      @client, @transport, @spool = client, client.transport, spool && Spool.new(spool)
+      @offline_until, @traces_from = nil, 0.0
+    end
+
+    # Implements Client#enqueue.
+    def enqueue(job)
+      return Job.new(Transport.recorder.record(job).id, "available", "new", @client) if Transport.recorder
+      response = send_or_spool([job], Spool::Names.new) { |timeout| post_one(job, timeout) }
+      response ? Job.new(*response.values_at("id", "state", "outcome"), @client) : Job.new(job.id, "", "spooled", @client)
+    rescue Conflict => e
+      raise unless e.type == "duplicate" && e.holder
+      warn_of_duplicate(job, e.holder)
+      Job.new(e.holder, "", "duplicate", @client)
+    rescue OutcomeUnknown => e
+      e.job = job
+      raise
+    end
+
+    # Implements Client#enqueue_many. JSON lines cannot carry a lease token, so the jobs that a
+    # member adds to its own batch are sent singly.
+    def enqueue_many(jobs)
+      made, names = Made.new(0, 0, {}), Spool::Names.new
+      groups(jobs).each do |pairs|
+        group, lines = pairs.transpose
+        singly = Transport.recorder || group.any? { |job| Kathikon.membership(job.options[:batch]).any? }
+        singly ? enqueue_singly(group, made) : enqueue_group(group, lines, names, made)
+      rescue OutcomeUnknown => e
+        e.job = group
+        raise
+      end
+      made
+    end
+
+    private
+
+    # Splits jobs into groups of [job, JSON line] pairs that each fit in one request.
+    def groups(jobs)
+      count = bytes = 0
+      jobs.lazy.map { |job| NewJob.from(job) }.map { |job| [job, Kathikon.to_json({ **job.body, **trace })] }.slice_before do |_, line|
+        count, bytes = count + 1, bytes + line.bytesize + 1
+        count, bytes = 1, line.bytesize + 1 if count > BULK_JOBS || bytes > BULK_BYTES
+      end
+    end
+
+    def enqueue_singly(group, made)
+      group.each do |job|
+        stored = enqueue(job)
+        next made.duplicates[job.id] = stored.id if stored.outcome == "duplicate"
+        made.ids[job.id] = stored.id if stored.id != job.id
+        made.add(stored.outcome, 1)
+      end
+    end
+
+    def enqueue_group(group, lines, names, made)
+      response = send_or_spool(group, names) { |timeout| post_lines(group, lines, timeout) }
+      return made.add("spooled", group.size) unless response
+      %w[new exists].each { |outcome| made.add(outcome, response[outcome]) }
+      response["ids"]&.each { |stored| made.ids[group[stored["line"] - 1].id] = stored["id"] }
+      settle(response["errors"].map { |problem| [group[problem["line"] - 1], problem] }, names, made)
+    end
+
+    # Handles the [job, problem] pairs for the rejected lines of a request.
+    def settle(rejected, names, made)
+      full, others = rejected.partition { |_, problem| problem["status"] == 507 }
+      if full.any? && spool(full.map(&:first), names)
+        made.add("spooled", full.size)
+        rejected = others
+      end
+      rejected.each do |job, problem|
+        error = Kathikon.error_for(problem["status"], { **problem, "detail" => "job #{job.id} (#{job.worker}): #{problem["detail"]}" })
+        raise error unless error.type == "duplicate" && error.holder
+        warn_of_duplicate(job, made.duplicates[job.id] = error.holder)
+      end
+    end
+
+    def warn_of_duplicate(job, holder)
+      batch = job.options[:batch] or return
+      Kathikon.log(:warn, "batch #{batch} does not wait for a #{job.worker} job, because job #{holder} already holds its unique key")
+    end
+
+    # ---- Requests ----
+
+    def post_one(job, timeout, context = trace)
+      @transport.call("POST", "/v1/jobs", { **job.body, **context, **Kathikon.membership(job.options[:batch]) }, timeout: timeout)
+    rescue Invalid => e
+      context.any? && rejects_traces?(e.message) ? post_one(job, timeout, {}) : raise
+    end
+
+    def post_lines(group, lines, timeout)
+      post = ->(all) { @transport.call("POST", "/v1/jobs", all.join("\n"), headers: { "Content-Type" => "application/x-ndjson" }, timeout: timeout) }
+      response = post.call(lines)
+      return response unless response["errors"].any? { |problem| rejects_traces?(problem["detail"]) }
+      post.call(group.map { |job| Kathikon.to_json(job.body) })
+    end
+
+    def trace = Kathikon.now < @traces_from ? {} : { "trace" => Tracing.context }.compact
+    def rejects_traces?(detail) = detail.to_s.start_with?("trace: ") && (@traces_from = Kathikon.now + TRACE_PAUSE)
+
+    # ---- The spool ----
+
+    # Yields the request's timeout and returns the block's response. Returns nil if the jobs were
+    # spooled instead. During an outage, one call at a time probes the cluster while the others spool.
+    def send_or_spool(jobs, names)
+      return yield(@transport.settings.timeout) unless spoolable?(jobs)
+      offline_until = @offline_until
+      return if offline_until && Kathikon.now < offline_until && spool(jobs, names)
+      @offline_until = Kathikon.now + (2 * PROBE_INTERVAL) if offline_until
+      begin
+        yield([@transport.settings.timeout, offline_until && PROBE_INTERVAL].compact.min).tap { @offline_until = nil }
+      rescue Unavailable, OutcomeUnknown => e
+        @offline_until = e.is_a?(Full) ? nil : Kathikon.now + PROBE_INTERVAL # a full cluster is still reachable
+        raise e unless spool(jobs, names)
+      end
+    end
+
+    # A batch could finish before a spooled member is relayed. The jobs of a test must not reach the
+    # relay, which forwards them to the real cluster.
+    def spoolable?(jobs) = @spool && !@transport.overridden? && jobs.none? { |job| job.options[:batch] }
+
+    # Writes the jobs to the spool if possible, and returns whether it did.
+    def spool(jobs, names)
+      return false unless spoolable?(jobs)
+      @spool.write(jobs, names)
+      true
+    rescue SystemCallError => e
+      Kathikon.log(:warn, "cannot spool #{jobs.size} jobs: #{e.message}")
+      false
+    end
+  end
+end

@@ -1,0 +1,111 @@
+# frozen_string_literal: true
+
+require_relative "../kathikon"
+
+module Kathikon
+  module Testing
+    # A recorded job. `options` has the options that it was enqueued with, such as `delay` and
+    # `unique`. `state` is "available" until the job has run, and then "completed" or "discarded".
+    class RecordedJob < Attempt
+      attr_reader :options, :state, :result, :error
+
+      def initialize(body, options, recorded)
+        super({ "queue" => "default", "max_attempts" => 1, "tags" => [], **JSON.parse(Kathikon.to_json(body)), "attempt" => 1 }, recorded)
+        @options, @state = options, "available"
+      end
+
+      # Runs the job's handler and returns its result. The handler's exception propagates.
+      def perform
+        task = Task.find(self) or raise Unknown, "unknown task #{worker.inspect}; load the file that defines it"
+        ending = Endings.of_result(run { task.do(self) })
+        @state, @error = "completed", nil
+        @result = ending.last[:result]
+      rescue StandardError => e
+        @state, @error = "discarded", Endings.reason_of(e)
+        raise
+      end
+
+      # Returns the job as the HTTP API lists it.
+      def row = { "id" => id, "worker" => worker, "state" => state, "result" => result, "errors" => [error && { "reason" => error }].compact }
+    end
+
+    # The RecordedJobs, in the order in which they were enqueued. Their arguments have been
+    # converted to JSON and back, as a worker would receive them. `calls` lists all other requests,
+    # such as batches, schedules and cancellations, as [method, path, body].
+    class Recorded < Array
+      RecordedBatch = Struct.new(:state, :body, :callback)
+
+      def calls = @calls ||= []
+
+      # Runs the recorded jobs, including jobs that their handlers enqueue.
+      def run = each(&:perform)
+
+      # Returns the callback jobs of the recorded batches.
+      def callbacks = batches.values.filter_map(&:callback)
+
+      # Finishes the closed batches, innermost first. Runs each batch's remaining members and then
+      # its callback job, if the `when` option allows. A member's exception counts as its failure.
+      # Returns the callback jobs that ran.
+      def run_callbacks
+        batches.keys.reverse.filter_map do |id|
+          batch = batches[id]
+          next unless batch.state == "closed"
+          run_members(id)
+          batch.state = outcome_of(id)
+          batch.callback&.tap(&:perform) if [nil, "ended", batch.state].include?(batch.body["when"])
+        end
+      end
+
+      # Returns the upstream Results of a recorded job, for `Kathikon.current.before`.
+      def before(id, partial: false)
+        batch_id, = batches.find { |_, batch| batch.callback&.id == id }
+        ids = find { |job| job.id == id }&.then { |job| NewJob.ids_of(job.options[:after]) } || []
+        jobs = batch_id ? members(batch_id) : ids.filter_map { |other| find { |job| job.id == other } }
+        page = { "kind" => ids.empty? ? "nothing" : "jobs", "gone" => [ids.size - jobs.size, 0].max, "jobs" => jobs.map(&:row) }
+        page.update("kind" => "batch", "batch" => counts(batch_id)) if batch_id
+        Results.new(partial) { page }
+      end
+
+      # Records a NewJob and returns the RecordedJob. Internal to the client.
+      def record(job) = push(RecordedJob.new(job.body, job.options, self)).last
+
+      # Records a request and returns a fake response. Internal to the client.
+      def call(method, path, body, key = nil)
+        raise "#{method} #{path} needs a real response; use Kathikon::Testing.node" if method == "GET" || path == "/v1/jobs/claim"
+        body = JSON.parse(Kathikon.to_json(body))
+        return { "id" => push(RecordedJob.new(body, {}, self)).last.id, "state" => "available", "outcome" => "new" } if path == "/v1/jobs"
+        calls << [method, path, body]
+        return open_batch(body["id"] || NewJob.id_of(key), body) if path == "/v1/batches"
+        id, verb = path.match(%r{\A/v1/batches/(\h+)/(close|cancel)\z})&.captures
+        batches[id]&.state = verb == "close" ? "closed" : "failed"
+        { "state" => "" }
+      end
+
+      private
+
+      def batches = @batches ||= {}
+      def members(id) = [*self, *callbacks.reject { |job| job.state == "available" }].select { |job| job.batch == id }
+
+      def open_batch(id, body)
+        callback = body["job"] && RecordedJob.new({ **body["job"], "id" => NewJob.new_id, "batch" => body["outer"] }, {}, self)
+        batch = batches[id] ||= RecordedBatch.new("open", body, callback)
+        { "id" => id, "state" => batch.state, "job_id" => batch.callback&.id }
+      end
+
+      def run_members(id)
+        each do |job|
+          job.perform if job.batch == id && job.state == "available"
+        rescue StandardError
+          nil # the job has recorded its error
+        end
+      end
+
+      def counts(id) = { "state" => batches[id].state, "completed" => 0, "cancelled" => 0, "discarded" => 0, **members(id).map(&:state).tally }
+
+      def outcome_of(id)
+        need = batches[id].body["need"].to_i
+        counts(id)["completed"] >= (need.zero? ? members(id).size : need) ? "succeeded" : "failed"
+      end
+    end
+  end
+end

@@ -1,0 +1,108 @@
+# frozen_string_literal: true
+
+require_relative "job"
+require_relative "transport"
+
+module Kathikon
+  # A local directory of jobs that `kathikon relay --spool` forwards to the cluster. A Client with
+  # the `spool` option uses it during an outage. Use it directly to avoid waiting for a distant
+  # cluster. docs/guides/spool.md describes the file format.
+  class Spool
+    FILE_BYTES = 8 << 20 # the largest file that the relay reads
+    FREE_PERCENT = 10 # the spool leaves this share of the file system free
+
+    # Generates the file names for one enqueue call. The relay counts a job's delay from the time in
+    # the name, so create this object when the call starts. A name sorts after the names of all
+    # files that this process wrote before the call.
+    class Names
+      @lock, @latest_ms = Mutex.new, 0
+
+      class << self
+        attr_reader :latest_ms
+
+        def use(time_ms) = @lock.synchronize { @latest_ms = [@latest_ms, time_ms].max }
+      end
+
+      def initialize
+        @time_ms = [Process.clock_gettime(Process::CLOCK_REALTIME, :millisecond) - 1, Names.latest_ms].max
+      end
+
+      def next
+        Names.use(@time_ms += 1)
+        format("%013d-%s.jobs", @time_ms, SecureRandom.hex(8))
+      end
+    end
+
+    # Raises Invalid unless `directory` is a writable directory.
+    def initialize(directory)
+      @directory = File.expand_path(directory)
+      return if File.directory?(@directory) && File.writable?(@directory) && File.executable?(@directory)
+      raise Invalid.new("spool: #{directory} is not a writable directory; kathikon relay --spool creates it", field: "spool")
+    end
+
+    # Writes a job to the spool, and returns its id once the job is on disk. The arguments are those
+    # of Client#enqueue. Raises Invalid for a batch member, SystemCallError if nothing was written,
+    # and OutcomeUnknown if the job was written but may not survive a power failure.
+    def enqueue(job, args = {}, **options)
+      job = NewJob.from(job, args, **options)
+      write([job], Names.new)
+      job.id
+    rescue OutcomeUnknown => e
+      e.job = job
+      raise
+    end
+
+    # Writes the jobs of one request to one file, atomically. Internal to the client.
+    def write(jobs, names)
+      text = jobs.map { |job| line(job) }.join
+      raise Invalid.new("the job has #{text.bytesize} bytes; a spool file holds #{FILE_BYTES}", field: "args") if text.bytesize > FILE_BYTES
+      raise Errno::ENOSPC, "the file system of #{@directory} has less than #{FREE_PERCENT}% free" if nearly_full?
+      publish(names.next, text)
+      sync_directory(jobs)
+    end
+
+    private
+
+    # Returns a job's line. It matches the HTTP body, except that `meta` is encoded as a string.
+    def line(job)
+      if job.options[:batch]
+        raise Invalid.new("batch: batch members cannot be spooled, because the batch may finish before they are relayed", field: "batch")
+      end
+      body = job.body
+      body["meta_base64"] = [Kathikon.to_json(body.delete("meta"))].pack("m0") if body.key?("meta")
+      "#{Kathikon.to_json(body)}\n"
+    end
+
+    def publish(name, text)
+      hidden = "#{@directory}/.#{name}"
+      File.open(hidden, "wbx", 0o640) do |file|
+        file.chmod(0o640) # override the umask, because the relay may be another user in the group
+        file.write(text)
+        file.fdatasync
+        File.rename(hidden, "#{@directory}/#{name}")
+      rescue Exception
+        File.unlink(hidden) if File.exist?(hidden)
+        raise
+      end
+    end
+
+    def sync_directory(jobs)
+      File.open(@directory, &:fsync)
+    rescue SystemCallError => e
+      raise OutcomeUnknown, "job #{jobs.first.id} is in the spool, but may not survive a power failure: #{e.message}"
+    end
+
+    # Returns whether the file system is short of blocks or inodes. Ruby has no statvfs(), so this
+    # method runs stat(1), at most once per second. Without that program, only a failed write stops
+    # the spool.
+    def nearly_full?
+      return @nearly_full if @checked_at && Kathikon.now < @checked_at + 1
+      counts = IO.popen(["stat", "-f", "-c", "%a %b %d %c", @directory], err: File::NULL, &:read).split.map(&:to_i)
+      @nearly_full = counts.size == 4 && counts.each_slice(2).any? { |free, total| free * 100 < total * FREE_PERCENT }
+      @checked_at = Kathikon.now
+      @nearly_full
+    rescue SystemCallError
+      false
+    end
+  end
+end

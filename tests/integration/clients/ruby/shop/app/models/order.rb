@@ -1,0 +1,4 @@
+# frozen_string_literal: true
+
+# A customer's order.
+class Order < ActiveRecord::Base; end
