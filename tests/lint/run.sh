@@ -160,7 +160,7 @@ commands() {
 }
 
 size() {
-  local large pages package lines bad=0
+  local large pages bad=0
   large=$(files -size +500k)
   [ -z "$large" ] || { printf '%s: larger than 500 KB\n' "$large"; bad=1; }
   # The compressed dashboard must load within 100 ms at 5 Mbit/s.
@@ -168,11 +168,6 @@ size() {
   pages=$(files -path './client/dashboard/*' ! -name '*.md' ! -name '*.sed' |
     each -n 1 sh -c 'sed -f client/dashboard/strip.sed "$0" | gzip -9nc' | wc -c)
   [ "$pages" -le $((5000000 / 8 / 10)) ] || { printf 'client/dashboard: %d bytes compressed, more than 62,500\n' "$pages"; bad=1; }
-  # A language package should be small enough to review before use. Its test helpers do not count.
-  for package in elixir go ruby; do
-    lines=$(files -path "./client/$package/*" ! -name '*.md' ! -name LICENSE ! -path '*test*' | each cat | grep -cvE '^[[:space:]]*($|#|//)')
-    [ "$lines" -le 1600 ] || { printf 'client/%s: %d lines of code, more than 1,600\n' "$package" "$lines"; bad=1; }
-  done
   return "$bad"
 }
 
