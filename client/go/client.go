@@ -10,7 +10,6 @@
 package kathikon
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -18,6 +17,7 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 )
@@ -31,6 +31,10 @@ type Client struct {
 	nodeIndex atomic.Int32 // index of the node to use; changes only when that node fails
 	http      http.Client
 	token     atomic.Value // last valid access token, in case the token file is briefly empty
+	log       Logger
+	spool     *Spool // nil if none is configured
+	outage    outage
+	filling   sync.Map // maps an id to the *Batch whose fill function is running
 }
 
 // NewClient returns a client without connecting. Empty fields of config are read from the
@@ -40,7 +44,12 @@ func NewClient(config Config) (*Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &Client{config: config, nodes: strings.Split(config.URL, ",")}
+	c := &Client{config: config, nodes: strings.Split(config.URL, ","), log: guardLogger(config.Log)}
+	if config.Spool != "" {
+		if c.spool, err = NewSpool(config.Spool); err != nil {
+			return nil, err
+		}
+	}
 	if _, err = c.authorization(); err != nil { // report an invalid access token now, not on first use
 		return nil, err
 	}
@@ -49,7 +58,8 @@ func NewClient(config Config) (*Client, error) {
 	c.http.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
 	c.http.Transport = config.HTTP
 	if config.HTTP == nil { // connect to the nodes directly, ignoring HTTP_PROXY
-		c.http.Transport = &http.Transport{TLSClientConfig: secure, MaxIdleConnsPerHost: 32, IdleConnTimeout: time.Minute, DialContext: dial}
+		c.http.Transport = &http.Transport{TLSClientConfig: secure, MaxIdleConnsPerHost: 32, IdleConnTimeout: time.Minute,
+			DialContext: dial, TLSHandshakeTimeout: connectTimeout}
 	}
 	return c, err
 }
@@ -59,76 +69,12 @@ func (c *Client) Close() { c.http.CloseIdleConnections() }
 
 // Job refers to an enqueued job whose handler returns an R.
 type Job[R any] struct {
-	ID      string
-	State   string
-	Outcome string // "new", "exists" (same id sent before) or "duplicate" (ID is the job holding the unique key)
+	ID    string
+	State string
+	// Outcome is "new", "exists" (the same id was sent before), "duplicate" (ID is the job that holds
+	// the unique key) or "spooled" (the job is in the local spool, and State is empty).
+	Outcome string
 	client  *Client
-}
-
-// Enqueue stores a job and returns once a majority of nodes have written it to disk. After
-// [ErrOutcomeUnknown], enqueue the Job field of the [Error] again, which never creates a second
-// job. Prefer [Task.Enqueue] if you have a [Task].
-func (c *Client) Enqueue(ctx context.Context, job NewJob) (*Job[json.RawMessage], error) {
-	return enqueue[json.RawMessage](ctx, c, job)
-}
-
-func enqueue[R any](ctx context.Context, c *Client, job NewJob) (*Job[R], error) {
-	made := &Job[R]{client: c}
-	job = job.withID()
-	err := c.Request(ctx, http.MethodPost, "/v1/jobs", job, made)
-	var apiErr *Error
-	if errors.As(err, &apiErr) && apiErr.Type == "duplicate" {
-		made.ID, made.Outcome, err = apiErr.Holder, apiErr.Type, nil
-	} else if apiErr != nil {
-		apiErr.Job = job
-	}
-	return made, err
-}
-
-// Made summarizes a bulk enqueue. New counts the jobs that were created, and Exists counts the jobs
-// that had been sent before.
-type Made struct {
-	New, Exists int
-	Duplicates  map[string]string // maps the id of each skipped job to the id of the job holding its unique key
-}
-
-// EnqueueMany stores any number of jobs, up to 1,000 per request. If the cluster rejects a job, the
-// other jobs in that request are still stored, no further requests are sent, and the error names
-// the first rejected job. Jobs that have ids, such as those from [Task.Job], are safe to send
-// again.
-func (c *Client) EnqueueMany(ctx context.Context, jobs []NewJob) (Made, error) {
-	made := Made{Duplicates: map[string]string{}}
-	jobs = append([]NewJob(nil), jobs...) // copy, because ids are assigned below
-	for len(jobs) > 0 {
-		var lines bytes.Buffer
-		count := 0 // jobs in this request
-		for ; count < len(jobs) && count < 1000 && lines.Len() < 4<<20; count++ {
-			jobs[count] = jobs[count].withID()
-			line, err := encode(jobs[count])
-			if err != nil {
-				return made, err
-			}
-			lines.Write(append(line, '\n'))
-		}
-		var response struct {
-			New, Exists int
-			Errors      []problem
-		}
-		if err := c.Request(ctx, http.MethodPost, "/v1/jobs", lines.Bytes(), &response); err != nil {
-			return made, err
-		}
-		made.New, made.Exists = made.New+response.New, made.Exists+response.Exists
-		for _, one := range response.Errors {
-			job, apiErr := jobs[one.Line-1], one.error()
-			if apiErr.Type != "duplicate" {
-				apiErr.Detail = fmt.Sprintf("job %s (%s): %s", job.ID, job.Task, apiErr.Detail)
-				return made, apiErr
-			}
-			made.Duplicates[job.ID] = apiErr.Holder
-		}
-		jobs = jobs[count:]
-	}
-	return made, nil
 }
 
 func jobPath(id, verb string) string { return "/v1/jobs/" + url.PathEscape(id) + verb }
@@ -167,8 +113,14 @@ func (c *Client) waitUntilFinished(ctx context.Context, path string, found any, 
 }
 
 // Result waits for the job to finish and returns its handler's result. It returns a *[JobError] if
-// the job was discarded or cancelled, and [ErrNotEnded] if the context is done first.
+// the job was discarded or cancelled, and [ErrNotEnded] if the context is done first. For a spooled
+// job, Result also waits until the relay has delivered the job.
 func (j *Job[R]) Result(ctx context.Context) (result R, err error) {
+	if j.Outcome == "spooled" {
+		if err = j.client.waitForRelay(ctx, j.ID); err != nil {
+			return result, err
+		}
+	}
 	found, err := j.client.Wait(ctx, j.ID)
 	if err == nil && found.State != "completed" {
 		err = &JobError{found}
@@ -231,77 +183,10 @@ func (c *Client) Request(ctx context.Context, method, path string, body, respons
 	return c.call(ctx, request{method: method, path: path, body: body}, response)
 }
 
-// Batch is a group of jobs that are tracked together. To add a job, put the batch's ID in
-// [Options.Batch].
-type Batch struct {
-	ID, State                                string // State is open, closed, succeeded or failed
-	Members, Completed, Cancelled, Discarded int
-	client                                   *Client
-}
-
-// NewBatch holds the options for creating a batch.
-type NewBatch struct {
-	ID       string  `json:"id"` // default: a random id
-	Note     string  `json:"note,omitempty"`
-	Then     *NewJob `json:"job,omitempty"`       // callback job, run after all jobs finish, even if some failed
-	When     string  `json:"when,omitempty"`      // run Then only if the batch has "succeeded" or "failed"
-	IfFailed string  `json:"if_failed,omitempty"` // "wait" keeps the batch unfinished so failed jobs can be retried
-}
-
-// Batch opens a batch, calls fill to enqueue its jobs, and closes the batch. If fill returns an
-// error, the batch is cancelled and its callback job does not run. If fill is nil, the batch stays
-// open until you call [Batch.Close].
-func (c *Client) Batch(ctx context.Context, batch NewBatch, fill func(*Batch) error) (*Batch, error) {
-	batch.ID = or(batch.ID, newID())
-	if batch.Then != nil {
-		then := *batch.Then
-		then.ID = "" // the cluster assigns the callback job's id
-		batch.Then = &then
-	}
-	made := c.FindBatch(batch.ID)
-	if err := c.Request(ctx, http.MethodPost, "/v1/batches", batch, made); err != nil || fill == nil {
-		return made, err
-	}
-	if err := fill(made); err != nil {
-		if cancelErr := made.Cancel(detached{ctx}); cancelErr != nil {
-			err = fmt.Errorf("%w (cannot cancel batch %s, so it stays open: %v)", err, made.ID, cancelErr)
-		}
-		return made, err
-	}
-	return made, made.Close(ctx)
-}
-
-// FindBatch returns a reference to the batch with this id. It sends no request.
-func (c *Client) FindBatch(id string) *Batch { return &Batch{ID: id, client: c} }
-
-func (b *Batch) path(verb string) string { return "/v1/batches/" + url.PathEscape(b.ID) + verb }
-
-// Close marks the batch as closed to new jobs. The batch finishes when all its jobs have finished.
-func (b *Batch) Close(ctx context.Context) error {
-	return b.client.Request(ctx, http.MethodPost, b.path("/close"), nil, b)
-}
-
-// Cancel cancels the batch's unfinished jobs and asks workers to stop the running ones.
-func (b *Batch) Cancel(ctx context.Context) error {
-	return b.client.Request(ctx, http.MethodPost, b.path("/cancel"), nil, nil)
-}
-
-// Wait blocks until the batch is closed and all its jobs have finished, and updates State and the
-// counts. It returns [ErrNotEnded] if the context is done first.
-func (b *Batch) Wait(ctx context.Context) error {
-	return b.client.waitUntilFinished(ctx, b.path(""), b, &b.State)
-}
-
-// Results calls the function each once per job in the batch, and stops at the first error. It skips
-// jobs that were removed or that the user may not inspect. Members still counts those jobs.
-func (b *Batch) Results(ctx context.Context, each func(*Info) error) error {
-	_, err := b.client.pages(ctx, "/v1/jobs?whole=true&limit=1000&batch="+url.QueryEscape(b.ID), each)
-	return err
-}
-
 type page struct {
 	Kind   string
 	Gone   int
+	Batch  json.RawMessage
 	Jobs   []Info
 	Cursor *string
 }

@@ -26,6 +26,13 @@ type Config struct {
 	TokenFile string        // file with the access token, read on each request; KATHIKON_TOKEN_FILE
 	CA        string        // PEM file of the cluster's certificate authority; KATHIKON_TLS_CA
 	Cert, Key string        // PEM files for mutual TLS; KATHIKON_TLS_CERT, KATHIKON_TLS_KEY
+	// Spool is a directory that `kathikon relay --spool` serves; KATHIKON_SPOOL. If the cluster is
+	// unreachable or full, the client writes new jobs there. Batch members are never spooled.
+	Spool string `json:"-"`
+	// Tracing connects the client, and the workers that use it, to a library such as OpenTelemetry.
+	Tracing *Tracing `json:"-"`
+	// Log receives the client's warnings. The default is the same as for [WorkerConfig.Log].
+	Log Logger `json:"-"`
 	// HTTP replaces the network transport in tests. See package kathikontest.
 	HTTP http.RoundTripper `json:"-"`
 }
@@ -37,6 +44,10 @@ func (c Config) withEnvironment() (_ Config, err error) {
 		if c.Timeout, err = time.ParseDuration(text); err != nil || c.Timeout <= 0 {
 			return c, invalid("KATHIKON_TIMEOUT", "expected a duration with a unit, such as 30s or 500ms, not %q", text)
 		}
+	}
+	c.Timeout = shortest(c.Timeout, maxDelay) // keeps the arithmetic on deadlines from overflowing
+	if c.HTTP == nil {                        // a test's jobs must not reach a real relay
+		c.Spool = or(c.Spool, os.Getenv("KATHIKON_SPOOL"))
 	}
 	c.CA, c.Cert = or(c.CA, os.Getenv("KATHIKON_TLS_CA")), or(c.Cert, os.Getenv("KATHIKON_TLS_CERT"))
 	c.Key = or(c.Key, os.Getenv("KATHIKON_TLS_KEY"), c.Cert)
@@ -85,6 +96,9 @@ func (c Config) nodes() (string, error) {
 	var nodes []string
 	for _, part := range strings.Fields(strings.ReplaceAll(list, ",", " ")) {
 		isBare := !strings.Contains(part, "://")
+		if strings.Contains(part, ":") && net.ParseIP(part) != nil { // an IPv6 address without a port
+			part = "[" + part + "]"
+		}
 		if isBare {
 			part = scheme + part
 		}

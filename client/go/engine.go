@@ -28,6 +28,8 @@ type engine struct {
 	embedded       bool            // keep running even if the cluster rejects the worker
 	lifetime       context.Context // cancelled only at the end of the shutdown
 	cancelLifetime context.CancelFunc
+	shutdown       chan struct{} // closed at the start of the shutdown
+	log            Logger
 	watchdog       watchdog
 	missed         int // consecutive claims without a response
 
@@ -69,6 +71,7 @@ func newEngine(ctx context.Context, w *Worker) *engine {
 	e := &engine{Worker: w, cancelClaim: func() {}, held: map[string]*Running{}, untracked: map[string]int{}}
 	e.since = map[string]time.Time{"refused": time.Unix(0, 0)} // a rejection before the first successful claim is fatal
 	e.lifetime, e.cancelLifetime = context.WithCancel(detached{ctx})
+	e.shutdown, e.log = make(chan struct{}), guardLogger(w.Log)
 	e.changed = sync.NewCond(&e.mu)
 	return e
 }
@@ -93,17 +96,21 @@ func (e *engine) until(limit time.Duration, condition func() bool) {
 }
 
 func (e *engine) stop(err error) {
-	e.set(func() { e.stopping = true; e.err = err })
+	e.set(func() {
+		if e.stopping = true; err != nil {
+			e.err = err
+		}
+	})
 }
 
 func (e *engine) run() error {
-	if len(e.handlers) == 0 {
-		return errors.New("kathikon: no handlers are registered; call Handle first")
+	if err := e.validate(); err != nil {
+		return err
 	}
 	e.watchdog.update(func(state *watchdogState) { state.Groups = map[int]bool{} })
 	if e.client.config.HTTP == nil { // tests with a fake transport need no watchdog
 		if err := e.watchdog.start(e.lifetime, e.client.config); err != nil {
-			e.Log.Warn("kathikon: cannot start the watchdog process; if the worker is killed, its jobs will wait until their leases expire", "error", err)
+			e.log.Warn("kathikon: cannot start the watchdog process; if the worker is killed, its jobs will wait until their leases expire", "error", err)
 		}
 	}
 	go e.forever(e.claimJobs)
@@ -111,8 +118,9 @@ func (e *engine) run() error {
 	e.mu.Lock()
 	e.until(noTimeout, func() bool { return e.stopping })
 	e.quiet = true
+	close(e.shutdown)
 	e.cancelClaim()
-	e.Log.Info("kathikon: shutting down", "jobs", len(e.held))
+	e.log.Info("kathikon: shutting down", "jobs", len(e.held))
 	idle := func() bool { return len(e.held) == 0 || e.forced }
 	cleanup := shortest(2*time.Second, e.Grace/2) // time for cancelled handlers to clean up
 	e.until(e.Grace-cleanup, idle)
@@ -129,11 +137,11 @@ func (e *engine) run() error {
 	if session != "" {
 		last := request{method: http.MethodDelete, path: "/v1/sessions/" + session, timeout: bestEffortTimeout}
 		if closeErr := e.client.call(context.Background(), last, nil); closeErr != nil {
-			e.Log.Warn("kathikon: cannot close the session; its jobs will be requeued when their leases expire", "error", closeErr)
+			e.log.Warn("kathikon: cannot close the session; its jobs will be requeued when their leases expire", "error", closeErr)
 		}
 	}
 	e.watchdog.update(func(state *watchdogState) { state.Graceful = true })
-	e.Log.Info("kathikon: stopped", "released", left)
+	e.log.Info("kathikon: stopped", "released", left)
 	return err
 }
 
@@ -187,13 +195,15 @@ func (e *engine) firstSeen(what string) time.Time {
 // logged.
 func (e *engine) warnEvery(what string, interval time.Duration, err error) bool {
 	e.mu.Lock()
-	defer e.mu.Unlock()
-	if time.Since(e.since[what]) < interval || e.lifetime.Err() != nil {
-		return false
+	isDue := time.Since(e.since[what]) >= interval && e.lifetime.Err() == nil
+	if isDue {
+		e.since[what] = time.Now()
 	}
-	e.since[what] = time.Now()
-	e.Log.Warn("kathikon: "+what, "error", err)
-	return true
+	e.mu.Unlock()
+	if isDue { // without the lock, so that a slow logger cannot delay heartbeats
+		e.log.Warn("kathikon: "+what, "error", err)
+	}
+	return isDue
 }
 
 // open creates or renews the session and applies any control request (quiet or stop) in the
@@ -217,7 +227,7 @@ func (e *engine) open(id string) error {
 			e.loseSession()
 		}
 		if response.Wish != "" && response.Wish != e.control {
-			e.Log.Info("kathikon: received a control request", "wish", response.Wish)
+			e.log.Info("kathikon: received a control request", "wish", response.Wish)
 			e.control, e.quiet, e.stopping = response.Wish, true, e.stopping || response.Wish == "stop"
 			e.cancelClaim()
 		}
@@ -228,7 +238,7 @@ func (e *engine) open(id string) error {
 // loseSession forgets the session and stops its jobs, which other workers may now hold. The caller
 // must hold the lock.
 func (e *engine) loseSession() {
-	e.Log.Warn("kathikon: the worker's session expired", "lost", len(e.held))
+	e.log.Warn("kathikon: the worker's session expired", "lost", len(e.held))
 	e.session, e.untracked = "", map[string]int{}
 	e.cancelClaim()
 	for _, one := range e.held {
@@ -243,11 +253,11 @@ func (e *engine) claimJobs() error {
 	defer cancel()
 	e.mu.Lock()
 	e.until(noTimeout, func() bool {
-		isFree := e.busy < e.Concurrency && len(e.held) < 2*e.Concurrency && e.undecodable == nil && !e.quiet
+		isFree := e.busy < e.Concurrency && len(e.held)/2 < e.Concurrency && len(e.held) < maxSessionJobs && e.undecodable == nil && !e.quiet
 		return e.session != "" && (e.requested > 0 || isFree)
 	})
 	if e.requested == 0 {
-		e.requested = e.Concurrency - e.busy
+		e.requested = clamp(e.Concurrency-e.busy, 1, maxClaimJobs)
 		if e.singleClaims > 0 {
 			e.requested, e.singleClaims = 1, e.singleClaims-1
 		}
@@ -274,9 +284,9 @@ func (e *engine) claimJobs() error {
 		// After the next heartbeat, release the jobs and claim them one at a time to isolate the
 		// bad job. If the claim was for a single job, fail that job.
 		if isUndecodable {
-			e.undecodable, e.singleClaims = &outcome{"release", nil, err}, 2*e.Concurrency
+			e.undecodable, e.singleClaims = &outcome{"release", nil, err}, 2*clamp(e.Concurrency, 1, maxClaimJobs)
 			if e.requested == 1 {
-				e.undecodable = permanentFailure(fmt.Errorf("its worker cannot read it: %w", err))
+				e.undecodable = &outcome{"fail", nil, fmt.Errorf("its worker cannot read it: %w", err)}
 			}
 		}
 		e.claim, e.requested, e.missed = e.claim+1, 0, 0
@@ -289,18 +299,6 @@ func (e *engine) claimJobs() error {
 		}
 	})
 	return nil
-}
-
-// queues returns the configured queues, or the tasks' queues if none are configured.
-func (e *engine) queues() []string {
-	found, seen := e.Queues, map[string]bool{}
-	for _, one := range e.handlers {
-		if len(e.Queues) == 0 && !seen[one.queue] {
-			seen[one.queue] = true
-			found = append(found, one.queue)
-		}
-	}
-	return found
 }
 
 func (r *Running) lease() time.Duration { return time.Duration(r.LeaseMS) * time.Millisecond }
@@ -358,7 +356,7 @@ func (e *engine) reconcile(theirs []Info) {
 			untracked[one.Token] = e.claim
 			continue
 		}
-		e.Log.Error("kathikon: the cluster assigned a job to this worker, but it is not running here", "job", one.ID, "error", ending.cause)
+		e.log.Error("kathikon: the cluster assigned a job to this worker, but it is not running here", "job", one.ID, "error", ending.cause)
 		go e.report(&Running{Info: one}, ending)
 	}
 	for token, one := range e.held {

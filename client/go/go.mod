@@ -1,3 +1,3 @@
-module kathikon
+module kathikon.example/kathikon.git/client/go
 
 go 1.19

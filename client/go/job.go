@@ -33,7 +33,7 @@ type Options struct {
 	Lease       time.Duration `api:"lease_ms"`       // a worker loses the job after this long without a heartbeat
 	Tags        []string      `api:"tags"`           // up to 16 labels for searching
 	Meta        any           `api:"meta"`           // up to 4 KiB of JSON stored with the job
-	Trace       string        `api:"trace"`          // W3C traceparent, passed to the handler in Running.Trace
+	Trace       string        `api:"trace"`          // W3C trace context for Running.Trace; default: from Config.Tracing
 }
 
 func (o Options) with(further []Options) Options {
@@ -53,6 +53,7 @@ type NewJob struct {
 	Task string // task name, which selects the handler
 	Args any    // any value that encodes as JSON
 	Options
+	randomID string // equals ID if the package chose that id at random
 }
 
 // withID returns the job with an id. The id for a Key matches the id that a node derives from an
@@ -63,13 +64,22 @@ func (j NewJob) withID() NewJob {
 		hash[6], hash[8] = hash[6]&0x0f|0x80, hash[8]&0x3f|0x80
 		j.ID = hex.EncodeToString(hash[:16])
 	}
-	j.ID = or(j.ID, newID())
+	if j.ID == "" {
+		j.ID = newID()
+		j.randomID = j.ID
+	}
 	return j
 }
 
 // MarshalJSON encodes the job as a request body for the HTTP API.
-func (j NewJob) MarshalJSON() ([]byte, error) {
-	body := fields{"worker": j.Task, "args": j.Args}
+func (j NewJob) MarshalJSON() ([]byte, error) { return j.encodeWith(fields{}) }
+
+// encodeWith adds the job's fields to body, and returns body as JSON.
+func (j NewJob) encodeWith(body fields) ([]byte, error) {
+	body["worker"], body["args"] = j.Task, j.Args
+	if j.Delay < 0 { // the time has passed, so the job is due now
+		j.Delay = 0
+	}
 	if j.Args == nil {
 		body["args"] = fields{}
 	}
@@ -165,6 +175,7 @@ func NewTask[Args, Result any](name string, options ...Options) Task[Args, Resul
 
 // Job builds a job without sending it. The job already has its id, so you can store the id in your
 // database first and safely send the job more than once. The options override those of the task.
+// A batch with a key replaces a random id; see [NewBatch].
 func (t Task[A, R]) Job(args A, options ...Options) NewJob {
 	return NewJob{Task: t.Name, Args: args, Options: t.Options.with(options)}.withID()
 }
@@ -172,7 +183,7 @@ func (t Task[A, R]) Job(args A, options ...Options) NewJob {
 // Enqueue stores a job and returns once a majority of nodes have written it to disk. The options
 // override those of the task. Errors are the same as for [Client.Enqueue].
 func (t Task[A, R]) Enqueue(ctx context.Context, client *Client, args A, options ...Options) (*Job[R], error) {
-	return enqueue[R](ctx, client, t.Job(args, options...))
+	return enqueue[R](ctx, client, t.Job(args, options...), nil)
 }
 
 // Find returns a reference to the job with this id, so that you can call [Job.Result]. It sends no
@@ -188,7 +199,8 @@ type Manner struct {
 // Handle registers do as the worker's handler for this task. Call it before the worker starts. If
 // the handler returns an error or panics, the attempt fails and the job is retried later. For a
 // different outcome, return [Discard], [RetryAfter] or [Snooze]. A job whose arguments cannot be
-// decoded is discarded.
+// decoded is requeued for a newer worker, like a job of an unknown task. If the result cannot be
+// encoded as JSON or exceeds 64 KiB, the job is completed without a result.
 //
 // The handler's context is cancelled when the handler should stop. Pass the context to [Current] to
 // get the running job.
@@ -197,7 +209,7 @@ func (t Task[A, R]) Handle(worker *Worker, do func(context.Context, A) (R, error
 		var args A
 		if len(text) > 0 && string(text) != `""` { // `kathikon enqueue report` sends no arguments
 			if err := json.Unmarshal(text, &args); err != nil {
-				return nil, Discard(fmt.Errorf("invalid arguments for task %s: %w", t.Name, err))
+				return nil, undecodableArgs{fmt.Errorf("invalid arguments for task %s: %w", t.Name, err)}
 			}
 		}
 		return do(ctx, args)

@@ -20,6 +20,10 @@ import (
 // whenever all nodes have been tried.
 const nodeTimeout = 4 * time.Second
 
+// connectTimeout limits a dial and a TLS handshake. Since Go 1.23, both continue after their request
+// was cancelled, so a frozen node would otherwise keep one socket open per request.
+const connectTimeout = 10 * time.Second
+
 // Kinds of errors, for use with errors.Is. The returned error is an *[Error], which holds the
 // details.
 var (
@@ -78,7 +82,7 @@ type plaintextToken struct{}
 // sends a probe without the token. A TLS port fails the probe, so a mistyped http:// URL does not
 // leak the token.
 func dial(ctx context.Context, network, address string) (net.Conn, error) {
-	var dialer net.Dialer
+	dialer := net.Dialer{Timeout: connectTimeout}
 	conn, err := dialer.DialContext(ctx, network, address)
 	if err != nil || ctx.Value(plaintextToken{}) != true {
 		return conn, err
@@ -116,6 +120,7 @@ type request struct {
 	body         any           // a value to encode as JSON, or NDJSON as []byte
 	wait         time.Duration // how long the node may hold a long poll
 	timeout      time.Duration // time allowed in addition to wait; 0 uses Config.Timeout
+	key          string        // the Idempotency-Key header; default: random
 	once         bool          // do not retry; the caller's own retry goes to the next node
 }
 
@@ -124,7 +129,7 @@ type request struct {
 func (c *Client) call(ctx context.Context, r request, response any) (err error) {
 	// The idempotency key covers objects that are created without an id. It also lets net/http
 	// resend the request if the node has closed an idle connection.
-	header := http.Header{"Content-Type": {"application/json"}, "Idempotency-Key": {newID()}}
+	header := http.Header{"Content-Type": {"application/json"}, "Idempotency-Key": {or(r.key, newID())}}
 	body, isLines := r.body.([]byte)
 	if isLines {
 		header.Set("Content-Type", "application/x-ndjson")
@@ -142,6 +147,7 @@ func (c *Client) call(ctx context.Context, r request, response any) (err error) 
 		left := time.Until(until)
 		tryTimeout := shortest(left, r.timeout)
 		held := left - tryTimeout
+		tryTimeout = shortest(tryTimeout, maxNodeTimeout)
 		if len(c.nodes) > 1 && !r.once { // this node may hang, so leave time for another
 			tryTimeout = shortest(tryTimeout/2, nodeTimeout*time.Duration(1+failed/len(c.nodes)))
 		}
@@ -185,7 +191,7 @@ func (c *Client) try(ctx context.Context, node string, r request, header http.He
 	ctx = context.WithValue(ctx, plaintextToken{}, auth != nil && strings.HasPrefix(node, "http:"))
 	// Give the node a slightly shorter timeout, so that it has time to report that the request had
 	// no effect.
-	query := fmt.Sprintf("?timeout_ms=%d", (tryTimeout*7/8 + time.Millisecond).Milliseconds())
+	query := fmt.Sprintf("?timeout_ms=%d", clamp(tryTimeout*7/8+time.Millisecond, time.Millisecond, maxNodeTimeout).Milliseconds())
 	if held > 0 && r.method == http.MethodGet {
 		query += fmt.Sprintf("&wait_ms=%d", held.Milliseconds())
 	}
@@ -233,6 +239,9 @@ func decode(text []byte, response any) error {
 	}
 	return nil
 }
+
+// fields is a JSON object.
+type fields map[string]any
 
 // encode returns value as JSON without escaping HTML characters such as `<`.
 func encode(value any) ([]byte, error) {

@@ -47,6 +47,7 @@ func runWatchdog() {
 		_ = syscall.Kill(-group, syscall.SIGKILL) // the group may already have exited
 	}
 	state.Config.Timeout = 30 * time.Second
+	os.Unsetenv("KATHIKON_SPOOL") // the watchdog enqueues nothing, so an unusable spool must not stop it
 	client, err := NewClient(state.Config)
 	if err != nil || state.Session == "" {
 		return
@@ -129,6 +130,9 @@ func (r *Running) Run(program *exec.Cmd) error {
 	over, end := context.WithCancel(r.ctx)
 	defer end()
 	go func() { <-over.Done(); kill() }()
+	if waitForExit(group) {
+		kill() // Wait also waits for the output pipes, which leftover children keep open
+	}
 	err := program.Wait()
 	kill() // kill leftover children; the process group id cannot have been reused this quickly
 	return err

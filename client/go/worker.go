@@ -3,19 +3,16 @@ package kathikon
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"os"
 	"os/signal"
 	"path/filepath"
+	"regexp"
+	"strconv"
+	"strings"
 	"syscall"
 	"time"
 )
-
-// Logger receives a worker's log messages. *slog.Logger implements it.
-type Logger interface {
-	Info(text string, args ...any)
-	Warn(text string, args ...any)
-	Error(text string, args ...any)
-}
 
 // WorkerConfig configures a worker. Empty fields use their defaults.
 type WorkerConfig struct {
@@ -60,10 +57,45 @@ func NewWorker(client *Client, config WorkerConfig) *Worker {
 	return &Worker{config, client, map[string]handler{}}
 }
 
+// queues returns the configured queues, or the tasks' queues if none are configured.
+func (w *Worker) queues() []string {
+	found, seen := w.Queues, map[string]bool{}
+	for _, one := range w.handlers {
+		if len(w.Queues) == 0 && !seen[one.queue] {
+			seen[one.queue] = true
+			found = append(found, one.queue)
+		}
+	}
+	return found
+}
+
+var queueName = regexp.MustCompile(`^[A-Za-z0-9._:/-]{1,128}$`)
+
+// validate returns an error if the worker could never claim a job.
+func (w *Worker) validate() error {
+	if len(w.handlers) == 0 {
+		return errors.New("kathikon: no handlers are registered; call Handle first")
+	}
+	queues := w.queues()
+	if len(queues) > maxClaimQueues {
+		return invalid("Queues", "the worker has %d queues, but the limit is %d; split them between several workers", len(queues), maxClaimQueues)
+	}
+	for _, queue := range queues {
+		name, text, hasWeight := strings.Cut(queue, "=")
+		if !queueName.MatchString(name) {
+			return invalid("Queues", "%q is not a queue name; use 1 to 128 letters, digits and characters from ._:/-", name)
+		}
+		if weight, err := strconv.Atoi(text); hasWeight && (err != nil || weight < 0 || weight > maxQueueWeight) {
+			return invalid("Queues", "the weight in %q must be an integer up to %d", queue, maxQueueWeight)
+		}
+	}
+	return nil
+}
+
 // Run processes jobs until the context is done or an operator stops the worker. Use it to embed a
 // worker in a larger program. At shutdown, running jobs have the grace period to finish and are
-// then requeued. Run returns an error only if the worker has no handlers, or if more than
-// Concurrency handlers are still running after their time limit.
+// then requeued. Run returns an error only if the worker has no handlers, if its queues are
+// invalid, or if more than Concurrency handlers are still running after their time limit.
 func (w *Worker) Run(ctx context.Context) error {
 	e := newEngine(ctx, w)
 	e.embedded = true
@@ -92,7 +124,7 @@ func (w *Worker) Main() {
 		}
 	}()
 	if err := e.run(); err != nil {
-		w.Log.Error("kathikon: the worker failed", "error", err)
+		e.log.Error("kathikon: the worker failed", "error", err)
 		os.Exit(1)
 	}
 }

@@ -218,7 +218,8 @@ golang() {
   [ -z "$odd" ] || { printf '%s: not formatted with gofmt\n' "$odd"; bad=1; }
   GOCACHE=$(realpath -m "$build/go")
   export GOCACHE GOPROXY=off
-  [ ! -e client/go ] || (cd client/go && go vet ./...) || bad=1
+  # The generated client/go/kathikontest builds only in a program that imports the module as "kathikon".
+  [ ! -e client/go ] || (cd client/go && go list -e ./... | grep -v '/go/kathikontest$' | xargs go vet) || bad=1
   return "$bad"
 }
 

@@ -17,7 +17,7 @@ import (
 	"testing"
 	"time"
 
-	"kathikon"
+	kathikon "kathikon.example/kathikon.git/client/go"
 )
 
 // server counts requests and responds with these functions in turn, repeating the last one. A client with an access token
@@ -321,4 +321,16 @@ func TestOptionsHaveTheirNamesInTheAPI(t *testing.T) {
 	if _, err := clientOf(t, kathikon.Config{}).Enqueue(context.Background(), kathikon.NewJob{Task: "w", Args: func() {}}); err == nil {
 		t.Error("a function is no JSON")
 	}
+}
+
+func TestAnIPv6AddressWorks(t *testing.T) {
+	clientOf(t, kathikon.Config{URL: "fd00::ab"})
+	listener, err := net.Listen("tcp", "[::1]:0")
+	if err != nil {
+		t.Skip("this machine has no IPv6 loopback address:", err)
+	}
+	there := &httptest.Server{Listener: listener, Config: &http.Server{Handler: made}}
+	there.Start()
+	defer there.Close()
+	expect(t, "<nil>", enqueue(t, kathikon.Config{URL: listener.Addr().String(), Token: "kth_s3cret"}))
 }

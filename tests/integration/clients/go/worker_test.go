@@ -15,8 +15,8 @@ import (
 	"testing"
 	"time"
 
-	"kathikon"
-	"kathikon/kathikontest"
+	kathikon "kathikon.example/kathikon.git/client/go"
+	"kathikon.example/kathikon.git/client/go/testing/kathikontest"
 )
 
 // lines is a Logger.
@@ -76,11 +76,18 @@ var once = kathikon.Options{MaxAttempts: 1}
 
 type sum struct{ A, B int }
 
+// nodeURL is the address of the node that the subtests of TestWithANode share.
+var nodeURL string
+
 func TestWithANode(t *testing.T) {
 	t.Parallel()
-	client := clientOf(t, kathikon.Config{URL: kathikontest.Node(t)})
+	nodeURL = kathikontest.Node(t)
+	client := clientOf(t, kathikon.Config{URL: nodeURL})
 	for name, test := range map[string]func(*testing.T, *kathikon.Client){
 		"jobs": testJobs, "ends": testEnds, "batch": testBatch, "many": testMany, "around": testAround, "progress": testProgress, "other": testOther, "hung": testHung,
+		"guard": testGuard, "results": testResultsThatCannotBeStored, "logger": testPanickingLogger, "arguments": testUndecodableArguments,
+		"limits": testLimits, "stopping": testStopping, "leftover": testLeftoverProcess, "tracing": testTracing,
+		"keyed batch": testKeyedBatch, "growing batch": testGrowingBatch, "duplicates": testDuplicateMembers,
 	} {
 		test := test
 		t.Run(name, func(t *testing.T) { t.Parallel(); test(t, client) })
@@ -141,10 +148,6 @@ func testEnds(t *testing.T, client *kathikon.Client) {
 	handle("snoozes", "scheduled", "", returns(kathikon.Snooze(time.Hour)))
 	handle("panics", "retryable", "panic: out of place", func(context.Context, any) (any, error) { panic("out of place") })
 	handle("waits", "retryable", "no such user", returns(failure), kathikon.Manner{Backoff: func(int) time.Duration { return time.Hour }})
-	handle("odd", "discarded", "json: unsupported type", func(context.Context, any) (any, error) { return func() {}, nil })
-	handle("large", "discarded", "the result has 70002 bytes", func(context.Context, any) (any, error) { return strings.Repeat("x", 70000), nil })
-	kathikon.NewTask[sum, any]("typed", kathikon.Options{Queue: "ends"}).Handle(worker, func(context.Context, sum) (any, error) { return nil, nil })
-	want["typed"] = struct{ state, reason string }{"discarded", "invalid arguments for task typed"}
 	works(t, worker)
 	ids := map[string]string{}
 	for name := range want {

@@ -12,7 +12,7 @@ import (
 	"syscall"
 	"time"
 
-	"kathikon"
+	kathikon "kathikon.example/kathikon.git/client/go"
 )
 
 type none struct{}

@@ -11,7 +11,7 @@ import (
 	"os"
 	"time"
 
-	"kathikon"
+	kathikon "kathikon.example/kathikon.git/client/go"
 )
 
 type number struct {

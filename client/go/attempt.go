@@ -1,0 +1,175 @@
+package kathikon
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"time"
+)
+
+// job runs a claimed job and reports its outcome. It frees the job's slot before it reports.
+func (e *engine) job(r *Running, isLate bool) {
+	defer r.cancel()
+	ending := &outcome{verb: "release"} // used if the job arrived after the worker stopped claiming
+	if one, isKnown := e.handlers[r.Task]; !isKnown {
+		ending = e.leaveForNewerWorker("jobs for another worker: "+r.Task, fmt.Errorf("no handler for task %s", r.Task))
+	} else if !isLate {
+		ending = e.attempt(r, one.manner.TimeLimit)
+		e.logOutcome(r, ending)
+		if ending.verb == "fail" && ending.fields == nil { // an ordinary failure, not Discard or RetryAfter
+			e.notifyError(ending.cause, r)
+			ending.fields = e.backoff(r, one.manner)
+		}
+	}
+	e.set(func() { e.busy-- })
+	e.report(r, ending)
+	e.set(func() { delete(e.held, r.Token) })
+}
+
+// attempt runs the handler, sends its progress and returns the outcome. It returns at the time
+// limit even if the handler is still running.
+func (e *engine) attempt(r *Running, timeLimit time.Duration) (ending *outcome) {
+	done := make(chan *outcome, 1)
+	go func() { done <- e.outcome(r) }()
+	tick, limit := time.NewTicker(500*time.Millisecond), time.NewTimer(timeLimit)
+	defer tick.Stop()
+	defer limit.Stop()
+	for ending == nil {
+		select {
+		case ending = <-done:
+		case <-tick.C:
+		case <-limit.C:
+			if timeLimit > 0 {
+				ending = &outcome{"fail", nil, errors.New("time limit")}
+				r.stop("time limit")
+				e.trackHung(done)
+			}
+		}
+		if progress := r.progress.Swap(nil); progress != nil {
+			progressRequest := request{method: http.MethodPost, path: jobPath(r.ID, "/progress"), body: progress, timeout: bestEffortTimeout}
+			if err := e.client.call(e.lifetime, progressRequest, nil); err != nil {
+				e.log.Info("kathikon: progress was not stored", "job", r.ID, "error", err)
+			}
+		}
+	}
+	return ending
+}
+
+// outcome runs the handler and returns the outcome to report.
+func (e *engine) outcome(r *Running) *outcome {
+	result, err := e.do(r)
+	if _, isUndecodable := err.(undecodableArgs); isUndecodable {
+		return e.leaveForNewerWorker("jobs whose arguments cannot be decoded: "+r.Task, err)
+	} else if err != nil {
+		return failure(err, r.StopReason())
+	}
+	ending, err := completion(result)
+	if err != nil {
+		e.log.Warn("kathikon: completing the job without its result", "job", r.ID, "task", r.Task, "error", explain(err))
+	}
+	return ending
+}
+
+// Try runs a job's handler in this process without a cluster and returns the handler's result. It
+// is intended for tests.
+func (w *Worker) Try(ctx context.Context, job Info) (any, error) {
+	r := newRunning(ctx, job, nil)
+	if w.client != nil && w.client.config.HTTP != nil { // Try never reads from a real cluster
+		r.client = w.client
+	}
+	return w.do(r)
+}
+
+// do calls the handler through Around, inside the job's trace span.
+func (w *Worker) do(r *Running) (result any, err error) {
+	one, isKnown := w.handlers[r.Task]
+	if !isKnown {
+		return nil, fmt.Errorf("no handler for task %s", r.Task)
+	}
+	ctx, endSpan := w.client.startSpan(r)
+	defer func() { endSpan(err) }()
+	failed := errors.New("Around did not call do")
+	handle := func(ctx context.Context) error {
+		result, failed = one.do(ctx, r.Args)
+		return failed
+	}
+	err = guard(func() error {
+		if w.Around == nil {
+			return handle(ctx)
+		}
+		return w.Around(ctx, handle)
+	})
+	if _, isUndecodable := failed.(undecodableArgs); isUndecodable || err == nil {
+		err = failed // the job fails even if Around ignored the handler's error
+	}
+	return result, err
+}
+
+// logOutcome logs how an attempt ended, and whether the job will run again.
+func (e *engine) logOutcome(r *Running, ending *outcome) {
+	attrs := []any{"job", r.ID, "task", r.Task, "attempt", r.Attempt, "took", time.Since(r.since).Round(time.Millisecond)}
+	how := "failed and will be retried"
+	switch {
+	case ending.verb == "complete":
+		e.log.Info("kathikon: job done", attrs...)
+		return
+	case ending.verb == "snooze":
+		how = "was snoozed"
+	case ending.verb == "release":
+		how = "was requeued"
+	case ending.fields["confirm_cancel"] == true:
+		how = "was cancelled"
+	case ending.fields["permanent"] == true || r.Attempt >= r.MaxAttempts:
+		how = "failed and was discarded"
+	}
+	e.log.Warn("kathikon: job "+how, append(attrs, "error", explain(ending.cause))...)
+}
+
+// notifyError calls OnError, if it is set.
+func (e *engine) notifyError(err error, r *Running) {
+	if e.OnError == nil {
+		return
+	}
+	if crash := guard(func() error { e.OnError(err, r); return nil }); crash != nil {
+		e.log.Error("kathikon: OnError panicked", "error", crash)
+	}
+}
+
+// backoff returns the fields that set the delay before a retry, or nil for the queue's backoff.
+func (e *engine) backoff(r *Running, manner Manner) (delay fields) {
+	if manner.Backoff == nil {
+		return nil
+	}
+	if crash := guard(func() error { delay = fields{"retry_in_ms": delayMS(manner.Backoff(r.Attempt))}; return nil }); crash != nil {
+		e.log.Error("kathikon: Backoff panicked, so the job uses the queue's backoff", "job", r.ID, "error", crash)
+	}
+	return delay
+}
+
+// trackHung counts a handler that is still running after its time limit. A goroutine cannot be
+// killed, so the worker stops when too many handlers hang.
+func (e *engine) trackHung(done <-chan *outcome) {
+	e.set(func() {
+		if e.hung++; e.hung > e.Concurrency {
+			e.stopping, e.err = true, fmt.Errorf("kathikon: %d handlers are still running after their time limit", e.hung)
+		}
+	})
+	go func() { <-done; e.set(func() { e.hung-- }) }()
+}
+
+// undecodableArgs is the error for arguments that do not match the task's type.
+type undecodableArgs struct{ error }
+
+func (u undecodableArgs) Unwrap() error { return u.error }
+
+// leaveForNewerWorker returns the outcome for a job with an unknown task or undecodable arguments.
+// During a deploy, new jobs can arrive before the workers that handle them, so such jobs are
+// snoozed for the first 10 minutes. After that, their attempts fail.
+func (e *engine) leaveForNewerWorker(jobs string, why error) *outcome {
+	if time.Since(e.firstSeen(jobs)) > 10*time.Minute {
+		return &outcome{"fail", nil, why}
+	}
+	e.warnEvery("requeuing "+jobs, time.Minute, why)
+	return &outcome{"snooze", fields{"delay_ms": 10_000}, why}
+}

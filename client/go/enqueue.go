@@ -1,0 +1,219 @@
+package kathikon
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+)
+
+const maxBulkBytes = 4 << 20 // a bulk request ends with the job that reaches this size
+
+// encodedJob is a job with its final id, and the request body that enqueues it.
+type encodedJob struct {
+	NewJob
+	body json.RawMessage
+}
+
+// jobObserver is the optional interface through which the recorder in [Config.HTTP] learns the
+// options that a request does not contain, such as the Key.
+type jobObserver interface{ Observe(NewJob) }
+
+// prepare assigns the job's id and encodes the job. The batch is nil unless the job is a member.
+func (c *Client) prepare(ctx context.Context, job NewJob, batch *Batch) (encodedJob, error) {
+	if job.Key == "" && job.ID == job.randomID {
+		if job.Key = batch.nextKey(); job.Key != "" {
+			job.ID = ""
+		}
+	}
+	job = job.withID()
+	if job.Trace == "" {
+		job.Trace = c.traceContext(ctx)
+	}
+	extra := fields{}
+	if id, token := membership(ctx, job.Batch); id != "" {
+		extra["member"], extra["member_token"] = id, token
+	}
+	body, err := job.encodeWith(extra)
+	if observer, isTest := c.config.HTTP.(jobObserver); isTest && err == nil {
+		observer.Observe(job)
+	}
+	return encodedJob{job, body}, err
+}
+
+// Enqueue stores a job and returns once a majority of nodes have written it to disk, or once it is
+// in [Config.Spool]. After [ErrOutcomeUnknown], enqueue the Job field of the [Error] again, which
+// never creates a second job. Prefer [Task.Enqueue] if you have a [Task].
+func (c *Client) Enqueue(ctx context.Context, job NewJob) (*Job[json.RawMessage], error) {
+	return enqueue[json.RawMessage](ctx, c, job, nil)
+}
+
+func enqueue[R any](ctx context.Context, c *Client, job NewJob, batch *Batch) (*Job[R], error) {
+	call, made := startCall(), &Job[R]{client: c}
+	batch = c.batchFor(&job, batch)
+	encoded, err := c.prepare(ctx, job, batch)
+	if err == nil {
+		*made, err = send[R](ctx, c, call, encoded, batch)
+	}
+	return made, err
+}
+
+// send enqueues one prepared job.
+func send[R any](ctx context.Context, c *Client, call *callTime, job encodedJob, batch *Batch) (Job[R], error) {
+	if batch != nil && batch.isFilled {
+		return Job[R]{ID: job.ID, Outcome: "exists", client: c}, nil
+	}
+	made := Job[R]{client: c}
+	isSpooled, err := c.sendOrSpool(ctx, call, []encodedJob{job}, job.body, &made)
+	var apiErr *Error
+	if isSpooled {
+		made.ID, made.Outcome = job.ID, "spooled"
+	} else if errors.As(err, &apiErr) {
+		if apiErr.Job = job.NewJob; apiErr.Type == "duplicate" {
+			made.ID, made.Outcome, err = apiErr.Holder, apiErr.Type, c.checkDuplicate(apiErr, batch)
+		}
+	}
+	return made, err
+}
+
+// Made summarizes a bulk enqueue. New counts the jobs that were created, Exists counts the jobs
+// that had been sent before, and Spooled counts the jobs that were written to the spool.
+type Made struct {
+	New, Exists int
+	Duplicates  map[string]string // maps the id of each skipped job to the id of the job holding its unique key
+	Spooled     int
+	// IDs has the id of each job that was handled, in the order of the input. An id differs from
+	// the job's own if the cluster stored the job under a scoped id, if a batch with a key assigned
+	// the id, or if the job is a duplicate.
+	IDs []string
+}
+
+// EnqueueMany stores any number of jobs, up to 1,000 per request. If the cluster rejects a job, the
+// other jobs in that request are still stored, no further requests are sent, and the error names
+// the first rejected job. Jobs that have ids, such as those from [Task.Job], are safe to send
+// again.
+func (c *Client) EnqueueMany(ctx context.Context, jobs []NewJob) (Made, error) {
+	return c.enqueueMany(ctx, jobs, nil)
+}
+
+func (c *Client) enqueueMany(ctx context.Context, jobs []NewJob, given *Batch) (Made, error) {
+	upload := &bulk{client: c, call: startCall(), made: Made{Duplicates: map[string]string{}}}
+	for _, job := range jobs {
+		batch := c.batchFor(&job, given)
+		encoded, err := c.prepare(ctx, job, batch)
+		if err != nil {
+			return upload.made, err
+		}
+		// A bulk request cannot carry a member's lease token.
+		if member, _ := membership(ctx, job.Batch); member != "" || batch != nil && batch.isFilled {
+			err = upload.sendSingly(ctx, encoded, batch)
+		} else {
+			err = upload.add(ctx, encoded, batch)
+		}
+		if err != nil {
+			return upload.made, err
+		}
+	}
+	err := upload.flush(ctx)
+	return upload.made, err
+}
+
+// bulk is the state of one EnqueueMany call: the summary so far, and the next request.
+type bulk struct {
+	client  *Client
+	call    *callTime
+	made    Made
+	jobs    []encodedJob
+	batches []*Batch // one for each job
+	lines   []byte
+}
+
+// add appends a job to the next request, and sends the request when it is full.
+func (b *bulk) add(ctx context.Context, job encodedJob, batch *Batch) error {
+	b.jobs, b.batches = append(b.jobs, job), append(b.batches, batch)
+	b.lines = append(append(b.lines, job.body...), '\n')
+	if len(b.jobs) < maxBulkJobs && len(b.lines) < maxBulkBytes {
+		return nil
+	}
+	return b.flush(ctx)
+}
+
+// sendSingly sends the pending jobs, and then this job in a separate request.
+func (b *bulk) sendSingly(ctx context.Context, job encodedJob, batch *Batch) error {
+	if err := b.flush(ctx); err != nil {
+		return err
+	}
+	stored, err := send[any](ctx, b.client, b.call, job, batch)
+	if err != nil {
+		return err
+	}
+	b.made.IDs = append(b.made.IDs, stored.ID)
+	switch stored.Outcome {
+	case "duplicate":
+		b.made.Duplicates[job.ID] = stored.ID
+	case "exists":
+		b.made.Exists++
+	default:
+		b.made.New++
+	}
+	return nil
+}
+
+// flush sends the pending jobs in one request and adds the response to the summary.
+func (b *bulk) flush(ctx context.Context) error {
+	jobs, batches, lines := b.jobs, b.batches, b.lines
+	if b.jobs, b.batches, b.lines = nil, nil, nil; len(jobs) == 0 {
+		return nil
+	}
+	var response struct {
+		New, Exists int
+		Errors      []problem
+		IDs         []struct {
+			Line int
+			ID   string
+		}
+	}
+	isSpooled, err := b.client.sendOrSpool(ctx, b.call, jobs, lines, &response)
+	if err != nil {
+		return err
+	} else if isSpooled {
+		b.made.Spooled += len(jobs)
+	}
+	b.made.New, b.made.Exists = b.made.New+response.New, b.made.Exists+response.Exists
+	ids := make([]string, len(jobs))
+	for i, job := range jobs {
+		ids[i] = job.ID
+	}
+	index := func(line int) int { return clamp(line, 1, len(jobs)) - 1 }
+	for _, scoped := range response.IDs {
+		ids[index(scoped.Line)] = scoped.ID
+	}
+	var overflow []encodedJob // jobs for which the cluster had no capacity
+	var full error
+	for _, one := range response.Errors {
+		i, rejection := index(one.Line), one.error()
+		rejection.Job, rejection.Detail = jobs[i].NewJob, fmt.Sprintf("job %s (%s): %s", jobs[i].ID, jobs[i].Task, rejection.Detail)
+		var failure error
+		if rejection.Type == "duplicate" {
+			b.made.Duplicates[jobs[i].ID], ids[i] = rejection.Holder, rejection.Holder
+			failure = b.client.checkDuplicate(rejection, batches[i])
+		} else if rejection.Kind == ErrFull && b.client.canSpool(jobs[i:i+1]) {
+			overflow, full = append(overflow, jobs[i]), rejection
+		} else {
+			failure = rejection
+		}
+		if err == nil {
+			err = failure
+		}
+	}
+	if full != nil {
+		if failure := b.client.spoolAfter(full, b.call, overflow); failure != nil {
+			return failure
+		}
+		b.made.Spooled += len(overflow)
+	}
+	if err == nil {
+		b.made.IDs = append(b.made.IDs, ids...)
+	}
+	return err
+}

@@ -1,0 +1,106 @@
+package kathikon
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"sync/atomic"
+	"time"
+)
+
+// Running is the job that a handler is processing. Get it with [Current].
+type Running struct {
+	Info
+	ctx      context.Context
+	cancel   context.CancelFunc
+	engine   *engine // nil in tests
+	client   *Client // nil in tests, unless the worker has a recorder's client
+	since    time.Time
+	reason   atomic.Value
+	progress atomic.Pointer[fields] // latest progress update that has not been sent
+}
+
+type runningKey struct{}
+
+// Current returns the job that belongs to a handler's context. For any other context, such as in a
+// test, it returns an empty job.
+func Current(ctx context.Context) *Running {
+	if found, ok := ctx.Value(runningKey{}).(*Running); ok {
+		return found
+	}
+	return newRunning(ctx, Info{}, nil)
+}
+
+func newRunning(ctx context.Context, info Info, e *engine) *Running {
+	r := &Running{Info: info, engine: e, since: time.Now()}
+	if e != nil {
+		r.client = e.client
+	}
+	r.ctx, r.cancel = context.WithCancel(context.WithValue(ctx, runningKey{}, r))
+	return r
+}
+
+// StopReason returns why the handler's context was cancelled: "cancelled", "lost" (the lease
+// expired), "time limit" or "shutdown". It returns "" if the handler has not been asked to stop.
+func (r *Running) StopReason() string {
+	reason, _ := r.reason.Load().(string)
+	return reason
+}
+
+// Stopping returns a channel that is closed as soon as the worker begins to shut down. The
+// handler's context is cancelled only near the end of the grace period, so a long job can use this
+// channel to stop at its next checkpoint. Outside a running worker, the channel is never closed.
+func (r *Running) Stopping() <-chan struct{} {
+	if r.engine == nil {
+		return nil
+	}
+	return r.engine.shutdown
+}
+
+func (r *Running) stop(reason string) {
+	r.reason.CompareAndSwap(nil, reason)
+	r.cancel()
+}
+
+// Progress reports how far the job has come, as a percentage and a note of up to 255 bytes. It
+// never blocks or fails. The worker sends the latest update in the background.
+func (r *Running) Progress(percent int, note string) {
+	r.progress.Store(&fields{"token": r.Token, "percent": clamp(percent, 0, 100), "note": truncate(note, 255)})
+}
+
+// Before calls the function each once per upstream job. For a callback job, the upstream jobs are
+// the batch's members. Otherwise they are the dependencies in [Options.After]. Use Result for a
+// job's return value and [Info.LastError] for its failure reason. After the last job, Before
+// returns [ErrResultsGone] if some jobs were removed or the user may not inspect them. The jobs have
+// no Args; to read those of a batch's members, use [Running.UpstreamBatch].
+func (r *Running) Before(each func(*Info) error) error {
+	if r.client == nil {
+		return errNoClient
+	}
+	last, err := r.client.pages(r.ctx, jobPath(r.ID, "/before?limit=1000"), each)
+	if err == nil && (last.Kind == "nothing" || last.Gone > 0) {
+		err = &Error{Kind: ErrResultsGone, Detail: fmt.Sprintf("missing upstream jobs: %d. They or their batch were removed, or you lack permission to inspect their queues", last.Gone)}
+	}
+	return err
+}
+
+// UpstreamBatch returns the batch whose callback job is running. The batch has the final counts,
+// and [Batch.Results] lists its members with their Args. UpstreamBatch returns [ErrResultsGone] if
+// this job is not a callback job, or if the batch was removed.
+func (r *Running) UpstreamBatch() (*Batch, error) {
+	if r.client == nil {
+		return nil, errNoClient
+	}
+	var first page
+	if err := r.client.Request(r.ctx, http.MethodGet, jobPath(r.ID, "/before?limit=1"), nil, &first); err != nil {
+		return nil, err
+	}
+	if first.Batch == nil {
+		return nil, &Error{Kind: ErrResultsGone, Detail: fmt.Sprintf("job %s is not a callback job, or its batch was removed", r.ID)}
+	}
+	batch := r.client.FindBatch("")
+	return batch, decode(first.Batch, batch)
+}
+
+var errNoClient = errors.New("kathikon: reading upstream jobs needs a cluster or a recorder; use kathikontest.Node or kathikontest.Recorded")

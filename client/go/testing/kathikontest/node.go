@@ -1,0 +1,68 @@
+package kathikontest
+
+import (
+	"bufio"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+)
+
+// Node starts a single-node cluster for this test and returns its URL. It runs $KATHIKOND, or
+// kathikond from the PATH. The node exits when the test ends, even if the test process is killed.
+// The test fails if the node is not ready within a minute.
+func Node(t testing.TB) string {
+	t.Helper()
+	program := os.Getenv("KATHIKOND")
+	if program == "" {
+		program = "kathikond"
+	}
+	// The shell execs the node. A background subshell kills the node when our end of the pipe
+	// closes.
+	script := `exec 3<&0; (cat <&3; kill -KILL $$) >/dev/null 2>&1 & exec "$@" </dev/null 3<&-`
+	node := exec.Command("/bin/sh", "-c", script, "sh", program, "--data", filepath.Join(t.TempDir(), "data"),
+		"--election_timeout", "100", "--listen_client", "127.0.0.1:0", "--listen_http", "127.0.0.1:0")
+	for _, one := range os.Environ() {
+		if !strings.HasPrefix(one, "KATHIKON_") {
+			node.Env = append(node.Env, one)
+		}
+	}
+	input, alive := io.Pipe()
+	node.Stdin = input
+	stderr, err := node.StderrPipe()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err = exec.LookPath(program); err == nil {
+		err = node.Start()
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		alive.Close()
+		_ = node.Wait()
+	})
+	late := time.AfterFunc(time.Minute, func() { alive.Close() }) // closing the pipe kills the node
+	port := regexp.MustCompile(` event=ready .*http_port=(\d+)`)
+	url, last, isLeader := "", "", false
+	for lines := bufio.NewScanner(stderr); lines.Scan(); {
+		last = lines.Text()
+		if found := port.FindStringSubmatch(last); found != nil {
+			url = "http://127.0.0.1:" + found[1]
+		}
+		if isLeader = isLeader || strings.Contains(last, "event=leader_ready"); isLeader && url != "" && late.Stop() {
+			go func() { _, _ = io.Copy(io.Discard, stderr) }() // drain the log so that the node never blocks
+			return url
+		}
+	}
+	if late.Stop() {
+		t.Fatalf("%s exited: %s", program, last)
+	}
+	t.Fatalf("timed out waiting for %s to start", program)
+	return ""
+}

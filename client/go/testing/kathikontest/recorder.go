@@ -1,0 +1,189 @@
+// Package kathikontest helps test programs that use kathikon. It can record enqueued jobs without a
+// cluster, or start a real node.
+package kathikontest
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"sync"
+	"testing"
+
+	kathikon "kathikon.example/kathikon.git/client/go"
+)
+
+// Recorder collects the jobs and other requests that a program sends through a [Recorded] client.
+type Recorder struct {
+	mu       sync.Mutex
+	jobs     []kathikon.Info
+	enqueued []kathikon.NewJob
+	calls    []string
+	finished map[string]kathikon.Info // the jobs that have run, by id
+	batches  map[string]*batch        // by id
+}
+
+// batch is a recorded batch, with the fields of the request that opened it.
+type batch struct {
+	ID       string
+	When     string
+	Need     int
+	Callback *kathikon.Info `json:"job"`
+	state    string         // "open", "closed" or "cancelled"
+}
+
+// Recorded returns a client that needs no cluster, and the Recorder that collects its jobs and
+// other write requests. Calls that need a real response, such as reading a result, return
+// [kathikon.ErrInvalid]. The client ignores KATHIKON_URL and KATHIKON_SPOOL.
+func Recorded(t testing.TB) (*kathikon.Client, *Recorder) {
+	t.Helper()
+	recorder := &Recorder{}
+	client, err := kathikon.NewClient(kathikon.Config{URL: "http://recorded", HTTP: recorder})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return client, recorder
+}
+
+// Jobs returns the enqueued jobs in order, as a worker would receive them.
+func (r *Recorder) Jobs() []kathikon.Info {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return append([]kathikon.Info(nil), r.jobs...)
+}
+
+// Enqueued returns the enqueued jobs in order, as the program gave them. Use it to check options
+// such as Delay, Key and Unique.
+func (r *Recorder) Enqueued() []kathikon.NewJob {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return append([]kathikon.NewJob(nil), r.enqueued...)
+}
+
+// Observe records a job for [Recorder.Enqueued]. The client calls it; tests do not need to.
+func (r *Recorder) Observe(job kathikon.NewJob) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.enqueued = append(r.enqueued, job)
+}
+
+// Calls returns the recorded requests other than enqueues, such as "PUT /v1/schedules/daily".
+func (r *Recorder) Calls() []string {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return append([]string(nil), r.calls...)
+}
+
+// Callback returns the callback job of a recorded batch, or nil if there is none.
+func (r *Recorder) Callback(batchID string) *kathikon.Info {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if found := r.batches[batchID]; found != nil && found.Callback != nil {
+		job := *found.Callback
+		return &job
+	}
+	return nil
+}
+
+// Run processes the recorded jobs with the worker's handlers, including jobs that those handlers
+// enqueue. It stops at the first failure and returns that error. To run a callback job, use
+// [Recorder.RunBatch].
+func (r *Recorder) Run(ctx context.Context, worker *kathikon.Worker) error {
+	for i := 0; i < len(r.Jobs()); i++ {
+		job := r.Jobs()[i]
+		if err := r.run(ctx, worker, job); err != nil {
+			return fmt.Errorf("%s: %w", job.Task, err)
+		}
+	}
+	return nil
+}
+
+// RunBatch runs the batch's members that have not run yet, and then its callback job, whose result
+// it returns. Each member gets one attempt, so a member that fails is discarded. RunBatch returns
+// an error if the cluster would not create the callback job. It does not run nested batches.
+//
+// The callback job can read its members' results if the worker uses the recorder's client.
+func (r *Recorder) RunBatch(ctx context.Context, worker *kathikon.Worker, batchID string) (any, error) {
+	callback := r.Callback(batchID)
+	if callback == nil {
+		return nil, fmt.Errorf("no batch %s with a callback job was recorded", batchID)
+	}
+	r.mu.Lock()
+	opened := *r.batches[batchID]
+	r.mu.Unlock()
+	if opened.state != "closed" {
+		return nil, fmt.Errorf("batch %s is %s, so its callback job would not run", batchID, opened.state)
+	}
+	for i := 0; i < len(r.Jobs()); i++ {
+		if job := r.latest(r.Jobs()[i]); job.Batch == batchID && job.State == "" {
+			_ = r.run(ctx, worker, job) // the callback job sees the failure
+		}
+	}
+	if state := r.summary(opened).State; opened.When != "" && opened.When != "ended" && opened.When != state {
+		return nil, fmt.Errorf("batch %s has %s, so its callback job would not run", batchID, state)
+	}
+	return worker.Try(ctx, *callback)
+}
+
+// run runs one job and stores its outcome for the jobs that depend on it.
+func (r *Recorder) run(ctx context.Context, worker *kathikon.Worker, job kathikon.Info) error {
+	result, err := worker.Try(ctx, job)
+	job.State, job.Attempts = "completed", 1
+	if err != nil {
+		job.State = "discarded"
+		job.Errors = append(job.Errors, struct {
+			Attempt int
+			Reason  string
+		}{1, fmt.Sprint(err)})
+	} else if result != nil {
+		job.Result, _ = json.Marshal(result) // a worker also drops a result that is not JSON
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.finished == nil {
+		r.finished = map[string]kathikon.Info{}
+	}
+	r.finished[job.ID] = job
+	return err
+}
+
+// latest returns the job with its outcome, if it has run.
+func (r *Recorder) latest(job kathikon.Info) kathikon.Info {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if finished, hasRun := r.finished[job.ID]; hasRun {
+		return finished
+	}
+	return job
+}
+
+// find returns the latest state of the jobs that match, once for each id.
+func (r *Recorder) find(matches func(kathikon.Info) bool) (found []kathikon.Info) {
+	seen := map[string]bool{}
+	for _, job := range r.Jobs() {
+		if matches(job) && !seen[job.ID] {
+			seen[job.ID] = true
+			found = append(found, r.latest(job))
+		}
+	}
+	return found
+}
+
+func (r *Recorder) members(batchID string) []kathikon.Info {
+	return r.find(func(job kathikon.Info) bool { return job.Batch == batchID })
+}
+
+// summary returns the state and counts of a batch whose members have run.
+func (r *Recorder) summary(opened batch) kathikon.Batch {
+	summary := kathikon.Batch{ID: opened.ID, JobID: opened.Callback.ID, State: "failed"}
+	for _, job := range r.members(opened.ID) {
+		if summary.Members++; job.State == "completed" {
+			summary.Completed++
+		} else {
+			summary.Discarded++
+		}
+	}
+	if opened.Need == 0 && summary.Discarded == 0 || opened.Need > 0 && summary.Completed >= opened.Need {
+		summary.State = "succeeded"
+	}
+	return summary
+}

@@ -1,0 +1,146 @@
+// Tests batches that have keys, grow or meet duplicates, against a real node and against the recorder.
+package kathikon_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"testing"
+	"time"
+
+	kathikon "kathikon.example/kathikon.git/client/go"
+	"kathikon.example/kathikon.git/client/go/testing/kathikontest"
+)
+
+func testKeyedBatch(t *testing.T, client *kathikon.Client) {
+	ctx, task := soon(t), kathikon.NewTask[int, any]("member", kathikon.Options{Queue: "keyed"})
+	interrupted := errors.New("interrupted")
+	var outcomes []string
+	attempt := func(failure error) (*kathikon.Batch, error) {
+		outcomes = nil
+		return client.Batch(ctx, kathikon.NewBatch{Key: "import 7"}, func(batch *kathikon.Batch) error {
+			first := must(task.Enqueue(ctx, client, 0, kathikon.Options{Batch: batch.ID}))
+			expect(t, task.Job(0, kathikon.Options{Key: "batch:" + batch.ID + ":0"}).ID, first.ID)
+			inner := must(client.Batch(ctx, kathikon.NewBatch{Outer: batch.ID}, func(*kathikon.Batch) error { return nil }))
+			expect(t, task.Job(0, kathikon.Options{Key: "batch:" + batch.ID + ":1"}).ID, inner.ID)
+			if outcomes = append(outcomes, first.Outcome); failure != nil {
+				return failure
+			}
+			made, err := batch.EnqueueMany(ctx, []kathikon.NewJob{task.Job(1), task.Job(2, kathikon.Options{Key: "own key"}), {Task: "other"}})
+			outcomes = append(outcomes, fmt.Sprint(made.New, made.Exists, len(made.IDs)))
+			return err
+		})
+	}
+	batch, err := attempt(interrupted)
+	expect(t, "interrupted [new]", err, outcomes)
+	again := must(attempt(nil))
+	expect(t, batch.ID+" closed 5 [exists 3 0 3]", again.ID, again.State, again.Members, outcomes)
+	again = must(attempt(nil))
+	expect(t, "closed 5 [exists 0 3 3]", again.State, again.Members, outcomes)
+	expect(t, "<nil>", batch.Cancel(ctx))
+	_, err = attempt(nil)
+	expect(t, "true []", errors.Is(err, kathikon.ErrConflict), outcomes)
+
+	for _, options := range []kathikon.NewBatch{{Key: "two\nlines"}, {Duplicates: "eror"}} {
+		_, err = client.Batch(ctx, options, nil)
+		expect(t, "true", errors.Is(err, kathikon.ErrInvalid))
+	}
+	func() {
+		defer func() { expect(t, "boom", recover()) }()
+		_, _ = client.Batch(ctx, kathikon.NewBatch{}, func(open *kathikon.Batch) error { batch = open; panic("boom") })
+	}()
+	expect(t, "<nil> failed", batch.Wait(ctx), batch.State)
+}
+
+func testGrowingBatch(t *testing.T, client *kathikon.Client) {
+	ctx, queue := soon(t), kathikon.Options{Queue: "growing", MaxAttempts: 1}
+	crawl, report := kathikon.NewTask[int, any]("crawl", queue), kathikon.NewTask[any, string]("report", queue)
+	worker := kathikon.NewWorker(client, kathikon.WorkerConfig{})
+	crawl.Handle(worker, func(ctx context.Context, page int) (any, error) {
+		own := kathikon.Options{Batch: kathikon.Current(ctx).Batch}
+		switch page {
+		case 1:
+			must(crawl.Enqueue(ctx, client, 2, own))
+			must(client.EnqueueMany(ctx, []kathikon.NewJob{crawl.Job(3, own), crawl.Job(4, own)}))
+		case 2:
+			must(client.Batch(ctx, kathikon.NewBatch{Outer: own.Batch}, func(*kathikon.Batch) error { return nil }))
+		case 4:
+			return nil, errors.New("no such page")
+		}
+		return nil, nil
+	})
+	report.Handle(worker, reportFailures)
+	then := report.Job(nil)
+	batch := must(client.Batch(ctx, kathikon.NewBatch{Then: &then, Need: 4}, func(batch *kathikon.Batch) error {
+		_, err := batch.Enqueue(ctx, crawl.Job(1))
+		return err
+	}))
+	works(t, worker) // the batch is closed before its first member runs
+	expect(t, "<nil>", batch.Wait(ctx))
+	expect(t, "succeeded with 4 of 5; 4: no such page", must(report.Find(client, batch.JobID).Result(ctx)))
+}
+
+func reportFailures(ctx context.Context, _ any) (string, error) {
+	batch := must(kathikon.Current(ctx).UpstreamBatch())
+	text := fmt.Sprintf("%s with %d of %d", batch.State, batch.Completed, batch.Members)
+	err := batch.Results(ctx, func(member *kathikon.Info) error {
+		if member.State != "completed" {
+			text += fmt.Sprintf("; %s: %s", member.Args, member.LastError())
+		}
+		return nil
+	})
+	return text, err
+}
+
+func testDuplicateMembers(t *testing.T, _ *kathikon.Client) {
+	ctx, log := soon(t), &lines{}
+	client := clientOf(t, kathikon.Config{URL: nodeURL, Log: log})
+	task := kathikon.NewTask[any, any]("unique", kathikon.Options{Queue: "duplicates", Unique: "held"})
+	holder := must(task.Enqueue(ctx, client, nil)).ID
+	must(client.Batch(ctx, kathikon.NewBatch{Duplicates: "error"}, func(batch *kathikon.Batch) error {
+		_, single := task.Enqueue(ctx, client, nil, kathikon.Options{Batch: batch.ID})
+		_, bulk := batch.EnqueueMany(ctx, []kathikon.NewJob{task.Job(nil)})
+		expect(t, "true true false", errors.Is(single, kathikon.ErrConflict), errors.Is(bulk, kathikon.ErrConflict), log.has(holder))
+		return nil
+	}))
+	must(client.Batch(ctx, kathikon.NewBatch{}, func(batch *kathikon.Batch) error {
+		expect(t, "duplicate true", must(batch.Enqueue(ctx, task.Job(nil))).Outcome, log.has(holder))
+		return nil
+	}))
+}
+
+func TestTheRecorderKeepsOptionsAndRunsCallbackJobs(t *testing.T) {
+	t.Setenv("KATHIKON_SPOOL", "/no/such/directory")
+	ctx := context.Background()
+	client, recorder := kathikontest.Recorded(t)
+	worker := kathikon.NewWorker(client, kathikon.WorkerConfig{})
+	half, report := kathikon.NewTask[int, int]("half"), kathikon.NewTask[any, string]("report")
+	half.Handle(worker, func(_ context.Context, number int) (int, error) {
+		if number%2 == 1 {
+			return 0, errors.New("odd")
+		}
+		return number / 2, nil
+	})
+	report.Handle(worker, func(ctx context.Context, _ any) (text string, err error) {
+		err = kathikon.Current(ctx).Before(func(one *kathikon.Info) error { text += "<" + string(one.Result) + ">"; return nil })
+		return text + " " + must(reportFailures(ctx, nil)), err
+	})
+	then := report.Job(nil)
+	fill := func(batch *kathikon.Batch) error {
+		_, err := batch.EnqueueMany(ctx, []kathikon.NewJob{half.Job(8, kathikon.Options{Delay: time.Hour, Key: batch.ID, Unique: "u"}), half.Job(3)})
+		return err
+	}
+	batch := must(client.Batch(ctx, kathikon.NewBatch{Then: &then, Key: "halves"}, fill))
+	first := recorder.Enqueued()[0]
+	expect(t, "1h0m0s u "+batch.ID+" "+batch.JobID, first.Delay, first.Unique, first.Key, recorder.Callback(batch.ID).ID)
+	expect(t, "<4><> failed with 1 of 2; 3: odd", must(recorder.RunBatch(ctx, worker, batch.ID)))
+	batch = must(client.Batch(ctx, kathikon.NewBatch{Then: &then, When: "succeeded"}, fill))
+	_, err := recorder.RunBatch(ctx, worker, batch.ID)
+	expect(t, "batch "+batch.ID+" has failed, so its callback job would not run", err)
+}
+
+func TestABulkEnqueueReturnsTheStoredIDs(t *testing.T) {
+	there := serve(t, says(200, "application/json", `{"new":2,"errors":[],"ids":[{"line":2,"id":"scoped"}]}`))
+	jobs := []kathikon.NewJob{{Task: "w", Options: kathikon.Options{ID: "first"}}, {Task: "w"}}
+	expect(t, "[first scoped]", must(clientOf(t, kathikon.Config{URL: there.URL}).EnqueueMany(soon(t), jobs)).IDs)
+}
