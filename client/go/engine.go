@@ -262,12 +262,12 @@ func (e *engine) claimJobs() error {
 			e.requested, e.singleClaims = 1, e.singleClaims-1
 		}
 	}
-	wait := claimWait
+	count, wait := e.requested, claimWait
 	if e.quiet {
 		wait = 0
 	}
 	e.cancelClaim = cancel
-	body := fields{"queues": e.queues(), "count": e.requested, "session": e.session, "number": e.claim, "wait_ms": wait.Milliseconds()}
+	body := fields{"queues": e.queues(), "count": count, "session": e.session, "number": e.claim, "wait_ms": wait.Milliseconds()}
 	e.mu.Unlock()
 	var response page
 	tryTimeout := shortest(claimWait*time.Duration(1+e.missed), 10*time.Second) // all nodes may be slow
@@ -280,14 +280,17 @@ func (e *engine) claimJobs() error {
 		e.missed++
 		return err
 	}
+	// If the response is undecodable, release its jobs after the next heartbeat and claim them one
+	// at a time to isolate the bad job. If the claim was for a single job, that job is the bad one.
+	var ending *outcome
+	if isUndecodable && count == 1 {
+		ending = e.leaveForNewerWorker("jobs that cannot be read", fmt.Errorf("its worker cannot read it: %w", err))
+	} else if isUndecodable {
+		ending = &outcome{"release", nil, err}
+	}
 	e.set(func() {
-		// After the next heartbeat, release the jobs and claim them one at a time to isolate the
-		// bad job. If the claim was for a single job, fail that job.
 		if isUndecodable {
-			e.undecodable, e.singleClaims = &outcome{"release", nil, err}, 2*clamp(e.Concurrency, 1, maxClaimJobs)
-			if e.requested == 1 {
-				e.undecodable = &outcome{"fail", nil, fmt.Errorf("its worker cannot read it: %w", err)}
-			}
+			e.undecodable, e.singleClaims = ending, 2*clamp(e.Concurrency, 1, maxClaimJobs)
 		}
 		e.claim, e.requested, e.missed = e.claim+1, 0, 0
 		delete(e.since, "refused")

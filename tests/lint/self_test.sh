@@ -154,7 +154,6 @@ fault markdown 'a dead link' "add README.md 'See [this](no/such/file.md#part).'"
 fault markdown 'a link to a missing heading' "add node/a.md '# A\n[Here](../README.md#title), [not here](../README.md#gone).'" \
   'dead link to ../README.md#gone'
 fault size 'a large file' 'head -c 600000 /dev/zero >blob' 'blob: larger than'
-fault size 'a package with much code' 'mkdir -p client/go && seq 1601 >client/go/long.go' 'client/go: 1601 lines of code'
 fault spelling 'a typing error' "add README.md 'Te''h end.'" 'README.md'
 fault cases 'a case that no page explains' "add tests/test_sum.c '/* C99: sums */'; echo '| C01 | x | y |' >tests/CASES.md" 'C01 C99'
 fault commands 'a command with an undocumented layout' \

@@ -67,7 +67,7 @@ passed 'the import path "kathikon"'
 cp -r "$programs/shop" "$scratch/shop"
 cd "$scratch/shop/billing" || exit 1
 {
-  sed -n '/^```sh release$/,/^```$/p' "$root/client/go/README.md" | sed "/^\`/d; s|/path/to/release|$scratch/release|"
+  awk '/^```/ { inside = /^```sh release$/; next } inside' "$root/client/go/README.md" | sed "s|/path/to/release|$scratch/release|"
   echo 'cd ../shop && go mod tidy && go mod vendor'
 } >"$scratch/release.sh"
 GOMODCACHE=$scratch/other-modules quietly bash -e "$scratch/release.sh"

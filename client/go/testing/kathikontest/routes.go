@@ -14,7 +14,7 @@ import (
 type object = map[string]any
 
 var (
-	otherWrite = regexp.MustCompile(`^(PUT /v1/schedules/[^/]+|POST /v1/jobs/[^/]+/(cancel|retry)|DELETE /v1/jobs/[^/]+)$`)
+	plainCall  = regexp.MustCompile(`^(PUT /v1/schedules/[^/]+|POST /v1/jobs/[^/]+/(cancel|retry)|DELETE /v1/jobs/[^/]+)$`)
 	endBatch   = regexp.MustCompile(`^POST /v1/batches/([^/]+)/(close|cancel)$`)
 	listBefore = regexp.MustCompile(`^GET /v1/jobs/([^/]+)/before$`)
 )
@@ -54,7 +54,7 @@ func (r *Recorder) respond(request *http.Request) (object, error) {
 		if found := r.batches[match[1]]; found != nil && found.state != "cancelled" {
 			found.state = map[string]string{"close": "closed", "cancel": "cancelled"}[match[2]]
 		}
-	case !otherWrite.MatchString(call):
+	case !plainCall.MatchString(call):
 		return nil, fmt.Errorf("%s needs a real response, which Recorded cannot provide; use Node", call)
 	}
 	r.calls = append(r.calls, call)

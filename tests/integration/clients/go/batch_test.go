@@ -41,7 +41,7 @@ func testKeyedBatch(t *testing.T, client *kathikon.Client) {
 	_, err = attempt(nil)
 	expect(t, "true []", errors.Is(err, kathikon.ErrConflict), outcomes)
 
-	for _, options := range []kathikon.NewBatch{{Key: "two\nlines"}, {Duplicates: "eror"}} {
+	for _, options := range []kathikon.NewBatch{{Key: "two\nlines"}, {Duplicates: "reject"}} {
 		_, err = client.Batch(ctx, options, nil)
 		expect(t, "true", errors.Is(err, kathikon.ErrInvalid))
 	}
