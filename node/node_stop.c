@@ -33,6 +33,7 @@ static void on_disk_closed(void *context)
 static void stop_disk(struct node *node)
 {
     backups_stop(&node->service.backups);
+    node_service_release(&node->service);
     if (node->disk != NULL) {
         disk_uv_close(node->disk, on_disk_closed, node);
     } else {

@@ -25,6 +25,7 @@
 #include "raft_fsm/base/status.h"
 
 struct command;
+struct command_batch_open;
 struct job_spec;
 struct fsm;
 
@@ -156,12 +157,22 @@ bool fsm_user_has_token(const struct fsm *fsm, struct slice name, uint32_t token
 /* Sets *@queue_out to the job's queue. Returns false if the job does not exist or was removed. */
 bool fsm_job_queue(const struct fsm *fsm, const struct kth_id *job, struct slice *queue_out);
 
-/* Returns true if @id belongs to a job, or to a removed job that is still in the dedup window. */
-bool fsm_job_is_known(const struct fsm *fsm, const struct kth_id *id);
+/* Returns true if @id belongs to a removed job that is still in the dedup window. Sets *@queue_out
+ * to that job's last queue, or to an empty slice if the queue was not recorded. */
+bool fsm_removed_job_queue(const struct fsm *fsm, const struct kth_id *id, struct slice *queue_out);
 
 /* Returns true if the existing or removed job with the id of @spec was enqueued with the same
  * @content. The content is the part of the enqueue item after the id. */
 bool fsm_job_is_same(const struct fsm *fsm, const struct job_spec *spec, struct slice content);
+
+/* Returns the hash by which the job @spec with @content would be recognized if it were repeated. */
+uint64_t fsm_content_hash(const struct fsm *fsm, const struct job_spec *spec, struct slice content);
+
+/* Returns true if @open repeats the command that opened the existing batch with its id. */
+bool fsm_batch_is_same(const struct fsm *fsm, const struct command_batch_open *open);
+
+/* Sets *@queue_out to the queue of the schedule's job. Returns false if there is no such schedule. */
+bool fsm_schedule_queue(const struct fsm *fsm, struct slice name, struct slice *queue_out);
 
 /* Sets *@batch_out to the job's batch. Returns false if the job does not exist or is not in an
  * unfinished batch. */

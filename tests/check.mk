@@ -209,7 +209,7 @@ chaos-long: $(PROGRAMS) $(CHAOS)
 
 # ---- Fresh seeds and regression seeds ----
 
-SEEDED := $(PROGRAMS) $(SIM_MAIN) $(MODEL) $(CHAOS)
+SEEDED := $(PROGRAMS) $(SIM_MAIN) $(MODEL) $(CHAOS) $(B)/tests/unit/node/access/test_teams
 run-seeds: $(B)/logs/seeds.log
 $(B)/logs/seeds.log: tests/seeds/run.sh tests/seeds/failed.txt $(SEEDED)
 	@$(TEST) -t 900 $@ $< replay

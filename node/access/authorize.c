@@ -1,5 +1,6 @@
 #include "node/access/authorize.h"
 
+#include "node/access/new_ids.h"
 #include "node/access/resolve.h"
 #include "node/access/scoped_ids.h"
 
@@ -7,10 +8,11 @@
 #include <string.h>
 
 #include "raft_fsm/base/assert.h"
-#include "raft_fsm/base/features.h"
 
 /* Byte offset of the second id in an encoded command, such as the id of a parent batch. */
 #define EXTRA_ID_AT (COMMAND_HEADER_BYTES + sizeof(struct kth_id))
+/* Byte offset of the job filter in an encoded QUERY_EVENTS. */
+#define EVENTS_JOB_AT (COMMAND_HEADER_BYTES + 16)
 
 /* ---- Rejections ---- */
 
@@ -78,26 +80,35 @@ static struct kth_id id_at(const struct authorization *a, size_t offset)
     return id;
 }
 
-/* Resolves the id at @offset, which names the job or batch on which the command acts. */
-static enum kth_status on_target(struct authorization *a, enum resolve_kind kind, uint8_t verbs,
-                                 size_t offset, struct error *err)
+/* Resolves the id at @offset, and writes the result to the command. */
+static enum kth_status on_id(struct authorization *a, struct resolve_request request, size_t offset,
+                             struct error *err)
 {
     const struct kth_id id = id_at(a, offset);
     struct kth_id resolved = id;
-    enum kth_status status = resolve_target(a, kind, verbs, &resolved, err);
+    enum kth_status status = resolve(a, request, &resolved, err);
     if (status != KTH_OK || kth_id_equal(&resolved, &id)) return status;
     return put_id(a, offset, &resolved, err);
 }
 
-/* Resolves the id at @offset, which names either a job to depend on or a batch to join. */
-static enum kth_status on_reference(struct authorization *a, enum resolve_kind kind, uint8_t verbs,
-                                    size_t offset, struct error *err)
+static struct resolve_request job_as(enum resolve_purpose purpose, uint8_t verbs)
 {
-    const struct kth_id id = id_at(a, offset);
-    struct kth_id resolved = id;
-    enum kth_status status = resolve_reference(a, kind, verbs, &resolved, err);
-    if (status != KTH_OK || kth_id_equal(&resolved, &id)) return status;
-    return put_id(a, offset, &resolved, err);
+    return (struct resolve_request){.purpose = purpose, .verbs = verbs};
+}
+
+static struct resolve_request batch_as(enum resolve_purpose purpose, uint8_t verbs)
+{
+    return (struct resolve_request){.purpose = purpose, .is_batch = true, .verbs = verbs};
+}
+
+/* Decodes the rewritten command, if there is one. Replacing an id can make a command invalid, for
+ * example if a batch and its parent batch end up with the same id. */
+static enum kth_status decode_rewritten(struct authorization *a, struct error *err)
+{
+    const char *why = NULL;
+    if (a->own.size == 0) return KTH_OK;
+    enum kth_status status = command_decode(a->bytes, &a->rewritten, &why);
+    return status == KTH_OK ? KTH_OK : error_set(err, status, "%s", why);
 }
 
 /* ---- New jobs ---- */
@@ -114,7 +125,7 @@ static enum kth_status option_jobs(struct authorization *a, uint8_t verbs, struc
 {
     enum kth_status status = KTH_OK;
     for (size_t at = 1; status == KTH_OK && at < value.size; at += sizeof(struct kth_id)) {
-        status = on_reference(a, RESOLVE_JOB, verbs, offset_of(a, value.data + at), err);
+        status = on_id(a, job_as(RESOLVE_REFERENCE, verbs), offset_of(a, value.data + at), err);
     }
     return status;
 }
@@ -129,7 +140,7 @@ static enum kth_status on_options(struct authorization *a, struct slice options,
     if (job_option_find(options, option, &value)) a->asks_for_keys = true;
 #define OPTION_BATCH(option, verbs)                                   \
     if (status == KTH_OK && job_option_find(options, option, &value)) \
-        status = on_reference(a, RESOLVE_BATCH_TO_JOIN, verbs, offset_of(a, value.data), err);
+        status = on_id(a, batch_as(RESOLVE_REFERENCE, verbs), offset_of(a, value.data), err);
 #define OPTION_ORIGIN(option, verbs)                                                             \
     if (status == KTH_OK && job_option_find(options, option, &value))                            \
         status = error_set(err, KTH_ERR_REFUSED,                                                 \
@@ -144,27 +155,19 @@ static enum kth_status on_options(struct authorization *a, struct slice options,
     return status;
 }
 
-/* Returns true if the caller's new jobs and batches can be stored under scoped ids (see
- * scoped_ids.h). Users who may enqueue to all queues always keep the ids that they chose. */
-static bool uses_scoped_ids(const struct authorization *a)
-{
-    return (a->caller->rights.everywhere & COMMAND_VERB_ENQUEUE) == 0 &&
-           feature_at(fsm_level(a->fsm), FEATURE_NAMESPACES);
-}
-
 /* Replaces the id of a new job with a scoped id if necessary. @content points into the encoded
  * command, just after the job's id. */
 static enum kth_status on_new_job(struct authorization *a, const struct job_spec *spec,
                                   struct slice content, struct error *err)
 {
-    struct kth_id other;
-    bool is_later = a->command->type != COMMAND_ENQUEUE && a->command->type != COMMAND_BATCH_ADD;
+    struct kth_id id;
     /* Other commands carry only a template for a later job, which has no id yet. */
-    if (is_later || !uses_scoped_ids(a)) return KTH_OK;
-    enum kth_status status = scoped_id_of(a->caller, &spec->id, &other, err);
-    if (status != KTH_OK) return status;
-    if (!scoped_id_is_needed(a->caller, a->fsm, spec, content, &other)) return KTH_OK;
-    return put_id(a, offset_of(a, content.data) - KTH_ID_BYTES, &other, err);
+    if (a->command->type != COMMAND_ENQUEUE && a->command->type != COMMAND_BATCH_ADD) return KTH_OK;
+    size_t offset = offset_of(a, content.data);
+    const struct slice resolved = slice_of(a->bytes.data + offset, content.size);
+    enum kth_status status = new_ids_for_job(a, spec, resolved, &id, err);
+    if (status != KTH_OK || kth_id_equal(&id, &spec->id)) return status;
+    return put_id(a, offset - KTH_ID_BYTES, &id, err);
 }
 
 /* Authorizes each job in @jobs. Skips invalid jobs, which the state machine will reject. */
@@ -211,54 +214,31 @@ static enum kth_status scope_session(struct authorization *a, struct error *err)
     return status == KTH_OK ? put_id(a, COMMAND_HEADER_BYTES, &own, err) : status;
 }
 
-static bool has_batch(const struct authorization *a, const struct kth_id *id)
+/* Replaces the id of a new batch with a scoped id if necessary, as on_new_job() does for jobs. */
+static enum kth_status on_new_batch(struct authorization *a, struct error *err)
 {
-    struct slice queue;
-    return fsm_batch_queue(a->fsm, id, &queue);
-}
-
-/* Replaces the id of a new batch with a scoped id if another user's batch already has the requested
- * id. on_new_job() does the same for jobs. */
-static enum kth_status on_new_batch(struct authorization *a, const struct kth_id *id,
-                                    struct error *err)
-{
-    struct slice queue;
-    struct kth_id other;
-    if (a->command->batch_open.owner.size > 0) {
-        return error_set(err, KTH_ERR_REFUSED,
-                         "a request to open a batch cannot specify an owner, because the node sets "
-                         "the owner itself");
-    }
-    if (!uses_scoped_ids(a)) return KTH_OK;
-    enum kth_status status = scoped_id_of(a->caller, id, &other, err);
-    if (status != KTH_OK) return status;
-    bool is_others = fsm_batch_queue(a->fsm, id, &queue) && queue.size > 0 &&
-                     !rights_allow(&a->caller->rights, COMMAND_VERB_SOME, queue);
-    return is_others || has_batch(a, &other) ? put_id(a, COMMAND_HEADER_BYTES, &other, err)
-                                             : KTH_OK;
-}
-
-/* Rewrites a query about a job or batch to use the caller's scoped id. This happens only if the
- * caller sees nothing under the requested id, and a job or batch exists under the scoped id. */
-static enum kth_status on_query_target(struct authorization *a, uint8_t verbs, struct error *err)
-{
-    const struct rights *rights = &a->caller->rights;
     struct kth_id id;
-    struct kth_id other;
-    struct slice queue;
-    uint16_t type = a->command->type;
-    bool is_job = type == QUERY_JOB || type == QUERY_WAIT || type == QUERY_BEFORE;
-    bool is_batch = type == QUERY_BATCH || type == QUERY_MEMBERS;
-    if ((!is_job && !is_batch) || (rights->everywhere & verbs) != 0) return KTH_OK;
-    if (a->fsm == NULL) return KTH_OK; /* The query will fail because the node is starting. */
-    id = id_at(a, COMMAND_HEADER_BYTES);
-    bool exists =
-        is_job ? fsm_job_queue(a->fsm, &id, &queue) : fsm_batch_queue(a->fsm, &id, &queue);
-    if (exists && (queue.size == 0 || rights_allow(rights, verbs, queue))) return KTH_OK;
-    enum kth_status status = scoped_id_of(a->caller, &id, &other, err);
+    enum kth_status status = decode_rewritten(a, err);
     if (status != KTH_OK) return status;
-    exists = is_job ? fsm_job_is_known(a->fsm, &other) : has_batch(a, &other);
-    return exists ? put_id(a, COMMAND_HEADER_BYTES, &other, err) : KTH_OK;
+    const struct command_batch_open *open = &authorized_command(a)->batch_open;
+    status = new_ids_for_batch(a, open, &id, err);
+    if (status != KTH_OK || kth_id_equal(&id, &open->id)) return status;
+    return put_id(a, COMMAND_HEADER_BYTES, &id, err);
+}
+
+/* Resolves the id in a query about a job or batch. */
+static enum kth_status on_query(struct authorization *a, uint8_t verbs, struct error *err)
+{
+    if (a->fsm == NULL) return KTH_OK; /* The query will fail because the node is starting. */
+    switch (a->command->type) {
+    case QUERY_JOB:
+    case QUERY_WAIT:
+    case QUERY_BEFORE: return on_id(a, job_as(RESOLVE_QUERY, verbs), COMMAND_HEADER_BYTES, err);
+    case QUERY_EVENTS: return on_id(a, job_as(RESOLVE_QUERY, verbs), EVENTS_JOB_AT, err);
+    case QUERY_BATCH:
+    case QUERY_MEMBERS: return on_id(a, batch_as(RESOLVE_QUERY, verbs), COMMAND_HEADER_BYTES, err);
+    default: return KTH_OK;
+    }
 }
 
 static enum kth_status on_finished(struct authorization *a, uint8_t verbs, struct error *err)
@@ -272,7 +252,7 @@ static enum kth_status on_finished(struct authorization *a, uint8_t verbs, struc
     size_t left = items.items.size;
     while (status == KTH_OK && complete_next(&items, &item, &validity, &why)) {
         /* The id is the item's first field. */
-        status = on_target(a, RESOLVE_JOB, verbs, end - left, err);
+        status = on_id(a, job_as(RESOLVE_TARGET, verbs), end - left, err);
         left = items.items.size;
     }
     return status;
@@ -284,7 +264,7 @@ static enum kth_status check_job(struct authorization *a, uint8_t verbs, struct 
 {
     enum kth_status status = on_any(a, verbs, err);
     if (status != KTH_OK) return status;
-    return on_target(a, RESOLVE_JOB, verbs, COMMAND_HEADER_BYTES, err);
+    return on_id(a, job_as(RESOLVE_TARGET, verbs), COMMAND_HEADER_BYTES, err);
 }
 
 static enum kth_status check_jobs(struct authorization *a, uint8_t verbs, struct error *err)
@@ -315,13 +295,17 @@ static enum kth_status check_schedule(const struct authorization *a, uint8_t ver
     return reject(a, verbs, "schedule", name, err);
 }
 
-static enum kth_status check_batch(struct authorization *a, uint8_t verbs, const struct kth_id *id,
-                                   struct error *err)
+static enum kth_status check_batch(struct authorization *a, uint8_t verbs, struct error *err)
 {
     enum kth_status status = on_any(a, verbs, err);
     if (status != KTH_OK) return status;
-    if (a->command->type == COMMAND_BATCH_OPEN) return on_new_batch(a, id, err);
-    return on_target(a, RESOLVE_BATCH, verbs, COMMAND_HEADER_BYTES, err);
+    if (a->command->type != COMMAND_BATCH_OPEN) {
+        return on_id(a, batch_as(RESOLVE_TARGET, verbs), COMMAND_HEADER_BYTES, err);
+    }
+    if (a->command->batch_open.owner.size == 0) return KTH_OK;
+    return error_set(err, KTH_ERR_REFUSED,
+                     "a request to open a batch cannot specify an owner, because the node sets the "
+                     "owner itself");
 }
 
 static enum kth_status check_session(struct authorization *a, uint8_t verbs, struct error *err)
@@ -351,6 +335,12 @@ static enum kth_status extra_new_job(struct authorization *a, struct slice job, 
     return job.size == 0 ? KTH_OK : on_jobs_in(a, job, err);
 }
 
+static enum kth_status extra_run(struct authorization *a, struct error *err)
+{
+    enum kth_status status = decode_rewritten(a, err);
+    return status == KTH_OK ? new_ids_for_run(a, authorized_command(a), err) : status;
+}
+
 /* Authorizes the other objects that the command names besides its main object, such as a parent
  * batch. EXTRA_OBJECT_TABLE lists these objects. */
 static enum kth_status check_extra_objects(struct authorization *a, struct error *err)
@@ -359,8 +349,8 @@ static enum kth_status check_extra_objects(struct authorization *a, struct error
     enum kth_status status = KTH_OK;
 #define EXTRA_QUEUE(name, verb) extra_queue(a, verb, name, err)
 #define EXTRA_MADE(job, verb)   extra_new_job(a, job, err)
-#define EXTRA_BATCH(id, verb)   on_reference(a, RESOLVE_BATCH_TO_JOIN, verb, EXTRA_ID_AT, err)
-#define EXTRA_NEW(id, verb)     KTH_OK
+#define EXTRA_BATCH(id, verb)   on_id(a, batch_as(RESOLVE_REFERENCE, verb), EXTRA_ID_AT, err)
+#define EXTRA_NEW(id, verb)     extra_run(a, err)
 #define EXTRA_INSIDER(id, verb) KTH_OK /* may_run_member() in resolve.c checks this. */
 #define EXTRA_FILTER(id, verb)  KTH_OK
 #define X(of, body, field, object, verb)         \
@@ -380,7 +370,7 @@ static enum kth_status check_object(struct authorization *a, uint8_t verbs, stru
 #define CHECK_QUEUE(body, field)    on_queue(a, verbs, command->body.field, err)
 #define CHECK_QUEUES(body, field)   check_queues(a, verbs, err)
 #define CHECK_SCHEDULE(body, field) check_schedule(a, verbs, command->body.field, err)
-#define CHECK_BATCH(body, field)    check_batch(a, verbs, &command->body.field, err)
+#define CHECK_BATCH(body, field)    check_batch(a, verbs, err)
 #define CHECK_SESSION(body, field)  check_session(a, verbs, err)
 #define CHECK_NOTHING(body, field)  reject_needs_cluster(a, err)
 #define X(type, number, name, body, since, kind, verb, object, field) \
@@ -407,16 +397,6 @@ static enum kth_status set_paused_by(struct authorization *a, struct error *err)
     return KTH_OK;
 }
 
-/* Decodes the rewritten command, if there is one. Replacing an id can make a command invalid, for
- * example if a batch and its parent batch end up with the same id. */
-static enum kth_status decode_rewritten(struct authorization *a, struct error *err)
-{
-    const char *why = NULL;
-    if (a->own.size == 0) return KTH_OK;
-    enum kth_status status = command_decode(a->bytes, &a->rewritten, &why);
-    return status == KTH_OK ? KTH_OK : error_set(err, status, "%s", why);
-}
-
 static enum kth_status check_permissions(struct authorization *a, struct error *err)
 {
     uint8_t verbs = (uint8_t)command_info(a->command->type)->verb;
@@ -428,16 +408,20 @@ static enum kth_status check_permissions(struct authorization *a, struct error *
         return error_set(err, KTH_ERR_REFUSED,
                          "only the leader can propose this command: clients cannot send it");
     }
-    if (caller_is_superuser(a->caller) || verbs == COMMAND_VERB_ANYBODY) return KTH_OK;
+    if (caller_is_superuser(a->caller)) return new_ids_of_superuser(a, err);
+    if (verbs == COMMAND_VERB_ANYBODY) return KTH_OK;
     if ((verbs & COMMAND_VERB_CLUSTER) != 0) return reject_needs_cluster(a, err);
     if (!command_is_query(a->command->type)) {
         enum kth_status status = check_object(a, verbs, err);
-        return status == KTH_OK ? check_extra_objects(a, err) : status;
+        if (status == KTH_OK) status = check_extra_objects(a, err);
+        /* A new batch gets its id last, because a repeat is recognized by its resolved ids. */
+        bool opens_batch = a->command->type == COMMAND_BATCH_OPEN;
+        return status == KTH_OK && opens_batch ? on_new_batch(a, err) : status;
     }
     /* QUERY_NODE reveals data about all queues, so it requires permission for all queues. */
     if (a->command->type == QUERY_NODE) return on_queue(a, verbs, slice_of(NULL, 0), err);
     enum kth_status status = on_any(a, verbs, err);
-    return status == KTH_OK ? on_query_target(a, verbs, err) : status;
+    return status == KTH_OK ? on_query(a, verbs, err) : status;
 }
 
 enum kth_status authorize(struct authorization *a, struct error *err)

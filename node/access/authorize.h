@@ -8,11 +8,14 @@
 #define KTH_NODE_ACCESS_AUTHORIZE_H
 
 #include "node/access/caller.h"
+#include "node/access/proposed_ids.h"
 #include "raft_fsm/command/command.h"
 
 struct authorization {
     const struct caller *caller;
     const struct fsm *fsm;
+    /* Receives the ids that the command creates. NULL if the cluster has no users. */
+    struct proposed_ids *proposed;
     const struct command *command;
     struct slice bytes; /* The encoded command, replaced if the command is rewritten. */
     struct buffer own;  /* Holds the rewritten command. Release it after authorize(). */
@@ -23,8 +26,9 @@ struct authorization {
 
 /* Decides whether the caller may send the command, and rewrites the command if necessary. After
  * KTH_OK, authorized_command() returns the command to execute. On failure, returns KTH_ERR_REFUSED,
- * KTH_ERR_NOMEM, or a decoding error if the rewritten command is invalid. This function does not
- * filter query results; the state machine omits what the caller may not see. */
+ * KTH_ERR_NOMEM, KTH_ERR_OVERLOADED, or a decoding error if the rewritten command is invalid. In
+ * either case, commit or roll back auth->proposed afterwards. This function does not filter query
+ * results; the state machine omits what the caller may not see. */
 enum kth_status authorize(struct authorization *auth, struct error *err);
 
 /* Returns the command to execute, which auth->bytes encodes. */

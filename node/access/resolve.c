@@ -1,14 +1,14 @@
 #include "node/access/resolve.h"
 
+#include "node/access/id_lookup.h"
 #include "node/access/scoped_ids.h"
 
-enum verdict { VERDICT_UNKNOWN, VERDICT_ALLOWED, VERDICT_DENIED };
-
-struct lookup {
-    const struct authorization *auth;
-    enum resolve_kind kind;
-    uint8_t verbs;
-    enum verdict if_unknown; /* The verdict for an id that does not exist. */
+enum verdict {
+    VERDICT_UNKNOWN,
+    VERDICT_DENIED,
+    VERDICT_ALLOWED,
+    VERDICT_REMOVED,   /* A removed job that the caller could have used. */
+    VERDICT_UNRECORDED /* A removed job whose queue was not recorded. */
 };
 
 /* Returns true if the command names a job in @batch and the caller may claim from that job's queue.
@@ -26,50 +26,64 @@ static bool may_run_member(const struct authorization *a, const struct kth_id *b
            rights_allow(&a->caller->rights, COMMAND_VERB_CLAIM, queue);
 }
 
-static enum verdict verdict_on(const struct lookup *lookup, const struct kth_id *id)
+static enum verdict verdict_on(const struct authorization *a, struct resolve_request request,
+                               const struct kth_id *id)
 {
-    const struct authorization *a = lookup->auth;
-    struct slice queue;
-    bool exists = lookup->kind == RESOLVE_JOB ? fsm_job_queue(a->fsm, id, &queue)
-                                              : fsm_batch_queue(a->fsm, id, &queue);
-    if (!exists) return VERDICT_UNKNOWN;
-    bool is_allowed = queue.size == 0 || /* Any user may use a batch without an owner. */
-                      rights_allow(&a->caller->rights, lookup->verbs, queue) ||
-                      (lookup->kind == RESOLVE_BATCH_TO_JOIN && may_run_member(a, id));
+    const struct rights *rights = &a->caller->rights;
+    const struct id_holder holder = id_lookup(a, request.is_batch, id);
+    if (holder.presence == ID_UNKNOWN) return VERDICT_UNKNOWN;
+    if (holder.presence == ID_REMOVED) {
+        if (holder.queue.size == 0) return VERDICT_UNRECORDED;
+        return rights_allow(rights, request.verbs, holder.queue) ? VERDICT_REMOVED : VERDICT_DENIED;
+    }
+    if ((rights->everywhere & request.verbs) != 0) return VERDICT_ALLOWED;
+    if (holder.is_contested) return VERDICT_DENIED;
+    bool joins = request.is_batch && request.purpose == RESOLVE_REFERENCE;
+    bool is_allowed = holder.queue.size == 0 || /* Any user may use a batch without an owner. */
+                      rights_allow(rights, request.verbs, holder.queue) ||
+                      (joins && may_run_member(a, id));
     return is_allowed ? VERDICT_ALLOWED : VERDICT_DENIED;
 }
 
-static bool may_use(const struct lookup *lookup, const struct kth_id *id)
+static bool may_use_scoped(const struct authorization *a, struct resolve_request request,
+                           const struct kth_id *id)
 {
-    enum verdict verdict = verdict_on(lookup, id);
-    return (verdict == VERDICT_UNKNOWN ? lookup->if_unknown : verdict) == VERDICT_ALLOWED;
+    enum verdict verdict = verdict_on(a, request, id);
+    return verdict == VERDICT_ALLOWED || verdict == VERDICT_REMOVED ||
+           (verdict == VERDICT_UNRECORDED && request.purpose != RESOLVE_TARGET);
 }
 
-static enum kth_status resolve(const struct lookup *lookup, struct kth_id *id_inout,
-                               struct error *err)
+static enum kth_status hide(const struct authorization *a, struct resolve_request request,
+                            struct kth_id *id_inout, struct error *err)
 {
-    const struct caller *caller = lookup->auth->caller;
     const struct kth_id given = *id_inout;
-    if (may_use(lookup, &given)) return KTH_OK;
-    enum kth_status status = scoped_id_of(caller, &given, id_inout, err);
-    if (status != KTH_OK || may_use(lookup, id_inout)) return status;
-    status = scoped_id_unowned(&given, id_inout, err);
-    if (status != KTH_OK || verdict_on(lookup, id_inout) != VERDICT_DENIED) return status;
+    enum kth_status status = scoped_id_unowned(&given, id_inout, err);
+    if (status != KTH_OK || verdict_on(a, request, id_inout) != VERDICT_DENIED) return status;
     /* The fallback id is in use, which happens only if another user computed it on purpose. */
     return error_set(err, KTH_ERR_REFUSED,
                      "user '%s' has no permission to use the %s that the request refers to",
-                     caller->name, lookup->kind == RESOLVE_JOB ? "job" : "batch");
+                     a->caller->name, request.is_batch ? "batch" : "job");
 }
 
-enum kth_status resolve_target(const struct authorization *auth, enum resolve_kind kind,
-                               uint8_t verbs, struct kth_id *id_inout, struct error *err)
+enum kth_status resolve(const struct authorization *a, struct resolve_request request,
+                        struct kth_id *id_inout, struct error *err)
 {
-    if ((auth->caller->rights.everywhere & verbs) != 0) return KTH_OK;
-    return resolve(&(struct lookup){auth, kind, verbs, VERDICT_DENIED}, id_inout, err);
-}
+    const struct rights *rights = &a->caller->rights;
+    bool may_use_all = (rights->everywhere & request.verbs) != 0;
+    bool is_team = (rights->somewhere & ~rights->everywhere & COMMAND_VERB_ENQUEUE) != 0;
+    if ((may_use_all && !is_team) || kth_id_is_zero(id_inout)) return KTH_OK;
+    enum verdict verdict = verdict_on(a, request, id_inout);
+    if (verdict == VERDICT_ALLOWED) return KTH_OK;
 
-enum kth_status resolve_reference(const struct authorization *auth, enum resolve_kind kind,
-                                  uint8_t verbs, struct kth_id *id_inout, struct error *err)
-{
-    return resolve(&(struct lookup){auth, kind, verbs, VERDICT_ALLOWED}, id_inout, err);
+    struct scoped_ids scoped;
+    enum kth_status status = scoped_ids_of(a->caller, id_inout, &scoped, err);
+    if (status != KTH_OK) return status;
+    for (size_t i = 0; i < scoped.count && (i == 0 || verdict != VERDICT_REMOVED); i++) {
+        if (!may_use_scoped(a, request, &scoped.ids[i])) continue;
+        *id_inout = scoped.ids[i];
+        return KTH_OK;
+    }
+    bool keeps_id = verdict == VERDICT_REMOVED || may_use_all || request.purpose == RESOLVE_QUERY ||
+                    (request.purpose == RESOLVE_REFERENCE && verdict != VERDICT_DENIED);
+    return keeps_id ? KTH_OK : hide(a, request, id_inout, err);
 }

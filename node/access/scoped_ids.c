@@ -9,6 +9,11 @@
  * starts with them, the node replaces that id. */
 static const uint8_t mark[] = {'o', 'w', 'n', 0};
 
+bool scoped_id_is_marked(const struct kth_id *id)
+{
+    return memcmp(id->bytes, mark, sizeof(mark)) == 0;
+}
+
 static enum kth_status hash_of(struct slice owner, const struct kth_id *id,
                                uint8_t hash_out[SECRET_HASH_BYTES], struct error *err)
 {
@@ -37,6 +42,23 @@ enum kth_status scoped_id_of(const struct caller *caller, const struct kth_id *i
     return scoped_id_under(rights_owner_pattern(&caller->rights), id, id_out, err);
 }
 
+enum kth_status scoped_ids_of(const struct caller *caller, const struct kth_id *id,
+                              struct scoped_ids *ids_out, struct error *err)
+{
+    const struct slice own = rights_owner_pattern(&caller->rights);
+    struct slice list = caller->rights.list;
+    struct user_right right;
+    ids_out->count = 0;
+    if (own.size == 0) return KTH_OK;
+    enum kth_status status = scoped_id_of(caller, id, &ids_out->ids[ids_out->count++], err);
+    while (status == KTH_OK && user_right_next(&list, &right)) {
+        if ((right.verbs & COMMAND_VERB_ENQUEUE) == 0 || slice_equal(right.pattern, own)) continue;
+        KTH_ASSERT(ids_out->count < KTH_RIGHTS_MAX);
+        status = scoped_id_under(right.pattern, id, &ids_out->ids[ids_out->count++], err);
+    }
+    return status;
+}
+
 enum kth_status scoped_id_unowned(const struct kth_id *id, struct kth_id *id_out, struct error *err)
 {
     return scoped_id_under(slice_of(NULL, 0), id, id_out, err);
@@ -49,17 +71,4 @@ enum kth_status scoped_id_of_session(const struct caller *caller, const struct k
     enum kth_status status = hash_of(caller_name(caller), id, hash, err);
     if (status == KTH_OK) memcpy(id_out->bytes, hash, sizeof(*id_out));
     return status;
-}
-
-bool scoped_id_is_needed(const struct caller *caller, const struct fsm *fsm,
-                         const struct job_spec *spec, struct slice content,
-                         const struct kth_id *scoped_id)
-{
-    struct slice queue;
-    if (fsm_job_is_same(fsm, spec, content)) return false; /* The request is a retry. */
-    if (fsm_job_queue(fsm, &spec->id, &queue)) {
-        return !rights_allow(&caller->rights, COMMAND_VERB_SOME, queue);
-    }
-    return fsm_job_is_known(fsm, scoped_id) || fsm_job_is_known(fsm, &spec->id) ||
-           memcmp(spec->id.bytes, mark, sizeof(mark)) == 0;
 }

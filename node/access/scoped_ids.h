@@ -10,10 +10,25 @@
 
 #include "node/access/caller.h"
 
+#define SCOPED_ID_PREFIX "6f776e00" /* How every scoped job or batch id starts, in hex. */
+
+/* Returns true if @id starts with SCOPED_ID_PREFIX. */
+bool scoped_id_is_marked(const struct kth_id *id);
+
 /* Computes the caller's scoped id for @id. Users with the same rights_owner_pattern() get the same
  * result. Returns KTH_OK or KTH_ERR_NOMEM. */
 enum kth_status scoped_id_of(const struct caller *caller, const struct kth_id *id,
                              struct kth_id *id_out, struct error *err);
+
+struct scoped_ids {
+    size_t count;
+    struct kth_id ids[KTH_RIGHTS_MAX];
+};
+
+/* Computes the result of scoped_id_of(), followed by the scoped ids under the caller's other enqueue
+ * patterns. A user who may enqueue to all queues has none. Returns KTH_OK or KTH_ERR_NOMEM. */
+enum kth_status scoped_ids_of(const struct caller *caller, const struct kth_id *id,
+                              struct scoped_ids *ids_out, struct error *err);
 
 /* Computes a replacement for @id that names no job or batch. The result is the scoped id for an
  * empty queue pattern, which no team has. */
@@ -23,16 +38,5 @@ enum kth_status scoped_id_unowned(const struct kth_id *id, struct kth_id *id_out
 /* Computes the scoped id of a session. Each user gets a different result. */
 enum kth_status scoped_id_of_session(const struct caller *caller, const struct kth_id *id,
                                      struct kth_id *id_out, struct error *err);
-
-/* Returns true if the new job @spec should be stored under @scoped_id. @content is the part of the
- * encoded job that follows the job's id. The scoped id is needed in these cases:
- *
- * - The original id belongs to a job that the caller has no permission for.
- * - The original id belonged to a different job, which has since been removed.
- * - An earlier request already stored the job under the scoped id.
- * - The original id starts with the prefix that is reserved for scoped ids. */
-bool scoped_id_is_needed(const struct caller *caller, const struct fsm *fsm,
-                         const struct job_spec *spec, struct slice content,
-                         const struct kth_id *scoped_id);
 
 #endif

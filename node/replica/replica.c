@@ -294,6 +294,7 @@ static void submit(struct replica *r)
 struct replica_pipeline replica_pipeline(const struct replica *r)
 {
     return (struct replica_pipeline){.finished = proposer_finished(&r->proposer),
+                                     .newest = proposer_pending(&r->proposer),
                                      .in_flight = r->proposer.inflight_count,
                                      .commands = proposer_commands(&r->proposer),
                                      .is_ready = proposer_is_ready(&r->proposer)};

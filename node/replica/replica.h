@@ -116,6 +116,7 @@ void replica_run(struct replica *replica);
 /* The progress of the log entries that this node has proposed as leader. */
 struct replica_pipeline {
     uint64_t finished;  /* Number of entries that were applied or abandoned. */
+    uint64_t newest;    /* Sequence number of the newest unfinished entry, or 0. */
     uint32_t in_flight; /* Number of entries submitted but not yet applied. */
     uint64_t commands;  /* Number of commands in those entries and in the next entry. */
     bool is_ready;      /* True if replica_run() would submit an entry. */

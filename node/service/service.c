@@ -64,23 +64,45 @@ static enum kth_status check(struct service *base, const struct caller *caller,
     return status;
 }
 
+static bool has_users(const struct node_service *service)
+{
+    const struct fsm *fsm = service->replica == NULL ? NULL : replica_state(service->replica);
+    return fsm != NULL && fsm_users_index(fsm) != 0;
+}
+
+/* Forgets the proposed ids whose log entries were applied, or were lost with the leadership. */
+static void expire_proposed_ids(struct node_service *service)
+{
+    if (service->proposed.count == 0 || service->replica == NULL) return;
+    proposed_ids_expire(&service->proposed, replica_pipeline(service->replica).finished);
+}
+
 /* Authorizes a request, and logs the request if it is rejected. This is the only place that calls
  * authorize(). Call this function only on the node that serves the request, not on a node that
- * forwards it. After KTH_OK, the caller releases auth->own. */
-static enum kth_status authorize_request(const struct node_service *service,
+ * forwards it. After KTH_OK, the caller releases auth->own, and for a command also commits or
+ * rolls back service->proposed. */
+static enum kth_status authorize_request(struct node_service *service,
                                          const struct service_call *ask, struct authorization *auth,
                                          struct error *err)
 {
+    expire_proposed_ids(service);
     *auth = (struct authorization){
         .caller = ask->caller,
         .fsm = service->replica == NULL ? NULL : replica_state(service->replica),
+        .proposed = has_users(service) ? &service->proposed : NULL,
         .command = ask->command,
         .bytes = ask->command->bytes,
     };
     buffer_init(&auth->own, KTH_COMMAND_BYTES_MAX);
     enum kth_status status = authorize(auth, err);
-    if (status == KTH_ERR_REFUSED) audit_hook_denied(service, ask, err);
-    if (status != KTH_OK) buffer_release(&auth->own);
+    if (status == KTH_OK) return KTH_OK;
+    if (status == KTH_ERR_REFUSED) {
+        audit_hook_denied(service, ask, err);
+    } else {
+        audit_hook_invalid(service, ask, status, err);
+    }
+    proposed_ids_rollback(&service->proposed);
+    buffer_release(&auth->own);
     return status;
 }
 
@@ -104,7 +126,12 @@ static enum kth_status authorize_and_submit(struct node_service *service,
     audit_hook_watch(service, &auth, proposal);
     status = to(service->replica, authorized_command(&auth), proposal);
     buffer_release(&auth.own);
-    if (status != KTH_OK) audit_hook_abort(proposal, status);
+    if (status != KTH_OK) {
+        proposed_ids_rollback(&service->proposed);
+        audit_hook_abort(proposal, status);
+    } else if (service->proposed.uncommitted != NULL) {
+        proposed_ids_commit(&service->proposed, replica_pipeline(service->replica).newest);
+    }
     return status;
 }
 
@@ -407,7 +434,13 @@ void node_service_init(struct node_service *service, uint64_t id)
     access_init(&service->access, id);
 }
 
+void node_service_release(struct node_service *service)
+{
+    proposed_ids_release(&service->proposed);
+}
+
 void node_service_changed(struct node_service *service)
 {
+    expire_proposed_ids(service);
     service->leader_stale = true;
 }

@@ -5,6 +5,7 @@
 
 #include "node/access/access.h"
 #include "node/access/audit.h"
+#include "node/access/proposed_ids.h"
 #include "node/replica/replica.h"
 #include "node/service/backups.h"
 #include "rpc/service.h"
@@ -23,6 +24,7 @@ struct node_service {
     struct schedule_planner *calendar; /* If NULL, cron expressions are not validated. */
     struct backups backups;
     struct access access;
+    struct proposed_ids proposed;
     struct audit *audit; /* NULL if the audit log is disabled. */
     /* Writes @text to the process log. An @important line bypasses the rate limit. */
     void (*on_line)(void *context, int level, bool important, const char *text);
@@ -41,6 +43,7 @@ struct node_service {
 };
 
 void node_service_init(struct node_service *service, uint64_t node_id);
+void node_service_release(struct node_service *service);
 
 /* Invalidates the cached leader information. Call this when the role, the leader, the cluster id or
  * a member's client address may have changed. */

@@ -70,6 +70,12 @@ static bool is_same(const struct fsm *fsm, const struct batch *batch,
            job_compare_templates(batch_job(batch), open->job, fsm->core.level);
 }
 
+bool fsm_batch_is_same(const struct fsm *fsm, const struct command_batch_open *open)
+{
+    uint32_t slot = batch_table_find(&fsm->batches, &open->id);
+    return slot != SLOT_NONE && is_same(fsm, batch_at(&fsm->batches, slot), open);
+}
+
 /* Checks that the batch and its callback job can be stored. Returns KTH_OK, or an error with a
  * message in *@why. */
 static enum kth_status check_capacity(const struct fsm *fsm, const struct command_batch_open *open,

@@ -56,7 +56,7 @@ static uint32_t key_holder_of(const struct fsm *fsm, const struct job_spec *spec
     struct job_unique unique;
     *replace_out = false;
     if (spec->options.size == 0 || !job_unique_find(spec->options, &unique)) return SLOT_NONE;
-    uint32_t key_holder = keys_holder(fsm, &unique);
+    uint32_t key_holder = keys_holder(fsm, &unique, spec->queue);
     if (key_holder == SLOT_NONE || unique.replace == 0) return key_holder;
     const struct job *job = job_at(&fsm->jobs, key_holder);
     bool waits = job->state == KTH_JOB_SCHEDULED || job->state == KTH_JOB_AVAILABLE;
@@ -223,10 +223,12 @@ static struct slice content_of(const struct job_spec *spec, struct slice item,
     return buffer_slice(memory);
 }
 
-bool fsm_job_is_known(const struct fsm *fsm, const struct kth_id *id)
+uint64_t fsm_content_hash(const struct fsm *fsm, const struct job_spec *spec, struct slice content)
 {
-    return job_table_find(&fsm->jobs, id) != SLOT_NONE ||
-           tombstone_table_find(&fsm->tombstones, id) != NULL;
+    struct buffer memory;
+    uint64_t hash = job_compare_hash(content_of(spec, content, &memory), fsm->core.level);
+    buffer_release(&memory);
+    return hash;
 }
 
 bool fsm_job_is_same(const struct fsm *fsm, const struct job_spec *spec, struct slice content)
@@ -244,6 +246,16 @@ bool fsm_job_is_same(const struct fsm *fsm, const struct job_spec *spec, struct 
     return same;
 }
 
+/* Appends the id of each job. The leader may have replaced the ids that the client sent. */
+static void put_stored_ids(struct command_enqueue jobs, struct buffer *out)
+{
+    struct job_spec spec;
+    enum kth_status status;
+    while (enqueue_next(&jobs, &spec, NULL, &status, NULL)) {
+        buffer_put(out, spec.id.bytes, KTH_ID_BYTES);
+    }
+}
+
 static void enqueue_all(struct fsm *fsm, struct command_enqueue jobs, uint32_t inside,
                         struct buffer *out)
 {
@@ -252,6 +264,7 @@ static void enqueue_all(struct fsm *fsm, struct command_enqueue jobs, uint32_t i
     struct buffer memory;
     enum kth_status status = KTH_OK;
     const char *why = NULL;
+    const struct command_enqueue all = jobs;
     buffer_put_u16(out, jobs.count);
     while (enqueue_next(&jobs, &spec, &content, &status, &why)) {
         struct outcome outcome = rejection(status, why);
@@ -263,6 +276,9 @@ static void enqueue_all(struct fsm *fsm, struct command_enqueue jobs, uint32_t i
         if (outcome.status == KTH_ERR_DUPLICATE) {
             buffer_put(out, outcome.holder.bytes, KTH_ID_BYTES);
         }
+    }
+    if (all.version >= COMMAND_VERSION_LEVEL_4 && fsm_has(fsm, FEATURE_STORED_IDS)) {
+        put_stored_ids(all, out);
     }
 }
 

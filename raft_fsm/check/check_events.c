@@ -29,7 +29,7 @@ static const char *check_number(const struct fsm *fsm, uint32_t slot, uint32_t e
     if (side->events != events) return "a queue has the wrong event count";
     if (!queue_table_has_expired(&fsm->queues, slot)) return NULL;
     (*expired)++;
-    if (events == 0) return "an expired queue has no events";
+    if (!queue_side_is_referenced(side)) return "an expired queue has no events or tombstones";
     if (queue_side_has_jobs(side)) return "an expired queue has jobs";
     if (queue_table_find_any(&fsm->queues, queue_name(&fsm->queues, slot)) != slot) {
         return "an expired queue is not found by name";

@@ -110,6 +110,30 @@ bool item_result_next(struct reader *body, struct item_result *item_out)
     return true;
 }
 
+bool item_results_begin(struct slice body, size_t count, struct item_results *results_out)
+{
+    struct reader reader;
+    struct item_result item;
+    reader_init(&reader, body);
+    if (read_u16(&reader) != count || reader.failed) return false;
+    size_t first = reader.offset;
+    for (size_t i = 0; i < count; i++) {
+        if (!item_result_next(&reader, &item)) return false;
+    }
+    size_t left = reader_left(&reader);
+    if (left != 0 && left != count * KTH_ID_BYTES) return false;
+    reader_init(&results_out->items, slice_of(body.data + first, reader.offset - first));
+    reader_init(&results_out->ids, slice_of(body.data + reader.offset, left));
+    return true;
+}
+
+bool item_results_next(struct item_results *results, struct item_result *item_out)
+{
+    if (!item_result_next(&results->items, item_out)) return false;
+    if (reader_left(&results->ids) > 0) read_copy(&results->ids, item_out->id.bytes, KTH_ID_BYTES);
+    return true;
+}
+
 void claimed_job_encode(struct buffer *to, const struct claimed_job *job)
 {
     KTH_ASSERT(job->queue.size <= UINT16_MAX);

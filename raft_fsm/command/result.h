@@ -48,17 +48,34 @@ enum kth_status result_decode(struct slice result, struct result_header *header_
  *   finished and been removed.
  * - KTH_ERR_DUPLICATE: another job holds the unique key. `state` is the holder's state, and the
  *   holder's id follows the text.
- * - KTH_ERR_CONFLICT, KTH_ERR_INVALID or KTH_ERR_LIMIT: the job was not stored. */
+ * - KTH_ERR_CONFLICT, KTH_ERR_INVALID or KTH_ERR_LIMIT: the job was not stored.
+ *
+ * In the result of an ENQUEUE of version 3, the id of each job follows the last item. */
 struct item_result {
     enum kth_status status;
     uint8_t state; /* enum kth_job_state after the command, or 0 if there is no such job. */
     struct slice text;
     struct kth_id holder; /* Zero unless the status is KTH_ERR_DUPLICATE. */
+    /* The id under which the cluster stored or looked for the job. Only item_results_next() sets
+     * this field. It is zero if the result has no ids. */
+    struct kth_id id;
 };
 
 /* Appends one item. For KTH_ERR_DUPLICATE, the caller must then append the holder's id. */
 void item_result_encode(struct buffer *to, enum kth_status status, uint8_t state, const char *text);
 bool item_result_next(struct reader *body, struct item_result *item_out);
+
+/* An iterator over the whole body of such a result. */
+struct item_results {
+    struct reader items;
+    struct reader ids; /* Empty if the result has no ids. */
+};
+
+/* Starts an iteration. Returns false unless @body is valid and has exactly @count items. */
+bool item_results_begin(struct slice body, size_t count, struct item_results *results_out);
+
+/* Decodes the next item. Returns false if no item remains. */
+bool item_results_next(struct item_results *results, struct item_result *item_out);
 
 /* One job in the result of CLAIM. The body is a u16 count followed by the jobs. The count is 0 if
  * no job was claimable. */

@@ -4,9 +4,9 @@
  * deleted or expires because it is idle (see state/idle_queues.h). A new queue gets the lowest free
  * slot. The slot is the queue's number, and is the same on every node, even after a restore.
  *
- * Events identify their queue by number, so an expired queue keeps its name and number while any
- * retained event refers to it. If a queue with that name is created during that time, the new queue
- * gets the same number. Not thread-safe. */
+ * Events and tombstones identify their queue by number, so an expired queue keeps its name and
+ * number while any of them refers to it. If a queue with that name is created during that time, the
+ * new queue gets the same number. Not thread-safe. */
 #ifndef KTH_RAFT_FSM_QUEUE_QUEUE_TABLE_H
 #define KTH_RAFT_FSM_QUEUE_QUEUE_TABLE_H
 
@@ -64,6 +64,7 @@ struct queue_side {
     /* The number of retained events that refer to this queue number, including events of deleted
      * queues that had the same number. */
     uint32_t events;
+    uint32_t tombstones; /* The number of tombstones that refer to this queue. */
 };
 
 struct queue_table {
@@ -75,9 +76,13 @@ struct queue_table {
     uint32_t expired_count;
 };
 
-/* The upper bound on queue numbers. An expired queue keeps its number only while a retained event
- * refers to it, so at most KTH_EVENTS_MAX numbers belong to expired queues. */
-#define QUEUE_SLOTS_MAX (KTH_QUEUES_MAX + KTH_EVENTS_MAX)
+/* Tombstones record only the queue numbers below this limit. Otherwise they could keep any number
+ * of deleted queues in the table. */
+#define QUEUE_SLOTS_FOR_TOMBSTONES KTH_QUEUES_MAX
+
+/* The upper bound on queue numbers. A number that tombstones do not record belongs to a live queue,
+ * or to an expired queue that a retained event refers to. */
+#define QUEUE_SLOTS_MAX (QUEUE_SLOTS_FOR_TOMBSTONES + KTH_QUEUES_MAX + KTH_EVENTS_MAX)
 
 _Static_assert(sizeof(struct kth_queue_settings) == 80,
                "this struct is part of the public ABI and the digest, so it must not change");
@@ -149,6 +154,12 @@ static inline bool queue_side_has_jobs(const struct queue_side *side)
         jobs |= side->counts[state];
     }
     return jobs != 0;
+}
+
+/* Returns true if an event or a tombstone refers to the queue's number. */
+static inline bool queue_side_is_referenced(const struct queue_side *side)
+{
+    return side->events > 0 || side->tombstones > 0;
 }
 
 struct slice queue_name(const struct queue_table *table, uint32_t slot);

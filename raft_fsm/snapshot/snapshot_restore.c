@@ -459,13 +459,13 @@ static enum kth_status index_relations(struct fsm *fsm, const struct ordered *so
     return KTH_OK;
 }
 
-/* Returns true if every expired queue still has at least one event. */
-static bool expired_queues_have_events(const struct fsm *fsm)
+/* Returns true if an event or a tombstone refers to every expired queue. */
+static bool expired_queues_are_referenced(const struct fsm *fsm)
 {
     uint32_t count = 0;
     for (uint32_t slot = 0; slot < fsm->queues.records.slot_count; slot++) {
         if (!queue_table_has_expired(&fsm->queues, slot)) continue;
-        if (queue_side_at(&fsm->queues, slot)->events > 0) count++;
+        if (queue_side_is_referenced(queue_side_at(&fsm->queues, slot))) count++;
     }
     return count == fsm->queues.expired_count;
 }
@@ -485,7 +485,7 @@ static enum kth_status finish(struct fsm_restore *restore)
     if (fsm->schedules.records.used != restore->head.sums.schedules) return KTH_ERR_CORRUPT;
     if (fsm->batches.records.used != restore->head.sums.batches) return KTH_ERR_CORRUPT;
     if (restore->event_last != fsm->core.event) return KTH_ERR_CORRUPT;
-    if (!expired_queues_have_events(fsm)) return KTH_ERR_CORRUPT;
+    if (!expired_queues_are_referenced(fsm)) return KTH_ERR_CORRUPT;
     status = index_batches(fsm);
     if (status != KTH_OK) return status;
 

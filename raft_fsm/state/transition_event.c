@@ -8,9 +8,7 @@ static void on_overwritten(struct fsm *fsm, uint32_t slot)
     struct queue_side *side = queue_side_at(&fsm->queues, slot);
     KTH_ASSERT(side->events > 0);
     side->events--;
-    if (side->events == 0 && queue_table_has_expired(&fsm->queues, slot)) {
-        transition_queue_remove(fsm, slot);
-    }
+    if (side->events == 0) transition_queue_unreferenced(fsm, slot);
 }
 
 static inline void put(struct fsm *fsm, const struct event *event)

@@ -46,21 +46,45 @@ static uint32_t unless_expired(const struct fsm *fsm, uint32_t slot,
     return age_ms < unique->span_ms ? slot : SLOT_NONE;
 }
 
-uint32_t keys_holder(const struct fsm *fsm, const struct job_unique *wanted)
+/* Returns the oldest job in @queue that holds @key in any namespace, or SLOT_NONE. A queue can have
+ * several holders if they were enqueued below feature level 4, or were moved there. */
+static uint32_t holder_in_queue(const struct fsm *fsm, struct slice key, struct slice queue)
+{
+    struct hash_probe probe;
+    struct job_unique unique;
+    uint32_t oldest = SLOT_NONE;
+    uint32_t slot = hash_index_first(&fsm->jobs.by_key, key_hash_text(key), &probe);
+    for (; slot != SLOT_NONE; slot = hash_index_next(&fsm->jobs.by_key, &probe)) {
+        const struct job *job = job_at(&fsm->jobs, slot);
+        bool holds = unique_of(job, &unique) && slice_equal(unique.key, key) &&
+                     slice_equal(queue_name(&fsm->queues, job->queue), queue) &&
+                     unless_expired(fsm, slot, &unique) != SLOT_NONE;
+        if (holds && (oldest == SLOT_NONE || job->seq < job_at(&fsm->jobs, oldest)->seq)) {
+            oldest = slot;
+        }
+    }
+    return oldest;
+}
+
+uint32_t keys_holder(const struct fsm *fsm, const struct job_unique *wanted, struct slice queue)
 {
     struct job_unique unique;
     uint32_t slot = find(fsm, wanted->key, wanted->space, &unique);
     slot = unless_expired(fsm, slot, &unique);
-    if (slot != SLOT_NONE || wanted->space.size == 0) return slot;
-    slot = find_shared(fsm, wanted, &unique);
-    return unless_expired(fsm, slot, &unique);
+    if (slot == SLOT_NONE && wanted->space.size > 0) {
+        slot = find_shared(fsm, wanted, &unique);
+        slot = unless_expired(fsm, slot, &unique);
+    }
+    if (slot != SLOT_NONE || !fsm_has(fsm, FEATURE_SAME_QUEUE_KEYS)) return slot;
+    return holder_in_queue(fsm, wanted->key, queue);
 }
 
 uint32_t keys_retry_blocker(const struct fsm *fsm, const struct job *job)
 {
     struct job_unique unique;
     if (!job_is_finished(job) || !unique_of(job, &unique)) return SLOT_NONE;
-    return unique.until == KTH_UNIQUE_SPAN ? SLOT_NONE : keys_holder(fsm, &unique);
+    if (unique.until == KTH_UNIQUE_SPAN) return SLOT_NONE;
+    return keys_holder(fsm, &unique, queue_name(&fsm->queues, job->queue));
 }
 
 void keys_revoke(struct fsm *fsm, uint32_t slot)

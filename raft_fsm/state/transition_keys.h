@@ -16,8 +16,9 @@
 /* Returns the slot of the job that holds the key in @wanted, or SLOT_NONE. A holder in the shared
  * namespace counts too if its queue matches the namespace pattern of @wanted. For example, a holder
  * in the queue mail.eu blocks the key in the namespace mail.*. This rule covers jobs that were
- * enqueued before their user had a namespace. */
-uint32_t keys_holder(const struct fsm *fsm, const struct job_unique *wanted);
+ * enqueued before their user had a namespace. Since feature level 4, a holder in @queue, the queue
+ * of the job that wants the key, counts in any namespace. */
+uint32_t keys_holder(const struct fsm *fsm, const struct job_unique *wanted, struct slice queue);
 
 /* Releases the unique key of a job that is being replaced, even if the job's `until` rule would
  * keep the key longer. */

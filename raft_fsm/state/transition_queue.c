@@ -116,7 +116,7 @@ void transition_queue_remove(struct fsm *fsm, uint32_t slot)
 
 void transition_queue_expire(struct fsm *fsm, uint32_t slot)
 {
-    if (queue_side_at(&fsm->queues, slot)->events == 0) {
+    if (!queue_side_is_referenced(queue_side_at(&fsm->queues, slot))) {
         transition_queue_remove(fsm, slot);
         return;
     }
@@ -125,4 +125,12 @@ void transition_queue_expire(struct fsm *fsm, uint32_t slot)
     count_out(fsm, slot);
     queue_table_expire(&fsm->queues, slot);
     count_in(fsm, slot);
+}
+
+void transition_queue_unreferenced(struct fsm *fsm, uint32_t slot)
+{
+    if (!queue_side_is_referenced(queue_side_at(&fsm->queues, slot)) &&
+        queue_table_has_expired(&fsm->queues, slot)) {
+        transition_queue_remove(fsm, slot);
+    }
 }

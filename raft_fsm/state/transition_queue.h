@@ -27,7 +27,12 @@ void transition_queue_served(struct fsm *fsm, uint32_t slot, uint64_t served);
 /* Deletes an empty or expired queue. */
 void transition_queue_remove(struct fsm *fsm, uint32_t slot);
 
-/* Expires an empty queue. The queue's name is kept while events still refer to its number. */
+/* Expires an empty queue. The queue's name is kept while events or tombstones refer to its
+ * number. */
 void transition_queue_expire(struct fsm *fsm, uint32_t slot);
+
+/* Removes the queue if it has expired and nothing refers to it. Call after dropping an event or a
+ * tombstone of the queue. */
+void transition_queue_unreferenced(struct fsm *fsm, uint32_t slot);
 
 #endif

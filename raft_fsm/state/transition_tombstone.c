@@ -1,5 +1,7 @@
 #include "raft_fsm/state/transition_tombstone.h"
 
+#include "raft_fsm/state/transition_queue.h"
+
 bool tombstone_find(const struct fsm *fsm, const struct kth_id *id, struct tombstone *found_out)
 {
     const struct tombstone *found = tombstone_table_find(&fsm->tombstones, id);
@@ -44,6 +46,21 @@ bool id_is_known(const struct fsm *fsm, const struct kth_id *id)
            tombstone_table_find(&fsm->tombstones, id) != NULL;
 }
 
+bool fsm_removed_job_queue(const struct fsm *fsm, const struct kth_id *id, struct slice *queue_out)
+{
+    struct tombstone removed;
+    if (!tombstone_find(fsm, id, &removed)) return false;
+    *queue_out = removed.queue_ref == 0 ? slice_of(NULL, 0)
+                                        : queue_name(&fsm->queues, removed.queue_ref - 1);
+    return true;
+}
+
+static bool may_record_queue(const struct fsm *fsm, uint32_t queue)
+{
+    return fsm_has(fsm, FEATURE_TOMBSTONE_QUEUES) && queue < QUEUE_SLOTS_FOR_TOMBSTONES &&
+           (queue_table_has(&fsm->queues, queue) || queue_table_has_expired(&fsm->queues, queue));
+}
+
 const char *tombstone_state_error(const struct fsm *fsm, const struct tombstone *tombstone)
 {
     const char *why = tombstone_invalid_reason(tombstone);
@@ -55,6 +72,9 @@ const char *tombstone_state_error(const struct fsm *fsm, const struct tombstone 
     if (tombstone->token > fsm->core.token || tombstone->removed_ms > fsm->core.lease_ms) {
         return "a tombstone has a future lease token or removal time";
     }
+    if (tombstone->queue_ref != 0 && !may_record_queue(fsm, tombstone->queue_ref - 1)) {
+        return "a tombstone has an invalid queue number";
+    }
     bool is_there = job_table_find(&fsm->jobs, &tombstone->id) != SLOT_NONE;
     return is_there ? "an id belongs to both a job and a tombstone" : NULL;
 }
@@ -64,6 +84,9 @@ void transition_tombstone_restore(struct fsm *fsm, const struct tombstone *tombs
     tombstone_table_add(&fsm->tombstones, tombstone);
     fsm->hash_sum += tombstone_hash(tombstone);
     fsm->state_bytes += TOMBSTONE_COST;
+    if (tombstone->queue_ref != 0) {
+        queue_side_at(&fsm->queues, tombstone->queue_ref - 1)->tombstones++;
+    }
 }
 
 void transition_tombstone_add(struct fsm *fsm, const struct job *job)
@@ -75,6 +98,7 @@ void transition_tombstone_add(struct fsm *fsm, const struct job *job)
         .removed_ms = fsm->core.lease_ms,
         .state = job->state,
         .end = job->end,
+        .queue_ref = may_record_queue(fsm, job->queue) ? job->queue + 1 : 0,
     };
     transition_tombstone_restore(fsm, &tombstone);
     fsm_step(fsm, 1);
@@ -88,7 +112,12 @@ uint64_t tombstones_due(const struct fsm *fsm)
 
 void transition_tombstone_forget(struct fsm *fsm)
 {
-    fsm->hash_sum -= tombstone_hash(tombstone_table_first(&fsm->tombstones));
+    const struct tombstone *oldest = tombstone_table_first(&fsm->tombstones);
+    if (oldest->queue_ref != 0) {
+        queue_side_at(&fsm->queues, oldest->queue_ref - 1)->tombstones--;
+        transition_queue_unreferenced(fsm, oldest->queue_ref - 1);
+    }
+    fsm->hash_sum -= tombstone_hash(oldest);
     fsm->state_bytes -= TOMBSTONE_COST;
     tombstone_table_drop(&fsm->tombstones);
     fsm_step(fsm, 1);

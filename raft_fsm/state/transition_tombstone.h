@@ -2,7 +2,8 @@
  *
  * Since feature level 2, tombstones are stored in a compact separate table. Two kinds of removed
  * jobs instead stay in the job table as JOB_GONE records: jobs removed at level 1, and jobs that
- * still had waiting dependents. Owner thread only. */
+ * still had waiting dependents. Since feature level 4, a tombstone in the table also records the
+ * job's queue, and keeps that queue's name and number in use. Owner thread only. */
 #ifndef KTH_RAFT_FSM_STATE_TRANSITION_TOMBSTONE_H
 #define KTH_RAFT_FSM_STATE_TRANSITION_TOMBSTONE_H
 

@@ -21,10 +21,12 @@ struct tombstone {
     uint64_t removed_ms;   /* When the job was removed, on the lease clock, which never jumps. */
     uint8_t state;         /* The job's final state. */
     uint8_t end;           /* What ended the last lease (enum job_end). */
-    uint8_t zero[6];
+    uint8_t zero[2];
+    /* Since feature level 4: the number of the job's queue plus 1, or 0 if it was not recorded. */
+    uint32_t queue_ref;
 };
 
-_Static_assert(OFFSET_AFTER(struct tombstone, zero) == TOMBSTONE_WORDS * 8,
+_Static_assert(OFFSET_AFTER(struct tombstone, queue_ref) == TOMBSTONE_WORDS * 8,
                "new fields must be added at the end");
 
 /* A tombstone's contribution to the state size, including its index entry. */

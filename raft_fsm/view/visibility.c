@@ -47,6 +47,16 @@ bool fsm_batch_queue(const struct fsm *fsm, const struct kth_id *batch, struct s
     return true;
 }
 
+bool fsm_schedule_queue(const struct fsm *fsm, struct slice name, struct slice *queue_out)
+{
+    struct job_spec spec;
+    uint32_t slot = schedule_table_find(&fsm->schedules, name);
+    if (slot == SLOT_NONE) return false;
+    schedule_job_decode(schedule_job(schedule_at(&fsm->schedules, slot)), &spec);
+    *queue_out = spec.queue;
+    return true;
+}
+
 /* --- The object of a query --- */
 
 struct restriction {

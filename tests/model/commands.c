@@ -252,7 +252,14 @@ static void put_enqueue(struct commands *commands, const struct model *model, st
         commands_put_add(commands, model, &specs[0], to);
         return;
     }
-    command_encode_enqueue(to, specs, percent(commands, 1) ? 0 : count);
+    struct buffer command;
+    buffer_init(&command, KTH_COMMAND_BYTES_MAX);
+    command_encode_enqueue(&command, specs, percent(commands, 1) ? 0 : count);
+    if (model->level >= 4 && count % 2 == 1) {
+        command_raise_version(&command, COMMAND_VERSION_LEVEL_4);
+    }
+    buffer_put(to, command.data, command.size);
+    buffer_release(&command);
 }
 
 static void put_claim(struct commands *commands, const struct model *model, struct buffer *to)

@@ -44,8 +44,10 @@ static bool same_items(struct result_header *a, struct result_header *b)
             return false;
         }
     }
-    if (!reader_done(&left)) SAY("items: bytes are left");
-    return reader_done(&left);
+    bool same =
+        slice_equal(read_slice(&left, reader_left(&left)), read_slice(&right, reader_left(&right)));
+    if (!same) SAY("items: the stored ids differ");
+    return same;
 }
 
 static bool same_dead(struct slice a, struct slice b)

@@ -22,6 +22,7 @@ struct model_job {
     struct slice content;   /* as enqueued: same id and same content means the same job */
     bool gone;              /* removed; id, content and the last lease are remembered */
     uint64_t gone_at_ms;    /* on the lease clock if it has a gone_no */
+    unsigned gone_queue;    /* From level 4 on: the place of a removed job's queue, plus 1. */
     uint64_t gone_no;       /* from level 2 on: by a counter; 0: it still takes a place */
     uint64_t order;         /* when it entered the state it is in, by a counter */
     bool due;               /* retryable and claimable */

@@ -116,7 +116,7 @@ enum kth_status model_enqueue(struct model *model, const struct job_spec *spec,
     if (status == KTH_OK) status = model_chain_admits(model, spec->options);
     if (status != KTH_OK) return status;
     struct job_unique unique;
-    struct model_job *holder = model_key_holder(model, spec->options);
+    struct model_job *holder = model_key_holder(model, spec->options, spec->queue);
     bool replace = holder != NULL && job_unique_find(spec->options, &unique) &&
                    unique.replace != 0 && holder->view.token == 0 &&
                    holder->view.state <= KTH_JOB_AVAILABLE &&
@@ -179,6 +179,7 @@ static void apply_enqueue(struct model *model, uint16_t type, struct command_enq
 {
     size_t begin = result_begin(results, type);
     buffer_put_u16(results, jobs.count);
+    struct command_enqueue ids = jobs;
     struct job_spec spec;
     struct slice content;
     enum kth_status status;
@@ -195,9 +196,13 @@ static void apply_enqueue(struct model *model, uint16_t type, struct command_enq
         }
         item_result_encode(results, status, state, NULL);
         if (status == KTH_ERR_DUPLICATE) {
-            const struct kth_id *holder = &model_key_holder(model, spec.options)->view.id;
+            const struct kth_id *holder =
+                &model_key_holder(model, spec.options, spec.queue)->view.id;
             buffer_put(results, holder->bytes, KTH_ID_BYTES);
         }
+    }
+    while (ids.version >= 3 && enqueue_next(&ids, &spec, NULL, &status, NULL)) {
+        buffer_put(results, spec.id.bytes, KTH_ID_BYTES);
     }
     result_end(results, begin);
 }

@@ -1,5 +1,5 @@
-/* model_idle.c - Expires idle queues in the model. A queue keeps its slot while events refer to
- * it. */
+/* model_idle.c - Expires idle queues in the model. A queue keeps its slot while events or
+ * tombstones refer to it. */
 #include "tests/model/model_parts.h"
 
 static bool has_events(const struct model *model, unsigned place)
@@ -12,13 +12,22 @@ static bool has_events(const struct model *model, unsigned place)
     return at < model->event_count;
 }
 
+static bool has_tombstones(const struct model *model, unsigned place)
+{
+    for (unsigned i = 0; i < model->job_count; i++) {
+        if (model->jobs[i]->gone_queue == place + 1) return true;
+    }
+    return false;
+}
+
 struct model_queue *model_queue_place(const struct model *model, struct slice name)
 {
     struct model_queue *lowest = NULL;
     for (unsigned i = 0; i < model->queue_count; i++) {
         struct model_queue *queue = &model->queues[i];
         if (queue->name.size > 0) continue;
-        bool is_kept = queue->lapsed_name.size > 0 && has_events(model, i);
+        bool is_kept =
+            queue->lapsed_name.size > 0 && (has_events(model, i) || has_tombstones(model, i));
         if (is_kept && slice_equal(queue->lapsed_name, name)) return queue;
         if (!is_kept && lowest == NULL) lowest = queue;
     }

@@ -31,13 +31,32 @@ static struct model_job *holder_in(const struct model *model, struct slice key, 
     return NULL;
 }
 
-struct model_job *model_key_holder(const struct model *model, struct slice options)
+/* Returns the oldest job in @queue that holds @key, whatever its namespace. */
+static struct model_job *holder_in_queue(const struct model *model, struct slice key,
+                                         struct slice queue)
+{
+    struct job_unique unique;
+    for (unsigned i = 0; i < model->job_count; i++) {
+        struct model_job *job = model->jobs[i];
+        if (job_unique_find(model_slice(job->view.options), &unique) &&
+            slice_equal(unique.key, key) && slice_equal(model_slice(job->view.queue), queue) &&
+            holds_key(model, job, &unique)) {
+            return job;
+        }
+    }
+    return NULL;
+}
+
+struct model_job *model_key_holder(const struct model *model, struct slice options,
+                                   struct slice queue)
 {
     struct job_unique wanted;
     if (!job_unique_find(options, &wanted)) return NULL;
     struct model_job *holder = holder_in(model, wanted.key, wanted.space, NULL);
-    if (holder != NULL || wanted.space.size == 0) return holder;
-    return holder_in(model, wanted.key, slice_of(NULL, 0), &wanted.space);
+    if (holder == NULL && wanted.space.size > 0) {
+        holder = holder_in(model, wanted.key, slice_of(NULL, 0), &wanted.space);
+    }
+    return holder != NULL || model->level < 4 ? holder : holder_in_queue(model, wanted.key, queue);
 }
 
 struct model_job *model_key_rival(const struct model *model, const struct model_job *job)
@@ -45,5 +64,6 @@ struct model_job *model_key_rival(const struct model *model, const struct model_
     struct job_unique unique;
     struct slice options = model_slice(job->view.options);
     if (job->view.state < KTH_JOB_COMPLETED || !job_unique_find(options, &unique)) return NULL;
-    return unique.until == KTH_UNIQUE_SPAN ? NULL : model_key_holder(model, options);
+    if (unique.until == KTH_UNIQUE_SPAN) return NULL;
+    return model_key_holder(model, options, model_slice(job->view.queue));
 }

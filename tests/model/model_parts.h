@@ -90,7 +90,8 @@ struct model_job *model_dead_next(const struct model *model, const struct dead_f
 void model_dead(struct model *model, const struct command_dead *dead, struct buffer *results);
 
 /* model_keys.c: the job that holds the unique key which @options ask for; NULL: nobody. */
-struct model_job *model_key_holder(const struct model *model, struct slice options);
+struct model_job *model_key_holder(const struct model *model, struct slice options,
+                                   struct slice queue);
 
 /* The one that a retry of @job, which has finished, would have to share its key with; NULL: none. */
 struct model_job *model_key_rival(const struct model *model, const struct model_job *job);

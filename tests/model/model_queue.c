@@ -202,6 +202,8 @@ void model_remove(struct model *model, struct model_job *job)
     job->gone_at_ms = model->wall_ms;
     if (model->level >= 2 && !model_chain_has(model, &job->view.id)) {
         job->gone_no = ++model->gone_no;
+        const struct model_queue *queue = model_queue_find(model, model_slice(job->view.queue));
+        if (model->level >= 4) job->gone_queue = (unsigned)(queue - model->queues) + 1;
         job->gone_at_ms = model->lease_ms;
     } else {
         job->order = ++model->order;

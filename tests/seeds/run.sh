@@ -31,6 +31,7 @@ explore() {
   for ((round = 1; round <= $1; round++)); do
     for ((i = 0; i < 50; i++)); do try tests/sim/sim_main --seed "$SRANDOM"; done
     try tests/model/test_model "$SRANDOM"
+    for ((i = 0; i < 50; i++)); do try tests/unit/node/access/test_teams "$SRANDOM"; done
     try tests/chaos/chaos_main --seed "$SRANDOM" --seconds 5 own/everything
     echo "round $round of $1 is done"
   done

@@ -13,6 +13,7 @@ program() {
 }
 program tests/sim/sim_main 0
 program tests/chaos/chaos_main 0
+program tests/unit/node/access/test_teams 0
 program tests/model/test_model 1
 echo '# a comment' >"$KTH_SEEDS"
 

@@ -131,6 +131,38 @@ TEST_WITH(they_are_restored_in_the_order_of_their_removal, setup, fixture_teardo
     fsm_free(copy);
 }
 
+TEST(a_tombstone_keeps_the_name_of_its_deleted_queue)
+{
+    struct fsm_options options;
+    struct slice queue;
+    const struct kth_id removed = fx_id(1);
+    fsm_options_init(&options);
+    options.events_max = 4;
+    struct fixture *fx = fixture_new(&options);
+    command_encode_level(fx_next(fx), &(struct command_level){FEATURE_TOMBSTONE_QUEUES});
+    assert_int_equal(fx_apply(fx), KTH_OK);
+    work(fx, 1, 1);
+    remove_all(fx);
+    command_encode_queue_name(fx_next(fx), COMMAND_QUEUE_DELETE,
+                              &(struct command_queue_name){slice_text("default")});
+    assert_int_equal(fx_apply(fx), KTH_OK);
+    /* New queues overwrite the events of the deleted queue, and would then reuse its number. */
+    for (char name = 'a'; name <= 'h'; name++) {
+        struct job_spec spec = fx_spec((uint64_t)name);
+        spec.queue = slice_of(&name, 1);
+        assert_int_equal(fx_enqueue_spec(fx, &spec), KTH_OK);
+    }
+    fx_reload(fx);
+    assert_true(fsm_removed_job_queue(fx->fsm, &removed, &queue));
+    assert_true(slice_equal(queue, slice_text("default")));
+
+    fx_pass(fx, KTH_DEDUP_WINDOW_MS);
+    (void)fx_tick(fx);
+    assert_false(fsm_removed_job_queue(fx->fsm, &removed, &queue));
+    assert_int_equal(fx->fsm->queues.expired_count, 0);
+    fixture_free(fx);
+}
+
 static struct tombstone *tombstone_of(struct fixture *fx, uint64_t n)
 {
     struct kth_id id = fx_id(n);
@@ -174,7 +206,8 @@ TEST_WITH(what_cannot_be_is_found_and_not_restored, setup, fixture_teardown)
     LIE(1, id, (struct kth_id){{0}}, "a removed job has no id");
     LIE(1, state, KTH_JOB_AVAILABLE, "a removed job had not finished");
     LIE(1, state, 8, "a removed job had not finished");
-    LIE(1, zero[5], 1, "a tombstone has nonzero padding");
+    LIE(1, zero[1], 1, "a tombstone has nonzero padding");
+    LIE(1, queue_ref, 1, "a tombstone has an invalid queue number"); /* Requires level 4. */
     LIE(1, end, JOB_END_LAST + 1, "a tombstone has an invalid lease end reason");
     LIE(1, end, JOB_END_NONE, "a tombstone has an invalid lease end reason");
     LIE(1, token, 4, "a tombstone has a future lease token or removal time");

@@ -113,7 +113,7 @@ TEST(a_batch_that_turns_out_to_be_in_itself_is_rejected)
         const char *queue = completion_queues[i];
         assert_int_equal(open_batch(PRODUCER, taken, stand_in(taken), queue), KTH_ERR_INVALID);
         assert_string_equal(why.text, "a batch cannot be nested in itself");
-        assert_int_equal(open_batch(PRODUCER, stand_in(taken), taken, queue), KTH_ERR_INVALID);
+        assert_int_equal(open_batch(PRODUCER, stand_in(taken), taken, queue), KTH_ERR_NOT_FOUND);
     }
 }
 
@@ -183,6 +183,76 @@ TEST(a_job_under_the_stand_in_of_nobody_cannot_be_reached_either)
     store_job("enqueue:*", planted, "mail.q");
     assert_int_equal(cancel("enqueue:* manage:other.*", id), KTH_ERR_REFUSED);
     assert_int_equal(cancel(OUTSIDER, id), KTH_ERR_REFUSED);
+}
+
+static void remove_job(struct kth_id id)
+{
+    assert_int_equal(cancel("cluster", id), KTH_OK);
+    command_encode_delete(new_request(), &(struct command_delete){.id = id});
+    assert_int_equal(send_as("cluster"), KTH_OK);
+}
+
+TEST(a_removed_job_belongs_to_the_team_of_its_queue)
+{
+    const struct kth_id id = world_job('1');
+    const struct slice other_content = slice_text("meta");
+    store_job(OWNER, id, "mail.q");
+    remove_job(id);
+    assert_int_equal(enqueue(OWNER, id, "mail.q", JOB_OPTION_META, other_content),
+                     KTH_ERR_CONFLICT);
+    assert_int_equal(enqueue("enqueue:hr", id, "hr", JOB_OPTION_META, other_content), KTH_OK);
+
+    /* A worker's late report reaches the tombstone only if the worker may claim from that queue. */
+    const struct command_release release = {.id = id, .token = 1};
+    command_encode_release(new_request(), &release);
+    assert_int_equal(send_as("claim:mail.*"), KTH_ERR_FENCED);
+    command_encode_release(new_request(), &release);
+    assert_int_equal(send_as(OUTSIDER), KTH_ERR_NOT_FOUND);
+}
+
+TEST(a_team_creates_nothing_under_a_scoped_id)
+{
+    const struct kth_id wanted = stand_in(world_job('x'));
+    struct slice queue;
+    store_job("enqueue:a", wanted, "a");
+    assert_int_equal(open_batch("enqueue:a", wanted, no_batch, NULL), KTH_OK);
+    command_encode_schedule_run(
+        new_request(), &(struct command_schedule_run){.name = slice_text("a"), .id = wanted});
+    assert_int_equal(send_as("manage:a"), KTH_ERR_INVALID);
+    assert_int_equal(cancel("manage:a", world_job('a')), KTH_OK);
+    command_encode_rerun(new_request(),
+                         &(struct command_rerun){.of = world_job('a'), .id = wanted});
+    assert_int_equal(send_as("manage:a"), KTH_ERR_INVALID);
+    assert_false(fsm_job_queue(world, &wanted, &queue) || fsm_batch_queue(world, &wanted, &queue));
+}
+
+TEST(the_callback_job_of_a_deleted_batch_does_not_block_another_team)
+{
+    const struct kth_id batch = world_batch('a');
+    command_encode_batch_id(new_request(), COMMAND_BATCH_CLOSE, &batch);
+    assert_int_equal(send_as("cluster"), KTH_OK);
+    command_encode_batch_id(new_request(), COMMAND_BATCH_DELETE, &batch);
+    assert_int_equal(send_as("cluster"), KTH_OK);
+    assert_int_equal(open_batch("enqueue:a", batch, no_batch, "a"), KTH_ERR_CONFLICT);
+    assert_int_equal(open_batch(PRODUCER, batch, no_batch, "mail.q"), KTH_OK);
+}
+
+TEST(events_are_filtered_by_the_scoped_id)
+{
+    struct command command;
+    const struct kth_id scoped = stand_in(world_job('a'));
+    store_job(OWNER, world_job('a'), "mail.q");
+    struct caller *caller = world_caller("u");
+    command_encode_query_events(new_request(),
+                                &(struct query_events){.limit = 1, .job = world_job('a')});
+    assert_int_equal(command_decode(buffer_slice(&request), &command, NULL), KTH_OK);
+    struct authorization auth = {
+        .caller = caller, .fsm = world, .command = &command, .bytes = command.bytes};
+    assert_int_equal(authorize(&auth, &why), KTH_OK);
+    assert_true(kth_id_equal(&authorized_command(&auth)->query_events.job, &scoped));
+    buffer_release(&auth.own);
+    buffer_release(&request);
+    free(caller);
 }
 
 TEST(a_new_job_cannot_claim_to_be_a_rerun)

@@ -68,17 +68,22 @@ static void fill_queue(const char *queue)
     buffer_release(&job);
 }
 
-int world_setup(void **state)
+void world_start(uint32_t level)
 {
     struct buffer command;
-    (void)state;
     world = fsm_new(NULL);
     assert_non_null(world);
     applied = 0;
     buffer_init(&results, 1u << 20);
     buffer_init(&command, 64);
-    command_encode_level(&command, &(struct command_level){.level = FSM_LEVEL});
+    command_encode_level(&command, &(struct command_level){.level = level});
     apply_well(&command);
+}
+
+int world_setup(void **state)
+{
+    (void)state;
+    world_start(FSM_LEVEL);
     fill_queue("a");
     fill_queue("b");
     return 0;

@@ -17,6 +17,9 @@
 
 extern struct fsm *world;
 
+/* Creates an empty state machine at feature level @level. world_teardown() frees it. */
+void world_start(uint32_t level);
+
 int world_setup(void **state);
 int world_teardown(void **state);
 
