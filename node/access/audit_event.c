@@ -2,7 +2,9 @@
 
 #include <stdarg.h>
 #include <stdio.h>
+#include <string.h>
 
+#include "node/access/scoped_ids.h"
 #include "rpc/json/user_json.h"
 
 /* An audit event that is being formatted as text or JSON. */
@@ -165,6 +167,15 @@ static void put_list(const struct line *line, const struct command *command)
     }
 }
 
+/* Adds the job that a rerun or a manual run of a schedule creates. */
+static void put_new_job(const struct line *line, const struct kth_id *id)
+{
+    if (line->json == NULL) return;
+    json_add_array(line->json, "jobs");
+    list_id(line->json, id);
+    json_close_array(line->json);
+}
+
 /* One macro for each value of the `object` column in command_table.h. */
 #define PUT_JOB(body, field)      put_id(line, "job", &command->body.field)
 #define PUT_JOBS(body, field)     put_list(line, command)
@@ -189,6 +200,49 @@ static void describe(struct line *line, const struct caller *caller, const struc
 #undef X
     default: break;
     }
+    if (command->type == COMMAND_RERUN) put_new_job(line, &command->rerun.id);
+    if (command->type == COMMAND_SCHEDULE_RUN) put_new_job(line, &command->schedule_run.id);
+}
+
+/* Restores the id at @offset of @memory, if authorization replaced it with the fallback id. */
+static void restore_hidden_id(struct buffer *memory, struct slice sent, size_t offset)
+{
+    struct kth_id id;
+    struct kth_id fallback;
+    struct error err;
+    if (offset + KTH_ID_BYTES > sent.size || offset + KTH_ID_BYTES > memory->size) return;
+    memcpy(id.bytes, sent.data + offset, KTH_ID_BYTES);
+    uint8_t *used = memory->data + offset;
+    if (memcmp(used, id.bytes, KTH_ID_BYTES) != 0 &&
+        scoped_id_unowned(&id, &fallback, &err) == KTH_OK &&
+        memcmp(used, fallback.bytes, KTH_ID_BYTES) == 0) {
+        memcpy(used, id.bytes, KTH_ID_BYTES);
+    }
+}
+
+void audit_event_command(const struct authorization *auth, struct buffer *memory,
+                         struct command *command_out)
+{
+    const struct slice sent = auth->command->bytes;
+    buffer_init(memory, KTH_COMMAND_BYTES_MAX);
+    *command_out = *authorized_command(auth);
+    /* No other id of an enqueue is logged, and the ids of new jobs are never hidden. */
+    bool enqueues = command_out->type == COMMAND_ENQUEUE || command_out->type == COMMAND_BATCH_ADD;
+    if (auth->own.size == 0 || enqueues) return;
+    buffer_put(memory, auth->bytes.data, auth->bytes.size);
+    if (command_out->type == COMMAND_COMPLETE) {
+        struct command_complete items = auth->command->complete;
+        struct finish_item item;
+        enum kth_status validity;
+        const char *why;
+        do {
+            restore_hidden_id(memory, sent, sent.size - items.items.size);
+        } while (complete_next(&items, &item, &validity, &why));
+    } else {
+        restore_hidden_id(memory, sent, COMMAND_HEADER_BYTES);
+    }
+    /* If this fails, @command_out keeps the authorized command. */
+    (void)command_decode(buffer_slice(memory), command_out, NULL);
 }
 
 void audit_event_describe(struct audit_event *event, const struct caller *caller,

@@ -7,7 +7,7 @@
 #ifndef KTH_NODE_ACCESS_AUDIT_EVENT_H
 #define KTH_NODE_ACCESS_AUDIT_EVENT_H
 
-#include "node/access/caller.h"
+#include "node/access/authorize.h"
 #include "raft_fsm/command/command.h"
 #include "rpc/json/json_write.h"
 
@@ -23,6 +23,12 @@ struct audit_event {
 
 /* Returns true if @command and its outcome belong in the process log. */
 bool audit_event_has_outcome(const struct command *command);
+
+/* Returns the authorized command in *@command_out, in the form that is logged. It has the ids under
+ * which its jobs and batches are stored. If the caller may use nothing under an id, the command has
+ * the id that the caller sent. Release @memory after using the command. */
+void audit_event_command(const struct authorization *auth, struct buffer *memory,
+                         struct command *command_out);
 
 void audit_event_describe(struct audit_event *event, const struct caller *caller,
                           const struct command *command);

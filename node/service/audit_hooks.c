@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "node/access/audit_event.h"
+#include "node/access/audit_outcome.h"
 #include "node/service/node_time.h"
 #include "raft_fsm/command/result.h"
 
@@ -44,16 +45,11 @@ static void log_event(const struct node_service *service, int level,
     service->on_line(service->context, level, event->important, text);
 }
 
-static const char *outcome_of(enum kth_status status)
-{
-    return status == KTH_OK ? "ok" : kth_status_name(status);
-}
-
 static void log_done(const struct node_service *service, const struct audit_event *event,
                      enum kth_status status)
 {
     char outcome[48];
-    (void)snprintf(outcome, sizeof(outcome), "status=%s", outcome_of(status));
+    (void)snprintf(outcome, sizeof(outcome), "status=%s", audit_outcome_name(status));
     log_event(service, 2, event, "event=did", outcome);
 }
 
@@ -86,10 +82,13 @@ struct pending_audit {
     struct audit_line line;
 };
 
-static void end(struct pending_audit *pending, enum kth_status status)
+static void end(struct pending_audit *pending, const struct result_header *result)
 {
-    if (pending->targets.log) log_done(pending->service, &pending->event, status);
-    if (pending->targets.audit) audit(pending->service, &pending->line, outcome_of(status), NULL);
+    if (pending->targets.log) log_done(pending->service, &pending->event, result->status);
+    if (pending->targets.audit) {
+        const char *outcome = audit_outcome_put(&pending->line.out, result);
+        audit(pending->service, &pending->line, outcome, NULL);
+    }
     free(pending);
 }
 
@@ -99,7 +98,7 @@ static void on_done(struct proposal *proposal, enum kth_status status, struct sl
     struct service_request *request = pending->request;
     struct result_header header = {.status = status};
     if (status == KTH_OK && result_decode(result, &header) != KTH_OK) header.status = KTH_OK;
-    end(pending, header.status);
+    end(pending, &header);
     request->answer(request, status, result);
 }
 
@@ -116,10 +115,12 @@ void audit_hook_watch(const struct node_service *service, const struct authoriza
     pending->service = service;
     pending->request = proposal->context;
     pending->targets = targets;
-    if (targets.log) audit_event_describe(&pending->event, auth->caller, auth->command);
-    if (targets.audit) {
-        audit_begin(&pending->line, node_time().wall_ms, auth->caller, auth->command);
-    }
+    struct buffer memory;
+    struct command command;
+    audit_event_command(auth, &memory, &command);
+    if (targets.log) audit_event_describe(&pending->event, auth->caller, &command);
+    if (targets.audit) audit_begin(&pending->line, node_time().wall_ms, auth->caller, &command);
+    buffer_release(&memory);
     proposal->context = pending;
     proposal->done = on_done;
 }
@@ -129,7 +130,7 @@ void audit_hook_abort(struct proposal *proposal, enum kth_status status)
     struct pending_audit *pending = proposal->context;
     if (proposal->done != on_done) return;
     if (status != KTH_ERR_UNKNOWN) pending->targets.log = false;
-    end(pending, status);
+    end(pending, &(struct result_header){.status = status});
 }
 
 /* ---- Requests without a proposal ---- */
@@ -143,7 +144,7 @@ void audit_hook_done(const struct node_service *service, const struct service_ca
         audit_event_describe(&event, ask->caller, ask->command);
         log_done(service, &event, status);
     }
-    if (targets.audit) audit_at_once(service, ask, outcome_of(status), NULL);
+    if (targets.audit) audit_at_once(service, ask, audit_outcome_name(status), NULL);
 }
 
 void audit_hook_denied(const struct node_service *service, const struct service_call *ask,
@@ -162,7 +163,7 @@ void audit_hook_invalid(const struct node_service *service, const struct service
                         enum kth_status status, const struct error *err)
 {
     if (targets_of(service, ask->caller, ask->command).audit) {
-        audit_at_once(service, ask, outcome_of(status), err->text);
+        audit_at_once(service, ask, audit_outcome_name(status), err->text);
     }
 }
 

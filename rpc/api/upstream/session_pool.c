@@ -71,6 +71,8 @@ void session_pool_tick(struct session_pool *pool)
     call_reset(call);
     buffer_clear(&call->command);
     lease_session_encode_open(session, &call->command);
+    /* Without an address, the node would log the last client that used the connection. */
+    call->from = "internal";
     call->owner = pool;
     call->done = on_renewed;
     call->deadline_ms = os_now_ms() + TIMEOUT_MS;

@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "rpc/api/upstream/api_clients.h"
+#include "rpc/client/os.h"
 #include "tests/support/test.h"
 
 #define NEW_MAX (API_CLIENTS_MAX / API_CLIENTS_UNAUTHENTICATED_DIVISOR)
@@ -119,6 +120,19 @@ TEST(who_ends_work_is_let_in_beside_a_crowd)
     for (unsigned i = 0; i < NEW_MAX; i++) {
         api_client_unref(all[i]);
     }
+}
+
+TEST(a_session_renewal_does_not_use_the_address_of_a_client)
+{
+    struct api_client *client = come(1);
+    struct lease_session *session = session_pool_take(&client->leases);
+    session->opened_ms = os_now_ms() - 2 * 60 * 60 * 1000;
+    session_pool_give_back(&client->leases, session);
+    session_pool_tick(&client->leases);
+    assert_ptr_equal(client->leases.renewed, session);
+    assert_non_null(client->leases.renewal.call.from);
+    assert_string_equal(client->leases.renewal.call.from, "internal");
+    api_client_unref(client);
 }
 
 /* A client with jobs in a session is kept until another client needs its slot. */
