@@ -2478,7 +2478,8 @@ components:
       additionalProperties: false
       required: [id, state, outcome]
       properties:
-        id: {$ref: '#/components/schemas/Id'}
+        id: {$ref: '#/components/schemas/Id',
+          description: 'The id under which the job is stored. If another team uses the requested id, this is a scoped id'}
         state: {$ref: '#/components/schemas/StateOrGone'}
         outcome: {enum: [new, exists]}
     MadeLines:
@@ -2495,6 +2496,18 @@ components:
           type: array
           maxItems: 1000
           items: {$ref: '#/components/schemas/Id'}
+        ids:
+          description: Up to 1000 lines whose job is stored under a scoped id, because another team uses the requested id. The key is
+            omitted if there are none
+          type: array
+          maxItems: 1000
+          items:
+            type: object
+            additionalProperties: false
+            required: [line, id]
+            properties:
+              line: {type: integer}
+              id: {$ref: '#/components/schemas/Id'}
         errors:
           description: The errors of the first 1000 rejected lines
           type: array

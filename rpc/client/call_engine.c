@@ -205,6 +205,16 @@ void call_engine_drop(struct call_engine *calls)
     open_calls_drop(&calls->open);
 }
 
+static void ask_for_ids(const struct call_engine *calls, struct call *call, uint64_t now_ms)
+{
+    call->raised_from = 0;
+    if (!call->wants_ids || now_ms < calls->no_ids_until_ms) return;
+    uint8_t version = command_jobs_version(buffer_slice(&call->command));
+    if (version >= COMMAND_VERSION_LEVEL_4) return;
+    call->raised_from = version;
+    command_raise_version(&call->command, COMMAND_VERSION_LEVEL_4);
+}
+
 void call_engine_submit(struct call_engine *calls, struct call *call)
 {
     call_reset(call);
@@ -215,6 +225,7 @@ void call_engine_submit(struct call_engine *calls, struct call *call)
     if (good && !call->command.failed) {
         call->type = command_type_peek(buffer_slice(&call->command));
         call->reply_ms = reply_ms_of(call, now_ms);
+        ask_for_ids(calls, call, now_ms);
         if (open_calls_add(&calls->open, call)) return;
     }
     fail_memory(calls, call);

@@ -8,19 +8,35 @@
 #include "raft_fsm/base/assert.h"
 #include "raft_fsm/command/command.h"
 #include "raft_fsm/command/result.h"
+#include "rpc/client/os.h"
 #include "rpc/client/values/safe_text.h"
 
 /* After this many redirects, stay connected and let the node forward calls to the leader. */
 #define REDIRECTS_MAX 3u
-#define OVERLOADS_MAX 2u   /* Overload errors per call before trying another node. */
-#define DRAIN_MS      250u /* How long a draining connection waits for outstanding responses. */
-#define LATE_MS       900u /* Switch nodes after this long without a response to any call. */
+#define OVERLOADS_MAX 2u     /* Overload errors per call before trying another node. */
+#define DRAIN_MS      250u   /* How long a draining connection waits for outstanding responses. */
+#define LATE_MS       900u   /* Switch nodes after this long without a response to any call. */
+#define NO_IDS_MS     60000u /* How long to stop asking an older cluster for stored ids. */
 
 /* ---- Finishing calls ---- */
+
+/* Queues @call again in its original version, if only `wants_ids` made it too new for the cluster.
+ * Returns false otherwise. */
+static bool retry_without_ids(struct call_engine *calls, struct call *call)
+{
+    if (call->state != CALL_SENT || !command_lower_version(&call->command, call->raised_from)) {
+        return false;
+    }
+    call->raised_from = 0;
+    calls->no_ids_until_ms = os_now_ms() + NO_IDS_MS;
+    open_calls_return(&calls->open, call, 0);
+    return true;
+}
 
 void call_engine_finish(struct call_engine *calls, struct call *call, enum kth_status status)
 {
     KTH_ASSERT(call->state != CALL_OVER);
+    if (status == KTH_ERR_VERSION && retry_without_ids(calls, call)) return;
     if (call_is_open(call)) open_calls_remove(&calls->open, call);
     call->state = CALL_OVER;
     call->status = status;

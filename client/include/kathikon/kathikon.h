@@ -145,9 +145,11 @@ enum kth_if_failed {
 };
 
 struct kth_new_job {
-    size_t size;       /* Set by kth_new_job_init(). */
-    struct kth_id id;  /* If zero, the library generates an id and stores it here before sending. */
-    const char *queue; /* NULL: "default". */
+    size_t size; /* Set by kth_new_job_init(). */
+    /* If zero, the library generates an id and stores it here before sending. If another team uses
+     * the id, a successful enqueue replaces it with the scoped id under which the job is stored. */
+    struct kth_id id;
+    const char *queue;  /* NULL: "default". */
     const char *worker; /* The task name. Required. */
     const void *args;
     size_t args_size;        /* At most 1 MiB. */
@@ -800,8 +802,10 @@ enum kth_batch_when {
 KTH_API const char *kth_batch_when_text(int when);
 
 struct kth_new_batch {
-    size_t size;      /* Set by kth_new_batch_init(). */
-    struct kth_id id; /* If zero, the library generates an id and stores it here before sending. */
+    size_t size; /* Set by kth_new_batch_init(). */
+    /* If zero, the library generates an id and stores it here before sending. If another team uses
+     * the id, opening the batch replaces it with the scoped id under which the batch is stored. */
+    struct kth_id id;
     const char *note; /* Description of at most 255 bytes. NULL: none. */
     uint32_t need;    /* Number of members that must complete for the batch to succeed. 0: all. */
     /* The callback job, which is enqueued if the batch finishes with the outcome given by `when`.

@@ -343,6 +343,7 @@ static enum kth_status submit_items(struct operation *operation, struct kth_asyn
     if (!bulk->encode(bulk, operation->indexes, operation->index_count, &operation->call.command)) {
         return drop(operation, KTH_ERR_NOMEM, "not enough memory for the request");
     }
+    operation->call.wants_ids = bulk->wants_ids;
     return submit(operation, call);
 }
 

@@ -39,6 +39,15 @@ const char *kth_batch_when_text(int when)
 
 /* ---- Changes ---- */
 
+/* Copies the id under which the cluster stored the batch from the result @body. */
+static void take_stored_id(struct slice body, struct kth_new_batch *batch)
+{
+    struct reader reader;
+    struct batch_row row;
+    reader_init(&reader, body);
+    if (batch_row_next(&reader, &row)) batch->id = row.id;
+}
+
 static enum kth_status open_batch(struct kth_client *client, struct kth_new_batch *batch,
                                   void (*encode)(struct buffer *to,
                                                  const struct command_batch_open *open))
@@ -74,7 +83,9 @@ static enum kth_status open_batch(struct kth_client *client, struct kth_new_batc
         call_init(&call, KTH_COMMAND_BYTES_MAX);
         encode(&call.command, &open);
         if (job.failed) call.command.failed = true;
-        status = client_request_and_release(client, &call);
+        status = client_request(client, &call);
+        if (status == KTH_OK) take_stored_id(call.body, batch);
+        call_release(&call);
     }
     buffer_release(&job);
     return status;

@@ -256,6 +256,8 @@ static void take_item(const struct bulk_call *bulk, size_t index, const struct i
     job->error[0] = '\0';
     if (result->status != KTH_OK && result->status != KTH_ERR_EXISTS) {
         safe_text_set(job->error, sizeof job->error, result->text, kth_status_text(result->status));
+    } else if (!kth_id_is_zero(&result->id)) {
+        job->id = result->id;
     }
     if (result->status == KTH_ERR_DUPLICATE) {
         char holder[KTH_ID_TEXT_SIZE];
@@ -283,8 +285,10 @@ bool bulk_call_jobs(struct kth_new_job *jobs, size_t count, struct bulk_call *bu
         *wrong_out = i;
         return false;
     }
+    bool has_own_ids = false; /* A generated id cannot collide, so the cluster never replaces it. */
     for (size_t i = 0; i < count; i++) {
         if (!check(&jobs[i])) continue;
+        has_own_ids = has_own_ids || !kth_id_is_zero(&jobs[i].id);
         if (kth_id_is_zero(&jobs[i].id)) kth_id_new(&jobs[i].id);
         if (!kth_id_equal(&jobs[i].member, &jobs[0].member) ||
             jobs[i].member_token != jobs[0].member_token) {
@@ -300,6 +304,7 @@ bool bulk_call_jobs(struct kth_new_job *jobs, size_t count, struct bulk_call *bu
         .encode = encode_items,
         .take = take_item,
         .leave = leave_item,
+        .wants_ids = has_own_ids,
         .what = "an enqueue request",
     };
     return true;

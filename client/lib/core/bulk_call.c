@@ -40,29 +40,14 @@ static void fail_part(struct run *run, struct part *part, enum kth_status status
     }
 }
 
-/* Returns true if @body has exactly @count valid results. */
-static bool is_complete(struct slice body, size_t count)
-{
-    struct reader reader;
-    struct item_result result;
-    reader_init(&reader, body);
-    if (read_u16(&reader) != count) return false;
-    for (size_t i = 0; i < count; i++) {
-        if (!item_result_next(&reader, &result)) return false;
-    }
-    return reader_done(&reader);
-}
-
 bool bulk_call_take_body(const struct bulk_call *bulk, const size_t *indexes, size_t count,
                          struct slice body)
 {
-    struct reader reader;
+    struct item_results results;
     struct item_result result;
-    if (!is_complete(body, count)) return false;
-    reader_init(&reader, body);
-    (void)read_u16(&reader);
+    if (!item_results_begin(body, count, &results)) return false;
     for (size_t i = 0; i < count; i++) {
-        bool there = item_result_next(&reader, &result);
+        bool there = item_results_next(&results, &result);
         KTH_ASSERT(there);
         bulk->take(bulk, indexes[i], &result);
     }
@@ -104,6 +89,7 @@ static void begin_part(struct run *run, struct part *part)
         return;
     }
     part->call.deadline_ms = run->deadline_ms;
+    part->call.wants_ids = bulk->wants_ids;
     part->busy = true;
     shared_engine_submit(&run->client->engine, &run->waiter, &part->call);
 }

@@ -29,6 +29,7 @@ struct bulk_call {
      * not sent. @status is the status of that request. */
     void (*leave)(const struct bulk_call *bulk, size_t index, enum kth_status status,
                   const char *message);
+    bool wants_ids;      /* See struct call. */
     const char *what;    /* Name of the operation, for error messages. */
     uint32_t timeout_ms; /* 0: the handle's timeout. */
 };

@@ -16,7 +16,13 @@
 #define GROUP_BYTES    (1024u * 1024)
 #define ERRORS_MAX     1000u
 #define CANCELLED_MAX  1000u
+#define STORED_IDS_MAX 1000u
 #define LINE_BYTES_MAX REQUEST_BODY_MAX
+
+struct stored_id {
+    uint64_t line;
+    struct kth_id id;
+};
 
 struct ndjson_body {
     struct ndjson_line line;
@@ -38,8 +44,9 @@ struct ndjson_body {
     struct buffer errors;
     struct json_out errors_out;
     uint32_t error_count;
-    struct buffer cancelled; /* Ids of the jobs imported as cancelled. */
-    uint64_t timeout_ms;     /* Timeout of each command, not of the whole request. */
+    struct buffer cancelled;  /* Ids of the jobs imported as cancelled. */
+    struct buffer stored_ids; /* Holds a struct stored_id for each line that got a scoped id. */
+    uint64_t timeout_ms;      /* Timeout of each command, not of the whole request. */
 };
 
 static void lines_free(void *handler_state)
@@ -55,6 +62,7 @@ static void lines_free(void *handler_state)
     buffer_release(&lines->line.memory);
     buffer_release(&lines->errors);
     buffer_release(&lines->cancelled);
+    buffer_release(&lines->stored_ids);
     free(lines);
 }
 
@@ -88,6 +96,28 @@ static void put_cancelled(const struct ndjson_body *lines, struct json_out *out)
     json_close_array(out);
 }
 
+void ndjson_report_stored_id(struct ndjson_body *lines, uint64_t number, const struct kth_id *id)
+{
+    const struct stored_id stored = {.line = number, .id = *id};
+    bool is_shown = lines->stored_ids.size < STORED_IDS_MAX * sizeof stored;
+    if (is_shown) buffer_put(&lines->stored_ids, &stored, sizeof stored);
+}
+
+static void put_stored_ids(const struct ndjson_body *lines, struct json_out *out)
+{
+    struct stored_id stored;
+    if (lines->stored_ids.size == 0) return;
+    json_add_array(out, "ids");
+    for (size_t at = 0; at < lines->stored_ids.size; at += sizeof stored) {
+        memcpy(&stored, lines->stored_ids.data + at, sizeof stored);
+        json_open_object(out);
+        json_add_u64(out, "line", stored.line);
+        json_add_id(out, "id", &stored.id);
+        json_close_object(out);
+    }
+    json_close_array(out);
+}
+
 static void respond(struct ndjson_body *lines)
 {
     lines->responded = true;
@@ -99,6 +129,7 @@ static void respond(struct ndjson_body *lines)
     json_close_array(&lines->errors_out);
     json_add_raw(out, "errors", buffer_slice(&lines->errors));
     put_cancelled(lines, out);
+    put_stored_ids(lines, out);
     api_respond_object(lines->line.request, lines->refused_count > 0 ? 207 : 200);
 }
 
@@ -115,11 +146,16 @@ static void abort_request(struct ndjson_body *lines, enum kth_status status, con
     api_reject(lines->line.request, status, NULL, text);
 }
 
+void ndjson_abort_bad_result(struct ndjson_body *lines)
+{
+    abort_request(lines, KTH_ERR_UNKNOWN, "the node's response cannot be decoded");
+}
+
 /* Aborts the request if a buffer failed to grow, so that no line is dropped silently. */
 static void check_memory(struct ndjson_body *lines)
 {
     bool is_short = lines->partial.failed || lines->waiting.failed || lines->errors.failed ||
-                    lines->cancelled.failed;
+                    lines->cancelled.failed || lines->stored_ids.failed;
     if (is_short && !lines->responded) abort_request(lines, KTH_ERR_NOMEM, "out of memory");
 }
 
@@ -370,6 +406,7 @@ void ndjson_begin(struct api_request *request, const struct ndjson_kind *kind)
     buffer_init(&lines->line.memory, LINE_BYTES_MAX + 2 * NEW_JOB_MEMORY);
     buffer_init(&lines->errors, REQUEST_RESPONSE_MAX);
     buffer_init(&lines->cancelled, CANCELLED_MAX * sizeof(struct kth_id));
+    buffer_init(&lines->stored_ids, STORED_IDS_MAX * sizeof(struct stored_id));
     json_out_init(&lines->errors_out, &lines->errors);
     json_open_array(&lines->errors_out);
     for (size_t i = 0; i < GROUPS; i++) {

@@ -60,4 +60,10 @@ void ndjson_reject_line(struct ndjson_body *lines, uint64_t number, const struct
 /* Reports the id of a job that was imported as cancelled. */
 void ndjson_report_cancelled(struct ndjson_body *lines, const struct kth_id *id);
 
+/* Reports that the job on line @number is stored under @id instead of the id that it asked for. */
+void ndjson_report_stored_id(struct ndjson_body *lines, uint64_t number, const struct kth_id *id);
+
+/* Fails the whole request, because the result of a command cannot be decoded. */
+void ndjson_abort_bad_result(struct ndjson_body *lines);
+
 #endif

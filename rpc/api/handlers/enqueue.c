@@ -17,11 +17,10 @@ static void put_enqueued(struct json_out *out, const struct kth_id *id,
 
 static void on_result(struct api_request *request)
 {
-    const struct kth_id *id = request->handler_state;
-    struct reader reader;
+    struct item_results results;
     struct item_result item;
-    reader_init(&reader, request->upstream.call.body);
-    if (read_u16(&reader) != 1 || !item_result_next(&reader, &item)) {
+    if (!item_results_begin(request->upstream.call.body, 1, &results) ||
+        !item_results_next(&results, &item)) {
         api_reject_bad_result(request);
         return;
     }
@@ -35,7 +34,8 @@ static void on_result(struct api_request *request)
         return;
     }
     struct json_out *out = api_out(request);
-    put_enqueued(out, id, &item);
+    /* Below feature level 4, the result has no id. */
+    put_enqueued(out, kth_id_is_zero(&item.id) ? request->handler_state : &item.id, &item);
     api_respond(request, item.status == KTH_OK ? 201 : 200);
 }
 

@@ -61,18 +61,24 @@ static void query_imported_job(struct ndjson_group *group, const struct kth_id *
 
 static bool take(struct ndjson_body *lines, struct ndjson_group *group)
 {
-    struct reader reader;
+    struct item_results results;
     struct item_result item;
     struct command command;
     struct job_spec spec;
     enum kth_status ignored;
     const char *why = NULL;
     (void)command_decode(buffer_slice(&group->upstream.call.command), &command, NULL);
-    reader_init(&reader, group->upstream.call.body);
-    (void)read_u16(&reader);
-    for (uint32_t i = 0; i < group->count && item_result_next(&reader, &item); i++) {
+    if (!item_results_begin(group->upstream.call.body, group->count, &results)) {
+        ndjson_abort_bad_result(lines);
+        return false;
+    }
+    for (uint32_t i = 0; item_results_next(&results, &item); i++) {
         (void)enqueue_next(&command.enqueue, &spec, NULL, &ignored, &why);
         if (item.status == KTH_OK || item.status == KTH_ERR_EXISTS) {
+            if (!kth_id_is_zero(&item.id) && !kth_id_equal(&item.id, &spec.id)) {
+                ndjson_report_stored_id(lines, group->numbers[i], &item.id);
+                spec.id = item.id;
+            }
             if (group->needs_follow_up && i + 1 == group->count) {
                 query_imported_job(group, &spec.id);
                 return true;

@@ -77,6 +77,33 @@ from=$(curl -s -o /dev/null -w '%{local_port}' -H "Authorization: Bearer $(cat "
   "http://127.0.0.1:$((port + 80))/v1/jobs/claim")
 jq -e -s --arg client "127.0.0.1:$from" 'any(.command == "claim" and .client == $client)' "$scratch/audit" >/dev/null ||
   fail "the audit log has no claim from port $from: $(cat "$scratch/audit")"
+
+# Ids and outcomes come from the result, even if two teams use the same id.
+taken=00000000000000000000000000004711
+for team in shop mail; do
+  "$kathikon" --token-file "$scratch/first" user set "$team" "enqueue,claim:$team" >"$scratch/$team.token" 2>/dev/null
+  stored=$("$kathikon" --token-file "$scratch/$team.token" enqueue w --queue "$team" --id "$taken" --unique k) || fail "$team cannot enqueue"
+  batch=$("$kathikon" --token-file "$scratch/$team.token" batch open --id "$taken") || fail "$team cannot open a batch"
+done
+[[ $stored == 6f776e00* && $batch == "$stored" ]] || fail "the CLI does not print the scoped ids: job $stored, batch $batch"
+last_audited() { # COMMAND CONDITION
+  jq -e -s --arg command "$1" --arg stored "$stored" --arg taken "$taken" "map(select(.command == \$command))[-1] | $2" \
+    "$scratch/audit" >/dev/null || fail "the last $1 does not satisfy $2: $(tail -n 3 "$scratch/audit")"
+}
+post_as() { # TEAM PATH BODY
+  curl -s -o /dev/null -H "Authorization: Bearer $(cat "$scratch/$1.token")" --json "$3" "http://127.0.0.1:$((port + 80))/v1/$2"
+}
+# shellcheck disable=SC2016 # jq expands these variables.
+{
+  last_audited enqueue '.jobs == [$stored] and .status == "ok"'
+  last_audited batch_open '.batch == $stored'
+  printf '{"worker":"w","queue":"mail"%s}\n' ',"unique_key":"k"' '' | "$kathikon" --token-file "$scratch/mail.token" enqueue --jsonl - >/dev/null 2>&1
+  last_audited enqueue '.status == "mixed" and .outcomes == ["ERR_DUPLICATE", "ok"]'
+  post_as mail jobs/claim '{"queues":["mail"]}'
+  last_audited claim '.jobs == [$stored]'
+  post_as shop "jobs/$stored/complete" '{"token":1}'
+  last_audited complete '.jobs == [$stored] and .status == "ERR_NOT_FOUND"'
+}
 mv "$scratch/audit" "$scratch/audit.1"
 kill -HUP "$closed"
 within 20 test -e "$scratch/audit" || fail 'after a rotation there is no new file'
