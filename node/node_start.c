@@ -141,6 +141,13 @@ static void on_connection(void *context, uint64_t id, enum net_channel channel, 
     replica_connection(node->replica, id, channel, up);
 }
 
+static void on_gone(void *context, uint64_t id)
+{
+    struct node *node = context;
+    replica_set_time(node->replica, node_time());
+    replica_peer_gone(node->replica, id);
+}
+
 /* ---- Startup ---- */
 
 static enum node_exit fail(struct node *node, const char *event, const struct error *err,
@@ -238,6 +245,7 @@ static enum node_exit start_peers(struct node *node)
         .hello_check = hello_check,
         .on_frame = on_frame,
         .on_connection = on_connection,
+        .on_gone = on_gone,
         .on_note = on_peers_note,
     };
     if (config->listen_peer[0] == '\0') return NODE_EXIT_OK;

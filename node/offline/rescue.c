@@ -210,7 +210,7 @@ static enum node_exit force(struct disk *disk, const struct config *config)
     if (quorum_probe_check(config, &identity, &end.members, &err) != KTH_OK) return fail(&err);
     identity.cluster_id = cluster_id_after(identity.cluster_id, random_nonzero());
     identity.forced = true;
-    identity.left_by = 0;
+    identity.left_by = identity.diverged_index = 0;
     if (identity_write(disk, &identity, &err) != KTH_OK) return fail(&err);
     (void)printf(
         "Start node %llu now. It will run alone as cluster %016llx, continuing after entry %llu.\n",

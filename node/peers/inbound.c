@@ -50,6 +50,7 @@ static void on_closed(struct stream *stream, const struct error *why)
     deadline_cancel(&inbound->deadline);
     frame_reader_release(&inbound->reader);
     ring_remove(&inbound->link);
+    if (inbound->member_id != 0) peers_check_gone(peers, inbound->member_id);
     free(inbound);
     peers_closed_one(peers);
 }

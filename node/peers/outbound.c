@@ -70,13 +70,30 @@ static void close_why(struct outbound *outbound, const struct error *why)
     stream_close(&outbound->stream);
 }
 
+static void try_now(struct outbound *outbound);
+
+/* Finds out whether the node is down after its Raft connection has closed. The first reconnect
+ * after a stable connection skips the backoff, because a fast failover depends on its result. */
+static void check_node(struct outbound *outbound, bool was_steady)
+{
+    if (outbound->channel != NET_CHANNEL_RAFT || is_stopped(outbound)) return;
+    if (was_steady) {
+        deadline_cancel(&outbound->deadline);
+        try_now(outbound);
+    } else {
+        peers_check_gone(outbound->peers, outbound->member_id);
+    }
+}
+
 static void on_closed(struct stream *stream, const struct error *why)
 {
     struct outbound *outbound = stream->options.context;
     struct peers *peers = outbound->peers;
     bool was_up = outbound->state == OUTBOUND_UP;
     uint64_t now_ms = peers_now(peers);
-    if (was_up && now_ms - outbound->up_since_ms >= STEADY_MS) outbound->tries = 0;
+    bool was_steady = was_up && now_ms - outbound->up_since_ms >= STEADY_MS;
+    if (was_steady) outbound->tries = 0;
+    outbound->failed = !was_up;
     deadline_cancel(&outbound->deadline);
     frame_reader_release(&outbound->reader);
     if (!is_stopped(outbound)) {
@@ -90,6 +107,7 @@ static void on_closed(struct stream *stream, const struct error *why)
         peers->options.on_connection(peers->options.context, outbound->member_id, outbound->channel,
                                      false);
     }
+    check_node(outbound, was_steady);
     peers_remote_reap(outbound->remote);
 }
 
@@ -128,6 +146,7 @@ static enum kth_status handle_hello(struct outbound *outbound, struct slice fram
     }
     if (is_stopped(outbound) || outbound->state != OUTBOUND_OPENING) return KTH_OK;
     outbound->state = OUTBOUND_UP;
+    outbound->failed = false;
     outbound->up_since_ms = peers_now(peers);
     outbound->warn_next_ms = 0;
     deadline_cancel(&outbound->deadline);

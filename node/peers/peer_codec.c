@@ -13,6 +13,7 @@
 #define CHUNK_FIXED_BYTES    16u
 #define SNAPSHOT_ACK_BYTES   24u
 #define CAPACITY_BYTES       8u
+#define DIGEST_BYTES         24u
 
 _Static_assert(HELLO_FIXED_BYTES + 2 * PEER_ADDRESS_MAX <= PEER_HELLO_BYTES_MAX, "a hello fits");
 
@@ -28,6 +29,7 @@ static uint32_t payload_max(uint16_t type)
     case PEER_FRAME_CAPACITY: return CAPACITY_BYTES;
     case PEER_FRAME_PASS: return PEER_PASS_BYTES;
     case PEER_FRAME_VITALS: return 2 + PEER_VITALS_MAX;
+    case PEER_FRAME_DIGEST: return DIGEST_BYTES;
     default: return 0;
     }
 }
@@ -208,6 +210,18 @@ static enum kth_status decode_capacity(struct reader *reader, struct peer_capaci
     return room->bytes != 0 ? KTH_OK : reject(err, "room", "bytes", "nonzero");
 }
 
+static enum kth_status decode_digest(struct reader *reader, struct peer_digest *digest,
+                                     struct error *err)
+{
+    digest->index = read_u64(reader);
+    digest->digest = read_u64(reader);
+    uint64_t flags = read_u64(reader);
+    digest->is_response = flags == 1;
+    if (!reader_done(reader)) return reject(err, "digest", "size", "the total size of its fields");
+    if (flags > 1) return reject(err, "digest", "flags", "0 or 1");
+    return digest->index != 0 ? KTH_OK : reject(err, "digest", "index", "nonzero");
+}
+
 static enum kth_status decode_pass(struct reader *reader, struct peer_pass *pass, struct error *err)
 {
     read_copy(reader, pass->hash, sizeof(pass->hash));
@@ -263,6 +277,7 @@ enum kth_status peer_decode(const uint8_t *frame, size_t size, uint64_t from,
     case PEER_FRAME_CAPACITY: status = decode_capacity(&reader, &message.room, err); break;
     case PEER_FRAME_PASS: status = decode_pass(&reader, &message.pass, err); break;
     case PEER_FRAME_VITALS: status = decode_vitals(&reader, &message.vitals, err); break;
+    case PEER_FRAME_DIGEST: status = decode_digest(&reader, &message.digest, err); break;
     default: KTH_ASSERT(false); /* peer_header_decode() rejects other types. */
     }
     if (status != KTH_OK) return status;
@@ -397,6 +412,16 @@ uint8_t *peer_encode_capacity(const struct peer_capacity *room, size_t *size_out
     uint8_t *frame = frame_new(PEER_FRAME_CAPACITY, CAPACITY_BYTES);
     if (frame == NULL) return NULL;
     put_u64(frame + PEER_HEADER_BYTES, room->bytes);
+    return frame_seal(frame, size_out);
+}
+
+uint8_t *peer_encode_digest(const struct peer_digest *digest, size_t *size_out)
+{
+    uint8_t *frame = frame_new(PEER_FRAME_DIGEST, DIGEST_BYTES);
+    if (frame == NULL) return NULL;
+    put_u64(frame + PEER_HEADER_BYTES, digest->index);
+    put_u64(frame + PEER_HEADER_BYTES + 8, digest->digest);
+    put_u64(frame + PEER_HEADER_BYTES + 16, digest->is_response);
     return frame_seal(frame, size_out);
 }
 

@@ -44,6 +44,7 @@ enum peer_frame_type {
     PEER_FRAME_CAPACITY = 6, /* Requires feature level 2; unknown to older releases. */
     PEER_FRAME_PASS = 7,     /* This type and the next also require feature level 2. */
     PEER_FRAME_VITALS = 8,
+    PEER_FRAME_DIGEST = 11, /* Requires feature level 4. */
 };
 
 /* A node's progress toward cluster membership. See node/replica/startup/bootstrap.h. */
@@ -116,6 +117,13 @@ struct peer_vitals {
     struct slice bytes; /* 1 to PEER_VITALS_MAX bytes. */
 };
 
+/* The digest of the sender's state after a log entry. See node/replica/failover/divergence.h. */
+struct peer_digest {
+    uint64_t index; /* Never 0. */
+    uint64_t digest;
+    bool is_response;
+};
+
 struct peer_message {
     uint8_t type; /* enum peer_frame_type */
     union {
@@ -130,6 +138,7 @@ struct peer_message {
         struct peer_capacity room;
         struct peer_pass pass;
         struct peer_vitals vitals;
+        struct peer_digest digest;
     };
 };
 
@@ -170,6 +179,7 @@ uint8_t *peer_encode_raft(const struct raft_message *message, size_t *size_out);
 uint8_t *peer_encode_snapshot_begin(const struct peer_snapshot_begin *begin, size_t *size_out);
 uint8_t *peer_encode_snapshot_chunk(const struct peer_snapshot_chunk *chunk, size_t *size_out);
 uint8_t *peer_encode_snapshot_ack(const struct peer_snapshot_ack *ack, size_t *size_out);
+uint8_t *peer_encode_digest(const struct peer_digest *digest, size_t *size_out);
 uint8_t *peer_encode_capacity(const struct peer_capacity *room, size_t *size_out);
 uint8_t *peer_encode_pass(const struct peer_pass *pass, size_t *size_out);
 uint8_t *peer_encode_vitals(const struct peer_vitals *vitals, size_t *size_out);

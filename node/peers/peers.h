@@ -56,6 +56,9 @@ struct peers_options {
                      size_t size);
     /* Called when an outbound connection goes up or down. */
     void (*on_connection)(void *context, uint64_t id, enum net_channel channel, bool up);
+    /* Called when node @id appears to be down: no Raft connection from it is open, and the last
+     * attempt to connect to it has failed. May be NULL. */
+    void (*on_gone)(void *context, uint64_t id);
     /* Receives rate-limited log messages. @level is 0 for errors, 1 for warnings, 2 for info and 3
      * for debug. */
     void (*on_note)(void *context, int level, const char *text);

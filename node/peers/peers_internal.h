@@ -40,6 +40,7 @@ struct outbound {
      * delay and which of the host's addresses to try. */
     uint32_t tries;
     uint64_t up_since_ms;
+    bool failed;           /* The last attempt ended before the peer's hello arrived. */
     bool hello_changed;    /* The local hello changed during the handshake and must be resent. */
     uint64_t warn_next_ms; /* Failures before this time are logged at debug level. */
     struct error why;      /* Reason for closing, if this side closed the connection. */
@@ -109,6 +110,10 @@ void peers_remote_reap(struct remote *remote);
 /* Returns this node's encoded hello for node @to, or NULL if allocation fails. */
 uint8_t *peers_hello_encode(struct peers *peers, uint64_t to, enum net_channel channel,
                             size_t *size_out);
+
+/* Calls on_gone if node @member_id appears to be down. A connection closes after its last frame, so
+ * no frame from that node can arrive afterwards. */
+void peers_check_gone(struct peers *peers, uint64_t member_id);
 
 uint64_t peers_random(struct peers *peers);
 

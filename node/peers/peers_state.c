@@ -93,3 +93,15 @@ void peers_closed_one(struct peers *peers)
     KTH_ASSERT(ring_is_empty(&peers->inbound));
     deadlines_close(&peers->deadlines, on_deadlines_closed);
 }
+
+void peers_check_gone(struct peers *peers, uint64_t member_id)
+{
+    if (peers->stopping || peers->options.on_gone == NULL) return;
+    const struct outbound *outbound = peers_outbound_find(peers, member_id, NET_CHANNEL_RAFT);
+    if (outbound == NULL || !outbound->failed) return;
+    for (struct ring *link = peers->inbound.next; link != &peers->inbound; link = link->next) {
+        const struct inbound *inbound = RING_OWNER(link, struct inbound, link);
+        if (inbound->member_id == member_id && inbound->channel == NET_CHANNEL_RAFT) return;
+    }
+    peers->options.on_gone(peers->options.context, member_id);
+}

@@ -109,7 +109,7 @@ static void apply_change(struct replica *r, uint64_t index, struct slice payload
     r->configuration_index = index;
     members_from_raft(&r->committed, &event.configuration.conf);
     /* A fenced node also applies uncommitted entries, so do not inform libraft. */
-    if (r->fence.by != 0) {
+    if (r->fence.is_set) {
         raft_configuration_close(&event.configuration.conf);
         configuration_applied(r);
         return;
@@ -150,6 +150,7 @@ static uint64_t apply_next(struct replica *r)
     } else if (entry.type == RAFT_CHANGE) {
         apply_change(r, index, entry.payload);
     }
+    divergence_on_applied(r);
     if (chunk != NULL) log_chunk_drop(&r->log, chunk);
     free(owned);
     return size;
@@ -193,7 +194,7 @@ void apply_fail_unknown(struct replica *r, uint64_t index)
 void apply_expire_orphans(struct replica *r)
 {
     if (!proposer_has_orphans(&r->proposer) || r->now.mono_ms < r->orphans_ms) return;
-    if (replica_leader_id(r) == 0) {
+    if (replica_leader_id(r) == 0 || r->disk_health.stalled) {
         apply_fail_unknown(r, UINT64_MAX);
     } else { /* A leader is known, and its log will show whether the orphans were committed. */
         r->orphans_ms = r->now.mono_ms + r->options.election_timeout_ms;

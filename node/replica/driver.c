@@ -8,17 +8,6 @@
 
 #define CLOCK_AHEAD_MS 10000u /* Warn if the time in the log is this far ahead of the wall clock. */
 
-/* Persists the term and the vote. This must precede every other part of an update. */
-static bool update_term_vote(struct replica *r, const struct raft_update *update)
-{
-    if ((update->flags & ((RAFT_UPDATE_CURRENT_TERM) | (RAFT_UPDATE_VOTED_FOR))) == 0) return true;
-    struct error err;
-    uint64_t term = raft_current_term(&r->raft);
-    if (term_vote_write(&r->term_vote, term, raft_voted_for(&r->raft), &err) == KTH_OK) return true;
-    replica_fail(r, &err);
-    return false;
-}
-
 /* Appends the new entries, replacing any existing entries from the same index onward. Takes
  * ownership of their memory. */
 static void update_entries(struct replica *r, const struct raft_update *update)
@@ -49,17 +38,6 @@ static void update_entries(struct replica *r, const struct raft_update *update)
     pending_writes_add(&r->writes, op, first, first + count - 1);
 }
 
-/* Frees the memory owned by an update that cannot be carried out. */
-static void update_drop(const struct raft_update *update)
-{
-    if ((update->flags & (RAFT_UPDATE_ENTRIES)) != 0) raft_free(update->entries.batch[0].batch);
-    if ((update->flags & (RAFT_UPDATE_SNAPSHOT)) != 0) {
-        struct raft_configuration configuration = update->snapshot.metadata.configuration;
-        raft_configuration_close(&configuration);
-        raft_free(update->snapshot.chunk.base);
-    }
-}
-
 static void update_timeout(struct replica *r)
 {
     /* Guard g: libraft's timeout can be in the past, which would cause a busy loop. */
@@ -84,9 +62,9 @@ bool driver_step(struct replica *r, struct raft_event *event)
         replica_fail(r, &err);
         return false;
     }
-    if (!update_term_vote(r, &update)) {
-        update_drop(&update);
-        return false;
+    /* Do this first, because it holds back the entries and the messages of the update. */
+    if ((update.flags & ((RAFT_UPDATE_CURRENT_TERM) | (RAFT_UPDATE_VOTED_FOR))) != 0) {
+        term_writer_update(r);
     }
     if ((update.flags & (RAFT_UPDATE_ENTRIES)) != 0) update_entries(r, &update);
     if ((update.flags & (RAFT_UPDATE_MESSAGES)) != 0) {
@@ -106,7 +84,7 @@ void driver_durable(struct replica *r, uint64_t op)
     uint64_t index = pending_writes_done(&r->writes, op);
     if (index == 0) return;
     log_cache_durable(&r->log, index);
-    if (index <= r->raft.last_stored || r->fence.by != 0) return;
+    if (index <= r->raft.last_stored || r->fence.is_set) return;
     struct raft_event event = {.type = RAFT_PERSISTED_ENTRIES};
     event.persisted_entries.index = index;
     (void)driver_step(r, &event);
@@ -248,7 +226,7 @@ static void lose_leadership(struct replica *r)
 
 static enum replica_role current_role(const struct replica *r)
 {
-    if (r->fence.by != 0) return REPLICA_FOLLOWER; /* A fenced node has no leader. */
+    if (r->fence.is_set) return REPLICA_FOLLOWER; /* A fenced node has no leader. */
     switch (r->raft.state) {
     case RAFT_LEADER: return REPLICA_LEADER;
     case RAFT_CANDIDATE: return REPLICA_CANDIDATE;

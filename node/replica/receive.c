@@ -105,6 +105,7 @@ static void take_what_fits(struct replica *r, struct raft_append_entries *append
         if (!capacity_for_entries(r, bytes, fits + 1)) break;
     }
     if (fits == append->n_entries) return;
+    r->disk_health.starved = true;
     if (fits == 0) {
         entries_drop(append, append->n_entries);
     } else {
@@ -142,16 +143,6 @@ static void receive_append(struct replica *r, struct raft_message *message)
     r->message_term_is_stale = false;
 }
 
-/* Guard e: forgets a leader that has been silent for an election timeout. libraft rejects every
- * vote request while it knows a leader. Raft calls for such rejections only within an election
- * timeout of the leader's last message. */
-static void forget_silent_leader(struct replica *r)
-{
-    if (r->raft.state != RAFT_FOLLOWER || r->raft.follower_state.current_leader.id == 0) return;
-    if (r->now.mono_ms - r->raft.election_timer_start < r->options.election_timeout_ms) return;
-    r->raft.follower_state.current_leader.id = 0;
-}
-
 /* Guard q: lets a standby vote, which libraft does not allow. In Raft, a server votes for any
  * candidate whose log is up to date. The candidate decides whose votes count, because the
  * candidate's log may already promote this standby to a voter. */
@@ -162,7 +153,8 @@ static void step_vote_request(struct replica *r, struct raft_message *message)
     for (unsigned i = 0; i < configuration->n; i++) {
         if (configuration->servers[i].id == r->options.id) self = &configuration->servers[i];
     }
-    forget_silent_leader(r);
+    election_check_silence(r);
+    if (!election_on_request(r, &message->request_vote)) return;
     if (self == NULL) {
         step_message(r, message);
         return;
@@ -173,21 +165,17 @@ static void step_vote_request(struct replica *r, struct raft_message *message)
     self->role = role;
 }
 
-static void record_capacity(struct replica *r, uint64_t from,
+static void record_response(struct replica *r, uint64_t from,
                             const struct raft_append_entries_result *result)
 {
     struct peer *peer = replica_peer(r, from);
+    peer->response_ms = r->now.mono_ms;
+    if (result->rejected > 0) peer->sent.leader_term = 0; /* Send the entries again (guard n). */
     if (result->features == 0) return;
+    peer->disk_slow = (result->features & DISK_HEALTH_SLOW_BIT) != 0;
     feature_level_receive(peer, result->features);
     peer->capacity_known = true;
     peer->capacity_bytes = (uint64_t)result->capacity * CAPACITY_UNIT;
-}
-
-/* Returns true if this node can safely become leader. Otherwise libraft would append to a full log,
- * or lead without all committed entries. */
-static bool may_win(const struct replica *r)
-{
-    return capacity_to_lead(r) && lost_tail_may_lead(r);
 }
 
 void receive_raft(struct replica *r, const struct peer *from, struct peer_message *received)
@@ -212,7 +200,7 @@ void receive_raft(struct replica *r, const struct peer *from, struct peer_messag
         raft_free(entries);
         return;
     case RAFT_APPEND_ENTRIES_RESULT:
-        record_capacity(r, from->id, &message->append_entries_result);
+        record_response(r, from->id, &message->append_entries_result);
         lost_tail_detect(r, replica_peer(r, from->id), &message->append_entries_result);
         step_message(r, message);
         snapshot_send_on_append_result(r, replica_peer(r, from->id),
@@ -224,10 +212,11 @@ void receive_raft(struct replica *r, const struct peer *from, struct peer_messag
             r->raft.follower_state.current_leader.id != from->id) {
             return;
         }
-        if (!may_win(r)) return;
+        if (!election_may_win(r)) return;
         break;
     case RAFT_REQUEST_VOTE_RESULT:
-        if (r->raft.state != RAFT_CANDIDATE || !may_win(r)) return; /* Guard t in README.md. */
+        if (r->raft.state != RAFT_CANDIDATE || !election_may_win(r)) return; /* Guard t. */
+        if (!election_on_result(r, &message->request_vote_result)) return;
         break;
     /* Snapshots use separate frames, and the decoder rejects this type. */
     case RAFT_INSTALL_SNAPSHOT: return;

@@ -45,7 +45,7 @@ uint64_t replica_random(struct replica *r)
 
 uint64_t replica_leader_id(const struct replica *r)
 {
-    if (!r->raft_started || r->removed || r->fence.by != 0) return 0;
+    if (!r->raft_started || r->removed || r->fence.is_set) return 0;
     switch (r->raft.state) {
     case RAFT_LEADER: return r->options.id;
     case RAFT_FOLLOWER: return r->raft.follower_state.current_leader.id;
@@ -171,6 +171,7 @@ uint64_t replica_timeout_ms(const struct replica *r)
     if (r->wal != NULL) timeout = earlier(timeout, r->upkeep_ms);
     if (!r->raft_started) return timeout;
     timeout = earlier(timeout, r->raft_timeout_ms);
+    timeout = earlier(timeout, election_due_ms(r));
     timeout = earlier(timeout, waiters_deadline_ms(&r->waiters));
     timeout = earlier(timeout, reads_due_ms(r));
     if (r->leader_transfer.done != NULL) timeout = earlier(timeout, r->leader_transfer.deadline_ms);
@@ -209,9 +210,11 @@ static void upkeep(struct replica *r)
     }
     wal_upkeep(r->wal, r->now.mono_ms);
     if (!r->raft_started || !replica_is_up(r)) return;
+    disk_health_tick(r);
     capacity_update(r);
     memory_limit_update(r);
     node_tokens_send(r);
+    divergence_tick(r);
     if (replica_is_leader(r)) {
         log_retention_update(r);
         snapshot_send_check(r);
@@ -238,9 +241,9 @@ void replica_wake(struct replica *r)
     count_idle(r);
     upkeep(r);
     if (!r->raft_started || r->phase != PHASE_RUNNING) return;
-    if (r->now.mono_ms >= r->raft_timeout_ms) {
-        bool has_vote = !r->removed && r->fence.by == 0 && !replica_is_replacing(r, &r->members);
-        if (replica_is_leader(r) || (capacity_to_lead(r) && has_vote)) {
+    election_run(r);
+    if (r->phase == PHASE_RUNNING && r->now.mono_ms >= r->raft_timeout_ms) {
+        if (replica_is_leader(r) || election_may_start(r)) {
             struct raft_event event = {.type = RAFT_TIMEOUT};
             (void)driver_step(r, &event);
         } else { /* This node cannot or must not lead, so it starts no election. */
@@ -285,8 +288,11 @@ static void submit_entry(struct replica *r)
 static void submit(struct replica *r)
 {
     while (r->ready && r->phase == PHASE_RUNNING && proposer_is_ready(&r->proposer) &&
-           raft_transferee(&r->raft) == 0) {
-        if (!capacity_for_entries(r, proposer_front_bytes(&r->proposer), 1)) return;
+           raft_transferee(&r->raft) == 0 && r->disk_health.resign_ms == 0) {
+        if (!capacity_for_entries(r, proposer_front_bytes(&r->proposer), 1)) {
+            r->disk_health.starved = true;
+            return;
+        }
         submit_entry(r);
     }
 }
@@ -309,7 +315,7 @@ static void stop_if_idle(struct replica *r)
     admin_requests_fail_all(r, KTH_ERR_SHUTDOWN);
     if (r->wal != NULL && !r->failed && !wal_idle(r->wal)) return;
     if (r->snapshot_task.busy || r->incoming.store.busy || r->fetch.busy) return;
-    if (r->background_free.busy) return;
+    if (r->background_free.busy || r->term_writer.busy) return;
     apply_fail_unknown(r, UINT64_MAX);
     r->phase = PHASE_STOPPED;
     void (*stopped)(void *context) = r->stopped;
@@ -333,6 +339,7 @@ void replica_run(struct replica *r)
         submit(r);
         (void)driver_settle(r);
         admin_requests_run(r);
+        if (replica_is_up(r)) disk_health_run(r);
     }
     if (!r->failed) leader_transfer_run(r);
     /* Refill the budgets for the next iteration. */
@@ -389,6 +396,8 @@ bool replica_receive(struct replica *r, uint64_t from, enum net_channel channel,
         receive_raft(r, peer, &message);
     } else if (message.type == PEER_FRAME_CAPACITY) {
         peer->state_bytes_max = message.room.bytes;
+    } else if (message.type == PEER_FRAME_DIGEST) {
+        divergence_receive(r, peer, &message.digest);
     } else if (message.type == PEER_FRAME_VITALS) {
         if (r->options.on_vitals != NULL) {
             r->options.on_vitals(r->options.context, from, message.vitals.bytes);
@@ -406,6 +415,7 @@ void replica_connection(struct replica *r, uint64_t peer, enum net_channel chann
     if (other == NULL || channel != NET_CHANNEL_RAFT) return;
     other->pass.sent_ms = 0; /* The peer may have restarted, possibly with another release. */
     other->pass.up_ms = r->now.mono_ms;
+    other->sent.leader_term = 0; /* A closed connection may have lost entries. */
     if (up) return;
     other->pass.heard_since_connect = false;
     other->heard = false; /* The peer may return with a different data directory. */

@@ -133,14 +133,19 @@ bool replica_receive(struct replica *replica, uint64_t from, enum net_channel ch
                      const uint8_t *frame, size_t size);
 void replica_connection(struct replica *replica, uint64_t peer, enum net_channel channel, bool up);
 
+/* Reports that @peer has closed its connections and cannot be reached. If @peer is the leader, an
+ * election starts at once. A false report can cost an election, but never data. */
+void replica_peer_gone(struct replica *replica, uint64_t peer);
+
 /* ---- Commands and queries ---- */
 
 /* Returns KTH_OK if this node can serve commands and linearizable queries now. Otherwise returns
  * the error that replica_submit() would return. */
 enum kth_status replica_check_leader(const struct replica *replica);
 
-/* Returns true if this node was permanently fenced off by a forced recovery (kathikond
- * --force-new-cluster) on another node. A fenced node serves only stale queries. */
+/* Returns true if this node was permanently fenced off, by a forced recovery (kathikond
+ * --force-new-cluster) on another node or because its state diverged from the majority's. A fenced
+ * node serves only stale queries. */
 bool replica_is_fenced(const struct replica *replica);
 
 /* Returns true if this node has applied everything that was committed when it last heard from the
@@ -225,6 +230,9 @@ struct replica_member_status {
     bool permanent; /* An operator made this member a standby. */
     bool connected;
     bool emptied; /* The member lost its data, and cannot vote or replicate until it is replaced. */
+    /* Known only on the leader: the member responded within the last election timeout, and has
+     * not been waiting for its disk for that long. */
+    bool healthy;
     uint64_t match_index;   /* Known only on the leader. */
     uint64_t lag_ms;        /* Leader only: age of the first entry that the member lacks, or 0. */
     int64_t clock_ahead_ms; /* How far the member's clock is ahead of the local clock. */
@@ -241,10 +249,17 @@ struct replica_status {
     bool caught_up;     /* Follower only: this node has caught up with the current leader. */
     bool removed;       /* This node is no longer a member. */
     uint64_t fenced_by; /* Id of the new cluster that fenced this node off, or 0. */
+    /* Log index at which a majority had another state, which fenced this node off, or 0. */
+    uint64_t diverged_index;
+    bool state_differs;     /* A recent comparison of state digests found a difference. */
+    uint64_t uncompared_ms; /* Time since a voter last compared digests with this node. */
+    bool disk_stalled;      /* See failover/disk_health.h. */
+    uint64_t disk_wait_ms;  /* Age of the oldest unfinished disk operation. */
     uint64_t term;
-    uint64_t leader_id; /* 0 if unknown. */
+    uint64_t leader_id; /* 0 if unknown, or if the leader was silent for an election timeout. */
     uint64_t first_index;
     uint64_t last_index;
+    uint64_t stored_index; /* The last entry that is on this node's disk. */
     uint64_t commit_index;
     uint64_t applied_index;
     uint64_t snapshot_index;

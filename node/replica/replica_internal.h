@@ -24,6 +24,9 @@
 #include "node/replica/cluster/membership.h"
 #include "node/replica/cluster/node_fence.h"
 #include "node/replica/cluster/peer_table.h"
+#include "node/replica/failover/disk_health.h"
+#include "node/replica/failover/divergence.h"
+#include "node/replica/failover/election.h"
 #include "node/replica/log/capacity.h"
 #include "node/replica/log/lag.h"
 #include "node/replica/log/log_cache.h"
@@ -32,6 +35,7 @@
 #include "node/replica/log/pending_writes.h"
 #include "node/replica/log/proposal_list.h"
 #include "node/replica/log/proposer.h"
+#include "node/replica/log/term_writer.h"
 #include "node/replica/replica.h"
 #include "node/replica/snapshot/background_free.h"
 #include "node/replica/snapshot/snapshot_receive.h"
@@ -112,7 +116,8 @@ struct replica {
     uint64_t bootstrap_op;   /* WAL operation that is writing the first entry, or 0. */
     uint64_t wiped_warn_ms;  /* When to warn next about an empty data directory, or 0. */
 
-    struct term_vote term_vote;
+    struct term_vote term_vote; /* The durable values. libraft may have newer ones. */
+    struct term_writer term_writer;
     struct wal *wal;
     struct pending_writes writes;
     struct log_cache log;
@@ -161,6 +166,9 @@ struct replica {
     struct snapshot_incoming incoming;
     struct background_free background_free;
     struct leader_transfer leader_transfer;
+    struct election election;
+    struct disk_health disk_health;
+    struct divergence divergence;
     struct known_commit known_commit;
     struct membership membership;
     struct admin_requests admin;
@@ -203,7 +211,7 @@ static inline bool replica_is_replacing(const struct replica *r, const struct me
 }
 static inline bool replica_is_leader(const struct replica *r)
 {
-    return r->raft_started && r->raft.state == RAFT_LEADER && r->fence.by == 0;
+    return r->raft_started && r->raft.state == RAFT_LEADER && !r->fence.is_set;
 }
 uint64_t replica_leader_id(const struct replica *r); /* Returns 0 if the leader is unknown. */
 
@@ -225,6 +233,7 @@ bool driver_settle(struct replica *r);
 
 /* send.c */
 void send_messages(struct replica *r, struct raft_message *messages, unsigned count);
+void send_held_messages(struct replica *r); /* Call once the term and the vote are durable. */
 
 /* receive.c */
 void receive_raft(struct replica *r, const struct peer *from, struct peer_message *received);

@@ -109,10 +109,27 @@ static unsigned entries_allowed(const struct replica *r, uint64_t to,
     return append->prev_log_index >= change ? 0 : (unsigned)(change - 1 - append->prev_log_index);
 }
 
-static void send_append(struct replica *r, struct raft_message *message)
+/* Guard n: removes the entries that the connection to @peer has already accepted. libraft resends
+ * all entries in flight with each heartbeat that a follower has not answered, but an open
+ * connection loses nothing. If no entries remain, the message refers to the last entry sent. A
+ * follower that lacks that entry rejects the message, and the entries are then sent again. */
+static void skip_sent(const struct peer *peer, struct raft_append_entries *append)
+{
+    /* The leader may no longer have an entry that it sent in an earlier term. */
+    if (peer->sent.leader_term != append->term || append->n_entries == 0) return;
+    if (peer->sent.index <= append->prev_log_index) return;
+    uint64_t sent = peer->sent.index - append->prev_log_index;
+    append->n_entries = sent < append->n_entries ? append->n_entries - (unsigned)sent : 0;
+    append->prev_log_index = peer->sent.index;
+    append->prev_log_term = peer->sent.term;
+}
+
+static void send_append(struct replica *r, struct peer *peer, struct raft_message *message)
 {
     const struct raft_append_entries *append = &message->append_entries;
     struct net *net = r->options.net;
+    if (r->term_writer.busy) return; /* The next heartbeat sends the entries. */
+    skip_sent(peer, &message->append_entries);
     if (append->n_entries == 0) {
         message->append_entries.entries = NULL;
         (void)send_frame(r, message->server_id, message);
@@ -126,6 +143,9 @@ static void send_append(struct replica *r, struct raft_message *message)
     while (rest.count > 0 &&
            net->ops->queued_bytes(net, message->server_id, NET_CHANNEL_RAFT) <= SEND_QUEUE_BYTES) {
         if (!piece_send(r, message, &rest)) return;
+        peer->sent.leader_term = append->term;
+        peer->sent.index = rest.first - 1;
+        peer->sent.term = rest.previous_term;
     }
 }
 
@@ -133,17 +153,41 @@ static void complete_append_result(const struct replica *r,
                                    struct raft_append_entries_result *result)
 {
     result->features = feature_level_encode(r, result->features);
+    if (disk_health_wait_ms(r) >= r->options.election_timeout_ms) {
+        result->features |= DISK_HEALTH_SLOW_BIT;
+    }
     /* Guard a: libraft leaves this field uninitialized, and the old leader would take the value for
      * an acknowledgment. */
     if (r->message_term_is_stale) result->last_log_index = 0;
+}
+
+/* Sends a message that has no entries, or holds it until the term and the vote are durable. */
+static void send_or_hold(struct replica *r, struct peer *peer, struct raft_message *message)
+{
+    if (message->type == RAFT_APPEND_ENTRIES_RESULT) {
+        complete_append_result(r, &message->append_entries_result);
+    }
+    if (message->type == RAFT_REQUEST_VOTE_RESULT) {
+        /* Guard d: libraft rejects a pre-vote with the candidate's own term, so the candidate would
+         * not learn that this node has a higher term. */
+        struct raft_request_vote_result *result = &message->request_vote_result;
+        if (result->pre_vote && !result->vote_granted && result->term < r->raft.current_term) {
+            result->term = r->raft.current_term;
+        }
+    }
+    if (r->term_writer.busy) {
+        peer->held = *message; /* Raft tolerates the loss of an earlier held message. */
+        peer->has_held = true;
+    } else {
+        (void)send_frame(r, peer->id, message);
+    }
 }
 
 void send_messages(struct replica *r, struct raft_message *messages, unsigned count)
 {
     for (unsigned i = 0; i < count && r->phase != PHASE_FAILED; i++) {
         struct raft_message *message = &messages[i];
-        /* The id is 0 in a response to a leader that forget_silent_leader() has cleared (guard
-         * e). */
+        /* The id is 0 in a response to a leader that this node has forgotten (guard e). */
         struct peer *peer = replica_peer(r, message->server_id);
         if (peer == NULL) continue;
         if (message->type == RAFT_INSTALL_SNAPSHOT) {
@@ -152,20 +196,18 @@ void send_messages(struct replica *r, struct raft_message *messages, unsigned co
         }
         if (!peer_is_connected(r, peer->id)) continue;
         if (message->type == RAFT_APPEND_ENTRIES) {
-            send_append(r, message);
-            continue;
+            send_append(r, peer, message);
+        } else {
+            send_or_hold(r, peer, message);
         }
-        if (message->type == RAFT_APPEND_ENTRIES_RESULT) {
-            complete_append_result(r, &message->append_entries_result);
-        }
-        if (message->type == RAFT_REQUEST_VOTE_RESULT) {
-            /* Guard d: libraft rejects a pre-vote with the candidate's own term, so the candidate
-             * would not learn that this node has a higher term. */
-            struct raft_request_vote_result *result = &message->request_vote_result;
-            if (result->pre_vote && !result->vote_granted && result->term < r->raft.current_term) {
-                result->term = r->raft.current_term;
-            }
-        }
-        (void)send_frame(r, peer->id, message);
+    }
+}
+
+void send_held_messages(struct replica *r)
+{
+    for (uint32_t i = 0; i < r->peer_count; i++) {
+        struct peer *peer = &r->peers[i];
+        if (peer->has_held) (void)send_frame(r, peer->id, &peer->held);
+        peer->has_held = false;
     }
 }

@@ -14,6 +14,7 @@ static void self_fill(const struct replica *r, struct replica_member_status *to)
     copy_text(to->client_address, sizeof(to->client_address), (const char *)client.data,
               client.size);
     to->connected = true;
+    to->healthy = disk_health_wait_ms(r) < r->options.election_timeout_ms;
 }
 
 static void peer_fill(const struct replica *r, const struct member *member, const struct peer *peer,
@@ -22,6 +23,7 @@ static void peer_fill(const struct replica *r, const struct member *member, cons
     copy_text(to->client_address, sizeof(to->client_address), peer->client_address,
               strlen(peer->client_address));
     to->connected = peer_is_connected(r, peer->id);
+    to->healthy = replica_is_leader(r) && peer_is_responding(r, peer) && !peer->disk_slow;
     if (peer->clock_sample_ms != 0) {
         to->clock_ahead_ms = peer->clock_offset_ms - (int64_t)(r->now.wall_ms - r->now.mono_ms);
     }
@@ -59,6 +61,11 @@ void replica_status(const struct replica *r, struct replica_status *status_out)
         .caught_up = r->caught_up,
         .removed = r->removed,
         .fenced_by = r->fence.by,
+        .diverged_index = r->fence.diverged_index,
+        .state_differs = divergence_is_suspected(r),
+        .disk_stalled = r->disk_health.stalled,
+        .disk_wait_ms = disk_health_wait_ms(r),
+        .stored_index = r->raft.last_stored,
         .space_short = r->capacity.is_short,
         .term = r->term_vote.term,
         .leader_id = replica_leader_id(r),
@@ -73,6 +80,9 @@ void replica_status(const struct replica *r, struct replica_status *status_out)
         .watchers = r->reads.watchers.count,
         .level_possible = feature_level_possible(r),
     };
+    if (r->divergence.compared_ms != 0) {
+        status.uncompared_ms = r->now.mono_ms - r->divergence.compared_ms;
+    }
     if (r->wal != NULL) {
         status.first_index = wal_first_index(r->wal);
         status.last_index = wal_last_index(r->wal);

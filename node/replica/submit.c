@@ -8,8 +8,9 @@ enum kth_status replica_check_leader(const struct replica *r)
 {
     if (r->phase == PHASE_STOPPING || r->phase == PHASE_STOPPED) return KTH_ERR_SHUTDOWN;
     if (r->phase == PHASE_FAILED) return KTH_ERR_SHUTDOWN;
-    if (r->fence.by != 0) return KTH_ERR_UNAVAILABLE;
+    if (r->fence.is_set) return KTH_ERR_UNAVAILABLE;
     if (!replica_is_leader(r)) return KTH_ERR_NOT_LEADER;
+    if (r->disk_health.resign_ms != 0) return KTH_ERR_UNAVAILABLE;
     if (!r->ready || leader_transfer_is_active(r) || raft_transferee(&r->raft) != 0) {
         return KTH_ERR_UNAVAILABLE;
     }

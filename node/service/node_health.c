@@ -41,6 +41,8 @@ static const char *unready_reason(const struct node_health *health)
     if (health->server == NULL || health->service->replica == NULL) return "the node is starting";
     replica_status(health->service->replica, &status);
     if (status.fenced_by != 0) return NODE_FENCED_MESSAGE;
+    if (status.diverged_index != 0) return NODE_DIVERGED_MESSAGE;
+    if (status.disk_stalled) return "the disk is stalled: a write has not finished";
     if (status.role == REPLICA_NEW) {
         return "this node is not in a cluster yet: it is waiting for the other members to start, "
                "or for 'kathikon cluster add' or 'kathikon cluster replace'";

@@ -141,6 +141,12 @@ static enum kth_status check_service(const struct node_service *service, struct 
 {
     if (service->replica == NULL) return KTH_ERR_SHUTDOWN;
     if (!replica_is_fenced(service->replica)) return KTH_OK;
+    struct replica_status status;
+    replica_status(service->replica, &status);
+    if (status.diverged_index != 0) {
+        return error_set(err, KTH_ERR_UNAVAILABLE,
+                         NODE_DIVERGED_MESSAGE "; connect to another node instead");
+    }
     return error_set(err, KTH_ERR_UNAVAILABLE,
                      NODE_FENCED_MESSAGE "; connect to a node of the new cluster instead");
 }
@@ -226,6 +232,7 @@ static const char *state_text(const struct replica_status *status,
                               const struct replica_member_status *member)
 {
     if (member->id == status->id && status->fenced_by != 0) return "left behind";
+    if (member->id == status->id && status->diverged_index != 0) return "diverged";
     if (member->id == status->id) return role_text(status->role);
     if (member->id == status->leader_id) return "leader";
     return member->emptied ? "emptied" : "";

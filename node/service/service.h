@@ -12,7 +12,8 @@
 #include "rpc/wire/message.h"
 
 /* The reason that a node gives for being unavailable after a forced recovery has fenced it off. */
-#define NODE_FENCED_MESSAGE "this node is fenced off: a forced recovery created a new cluster"
+#define NODE_FENCED_MESSAGE   "this node is fenced off: a forced recovery created a new cluster"
+#define NODE_DIVERGED_MESSAGE "this node is fenced off: its data differs from the majority's"
 
 struct node_health;
 struct history_sampler;

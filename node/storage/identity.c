@@ -15,6 +15,7 @@
 #define OFFSET_FORCED     (SMALL_FILE_FIELDS + 19u)
 #define OFFSET_INSTANCE   (SMALL_FILE_FIELDS + 24u)
 #define OFFSET_LEFT_BY    (SMALL_FILE_FIELDS + 32u) /* Older releases ignore this field. */
+#define OFFSET_DIVERGED   (SMALL_FILE_FIELDS + 40u)
 
 static const struct small_format format = {.magic = "KTHNODE1", .version = DATA_FORMAT_VERSION};
 
@@ -58,6 +59,7 @@ enum kth_status identity_read(struct disk *disk, struct identity *identity_out, 
         .rejoin = file.bytes[OFFSET_REJOIN] != 0,
         .instance = get_u64(file.bytes + OFFSET_INSTANCE),
         .left_by = get_u64(file.bytes + OFFSET_LEFT_BY),
+        .diverged_index = get_u64(file.bytes + OFFSET_DIVERGED),
     };
     return KTH_OK;
 }
@@ -83,6 +85,7 @@ enum kth_status identity_write(struct disk *disk, const struct identity *identit
     file.bytes[OFFSET_REJOIN] = identity->rejoin ? 1 : 0;
     put_u64(file.bytes + OFFSET_INSTANCE, identity->instance);
     put_u64(file.bytes + OFFSET_LEFT_BY, identity->left_by);
+    put_u64(file.bytes + OFFSET_DIVERGED, identity->diverged_index);
     small_file_seal(&file);
     return small_file_replace(disk, NAME, &file, err);
 }

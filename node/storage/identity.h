@@ -31,6 +31,8 @@ struct identity {
      * (kathikond --rejoin). */
     bool rejoin;
     uint64_t left_by; /* Id of the cluster whose forced recovery fenced off this node, or 0. */
+    /* Log index at which a majority had another state, which fenced off this node, or 0. */
+    uint64_t diverged_index;
 };
 
 /* Returns true if @name is a log segment, a term and vote file, or a snapshot. */

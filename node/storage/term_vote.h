@@ -4,7 +4,7 @@
  * written and synced to two files in turn, meta-a and meta-b. If a crash tears one file or the disk
  * damages it, the other file still has the last values that the node acted on. Any other
  * inconsistency is an error, because a node that forgets its vote could vote twice. All functions
- * block and run on the loop thread. */
+ * block, and only one thread may use a struct at a time. */
 #ifndef KTH_NODE_STORAGE_TERM_VOTE_H
 #define KTH_NODE_STORAGE_TERM_VOTE_H
 

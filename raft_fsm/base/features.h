@@ -38,6 +38,7 @@
     X(IMPORTS, 4, "loading a dump")                                          \
     X(SPLITS, 4, "a forced recovery")                                        \
     X(CALL_TIMES, 4, "a job with a call time")                               \
+    X(DIGESTS, 4, "state digests")                                           \
     X(CANCEL_CURSORS, 4, "a batch cancel whose cursor points at finished members")
 
 enum feature {

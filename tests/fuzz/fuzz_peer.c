@@ -29,6 +29,7 @@ static uint8_t *encode_again(const struct peer_message *message, size_t *size_ou
     case PEER_FRAME_CAPACITY: return peer_encode_capacity(&message->room, size_out);
     case PEER_FRAME_PASS: return peer_encode_pass(&message->pass, size_out);
     case PEER_FRAME_VITALS: return peer_encode_vitals(&message->vitals, size_out);
+    case PEER_FRAME_DIGEST: return peer_encode_digest(&message->digest, size_out);
     default: abort();
     }
 }
@@ -55,7 +56,7 @@ static void decode_sealed(const uint8_t *data, size_t size)
     check(frame != NULL);
     memcpy(frame, samples[0].frame, PEER_HEADER_BYTES);
     samples_free(samples, count);
-    put_u16(frame + 8, (uint16_t)(1 + data[0] % PEER_FRAME_VITALS));
+    put_u16(frame + 8, (uint16_t)(1 + data[0] % PEER_FRAME_DIGEST));
     memcpy(frame + PEER_HEADER_BYTES, data + 1, size - 1);
     sample_seal(frame, PEER_HEADER_BYTES + size - 1);
     decode(frame, PEER_HEADER_BYTES + size - 1, SAMPLE_FROM);

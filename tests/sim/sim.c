@@ -134,6 +134,7 @@ static void sim_start(struct sim *sim, const struct plan *plan, bool verbose)
     options.verbose = verbose;
     options.context = sim;
     options.on_turn = on_turn;
+    options.gone = (enum cluster_gone)(options.seed % 3);
     sim->cluster = cluster_new(&options);
     history_init(&sim->history);
     book_init(&sim->book, prng_u64(&seeds));

@@ -37,6 +37,7 @@ struct node {
     uint64_t drift_since_ms;
     int32_t drift_ppm;
     uint64_t paused_until_ms;
+    uint64_t hung_until_ms[DISK_LANE_POOL + 1];
     uint32_t disk_ms_max; /* 0: as the others */
     uint32_t founders;    /* that its settings name, from its next start on; 0: as the others' */
     uint32_t level_max;   /* that its release knows, from its next start on; 0: as the others */
@@ -229,6 +230,9 @@ static void schedule_disk(struct cluster *cluster, struct node *node)
             uint32_t ms_max =
                 node->disk_ms_max > 0 ? node->disk_ms_max : cluster->options.disk_ms_max;
             uint64_t delay = prng_below(&cluster->prng, ms_max + 1);
+            if (node->hung_until_ms[lane] > cluster->now_ms) {
+                delay += node->hung_until_ms[lane] - cluster->now_ms;
+            }
             cluster_net_disk(&cluster->net, cluster->now_ms + delay, node->id, lane);
         }
     }
@@ -565,6 +569,11 @@ void cluster_slow_disk(struct cluster *cluster, uint64_t id, uint32_t ms_max)
     node_of(cluster, id)->disk_ms_max = ms_max;
 }
 
+void cluster_hang_disk(struct cluster *cluster, uint64_t id, enum disk_lane lane, uint64_t ms)
+{
+    node_of(cluster, id)->hung_until_ms[lane] = cluster->now_ms + ms;
+}
+
 void cluster_at(struct cluster *cluster, uint64_t at_ms, void (*act)(void *context), void *context)
 {
     uint64_t at = at_ms > cluster->now_ms ? at_ms : cluster->now_ms;
@@ -741,6 +750,10 @@ static void event_do(struct cluster *cluster, const struct cluster_event *event)
         if (from->replica == NULL) break;
         turn_begin(from);
         replica_connection(from->replica, event->to, (enum net_channel)event->channel, false);
+        if (event->channel == NET_CHANNEL_RAFT && cluster->options.gone != CLUSTER_GONE_NEVER &&
+            (to->replica == NULL || cluster->options.gone == CLUSTER_GONE_ALWAYS)) {
+            replica_peer_gone(from->replica, event->to);
+        }
         turn_end(cluster, from);
         break;
     }

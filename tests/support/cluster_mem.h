@@ -22,6 +22,13 @@
 
 struct cluster;
 
+/* When a node is told that another node is gone. */
+enum cluster_gone {
+    CLUSTER_GONE_NEVER,  /* Machines vanish silently. */
+    CLUSTER_GONE_TRULY,  /* When the other node is down. */
+    CLUSTER_GONE_ALWAYS, /* Whenever the connection breaks, even if the other node is up. */
+};
+
 struct cluster_options {
     uint32_t node_count;    /* ids 1 to node_count */
     uint32_t founder_count; /* so many found the cluster, the others wait to be added; 0: all */
@@ -29,6 +36,7 @@ struct cluster_options {
     struct replica_options replica; /* id, members, disk, net, seed and callbacks are filled in */
     uint32_t delay_ms_max;          /* of a frame */
     uint32_t disk_ms_max;           /* of a piece of disk work */
+    enum cluster_gone gone;
     bool verbose; /* notes of the replicas and what happens to them go to stdout */
     void *context;
     /* After each turn of a node, also of one whose power has failed in it and that is gone right after. NULL:
@@ -154,6 +162,9 @@ uint64_t cluster_paused_until(const struct cluster *cluster, uint64_t id);
 
 /* Each piece of disk work of the node takes up to @ms_max; 0: as the others. */
 void cluster_slow_disk(struct cluster *cluster, uint64_t id, uint32_t ms_max);
+
+/* Disk work that the node starts in @lane from now on does not finish within the next @ms. */
+void cluster_hang_disk(struct cluster *cluster, uint64_t id, enum disk_lane lane, uint64_t ms);
 
 /* --- network --- */
 

@@ -29,18 +29,17 @@ static const struct peer *target_find(struct replica *r, raft_index *match_out)
     return best;
 }
 
-static void transfer_start(struct replica *r)
+bool leader_transfer_now(struct replica *r)
 {
-    if (!proposer_is_idle(&r->proposer)) return; /* Finish the accepted commands first. */
     /* libraft is still busy with an earlier transfer that was abandoned. */
-    if (raft_transferee(&r->raft) != 0) return;
+    if (raft_transferee(&r->raft) != 0) return false;
     raft_index match = 0;
     const struct peer *target = target_find(r, &match);
-    if (target == NULL || match != raft_last_index(&r->raft)) return;
+    if (target == NULL || match != raft_last_index(&r->raft)) return false;
     struct raft_event event = {.type = RAFT_TRANSFER};
     event.transfer.server_id = target->id;
-    r->leader_transfer.transferring = true;
     (void)driver_step(r, &event);
+    return true;
 }
 
 static void advance(struct replica *r)
@@ -48,8 +47,9 @@ static void advance(struct replica *r)
     struct leader_transfer *leader_transfer = &r->leader_transfer;
     if (!replica_is_leader(r)) {
         if (replica_leader_id(r) != 0) finish(r, KTH_OK);
-    } else if (!leader_transfer->transferring) {
-        transfer_start(r);
+    } else if (!leader_transfer->transferring && proposer_is_idle(&r->proposer)) {
+        /* The accepted commands have finished. */
+        leader_transfer->transferring = leader_transfer_now(r);
     }
     if (!leader_transfer->finished && r->now.mono_ms >= leader_transfer->deadline_ms) {
         finish(r, KTH_ERR_TIMEOUT);

@@ -22,6 +22,8 @@ struct leader_transfer {
 void leader_transfer_start(struct replica *r, uint64_t target,
                            void (*done)(void *context, enum kth_status status), void *context);
 void leader_transfer_run(struct replica *r);
+/* Asks the target to start an election now. Returns false if the target lacks part of the log. */
+bool leader_transfer_now(struct replica *r);
 bool leader_transfer_is_active(const struct replica *r);
 
 #endif

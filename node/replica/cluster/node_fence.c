@@ -6,12 +6,20 @@
 
 bool replica_is_fenced(const struct replica *r)
 {
-    return r->fence.by != 0;
+    return r->fence.is_set;
 }
 
-void node_fence_load(struct replica *r, uint64_t by)
+void node_fence_load(struct replica *r, uint64_t by, uint64_t diverged_index)
 {
-    r->fence = (struct node_fence){.by = by, .persisted = true};
+    r->fence = (struct node_fence){.is_set = by != 0 || diverged_index != 0,
+                                   .by = by,
+                                   .diverged_index = diverged_index,
+                                   .persisted = true};
+}
+
+void node_fence_diverged(struct replica *r, uint64_t index)
+{
+    r->fence = (struct node_fence){.is_set = true, .diverged_index = index};
 }
 
 /* ---- Detecting a forced recovery ---- */
@@ -42,10 +50,16 @@ static bool is_superseded(struct replica *r, const struct peer_hello *hello)
 bool node_fence_on_hello(struct replica *r, const struct peer_hello *hello, struct error *why)
 {
     struct node_fence *fence = &r->fence;
-    if (fence->by == 0 && is_superseded(r, hello)) {
-        *fence = (struct node_fence){.by = hello->cluster_id};
+    if (!fence->is_set && is_superseded(r, hello)) {
+        *fence = (struct node_fence){.is_set = true, .by = hello->cluster_id};
     }
-    if (fence->by == 0) return false;
+    if (!fence->is_set) return false;
+    if (fence->diverged_index != 0) {
+        (void)error_set(why, KTH_ERR_REFUSED,
+                        "this node is fenced off, because its data differs from the majority's; "
+                        "see event=state_diverged in this node's log");
+        return true;
+    }
     bool is_old_peer = hello->cluster_id == r->bootstrap.cluster_id &&
                        members_find_const(&r->committed, hello->from) != NULL;
     fence->old_peer = is_old_peer ? hello->from : 0;
@@ -79,17 +93,31 @@ static void persist(struct replica *r)
     }
 }
 
-static void activate(struct replica *r)
+static void log_reason(struct replica *r)
 {
-    r->fence.active = true;
+    if (r->fence.diverged_index != 0) {
+        replica_log_event(
+            r, 0,
+            "event=state_diverged index=%llu text=\"a majority of the voters hold different data "
+            "than this node, so this node is fenced off and neither votes nor serves. It may have "
+            "the only copy of some jobs. Export them with kathikon cluster dump --stale, with only "
+            "this node in --nodes, then restart it with --rejoin\"",
+            (unsigned long long)r->fence.diverged_index);
+        return;
+    }
     replica_log_event(
         r, 1,
         "event=left_behind cluster=%016llx by=%016llx text=\"a forced recovery on another node "
         "replaced this cluster, so this node is fenced off and neither votes nor serves. Export "
-        "its "
-        "jobs with kathikon cluster dump --stale, with only this node in --nodes, then "
+        "its jobs with kathikon cluster dump --stale, with only this node in --nodes, then "
         "restart it with --rejoin\"",
         (unsigned long long)r->bootstrap.cluster_id, (unsigned long long)r->fence.by);
+}
+
+static void activate(struct replica *r)
+{
+    r->fence.active = true;
+    log_reason(r);
     /* The other nodes may still commit the entries in flight, but clients cannot rely on that. */
     apply_fail_unknown(r, UINT64_MAX);
     uint64_t last = wal_last_index(r->wal);
@@ -100,7 +128,7 @@ static void activate(struct replica *r)
 
 void node_fence_run(struct replica *r)
 {
-    if (r->fence.by == 0 || r->failed) return;
+    if (!r->fence.is_set || r->failed) return;
     if (!r->fence.persisted) persist(r);
     if (!r->fence.active && r->raft_started && replica_is_up(r)) activate(r);
 }

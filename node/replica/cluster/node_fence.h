@@ -1,4 +1,7 @@
-/* node_fence.h - Fences off a node after a forced recovery, to prevent split brain.
+/* node_fence.h - Permanently stops a node from voting and serving, but keeps its data readable.
+ *
+ * A node fences itself off if a majority contradicts its state (see failover/divergence.h), and
+ * after a forced recovery on another node, to prevent split brain.
  *
  * When a majority is presumed lost, an operator turns one node into a new cluster with kathikond
  * --force-new-cluster. If the old cluster came back and both clusters accepted requests, clients
@@ -27,15 +30,20 @@
 struct replica;
 
 struct node_fence {
-    uint64_t by;       /* Id of the new cluster, or 0 if the node is not fenced off. */
+    bool is_set;             /* The node is fenced off, for one of the next two reasons. */
+    uint64_t by;             /* Id of the cluster that a forced recovery created, or 0. */
+    uint64_t diverged_index; /* Log index at which a majority had another state, or 0. */
     uint64_t old_peer; /* Id of the node of the old cluster whose hello is being answered, or 0. */
     uint64_t retry_ms; /* Earliest time to retry writing the identity file. */
     bool persisted;    /* The identity file records the fence. */
     bool active;       /* The node has stopped voting and serving. */
 };
 
-/* Restores the fence from the identity file. @by is the stored id of the new cluster, or 0. */
-void node_fence_load(struct replica *r, uint64_t by);
+/* Restores the fence from the identity file. Both reasons are 0 if the node is not fenced off. */
+void node_fence_load(struct replica *r, uint64_t by, uint64_t diverged_index);
+
+/* Fences this node off, because a majority had another state after log entry @index. */
+void node_fence_diverged(struct replica *r, uint64_t index);
 
 /* Checks @hello for a forced recovery. Returns true if this node is now fenced off, in which case
  * the caller must reject the hello. */

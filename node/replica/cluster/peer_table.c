@@ -23,6 +23,12 @@ bool peer_is_connected(const struct replica *r, uint64_t id)
     return r->options.net->ops->connected(r->options.net, id, NET_CHANNEL_RAFT);
 }
 
+bool peer_is_responding(const struct replica *r, const struct peer *peer)
+{
+    return peer->response_ms != 0 && peer_is_connected(r, peer->id) &&
+           r->now.mono_ms - peer->response_ms < r->options.election_timeout_ms;
+}
+
 bool peer_send(const struct replica *r, uint64_t id, enum net_channel channel, uint8_t *frame,
                size_t size)
 {
@@ -123,8 +129,8 @@ void peer_table_update(struct replica *r)
     if (self != NULL && r->own_address[0] == '\0' && r->has_port) {
         memcpy(r->own_address, self->address, sizeof(r->own_address));
     }
-    if (!r->removed && r->fence.by == 0) keep_members(r);
-    if (r->fence.by == 0) keep_candidate(r);
+    if (!r->removed && !r->fence.is_set) keep_members(r);
+    if (!r->fence.is_set) keep_candidate(r);
     for (uint32_t i = r->peer_count; i-- > 0;) {
         if (!r->peers[i].wanted) drop(r, i);
     }

@@ -33,7 +33,22 @@ struct peer {
     uint64_t clock_sample_ms; /* When clock_offset_ms was measured, or 0 if it is unknown. */
     /* The free log space that the peer last reported. Valid only if capacity_known is true. */
     uint64_t capacity_bytes;
+    uint64_t response_ms; /* When the peer last responded to this node's AppendEntries. */
     struct snapshot_outgoing outgoing;
+    /* The last log entry that the connection to the peer has accepted (see send.c). */
+    struct {
+        uint64_t leader_term; /* The term in which this node sent the entry, or 0 if unknown. */
+        uint64_t index;
+        uint64_t term;
+    } sent;
+    /* The last message for the peer that waits for the term and the vote (see term_writer.h). */
+    struct raft_message held;
+    bool has_held;
+    /* The peer's request, until this node has applied that entry, and the peer's response if its
+     * digest differs. An index of 0 means none. See divergence.h. */
+    struct peer_digest digest_request;
+    struct peer_digest digest_response;
+    bool disk_slow; /* The peer's last response had DISK_HEALTH_SLOW_BIT set. */
     bool wanted;
     bool voter;
     bool guest; /* The peer is not in any configuration that this node knows. */
@@ -64,6 +79,8 @@ struct peer *replica_peer(struct replica *r, uint64_t id);
 bool peer_is_connected(const struct replica *r, uint64_t id);
 bool peer_send(const struct replica *r, uint64_t id, enum net_channel channel, uint8_t *frame,
                size_t size);
+/* Returns true if @peer has responded to this leader within the last election timeout. */
+bool peer_is_responding(const struct replica *r, const struct peer *peer);
 /* Rebuilds the table. Call after the membership or the current admin request changes. */
 void peer_table_update(struct replica *r);
 /* Rebuilds the table if libraft's configuration has changed. Call after raft_step(). */

@@ -98,7 +98,7 @@ static void take_finish(struct replica *r)
         r->snapshot.file_bytes = task->file_bytes;
         return;
     }
-    if (r->fence.by != 0) { /* A fenced node keeps its whole log for inspection. */
+    if (r->fence.is_set) { /* A fenced node keeps its whole log for inspection. */
         r->snapshot = task->meta;
         r->snapshot.file_bytes = task->file_bytes;
         return;

@@ -37,6 +37,7 @@ enum kth_status bootstrap_driver_store(struct replica *r, bool founding, struct 
         .joining = r->joining,
         .rejoin = r->rejoin,
         .left_by = r->fence.by,
+        .diverged_index = r->fence.diverged_index,
     };
     return identity_write(r->options.disk, &identity, err);
 }
@@ -287,7 +288,7 @@ enum kth_status bootstrap_driver_open(struct replica *r, struct error *err)
     if (restored) return open_restored(r, err);
     r->instance = identity.instance;
     r->joining = identity.joining;
-    node_fence_load(r, identity.left_by);
+    node_fence_load(r, identity.left_by, identity.diverged_index);
     uint32_t wanted = r->members.count;
     if (!identity.founding) r->members.count = 0; /* The members setting no longer applies. */
     r->bootstrap.cluster_id = identity.cluster_id;

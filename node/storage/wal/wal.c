@@ -28,12 +28,19 @@ static void write_start(struct wal *wal)
 
 void wal_flush(struct wal *wal)
 {
-    if (wal->writing || wal->stalled || wal->failed || wal->fill->run_count == 0) return;
+    if (wal->writing || wal->held || wal->stalled || wal->failed) return;
+    if (wal->fill->run_count == 0) return;
     struct wal_group *group = wal->fill;
     wal->fill = wal->flight;
     wal->flight = group;
     group->op = wal->op_last;
     write_start(wal);
+}
+
+void wal_hold(struct wal *wal, bool held)
+{
+    wal->held = held;
+    wal_flush(wal);
 }
 
 /* Handles a write that failed because the disk is full. This can happen although segments are

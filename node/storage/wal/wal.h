@@ -67,6 +67,12 @@ void wal_close(struct wal *wal);
  * on a full disk do not count. */
 bool wal_idle(const struct wal *wal);
 
+/* While @held is true, the log queues entries but starts no write. */
+void wal_hold(struct wal *wal, bool held);
+
+/* Returns true if the log has no spare segment, and is waiting for background work to get one. */
+bool wal_awaits_segment(const struct wal *wal);
+
 /* Returns true if the last write failed because the disk is full. The log retries the write. */
 bool wal_is_stalled(const struct wal *wal);
 

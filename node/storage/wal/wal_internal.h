@@ -67,6 +67,7 @@ struct wal {
     struct wal_group *flight; /* The group that is being written. */
     struct disk_append write;
     bool writing;
+    bool held;    /* See wal_hold(). */
     bool stalled; /* The last write hit a full disk and will be retried. */
 
     struct wal_segment_work segment_work;

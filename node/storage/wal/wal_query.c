@@ -107,6 +107,11 @@ bool wal_idle(const struct wal *wal)
     return !wal->writing && nothing_to_write && !wal->segment_work.busy;
 }
 
+bool wal_awaits_segment(const struct wal *wal)
+{
+    return wal->segment_work.busy && wal_spare_count(wal) == 0;
+}
+
 bool wal_is_stalled(const struct wal *wal)
 {
     return wal->stalled;

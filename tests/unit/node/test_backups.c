@@ -396,7 +396,7 @@ TEST(a_fenced_off_node_serves_only_stale_backups)
     node_service_init(&service, 1);
     service.replica = cluster_replica(cluster, 1);
     service.backups.disk = backups.disk;
-    node_fence_load(service.replica, 4711);
+    node_fence_load(service.replica, 4711, 0);
 
     struct service *base = &service.service;
     assert_int_equal(base->ops->query(base, &asked, &fetch.request, &err), KTH_ERR_UNAVAILABLE);

@@ -134,6 +134,8 @@ size_t samples_make(struct sample samples[SAMPLES_MAX])
     add(samples, &count, "pass", frame, size);
     frame = peer_encode_vitals(&(struct peer_vitals){.bytes = slice_text("well")}, &size);
     add(samples, &count, "vitals", frame, size);
+    frame = peer_encode_digest(&(struct peer_digest){7, 0x1122334455667788, true}, &size);
+    add(samples, &count, "digest", frame, size);
     return count;
 }
 

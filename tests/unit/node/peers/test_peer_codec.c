@@ -350,6 +350,7 @@ TEST(a_header_is_judged_before_its_payload_comes)
         {PEER_FRAME_SNAPSHOT_ACK, 24},
         {PEER_FRAME_CAPACITY, 8},
         {PEER_FRAME_PASS, 32},
+        {PEER_FRAME_DIGEST, 24},
         {PEER_FRAME_VITALS, 2 + PEER_VITALS_MAX},
     };
     const struct sample *sample = sample_find(*state, "hello");

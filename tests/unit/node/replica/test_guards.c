@@ -61,6 +61,9 @@ static bool hear(uint64_t from, const struct raft_message *message)
     bool sound = replica_receive(self(), from, NET_CHANNEL_RAFT, frame, size);
     free(frame);
     cluster_touch(cluster, SELF);
+    for (int i = 0; i < 100 && self()->term_writer.busy; i++) { /* The response waits for it. */
+        cluster_run(cluster, 1);
+    }
     return sound;
 }
 
@@ -189,10 +192,7 @@ TEST(e_a_vote_is_refused_while_the_leader_speaks_and_not_after)
     struct raft_message message = request_vote(3, term_now() + 1, true);
     assert_true(hear(3, &message));
     assert_false(said[RAFT_REQUEST_VOTE_RESULT].request_vote_result.vote_granted);
-    /* One election timeout is long enough, though this node's own, which has some chance in it, may
-     * not have come. */
-    cluster_run(cluster, 300);
-    if (self()->raft.state != RAFT_FOLLOWER) skip();
+    cluster_run(cluster, 300); /* One election timeout. */
     message = request_vote(3, term_now() + 1, true);
     assert_true(hear(3, &message));
     assert_true(said[RAFT_REQUEST_VOTE_RESULT].request_vote_result.vote_granted);

@@ -122,20 +122,21 @@ TEST(its_vote_loses_no_job)
     assert_true(ask_all_equal(cluster, 3000));
 }
 
-static bool third_leads(struct cluster *of, void *context)
+static bool a_survivor_leads(struct cluster *of, void *context)
 {
     (void)context;
-    return cluster_replica(of, third)->raft.state == RAFT_LEADER;
+    return cluster_replica(of, third)->raft.state == RAFT_LEADER ||
+           cluster_replica(of, forgetful)->raft.state == RAFT_LEADER;
 }
 
 /* The way out if the node that has the job never comes back. */
 TEST(a_new_start_gives_its_vote_back)
 {
     leave_a_job_to_the_leader();
-    assert_false(cluster_wait(cluster, 5000, third_leads, NULL));
+    assert_false(cluster_wait(cluster, 5000, a_survivor_leads, NULL));
     cluster_crash(cluster, forgetful, DISK_MEM_KEEP_ALL);
     cluster_start(cluster, forgetful);
-    assert_true(cluster_wait(cluster, 5000, third_leads, NULL));
+    assert_true(cluster_wait(cluster, 5000, a_survivor_leads, NULL));
 }
 
 /* The third node, which lacks the job, asks for votes all the time, and the other one that has it will not soon. */

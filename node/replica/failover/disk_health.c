@@ -1,0 +1,112 @@
+#include "node/replica/replica_internal.h"
+
+#define STALL_TIMEOUTS 3u /* A disk is stalled after this many election timeouts. */
+/* Creating a segment writes the whole file, so it may take longer while nothing waits for it. */
+#define SEGMENT_TIMEOUTS 30u
+
+/* An internal libraft function, from src/convert.c. See lost_tail.c for why calling it is safe. */
+void convertToFollower(struct raft *r);
+
+static uint64_t larger(uint64_t a, uint64_t b)
+{
+    return a > b ? a : b;
+}
+
+static void age(uint64_t *age_ms, bool is_waiting)
+{
+    *age_ms = is_waiting ? *age_ms + UPKEEP_MS : 0;
+}
+
+/* Ages @awaited if it is still not on disk, and otherwise starts to await entry @newest. */
+static void await_entry(const struct replica *r, struct awaited_entry *awaited, uint64_t newest)
+{
+    bool is_waiting = r->raft.last_stored < awaited->index && awaited->index <= newest;
+    age(&awaited->age_ms, is_waiting);
+    if (!is_waiting) awaited->index = newest;
+}
+
+/* Returns true if a majority of the voters, without this node, respond and have working disks. */
+static bool others_can_continue(const struct replica *r)
+{
+    uint32_t healthy = 0;
+    for (uint32_t i = 0; i < r->peer_count; i++) {
+        const struct peer *peer = &r->peers[i];
+        if (peer->voter && peer_is_responding(r, peer) && !peer->disk_slow) healthy++;
+    }
+    return healthy > members_voters(&r->members) / 2;
+}
+
+uint64_t disk_health_wait_ms(const struct replica *r)
+{
+    const struct disk_health *health = &r->disk_health;
+    return larger(health->written.age_ms, larger(health->term_ms, health->segment_ms));
+}
+
+static void update_ages(struct replica *r)
+{
+    struct disk_health *health = &r->disk_health;
+    uint64_t segment_limit_ms = (uint64_t)SEGMENT_TIMEOUTS * r->options.election_timeout_ms;
+    bool leads = replica_is_leader(r);
+    bool lacks_segment = wal_awaits_segment(r->wal);
+    await_entry(r, &health->written, raft_last_index(&r->raft));
+    await_entry(r, &health->committed, leads ? r->commit_max : 0);
+    age(&health->term_ms, r->term_writer.busy);
+    age(&health->segment_ms, lacks_segment);
+    health->starved = lacks_segment && (health->starved || health->segment_ms >= segment_limit_ms);
+    age(&health->starved_ms, health->starved);
+    age(&health->outpaced_ms, health->starved && leads && others_can_continue(r));
+}
+
+/* Returns how long the log has been unable to make progress. */
+static uint64_t blocked_ms(const struct disk_health *health)
+{
+    return larger(larger(health->written.age_ms, health->committed.age_ms),
+                  larger(health->term_ms, health->starved_ms));
+}
+
+void disk_health_tick(struct replica *r)
+{
+    struct disk_health *health = &r->disk_health;
+    uint64_t timeout_ms = r->options.election_timeout_ms;
+    uint64_t limit_ms = STALL_TIMEOUTS * timeout_ms;
+    if (replica_is_fenced(r)) { /* libraft is no longer told about finished writes. */
+        *health = (struct disk_health){.stalled = false};
+        return;
+    }
+    bool was_quick = blocked_ms(health) < timeout_ms;
+    update_ages(r);
+    bool is_outpaced = larger(health->committed.age_ms, health->outpaced_ms) >= limit_ms;
+    if (is_outpaced && health->resign_ms == 0) health->resign_ms = r->now.mono_ms + timeout_ms / 2;
+    if (!health->stalled && blocked_ms(health) >= limit_ms) {
+        health->stalled = true;
+        replica_log_event(r, 1,
+                          "event=disk_stalled ms=%llu text=\"the disk has not finished a write, so "
+                          "this node is not ready and will not become the leader. Check the disk\"",
+                          (unsigned long long)blocked_ms(health));
+    } else if (health->stalled && was_quick && health->written.age_ms == 0 &&
+               health->term_ms == 0 && !health->starved) {
+        health->stalled = false; /* The last sampled write finished within one timeout. */
+        replica_log_event(r, 2, "event=disk_recovered");
+    }
+}
+
+void disk_health_run(struct replica *r)
+{
+    struct disk_health *health = &r->disk_health;
+    if (!replica_is_leader(r)) health->resign_ms = 0;
+    if (health->resign_ms == 0) return;
+    /* Let the submitted entries commit, and ask a follower to take over without a timeout. */
+    bool has_successor = r->commit_max == raft_last_index(&r->raft) && leader_transfer_now(r);
+    if (!replica_is_up(r) || (!has_successor && r->now.mono_ms < health->resign_ms)) return;
+    struct raft_update ignored = {.flags = 0}; /* It reports only the new role and timeout. */
+    r->raft.update = &ignored;
+    r->raft.now = r->now.mono_ms;
+    convertToFollower(&r->raft);
+    r->raft.update = NULL;
+    r->raft_timeout_ms = raft_timeout(&r->raft);
+    health->resign_ms = 0;
+    replica_log_event(r, 1,
+                      "event=leader_resigned text=\"this node's disk is stalled and the other "
+                      "nodes can continue without it, so this node stepped down\"");
+    (void)driver_settle(r);
+}

@@ -1,0 +1,140 @@
+#include "node/replica/replica_internal.h"
+
+#define STAGGERS_PER_HEARTBEAT 20u /* Voters start one after the other, in id order. */
+/* Rounds repeat, because a peer may notice the loss later, or may still be writing an entry. */
+#define ROUNDS_PER_HEARTBEAT 4u
+#define RANKED_TIMEOUTS      2u /* The rounds end this many timeouts after the last message. */
+
+/* An internal libraft function, from src/trail.c. See lost_tail.c for why calling it is safe. */
+raft_term TrailLastTerm(const struct raft_trail *trail);
+
+static bool is_ranked(const struct replica *r)
+{
+    return r->now.mono_ms < r->election.until_ms && r->raft.current_term == r->election.term &&
+           replica_leader_id(r) == 0;
+}
+
+bool election_may_start(const struct replica *r)
+{
+    return !r->removed && !replica_is_fenced(r) && !replica_is_replacing(r, &r->members) &&
+           capacity_to_lead(r) && !r->disk_health.stalled;
+}
+
+bool election_may_win(const struct replica *r)
+{
+    return capacity_to_lead(r) && lost_tail_may_lead(r) && !r->disk_health.stalled;
+}
+
+/* Returns true if this node can run a round now. libraft starts no election while it is writing
+ * entries. */
+static bool can_campaign(struct replica *r)
+{
+    const struct member *self = members_find_const(&r->members, r->options.id);
+    return self != NULL && self->voter && election_may_start(r) && election_may_win(r) &&
+           r->raft.last_stored == raft_last_index(&r->raft) && !r->term_writer.busy;
+}
+
+/* Returns the id of the leader that this node follows, or 0. */
+static uint64_t followed(const struct replica *r)
+{
+    bool follows = r->raft_started && r->phase == PHASE_RUNNING && r->raft.state == RAFT_FOLLOWER;
+    return follows ? r->raft.follower_state.current_leader.id : 0;
+}
+
+static void begin(struct replica *r, const char *why)
+{
+    uint64_t leader = followed(r);
+    uint64_t place = 0;
+    for (uint32_t i = 0; i < r->peer_count; i++) {
+        const struct peer *peer = &r->peers[i];
+        if (peer->voter && peer->id != leader && peer->id < r->options.id) place++;
+    }
+    /* Guard e: libraft rejects every vote request while it knows a leader. */
+    r->raft.follower_state.current_leader.id = 0;
+    r->election = (struct election){
+        .term = r->raft.current_term,
+        .until_ms = r->raft.election_timer_start +
+                    (uint64_t)RANKED_TIMEOUTS * r->options.election_timeout_ms,
+        .round_ms = r->now.mono_ms + place * r->options.heartbeat_ms / STAGGERS_PER_HEARTBEAT,
+    };
+    if (replica_is_fenced(r) || r->removed) return;
+    replica_log_event(r, 2, "event=leader_lost peer=%llu why=%s", (unsigned long long)leader, why);
+}
+
+void replica_peer_gone(struct replica *r, uint64_t peer)
+{
+    if (peer == 0 || peer != followed(r)) return;
+    begin(r, "disconnected");
+    (void)driver_settle(r);
+}
+
+static uint64_t silence_due_ms(const struct replica *r)
+{
+    return r->raft.election_timer_start + r->options.election_timeout_ms;
+}
+
+void election_check_silence(struct replica *r)
+{
+    if (followed(r) != 0 && r->now.mono_ms >= silence_due_ms(r)) begin(r, "silent");
+}
+
+static uint64_t round_due_ms(const struct replica *r)
+{
+    const struct election *election = &r->election;
+    if (!is_ranked(r)) return UINT64_MAX;
+    return election->round_ms > election->yield_ms ? election->round_ms : election->yield_ms;
+}
+
+uint64_t election_due_ms(const struct replica *r)
+{
+    return followed(r) != 0 ? silence_due_ms(r) : round_due_ms(r);
+}
+
+void election_run(struct replica *r)
+{
+    struct raft *raft = &r->raft;
+    election_check_silence(r);
+    if (r->now.mono_ms < round_due_ms(r)) return;
+    r->election.round_ms = r->now.mono_ms + 1 + r->options.heartbeat_ms / ROUNDS_PER_HEARTBEAT;
+    if (!can_campaign(r)) return;
+    /* Let libraft's timer expire now. libraft draws a new timeout when it starts the round. */
+    if (raft->state == RAFT_FOLLOWER) {
+        raft->follower_state.randomized_election_timeout = 0;
+    } else if (raft->candidate_state.in_pre_vote) {
+        raft->candidate_state.randomized_election_timeout = 0;
+    } else {
+        return;
+    }
+    struct raft_event event = {.type = RAFT_TIMEOUT};
+    (void)driver_step(r, &event);
+}
+
+/* Returns true if this node is a better candidate than the sender of @request. */
+static bool outranks(struct replica *r, const struct raft_request_vote *request)
+{
+    uint64_t index = raft_last_index(&r->raft);
+    uint64_t term = TrailLastTerm(&r->raft.trail);
+    if (term != request->last_log_term) return term > request->last_log_term;
+    if (index != request->last_log_index) return index > request->last_log_index;
+    return r->options.id < request->candidate_id;
+}
+
+/* Two nodes that granted each other's pre-votes would split the vote, and both would then wait for
+ * a whole timeout. */
+bool election_on_request(struct replica *r, const struct raft_request_vote *request)
+{
+    struct election *election = &r->election;
+    if (!is_ranked(r) || !request->pre_vote || request->term != election->term + 1) return true;
+    if (!outranks(r, request)) {
+        election->yield_ms = r->now.mono_ms + r->options.heartbeat_ms;
+        return true;
+    }
+    if (!can_campaign(r)) return true;
+    election->round_ms = r->now.mono_ms;
+    return false;
+}
+
+bool election_on_result(const struct replica *r, const struct raft_request_vote_result *result)
+{
+    return !is_ranked(r) || !result->vote_granted || r->now.mono_ms >= r->election.yield_ms;
+}

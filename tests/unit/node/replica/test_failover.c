@@ -1,0 +1,251 @@
+/* test_failover.c - Tests lost leaders, disks that hang, slow links and diverged states, with the
+ * default timeouts of kathikond. All times are virtual. */
+#include "node/replica/replica_internal.h"
+#include "tests/unit/node/replica/one_cluster.h"
+
+#define SEEDS      40u
+#define TIMEOUT_MS 1000u
+
+static struct ask asks[8];
+
+static void begin(uint32_t nodes, uint64_t seed, enum cluster_gone gone, uint32_t delay_ms_max)
+{
+    struct cluster_options options;
+    cluster_options_init(&options, nodes, seed);
+    options.replica.election_timeout_ms = TIMEOUT_MS;
+    options.replica.heartbeat_ms = 100;
+    options.gone = gone;
+    options.delay_ms_max = delay_ms_max;
+    options.disk_ms_max = 4;
+    cluster_begin(&options);
+    cluster_trouble(cluster, &(struct cluster_trouble){.in_order = true});
+    cluster_run(cluster, 1000 + seed % 100);
+    leader = ask_leader(cluster);
+}
+
+static struct replica_status status_of(uint64_t id)
+{
+    struct replica_status status;
+    replica_status(cluster_replica(cluster, id), &status);
+    return status;
+}
+
+static bool has_new_leader(void)
+{
+    return cluster_leader(cluster) != 0 && cluster_leader(cluster) != leader;
+}
+
+/* ---- Lost leaders ---- */
+
+/* Kills a leader that has entries in flight, once per seed. Returns how often no new leader was
+ * ready within @limit_ms. */
+static unsigned count_late(uint32_t nodes, enum cluster_gone gone, uint32_t delay_ms_max,
+                           uint64_t limit_ms)
+{
+    unsigned late = 0;
+    for (uint32_t seed = 1; seed <= SEEDS; seed++) {
+        begin(nodes, seed, gone, delay_ms_max);
+        for (uint32_t i = 0; i < seed % 8; i++) {
+            ask_enqueue(&asks[i], cluster, leader, i + 1, "q");
+            cluster_run(cluster, 1);
+        }
+        uint64_t began_ms = cluster_now_ms(cluster);
+        cluster_crash(cluster, leader, (enum disk_mem_tear)0);
+        assert_within(20000, has_new_leader());
+        if (cluster_now_ms(cluster) - began_ms > limit_ms) late++;
+        ask_end(cluster);
+    }
+    return late;
+}
+
+TEST(a_crashed_leader_is_replaced_without_a_timeout)
+{
+    assert_int_equal(count_late(3, CLUSTER_GONE_TRULY, 2, 100), 0);
+    assert_int_equal(count_late(3, CLUSTER_GONE_TRULY, 30, 500), 0);
+    assert_in_range(count_late(5, CLUSTER_GONE_TRULY, 2, 100), 0, 1);
+    assert_in_range(count_late(5, CLUSTER_GONE_TRULY, 30, 500), 0, 2);
+}
+
+TEST(a_silent_leader_is_replaced_after_one_timeout)
+{
+    assert_int_equal(count_late(3, CLUSTER_GONE_NEVER, 2, TIMEOUT_MS + 100), 0);
+}
+
+TEST(a_minority_that_loses_the_leader_starts_no_term)
+{
+    for (uint32_t seed = 1; seed <= 5; seed++) {
+        begin(5, seed, CLUSTER_GONE_ALWAYS, 2);
+        uint64_t term = status_of(leader).term;
+        for (uint64_t i = 0; i < 2; i++) {
+            cluster_cut(cluster, leader, (leader + i) % 5 + 1, true);
+            cluster_cut(cluster, (leader + i) % 5 + 1, leader, true);
+        }
+        cluster_run(cluster, 5000);
+        cluster_heal(cluster);
+        cluster_run(cluster, 1000);
+        assert_int_equal(status_of(leader).term, term);
+        ask_end(cluster);
+    }
+}
+
+TEST(a_standby_forgets_a_silent_leader)
+{
+    begin(3, 1, CLUSTER_GONE_NEVER, 2);
+    uint64_t standby = other_than(leader);
+    assert_int_equal(done_change(CLUSTER_STANDBY, standby).status, KTH_OK);
+    cluster_run(cluster, 500);
+    assert_int_equal(status_of(standby).leader_id, leader);
+    cluster_isolate(cluster, standby);
+    cluster_run(cluster, TIMEOUT_MS + 100);
+    assert_int_equal(status_of(standby).leader_id, 0);
+    cluster_heal(cluster);
+    ask_end(cluster);
+}
+
+/* ---- Disks that hang ---- */
+
+TEST(a_leader_whose_log_write_hangs_steps_down_and_follows_its_successor)
+{
+    begin(3, 1, CLUSTER_GONE_TRULY, 2);
+    uint64_t term = status_of(leader).term;
+    cluster_hang_disk(cluster, leader, DISK_LANE_WRITER, 20000);
+    (void)done_enqueue(1, "q");
+    assert_within(3500, has_new_leader());
+    (void)done_enqueue(2, "q");
+    cluster_run(cluster, 5000);
+    assert_true(status_of(leader).disk_stalled);
+    assert_in_range(status_of(leader).disk_wait_ms, 7000, 9000);
+    assert_int_equal(status_of(leader).term, term); /* The new term is not on its disk yet. */
+    assert_int_equal(status_of(leader).leader_id, cluster_leader(cluster));
+    assert_true(ask_all_equal(cluster, 20000));
+    assert_within(15000, !status_of(leader).disk_stalled);
+    ask_end(cluster);
+}
+
+/* Sends large jobs until the leader's log has no room for another. */
+static void fill_log(void)
+{
+    const struct replica *replica = cluster_replica(cluster, leader);
+    uint32_t job = 1;
+    for (; job < 1000 && wal_free_bytes(replica->wal) > 12000; job++) {
+        (void)done_enqueue_large(job, 8000);
+    }
+    ask_enqueue_large(&asks[0], cluster, leader, job, 16000, 0);
+}
+
+TEST(a_leader_whose_next_segment_hangs_steps_down)
+{
+    begin(3, 1, CLUSTER_GONE_TRULY, 2);
+    cluster_hang_disk(cluster, leader, DISK_LANE_POOL, 20000);
+    fill_log();
+    assert_within(4000, has_new_leader());
+    assert_true(status_of(leader).disk_stalled);
+    assert_true(ask_all_equal(cluster, 30000));
+    ask_end(cluster);
+}
+
+TEST(disks_that_hang_together_cause_no_election)
+{
+    for (int lane = DISK_LANE_WRITER; lane <= DISK_LANE_POOL; lane++) {
+        begin(3, 1, CLUSTER_GONE_TRULY, 2);
+        uint64_t term = status_of(leader).term;
+        for (uint64_t id = 1; id <= 3; id++) { /* The leader's disk recovers last. */
+            cluster_hang_disk(cluster, id, (enum disk_lane)lane, id == leader ? 22000 : 20000);
+        }
+        if (lane == DISK_LANE_POOL) {
+            fill_log();
+        } else {
+            ask_enqueue(&asks[0], cluster, leader, 1, "q");
+        }
+        cluster_run(cluster, 10000);
+        assert_true(status_of(leader).disk_stalled);
+        assert_false(status_of(leader).members[other_than(leader) - 1].healthy);
+        cluster_run(cluster, 20000);
+        assert_int_equal(asks[0].answers, 1);
+        assert_int_equal(cluster_leader(cluster), leader);
+        assert_int_equal(status_of(leader).term, term);
+        assert_true(status_of(leader).members[other_than(leader) - 1].healthy);
+        ask_end(cluster);
+    }
+}
+
+TEST(a_vote_counts_only_once_it_is_on_disk)
+{
+    begin(3, 1, CLUSTER_GONE_TRULY, 2);
+    uint64_t hung = leader == 3 ? 2 : 3; /* The other survivor has the lower id and campaigns. */
+    cluster_hang_disk(cluster, hung, DISK_LANE_WRITER, 10000);
+    cluster_crash(cluster, leader, (enum disk_mem_tear)0);
+    cluster_run(cluster, 9000);
+    assert_int_equal(cluster_leader(cluster), 0);
+    assert_true(cluster_replica(cluster, hung)->term_writer.busy);
+    assert_true(status_of(hung).disk_stalled);
+    assert_within(5000, has_new_leader());
+    ask_end(cluster);
+}
+
+/* ---- Slow links ---- */
+
+static bool count_bytes(void *context, uint64_t from, uint64_t to, const uint8_t *frame,
+                        size_t size)
+{
+    (void)frame;
+    if (from == leader && to == other_than(leader)) *(size_t *)context += size;
+    return true;
+}
+
+TEST(a_slow_link_carries_each_entry_once)
+{
+    size_t bytes = 0;
+    begin(3, 1, CLUSTER_GONE_TRULY, 2);
+    cluster_trouble(cluster, &(struct cluster_trouble){.in_order = true, .bytes_per_ms = 20});
+    cluster_filter(cluster, count_bytes, &bytes);
+    for (uint32_t job = 1; job <= 4; job++) {
+        (void)done_enqueue_large(job, 8000);
+    }
+    assert_in_range(bytes, 32000, 40000);
+    ask_end(cluster);
+}
+
+/* ---- Divergence ---- */
+
+/* Changes the state of node @id without a log entry. */
+static void corrupt_state(uint64_t id)
+{
+    struct fsm *fsm = cluster_replica(cluster, id)->fsm;
+    uint64_t digest = fsm_digest(fsm);
+    (void)ask_level(fsm, fsm_level(fsm) + id);
+    assert_int_not_equal(fsm_digest(fsm), digest);
+}
+
+TEST(a_node_that_a_majority_contradicts_stays_fenced_off_after_a_restart)
+{
+    begin(3, 1, CLUSTER_GONE_TRULY, 2);
+    corrupt_state(leader);
+    cluster_run(cluster, 4000);
+    for (uint64_t id = 1; id <= 3; id++) {
+        assert_int_equal(replica_is_fenced(cluster_replica(cluster, id)), id == leader);
+    }
+    assert_true(status_of(other_than(leader)).state_differs);
+    assert_true(has_new_leader());
+    cluster_crash(cluster, leader, (enum disk_mem_tear)0);
+    cluster_start(cluster, leader);
+    cluster_crash(cluster, cluster_leader(cluster), (enum disk_mem_tear)0);
+    cluster_run(cluster, 10000);
+    assert_int_not_equal(status_of(leader).diverged_index, 0);
+    assert_int_equal(cluster_leader(cluster), 0); /* The fenced node does not vote. */
+    cluster_free(cluster);
+}
+
+TEST(without_a_majority_nodes_only_warn)
+{
+    begin(3, 1, CLUSTER_GONE_TRULY, 2);
+    corrupt_state(1);
+    corrupt_state(2);
+    cluster_run(cluster, 3000);
+    for (uint64_t id = 1; id <= 3; id++) {
+        assert_false(replica_is_fenced(cluster_replica(cluster, id)));
+        assert_non_null(cluster_note(cluster, id, "state_differs"));
+        assert_in_range(status_of(id).uncompared_ms, 0, 2 * TIMEOUT_MS);
+    }
+    cluster_free(cluster);
+}
