@@ -57,9 +57,10 @@ Promise.all(["async_hooks", "fs", "module", "url", "worker_threads"].map((name) 
     const options = [...process.execArgv, ...(process.env.NODE_OPTIONS || "").split(" ")].map((one) => one.replace(/^--import=/, ""));
     const loader = options.find((one) => /^(tsx(\/esm)?|file:.*\/tsx\/dist\/loader\.mjs)$/.test(one));
     if (!loader) return;
-    // The CommonJS build of this API cannot register its hooks.
-    const api = createRequire(loader.startsWith("file:") ? loader : module).resolve("tsx/esm/api").replace(/\.cjs$/, ".mjs");
-    (await import(pathToFileURL(api))).register();
+    const load = createRequire(loader.startsWith("file:") ? loader : module);
+    load("tsx/cjs/api").register();
+    // Only the ES module build of this API can register its hooks.
+    (await import(pathToFileURL(load.resolve("tsx/esm/api").replace(/\.cjs$/, ".mjs")))).register();
   }
 
   async function run({module, args, job, token, testNodes}) {

@@ -262,7 +262,8 @@ export class Transport {
         };
         if (socket.connecting) {
           socket.once(node.tls ? "secureConnect" : "connect", connected);
-          socket.once("end", () => this.plainHttp.delete(node)); // the next server on this port may use TLS
+          // The next server on this port may use TLS. Node.js 26 closes an idle socket without an "end" event.
+          for (const event of ["end", "close"]) socket.once(event, () => this.plainHttp.delete(node));
         } else connected();
       });
       if (isLong) request.on("finish", () => within(ms));

@@ -73,7 +73,7 @@ function exchange(node, method, path, text, who, ms) {
       });
     });
     const late = setTimeout(() => request.destroy(new Error("no response")), ms);
-    request.on("socket", (socket) => socket.connecting && socket.once("end", () => plainHttp.delete(node)));
+    request.on("socket", (socket) => socket.connecting && ["end", "close"].forEach((event) => socket.once(event, () => plainHttp.delete(node))));
     request.on("error", failed);
     request.end(text);
   });

@@ -186,7 +186,7 @@ test("a handler module's causes, stray errors and unusable results are reported"
   }
   assert.equal(lines.filter((line) => line.includes("completes without a result")).length, 2);
   for (const how of ["leave", "trigger"]) assert.equal(await (await client.enqueue("thread", {how}, once1)).result(soon), how);
-  assert.match(lines.join("\n"), /after its attempt had ended: Error: left behind/);
+  assert.match(lines.join("\n"), /after its attempt had ended: AssertionError: left behind/);
 });
 
 test("stopping a test's node stops the workers that use it", async () => {

@@ -19,6 +19,6 @@ worker.handle("js.throws", () => new Promise(() => {
   setTimeout(() => assert.fail("thrown in a callback"), 10);
 }));
 worker.handle("js.exits", ({later}) => new Promise(() => (later ? setTimeout(() => exit(3), 10) : process.exit(3))));
-worker.handle("js.forgets", () => void new Promise((resolve, reject) => worker.once("completed", () => reject(new Error("too late")))));
+worker.handle("js.forgets", () => void new Promise((resolve) => worker.once("completed", resolve)).then(() => assert.fail("too late")));
 worker.handle("js.leaves", new URL("./leaves.mjs", import.meta.url), {process: true});
 worker.run();

@@ -1,9 +1,10 @@
 // A handler module that misbehaves in the way that its arguments name.
+import assert from "node:assert/strict";
 import process from "node:process";
 import {setImmediate as nextTurn} from "node:timers/promises";
 import {parentPort} from "node:worker_threads";
 
-let rejectLeftover;
+let resumeLeftover;
 
 const ways = {
   cause: () => Promise.reject(new Error("outer", {cause: new RangeError("inner")})),
@@ -15,11 +16,11 @@ const ways = {
     return "after a message";
   },
   leave() {
-    new Promise((resolve, reject) => (rejectLeftover = reject));
+    new Promise((resolve) => (resumeLeftover = resolve)).then(() => assert.fail("left behind"));
     return "leave";
   },
   trigger() {
-    rejectLeftover(new Error("left behind"));
+    resumeLeftover();
     return nextTurn("trigger");
   },
 };
