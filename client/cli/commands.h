@@ -42,6 +42,7 @@
     X(workers_quiet)    \
     X(workers_stop)     \
     X(batch_open)       \
+    X(batch_enqueue)    \
     X(batch_close)      \
     X(batch_cancel)     \
     X(batch_list)       \
@@ -120,5 +121,13 @@ const char *enqueue_state(const struct kth_new_job *job);
  * for each job, including its batch and dependencies. @spool may be NULL. */
 int enqueue_lines(struct cli *cli, const char *path, const char *spool,
                   const struct kth_new_job *common);
+
+/* Adds a job for each line of the open file @fd to the batch @keyed, and returns the exit code.
+ * Prints no ids. A duplicate counts as a rejected line only if @duplicates_fail is set. */
+int enqueue_members(struct cli *cli, int fd, struct kth_keyed_batch *keyed, bool duplicates_fail);
+
+/* Opens the input file @path, or returns stdin for "-". Prints an error that starts with @what and
+ * returns -1 on failure. */
+int enqueue_input_open(const char *what, const char *path);
 
 #endif

@@ -49,6 +49,7 @@ static const char *const examples[] = {
     "workers quiet 12",
     "workers stop 12",
     "batch open --then import.done --note 'May catalog import'",
+    "batch enqueue pages.jsonl --key catalog-may --then import.done",
     "batch close 7f2c4acf5e77819aa5e025f250779b6a",
     "batch cancel 7f2c4acf5e77819aa5e025f250779b6a",
     "batch list --limit 10",

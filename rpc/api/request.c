@@ -10,9 +10,9 @@
 #include "raft_fsm/command/command.h"
 #include "rpc/api/api_internal.h"
 #include "rpc/api/auth.h"
-#include "rpc/api/parse/idempotency_key.h"
 #include "rpc/client/new_id.h"
 #include "rpc/client/os.h"
+#include "rpc/client/values/idempotency_key.h"
 #include "rpc/json/json_read.h"
 #include "rpc/json/user_input.h"
 

@@ -52,6 +52,13 @@ static bool batch_parse(const char *text)
            value_member_lease(&job->member, &job->member_token);
 }
 
+static bool key_parse(const char *text)
+{
+    if (kth_id_from_key(text, &job_given.job.id) == KTH_OK) return true;
+    cli_message("--key: expected 1 to 255 bytes, got %zu", strlen(text));
+    return false;
+}
+
 static const struct cli_flag flags[] = {
     JOB_FLAGS,
     {"args-file", "FILE", "read the arguments from a file (- for stdin)", .text = &given.args_file},
@@ -61,6 +68,7 @@ static const struct cli_flag flags[] = {
      .time_ms = &job_given.job.schedule_at_ms},
     {"id", "ID", "job id, used as an idempotency key: a retry creates no second job",
      .id = &job_given.job.id},
+    {"key", "KEY", "idempotency key, from which the job id is derived", .take = key_parse},
     {"batch", "ID", "add the job to this batch", .take = batch_parse},
     {"after", "ID,...", "dependencies: run only after these jobs complete (at most 64)",
      .take = after_parse},
@@ -103,6 +111,9 @@ static int enqueue_one(struct cli *cli, struct kth_new_job *job)
             status = KTH_OK;
         }
         code = status == KTH_OK ? job_print(cli, job) : cli_failed(cli, "enqueue", status);
+        if (status == KTH_ERR_DUPLICATE && !kth_id_is_zero(&job->batch)) {
+            cli_message("the batch does not wait for the job that holds the unique key");
+        }
         if (status == KTH_ERR_UNKNOWN) {
             char text[KTH_ID_TEXT_SIZE];
             kth_id_format(&job->id, text);
@@ -120,6 +131,7 @@ static bool flags_check(const struct cli *cli)
 {
     return cli_excludes(cli, "in", "at") && cli_excludes(cli, "args", "args-file") &&
            cli_excludes(cli, "jsonl", "args-file") && cli_excludes(cli, "jsonl", "id") &&
+           cli_excludes(cli, "jsonl", "key") && cli_excludes(cli, "id", "key") &&
            cli_needs(cli, "if-failed", "after");
 }
 

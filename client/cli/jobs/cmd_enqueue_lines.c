@@ -6,6 +6,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -45,6 +46,9 @@ bool enqueue_connect(struct cli *cli, const char *spool)
 struct lines {
     struct cli *cli;
     const struct kth_new_job *common; /* Defaults for every job. */
+    struct kth_keyed_batch *keyed;    /* The batch that `batch enqueue` fills, or NULL. */
+    bool duplicates_fail;
+    struct kth_claimed running; /* The job that runs this command. Zero if there is none. */
     struct object_reader in;
     struct progress progress;
     struct kth_new_job jobs[GROUP_MAX];
@@ -71,6 +75,7 @@ static void line_reject(struct lines *reader, uint64_t number, const char *why)
 static void job_print(const struct lines *reader, const char *id, uint64_t number,
                       const char *outcome, const char *state)
 {
+    if (reader->keyed != NULL) return;
     if (reader->cli->json) {
         output_open();
         output_text("id", id);
@@ -89,6 +94,7 @@ static void job_report_unknown(struct lines *reader, const struct kth_new_job *j
 {
     char text[KTH_ID_TEXT_SIZE];
     kth_id_format(&job->id, text);
+    if (reader->keyed != NULL) return; /* Repeating the command sends the same ids. */
     if (reader->open++ == 0) reader->first_unknown = number;
     if (reader->cli->json) {
         job_print(reader, text, number, "open", "unknown");
@@ -107,6 +113,13 @@ static void job_report(struct lines *reader, const struct kth_new_job *job, uint
         job_report_unknown(reader, job, number);
         return;
     }
+    if (job->status == KTH_ERR_DUPLICATE && !kth_id_is_zero(&job->batch)) {
+        progress_clear(&reader->progress);
+        cli_message("line %llu: %s; the batch does not wait for that job",
+                    (unsigned long long)number, job->error);
+        if (reader->duplicates_fail) reader->rejected++;
+        return;
+    }
     if (job->status != KTH_OK && job->status != KTH_ERR_EXISTS && job->status != KTH_ERR_SPOOLED) {
         line_reject(reader, number,
                     job->error[0] != '\0' ? job->error : kth_status_text(job->status));
@@ -123,6 +136,16 @@ static void job_report(struct lines *reader, const struct kth_new_job *job, uint
     job_print(reader, text, number, enqueue_outcome(job), enqueue_state(job));
 }
 
+/* Returns how many of the first @count jobs name the same batch member, as one call requires. */
+static size_t same_member_count(const struct kth_new_job *jobs, size_t count)
+{
+    size_t same = 1;
+    while (same < count && kth_id_equal(&jobs[same].member, &jobs[0].member)) {
+        same++;
+    }
+    return same;
+}
+
 /* Sends the pending jobs and returns the status. If the jobs need several requests, the requests
  * normally run concurrently. They run in sequence if a job has dependencies or a unique key,
  * because its outcome can then depend on a job in an earlier request. */
@@ -135,9 +158,11 @@ static enum kth_status group_send(struct lines *reader)
     }
     for (size_t i = 0, end = 0; status == KTH_OK && end < reader->count;) {
         struct kth_new_job *jobs = &reader->jobs[end];
-        size_t left = reader->count - end;
+        size_t left = same_member_count(jobs, reader->count - end);
         size_t together = ordered ? enqueue_fits(jobs, left) : left;
-        status = kth_enqueue_many(reader->cli->client, jobs, together);
+        status = reader->keyed != NULL
+                     ? kth_batch_enqueue(reader->cli->client, reader->keyed, jobs, together)
+                     : kth_enqueue_many(reader->cli->client, jobs, together);
         for (end += together; i < end; i++) {
             job_report(reader, &reader->jobs[i], reader->numbers[i]);
         }
@@ -169,7 +194,7 @@ static bool object_add(struct lines *reader, struct slice text, uint64_t number)
         0;
     if (text.size > LINE_MAX_BYTES) {
         line_reject(reader, number, "the job's JSON is longer than the limit of 4 MiB");
-        return !reader->in.spread;
+        return !reader->in.spread && reader->keyed == NULL;
     }
     if (first && !reader->in.spread && looks_like_csv(text)) {
         line_reject(reader, number,
@@ -180,9 +205,14 @@ static bool object_add(struct lines *reader, struct slice text, uint64_t number)
     *job = *reader->common;
     if (job_line_open(&reader->lines[reader->count], text, JOB_FORMAT_LINE, job, &err) != KTH_OK) {
         line_reject(reader, number, err.text);
-        return true;
+        /* Skipping the line would shift the positions of later members once the line is fixed. */
+        return reader->keyed == NULL;
     }
-    if (kth_id_is_zero(&job->id)) kth_id_new(&job->id);
+    if (reader->keyed == NULL && kth_id_is_zero(&job->id)) kth_id_new(&job->id);
+    if (!kth_id_is_zero(&job->batch) && kth_id_equal(&job->batch, &reader->running.batch)) {
+        job->member = reader->running.id;
+        job->member_token = reader->running.token;
+    }
     reader->numbers[reader->count++] = number;
     reader->bytes += text.size;
     return true;
@@ -218,7 +248,7 @@ static int lines_run(struct lines *reader)
     progress_clear(&reader->progress);
     if (error != 0) {
         /* NOLINTNEXTLINE(concurrency-mt-unsafe): the CLI is single-threaded */
-        cli_message("--jsonl: cannot read the rest of the file: %s", strerror(error));
+        cli_message("cannot read the rest of the file: %s", strerror(error));
     }
     cli_message("%llu new, %llu already existed, %llu rejected",
                 (unsigned long long)reader->created, (unsigned long long)reader->existing,
@@ -247,24 +277,56 @@ static int lines_run(struct lines *reader)
     return reader->rejected == 0 && error == 0 ? CLI_OK : CLI_REFUSED;
 }
 
+int enqueue_input_open(const char *what, const char *path)
+{
+    int fd = strcmp(path, "-") == 0 ? STDIN_FILENO : open(path, O_RDONLY | O_CLOEXEC);
+    /* NOLINTNEXTLINE(concurrency-mt-unsafe): the CLI is single-threaded */
+    if (fd < 0) cli_message("%s: cannot read '%s': %s", what, path, strerror(errno));
+    return fd;
+}
+
+static struct lines given_lines; /* Too large for the stack. */
+
+static int file_run(struct cli *cli, int fd, const struct kth_new_job *common)
+{
+    struct lines *reader = &given_lines;
+    struct stat info;
+    reader->cli = cli;
+    reader->common = common;
+    object_reader_init(&reader->in, fd, LINE_MAX_BYTES);
+    bool sized = fstat(fd, &info) == 0 && S_ISREG(info.st_mode);
+    progress_begin(&reader->progress, sized ? (uint64_t)info.st_size : 0);
+    int code = lines_run(reader);
+    object_reader_release(&reader->in);
+    return code;
+}
+
+/* Reads the batch and the lease of the job that runs this command under `kathikon work`. Prints an
+ * error and returns false if the lease is malformed. */
+static bool running_read(struct kth_claimed *running)
+{
+    const char *batch = getenv("KATHIKON_BATCH"); /* NOLINT(concurrency-mt-unsafe): one thread */
+    if (batch == NULL || !kth_id_parse(batch, &running->batch)) return true;
+    return value_member_lease(&running->id, &running->token);
+}
+
 int enqueue_lines(struct cli *cli, const char *path, const char *spool,
                   const struct kth_new_job *common)
 {
-    static struct lines reader; /* Too large for the stack. */
-    struct stat info;
-    int fd = strcmp(path, "-") == 0 ? STDIN_FILENO : open(path, O_RDONLY | O_CLOEXEC);
-    if (fd < 0) {
-        /* NOLINTNEXTLINE(concurrency-mt-unsafe): the CLI is single-threaded */
-        cli_message("--jsonl: cannot read '%s': %s", path, strerror(errno));
-        return CLI_USAGE;
-    }
-    reader.cli = cli;
-    reader.common = common;
-    object_reader_init(&reader.in, fd, LINE_MAX_BYTES);
-    bool sized = fstat(fd, &info) == 0 && S_ISREG(info.st_mode);
-    progress_begin(&reader.progress, sized ? (uint64_t)info.st_size : 0);
-    int code = enqueue_connect(cli, spool) ? lines_run(&reader) : CLI_USAGE;
-    object_reader_release(&reader.in);
+    int fd = enqueue_input_open("--jsonl", path);
+    if (fd < 0) return CLI_USAGE;
+    given_lines.duplicates_fail = true;
+    bool ready = running_read(&given_lines.running) && enqueue_connect(cli, spool);
+    int code = ready ? file_run(cli, fd, common) : CLI_USAGE;
     if (fd != STDIN_FILENO) (void)close(fd);
     return code;
+}
+
+int enqueue_members(struct cli *cli, int fd, struct kth_keyed_batch *keyed, bool duplicates_fail)
+{
+    static struct kth_new_job common;
+    kth_new_job_init(&common);
+    given_lines.keyed = keyed;
+    given_lines.duplicates_fail = duplicates_fail;
+    return file_run(cli, fd, &common);
 }

@@ -49,6 +49,7 @@ struct work {
     uint64_t jobs_max; /* 0 means no limit. */
     uint64_t idle_ms;  /* 0 disables the idle timeout. */
     uint64_t grace_ms;
+    bool signal_early; /* Send SIGTERM at the start of the grace period, not at its end. */
     atomic_uint running;
     atomic_bool shutdown_announced;
 };
@@ -120,12 +121,18 @@ static void print_shutdown_notice(struct work *work)
     funlockfile(stderr);
 }
 
-/* Returns the signal that the command should receive now, or 0 for none. */
-static int signal_due(const struct kth_task *task)
+/* Returns true if the worker is shutting down and the command must stop. */
+static bool must_stop(const struct work *work, const struct kth_task *task)
 {
     uint32_t left_ms = kth_task_grace_ms(task);
-    if (kth_task_lost(task) || left_ms <= LAST_MS) return SIGKILL;
-    return left_ms <= ENDING_MS || kth_task_cancelled(task) ? SIGTERM : 0;
+    return work->signal_early ? left_ms != UINT32_MAX : left_ms <= ENDING_MS;
+}
+
+/* Returns the signal that the command should receive now, or 0 for none. */
+static int signal_due(const struct work *work, const struct kth_task *task)
+{
+    if (kth_task_lost(task) || kth_task_grace_ms(task) <= LAST_MS) return SIGKILL;
+    return must_stop(work, task) || kth_task_cancelled(task) ? SIGTERM : 0;
 }
 
 /* The reason that a command exited. If the command exited by itself, the worker reports the outcome
@@ -138,12 +145,12 @@ static enum ending serve(struct work *work, const struct kth_task *task, struct 
     int sent_signal = 0;
     enum ending ending = BY_ITSELF;
     while (!child_serve(child, POLL_MS)) {
-        int due = signal_due(task);
+        int due = signal_due(work, task);
         if (kth_task_grace_ms(task) != UINT32_MAX) print_shutdown_notice(work);
         if (due == 0 || due == sent_signal || sent_signal == SIGKILL) continue;
         if (kth_task_lost(task)) {
             ending = LEASE_GONE;
-        } else if (kth_task_grace_ms(task) <= ENDING_MS) {
+        } else if (must_stop(work, task)) {
             ending = GRACE_OVER;
         }
         child_signal(child, due);
@@ -156,7 +163,8 @@ static void complete(struct kth_task *task, const struct child *child)
 {
     char message[96];
     if (kth_task_result(task, child->result, child->result_size) != KTH_OK) {
-        kth_task_fail(task, "the worker has no memory for the result", NULL);
+        print_job_message(child->job, "out of memory; the job is completed without its result");
+        return;
     }
     if (!child->result_cut) return;
     (void)snprintf(message, sizeof message,
@@ -333,6 +341,7 @@ static const struct cli_flag flags[] = {
      .ms = {INTO(given.idle_ms), 1, 86400000}},
     {"grace", "DURATION", "how long running jobs may continue at shutdown (default: 6s)",
      .ms = {INTO(given.grace_ms), 0, 86400000}},
+    {"signal-early", .help = "send commands SIGTERM at the start of the grace period, not its end"},
     CLI_FLAGS_END};
 
 static int work_command(struct cli *cli)
@@ -345,6 +354,7 @@ static int work_command(struct cli *cli)
     /* Let job commands reach the same cluster, unless the environment already names one.
      * NOLINTNEXTLINE(concurrency-mt-unsafe): one thread */
     if (cli->nodes != NULL) (void)setenv("KATHIKON_NODES", cli->nodes, 0);
+    given.signal_early = cli_given(cli, "signal-early");
     given.cli = cli;
     return work_run(&given);
 }

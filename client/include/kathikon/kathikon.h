@@ -131,6 +131,12 @@ KTH_API KTH_MUST enum kth_status kth_client_set_spool(struct kth_client *client,
 /* Generates a new id. Ids are UUIDv7, so they sort by creation time. */
 KTH_API void kth_id_new(struct kth_id *id_out);
 
+/* Derives an id from the idempotency key @key, so that repeating a call with the same key creates
+ * no second job or batch. The HTTP API and the other packages derive the same id. Surrounding
+ * whitespace is ignored. Returns KTH_ERR_INVALID unless the key is 1 to 255 bytes long. Since
+ * 0.4.0. */
+KTH_API KTH_MUST enum kth_status kth_id_from_key(const char *key, struct kth_id *id_out);
+
 /* --- Enqueuing --- */
 
 #define KTH_AFTER 64
@@ -839,6 +845,47 @@ KTH_API KTH_MUST enum kth_status kth_batch_open(struct kth_client *client,
  * 0.3.0. */
 KTH_API KTH_MUST enum kth_status kth_batch_open_patient(struct kth_client *client,
                                                         struct kth_new_batch *batch);
+
+/* A batch that a program can fill again after it was interrupted, without adding a job twice. */
+struct kth_keyed_batch {
+    struct kth_id id;
+    uint64_t position; /* The number of ids that were derived for members so far. */
+    bool filled;       /* An earlier attempt has already closed the batch. */
+};
+
+/* Opens a batch whose id is derived from @key, or finds the batch that an earlier attempt opened.
+ * If @key is NULL, batch->id is used as in kth_batch_open(). With @patient, the batch waits for
+ * retries as in kth_batch_open_patient(). In a handler, a good key is the running job's id.
+ *
+ * Add the members with kth_batch_enqueue(), then call kth_batch_close(). After an error, leave the
+ * batch open for the next attempt. Returns the same codes as kth_batch_open(), and KTH_ERR_STATE if
+ * the batch was cancelled. Since 0.4.0. */
+KTH_API KTH_MUST enum kth_status kth_batch_open_keyed(struct kth_client *client,
+                                                      struct kth_new_batch *batch, const char *key,
+                                                      bool patient,
+                                                      struct kth_keyed_batch *keyed_out);
+
+/* Adds @jobs to a keyed batch, like kth_enqueue_many(). Each job without an id gets one from
+ * kth_batch_next_id(). Every attempt must therefore add the same jobs in the same order, or give
+ * each job an id. Otherwise a job gets the status KTH_ERR_CONFLICT. If the batch is already filled,
+ * nothing is sent, and each job gets the status KTH_ERR_EXISTS and the state 0.
+ *
+ * A job with the status KTH_ERR_DUPLICATE is not a member, and the batch does not wait for the job
+ * that holds the unique key. Only one thread at a time may use @keyed. Since 0.4.0. */
+KTH_API KTH_MUST enum kth_status kth_batch_enqueue(struct kth_client *client,
+                                                   struct kth_keyed_batch *keyed,
+                                                   struct kth_new_job *jobs, size_t count);
+
+/* Derives the id of the next member from the batch's id and the member's position. Call this
+ * function for the id of a nested batch. Since 0.4.0. */
+KTH_API void kth_batch_next_id(struct kth_keyed_batch *keyed, struct kth_id *id_out);
+
+/* Prepare a new job or a nested batch to join the batch of the job @running, even if that batch is
+ * closed. Return false, and change nothing, if @running is not in a batch. To make the addition
+ * repeatable, also set its id with kth_id_from_key(). Since 0.4.0. */
+KTH_API KTH_MUST bool kth_new_job_join(struct kth_new_job *job, const struct kth_claimed *running);
+KTH_API KTH_MUST bool kth_new_batch_join(struct kth_new_batch *batch,
+                                         const struct kth_claimed *running);
 
 /* Closes a batch, so that only its own members can add jobs to it. The batch finishes when all of
  * its members have finished. The call is idempotent. */

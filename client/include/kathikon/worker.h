@@ -86,11 +86,11 @@ KTH_API KTH_MUST enum kth_status kth_worker_handle_others(struct kth_worker *wor
                                                           uint32_t time_limit_ms);
 
 /* Makes kth_worker_run() return after @jobs_max jobs, or after @idle_ms without a job. 0 disables
- * the respective limit. Call this function before kth_worker_run(). Since 0.2.0. */
+ * the respective limit. Time during which the cluster does not respond is not idle time. Call this function before kth_worker_run(). Since 0.2.0. */
 KTH_API void kth_worker_end_after(struct kth_worker *worker, uint64_t jobs_max, uint64_t idle_ms);
 
 /* Receives log messages during kth_worker_run(). The worker logs when no node responds (at most
- * every 5 s), when the cluster rejects a job's outcome, and when a job has no handler. Several of
+ * every 5 s), when the cluster rejects a job's outcome, when a result is too large, and when a job has no handler. Several of
  * the worker's threads may call the listener concurrently. */
 typedef void kth_worker_listener(void *data, const char *words);
 
@@ -152,7 +152,7 @@ KTH_API bool kth_task_lost(const struct kth_task *task);
 KTH_API uint32_t kth_task_grace_ms(const struct kth_task *task);
 
 /* Sets the job's result, which is copied. Returns KTH_ERR_TOO_LARGE if the result exceeds 64 KiB,
- * or KTH_ERR_NOMEM. */
+ * or KTH_ERR_NOMEM. The job is still completed after an error, without that result. */
 KTH_API KTH_MUST enum kth_status kth_task_result(struct kth_task *task, const void *result,
                                                  size_t result_size);
 
@@ -161,12 +161,13 @@ KTH_API KTH_MUST enum kth_status kth_task_result(struct kth_task *task, const vo
 KTH_API void kth_task_progress(struct kth_task *task, uint8_t percent, const char *note);
 
 /* Marks the attempt as failed. @reason may be NULL. It is copied and truncated to the length that
- * the cluster stores. @options may be NULL, and its reason field is ignored. */
+ * the cluster stores. @options may be NULL, and its reason field is ignored. A retry_in_ms above 10 years
+ * is clamped. */
 KTH_API void kth_task_fail(struct kth_task *task, const char *reason,
                            const struct kth_fail_options *options);
 
-/* Requeues the job to run after @delay_ms, which must be positive. This does not count as an
- * attempt. */
+/* Requeues the job to run after @delay_ms, which is clamped to between 1 ms and 10 years. This does
+ * not count as an attempt. */
 KTH_API void kth_task_snooze(struct kth_task *task, uint64_t delay_ms);
 
 /* Requeues the job for another worker because this worker cannot run it now. This does not count as

@@ -39,18 +39,29 @@ const char *kth_batch_when_text(int when)
 
 /* ---- Changes ---- */
 
-/* Copies the id under which the cluster stored the batch from the result @body. */
-static void take_stored_id(struct slice body, struct kth_new_batch *batch)
+/* What the cluster reports about a batch that it has opened or already had. */
+struct opened {
+    bool is_open;
+    bool was_cancelled;
+};
+
+/* Sends the open request in @call, and copies the id under which the batch is stored to @batch. */
+static enum kth_status request_open(struct kth_client *client, struct call *call,
+                                    struct kth_new_batch *batch, struct opened *opened_out)
 {
     struct reader reader;
     struct batch_row row;
-    reader_init(&reader, body);
-    if (batch_row_next(&reader, &row)) batch->id = row.id;
+    enum kth_status status = client_request(client, call);
+    if (status != KTH_OK) return status;
+    reader_init(&reader, call->body);
+    if (!batch_row_next(&reader, &row)) return client_fail_format(client, "a batch open request");
+    batch->id = row.id;
+    *opened_out = (struct opened){row.state == BATCH_OPEN, batch_was_cancelled(row.need, row.when)};
+    return KTH_OK;
 }
 
 static enum kth_status open_batch(struct kth_client *client, struct kth_new_batch *batch,
-                                  void (*encode)(struct buffer *to,
-                                                 const struct command_batch_open *open))
+                                  bool patient, struct opened *opened_out)
 {
     struct buffer job;
     struct call call;
@@ -81,10 +92,10 @@ static enum kth_status open_batch(struct kth_client *client, struct kth_new_batc
             .job = buffer_slice(&job),
         };
         call_init(&call, KTH_COMMAND_BYTES_MAX);
-        encode(&call.command, &open);
+        (patient ? command_encode_batch_open_patient : command_encode_batch_open)(&call.command,
+                                                                                  &open);
         if (job.failed) call.command.failed = true;
-        status = client_request(client, &call);
-        if (status == KTH_OK) take_stored_id(call.body, batch);
+        status = request_open(client, &call, batch, opened_out);
         call_release(&call);
     }
     buffer_release(&job);
@@ -93,12 +104,38 @@ static enum kth_status open_batch(struct kth_client *client, struct kth_new_batc
 
 enum kth_status kth_batch_open(struct kth_client *client, struct kth_new_batch *batch)
 {
-    return open_batch(client, batch, command_encode_batch_open);
+    struct opened opened;
+    return open_batch(client, batch, false, &opened);
 }
 
 enum kth_status kth_batch_open_patient(struct kth_client *client, struct kth_new_batch *batch)
 {
-    return open_batch(client, batch, command_encode_batch_open_patient);
+    struct opened opened;
+    return open_batch(client, batch, true, &opened);
+}
+
+enum kth_status kth_batch_open_keyed(struct kth_client *client, struct kth_new_batch *batch,
+                                     const char *key, bool patient,
+                                     struct kth_keyed_batch *keyed_out)
+{
+    struct opened opened = {.is_open = false};
+    if (!client_begin(client)) return KTH_ERR_MISUSE;
+    if (batch == NULL || keyed_out == NULL) {
+        return client_fail(client, KTH_ERR_MISUSE, "batch or keyed_out is NULL");
+    }
+    if (key != NULL && kth_id_from_key(key, &batch->id) != KTH_OK) {
+        return client_fail(client, KTH_ERR_INVALID, "the key must be 1 to 255 bytes long");
+    }
+    enum kth_status status = open_batch(client, batch, patient, &opened);
+    if (status != KTH_OK) return status;
+    if (opened.was_cancelled) {
+        char id[KTH_ID_TEXT_SIZE];
+        kth_id_format(&batch->id, id);
+        return client_fail(client, KTH_ERR_STATE,
+                           "batch %s was cancelled; use another key to run its jobs again", id);
+    }
+    *keyed_out = (struct kth_keyed_batch){.id = batch->id, .filled = !opened.is_open};
+    return KTH_OK;
 }
 
 static enum kth_status run_id(struct kth_client *client, uint16_t type, const struct kth_id *id)

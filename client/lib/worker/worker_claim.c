@@ -62,7 +62,9 @@ static bool is_finished(const struct kth_worker *worker)
     uint64_t since_ms = end->idle_since_ms;
     if (end->idle_ms == 0 || since_ms == 0) return false;
     if (since_ms < worker->backoff.until_ms) since_ms = worker->backoff.until_ms;
-    return os_now_ms() >= since_ms + end->idle_ms;
+    /* Only the cluster can confirm that there is no job, unless the worker has stopped claiming. */
+    uint64_t idle_until_ms = atomic_load(&worker->quiet) ? os_now_ms() : end->empty_at_ms;
+    return idle_until_ms >= since_ms + end->idle_ms;
 }
 
 /* Waits for free slots and returns their number. Returns 0 if the worker should stop, and sets
@@ -153,11 +155,19 @@ static void take_jobs(struct kth_worker *worker, struct kth_claimed_list *list, 
     worker_jobs_unref(worker, jobs);
 }
 
-/* Starts the idle timer at the first claim. */
-static void begin_idle(struct kth_worker *worker, uint64_t sent_at_ms)
+/* Updates the idle timer after a claim, whose @list is NULL if the claim failed. The timer starts
+ * at the first claim, and starts again after each failure. */
+static void update_idle(struct kth_worker *worker, const struct kth_claimed_list *list,
+                        uint64_t sent_at_ms)
 {
+    struct worker_limits *end = &worker->end;
     (void)pthread_mutex_lock(&worker->lock);
-    if (worker->end.idle_since_ms == 0) worker->end.idle_since_ms = sent_at_ms;
+    if (end->idle_since_ms == 0) end->idle_since_ms = sent_at_ms;
+    if (list == NULL) {
+        end->idle_since_ms = os_now_ms();
+    } else if (list->count == 0) {
+        end->empty_at_ms = os_now_ms();
+    }
     (void)pthread_mutex_unlock(&worker->lock);
 }
 
@@ -213,7 +223,7 @@ enum kth_status worker_claim(struct kth_worker *worker)
          * have started with that attempt. */
         if (sent_at_ms == 0) sent_at_ms = os_now_ms();
         enum kth_status status = kth_claim(worker->client, &options, &list);
-        begin_idle(worker, sent_at_ms);
+        update_idle(worker, list, sent_at_ms);
         if (status == KTH_OK) {
             take_jobs(worker, list, sent_at_ms);
         } else if (status == KTH_ERR_SESSION) {

@@ -137,8 +137,10 @@ struct worker_unknown {
 struct worker_limits {
     uint64_t jobs_max;
     uint64_t idle_ms;
-    uint64_t begun;         /* Number of jobs started. */
-    uint64_t idle_since_ms; /* 0 before the first claim. */
+    uint64_t begun; /* Number of jobs started. */
+    /* When the last job ended or the last claim failed. 0 before the first claim. */
+    uint64_t idle_since_ms;
+    uint64_t empty_at_ms; /* When the cluster last responded that it has no job. */
 };
 
 /* The watchdog process is `kathikon work --keeper`, from release 0.3 or later. Its standard input

@@ -53,11 +53,32 @@ uint32_t kth_task_grace_ms(const struct kth_task *task)
     return by_ms > now_ms ? (uint32_t)(by_ms - now_ms) : 0;
 }
 
+static void log_job(struct kth_task *task, const char *message)
+{
+    char id[KTH_ID_TEXT_SIZE];
+    kth_id_format(&task->job->id, id);
+    worker_log(task->worker, "job %s: %s", id, message);
+}
+
+static void drop_result(struct kth_task *task)
+{
+    free(task->result);
+    task->result = NULL;
+    task->result_size = 0;
+}
+
 enum kth_status kth_task_result(struct kth_task *task, const void *result, size_t result_size)
 {
     uint8_t *copy = NULL;
     if (task == NULL || (result == NULL && result_size > 0)) return KTH_ERR_MISUSE;
-    if (result_size > KTH_RESULT_MAX) return KTH_ERR_TOO_LARGE;
+    if (result_size > KTH_RESULT_MAX) {
+        char message[128];
+        (void)snprintf(message, sizeof message,
+                       "the result is dropped, because it has %zu bytes and the limit is %u",
+                       result_size, (unsigned)KTH_RESULT_MAX);
+        log_job(task, message);
+        return KTH_ERR_TOO_LARGE;
+    }
     if (result_size > 0) {
         copy = malloc(result_size);
         if (copy == NULL) return KTH_ERR_NOMEM;
@@ -90,12 +111,14 @@ void kth_task_fail(struct kth_task *task, const char *reason,
     if (text.size > 0) memcpy(task->reason, text.data, text.size);
     task->reason[text.size] = '\0';
     task->fail.reason = task->reason;
+    if (task->fail.retry_in_ms > KTH_DELAY_MS_MAX) task->fail.retry_in_ms = KTH_DELAY_MS_MAX;
     task->outcome = OUTCOME_FAIL;
 }
 
 void kth_task_snooze(struct kth_task *task, uint64_t delay_ms)
 {
-    task->delay_ms = delay_ms;
+    if (delay_ms > KTH_DELAY_MS_MAX) delay_ms = KTH_DELAY_MS_MAX;
+    task->delay_ms = delay_ms > 0 ? delay_ms : 1;
     task->outcome = OUTCOME_SNOOZE;
 }
 
@@ -125,9 +148,7 @@ void worker_jobs_unref(struct kth_worker *worker, struct worker_jobs *jobs)
 void worker_free_task(struct kth_worker *worker, struct kth_task *task)
 {
     struct worker_jobs *jobs = task->jobs;
-    free(task->result);
-    task->result = NULL;
-    task->result_size = 0;
+    drop_result(task);
     (void)pthread_mutex_lock(&worker->lock);
     task->state = TASK_FREE;
     if (task->hangs) worker->hung--;
@@ -202,16 +223,20 @@ static enum kth_status report_once(struct kth_task *task, char *reason, size_t r
     return status;
 }
 
-static void log_rejection(struct kth_task *task, const char *reason)
+/* Replaces an outcome that the cluster rejected as invalid. Work that succeeded is completed
+ * without its result. Any other outcome becomes an ordinary failure. */
+static void simplify_outcome(struct kth_task *task, const char *reason)
 {
-    char id[KTH_ID_TEXT_SIZE];
-    kth_id_format(&task->job->id, id);
-    worker_log(task->worker, "job %s: %s", id, reason);
+    if (task->outcome == OUTCOME_COMPLETE && task->result_size > 0) {
+        drop_result(task);
+    } else {
+        kth_task_fail(task, reason, NULL);
+    }
 }
 
 /* Reports the outcome, retrying until a node responds. Retries continue even if the lease has
  * expired by the local clock, because the cluster's lease clock stops while there is no leader. If
- * the cluster rejects the outcome as invalid, reports a permanent failure instead. Returns false if
+ * the cluster rejects the outcome as invalid, reports a simpler outcome instead. Returns false if
  * the cluster rejected the last report. */
 static bool report(struct kth_task *task)
 {
@@ -232,13 +257,10 @@ static bool report(struct kth_task *task)
             continue;
         }
         taken = status == KTH_OK;
-        if (!taken) log_rejection(task, reason);
+        if (!taken) log_job(task, reason);
         if (refused || (status != KTH_ERR_INVALID && status != KTH_ERR_TOO_LARGE)) break;
         refused = true;
-        struct kth_fail_options options;
-        kth_fail_options_init(&options);
-        options.permanent = true; /* Another attempt would produce the same outcome. */
-        kth_task_fail(task, reason, &options);
+        simplify_outcome(task, reason);
     }
     free_slot(task);
     return taken;

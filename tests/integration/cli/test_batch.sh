@@ -109,3 +109,55 @@ cursor=$("$kathikon" --json batch list --limit 2 | jq -r .cursor)
 "$kathikon" batch show "$outer" >/dev/null 2>&1
 [ $? -eq 3 ] || fail 'a deleted batch is there'
 passed 'batches are nested, listed and deleted'
+
+# ---- A batch with a key can be filled again ----
+fill() { # KEY [OPTION...]: reads the lines from standard input.
+  "$kathikon" batch enqueue - --key "$@" 2>"$scratch/out"
+}
+key_id() { # KEY: prints the id that the HTTP API derives from the key.
+  /usr/bin/python3 -c 'import hashlib, sys
+id = bytearray(hashlib.sha256(sys.argv[1].encode()).digest()[:16])
+id[6], id[8] = id[6] & 15 | 128, id[8] & 63 | 128
+print(id.hex())' "$1"
+}
+pages() {
+  printf '{"worker":"page","queue":"keyed","args":%s}\n' "$@"
+}
+batch=$(key_id import)
+pages 1 2 oops 4 | fill import && fail 'a malformed line was accepted'
+expect_text "$scratch/out" "batch $batch is not complete"
+is "$batch" '"\(.state) \(.members)"' 'open 2' || fail 'a failed run does not leave the batch open with the earlier jobs'
+[ "$(pages 1 2 3 4 | fill import)" = "$batch" ] || fail "the second run: $(cat "$scratch/out")"
+expect_text "$scratch/out" '2 new, 2 already existed'
+[ "$("$kathikon" --json show "$(key_id "batch:$batch:3")" | jq -r .args)" = 4 ] || fail 'the id of a member does not follow from its position'
+pages 1 2 3 4 5 | fill import >/dev/null || fail "the third run: $(cat "$scratch/out")"
+is "$batch" '"\(.state) \(.members)"' 'closed 4' || fail 'a filled batch has changed'
+
+# A member adds a job to its closed batch twice, next to a job outside the batch.
+cat >"$scratch/grow" <<'SCRIPT'
+for _ in 1 2; do "$kathikon" enqueue more --batch "$KATHIKON_BATCH" --key "more-$KATHIKON_JOB_ID" || exit 100; done
+printf '{"worker":"outside"}\n{"worker":"more","batch":"%s"}\n' "$KATHIKON_BATCH" | "$kathikon" enqueue --jsonl - || exit 100
+SCRIPT
+unless_hung "$kathikon" work --queue keyed --max-jobs 1 --exec "sh '$scratch/grow'" 2>"$scratch/out" || fail 'work'
+is "$batch" '"\(.members) \(.completed)"' '6 1' || fail "a member cannot add to its batch: $(cat "$scratch/out")"
+"$kathikon" batch cancel "$batch" >/dev/null || fail 'batch cancel'
+pages 1 | fill import && fail 'a cancelled batch was filled'
+expect_text "$scratch/out" "batch $batch was cancelled"
+
+"$kathikon" enqueue holder --unique taken >/dev/null || fail 'enqueue'
+echo '{"worker":"page","unique_key":"taken"}' | fill twins --duplicates error && fail 'a duplicate is not an error'
+echo '{"worker":"page","unique_key":"taken"}' | fill twins >/dev/null || fail 'a duplicate is an error by default'
+expect_text "$scratch/out" 'the batch does not wait for that job'
+passed 'a batch with a key is filled once, however often the command runs'
+
+# ---- --signal-early ----
+id=$("$kathikon" enqueue long --queue early) || fail 'enqueue'
+env "$mark=1" "$kathikon" work --queue early --grace 1h --signal-early \
+  --exec "trap 'touch \"$scratch/saved\"; exit 0' TERM; touch '$scratch/begun'; sleep 3600 & wait" 2>/dev/null &
+worker=$!
+within 10 test -e "$scratch/begun" || fail 'the command does not start'
+kill -TERM "$worker"
+within 10 test -e "$scratch/saved" || fail 'the command is not signalled at the start of the grace period'
+wait "$worker" || fail "the worker exited with $?"
+[ "$("$kathikon" --json show "$id" | jq -r '"\(.state) \(.attempts)"')" = 'available 0' ] || fail 'the interrupted job is not requeued'
+passed 'with --signal-early, a command gets the whole grace period to stop'

@@ -296,6 +296,28 @@ static enum kth_status do_batch_open_patient(struct one *one)
     return status;
 }
 
+static enum kth_status do_batch_open_keyed(struct one *one)
+{
+    struct kth_new_batch batch;
+    struct kth_keyed_batch keyed;
+    kth_new_batch_init(&batch);
+    batch.id = one->id;
+    enum kth_status status = kth_batch_open_keyed(one->client, &batch, NULL, false, &keyed);
+    one->id = batch.id;
+    return status;
+}
+
+static enum kth_status do_batch_enqueue(struct one *one)
+{
+    struct kth_keyed_batch keyed = {.id = one->id};
+    struct kth_new_job job;
+    kth_new_job_init(&job);
+    job.worker = "test";
+    job.queue = one->queue;
+    enum kth_status status = kth_batch_enqueue(one->client, &keyed, &job, 1);
+    return status != KTH_OK || job.status == KTH_ERR_EXISTS ? status : job.status;
+}
+
 static enum kth_status do_batch_close(struct one *one)
 {
     return kth_batch_close(one->client, &one->id);
@@ -359,6 +381,8 @@ const struct subject subjects[] = {
     {"wish", CLAIMED, do_wish, KTH_JOB_EXECUTING},
     {"batch_open", NOTHING, do_batch_open, 0},
     {"batch_open_patient", NOTHING, do_batch_open_patient, 0},
+    {"batch_open_keyed", NOTHING, do_batch_open_keyed, 0},
+    {"batch_enqueue", BATCH, do_batch_enqueue, 0},
     {"batch_close", BATCH, do_batch_close, 0},
     {"batch_cancel", BATCH, do_batch_cancel, 0},
     {"batch_jobs", BATCH, do_batch_jobs, 0},

@@ -122,6 +122,33 @@ static int teardown(void **state)
     return 0;
 }
 
+TEST(a_new_job_or_batch_joins_the_batch_of_a_running_job)
+{
+    struct kth_claimed running = {.id = {{1}}, .token = 7};
+    struct kth_new_job job;
+    struct kth_new_batch batch;
+    kth_new_job_init(&job);
+    kth_new_batch_init(&batch);
+    assert_false(kth_new_job_join(&job, &running) || kth_new_batch_join(&batch, &running));
+    running.batch.bytes[0] = 2;
+    assert_true(kth_new_job_join(&job, &running) && kth_new_batch_join(&batch, &running));
+    assert_true(kth_id_equal(&job.batch, &running.batch) && kth_id_equal(&job.member, &running.id));
+    assert_true(kth_id_equal(&batch.outer, &running.batch) &&
+                kth_id_equal(&batch.member, &running.id));
+    assert_true(job.member_token == 7 && batch.member_token == 7);
+}
+
+TEST(an_idempotency_key_has_1_to_255_bytes)
+{
+    char key[257] = {0};
+    struct kth_id id;
+    assert_int_equal(kth_id_from_key(" ", &id), KTH_ERR_INVALID);
+    memset(key, 'k', 255);
+    assert_int_equal(kth_id_from_key(key, &id), KTH_OK);
+    key[255] = 'k';
+    assert_int_equal(kth_id_from_key(key, &id), KTH_ERR_INVALID);
+}
+
 TEST(options_go_out_as_they_were_given)
 {
     static const char *const tags[] = {"eu", "x"};

@@ -27,12 +27,17 @@ struct node {
     uint32_t lease_ms;
     const char *worker;
     uint32_t given;
-    bool forget;      /* heartbeats hold nothing */
-    bool silent_beat; /* heartbeats get no answer */
-    bool silent_once; /* nor does the first release */
-    bool refuse;      /* completions and failures */
-    bool hold;        /* the first completion gets none either, until the next claim has come */
+    bool forget;         /* heartbeats hold nothing */
+    bool silent_beat;    /* heartbeats get no answer */
+    bool silent_once;    /* nor does the first release */
+    bool refuse_results; /* Rejects completions that have a result. */
+    bool refuse_snoozes;
+    bool refuse; /* completions and failures */
+    bool hold;   /* the first completion gets none either, until the next claim has come */
     bool holds;
+    uint32_t claims_to_fail; /* The first claims get an error. */
+    uint64_t delay_ms;       /* The delay of the last snooze or failure. */
+    uint8_t fail_flags;
     atomic_uint claims_behind; /* so many came while it was held */
     atomic_uint completed;
     atomic_uint failed;
@@ -94,7 +99,16 @@ static void answer(struct fake_server *server, const struct fake_request *reques
     struct command command;
     const char *why = "";
     fake_good(server, request, number, reply);
-    if (node->refuse && (request->type == COMMAND_COMPLETE || request->type == COMMAND_FAIL)) {
+    if (request->type == COMMAND_CLAIM && node->claims_to_fail > 0) {
+        node->claims_to_fail--;
+        reply->action = FAKE_ERROR;
+        reply->error = (struct wire_error){.status = KTH_ERR_IO, .text = slice_text("stalled")};
+        return;
+    }
+    bool has_result = memmem(request->bytes, request->size, "a result", 8) != NULL;
+    if ((node->refuse && (request->type == COMMAND_COMPLETE || request->type == COMMAND_FAIL)) ||
+        (node->refuse_results && has_result) ||
+        (node->refuse_snoozes && request->type == COMMAND_SNOOZE)) {
         reply->action = FAKE_ERROR;
         reply->error = (struct wire_error){.status = KTH_ERR_INVALID, .text = slice_text("not so")};
         return;
@@ -127,6 +141,8 @@ static void answer(struct fake_server *server, const struct fake_request *reques
     case COMMAND_FAIL:
         (void)snprintf(node->reason, sizeof node->reason, "%.*s", (int)command.fail.reason.size,
                        (const char *)command.fail.reason.data);
+        node->delay_ms = command.fail.retry_in_ms;
+        node->fail_flags = command.fail.flags;
         (void)atomic_fetch_add(&node->failed, 1);
         break;
     case COMMAND_PROGRESS:
@@ -135,7 +151,10 @@ static void answer(struct fake_server *server, const struct fake_request *reques
                        (const char *)command.progress.note.data);
         (void)atomic_fetch_add(&node->progressed, 1);
         break;
-    case COMMAND_SNOOZE: (void)atomic_fetch_add(&node->snoozed, 1); break;
+    case COMMAND_SNOOZE:
+        node->delay_ms = command.snooze.delay_ms;
+        (void)atomic_fetch_add(&node->snoozed, 1);
+        break;
     case COMMAND_RELEASE:
         if (node->silent_once) {
             node->silent_once = false;
@@ -573,6 +592,68 @@ TEST(a_job_whose_outcome_is_refused_goes_back_and_it_is_told)
     kth_worker_listen(bench.worker, keep_words, words);
     run_until(quick, &bench.node.released, 1); /* or heartbeats would keep it for nobody */
     assert_non_null(strstr(words, ": its outcome was refused: not so"));
+}
+
+static void snoozes_for_no_time(struct kth_task *task, void *data)
+{
+    (void)data;
+    kth_task_snooze(task, 0);
+}
+
+static void retries_after_too_long(struct kth_task *task, void *data)
+{
+    struct kth_fail_options options;
+    (void)data;
+    kth_fail_options_init(&options);
+    options.retry_in_set = true;
+    options.retry_in_ms = (uint64_t)-1;
+    kth_task_fail(task, "later", &options);
+}
+
+static void has_result(struct kth_task *task, void *data)
+{
+    (void)data;
+    if (kth_task_result(task, "a result", 8) != KTH_OK) kth_task_fail(task, "no memory", NULL);
+}
+
+TEST(a_snooze_of_zero_is_clamped)
+{
+    begin(1, 1);
+    run_until(snoozes_for_no_time, &bench.node.snoozed, 1);
+    assert_int_equal(bench.node.delay_ms, 1);
+}
+
+TEST(a_retry_delay_above_the_limit_is_clamped)
+{
+    begin(1, 1);
+    run_until(retries_after_too_long, &bench.node.failed, 1);
+    assert_int_equal(bench.node.delay_ms, KTH_DELAY_MS_MAX);
+}
+
+TEST(a_job_whose_result_is_rejected_is_completed_without_it)
+{
+    bench.node.refuse_results = true;
+    begin(1, 1);
+    run_until(has_result, &bench.node.completed, 1);
+    assert_int_equal(bench.node.failed, 0);
+}
+
+TEST(a_rejected_report_does_not_discard_the_job)
+{
+    bench.node.refuse_snoozes = true;
+    begin(1, 1);
+    run_until(not_yet, &bench.node.failed, 1);
+    assert_int_equal(bench.node.fail_flags, 0);
+}
+
+TEST(a_worker_whose_claims_fail_is_not_idle)
+{
+    bench.node.claims_to_fail = 2;
+    begin(1, 1);
+    kth_worker_end_after(bench.worker, 0, 1);
+    start(quick, 0);
+    end(KTH_OK);
+    assert_int_equal(bench.node.completed, 1);
 }
 
 TEST(a_quiet_worker_finishes_what_it_has_and_claims_nothing_more)

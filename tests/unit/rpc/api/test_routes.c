@@ -1,7 +1,7 @@
 /* test_routes.c - Tests route matching, and deriving a job id from a key. */
 
-#include "rpc/api/parse/idempotency_key.h"
 #include "rpc/api/routes.h"
+#include "rpc/client/values/idempotency_key.h"
 #include "tests/support/test.h"
 
 static void assert_route(const char *method, const char *path, const char *wanted)

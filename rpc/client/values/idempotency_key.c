@@ -1,4 +1,4 @@
-#include "rpc/api/parse/idempotency_key.h"
+#include "rpc/client/values/idempotency_key.h"
 
 #include <gnutls/crypto.h>
 #include <stdio.h>

@@ -1,7 +1,7 @@
 /* idempotency_key.h - Derives an id from the Idempotency-Key header, so that a retried request
  * refers to the same job. */
-#ifndef KTH_RPC_API_PARSE_IDEMPOTENCY_KEY_H
-#define KTH_RPC_API_PARSE_IDEMPOTENCY_KEY_H
+#ifndef KTH_RPC_CLIENT_VALUES_IDEMPOTENCY_KEY_H
+#define KTH_RPC_CLIENT_VALUES_IDEMPOTENCY_KEY_H
 
 #include "raft_fsm/base/bytes.h"
 #include "raft_fsm/base/job_id.h"
