@@ -8,22 +8,25 @@ defmodule Kathikon do
   client's timeout expires. A failed call returns `{:error, %Kathikon.Error{}}`. To use a cluster
   other than the configured one, pass the option `client: Kathikon.Client.new(...)`.
   """
-  alias Kathikon.{Client, Engine, Error, Job, JSON, Results, Transport}
+  alias Kathikon.{Batch, Client, Engine, Enqueue, Error, Job, JSON, Options, Results, Settings, Shutdown, Transport}
 
   @type id() :: String.t() | Job.t()
   @type error() :: {:error, Error.t()}
-
-  # Limits for one bulk request.
-  @group_jobs 1000
-  @group_bytes 4_194_304
-  @outcomes %{"new" => :new, "exists" => :exists}
+  @type around() :: (Job.t(), (() -> Kathikon.Worker.result()) -> Kathikon.Worker.result()) | nil
+  @type summary() :: %{
+          required(:new) => non_neg_integer(),
+          required(:exists) => non_neg_integer(),
+          required(:duplicates) => %{String.t() => String.t()},
+          optional(:spooled) => non_neg_integer(),
+          optional(:ids) => %{String.t() => String.t()}
+        }
 
   # ---- Jobs ----
 
   @doc """
   Enqueues a job for the `worker` module. Returns `{:ok, job}` once a majority of nodes have
-  written the job to disk. Raises `ArgumentError` for an unknown option, or for arguments that
-  cannot be encoded as JSON.
+  written the job to disk, or the client has spooled it (`outcome: :spooled`). Raises
+  `ArgumentError` for an unknown option, or for arguments that cannot be encoded as JSON.
 
   ## Options
 
@@ -49,7 +52,7 @@ defmodule Kathikon do
       `:wait`.
     * `:batch` - the id of the batch to join. See `batch/2`.
   """
-  @spec insert(module(), map(), keyword()) :: {:ok, Job.t()} | error()
+  @spec insert(module() | String.t(), map(), keyword()) :: {:ok, Job.t()} | error()
   def insert(worker, args, opts) do
     {client, opts} = Keyword.pop(opts, :client)
     insert(Job.build(worker, args, opts), client: client)
@@ -57,17 +60,10 @@ defmodule Kathikon do
 
   @doc """
   Enqueues a job built with `Kathikon.Job.build/3`, or a new job from a worker module and
-  arguments. See `insert/3`.
+  arguments. See `insert/3`. A built job takes only the options `:batch` and `:client`.
   """
-  @spec insert(module() | Job.t(), map() | keyword()) :: {:ok, Job.t()} | error()
-  def insert(%Job{} = job, opts) do
-    case call(opts, "POST", "/v1/jobs", Job.body(job)) do
-      {:ok, made} -> {:ok, %{job | state: Job.state(made["state"]), outcome: @outcomes[made["outcome"]]}}
-      {:error, %{type: "duplicate", holder: id}} -> {:ok, %{job | id: id, outcome: :duplicate}}
-      {:error, error} -> {:error, %{error | job: job}}
-    end
-  end
-
+  @spec insert(module() | String.t() | Job.t(), map() | keyword()) :: {:ok, Job.t()} | error()
+  def insert(%Job{} = job, opts), do: Enqueue.one(join(job, opts[:batch]), client(opts, [:batch]))
   def insert(worker, args), do: insert(worker, args, [])
 
   @doc false
@@ -79,53 +75,16 @@ defmodule Kathikon do
 
   In the result, `new` counts the jobs that were created and `exists` counts the jobs that had
   been sent before. `duplicates` maps the id of each skipped job to the id of the job holding its
-  unique key.
+  unique key. If the client has a spool, `spooled` counts the jobs in the spool. If the cluster
+  stored jobs under scoped ids, `ids` maps each given id to the stored id.
 
   If the cluster rejects a job, the other jobs in that request are still stored. No further
   requests are sent, and the error names the rejected job.
   """
-  @spec insert_all(Enumerable.t(), keyword()) ::
-          {:ok, %{new: integer(), exists: integer(), duplicates: map()}} | error()
-  def insert_all(jobs, opts \\ []) do
-    {batch, opts} = Keyword.pop(opts, :batch)
+  @spec insert_all(Enumerable.t(), keyword()) :: {:ok, summary()} | error()
+  def insert_all(jobs, opts \\ []), do: Enqueue.all(Stream.map(jobs, &join(&1, opts[:batch])), client(opts, [:batch]))
 
-    jobs
-    |> Stream.map(&if batch, do: put_in(&1.options[:batch], batch), else: &1)
-    |> Stream.map(&{&1, JSON.encode!(Job.body(&1), "job")})
-    |> Stream.chunk_while({[], 0}, &group/2, fn {group, _} -> {:cont, group, nil} end)
-    |> Enum.reduce_while({:ok, %{new: 0, exists: 0, duplicates: %{}}}, &insert_group(&1, &2, opts))
-  end
-
-  # Collects jobs into groups that each fit in one request.
-  defp group({_, line} = one, {group, size}) do
-    is_full = length(group) == @group_jobs or (group != [] and size + byte_size(line) > @group_bytes)
-    if is_full, do: {:cont, group, {[one], byte_size(line)}}, else: {:cont, {[one | group], size + byte_size(line)}}
-  end
-
-  defp insert_group([], made, _), do: {:cont, made}
-
-  defp insert_group(group, {:ok, made}, opts) do
-    {jobs, lines} = group |> Enum.reverse() |> Enum.unzip()
-
-    case call(opts, "POST", "/v1/jobs", {"application/x-ndjson", Enum.join(lines, "\n")}) do
-      {:ok, response} ->
-        made = %{made | new: made.new + response["new"], exists: made.exists + response["exists"]}
-        made = Enum.reduce_while(response["errors"], {:ok, made}, &handle_line_error(&1, &2, jobs))
-        if elem(made, 0) == :ok, do: {:cont, made}, else: {:halt, made}
-
-      {:error, error} ->
-        {:halt, {:error, %{error | job: jobs}}}
-    end
-  end
-
-  defp handle_line_error(problem, {:ok, made}, jobs) do
-    job = Enum.at(jobs, problem["line"] - 1)
-    error = Error.from_response(problem["status"], problem)
-    message = "job #{job.id} (#{Job.name(job.worker)}): #{error.message}"
-
-    refused = {:halt, {:error, %{error | message: message, job: job}}}
-    if error.type == "duplicate", do: {:cont, {:ok, put_in(made.duplicates[job.id], error.holder)}}, else: refused
-  end
+  defp join(job, batch), do: if(batch, do: put_in(job.options[:batch], batch), else: job)
 
   @doc "Returns the full record of a job, or an error with the reason `:not_found`."
   @spec fetch(id(), keyword()) :: {:ok, Job.t()} | error()
@@ -156,11 +115,12 @@ defmodule Kathikon do
   Waits for a job to finish and returns `{:ok, result}` with the result of its `perform/1`.
 
   The error reason is `:failed` if the job was discarded or cancelled, and `:timeout` if the job
-  is unfinished after `:timeout` seconds. By default this function waits indefinitely.
+  is unfinished after `:timeout` seconds. By default this function waits indefinitely. For a job
+  with `outcome: :spooled`, it also waits until the job reaches the cluster.
   """
   @spec result(id(), keyword()) :: {:ok, term()} | error()
   def result(job, opts \\ []) do
-    with {:ok, fields, ended} <- wait_until_finished(path(job), opts) do
+    with {:ok, fields, ended} <- wait_until_finished(path(job), opts, match?(%{outcome: :spooled}, job)) do
       job = Job.from_response(fields)
 
       cond do
@@ -174,14 +134,27 @@ defmodule Kathikon do
   # Returns the record of a job or batch once it has finished, or its current record at the timeout.
   # Each long poll lasts at most 30 s, so that proxies do not time out. With several nodes the polls
   # are shorter, so that a hung node is detected sooner.
-  defp wait_until_finished(path, opts, began \\ Transport.now()) do
-    client = opts[:client] || Client.new()
-    most = if tl(client.nodes) == [], do: 30_000, else: 5000
-    left = if opts[:timeout], do: max(0, began + round(opts[:timeout] * 1000) - Transport.now()), else: most
+  defp wait_until_finished(path, opts, spooled) do
+    deadline = if opts[:timeout] not in [nil, :infinity], do: Transport.now() + Options.ms!(opts[:timeout], :timeout)
+    poll(client(opts, [:timeout]), path, deadline, spooled)
+  end
 
-    with {:ok, found} <- Transport.call(client, "GET", path, nil, wait: min(most, left)) do
-      ended = found["state"] in ~w(completed cancelled discarded succeeded failed)
-      if ended or left == 0, do: {:ok, found, ended}, else: wait_until_finished(path, opts, began)
+  defp poll(client, path, deadline, spooled) do
+    most = if tl(client.nodes) == [], do: 30_000, else: 5000
+    left = if deadline, do: max(0, deadline - Transport.now()), else: most
+
+    case Transport.call(client, "GET", path, nil, wait: min(most, left)) do
+      {:ok, found} ->
+        ended = found["state"] in ~w(completed cancelled discarded succeeded failed)
+        if ended or left == 0, do: {:ok, found, ended}, else: poll(client, path, deadline, false)
+
+      {:error, %{reason: reason} = error} when spooled and reason in [:not_found, :unavailable] ->
+        Process.sleep(min(left, 500))
+        late = Error.new(:timeout, "the spooled job has not reached the cluster yet: #{error.message}")
+        if left == 0, do: {:error, late}, else: poll(client, path, deadline, spooled)
+
+      {:error, _} = error ->
+        error
     end
   end
 
@@ -199,27 +172,38 @@ defmodule Kathikon do
     * `:when` - `:succeeded` or `:failed`, to run the callback job only in that case.
     * `:if_failed` - `:wait` keeps the batch unfinished so that failed jobs can be retried.
     * `:note` - a description for operators.
+    * `:need` - the number of members that must complete for the batch to succeed. Defaults to all.
+    * `:outer` - the id of the batch that this batch is a member of.
+    * `:duplicates` - a job whose unique key is held does not become a member. With `:warn`
+      (default) the insert logs a warning, and with `:error` it raises `Kathikon.Error`.
+    * `:key` - an idempotency key. See below.
+
+  ## Idempotent batches
+
+  The same `:key` never opens a second batch. In a handler, pass `key: job.id`, so that a retry
+  continues the batch of the failed attempt.
+
+    * A member or nested batch without a key or id gets a key from its position. So `fill` must
+      insert the same jobs in the same order, from its own process or a `Task`. The member's id
+      changes, so use the job that `insert/2` returns.
+    * If `fill` fails, the batch stays open for the next attempt.
+    * If the batch is already closed, inserts send nothing and report `:exists`. If it was
+      cancelled, this function returns an error with the reason `:conflict`.
   """
   @spec batch(keyword(), (String.t() -> any())) :: {:ok, String.t()} | error()
-  def batch(opts, fill) do
-    id = Job.new_id()
-    body = opts |> Keyword.take([:when, :if_failed, :note]) |> Map.new() |> Map.put(:id, id)
-    body = if opts[:then], do: Map.put(body, :job, Job.later_body(opts[:then])), else: body
-    ends = fn verb -> call(opts, "POST", "/v1/batches/#{id}/#{verb}") end
+  def batch(opts, fill), do: Batch.run(opts, fill)
 
-    with {:ok, _} <- call(opts, "POST", "/v1/batches", body) do
-      try do
-        fill.(id)
-      catch
-        kind, error ->
-          ends.("cancel")
-          :erlang.raise(kind, error, __STACKTRACE__)
-      else
-        {:error, _} = error -> with {:ok, _} <- ends.("cancel"), do: error
-        _ -> with {:ok, _} <- ends.("close"), do: {:ok, id}
-      end
-    end
-  end
+  @doc "Returns the id of a batch's callback job, or `nil` if it has none. The job may not exist yet."
+  @spec callback_id(String.t(), keyword()) :: {:ok, String.t() | nil} | error()
+  def callback_id(batch, opts \\ []),
+    do: with({:ok, found} <- call(opts, "GET", "/v1/batches/#{batch}"), do: {:ok, found["job_id"]})
+
+  @doc """
+  Returns the id of the batch that a running job is a member of, or `nil`. The handler can insert
+  jobs into this batch even if it is closed.
+  """
+  @spec batch_of(Job.t()) :: String.t() | nil
+  def batch_of(%Job{lease: lease}), do: lease[:batch]
 
   @doc """
   Waits for a batch to finish and returns its state and counts, as a map in the format of the HTTP
@@ -227,7 +211,7 @@ defmodule Kathikon do
   """
   @spec wait(String.t(), keyword()) :: {:ok, map()} | error()
   def wait(batch, opts \\ []) do
-    with {:ok, found, ended} <- wait_until_finished("/v1/batches/#{batch}", opts) do
+    with {:ok, found, ended} <- wait_until_finished("/v1/batches/#{batch}", opts, false) do
       message = "batch #{batch} has not finished yet: #{found["completed"]} of #{found["members"]} jobs are completed"
       if ended, do: {:ok, found}, else: {:error, Error.new(:timeout, message)}
     end
@@ -241,14 +225,16 @@ defmodule Kathikon do
   `partial: true` to skip missing jobs instead.
   """
   @spec results(String.t(), keyword()) :: Enumerable.t()
-  def results(batch, opts \\ []), do: Results.members(opts[:client] || Client.new(), batch, opts[:partial] == true)
+  def results(batch, opts \\ []), do: Results.members(client(opts, [:partial]), batch, opts[:partial] == true)
 
   @doc """
   Returns a stream of a job's upstream results, in the same format as `results/2`. The upstream
   jobs are the jobs of the batch for a callback job, or the dependencies in the `:after` option.
   """
   @spec before(Job.t(), keyword()) :: Enumerable.t()
-  def before(%Job{id: id}, opts \\ []), do: Results.before(opts[:client] || Client.new(), id, opts[:partial] == true)
+  def before(job, opts \\ [])
+  def before(%Job{lease: %{upstream: jobs}}, _), do: Enum.map(jobs, &Results.outcome/1)
+  def before(%Job{id: id}, opts), do: Results.before(client(opts, [:partial]), id, opts[:partial] == true)
 
   @doc """
   Creates or updates the named schedule, which enqueues `job` at the times given by a cron
@@ -265,9 +251,10 @@ defmodule Kathikon do
   """
   @spec schedule(String.t(), String.t(), Job.t(), keyword()) :: :ok | error()
   def schedule(name, cron, job, opts \\ []) do
-    own = opts |> Keyword.take([:zone, :missed, :skip_overlap]) |> Map.new()
-    body = Map.merge(own, %{cron: cron, job: Job.later_body(job)})
-    done(call(opts, "PUT", "/v1/schedules/" <> URI.encode_www_form(name), body))
+    own = [:zone, :missed, :skip_overlap]
+    client = client(opts, own)
+    body = opts |> Keyword.take(own) |> Map.new() |> Map.merge(%{cron: cron, job: Job.later_body(job)})
+    done(Transport.call(client, "PUT", "/v1/schedules/" <> URI.encode_www_form(name), body))
   end
 
   @doc """
@@ -281,8 +268,12 @@ defmodule Kathikon do
 
   defp call(opts, method, path, body \\ nil) do
     headers = if method == "POST", do: [{"Idempotency-Key", Job.new_id()}], else: []
-    Transport.call(opts[:client] || Client.new(), method, path, body, headers: headers, query: opts[:query])
+    Transport.call(client(opts, [:query]), method, path, body, headers: headers, query: opts[:query])
   end
+
+  # Returns the client for a call, after checking that the call's other options are in `known`.
+  defp client(opts, known),
+    do: Options.validate!(Enum.to_list(opts), known ++ [:client], "an option of this function")[:client] || Client.new()
 
   # ---- Workers ----
 
@@ -293,9 +284,18 @@ defmodule Kathikon do
   @spec progress(Job.t(), 0..100, String.t()) :: :ok
   def progress(%Job{lease: lease}, percent, note \\ "") do
     progress = %{percent: percent, note: JSON.valid(note, 255)}
-    with {engine, token} <- lease, do: send(engine, {:progress, token, progress})
+    with %{engine: engine, token: token} <- lease, do: send(engine, {:progress, token, progress})
     :ok
   end
+
+  @doc """
+  Returns whether the job's worker is shutting down. This is true from the moment that the program
+  receives SIGTERM, so a long handler can save its position and return `{:sleep, 0}` before the grace
+  period ends.
+  """
+  @spec stopping?(Job.t()) :: boolean()
+  def stopping?(%Job{lease: %{stopping: flag}}), do: Shutdown.announced?() or :atomics.get(flag, 1) == 1
+  def stopping?(%Job{}), do: false
 
   # Runs a program, and kills its process group when the program exits or the port closes. The group
   # never includes the Erlang VM, because the VM starts each port in a separate session (see
@@ -321,7 +321,7 @@ defmodule Kathikon do
 
   @doc """
   Returns the child specification for running a worker under a supervisor. Raises `ArgumentError`
-  for an unknown option or a module that does not use `Kathikon.Worker`.
+  for an unknown or invalid option, or a module that does not use `Kathikon.Worker`.
 
   ## Options
 
@@ -329,37 +329,20 @@ defmodule Kathikon do
     * `:queues` - the queues to claim from, with optional weights such as `[mail: 5, default: 1]`.
       Defaults to the modules' queues.
     * `:concurrency` - the maximum number of jobs running at once. Defaults to 10.
-    * `:grace` - the seconds that running jobs have to finish at shutdown. Defaults to 8.
+    * `:grace` - the seconds that running jobs have to finish at shutdown. Defaults to 8. The
+      grace periods of all workers in a program start together.
+    * `:around` - a hook that wraps each job, in the job's process. It receives the job and a
+      function that runs the handler, and returns what `perform/1` would return.
     * `:name` - the name shown to operators. Defaults to `"elixir"`.
     * `:client` - the `Kathikon.Client` to use. Defaults to the configured cluster.
   """
   @spec child_spec(keyword()) :: Supervisor.child_spec()
-  def child_spec(options) do
-    defaults = [:workers, :queues, :client, name: "elixir", lasts: true, concurrency: 10, grace: 8]
-    options = Keyword.validate!(options, defaults)
-    workers = options[:workers] || raise(ArgumentError, "the :workers option is required")
+  def child_spec(options), do: spec([lasts: true] ++ Settings.new!(options))
 
-    for module <- workers, not (Code.ensure_loaded?(module) and function_exported?(module, :__job__, 0)) do
-      raise ArgumentError, "#{inspect(module)} is not a worker module; add `use Kathikon.Worker`"
-    end
-
-    queues = options[:queues] || workers |> Enum.map(&Keyword.get(&1.__job__(), :queue, :default)) |> Enum.uniq()
-    {:ok, host} = :inet.gethostname()
-    [name, host] = Enum.map([options[:name], host], &JSON.valid("#{&1}", 64))
-
-    settings = [
-      client: options[:client] || Client.new(),
-      who: %{name: name, host: host, pid: String.to_integer(System.pid())},
-      workers: Map.new(workers, &{Job.name(&1), &1}),
-      queues: Enum.map(queues, &if(is_tuple(&1), do: "#{elem(&1, 0)}=#{elem(&1, 1)}", else: "#{&1}")),
-      concurrency: options[:concurrency],
-      grace_ms: round(options[:grace] * 1000),
-      lasts: options[:lasts]
-    ]
-
+  defp spec(settings) do
     # The worker is :transient so that it is not restarted after an operator stops it.
     %{
-      id: {Kathikon, name},
+      id: {Kathikon, settings[:who].name},
       start: {Engine, :start_link, [settings]},
       restart: :transient,
       shutdown: settings[:grace_ms] + 5000
@@ -373,7 +356,7 @@ defmodule Kathikon do
   """
   @spec run(keyword()) :: :ok
   def run(options) do
-    spec = %{child_spec(Keyword.put(options, :lasts, false)) | restart: :temporary, id: make_ref()}
+    spec = %{spec([lasts: false] ++ Settings.new!(options)) | restart: :temporary, id: make_ref()}
     {:ok, engine} = Supervisor.start_child(Kathikon.Supervisor, spec)
     {:ok, _} = System.trap_signal(:sigterm, fn -> with :signal <- send(engine, :signal), do: :ok end)
     # Leave SIGHUP ignored if it was ignored at startup, as with nohup. SIGHUP is the lowest bit of

@@ -1,8 +1,17 @@
 defmodule Kathikon.Application do
   @moduledoc false
   use Application
+  require Logger
+  alias Kathikon.{Client, Options, Pool, Spool, Watchdog}
 
   @impl true
-  def start(_, _),
-    do: Supervisor.start_link([Kathikon.Pool, Kathikon.Watchdog], strategy: :one_for_one, name: Kathikon.Supervisor)
+  def start(_, _) do
+    known = [:test_cluster | Client.option_names()]
+
+    for {name, _} <- Application.get_all_env(:kathikon), name not in known do
+      Logger.warning("kathikon: " <> Options.unknown(name, known, "a setting of `config :kathikon`"))
+    end
+
+    Supervisor.start_link([Pool, Spool, Watchdog], strategy: :one_for_one, name: Kathikon.Supervisor)
+  end
 end

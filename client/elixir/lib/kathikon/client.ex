@@ -7,9 +7,10 @@ defmodule Kathikon.Client do
   each call.
   """
   import Kathikon.Error, only: [new: 2]
+  alias Kathikon.{Options, Sandbox, Spool}
 
   @derive {Inspect, only: [:nodes, :timeout]}
-  defstruct [:nodes, :timeout, :secret, :tls, :turns]
+  defstruct [:nodes, :timeout, :secret, :tls, :turns, :spool]
   @type t() :: %Kathikon.Client{}
 
   @client_port 7600
@@ -19,7 +20,7 @@ defmodule Kathikon.Client do
   # typical web servers.
   @timeout_ms 10_000
   @units %{"ms" => 1, "s" => 1000, "m" => 60_000, "h" => 3_600_000, "d" => 86_400_000}
-  @settings [:url, :timeout, :token, :token_file, :tls_ca, :tls_cert, :tls_key]
+  @settings [:url, :timeout, :token, :token_file, :tls_ca, :tls_cert, :tls_key, :spool]
 
   @doc """
   Returns a client without connecting. Raises `Kathikon.Error` if a setting is invalid.
@@ -35,10 +36,12 @@ defmodule Kathikon.Client do
     * `:token` - the access token.
     * `:token_file` - a file with the access token, read on each request.
     * `:tls_ca`, `:tls_cert`, `:tls_key` - the paths of PEM files.
+    * `:spool` - a directory that stores new jobs while the cluster is unreachable or full. See
+      `Kathikon.Spool`.
   """
   @spec new(keyword()) :: t()
   def new(options \\ []) do
-    options = Keyword.validate!(options, @settings)
+    options = Options.validate!(options, @settings, "a client option")
     turns = options[:url] == nil
     options = Keyword.merge(Application.get_all_env(:kathikon), options)
     files = Map.new([:tls_ca, :tls_cert, :tls_key], &{&1, options[&1] || variable(&1)})
@@ -47,23 +50,31 @@ defmodule Kathikon.Client do
     nodes = if url, do: nodes(url, 7680), else: from_client_ports(variable(:nodes) || "127.0.0.1", files.tls_ca != nil)
     if nodes == [], do: raise(new(:invalid, "the URL contains no node address"))
     timeout = timeout(options[:timeout] || variable(:timeout))
-    client = %__MODULE__{nodes: nodes, timeout: timeout, secret: secret(options), tls: files, turns: turns}
+    spool = options[:spool] || variable(:spool)
+    if spool && not Sandbox.active?(), do: Spool.check!(spool)
+
+    client = %__MODULE__{
+      nodes: nodes,
+      timeout: timeout,
+      secret: secret(options),
+      tls: files,
+      turns: turns,
+      spool: spool
+    }
+
     # Report an invalid access token now, not on first use.
     _ = authorization(client)
     client
   end
 
   @doc false
-  # Redirects a client without an explicit URL to the test node, if Kathikon.Testing started one.
-  def redirect_for_test(client) do
-    instead = client.turns && Application.get_env(:kathikon, :instead)
-    if instead, do: %{client | nodes: instead.nodes, secret: nil}, else: client
-  end
+  @spec option_names() :: [atom()]
+  def option_names, do: @settings
 
   defp variable(key), do: with("" <- System.get_env("KATHIKON_" <> String.upcase("#{key}"), ""), do: nil)
 
   defp timeout(nil), do: @timeout_ms
-  defp timeout(seconds) when is_number(seconds), do: round(seconds * 1000)
+  defp timeout(seconds) when not is_binary(seconds), do: Options.ms!(seconds, :timeout)
 
   defp timeout(text) do
     case Regex.run(~r/^\s*(\d+)(ms|s|m|h|d)\s*$/, text) do

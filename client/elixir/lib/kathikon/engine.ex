@@ -2,11 +2,11 @@ defmodule Kathikon.Engine do
   @moduledoc false
   # The GenServer behind a worker. It keeps a table of the jobs that the worker holds. Each
   # heartbeat response lists the jobs that the cluster has leased to this worker. The engine
-  # compares that list with its table to find jobs that are missing from either. Handlers and
+  # compares that list with its table to find jobs that are missing from either. Attempts and
   # requests run in separate, linked processes.
   use GenServer
   require Logger
-  alias Kathikon.{Error, Job, Outcome, Transport, Watchdog}
+  alias Kathikon.{Attempt, Error, Job, Outcome, Sandbox, Shutdown, Transport, Watchdog}
   import Transport, only: [now: 0]
 
   # Long-poll times for claims, kept short so that a lost claim is noticed quickly. The shorter time
@@ -27,8 +27,11 @@ defmodule Kathikon.Engine do
   @refused_ms 60_000
   # Jobs with an unknown task name are snoozed for this long, in case a newer worker can run them.
   @unknown_ms 600_000
-  # The time that handlers have to clean up after they are asked to stop.
-  @cleanup_ms 2000
+  # How often the worker checks whether the program is shutting down or a test node has started.
+  @tick_ms 100
+  # The cluster's limits for the jobs of one claim and of one session.
+  @claim_max 1000
+  @held_max 4096
   @names_max 1000
 
   # Fields that need explanation:
@@ -41,23 +44,26 @@ defmodule Kathikon.Engine do
   # - tasks: the linked processes, by purpose
   # - held: the jobs that the worker holds, by lease token
   # - untracked: jobs that heartbeats list but `held` lacks, as lease token => time first seen
-  # - unknown: when each unknown task name was first seen
-  defstruct [:client, :who, :workers, :queues, :concurrency, :grace_ms, :lasts, :session, :session_number] ++
-              [:heartbeat_timer, :exit_reason, number: 1, count: 0, single_claims: 0, wait_ms: @busy_wait_ms] ++
+  # - unknown: when each unknown task name, or undecodable job, was first seen
+  # - route: the addresses that requests go to, or nil while tests must not reach the cluster
+  # - parent: the supervisor
+  # - stopping: an atomic flag that tells handlers that this worker is shutting down
+  defstruct [:client, :who, :workers, :queues, :concurrency, :around, :grace_ms, :lasts, :session, :session_number] ++
+              [:route, :stopping, :parent, :heartbeat_timer, :exit_reason] ++
+              [number: 1, count: 0, single_claims: 0, wait_ms: @busy_wait_ms] ++
               [pause_ms: @pause_ms, refused_at: :first, pauses: false, overdue: false, quiet: false, signals: 0] ++
               [tasks: %{}, held: %{}, untracked: %{}, unknown: %{}, warned: %{}]
 
-  def start_link(options), do: GenServer.start_link(__MODULE__, options)
+  def start_link(options), do: GenServer.start_link(__MODULE__, [parent: self()] ++ options)
 
   @impl true
   def init(options) do
     Process.flag(:trap_exit, true)
     {:ok, _} = :timer.send_interval(@heartbeat_ms, :control)
-    {:ok, struct!(__MODULE__, [session: Job.new_id()] ++ options), {:continue, :step}}
+    Shutdown.watch()
+    send(self(), :tick)
+    {:ok, struct!(__MODULE__, [session: Job.new_id(), stopping: :atomics.new(1, [])] ++ options)}
   end
-
-  @impl true
-  def handle_continue(:step, s), do: next(s)
 
   defp next(s) do
     case step(s) do
@@ -89,8 +95,17 @@ defmodule Kathikon.Engine do
   def handle_info({:EXIT, pid, reason}, s) do
     case Enum.find(s.tasks, fn {_, task} -> task == pid end) do
       nil -> {:noreply, s}
-      {{:job, _} = tag, _} -> handle_info({:done, tag, pid, {:exit, reason}}, s)
+      {{:job, _} = tag, _} -> handle_info({:done, tag, pid, Outcome.fail("its process was killed")}, s)
       {tag, _} -> handle_info({:done, tag, pid, {:error, Error.new(:unavailable, Exception.format_exit(reason))}}, s)
+    end
+  end
+
+  def handle_info(:tick, s) do
+    if began = Shutdown.grace_began() do
+      next(drain(s, began))
+    else
+      Process.send_after(self(), :tick, @tick_ms)
+      next(follow_route(if Shutdown.announced?(), do: go_quiet(s), else: s))
     end
   end
 
@@ -98,8 +113,6 @@ defmodule Kathikon.Engine do
   def handle_info(:heartbeat, s), do: next(heartbeat(s))
   def handle_info(:control, s), do: next(if s.session_number, do: open(s), else: s)
   def handle_info({:overdue, pid}, %{tasks: %{claim: pid}} = s), do: next(heartbeat(%{s | overdue: true}))
-  def handle_info({:limit, token}, s), do: next(stop(token, s, :time_limit))
-  def handle_info({:kill, pid}, s), do: with(true <- Process.exit(pid, :kill), do: {:noreply, s})
   def handle_info({:trouble, about, error}, s), do: {:noreply, warn(s, about, error)}
   def handle_info(:signal, s), do: {:noreply, %{s | signals: s.signals + 1}}
 
@@ -114,18 +127,24 @@ defmodule Kathikon.Engine do
       s
     else
       Logger.log(level, "kathikon: #{about}: #{if is_exception(error), do: error.message, else: error}")
-      Outcome.event([:worker, :trouble], %{}, %{about: about, error: error})
+      spawn(Attempt, :event, [[:worker, :trouble], %{}, %{about: about, error: error}])
       %{s | warned: s.warned |> bounded() |> Map.put(about, now())}
     end
   end
 
   defp bounded(names), do: if(map_size(names) < @names_max, do: names, else: %{})
 
+  # Starts a new session when a test node starts or stops.
+  defp follow_route(s) do
+    route = with {:ok, client} <- Sandbox.route(s.client), do: client.nodes, else: (_ -> nil)
+    if route == s.route, do: s, else: %{reset_session(s) | route: route}
+  end
+
   # ---- Claims ----
 
   defp step(%{pauses: false, exit_reason: nil, tasks: tasks} = s)
-       when not is_map_key(tasks, :claim) and not is_map_key(tasks, :undecodable) do
-    free = s.concurrency - running(s)
+       when s.route != nil and not is_map_key(tasks, :claim) and not is_map_key(tasks, :undecodable) do
+    free = Enum.min([s.concurrency - running(s), @claim_max, @held_max - map_size(s.held)])
 
     cond do
       s.session_number == nil -> if s.quiet or is_map_key(tasks, :open), do: s, else: open(s)
@@ -187,7 +206,7 @@ defmodule Kathikon.Engine do
     do: Enum.reduce(jobs, %{claim_done(s) | wait_ms: if(jobs == [], do: @wait_ms, else: @busy_wait_ms)}, &take/2)
 
   # The claim response could not be decoded. Find the claimed jobs with a heartbeat, release them,
-  # and then claim one job at a time to isolate the bad job. That job fails permanently.
+  # and then claim one job at a time to isolate the bad job, which another worker may be able to read.
   defp done(:claim, {:error, %{reason: :unreadable, message: why}}, s) do
     {client, path} = {s.client, "/v1/sessions/#{s.session}/heartbeat"}
     which = fn -> with {:ok, %{"jobs" => jobs}} <- Transport.call(client, "POST", path, %{}), do: {why, jobs} end
@@ -196,10 +215,13 @@ defmodule Kathikon.Engine do
 
   defp done(:undecodable, {why, jobs}, s) when is_list(jobs) do
     untracked = Enum.reject(jobs, &is_map_key(s.held, &1["token"]))
-    alone = Outcome.fail("its worker cannot read it: #{why}", %{permanent: true})
-    outcome = if s.count == 1, do: alone, else: {:release, %{}}
-    s = %{claim_done(s) | single_claims: 2 * length(untracked) + 1}
-    Enum.reduce(untracked, s, &report(&2, &1["id"], &1["token"], outcome))
+    isolated = s.count == 1
+
+    Enum.reduce(untracked, %{claim_done(s) | single_claims: 2 * length(untracked) + 1}, fn %{"id" => id} = job, s ->
+      if isolated,
+        do: pass_on(s, {:job, id}, id, job["token"], "its worker cannot read it: #{why}"),
+        else: report(s, id, job["token"], {:release, %{}})
+    end)
   end
 
   defp done({:heartbeat, sent}, {:ok, %{"jobs" => jobs}}, s) do
@@ -210,7 +232,14 @@ defmodule Kathikon.Engine do
     schedule_heartbeat(s, every_ms(s))
   end
 
-  defp done({:job, token}, outcome, s), do: ended(s, token, s.held[token], outcome)
+  # The slot is free, but the worker holds the job until a node has received the outcome.
+  defp done({:job, token}, nil, s), do: %{s | held: Map.delete(s.held, token)}
+
+  defp done({:job, token}, outcome, s) do
+    %{job: job, progress: progress} = s.held[token]
+    report(put_in(s.held[token].progress, nil), job.id, token, outcome, progress)
+  end
+
   defp done({:report, token}, _, s), do: %{s | held: Map.delete(s.held, token)}
 
   defp done({:progress, token}, {:error, error}, s),
@@ -247,8 +276,10 @@ defmodule Kathikon.Engine do
     %{s | pauses: true, pause_ms: min(2 * ms, @pause_ms_max)}
   end
 
-  defp lose_session(s) do
-    s = warn(s, "the worker's session expired", "its jobs have lost their leases", 0)
+  defp lose_session(s),
+    do: s |> warn("the worker's session expired", "its jobs have lost their leases", 0) |> reset_session()
+
+  defp reset_session(s) do
     # Ignore pending claims and heartbeats from the lost session.
     tasks = Map.filter(s.tasks, fn {tag, _} -> is_tuple(tag) and elem(tag, 0) != :heartbeat end)
     s = %{s | tasks: tasks, session: Job.new_id(), session_number: nil, untracked: %{}}
@@ -311,61 +342,42 @@ defmodule Kathikon.Engine do
   # ---- Jobs ----
 
   defp take(%{"token" => token, "worker" => name, "lease_ms" => lease_ms} = claimed, s) do
-    job = %{Job.from_response(claimed) | lease: {self(), token}}
-    held = %{job: job, lease_ms: lease_ms, since: now(), until: now() + lease_ms, stop: nil, progress: nil}
+    lease = %{engine: self(), token: token, batch: claimed["batch"], stopping: s.stopping}
+    job = %{Job.from_response(claimed) | lease: lease}
+    held = %{job: job, lease_ms: lease_ms, since: now(), until: now() + lease_ms, progress: nil}
     s = schedule_heartbeat(put_in(s.held[token], held), div(lease_ms, 3))
+    {module, around, trace} = {s.workers[name], s.around, claimed["trace"]}
 
-    case s.workers do
-      %{^name => module} ->
-        if limit = module.__time_limit__(), do: Process.send_after(self(), {:limit, token}, round(limit * 1000))
-        start(s, {:job, token}, fn -> Outcome.of_attempt(module, job) end)
+    cond do
+      Kathikon.stopping?(job) ->
+        report(s, job.id, token, {:release, %{}})
 
-      _ ->
-        unknown(s, job, token, Map.get(s.unknown, name, now()))
+      module ->
+        start(s, {:job, token}, fn -> Attempt.run(module, job, around, trace) end)
+
+      true ->
+        why = "this worker has had no handler for #{name} for #{div(@unknown_ms, 60_000)} minutes"
+        s = warn(s, "no handler for task #{name}", "requeuing its jobs", @refused_ms)
+        pass_on(s, {:task, name}, job.id, token, why)
     end
   end
 
-  # Handles a job that has no handler. During a deploy a newer worker may have one, so at first the
-  # job is snoozed without using an attempt.
-  defp unknown(s, job, token, since) do
-    name = Job.name(job.worker)
-    s = %{s | unknown: s.unknown |> bounded() |> Map.put(name, since)}
-    s = warn(s, "no handler for task #{name}", "requeuing its jobs", @refused_ms)
-    why = Outcome.fail("this worker has had no handler for #{name} for #{div(@unknown_ms, 60_000)} minutes")
-    report(s, job.id, token, if(now() < since + @unknown_ms, do: {:snooze, %{delay_ms: 10_000}}, else: why))
+  # Handles a job that this worker cannot run. During a deploy a newer worker may be able to, so at
+  # first the job is snoozed without using an attempt.
+  defp pass_on(s, subject, id, token, why) do
+    since = Map.get(s.unknown, subject, now())
+    s = %{s | unknown: s.unknown |> bounded() |> Map.put(subject, since)}
+    report(s, id, token, if(now() < since + @unknown_ms, do: {:snooze, %{delay_ms: 10_000}}, else: Outcome.fail(why)))
   end
 
-  # Stops a handler with an exit signal that it can trap to clean up, and kills it after
-  # @cleanup_ms.
   defp stop(token, s, why) do
-    pid = s.tasks[{:job, token}]
-
-    if pid && s.held[token].stop == nil do
-      Process.exit(pid, {:shutdown, why})
-      Process.send_after(self(), {:kill, pid}, @cleanup_ms)
-      put_in(s.held[token].stop, why)
-    else
-      s
-    end
+    if attempt = s.tasks[{:job, token}], do: Attempt.stop(attempt, why)
+    s
   end
-
-  # Handles the end of a handler. The slot is free, but the worker holds the job until a node has
-  # received the outcome.
-  defp ended(s, token, %{job: job, stop: nil} = held, {:exit, reason}),
-    do: ended(s, token, held, Outcome.of_exit(job, reason))
-
-  defp ended(s, token, %{job: job, stop: why}, {verb, _}) when why != nil and verb != :complete do
-    Logger.info("kathikon: job #{job.id} (#{Job.name(job.worker)}) was stopped: #{why}")
-    outcome = Outcome.of_stop(why)
-    if outcome, do: report(s, job.id, token, outcome), else: %{s | held: Map.delete(s.held, token)}
-  end
-
-  defp ended(s, token, held, outcome),
-    do: report(put_in(s.held[token].progress, nil), held.job.id, token, outcome, held.progress)
 
   defp report(s, id, token, outcome, progress \\ nil) do
     {engine, client} = {self(), s.client}
-    start(s, {:report, token}, fn -> Outcome.report(outcome, client, engine, "/v1/jobs/#{id}/", token, progress) end)
+    start(s, {:report, token}, fn -> Outcome.report(outcome, client, engine, id, token, progress) end)
   end
 
   # Sends the job's latest progress, at most twice per second.
@@ -384,19 +396,31 @@ defmodule Kathikon.Engine do
 
   # ---- Shutdown ----
 
-  # Gives running jobs the grace period to finish, then requeues them without using an attempt. A
-  # second SIGTERM skips the wait.
   @impl true
   def terminate(_, s) do
+    began = if Shutdown.announced?(), do: Shutdown.begin_grace(), else: Shutdown.grace_began()
+    drain(s, began || now())
+  end
+
+  # Gives running jobs the rest of the grace period to finish, then requeues them without using an
+  # attempt. A second SIGTERM skips the wait. Afterwards the worker is idle.
+  defp drain(%{session_number: nil, held: held} = s, _) when held == %{} do
+    Watchdog.on_crash(s.client, s.session, :nothing)
+    %{s | tasks: %{}, quiet: true}
+  end
+
+  defp drain(s, began) do
+    :atomics.put(s.stopping, 1, 1)
     Logger.info("kathikon: shutting down; running jobs: #{running(s)}")
     Watchdog.on_crash(s.client, s.session, :release)
-    cleanup_ms = min(@cleanup_ms, div(s.grace_ms, 2))
-    s = until(go_quiet(s), now() + s.grace_ms - cleanup_ms)
+    cleanup_ms = min(Attempt.cleanup_ms(), div(s.grace_ms, 2))
+    s = until(go_quiet(s), began + s.grace_ms - cleanup_ms)
     s = until(Enum.reduce(Map.keys(s.held), s, &stop(&1, &2, :shutdown)), now() + cleanup_ms)
-    for {_, pid} <- s.tasks, do: Process.exit(pid, :kill)
+    for {_, pid} <- s.tasks, do: Process.exit(pid, :shutdown)
     if s.held != %{}, do: Logger.info("kathikon: requeuing unfinished jobs: #{map_size(s.held)}")
     if s.session_number, do: Transport.call(s.client, "DELETE", "/v1/sessions/#{s.session}", nil, timeout: 1000)
     Watchdog.on_crash(s.client, s.session, :nothing)
+    %{s | session_number: nil, tasks: %{}, held: %{}}
   end
 
   defp until(s, time) do
@@ -404,6 +428,8 @@ defmodule Kathikon.Engine do
       s
     else
       receive do
+        :tick -> until(s, time)
+        {:EXIT, parent, reason} when parent == s.parent -> until(%{s | exit_reason: reason}, time)
         message -> message |> handle_info(s) |> Tuple.to_list() |> List.last() |> until(time)
       after
         max(0, time - now()) -> s

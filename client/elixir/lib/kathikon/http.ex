@@ -19,7 +19,7 @@ defmodule Kathikon.HTTP do
           Error.new(:invalid, "#{inspect(target)} is not a valid path; percent-encode spaces and special characters")
         )
 
-    headers = [{"Host", "#{node.host}:#{node.port}"}, {"Content-Length", "#{byte_size(body)}"} | headers ++ auth]
+    headers = [{"Host", authority(node)}, {"Content-Length", "#{byte_size(body)}"} | headers ++ auth]
     lines = Enum.map_join(headers, fn {name, value} -> "#{name}: #{value}\r\n" end)
     text = ["#{method} #{target} HTTP/1.1\r\n#{lines}\r\n", body]
     destination = {node, node.tls && client.tls}
@@ -33,6 +33,10 @@ defmodule Kathikon.HTTP do
            do: {:error, describe(:closed), true}
     end
   end
+
+  # Returns "host:port", with brackets around an IPv6 address.
+  @spec authority(map()) :: String.t()
+  def authority(%{host: host, port: port}), do: if(host =~ ":", do: "[#{host}]:#{port}", else: "#{host}:#{port}")
 
   # Opens a connection. If the request would send an access token in plain text, first sends a probe
   # without the token. A TLS port fails the probe, so a mistyped http:// URL does not leak the
@@ -48,10 +52,11 @@ defmodule Kathikon.HTTP do
   end
 
   defp connect(client, node, family, ms) do
-    {kind, options} = if node.tls, do: {:ssl, tls_options(client.tls)}, else: {:gen_tcp, []}
+    host = String.to_charlist(node.host)
+    {kind, options} = if node.tls, do: {:ssl, tls_options(client.tls, host)}, else: {:gen_tcp, []}
     options = [:binary, family, active: false, nodelay: true, buffer: @piece, send_timeout: 60_000] ++ options
 
-    case kind.connect(String.to_charlist(node.host), node.port, options, min(ms, @connect_ms)) do
+    case kind.connect(host, node.port, options, min(ms, @connect_ms)) do
       {:ok, socket} -> {:ok, {kind, socket}}
       {:error, :nxdomain} when family == :inet -> connect(client, node, :inet6, ms)
       {:error, reason} -> {:error, describe(reason), false}
@@ -59,14 +64,23 @@ defmodule Kathikon.HTTP do
   end
 
   # Returns the TLS options. A certificate signed by the cluster's CA must be valid for server use,
-  # but its host name is not checked. Disabling SNI also disables the host name check in :ssl.
-  # Without a cluster CA, the system's CAs and host name verification apply.
-  defp tls_options(%{tls_ca: ca, tls_cert: cert, tls_key: key}) do
+  # but its host name is not checked. Without a cluster CA, the system's CAs and host name
+  # verification apply.
+  defp tls_options(%{tls_ca: ca, tls_cert: cert, tls_key: key}, host) do
     match = {:customize_hostname_check, [match_fun: :public_key.pkix_verify_hostname_match_fun(:https)]}
-    trusted = if ca, do: [cacertfile: ca, server_name_indication: :disable], else: [match | authorities()]
+    # A proxy may route by the server name, which must not be an IP address.
+    name = if match?({:ok, _}, :inet.parse_address(host)), do: :disable, else: host
+    by_cluster = [cacertfile: ca, server_name_indication: name, verify_fun: {&any_host/3, nil}]
+    trusted = if ca, do: by_cluster, else: [match | authorities()]
     own = if cert, do: [certfile: cert, keyfile: key || cert], else: []
     [verify: :verify_peer, log_level: :none] ++ trusted ++ own
   end
+
+  defp any_host(_, {:bad_cert, :hostname_check_failed}, state), do: {:valid, state}
+  defp any_host(_, {:bad_cert, {:hostname_check_failed, _}}, state), do: {:valid, state}
+  defp any_host(_, {:bad_cert, _} = reason, _), do: {:fail, reason}
+  defp any_host(_, {:extension, _}, state), do: {:unknown, state}
+  defp any_host(_, valid, state) when valid in [:valid, :valid_peer], do: {:valid, state}
 
   # OTP 24 cannot locate the system's CA certificates, so fall back to a common path.
   defp authorities do

@@ -27,6 +27,8 @@ defmodule Kathikon.Job do
   The cluster stores queue and worker names as strings, and this struct holds them as atoms. To
   prevent atom exhaustion, a new name stays a string once the atom table is half full.
   """
+  require Logger
+  alias Kathikon.Options
 
   defstruct [:id, :worker, :available_at, :cancelled_at, :completed_at, :inserted_at, :scheduled_at, :started_at] ++
               [:meta, :result, :outcome, :lease, args: %{}, attempts: 0, errors: [], max_attempts: 20, priority: 0] ++
@@ -35,7 +37,8 @@ defmodule Kathikon.Job do
   @typedoc """
   A job. `attempts` counts finished attempts, and `result` is the result of `perform/1`. `meta` is
   any JSON value stored with the job, and `outcome` is set by `Kathikon.insert/3`. The state
-  `:gone` means that the job has finished and was removed. `lease` and `options` are internal.
+  `:gone` means that the job has finished and was removed. `lease` is internal, and so is `options`
+  except in the jobs that `Kathikon.Testing` returns.
   """
   @type t() :: %Kathikon.Job{
           args: map(),
@@ -56,14 +59,19 @@ defmodule Kathikon.Job do
           tags: [String.t()],
           meta: term(),
           result: term(),
-          outcome: :new | :exists | :duplicate | nil,
-          lease: {pid(), String.t()} | nil,
+          outcome: :new | :exists | :duplicate | :spooled | nil,
+          lease: map() | nil,
           options: map()
         }
 
   @states [:scheduled, :available, :executing, :retryable, :completed, :cancelled, :discarded, :gone]
   @state_of Map.new(@states, &{Atom.to_string(&1), &1})
   @times [:available_at, :cancelled_at, :completed_at, :inserted_at, :scheduled_at, :started_at]
+  @options [:queue, :priority, :max_attempts, :lease, :tags, :meta, :schedule_in, :schedule_at, :key, :id, :unique] ++
+             [:unique_until, :replace, :after, :if_failed, :batch]
+  # The keys of a request that the `options` field holds.
+  @sent_options [:max_attempts, :lease_ms, :schedule_in_ms, :schedule_at_ms, :unique_key, :unique_until] ++
+                  [:unique_replace, :after, :if_failed, :batch]
 
   @doc """
   Returns the default backoff in seconds after the given attempt.
@@ -105,53 +113,84 @@ defmodule Kathikon.Job do
   @spec build(module(), map(), keyword()) :: t()
   def build(worker, args, opts \\ []) do
     own = if is_atom(worker) and has_options?(worker), do: worker.__job__(), else: []
-    own |> Keyword.merge(opts) |> Enum.reduce(%__MODULE__{id: new_id(), worker: worker, args: args}, &option/2)
+    options = own |> Keyword.merge(opts) |> Options.validate!(@options, "a job option")
+    Enum.reduce(options, %__MODULE__{id: new_id(), worker: worker, args: args}, &option/2)
   end
 
   # Returns whether the module defines job options. Searching for a missing module is slow, so the
-  # result of the search is cached.
+  # result of the search is cached. A missing module is not an error, because it may belong to
+  # another application.
   defp has_options?(worker) do
     with false <- function_exported?(worker, :__job__, 0), true <- :persistent_term.get({__MODULE__, worker}, true) do
-      :persistent_term.put({__MODULE__, worker}, Code.ensure_loaded?(worker))
+      exists = Code.ensure_loaded?(worker)
+      :persistent_term.put({__MODULE__, worker}, exists)
+
+      if not exists and String.starts_with?("#{worker}", "Elixir.") do
+        Logger.warning(
+          "kathikon: the module #{inspect(worker)} does not exist. " <>
+            "If another application handles this task, pass the task name as a string."
+        )
+      end
+
       function_exported?(worker, :__job__, 0)
     end
   end
 
-  defp option({name, value}, job) when name in [:queue, :priority, :tags, :meta, :id], do: Map.put(job, name, value)
+  defp option({name, value}, job) when name in [:queue, :priority, :tags, :meta], do: Map.put(job, name, value)
+  defp option({:id, id}, job), do: put_id(job, id)
+  defp option({:key, key}, job), do: put_id(job, id_of_key(key))
   defp option({:max_attempts, count}, job), do: send_with(%{job | max_attempts: count}, :max_attempts, count)
 
-  defp option({:schedule_at, at}, job),
-    do: job |> later(at) |> send_with(:schedule_at_ms, DateTime.to_unix(at, :millisecond))
+  defp option({:schedule_at, at}, job) do
+    Options.check!(at, :schedule_at, "a DateTime", &is_struct(&1, DateTime))
+    job |> later(at) |> send_with(:schedule_at_ms, DateTime.to_unix(at, :millisecond))
+  end
 
   defp option({:schedule_in, seconds}, job) do
-    job |> later(DateTime.add(DateTime.utc_now(), ms(seconds), :millisecond)) |> send_with(:schedule_in_ms, ms(seconds))
+    ms = max(0, Options.ms!(seconds, :schedule_in))
+    job |> later(from_now(ms)) |> send_with(:schedule_in_ms, ms)
   end
 
-  # Derives the id as a node does from an `Idempotency-Key`: the first 16 bytes of the key's
-  # SHA-256, as a UUIDv8.
-  defp option({:key, key}, job) do
-    <<a::48, _::4, b::12, _::2, c::62, _::binary>> = :crypto.hash(:sha256, key)
-    %{job | id: Base.encode16(<<a::48, 8::4, b::12, 2::2, c::62>>, case: :lower)}
-  end
-
-  defp option({:lease, seconds}, job), do: send_with(job, :lease_ms, ms(seconds))
+  defp option({:lease, seconds}, job), do: send_with(job, :lease_ms, Options.ms!(seconds, :lease))
   defp option({:unique, text}, job), do: send_with(job, :unique_key, text)
 
   defp option({:unique_until, until}, job),
-    do: send_with(job, :unique_until, if(is_atom(until), do: until, else: ms(until)))
+    do: send_with(job, :unique_until, if(is_atom(until), do: until, else: Options.ms!(until, :unique_until)))
 
   defp option({:replace, replace}, job), do: send_with(job, :unique_replace, replace)
   defp option({:after, jobs}, job), do: send_with(job, :after, Enum.map(jobs, &if(is_binary(&1), do: &1, else: &1.id)))
   defp option({name, value}, job) when name in [:if_failed, :batch], do: send_with(job, name, value)
 
-  defp option({name, _}, _), do: raise(ArgumentError, "#{name} is not a job option; see Kathikon.insert/3")
-
   defp send_with(job, name, value), do: %{job | options: Map.put(job.options, name, value)}
-  defp ms(seconds), do: round(seconds * 1000)
+  defp from_now(ms), do: DateTime.add(DateTime.utc_now(), ms, :millisecond)
 
   defp later(job, at) do
     is_later = DateTime.compare(at, DateTime.utc_now()) == :gt
     if is_later, do: %{job | state: :scheduled, scheduled_at: at, available_at: at}, else: job
+  end
+
+  @doc false
+  @spec option_names() :: [atom()]
+  def option_names, do: @options
+
+  @doc false
+  @spec worker_module?(term()) :: boolean()
+  def worker_module?(module),
+    do: is_atom(module) and Code.ensure_loaded?(module) and function_exported?(module, :__job__, 0)
+
+  @doc false
+  # Sets an explicit id. The copy in `options` keeps a batch with a key from replacing the id.
+  @spec put_id(t(), String.t()) :: t()
+  def put_id(job, id), do: send_with(%{job | id: id}, :id, id)
+
+  @doc false
+  # Derives the id as a node does from an `Idempotency-Key`: the first 16 bytes of the key's
+  # SHA-256, as a UUIDv8.
+  @spec id_of_key(iodata()) :: String.t()
+  def id_of_key(key) do
+    Options.check!(key, :key, "a string", &(is_binary(&1) or is_list(&1)))
+    <<a::48, _::4, b::12, _::2, c::62, _::binary>> = :crypto.hash(:sha256, key)
+    Base.encode16(<<a::48, 8::4, b::12, 2::2, c::62>>, case: :lower)
   end
 
   @doc false
@@ -210,12 +249,17 @@ defmodule Kathikon.Job do
   def name(worker) when is_atom(worker), do: worker |> Atom.to_string() |> String.replace_prefix("Elixir.", "")
 
   @doc false
+  # Returns how logs and errors name the job.
+  @spec label(t()) :: String.t()
+  def label(job), do: "job #{job.id} (#{name(job.worker)})"
+
+  @doc false
   # Returns the request body without an id, for schedules and callback jobs. The cluster assigns
   # their ids.
   def later_body(job) do
     optional =
       for {name, value} when value not in [nil, []] <- [meta: job.meta, tags: job.tags],
-          into: job.options,
+          into: Map.delete(job.options, :id),
           do: {name, value}
 
     # Omit the default, so that the queue's setting applies.
@@ -225,6 +269,33 @@ defmodule Kathikon.Job do
 
   @doc false
   def body(job), do: Map.put(later_body(job), :id, job.id)
+
+  @doc false
+  # Lazily splits {job, encoded job} pairs into lists within both limits. A job that exceeds
+  # `bytes_max` gets a separate list.
+  @spec chunk_lines(Enumerable.t(), pos_integer(), pos_integer()) :: Enumerable.t()
+  def chunk_lines(pairs, jobs_max, bytes_max) do
+    add = fn {_, line} = pair, {chunk, count, bytes} ->
+      if count == jobs_max or (count > 0 and bytes + byte_size(line) > bytes_max),
+        do: {:cont, Enum.reverse(chunk), {[pair], 1, byte_size(line)}},
+        else: {:cont, {[pair | chunk], count + 1, bytes + byte_size(line)}}
+    end
+
+    Stream.chunk_while(pairs, {[], 0, 0}, add, fn
+      {[], _, _} = empty -> {:cont, empty}
+      {chunk, _, _} -> {:cont, Enum.reverse(chunk), {[], 0, 0}}
+    end)
+  end
+
+  @doc false
+  # Builds a job from a decoded request body, as the cluster would store it.
+  @spec from_request(map()) :: t()
+  def from_request(body) do
+    defaults = %{"id" => new_id(), "state" => "available", "attempts" => 0, "max_attempts" => 20, "tags" => []}
+    options = for name <- @sent_options, is_map_key(body, "#{name}"), into: %{}, do: {name, body["#{name}"]}
+    job = %{from_response(Map.merge(defaults, body)) | options: options, inserted_at: DateTime.utc_now()}
+    later(job, time(body["schedule_at_ms"]) || from_now(body["schedule_in_ms"] || 0))
+  end
 
   @doc false
   def state(text), do: Map.fetch!(@state_of, text)

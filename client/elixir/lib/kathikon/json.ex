@@ -1,142 +1,85 @@
 defmodule Kathikon.JSON do
   @moduledoc false
-  # A JSON encoder and decoder, because OTP has none before version 27. Integers keep full precision
-  # and floats round-trip exactly. Encoding errors include the path of the offending value.
+  # JSON encoding and decoding, with the standard library's :json where it exists (OTP 27 and later).
+  # Integers keep full precision and floats round-trip exactly.
+  #
+  # The cluster recognizes a repeated job by the bytes of its payloads, so a value must have the same
+  # encoding on every OTP release. Keys are therefore sorted, and the fallback escapes strings exactly
+  # as :json does.
+  alias Kathikon.JSONDecoder
 
-  @doc "Encodes a value as JSON. Raises `ArgumentError` if JSON cannot represent it."
-  def encode!(value, name \\ "args"), do: value |> text(name) |> IO.iodata_to_binary()
+  @doc "Encodes a value as JSON. Raises `ArgumentError` with the path of a value that JSON cannot represent."
+  @spec encode!(term(), String.t()) :: String.t()
+  def encode!(value, name \\ "args"), do: value |> text(name, :canonical) |> IO.iodata_to_binary()
 
-  defp text(nil, _), do: "null"
-  defp text(value, _) when is_boolean(value), do: Atom.to_string(value)
-  defp text(value, _) when is_integer(value), do: Integer.to_string(value)
-  defp text(value, _) when is_float(value), do: Float.to_string(value)
-  defp text(value, path) when is_atom(value), do: text(Atom.to_string(value), path)
+  @doc "Encodes a value as release 0.3 did: with keys in the map's order, and only six-byte escapes."
+  @spec encode_legacy!(term()) :: String.t()
+  def encode_legacy!(value), do: value |> text("job", :legacy) |> IO.iodata_to_binary()
 
-  defp text(value, path) when is_binary(value) do
+  defp text(nil, _, _), do: "null"
+  defp text(value, _, _) when is_boolean(value), do: Atom.to_string(value)
+  defp text(value, _, _) when is_integer(value), do: Integer.to_string(value)
+  defp text(value, _, _) when is_float(value), do: Float.to_string(value)
+  defp text(value, _, style) when is_atom(value), do: string(Atom.to_string(value), style)
+
+  defp text(value, path, style) when is_binary(value) do
     unless String.valid?(value), do: reject(path, "not valid UTF-8; encode binary data with Base.encode64/1")
-    [?", escape(value, value, 0, 0), ?"]
+    string(value, style)
   end
 
-  defp text(value, path) when is_list(value) do
+  defp text(value, path, style) when is_list(value) do
     if List.improper?(value), do: reject(path, inspect(value, limit: 5))
-    [?[, Enum.map_intersperse(value, ?,, &text(&1, [path, "[]"])), ?]]
+    [?[, Enum.map_intersperse(value, ?,, &text(&1, [path, "[]"], style)), ?]]
   end
 
-  defp text(value, path) when is_map(value) and not is_struct(value) do
-    [?{, Enum.map_intersperse(value, ?,, fn {key, item} -> [key(key, path), ?:, text(item, [path, ".#{key}"])] end), ?}]
+  # Term order is also the order in which OTP 25 and earlier iterate over a small map.
+  defp text(value, path, style) when is_map(value) and not is_struct(value) do
+    pairs = if style == :legacy, do: value, else: List.keysort(Map.to_list(value), 0)
+    [?{, Enum.map_intersperse(pairs, ?,, &pair(&1, path, style)), ?}]
   end
 
-  defp text(value, path), do: reject(path, inspect(value, limit: 5))
+  defp text(value, path, _), do: reject(path, inspect(value, limit: 5))
 
-  defp key(key, path) when is_binary(key) or is_atom(key), do: text("#{key}", path)
-  defp key(key, path), do: reject(path, "a map with the key #{inspect(key, limit: 5)}")
+  defp pair({key, value}, path, style) when is_binary(key) or is_atom(key),
+    do: [text("#{key}", path, style), ?:, text(value, [path, ".#{key}"], style)]
+
+  defp pair({key, _}, path, _), do: reject(path, "a map with the key #{inspect(key, limit: 5)}")
 
   defp reject(path, what), do: raise(ArgumentError, "#{path} is not JSON serializable: it is #{what}")
 
-  # Escapes a string. The `size` bytes of `all` that start at `from` need no escaping.
-  defp escape(<<byte, rest::binary>>, all, from, size) when byte < 0x20 or byte in [?", ?\\],
-    do: [binary_part(all, from, size), "\\u00", Base.encode16(<<byte>>) | escape(rest, all, from + size + 1, 0)]
-
-  defp escape(<<_, rest::binary>>, all, from, size), do: escape(rest, all, from, size + 1)
-  defp escape("", all, from, size), do: binary_part(all, from, size)
-
   @doc "Decodes JSON. Returns `{:ok, value}` or `{:error, message}`. Keys stay strings."
-  def decode(text) do
-    {value, rest} = value(skip_space(text))
-    if skip_space(rest) == "", do: {:ok, value}, else: syntax_error(rest)
-  rescue
-    # Raised for a float such as 1e999 or an escape such as \uwxyz.
-    ArgumentError -> {:error, "not valid JSON: a number or an escape is out of range"}
-  catch
-    {:no_json, rest} -> {:error, "not valid JSON at byte #{byte_size(text) - byte_size(rest)}"}
-  end
-
-  defp syntax_error(rest), do: throw({:no_json, rest})
-
-  defp skip_space(<<byte, rest::binary>>) when byte in ~c" \t\r\n", do: skip_space(rest)
-  defp skip_space(rest), do: rest
-
-  defp value("\"" <> rest), do: string(rest, [])
-  defp value("{" <> rest), do: many(skip_space(rest), "}", &pair/1, &Map.new/1)
-  defp value("[" <> rest), do: many(skip_space(rest), "]", &value/1, & &1)
-  defp value("true" <> rest), do: {true, rest}
-  defp value("false" <> rest), do: {false, rest}
-  defp value("null" <> rest), do: {nil, rest}
-  defp value(rest), do: number(rest, span(rest, 0))
-
-  defp many(<<last::binary-1, rest::binary>>, last, _, made), do: {made.([]), rest}
-  defp many(rest, last, one, made), do: many(rest, last, one, made, [])
-
-  defp many(rest, last, one, made, found) do
-    {item, rest} = one.(rest)
-
-    case skip_space(rest) do
-      "," <> rest -> many(skip_space(rest), last, one, made, [item | found])
-      <<^last::binary-1, rest::binary>> -> {made.(Enum.reverse([item | found])), rest}
-      rest -> syntax_error(rest)
+  @spec decode(binary()) :: {:ok, term()} | {:error, String.t()}
+  if String.to_integer(System.otp_release()) >= 27 do
+    def decode(text) do
+      # The last of several equal keys wins, as in the fallback.
+      finish = fn pairs, outer -> {pairs |> :lists.reverse() |> :maps.from_list(), outer} end
+      {value, nil, ""} = :json.decode(text, nil, %{null: nil, object_finish: finish})
+      {:ok, value}
+    rescue
+      # The fallback accepts a lone surrogate, which JavaScript can produce, and locates other errors.
+      _ -> JSONDecoder.decode(text)
     end
+
+    defp string(value, :canonical), do: :json.encode_binary(value)
+  else
+    def decode(text), do: JSONDecoder.decode(text)
   end
 
-  defp pair("\"" <> rest) do
-    with {key, rest} <- string(rest, []), ":" <> rest <- skip_space(rest), {value, rest} <- value(skip_space(rest)) do
-      {{key, value}, rest}
-    else
-      rest -> syntax_error(rest)
-    end
-  end
+  defp string(value, style), do: [?", escape(value, value, 0, 0, style), ?"]
 
-  defp pair(rest), do: syntax_error(rest)
+  # Escapes a string. The `size` bytes of `all` that start at `from` need no escaping.
+  defp escape(<<byte, rest::binary>>, all, from, size, style) when byte < 0x20 or byte in [?", ?\\],
+    do: [binary_part(all, from, size), escaped(byte, style) | escape(rest, all, from + size + 1, 0, style)]
 
-  defp span(<<byte, rest::binary>>, size) when byte in ~c"+-.0123456789eE", do: span(rest, size + 1)
-  defp span(_, size), do: size
+  defp escape(<<_, rest::binary>>, all, from, size, style), do: escape(rest, all, from, size + 1, style)
+  defp escape("", all, from, size, _), do: binary_part(all, from, size)
 
-  defp number(text, size) do
-    <<found::binary-size(size), rest::binary>> = text
-
-    case Regex.run(~r/\A-?(?:0|[1-9]\d*)(\.\d+)?([eE][+-]?\d+)?\z/, found) do
-      [_] -> {String.to_integer(found), rest}
-      [_, "" | _] -> {String.to_float(String.replace(found, ~r/e/i, ".0e")), rest}
-      [_ | _] -> {String.to_float(found), rest}
-      nil -> syntax_error(text)
-    end
-  end
-
-  defp string(text, found), do: string(text, text, 0, found)
-
-  defp string(<<?", rest::binary>>, all, size, found) do
-    text = IO.iodata_to_binary([found | binary_part(all, 0, size)])
-    if String.valid?(text), do: {text, rest}, else: syntax_error(all)
-  end
-
-  defp string(<<?\\, rest::binary>>, all, size, found), do: unescape(rest, [found | binary_part(all, 0, size)])
-  defp string(<<_, rest::binary>>, all, size, found), do: string(rest, all, size + 1, found)
-  defp string("", all, _, _), do: syntax_error(all)
-
-  @escapes %{?" => "\"", ?\\ => "\\", ?/ => "/", ?b => "\b", ?f => "\f", ?n => "\n", ?r => "\r", ?t => "\t"}
-
-  # Code points above U+FFFF are escaped as surrogate pairs. A lone surrogate becomes U+FFFD.
-  defp unescape(<<?u, hex::binary-4, rest::binary>>, found) do
-    {both, others} =
-      with(<<"\\u", low::binary-4, others::binary>> <- rest, do: {utf16(hex <> low), others}, else: (_ -> {nil, rest}))
-
-    cond do
-      char = utf16(hex) -> string(rest, [found | char])
-      both -> string(others, [found | both])
-      true -> string(rest, [found | "\uFFFD"])
-    end
-  end
-
-  defp unescape(<<byte, rest::binary>>, found) when is_map_key(@escapes, byte),
-    do: string(rest, [found | @escapes[byte]])
-
-  defp unescape(rest, _), do: syntax_error(rest)
-
-  defp utf16(hex) do
-    char = :unicode.characters_to_binary(Base.decode16!(hex, case: :mixed), {:utf16, :big})
-    if is_binary(char), do: char
-  end
+  @short %{?" => ?", ?\\ => ?\\, ?\b => ?b, ?\f => ?f, ?\n => ?n, ?\r => ?r, ?\t => ?t}
+  defp escaped(byte, style) when style == :canonical and is_map_key(@short, byte), do: [?\\, @short[byte]]
+  defp escaped(byte, _), do: ["\\u00", Base.encode16(<<byte>>)]
 
   @doc "Replaces invalid UTF-8 with U+FFFD and truncates the text to at most `bytes` bytes."
+  @spec valid(binary(), non_neg_integer()) :: String.t()
   def valid(text, bytes) do
     text = text |> String.chunk(:valid) |> Enum.map_join(&if(String.valid?(&1), do: &1, else: "\uFFFD"))
 

@@ -34,7 +34,7 @@ defmodule Kathikon.Results do
   defp for_each(client, path, query, check) do
     Stream.transform(pages(client, path, query), 0, fn %{"jobs" => jobs} = page, seen ->
       check.(page, seen + length(jobs))
-      {Enum.map(jobs, &outcome/1), seen + length(jobs)}
+      {Enum.map(jobs, &outcome(Job.from_response(&1))), seen + length(jobs)}
     end)
   end
 
@@ -52,10 +52,8 @@ defmodule Kathikon.Results do
     end
   end
 
-  defp outcome(fields) do
-    job = Job.from_response(fields)
-    %{id: job.id, worker: job.worker, state: job.state, result: job.result, error: error(job)}
-  end
+  @spec outcome(Job.t()) :: map()
+  def outcome(job), do: %{id: job.id, worker: job.worker, state: job.state, result: job.result, error: error(job)}
 
   # Returns the job's last failure reason, or nil if the job completed.
   def error(%{state: :completed}), do: nil

@@ -1,59 +1,63 @@
 defmodule Kathikon.Testing do
-  @moduledoc "Test helpers that record inserted jobs or start a real node."
-  alias Kathikon.{Client, Error, Job, JSON}
+  @moduledoc """
+  Test helpers that record inserted jobs, run them, or start a real node.
+
+  Under `mix test`, clients and workers reach only the nodes that `node/1` starts, and the spool is
+  off. Other calls return an error, and workers stay idle. To test against a cluster that you
+  provide, set `config :kathikon, test_cluster: true`.
+  """
+  alias Kathikon.{Client, Error, Job, Options, Recorder, Sandbox, Settings}
 
   @doc """
-  Calls the function and returns the jobs that it inserted, as a worker would receive them. Jobs
-  inserted by a `Task` that the function starts are included. No request reaches a cluster, and
-  calls that need a real response raise an exception.
+  Calls the function and returns the jobs that it inserted, with their arguments as a worker would
+  receive them. Jobs inserted by a `Task` that the function starts are included. No request reaches
+  a cluster, and calls that need a real response raise an exception.
 
-      iex> [job] = Kathikon.Testing.recorded(fn -> Kathikon.insert(MyWorker, %{to: "ada"}) end)
-      iex> {job.worker, job.args}
-      {MyWorker, %{"to" => "ada"}}
+  Each job's `options` field holds the options that have no field, under their names in the HTTP
+  API. With `callbacks: true`, the callback jobs of closed batches follow the other jobs.
+
+      iex> [job] = Kathikon.Testing.recorded(fn -> Kathikon.insert(MyWorker, %{to: "ada"}, unique: "ada") end)
+      iex> {job.worker, job.args, job.options.unique_key}
+      {MyWorker, %{"to" => "ada"}, "ada"}
   """
-  @spec recorded((() -> any())) :: [Job.t()]
-  def recorded(function) do
-    before = Process.put(__MODULE__, {self(), ref = make_ref()})
+  @spec recorded((() -> any()), keyword()) :: [Job.t()]
+  def recorded(function, options \\ []) do
+    Options.validate!(options, [:callbacks], "an option of recorded/2")
 
-    try do
+    Recorder.record(fn recorder ->
       function.()
-    after
-      Process.put(__MODULE__, before)
-    end
-
-    taken(ref)
+      Recorder.jobs(recorder) ++ if(options[:callbacks], do: Recorder.callbacks(recorder), else: [])
+    end)
   end
 
-  defp taken(ref) do
-    receive do
-      {^ref, job} -> [job | taken(ref)]
-    after
-      0 -> []
-    end
-  end
+  @doc """
+  Records jobs like `recorded/2`, and then runs them in the calling process. This includes the jobs
+  that they insert and the callback jobs of batches, which can use `Kathikon.before/2`.
 
-  @doc false
-  # Returns the recorder of this process or of one of its callers, or nil.
-  def recorder do
-    Process.get(__MODULE__) ||
-      Enum.find_value(Process.get(:"$callers", []), fn caller ->
-        with {:dictionary, dictionary} <- Process.info(caller, :dictionary), do: dictionary[__MODULE__]
-      end)
-  end
+  Returns the jobs in the order in which they ran, with their `state`, `result` and `errors`. Jobs
+  that could not run, because a dependency did not finish, come last.
 
-  @doc false
-  def record(_, "GET", path, _), do: raise("GET #{path} needs a real response; use Kathikon.Testing.node/1")
-  def record(to, "POST", "/v1/jobs", {_, lines}), do: take(to, String.split(lines, "\n"))
-  def record(to, "POST", "/v1/jobs", body), do: take(to, [JSON.encode!(body)])
-  def record(_, _, _, _), do: {:ok, %{}}
+  Each job runs once, regardless of its delay and unique key. A job that returns an error is
+  discarded, and an exception in a handler reaches the caller.
 
-  defp take({pid, ref}, lines) do
-    for line <- lines do
-      {:ok, body} = JSON.decode(line)
-      send(pid, {ref, Job.from_response(Map.merge(%{"attempt" => 1, "max_attempts" => 20, "tags" => []}, body))})
-    end
+      iex> [job] = Kathikon.Testing.drain(fn -> Kathikon.insert(MyWorker, %{to: "ada"}) end)
+      iex> {job.state, job.result}
+      {:completed, %{"to" => "ada"}}
 
-    {:ok, %{"new" => length(lines), "exists" => 0, "errors" => [], "state" => "available", "outcome" => "new"}}
+  ## Options
+
+    * `:around` - the hook to run each job in. See `Kathikon.child_spec/1`.
+    * `:limit` - raises an exception after this many jobs. Defaults to 1,000.
+  """
+  @spec drain((() -> any()), keyword()) :: [Job.t()]
+  def drain(function, options \\ []) do
+    Options.validate!(options, [:around, :limit], "an option of drain/2")
+    limit = Options.check!(options[:limit] || 1000, :limit, "a number of jobs", &is_integer/1)
+
+    Recorder.record(fn recorder ->
+      function.()
+      Recorder.drain(recorder, Settings.around!(options[:around]), limit)
+    end)
   end
 
   # The script kills the node when its stdin closes, which happens when the port's owner or the VM
@@ -82,13 +86,14 @@ defmodule Kathikon.Testing do
   """
   @spec node(keyword()) :: String.t()
   def node(options \\ []) do
+    Options.validate!(options, [:program, :settings], "an option of node/1")
     program = options[:program] || System.get_env("KATHIKOND", "kathikond")
     directory = Path.join(System.tmp_dir!(), "kathikon-node-#{Job.new_id()}")
     File.mkdir_p!(directory)
     File.write!("#{directory}/conf", "election_timeout = 100\n#{options[:settings]}\n")
     port = Port.open({:spawn_executable, "/bin/sh"}, args: ["-c", @script, program, directory])
     url = ready("#{directory}/log", port, 3000)
-    Application.put_env(:kathikon, :instead, Client.new(url: url))
+    Sandbox.add_node(hd(Client.new(url: url).nodes), port)
     url
   end
 

@@ -3,7 +3,7 @@ defmodule Kathikon.Transport do
   # Retries and failover: sends a request to one node after another until a node responds. Every
   # request is idempotent. The cluster recognizes a repeated creation by its id, a repeated claim by
   # its sequence number, and a repeated outcome by its lease token.
-  alias Kathikon.{Client, Error, HTTP, JSON, Testing}
+  alias Kathikon.{Client, Error, HTTP, JSON, Recorder, Sandbox}
 
   # The delay before a retry, which doubles up to the maximum.
   @pause_ms 50
@@ -28,16 +28,18 @@ defmodule Kathikon.Transport do
     until = wait_until + (options[:timeout] || client.timeout)
     call = Map.merge(call, %{wait_until: wait_until, until: until, timeout_at: nil, last_error: nil})
 
-    recorder = Testing.recorder()
-    if recorder, do: Testing.record(recorder, method, path, body), else: try_on(call, nil)
+    if recorder = Recorder.current() do
+      Recorder.respond(recorder, method, path, body)
+    else
+      with {:ok, client} <- Sandbox.route(client), do: try_on(%{call | client: client}, nil)
+    end
   end
 
   # Returns the last node that responded, or a random node.
   defp first(nodes), do: :persistent_term.get({__MODULE__, nodes}, nil) || Enum.random(nodes)
 
   # Tries the node that follows the failed node in the list.
-  defp try_on(%{options: options} = call, failed) do
-    %{nodes: nodes} = client = Client.redirect_for_test(call.client)
+  defp try_on(%{options: options, client: %{nodes: nodes} = client} = call, failed) do
     at = Enum.find_index(nodes, &(&1 == failed))
     node = if at, do: Enum.at(nodes, at + 1, hd(nodes)), else: first(nodes)
     held = max(0, call.wait_until - now())
@@ -62,7 +64,7 @@ defmodule Kathikon.Transport do
     headers = [{"Content-Type", type} | options[:headers] || []]
     target = "#{call.path}?#{URI.encode_query(query)}"
     request = [call.method, target, headers, text]
-    call = %{call | client: client, timeout_at: now() + held + try_timeout}
+    call = %{call | timeout_at: now() + held + try_timeout}
     handle_result(HTTP.request(client, node, request, Client.authorization(client), held + try_timeout), call, node)
   rescue
     error in Error -> {:error, error}
@@ -86,7 +88,7 @@ defmodule Kathikon.Transport do
   # Retries on the next node if time remains. Retry-After applies only after every node has been
   # tried.
   defp retry(%{client: %{nodes: nodes}, failed: failed} = call, node, message, sent, retry_after_ms) do
-    message = "#{node.host}:#{node.port}#{if message =~ ~r/^ did not/, do: "", else: ": "}#{message}"
+    message = "#{HTTP.authority(node)}#{if message =~ ~r/^ did not/, do: "", else: ": "}#{message}"
     # An earlier error is more useful than a timeout.
     last_error = if call.last_error && now() >= call.timeout_at, do: call.last_error, else: message
     call = %{call | failed: failed + 1, maybe_done: call.maybe_done or sent, last_error: last_error}

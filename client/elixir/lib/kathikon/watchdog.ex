@@ -4,7 +4,7 @@ defmodule Kathikon.Watchdog do
   # whose stdin is a pipe from the main VM. When that pipe closes, the main VM has died.
   use GenServer
   require Logger
-  alias Kathikon.{Client, Error, HTTP, JSON, Pool, Testing, Transport}
+  alias Kathikon.{Client, Context, Error, HTTP, JSON, JSONDecoder, Pool, Recorder, Sandbox, Transport}
 
   # How long a worker waits for the watchdog VM to start.
   @start_ms 15_000
@@ -15,15 +15,18 @@ defmodule Kathikon.Watchdog do
   # Use one scheduler and ignore Ctrl-C.
   @flags ~w(+S 1:1 +SDcpu 1:1 +SDio 1 +A 1 +Bi -noinput -kernel logger_level none)
   # Preload the modules for a crash report. On a busy machine, leases could expire while they load.
-  @preload [Client, Error, HTTP, JSON, Testing, Transport, Access, Application, Enum, List, Map, Process, Regex, String] ++
-             [String.Unicode, System, Task, Task.Supervised, URI, :gen_tcp, :inet_tcp]
+  @preload [Client, Context, Error, HTTP, JSON, JSONDecoder, Recorder, Sandbox, Transport, Access, Application, Enum] ++
+             [List, Map, Process, Regex, String, String.Unicode, System, Task, Task.Supervised, URI] ++
+             [:gen_tcp, :inet_tcp, :json]
 
   def start_link(_), do: GenServer.start_link(__MODULE__, nil, name: __MODULE__)
 
   # Sets what happens to the session's jobs if the caller dies: :fail, :release, or :nothing after a
   # graceful shutdown. Workers call this periodically, which also restarts a dead watchdog VM.
-  def on_crash(client, session, what),
-    do: GenServer.cast(__MODULE__, {self(), {Client.redirect_for_test(client), "/v1/sessions/#{session}", what}})
+  def on_crash(client, session, what) do
+    with {:ok, client} <- Sandbox.route(client),
+         do: GenServer.cast(__MODULE__, {self(), {client, "/v1/sessions/#{session}", what}})
+  end
 
   # Waits until the watchdog VM is listening or has failed to start. A worker must wait before it
   # claims, because its first job could crash the VM.

@@ -8,10 +8,10 @@ defmodule Kathikon.Worker do
 
   `perform/1` receives a `Kathikon.Job` and returns one of:
 
-    * `:ok` or `{:ok, result}` - completes the job. The result must encode as at most 64 KiB of
-      JSON.
-    * `{:error, reason}` - fails the attempt, as does an exception. The job is retried after the
-      backoff.
+    * `:ok` or `{:ok, result}` - completes the job. A result that is not JSON, or is larger than
+      64 KiB, is dropped with a warning.
+    * `{:error, reason}` - fails the attempt, as do an exception, `:error` and any other tuple that
+      starts with `:error`. The job is retried after the backoff.
     * `{:error, reason, seconds}` - fails the attempt and retries after that delay.
     * `{:sleep, seconds}` - runs the job again later without using an attempt.
     * `:discard` or `{:discard, reason}` - fails the job permanently, as does any other value.
@@ -26,7 +26,7 @@ defmodule Kathikon.Worker do
 
   @doc """
   Returns the seconds to wait before retrying after the given attempt fails. Without this
-  callback, the queue's backoff applies.
+  callback, or if it fails, the queue's backoff applies.
   """
   @callback backoff(attempt :: pos_integer()) :: number()
   @optional_callbacks backoff: 1

@@ -105,10 +105,64 @@ defmodule InsertTest do
              Kathikon.request("GET", "/v1/schedules/nightly")
   end
 
+  test "a repeat matches the job that release 0.3.0 sent, and other content is a conflict" do
+    # Every OTP release iterates over a map of this size in hash order.
+    args = Map.new(1..40, &{"key #{&1}", "a \"quoted\" line\n"})
+    pairs = Enum.map_join(args, ",", fn {key, _} -> ~s("#{key}":) <> ~S("a \u0022quoted\u0022 line\u000A") end)
+    job = Job.build(MyWorker, args, queue: :repeat, key: "sent by 0.3.0")
+    body = ~s({"id":"#{job.id}","worker":"MyWorker","queue":"repeat","priority":0,"args":{#{pairs}}})
+    assert {:ok, %{"outcome" => "new"}} = Kathikon.request("POST", "/v1/jobs", {"application/json", body})
+    assert {:ok, %{outcome: :exists, inserted_at: %DateTime{}}} = Kathikon.insert(job)
+    assert {:ok, %{new: 0, exists: 1}} = Kathikon.insert_all([job])
+    assert {:error, %Error{reason: :conflict}} = Kathikon.insert(put_in(job.args["key 1"], "other"))
+  end
+
+  test "a batch with a key continues where a failed attempt stopped" do
+    fill = fn count ->
+      fn batch ->
+        jobs = for n <- 1..count, do: Job.build(MyWorker, %{n: n}, queue: :keyed)
+        own = Kathikon.insert(MyWorker, %{}, queue: :keyed, batch: batch, key: "own key")
+        send(self(), {own, Task.await(Task.async(fn -> Kathikon.insert_all(jobs, batch: batch) end), :infinity)})
+        if count < 4, do: raise("interrupted")
+        {:ok, _} = Kathikon.batch([outer: batch], &Kathikon.insert(MyWorker, %{}, queue: :keyed, batch: &1))
+      end
+    end
+
+    options = [key: "import 7", need: 2, then: Job.build(MyWorker, %{}, queue: :keyed)]
+    assert_raise RuntimeError, fn -> Kathikon.batch(options, fill.(2)) end
+    assert_received {{:ok, %{outcome: :new}}, {:ok, %{new: 2}}}
+    assert {:ok, batch} = Kathikon.batch(options, fill.(4))
+    assert_received {{:ok, %{outcome: :exists}}, {:ok, %{new: 2, exists: 2}}}
+    assert {:ok, ^batch} = Kathikon.batch(options, fill.(5))
+    assert_received {{:ok, %{outcome: :exists}}, {:ok, %{new: 0, exists: 5}}}
+
+    assert {:ok, %{"state" => "closed", "members" => 6, "need" => 2, "job_id" => callback}} =
+             Kathikon.request("GET", "/v1/batches/#{batch}")
+
+    assert Kathikon.callback_id(batch) == {:ok, callback}
+    assert {:ok, %{args: %{"n" => 1}}} = Kathikon.fetch(Job.build(MyWorker, %{}, key: "batch:#{batch}:0"))
+    assert length(claim(:keyed)) == 6
+    {:ok, _} = Kathikon.request("POST", "/v1/batches/#{batch}/cancel")
+    assert {:error, %Error{reason: :conflict, message: message}} = Kathikon.batch(options, fill.(4))
+    assert message =~ "was cancelled"
+  end
+
+  test "a duplicate in a batch is a warning, or an error on request" do
+    job = fn -> Job.build(MyWorker, %{}, queue: :held, unique: "held") end
+    {:ok, %{id: holder}} = Kathikon.insert(job.())
+    Logs.subscribe()
+
+    for fill <- [&Kathikon.insert(job.(), batch: &1), &Kathikon.insert_all([job.()], batch: &1)] do
+      assert {:ok, batch} = Kathikon.batch([], fill)
+      Logs.await("is not a member of batch #{batch}, because job #{holder} holds its unique key")
+      assert %{holder: ^holder} = assert_raise(Error, fn -> Kathikon.batch([duplicates: :error], fill) end)
+    end
+  end
+
   test "a node that does not answer is passed over, and the error says what is known" do
     {:ok, silent} = :gen_tcp.listen(0, ip: {127, 0, 0, 1})
     {:ok, port} = :inet.port(silent)
-    [good] = Application.get_env(:kathikon, :instead).nodes
+    {:ok, %{nodes: [good]}} = Kathikon.Sandbox.route(Client.new())
     both = Client.new(url: "http://127.0.0.1:#{port},http://127.0.0.1:#{good.port}", timeout: 30 * @factor)
     assert {:ok, _} = Kathikon.insert(MyWorker, %{}, client: both)
     hung = Client.new(url: "http://127.0.0.1:#{port}", timeout: 0.5 * @factor)

@@ -12,8 +12,24 @@ defmodule :telemetry do
   end
 end
 
+# A logger handler that forwards messages to the tests that have subscribed.
+defmodule Logs do
+  def subscribe, do: Registry.register(Logs, :all, nil)
+
+  def log(%{msg: {:string, text}}, _),
+    do: for({pid, _} <- Registry.lookup(Logs, :all), do: send(pid, {:log, IO.chardata_to_string(text)}))
+
+  def log(_, _), do: :ok
+
+  # Waits for a message that contains the text.
+  def await(text), do: receive(do: ({:log, line} -> line =~ text or await(text)))
+end
+
 {:ok, _} = Application.ensure_all_started(:kathikon)
-Logger.configure(level: :none)
+{:ok, _} = Registry.start_link(keys: :duplicate, name: Logs)
+Logger.configure(level: :warning)
+for handler <- :logger.get_handler_ids(), do: :logger.remove_handler(handler)
+:ok = :logger.add_handler(:tests, Logs, %{})
 Kathikon.Testing.node()
 hang_ms = 60_000 * String.to_integer(System.get_env("KTH_TIME_FACTOR", "1"))
 ExUnit.start(autorun: false, seed: 1, timeout: 2 * hang_ms, assert_receive_timeout: hang_ms)

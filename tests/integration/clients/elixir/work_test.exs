@@ -12,9 +12,41 @@ end
 defmodule Slowly do
   use Kathikon.Worker, queue: :asks, max_attempts: 2
   @impl true
+  def perform(%{args: %{"how" => "link"}}), do: Task.await(Task.async(fn -> exit(:broken) end), :infinity)
+  def perform(%{args: %{"how" => "raise"}}), do: raise("busy")
   def perform(_), do: {:error, :busy}
   @impl true
   def backoff(attempt), do: attempt * 3600
+end
+
+defmodule Limited do
+  use Kathikon.Worker, queue: :asks, max_attempts: 2, time_limit: 0.05
+  @impl true
+  def perform(_), do: Process.sleep(:infinity)
+  @impl true
+  defdelegate backoff(attempt), to: Slowly
+end
+
+defmodule BadBackoff do
+  # Misbehaves in a different way for each attempt.
+  use Kathikon.Worker, queue: :asks
+  @impl true
+  def perform(%{attempts: 3}), do: :ok
+  def perform(_), do: {:error, "busy"}
+  @impl true
+  def backoff(1), do: raise("no backoff")
+  def backoff(2), do: :soon
+  def backoff(3), do: Process.exit(self(), :kill)
+end
+
+defmodule Wrapped do
+  defexception [:message, :causes]
+end
+
+defmodule Unprintable do
+  defexception []
+  @impl true
+  def message(_), do: Process.exit(self(), :kill)
 end
 
 defmodule WorkTest do
@@ -28,12 +60,22 @@ defmodule WorkTest do
     # No failed job runs again during the tests.
     {:ok, _} = Kathikon.request("PATCH", "/v1/queues/asks", %{backoff: "fixed", backoff_base_ms: 86_400_000})
 
-    start_supervised!(
-      {Kathikon, workers: [Asks, Slowly, MyWorker], queues: [asks: 2, examples: 1], concurrency: 20, grace: 1}
-    )
+    start_supervised!({
+      Kathikon,
+      # This is more than one claim may request.
+      workers: [Asks, Slowly, Limited, BadBackoff, MyWorker],
+      queues: [asks: 2, examples: 1],
+      concurrency: 2000,
+      grace: 1,
+      around: &around/2
+    })
 
     :ok
   end
+
+  defp around(%{tags: ["wrap"]}, perform), do: with({:ok, result} <- perform.(), do: {:ok, [result]})
+  defp around(%{tags: ["exit"]}, _), do: exit(:in_hook)
+  defp around(_, perform), do: perform.()
 
   defp ask(options \\ [], function) do
     {:ok, job} = Kathikon.insert(Asks, %{test: self() |> :erlang.term_to_binary() |> Base.encode64()}, options)
@@ -66,9 +108,7 @@ defmodule WorkTest do
     for {function, reason} <- [
           {fn _ -> :discard end, "discarded"},
           {fn _ -> {:discard, "no such user"} end, "no such user"},
-          {fn _ -> 5 end, "perform/1 returned 5"},
-          {fn _ -> {:ok, self()} end, "the result is not JSON serializable"},
-          {fn _ -> {:ok, String.duplicate("x", 70_000)} end, "the result has 70002 bytes; the limit is 65536"}
+          {fn _ -> 5 end, "perform/1 returned 5"}
         ] do
       assert {:error, %Error{reason: :failed, message: message, job: %{state: :discarded}}} =
                Kathikon.result(ask(function))
@@ -90,10 +130,115 @@ defmodule WorkTest do
     end
   end
 
-  test "a module says how long its jobs wait for the next attempt" do
-    {:ok, job} = Kathikon.insert(Slowly, %{})
-    assert %{available_at: at} = state(job, :retryable)
-    assert DateTime.diff(at, DateTime.utc_now()) in 3000..3600
+  test "every kind of failure has a last event, a warning and the module's backoff" do
+    Process.register(self(), :listens)
+    Logs.subscribe()
+
+    for {worker, how, event, reason} <- [
+          {Slowly, "return", :stop, ":busy"},
+          {Slowly, "raise", :exception, "** (RuntimeError) busy"},
+          {Slowly, "link", :exception, "its process ended: :broken"},
+          {Limited, "hang", :exception, "time limit"}
+        ] do
+      {:ok, %{id: id}} = Kathikon.insert(worker, %{how: how})
+      assert %{available_at: at, errors: [%{at: failed_at}]} = state(id, :retryable)
+      assert DateTime.diff(at, failed_at) == 3600
+      assert_received {[:kathikon, :job, ^event], %{duration: _}, %{job: %{id: ^id}}}
+      refute_received {_, %{duration: _}, %{job: %{id: ^id}}}
+      Logs.await("#{id} (#{inspect(worker)}) failed, attempt 1 of 2, and will be retried: #{reason}")
+    end
+
+    Logs.await("#{ask(fn _ -> :discard end).id} (Asks) failed, attempt 1 of 2, and is discarded")
+    Logs.await("#{ask([max_attempts: 1], fn _ -> :error end).id} (Asks) failed, attempt 1 of 1, and is discarded")
+  end
+
+  test "work that succeeded is completed even if its result cannot be stored" do
+    Logs.subscribe()
+    deep = Enum.reduce(1..2000, [], fn _, list -> [list] end)
+
+    for {result, warning} <- [
+          {DateTime.utc_now(), "is completed without a result: the result is not JSON serializable"},
+          {String.duplicate("x", 70_000), "the result has 70002 bytes; the limit is 65536"},
+          {deep, "cannot report the outcome"}
+        ] do
+      assert Kathikon.result(ask(fn _ -> {:ok, result} end)) == {:ok, nil}
+      Logs.await(warning)
+    end
+  end
+
+  test "delays are clamped, and an error tuple of any size is retried" do
+    assert %{attempts: 0} = state(ask(fn _ -> {:sleep, 1.0e308} end), :scheduled)
+    assert %{errors: [%{reason: "busy"}]} = state(ask(fn _ -> {:error, "busy", 10 ** 20} end), :retryable)
+    assert %{errors: [%{reason: reason}]} = state(ask(fn _ -> {:error, :charge, :timeout, %{}} end), :retryable)
+    assert reason == "{:error, :charge, :timeout, %{}}"
+  end
+
+  test "a hook wraps each job, and application code that misbehaves affects only its own job" do
+    test = self()
+    bystander = ask([tags: ["wrap"]], fn _ -> send(test, {:waiting, self()}) && receive(do: (:go -> {:ok, 1})) end)
+    assert_receive {:waiting, pid}
+    {:ok, job} = Kathikon.insert(MyWorker, %{}, queue: :asks, tags: ["exit"])
+    assert %{errors: [%{reason: "** (exit) :in_hook" <> _}]} = state(job, :retryable)
+
+    assert %{errors: [%{reason: "the error cannot be formatted; its type is Unprintable"}]} =
+             state(ask(fn _ -> raise Unprintable end), :retryable)
+
+    {:ok, job} = Kathikon.insert(BadBackoff, %{})
+    for _ <- 1..3, do: :ok = Kathikon.retry(state(job, :retryable))
+    assert Enum.map(state(job, :completed).errors, & &1.reason) == ["busy", "busy", "busy"]
+    send(pid, :go)
+    assert Kathikon.result(bystander) == {:ok, [1]}
+  end
+
+  test "a reason includes the causes of an exception" do
+    inner = %Wrapped{message: "no connection", causes: {:error, %ArgumentError{message: "bad port"}}}
+    error = %Wrapped{message: String.duplicate("long ", 2000), causes: [inner]}
+
+    for function <- [fn _ -> raise error end, fn _ -> {:error, error} end] do
+      assert %{errors: [%{reason: reason}]} = state(ask(function), :retryable)
+      assert reason =~ "\ncaused by: ** (Wrapped) no connection\ncaused by: ** (ArgumentError) bad port"
+    end
+  end
+
+  test "a member adds jobs and batches to its own closed batch" do
+    args = %{test: self() |> :erlang.term_to_binary() |> Base.encode64()}
+    {:ok, batch} = Kathikon.batch([], &Kathikon.insert(Asks, args, batch: &1))
+    assert_receive {pid, member}
+
+    add = fn job ->
+      own = Kathikon.batch_of(job)
+      {:ok, _} = Kathikon.insert(MyWorker, %{}, batch: own)
+      {:ok, _} = Kathikon.batch([outer: own], &Kathikon.insert(MyWorker, %{}, batch: &1))
+      Kathikon.insert_all(for(n <- 1..2, do: Kathikon.Job.build(MyWorker, %{n: n})), batch: own)
+    end
+
+    send(pid, {:do, add})
+    assert {:ok, %{"new" => 2}} = Kathikon.result(member)
+    assert {:ok, %{"state" => "succeeded", "members" => 5}} = Kathikon.wait(batch)
+  end
+
+  test "a handler sees that its own worker is stopping, and other workers continue" do
+    start_supervised!({Kathikon, workers: [Asks], queues: [:leaving], name: "leaving", grace: 60 * @factor})
+    wait = fn wait, job -> Kathikon.stopping?(job) or (Process.sleep(10) && wait.(wait, job)) end
+    job = ask([queue: :leaving], &{:ok, wait.(wait, &1)})
+    stop_supervised!({Kathikon, "leaving"})
+    assert {:ok, %{state: :completed}} = Kathikon.fetch(job)
+    assert Kathikon.result(ask(&{:ok, Kathikon.stopping?(&1)})) == {:ok, false}
+  end
+
+  test "a job that the worker cannot decode is snoozed without using an attempt" do
+    body = {"application/json", ~S({"worker":"MyWorker","queue":"undecodable","args":{"n":1e999}})}
+    {:ok, %{"id" => id}} = Kathikon.request("POST", "/v1/jobs", body)
+    start_supervised!({Kathikon, workers: [MyWorker], queues: [:undecodable], name: "undecodable", grace: 0})
+
+    wait = fn wait ->
+      {:ok, %{"jobs" => jobs}} =
+        Kathikon.request("GET", "/v1/jobs", nil, query: [queue: :undecodable, state: :scheduled])
+
+      List.first(jobs) || (Process.sleep(20) && wait.(wait))
+    end
+
+    assert %{"id" => ^id, "state" => "scheduled", "attempts" => 0} = wait.(wait)
   end
 
   test "a handler says how far it is, and hears that its job is cancelled" do

@@ -33,7 +33,11 @@ defmodule ClientTest do
     assert_raise Error, ~r/^queue1 is not a valid/, fn -> Client.new(url: "http://user:s3cret@queue1") end
     assert_raise Error, "the URL contains no node address", fn -> Client.new(url: ",") end
     assert_raise Error, "tls_ca: file /no/ca not found", fn -> Client.new(tls_ca: "/no/ca") end
-    assert_raise ArgumentError, ~r/unknown keys \[:uri\]/, fn -> Client.new(uri: "http://queue1") end
+
+    assert_raise ArgumentError, "uri is not a client option; did you mean url?", fn ->
+      Client.new(uri: "http://queue1")
+    end
+
     System.put_env("KATHIKON_TIMEOUT", "30")
     assert_raise Error, ~r/such as 30s, not "30"/, &Client.new/0
     System.put_env("KATHIKON_TIMEOUT", "2m")

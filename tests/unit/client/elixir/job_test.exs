@@ -4,6 +4,12 @@ defmodule Shop.Mail do
   def perform(_), do: :ok
 end
 
+defmodule Shop.Endless do
+  use Kathikon.Worker, time_limit: :infinity
+  @impl true
+  def perform(_), do: :ok
+end
+
 defmodule JobTest do
   use ExUnit.Case, async: true
   alias Kathikon.{Job, Testing}
@@ -61,6 +67,36 @@ defmodule JobTest do
     assert_raise ArgumentError, ~r/job.meta is not JSON serializable/, fn ->
       Kathikon.insert_all([Job.build(Shop.Mail, %{}, meta: {1})])
     end
+  end
+
+  test "unknown and invalid options are rejected before anything is sent" do
+    job = Job.build(Shop.Mail, %{})
+    worker = &Kathikon.child_spec([workers: [Shop.Mail]] ++ &1)
+
+    for {call, message} <- [
+          {fn -> Kathikon.schedule("a", "* * * * *", job, timezone: "Asia/Tokyo") end, "timezone is not an option"},
+          {fn -> Kathikon.batch([than: job], & &1) end, "than is not a batch option; did you mean then?"},
+          {fn -> Kathikon.batch([duplicates: :raise], & &1) end, "duplicates: expected :warn or :error"},
+          {fn -> Kathikon.result(job, timeuot: 1) end, "did you mean timeout?"},
+          {fn -> Kathikon.insert(job, queue: :mail) end, "the options are batch, client"},
+          {fn -> Job.build(Shop.Mail, %{}, schedule_in: {5, :minutes}) end,
+           "schedule_in: expected a number of seconds"},
+          {fn -> worker.(concurrent: 1) end, "did you mean concurrency?"},
+          {fn -> worker.(concurrency: "10") end, ~s(concurrency: expected a number of jobs, got: "10")},
+          {fn -> worker.(grace: :infinity) end, "grace: expected 0 to"},
+          {fn -> worker.(around: & &1) end, "around: expected a function with 2 arguments"},
+          {fn -> Kathikon.child_spec(workers: [Shop.Endless]) end, "time_limit of Shop.Endless: expected a number"}
+        ] do
+      assert assert_raise(ArgumentError, call).message =~ message
+    end
+
+    assert Job.body(Job.build(Shop.Mail, %{}, schedule_in: -2)).schedule_in_ms == 0
+  end
+
+  test "a misspelled module is logged" do
+    Logs.subscribe()
+    Job.build(Shop.Chrage, %{})
+    Logs.await("the module Shop.Chrage does not exist")
   end
 
   test "bytes that are no job are refused, and make no atoms" do

@@ -26,6 +26,18 @@ defmodule JSONTest do
     assert JSON.encode!(%{a: :b}) == ~S({"a":"b"})
   end
 
+  test "a value has the same bytes on every OTP release" do
+    keys = Enum.sort(for n <- 1..40, do: "key#{n}")
+    sorted = "{" <> Enum.map_join(keys, ",", &~s("#{&1}":1)) <> "}"
+    assert JSON.encode!(Map.new(keys, &{&1, 1})) == sorted
+    assert JSON.encode!(Map.new(Enum.reverse(keys), &{String.to_atom(&1), 1})) == sorted
+
+    assert JSON.encode!("\"\\/\b\f\n\r\t\0\v\x1F\x7Fé\u2028") ==
+             ~S("\"\\/\b\f\n\r\t\u0000\u000B\u001F) <> "\x7Fé\u2028\""
+
+    assert JSON.encode!([100.0, 1.0e5, 0.001, 1.0e-5, 123_456.0, 0.1]) == "[100.0,1.0e5,0.001,1.0e-5,123456.0,0.1]"
+  end
+
   test "all forms of JSON are read" do
     for {text, value} <- [
           {" [ 1 , 2.5e+3,\t1E2, 0, -0.5 ] \n", [1, 2500.0, 100.0, 0, -0.5]},

@@ -46,6 +46,16 @@ defmodule TokenTest do
 
   defp ask(client), do: Kathikon.request("GET", "/v1/cluster", nil, client: client)
 
+  test "an IPv6 address has brackets in the Host header" do
+    {:ok, listener} = :gen_tcp.listen(0, [:binary, :inet6, ip: {0, 0, 0, 0, 0, 0, 0, 1}, active: false])
+    {:ok, port} = :inet.port(listener)
+    test = self()
+    spawn_link(fn -> serve(listener, nil, test, [@answer]) end)
+    assert {:ok, %{}} = ask(Client.new(url: "http://[::1]:#{port}"))
+    assert_receive {:got, request}
+    assert request =~ "\r\nHost: [::1]:#{port}\r\n"
+  end
+
   test "no token goes where no node answers without it" do
     for answer <- [{@alert}, @page] do
       client = Client.new(url: port([answer]), token: "kth_secret")

@@ -1,0 +1,194 @@
+defmodule Kathikon.Attempt do
+  @moduledoc false
+  # Supervises one attempt of a job. The attempt's process runs no application code. The handler runs
+  # in a linked process, and so does everything else that the application can influence: backoff/1,
+  # error messages, telemetry handlers and the logger. So the attempt always produces an outcome,
+  # whether that code raises, exits, is killed or hangs.
+  require Logger
+  alias Kathikon.{Context, Job, Options, Outcome, Reason, Trace}
+
+  @compile {:no_warn_undefined, :telemetry}
+  # The time that a handler has to clean up after it is asked to stop.
+  @cleanup_ms 2000
+  # The time limit for application code other than the handler.
+  @callback_ms 5000
+
+  @type stop_reason() :: :cancelled | :lost | :shutdown | :time_limit
+
+  @spec cleanup_ms() :: pos_integer()
+  def cleanup_ms, do: @cleanup_ms
+
+  # Asks the attempt to stop its handler.
+  @spec stop(pid(), stop_reason()) :: term()
+  def stop(attempt, why), do: send(attempt, {:stop, why})
+
+  # Runs the job and returns its outcome, or nil if the worker has lost the job. An exit signal to
+  # the calling process kills the handler.
+  @spec run(module(), Job.t(), Kathikon.around(), String.t() | nil) :: Outcome.t() | nil
+  def run(module, job, around, trace) do
+    Process.flag(:trap_exit, true)
+    if limit = module.__time_limit__(), do: Process.send_after(self(), {:stop, :time_limit}, Options.delay_ms(limit))
+    s = %{module: module, job: job, span: Trace.start(job, trace), began: System.monotonic_time(), attempt: self()}
+    handler = spawn_link(fn -> handle(s, around) end)
+    s |> Map.merge(%{ending: nil, stop: nil, metadata: []}) |> await(handler) |> conclude()
+  end
+
+  # Calls the handler inside the hook, in the calling process.
+  @spec perform(module(), Job.t(), Kathikon.around()) :: term()
+  def perform(module, job, around) do
+    Context.bind(:job, job, fn ->
+      if around, do: around.(job, fn -> module.perform(job) end), else: module.perform(job)
+    end)
+  end
+
+  # Emits a :telemetry event if the :telemetry library is loaded. Attaching a telemetry handler
+  # loads the library, so no handler misses an event.
+  @spec event([atom()], map(), map()) :: term()
+  def event(name, measurements, metadata) do
+    if function_exported?(:telemetry, :execute, 3), do: :telemetry.execute([:kathikon | name], measurements, metadata)
+  catch
+    _, _ -> nil
+  end
+
+  # ---- The handler's process ----
+
+  defp handle(%{job: job} = s, around) do
+    Trace.attach(s.span)
+    event([:job, :start], %{system_time: System.system_time()}, %{job: job})
+
+    ending =
+      try do
+        {:stop, %{result: perform(s.module, job, around)}}
+      catch
+        kind, error -> {:exception, %{kind: kind, reason: error, stacktrace: __STACKTRACE__}}
+      end
+
+    send(s.attempt, {:ended, ending, Logger.metadata()})
+    last_event(s, ending)
+  end
+
+  defp last_event(s, {name, metadata}),
+    do: event([:job, name], %{duration: System.monotonic_time() - s.began}, Map.put(metadata, :job, s.job))
+
+  # ---- The attempt's process ----
+
+  defp await(s, handler) do
+    receive do
+      {:ended, ending, metadata} ->
+        Process.send_after(self(), :kill, @callback_ms)
+        await(%{s | ending: ending, metadata: metadata}, handler)
+
+      # A handler can trap this exit signal to clean up.
+      {:stop, why} when s.stop == nil and s.ending == nil ->
+        Process.exit(handler, {:shutdown, why})
+        Process.send_after(self(), :kill, @cleanup_ms)
+        await(%{s | stop: why}, handler)
+
+      :kill ->
+        Process.exit(handler, :kill)
+        await(s, handler)
+
+      {:EXIT, ^handler, reason} ->
+        if s.ending, do: s, else: killed(s, if(s.stop, do: {:shutdown, s.stop}, else: reason))
+
+      {:EXIT, _, reason} ->
+        Process.exit(handler, :kill)
+        exit(reason)
+    end
+  end
+
+  # Emits the last event for a handler that could not emit it.
+  defp killed(s, reason) do
+    isolated(fn -> last_event(s, {:exception, %{kind: :exit, reason: reason, stacktrace: []}}) end)
+    %{s | ending: {:killed, reason}}
+  end
+
+  defp conclude(s) do
+    outcome =
+      case {isolated(fn -> outcome(s) end) || fallback(s.ending), s.stop} do
+        {{:complete, _} = completed, _} -> completed
+        {outcome, nil} -> with_backoff(outcome, s)
+        {_, :time_limit} -> with_backoff(Outcome.fail("time limit"), s)
+        {_, :cancelled} -> Outcome.fail("cancelled", %{confirm_cancel: true})
+        {_, :shutdown} -> {:release, %{}}
+        {_, :lost} -> nil
+      end
+
+    isolated(fn -> log(outcome, s) end)
+    if s.span, do: isolated(fn -> Trace.finish(s.span, span_error(outcome, s)) end)
+    outcome
+  end
+
+  defp outcome(%{ending: {:stop, %{result: result}}, job: job}), do: Outcome.of_return(result, job)
+  defp outcome(%{ending: {:killed, reason}}), do: Outcome.fail(Reason.exited(reason))
+
+  defp outcome(%{ending: {:exception, error}}),
+    do: Outcome.fail(Reason.caught(error.kind, error.reason, error.stacktrace))
+
+  # Returns the outcome if the application's code fails while the result or error is formatted.
+  defp fallback({:stop, %{result: result}}) when result == :ok or elem(result, 0) == :ok, do: {:complete, %{}}
+  defp fallback({:stop, %{result: {:discard, _}}}), do: Outcome.fail("discarded", %{permanent: true})
+  defp fallback(ending), do: Outcome.fail("the error cannot be formatted; its type is #{error_type(ending)}")
+
+  defp with_backoff({:fail, fields}, %{module: module, job: job})
+       when not is_map_key(fields, :permanent) and not is_map_key(fields, :retry_in_ms) do
+    ms = function_exported?(module, :backoff, 1) && isolated(fn -> backoff_ms(module, job) end)
+    {:fail, if(ms, do: Map.put(fields, :retry_in_ms, ms), else: fields)}
+  end
+
+  defp with_backoff(outcome, _), do: outcome
+
+  defp backoff_ms(module, job) do
+    module.backoff(job.attempts + 1) |> Options.check!("backoff/1", "seconds", &is_number/1) |> Options.delay_ms()
+  catch
+    kind, error ->
+      why = Exception.format_banner(kind, error, __STACKTRACE__)
+      Logger.warning("kathikon: #{Job.label(job)} uses the queue's backoff, because backoff/1 failed: #{why}")
+      nil
+  end
+
+  defp log(outcome, %{job: job} = s) do
+    Logger.metadata(s.metadata)
+    what = "kathikon: #{Job.label(job)}"
+
+    case outcome do
+      {:complete, _} ->
+        took_ms = System.convert_time_unit(System.monotonic_time() - s.began, :native, :millisecond)
+        Logger.info("#{what} done in #{took_ms / 1000} s")
+
+      {:snooze, _} ->
+        Logger.info("#{what} was snoozed")
+
+      {:fail, fields} when not is_map_key(fields, :confirm_cancel) ->
+        attempt = job.attempts + 1
+        fate = if fields[:permanent] || attempt >= job.max_attempts, do: "is discarded", else: "will be retried"
+        Logger.warning("#{what} failed, attempt #{attempt} of #{job.max_attempts}, and #{fate}: #{fields.reason}")
+
+      _ ->
+        Logger.info("#{what} was stopped: #{s.stop}")
+    end
+  end
+
+  defp span_error({:fail, %{reason: reason}}, s), do: {"#{s.stop || error_type(s.ending)}", reason}
+  defp span_error(_, _), do: nil
+
+  defp error_type({:exception, %{reason: %module{}}}), do: inspect(module)
+  defp error_type({:exception, %{kind: kind}}), do: kind
+  defp error_type({:stop, %{result: {_, %module{}}}}), do: inspect(module)
+  defp error_type({:stop, _}), do: :error
+  defp error_type({:killed, _}), do: :exit
+
+  # Calls the function in a separate process. Returns its result, or nil if it fails or hangs.
+  defp isolated(function) do
+    {pid, monitor} = :erlang.spawn_opt(fn -> exit({:returned, function.()}) end, [:link, :monitor])
+
+    receive do
+      {:DOWN, ^monitor, _, _, {:returned, result}} -> result
+      {:DOWN, ^monitor, _, _, _} -> nil
+    after
+      @callback_ms ->
+        Process.exit(pid, :kill)
+        nil
+    end
+  end
+end

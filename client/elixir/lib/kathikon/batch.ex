@@ -1,0 +1,108 @@
+defmodule Kathikon.Batch do
+  @moduledoc false
+  # Opens, fills and closes batches. While a batch is being filled, this struct is bound in the
+  # context, where inserts find it by the batch's id.
+  require Logger
+  alias Kathikon.{Client, Context, Error, Job, Options, Transport}
+
+  # - positions: counts the members that get their key from the batch; nil if the batch has no key
+  # - filled: an earlier attempt has closed the batch, so nothing is sent
+  defstruct [:id, :positions, :duplicates, filled: false]
+
+  @options [:then, :when, :if_failed, :note, :need, :key, :outer, :duplicates, :client]
+  # The value of `need` in a cancelled batch.
+  @cancelled 4_294_967_295
+
+  @spec run(keyword(), (String.t() -> any())) :: {:ok, String.t()} | {:error, term()}
+  def run(options, fill) do
+    options = options |> Options.validate!(@options, "a batch option") |> Enum.reject(&(elem(&1, 1) == nil))
+    duplicates = Options.check!(options[:duplicates] || :warn, :duplicates, ":warn or :error", &(&1 in [:warn, :error]))
+    client = options[:client] || Client.new()
+
+    with {:ok, batch} <- open(client, options) do
+      try do
+        Context.bind({:batch, batch.id}, %{batch | duplicates: duplicates}, fn -> fill.(batch.id) end)
+      catch
+        kind, error ->
+          abandon(client, batch)
+          :erlang.raise(kind, error, __STACKTRACE__)
+      else
+        {:error, _} = error -> with {:ok, _} <- abandon(client, batch), do: error
+        _ -> with {:ok, _} <- close(client, batch), do: {:ok, batch.id}
+      end
+    end
+  end
+
+  defp open(client, options) do
+    outer = filling(options[:outer])
+    key = options[:key] || next_key(outer)
+    batch = %__MODULE__{id: if(key, do: Job.id_of_key(key), else: Job.new_id()), positions: key && :atomics.new(1, [])}
+    body = options |> Keyword.take([:when, :if_failed, :note, :need, :outer]) |> Map.new() |> Map.put(:id, batch.id)
+    body = if options[:then], do: Map.put(body, :job, Job.later_body(options[:then])), else: body
+
+    if outer && outer.filled do
+      {:ok, %{batch | filled: true}}
+    else
+      case Transport.call(client, "POST", "/v1/batches", Map.merge(body, membership(options[:outer]))) do
+        {:ok, %{"need" => @cancelled, "id" => id}} ->
+          {:error, Error.new(:conflict, "batch #{id} was cancelled; use another key to run its jobs again")}
+
+        {:ok, %{"id" => id, "state" => state}} ->
+          {:ok, %{batch | id: id, filled: key != nil and state != "open"}}
+
+        {:error, _} = error ->
+          error
+      end
+    end
+  end
+
+  defp close(_, %{filled: true}), do: {:ok, nil}
+  defp close(client, batch), do: Transport.call(client, "POST", "/v1/batches/#{batch.id}/close")
+
+  # A batch with a key stays open for the next attempt.
+  defp abandon(client, %{positions: nil, id: id}), do: Transport.call(client, "POST", "/v1/batches/#{id}/cancel")
+  defp abandon(_, _), do: {:ok, nil}
+
+  defp filling(id), do: id && Context.get({:batch, id})
+
+  defp next_key(%{id: id, positions: positions}) when positions != nil,
+    do: "batch:#{id}:#{:atomics.add_get(positions, 1, 1) - 1}"
+
+  defp next_key(_), do: nil
+
+  # ---- Members ----
+
+  # Returns the job with a key that depends on its position, if its batch has a key and the job has
+  # neither a key nor an explicit id.
+  @spec with_key(Job.t()) :: Job.t()
+  def with_key(%{options: options} = job) do
+    key = not is_map_key(options, :id) && next_key(filling(options[:batch]))
+    if key, do: Job.put_id(job, Job.id_of_key(key)), else: job
+  end
+
+  # Returns whether an earlier attempt has already filled and closed the job's batch.
+  @spec filled?(Job.t()) :: boolean()
+  def filled?(job), do: match?(%{filled: true}, filling(job.options[:batch]))
+
+  # Returns the request fields that let the running job add to its own batch, even if that is closed.
+  # Returns no fields for any other batch.
+  @spec membership(String.t() | nil) :: map()
+  def membership(batch) do
+    case batch && Context.get(:job) do
+      %Job{id: id, lease: %{batch: ^batch, token: token}} -> %{member: id, member_token: token}
+      _ -> %{}
+    end
+  end
+
+  # Warns or raises if the job was meant for a batch, but another job holds its unique key.
+  @spec check_duplicate!(Job.t(), String.t()) :: :ok
+  def check_duplicate!(%{options: %{batch: batch}} = job, holder) when batch != nil do
+    message = "#{Job.label(job)} is not a member of batch #{batch}, because job #{holder} holds its unique key"
+
+    if match?(%{duplicates: :error}, filling(batch)),
+      do: raise(%{Error.new(:conflict, message) | type: "duplicate", holder: holder, job: job}),
+      else: Logger.warning("kathikon: #{message}. The batch does not wait for that job.")
+  end
+
+  def check_duplicate!(_, _), do: :ok
+end

@@ -1,0 +1,146 @@
+defmodule Kathikon.Enqueue do
+  @moduledoc false
+  # Sends new jobs to the cluster, singly or in bulk, with the spool as a fallback.
+  alias Kathikon.{Batch, Client, Error, Job, JSON, Recorder, Sandbox, Spool, Trace, Transport}
+
+  # Limits for one bulk request.
+  @group_jobs 1000
+  @group_bytes 4_194_304
+  @outcomes %{"new" => :new, "exists" => :exists}
+
+  @spec one(Job.t(), Client.t()) :: {:ok, Job.t()} | {:error, Error.t()}
+  def one(job, client) do
+    job = Batch.with_key(job)
+    with {:ok, job} <- insert(job, start_call(client)), do: {:ok, %{job | inserted_at: DateTime.utc_now()}}
+  end
+
+  @spec all(Enumerable.t(), Client.t()) :: {:ok, Kathikon.summary()} | {:error, Error.t()}
+  def all(jobs, client) do
+    call = start_call(client)
+    summary = %{new: 0, exists: 0, duplicates: %{}}
+
+    jobs
+    |> Stream.map(&Batch.with_key/1)
+    |> Stream.map(&{&1, JSON.encode!(body(&1, call.trace), "job")})
+    |> Job.chunk_lines(@group_jobs, @group_bytes)
+    |> Stream.flat_map(fn group -> Enum.chunk_by(group, &single?(elem(&1, 0))) end)
+    |> reduce_ok(if(client.spool, do: Map.put(summary, :spooled, 0), else: summary), &insert_group(&1, &2, call))
+  end
+
+  # Returns what all requests of one call share.
+  defp start_call(client) do
+    has_spool =
+      client.spool && !Recorder.current() && match?({:ok, %{spool: spool}} when spool != nil, Sandbox.route(client))
+
+    %{client: client, trace: Trace.current(), clock: if(has_spool, do: Spool.start_clock())}
+  end
+
+  defp body(job, nil), do: Job.body(job)
+  defp body(job, trace), do: Map.put(Job.body(job), :trace, trace)
+
+  defp reduce_ok(items, summary, function) do
+    Enum.reduce_while(items, {:ok, summary}, fn item, {:ok, summary} ->
+      result = function.(item, summary)
+      {if(elem(result, 0) == :ok, do: :cont, else: :halt), result}
+    end)
+  end
+
+  # ---- Single jobs ----
+
+  defp insert(job, call) do
+    case Batch.filled?(job) || Spool.request(call.client, [job], call.clock, &post(&1, job, call.trace)) do
+      true ->
+        {:ok, %{job | outcome: :exists}}
+
+      :spooled ->
+        {:ok, %{job | outcome: :spooled}}
+
+      {:ok, made} ->
+        {:ok, %{job | id: made["id"], state: Job.state(made["state"]), outcome: @outcomes[made["outcome"]]}}
+
+      {:error, error} ->
+        rejected(job, error)
+    end
+  end
+
+  defp rejected(job, %{type: "duplicate", holder: holder}) do
+    Batch.check_duplicate!(job, holder)
+    {:ok, %{job | id: holder, outcome: :duplicate}}
+  end
+
+  defp rejected(job, error), do: {:error, %{error | job: job}}
+
+  defp post(client, job, trace) do
+    body = Map.merge(body(job, trace), Batch.membership(job.options[:batch]))
+    request = &Transport.call(client, "POST", "/v1/jobs", {"application/json", &1})
+
+    with {:error, error} = rejection <- request.(JSON.encode!(body, "job")) do
+      case remedy(job, error) do
+        :omit_trace when trace != nil -> post(client, job, nil)
+        :legacy_json -> with {:error, %{reason: :invalid}} <- request.(JSON.encode_legacy!(body)), do: rejection
+        _ -> rejection
+      end
+    end
+  end
+
+  # Returns how to change a rejected job so that the cluster may accept it, or nil. Nodes before
+  # release 0.3 reject a trace context. A conflict can mean that release 0.3 of this package sent the
+  # same job, because the cluster compares payloads byte by byte.
+  defp remedy(_, %{reason: :invalid, message: "trace: " <> _}), do: :omit_trace
+
+  defp remedy(job, %{reason: :conflict, type: type}) when type != "duplicate",
+    do: if(JSON.encode!([job.args, job.meta]) != JSON.encode_legacy!([job.args, job.meta]), do: :legacy_json)
+
+  defp remedy(_, _), do: nil
+
+  # ---- Bulk requests ----
+
+  # A bulk request cannot carry the lease token of a member that adds to its own batch.
+  defp single?(job), do: Batch.filled?(job) or Batch.membership(job.options[:batch]) != %{}
+
+  defp insert_group(group, summary, call) do
+    {jobs, lines} = Enum.unzip(group)
+    request = &Transport.call(&1, "POST", "/v1/jobs", {"application/x-ndjson", Enum.join(lines, "\n")})
+
+    case single?(hd(jobs)) || Spool.request(call.client, jobs, call.clock, request) do
+      true -> reduce_ok(jobs, summary, &count(insert(&1, call), &1, &2, jobs))
+      :spooled -> {:ok, add(summary, :spooled, length(jobs))}
+      {:ok, response} -> handle_response(response, jobs, summary, call)
+      {:error, error} -> {:error, %{error | job: jobs}}
+    end
+  end
+
+  defp handle_response(response, jobs, summary, call) do
+    job_of = &Enum.at(jobs, &1["line"] - 1)
+    summary = summary |> add(:new, response["new"]) |> add(:exists, response["exists"])
+    summary = Enum.reduce(response["ids"] || [], summary, &put_id(&2, job_of.(&1).id, &1["id"]))
+    errors = for problem <- response["errors"], do: {job_of.(problem), Error.from_response(problem["status"], problem)}
+    {full, others} = Enum.split_with(errors, &(elem(&1, 1).reason == :full))
+
+    handle_error = fn {job, error}, summary ->
+      count(if(remedy(job, error), do: insert(job, call), else: rejected(job, error)), job, summary, jobs)
+    end
+
+    case if(full != [], do: Spool.store(call.client, Enum.map(full, &elem(&1, 0)), call.clock)) do
+      nil -> reduce_ok(errors, summary, handle_error)
+      :spooled -> reduce_ok(others, add(summary, :spooled, length(full)), handle_error)
+      {:error, error} -> {:error, %{error | job: jobs}}
+    end
+  end
+
+  # Adds the result for one job of a group to the summary.
+  defp count({:ok, %{outcome: :duplicate, id: holder}}, job, summary, _),
+    do: {:ok, put_in(summary.duplicates[job.id], holder)}
+
+  defp count({:ok, made}, job, summary, _), do: {:ok, summary |> add(made.outcome, 1) |> put_id(job.id, made.id)}
+
+  defp count({:error, %{reason: reason} = error}, _, _, group) when reason in [:unavailable, :unknown],
+    do: {:error, %{error | job: group}}
+
+  defp count({:error, error}, job, _, _), do: {:error, %{error | message: "#{Job.label(job)}: #{error.message}"}}
+
+  defp add(summary, name, count), do: Map.update!(summary, name, &(&1 + count))
+
+  defp put_id(summary, id, id), do: summary
+  defp put_id(summary, sent, stored), do: Map.update(summary, :ids, %{sent => stored}, &Map.put(&1, sent, stored))
+end

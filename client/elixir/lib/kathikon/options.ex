@@ -1,0 +1,38 @@
+defmodule Kathikon.Options do
+  @moduledoc false
+  # Validation of options, and conversion of durations to the cluster's units and limits.
+
+  # The longest delay that the cluster accepts: ten years.
+  @delay_seconds_max 315_360_000
+
+  # Returns the options. Raises ArgumentError if one of them is not in `known`. `what` completes the
+  # sentence "... is not", as in "a job option".
+  @spec validate!(keyword(), [atom()], String.t()) :: keyword()
+  def validate!(options, known, what) do
+    if not Keyword.keyword?(options), do: raise(ArgumentError, "expected a keyword list, got: #{inspect(options)}")
+    for {name, _} <- options, name not in known, do: raise(ArgumentError, unknown(name, known, what))
+    options
+  end
+
+  # Returns the message for an unknown option, which suggests the most similar known option.
+  @spec unknown(atom(), [atom()], String.t()) :: String.t()
+  def unknown(name, known, what) do
+    {similarity, nearest} = known |> Enum.map(&{String.jaro_distance("#{name}", "#{&1}"), &1}) |> Enum.max()
+    hint = if similarity > 0.75, do: "did you mean #{nearest}?", else: "the options are #{Enum.join(known, ", ")}"
+    "#{name} is not #{what}; #{hint}"
+  end
+
+  # Returns the value if `valid?` accepts it. Raises ArgumentError otherwise.
+  @spec check!(value, atom() | String.t(), String.t(), (value -> as_boolean(term()))) :: value when value: term()
+  def check!(value, name, expected, valid?) do
+    if valid?.(value), do: value, else: raise(ArgumentError, "#{name}: expected #{expected}, got: #{inspect(value)}")
+  end
+
+  # Converts an option from seconds to milliseconds. Raises ArgumentError unless it is a number.
+  @spec ms!(term(), atom()) :: integer()
+  def ms!(seconds, name), do: round(check!(seconds, name, "a number of seconds", &is_number/1) * 1000)
+
+  # Converts a delay from seconds to milliseconds, clamped to the range that the cluster accepts.
+  @spec delay_ms(number()) :: non_neg_integer()
+  def delay_ms(seconds) when is_number(seconds), do: round(min(max(seconds, 0), @delay_seconds_max) * 1000)
+end

@@ -1,0 +1,166 @@
+defmodule Kathikon.Recorder do
+  @moduledoc false
+  # An in-memory substitute for the cluster, behind Kathikon.Testing. It answers the requests that
+  # create jobs and batches, and can run the jobs in dependency order.
+  alias Kathikon.{Attempt, Context, Job, JSON, Outcome}
+
+  # - jobs: the inserted jobs, newest first
+  # - batches: the request body of each batch by id, with its "state" and its "callback" job
+  # - ran: the jobs that have run or were cancelled, by id
+  defstruct jobs: [], batches: %{}, ran: %{}
+
+  # Calls the function with a new recorder, which receives all requests of this process and its tasks.
+  @spec record((pid() -> result)) :: result when result: term()
+  def record(function) do
+    {:ok, recorder} = Agent.start_link(fn -> %__MODULE__{} end)
+
+    try do
+      Context.bind(:recorder, recorder, fn -> function.(recorder) end)
+    after
+      Process.unlink(recorder)
+      Agent.stop(recorder)
+    end
+  end
+
+  @spec current() :: pid() | nil
+  def current, do: Context.get(:recorder)
+
+  @spec jobs(pid()) :: [Job.t()]
+  def jobs(recorder), do: Enum.reverse(state(recorder).jobs)
+
+  @spec callbacks(pid()) :: [Job.t()]
+  def callbacks(recorder),
+    do: for({_, %{"callback" => %Job{} = job, "state" => "closed"}} <- state(recorder).batches, do: job)
+
+  defp state(recorder), do: Agent.get(recorder, & &1, :infinity)
+  defp update(recorder, function), do: Agent.update(recorder, function, :infinity)
+
+  # ---- Requests ----
+
+  @spec respond(pid(), String.t(), String.t(), term()) :: {:ok, map()}
+  def respond(recorder, "POST", "/v1/jobs", body) do
+    lines = with {_, text} <- body, do: String.split(text, "\n"), else: (_ -> [JSON.encode!(body)])
+    jobs = Enum.map(lines, &Job.from_request(decode(&1)))
+    update(recorder, &%{&1 | jobs: Enum.reverse(jobs, &1.jobs)})
+    first = %{"id" => hd(jobs).id, "state" => "#{hd(jobs).state}", "outcome" => "new"}
+    {:ok, Map.merge(first, %{"new" => length(jobs), "exists" => 0, "errors" => []})}
+  end
+
+  def respond(recorder, "POST", "/v1/batches", body) do
+    batch = Map.put_new(decode(JSON.encode!(body)), "id", Job.new_id())
+    callback = batch["job"] && Job.from_request(batch["job"])
+    batch = Map.merge(batch, %{"state" => "open", "callback" => callback, "job_id" => callback && callback.id})
+    update(recorder, &%{&1 | batches: Map.put_new(&1.batches, batch["id"], batch)})
+    {:ok, Map.take(state(recorder).batches[batch["id"]], ["id", "state", "job_id"])}
+  end
+
+  def respond(recorder, method, path, _) do
+    %{batches: batches} = state(recorder)
+
+    case {method, String.split(path, "/")} do
+      {"POST", ["", "v1", "batches", id, verb]} when is_map_key(batches, id) ->
+        update(recorder, &put_in(&1.batches[id]["state"], if(verb == "close", do: "closed", else: "cancelled")))
+        {:ok, %{}}
+
+      {"GET", ["", "v1", "batches", id]} when is_map_key(batches, id) ->
+        {:ok, Map.take(batches[id], ["id", "state", "job_id"])}
+
+      {"GET", _} ->
+        raise "GET #{path} needs a real response; use Kathikon.Testing.node/1"
+
+      _ ->
+        {:ok, %{}}
+    end
+  end
+
+  defp decode(text), do: with({:ok, value} <- JSON.decode(text), do: value)
+
+  # ---- Running jobs ----
+
+  # Runs each job that can run once, and returns all jobs: first those that ran, in that order.
+  @spec drain(pid(), Kathikon.around(), non_neg_integer()) :: [Job.t()]
+  def drain(recorder, around, limit), do: drain(recorder, around, limit, [])
+
+  defp drain(recorder, around, limit, done) do
+    s = state(recorder)
+    waiting = s.jobs |> Enum.reverse() |> Enum.uniq_by(& &1.id) |> Enum.reject(&is_map_key(s.ran, &1.id))
+
+    case Enum.find_value(waiting, &next_step(&1, s)) || Enum.find_value(s.batches, &next_callback(elem(&1, 1), s)) do
+      nil ->
+        Enum.reverse(done, waiting)
+
+      _ when map_size(s.ran) >= limit ->
+        raise "more than #{limit} jobs ran; a job may be inserting itself. If not, raise the :limit option"
+
+      {job, upstream} ->
+        job = if upstream == :cancel, do: %{job | state: :cancelled}, else: run(job, upstream, around)
+        update(recorder, &put_in(&1.ran[job.id], job))
+        drain(recorder, around, limit, [job | done])
+    end
+  end
+
+  # Returns {job, upstream jobs} if the job can run, {job, :cancel}, or nil if the job must wait.
+  defp next_step(job, s) do
+    upstream = Enum.map(job.options[:after] || [], &s.ran[&1])
+
+    cond do
+      s.batches[job.options[:batch]]["state"] == "cancelled" -> {job, :cancel}
+      not Enum.all?(upstream, &finished?/1) -> nil
+      Enum.all?(upstream, &(&1.state == :completed)) or job.options[:if_failed] == "run" -> {job, upstream}
+      job.options[:if_failed] != "wait" -> {job, :cancel}
+      true -> nil
+    end
+  end
+
+  defp next_callback(%{"callback" => job} = batch, s) do
+    if job && not is_map_key(s.ran, job.id) && calls_back?(batch, s), do: {job, members(batch, s)}
+  end
+
+  defp calls_back?(batch, s) do
+    result = batch["callback"] && batch_result(batch, s)
+    result in ["succeeded", "failed"] and batch["when"] in [nil, "ended", result]
+  end
+
+  # Returns "succeeded", "failed" or "cancelled", or nil if the batch has not finished.
+  defp batch_result(%{"state" => "closed"} = batch, s) do
+    nested = for inner <- nested(batch, s), do: batch_result(inner, s)
+    results = nested ++ for job <- members(batch, s), do: if(finished?(job), do: job.state)
+    need = if batch["need"] in [nil, 0], do: length(results), else: batch["need"]
+
+    cond do
+      nil in results -> nil
+      Enum.count(results, &(&1 in [:completed, "succeeded"])) >= need -> "succeeded"
+      batch["if_failed"] != "wait" -> "failed"
+      true -> nil
+    end
+  end
+
+  defp batch_result(%{"state" => state}, _), do: if(state == "cancelled", do: state)
+
+  # The callback job of a nested batch is a member of the outer batch.
+  defp members(%{"id" => id} = batch, s) do
+    own = for job <- Enum.reverse(s.jobs), job.options[:batch] == id, do: job
+    callbacks = for inner <- nested(batch, s), calls_back?(inner, s), do: inner["callback"]
+    for job <- Enum.uniq_by(own ++ callbacks, & &1.id), do: s.ran[job.id] || job
+  end
+
+  defp nested(%{"id" => id}, s), do: for({_, %{"outer" => ^id} = inner} <- s.batches, do: inner)
+
+  defp finished?(job), do: job != nil and job.state in [:completed, :discarded, :cancelled]
+
+  defp run(%{worker: module} = job, upstream, around) do
+    if not Job.worker_module?(module), do: raise("cannot run #{Job.label(job)}: no module handles this task")
+    running = %{job | state: :executing, lease: %{batch: job.options[:batch], upstream: upstream}}
+
+    case Outcome.of_return(Attempt.perform(module, running, around), job) do
+      {:complete, fields} ->
+        %{job | state: :completed, attempts: 1, result: decode(JSON.encode!(fields[:result]))}
+
+      {:fail, %{reason: reason}} ->
+        %{job | state: :discarded, attempts: 1, errors: [%{at: DateTime.utc_now(), attempt: 1, reason: reason}]}
+
+      {:snooze, _} ->
+        %{job | state: :scheduled}
+    end
+  end
+end

@@ -1,0 +1,44 @@
+defmodule Kathikon.Sandbox do
+  @moduledoc false
+  # Test isolation. Under `mix test`, requests reach only the nodes that Kathikon.Testing started.
+  alias Kathikon.{Client, Error}
+
+  @compile {:no_warn_undefined, Mix}
+  @nodes {__MODULE__, :nodes}
+  @isolated "tests cannot reach a real cluster. Use Kathikon.Testing.recorded/1, drain/1 or node/0, " <>
+              "or set `config :kathikon, test_cluster: true` if the configured cluster is for tests"
+
+  # Returns whether the program runs in Mix's test environment and has no cluster for tests.
+  @spec active?() :: boolean()
+  def active? do
+    function_exported?(Mix, :env, 0) and Application.get_env(:kathikon, :test_cluster) != true and
+      (Mix.env() == :test or match?(["test" | _], System.argv()))
+  catch
+    # A release can contain Mix without running it.
+    _, _ -> false
+  end
+
+  # Registers a test node, which runs for as long as the port is open.
+  @spec add_node(map(), port()) :: :ok
+  def add_node(node, port) do
+    :global.trans({@nodes, self()}, fn -> :persistent_term.put(@nodes, [{node, port} | test_nodes()]) end, [node()])
+  end
+
+  defp test_nodes, do: :persistent_term.get(@nodes, [])
+
+  # Returns the client to use instead of the given one, or an error if the client must not be used.
+  # Once a test node has been started, clients without an explicit URL use the newest running one.
+  @spec route(Client.t()) :: {:ok, Client.t()} | {:error, Error.t()}
+  def route(client) do
+    started = test_nodes()
+    running = for {node, port} <- started, Port.info(port, :id), do: node
+
+    cond do
+      client.turns and running != [] -> {:ok, %{client | nodes: [hd(running)], secret: nil, spool: nil}}
+      client.turns and started != [] -> {:error, Error.new(:unavailable, "the test node has stopped")}
+      not active?() -> {:ok, client}
+      client.nodes -- running == [] -> {:ok, %{client | spool: nil}}
+      true -> {:error, Error.new(:unavailable, @isolated)}
+    end
+  end
+end

@@ -1,0 +1,51 @@
+defmodule Kathikon.Settings do
+  @moduledoc false
+  # Validates a worker's options at startup, and converts them to the engine's settings.
+  import Kathikon.Options, only: [check!: 4]
+  alias Kathikon.{Client, Job, JSON, Options}
+
+  @defaults [name: "elixir", concurrency: 10, grace: 8]
+  @options [:workers, :queues, :client, :around] ++ Keyword.keys(@defaults)
+  # Longer waits exceed the range of a supervisor's shutdown timeout.
+  @grace_seconds_max 4_000_000
+
+  @spec new!(keyword()) :: keyword()
+  def new!(options) do
+    options = Keyword.merge(@defaults, Options.validate!(options, @options, "a worker option"))
+    workers = options[:workers] || raise(ArgumentError, "the :workers option is required")
+    Enum.each(check!(workers, :workers, "a list of modules", &Enumerable.impl_for/1), &check_module!/1)
+    queues = options[:queues] || workers |> Enum.map(&Keyword.get(&1.__job__(), :queue, :default)) |> Enum.uniq()
+
+    grace =
+      check!(options[:grace], :grace, "0 to #{@grace_seconds_max} seconds", &(&1 >= 0 and &1 <= @grace_seconds_max))
+
+    {:ok, host} = :inet.gethostname()
+    [name, host] = Enum.map([options[:name], host], &JSON.valid("#{&1}", 64))
+
+    [
+      client: check!(options[:client] || Client.new(), :client, "a Kathikon.Client", &is_struct(&1, Client)),
+      who: %{name: name, host: host, pid: String.to_integer(System.pid())},
+      workers: Map.new(workers, &{Job.name(&1), &1}),
+      queues: queues |> check!(:queues, "a list of queues", &Enumerable.impl_for/1) |> Enum.map(&queue/1),
+      concurrency: check!(options[:concurrency], :concurrency, "a number of jobs", &(is_integer(&1) and &1 >= 0)),
+      around: around!(options[:around]),
+      grace_ms: round(grace * 1000)
+    ]
+  end
+
+  @spec around!(term()) :: Kathikon.around()
+  def around!(hook), do: check!(hook, :around, "a function with 2 arguments", &(&1 == nil or is_function(&1, 2)))
+
+  defp queue({name, weight}), do: "#{name}=#{weight}"
+  defp queue(name), do: "#{name}"
+
+  defp check_module!(module) do
+    if not Job.worker_module?(module) do
+      raise ArgumentError, "#{inspect(module)} is not a worker module; add `use Kathikon.Worker`"
+    end
+
+    Options.validate!(module.__job__(), [:time_limit | Job.option_names()], "an option for #{inspect(module)}")
+    valid? = &(&1 in [nil, false] or (is_number(&1) and &1 >= 0))
+    check!(module.__time_limit__(), "time_limit of #{inspect(module)}", "a number of seconds", valid?)
+  end
+end

@@ -1,0 +1,38 @@
+defmodule Kathikon.Shutdown do
+  @moduledoc false
+  # The shutdown state that all workers of a program share. A supervisor stops its children one at a
+  # time, so without this state each worker would keep claiming until its turn, and then start a
+  # separate grace period.
+  #
+  # SIGTERM announces the shutdown. The grace period begins when the VM starts to stop, which by
+  # default is the same moment. If the program handles SIGTERM itself, the grace period begins when
+  # the program stops its first worker.
+
+  @signalled {__MODULE__, :signalled}
+  @grace_began {__MODULE__, :grace_began}
+
+  # Starts to watch for SIGTERM. The program's other signal handlers still run.
+  @spec watch() :: :ok
+  def watch do
+    _ = System.trap_signal(:sigterm, __MODULE__, fn -> :persistent_term.put(@signalled, true) end)
+    :ok
+  end
+
+  @spec announced?() :: boolean()
+  def announced?, do: :persistent_term.get(@signalled, false) or :persistent_term.get(@grace_began, nil) != nil
+
+  # Returns the monotonic time in milliseconds at which the grace period began, or nil. The VM sends
+  # no notification for System.stop/1, so workers poll this function.
+  @spec grace_began() :: integer() | nil
+  def grace_began do
+    if match?({:stopping, _}, :init.get_status()), do: begin_grace(), else: :persistent_term.get(@grace_began, nil)
+  end
+
+  # Begins the grace period unless it has begun already, and returns when it began.
+  @spec begin_grace() :: integer()
+  def begin_grace do
+    began = :persistent_term.get(@grace_began, System.monotonic_time(:millisecond))
+    :persistent_term.put(@grace_began, began)
+    began
+  end
+end

@@ -1,0 +1,194 @@
+defmodule Kathikon.Spool do
+  @moduledoc """
+  A local directory that stores jobs until `kathikon relay --spool` delivers them.
+
+  A client with the `:spool` option uses the directory while the cluster is unreachable or full. To
+  avoid waiting for a distant cluster, write every job to the spool with `insert/2`.
+  """
+  require Logger
+  alias Kathikon.{Client, Error, Job, JSON, Recorder, Sandbox, Transport}
+
+  # The relay's limits for one file.
+  @file_jobs 1000
+  @file_bytes 8_388_608
+  # During an outage, one call per interval tries the cluster, with the interval as its timeout.
+  @probe_ms 1000
+
+  # The time for the name of a call's next file, in Unix milliseconds.
+  @typep clock() :: :atomics.atomics_ref()
+
+  @doc """
+  Writes a job to the spool in `directory`, and returns `{:ok, job}` once the job is on disk.
+
+  The error reason is `:invalid` for a batch member, `:unavailable` if the job was not written, and
+  `:unknown` if the job was written but may not survive a power failure.
+  """
+  @spec insert(Job.t(), Path.t()) :: {:ok, Job.t()} | {:error, Error.t()}
+  def insert(%Job{} = job, directory) do
+    cond do
+      Recorder.current() || Sandbox.active?() ->
+        Kathikon.insert(job)
+
+      job.options[:batch] ->
+        {:error,
+         Error.new(:invalid, "batch members cannot be spooled, because the batch may finish before they arrive")}
+
+      true ->
+        case write(directory, [job], start_clock()) do
+          :spooled -> {:ok, %{job | outcome: :spooled}}
+          {:error, error} -> {:error, %{error | job: job}}
+        end
+    end
+  end
+
+  @doc false
+  # The agent holds the time in the newest file name, and until when each cluster counts as offline.
+  @spec child_spec(term()) :: Supervisor.child_spec()
+  def child_spec(_),
+    do: %{id: __MODULE__, start: {Agent, :start_link, [fn -> %{last_ms: 0, offline: %{}} end, [name: __MODULE__]]}}
+
+  @doc false
+  # Raises unless the directory is writable. Only the first success is checked, so that inserts
+  # still reach the cluster if the directory disappears later.
+  @spec check!(Path.t()) :: :ok
+  def check!(directory) do
+    checked = :persistent_term.get({__MODULE__, directory}, false)
+
+    if not (checked or match?({:ok, %{type: :directory, access: :read_write}}, File.stat(directory))) do
+      raise Error.new(:invalid, "spool: #{directory} is not a writable directory; kathikon relay --spool creates it")
+    end
+
+    :persistent_term.put({__MODULE__, directory}, true)
+  end
+
+  @doc false
+  # Returns the clock for a call that starts now. The relay counts a job's delay from the time in the
+  # file's name. Only written files advance the time, so a high insert rate cannot make it drift.
+  @spec start_clock() :: clock()
+  def start_clock do
+    clock = :atomics.new(1, [])
+    :atomics.put(clock, 1, max(System.os_time(:millisecond), Agent.get(__MODULE__, & &1.last_ms, :infinity) + 1))
+    clock
+  end
+
+  @doc false
+  # Calls `request` with a client and returns its result. Returns :spooled instead if the cluster is
+  # unreachable or full and the jobs are now in the spool. `clock` is nil if there is no spool.
+  @spec request(Client.t(), [Job.t()], clock() | nil, (Client.t() -> result)) :: result | :spooled | {:error, Error.t()}
+        when result: term()
+  def request(client, jobs, clock, request) do
+    try_cluster = &(&1 |> request.() |> handle_result(client, jobs, clock))
+
+    case spoolable?(jobs, clock) and Agent.get_and_update(__MODULE__, &take_turn(&1, client.nodes), :infinity) do
+      false -> request.(client)
+      :online -> try_cluster.(client)
+      :probe -> try_cluster.(%{client | timeout: min(client.timeout, @probe_ms)})
+      :offline -> with nil <- store(client, jobs, clock), do: try_cluster.(client)
+    end
+  end
+
+  defp spoolable?(jobs, clock), do: clock != nil and not Enum.any?(jobs, & &1.options[:batch])
+
+  defp take_turn(%{offline: offline} = state, nodes) do
+    cond do
+      not is_map_key(offline, nodes) -> {:online, state}
+      Transport.now() < offline[nodes] -> {:offline, state}
+      true -> {:probe, put_in(state.offline[nodes], Transport.now() + 2 * @probe_ms)}
+    end
+  end
+
+  defp handle_result(result, %{nodes: nodes} = client, jobs, clock) do
+    reason = with {:error, error} <- result, do: error.reason
+    unreachable = reason in [:unavailable, :unknown]
+    change = if unreachable, do: &Map.put(&1, nodes, Transport.now() + @probe_ms), else: &Map.delete(&1, nodes)
+    Agent.update(__MODULE__, &Map.update!(&1, :offline, change), :infinity)
+    if unreachable or reason == :full, do: store(client, jobs, clock) || result, else: result
+  end
+
+  @doc false
+  # Writes jobs that the cluster did not accept. Returns nil if none of them was written.
+  @spec store(Client.t(), [Job.t()], clock() | nil) :: :spooled | {:error, Error.t()} | nil
+  def store(client, jobs, clock) do
+    with true <- spoolable?(jobs, clock) || nil,
+         {:error, %{reason: :unavailable} = error} <- write(client.spool, jobs, clock) do
+      Logger.warning("kathikon: #{error.message}")
+      nil
+    end
+  end
+
+  # ---- Files ----
+
+  defp write(directory, jobs, clock) do
+    files = jobs |> Enum.map(&{&1, line(&1)}) |> Job.chunk_lines(@file_jobs, @file_bytes)
+
+    files
+    |> Stream.with_index()
+    |> Enum.reduce_while(:spooled, fn {file, written}, _ ->
+      {[first | _], lines} = Enum.unzip(file)
+
+      with :ok <- check_space(directory, lines),
+           :ok <- publish(directory, next_name(clock), lines),
+           {:sync, :ok} <- {:sync, open(directory, [:read, :directory], &:file.sync/1)} do
+        {:cont, :spooled}
+      else
+        {:sync, {:error, why}} ->
+          {:halt, failure(:unknown, "job #{first.id} is in the spool, but #{directory} cannot be synced", why)}
+
+        {:error, why} ->
+          {:halt, failure(if(written > 0, do: :unknown, else: :unavailable), "cannot spool to #{directory}", why)}
+      end
+    end)
+  end
+
+  defp failure(reason, what, why),
+    do: {:error, Error.new(reason, "#{what}: #{if is_atom(why), do: :file.format_error(why), else: why}")}
+
+  # A line matches the HTTP body, except that `meta` is encoded as a string.
+  defp line(job) do
+    {meta, body} = Map.pop(Job.body(job), :meta)
+    body = if meta == nil, do: body, else: Map.put(body, :meta_base64, Base.encode64(JSON.encode!(meta, "job.meta")))
+    JSON.encode!(body, "job") <> "\n"
+  end
+
+  defp check_space(directory, lines) do
+    cond do
+      IO.iodata_length(lines) > @file_bytes -> {:error, "the job is larger than the limit of #{@file_bytes} bytes"}
+      nearly_full?(directory) -> {:error, "less than 10% of the file system is free"}
+      true -> :ok
+    end
+  end
+
+  # OTP has no statvfs(), so this asks the stat program of coreutils or BusyBox for the free and total
+  # numbers of blocks and inodes. Without that program, the spool can fill the file system.
+  defp nearly_full?(directory) do
+    {output, 0} = System.cmd("stat", ["-f", "-c", "%a %b %d %c", Path.expand(directory)], stderr_to_stdout: true)
+    numbers = output |> String.split() |> Enum.map(&String.to_integer/1)
+    numbers |> Enum.chunk_every(2) |> Enum.any?(fn [free, total] -> free < div(total, 10) end)
+  rescue
+    _ -> false
+  end
+
+  defp next_name(clock) do
+    ms = :atomics.add_get(clock, 1, 1) - 1
+    Agent.update(__MODULE__, &%{&1 | last_ms: max(&1.last_ms, ms)}, :infinity)
+    "#{String.pad_leading("#{ms}", 13, "0")}-#{binary_part(Job.new_id(), 0, 16)}.jobs"
+  end
+
+  # Creates the file atomically. The mode overrides the umask, because the relay may be another user
+  # in the group.
+  defp publish(directory, name, lines) do
+    hidden = Path.join(directory, "." <> name)
+    fill = &with(:ok <- File.chmod(hidden, 0o640), :ok <- :file.write(&1, lines), do: :file.datasync(&1))
+    result = with :ok <- open(hidden, [:write, :exclusive], fill), do: File.rename(hidden, Path.join(directory, name))
+    if result != :ok, do: File.rm(hidden)
+    result
+  end
+
+  defp open(path, modes, function) do
+    with {:ok, file} <- :file.open(path, [:raw | modes]) do
+      result = function.(file)
+      :file.close(file)
+      result
+    end
+  end
+end

@@ -1,0 +1,68 @@
+defmodule SpoolTest do
+  # Tests the spool against a closed port, and its files against a real relay.
+  use ExUnit.Case, async: true
+  alias Kathikon.{Client, Error, Job, Spool}
+
+  @factor String.to_integer(System.get_env("KTH_TIME_FACTOR", "1"))
+
+  setup do
+    directory = Path.join(System.tmp_dir!(), Job.new_id())
+    File.mkdir!(directory)
+    on_exit(fn -> File.rm_rf!(directory) end)
+    # The socket does not listen, so it reserves a port that rejects connections.
+    {:ok, socket} = :socket.open(:inet, :stream)
+    :ok = :socket.bind(socket, %{family: :inet, addr: :loopback, port: 0})
+    {:ok, %{port: port}} = :socket.sockname(socket)
+    [directory: directory, offline: Client.new(url: "127.0.0.1:#{port}", spool: directory, timeout: 0.1)]
+  end
+
+  defp files(directory), do: Enum.sort(Path.wildcard("#{directory}/*.jobs"))
+  defp lines(file), do: file |> File.read!() |> String.split("\n", trim: true)
+
+  # The test script runs the relay for RELAY_SPOOL, with the node at RELAY_URL.
+  test "a relay delivers spooled jobs, and a direct repeat is the same job", %{offline: offline} do
+    directory = System.fetch_env!("RELAY_SPOOL")
+    online = Client.new(url: System.fetch_env!("RELAY_URL"), spool: directory)
+    job = Job.build(MyWorker, %{text: "a\n"}, queue: :spooled, key: "spooled", meta: %{by: "ada"}, tags: ["a"])
+    assert {:ok, %{outcome: :spooled} = spooled} = Kathikon.insert(job, client: %{offline | spool: directory})
+    assert {:error, %Error{reason: :timeout}} = Kathikon.result(spooled, timeout: 0, client: offline)
+    assert {:ok, later} = Spool.insert(Job.build(MyWorker, %{}, queue: :spooled, schedule_in: 0.01), directory)
+    start_supervised!({Kathikon, workers: [MyWorker], queues: [:spooled], grace: 1, client: online})
+    assert Kathikon.result(spooled, client: online) == {:ok, %{"text" => "a\n"}}
+    assert Kathikon.result(later, client: online) == {:ok, %{}}
+    assert {:ok, %{outcome: :exists}} = Kathikon.insert(job, client: online)
+  end
+
+  test "files keep the relay's limits, their order and the time of the call", %{directory: directory} do
+    {:ok, silent} = :gen_tcp.listen(0, ip: {127, 0, 0, 1})
+    {:ok, port} = :inet.port(silent)
+    client = Client.new(url: "127.0.0.1:#{port}", spool: directory, timeout: 0.3 * @factor)
+
+    accepted =
+      Task.async(fn -> :gen_tcp.accept(silent) && {System.os_time(:millisecond), receive(do: (:go -> :ok))} end)
+
+    jobs = for n <- 1..1001, do: Job.build(MyWorker, %{n: n}, schedule_in: 60)
+    assert {:ok, %{new: 0, spooled: 1001}} = Kathikon.insert_all(jobs, client: client)
+    send(accepted.pid, :go)
+    {requested_at, _} = Task.await(accepted, :infinity)
+
+    assert [first, second] = files(directory)
+    assert [1000, 1] = [length(lines(first)), length(lines(second))]
+    assert hd(lines(second)) =~ ~s("args":{"n":1001}) and hd(lines(second)) =~ ~s("schedule_in_ms":60000)
+    [_, time] = Regex.run(~r/\A(\d{13})-[0-9a-f]{16}\.jobs\z/, Path.basename(first))
+    assert String.to_integer(time) <= requested_at
+    assert String.starts_with?(Path.basename(second), "#{String.to_integer(time) + 1}-")
+    assert Bitwise.band(File.stat!(first).mode, 0o777) == 0o640
+  end
+
+  test "a job that cannot be spooled gets the cluster's error", %{directory: directory, offline: offline} do
+    member = Job.build(MyWorker, %{}, batch: Job.new_id())
+    assert {:error, %Error{reason: :unavailable}} = Kathikon.insert(member, client: offline)
+    assert {:error, %Error{reason: :invalid}} = Spool.insert(member, directory)
+    File.rmdir!(directory)
+    Logs.subscribe()
+    assert {:error, %Error{reason: :unavailable}} = Kathikon.insert(MyWorker, %{}, client: offline)
+    Logs.await("cannot spool to #{directory}: no such file or directory")
+    assert_raise Error, ~r/is not a writable directory/, fn -> Client.new(spool: directory <> "/missing") end
+  end
+end
