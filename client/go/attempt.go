@@ -40,7 +40,7 @@ func (e *engine) attempt(r *Running, timeLimit time.Duration) (ending *outcome) 
 		case ending = <-done:
 		case <-tick.C:
 		case <-limit.C:
-			if timeLimit > 0 {
+			if timeLimit > 0 && len(done) == 0 { // the handler may have returned while its progress was being sent
 				ending = &outcome{"fail", nil, errors.New("time limit")}
 				r.stop("time limit")
 				e.trackHung(done)

@@ -21,7 +21,7 @@ deploy/container/fit >"$scratch/deb/Containerfile"
 quietly deploy/dist/build "$scratch" "$version" "$build"
 (cd "$dist" && quietly sha256sum --strict --check SHA256SUMS) || exit 1
 [ "$(find "$dist" -type f | wc -l)" -eq $(($(wc -l <"$dist/SHA256SUMS") + 1)) ] || fail "files without a sum: $(ls -R "$dist")"
-for file in "$dist"/{kathikon-*.{tar.gz,whl,tgz,gem},{kathikon,container/kathikond}_*.deb,container/compose.yaml}; do
+for file in "$dist"/{kathikon-*.{tar.gz,whl,tgz,gem},{kathikon,container/kathikond}_*.deb,container/compose.yaml,goproxy/*/*/client/go/@v/*.zip}; do
   [ -s "$file" ] || fail "there is no $file"
 done
 passed 'a release is complete, and its sums hold'

@@ -264,3 +264,38 @@ func testTracing(t *testing.T, client *kathikon.Client) {
 	expect(t, "process tracing map[traceparent:00-parent tracestate:vendor=1] *kathikon_test.hiding", <-ended)
 	expect(t, "done", must(must(untraced.Enqueue(ctx, traced, nil)).Result(ctx)))
 }
+
+// slowProgress holds each progress request until the time limit has passed, and lets the handler return first.
+type slowProgress struct {
+	sending   chan bool
+	timeLimit time.Duration
+}
+
+func (s slowProgress) RoundTrip(request *http.Request) (*http.Response, error) {
+	if strings.HasSuffix(request.URL.Path, "/progress") {
+		s.sending <- true
+		time.Sleep(s.timeLimit)
+	}
+	return http.DefaultTransport.RoundTrip(request)
+}
+
+// The worker finds both the result and the expired time limit. Several jobs run, because select chooses at random.
+func testResultBeforeTimeLimit(t *testing.T, _ *kathikon.Client) {
+	ctx, slow := soon(t), slowProgress{make(chan bool), scaled(4 * time.Second)}
+	client := clientOf(t, kathikon.Config{URL: nodeURL, HTTP: slow})
+	worker := kathikon.NewWorker(client, kathikon.WorkerConfig{Concurrency: 8})
+	task := kathikon.NewTask[any, any]("punctual", kathikon.Options{Queue: "punctual", MaxAttempts: 1})
+	task.Handle(worker, func(ctx context.Context, _ any) (any, error) {
+		kathikon.Current(ctx).Progress(150, "almost done")
+		return <-slow.sending, nil
+	}, kathikon.Manner{TimeLimit: slow.timeLimit})
+	jobs := make([]kathikon.NewJob, 8)
+	for i := range jobs {
+		jobs[i] = task.Job(nil)
+	}
+	ids := must(client.EnqueueMany(ctx, jobs)).IDs
+	works(t, worker)
+	for _, id := range ids {
+		expect(t, "completed", must(client.Wait(ctx, id)).State)
+	}
+}

@@ -86,7 +86,7 @@ func TestWithANode(t *testing.T) {
 	for name, test := range map[string]func(*testing.T, *kathikon.Client){
 		"jobs": testJobs, "ends": testEnds, "batch": testBatch, "many": testMany, "around": testAround, "progress": testProgress, "other": testOther, "hung": testHung,
 		"guard": testGuard, "results": testResultsThatCannotBeStored, "logger": testPanickingLogger, "arguments": testUndecodableArguments,
-		"limits": testLimits, "stopping": testStopping, "leftover": testLeftoverProcess, "tracing": testTracing,
+		"limits": testLimits, "stopping": testStopping, "leftover": testLeftoverProcess, "tracing": testTracing, "punctual": testResultBeforeTimeLimit,
 		"keyed batch": testKeyedBatch, "growing batch": testGrowingBatch, "duplicates": testDuplicateMembers,
 	} {
 		test := test
