@@ -297,6 +297,7 @@ TEST(from_level_4_a_cancel_rejects_a_cursor_that_points_at_finished_members)
     }
     assert_true(cancel_more(fx, 100, 1, &cursor));
     cursor.bytes[4] = KTH_JOB_CANCELLED; /* The state whose list is scanned. */
+    cursor.bytes[7] = 1;                 /* The position is in a list without priorities. */
     const struct batch_members cancel = {
         .id = fx_id(100), .limit = 10, .cursor = slice_of(cursor.bytes, cursor.size)};
     assert_true(member_cursor_is_at_finished(cancel.cursor));
