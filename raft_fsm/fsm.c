@@ -43,6 +43,11 @@ uint64_t fsm_lease_ms(const struct fsm *fsm)
     return fsm->core.lease_ms;
 }
 
+uint64_t fsm_job_seq(const struct fsm *fsm)
+{
+    return fsm->core.seq;
+}
+
 static uint64_t earlier(uint64_t a, uint64_t b)
 {
     return a < b ? a : b;
@@ -198,6 +203,7 @@ uint64_t fsm_growth(const struct fsm *fsm, const struct command *command)
     case COMMAND_BATCH_ADD:
         if (command_decode_enqueue(command->batch_add.jobs, &jobs, &why) != KTH_OK) return growth;
         return size + jobs.count * NEW_JOB_COST;
+    case COMMAND_IMPORT: return size + import_count(&command->import) * NEW_JOB_COST;
     case COMMAND_RERUN: return growth + payload_bytes(fsm, &command->rerun.of);
     case COMMAND_SCHEDULE_RUN:
         return growth + QUEUE_COST + schedules_job_bytes(fsm, command->schedule_run.name);

@@ -98,6 +98,7 @@ uint64_t fsm_level_known(const struct fsm *fsm);
 uint64_t fsm_applied_index(const struct fsm *fsm);
 uint64_t fsm_wall_ms(const struct fsm *fsm); /* The replicated clocks, as of the last entry. */
 uint64_t fsm_lease_ms(const struct fsm *fsm);
+uint64_t fsm_job_seq(const struct fsm *fsm); /* The seq of the job that was stored last. */
 
 /* fsm_due_wall_ms() and fsm_due_lease_ms() return the earliest time on their clock at which a
  * tick is needed, or UINT64_MAX if no tick is needed. The leader appends a tick when either

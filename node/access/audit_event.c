@@ -75,7 +75,7 @@ static void put_user(struct line *line, const struct command_user_set *set)
     if ((set->what & USER_ADD_TOKEN) != 0) put_token(line, "added", user_token_id(set->hash));
 }
 
-/* Adds the fields of commands that change a user, the feature level or the cluster membership. */
+/* Adds the fields of commands that act on the cluster as a whole, such as a change to a user. */
 static void put_rest(struct line *line, const struct command *command)
 {
     switch (command->type) {
@@ -83,6 +83,10 @@ static void put_rest(struct line *line, const struct command *command)
     case COMMAND_USER_DELETE:
         put_name(line, "name", command->user_delete.name);
         put_token(line, "revoked", command->user_delete.token);
+        break;
+    case COMMAND_IMPORT:
+        put_number(line, "count", import_count(&command->import));
+        put_number(line, "dry_run", command->import.flags & IMPORT_DRY_RUN);
         break;
     case COMMAND_LEVEL: put_number(line, "level", command->level.level); break;
     case QUERY_CHANGE:

@@ -208,6 +208,11 @@ static enum node_exit force(struct disk *disk, const struct config *config)
         return NODE_EXIT_USAGE;
     }
     if (quorum_probe_check(config, &identity, &end.members, &err) != KTH_OK) return fail(&err);
+    if (!identity
+             .forced) { /* Otherwise the node has not run since an earlier --force-new-cluster. */
+        identity.replaced_id = identity.cluster_id;
+        identity.replaced_index = end.index;
+    }
     identity.cluster_id = cluster_id_after(identity.cluster_id, random_nonzero());
     identity.forced = true;
     identity.left_by = identity.diverged_index = 0;

@@ -269,6 +269,7 @@ static void update_readiness(struct replica *r)
     replica_log_event(r, 2, "event=leader_ready term=%llu applied=%llu",
                       (unsigned long long)r->role_term, (unsigned long long)r->applied_index);
     feature_level_bootstrap(r);
+    replaced_cluster_propose_split(r);
     if (r->options.on_role != NULL) r->options.on_role(r->options.context);
 }
 

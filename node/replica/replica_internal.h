@@ -24,6 +24,7 @@
 #include "node/replica/cluster/membership.h"
 #include "node/replica/cluster/node_fence.h"
 #include "node/replica/cluster/peer_table.h"
+#include "node/replica/cluster/replaced_cluster.h"
 #include "node/replica/failover/disk_health.h"
 #include "node/replica/failover/divergence.h"
 #include "node/replica/failover/election.h"
@@ -109,6 +110,7 @@ struct replica {
     bool hello_changed;
 
     struct node_fence fence;
+    struct replaced_cluster replaced;
     struct bootstrap bootstrap;
     uint64_t backup_digest;  /* Digest of the backup that was restored here, or 0. */
     uint64_t instance;       /* Instance id of the data directory. */

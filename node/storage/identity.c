@@ -14,8 +14,11 @@
 #define OFFSET_REJOIN     (SMALL_FILE_FIELDS + 18u)
 #define OFFSET_FORCED     (SMALL_FILE_FIELDS + 19u)
 #define OFFSET_INSTANCE   (SMALL_FILE_FIELDS + 24u)
-#define OFFSET_LEFT_BY    (SMALL_FILE_FIELDS + 32u) /* Older releases ignore this field. */
-#define OFFSET_DIVERGED   (SMALL_FILE_FIELDS + 40u)
+/* Older releases ignore the following fields. */
+#define OFFSET_LEFT_BY        (SMALL_FILE_FIELDS + 32u)
+#define OFFSET_DIVERGED       (SMALL_FILE_FIELDS + 40u)
+#define OFFSET_REPLACED_ID    (SMALL_FILE_FIELDS + 48u)
+#define OFFSET_REPLACED_INDEX (SMALL_FILE_FIELDS + 56u)
 
 static const struct small_format format = {.magic = "KTHNODE1", .version = DATA_FORMAT_VERSION};
 
@@ -60,6 +63,8 @@ enum kth_status identity_read(struct disk *disk, struct identity *identity_out, 
         .instance = get_u64(file.bytes + OFFSET_INSTANCE),
         .left_by = get_u64(file.bytes + OFFSET_LEFT_BY),
         .diverged_index = get_u64(file.bytes + OFFSET_DIVERGED),
+        .replaced_id = get_u64(file.bytes + OFFSET_REPLACED_ID),
+        .replaced_index = get_u64(file.bytes + OFFSET_REPLACED_INDEX),
     };
     return KTH_OK;
 }
@@ -86,6 +91,8 @@ enum kth_status identity_write(struct disk *disk, const struct identity *identit
     put_u64(file.bytes + OFFSET_INSTANCE, identity->instance);
     put_u64(file.bytes + OFFSET_LEFT_BY, identity->left_by);
     put_u64(file.bytes + OFFSET_DIVERGED, identity->diverged_index);
+    put_u64(file.bytes + OFFSET_REPLACED_ID, identity->replaced_id);
+    put_u64(file.bytes + OFFSET_REPLACED_INDEX, identity->replaced_index);
     small_file_seal(&file);
     return small_file_replace(disk, NAME, &file, err);
 }

@@ -33,6 +33,10 @@ struct identity {
     uint64_t left_by; /* Id of the cluster whose forced recovery fenced off this node, or 0. */
     /* Log index at which a majority had another state, which fenced off this node, or 0. */
     uint64_t diverged_index;
+    /* The cluster that the last forced recovery of this node replaced, or 0, and the index of the
+     * last log entry that the node inherited from that cluster. */
+    uint64_t replaced_id;
+    uint64_t replaced_index;
 };
 
 /* Returns true if @name is a log segment, a term and vote file, or a snapshot. */

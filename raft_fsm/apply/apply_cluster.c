@@ -1,4 +1,5 @@
-/* apply_cluster.c - Cluster-wide settings: the feature level and the state size limit.
+/* apply_cluster.c - Cluster-wide state: the feature level, the state size limit and the last forced
+ * recovery.
  *
  * A node applies a new feature level even if it does not support that level. The node must then
  * exit (see fsm_level()), because its state would diverge from the other nodes. */
@@ -34,4 +35,16 @@ void apply_room(struct fsm *fsm, const struct command *command, struct buffer *o
     }
     fsm->core.state_max_bytes = command->state_max.bytes;
     result_encode_status(out, command->type, KTH_OK, NULL);
+}
+
+void apply_split(struct fsm *fsm, const struct command *command, struct buffer *out)
+{
+    const struct command_split_point *split = &command->split;
+    if (!fsm_has(fsm, FEATURE_SPLITS)) {
+        result_encode_status(out, COMMAND_SPLIT, KTH_ERR_VERSION, WHY_LEVEL);
+        return;
+    }
+    fsm->core.split = (struct fsm_split){
+        .cluster_id = split->cluster_id, .wall_ms = split->wall_ms, .seq = split->seq};
+    result_encode_status(out, COMMAND_SPLIT, KTH_OK, NULL);
 }

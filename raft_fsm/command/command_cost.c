@@ -2,8 +2,9 @@
 #include "raft_fsm/command/command.h"
 #include "raft_fsm/command/layout.h"
 
-#define MOVE_STEPS 8u     /* The cost of moving one job. */
-#define LONG_STEPS 16384u /* The cost of scanning thousands of jobs, or of a full tick. */
+#define MOVE_STEPS        8u     /* The cost of moving one job. */
+#define LONG_STEPS        16384u /* The cost of scanning thousands of jobs, or of a full tick. */
+#define IMPORT_ITEM_BYTES 256u   /* The typical size of a small job in an import. */
 
 uint32_t command_steps(struct slice command)
 {
@@ -15,6 +16,7 @@ uint32_t command_steps(struct slice command)
     case COMMAND_BATCH_ADD:
         return get_u16(body + MEMBER_LEASE_BYTES + COMMAND_HEADER_BYTES) * MOVE_STEPS;
     case COMMAND_CLAIM: return get_u32(body + CLAIM_COUNT_MAX) * MOVE_STEPS;
+    case COMMAND_IMPORT: return (uint32_t)(command.size / IMPORT_ITEM_BYTES + 1) * MOVE_STEPS;
     case COMMAND_TICK: return LONG_STEPS;
     default: return command_info(type)->kind == COMMAND_KIND_LONG ? LONG_STEPS : MOVE_STEPS;
     }

@@ -44,7 +44,7 @@ enum {
     RECORD_BYTES = 154
 };
 
-#define RECORD_VERSION_NOW      1u
+#define RECORD_VERSION_FIRST    1u
 #define RECORD_CANCEL_REQUESTED 1u
 /* The size of an error without its reason: a u64 time, a u32 attempt and a u16 reason size. */
 #define ERROR_BYTES 14u
@@ -156,10 +156,10 @@ static uint8_t *put_bytes(uint8_t *at, struct kth_bytes bytes)
     return at + bytes.size;
 }
 
-static void put_fixed(uint8_t *at, const struct kth_job *job)
+static void put_fixed(uint8_t *at, const struct kth_job *job, uint8_t version)
 {
     memcpy(at + RECORD_MAGIC, record_magic, sizeof record_magic);
-    at[RECORD_VERSION] = RECORD_VERSION_NOW;
+    at[RECORD_VERSION] = version;
     at[RECORD_STATE] = job->state;
     at[RECORD_FLAGS] = job->cancel_requested ? RECORD_CANCEL_REQUESTED : 0;
     at[RECORD_ZERO] = 0;
@@ -192,14 +192,11 @@ static void put_fixed(uint8_t *at, const struct kth_job *job)
     at[RECORD_NOTE_SIZE] = (uint8_t)job->note.size;
 }
 
-enum kth_status kth_job_encode(const struct kth_job *job, void *to, size_t size, size_t *size_out)
+/* Writes the record of @job, which must be valid, at @begin. */
+static void put_record(uint8_t *begin, const struct kth_job *job, uint8_t version,
+                       struct slice extras)
 {
-    if (!job_is_valid(job)) return KTH_ERR_INVALID;
-    size_t size_needed = kth_job_encoded_size(job);
-    if (size < size_needed) return KTH_ERR_TOO_LARGE;
-
-    uint8_t *begin = to;
-    put_fixed(begin, job);
+    put_fixed(begin, job, version);
     uint8_t *at = put_bytes(begin + RECORD_BYTES, job->queue);
     at = put_bytes(at, job->worker);
     at = put_bytes(at, job->options);
@@ -222,10 +219,27 @@ enum kth_status kth_job_encode(const struct kth_job *job, void *to, size_t size,
         at[18] = past->to;
         at += HISTORY_BYTES;
     }
+    at = put_bytes(at, bytes_from(extras));
     put_u64(at, XXH3_64bits(begin, (size_t)(at - begin)));
-    KTH_ASSERT((size_t)(at + CHECKSUM_BYTES - begin) == size_needed);
+    KTH_ASSERT((size_t)(at + CHECKSUM_BYTES - begin) == kth_job_encoded_size(job) + extras.size);
+}
+
+enum kth_status kth_job_encode(const struct kth_job *job, void *to, size_t size, size_t *size_out)
+{
+    if (!job_is_valid(job)) return KTH_ERR_INVALID;
+    size_t size_needed = kth_job_encoded_size(job);
+    if (size < size_needed) return KTH_ERR_TOO_LARGE;
+    put_record(to, job, RECORD_VERSION_FIRST, slice_of(NULL, 0));
     *size_out = size_needed;
     return KTH_OK;
+}
+
+void job_record_put(struct buffer *to, const struct kth_job *job, uint8_t version,
+                    struct slice extras)
+{
+    if (!job_is_valid(job)) to->failed = true;
+    uint8_t *at = buffer_grow(to, kth_job_encoded_size(job) + extras.size);
+    if (at != NULL) put_record(at, job, version, extras);
 }
 
 static void get_fixed(const uint8_t *at, struct kth_job *job)
@@ -256,8 +270,8 @@ static void get_fixed(const uint8_t *at, struct kth_job *job)
     job->percent = at[RECORD_PERCENT];
 }
 
-/* Reads the variable-length part of a record. Returns false if the record is truncated or has
- * trailing bytes. */
+/* Reads the variable-length part of a record, up to the extras. Returns false if the record is
+ * truncated. */
 static bool read_variable(struct reader *reader, const uint8_t *fixed, struct kth_job *job)
 {
     if (job->error_count > KTH_ERRORS_MAX || job->history_count > KTH_HISTORY_MAX) return false;
@@ -279,17 +293,24 @@ static bool read_variable(struct reader *reader, const uint8_t *fixed, struct kt
         job->history[i].from = read_u8(reader);
         job->history[i].to = read_u8(reader);
     }
-    return reader_done(reader);
+    return !reader->failed;
 }
 
-enum kth_status kth_job_decode(const void *data, size_t size, struct kth_job *job_out)
+uint8_t job_record_version(struct slice record)
 {
-    const uint8_t *at = data;
+    return record.data[RECORD_VERSION];
+}
+
+enum kth_status job_record_read(struct slice record, uint8_t version_max, struct kth_job *job_out,
+                                struct reader *extras_out)
+{
+    const uint8_t *at = record.data;
+    size_t size = record.size;
     if (size <= RECORD_VERSION || memcmp(at, record_magic, sizeof record_magic) != 0) {
         return KTH_ERR_FORMAT;
     }
-    if (at[RECORD_VERSION] > RECORD_VERSION_NOW) return KTH_ERR_VERSION;
-    if (at[RECORD_VERSION] != RECORD_VERSION_NOW) return KTH_ERR_FORMAT;
+    if (at[RECORD_VERSION] > version_max) return KTH_ERR_VERSION;
+    if (at[RECORD_VERSION] < RECORD_VERSION_FIRST) return KTH_ERR_FORMAT;
     if (size < RECORD_BYTES + CHECKSUM_BYTES) return KTH_ERR_FORMAT;
     size_t checked = size - CHECKSUM_BYTES;
     if (get_u64(at + checked) != XXH3_64bits(at, checked)) return KTH_ERR_FORMAT;
@@ -301,6 +322,14 @@ enum kth_status kth_job_decode(const void *data, size_t size, struct kth_job *jo
     (void)read_slice(&reader, RECORD_BYTES);
     get_fixed(at, &job);
     if (!read_variable(&reader, at, &job) || !job_is_valid(&job)) return KTH_ERR_FORMAT;
+    if (at[RECORD_VERSION] == RECORD_VERSION_FIRST && !reader_done(&reader)) return KTH_ERR_FORMAT;
     *job_out = job;
+    *extras_out = reader;
     return KTH_OK;
+}
+
+enum kth_status kth_job_decode(const void *data, size_t size, struct kth_job *job_out)
+{
+    struct reader no_extras;
+    return job_record_read(slice_of(data, size), RECORD_VERSION_FIRST, job_out, &no_extras);
 }

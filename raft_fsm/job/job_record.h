@@ -21,11 +21,19 @@
  * appears in snapshots, but clients get "not found". */
 #define JOB_GONE 8u
 
-#define JOB_FLAG_DUE            1u  /* A retryable job whose backoff has elapsed. */
-#define JOB_FLAG_CANCEL_REQUEST 2u  /* An executing job whose worker has been asked to stop. */
-#define JOB_FLAG_KEY            4u  /* The job holds its unique key. Valid in any state. */
-#define JOB_FLAG_WAITS          8u  /* A scheduled job that waits for its dependencies. */
-#define JOB_FLAG_MEMBER         16u /* The job's options name a batch. Cleared on removal. */
+#define JOB_FLAGS(X)                                                                 \
+    X(DUE, 1)            /* A retryable job whose backoff has elapsed. */            \
+    X(CANCEL_REQUEST, 2) /* An executing job whose worker has been asked to stop. */ \
+    X(KEY, 4)            /* The job holds its unique key. Valid in any state. */     \
+    X(WAITS, 8)          /* A scheduled job that waits for its dependencies. */      \
+    X(MEMBER, 16)        /* The job's options name a batch. Cleared on removal. */
+
+enum job_flag {
+#define X(name, bit) JOB_FLAG_##name = bit,
+    JOB_FLAGS(X)
+#undef X
+};
+
 /* The flags that a job keeps when its state changes. */
 #define JOB_FLAGS_KEPT (JOB_FLAG_KEY | JOB_FLAG_MEMBER)
 

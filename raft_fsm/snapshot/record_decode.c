@@ -46,6 +46,23 @@ enum kth_status head_decode(struct slice fields, uint64_t level_max, struct head
     return KTH_OK;
 }
 
+enum kth_status split_record_restore(struct fsm *fsm, struct slice fields)
+{
+    struct fsm_split split = {.cluster_id = 0};
+    struct reader reader;
+    reader_init(&reader, fields);
+#define X(width, name) split.name = read_##width(&reader);
+    SPLIT_FIELDS(X)
+#undef X
+    if (!reader_done(&reader) || fsm->queues.records.used > 0) return KTH_ERR_FORMAT;
+    if (fsm->core.split.cluster_id != 0 || split.cluster_id == 0 ||
+        split.wall_ms > KTH_TIME_MS_MAX || !fsm_has(fsm, FEATURE_SPLITS)) {
+        return KTH_ERR_CORRUPT;
+    }
+    fsm->core.split = split;
+    return KTH_OK;
+}
+
 /* Returns true if the queue has not expired, or if it has expired and all its data except the name
  * was reset. */
 static bool expiry_is_valid(const struct queue *queue)

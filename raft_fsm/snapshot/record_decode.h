@@ -37,4 +37,7 @@ enum kth_status batch_decode_record(struct slice fields, uint64_t level, struct 
  * references to the queue and the session. */
 enum kth_status job_decode(struct slice fields, struct cow *cow, struct job *job_out);
 
+/* Decodes the record of the last forced recovery into @fsm. */
+enum kth_status split_record_restore(struct fsm *fsm, struct slice fields);
+
 #endif

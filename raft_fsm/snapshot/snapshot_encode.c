@@ -123,14 +123,14 @@ static uint8_t *next_u64(uint8_t *at, uint64_t v)
 
 /* Writes a record's size and type, followed by the @size bytes at @fixed. The caller must then
  * write the remaining @tail_size bytes of the record. */
-static void put_record(struct chunk_writer *writer, uint8_t type, const uint8_t *fixed, size_t size,
-                       size_t tail_size)
+static void put_record(struct chunk_writer *writer, enum record_type type, const uint8_t *fixed,
+                       size_t size, size_t tail_size)
 {
     uint8_t frame[RECORD_FRAME_BYTES];
     /* A restore would reject a larger record. */
     KTH_ASSERT(1 + size + tail_size <= RECORD_BYTES_MAX);
     put_u32(frame, (uint32_t)(1 + size + tail_size));
-    frame[4] = type;
+    frame[4] = (uint8_t)type;
     chunk_write(writer, frame, sizeof(frame));
     chunk_write(writer, fixed, size);
 }
@@ -157,6 +157,17 @@ static void put_state_max(struct chunk_writer *writer, uint64_t state_max_bytes)
     if (state_max_bytes == 0) return;
     put_u64(fixed, state_max_bytes);
     put_record(writer, RECORD_STATE_MAX, fixed, sizeof(fixed), 0);
+}
+
+static void put_split(struct chunk_writer *writer, const struct fsm_split *split)
+{
+    uint8_t fixed[sizeof(*split)];
+    uint8_t *at = fixed;
+    if (split->cluster_id == 0) return;
+#define X(width, name) at = next_##width(at, split->name);
+    SPLIT_FIELDS(X)
+#undef X
+    put_record(writer, RECORD_SPLIT, fixed, (size_t)(at - fixed), 0);
 }
 
 static void put_queue(struct chunk_writer *writer, uint64_t level, uint32_t slot,
@@ -353,6 +364,7 @@ enum kth_status fsm_snapshot_write(const struct fsm_snapshot *snapshot, fsm_snap
 
     put_head(&writer, snapshot);
     put_state_max(&writer, snapshot->core.state_max_bytes);
+    put_split(&writer, &snapshot->core.split);
     for (uint32_t slot = 0; slot < snapshot->queues.slot_count; slot++) {
         const struct queue *queue = frozen_pages_at(&snapshot->queues, slot);
         if (queue != NULL && queue->name_size != 0) {

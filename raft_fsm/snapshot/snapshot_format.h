@@ -32,36 +32,31 @@ _Static_assert(CHUNK_HEADER_BYTES + CHUNK_RAW_MAX + CHUNK_RAW_MAX / 255 + 16 <=
 
 static const uint8_t snapshot_magic[4] = {'K', 'S', 'N', 'P'};
 
-/* Record types. README.md gives their order in the stream. */
-#define RECORD_HEAD    1u /* Exactly one, first. */
-#define RECORD_QUEUE   2u /* In ascending order of queue numbers. */
-#define RECORD_SESSION 3u
-#define RECORD_JOB     4u
+/* The record types, in their order in the stream. README.md specifies each. */
+#define RECORD_TYPES(X)                                                                          \
+    X(HEAD, 1)       /* Exactly one. */                                                          \
+    X(STATE_MAX, 43) /* The u64 state size limit, if the cluster has set one. */                 \
+    X(SPLIT, 49)     /* SPLIT_FIELDS, after a forced recovery. */                                \
+    X(QUEUE, 2)      /* In ascending order of queue numbers. */                                  \
+    X(PAUSE, 45)     /* A pause_result for the preceding queue, if one was recorded. */          \
+    X(SESSION, 3)                                                                                \
+    /* The u8 renewal flag and u8 control request of the preceding session, if either is set. */ \
+    X(SESSION_CONTROL, 44)                                                                       \
+    X(JOB, 4)                                                                                    \
+    X(SCHEDULE, 40)                                                                              \
+    X(BATCH, 50)                                                                                 \
+    X(EVENTS, 41)     /* Up to EVENTS_PER_RECORD events, oldest first. */                        \
+    X(TOMBSTONES, 42) /* Up to TOMBSTONES_PER_RECORD tombstones, oldest first. */                \
+    X(USER, 60)       /* See user_record.h. */
 
-/* Follows the record of a session that has automatic renewal or a pending control request. Holds
- * the u8 renewal flag and the u8 control request. */
-#define RECORD_SESSION_CONTROL       44u
+enum record_type {
+#define X(name, number) RECORD_##name = number,
+    RECORD_TYPES(X)
+#undef X
+};
+
 #define RECORD_SESSION_CONTROL_BYTES 2u
-
-/* Follows the record of a queue for which the pausing user and the reason were recorded. Holds an
- * encoded pause_result. */
-#define RECORD_PAUSE 45u
-
-#define RECORD_SCHEDULE 40u
-#define RECORD_EVENTS   41u /* Up to EVENTS_PER_RECORD events, oldest first. */
-
-#define RECORD_BATCH 50u /* After the schedules and before the events. */
-
-/* Follows the events. Each record holds up to TOMBSTONES_PER_RECORD tombstones, oldest first. */
-#define RECORD_TOMBSTONES 42u
-
-/* Follows the head record if the cluster has set a state size limit. Holds the limit in bytes as a
- * u64. */
-#define RECORD_STATE_MAX       43u
-#define RECORD_STATE_MAX_BYTES 8u
-
-/* One record per user, at the end of the stream. See user_record.h. */
-#define RECORD_USER 60u
+#define RECORD_STATE_MAX_BYTES       8u
 
 #define EVENTS_PER_RECORD 256u
 #define EVENT_BYTES       (EVENT_WORDS * 8)
@@ -90,6 +85,12 @@ static const uint8_t snapshot_magic[4] = {'K', 'S', 'N', 'P'};
     X(u64, failed)          \
     X(u64, expired)         \
     X(u64, level)
+
+#define SPLIT_FIELDS(X) \
+    X(u64, cluster_id)  \
+    X(u64, wall_ms)     \
+    X(u64, seq)         \
+    X(u64, forgets_ms)
 
 #define HEAD_OPTION_FIELDS(X) \
     X(u32, jobs_max)          \

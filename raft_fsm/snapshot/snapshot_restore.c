@@ -328,6 +328,7 @@ static enum kth_status restore_record(struct fsm_restore *restore, uint8_t type,
     switch (type) {
     case RECORD_HEAD: return restore_head(restore, fields);
     case RECORD_STATE_MAX: return restore_state_max(restore->fsm, fields);
+    case RECORD_SPLIT: return split_record_restore(restore->fsm, fields);
     case RECORD_QUEUE: return restore_queue(restore, fields);
     case RECORD_PAUSE: return restore_pause(restore, fields);
     case RECORD_SESSION: return restore_session(restore, fields);

@@ -27,6 +27,16 @@
 /* The number of 8-byte words of struct fsm_core that release 0.1.0 hashed. See base/word_hash.h. */
 #define CORE_WORDS 15u
 
+/* The last forced recovery; see split.h. All zero if there was none. */
+struct fsm_split {
+    uint64_t cluster_id; /* The cluster that this one replaced. */
+    uint64_t wall_ms; /* The wall clock and the last job's seq at the end of the inherited log. */
+    uint64_t seq;
+    /* The lease-clock time from which the id of a job that was stored after the split may have been
+     * forgotten. 0 while no such job has been removed, and 1 if that time has come. */
+    uint64_t forgets_ms;
+};
+
 struct fsm_core {
     uint64_t index;
     uint64_t wall_ms; /* Each replicated clock holds the highest value seen so far. */
@@ -48,6 +58,7 @@ struct fsm_core {
     /* The state size limit that the cluster has set (see fsm_state_max()). 0 if no limit was set,
      * which is always the case at feature level 1. */
     uint64_t state_max_bytes;
+    struct fsm_split split;
 };
 
 _Static_assert(OFFSET_AFTER(struct fsm_core, level) == CORE_WORDS * 8,

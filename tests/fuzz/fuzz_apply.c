@@ -71,10 +71,26 @@ static void make_entry(struct run *run, struct reader *input, uint8_t control, s
     change(input, entry, control % 4 == 3 ? 1 + control / 4 % 3 : 0);
 }
 
+/* Returns true if @entry imports jobs or records a split. The model has neither, and fuzz_import.c
+ * covers both. */
+static bool is_unmodeled(struct slice entry)
+{
+    struct entry_header header;
+    struct reader stream;
+    struct slice command;
+    if (entry_decode(entry, &header, &stream) != KTH_OK) return false;
+    while (command_split(&stream, &command) == KTH_OK) {
+        uint16_t type = command_type_peek(command);
+        if (type == COMMAND_IMPORT || type == COMMAND_SPLIT) return true;
+    }
+    return false;
+}
+
 static void apply(struct run *run, struct reader *input, uint8_t control)
 {
     struct buffer *entry = &run->log[run->steps++];
     make_entry(run, input, control, entry);
+    if (is_unmodeled(buffer_slice(entry))) buffer_clear(entry);
     buffer_clear(&run->results);
     buffer_clear(&run->expected);
     enum kth_status status = fsm_apply(run->fsm, run->steps, buffer_slice(entry), &run->results);

@@ -38,6 +38,8 @@ enum kth_status bootstrap_driver_store(struct replica *r, bool founding, struct 
         .rejoin = r->rejoin,
         .left_by = r->fence.by,
         .diverged_index = r->fence.diverged_index,
+        .replaced_id = r->replaced.cluster_id,
+        .replaced_index = r->replaced.index,
     };
     return identity_write(r->options.disk, &identity, err);
 }
@@ -289,6 +291,7 @@ enum kth_status bootstrap_driver_open(struct replica *r, struct error *err)
     r->instance = identity.instance;
     r->joining = identity.joining;
     node_fence_load(r, identity.left_by, identity.diverged_index);
+    r->replaced = (struct replaced_cluster){identity.replaced_id, identity.replaced_index};
     uint32_t wanted = r->members.count;
     if (!identity.founding) r->members.count = 0; /* The members setting no longer applies. */
     r->bootstrap.cluster_id = identity.cluster_id;

@@ -1,6 +1,7 @@
 /* transition_remove.c - Removes finished jobs. */
 #include "raft_fsm/state/idle_queues.h"
 #include "raft_fsm/state/job/job_move.h"
+#include "raft_fsm/state/split.h"
 #include "raft_fsm/state/transition.h"
 #include "raft_fsm/state/transition_batch.h"
 #include "raft_fsm/state/transition_dependency.h"
@@ -33,6 +34,7 @@ void transition_remove(struct fsm *fsm, uint32_t slot)
     idle_queue_job_removed(fsm, job->queue);
     if ((job->flags & JOB_FLAG_KEY) != 0) keys_drop(fsm, slot, job);
     if ((job->flags & JOB_FLAG_MEMBER) != 0) batch = transition_batch_unlist(fsm, slot);
+    split_on_removed(fsm, job);
     job_free_blobs(job, &fsm->cow);
     leave_tombstone(fsm, slot, job);
     if (batch != SLOT_NONE) transition_batch_settle(fsm, batch);
@@ -40,6 +42,6 @@ void transition_remove(struct fsm *fsm, uint32_t slot)
 
 void transition_forget(struct fsm *fsm, uint32_t slot)
 {
-    (void)move_leave(fsm, slot);
+    split_on_forgotten(fsm, move_leave(fsm, slot));
     job_table_remove(&fsm->jobs, slot);
 }

@@ -107,6 +107,7 @@ static bool ask_for_one(struct buffer *to, uint16_t type, uint64_t n, struct sli
     case QUERY_WAIT: command_encode_query_wait(to, &wait); return true;
     case QUERY_BATCH: command_encode_query_batch(to, &batch); return true;
     case QUERY_JOB: command_encode_query_job(to, &job); return true;
+    case QUERY_EXPORT: command_encode_query_export(to, &(struct query_export){job.id}); return true;
     case QUERY_JOBS: command_encode_query_jobs(to, &jobs); return true;
     case QUERY_DEAD: command_encode_query_dead(to, &dead); return true;
     case QUERY_EVENTS: command_encode_query_events(to, &events); return true;
@@ -177,7 +178,7 @@ TEST(what_may_not_be_seen_is_answered_as_what_is_not_there)
         assert_false(slice_equal(ask(fx, &as), buffer_slice(&unknown)));
         asked++;
     }
-    assert_int_equal(asked, 14);
+    assert_int_equal(asked, 15);
     buffer_release(&unknown);
 }
 

@@ -28,6 +28,7 @@ static const struct expected {
     {COMMAND_SCHEDULE_RUN, "command=schedule_run schedule="},
     {COMMAND_BATCH_DELETE, "command=batch_delete batch="},
     {COMMAND_BATCH_CANCEL, "command=batch_cancel batch="},
+    {COMMAND_IMPORT, "command=import count=1 dry_run=0"},
     {COMMAND_LEVEL, "command=level level="},
     {COMMAND_USER_SET, "command=user_set name="},
     {COMMAND_USER_DELETE, "command=user_delete name="},

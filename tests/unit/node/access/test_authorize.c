@@ -48,6 +48,7 @@ static const struct expected {
     {COMMAND_BATCH_DELETE, "...y", "...h", "...y"},
     {COMMAND_BATCH_ADD, ".y..", "....", ".y.."},
     {COMMAND_BATCH_CANCEL, "...y", "...h", "...y"},
+    {COMMAND_IMPORT, "....", "....", "...."},
     {COMMAND_LEVEL, "....", "....", "...."},
     {COMMAND_USER_SET, "....", "....", "...."},
     {COMMAND_USER_DELETE, "....", "....", "...."},
@@ -58,6 +59,7 @@ static const struct expected {
     {QUERY_USERS, "yyyy", "yyyy", "yyyy"},
     /* These may be asked; what they see is for the state machine to leave out. */
     {QUERY_JOB, "y.yy", "y.yy", "y.yy"},
+    {QUERY_EXPORT, "y.yy", "y.yy", "y.yy"},
     {QUERY_WAIT, "yy.y", "yy.y", "yy.y"},
     {QUERY_JOBS, "y..y", "y..y", "y..y"},
     {QUERY_QUEUES, "y..y", "y..y", "y..y"},
@@ -84,6 +86,7 @@ static const struct expected {
     {QUERY_CLAIMERS, "y..y", "y..y", "y..y"},
     /* Not even an administrator proposes these. */
     {COMMAND_TICK, "....", "....", "...."},
+    {COMMAND_SPLIT, "....", "....", "...."},
     {COMMAND_STATE_MAX, "....", "....", "...."},
     {COMMAND_SCHEDULE_FIRE, "....", "....", "...."},
 };
@@ -288,8 +291,8 @@ TEST(who_has_cluster_may_all_but_a_leaders_part)
     for (size_t i = 0; i < sizeof(matrix) / sizeof(*matrix); i++) {
         struct sample sample;
         uint16_t type = matrix[i].type;
-        bool nobody =
-            type == COMMAND_TICK || type == COMMAND_STATE_MAX || type == COMMAND_SCHEDULE_FIRE;
+        bool nobody = type == COMMAND_TICK || type == COMMAND_STATE_MAX || type == COMMAND_SPLIT ||
+                      type == COMMAND_SCHEDULE_FIRE;
         sample_make(&sample, type);
         assert_int_equal(ask("cluster", &sample, NULL), nobody ? '.' : 'y');
         sample_release(&sample);
@@ -501,7 +504,7 @@ static const char *const texts[] = {
     "reason", "note",       "worker",      "filter.worker", "error",        "filter.error",
     "cursor", "cron",       "zone",        "tag",           "text",         "search.worker",
     "by",     "search.tag", "search.text", "search.error",  "search.cursor"};
-static const char *const of_cluster[] = {"user_delete", "query_change"};
+static const char *const of_cluster[] = {"user_delete", "query_change", "import"};
 
 static bool is_one_of(const char *const *list, size_t count, const char *word)
 {

@@ -51,6 +51,9 @@
     X(change)               \
     X(queue_set)            \
     X(queue_pause)          \
+    X(import)               \
+    X(split)                \
+    X(query_export)         \
     X(query_pause)          \
     X(queue_delete)         \
     X(queue_purge)          \
@@ -98,6 +101,8 @@
     X(result_stats)        \
     X(result_cluster)      \
     X(result_queue)        \
+    X(result_export)       \
+    X(result_import)       \
     X(result_pause)        \
     X(result_purge)        \
     X(result_dead)         \

@@ -6,6 +6,15 @@
 #include "tests/support/prng.h"
 #include "tests/support/test.h"
 
+/* Reads the result of an import of two jobs. */
+static bool import_result_read(struct reader *body)
+{
+    struct import_row first;
+    struct import_row second;
+    (void)read_u64(body);
+    return import_row_next(body, &first) && import_row_next(body, &second) && reader_done(body);
+}
+
 /* Decodes a whole result to its last byte. False: something in it does not hold. */
 static bool decode_whole(struct slice result)
 {
@@ -65,6 +74,8 @@ static bool decode_whole(struct slice result)
         }
         (void)read_slice16(&body);
         break;
+    case QUERY_EXPORT: return job_export_decode(header.body, &(struct job_export){0}) == KTH_OK;
+    case COMMAND_IMPORT: return import_result_read(&body);
     case QUERY_PAUSE: return pause_result_decode(header.body, &pause) == KTH_OK;
     case QUERY_QUEUE: return queue_result_decode(header.body, &one) == KTH_OK;
     case COMMAND_DEAD: return dead_result_decode(header.body, &dead) == KTH_OK;

@@ -1,0 +1,300 @@
+/* apply_import.c - Stores jobs that another cluster exported, and records a forced recovery.
+ *
+ * A record is untrusted, and describes a job that may be impossible here: the job may be executing,
+ * belong to a batch, or want a unique key that is taken. The import therefore first adapts a copy of
+ * the record, and changes the state only if the adapted job can be stored. */
+#include "raft_fsm/apply/commands.h"
+#include "raft_fsm/apply/merge.h"
+#include "raft_fsm/command/job_compare.h"
+#include "raft_fsm/command/job_options.h"
+#include "raft_fsm/command/layout.h"
+#include "raft_fsm/state/transition_dependency.h"
+#include "raft_fsm/state/transition_import.h"
+#include "raft_fsm/state/transition_keys.h"
+#include "raft_fsm/state/transition_queue.h"
+#include "raft_fsm/state/transition_tombstone.h"
+
+#define ERROR_INTERRUPTED "the attempt was running when the job was exported"
+
+_Static_assert(KTH_LEASE_MS_MIN == 1000 && KTH_LEASE_MS_MAX == 86400000, "texts");
+
+/* A job that is being imported. */
+struct arrival {
+    struct job_export export;
+    enum import_outcome outcome;
+    uint64_t now; /* The wall clock. */
+};
+
+static struct slice slice_from(struct kth_bytes bytes)
+{
+    return slice_of(bytes.data, bytes.size);
+}
+
+static struct import_row rejection(enum kth_status status, const char *why)
+{
+    return (struct import_row){.status = (uint16_t)status, .text = slice_text(why)};
+}
+
+/* --- Validation --- */
+
+/* Removes the enqueue event, which a stored job derives from its enqueue time. */
+static void drop_enqueue_event(struct kth_job *job)
+{
+    if (job->history_count == 0 || job->history[0].from != 0) return;
+    job->history_count--;
+    memmove(job->history, job->history + 1, job->history_count * sizeof(*job->history));
+}
+
+/* Returns an error message for a value that a job record can hold but a stored job cannot. */
+static const char *job_error(const struct kth_job *job)
+{
+    const uint64_t time_max = KTH_TIME_MS_MAX + KTH_DELAY_MS_MAX;
+    if (job->lease_ms != 0 &&
+        (job->lease_ms < KTH_LEASE_MS_MIN || job->lease_ms > KTH_LEASE_MS_MAX)) {
+        return "lease_ms is out of range; it must be 1000 to 86400000, or 0 for the default";
+    }
+    if (job->args_raw != 0 && job->args.size >= job->args_raw) {
+        return "compressed args must be smaller than the uncompressed args";
+    }
+    if (job->scheduled_at_ms > time_max || job->available_at_ms > time_max) {
+        return "the job is scheduled for a time after the year 9999";
+    }
+    for (uint32_t i = 0; i < job->history_count; i++) {
+        const struct kth_job_history *past = &job->history[i];
+        if (past->event > KTH_EVENT_CHANGED || past->from == 0) {
+            return "the job's history has an event that this release does not support";
+        }
+    }
+    return NULL;
+}
+
+/* --- Adapting the job --- */
+
+static bool is_finished(const struct kth_job *job)
+{
+    return job->state >= KTH_JOB_COMPLETED;
+}
+
+/* Moves the job to state @to and appends the event to its history. */
+static void record(struct arrival *arrival, uint8_t event, uint8_t to)
+{
+    struct kth_job *job = &arrival->export.job;
+    if (job->history_count == KTH_HISTORY_MAX) {
+        job->history_count--;
+        memmove(job->history, job->history + 1, job->history_count * sizeof(*job->history));
+        if (job->history_dropped < UINT32_MAX) job->history_dropped++;
+    }
+    job->history[job->history_count++] = (struct kth_job_history){
+        .at_ms = arrival->now, .event = event, .from = job->state, .to = to};
+    job->state = to;
+}
+
+static void add_error(struct arrival *arrival, const char *reason)
+{
+    struct kth_job *job = &arrival->export.job;
+    if (job->error_count == KTH_ERRORS_MAX) {
+        job->error_count--;
+        memmove(job->errors, job->errors + 1, job->error_count * sizeof(*job->errors));
+        if (job->errors_dropped < UINT32_MAX) job->errors_dropped++;
+    }
+    job->errors[job->error_count++] = (struct kth_job_error){
+        .at_ms = arrival->now, .attempt = job->attempts, .reason = {reason, strlen(reason)}};
+}
+
+/* Ends the attempt of an executing job. The attempt counts, because its outcome is unknown. */
+static void end_attempt(struct arrival *arrival)
+{
+    struct kth_job *job = &arrival->export.job;
+    if (job->attempts < UINT32_MAX) job->attempts++;
+    bool was_last = job->max_attempts != 0 && job->attempts >= job->max_attempts;
+    bool ends = was_last || job->cancel_requested;
+    record(arrival, KTH_EVENT_SESSION_LOST, ends ? KTH_JOB_CANCELLED : KTH_JOB_AVAILABLE);
+    add_error(arrival, ERROR_INTERRUPTED);
+    if (ends) arrival->outcome = job->cancel_requested ? IMPORT_FINISHED : IMPORT_LAST_ATTEMPT;
+}
+
+static void cancel(struct arrival *arrival, enum import_outcome outcome)
+{
+    record(arrival, KTH_EVENT_CANCELLED, KTH_JOB_CANCELLED);
+    if (outcome == IMPORT_HELD) add_error(arrival, IMPORT_ERROR_HELD);
+    arrival->outcome = outcome;
+}
+
+/* Narrows `waits_for` to the dependencies that are unmet here, and cancels the job if one of them
+ * has failed and was removed. Returns false if a dependency is unknown. */
+static bool link_dependencies(const struct fsm *fsm, struct arrival *arrival)
+{
+    struct job_export *export = &arrival->export;
+    struct slice options = slice_from(export->job.options);
+    struct job_after after;
+    bool has_failed = false;
+    if (export->waits_for == 0 || !job_after_find(options, &after)) return true;
+    for (uint32_t i = 0; i < after.count; i++) {
+        struct kth_id id = job_after_at(&after, i);
+        struct tombstone removed;
+        if ((export->waits_for >> i & 1) == 0) continue;
+        if (!id_is_known(fsm, &id)) return false;
+        if (tombstone_find(fsm, &id, &removed) && removed.end != JOB_END_COMPLETE)
+            has_failed = true;
+    }
+    export->waits_for &= transition_dependency_pending(fsm, options);
+    if (has_failed && after.failed != JOB_AFTER_RUN) {
+        cancel(arrival, IMPORT_FINISHED);
+    } else if (export->waits_for != 0) {
+        export->job.state = KTH_JOB_SCHEDULED;
+    }
+    return true;
+}
+
+/* Decides whether the job holds its unique key. Returns false if the job should hold the key, but
+ * another job does. */
+static bool settle_key(const struct fsm *fsm, struct arrival *arrival)
+{
+    struct job_export *export = &arrival->export;
+    const struct kth_job *job = &export->job;
+    struct job_unique unique;
+    if (!job_unique_find(slice_from(job->options), &unique)) {
+        export->holds_key = false;
+    } else if (unique.until == KTH_UNIQUE_DONE) {
+        export->holds_key = !is_finished(job);
+    } else if (unique.until == KTH_UNIQUE_SPAN) {
+        if (arrival->now - job->inserted_at_ms >= unique.span_ms) export->holds_key = false;
+    } else if (job->state != KTH_JOB_SCHEDULED && job->state != KTH_JOB_AVAILABLE) {
+        export->holds_key = false;
+    }
+    if (!export->holds_key) return true;
+    if (keys_holder(fsm, &unique, slice_from(job->queue)) == SLOT_NONE) return true;
+    export->holds_key = false;
+    if (arrival->outcome == IMPORT_STORED) arrival->outcome = IMPORT_WITHOUT_KEY;
+    return false;
+}
+
+/* Copies the job's options to @memory without its batch, which no dump contains. Also leaves out
+ * the unique key unless @keeps_key is set. */
+static void trim_options(struct kth_job *job, bool keeps_key, struct buffer *memory)
+{
+    struct slice options = slice_from(job->options);
+    if (options.size == 0) return;
+    for (unsigned kind = 1; kind <= JOB_OPTION_TRACE; kind++) {
+        bool is_key = kind == JOB_OPTION_UNIQUE || kind == JOB_OPTION_NAMESPACE;
+        if (kind == JOB_OPTION_BATCH || (is_key && !keeps_key)) continue;
+        job_option_copy(memory, options, (enum job_option)kind);
+    }
+    KTH_ASSERT(!memory->failed); /* Abort instead of diverging if out of memory. */
+    job->options = (struct kth_bytes){.data = memory->data, .size = memory->size};
+}
+
+/* Returns the content hash of an enqueue of @job, for a record that does not have the hash. */
+static uint64_t content_hash_of(const struct fsm *fsm, const struct kth_job *job)
+{
+    const struct job_spec spec = {
+        .queue = slice_from(job->queue),
+        .worker = slice_from(job->worker),
+        .args = slice_from(job->args),
+        .args_raw = job->args_raw,
+        .options = job_options_content(slice_from(job->options)),
+        .priority = job->priority,
+        .max_attempts = job->max_attempts,
+        .lease_ms = job->lease_ms,
+    };
+    const size_t content_at = COMMAND_HEADER_BYTES + ITEMS_AT + KTH_ID_BYTES;
+    struct buffer enqueue;
+    buffer_init(&enqueue, KTH_COMMAND_BYTES_MAX);
+    command_encode_enqueue(&enqueue, &spec, 1);
+    KTH_ASSERT(!enqueue.failed); /* Abort instead of diverging if out of memory. */
+    struct slice content = slice_of(enqueue.data + content_at, enqueue.size - content_at);
+    uint64_t hash = job_compare_hash(content, fsm->core.level);
+    buffer_release(&enqueue);
+    return hash;
+}
+
+/* Gives the job the state in which it will be stored. Returns false if the job must be rejected
+ * because a dependency is unknown. */
+static bool adapt_state(const struct fsm *fsm, const struct merge *merge, uint8_t flags,
+                        struct arrival *arrival)
+{
+    struct kth_job *job = &arrival->export.job;
+    arrival->outcome = is_finished(job) ? IMPORT_FINISHED : IMPORT_STORED;
+    if (job->inserted_at_ms == 0 || job->inserted_at_ms > arrival->now) {
+        job->inserted_at_ms = arrival->now;
+    }
+    if (job->state == KTH_JOB_EXECUTING) end_attempt(arrival);
+    if (!is_finished(job) && merge->is_merge && merge->holds) cancel(arrival, IMPORT_HELD);
+    if (!is_finished(job) && !link_dependencies(fsm, arrival)) {
+        if (!merge->is_merge || (flags & IMPORT_HOLD_ORPHANS) == 0) return false;
+        cancel(arrival, IMPORT_HELD);
+    }
+    if (is_finished(job)) arrival->export.waits_for = 0;
+    return true;
+}
+
+/* --- Storing the job --- */
+
+static struct import_row store(struct fsm *fsm, struct arrival *arrival, bool is_dry_run)
+{
+    struct job_export *export = &arrival->export;
+    struct slice name = slice_from(export->job.queue);
+    uint32_t queue = queue_table_find(&fsm->queues, name);
+    const char *why = job_count_error(fsm);
+    if (why != NULL) return rejection(KTH_ERR_LIMIT, why);
+    why = state_size_error(fsm,
+                           transition_import_cost(export) + (queue == SLOT_NONE ? QUEUE_COST : 0));
+    if (why != NULL) return rejection(KTH_ERR_MEMORY, why);
+    enum kth_status status = queue == SLOT_NONE ? queue_check_capacity(fsm, &why) : KTH_OK;
+    if (status != KTH_OK) return rejection(status, why);
+    if (!is_dry_run) {
+        if (export->content_hash == 0) export->content_hash = content_hash_of(fsm, &export->job);
+        transition_import(fsm, export,
+                          queue != SLOT_NONE ? queue : transition_queue_add(fsm, name));
+    }
+    return (struct import_row){.outcome = (uint8_t)arrival->outcome};
+}
+
+static struct import_row import_one(struct fsm *fsm, const struct command_import *import,
+                                    const struct import_item *item)
+{
+    struct arrival arrival = {.now = fsm->core.wall_ms};
+    struct kth_job *job = &arrival.export.job;
+    enum kth_status status = job_export_decode(item->record, &arrival.export);
+    if (status != KTH_OK) {
+        return rejection(status, status == KTH_ERR_VERSION
+                                     ? "the job uses a feature that this release does not support"
+                                     : "the job's record is damaged or has an invalid field");
+    }
+    drop_enqueue_event(job);
+    const char *why = job_error(job);
+    if (why != NULL) return rejection(KTH_ERR_INVALID, why);
+    const struct merge merge = merge_of(fsm, import, item->source);
+    if (merge_skips(fsm, &merge, &arrival.export, &arrival.outcome)) {
+        return (struct import_row){.outcome = (uint8_t)arrival.outcome};
+    }
+    if (!adapt_state(fsm, &merge, import->flags, &arrival)) {
+        return rejection(KTH_ERR_NOT_FOUND,
+                         "a dependency was not found: it never existed or was removed");
+    }
+    struct buffer options;
+    buffer_init(&options, KTH_OPTIONS_MAX);
+    trim_options(job, settle_key(fsm, &arrival), &options);
+    struct import_row row = store(fsm, &arrival, (import->flags & IMPORT_DRY_RUN) != 0);
+    buffer_release(&options);
+    return row;
+}
+
+void apply_import(struct fsm *fsm, const struct command *command, struct buffer *out)
+{
+    struct reader items;
+    struct import_item item;
+    if (!fsm_has(fsm, FEATURE_IMPORTS)) {
+        result_encode_status(out, COMMAND_IMPORT, KTH_ERR_VERSION, WHY_LEVEL);
+        return;
+    }
+    size_t begin = result_begin(out, COMMAND_IMPORT);
+    buffer_put_u64(out, fsm->core.split.cluster_id);
+    reader_init(&items, command->import.items);
+    while (import_next(&items, &item)) {
+        const struct import_row row = import_one(fsm, &command->import, &item);
+        import_row_encode(out, &row);
+        fsm_step(fsm, FSM_MOVE_STEPS);
+    }
+    result_end(out, begin);
+}

@@ -1,0 +1,134 @@
+#include "raft_fsm/state/transition_import.h"
+
+#include "raft_fsm/job/job_errors.h"
+#include "raft_fsm/job/job_history.h"
+#include "raft_fsm/state/job/job_move.h"
+#include "raft_fsm/state/transition_dependency.h"
+#include "raft_fsm/state/transition_event.h"
+#include "raft_fsm/state/transition_keys.h"
+
+/* An upper bound for what a job's four blobs cost besides their contents. */
+#define BLOBS_COST_MAX 128u
+
+static struct slice slice_from(struct kth_bytes bytes)
+{
+    return slice_of(bytes.data, bytes.size);
+}
+
+static struct job_payload payload_of(const struct kth_job *from)
+{
+    return (struct job_payload){
+        .worker = slice_from(from->worker),
+        .options = slice_from(from->options),
+        .args = slice_from(from->args),
+        .args_raw = from->args_raw,
+    };
+}
+
+uint64_t transition_import_cost(const struct job_export *export)
+{
+    const struct kth_job *from = &export->job;
+    struct job_payload payload = payload_of(from);
+    uint64_t cost = JOB_FIXED_COST + BLOBS_COST_MAX + job_payload_size(&payload);
+    cost += from->result.size + (from->history_count + 3) * sizeof(struct job_event);
+    for (uint32_t i = 0; i < from->error_count; i++) {
+        cost += JOB_ERROR_BYTES + from->errors[i].reason.size;
+    }
+    for (uint64_t waits = export->waits_for; waits != 0; waits &= waits - 1) {
+        cost += JOB_WAITS_COST;
+    }
+    return cost;
+}
+
+static void copy_past(struct fsm *fsm, struct job *job, const struct kth_job *from)
+{
+    for (uint32_t i = 0; i < from->error_count; i++) {
+        const struct kth_job_error *error = &from->errors[i];
+        job_errors_add(job, &fsm->cow, error->at_ms, error->attempt, slice_from(error->reason));
+    }
+    job->errors_dropped = from->errors_dropped;
+    for (uint32_t i = 0; i < from->history_count; i++) {
+        const struct kth_job_history *past = &from->history[i];
+        const struct job_event event = {.at_ms = past->at_ms,
+                                        .who = past->who,
+                                        .event = past->event,
+                                        .from = past->from,
+                                        .to = past->to};
+        job_history_add(job, &fsm->cow, &event);
+    }
+    /* Events are dropped only from a full history, and the enqueue event is the first to go. */
+    if (from->history_count == KTH_HISTORY_MAX && from->history_dropped > 0) {
+        uint64_t total = (uint64_t)from->history_dropped - 1 + KTH_HISTORY_MAX;
+        job->history_total = total < UINT32_MAX ? (uint32_t)total : UINT32_MAX;
+    }
+}
+
+/* Gives a job that has run a lease token that no worker holds, so that every report from a worker
+ * of the other cluster is fenced. */
+static void copy_last_lease(struct fsm *fsm, struct job *job, const struct kth_job *from)
+{
+    bool completed = from->state == KTH_JOB_COMPLETED;
+    if (!completed && from->token == 0 && from->attempts == 0) return;
+    job->token = ++fsm->core.token;
+    job->end = completed ? JOB_END_COMPLETE : JOB_END_LOST;
+    job->started_ms =
+        from->started_at_ms < fsm->core.wall_ms ? from->started_at_ms : fsm->core.wall_ms;
+}
+
+/* Sets the time and the flags that decide when the job can be claimed. */
+static void set_availability(struct job *job, const struct job_export *export, uint64_t now)
+{
+    job->available_ms = export->job.available_at_ms;
+    bool is_due = job->available_ms <= now;
+    if (export->waits_for != 0) {
+        job->flags |= JOB_FLAG_WAITS;
+        job->waits_for = export->waits_for;
+        if (is_due) job->available_ms = 0;
+        return;
+    }
+    if (job->state == KTH_JOB_RETRYABLE && is_due) job->flags |= JOB_FLAG_DUE;
+    if (job_is_finished(job)) {
+        job->finished_ms = now;
+    } else if (job->available_ms == 0 || (job->state == KTH_JOB_AVAILABLE && !is_due)) {
+        job->available_ms = now;
+    }
+}
+
+static uint32_t or_else(uint32_t value, uint32_t otherwise)
+{
+    return value != 0 ? value : otherwise;
+}
+
+void transition_import(struct fsm *fsm, const struct job_export *export, uint32_t queue)
+{
+    const struct kth_job *from = &export->job;
+    const struct kth_queue_settings *settings = &queue_at(&fsm->queues, queue)->settings;
+    uint32_t slot = job_table_add(&fsm->jobs, &from->id);
+    struct job *job = pages_edit(&fsm->jobs.records, slot);
+    job->seq = ++fsm->core.seq;
+    job->content_hash = export->content_hash;
+    job->inserted_ms = from->inserted_at_ms;
+    job->scheduled_ms = from->scheduled_at_ms;
+    job->queue = queue;
+    job->lease_ms = or_else(from->lease_ms, or_else(settings->lease_ms, KTH_LEASE_MS_DEFAULT));
+    job->priority = from->priority;
+    job->attempts = from->attempts;
+    job->max_attempts = (uint16_t)or_else(from->max_attempts,
+                                          or_else(settings->max_attempts, KTH_ATTEMPTS_DEFAULT));
+    job->state = from->state;
+    struct job_payload payload = payload_of(from);
+    job_set_payload(job, &fsm->cow, &payload);
+    if (job->state == KTH_JOB_COMPLETED) job_set_result(job, &fsm->cow, slice_from(from->result));
+    copy_past(fsm, job, from);
+    copy_last_lease(fsm, job, from);
+    set_availability(job, export, fsm->core.wall_ms);
+    if (export->holds_key) keys_take(fsm, slot, job, false);
+    fsm->core.enqueued++;
+    move_observe(fsm, job, KTH_EVENT_ENQUEUED, job->state, slice_of(NULL, 0));
+    transition_event(fsm, job, KTH_EVENT_ENQUEUED, 0, job->state);
+    move_enter(fsm, slot, job);
+    if (export->waits_for != 0) {
+        bool all_there = transition_dependency_index(fsm, slot);
+        KTH_ASSERT(all_there);
+    }
+}

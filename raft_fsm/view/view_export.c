@@ -1,0 +1,44 @@
+/* view_export.c - The query that returns a job with everything that another cluster needs to store
+ * it. */
+#include "raft_fsm/command/job_options.h"
+#include "raft_fsm/view/view.h"
+
+/* Returns the dependencies that @job waits for. A dependency that has completed is left out even if
+ * the job has not been told yet, because a load skips completed jobs. */
+static uint64_t unmet_dependencies(const struct fsm *fsm, const struct job *job)
+{
+    struct job_after after;
+    uint64_t unmet = 0;
+    if ((job->flags & JOB_FLAG_WAITS) == 0) return 0;
+    bool names = job_after_find(job_payload(job).options, &after);
+    KTH_ASSERT(names);
+    for (uint32_t i = 0; i < after.count; i++) {
+        if ((job->waits_for >> i & 1) == 0) continue;
+        struct kth_id id = job_after_at(&after, i);
+        const struct job *upstream = job_at(&fsm->jobs, job_table_find(&fsm->jobs, &id));
+        if (upstream->end != JOB_END_COMPLETE) unmet |= (uint64_t)1 << i;
+    }
+    return unmet;
+}
+
+void view_export(const struct fsm *fsm, const struct query_export *query,
+                 const struct fsm_visibility *visible, struct buffer *out)
+{
+    (void)visible;
+    uint32_t slot = job_table_find(&fsm->jobs, &query->id);
+    if (slot == SLOT_NONE || job_at(&fsm->jobs, slot)->state == JOB_GONE) {
+        result_encode_status(out, QUERY_EXPORT, KTH_ERR_NOT_FOUND, "no job has that id");
+        return;
+    }
+    const struct job *job = job_at(&fsm->jobs, slot);
+    struct job_export export = {
+        .version = JOB_EXPORT_VERSION,
+        .content_hash = job->content_hash,
+        .holds_key = (job->flags & JOB_FLAG_KEY) != 0,
+        .waits_for = unmet_dependencies(fsm, job),
+    };
+    view_job_fill(fsm, slot, &export.job);
+    size_t begin = result_begin(out, QUERY_EXPORT);
+    job_export_encode(out, &export);
+    result_end(out, begin);
+}

@@ -1,0 +1,81 @@
+/* examples_dump.c - Examples of the commands that move jobs between clusters. */
+#include "examples_list.h"
+
+#include "examples.h"
+
+#include "raft_fsm/command/job_options.h"
+#include "raft_fsm/command/result.h"
+
+#define OLD_CLUSTER 0x1122334455667788u
+
+/* Appends a job that uses every extra, either as a record or as an item of the IMPORT in @to. */
+static void put_job(struct buffer *to, bool as_item)
+{
+    const struct kth_id upstream = example_id(0xB1);
+    struct buffer options;
+    buffer_init(&options, KTH_OPTIONS_MAX);
+    job_unique_put(&options,
+                   &(struct job_unique){.key = slice_text("k"), .until = KTH_UNIQUE_DONE});
+    job_after_put(&options, JOB_AFTER_CANCEL, &upstream, 1);
+    const struct job_export export = {
+        .job = {.id = example_id(0xA1),
+                .seq = 7,
+                .queue = {"mail", 4},
+                .worker = {"send", 4},
+                .args = {"[1]", 3},
+                .options = {options.data, options.size},
+                .state = KTH_JOB_SCHEDULED,
+                .max_attempts = 20,
+                .lease_ms = 30000,
+                .inserted_at_ms = 1700000000000},
+        .version = JOB_EXPORT_VERSION,
+        .content_hash = 0x0102030405060708,
+        .holds_key = true,
+        .waits_for = 1,
+    };
+    if (as_item) {
+        import_add(to, OLD_CLUSTER, &export);
+    } else {
+        job_export_encode(to, &export);
+    }
+    buffer_release(&options);
+}
+
+void example_import(struct buffer *to)
+{
+    const struct command_import import = {.flags = IMPORT_RUN, .split_at_ms = 1700000000000};
+    struct buffer command;
+    buffer_init(&command, KTH_COMMAND_BYTES_MAX);
+    command_encode_import(&command, &import);
+    put_job(&command, true);
+    buffer_put(to, command.data, command.size);
+    buffer_release(&command);
+}
+
+void example_split(struct buffer *to)
+{
+    const struct command_split_point split = {OLD_CLUSTER, 1700000000000, 7};
+    command_encode_split(to, &split);
+}
+
+void example_query_export(struct buffer *to)
+{
+    command_encode_query_export(to, &(struct query_export){.id = example_id(0xA1)});
+}
+
+void example_result_export(struct buffer *to)
+{
+    size_t begin = result_begin(to, QUERY_EXPORT);
+    put_job(to, false);
+    result_end(to, begin);
+}
+
+void example_result_import(struct buffer *to)
+{
+    size_t begin = result_begin(to, COMMAND_IMPORT);
+    buffer_put_u64(to, OLD_CLUSTER);
+    import_row_encode(to, &(struct import_row){.outcome = IMPORT_HELD});
+    import_row_encode(to,
+                      &(struct import_row){.status = KTH_ERR_LIMIT, .text = slice_text("full")});
+    result_end(to, begin);
+}
