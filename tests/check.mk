@@ -54,6 +54,7 @@ $(call passed,$(SCENARIO)): $(SCENARIO) $(SCENARIOS)
 ROUNDS_json  := 200000
 ROUNDS_admit := 10000
 ROUNDS_peer  := 20000
+ROUNDS_import := 1000
 $(call passed,$(FUZZ_REPLAY)): $(B)/logs/tests/fuzz/replay_%.log: $(B)/tests/fuzz/replay_% $(call texts,tests/fuzz/corpus)
 	@$(TEST) $@ $< -n $(or $(ROUNDS_$*),100) -s 1 tests/fuzz/corpus/$*
 

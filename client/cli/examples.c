@@ -83,6 +83,7 @@ static const char *const examples[] = {
     "cluster dump >jobs.jsonl",
     "cluster load jobs.jsonl",
     "cluster load --jobs-only jobs.jsonl",
+    "cluster load --jobs-only --dry-run old-region.jsonl",
     "chaos --for 10m --every 20s --transfer",
     "bench --jobs 100000 --batch 100",
     "completion bash >/etc/bash_completion.d/kathikon",

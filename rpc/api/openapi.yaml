@@ -2252,9 +2252,12 @@ components:
       name: import
       in: query
       description: |
-        If `true`, the lines were exported from another cluster with `whole=true`. Jobs keep their ids, remaining attempts and
-        remaining time. Finished jobs are skipped. An attempt that was running counts as used. If that attempt was the job's last, the
-        job is imported as cancelled, which requires the `manage` permission. Use `retry` to run such a job again
+        If `true`, the lines were exported from another cluster with `whole=true`. Finished jobs are skipped. The other jobs
+        are stored with their ids, attempts, errors and history. An attempt that was running counts as used. If that attempt was the
+        job's last, or a cancel was requested, the job is imported as cancelled. Use `retry` to run such a job again.
+
+        Below feature level 4 or without the `cluster` permission, the jobs are instead enqueued again with their remaining attempts and
+        remaining time. A job that must be cancelled then requires the `manage` permission
       schema: {type: boolean, default: false}
     Limit: {name: limit, in: query,
       description: The maximum number of rows per page, schema: {type: integer, minimum: 1, maximum: 1000, default: 100}}
@@ -2492,7 +2495,12 @@ components:
         refused: {type: integer}
         ended: {type: integer, description: The number of imported jobs that were skipped because they had already finished}
         cancelled:
-          description: The first 1000 imported jobs whose last attempt was running. These jobs are stored as cancelled
+          description: The first 1000 imported jobs that were stored as cancelled, for example because their last attempt was running
+          type: array
+          maxItems: 1000
+          items: {$ref: '#/components/schemas/Id'}
+        without_key:
+          description: The first 1000 imported jobs that were stored without their unique key, because another job holds that key
           type: array
           maxItems: 1000
           items: {$ref: '#/components/schemas/Id'}
@@ -2578,6 +2586,11 @@ components:
         result: {description: The result that the worker reported}
         result_text: {type: string}
         result_base64: {type: string, contentEncoding: base64}
+        cluster: {type: string, description: 'Only with `whole=true`. The id of this cluster, as 16 hex digits'}
+        record:
+          description: Only with `whole=true`. The job in the cluster's own encoding, which `import=true` reads
+          type: string
+          contentEncoding: base64
         history:
           description: The last 16 events of the job
           type: array

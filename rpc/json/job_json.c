@@ -3,6 +3,7 @@
 #include "raft_fsm/base/text.h"
 #include "raft_fsm/command/types/schedule_commands.h"
 #include "rpc/client/values/payload.h"
+#include "rpc/json/job_dump.h"
 #include "rpc/json/job_format.h"
 
 static struct slice slice_from(struct kth_bytes bytes)
@@ -134,6 +135,7 @@ bool job_json(struct json_out *out, const struct kth_job *job, struct job_json_f
     if ((!form.row || form.result) && job->result.size > 0) {
         job_write_payload(out, "result", slice_from(job->result), format_for(form.text_only));
     }
+    if (form.export != NULL) job_dump_add_record(out, form.export, form.cluster_id);
     json_close_object(out);
     return good;
 }

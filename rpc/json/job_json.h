@@ -15,6 +15,9 @@ struct job_json_form {
     bool result;    /* Includes the result in a row. */
     bool found;     /* For search results: adds the start of the arguments and job_since_ms(). */
     bool text_only; /* See payload_json(). */
+    /* Unless NULL, adds the keys `cluster` and `record` for an import; see job_dump.h. */
+    const struct job_export *export;
+    uint64_t cluster_id;
 };
 
 /* Writes a stored job. @unpacked is scratch memory for compressed arguments. Returns false if the

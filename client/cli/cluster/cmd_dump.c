@@ -7,12 +7,14 @@
 #include "client/cli/commands.h"
 #include "client/cli/output.h"
 #include "client/cli/shared_flags.h"
+#include "client/lib/core/cluster_pin.h"
 #include "rpc/json/job_format.h"
 
 #define PAGE 1000u
 
-static enum kth_status line_end(void)
+static enum kth_status line_end(const struct cli *cli)
 {
+    dump_add_cluster(output_writer(), pin_get(cli->client));
     return output_close() ? KTH_OK : KTH_ERR_IO;
 }
 
@@ -28,14 +30,20 @@ static enum kth_status queue_put(void *context, const struct kth_queue *queue)
     struct kth_queue_info *info = NULL;
     enum kth_status status = kth_queue(cli->client, queue->name, &info);
     if (status != KTH_OK) return ignore_not_found(status);
+    const struct kth_queue_settings settings = info->settings;
+    kth_queue_info_free(info);
+    struct kth_queue_note pause = {.since_at_ms = 0};
+    if (settings.paused != 0) status = kth_queue_paused(cli->client, queue->name, &pause);
+    /* Releases before 0.3.0 record no reasons, and reject the query. */
+    if (status != KTH_OK && status != KTH_ERR_FORMAT) return ignore_not_found(status);
     output_open();
     output_text("kind", "queue");
     output_text("name", queue->name);
-#define X(width, field, mask) output_number(#field, info->settings.field);
+#define X(width, field, mask) output_number(#field, settings.field);
     KTH_QUEUE_FIELDS(X)
 #undef X
-    kth_queue_info_free(info);
-    return line_end();
+    if (pause.reason[0] != '\0') output_text("pause_reason", pause.reason);
+    return line_end(cli);
 }
 
 static enum kth_status schedule_put(const struct cli *cli, const char *name)
@@ -66,7 +74,7 @@ static enum kth_status schedule_put(const struct cli *cli, const char *name)
     job_write(output_writer(), &job, JOB_FORMAT_DUMP);
     job_write_payload(output_writer(), "args", spec.args, JOB_FORMAT_DUMP);
     kth_schedule_list_free(list);
-    return line_end();
+    return line_end(cli);
 }
 
 static enum kth_status schedules_put(const struct cli *cli)

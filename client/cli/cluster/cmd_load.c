@@ -1,351 +1,165 @@
 /* cmd_load.c - `kathikon cluster load`: imports the output of `cluster dump`.
  *
- * Jobs keep their ids, so loading is idempotent. Finished jobs are skipped. Two kinds of job are
- * stored and then cancelled, so that an operator can retry them:
- *
- * - A cancelled or discarded job that another job still depends on.
- * - A job that was running its last attempt, so its outcome is unknown. */
+ * Jobs keep their ids, so loading is idempotent. A job can be stored only after its dependencies,
+ * and the dump has no particular order, so loading takes several passes; see enum load_pass. */
 #include <errno.h>
-#include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
-#include "client/cli/cluster/dump_line.h"
+#include "client/cli/cluster/load.h"
 #include "client/cli/commands.h"
 #include "client/cli/input/line_reader.h"
-#include "client/lib/calls/enqueue_traced.h"
-#include "rpc/json/imported_job.h"
+#include "client/lib/core/cluster_pin.h"
+#include "raft_fsm/base/cluster_id.h"
+#include "rpc/json/job_import.h"
 
-#define GROUP_MAX 200u /* Maximum number of jobs sent together. */
-/* Maximum total size of the input lines sent together. */
-#define GROUP_BYTES_MAX (4u * 1024 * 1024)
+/* Jobs are sent once their lines have this total size. With the largest job on top, the command
+ * still fits KTH_COMMAND_BYTES_MAX. */
+#define GROUP_BYTES_MAX (2u * 1024 * 1024)
 
-struct load {
-    struct cli *cli;
-    uint64_t number; /* Current line number. */
-    int error;       /* errno of a failed read. */
-    struct kth_new_job jobs[GROUP_MAX];
-    const char *traces[GROUP_MAX]; /* Each job's trace context, or NULL. */
-    /* The input line of each pending job. lines[count] holds the line being parsed. */
-    struct dump_line lines[GROUP_MAX];
-    size_t count;
-    size_t bytes;
-    /* Temporary file of jobs to send again in the next pass, usually because their dependencies are
-     * not stored yet. */
-    FILE *deferred;
-    uint64_t deferred_count;
-    bool changed; /* A deferred job was modified, so the next pass may succeed in storing it. */
-    /* Ids of all jobs that other jobs depend on. Sorted after the first pass over the input. */
-    struct buffer awaited;
-    /* Temporary file of jobs that were cancelled, discarded or on their last attempt. */
-    FILE *failed;
-    enum { FIRST, REVIVING, AGAIN, LAST } round;
-    enum kth_status refused; /* Status of the last rejected job. */
-    uint64_t stored;
-    uint64_t existing;
-    uint64_t ended;
-    uint64_t members; /* Jobs that belonged to a batch. */
-    uint64_t others;  /* Number of queues and schedules loaded. */
-    bool jobs_only;
-};
+static struct load the_load; /* Too large for the stack. */
 
-/* ---- Queues and schedules ---- */
+/* ---- The dump's source ---- */
 
-static enum kth_status invalid_line(const struct load *load, const char *why)
+static bool is_merge(const struct load *load, uint64_t source)
 {
-    cli_message("cannot load line %llu: %s", (unsigned long long)load->number, why);
-    return KTH_ERR_INVALID;
+    return load->split_at_ms != 0 || (source != 0 && source == load->split_cluster_id);
 }
 
-static enum kth_status failed(const struct load *load, enum kth_status status)
+/* Checks that the cluster can do what the flags ask for. Call once, before loading anything. */
+static enum kth_status check_flags(struct load *load)
 {
-    cli_message("cannot load line %llu: %s", (unsigned long long)load->number,
-                kth_client_error(load->cli->client));
-    return status;
+    enum kth_status status = load_import_probe(load);
+    bool needs_import = load->finished || load->flags != 0 || load->split_at_ms != 0;
+    if (status != KTH_OK || load->cannot_import == NULL || !needs_import) return status;
+    cli_message("cannot load with --finished, --dry-run, --run or --split-at, because %s",
+                load->cannot_import);
+    return KTH_ERR_REFUSED;
 }
 
-static enum kth_status load_queue(struct load *load, struct dump_line *line)
+/* Refuses the lines of a cluster that this one has replaced unless they can be merged, because a
+ * plain load would run the jobs again that this cluster has finished and removed. */
+static enum kth_status check_source(struct load *load, uint64_t source)
 {
-    struct kth_queue_settings settings;
-    const char *name = dump_line_text(line, DUMP_NAME);
-    const char *why = name == NULL ? "the key 'name' is missing from this queue"
-                                   : dump_line_queue(line, &settings);
-    if (why != NULL) return invalid_line(load, why);
-    enum kth_status status = kth_queue_set(load->cli->client, name, KTH_QUEUE_ALL, &settings, NULL);
-    if (status != KTH_OK) return failed(load, status);
-    load->others++;
-    return KTH_OK;
-}
-
-static enum kth_status load_schedule(struct load *load, struct dump_line *line)
-{
-    struct kth_new_schedule schedule;
-    struct error err;
-    uint64_t missed = 0;
-    kth_new_schedule_init(&schedule);
-    if (job_line_read(&line->job, JOB_FORMAT_DUMP, &schedule.job, &err) != KTH_OK) {
-        return invalid_line(load, err.text);
+    if (source == 0 && load->split_cluster_id != 0 && load->split_at_ms == 0 && !load->unnamed) {
+        load->unnamed = true;
+        cli_message("warning: the dump does not name its cluster, so it is loaded, not merged. If "
+                    "it comes from the cluster that this one replaced, finished jobs may run "
+                    "again; dump that cluster with this release instead");
     }
-    schedule.name = dump_line_text(line, DUMP_NAME);
-    schedule.cron = dump_line_text(line, DUMP_CRON);
-    schedule.zone = dump_line_text(line, DUMP_ZONE);
-    schedule.skip_overlap = dump_line_is_true(line, DUMP_SKIP_OVERLAP);
-    if (schedule.name == NULL || schedule.cron == NULL ||
-        !line_number(line->values[DUMP_MISSED], KTH_MISSED_ALL, &missed)) {
-        return invalid_line(load, "a schedule needs the keys name, cron and missed");
+    if (source == 0 || is_merge(load, source)) return KTH_OK;
+    if (!cluster_id_is_after(pin_get(load->cli->client), source)) return KTH_OK;
+    if (load->cannot_import != NULL) {
+        cli_message("cannot merge the dump of the cluster that this one replaced in a forced "
+                    "recovery, because %s",
+                    load->cannot_import);
+    } else {
+        cli_message("cannot merge the dump: this cluster replaced the dumped cluster in a forced "
+                    "recovery, but has no record of when. Add --split-at TIME, with the time of "
+                    "the last change that `kathikond --force-new-cluster` printed");
     }
-    schedule.missed = (uint8_t)missed;
-    struct kth_client *client = load->cli->client;
-    enum kth_status status = kth_schedule_set(client, &schedule, NULL);
-    if (status == KTH_OK && dump_line_is_true(line, DUMP_PAUSED)) {
-        status = kth_schedule_pause(client, schedule.name, true);
-    }
-    if (status != KTH_OK) return failed(load, status);
-    load->others++;
-    return KTH_OK;
+    return KTH_ERR_REFUSED;
 }
 
-/* ---- Jobs ---- */
+/* ---- Lines ---- */
 
-static enum kth_status keep(FILE *file, struct slice object)
+static void group_close(struct load *load)
 {
-    bool kept = fwrite(object.data, 1, object.size, file) == object.size;
-    if (kept && fputc('\n', file) != EOF) return KTH_OK;
-    cli_message("cannot write a temporary file; check the free space in /tmp");
-    return KTH_ERR_IO;
-}
-
-/* Returns true if the job was running its last attempt when it was dumped. */
-static bool is_last_run(const struct dump_line *line, const char *state)
-{
-    uint64_t attempts = 0;
-    uint64_t most = 0;
-    return strcmp(state, "executing") == 0 &&
-           line_number(line->values[DUMP_ATTEMPTS], UINT32_MAX, &attempts) &&
-           line_number(line->values[DUMP_MAX_ATTEMPTS], UINT16_MAX, &most) &&
-           imported_job_attempts((uint16_t)most, attempts, true) == 0;
-}
-
-static void print_last_attempt(const struct kth_id *id)
-{
-    char text[KTH_ID_TEXT_SIZE];
-    kth_id_format(id, text);
-    cli_message("job %s was on its last attempt during the dump, so it was loaded as cancelled; to "
-                "run it again, use `kathikon retry %s`",
-                text, text);
-}
-
-/* Cancels a failed job that this load has just enqueued again. The job was scheduled for the far
- * future (IMPORTED_JOB_NEVER_MS), so no worker can have claimed it. */
-static enum kth_status cancel_restored(struct load *load, size_t index)
-{
-    struct dump_line *line = &load->lines[index];
-    const struct kth_id *id = &load->jobs[index].id;
-    struct kth_client *client = load->cli->client;
-    struct kth_job *job = NULL;
-    enum kth_status status = kth_get(client, id, &job);
-    /* An earlier load stored the job, and the job has since been deleted. */
-    if (status == KTH_ERR_NOT_FOUND) return KTH_OK;
-    if (status == KTH_OK && job->state == KTH_JOB_SCHEDULED &&
-        job->available_at_ms == IMPORTED_JOB_NEVER_MS) {
-        status = kth_cancel(client, id, false, NULL);
-        if (status == KTH_OK && is_last_run(line, dump_line_text(line, DUMP_STATE))) {
-            print_last_attempt(id);
-        }
-    }
-    if (status != KTH_OK) (void)failed(load, status);
-    kth_job_free(job);
-    return status;
-}
-
-/* Reports a rejected job. Returns KTH_OK if the error concerns only this job, so that loading
- * continues. Otherwise returns the job's status. */
-static enum kth_status job_rejected(struct load *load, const struct kth_new_job *job)
-{
-    char id[KTH_ID_TEXT_SIZE];
-    kth_id_format(&job->id, id);
-    cli_message("cannot load job %s: %s", id,
-                job->error[0] != '\0' ? job->error : kth_status_text(job->status));
-    load->refused = job->status;
-    return job->status == KTH_ERR_NOT_FOUND || job->status == KTH_ERR_DUPLICATE ? KTH_OK
-                                                                                : job->status;
-}
-
-/* Removes the job's unique key, saves the job for the next pass, and returns the status. Several
- * dumped jobs can have the same unique key if the key expires, and the dump does not always show
- * which job still held the key. */
-static enum kth_status defer_without_key(struct load *load, size_t index)
-{
-    char id[KTH_ID_TEXT_SIZE];
-    kth_id_format(&load->jobs[index].id, id);
-    cli_message(
-        "job %s will be loaded without its unique key, because another job has that key (%s)", id,
-        load->jobs[index].error);
-    load->changed = true;
-    load->deferred_count++;
-    struct line *line = &load->lines[index].job.line;
-    struct buffer without;
-    struct json_cursor cursor;
-    struct slice key;
-    struct slice value;
-    buffer_init(&without, line->object.size);
-    json_members(line->object, &cursor);
-    while (json_next_member(&cursor, &key, &value)) {
-        if (json_key_is(key, "unique_key")) continue;
-        buffer_put_u8(&without, without.size == 0 ? '{' : ',');
-        buffer_put(&without, key.data - 1, key.size + 2); /* Include the quotes. */
-        buffer_put_u8(&without, ':');
-        buffer_put(&without, value.data, value.size);
-    }
-    buffer_put_u8(&without, '}');
-    enum kth_status status =
-        without.failed ? KTH_ERR_NOMEM : keep(load->deferred, buffer_slice(&without));
-    buffer_release(&without);
-    return status;
-}
-
-/* Handles the response for job @index and returns the status. A job with a missing dependency is
- * deferred, because the dependency may appear later in the file. */
-static enum kth_status outcome(struct load *load, size_t index)
-{
-    const struct kth_new_job *job = &load->jobs[index];
-    /* A conflict means that the job exists and was modified after an earlier load. */
-    bool existed = job->status == KTH_ERR_EXISTS || job->status == KTH_ERR_CONFLICT;
-    if (job->status == KTH_ERR_DUPLICATE && job->unique_until != KTH_UNIQUE_DONE) {
-        return defer_without_key(load, index);
-    }
-    if (!existed && job->status != KTH_OK) {
-        bool waits = job->status == KTH_ERR_NOT_FOUND && job->after_count > 0;
-        if (!waits || load->round == LAST) return job_rejected(load, job);
-        load->deferred_count++;
-        return keep(load->deferred, load->lines[index].job.line.object);
-    }
-    load->existing += existed;
-    load->stored += !existed;
-    return load->round == REVIVING ? cancel_restored(load, index) : KTH_OK;
-}
-
-static enum kth_status group_send(struct load *load)
-{
-    enum kth_status status = KTH_OK;
-    if (load->count > 0) {
-        status = enqueue_traced(load->cli->client, load->jobs, load->traces, load->count);
-    }
-    if (status != KTH_OK) (void)failed(load, status);
     for (size_t i = 0; i < load->count; i++) {
-        if (status == KTH_OK) status = outcome(load, i);
         job_line_close(&load->lines[i].job);
     }
     load->count = 0;
     load->bytes = 0;
+}
+
+static enum kth_status group_send(struct load *load)
+{
+    if (load->count == 0) return KTH_OK;
+    enum kth_status status =
+        load->cannot_import == NULL ? load_import_send(load) : load_enqueue_send(load);
+    group_close(load);
     return status;
 }
 
-static int by_bytes(const void *a, const void *b)
+/* Returns true if the current pass skips the job @id. A job that LOAD_FAILED may need is saved for
+ * that pass. */
+static bool is_skipped(struct load *load, const struct dump_line *line, const struct kth_id *id,
+                       enum kth_status *status_out)
 {
-    return memcmp(a, b, sizeof(struct kth_id));
-}
-
-/* Returns true if another job depends on job @id. Call this only after the first pass. */
-static bool is_awaited(const struct load *load, const struct kth_id *id)
-{
-    size_t count = load->awaited.size / sizeof(*id);
-    return count > 0 && bsearch(id, load->awaited.data, count, sizeof(*id), by_bytes) != NULL;
-}
-
-/* Returns true if the current pass skips the job. A skipped job that failed is saved in
- * load->failed, which the REVIVING pass reads. */
-static bool is_left_out(struct load *load, const struct dump_line *line, const struct kth_id *id,
-                        const char *state, enum kth_status *status_out)
-{
-    bool last_run = is_last_run(line, state);
-    bool came_to_nothing =
-        last_run || strcmp(state, "cancelled") == 0 || strcmp(state, "discarded") == 0;
+    bool cancels = load->cannot_import != NULL && load_enqueue_cancels(line);
     *status_out = KTH_OK;
-    if (load->round == REVIVING) {
-        bool wanted = last_run || is_awaited(load, id);
+    if (load->pass == LOAD_FAILED) {
+        bool wanted =
+            cancels || load_ids_have(&load->awaited, load->awaited.size / sizeof(*id), id);
         if (wanted) load->ended--;
         return !wanted;
     }
-    if (!came_to_nothing && strcmp(state, "completed") != 0) return false;
+    if (!cancels && line->state < KTH_JOB_COMPLETED) return false;
     load->ended++;
-    load->members += last_run && line->values[DUMP_BATCH].size > 0;
-    if (came_to_nothing) *status_out = keep(load->failed, line->job.line.object);
+    if (line->state != KTH_JOB_COMPLETED)
+        *status_out = load_keep(load->failed, line->job.line.object);
     return true;
 }
 
-/* Parses a job line and returns the status. Sets *@kept_out if the job was added to the jobs that
- * are waiting to be sent. In that case @line must stay open. */
-static enum kth_status load_job(struct load *load, struct dump_line *line, bool *kept_out)
+/* Parses a job line and returns the status. If the job is to be sent, increments load->count, and
+ * @line must then stay open. */
+static enum kth_status load_job(struct load *load, struct dump_line *line, uint64_t source)
 {
-    struct kth_new_job *job = &load->jobs[load->count];
     const char *state = dump_line_text(line, DUMP_STATE);
     const char *id_text = dump_line_text(line, DUMP_ID);
     struct kth_id id;
-    uint64_t attempts = 0;
-    uint64_t at_ms = 0;
-    struct error err;
-    enum kth_status status;
-    if (state == NULL) return invalid_line(load, "the key 'state' is missing from this job");
+    enum kth_status status = KTH_OK;
+    line->state = state == NULL ? 0 : kth_job_state_parse(state);
+    if (line->state == 0) {
+        return load_invalid_line(load, "the key 'state' is missing or is not a job state");
+    }
     if (id_text == NULL || !kth_id_parse(id_text, &id)) {
-        return invalid_line(load, "the key 'id' is missing or is not a valid job id");
+        return load_invalid_line(load, "the key 'id' is missing or is not a valid job id");
     }
-    if (is_left_out(load, line, &id, state, &status)) return status;
-    kth_new_job_init(job);
-    if (job_line_read(&line->job, JOB_FORMAT_DUMP, job, &err) != KTH_OK) {
-        return invalid_line(load, err.text);
-    }
-    if (!line_number(line->values[DUMP_ATTEMPTS], UINT32_MAX, &attempts) ||
-        !line_number(line->values[DUMP_AVAILABLE_AT_MS], UINT64_MAX, &at_ms)) {
-        return invalid_line(load, "attempts or available_at_ms is missing or not a number");
-    }
-    load->traces[load->count] = line->job.trace;
-    load->members += line->values[DUMP_BATCH].size > 0;
-    if (load->round == FIRST) {
-        buffer_put(&load->awaited, job->after, job->after_count * sizeof(id));
-    }
-    if (load->round == REVIVING) {
-        /* Leave max_attempts unchanged, because `kathikon retry` resets the attempt count. */
-        job->unique_key = NULL;
-        job->after_count = 0;
-        at_ms = IMPORTED_JOB_NEVER_MS;
-    } else {
-        job->max_attempts =
-            imported_job_attempts(job->max_attempts, attempts, strcmp(state, "executing") == 0);
-    }
-    if (load->round == REVIVING || strcmp(state, "scheduled") == 0 ||
-        strcmp(state, "retryable") == 0) {
-        job->schedule_at_ms = at_ms;
-    }
+    bool merges = is_merge(load, source);
+    load->merged = load->merged || merges;
+    load->members += load->pass == LOAD_FIRST && line->values[DUMP_BATCH].size > 0;
+    if (!load->finished && !merges && is_skipped(load, line, &id, &status)) return status;
+    status = load->cannot_import == NULL ? load_import_add(load) : load_enqueue_add(load);
+    if (status != KTH_OK) return status;
     load->count++;
     load->bytes += line->job.line.object.size;
-    *kept_out = true;
     return KTH_OK;
+}
+
+static enum kth_status load_object(struct load *load, struct dump_line *line)
+{
+    const char *kind = dump_line_text(line, DUMP_KIND);
+    uint64_t source = 0;
+    if (!dump_cluster_read(line->values[DUMP_CLUSTER], &source)) {
+        return load_invalid_line(load, "the key 'cluster' must be a string of 16 hex digits");
+    }
+    enum kth_status status = load->probed ? KTH_OK : check_flags(load);
+    if (status == KTH_OK) status = check_source(load, source);
+    if (status != KTH_OK) return status;
+    if (kind != NULL && strcmp(kind, "job") == 0) return load_job(load, line, source);
+    if (kind != NULL && strcmp(kind, "queue") == 0) {
+        return load->jobs_only ? KTH_OK : load_queue(load, line);
+    }
+    if (kind != NULL && strcmp(kind, "schedule") == 0) {
+        return load->jobs_only ? KTH_OK : load_schedule(load, line);
+    }
+    return load_invalid_line(
+        load, "the key 'kind' must be queue, schedule or job, as in the output of `cluster dump`");
 }
 
 static enum kth_status load_line(struct load *load, struct slice text)
 {
-    struct dump_line *line = &load->lines[load->count];
+    size_t index = load->count;
+    struct dump_line *line = &load->lines[index];
     struct error err;
-    enum kth_status status;
-    bool kept = false;
-    if (dump_line_open(line, text, &err) != KTH_OK) return invalid_line(load, err.text);
-    const char *kind = dump_line_text(line, DUMP_KIND);
-    if (kind != NULL && strcmp(kind, "queue") == 0) {
-        status = load->jobs_only ? KTH_OK : load_queue(load, line);
-    } else if (kind != NULL && strcmp(kind, "schedule") == 0) {
-        status = load->jobs_only ? KTH_OK : load_schedule(load, line);
-    } else if (kind != NULL && strcmp(kind, "job") == 0) {
-        status = load_job(load, line, &kept);
-    } else {
-        status = invalid_line(
-            load,
-            "the key 'kind' must be queue, schedule or job, as in the output of `cluster dump`");
-    }
-    if (!kept) job_line_close(&line->job);
-    if (load->count < GROUP_MAX && load->bytes < GROUP_BYTES_MAX) return status;
+    if (dump_line_open(line, text, &err) != KTH_OK) return load_invalid_line(load, err.text);
+    enum kth_status status = load_object(load, line);
+    if (load->count == index) job_line_close(&line->job);
+    if (load->count < LOAD_GROUP_MAX && load->bytes < GROUP_BYTES_MAX) return status;
     return group_send(load);
 }
+
+/* ---- Passes ---- */
 
 /* Loads every line from the current position of @file. */
 static enum kth_status load_file(struct load *load, FILE *file)
@@ -354,15 +168,19 @@ static enum kth_status load_file(struct load *load, FILE *file)
     struct slice text;
     enum kth_status status = KTH_OK;
     load->number = 0;
+    load->assumed_sorted = load_ids_sort(&load->assumed);
     line_reader_init(&in, fileno(file), SIZE_MAX / 2);
     while (status == KTH_OK && line_reader_next(&in, &text)) {
         load->number++;
         status = load_line(load, text);
     }
     if (status == KTH_OK) status = group_send(load);
+    group_close(load);
     if (in.error != 0) load->error = in.error;
     line_reader_release(&in);
-    return status;
+    if (status != KTH_OK || (!load->awaited.failed && !load->assumed.failed)) return status;
+    cli_message("cannot load the dump: out of memory");
+    return KTH_ERR_NOMEM;
 }
 
 /* Loads a temporary file from its start, closes it and returns the status. */
@@ -378,19 +196,14 @@ static enum kth_status load_temporary(struct load *load, FILE *file)
     return status;
 }
 
-/* Restores the failed jobs that other jobs depend on, and the jobs that were running their last
- * attempt. Then sends the deferred jobs repeatedly, until a pass over them makes no progress. */
-static enum kth_status load_deferred(struct load *load)
+/* Runs the passes after the first, and returns the status. */
+static enum kth_status load_rest(struct load *load)
 {
-    if (load->awaited.failed) return KTH_ERR_NOMEM;
-    if (load->awaited.size > 0) {
-        qsort(load->awaited.data, load->awaited.size / sizeof(struct kth_id), sizeof(struct kth_id),
-              by_bytes);
-    }
-    load->round = REVIVING;
+    (void)load_ids_sort(&load->awaited);
+    load->pass = LOAD_FAILED;
     enum kth_status status = load_temporary(load, load->failed);
     load->failed = NULL;
-    load->round = AGAIN;
+    load->pass = LOAD_DEFERRED;
     while (status == KTH_OK && load->deferred_count > 0) {
         FILE *file = load->deferred;
         uint64_t before = load->deferred_count;
@@ -403,65 +216,73 @@ static enum kth_status load_deferred(struct load *load)
             return KTH_ERR_IO;
         }
         status = load_temporary(load, file);
-        if (load->deferred_count >= before && !load->changed) {
-            load->round = LAST; /* The last pass reports the jobs that still cannot be stored. */
-        }
+        if (load->deferred_count >= before && !load->changed) load->pass = LOAD_LAST;
     }
     return status == KTH_OK ? load->refused : status;
 }
 
+/* Loads @file, closes it, prints the summary and returns the exit code. */
+static int load_all(struct load *load, FILE *file)
+{
+    struct cli *cli = load->cli;
+    enum kth_status status = cli_connect(cli) ? load_file(load, file) : KTH_ERR_INVALID;
+    bool bad = load->error != 0;
+    if (bad) {
+        /* NOLINTNEXTLINE(concurrency-mt-unsafe): the CLI is single-threaded */
+        cli_message("cannot read the rest of %s: %s", cli->argv[0], strerror(load->error));
+    }
+    if (file != stdin) (void)fclose(file);
+    if (status == KTH_OK) status = load_rest(load);
+    load_print_summary(load);
+    return bad ? CLI_REFUSED : cli_exit_of(status);
+}
+
 static const struct cli_flag flags[] = {
-    {"jobs-only", .help = "import only jobs, not queue settings or schedules"}, CLI_FLAGS_END};
+    {"jobs-only", .help = "import only jobs, not queue settings or schedules"},
+    {"finished", .help = "import completed, cancelled and discarded jobs too"},
+    {"dry-run", .help = "report what would happen to the jobs, but change nothing"},
+    {"run", .help = "in a merge, run the jobs that would otherwise be held"},
+    {"split-at", "TIME", "merge, and treat the jobs enqueued from TIME on as new",
+     .time_ms = &the_load.split_at_ms},
+    CLI_FLAGS_END};
 
 static int load_run(struct cli *cli)
 {
-    static struct load load; /* Too large for the stack. */
-    enum kth_status status = KTH_OK;
+    struct load *load = &the_load;
     if (!cli_read(cli)) return CLI_USAGE;
-    load.jobs_only = cli_given(cli, "jobs-only");
+    load->cli = cli;
+    load->jobs_only = cli_given(cli, "jobs-only");
+    load->finished = cli_given(cli, "finished");
+    if (cli_given(cli, "dry-run")) load->flags |= IMPORT_DRY_RUN;
+    if (cli_given(cli, "run")) load->flags |= IMPORT_RUN;
     FILE *file = strcmp(cli->argv[0], "-") == 0 ? stdin : fopen(cli->argv[0], "re");
     if (file == NULL) {
         cli_message("%s: %s", cli->argv[0], strerror(errno)); /* NOLINT(concurrency-mt-unsafe) */
         return CLI_USAGE;
     }
-    load.cli = cli;
-    load.deferred = tmpfile();
-    load.failed = tmpfile();
-    buffer_init(&load.awaited, SIZE_MAX);
-    if (load.deferred == NULL || load.failed == NULL) {
+    load->deferred = tmpfile();
+    load->failed = tmpfile();
+    if (load->deferred == NULL || load->failed == NULL) {
         cli_message("cannot create a temporary file: %s",
                     strerror(errno)); /* NOLINT(concurrency-mt-unsafe) */
         return CLI_REFUSED;
     }
-    if (!cli_connect(cli)) status = KTH_ERR_INVALID;
-    if (status == KTH_OK) status = load_file(&load, file);
-    uint64_t members = load.members;
-    bool bad = load.error != 0;
-    if (bad) {
-        /* NOLINTNEXTLINE(concurrency-mt-unsafe): the CLI is single-threaded */
-        cli_message("cannot read the rest of %s: %s", cli->argv[0], strerror(load.error));
-    }
-    if (file != stdin) (void)fclose(file);
-    if (status == KTH_OK) status = load_deferred(&load);
-    if (load.deferred != NULL) (void)fclose(load.deferred);
-    if (load.failed != NULL) (void)fclose(load.failed);
-    buffer_release(&load.awaited);
-    cli_message("loaded: %llu queues and schedules, %llu jobs; %llu jobs already existed, %llu "
-                "finished jobs "
-                "were skipped",
-                (unsigned long long)load.others, (unsigned long long)load.stored,
-                (unsigned long long)load.existing, (unsigned long long)load.ended);
-    if (members > 0) {
-        cli_message(
-            "%llu jobs were loaded without their batch, because a dump does not contain batches",
-            (unsigned long long)members);
-    }
-    return bad ? CLI_REFUSED : cli_exit_of(status);
+    buffer_init(&load->awaited, SIZE_MAX);
+    buffer_init(&load->assumed, SIZE_MAX);
+    int code = load_all(load, file);
+    if (load->deferred != NULL) (void)fclose(load->deferred);
+    if (load->failed != NULL) (void)fclose(load->failed);
+    buffer_release(&load->awaited);
+    buffer_release(&load->assumed);
+    return code;
 }
 
 const struct cli_command command_cluster_load = {
     "cluster load", "FILE",
     "import the output of `cluster dump` (- for stdin)\n"
     "Jobs keep their ids, so it is safe to run the command again after an error. Finished jobs\n"
-    "are skipped.\n",
+    "are skipped unless you add --finished.\n\n"
+    "A dump of the cluster that this one replaced in a forced recovery is merged: only the jobs\n"
+    "that were enqueued after the two clusters split are imported, finished or not. A job that\n"
+    "this cluster may have run already is held, which means that it is imported as cancelled.\n",
     flags, load_run};

@@ -11,26 +11,13 @@
 
 #include "client/cli/output.h"
 #include "client/lib/calls/job_details.h"
-#include "rpc/json/job_format.h"
+#include "client/lib/core/cluster_pin.h"
+#include "raft_fsm/command/job_options.h"
 
 #define PAGE    1000u
 #define LATE_MS 60000u /* How long a busy leader may take to notice that a retryable job is due. */
 
 /* ---- Writing one job ---- */
-
-/* Adjusts the job's unique key to the time of the dump. Subtracts the job's age from the key's
- * duration, and drops the key if the job no longer holds it. The result can differ from the
- * cluster's own state only for a job that was retried without resetting its attempts. */
-static void trim_unique(const struct kth_job *job, uint64_t wall_ms, struct job_unique *unique)
-{
-    bool waits = job->state == KTH_JOB_SCHEDULED || job->state == KTH_JOB_AVAILABLE;
-    uint64_t age_ms = wall_ms > job->inserted_at_ms ? wall_ms - job->inserted_at_ms : 0;
-    unique->span_ms = unique->span_ms > age_ms ? unique->span_ms - age_ms : 0;
-    if ((unique->until == KTH_UNIQUE_START && (!waits || job->attempts > 0)) ||
-        (unique->until == KTH_UNIQUE_SPAN && unique->span_ms == 0)) {
-        unique->key = slice_of(NULL, 0);
-    }
-}
 
 static bool has_ended(int state)
 {
@@ -72,44 +59,36 @@ static enum kth_status is_awaited(struct dump_jobs *dump, const struct kth_id *i
     return KTH_OK;
 }
 
-/* Keeps only the dependencies that the job is still waiting for. */
-static enum kth_status trim_dependencies(struct dump_jobs *dump, struct job_fields *fields)
+/* Finds the dependencies that the job still waits for, which a record of version 1 does not say. */
+static enum kth_status narrow_dependencies(struct dump_jobs *dump, struct job_export *export)
 {
-    size_t kept = 0;
-    for (size_t i = 0; i < fields->after_count; i++) {
+    struct kth_id after[KTH_AFTER];
+    uint8_t if_failed = 0;
+    size_t count = export->waits_for == 0 ? 0 : kth_job_after(&export->job, after, &if_failed);
+    for (size_t i = 0; i < count; i++) {
         bool awaited = false;
-        enum kth_status status = is_awaited(dump, &fields->after[i], fields->if_failed, &awaited);
+        enum kth_status status = is_awaited(dump, &after[i], if_failed, &awaited);
         if (status != KTH_OK) return status;
-        if (awaited) fields->after[kept++] = fields->after[i];
+        if (!awaited) export->waits_for &= ~((uint64_t)1 << i);
     }
-    fields->after_count = kept;
     return KTH_OK;
 }
 
-static enum kth_status job_put(void *context, const struct kth_job *job)
+static enum kth_status job_put(void *context, const struct job_export *fetched)
 {
     struct dump_jobs *dump = context;
-    struct job_fields fields;
-    job_fields_of_job(job, &fields);
-    trim_unique(job, dump->wall_ms, &fields.unique);
-    if (has_ended(job->state)) fields.batch = (struct kth_id){{0}};
-    if (job->state != KTH_JOB_SCHEDULED) fields.after_count = 0;
-    enum kth_status status = trim_dependencies(dump, &fields);
+    struct job_export export = *fetched;
+    const struct kth_job *job = &export.job;
+    struct kth_id batch;
+    dump->has_exports = export.version == JOB_EXPORT_VERSION;
+    enum kth_status status = dump->has_exports ? KTH_OK : narrow_dependencies(dump, &export);
     if (status != KTH_OK) return status;
-
     output_open();
-    output_text("kind", "job");
-    output_id("id", &job->id);
-    output_text("state", kth_job_state_text(job->state));
-    job_write(output_writer(), &fields, JOB_FORMAT_DUMP);
-    job_write_payload(output_writer(), "args", fields.spec.args, JOB_FORMAT_DUMP);
-    output_number("attempts", job->attempts);
-    output_number("available_at_ms", job->available_at_ms);
-    if (job->result.size > 0) output_bytes("result", &job->result);
-    if (job->error_count > 0) output_bytes("error", &job->errors[job->error_count - 1].reason);
+    job_dump_add_line(output_writer(), &export, &dump->source);
     if (!output_close()) return KTH_ERR_IO;
     dump->jobs++;
-    dump->members += !kth_id_is_zero(&fields.batch);
+    dump->members += !has_ended(job->state) &&
+                     job_batch_find(slice_of(job->options.data, job->options.size), &batch);
     return KTH_OK;
 }
 
@@ -160,10 +139,10 @@ static enum kth_status follow(struct dump_jobs *dump)
 
 /* ---- Pages ---- */
 
-static enum kth_status state_note(void *context, const struct kth_job *job)
+static enum kth_status state_note(void *context, const struct job_export *export)
 {
-    uint8_t *state = state_find(context, &job->id);
-    if (state != NULL) *state = job->state;
+    uint8_t *state = state_find(context, &export->job.id);
+    if (state != NULL) *state = export->job.state;
     return KTH_OK;
 }
 
@@ -185,7 +164,7 @@ static enum kth_status awaited_find(struct dump_jobs *dump, const struct kth_job
     uint8_t if_failed = 0;
     buffer_clear(&dump->awaited);
     buffer_clear(&dump->states);
-    if (dump->state != KTH_JOB_SCHEDULED) return KTH_OK;
+    if (dump->state != KTH_JOB_SCHEDULED || dump->has_exports) return KTH_OK;
     for (size_t i = 0; i < list->count; i++) {
         size_t count = kth_job_after(&list->jobs[i], after, &if_failed);
         buffer_put(&dump->awaited, after, count * sizeof(*after));
@@ -203,7 +182,7 @@ static enum kth_status awaited_find(struct dump_jobs *dump, const struct kth_job
  * because the cluster moves it to the front of the retryable list without emitting an event. */
 static bool is_due_late(const struct dump_jobs *dump, const struct kth_job *job, uint64_t now_ms)
 {
-    return job->available_at_ms + LATE_MS >= dump->wall_ms && job->available_at_ms <= now_ms;
+    return job->available_at_ms + LATE_MS >= dump->source.wall_ms && job->available_at_ms <= now_ms;
 }
 
 /* Writes the jobs of a page. If @now_ms is not 0, writes only the jobs that became due during the
@@ -290,8 +269,10 @@ enum kth_status dump_jobs_begin(struct dump_jobs *dump, struct cli *cli)
     dump->events.cursor = list->cursor;
     kth_event_list_free(list);
     status = kth_stats(cli->client, &stats);
-    if (status == KTH_OK) dump->wall_ms = stats.wall_ms;
-    return status;
+    if (status != KTH_OK) return status;
+    dump->source =
+        (struct dump_source){.cluster_id = pin_get(cli->client), .wall_ms = stats.wall_ms};
+    return KTH_OK;
 }
 
 enum kth_status dump_jobs_put(struct dump_jobs *dump)

@@ -4,10 +4,12 @@
 
 #include "client/cli/cli.h"
 #include "raft_fsm/base/buffer.h"
+#include "rpc/json/job_dump.h"
 
 struct dump_jobs {
     struct cli *cli;
-    uint64_t wall_ms; /* The cluster's clock at the start of the dump. */
+    struct dump_source source;
+    bool has_exports; /* The node returns records that say which dependencies are unmet. */
     struct kth_events_options events;
     int state; /* The job state being listed. States with lower values were already listed. */
     struct buffer awaited; /* Sorted ids of the jobs that the current page's jobs depend on. */

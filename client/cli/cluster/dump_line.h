@@ -8,6 +8,8 @@
  * job. */
 #define DUMP_KEYS_ALL(X)                  \
     X(KIND, "kind")                       \
+    X(CLUSTER, "cluster")                 \
+    X(PAUSE_REASON, "pause_reason")       \
     X(NAME, "name")                       \
     X(CRON, "cron")                       \
     X(ZONE, "zone")                       \
@@ -31,6 +33,7 @@ enum dump_key {
 struct dump_line {
     struct job_line job; /* Owns the text and everything that is decoded from it. */
     struct slice values[DUMP_KEYS];
+    int state; /* The state of a job. The caller sets this field. */
 };
 
 /* Parses @text. Unknown keys are ignored, because a later release may have written them. After

@@ -2,80 +2,104 @@
 
 #include <stdlib.h>
 
+#include "rpc/client/values/payload.h"
+
 #define WINDOW       64u /* Requests in flight while the jobs are small. */
 #define WINDOW_LARGE 2u  /* Requests in flight after a large job. A job can take 2 MiB. */
 #define LARGE_BYTES  (16u * 1024)
+
+/* The queries for a job, from the most to the least complete. Earlier releases reject the first
+ * two. */
+enum form { FORM_EXPORT, FORM_TRACED, FORM_PLAIN };
 
 struct fetch {
     struct kth_client *client;
     struct waiter waiter;
     struct call calls[WINDOW]; /* Job i uses calls[i % WINDOW]. */
     bool over[WINDOW];
-    bool plain; /* The cluster does not support traces. */
+    struct kth_id ids[WINDOW];
+    enum form forms[WINDOW];
+    enum form form; /* The best form that the cluster has not rejected. */
     size_t width;
     size_t open;
 };
 
-static void submit(struct fetch *fetch, struct call *call)
+/* Sends the query for the job in @place. */
+static void submit(struct fetch *fetch, size_t place)
 {
-    if (fetch->plain) (void)command_lower_version(&call->command, COMMAND_VERSION);
-    fetch->over[call - fetch->calls] = false;
+    struct call *call = &fetch->calls[place];
+    call_reset(call);
+    buffer_clear(&call->command);
+    if (fetch->form == FORM_EXPORT) {
+        command_encode_query_export(&call->command,
+                                    &(struct query_export){.id = fetch->ids[place]});
+    } else {
+        command_encode_query_job(&call->command, &(struct query_job){.id = fetch->ids[place]});
+    }
+    if (fetch->form == FORM_TRACED) command_raise_version(&call->command, COMMAND_VERSION_TRACED);
+    call->stale = fetch->client->stale;
+    call->deadline_ms = client_deadline_ms(fetch->client, 0);
+    fetch->forms[place] = fetch->form;
+    fetch->over[place] = false;
     fetch->open++;
     shared_engine_submit(&fetch->client->engine, &fetch->waiter, call);
 }
 
-static void request_job(struct fetch *fetch, size_t index, const struct kth_id *id)
-{
-    struct call *call = &fetch->calls[index % WINDOW];
-    call_reset(call);
-    buffer_clear(&call->command);
-    command_encode_query_job(&call->command, &(struct query_job){.id = *id});
-    command_raise_version(&call->command, COMMAND_VERSION_TRACED);
-    call->stale = fetch->client->stale;
-    call->deadline_ms = client_deadline_ms(fetch->client, 0);
-    submit(fetch, call);
-}
-
-/* Waits for one response. If the cluster is too old to return traces, resubmits the request without
- * asking for them. */
+/* Waits for one response. If the node is too old for the query, sends an older query instead. */
 static void await_response(struct fetch *fetch)
 {
     struct call *call = shared_engine_take(&fetch->client->engine, &fetch->waiter);
+    size_t place = (size_t)(call - fetch->calls);
+    enum form sent = fetch->forms[place];
     fetch->open--;
-    if (call->status == KTH_ERR_VERSION && command_lower_version(&call->command, COMMAND_VERSION)) {
-        fetch->plain = true;
-        call_reset(call);
-        submit(fetch, call);
+    bool is_unsupported = call->status == KTH_ERR_VERSION || call->status == KTH_ERR_FORMAT;
+    if (!is_unsupported || sent == FORM_PLAIN) {
+        fetch->over[place] = true;
         return;
     }
-    fetch->over[call - fetch->calls] = true;
+    if (fetch->form == sent) fetch->form = sent == FORM_EXPORT ? FORM_TRACED : FORM_PLAIN;
+    submit(fetch, place);
 }
 
-static enum kth_status deliver(struct fetch *fetch, const struct call *call,
-                               enum kth_status (*take)(void *context, const struct kth_job *job),
+static enum kth_status deliver(struct fetch *fetch, const struct call *call, job_details_take take,
                                void *context)
 {
-    struct kth_job *job = NULL;
+    struct job_export export;
+    struct kth_job *job = &export.job;
     if (call->status == KTH_ERR_NOT_FOUND) return KTH_OK;
     if (call->status != KTH_OK) {
         return client_fail(fetch->client, call->status, "%s", call->message);
     }
     fetch->width = call->body.size > LARGE_BYTES ? WINDOW_LARGE : WINDOW;
-    enum kth_status status = client_job_decode(fetch->client, call->body, "a get request", &job);
-    if (status == KTH_OK) status = take(context, job);
-    kth_job_free(job);
+    enum kth_status status = job_export_decode(call->body, &export);
+    if (status == KTH_ERR_VERSION) {
+        return client_fail(fetch->client, status,
+                           "a job uses a feature of a later release; upgrade this program");
+    }
+    if (status != KTH_OK) return client_fail_format(fetch->client, "a get request");
+    if (job->args_raw == 0) return take(context, &export);
+    uint8_t *args = malloc(job->args_raw);
+    if (args == NULL) {
+        return client_fail(fetch->client, KTH_ERR_NOMEM, "not enough memory for the job");
+    }
+    if (payload_unpack(slice_of(job->args.data, job->args.size), job->args_raw, args)) {
+        job->args = (struct kth_bytes){.data = args, .size = job->args_raw};
+        job->args_raw = 0;
+    }
+    status = take(context, &export);
+    free(args);
     return status;
 }
 
 static enum kth_status run(struct fetch *fetch, const struct kth_id *ids, size_t count,
-                           enum kth_status (*take)(void *context, const struct kth_job *job),
-                           void *context)
+                           job_details_take take, void *context)
 {
     enum kth_status status = KTH_OK;
     size_t asked = 0;
     for (size_t taken = 0; taken < count && status == KTH_OK; taken++) {
         while (asked < count && asked < taken + fetch->width) {
-            request_job(fetch, asked, &ids[asked]);
+            fetch->ids[asked % WINDOW] = ids[asked];
+            submit(fetch, asked % WINDOW);
             asked++;
         }
         while (!fetch->over[taken % WINDOW]) {
@@ -90,8 +114,7 @@ static enum kth_status run(struct fetch *fetch, const struct kth_id *ids, size_t
 }
 
 enum kth_status job_details_get(struct kth_client *client, const struct kth_id *ids, size_t count,
-                                enum kth_status (*take)(void *context, const struct kth_job *job),
-                                void *context)
+                                job_details_take take, void *context)
 {
     if (!client_begin(client)) return KTH_ERR_MISUSE;
     if (count == 0) return KTH_OK;

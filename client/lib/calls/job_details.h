@@ -5,11 +5,13 @@
 
 #include "client/lib/core/client.h"
 
+typedef enum kth_status (*job_details_take)(void *context, const struct job_export *export);
+
 /* Fetches the jobs in @ids with pipelined requests and passes each to @take, in order. Skips ids
  * that do not exist. Each job is freed when @take returns, and the iteration stops if @take returns
- * anything but KTH_OK. Jobs include their traces if the cluster supports traces. */
+ * anything but KTH_OK. The args are decompressed. A node of an earlier release returns records
+ * of version 1. */
 enum kth_status job_details_get(struct kth_client *client, const struct kth_id *ids, size_t count,
-                                enum kth_status (*take)(void *context, const struct kth_job *job),
-                                void *context);
+                                job_details_take take, void *context);
 
 #endif

@@ -30,7 +30,9 @@ struct list_kind {
      * row's full record, and the second writes that record as JSON. Both are NULL if the list does
      * not support whole=true. */
     void (*encode_one)(struct slice key, struct buffer *to);
-    bool (*put_one)(struct list *list, struct slice body);
+    bool (*put_one)(struct list *list, const struct call *call);
+    /* Replaces `encode_one` if the leader does not support its query. May be NULL. */
+    void (*encode_one_older)(struct slice key, struct buffer *to);
     /* A list without an `encode` function sends a query of type `query`, with a struct query_page.
      * If the leader does not support that type, the list falls back to `older_query` (0 if there is
      * none). The result is a u16 row count, the rows, and a slice16 cursor. `put_row` decodes and

@@ -15,8 +15,8 @@
 #define GROUPS         8u
 #define GROUP_BYTES    (1024u * 1024)
 #define ERRORS_MAX     1000u
-#define CANCELLED_MAX  1000u
 #define STORED_IDS_MAX 1000u
+#define LISTED_MAX     1000u
 #define LINE_BYTES_MAX REQUEST_BODY_MAX
 
 struct stored_id {
@@ -44,9 +44,9 @@ struct ndjson_body {
     struct buffer errors;
     struct json_out errors_out;
     uint32_t error_count;
-    struct buffer cancelled;  /* Ids of the jobs imported as cancelled. */
     struct buffer stored_ids; /* Holds a struct stored_id for each line that got a scoped id. */
-    uint64_t timeout_ms;      /* Timeout of each command, not of the whole request. */
+    struct buffer listed[NDJSON_LISTS]; /* The ids in each list. */
+    uint64_t timeout_ms;                /* Timeout of each command, not of the whole request. */
 };
 
 static void lines_free(void *handler_state)
@@ -55,14 +55,17 @@ static void lines_free(void *handler_state)
     for (size_t i = 0; i < GROUPS; i++) {
         node_conn_cancel(&lines->groups[i].upstream);
         call_release(&lines->groups[i].upstream.call);
+        buffer_release(&lines->groups[i].fallback);
     }
     buffer_release(&lines->partial);
     buffer_release(&lines->waiting);
     buffer_release(&lines->line.texts);
     buffer_release(&lines->line.memory);
     buffer_release(&lines->errors);
-    buffer_release(&lines->cancelled);
     buffer_release(&lines->stored_ids);
+    for (size_t i = 0; i < NDJSON_LISTS; i++) {
+        buffer_release(&lines->listed[i]);
+    }
     free(lines);
 }
 
@@ -78,19 +81,19 @@ void ndjson_reject_line(struct ndjson_body *lines, uint64_t number, const struct
     json_close_object(&lines->errors_out);
 }
 
-void ndjson_report_cancelled(struct ndjson_body *lines, const struct kth_id *id)
+void ndjson_report(struct ndjson_body *lines, enum ndjson_list list, const struct kth_id *id)
 {
-    bool is_shown = lines->cancelled.size < CANCELLED_MAX * sizeof *id;
-    if (is_shown) buffer_put(&lines->cancelled, id, sizeof *id);
+    struct buffer *ids = &lines->listed[list];
+    if (ids->size < LISTED_MAX * sizeof *id) buffer_put(ids, id, sizeof *id);
 }
 
-static void put_cancelled(const struct ndjson_body *lines, struct json_out *out)
+static void put_listed(struct json_out *out, const char *key, const struct buffer *ids)
 {
     struct kth_id id;
-    if (lines->cancelled.size == 0) return;
-    json_add_array(out, "cancelled");
-    for (size_t at = 0; at < lines->cancelled.size; at += sizeof id) {
-        memcpy(&id, lines->cancelled.data + at, sizeof id);
+    if (ids->size == 0) return;
+    json_add_array(out, key);
+    for (size_t at = 0; at < ids->size; at += sizeof id) {
+        memcpy(&id, ids->data + at, sizeof id);
         json_put_id(out, &id);
     }
     json_close_array(out);
@@ -128,8 +131,9 @@ static void respond(struct ndjson_body *lines)
     json_add_u64(out, "ended", lines->skipped_count);
     json_close_array(&lines->errors_out);
     json_add_raw(out, "errors", buffer_slice(&lines->errors));
-    put_cancelled(lines, out);
     put_stored_ids(lines, out);
+    put_listed(out, "cancelled", &lines->listed[NDJSON_CANCELLED]);
+    put_listed(out, "without_key", &lines->listed[NDJSON_WITHOUT_KEY]);
     api_respond_object(lines->line.request, lines->refused_count > 0 ? 207 : 200);
 }
 
@@ -155,7 +159,8 @@ void ndjson_abort_bad_result(struct ndjson_body *lines)
 static void check_memory(struct ndjson_body *lines)
 {
     bool is_short = lines->partial.failed || lines->waiting.failed || lines->errors.failed ||
-                    lines->cancelled.failed || lines->stored_ids.failed;
+                    lines->stored_ids.failed || lines->listed[NDJSON_CANCELLED].failed ||
+                    lines->listed[NDJSON_WITHOUT_KEY].failed;
     if (is_short && !lines->responded) abort_request(lines, KTH_ERR_NOMEM, "out of memory");
 }
 
@@ -168,6 +173,7 @@ static struct ndjson_group *free_group(struct ndjson_body *lines)
         if (lines->groups[i].upstream.channel != NULL) continue;
         struct ndjson_group *group = &lines->groups[i];
         (void)node_conn_reset(&group->upstream);
+        buffer_clear(&group->fallback);
         group->count = 0;
         group->needs_follow_up = group->needs_order = false;
         return group;
@@ -179,6 +185,20 @@ static struct ndjson_group *free_group(struct ndjson_body *lines)
 static bool is_line_error(enum kth_status status)
 {
     return status != KTH_OK && problem_code(status) < 500;
+}
+
+/* Replaces the group's command with its fallback and returns true, if the rejection calls for it. */
+static bool fall_back(struct ndjson_group *group)
+{
+    struct call *call = &group->upstream.call;
+    bool is_unavailable = call->status == KTH_ERR_VERSION || call->status == KTH_ERR_FORMAT ||
+                          call->status == KTH_ERR_REFUSED;
+    if (!is_unavailable || group->fallback.size == 0) return false;
+    const struct buffer rejected = call->command;
+    call->command = group->fallback;
+    group->fallback = rejected;
+    buffer_clear(&group->fallback);
+    return true;
 }
 
 /* Records the outcome of the group's lines. Returns true if the group has a follow-up command. */
@@ -231,7 +251,7 @@ static void on_group(struct call *call)
         abort_request(lines, call->status, call->message);
         return;
     }
-    if (record_results(group)) {
+    if (fall_back(group) || record_results(group)) {
         call_reset(call);
         submit(group);
         return;
@@ -271,6 +291,7 @@ static void take_line(struct ndjson_body *lines, struct slice line)
     struct ndjson_group *group = lines->group;
     struct buffer *command = &group->upstream.call.command;
     lines->line.needs_follow_up = lines->line.needs_order = false;
+    lines->line.fallback = &group->fallback;
     buffer_clear(&lines->line.texts);
     buffer_clear(&lines->line.memory);
     bool good = buffer_reserve(&lines->line.texts, line.size + 1) &&
@@ -405,12 +426,15 @@ void ndjson_begin(struct api_request *request, const struct ndjson_kind *kind)
     buffer_init(&lines->line.texts, LINE_BYTES_MAX + 2);
     buffer_init(&lines->line.memory, LINE_BYTES_MAX + 2 * NEW_JOB_MEMORY);
     buffer_init(&lines->errors, REQUEST_RESPONSE_MAX);
-    buffer_init(&lines->cancelled, CANCELLED_MAX * sizeof(struct kth_id));
     buffer_init(&lines->stored_ids, STORED_IDS_MAX * sizeof(struct stored_id));
+    for (size_t i = 0; i < NDJSON_LISTS; i++) {
+        buffer_init(&lines->listed[i], LISTED_MAX * sizeof(struct kth_id));
+    }
     json_out_init(&lines->errors_out, &lines->errors);
     json_open_array(&lines->errors_out);
     for (size_t i = 0; i < GROUPS; i++) {
         call_init(&lines->groups[i].upstream.call, KTH_COMMAND_BYTES_MAX);
+        buffer_init(&lines->groups[i].fallback, KTH_COMMAND_BYTES_MAX);
         lines->groups[i].lines = lines;
     }
     exchange_stream_body(request->exchange, on_piece);

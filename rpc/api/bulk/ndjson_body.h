@@ -25,13 +25,17 @@ struct ndjson_line {
     /* `add` sets this if the line's outcome depends on earlier lines. A leader change can reorder
      * the commands in flight, so the line's group is sent only after all earlier groups finish. */
     bool needs_order;
+    /* `add` may build a second command for the same lines here. That command is sent instead if the
+     * cluster does not support the first one, or does not allow the user to send it. */
+    struct buffer *fallback;
 };
 
 struct ndjson_group {
     struct node_call upstream;
     struct ndjson_body *lines;
-    bool needs_follow_up; /* The last line needs a follow-up command. */
-    bool needs_order;     /* At least one line depends on earlier lines. */
+    bool needs_follow_up;   /* The last line needs a follow-up command. */
+    bool needs_order;       /* At least one line depends on earlier lines. */
+    struct buffer fallback; /* See struct ndjson_line. Empty once it has been sent. */
     uint32_t count;
     uint64_t numbers[NDJSON_GROUP_MAX]; /* Line numbers. */
 };
@@ -57,8 +61,10 @@ void ndjson_begin(struct api_request *request, const struct ndjson_kind *kind);
 void ndjson_count(struct ndjson_body *lines, bool is_new);
 void ndjson_reject_line(struct ndjson_body *lines, uint64_t number, const struct problem *problem);
 
-/* Reports the id of a job that was imported as cancelled. */
-void ndjson_report_cancelled(struct ndjson_body *lines, const struct kth_id *id);
+/* The lists of imported jobs that the response names. */
+enum ndjson_list { NDJSON_CANCELLED, NDJSON_WITHOUT_KEY, NDJSON_LISTS };
+
+void ndjson_report(struct ndjson_body *lines, enum ndjson_list list, const struct kth_id *id);
 
 /* Reports that the job on line @number is stored under @id instead of the id that it asked for. */
 void ndjson_report_stored_id(struct ndjson_body *lines, uint64_t number, const struct kth_id *id);

@@ -7,6 +7,7 @@
 #include "rpc/api/parse/new_job.h"
 #include "rpc/api/routes.h"
 #include "rpc/json/imported_job.h"
+#include "rpc/json/job_import.h"
 
 /* Appends a job to the enqueue command in @command, starting the command if necessary. */
 static void add_spec(struct ndjson_line *line, struct buffer *command, const struct job_spec *spec)
@@ -37,14 +38,24 @@ static bool add_new(struct ndjson_line *line, struct slice value, struct buffer 
     return true;
 }
 
+/* Adds a job to an IMPORT, which needs feature level 4 and the `cluster` permission. The fallback
+ * enqueues the job again. */
 static bool add_imported(struct ndjson_line *line, struct slice value, struct buffer *command,
                          struct field_error *fault)
 {
-    struct imported_job job;
-    if (!imported_job_read(value, &line->texts, &line->memory, &job, fault)) return false;
-    add_spec(line, command, &job.spec);
-    line->needs_follow_up = job.last_run;
-    return true;
+    struct imported_job again;
+    struct job_import job;
+    if (!imported_job_read(value, &line->texts, &line->memory, &again, fault)) return false;
+    bool is_valid = job_import_read(value, JOB_FORMAT_IMPORT, &job, fault);
+    if (is_valid) {
+        if (command->size == 0)
+            command_encode_import(command, &(struct command_import){.flags = 0});
+        import_add(command, job.source, &job.export);
+        add_spec(line, line->fallback, &again.spec);
+        line->needs_follow_up = again.last_run;
+    }
+    job_import_release(&job);
+    return is_valid;
 }
 
 /* Prepares a query for an imported job that was running its last attempt. The import cancels such a
@@ -97,15 +108,61 @@ static bool take(struct ndjson_body *lines, struct ndjson_group *group)
     return false;
 }
 
+static void take_import_row(struct ndjson_body *lines, uint64_t number, const struct kth_id *id,
+                            const struct import_row *row)
+{
+    struct problem problem = {
+        .status = (enum kth_status)row->status, .detail = row->text, .job = id};
+    if (row->outcome == IMPORT_OTHER_CONTENT) {
+        problem.status = KTH_ERR_CONFLICT;
+        problem.detail = slice_text("the id is already used by a job with different content");
+    }
+    if (problem.status != KTH_OK) {
+        ndjson_reject_line(lines, number, &problem);
+        return;
+    }
+    ndjson_count(lines, import_outcome_is_stored(row->outcome));
+    if (row->outcome == IMPORT_WITHOUT_KEY) {
+        ndjson_report(lines, NDJSON_WITHOUT_KEY, id);
+    } else if (import_outcome_is_stored(row->outcome) && row->outcome != IMPORT_STORED) {
+        ndjson_report(lines, NDJSON_CANCELLED, id); /* Every line holds an unfinished job. */
+    }
+}
+
+static void take_import(struct ndjson_body *lines, struct ndjson_group *group,
+                        const struct command_import *import)
+{
+    struct reader items;
+    struct reader rows;
+    struct import_item item;
+    struct import_row row;
+    struct job_export export = {.version = 0};
+    reader_init(&items, import->items);
+    reader_init(&rows, group->upstream.call.body);
+    (void)read_u64(&rows); /* Skips the cluster id of the last split. */
+    for (uint32_t i = 0; import_next(&items, &item); i++) {
+        if (!import_row_next(&rows, &row)) {
+            ndjson_abort_bad_result(lines);
+            return;
+        }
+        (void)job_export_decode(item.record, &export);
+        take_import_row(lines, group->numbers[i], &export.job.id, &row);
+    }
+}
+
 static bool take_imported(struct ndjson_body *lines, struct ndjson_group *group)
 {
     struct buffer *bytes = &group->upstream.call.command;
     struct command command;
     struct kth_job job;
     (void)command_decode(buffer_slice(bytes), &command, NULL);
+    if (command.type == COMMAND_IMPORT) {
+        take_import(lines, group, &command.import);
+        return false;
+    }
     if (command.type == COMMAND_ENQUEUE) return take(lines, group);
     if (command.type == COMMAND_CANCEL) {
-        ndjson_report_cancelled(lines, &command.cancel.id);
+        ndjson_report(lines, NDJSON_CANCELLED, &command.cancel.id);
         ndjson_count(lines, true);
         return false;
     }

@@ -77,17 +77,24 @@ static bool put_rows(struct list *list, struct slice body, struct slice *cursor_
 
 static void encode_one(struct slice key, struct buffer *to)
 {
+    struct query_export query;
+    memcpy(query.id.bytes, key.data, sizeof query.id.bytes);
+    command_encode_query_export(to, &query);
+}
+
+static void encode_one_older(struct slice key, struct buffer *to)
+{
     struct query_job query;
     memcpy(query.id.bytes, key.data, sizeof query.id.bytes);
     command_encode_query_job(to, &query);
 }
 
-static bool put_one(struct list *list, struct slice body)
+static bool put_one(struct list *list, const struct call *call)
 {
-    struct kth_job job;
-    return kth_job_decode(body.data, body.size, &job) == KTH_OK &&
-           job_json(&list->out, &job, (struct job_json_form){.row = false},
-                    &list->request->unpacked);
+    struct job_export export;
+    const struct job_json_form form = {.export = &export, .cluster_id = call->answered_by};
+    return job_export_decode(call->body, &export) == KTH_OK &&
+           job_json(&list->out, &export.job, form, &list->request->unpacked);
 }
 
 /* Encodes the query for one queue. Uses the oldest query type that supports the filter, so that
@@ -162,6 +169,7 @@ static const struct list_kind of_one = {.name = "jobs",
                                         .encode = encode_one_list,
                                         .decode = decode_rows,
                                         .encode_one = encode_one,
+                                        .encode_one_older = encode_one_older,
                                         .put_one = put_one};
 
 /* ---- Listing across all queues ----
@@ -270,6 +278,7 @@ static const struct list_kind of_all = {.name = "jobs",
                                         .encode = encode_all,
                                         .decode = decode_all,
                                         .encode_one = encode_one,
+                                        .encode_one_older = encode_one_older,
                                         .put_one = put_one};
 
 bool job_list_set(struct list *list, const struct job_filter *filter)

@@ -29,10 +29,10 @@ static void encode_one(struct slice key, struct buffer *to)
     command_encode_queue_name(to, QUERY_QUEUE, &(struct command_queue_name){.queue = key});
 }
 
-static bool put_one(struct list *list, struct slice body)
+static bool put_one(struct list *list, const struct call *call)
 {
     struct queue_result queue;
-    if (queue_result_decode(body, &queue) != KTH_OK) return false;
+    if (queue_result_decode(call->body, &queue) != KTH_OK) return false;
     queue_json(&list->out, &queue, NULL);
     return true;
 }

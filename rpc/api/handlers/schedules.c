@@ -64,11 +64,11 @@ static void encode_one(struct slice key, struct buffer *to)
     command_encode_schedule_name(to, QUERY_SCHEDULE, key);
 }
 
-static bool put_one(struct list *list, struct slice body)
+static bool put_one(struct list *list, const struct call *call)
 {
     struct reader reader;
     struct schedule_row row;
-    reader_init(&reader, body);
+    reader_init(&reader, call->body);
     return schedule_row_next(&reader, &row) &&
            put_schedule(&list->out, &row, (struct job_json_form){.row = false},
                         &list->request->unpacked);

@@ -48,7 +48,7 @@ struct progress {
     uint64_t age_ms;
     uint64_t due_at_ms;     /* 0 unless the job was scheduled or retryable. */
     uint16_t attempts_left; /* 0 if the job has no max_attempts or no attempt left. */
-    bool last_run;          /* The last attempt was running. */
+    bool last_run;          /* The last attempt was running, or was asked to stop. */
     bool holds_key;         /* The job had not released its unique key, if it has one. */
 };
 
@@ -64,10 +64,20 @@ static bool holds_key(struct slice until, bool started, uint64_t age_ms)
 static struct progress read_progress(struct slice object, struct buffer *texts,
                                      struct field_error *fault_out)
 {
-    enum { ID, STATE, ATTEMPTS, MAX_ATTEMPTS, INSERTED_AT_MS, AVAILABLE_AT_MS, UNTIL, KEYS };
-    static const char *const keys[KEYS] = {"id",           "state",          "attempts",
-                                           "max_attempts", "inserted_at_ms", "available_at_ms",
-                                           "unique_until"};
+    enum {
+        ID,
+        STATE,
+        ATTEMPTS,
+        MAX_ATTEMPTS,
+        INSERTED_AT_MS,
+        AVAILABLE_AT_MS,
+        UNTIL,
+        CANCEL,
+        KEYS
+    };
+    static const char *const keys[KEYS] = {"id",           "state",           "attempts",
+                                           "max_attempts", "inserted_at_ms",  "available_at_ms",
+                                           "unique_until", "cancel_requested"};
     static const char *const states[] = {"scheduled", "retryable", "available", "executing",
                                          "completed", "cancelled", "discarded", NULL};
     struct fields fields;
@@ -87,6 +97,7 @@ static struct progress read_progress(struct slice object, struct buffer *texts,
         progress.attempts_left = imported_job_attempts(max_attempts, attempts, runs);
         progress.last_run = progress.attempts_left == 0;
     }
+    if (runs && field_bool(&fields, CANCEL, false)) progress.last_run = true;
     uint64_t inserted_at_ms = field_number(&fields, INSERTED_AT_MS, 0, KTH_TIME_MS_MAX, now_ms);
     progress.age_ms = now_ms > inserted_at_ms ? now_ms - inserted_at_ms : 0;
     progress.holds_key = holds_key(fields.values[UNTIL], attempts > 0 || runs, progress.age_ms);

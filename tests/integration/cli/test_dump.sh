@@ -5,11 +5,14 @@
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
 cd "$root" || exit 1
 
-start() { # NAME: sets nodes_NAME
+start() { # NAME [LEVEL]: sets nodes_NAME
   pick_port
-  env "$mark=1" "$kathikond" --data "$scratch/$1" --listen_client "127.0.0.1:$port" 2>"$scratch/$1.log" &
+  env "$mark=1" KTH_PRETEND_LEVEL="${2:-0}" "$kathikond" --data "$scratch/$1" --listen_client "127.0.0.1:$port" 2>"$scratch/$1.log" &
   declare -g "nodes_$1=127.0.0.1:$port"
   within 10 "$kathikon" --nodes "127.0.0.1:$port" stats >/dev/null 2>&1 || fail "$(cat "$scratch/$1.log")"
+}
+http() { # NODE
+  echo "127.0.0.1:$(sed -n 's/.* event=ready .*http_port=\([0-9]*\).*/\1/p' "$scratch/$1.log")/v1/jobs"
 }
 start old
 start fresh
@@ -21,9 +24,10 @@ start fresh
 }
 "$kathikon" queues set mail --executing-max 3 --keep-completed 2d >/dev/null || fail 'queues set'
 "$kathikon" queues set slow --executing-max 1 >/dev/null || fail 'queues set'
-"$kathikon" queues pause slow >/dev/null || fail 'queues pause'
-"$kathikon" cron set nightly '0 3 29 2 *' --zone Europe/Berlin --worker clean --args '{"deep":1}' --tag t --meta m --unique u --replace >/dev/null ||
-  fail 'cron set'
+"$kathikon" queues pause slow --reason 'the disk is full' >/dev/null || fail 'queues pause'
+"$kathikon" cron set nightly '0 3 29 2 *' --zone Europe/Berlin --worker clean --args '{"deep":1}' --tag t --meta m --unique u --replace \
+  --missed all --overlap skip >/dev/null || fail 'cron set'
+"$kathikon" cron pause nightly >/dev/null || fail 'cron pause'
 for i in 1 2 3; do "$kathikon" enqueue send --queue mail --priority "$i" --args "\"$i\"" >/dev/null || fail 'enqueue'; done
 printf 'a\000\377"\n' >"$scratch/bytes"
 bytes=$("$kathikon" enqueue raw --queue mail --args-file "$scratch/bytes") || fail 'enqueue of any bytes'
@@ -41,14 +45,19 @@ expect_text "$scratch/out" '6 jobs; 0 jobs already existed, 1 finished jobs were
 "$kathikon" "${new[@]}" cluster load "$scratch/dump" 2>"$scratch/out" || fail "load again: $(cat "$scratch/out")"
 expect_text "$scratch/out" '0 jobs; 6 jobs already existed'
 
-# What the new one says of itself is the same, but for what its state machine counts anew.
+# A dump of the new cluster has the same readable keys.
 "$kathikon" "${new[@]}" cluster dump >"$scratch/second" 2>/dev/null || fail 'dump of the new cluster'
 same() {
-  jq -cS 'select(.state != "completed") | del(.available_at_ms, .attempts, .max_attempts, .state, .error)' "$1" | sort
+  jq -cS 'select(.state != "completed") | del(.cluster, .record)' "$1" | sort
 }
 diff <(same "$scratch/dump") <(same "$scratch/second") || fail 'the new cluster is another'
 jq -c 'select(.kind == "job" and .queue == "other") | [.state, .attempts, .max_attempts]' "$scratch/second" >"$scratch/out"
-expect_text "$scratch/out" '["scheduled",0,4]'
+expect_text "$scratch/out" '["retryable",1,5]'
+jq -c 'select(.kind != "job") | [.pause_reason, .missed, .skip_overlap, .paused]' "$scratch/second" >"$scratch/out"
+expect_text "$scratch/out" '["the disk is full",null,null,1]'
+expect_text "$scratch/out" '[null,2,true,true]'
+"$kathikon" "${new[@]}" cluster load --finished "$scratch/dump" 2>"$scratch/out" || fail "load --finished: $(cat "$scratch/out")"
+expect_text "$scratch/out" '1 jobs; 6 jobs already existed, 0 finished jobs were skipped'
 [ "$("$kathikon" "${new[@]}" --json show "$later" | jq -r .state)" = scheduled ] || fail 'a scheduled job'
 "$kathikon" "${new[@]}" work --queue mail --exec "cat >$scratch/\$KATHIKON_JOB_ID" --max-jobs 4 >/dev/null 2>&1
 cmp "$scratch/bytes" "$scratch/$bytes" || fail 'the bytes of a job are others'
@@ -109,23 +118,25 @@ export KATHIKON_NODES=$nodes_four
 "$kathikon" cluster load "$scratch/dump" 2>"$scratch/out" || fail "load: $(cat "$scratch/out")"
 expect_text "$scratch/out" '6 jobs; 0 jobs already existed, 0 finished jobs were skipped'
 "$kathikon" cluster load "$scratch/dump" 2>"$scratch/out" || fail "load again: $(cat "$scratch/out")"
-[ "$("$kathikon" --json show "$dead" | jq -r '[.state, .max_attempts] | @csv')" = '"cancelled",3' ] || fail 'the job that failed is another'
+[ "$("$kathikon" --json show "$dead" | jq -r '[.state, .max_attempts] | @csv')" = '"discarded",3' ] || fail 'the job that failed is another'
 unless_hung "$kathikon" work --queue a --exec true --exit-when-idle 300ms >/dev/null 2>&1 || fail 'an idle worker does not exit'
 "$kathikon" retry "$dead" >/dev/null || fail retry
 "$kathikon" work --queue a --exec true --max-jobs 3 >/dev/null 2>&1 || fail work
 [ "$("$kathikon" --json show "$behind" | jq -r .state)" = completed ] || fail 'the chain did not go on'
 passed 'jobs that wait for a failed one are not lost'
 
-# A load that was interrupted between two steps is completed by the next one; a key that another job has is told, not dropped.
-start five
+# Below feature level 4, a load enqueues the jobs. It completes an interrupted load, and a key that is held keeps no job out.
+start five 3
 # shellcheck disable=SC2154
 export KATHIKON_NODES=$nodes_five
 jq -c --arg id "$dead" 'select(.id == $id) | .state = "scheduled" | .available_at_ms = 253402300799999 | .attempts = 0' "$scratch/dump" >"$scratch/half"
 "$kathikon" cluster load "$scratch/half" 2>"$scratch/out" || fail "load: $(cat "$scratch/out")"
 "$kathikon" enqueue other --unique solid >/dev/null || fail enqueue
-"$kathikon" cluster load "$scratch/dump" 2>"$scratch/out" && fail 'two jobs have one key'
-expect_text "$scratch/out" '4 jobs; 1 jobs already existed, 0 finished jobs were skipped'
-expect_text "$scratch/out" 'unique key'
+"$kathikon" cluster load "$scratch/dump" 2>"$scratch/out" || fail "load: $(cat "$scratch/out")"
+expect_text "$scratch/out" '5 jobs; 1 jobs already existed, 0 finished jobs were skipped'
+expect_text "$scratch/out" 'without its unique key'
+expect_text "$scratch/out" 'lost their errors, history and enqueue time, because importing jobs requires feature level 4'
+"$kathikon" cluster load --dry-run "$scratch/dump" 2>"$scratch/out" && fail 'a dry run was accepted below feature level 4'
 [ "$("$kathikon" --json show "$dead" | jq -r .state)" = cancelled ] || fail 'the job that failed was left half-way'
 
 # Two that wanted a key until they start: the one that has it came second. And a job that was removed since is no matter.
@@ -137,7 +148,13 @@ expect_text "$scratch/out" '2 jobs; 0 jobs already existed'
 expect_text "$scratch/out" 'without its unique key'
 "$kathikon" --yes delete "$dead" >/dev/null || fail delete
 "$kathikon" cluster load "$scratch/dump" 2>"$scratch/out"
-expect_text "$scratch/out" '0 jobs; 5 jobs already existed'
+expect_text "$scratch/out" '0 jobs; 6 jobs already existed'
+
+# A dump of an earlier release has no records. Two of its jobs can have the same key, because different teams enqueued them.
+jq -c 'del(.record, .cluster) | .unique_until = 2' "$scratch/both" >"$scratch/earlier"
+"$kathikon" --nodes "$nodes_four" cluster load "$scratch/earlier" 2>"$scratch/out" || fail "load: $(cat "$scratch/out")"
+expect_text "$scratch/out" '2 jobs; 0 jobs already existed'
+expect_text "$scratch/out" 'without its unique key'
 passed 'a load goes on where another one ended'
 
 # ---- An attempt that was running counts as made: the job gets as many runs as it may have, and a person decides on more ----
@@ -147,21 +164,28 @@ start seven
 export KATHIKON_NODES=$nodes_six
 more=$("$kathikon" enqueue more --max-attempts 3)
 once=$("$kathikon" enqueue once --max-attempts 1)
-"$kathikon" work --concurrency 2 --exec "touch '$scratch/'\$KATHIKON_WORKER; sleep 600" 2>/dev/null &
-worker=$!
-within 10 test -e "$scratch/more" -a -e "$scratch/once" || fail 'the jobs do not run'
+stopped=$("$kathikon" enqueue stopped)
+curl -sf --json '{"count":3,"lease_ms":600000}' "$(http six)/claim" >/dev/null || fail 'claim'
+"$kathikon" cancel "$stopped" --request >/dev/null || fail 'cancel --request'
 "$kathikon" cluster dump >"$scratch/dump" 2>/dev/null || fail dump
-kill -KILL "$worker"
+states() { # NODES: prints the state, attempts and max_attempts of the three jobs
+  for id in "$more" "$once" "$stopped"; do "$kathikon" --nodes "$1" --json show "$id"; done | jq -j '"\(.state) \(.attempts)/\(.max_attempts) "'
+}
+"$kathikon" --nodes "$nodes_five" cluster load "$scratch/dump" 2>"$scratch/out" || fail "load at level 3: $(cat "$scratch/out")"
+[ "$(states "$nodes_five")" = 'available 0/2 cancelled 0/1 cancelled 0/20 ' ] || fail "at level 3, the jobs are $(states "$nodes_five")"
+# An import over HTTP falls back to enqueueing too.
+curl -sf -H 'Accept: application/x-ndjson' "$(http six)?whole=true&state=executing" | jq -c '.id |= "abcdef" + .[6:]' |
+  curl -sf -H 'Content-Type: application/x-ndjson' --data-binary @- "$(http five)?import=true" >"$scratch/out"
+[ "$(jq -c '[.new, (.cancelled | length)]' "$scratch/out")" = '[3,2]' ] || fail "an HTTP import at level 3: $(cat "$scratch/out")"
 # shellcheck disable=SC2154
 export KATHIKON_NODES=$nodes_seven
 "$kathikon" cluster load "$scratch/dump" 2>"$scratch/out" || fail "load: $(cat "$scratch/out")"
-expect_text "$scratch/out" '2 jobs; 0 jobs already existed, 0 finished jobs were skipped'
+expect_text "$scratch/out" '3 jobs; 0 jobs already existed, 0 finished jobs were skipped'
 expect_text "$scratch/out" "kathikon retry $once"
-[ "$("$kathikon" --json show "$more" | jq -c '[.state, .max_attempts]')" = '["available",2]' ] || fail 'a job has other attempts left'
-[ "$("$kathikon" --json show "$once" | jq -c '[.state, .max_attempts]')" = '["cancelled",1]' ] || fail 'a job that may run once runs again'
+[ "$(states "$nodes_seven")" = 'available 1/3 cancelled 1/1 cancelled 1/20 ' ] || fail "the jobs are $(states "$nodes_seven")"
 "$kathikon" retry "$once" >/dev/null || fail retry
 "$kathikon" cluster load "$scratch/dump" 2>"$scratch/out" || fail "load again: $(cat "$scratch/out")"
-expect_text "$scratch/out" '0 jobs; 2 jobs already existed'
+expect_text "$scratch/out" '0 jobs; 3 jobs already existed'
 [ "$("$kathikon" --json show "$once" | jq -r .state)" = available ] || fail 'a retry is undone'
 passed 'jobs that were running get no attempt too many'
 
@@ -170,12 +194,12 @@ export KATHIKON_NODES=$nodes_old
 printf '%s\n' '{"kind":"job","id":"x","state":"available"}' >"$scratch/bad"
 "$kathikon" cluster load "$scratch/bad" 2>"$scratch/out" && fail 'a line without a job was taken'
 expect_text "$scratch/out" 'line 1:'
+jq -c --arg id "$more" 'select(.id == $id) | .record |= .[:-8] + "AAAAAAA="' "$scratch/dump" >"$scratch/bad"
+"$kathikon" cluster load "$scratch/bad" 2>"$scratch/out" && fail 'a damaged record was loaded'
+expect_text "$scratch/out" 'line 1: record: '
 passed 'bad lines are named'
 
 # ---- A trace comes along, and queues and schedules of the new cluster stay as they are, if that is wanted ----
-http() { # NODE
-  echo "127.0.0.1:$(sed -n 's/.* event=ready .*http_port=\([0-9]*\).*/\1/p' "$scratch/$1.log")/v1/jobs"
-}
 traced=$(curl -sf --json '{"worker":"w","queue":"slow","trace":"00-t é"}' "$(http old)" | jq -r .id)
 "$kathikon" "${new[@]}" queues resume slow >/dev/null || fail 'queues resume'
 [ "$(curl -sf "$(http fresh | sed 's|/jobs$||')/schedules/nightly" | jq .job.unique_replace)" = true ] || fail 'the schedule lost --replace'
@@ -251,3 +275,61 @@ wait "$dumper"
 [ $? -eq 1 ] || fail 'a dump beside a worker says nothing'
 expect_text "$scratch/out" 'stop the workers'
 passed 'a dump beside a worker says so'
+
+# ---- A dump of the cluster that a forced recovery replaced is merged ----
+# start_pair NAME LEVEL: starts two voters at the ports in $peers, and points the CLI at them. Sets pids.
+start_pair() {
+  local node addresses=''
+  pids=()
+  for node in 1 2; do
+    pick_port
+    addresses+=127.0.0.1:$port,
+    env "$mark=1" KTH_PRETEND_LEVEL="$2" "$kathikond" --data "$scratch/$1$node" --node_id "$node" --listen_client "127.0.0.1:$port" \
+      --members "1=127.0.0.1:${peers[0]},2=127.0.0.1:${peers[1]}" --election_timeout 300 --segment_size 8M 2>>"$scratch/$1.log" &
+    pids+=($!)
+  done
+  export KATHIKON_NODES=${addresses%,}
+}
+
+# recover NAME LEVEL: dumps a cluster that went on after its node 1 was copied, and points the CLI at the recovered copy.
+recover() {
+  local force=("$kathikond" --data "$scratch/$1" --node_id 1 --segment_size 8M --force-new-cluster)
+  pick_port && peers=("$port") && pick_port && peers+=("$port")
+  start_pair "$@"
+  inherited=$("$kathikon" enqueue inherited) || fail "enqueue: $(cat "$scratch/$1.log")"
+  kill -KILL "${pids[@]}" && wait "${pids[@]}" 2>/dev/null
+  cp -a "$scratch/${1}1" "$scratch/$1"
+  "${force[@]}" "$("${force[@]}" ask 2>&1 | sed -n 's/.* of cluster \([0-9a-f]*\) .*/\1/p')" >/dev/null || fail 'no forced recovery'
+  start_pair "$@"
+  first=$("$kathikon" enqueue first) || fail enqueue
+  second=$("$kathikon" enqueue second --after "$first") || fail enqueue
+  ended=$("$kathikon" enqueue ended) || fail enqueue
+  "$kathikon" cancel "$ended" >/dev/null || fail cancel
+  "$kathikon" cluster dump >"$scratch/dump" 2>/dev/null || fail dump
+  kill -KILL "${pids[@]}" && wait "${pids[@]}" 2>/dev/null
+  start "$1"
+  export KATHIKON_NODES=127.0.0.1:$port
+}
+state() { "$kathikon" --json show "$1" 2>/dev/null | jq -r .state; }
+
+recover recorded 4
+"$kathikon" cluster load --dry-run "$scratch/dump" 2>"$scratch/out" || fail "a dry run: $(cat "$scratch/out")"
+expect_text "$scratch/out" 'dry run, would load: 1 queues and schedules, 3 jobs; 1 jobs already existed'
+expect_text "$scratch/out" 'merge: 2 new jobs to run, 1 new jobs that have finished, 0 new jobs held'
+[ -z "$(state "$first")" ] || fail 'a dry run stored a job'
+"$kathikon" cluster load "$scratch/dump" 2>"$scratch/out" || fail "a merge: $(cat "$scratch/out")"
+[ "$(state "$first") $(state "$second") $(state "$ended")" = 'available scheduled cancelled' ] || fail 'the merge lost a job'
+
+recover unrecorded 3
+"$kathikon" cluster load "$scratch/dump" 2>"$scratch/out" && fail 'a dump of the replaced cluster was loaded below level 4'
+expect_text "$scratch/out" 'cluster upgrade'
+"$kathikon" --yes cluster upgrade >/dev/null 2>&1 || fail 'cluster upgrade'
+"$kathikon" cluster load "$scratch/dump" 2>"$scratch/out" && fail 'a dump of the replaced cluster was loaded without a split'
+expect_text "$scratch/out" 'Add --split-at TIME'
+split=(--split-at "$("$kathikon" --json show "$inherited" | jq -r '.inserted_at_ms / 1000 | floor | todate')")
+"$kathikon" cluster load "${split[@]}" --run --dry-run "$scratch/dump" 2>"$scratch/out" || fail "a dry run: $(cat "$scratch/out")"
+expect_text "$scratch/out" 'merge: 2 new jobs to run'
+"$kathikon" cluster load "${split[@]}" "$scratch/dump" 2>"$scratch/out" || fail "a merge: $(cat "$scratch/out")"
+expect_text "$scratch/out" "job $first was held"
+[ "$(state "$first") $(state "$inherited")" = 'cancelled available' ] || fail 'the merge held the wrong jobs'
+passed 'a dump of the replaced cluster is merged'

@@ -82,8 +82,15 @@ class RunsTest(ApiTest):
         answer = self.good(post("/v1/jobs?import=true", other, {"Content-Type": LINES}))
         self.assertEqual((answer["new"], answer["ended"]), (1, 1))
         came = self.show("e" * 32)
-        wanted = {"args": {"n": 1}, "meta": {"a": [1, 2]}, "priority": 3, "max_attempts": 4}
+        wanted = {"args": {"n": 1}, "meta": {"a": [1, 2]}, "priority": 3, "state": "retryable", "attempts": 1, "max_attempts": 5}
+        self.assertEqual([error["reason"] for error in came["errors"]], ["why"])
         self.assertEqual({key: came[key] for key in wanted}, wanted)
+
+    def test_an_imported_job_whose_unique_key_is_held_is_stored_and_named(self):
+        job = self.make(unique_key=uuid.uuid4().hex)
+        lines = get(f"/v1/jobs?whole=true&state=available&queue={self.queue}", Accept=LINES).raw.decode()
+        answer = self.good(post("/v1/jobs?import=true", lines.replace(job, "c" * 32), {"Content-Type": LINES}))
+        self.assertEqual((answer["new"], answer["refused"], answer["without_key"]), (1, 0, ["c" * 32]))
 
     def test_an_attempt_that_was_running_elsewhere_counts_as_made(self):
         jobs = {self.make(max_attempts=3, unique_key=uuid.uuid4().hex, unique_until="start"): "a" * 32, self.make(max_attempts=1): "b" * 32}
@@ -95,8 +102,8 @@ class RunsTest(ApiTest):
         answer = self.good(post("/v1/jobs?import=true", lines, {"Content-Type": LINES}))
         self.assertEqual((answer["new"], answer["refused"], answer["cancelled"]), (2, 0, ["b" * 32]))
         more, last = self.show("a" * 32), self.show("b" * 32)
-        self.assertEqual((more["state"], more["max_attempts"]), ("available", 2))
-        self.assertNotIn("unique_key", more)
+        self.assertEqual((more["state"], more["attempts"], more["max_attempts"]), ("available", 1, 3))
+        self.make(unique_key=more["unique_key"])  # The job released its key when it started.
         self.assertEqual((last["state"], last["max_attempts"]), ("cancelled", 1))
         self.good(post(f"/v1/jobs/{last['id']}/retry"))
         answer = self.good(post("/v1/jobs?import=true", lines, {"Content-Type": LINES}))

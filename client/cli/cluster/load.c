@@ -1,0 +1,139 @@
+/* load.c - The messages, counters and temporary files of `kathikon cluster load`. */
+#include "client/cli/cluster/load.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+enum kth_status load_invalid_line(const struct load *load, const char *why)
+{
+    cli_message("cannot load line %llu: %s", (unsigned long long)load->number, why);
+    return KTH_ERR_INVALID;
+}
+
+enum kth_status load_failed(const struct load *load, enum kth_status status)
+{
+    (void)load_invalid_line(load, kth_client_error(load->cli->client));
+    return status;
+}
+
+enum kth_status load_rejected(struct load *load, const struct kth_id *id, enum kth_status status,
+                              struct slice why)
+{
+    char text[KTH_ID_TEXT_SIZE];
+    kth_id_format(id, text);
+    if (why.size == 0) why = slice_text(kth_status_text(status));
+    cli_message("cannot load job %s: %.*s", text, (int)why.size, (const char *)why.data);
+    load->refused = status;
+    return status == KTH_ERR_NOT_FOUND ? KTH_OK : status;
+}
+
+enum kth_status load_keep(FILE *file, struct slice object)
+{
+    bool kept = fwrite(object.data, 1, object.size, file) == object.size;
+    if (kept && fputc('\n', file) != EOF) return KTH_OK;
+    cli_message("cannot write a temporary file; check the free space in /tmp");
+    return KTH_ERR_IO;
+}
+
+enum kth_status load_defer(struct load *load, struct slice object)
+{
+    load->deferred_count++;
+    return load_keep(load->deferred, object);
+}
+
+static int by_bytes(const void *a, const void *b)
+{
+    return memcmp(a, b, sizeof(struct kth_id));
+}
+
+size_t load_ids_sort(struct buffer *ids)
+{
+    size_t count = ids->size / sizeof(struct kth_id);
+    if (count > 0) qsort(ids->data, count, sizeof(struct kth_id), by_bytes);
+    return count;
+}
+
+bool load_ids_have(const struct buffer *ids, size_t count, const struct kth_id *id)
+{
+    return count > 0 && bsearch(id, ids->data, count, sizeof(*id), by_bytes) != NULL;
+}
+
+/* ---- Outcomes ---- */
+
+void load_count(struct load *load, const struct kth_id *id, enum import_outcome outcome)
+{
+    const char *is = (load->flags & IMPORT_DRY_RUN) != 0 ? "would be" : "was";
+    char job[KTH_ID_TEXT_SIZE];
+    kth_id_format(id, job);
+    load->outcomes[outcome]++;
+    switch ((int)outcome) {
+    case IMPORT_WITHOUT_KEY:
+        cli_message("job %s %s loaded without its unique key, because another job holds that key",
+                    job, is);
+        break;
+    case IMPORT_LAST_ATTEMPT:
+        cli_message("job %s was on its last attempt during the dump, so it %s loaded as cancelled; "
+                    "to run it again, use `kathikon retry %s`",
+                    job, is, job);
+        break;
+    case IMPORT_HELD:
+        cli_message("job %s %s held: this cluster may have run it or a dependency already, and "
+                    "removed that job since; to run it, use `kathikon retry %s`",
+                    job, is, job);
+        break;
+    case IMPORT_OTHER_CONTENT:
+        cli_message("job %s %s skipped, because a different job has its id in this cluster", job,
+                    is);
+        break;
+    case IMPORT_OTHER_END:
+        cli_message("job %s finished or was retried in the old cluster, but keeps the different "
+                    "state that it has in this cluster",
+                    job);
+        break;
+    case IMPORT_FORGOTTEN_RETRIED:
+        cli_message("job %s was retried in the old cluster, but %s skipped, because this cluster "
+                    "has finished and removed it",
+                    job, is);
+        break;
+    default: break;
+    }
+}
+
+/* Returns the number of jobs whose outcome is from @first to @last. */
+static unsigned long long total(const struct load *load, enum import_outcome first,
+                                enum import_outcome last)
+{
+    unsigned long long sum = 0;
+    for (enum import_outcome outcome = first; outcome <= last; outcome++) {
+        sum += load->outcomes[outcome];
+    }
+    return sum;
+}
+
+void load_print_summary(const struct load *load)
+{
+    bool is_dry_run = (load->flags & IMPORT_DRY_RUN) != 0;
+    cli_message("%s: %llu queues and schedules, %llu jobs; %llu jobs already existed, %llu "
+                "finished jobs were skipped",
+                is_dry_run ? "dry run, would load" : "loaded", (unsigned long long)load->others,
+                total(load, IMPORT_STORED, IMPORT_HELD),
+                total(load, IMPORT_KNOWN, IMPORT_OTHER_END), (unsigned long long)load->ended);
+    if (load->merged) {
+        cli_message("merge: %llu new jobs to run, %llu new jobs that have finished, %llu new jobs "
+                    "held, %llu jobs that this cluster has finished and removed",
+                    total(load, IMPORT_STORED, IMPORT_WITHOUT_KEY),
+                    total(load, IMPORT_FINISHED, IMPORT_LAST_ATTEMPT),
+                    total(load, IMPORT_HELD, IMPORT_HELD),
+                    total(load, IMPORT_FORGOTTEN, IMPORT_FORGOTTEN_RETRIED));
+    }
+    if (load->members > 0) {
+        cli_message("%llu jobs %s loaded without their batch, because a dump does not contain "
+                    "batches",
+                    (unsigned long long)load->members, is_dry_run ? "would be" : "were");
+    }
+    if (load->cannot_import != NULL && total(load, IMPORT_STORED, IMPORT_HELD) > 0) {
+        cli_message("the jobs were enqueued as new jobs with their remaining attempts, and lost "
+                    "their errors, history and enqueue time, because %s",
+                    load->cannot_import);
+    }
+}

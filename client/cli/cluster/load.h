@@ -1,0 +1,114 @@
+/* load.h - The state of `kathikon cluster load`, which its files share.
+ *
+ * cmd_load.c reads the dump and decides which lines to load in which pass. load_import.c stores jobs
+ * in their state. If the cluster or the user's permissions do not allow that, load_enqueue.c
+ * enqueues the jobs again instead. load_settings.c loads queues and schedules. */
+#ifndef KTH_CLIENT_CLI_CLUSTER_LOAD_H
+#define KTH_CLIENT_CLI_CLUSTER_LOAD_H
+
+#include <stdio.h>
+
+#include "client/cli/cli.h"
+#include "client/cli/cluster/dump_line.h"
+
+#define LOAD_GROUP_MAX 200u /* Maximum number of jobs sent together. */
+
+enum load_pass {
+    LOAD_FIRST,    /* The dump itself. */
+    LOAD_FAILED,   /* The failed jobs that other jobs wait for. */
+    LOAD_DEFERRED, /* The jobs whose dependencies were missing. Repeats while it makes progress. */
+    LOAD_LAST,     /* The same jobs once more, to report those that cannot be stored. */
+};
+
+struct load {
+    struct cli *cli;
+    bool jobs_only;
+    bool finished;        /* Load finished jobs too. */
+    uint8_t flags;        /* IMPORT_DRY_RUN and IMPORT_RUN. */
+    uint64_t split_at_ms; /* From --split-at, or 0. */
+
+    /* What load_import_probe() has learned about the cluster. */
+    bool probed;
+    const char *cannot_import; /* Why jobs must be enqueued instead, or NULL. */
+    uint64_t split_cluster_id; /* The cluster that this one replaced in a forced recovery, or 0. */
+
+    enum load_pass pass;
+    uint64_t number; /* Current line number. */
+    int error;       /* errno of a failed read. */
+    /* The lines of the jobs that are waiting to be sent. lines[count] is the line being parsed. */
+    struct dump_line lines[LOAD_GROUP_MAX];
+    size_t count;
+    size_t bytes; /* The total size of those lines. */
+
+    FILE *deferred; /* Temporary file of jobs to send again in the next pass. */
+    uint64_t deferred_count;
+    bool changed; /* A deferred job was modified, so the next pass may succeed in storing it. */
+    FILE *failed; /* Temporary file of the jobs for LOAD_FAILED. */
+    /* Ids of all jobs that other jobs wait for. Sorted after the first pass. */
+    struct buffer awaited;
+    /* In a dry run, ids of the jobs that would be stored. Those of earlier passes are sorted. */
+    struct buffer assumed;
+    size_t assumed_sorted; /* The number of sorted ids. */
+
+    enum kth_status refused; /* Status of the last rejected job. */
+    uint64_t outcomes[IMPORT_OUTCOME_COUNT];
+    uint64_t ended;   /* Finished jobs that were skipped. */
+    uint64_t members; /* Jobs that belonged to a batch. */
+    uint64_t others;  /* Number of queues and schedules loaded. */
+    bool merged;      /* Some job came from the cluster that this one replaced. */
+    bool unnamed;     /* Some job did not name its cluster. */
+};
+
+/* ---- load.c ---- */
+
+/* Reports that the current line is invalid, and returns KTH_ERR_INVALID. */
+enum kth_status load_invalid_line(const struct load *load, const char *why);
+
+/* Reports the client's last error for the current line, and returns @status. */
+enum kth_status load_failed(const struct load *load, enum kth_status status);
+
+/* Reports a rejected job. Returns KTH_OK if the error concerns only this job, so that loading
+ * continues. Otherwise returns @status. */
+enum kth_status load_rejected(struct load *load, const struct kth_id *id, enum kth_status status,
+                              struct slice why);
+
+/* Appends the JSON @object to a temporary @file, and returns the status. */
+enum kth_status load_keep(FILE *file, struct slice object);
+
+/* Saves the JSON @object for the next pass, and returns the status. */
+enum kth_status load_defer(struct load *load, struct slice object);
+
+/* Counts the @outcome of job @id, and names the job if an operator should look at it. */
+void load_count(struct load *load, const struct kth_id *id, enum import_outcome outcome);
+
+/* Prints how many jobs had each outcome. */
+void load_print_summary(const struct load *load);
+
+/* Sorts the ids in @ids and returns their number. */
+size_t load_ids_sort(struct buffer *ids);
+
+/* Returns true if @id is among the first @count ids in @ids, which must be sorted. */
+bool load_ids_have(const struct buffer *ids, size_t count, const struct kth_id *id);
+
+/* ---- load_settings.c ---- */
+
+enum kth_status load_queue(struct load *load, struct dump_line *line);
+enum kth_status load_schedule(struct load *load, struct dump_line *line);
+
+/* ---- load_import.c and load_enqueue.c ----
+ *
+ * The `add` functions parse lines[count] and return the status. The `send` functions send the first
+ * `count` jobs, handle their outcomes and return the status. */
+
+/* Finds out whether the cluster lets this user import jobs, and returns the status. */
+enum kth_status load_import_probe(struct load *load);
+enum kth_status load_import_add(struct load *load);
+enum kth_status load_import_send(struct load *load);
+
+/* Returns true if an enqueue must store the job of @line as cancelled, because the job was executing
+ * and either was on its last attempt or had been asked to stop. */
+bool load_enqueue_cancels(const struct dump_line *line);
+enum kth_status load_enqueue_add(struct load *load);
+enum kth_status load_enqueue_send(struct load *load);
+
+#endif

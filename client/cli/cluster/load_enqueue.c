@@ -1,0 +1,153 @@
+/* load_enqueue.c - Loads jobs by enqueueing them again, for a cluster below feature level 4 or a
+ * user without the `cluster` permission.
+ *
+ * An enqueue cannot store a finished job. Jobs that must not run until an operator retries them are
+ * therefore scheduled for the far future and then cancelled, in the pass LOAD_FAILED. */
+#include <string.h>
+
+#include "client/cli/cluster/load.h"
+#include "client/lib/calls/enqueue_traced.h"
+#include "rpc/json/imported_job.h"
+#include "rpc/json/job_import.h"
+
+/* The jobs that are waiting to be sent. The CLI is single-threaded. */
+static struct kth_new_job jobs[LOAD_GROUP_MAX];
+static const char *traces[LOAD_GROUP_MAX]; /* Each job's trace context, or NULL. */
+
+static bool is_last_attempt(const struct dump_line *line)
+{
+    uint64_t attempts = 0;
+    uint64_t most = 0;
+    return line->state == KTH_JOB_EXECUTING &&
+           line_number(line->values[DUMP_ATTEMPTS], UINT32_MAX, &attempts) &&
+           line_number(line->values[DUMP_MAX_ATTEMPTS], UINT16_MAX, &most) &&
+           imported_job_attempts((uint16_t)most, attempts, true) == 0;
+}
+
+static bool is_cancel_requested(const struct dump_line *line)
+{
+    struct job_import job;
+    struct field_error ignored;
+    if (line->state != KTH_JOB_EXECUTING) return false;
+    bool requested = job_import_read(line->job.line.object, JOB_FORMAT_DUMP, &job, &ignored) &&
+                     job.export.job.cancel_requested;
+    job_import_release(&job);
+    return requested;
+}
+
+bool load_enqueue_cancels(const struct dump_line *line)
+{
+    return is_last_attempt(line) || is_cancel_requested(line);
+}
+
+enum kth_status load_enqueue_add(struct load *load)
+{
+    struct dump_line *line = &load->lines[load->count];
+    struct kth_new_job *job = &jobs[load->count];
+    uint64_t attempts = 0;
+    uint64_t at_ms = 0;
+    struct error err;
+    kth_new_job_init(job);
+    if (job_line_read(&line->job, JOB_FORMAT_DUMP, job, &err) != KTH_OK) {
+        return load_invalid_line(load, err.text);
+    }
+    if (!line_number(line->values[DUMP_ATTEMPTS], UINT32_MAX, &attempts) ||
+        !line_number(line->values[DUMP_AVAILABLE_AT_MS], UINT64_MAX, &at_ms)) {
+        return load_invalid_line(load, "attempts or available_at_ms is missing or not a number");
+    }
+    traces[load->count] = line->job.trace;
+    if (load->pass == LOAD_FIRST) {
+        buffer_put(&load->awaited, job->after, job->after_count * sizeof(*job->after));
+    }
+    if (load->pass == LOAD_FAILED) {
+        /* Leave max_attempts unchanged, because `kathikon retry` resets the attempt count. */
+        job->unique_key = NULL;
+        job->after_count = 0;
+        job->schedule_at_ms = IMPORTED_JOB_NEVER_MS;
+        return KTH_OK;
+    }
+    job->max_attempts =
+        imported_job_attempts(job->max_attempts, attempts, line->state == KTH_JOB_EXECUTING);
+    if (line->state == KTH_JOB_SCHEDULED || line->state == KTH_JOB_RETRYABLE) {
+        job->schedule_at_ms = at_ms;
+    }
+    return KTH_OK;
+}
+
+/* Cancels job @index if it is still scheduled for the far future, where no worker can claim it. An
+ * earlier load may have stored the job, and an operator may have retried or deleted it since. */
+static enum kth_status cancel_stored(struct load *load, size_t index)
+{
+    struct kth_client *client = load->cli->client;
+    struct kth_job *job = NULL;
+    enum kth_status status = kth_get(client, &jobs[index].id, &job);
+    if (status == KTH_ERR_NOT_FOUND) return KTH_OK;
+    if (status == KTH_OK && job->state == KTH_JOB_SCHEDULED &&
+        job->available_at_ms == IMPORTED_JOB_NEVER_MS) {
+        status = kth_cancel(client, &jobs[index].id, false, NULL);
+    }
+    kth_job_free(job);
+    return status == KTH_OK ? KTH_OK : load_failed(load, status);
+}
+
+/* Saves job @index for the next pass without its unique key, and returns the status. Two dumped jobs
+ * can have the same key, for example if different teams enqueued them. */
+static enum kth_status defer_without_key(struct load *load, size_t index)
+{
+    char id[KTH_ID_TEXT_SIZE];
+    kth_id_format(&jobs[index].id, id);
+    cli_message("job %s will be loaded without its unique key, because another job has that key "
+                "(%s)",
+                id, jobs[index].error);
+    load->changed = true;
+    struct slice object = load->lines[index].job.line.object;
+    struct buffer without;
+    struct json_cursor cursor;
+    struct slice key;
+    struct slice value;
+    buffer_init(&without, object.size);
+    json_members(object, &cursor);
+    while (json_next_member(&cursor, &key, &value)) {
+        if (json_key_is(key, "unique_key")) continue;
+        buffer_put_u8(&without, without.size == 0 ? '{' : ',');
+        buffer_put(&without, key.data - 1, key.size + 2); /* Include the quotes. */
+        buffer_put_u8(&without, ':');
+        buffer_put(&without, value.data, value.size);
+    }
+    buffer_put_u8(&without, '}');
+    enum kth_status status =
+        without.failed ? KTH_ERR_NOMEM : load_defer(load, buffer_slice(&without));
+    buffer_release(&without);
+    return status;
+}
+
+/* Handles the response for job @index and returns the status. A job with a missing dependency is
+ * deferred, because the dependency may appear later in the file. */
+static enum kth_status take_outcome(struct load *load, size_t index)
+{
+    const struct kth_new_job *job = &jobs[index];
+    const struct dump_line *line = &load->lines[index];
+    /* A conflict means that the job exists and was modified after an earlier load. */
+    bool existed = job->status == KTH_ERR_EXISTS || job->status == KTH_ERR_CONFLICT;
+    if (job->status == KTH_ERR_DUPLICATE) return defer_without_key(load, index);
+    if (!existed && job->status != KTH_OK) {
+        bool waits = job->status == KTH_ERR_NOT_FOUND && job->after_count > 0;
+        if (waits && load->pass != LOAD_LAST) return load_defer(load, line->job.line.object);
+        return load_rejected(load, &job->id, job->status, slice_text(job->error));
+    }
+    enum kth_status status = load->pass == LOAD_FAILED ? cancel_stored(load, index) : KTH_OK;
+    bool is_undecided = is_last_attempt(line) && !is_cancel_requested(line);
+    enum import_outcome stored = is_undecided ? IMPORT_LAST_ATTEMPT : IMPORT_STORED;
+    if (status == KTH_OK) load_count(load, &job->id, existed ? IMPORT_KNOWN : stored);
+    return status;
+}
+
+enum kth_status load_enqueue_send(struct load *load)
+{
+    enum kth_status status = enqueue_traced(load->cli->client, jobs, traces, load->count);
+    if (status != KTH_OK) return load_failed(load, status);
+    for (size_t i = 0; i < load->count && status == KTH_OK; i++) {
+        status = take_outcome(load, i);
+    }
+    return status;
+}

@@ -1,0 +1,208 @@
+/* test_dump_coverage.c - A dump and a load keep everything that dump_coverage.h says they carry. */
+#include "raft_fsm/snapshot/snapshot_format.h"
+#include "raft_fsm/state/state.h"
+#include "rpc/client/values/payload.h"
+#include "rpc/json/job_dump.h"
+#include "rpc/json/job_import.h"
+#include "tests/support/test.h"
+#include "tests/unit/raft_fsm/every_record.h"
+#include "tests/unit/rpc/json/dump_coverage.h"
+
+/* ---- Each of these fails to compile if dump_coverage.h lacks a line. ---- */
+
+enum {
+#define X(name, number) RECORD_IS_CARRIED_##name = DUMP_RECORD_##name,
+    RECORD_TYPES(X)
+#undef X
+#define X(width, name) SCHEDULE_IS_CARRIED_##name = DUMP_SCHEDULE_##name,
+        SCHEDULE_FIELDS(X)
+#undef X
+};
+
+#define X(type, last)                                                      \
+    _Static_assert(OFFSET_AFTER(struct type, last) == sizeof(struct type), \
+                   "struct " #type " has a new field; see dump_coverage.h");
+DUMP_LAST_FIELDS(X)
+#undef X
+
+struct item {
+    const char *name;
+    bool is_carried;
+};
+
+static const struct item items[] = {
+#define X(width, name) {"the field " #name, DUMP_JOB_##name},
+    JOB_FIELDS(X)
+#undef X
+#define X(name, bit) {"the flag " #name, DUMP_FLAG_##name},
+        JOB_FLAGS(X)
+#undef X
+#define X(name, ...) {"the option " #name, DUMP_OPTION_##name},
+            JOB_OPTION_TABLE(X)
+#undef X
+                {"the task name", true},
+    {"the errors", true},
+    {"the history", true},
+    {"the result", true},
+};
+
+#define ITEMS (sizeof(items) / sizeof(*items))
+
+static uint64_t hash_of(struct slice bytes)
+{
+    return bytes.size == 0 ? 0 : job_payload_hash(bytes);
+}
+
+static uint64_t option_hash(const struct job *job, enum job_option kind)
+{
+    struct slice value = {NULL, 0};
+    (void)job_option_find(job_payload(job).options, kind, &value);
+    return hash_of(value);
+}
+
+/* Stores one value for each of `items`, which is 0 if @job does not use the item. */
+static void values_of(const struct job *job, uint64_t *values)
+{
+#define X(width, name) *values++ = job->name;
+    JOB_FIELDS(X)
+#undef X
+#define X(name, bit) *values++ = job->flags & (bit);
+    JOB_FLAGS(X)
+#undef X
+#define X(name, ...) *values++ = option_hash(job, JOB_OPTION_##name);
+    JOB_OPTION_TABLE(X)
+#undef X
+    *values++ = hash_of(job_worker(job));
+    *values++ = hash_of(blob_slice(job->errors));
+    *values++ = job->history == NULL ? 0 : job_history_hash(job);
+    *values = hash_of(blob_slice(job->result));
+}
+
+/* ---- The source ---- */
+
+static void raise_level(struct fixture *fx)
+{
+    command_encode_level(fx_next(fx), &(struct command_level){.level = FSM_LEVEL});
+    assert_int_equal(fx_apply(fx), KTH_OK);
+}
+
+/* Adds the jobs for what every_record_make() does not use. A new item that dumps carry goes here. */
+static void add_later_features(struct fixture *fx)
+{
+    const struct job_unique unique = {
+        .key = slice_text("order 7"), .until = KTH_UNIQUE_SPAN, .span_ms = 3600000};
+    struct job_spec spec = fx_spec(200);
+    struct buffer options;
+    raise_level(fx);
+    buffer_init(&options, KTH_OPTIONS_MAX);
+    job_unique_put(&options, &unique);
+    job_called_at_put(&options, START_MS);
+    job_option_put(&options, JOB_OPTION_NAMESPACE, slice_text("shop.*"));
+    job_option_put(&options, JOB_OPTION_TRACE, slice_text("00-trace"));
+    spec.queue = slice_text("shop.pay");
+    spec.options = buffer_slice(&options);
+    assert_int_equal(fx_enqueue_spec(fx, &spec), KTH_OK);
+    buffer_release(&options);
+    command_encode_rerun(fx_next(fx), &(struct command_rerun){.of = fx_id(21), .id = fx_id(201)});
+    assert_int_equal(fx_apply(fx), KTH_OK);
+    fx_pass(fx, 1000);
+    (void)fx_tick(fx);
+}
+
+/* ---- The dump and the load ---- */
+
+static void dump_job(struct fixture *from, const struct kth_id *id, struct buffer *line)
+{
+    static uint8_t args[KTH_ARGS_MAX];
+    const struct dump_source source = {.cluster_id = 1, .wall_ms = from->wall_ms};
+    struct job_export export;
+    struct kth_job *job = &export.job;
+    struct slice body;
+    struct json_out out;
+    command_encode_query_export(fx_query(from), &(struct query_export){.id = *id});
+    assert_int_equal(fx_ask(from, &body), KTH_OK);
+    assert_int_equal(job_export_decode(body, &export), KTH_OK);
+    struct slice stored = slice_of(job->args.data, job->args.size);
+    assert_true(payload_unpack(stored, job->args_raw, args));
+    job->args = (struct kth_bytes){.data = args, .size = payload_size(stored, job->args_raw)};
+    job->args_raw = 0;
+    json_out_init(&out, line);
+    json_open_object(&out);
+    job_dump_add_line(&out, &export, &source);
+    json_close_object(&out);
+}
+
+static void load_job(struct fixture *to, struct slice line)
+{
+    struct job_import job;
+    struct field_error error;
+    struct buffer command;
+    if (!job_import_read(line, JOB_FORMAT_DUMP, &job, &error)) fail_msg("%s", error.text);
+    buffer_init(&command, KTH_COMMAND_BYTES_MAX);
+    command_encode_import(&command, &(struct command_import){.flags = 0});
+    import_add(&command, job.source, &job.export);
+    buffer_put(fx_next(to), command.data, command.size);
+    assert_int_equal(fx_apply(to), KTH_OK);
+    buffer_release(&command);
+    job_import_release(&job);
+}
+
+/* Returns the job with @seq, or NULL if that job was removed. */
+static const struct job *job_with_seq(const struct fsm *fsm, uint64_t seq)
+{
+    for (uint32_t slot = 0; slot < fsm->jobs.records.slot_count; slot++) {
+        const struct job *job = pages_peek(&fsm->jobs.records, slot);
+        if (job != NULL && job->state != 0 && job->state != JOB_GONE && job->seq == seq) return job;
+    }
+    return NULL;
+}
+
+static void compare(const struct job *before, const struct job *after, bool *is_used)
+{
+    uint64_t old_values[ITEMS];
+    uint64_t new_values[ITEMS];
+    values_of(before, old_values);
+    values_of(after, new_values);
+    for (size_t i = 0; i < ITEMS; i++) {
+        if (items[i].is_carried && old_values[i] != new_values[i]) {
+            fail_msg("a dump and a load change %s of job %u", items[i].name, (unsigned)before->seq);
+        }
+        is_used[i] = is_used[i] || old_values[i] != 0;
+    }
+}
+
+TEST(a_dump_and_a_load_keep_every_carried_item)
+{
+    struct fixture *from = fixture_new(NULL);
+    struct fixture *to = fixture_new(NULL);
+    bool is_used[ITEMS] = {false};
+    struct buffer line;
+    buffer_init(&line, KTH_COMMAND_BYTES_MAX);
+    every_record_make(from);
+    add_later_features(from);
+    to->wall_ms = from->wall_ms;
+    raise_level(to);
+    for (uint64_t seq = 1; seq <= from->fsm->core.seq; seq++) { /* Dependencies come first. */
+        const struct job *before = job_with_seq(from->fsm, seq);
+        if (before == NULL) continue;
+        buffer_clear(&line);
+        dump_job(from, &before->id, &line);
+        load_job(to, buffer_slice(&line));
+        uint32_t slot = job_table_find(&to->fsm->jobs, &before->id);
+        assert_int_not_equal(slot, SLOT_NONE);
+        const struct job *after = job_at(&to->fsm->jobs, slot);
+        assert_true(slice_equal(queue_name(&from->fsm->queues, before->queue),
+                                queue_name(&to->fsm->queues, after->queue)));
+        /* The import ends a running attempt; test_import.c checks how. */
+        if (before->state != KTH_JOB_EXECUTING) compare(before, after, is_used);
+    }
+    for (size_t i = 0; i < ITEMS; i++) {
+        if (items[i].is_carried && !is_used[i]) {
+            fail_msg("no job uses %s; add one to add_later_features()", items[i].name);
+        }
+    }
+    fx_reload(to);
+    buffer_release(&line);
+    fixture_free(from);
+    fixture_free(to);
+}
