@@ -3,7 +3,7 @@
  *
  * Nodes 1 to 3 are voters near the clients; nodes 4 and 5 are remote standbys. Acknowledged jobs
  * may be missing only if they are newer than the last entry on each standby, and merging
- * restores them. The old nodes must serve no request once they learn of the new cluster. */
+ * restores them. Merging again after the cluster has forgotten every job must revive none. The old nodes must serve no request once they learn of the new cluster. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -18,18 +18,21 @@
 #define JOBS_MAX (1u << 20)
 #define QUEUE    "region"
 #define WAIT_MS  60000u
+/* A step of the clock that outlasts the tombstones, and how many steps may be needed. */
+#define STEP_S    ((uint32_t)(KTH_DEDUP_WINDOW_MS / 1000) + 60)
+#define STEPS_MAX 20u
 
 struct round {
     struct field *field;
     struct chaos_load *load;
-    bool holds;           /* jobs that are gone were not done yet, and have to be merged */
-    uint64_t copied_ms;   /* what was acknowledged by then, both regions had */
-    uint64_t lost_ms;     /* the old region was */
-    uint64_t returned_ms; /* the old nodes started again */
-    uint64_t done_there;  /* jobs that the old region completed, and nobody heard of it */
-    uint64_t back_ms;     /* Time until a node served requests again. */
-    uint64_t gone;        /* jobs */
-    uint64_t gone_ms;     /* the first of them was acknowledged so long before the loss */
+    bool holds;                 /* jobs that are gone were not done yet, and have to be merged */
+    uint64_t copied_ms;         /* what was acknowledged by then, both regions had */
+    uint64_t lost_ms;           /* the old region was */
+    uint64_t back_ms;           /* Time until a node served requests again. */
+    uint64_t gone;              /* jobs */
+    struct buffer gone_numbers; /* The u64 number of each of those jobs. */
+    uint64_t held;              /* Jobs that the late merge held. */
+    uint64_t gone_ms;           /* the first of them was acknowledged so long before the loss */
 };
 
 /* ---- The network ---- */
@@ -157,9 +160,8 @@ static void progress_wait(const struct round *round, uint64_t count)
 
 /* ---- The ledger ---- */
 
-/* Does the cluster of @client know job @number? *@completed_out tells how it is there. */
-static bool job_find(const struct round *round, struct kth_client *client, uint64_t number,
-                     bool *completed_out)
+/* Returns the state of job @number in the cluster of @client, or 0 if the job is not there. */
+static uint8_t job_state(const struct round *round, struct kth_client *client, uint64_t number)
 {
     struct kth_job *job = NULL;
     const struct kth_id id = chaos_load_id(round->load, number);
@@ -167,9 +169,9 @@ static bool job_find(const struct round *round, struct kth_client *client, uint6
     if (status != KTH_OK && status != KTH_ERR_NOT_FOUND) {
         process_fail("a job is asked for: %s", kth_client_error(client));
     }
-    *completed_out = status == KTH_OK && job->state == KTH_JOB_COMPLETED;
+    uint8_t state = status == KTH_OK ? job->state : 0;
     kth_job_free(job);
-    return status == KTH_OK;
+    return state;
 }
 
 /* Counts the jobs that were acknowledged before the loss, and that the new cluster does not know. */
@@ -180,46 +182,56 @@ static void count_gone(struct round *round)
     uint64_t numbers = atomic_load(&load->numbers);
     for (uint64_t number = 0; number < numbers; number++) {
         uint64_t acked_ms = atomic_load(&load->records[number].end_ms);
-        bool ignored;
         if (acked_ms == 0 || acked_ms >= round->lost_ms) continue;
-        if (job_find(round, client, number, &ignored)) continue;
+        if (job_state(round, client, number) != 0) continue;
         if (acked_ms < round->copied_ms) {
             process_fail("a job is gone that both regions had %llu ms before the loss (see %s)",
                          (unsigned long long)(round->lost_ms - round->copied_ms),
                          round->field->cluster.folder);
         }
         round->gone++;
+        buffer_put_u64(&round->gone_numbers, number);
         if (round->lost_ms - acked_ms > round->gone_ms) round->gone_ms = round->lost_ms - acked_ms;
     }
     kth_client_close(client, 0);
 }
 
-/* After the merge: what the cluster does not know, the old region had completed. A dump leaves such jobs out, and the worker may not
- * have heard that it had done one. */
-static void count_done_there(struct round *round)
+/* Checks that a merge has brought every job that was gone. Returns how many of them it held. */
+static uint64_t check_none_lost(const struct round *round)
 {
-    struct chaos_load *load = round->load;
     struct kth_client *client = cluster_client(&round->field->cluster, WAIT_MS);
-    uint64_t numbers = atomic_load(&load->numbers);
-    for (uint64_t number = 0; number < numbers; number++) {
-        uint64_t acked_ms = atomic_load(&load->records[number].end_ms);
-        bool completed = false;
-        bool by_others = acked_ms >= round->lost_ms && acked_ms < round->returned_ms;
-        if (acked_ms < round->copied_ms || by_others) continue;
-        if (job_find(round, client, number, &completed)) continue;
-        for (unsigned node = 0; node < HOME && !completed; node++) {
-            struct kth_client *old = cluster_client_of(&round->field->cluster, node, WAIT_MS);
-            kth_client_set_stale(old, true);
-            (void)job_find(round, old, number, &completed);
-            kth_client_close(old, 0);
-        }
-        if (!completed) {
+    uint64_t held = 0;
+    for (uint64_t i = 0; i < round->gone; i++) {
+        uint8_t state = job_state(round, client, get_u64(round->gone_numbers.data + 8 * i));
+        if (state == 0) {
             process_fail("an acknowledged job is gone although both regions were merged (see %s)",
                          round->field->cluster.folder);
         }
-        if (load->records[number].token == 0) round->done_there++;
+        held += state == KTH_JOB_CANCELLED;
     }
     kth_client_close(client, 0);
+    return held;
+}
+
+static struct kth_stats stats_now(const struct field *field)
+{
+    struct kth_stats stats;
+    struct kth_client *client = cluster_client(&field->cluster, WAIT_MS);
+    PROCESS_CHECK(kth_stats(client, &stats) == KTH_OK);
+    kth_client_close(client, 0);
+    return stats;
+}
+
+/* Checks that no job can run. Call this only after every job has run once. */
+static void check_none_revived(const struct round *round)
+{
+    const struct kth_stats stats = stats_now(round->field);
+    for (int state = KTH_JOB_SCHEDULED; state < KTH_JOB_COMPLETED; state++) {
+        if (stats.counts[state] == 0) continue;
+        process_fail("a late merge made %llu finished jobs %s again (see %s)",
+                     (unsigned long long)stats.counts[state], kth_job_state_text(state),
+                     round->field->cluster.folder);
+    }
 }
 
 /* ---- A round ---- */
@@ -285,7 +297,6 @@ static void region_returns(struct round *round)
     struct field *field = round->field;
     uint64_t last[HOME];
     unsigned before[HOME];
-    round->returned_ms = chaos_now_ms();
     for (unsigned node = 0; node < HOME; node++) {
         before[node] = times_left_behind(field, node);
         field_start(field, node);
@@ -305,47 +316,98 @@ static void region_returns(struct round *round)
     }
 }
 
+/* Loads the dumps that come_home() has saved. */
+static void merge(const struct field *field)
+{
+    char command[2 * PROCESS_PATH_MAX];
+    (void)snprintf(command, sizeof(command),
+                   "for dump in '%s'/old-?.jsonl; do "
+                   "kathikon cluster load --jobs-only \"$dump\" 2>&1 | tail -n 3 || exit; done",
+                   field->cluster.folder);
+    tool_run(field, command);
+}
+
 static void come_home(struct round *round)
 {
     struct field *field = round->field;
-    char command[512];
+    char command[2 * PROCESS_PATH_MAX];
+    uint64_t ends[HOME];
     for (unsigned node = 0; node < HOME; node++) {
-        (void)snprintf(
-            command, sizeof(command),
-            "kathikon --nodes %s:%u cluster dump --stale | kathikon cluster load --jobs-only -",
-            field->cluster.hosts[node], field->cluster.client_ports[node]);
+        ends[node] = log_end(field, node);
+    }
+    for (unsigned node = 0; node < HOME; node++) {
+        unsigned rank = 0; /* The longest log is merged first. */
+        for (unsigned other = 0; other < HOME; other++) {
+            rank += ends[other] > ends[node] || (ends[other] == ends[node] && other < node);
+        }
+        (void)snprintf(command, sizeof(command),
+                       "kathikon --nodes %s:%u cluster dump --stale >'%s/old-%u.jsonl'",
+                       field->cluster.hosts[node], field->cluster.client_ports[node],
+                       field->cluster.folder, rank);
         tool_run(field, command);
     }
-    count_done_there(round);
+    merge(field);
+    if (check_none_lost(round) != 0) {
+        process_fail("a prompt merge held jobs (see %s)", field->cluster.folder);
+    }
     for (unsigned node = 0; node < HOME; node++) {
         rejoin(field, node);
     }
     tool_run(field, "kathikon --yes cluster move 1,2,3");
 }
 
+/* Removes all jobs, and advances the clocks until the cluster has forgotten their ids. */
+static void forget_all(struct field *field)
+{
+    tool_run(field, "kathikon --yes queues purge " QUEUE " --state completed && "
+                    "kathikon --yes queues purge " QUEUE " --state cancelled");
+    /* A step is lost if it causes an election, because a new leader restarts the lease clock. */
+    for (unsigned step = 0; stats_now(field).tombstones > 0; step++) {
+        if (step == STEPS_MAX)
+            process_fail("ids are not forgotten (see %s)", field->cluster.folder);
+        for (unsigned node = 0; node < NODES; node++) {
+            atomic_fetch_add(&field->nodes[node].control->mono_step_s, STEP_S);
+        }
+        chaos_pause_ms(1500);
+    }
+}
+
+/* Merges twice more, after the cluster has finished and forgotten every job. */
+static void merge_late(struct round *round)
+{
+    forget_all(round->field);
+    for (unsigned i = 0; i < 2; i++) {
+        merge(round->field);
+        round->held = check_none_lost(round);
+        check_none_revived(round);
+    }
+    forget_all(round->field); /* The next round starts without held jobs. */
+}
+
 static void round_end(struct round *round)
 {
     struct chaos_verdict verdict;
     bool known = chaos_load_end(round->load, scaled_ms(2 * WAIT_MS), &verdict);
-    if (!known || verdict.lost != round->done_there ||
-        verdict.refused + atomic_load(&round->load->strange) != 0) {
+    if (!known || verdict.lost != 0 || verdict.refused + atomic_load(&round->load->strange) != 0) {
         process_fail("of %llu jobs %llu are lost although both regions were merged, %llu calls "
                      "were refused%s "
                      "(see %s)",
-                     (unsigned long long)verdict.enqueued,
-                     (unsigned long long)(verdict.lost - round->done_there),
+                     (unsigned long long)verdict.enqueued, (unsigned long long)verdict.lost,
                      (unsigned long long)verdict.refused, known ? "" : ", and nobody tells more",
                      round->field->cluster.folder);
     }
+    merge_late(round);
     field_check_alive(round->field);
     field_check_traces(round->field);
     (void)printf(
         "region lost: %llu jobs, %llu of them gone until the merge, the first acknowledged %llu ms "
-        "before; served again after %llu ms\n",
+        "before; served again after %llu ms; a late merge held %llu\n",
         (unsigned long long)verdict.enqueued, (unsigned long long)round->gone,
-        (unsigned long long)round->gone_ms, (unsigned long long)round->back_ms);
+        (unsigned long long)round->gone_ms, (unsigned long long)round->back_ms,
+        (unsigned long long)round->held);
     (void)fflush(stdout);
     chaos_load_free(round->load);
+    buffer_release(&round->gone_numbers);
 }
 
 static bool regions(const struct bar_options *options)
@@ -368,6 +430,7 @@ static bool regions(const struct bar_options *options)
     tool_run(&field, "kathikon --yes cluster move 1,2,3");
     for (unsigned i = 0; i < options->count; i++) {
         struct round round = {.field = &field, .holds = i % 2 == 0};
+        buffer_init(&round.gone_numbers, 8 * JOBS_MAX);
         load_start(&round);
         lose_region(&round);
         region_returns(&round);

@@ -370,7 +370,11 @@ int clock_gettime(clockid_t clock, struct timespec *time)
     if (shim.clock_gettime == NULL) real("clock_gettime", &shim.clock_gettime);
     int result = shim.clock_gettime(clock, time);
     bool wall = clock == CLOCK_REALTIME || clock == CLOCK_REALTIME_COARSE;
-    if (result != 0 || !wall || shim.control == NULL) return result;
+    if (result != 0 || shim.control == NULL) return result;
+    if (clock == CLOCK_MONOTONIC || clock == CLOCK_MONOTONIC_COARSE) {
+        time->tv_sec += atomic_load(&shim.control->mono_step_s);
+    }
+    if (!wall) return 0;
     int64_t step = atomic_load(&shim.control->wall_step_ms);
     int64_t ns = time->tv_nsec + step % 1000 * 1000000;
     time->tv_sec += step / 1000 + (ns < 0 ? -1 : ns / 1000000000);
