@@ -181,14 +181,18 @@ defmodule Kathikon.Attempt do
   # Calls the function in a separate process. Returns its result, or nil if it fails or hangs.
   defp isolated(function) do
     {pid, monitor} = :erlang.spawn_opt(fn -> exit({:returned, function.()}) end, [:link, :monitor])
+    await_isolated(pid, monitor, @callback_ms)
+  end
+
+  # Counts the time in short steps, so that a pause of the whole VM does not look like a hang.
+  defp await_isolated(pid, monitor, left_ms) do
+    if left_ms <= 0, do: Process.exit(pid, :kill)
 
     receive do
       {:DOWN, ^monitor, _, _, {:returned, result}} -> result
       {:DOWN, ^monitor, _, _, _} -> nil
     after
-      @callback_ms ->
-        Process.exit(pid, :kill)
-        nil
+      100 -> await_isolated(pid, monitor, left_ms - 100)
     end
   end
 end

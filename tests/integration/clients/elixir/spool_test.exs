@@ -55,6 +55,22 @@ defmodule SpoolTest do
     assert Bitwise.band(File.stat!(first).mode, 0o777) == 0o640
   end
 
+  test "a bulk insert spools only the jobs that did not fit, and reports scoped ids", %{directory: directory} do
+    [scoped, full, _] = jobs = for n <- 1..3, do: Job.build(MyWorker, %{n: n})
+    summary = ~S({"new":2,"exists":0,"ids":[{"line":1,"id":"stored"}],"errors":[{"line":2,"status":507}]})
+    {:ok, listener} = :gen_tcp.listen(0, ip: {127, 0, 0, 1}, active: false)
+    {:ok, port} = :inet.port(listener)
+    client = Client.new(url: "127.0.0.1:#{port}", spool: directory)
+    inserted = Task.async(fn -> Kathikon.insert_all(jobs, client: client) end)
+    {:ok, socket} = :gen_tcp.accept(listener)
+    head = "HTTP/1.1 200 OK\r\nContent-Type: application/json\r\nContent-Length: #{byte_size(summary)}\r\n\r\n"
+    :ok = :gen_tcp.send(socket, head <> summary)
+    assert {:ok, %{new: 2, spooled: 1, ids: ids}} = Task.await(inserted, :infinity)
+    assert ids == %{scoped.id => "stored"}
+    assert [line] = Enum.flat_map(files(directory), &lines/1)
+    assert line =~ full.id
+  end
+
   test "a job that cannot be spooled gets the cluster's error", %{directory: directory, offline: offline} do
     member = Job.build(MyWorker, %{}, batch: Job.new_id())
     assert {:error, %Error{reason: :unavailable}} = Kathikon.insert(member, client: offline)

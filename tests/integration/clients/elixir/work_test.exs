@@ -31,12 +31,13 @@ defmodule BadBackoff do
   # Misbehaves in a different way for each attempt.
   use Kathikon.Worker, queue: :asks
   @impl true
-  def perform(%{attempts: 3}), do: :ok
+  def perform(%{attempts: 4}), do: :ok
   def perform(_), do: {:error, "busy"}
   @impl true
   def backoff(1), do: raise("no backoff")
   def backoff(2), do: :soon
   def backoff(3), do: Process.exit(self(), :kill)
+  def backoff(4), do: Process.sleep(:infinity)
 end
 
 defmodule Wrapped do
@@ -184,8 +185,8 @@ defmodule WorkTest do
              state(ask(fn _ -> raise Unprintable end), :retryable)
 
     {:ok, job} = Kathikon.insert(BadBackoff, %{})
-    for _ <- 1..3, do: :ok = Kathikon.retry(state(job, :retryable))
-    assert Enum.map(state(job, :completed).errors, & &1.reason) == ["busy", "busy", "busy"]
+    for _ <- 1..4, do: :ok = Kathikon.retry(state(job, :retryable))
+    assert Enum.map(state(job, :completed).errors, & &1.reason) == ["busy", "busy", "busy", "busy"]
     send(pid, :go)
     assert Kathikon.result(bystander) == {:ok, [1]}
   end
