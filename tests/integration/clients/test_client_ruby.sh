@@ -65,7 +65,7 @@ gem() {
   export SOURCE_DATE_EPOCH=1 HOME=$scratch/home GEM_HOME=$scratch/gems
   unset RUBYLIB
   cd "$package" && command gem build -o "$scratch/one.gem" kathikon.gemspec && command gem build -o "$scratch/two.gem" kathikon.gemspec &&
-    cmp "$scratch/one.gem" "$scratch/two.gem" && command gem install --local --no-document "$scratch/one.gem" &&
+    cmp "$scratch/one.gem" "$scratch/two.gem" && command gem install --norc --local --no-document "$scratch/one.gem" &&
     cd "$scratch" && "$GEM_HOME/bin/kathikon-ruby" --help | grep -q concurrency &&
     [ "$(ruby -e 'require "kathikon"; puts Kathikon::VERSION')" = "${version/\~/.}" ]
 }
@@ -89,6 +89,8 @@ if [ $# -eq 0 ]; then
   set -- unit worker forks tls page gem bundler
   if [ "$(command -v ruby)" -ef /usr/bin/ruby ] || ruby -e 'gem "railties"' 2>/dev/null; then
     set -- "$@" rails rails_queues
+  else
+    echo "Rails is not tested, because $(command -v ruby) does not have it"
   fi
 fi
 for part; do

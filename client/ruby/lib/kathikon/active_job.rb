@@ -20,6 +20,18 @@ module Kathikon
     end
 
     def self.handle(_data) = Execution.new(Kathikon.current).run
+
+    # Remembers the batch whose block enqueued a job, because Rails may call the adapter only later,
+    # when a transaction commits.
+    module IntendedBatch
+      attr_reader :kathikon_batch
+
+      def enqueue(...)
+        @kathikon_batch = Batch.current
+        super
+      end
+    end
+    ActiveSupport.on_load(:active_job) { prepend IntendedBatch }
   end
 end
 
@@ -82,6 +94,10 @@ module ActiveJob
 
       def build_job(job, timestamp)
         batch = Kathikon::Batch.current
+        if job.kathikon_batch && job.kathikon_batch != batch
+          Kathikon.log(:warn, "#{job.class} #{job.job_id} did not join batch #{job.kathikon_batch.id}, because Rails enqueued the job " \
+                              "after the batch's block had ended. Open the batch outside the transaction")
+        end
         new = Kathikon::ActiveJobs::Payload.new_job(job, at: timestamp, repeatable: !batch&.key.nil?)
         batch ? batch.member(new) : new
       end

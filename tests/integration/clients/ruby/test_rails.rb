@@ -133,6 +133,17 @@ class RailsTest < Minitest::Test
     assert_equal ["failed", 1, 1], batch.wait.values_at("state", "members", "discarded")
   end
 
+  if Rails.gem_version >= Gem::Version.new("7.2")
+    def test_a_job_that_a_transaction_keeps_out_of_its_batch_is_logged
+      SweepJob.enqueue_after_transaction_commit = Rails::VERSION::MAJOR == 7 ? :always : true
+      Kathikon.logger = Logger.new(log = StringIO.new)
+      Order.transaction { client.batch { SweepJob.set(queue: "idle").perform_later } }
+      assert_match(/SweepJob .* did not join batch/, log.string)
+    ensure
+      Kathikon.logger = nil
+    end
+  end
+
   def test_a_batch_with_a_key_recognizes_active_jobs
     ids = Array.new(2) do
       jobs = []
