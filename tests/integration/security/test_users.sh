@@ -226,3 +226,7 @@ passed 'tokens are found in their files alone'
 node old 1
 refused 1 'kathikon cluster upgrade' user set admin cluster
 passed 'at feature level 1 the operator is told what to do'
+for _ in 1 2; do
+  [ "$("$kathikon" enqueue w --id "$taken")" = "$taken" ] || fail 'a cluster that returns no ids rejects an enqueue'
+done
+passed 'the CLI enqueues at a feature level that does not return stored ids'

@@ -147,9 +147,9 @@ TEST(a_tombstone_keeps_the_name_of_its_deleted_queue)
                               &(struct command_queue_name){slice_text("default")});
     assert_int_equal(fx_apply(fx), KTH_OK);
     /* New queues overwrite the events of the deleted queue, and would then reuse its number. */
-    for (char name = 'a'; name <= 'h'; name++) {
-        struct job_spec spec = fx_spec((uint64_t)name);
-        spec.queue = slice_of(&name, 1);
+    for (uint64_t n = 0; n < 8; n++) {
+        struct job_spec spec = fx_spec(100 + n);
+        spec.queue = slice_of(&"abcdefgh"[n], 1);
         assert_int_equal(fx_enqueue_spec(fx, &spec), KTH_OK);
     }
     fx_reload(fx);

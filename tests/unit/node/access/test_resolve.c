@@ -210,6 +210,19 @@ TEST(a_removed_job_belongs_to_the_team_of_its_queue)
     assert_int_equal(send_as(OUTSIDER), KTH_ERR_NOT_FOUND);
 }
 
+TEST(a_repeat_is_compared_after_its_dependencies_are_resolved)
+{
+    uint8_t after[1 + KTH_ID_BYTES] = {JOB_AFTER_CANCEL};
+    const struct slice value = slice_of(after, sizeof(after));
+    const struct kth_id first = world_job('a');
+    memcpy(after + 1, first.bytes, KTH_ID_BYTES);
+    store_job(PRODUCER, first, "mail.q");
+    assert_int_equal(enqueue(PRODUCER, world_job('b'), "mail.q", JOB_OPTION_AFTER, value), KTH_OK);
+    assert_int_equal(
+        enqueue("enqueue:hr enqueue:mail.*", world_job('b'), "mail.q", JOB_OPTION_AFTER, value),
+        KTH_ERR_EXISTS);
+}
+
 TEST(a_team_creates_nothing_under_a_scoped_id)
 {
     const struct kth_id wanted = stand_in(world_job('x'));

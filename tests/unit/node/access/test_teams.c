@@ -59,6 +59,7 @@ struct resolved {
 struct proposal {
     struct request request;
     struct buffer bytes;
+    struct kth_id used;       /* The id after authorization. Set when the entry finishes. */
     uint64_t first_unapplied; /* The oldest entry that was in flight at admission. */
 };
 
@@ -188,6 +189,19 @@ static void check_references(const struct proposal *proposal, const struct resol
     check_reference(proposal, is_batch(request), request->id, &ids->id, verbs);
 }
 
+/* Returns true if the request got the scoped id of an earlier attempt that was in flight and was
+ * then rejected. A user with another first pattern cannot have known about that attempt, and may
+ * have stored the same job under another id in the meantime. */
+static bool follows_rejected_attempt(const struct proposal *proposal)
+{
+    if (!scoped_id_is_marked(&proposal->used)) return false;
+    for (const struct proposal *at = &run.log[proposal->first_unapplied]; at < proposal; at++) {
+        bool is_attempt = at->request.serial == proposal->request.serial;
+        if (is_attempt && kth_id_equal(&at->used, &proposal->used)) return true;
+    }
+    return false;
+}
+
 /* Checks that the new job or batch @made should not have been recognized as @earlier. */
 static void check_new(const struct proposal *proposal, const struct stored *made,
                       const struct stored *earlier)
@@ -199,13 +213,8 @@ static void check_new(const struct proposal *proposal, const struct stored *made
     if (request->serial == earlier->request.serial && can_name(request->user, earlier)) {
         bool is_same = kth_id_equal(&made->ids.after, &earlier->ids.after) &&
                        kth_id_equal(&made->ids.batch, &earlier->ids.batch);
-        /* Users with different first patterns can each create a job under their own scoped id. That
-         * includes a user whose first attempt was still in flight, and was then rejected. */
-        bool had_own_scoped_id = request->user != earlier->request.user &&
-                                 scoped_id_is_marked(&earlier->ids.id) &&
-                                 scoped_id_is_marked(&made->ids.id) &&
-                                 was_unsure(proposal, is_batch(request), request->id);
-        expect(!is_same || had_own_scoped_id, request, "a repeat created a second object");
+        expect(!is_same || follows_rejected_attempt(proposal), request,
+               "a repeat created a second object");
     }
     const struct kth_id given = id_of(request->id);
     if (is_same_queue && kth_id_equal(&earlier->ids.id, &given) && earlier->removed_at_level != 3) {
@@ -296,6 +305,7 @@ static void finish_entry(bool is_lost)
     struct proposal *proposal = &run.log[++run.finished];
     const struct request *request = &proposal->request;
     const struct resolved ids = ids_in(decoded(buffer_slice(&proposal->bytes)));
+    proposal->used = ids.id;
     if (!is_lost) check_references(proposal, &ids);
     enum kth_status status = is_lost ? KTH_ERR_NOT_LEADER : execute(proposal, &ids);
     buffer_release(&proposal->bytes);
