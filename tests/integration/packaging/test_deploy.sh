@@ -158,7 +158,19 @@ if command -v systemd-analyze >/dev/null; then
   done
   systemd-analyze verify "$scratch"/units/* >"$scratch/out" 2>&1 || fail "the units: $(cat "$scratch/out")"
   [ ! -s "$scratch/out" ] || fail "the units: $(cat "$scratch/out")"
-  passed 'the units are such that systemd reads them without a word'
+  passed 'systemd reads the units without a warning'
+
+  # setting UNIT KEY: prints the value that systemd derives from the unit file.
+  setting() {
+    SYSTEMD_UNIT_PATH=$scratch/units: SYSTEMD_LOG_LEVEL=debug systemd-analyze verify --man=no "$1" 2>&1 | sed -n "s/^\s*$2: //p" | head -n 1
+  }
+  for template in "$to"/lib/systemd/system/*@.service; do
+    unit=$(basename "$template" .service)
+    user=$(setting "${unit}mail.service" User)
+    [[ $user == *mail ]] || fail "all instances of $unit share the account '$user'"
+    [ "$user" != mail ] || ! grep -q '^RemoveIPC=yes' "$template" || fail "$unit removes the IPC objects of the application's account"
+  done
+  passed "each instance of a unit has a separate account, and keeps the IPC objects of an application's account"
 fi
 CFLAGS=$sanitize deploy/install-check "$scratch/root" /opt/kathikon /opt/kathikon/lib >"$scratch/out" 2>&1 || fail "$(cat "$scratch/out")"
 for shell in bash zsh; do

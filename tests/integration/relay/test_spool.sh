@@ -223,7 +223,8 @@ has 901 || fail "the service does not hand over jobs: $(cat said)"
 mapfile -t command < <(/usr/bin/python3 -c 'import sys, yaml
 spec = yaml.safe_load(open(sys.argv[1]))["spec"]
 pod = spec["template"]["spec"]
-program, relay = pod["containers"]
+[program], [relay] = pod["containers"], pod["initContainers"]
+assert relay["restartPolicy"] == "Always" and relay["startupProbe"]["exec"]["command"] == ["test", "-d", relay["command"][-1]]
 assert spec["selector"]["matchLabels"].items() <= spec["template"]["metadata"]["labels"].items()
 assert program["volumeMounts"] == relay["volumeMounts"] == [{"name": spec["volumeClaimTemplates"][0]["metadata"]["name"], "mountPath": "/spool"}]
 assert {"name": "KATHIKON_SPOOL", "value": relay["command"][-1]} in program["env"]
