@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Tests the output of `make dist`: the checksums match, the sources are complete, and the installed Python and JavaScript
-# packages can exchange a job. deb_check.sh tests the Debian packages.
+# Tests the output of `make dist`: the checksums match, the sources are complete, and all five language packages can be installed
+# and exchange jobs. deb_check.sh tests the Debian packages.
 # shellcheck source=tests/integration/shell/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
 cd "$root" || exit 1
@@ -37,13 +37,23 @@ for library in $(ldd "$kathikond" | awk '$1 ~ /^lib(uv|gnutls|microhttpd)\.so/ {
   grep -qxF "$(dpkg-query -W -f '${Package} ${Version}\n' "$package")" "$scratch/parts" || fail "no $package in: $(cat "$scratch/parts")"
 done
 grep -q '^libraft-dev 0\.22\.1' "$scratch/parts" || fail "another libraft than the build takes: $(cat "$scratch/parts")"
-passed 'the SBOM names the libraries, and the libraft that is linked in'
+grep -q '^libpq5 ' "$scratch/parts" || fail "libpq5 is missing from: $(cat "$scratch/parts")"
+# shellcheck source=/dev/null
+[ "$(jq -r '.components[] | select(.type == "operating-system") | "\(.name) \(.version)"' "$sbom")" = \
+  "$(. /etc/os-release && echo "$ID $VERSION_ID")" ] || fail "the SBOM does not name this system: $(cat "$scratch/parts")"
+while read -r package source; do
+  [ "$source" = "$(dpkg-query -W -f '${source:Package} ${source:Version}' "$package:$(dpkg --print-architecture)")" ] ||
+    fail "the SBOM names the wrong source package for $package: $source"
+done < <(jq -r '.components[] | select(.type == "library") | .name as $package | .properties // [] | from_entries |
+  with_entries(.key |= ltrimstr("aquasecurity:trivy:Src")) |
+  "\($package) \(.Name) \([.Epoch // empty, ([.Version, .Release // empty] | join("-"))] | join(":"))"' "$sbom")
+passed 'the SBOM names the system, the libraries with their source packages, and the libraft that is linked in'
 
 # All that make wants is there, and one test of it compiles; deb_check.sh builds the programs.
 mkdir "$scratch/elsewhere"
 tar -xzf "$dist/kathikon-$version.tar.gz" -C "$scratch/elsewhere"
 (cd "$scratch/elsewhere" && tar -xzf "$dist/kathikon-elixir-$version.tar.gz") || exit 1
-diff -r "$scratch/elsewhere"/kathikon-{"elixir-$version","$version/client/elixir"} || fail 'the package for Elixir is another one'
+diff -r -x README.md "$scratch/elsewhere"/kathikon-{"elixir-$version","$version/client/elixir"} || fail 'the package for Elixir is another one'
 quietly make -C "$scratch/elsewhere/kathikon-$version" -n all tests install
 quietly make -C "$scratch/elsewhere/kathikon-$version" build/release/tests/unit/raft_fsm/base/test_job_id.o
 passed 'the sources are complete, without git'
@@ -96,3 +106,31 @@ quietly go mod init sums
 quietly go mod edit -require=kathikon@v0.0.0 -replace="kathikon=$PWD/kathikon-go-$version"
 quietly timeout $((60 * factor)) go run sum.go
 passed 'and one of the package for Go'
+
+export GEM_HOME=$scratch/gems
+quietly gem install --local --no-document "$dist"/*.gem
+quietly unless_hung ruby -e 'require "kathikon"; exit Kathikon.client.enqueue("add", {a: 1, b: 2}, queue: "sums").result == 3'
+passed 'the gem enqueues a job and gets its result'
+
+mkdir mix && cd mix || exit 1
+cat >mix.exs <<ELIXIR
+defmodule Sums.MixProject do
+  use Mix.Project
+  def project, do: [app: :sums, version: "1.0.0", deps: [{:kathikon, path: "../kathikon-elixir-$version"}]]
+end
+ELIXIR
+ERL_FLAGS='+sbwt none +sbwtdcpu none +sbwtdio none' quietly timeout $((120 * factor)) mix run -e '
+  {:ok, job} = Kathikon.insert(:add, %{a: 1, b: 2}, queue: :sums)
+  {:ok, 3} = Kathikon.result(job)'
+passed 'the Elixir package enqueues a job and gets its result'
+
+cd "$scratch/elsewhere" || exit 1
+quietly /usr/bin/python3 -m zipfile --extract "$(find "$dist/goproxy" -name '*.zip')" module
+for readme in "$scratch"/python/lib/python3*/site-packages/kathikon-*/METADATA node_modules/kathikon/client/javascript/README.md \
+  "$GEM_HOME"/gems/kathikon-*/README.md kathikon-{go,elixir}-"$version"/README.md "$(find module -name README.md)"; do
+  # shellcheck disable=SC2016 # The backticks are Markdown.
+  pages=$(grep -oP '`\Kdocs/[^`]+\.md(?=`)' "$readme") || fail "$readme does not refer to the manual"
+  for page in $pages; do [ -e "kathikon-$version/$page" ] || fail "$readme refers to $page, which does not exist"; done
+  ! grep -P '\]\((?!https?:|#)[^") ]+\)' "$readme" || fail "$readme has a relative link, which is broken in the package"
+done
+passed 'the READMEs of the packages refer to existing pages, and have no relative links'
