@@ -100,7 +100,7 @@ release() {
   pick_port
   "$kathikond" --data "$scratch/billing-node" --listen_client "127.0.0.1:$port" 2>"$scratch/log" &
   export KATHIKON_NODES=127.0.0.1:$port
-  _build/prod/rel/billing/bin/billing start &
+  _build/prod/rel/billing/bin/billing start > >(tee printed) 2>&1 &
   app=$!
   # The first attempt is killed while it fills its batch.
   id=$("$kathikon" enqueue Billing.Run --args '{"amounts": [100, 20, 3]}' --queue runs) || return 1
@@ -112,6 +112,7 @@ release() {
   kill -TERM "$app"
   within 60 has_lines 3 '^export saw the shutdown' || return 1
   id=$("$kathikon" enqueue Billing.Charge --args '{"amount": 1}' --queue runs) && touch finish && wait "$app" || return 1
+  ! grep -F 'watchdog VM exited' printed || return 1
   for id in "${long[@]}" "$id"; do "$kathikon" show "$id" --json | jq -r '.state'; done | xargs | grep -x 'completed completed completed available'
 }
 
