@@ -134,8 +134,9 @@ static bool link_dependencies(const struct fsm *fsm, struct arrival *arrival)
         struct tombstone removed;
         if ((export->waits_for >> i & 1) == 0) continue;
         if (!id_is_known(fsm, &id)) return false;
-        if (tombstone_find(fsm, &id, &removed) && removed.end != JOB_END_COMPLETE)
+        if (tombstone_find(fsm, &id, &removed) && removed.end != JOB_END_COMPLETE) {
             has_failed = true;
+        }
     }
     export->waits_for &= transition_dependency_pending(fsm, options);
     if (has_failed && after.failed != JOB_AFTER_RUN) {

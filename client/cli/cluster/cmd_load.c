@@ -95,8 +95,9 @@ static bool is_skipped(struct load *load, const struct dump_line *line, const st
     }
     if (!cancels && line->state < KTH_JOB_COMPLETED) return false;
     load->ended++;
-    if (line->state != KTH_JOB_COMPLETED)
+    if (line->state != KTH_JOB_COMPLETED) {
         *status_out = load_keep(load->failed, line->job.line.object);
+    }
     return true;
 }
 

@@ -48,8 +48,9 @@ static bool add_imported(struct ndjson_line *line, struct slice value, struct bu
     if (!imported_job_read(value, &line->texts, &line->memory, &again, fault)) return false;
     bool is_valid = job_import_read(value, JOB_FORMAT_IMPORT, &job, fault);
     if (is_valid) {
-        if (command->size == 0)
+        if (command->size == 0) {
             command_encode_import(command, &(struct command_import){.flags = 0});
+        }
         import_add(command, job.source, &job.export);
         add_spec(line, line->fallback, &again.spec);
         line->needs_follow_up = again.last_run;

@@ -264,12 +264,15 @@ static void lose_region(struct round *round)
         field_kill(field, node);
     }
     round->lost_ms = chaos_now_ms();
-    link_regions(field, false);
     take_over(field);
+    /* Reconnect only now. Otherwise the sockets of the killed nodes would deliver their backlog. */
+    link_regions(field, false);
     uint64_t served_ms = chaos_load_wait(round->load, round->lost_ms, scaled_ms(WAIT_MS));
     if (served_ms == 0) process_fail("nobody serves (see %s)", field->cluster.folder);
     round->back_ms = served_ms - round->lost_ms;
     count_gone(round);
+    if (round->gone == 0)
+        process_fail("the merge has nothing to restore (see %s)", field->cluster.folder);
     if (round->holds) tool_run(field, "kathikon queues resume " QUEUE);
 }
 
