@@ -1,5 +1,6 @@
 #include "node/http_thread.h"
 
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -21,6 +22,8 @@ struct http_thread {
     uv_async_t to_node; /* Signaled by the HTTP thread. */
     void (*closed)(void *context);
     void *closed_context;
+
+    _Atomic uint64_t cluster_id; /* Written by the node's loop thread, read by the HTTP thread. */
 
     /* Shared by both threads and protected by the lock. */
     uv_mutex_t lock;
@@ -62,6 +65,12 @@ static int open_fd(void *context)
     (void)close(ends[0]);
     (void)close(ends[1]);
     return -1;
+}
+
+static uint64_t get_cluster_id(void *context)
+{
+    struct http_thread *http = context;
+    return atomic_load_explicit(&http->cluster_id, memory_order_relaxed);
 }
 
 static void on_api_stopped(void *context)
@@ -166,6 +175,7 @@ static enum kth_status start_api(struct http_thread *http, const struct http_thr
         .local_only = given->local_only,
         .hosts = http->hosts,
         .open_fd = open_fd,
+        .cluster_id = get_cluster_id,
         .context = http,
         .always_send_from = config->audit_log[0] != '\0',
         .limits = {.connections = given->connections, .idle_ms = (uint32_t)config->http_idle},
@@ -184,6 +194,7 @@ enum kth_status http_thread_open(const struct http_thread_options *options,
         return error_set(err, KTH_ERR_NOMEM, "out of memory while opening the HTTP port");
     }
     http->server = options->server;
+    atomic_init(&http->cluster_id, options->cluster_id);
     int code = uv_mutex_init(&http->lock);
     KTH_ASSERT(code == 0);
     code = uv_loop_init(&http->loop);
@@ -206,6 +217,11 @@ enum kth_status http_thread_open(const struct http_thread_options *options,
 uint16_t http_thread_port(const struct http_thread *http)
 {
     return http->port;
+}
+
+void http_thread_set_cluster(struct http_thread *http, uint64_t cluster_id)
+{
+    atomic_store_explicit(&http->cluster_id, cluster_id, memory_order_relaxed);
 }
 
 void http_thread_reload(struct http_thread *http)

@@ -2,7 +2,7 @@
  *
  * The separate thread keeps TLS handshakes and JSON processing from delaying the leader's
  * heartbeats. The thread sends requests to the node over socket pairs, which the client port treats
- * like any other client connections. The two threads share only the mutex-protected fields in
+ * like any other client connections. The two threads share only the atomic and mutex-protected fields in
  * http_thread.c. Call these functions on the node's loop thread. */
 #ifndef KTH_NODE_HTTP_THREAD_H
 #define KTH_NODE_HTTP_THREAD_H
@@ -19,6 +19,7 @@ struct http_thread_options {
     /* The node's local admin token. The HTTP thread uses it to log in on behalf of clients that
      * authenticate with a certificate. */
     const char *pass;
+    uint64_t cluster_id;  /* 0 if the node is not in a cluster yet. */
     uint32_t connections; /* Maximum number of connections; see HTTP_THREAD_FDS. */
     bool local_only;      /* The client port listens on loopback only. */
 };
@@ -35,6 +36,9 @@ struct http_thread_options {
 enum kth_status http_thread_open(const struct http_thread_options *options,
                                  struct http_thread **web_out, struct error *err);
 uint16_t http_thread_port(const struct http_thread *http);
+
+/* Sets the cluster id that responses carry. Cheap enough to call in every event-loop iteration. */
+void http_thread_set_cluster(struct http_thread *http, uint64_t cluster_id);
 
 /* Tells the HTTP thread to reload its certificates. */
 void http_thread_reload(struct http_thread *http);

@@ -377,6 +377,7 @@ static enum node_exit start_http(struct node *node)
         .config = node->config,
         .server = node->server,
         .pass = node->service.access.pass,
+        .cluster_id = node->service.service.ops->cluster_id(&node->service.service),
         .connections = node->http_connections,
         .local_only = node->is_local,
     };

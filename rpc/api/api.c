@@ -1,9 +1,12 @@
 #include "rpc/api/api.h"
 
+#include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
+#include "raft_fsm/base/cluster_id.h"
 #include "raft_fsm/base/limits.h"
 #include "rpc/api/access.h"
 #include "rpc/api/api_internal.h"
@@ -20,6 +23,8 @@
 
 #define CONNECTIONS_PER_CLIENT 8u
 #define CLIENTS_MIN            16u
+#define CLUSTER_HEADER         "Kathikon-Cluster"
+#define CLUSTER_DIGITS         16u
 
 static void stop_now(struct api *api);
 
@@ -183,6 +188,34 @@ static bool check_origin(struct api *api, struct exchange *exchange, const struc
     return false;
 }
 
+/* Names the node's cluster in the response, and compares it with the cluster that the client
+ * expects, if any. Returns false if the request was rejected. */
+static bool check_cluster(const struct api *api, struct exchange *exchange)
+{
+    char text[128];
+    uint64_t id = api->options.cluster_id(api->options.context);
+    const char *header = exchange_header(exchange, CLUSTER_HEADER);
+    if (id != 0) {
+        (void)snprintf(text, sizeof text, "%016" PRIx64, id);
+        exchange_add_header(exchange, CLUSTER_HEADER, text);
+    }
+    if (header == NULL) return true;
+    if (strlen(header) != CLUSTER_DIGITS ||
+        strspn(header, "0123456789abcdefABCDEF") != CLUSTER_DIGITS) {
+        reject(exchange, 400, "invalid", "invalid header",
+               CLUSTER_HEADER " must be a cluster id of 16 hex digits");
+        return false;
+    }
+    uint64_t wanted = strtoull(header, NULL, 16);
+    if (id != 0 && (id == wanted || cluster_id_is_after(id, wanted))) return true;
+    (void)snprintf(text, sizeof text,
+                   "the node belongs to cluster %016" PRIx64 ", not to cluster %016" PRIx64, id,
+                   wanted);
+    reject(exchange, 421, "cluster", "wrong cluster",
+           id != 0 ? text : "the node is not in a cluster yet");
+    return false;
+}
+
 /* Calls the route's handler, after reading the body if the route takes JSON. */
 static void dispatch(struct api_request *request)
 {
@@ -209,7 +242,8 @@ static void on_request(void *context, struct exchange *exchange)
         reject_path(exchange, &match);
         return;
     }
-    if (!check_access(api, exchange, match.route) || !check_origin(api, exchange, match.route)) {
+    if (!check_access(api, exchange, match.route) || !check_origin(api, exchange, match.route) ||
+        !check_cluster(api, exchange)) {
         return;
     }
     struct api_request *request = request_new(api, exchange, &match);

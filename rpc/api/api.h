@@ -26,6 +26,7 @@ struct api_options {
      * behalf of users who are identified by a client certificate. */
     struct token pass;
     int (*open_fd)(void *context); /* Opens an in-process socket to the node; see node_conn.h. */
+    uint64_t (*cluster_id)(void *context); /* Returns the node's cluster id, or 0 if it has none. */
     void *context;
     bool always_send_from; /* Sends the HTTP client's address with every call; see call_engine.h. */
     struct http_limits limits;

@@ -31,10 +31,14 @@ info:
     | 403 | The user or client lacks permission. | Get the permission, or present a client certificate. |
     | 404, 405 | The resource does not exist, or does not support the method. | Check the path and method. |
     | 409 | The request conflicts with the current state. | Check `type`; a retry returns the same error. |
-    | 421 | The `Host` header does not name this node. | Use one of the node's names or addresses. |
+    | 421 | The `Host` header does not name this node, or `Kathikon-Cluster` names another cluster. | Use one of the node's names or addresses, or another node. |
     | 503 | The request had no effect. | Retry after `Retry-After` seconds. |
     | 504 | The outcome is unknown. | Retry to learn the outcome. |
     | 507 | The cluster is full, but existing jobs can still finish. | Retry later. |
+
+    **Cluster identity.** The response header `Kathikon-Cluster` holds the id of the node's cluster, as 16 hex digits. If a request
+    has the same header, the node serves it only if it belongs to that cluster, or to a cluster that replaced it in a forced recovery.
+    Otherwise the request has no effect, and fails with 421 and the type `urn:kathikon:cluster`.
 
     **Payloads** (`args`, `result`, `meta`) are arbitrary bytes, and each has three possible keys. `args` holds a JSON value, which
     is stored byte for byte, including key order, whitespace and digits. `args_text` holds a string. `args_base64` holds anything
@@ -3177,6 +3181,7 @@ components:
             - urn:kathikon:refused
             - urn:kathikon:origin
             - urn:kathikon:host
+            - urn:kathikon:cluster
             - urn:kathikon:not_found
             - urn:kathikon:method
             - urn:kathikon:media_type

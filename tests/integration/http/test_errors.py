@@ -75,6 +75,21 @@ class ErrorsTest(ApiTest):
             self.refused(answer, 405, "method")
             self.assertEqual(sorted(answer.headers["Allow"].split(", ")), sorted(allow.split(", ")))
 
+    def test_a_request_for_another_cluster_has_no_effect(self):
+        own = get("/v1/queues").headers["Kathikon-Cluster"]
+        self.assertRegex(own, r"^[0-9a-f]{16}$")
+        predecessor, successor, unrelated = (f"{(int(own, 16) + step) % 2**64:016x}" for step in (-1, 1, 2**63))
+        job = {"id": "c1" * 16, "worker": "test", "queue": "identity"}
+        for other in (successor, unrelated):
+            answer = post("/v1/jobs", job, {"Kathikon-Cluster": other})
+            self.refused(answer, 421, "cluster")
+            self.assertEqual(answer.headers["Kathikon-Cluster"], own)
+        for malformed in (own[1:], own + "0", "-" + own[1:]):
+            self.refused(post("/v1/jobs", job, {"Kathikon-Cluster": malformed}), 400, "invalid")
+        self.refused(get("/v1/jobs/" + job["id"]), 404, "not_found")
+        self.good(post("/v1/jobs", job, {"Kathikon-Cluster": own}), 201)
+        self.good(post("/v1/jobs", job, {"Kathikon-Cluster": predecessor}), 200)
+
     def test_a_body_that_is_too_large_or_of_another_type_is_refused(self):
         for kind in ("text/plain", "application/x-www-form-urlencoded"):
             self.refused(post("/v1/jobs", "worker=test", {"Content-Type": kind}), 415, "media_type")
