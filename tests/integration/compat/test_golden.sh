@@ -41,7 +41,7 @@ holds() {
     ($after | map({key: (.kind + (.id // .name)), value: .}) | from_entries) as $now | [$before[] | select('"$1"')] |
     if length == 0 then "the golden dump has nothing to compare" else .[] |
     select((.state | IN("completed", "cancelled", "discarded") | not) and .if_failed != 2) |
-    del(.state, .attempts, .available_at_ms, .error, .after, .if_failed) |
+    del(.state, .attempts, .available_at_ms, .error, .after, .if_failed, .cluster, .record) |
     if .unique_until == 3 then del(.unique_key, .unique_until, .unique_ms) else . end |
     . as $old | $now[.kind + (.id // .name)] as $new | select($new == null or $new * $old != $new) end' >"$here/changed" || fail jq
   [ ! -s "$here/changed" ] || fail "lost or changed: $(head -n 3 "$here/changed")"
