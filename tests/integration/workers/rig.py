@@ -24,8 +24,8 @@ ROOT = HERE.parents[2]
 BUILD = Path(os.environ.get("KTH_BUILD") or ROOT / "build/release").resolve()
 FACTOR = int(os.environ.get("KTH_TIME_FACTOR") or 1)
 HOW = {  # what runs a runtime's file
-    ".py": ["/usr/bin/python3", "-B"],
-    ".rb": ["/usr/bin/ruby"],
+    ".py": [os.environ.get("KTH_PYTHON") or "/usr/bin/python3", "-B"],
+    ".rb": ["ruby"],
     ".mjs": ["node"],
     ".sh": ["sh"],
     ".c": [],
@@ -39,6 +39,7 @@ PATIENCE = 40  # seconds, times FACTOR: a step that takes longer hangs
 LEASE = 4 * FACTOR  # seconds
 LONG = 5 * FACTOR  # seconds: longer than a lease, and than a process needs to start
 HOUR = 3600  # seconds: a grace time or backoff that no row outlasts
+YEAR_MS = 365 * 24 * HOUR * 1000
 RUNTIMES = {path.stem: path for path in sorted((HERE / "runtimes").iterdir()) if path.suffix in HOW}
 
 
@@ -122,6 +123,8 @@ def story(job):
             attempt -= 1
         word = "discarded" if item["to"] == "discarded" else item["event"]
         words.append(f"{word}: {reasons.get(attempt)}" if item["event"] == "failed" else word)
+    if max(job.get("scheduled_at_ms", 0), job.get("available_at_ms", 0)) > job["inserted_at_ms"] + 2 * YEAR_MS:
+        words.append("waits for years")
     return ", ".join(words)
 
 
@@ -135,15 +138,28 @@ class Run:
         self.folder.mkdir()
         self.started = self.folder / "started"  # a handler writes the id of what runs into it
         self.jobs = []  # (name, id)
+        self.batch = {}  # the field that makes a new job a member of the row's batch
         self.terminal = os.openpty() if row.get("terminal") else ()
 
     async def enqueue(self, name):
-        job = {"worker": name, "queue": self.queue, "args": {}, "lease_ms": self.row.get("lease_ms", LEASE * 1000), "max_attempts": 2}
+        job = {"worker": name, "queue": self.queue, "args_text": self.row.get("args_text", "{}"), "max_attempts": 2,
+               "lease_ms": self.row.get("lease_ms", LEASE * 1000), **self.batch}
         return (await self.node.call("POST", "/v1/jobs", job))["id"]
 
     async def add(self, name):
         """Enqueues a job whose history is judged."""
         self.jobs.append((name, await self.enqueue(name)))
+
+    async def prepare(self):
+        """Configures the queue, and enqueues the jobs that wait when the worker starts."""
+        backoff_ms = self.row.get("backoff_ms", HOUR * 1000)
+        await self.node.call("PATCH", f"/v1/queues/{self.queue}", {"backoff": "fixed", "backoff_base_ms": backoff_ms})
+        if self.row.get("batch"):
+            self.batch = {"batch": (await self.node.call("POST", "/v1/batches", {"note": self.queue}))["id"]}
+        for name in self.row["jobs"]:
+            await self.add(name)
+        if self.batch:
+            await self.node.call("POST", f"/v1/batches/{self.batch['batch']}/close")
 
     async def leaves_a_job(self):
         """Whether a new job stays unclaimed for longer than any pause between two claims."""
@@ -162,7 +178,8 @@ class Run:
             PATH=f"{BUILD}:{os.environ['PATH']}",  # libkathikon starts the CLI.
             KATHIKON_URL=",".join(f"http://127.0.0.1:{port}" for port in ports["http"]),
             KATHIKON_NODES=",".join(f"127.0.0.1:{port}" for port in ports["client"]),
-            QUEUE=self.queue, STARTED=self.started, GRACE=self.row.get("grace", HOUR),
+            QUEUE=self.queue, STARTED=self.started, LOG=self.folder / "log", GRACE=self.row.get("grace", HOUR),
+            **{"CONCURRENCY": 2, **self.row.get("env", {})},
             **({"EMBEDDED": 1} if self.row.get("embedded") else {}),
         )
         if self.runtime not in ON_CLIENT_PORT:
@@ -170,7 +187,7 @@ class Run:
         if self.row.get("nohup"):
             command = ["nohup", *command]
         stdin = self.terminal[1] if self.terminal else subprocess.DEVNULL
-        with open(self.folder / "log", "wb") as log:
+        with open(self.folder / "log", "ab") as log:
             return subprocess.Popen(command, stdin=stdin, stdout=log, stderr=log, env=env, start_new_session=True)
 
     async def session(self, worker):
@@ -202,6 +219,13 @@ class Run:
         elif step == "no claims":
             if not await within(PATIENCE, self.leaves_a_job):
                 raise AssertionError("the worker goes on claiming")
+        elif step == "others end":
+
+            async def have_ended():
+                return not await self.fault_of_jobs(self.jobs[1:])
+
+            if not await within(PATIENCE, have_ended):
+                raise AssertionError(await self.fault_of_jobs(self.jobs[1:]))
         elif step == "cancel":
             await self.node.call("POST", f"/v1/jobs/{self.jobs[0][1]}/cancel", {"request": True})
         elif step == "forget":
@@ -209,14 +233,25 @@ class Run:
         else:  # quiet, stop
             await self.node.call("POST", f"{await self.session(worker)}/{step}")
 
-    async def fault_of_jobs(self):
-        """"" once each job's story is the one that the row wants."""
-        for name, id in self.jobs:
+    async def fault_of_jobs(self, jobs):
+        """Describes the first job whose history differs from what the row wants. Returns "" if there is none."""
+        for name, id in jobs:
             job = await self.node.call("GET", f"/v1/jobs/{id}")
             want = self.row.get("want", {}).get(name, "claimed, completed")
             if not re.fullmatch(f"({LATE}){{0,2}}({want})", story(job), re.DOTALL):
                 return f"{name}: {story(job) or 'nothing happened'}"
         return ""
+
+    async def fault_of_batch(self):
+        """Returns "" if the row has no batch, or once the queue has one batch that succeeded with the wanted number of members."""
+        if "members" not in self.row:
+            return ""
+        jobs = (await self.node.call("GET", f"/v1/jobs?queue={self.queue}&state=completed"))["jobs"]
+        batches = [job["batch"] for job in jobs if job.get("batch")]
+        if len(batches) != self.row["members"] or len(set(batches)) != 1:
+            return f"{len(batches)} completed members in {len(set(batches))} batches"
+        state = (await self.node.call("GET", f"/v1/batches/{batches[0]}"))["state"]
+        return "" if state == "succeeded" else f"the batch is {state}"
 
     async def fault_of_rest(self, proxy, worker):
         if proxy.in_place > self.row.get("requests", 1e9):
@@ -231,6 +266,9 @@ class Run:
                 await within(PATIENCE, ended)
             if worker.poll() != wanted:
                 return "the worker lives" if worker.poll() is None else f"the worker ended with {worker.poll()}"
+        for text in self.row.get("log", []):
+            if text.encode() not in (self.folder / "log").read_bytes():
+                return f"the worker's output lacks {text!r}"
         if "program" in self.row:
             if not self.started.exists():
                 return "the program was never started"
@@ -252,13 +290,11 @@ class Run:
 
         async def is_good():
             nonlocal fault
-            fault = await self.fault_of_jobs()
+            fault = await self.fault_of_jobs(self.jobs) or await self.fault_of_batch()
             return not fault
 
         async with Proxy(self.node.http, self.node.port, self.row.get("http", []), self.row.get("raw")) as proxy:
-            await self.node.call("PATCH", f"/v1/queues/{self.queue}", {"backoff": "fixed", "backoff_base_ms": HOUR * 1000})
-            for name in self.row["jobs"]:
-                await self.add(name)
+            await self.prepare()
             worker = self.start(proxy)
             try:
                 if "then" in self.row and not await within(PATIENCE, has_started):
@@ -321,7 +357,7 @@ def chosen_rows(names):
 
 
 def concerns(runtime, row):
-    if runtime in row.get("except", []) or runtime not in row.get("only", [runtime]):
+    if runtime in row.get("except", {}) or runtime not in row.get("only", [runtime]):
         return False
     return "http" not in row if runtime in ON_CLIENT_PORT else "raw" not in row
 

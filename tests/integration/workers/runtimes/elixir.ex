@@ -1,42 +1,101 @@
 # The conformance handlers for the Elixir package, with one module per task.
 limits = %{hang: 1, limited: String.to_integer(System.fetch_env!("LONG"))}
-names = [:ok, :odd, :hang, :hog, :slow, :wait, :program, :limited, :crash]
+
+names = ~w(ok odd hang hog slow wait program limited crash bad-hook bad-backoff bad-error exit tidy snooze-past snooze-far
+           retry-past retry-far not-json too-large fill grow checkpoint caused)a
 
 for name <- names do
   defmodule name do
     use Kathikon.Worker, time_limit: limits[name]
     @impl true
-    def perform(_), do: Handlers.perform(__MODULE__)
+    def perform(job), do: Handlers.perform(__MODULE__, job)
+
+    if name == :"bad-backoff" do
+      @impl true
+      def backoff(_), do: exit(:broken_backoff)
+    end
   end
+end
+
+defmodule Unprintable do
+  defexception []
+  @impl true
+  def message(_), do: exit(:broken_formatter)
 end
 
 defmodule Handlers do
   @names names
+  @century 100 * 365 * 24 * 3600
+
+  def perform(:grow, job), do: with({:ok, _} <- add_member(Kathikon.batch_of(job)), do: :ok)
+
+  def perform(:fill, job) do
+    fill = fn batch ->
+      for _ <- 1..3 do
+        {:ok, _} = add_member(batch)
+        if first_call?(), do: raise("interrupted")
+      end
+    end
+
+    with {:ok, _} <- Kathikon.batch([key: job.id], fill), do: :ok
+  end
+
+  def perform(:checkpoint, job) do
+    started()
+    until(fn -> Kathikon.stopping?(job) end)
+    IO.puts("checkpoint saved")
+  end
+
+  def perform(name, _job), do: perform(name)
 
   def perform(:ok), do: {:ok, "ok"}
   def perform(:odd), do: {:discard, "no picture: caf" <> <<0xE9>>}
   def perform(:hang), do: Process.sleep(:infinity)
   # nothing that is written in Elixir can hold the interpreter
   def perform(:hog), do: Process.sleep(1000 * String.to_integer(System.fetch_env!("LONG")))
-  def perform(:slow), do: with(:ok <- started(), do: until_go())
+  def perform(:slow), do: with(:ok <- started(), do: until(fn -> File.exists?(System.fetch_env!("STARTED") <> ".go") end))
   def perform(:wait), do: with(:ok <- started(), do: Process.sleep(:infinity))
   def perform(:crash), do: program("sleep 600 & echo $! >$STARTED; kill -SEGV $$")
-  def perform(_), do: program("echo $$ >$STARTED; exec sleep 600")
+  def perform(name) when name in [:program, :limited], do: program("echo $$ >$STARTED; exec sleep 600")
+  def perform(:"bad-hook"), do: :ok
+  def perform(:"bad-backoff"), do: {:error, "card declined"}
+  def perform(:"bad-error"), do: raise(Unprintable)
+  def perform(:exit), do: Process.exit(self(), :normal)
+  def perform(:"snooze-past"), do: if(first_call?(), do: {:sleep, -2}, else: :ok)
+  def perform(:"snooze-far"), do: {:sleep, @century}
+  def perform(:"retry-past"), do: {:error, "busy", -2}
+  def perform(:"retry-far"), do: {:error, "busy", @century}
+  def perform(:"not-json"), do: {:ok, self()}
+  def perform(:"too-large"), do: {:ok, String.duplicate("x", 70_000)}
+  def perform(:caused), do: {:error, {"no invoice", %RuntimeError{message: "disk is full"}}}
+
+  def perform(:tidy) do
+    Process.flag(:trap_exit, true)
+    IO.puts("handler output")
+    started()
+    receive do: ({:EXIT, _, reason} -> exit(reason))
+  after
+    IO.puts("handler cleanup")
+  end
+
+  defp around(%{worker: :"bad-hook"}, _perform), do: throw("broken hook")
+  defp around(_job, perform), do: perform.()
+
+  defp add_member(batch), do: Kathikon.insert(:ok, %{}, queue: System.fetch_env!("QUEUE"), batch: batch)
+
+  # Returns true only the first time that a handler of this worker calls it.
+  defp first_call?, do: tap(not File.exists?(System.fetch_env!("STARTED")), fn _ -> started() end)
 
   defp started, do: File.write!(System.fetch_env!("STARTED"), System.pid())
 
-  defp until_go do
-    if File.exists?(System.fetch_env!("STARTED") <> ".go"),
-      do: :ok,
-      else: with(:ok <- Process.sleep(100), do: until_go())
-  end
+  defp until(done?), do: if(done?.(), do: :ok, else: with(:ok <- Process.sleep(100), do: until(done?)))
 
   defp program(script), do: {_, 0} = Kathikon.cmd("sh", ["-c", script])
 
   def main do
-    [queue, grace] = Enum.map(~w(QUEUE GRACE), &System.fetch_env!/1)
+    [concurrency, grace] = for name <- ~w(CONCURRENCY GRACE), do: String.to_integer(System.fetch_env!(name))
     {:ok, _} = Application.ensure_all_started(:kathikon)
-    options = [workers: @names, queues: [queue], concurrency: 2, grace: String.to_integer(grace)]
+    options = [workers: @names, queues: [System.fetch_env!("QUEUE")], concurrency: concurrency, grace: grace, around: &around/2]
     if System.get_env("EMBEDDED"), do: embedded(options), else: Kathikon.run(options)
   end
 

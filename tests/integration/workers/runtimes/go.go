@@ -8,7 +8,9 @@ import (
 	"os"
 	"os/exec"
 	"os/signal"
+	"runtime"
 	"strconv"
+	"strings"
 	"syscall"
 	"time"
 
@@ -17,18 +19,51 @@ import (
 
 type none struct{}
 
-func seconds(variable string) time.Duration {
+const century = 100 * 365 * 24 * time.Hour
+
+// invoiceError has a cause that its message omits. Its Error method panics for a nil pointer.
+type invoiceError struct {
+	message string
+	cause   error
+}
+
+func (e *invoiceError) Error() string { return e.message }
+func (e *invoiceError) Unwrap() error { return e.cause }
+
+func number(variable string) int {
 	count, err := strconv.Atoi(os.Getenv(variable))
 	if err != nil {
 		panic(err)
 	}
-	return time.Duration(count) * time.Second
+	return count
+}
+
+func seconds(variable string) time.Duration {
+	return time.Duration(number(variable)) * time.Second
 }
 
 func started(process int) {
 	if err := os.WriteFile(os.Getenv("STARTED"), []byte(strconv.Itoa(process)), 0o600); err != nil {
 		panic(err)
 	}
+}
+
+// firstCall returns true only the first time that a handler of this worker calls it.
+func firstCall() bool {
+	_, err := os.Stat(os.Getenv("STARTED"))
+	started(os.Getpid())
+	return err != nil
+}
+
+func returns(result any, err error) func(context.Context, none) (any, error) {
+	return func(context.Context, none) (any, error) { return result, err }
+}
+
+func around(ctx context.Context, do func(context.Context) error) error {
+	if kathikon.Current(ctx).Task == "bad-hook" {
+		panic("broken hook")
+	}
+	return do(ctx)
 }
 
 func ends(ctx context.Context, _ none) (any, error) {
@@ -48,11 +83,11 @@ func main() {
 	if err != nil {
 		panic(err)
 	}
-	worker := kathikon.NewWorker(client, kathikon.WorkerConfig{Concurrency: 2, Grace: seconds("GRACE")})
+	worker := kathikon.NewWorker(client, kathikon.WorkerConfig{Concurrency: number("CONCURRENCY"), Grace: seconds("GRACE"), Around: around})
 	handle := func(name string, do func(context.Context, none) (any, error), manner ...kathikon.Manner) {
 		kathikon.NewTask[none, any](name, kathikon.Options{Queue: os.Getenv("QUEUE")}).Handle(worker, do, manner...)
 	}
-	handle("ok", func(context.Context, none) (any, error) { return "ok", nil })
+	handle("ok", returns("ok", nil))
 	handle("odd", func(context.Context, none) (any, error) {
 		return nil, kathikon.Discard(errors.New("no picture: caf\xe9"))
 	})
@@ -70,6 +105,54 @@ func main() {
 		}
 	})
 	handle("wait", ends)
+	handle("bad-hook", returns(nil, nil))
+	handle("bad-backoff", returns(nil, errors.New("card declined")),
+		kathikon.Manner{Backoff: func(int) time.Duration { panic("broken backoff") }})
+	handle("bad-error", returns(nil, (*invoiceError)(nil)))
+	handle("exit", func(context.Context, none) (any, error) {
+		runtime.Goexit() // No Go code can intercept os.Exit.
+		return nil, nil
+	})
+	handle("tidy", func(ctx context.Context, _ none) (any, error) {
+		defer fmt.Println("handler cleanup")
+		fmt.Println("handler output")
+		return ends(ctx, none{})
+	})
+	handle("snooze-past", func(context.Context, none) (any, error) {
+		if firstCall() {
+			return nil, kathikon.Snooze(-2 * time.Second)
+		}
+		return nil, nil
+	})
+	handle("snooze-far", returns(nil, kathikon.Snooze(century)))
+	handle("retry-past", returns(nil, kathikon.RetryAfter(-2*time.Second, errors.New("busy"))))
+	handle("retry-far", returns(nil, kathikon.RetryAfter(century, errors.New("busy"))))
+	handle("not-json", returns(make(chan none), nil))
+	handle("too-large", returns(strings.Repeat("x", 70000), nil))
+	member := func(batch string) kathikon.NewJob {
+		return kathikon.NewJob{Task: "ok", Args: none{}, Options: kathikon.Options{Queue: os.Getenv("QUEUE"), Batch: batch}}
+	}
+	handle("fill", func(ctx context.Context, _ none) (any, error) {
+		_, err := client.Batch(ctx, kathikon.NewBatch{Key: kathikon.Current(ctx).ID}, func(batch *kathikon.Batch) (err error) {
+			for count := 0; count < 3 && err == nil; count++ {
+				if _, err = client.Enqueue(ctx, member(batch.ID)); firstCall() {
+					err = errors.New("interrupted")
+				}
+			}
+			return err
+		})
+		return nil, err
+	})
+	handle("grow", func(ctx context.Context, _ none) (any, error) {
+		_, err := client.Enqueue(ctx, member(kathikon.Current(ctx).Batch))
+		return nil, err
+	})
+	handle("checkpoint", func(ctx context.Context, _ none) (any, error) {
+		started(os.Getpid())
+		<-kathikon.Current(ctx).Stopping()
+		return fmt.Println("checkpoint saved")
+	})
+	handle("caused", returns(nil, &invoiceError{"no invoice", errors.New("disk is full")}))
 	program := `echo $$ >"$STARTED"; exec sleep 600`
 	handle("program", runs(program))
 	handle("limited", runs(program), kathikon.Manner{TimeLimit: seconds("LONG")})

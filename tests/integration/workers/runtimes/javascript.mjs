@@ -7,8 +7,26 @@ import {setTimeout as sleep} from "node:timers/promises";
 import {fileURLToPath} from "node:url";
 import {isMainThread} from "node:worker_threads";
 
-const {QUEUE, STARTED, GRACE, LONG, EMBEDDED} = process.env;
+const {QUEUE, STARTED, GRACE, LONG, EMBEDDED, CONCURRENCY} = process.env;
+const CENTURY_MS = 100 * 365 * 24 * 3600 * 1000;
 const started = (pid) => writeFileSync(STARTED, String(pid));
+
+const raise = (error) => {
+  throw error;
+};
+
+// Returns true only the first time that a handler of this worker calls it.
+function firstCall() {
+  const first = !existsSync(STARTED);
+  started(process.pid);
+  return first;
+}
+
+class Unprintable extends Error {
+  get message() {
+    throw new Error("broken formatter");
+  }
+}
 
 // Runs in a process of its own.
 export default async function program(args, job) {
@@ -19,17 +37,20 @@ export default async function program(args, job) {
 }
 
 async function main() {
-  const {Discard} = await import("../../../../client/javascript/lib/index.js");
+  const {Client, Discard, Retry, Snooze} = await import("../../../../client/javascript/lib/index.js");
   const {Worker} = await import("../../../../client/javascript/lib/worker.js");
+  const client = new Client();
   const wait = async (args, job) => {
     started(process.pid);
     await sleep(600000, undefined, {signal: job.signal});
   };
   const around = async (job, next) => {
-    await next();
+    if (job.worker === "bad-hook") throw new Error("broken hook");
+    const result = await next();
     if (job.worker === "around") await wait(undefined, job); // its time goes by here
+    return result;
   };
-  const worker = new Worker({queues: [QUEUE], concurrency: 2, graceMs: GRACE * 1000, around})
+  const worker = new Worker({queues: [QUEUE], concurrency: Number(CONCURRENCY), graceMs: GRACE * 1000, around})
     .handle("ok", () => "ok")
     .handle("odd", () => {
       throw new Discard("no picture: caf\ud83d");
@@ -50,6 +71,39 @@ async function main() {
       }, 200);
       await sleep(600000);
     })
+    .handle("bad-hook", () => undefined)
+    .handle("bad-backoff", () => raise(new Error("card declined")), {backoffMs: () => raise(new Error("broken backoff"))})
+    .handle("bad-error", () => raise(new Unprintable()))
+    .handle("exit", () => process.exit(3))
+    .handle("tidy", async (args, job) => {
+      try {
+        console.log("handler output");
+        await wait(args, job);
+      } finally {
+        console.log("handler cleanup");
+      }
+    })
+    .handle("snooze-past", () => firstCall() && raise(new Snooze(-2000)))
+    .handle("snooze-far", () => raise(new Snooze(CENTURY_MS)))
+    .handle("retry-past", () => raise(new Retry("busy", {afterMs: -2000})))
+    .handle("retry-far", () => raise(new Retry("busy", {afterMs: CENTURY_MS})))
+    .handle("not-json", () => 1n)
+    .handle("too-large", () => "x".repeat(70000))
+    .handle("fill", async (args, job) => {
+      await client.batch({key: job.id}, async (batch) => {
+        for (let member = 0; member < 3; member++) {
+          await batch.enqueue("ok", {}, {queue: QUEUE});
+          if (firstCall()) throw new Error("interrupted");
+        }
+      });
+    })
+    .handle("grow", async (args, job) => (await client.enqueue("ok", {}, {queue: QUEUE, batch: job.batch})).id)
+    .handle("checkpoint", async (args, job) => {
+      started(process.pid);
+      while (!job.stopping) await sleep(50);
+      console.log("checkpoint saved");
+    })
+    .handle("caused", () => raise(new Error("no invoice", {cause: new Error("disk is full")})))
     .handle("program", new URL(import.meta.url), {process: true})
     .handle("limited", new URL(import.meta.url), {process: true, timeLimitMs: LONG * 1000})
     .handle("crash", new URL(import.meta.url), {process: true});

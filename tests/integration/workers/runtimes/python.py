@@ -11,15 +11,44 @@ from pathlib import Path
 
 QUEUE, STARTED, GRACE = (os.environ[name] for name in ("QUEUE", "STARTED", "GRACE"))
 LONG = int(os.environ["LONG"])
+CENTURY = 100 * 365 * 24 * 3600
 if __name__ == "__main__" and "EMBEDDED" not in os.environ:
     os.environ["PYTHONPATH"] += f":{Path(__file__).parent}"
-    os.execv(sys.executable, [sys.executable, "-B", "-m", "kathikon", "python", "--concurrency", "2", "--grace", GRACE])
+    os.execv(sys.executable, [sys.executable, "-B", "-m", "kathikon", "python", "--concurrency", os.environ["CONCURRENCY"], "--grace", GRACE])
 
-from kathikon import Discard, Worker, current, task  # noqa: E402
+from kathikon import Client, Discard, Retry, Snooze, Worker, current, task  # noqa: E402
 
 
 def started(process):
     Path(STARTED).write_text(str(process))
+
+
+def first_call():
+    """Returns True only the first time that a handler of this worker calls it."""
+    first = not os.path.exists(STARTED)
+    started(os.getpid())
+    return first
+
+
+def failing(name, error, **options):
+    """Defines a task that raises the error."""
+
+    @task(name, queue=QUEUE, **options)
+    def fail():
+        raise error
+
+
+class Unprintable(Exception):
+    def __str__(self):
+        sys.exit("broken formatter")
+
+
+failing("bad-backoff", ValueError("card declined"), backoff=lambda _: sys.exit("broken backoff"))
+failing("bad-error", Unprintable())
+failing("exit", SystemExit(3))
+failing("retry-past", Retry("busy", after=-2))
+failing("retry-far", Retry("busy", after=CENTURY))
+failing("snooze-far", Snooze(CENTURY))
 
 
 @task("ok", queue=QUEUE)
@@ -57,6 +86,65 @@ def wait():
         time.sleep(0.05)
 
 
+@task("bad-hook", queue=QUEUE)
+def bad_hook():
+    """The hook around this handler fails."""
+
+
+@task("tidy", queue=QUEUE)
+def tidy():
+    try:
+        print("handler output")
+        started(os.getpid())
+        while True:
+            time.sleep(0.05)
+    finally:
+        print("handler cleanup")
+
+
+@task("snooze-past", queue=QUEUE)
+def snooze_past():
+    if first_call():
+        raise Snooze(-2)
+
+
+@task("not-json", queue=QUEUE)
+def not_json():
+    return object()
+
+
+@task("too-large", queue=QUEUE)
+def too_large():
+    return "x" * 70000
+
+
+@task("fill", queue=QUEUE)
+def fill():
+    with Client().batch(key=current().id) as batch:
+        for _ in range(3):
+            batch.enqueue(ok.job())
+            if first_call():
+                raise OSError("interrupted")
+
+
+@task("grow", queue=QUEUE)
+def grow():
+    ok.options(batch=current().batch).enqueue()
+
+
+@task("checkpoint", queue=QUEUE)
+def checkpoint():
+    started(os.getpid())
+    while not current().stopping:
+        time.sleep(0.05)
+    print("checkpoint saved")
+
+
+@task("caused", queue=QUEUE)
+def caused():
+    raise RuntimeError("no invoice") from OSError("disk is full")
+
+
 @task("around", queue=QUEUE)
 def around():
     """Its time goes by in what is around it."""
@@ -64,6 +152,8 @@ def around():
 
 @contextmanager
 def around_each(attempt):
+    if attempt.worker == "bad-hook":
+        sys.exit("broken hook")
     yield
     if attempt.worker == "around":
         wait()

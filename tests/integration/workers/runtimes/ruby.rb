@@ -3,10 +3,11 @@ require "fiddle"
 
 QUEUE, STARTED, GRACE = ENV.values_at("QUEUE", "STARTED", "GRACE")
 LONG = Integer(ENV.fetch("LONG"))
+CENTURY = 100 * 365 * 24 * 3600
 PACKAGE = File.expand_path("../../../../client/ruby", __dir__)
 $LOAD_PATH.unshift("#{PACKAGE}/lib")
 if $PROGRAM_NAME == __FILE__ && !ENV["EMBEDDED"]
-  exec(RbConfig.ruby, "-I#{PACKAGE}/lib", "#{PACKAGE}/exe/kathikon-ruby", "--concurrency", "2", "--grace", GRACE, __FILE__)
+  exec(RbConfig.ruby, "-I#{PACKAGE}/lib", "#{PACKAGE}/exe/kathikon-ruby", "--concurrency", ENV.fetch("CONCURRENCY"), "--grace", GRACE, __FILE__)
 end
 
 require "kathikon/worker"
@@ -15,9 +16,16 @@ def started(process)
   File.write(STARTED, process.to_s)
 end
 
+# Returns true only the first time that a handler of this worker calls it.
+def first_call? = !File.exist?(STARTED).tap { started(Process.pid) }
+
+class Unprintable < StandardError
+  def message = raise(NotImplementedError, "broken formatter")
+end
+
 # handle NAME, OPTION...: the block is its handler.
 def handle(name, **options, &handler)
-  owner = Object.const_set("Do#{name.capitalize}", Class.new)
+  owner = Object.const_set("Do#{name.capitalize.delete('-')}", Class.new)
   owner.include(Kathikon::Task)
   owner.task(name, queue: QUEUE, **options)
   owner.define_method(:perform, &handler)
@@ -42,6 +50,38 @@ wait = lambda do
 end
 handle("wait", &wait)
 handle("around") { nil } # its time goes by in what is around it
+handle("bad-hook") { nil } # The hook around this handler fails.
+handle("bad-backoff", backoff: ->(_) { abort "broken backoff" }) { raise "card declined" }
+handle("bad-error") { raise Unprintable }
+handle("exit") { exit 3 }
+handle("tidy") do
+  puts "handler output"
+  started(Process.pid)
+  sleep
+ensure
+  puts "handler cleanup"
+end
+handle("snooze-past") { raise Kathikon::Snooze, -2 if first_call? }
+handle("snooze-far") { raise Kathikon::Snooze, CENTURY }
+handle("retry-past") { raise Kathikon::Retry.new("busy", after: -2) }
+handle("retry-far") { raise Kathikon::Retry.new("busy", after: CENTURY) }
+handle("not-json") { Float::NAN }
+handle("too-large") { "x" * 70_000 }
+handle("fill") do
+  Kathikon.client.batch(key: Kathikon.current.id) do |batch|
+    3.times do
+      batch.enqueue(DoOk.job)
+      raise "interrupted" if first_call?
+    end
+  end.id
+end
+handle("grow") { DoOk.set(batch: Kathikon.current.batch).enqueue.id }
+handle("checkpoint") do
+  started(Process.pid)
+  sleep 0.05 until Kathikon.current.stopping?
+  puts "checkpoint saved"
+end
+handle("caused") { raise "no invoice", cause: IOError.new("disk is full") }
 program = lambda do
   started(process = spawn("sleep", "600"))
   Process.wait(process)
@@ -57,6 +97,7 @@ if $PROGRAM_NAME == __FILE__ # a program with a worker in it: after SIGTERM it s
   told = false
   trap("TERM") { told = true }
   around = lambda do |attempt, &work|
+    abort "broken hook" if attempt.worker == "bad-hook"
     work.call
     wait.call if attempt.worker == "around"
   end

@@ -1,8 +1,18 @@
 #!/bin/sh
 # The conformance handlers for `kathikon work`, as shell commands.
 if [ -z "${KATHIKON_JOB_ID-}" ]; then
-  exec "$KATHIKON" work --queue "$QUEUE" --concurrency 2 --grace "${GRACE}s" --exec "exec sh '$0'"
+  exec "$KATHIKON" work --queue "$QUEUE" --concurrency "$CONCURRENCY" --grace "${GRACE}s" ${SIGNAL_EARLY:+--signal-early} --exec "exec sh '$0'"
 fi
+
+# until_signal TEXT: waits for SIGTERM, and then logs the text. A command's own output belongs to its job, not to the worker's log.
+until_signal() {
+  trap 'echo "$text" >>"$LOG"; exit' TERM
+  text=$1
+  echo $$ >"$STARTED"
+  sleep 3600 &
+  wait
+}
+
 case $KATHIKON_WORKER in
 ok) echo ok ;;
 odd)
@@ -30,4 +40,17 @@ slow)
   trap '' TERM
   until [ -e "$STARTED.go" ]; do sleep 0.2; done
   ;;
+exit) exit 3 ;;
+tidy)
+  echo 'handler output' >>"$LOG"
+  until_signal 'handler cleanup'
+  ;;
+checkpoint) until_signal 'checkpoint saved' ;;
+not-json) printf '{\351' ;;
+too-large) printf '%70000s' x ;;
+fill)
+  printf '{"worker": "ok", "queue": "%s", "args": {}}\n' "$QUEUE" "$QUEUE" "$QUEUE" | "$KATHIKON" batch enqueue - --key "$KATHIKON_JOB_ID" || exit
+  [ "$KATHIKON_ATTEMPT" -gt 1 ] || { echo interrupted >&2 && exit 1; }
+  ;;
+grow) "$KATHIKON" enqueue ok --queue "$QUEUE" --batch "$KATHIKON_BATCH" ;;
 esac
