@@ -138,6 +138,9 @@ $(B)/logs/tests/integration/http/test_http_api.sh.log: docs/reference/cli.md doc
 $(B)/logs/tests/integration/docs/test_reference.sh.log: $(call texts,docs)
 $(B)/logs/tests/integration/cluster/test_disk_full.log: $(B)/tests/chaos/shim.so
 $(B)/logs/tests/integration/cluster/test_failover.log: private ARGUMENTS := 5
+ifneq ($(VARIANT),release) # Only these two worker runtimes are built with the sanitizers.
+  $(B)/logs/tests/integration/workers/test_workers.sh.log: private ARGUMENTS := --runtime work --runtime libkathikon
+endif
 $(B)/logs/tests/integration/relay/test_relay_killed.sh.log: private ARGUMENTS := 100000
 $(B)/logs/tests/integration/relay/test_spool_killed.sh.log: private ARGUMENTS := 20
 run-failover: $(B)/tests/integration/cluster/test_failover $(PROGRAMS)
@@ -147,6 +150,12 @@ run-web_apps: $(PROGRAMS)
 # Only root can create a new system. This test is about installing packages, so it builds without optimization.
 run-new_machine: $(PROGRAMS)
 	@$(TEST) -t 1800 $(B)/logs/new_machine.log tests/integration/packaging/new_machine_check.sh make run VARIANT_CFLAGS=-O0 WARN=
+
+# Tests the language packages on the newest runtimes. CI does not run this goal, because its result changes without a commit.
+NEWEST_ENVS ?= $(BUILD)/newest
+.PHONY: check-newest
+check-newest: $(PROGRAMS)
+	@$(TEST_ENV) tests/integration/clients/newest.sh '$(NEWEST_ENVS)' $(LANGUAGES)
 
 # ---- Earlier releases ----
 
