@@ -64,6 +64,7 @@ static void on_prepare(uv_prepare_t *prepare)
     }
     backups_run(&node->service.backups, node->replica, now.mono_ms);
     history_sampler_run(&node->sampler, &node->service, now);
+    node_health_run(&node->health, node->log, now.mono_ms);
     vitals_run(&node->vitals, node->replica, node->disk, now.mono_ms);
     uint64_t wake_ms = replica_timeout_ms(node->replica);
     if (wake_ms == node->wake_ms) return;

@@ -59,8 +59,8 @@ static const struct config_key keys[] = {
         "A file to which the node appends one line of JSON for each command that changes state and "
         "for each rejected request. SIGHUP reopens the file."),
     KEY(election_timeout, CONFIG_MS, "1000", 100, 60000,
-        "How long a node waits to hear from the leader before it starts an election. The actual "
-        "wait is random, between this value and twice this value."),
+        "How long a node waits for a silent leader before it starts an election. If the leader's "
+        "process exits, the election starts at once."),
     KEY(heartbeat, CONFIG_MS, "", 10, 30000,
         "The interval between the leader's heartbeats. Default: one tenth of election_timeout."),
     KEY(log_level, CONFIG_LEVEL, "info", 0, 0,

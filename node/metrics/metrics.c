@@ -62,6 +62,11 @@ static void write_build(const struct metrics *m, enum metric metric, struct buff
     put(to, "%s{version=\"%s\"} 1\n", metric_name(metric), m->version);
 }
 
+static void write_health(const struct metrics *m, enum metric metric, struct buffer *to)
+{
+    put(to, "%s{state=\"%s\"} 1\n", metric_name(metric), m->health);
+}
+
 static void write_times(const struct metrics *m, enum metric metric, struct buffer *to)
 {
     const char *name = metric_name(metric);
@@ -187,7 +192,10 @@ typedef void writer(const struct metrics *m, enum metric metric, struct buffer *
 /* The formatting function for each metric whose value is not a single integer. */
 static writer *const writers[METRIC_COUNT] = {
     [METRIC_BUILD_INFO] = write_build,
+    [METRIC_HEALTH] = write_health,
     [METRIC_LOG_WRITE] = write_times,
+    [METRIC_DISK_WAIT] = write_seconds,
+    [METRIC_UNCOMPARED] = write_seconds,
     [METRIC_MEMBER_CONNECTED] = write_members,
     [METRIC_MEMBER_LAG] = write_members,
     [METRIC_MEMBER_LAG_SECONDS] = write_members,

@@ -21,6 +21,9 @@
  * rows describe the replicated state, and are omitted until the node has that state. */
 #define METRICS_MAP(X)                                                                             \
     X(BUILD_INFO, "build_info", "gauge", "Always 1. The version is in the label.")                 \
+    X(READY, "ready", "gauge", "1 while /readyz returns 200.")                                     \
+    X(HEALTH, "health", "gauge",                                                                   \
+      "Always 1. The label is ready, or the reason why the node is not ready.")                    \
     X(IS_LEADER, "is_leader", "gauge", "1 on the leader, 0 on other nodes.")                       \
     X(HAS_LEADER, "has_leader", "gauge", "1 if this node knows the current leader.")               \
     X(TERM, "term", "gauge", "Current Raft term, which increases with each election.")             \
@@ -31,6 +34,20 @@
     X(SNAPSHOT_INDEX, "snapshot_index", "gauge", "Log index of this node's latest snapshot.")      \
     X(LOG_WRITE, "log_write_seconds", "histogram",                                                 \
       "Time to write and sync a group of log entries.")                                            \
+    X(DISK_WAIT, "disk_wait_seconds", "gauge",                                                     \
+      "Age of the oldest unfinished write to the log, or 0 if there is none.")                     \
+    X(STATE_DIFFERS, "state_differs", "gauge",                                                     \
+      "1 if a recent comparison found that another node holds different data.")                    \
+    X(DIVERGED, "diverged", "gauge",                                                               \
+      "1 if this node is fenced off because its data differs from the majority's.")                \
+    X(UNCOMPARED, "state_uncompared_seconds", "gauge",                                             \
+      "Time since this node last compared its data with a voter, or 0 if no comparison is "        \
+      "possible.")                                                                                 \
+    X(VOTERS_UNAVAILABLE, "voters_unavailable", "gauge",                                           \
+      "Voters that are disconnected from this node. The leader also counts silent voters and "     \
+      "stalled disks.")                                                                            \
+    X(VOTERS_SPARE, "voters_spare", "gauge",                                                       \
+      "How many more voters can fail before the cluster loses its majority.")                      \
     X(MEMBER_CONNECTED, "member_connected", "gauge", "1 if this node is connected to the member.") \
     X(MEMBER_LAG, "member_lag_entries", "gauge",                                                   \
       "Number of log entries that the member is behind the leader. Only the leader reports it.")   \
@@ -130,7 +147,8 @@ struct metric_user {
 
 struct metrics {
     const char *version;
-    bool has_state; /* False while the cluster is bootstrapping. */
+    const char *health; /* The name of the node's readiness state. */
+    bool has_state;     /* False while the cluster is bootstrapping. */
     /* The values of the scalar metrics. Times are in milliseconds. METRIC_LEVEL_POSSIBLE is 0 if it
      * is unknown. */
     uint64_t numbers[METRIC_COUNT];

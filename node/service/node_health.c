@@ -10,51 +10,58 @@
 #include "raft_fsm/command/command.h"
 
 #define METRICS_BYTES_MAX (4u * 1024 * 1024)
+#define CHECK_MS          1000u /* How often the readiness is checked for the log. */
 
 _Static_assert(TOP_NAMES_SERIES <= METRICS_MOVES_MAX, "every series must fit in the metrics");
 
 /* ---- Readiness ---- */
 
-/* Returns the reason why this follower is not ready, or NULL if it is ready. */
-static const char *follower_unready_reason(const struct replica_status *status)
-{
-    bool votes = false;
-    for (uint32_t i = 0; i < status->member_count; i++) {
-        const struct replica_member_status *member = &status->members[i];
-        if (member->id == status->leader_id && !member->connected) {
-            return "this node cannot reach the leader";
-        }
-        if (member->id == status->id) votes = member->voter || member->permanent;
-    }
-    if (!votes) {
-        return "the node is not a full member of the cluster yet: it does not count toward the "
-               "majority";
-    }
-    return status->caught_up ? NULL : "the node has not caught up with the leader yet";
-}
-
-/* Returns the reason why this node is not ready, or NULL if it is ready. */
-static const char *unready_reason(const struct node_health *health)
+static enum readiness judge(const struct node_health *health)
 {
     struct replica_status status;
-    if (health->stopping) return "the node is stopping";
-    if (health->server == NULL || health->service->replica == NULL) return "the node is starting";
+    struct server_stats stats;
+    if (health->stopping) return READINESS_STOPPING;
+    if (health->server == NULL || health->service->replica == NULL) return READINESS_STARTING;
     replica_status(health->service->replica, &status);
-    if (status.fenced_by != 0) return NODE_FENCED_MESSAGE;
-    if (status.diverged_index != 0) return NODE_DIVERGED_MESSAGE;
-    if (status.disk_stalled) return "the disk is stalled: a write has not finished";
-    if (status.role == REPLICA_NEW) {
-        return "this node is not in a cluster yet: it is waiting for the other members to start, "
-               "or for 'kathikon cluster add' or 'kathikon cluster replace'";
+    server_stats(health->server, &stats);
+    return readiness_judge(&status, stats.forwarding_fails);
+}
+
+void node_health_run(struct node_health *health, struct log *log, uint64_t mono_ms)
+{
+    if (mono_ms < health->check_ms || health->stopping) return;
+    health->check_ms = mono_ms + CHECK_MS;
+    enum readiness state = judge(health);
+    if (state == health->logged) return;
+    health->logged = state;
+    if (state == READINESS_READY) {
+        health->was_ready = true;
+        log_write(log, LOG_LEVEL_INFO, "node", "event=health state=ready");
+        return;
     }
-    if (status.leader_id == 0) {
-        return "no leader is known: check that a majority of nodes is running";
+    /* Every node passes through some of the states while it starts. */
+    log_write(log, health->was_ready ? LOG_LEVEL_WARNING : LOG_LEVEL_INFO, "node",
+              "event=health state=%s text=\"%s\"", readiness_name(state), readiness_text(state));
+}
+
+/* Returns true if this node is ready and the cluster can lose another voter. Appends the
+ * explanation to @text. */
+static bool write_spare(const struct node_health *health, struct buffer *text)
+{
+    struct replica_status status;
+    char line[160];
+    enum readiness state = judge(health);
+    if (state != READINESS_READY) {
+        buffer_put(text, readiness_text(state), strlen(readiness_text(state)));
+        return false;
     }
-    if (status.leader_id == status.id) {
-        return status.ready ? NULL
-                            : "the leader is not ready yet: it is still loading the latest changes";
-    }
-    return follower_unready_reason(&status);
+    replica_status(health->service->replica, &status);
+    struct voter_count voters = readiness_count_voters(&status);
+    int size = snprintf(
+        line, sizeof(line), "%u of %u voters are available, so %s", voters.available, voters.total,
+        voters.spare > 0 ? "one of them may stop" : "stopping one of them would stop the cluster");
+    buffer_put(text, line, (size_t)size);
+    return voters.spare > 0;
 }
 
 /* ---- Metrics ---- */
@@ -80,6 +87,13 @@ static void collect_replica(struct metrics *m, const struct replica *replica)
     numbers[METRIC_CLAIMS_WAITING] = status.waiters;
     numbers[METRIC_QUERIES_WAITING] = status.watchers;
     numbers[METRIC_LEVEL_POSSIBLE] = status.level_possible;
+    numbers[METRIC_DISK_WAIT] = status.disk_wait_ms;
+    numbers[METRIC_STATE_DIFFERS] = status.state_differs;
+    numbers[METRIC_DIVERGED] = status.diverged_index != 0;
+    numbers[METRIC_UNCOMPARED] = status.uncompared_ms;
+    struct voter_count voters = readiness_count_voters(&status);
+    numbers[METRIC_VOTERS_UNAVAILABLE] = voters.total - voters.available;
+    numbers[METRIC_VOTERS_SPARE] = voters.spare;
     m->has_state = status.applied_index > 0;
     for (uint32_t i = 0; i < status.member_count; i++) {
         const struct replica_member_status *member = &status.members[i];
@@ -198,6 +212,9 @@ static void write_metrics(struct node_health *health, struct buffer *body)
     struct disk_times times;
     struct error ignored;
     struct metrics m = {.version = NODE_VERSION, .now_ms = node_time().wall_ms};
+    enum readiness state = judge(health);
+    m.health = readiness_name(state);
+    m.numbers[METRIC_READY] = state == READINESS_READY;
     m.numbers[METRIC_START] = health->start_ms;
     disk_uv_times(health->disk, &times);
     m.time_count = DISK_TIMES;
@@ -253,13 +270,15 @@ void node_health_respond(struct node_health *health, const struct query_node *qu
 {
     struct buffer text;
     struct error err;
-    const char *why = NULL;
     buffer_init(&text, METRICS_BYTES_MAX);
     struct node_result answer = {.good = true, .text = slice_text("ok")};
     if (query->about == NODE_ABOUT_READY) {
-        why = unready_reason(health);
-        answer.good = why == NULL;
-        answer.text = slice_text(why == NULL ? "ready" : why);
+        enum readiness state = judge(health);
+        answer.good = state == READINESS_READY;
+        answer.text = slice_text(readiness_text(state));
+    } else if (query->about == NODE_ABOUT_SPARE) {
+        answer.good = write_spare(health, &text);
+        answer.text = buffer_slice(&text);
     } else if (query->about == NODE_ABOUT_METRICS) {
         write_metrics(health, &text);
         answer.text = buffer_slice(&text);

@@ -1,14 +1,15 @@
 /* node_health.h - Liveness, readiness and metrics, served from local state.
  *
- * A node is ready if it can serve clients, is a voter and has caught up with the log. Only then is
- * it safe to stop the next node in a rolling restart. Liveness shows only that the event loop is
- * running. Liveness does not depend on other nodes, because a supervisor must not kill a node just
- * for being cut off from the others. Loop thread only. */
+ * readiness.h judges readiness. Liveness shows only that the event loop is running. Liveness does
+ * not depend on other nodes, because a supervisor must not kill a node just for being cut off from
+ * the others. Loop thread only. */
 #ifndef KTH_NODE_SERVICE_NODE_HEALTH_H
 #define KTH_NODE_SERVICE_NODE_HEALTH_H
 
 #include "node/access/user_metrics.h"
 #include "node/history/history.h"
+#include "node/log/log.h"
+#include "node/service/readiness.h"
 #include "node/service/service.h"
 #include "node/storage/disk/disk_uv.h"
 #include "rpc/server/server.h"
@@ -21,8 +22,15 @@ struct node_health {
     const struct history *history; /* NULL if no history is kept. */
     uint64_t start_ms;
     bool stopping;
+    bool was_ready;        /* The node has been ready at least once. */
+    enum readiness logged; /* The state that was logged last. */
+    uint64_t check_ms;     /* Monotonic time of the next check for the log. */
     struct token_expiry_cache tokens;
 };
+
+/* Logs the node's readiness if it has changed. Call this at the end of every event-loop
+ * iteration. */
+void node_health_run(struct node_health *health, struct log *log, uint64_t mono_ms);
 
 /* Writes the complete result of a QUERY_NODE to @result. */
 void node_health_respond(struct node_health *health, const struct query_node *query,

@@ -238,6 +238,14 @@ static const char *state_text(const struct replica_status *status,
     return member->emptied ? "emptied" : "";
 }
 
+/* Returns the index of the last entry on this node's disk. A fenced node writes no more entries,
+ * and does not track finished writes. */
+static uint64_t synced_index(const struct replica_status *status)
+{
+    bool is_fenced = status->fenced_by != 0 || status->diverged_index != 0;
+    return is_fenced || status->role == REPLICA_NEW ? status->last_index : status->stored_index;
+}
+
 static void row_put(struct buffer *result, const struct replica_status *status, uint32_t index)
 {
     const struct replica_member_status *member = &status->members[index];
@@ -252,7 +260,7 @@ static void row_put(struct buffer *result, const struct replica_status *status, 
         .is_self = is_self,
         .connected = member->connected,
         .term = is_self ? status->term : 0,
-        .last_index = is_self ? status->last_index : member->match_index,
+        .last_index = is_self ? synced_index(status) : member->match_index,
         .applied_index = is_self ? status->applied_index : 0,
         .peer_address = slice_text(member->address),
         .client_address = slice_text(member->client_address),

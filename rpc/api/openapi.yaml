@@ -2172,6 +2172,13 @@ paths:
       tags: [node]
       summary: Check readiness
       description: Send requests to another node while this check fails.
+      parameters:
+        - name: spare
+          in: query
+          description: |
+            If `true`, the check also fails if stopping one more voter would cost the cluster its majority. Use this before you stop
+            a node, and not for load balancing.
+          schema: {type: boolean}
       responses:
         '200': {description: The check passed, content: {text/plain: {schema: {type: string}, example: "ready\n"}}}
         '503': {description: 'The check failed, and the body gives the reason', content: {text/plain: {schema: {type: string}}}}
@@ -3064,8 +3071,9 @@ components:
               self: {type: boolean, description: Whether this node served the request}
               connected: {type: boolean}
               state: {type: string,
-                description: 'For the node that served the request: `new`, `follower`, `candidate`, `leader`, or `left behind`
-                (fenced off by a forced recovery). For other nodes: `leader`, `emptied`, or an empty string'}
+                description: 'For the node that served the request: `new`, `follower`, `candidate`, `leader`, `left behind`
+                (fenced off by a forced recovery), or `diverged` (fenced off because its data differs from the majority''s).
+                For other nodes: `leader`, `emptied`, or an empty string'}
               term: {type: integer}
               last_index: {type: integer}
               applied_index: {type: integer}

@@ -126,8 +126,19 @@ void forward_pump(struct forward *forward)
 
 static void on_link_ready(struct forward *forward, struct forward_link *link)
 {
-    (void)link;
+    if (link->leader_id == forward->failures.leader_id) forward->failures.leader_id = 0;
     forward_pump(forward);
+}
+
+static void track_failure(struct forward *forward, const struct forward_link *link)
+{
+    if (forward->stopping || link->retired) return;
+    if (forward->failures.leader_id != link->leader_id) {
+        forward->failures.leader_id = link->leader_id;
+        forward->failures.first_ms = now_ms(forward);
+    }
+    forward->failures.last_ms = now_ms(forward);
+    deadline_arm(&forward->server->deadlines, &forward->failures.probe, FORWARD_PROBE_MS);
 }
 
 static void on_link_closed(struct forward *forward, struct forward_link *link)
@@ -135,7 +146,10 @@ static void on_link_closed(struct forward *forward, struct forward_link *link)
     KTH_ASSERT(forward->link_count > 0);
     ring_remove(&link->link);
     forward->link_count--;
-    if (!link->was_ready) forward->connect_after_ms = now_ms(forward) + BACKOFF_MS;
+    if (!link->was_ready) {
+        forward->connect_after_ms = now_ms(forward) + BACKOFF_MS;
+        track_failure(forward, link);
+    }
     server_settle(forward->server);
 }
 
@@ -145,6 +159,7 @@ static void on_link_rejected(struct forward *forward, struct forward_link *link,
     /* A rejected login is not a connection failure, so it must not delay the links of other
      * users. */
     link->was_ready = true;
+    forward->failures.leader_id = 0;
     if (!service->ops->is_current(service)) return;
     (void)snprintf(forward->rejection.user, sizeof(forward->rejection.user), "%.*s",
                    (int)link->user_size, link->user);
@@ -168,15 +183,6 @@ static const struct forward_link_events link_events = {
     .on_rejected = on_link_rejected,
     .on_is_old = on_link_is_old,
 };
-
-void forward_init(struct forward *forward, struct server *server)
-{
-    *forward = (struct forward){.server = server, .link_events = &link_events};
-    ring_init(&forward->links);
-    ring_init(&forward->parked);
-    ring_init(&forward->unparked);
-    deadline_init(&forward->retry, on_retry);
-}
 
 /* Retires one idle link, so that a link for another user can be opened. */
 static void retire_idle_link(struct forward *forward)
@@ -204,6 +210,44 @@ static void open_link(struct forward *forward, const struct service_leader *lead
     }
     ring_add(&forward->links, &link->link);
     forward->link_count++;
+}
+
+/* Tries to connect to the leader again after a failure, unless a request is already doing so. */
+static void on_probe(struct deadline *deadline)
+{
+    struct forward *forward = RING_OWNER(deadline, struct forward, failures.probe);
+    struct service_leader leader = {0};
+    bool connecting = false;
+    leader_of(forward, &leader);
+    if (leader.id != forward->failures.leader_id) forward->failures.leader_id = 0;
+    for (struct ring *at = forward->links.next; at != &forward->links; at = at->next) {
+        const struct forward_link *link = RING_OWNER(at, struct forward_link, link);
+        if (link->retired || !leads_to(link, &leader)) continue;
+        if (link->state == LINK_READY) forward->failures.leader_id = 0;
+        if (link->state < LINK_READY) connecting = true;
+    }
+    if (forward->failures.leader_id == 0) return;
+    if (!connecting && leader.address.size > 0) open_link(forward, &leader, slice_text(""));
+    deadline_arm(&forward->server->deadlines, deadline, FORWARD_PROBE_MS);
+}
+
+bool forward_is_failing(const struct forward *forward)
+{
+    struct service_leader leader = {0};
+    if (forward->failures.leader_id == 0) return false;
+    leader_of(forward, &leader);
+    return leader.id == forward->failures.leader_id &&
+           forward->failures.last_ms - forward->failures.first_ms >= FORWARD_FAILING_MS;
+}
+
+void forward_init(struct forward *forward, struct server *server)
+{
+    *forward = (struct forward){.server = server, .link_events = &link_events};
+    ring_init(&forward->links);
+    ring_init(&forward->parked);
+    ring_init(&forward->unparked);
+    deadline_init(&forward->retry, on_retry);
+    deadline_init(&forward->failures.probe, on_probe);
 }
 
 static bool was_rejected(const struct forward *forward, struct slice user)
@@ -312,6 +356,7 @@ void forward_stop(struct forward *forward)
 {
     forward->stopping = true;
     deadline_cancel(&forward->retry);
+    deadline_cancel(&forward->failures.probe);
     struct ring *next = NULL;
     for (struct ring *at = forward->links.next; at != &forward->links; at = next) {
         next = at->next;

@@ -25,9 +25,11 @@
 
 #define FORWARD_LINKS_MAX 256u
 /* Links per user. Each link carries as many requests as the leader allows per connection. */
-#define FORWARD_USER_MAX 32u
-#define FORWARD_WAIT_MS  3000u /* An election takes one or two election timeouts. */
-#define FORWARD_RETRY_MS 50u   /* Parked requests are retried at least this often. */
+#define FORWARD_USER_MAX   32u
+#define FORWARD_WAIT_MS    3000u /* An election takes one or two election timeouts. */
+#define FORWARD_RETRY_MS   50u   /* Parked requests are retried at least this often. */
+#define FORWARD_PROBE_MS   1000u /* How often a leader that cannot be reached is tried again. */
+#define FORWARD_FAILING_MS 2000u /* Forwarding fails once connections have failed for this long. */
 
 struct command;
 
@@ -49,6 +51,12 @@ struct forward {
     } rejection;
     uint64_t leaderless_ms; /* When the node lost its leader, or 0 if it has one. */
     struct deadline retry;
+    struct {                /* The current run of failed attempts to connect to the leader. */
+        uint64_t leader_id; /* 0 if the last attempt succeeded. */
+        uint64_t first_ms;
+        uint64_t last_ms;
+        struct deadline probe;
+    } failures;
     /* The leader runs a release before 0.3, so new links skip the initial ping. */
     bool leader_is_old;
     bool stopping;
@@ -67,6 +75,11 @@ bool forward_park(struct forward *forward, struct request *request, struct slice
 
 /* Tries to route all parked requests again. */
 void forward_pump(struct forward *forward);
+
+/* Returns true if every attempt to connect to the current leader has failed for FORWARD_FAILING_MS.
+ * Only a request causes the first attempt. After a failure, the node keeps trying by itself, because
+ * a load balancer sends no more requests to a node that is not ready. */
+bool forward_is_failing(const struct forward *forward);
 
 /* Retires the links to a node that is no longer the leader. */
 void forward_leader_changed(struct forward *forward);

@@ -281,6 +281,7 @@ void server_stats(const struct server *server, struct server_stats *stats_out)
 {
     *stats_out = server->stats;
     stats_out->forwards = server->forward.sent_count;
+    stats_out->forwarding_fails = forward_is_failing(&server->forward);
 }
 
 void server_leader_changed(struct server *server)

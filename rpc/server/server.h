@@ -55,6 +55,7 @@ struct server_stats {
     uint64_t requests;
     uint64_t refused;
     uint64_t logins_refused;
+    bool forwarding_fails; /* See forward_is_failing(). */
 };
 
 void server_options_init(struct server_options *options);

@@ -212,6 +212,22 @@ static void warn_members_ignored(struct replica *r)
                       "instead, empty the directory, which deletes its jobs\"");
 }
 
+/* Warns if the members setting, @configured, gives a member another address than the log does. */
+static void check_member_addresses(struct replica *r, const struct members *configured)
+{
+    for (uint32_t i = 0; i < configured->count; i++) {
+        const struct member *wanted = &configured->at[i];
+        const struct member *known = members_find_const(&r->members, wanted->id);
+        if (known == NULL || strcmp(known->address, wanted->address) == 0) continue;
+        replica_log_event(r, 1,
+                          "event=members_differ peer=%llu configured=%.64s used=%.64s text=\"the "
+                          "members setting is ignored after the first start, and differs from the "
+                          "cluster. Move one node with kathikon cluster replace. If a majority "
+                          "has moved, follow the runbook for a lost majority\"",
+                          (unsigned long long)wanted->id, wanted->address, known->address);
+    }
+}
+
 /* Opens a data directory that was restored from a backup and does not belong to a cluster yet. */
 static enum kth_status open_restored(struct replica *r, struct error *err)
 {
@@ -292,12 +308,13 @@ enum kth_status bootstrap_driver_open(struct replica *r, struct error *err)
     r->joining = identity.joining;
     node_fence_load(r, identity.left_by, identity.diverged_index);
     r->replaced = (struct replaced_cluster){identity.replaced_id, identity.replaced_index};
-    uint32_t wanted = r->members.count;
+    const struct members configured = r->members;
     if (!identity.founding) r->members.count = 0; /* The members setting no longer applies. */
     r->bootstrap.cluster_id = identity.cluster_id;
     status = recovery_open(r, err);
     if (status != KTH_OK) return status;
-    if (wanted > 1 && r->members.count == 1) warn_members_ignored(r);
+    if (configured.count > 1 && r->members.count == 1) warn_members_ignored(r);
+    check_member_addresses(r, &configured);
     bool has_log = r->recovered.count > 0 || r->snapshot.index > 0;
     if (identity.forced && has_log) {
         r->forced_cluster = identity.cluster_id;

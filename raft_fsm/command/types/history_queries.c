@@ -112,7 +112,9 @@ bool vitals_row_next(struct reader *body, struct vitals_row *row_out)
 void vitals_pick_leader(struct vitals_row *leader, const struct vitals_row *row)
 {
     bool is_older = leader->id != 0 && leader->age_ms <= row->age_ms;
-    if (row->vitals.lag_count > 0 && !is_older) *leader = *row;
+    if (row->vitals.lag_count > 0 && row->age_ms <= VITALS_LAG_AGE_MS_MAX && !is_older) {
+        *leader = *row;
+    }
 }
 
 bool vitals_lag_find(const struct vitals_row *leader, uint64_t id, uint64_t *ms_out)

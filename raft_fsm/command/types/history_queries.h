@@ -90,6 +90,8 @@ struct vitals_lag {
     uint32_t ms;
 };
 #define VITALS_LAGS_MAX 15u /* The maximum number of members other than the leader. */
+/* Older lags are ignored, because the leader that reported them has missed two reports. */
+#define VITALS_LAG_AGE_MS_MAX 11000u
 
 /* The statistics that a node reports about itself, in encoding order. The decoder ignores trailing
  * bytes, so later releases can append fields. */

@@ -32,12 +32,11 @@ struct backup_result {
 /* What a QUERY_NODE requests. The node responds immediately. */
 enum node_about {
     NODE_ABOUT_HEALTH = 1, /* Liveness check. */
-    /* Readiness check: whether this node serves clients, so that a rolling restart can stop the
-     * next node. */
-    NODE_ABOUT_READY,
-    NODE_ABOUT_METRICS, /* Metrics in the Prometheus text format. */
+    NODE_ABOUT_READY,      /* Readiness check: whether this node serves clients. */
+    NODE_ABOUT_METRICS,    /* Metrics in the Prometheus text format. */
     /* The next occurrences of `cron` in `zone`, as a JSON array of times in milliseconds. */
     NODE_ABOUT_TIMES,
+    NODE_ABOUT_SPARE, /* Whether this node is ready and the cluster can lose another voter. */
 };
 #define NODE_TIMES_MAX 10u
 

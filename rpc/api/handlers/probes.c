@@ -56,10 +56,13 @@ void node_health(struct api_request *request)
 
 void node_ready(struct api_request *request)
 {
+    struct field_error fault = {.status = KTH_OK};
+    bool spare = api_flag(request, "spare", &fault);
+    if (api_reject_if_invalid(request, &fault)) return;
     if (request->api->stopping) {
         respond(request, 503, TEXT, slice_text("the node is stopping"));
     } else {
-        send_query(request, NODE_ABOUT_READY, LOOP_MS);
+        send_query(request, spare ? NODE_ABOUT_SPARE : NODE_ABOUT_READY, LOOP_MS);
     }
 }
 

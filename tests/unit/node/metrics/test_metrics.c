@@ -35,6 +35,7 @@ static const uint64_t times[] = {3, 2, 1};
 static struct metrics some(void)
 {
     return (struct metrics){
+        .health = "ready",
         .version = "1.2.3",
         .numbers = {[METRIC_IS_LEADER] = 1,
                     [METRIC_LAST_INDEX] = 90,

@@ -374,6 +374,29 @@ TEST(a_leader_that_cannot_be_reached_is_tried_until_then)
     expect_served(leader, client, 1);
 }
 
+static bool forwarding_fails(void)
+{
+    struct server_stats stats;
+    server_stats(rig.nodes[1].server, &stats);
+    return stats.forwarding_fails;
+}
+
+TEST(failing_connections_are_reported_and_recover_without_a_request)
+{
+    char address[256];
+    rig_stop(0);
+    assert_false(forwarding_fails());
+    struct client *client = client_greet(1);
+    client_heartbeat(client, 1, 0);
+    RIG_WAIT(forwarding_fails());
+    expect_error(client, FRAME_ERROR, 1, KTH_ERR_UNAVAILABLE, "");
+    assert_true(forwarding_fails());
+    (void)snprintf(address, sizeof(address), "%s", follower->leader_address);
+    rig.nodes[0].options.listen = address;
+    rig_start(0);
+    RIG_WAIT(!forwarding_fails());
+}
+
 TEST(when_the_leader_dies_a_sent_command_is_of_unknown_outcome_and_a_query_is_not)
 {
     struct client *client = client_greet(1);

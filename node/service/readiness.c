@@ -1,0 +1,83 @@
+#include "node/service/readiness.h"
+
+#include "node/service/service.h"
+
+static const struct {
+    const char *name;
+    const char *text;
+} states[] = {
+    [READINESS_STOPPING] = {"stopping", "the node is stopping"},
+    [READINESS_STARTING] = {"starting", "the node is starting"},
+    [READINESS_FENCED] = {"fenced", NODE_FENCED_MESSAGE},
+    [READINESS_DIVERGED] = {"diverged", NODE_DIVERGED_MESSAGE},
+    [READINESS_DISK_STALLED] = {"disk_stalled", "the disk is stalled: a write has not finished"},
+    [READINESS_NO_CLUSTER] = {"no_cluster",
+                              "this node is not in a cluster yet: it is waiting for the other "
+                              "members to start, or for 'kathikon cluster add' or 'kathikon "
+                              "cluster replace'"},
+    [READINESS_NO_LEADER] = {"no_leader",
+                             "no leader is known: check that a majority of nodes is running"},
+    [READINESS_LEADER_LOADING] = {"leader_loading", "the leader is not ready yet: it is still "
+                                                    "loading the latest changes"},
+    [READINESS_LEADER_UNREACHABLE] = {"leader_unreachable", "this node cannot reach the leader"},
+    [READINESS_JOINING] = {"joining", "the node is not a full member of the cluster yet: it does "
+                                      "not count toward the majority"},
+    [READINESS_CATCHING_UP] = {"catching_up", "the node has not caught up with the leader yet"},
+    [READINESS_CANNOT_FORWARD] = {"cannot_forward",
+                                  "this node cannot forward requests to the leader's client port: "
+                                  "check the firewall and the leader's advertise_client setting"},
+    [READINESS_READY] = {"ready", "ready"},
+};
+
+const char *readiness_name(enum readiness state)
+{
+    return states[state].name;
+}
+
+const char *readiness_text(enum readiness state)
+{
+    return states[state].text;
+}
+
+static enum readiness judge_follower(const struct replica_status *status, bool forwarding_fails)
+{
+    bool is_full_member = false;
+    for (uint32_t i = 0; i < status->member_count; i++) {
+        const struct replica_member_status *member = &status->members[i];
+        if (member->id == status->leader_id && !member->connected) {
+            return READINESS_LEADER_UNREACHABLE;
+        }
+        if (member->id == status->id) is_full_member = member->voter || member->permanent;
+    }
+    if (!is_full_member) return READINESS_JOINING;
+    if (!status->caught_up) return READINESS_CATCHING_UP;
+    return forwarding_fails ? READINESS_CANNOT_FORWARD : READINESS_READY;
+}
+
+enum readiness readiness_judge(const struct replica_status *status, bool forwarding_fails)
+{
+    if (status->fenced_by != 0) return READINESS_FENCED;
+    if (status->diverged_index != 0) return READINESS_DIVERGED;
+    if (status->disk_stalled) return READINESS_DISK_STALLED;
+    if (status->role == REPLICA_NEW) return READINESS_NO_CLUSTER;
+    if (status->leader_id == 0) return READINESS_NO_LEADER;
+    if (status->leader_id != status->id) return judge_follower(status, forwarding_fails);
+    return status->ready ? READINESS_READY : READINESS_LEADER_LOADING;
+}
+
+struct voter_count readiness_count_voters(const struct replica_status *status)
+{
+    struct voter_count count = {.total = 0};
+    for (uint32_t i = 0; i < status->member_count; i++) {
+        const struct replica_member_status *member = &status->members[i];
+        if (!member->voter) continue;
+        bool knows_health = status->leader_id == status->id || member->id == status->id;
+        count.total++;
+        if (member->connected && !member->emptied && (member->healthy || !knows_health)) {
+            count.available++;
+        }
+    }
+    uint32_t majority = count.total / 2 + 1;
+    if (count.available > majority) count.spare = count.available - majority;
+    return count;
+}

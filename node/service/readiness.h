@@ -1,0 +1,50 @@
+/* readiness.h - Judges whether a node is ready, which means that it can serve clients, is a full
+ * member and has caught up with the log.
+ *
+ * This is the only place that makes that judgement. /readyz, `kathikon cluster wait`, the log and
+ * the metrics all report its result, and the alerts and the dashboard read the metrics.
+ *
+ * Readiness describes one node. Whether the cluster survives the loss of another voter is a
+ * separate question, so that a load balancer keeps using a cluster that is degraded but works.
+ * This module does no I/O. */
+#ifndef KTH_NODE_SERVICE_READINESS_H
+#define KTH_NODE_SERVICE_READINESS_H
+
+#include "node/replica/replica.h"
+
+/* If several states apply, a node is in the first of them. */
+enum readiness {
+    READINESS_STOPPING,
+    READINESS_STARTING,
+    READINESS_FENCED,
+    READINESS_DIVERGED,
+    READINESS_DISK_STALLED,
+    READINESS_NO_CLUSTER,
+    READINESS_NO_LEADER,
+    READINESS_LEADER_LOADING,
+    READINESS_LEADER_UNREACHABLE,
+    READINESS_JOINING,
+    READINESS_CATCHING_UP,
+    READINESS_CANNOT_FORWARD,
+    READINESS_READY,
+};
+
+/* Returns the state of a running node. @forwarding_fails is true if the node cannot connect to the
+ * leader's client port. */
+enum readiness readiness_judge(const struct replica_status *status, bool forwarding_fails);
+
+/* These return the state's name for the log and the metrics, and its explanation for people. */
+const char *readiness_name(enum readiness state);
+const char *readiness_text(enum readiness state);
+
+struct voter_count {
+    uint32_t total;
+    /* The voters that can acknowledge a write. The leader also knows which voters are silent or are
+     * waiting for their disks. Any other node knows only which voters it is connected to. */
+    uint32_t available;
+    uint32_t spare; /* How many more voters can fail before the majority is lost. */
+};
+
+struct voter_count readiness_count_voters(const struct replica_status *status);
+
+#endif
