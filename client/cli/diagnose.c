@@ -179,6 +179,13 @@ bool leader_check(const struct kth_member_list *list)
                         member->id);
             return true;
         }
+        if (strcmp(member->state, "diverged") == 0) {
+            cli_message("node %" PRIu64
+                        " is fenced off: its data differs from the majority's; set --nodes to the "
+                        "other nodes, and follow the runbook for a diverged node",
+                        member->id);
+            return true;
+        }
         if (!member->voter) continue;
         voters++;
         reachable += member->self || member->connected;

@@ -8,7 +8,7 @@
 #include "client/cli/diagnose.h"
 #include "client/cli/output.h"
 #include "client/cli/shared_flags.h"
-#include "client/lib/calls/member_lag.h"
+#include "client/lib/calls/node_reports.h"
 #include "client/lib/calls/paused_queues.h"
 
 static int queues_print(const struct cli *cli, const struct kth_queue_list *list,
@@ -118,7 +118,7 @@ static int stats_run(struct cli *cli)
 const struct cli_command command_stats = {
     "stats", "", "show cluster-wide job counts and statistics", stale_flags, stats_run};
 
-static void member_put(const struct kth_member *member, uint64_t lag_ms)
+static void member_put(const struct kth_member *member, const struct member_report *report)
 {
     output_object(NULL);
     output_number("id", member->id);
@@ -131,9 +131,10 @@ static void member_put(const struct kth_member *member, uint64_t lag_ms)
     output_number("term", member->term);
     output_number("last_index", member->last_index);
     output_number("applied_index", member->applied_index);
-    output_known("lag_ms", lag_ms != LAG_UNKNOWN, lag_ms);
+    output_known("lag_ms", report->lag_ms != LAG_UNKNOWN, report->lag_ms);
     output_text("peer_address", member->peer_address);
     output_text("client_address", member->client_address);
+    output_text("release", report->release[0] == '\0' ? NULL : report->release);
     output_object_end();
 }
 
@@ -146,10 +147,10 @@ static void number_or_dash(struct table *table, bool known, uint64_t number, con
     }
 }
 
-static void members_print(const struct kth_member_list *list, const uint64_t *lag_ms)
+static void members_print(const struct kth_member_list *list, const struct member_report *reports)
 {
     struct table table;
-    table_init(&table, "NODE,ROLE,CONNECTED,>LAST,PEERS,CLIENTS,>BEHIND");
+    table_init(&table, "NODE,ROLE,CONNECTED,>LAST,PEERS,CLIENTS,>BEHIND,RELEASE");
     for (size_t i = 0; i < list->count; i++) {
         const struct kth_member *member = &list->members[i];
         const char *clients = member->client_address;
@@ -159,7 +160,9 @@ static void members_print(const struct kth_member_list *list, const uint64_t *la
         number_or_dash(&table, member->last_index != 0, member->last_index, "");
         table_cell(&table, "%s", member->peer_address);
         table_cell(&table, "%s", clients[0] == '\0' ? "-" : clients);
-        number_or_dash(&table, lag_ms[i] != LAG_UNKNOWN, (lag_ms[i] + 999) / 1000, " s");
+        uint64_t lag_ms = reports[i].lag_ms;
+        number_or_dash(&table, lag_ms != LAG_UNKNOWN, (lag_ms + 999) / 1000, " s");
+        table_cell(&table, "%s", reports[i].release[0] == '\0' ? "-" : reports[i].release);
     }
     table_print(&table);
     (void)puts("* the node that responded");
@@ -179,10 +182,10 @@ static void levels_find(const struct cli *cli, const struct kth_member_list *lis
     if (kth_stats(cli->client, &stats) != KTH_OK) stats = (struct kth_stats){.level = 0};
     *level_out = *possible_out = stats.level;
     uint32_t timeout_ms = cli->timeout_ms < LEVEL_TIMEOUT_MS ? cli->timeout_ms : LEVEL_TIMEOUT_MS;
-    uint32_t possible = 0;
-    if (stats.level_known > stats.level && members_common_level(list, timeout_ms, &possible, why) &&
-        possible > stats.level) {
-        *possible_out = possible;
+    struct member_levels levels;
+    if (stats.level_known > stats.level && members_levels(list, timeout_ms, &levels, why) &&
+        levels.common > stats.level) {
+        *possible_out = levels.common;
     }
 }
 
@@ -195,8 +198,8 @@ static int status_run(struct cli *cli)
     if (!cli_begin(cli)) return CLI_USAGE;
     enum kth_status status = kth_cluster(cli->client, &list);
     if (status != KTH_OK) return cli_failed(cli, "cluster status", status);
-    uint64_t *lag_ms = output_check_alloc(calloc(list->count + 1, sizeof(*lag_ms)));
-    member_lag_fetch(cli->client, list, lag_ms);
+    struct member_report *reports = output_check_alloc(calloc(list->count + 1, sizeof(*reports)));
+    member_reports_fetch(cli->client, list, reports);
     levels_find(cli, list, &level, &possible);
     /* Do not suggest an upgrade while there is no leader. In a new cluster, the first leader raises
      * the feature level automatically. */
@@ -205,14 +208,16 @@ static int status_run(struct cli *cli)
         output_open();
         output_array("members");
         for (size_t i = 0; i < list->count; i++) {
-            member_put(&list->members[i], lag_ms[i]);
+            member_put(&list->members[i], &reports[i]);
         }
         output_array_end();
         output_number("level", level);
         output_number("level_possible", possible);
         code = output_close() ? CLI_OK : CLI_REFUSED;
     } else {
-        members_print(list, lag_ms);
+        members_print(list, reports);
+        members_warn_even(list);
+        if (member_leader(list) != NULL) members_warn_no_spare(list);
         if (possible > level) {
             (void)printf("All nodes support feature level %" PRIu32
                          ", but the cluster is at level %" PRIu32
@@ -220,7 +225,7 @@ static int status_run(struct cli *cli)
                          possible, level);
         }
     }
-    free(lag_ms);
+    free(reports);
     kth_member_list_free(list);
     return code;
 }
@@ -233,5 +238,6 @@ const struct cli_command command_cluster_status = {
     "reported that age within the last 5 seconds.\n\n"
     "A node shown as `joining` is still copying data, and then becomes a voter (a node that\n"
     "counts toward the majority). A node shown as `emptied` has lost its data directory, and\n"
-    "takes no part in the cluster until you run `kathikon cluster replace`.\n",
+    "takes no part in the cluster until you run `kathikon cluster replace`. A node that shows\n"
+    "itself as `diverged` is fenced off, because its data differs from the majority's.\n",
     NULL, status_run};

@@ -58,6 +58,7 @@ static int wait_for_vote(const struct cli *cli, uint64_t id, bool given)
         bool done = stays || (member != NULL && member->voter);
         /* A lagging node may not know the new member yet. */
         missed = member == NULL ? missed + 1 : 0;
+        if (done && !stays && !cli->json) members_warn_even(list);
         kth_member_list_free(list);
         if (stays) {
             cli_message("node %" PRIu64
@@ -81,12 +82,32 @@ static int wait_for_vote(const struct cli *cli, uint64_t id, bool given)
 
 /* ---- Commands ---- */
 
+static const struct cli_flag add_flags[] = {
+    {"standby", .help = "add the node as a standby, which does not count toward the majority"},
+    {"no-wait", .help = "do not wait for the node to catch up and become a voter"},
+    CLI_FLAGS_END};
+
+/* Makes the newly added node @id a standby, and returns the exit code. */
+static int keep_as_standby(const struct cli *cli, uint64_t id, bool added)
+{
+    bool changed = false;
+    enum kth_status status = kth_cluster_role(cli->client, id, false, &changed);
+    if (status != KTH_OK) {
+        cli_message("node %" PRIu64 " is a member, but may become a voter; repeat this command",
+                    id);
+    }
+    changed = changed || added;
+    return report(cli, status, id, changed,
+                  changed ? "the node is a standby" : "the node is already a standby");
+}
+
 static int add_run(struct cli *cli)
 {
     uint64_t id = 0;
     bool changed = false;
     if (!cli_read(cli) || !node_read(cli, &id) || !cli_connect(cli)) return CLI_USAGE;
     enum kth_status status = kth_cluster_add(cli->client, id, cli->argv[1], &changed);
+    if (status == KTH_OK && cli_given(cli, "standby")) return keep_as_standby(cli, id, changed);
     int code = status == KTH_OK ? wait_for_vote(cli, id, false) : CLI_OK;
     return code != CLI_OK
                ? code
@@ -100,7 +121,7 @@ const struct cli_command command_cluster_add = {
     "Start the node first, with `join = yes` and an empty data directory. HOST:PORT is its peer\n"
     "address, where the other nodes connect to it. Once the node has copied the cluster's data,\n"
     "it becomes a voter, which means that it counts toward the majority.\n",
-    wait_flags, add_run};
+    add_flags, add_run};
 
 static int remove_run(struct cli *cli)
 {

@@ -52,7 +52,7 @@ static enum kth_status fetch_leader_list(struct moving *moving, struct kth_membe
         struct kth_member_list *here = list;
         const struct node_probe probe = {leader->client_address, pin_get(client),
                                          moving->cli->timeout_ms, "kathikon cluster move"};
-        status = members_fetch(&probe, &list, moving->why);
+        status = members_fetch(&probe, &list, NULL, moving->why);
         kth_member_list_free(here);
         if (status != KTH_OK) return status;
     }

@@ -112,6 +112,8 @@ static enum ready poll_cluster(struct wait *wait)
     if (wait->entry == 0) wait->entry = stats.applied_index;
     enum ready ready =
         wait->address != NULL ? poll_node(wait, 0, wait->address) : poll_members(wait, list);
+    bool for_one = wait->id != 0 || wait->address != NULL;
+    if (ready == READY_YES && for_one) members_warn_no_spare(list);
     kth_member_list_free(list);
     /* Keep the target log index while nodes are only lagging, because they might never reach a
      * target that keeps advancing. If a node is down, fetch a new target on the next poll. */
@@ -202,5 +204,5 @@ const struct cli_command command_cluster_wait = {
     "wait until one node or all nodes are ready\n"
     "NODE is a node id or a client address (HOST:PORT). A node is ready when it serves clients,\n"
     "is a voter or standby, and has caught up with the leader. In a rolling restart, wait for\n"
-    "this before you restart the next node.\n",
+    "all nodes before you restart the next node.\n",
     ready_flags, ready_run};

@@ -6,8 +6,14 @@
 #include "client/cli/commands.h"
 #include "client/cli/output.h"
 
-static int level_print(const struct cli *cli, uint32_t before, uint32_t level)
+static int level_print(const struct cli *cli, uint32_t before, uint32_t level,
+                       const struct member_levels *levels)
 {
+    if (levels->highest > levels->common) {
+        cli_message("feature level %" PRIu32 " is held back by these nodes, which run an older "
+                    "release: %s. Upgrade them, including standbys, and run this command again",
+                    levels->highest, levels->oldest);
+    }
     if (cli->json) {
         output_open();
         output_number("before", before);
@@ -29,12 +35,12 @@ static int upgrade_run(struct cli *cli)
     struct kth_member_list *list = NULL;
     struct kth_stats stats;
     char why[WHY_SIZE];
-    uint32_t level = 0;
+    struct member_levels levels;
     if (!cli_begin(cli)) return CLI_USAGE;
     enum kth_status status = kth_stats(cli->client, &stats);
     if (status == KTH_OK) status = kth_cluster(cli->client, &list);
     if (status != KTH_OK) return cli_failed(cli, "cluster upgrade", status);
-    bool known = members_common_level(list, cli->timeout_ms, &level, why);
+    bool known = members_levels(list, cli->timeout_ms, &levels, why);
     kth_member_list_free(list);
     if (!known) {
         cli_message("%s", why);
@@ -42,6 +48,7 @@ static int upgrade_run(struct cli *cli)
                     "supports the new features; try again when all nodes are up");
         return CLI_REFUSED;
     }
+    uint32_t level = levels.common;
     if (level > stats.level) {
         int code = cli_confirm(cli,
                                "this will raise the feature level from %" PRIu32 " to %" PRIu32
@@ -51,7 +58,7 @@ static int upgrade_run(struct cli *cli)
         status = kth_upgrade(cli->client, level, &level);
         if (status != KTH_OK) return cli_failed(cli, "cluster upgrade", status);
     }
-    return level_print(cli, stats.level, level);
+    return level_print(cli, stats.level, level, &levels);
 }
 
 const struct cli_command command_cluster_upgrade = {

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "client/lib/calls/node_reports.h"
 #include "client/lib/core/cluster_pin.h"
 
 const struct kth_member *member_find(const struct kth_member_list *list, uint64_t id)
@@ -36,11 +37,40 @@ const char *member_role_text(const struct kth_member *member)
     if (strcmp(member->state, "emptied") == 0) return "emptied"; /* The node has lost its data. */
     /* A forced recovery has fenced off the node. */
     if (strcmp(member->state, "left behind") == 0) return "left behind";
+    if (strcmp(member->state, "diverged") == 0) return "diverged";
     return member->voter ? "voter" : member->standby ? "standby" : "joining";
 }
 
+void members_warn_even(const struct kth_member_list *list)
+{
+    size_t voters = 0;
+    for (size_t i = 0; i < list->count; i++) {
+        voters += list->members[i].voter;
+    }
+    if (voters == 0 || voters % 2 == 1) return;
+    cli_message("warning: the cluster has an even number of voters (%zu), so it stops if half of "
+                "them fail. Add another voter, or run kathikon cluster role NODE standby",
+                voters);
+}
+
+void members_warn_no_spare(const struct kth_member_list *list)
+{
+    size_t voters = 0;
+    size_t reachable = 0;
+    for (size_t i = 0; i < list->count; i++) {
+        const struct kth_member *member = &list->members[i];
+        if (!member->voter) continue;
+        voters++;
+        reachable += member->connected && strcmp(member->state, "emptied") != 0;
+    }
+    if (reachable == voters || reachable > voters / 2 + 1) return;
+    cli_message("warning: only %zu of %zu voters are reachable, so do not stop another voter. "
+                "Start the missing nodes, or remove them with kathikon cluster remove",
+                reachable, voters);
+}
+
 enum kth_status members_fetch(const struct node_probe *probe, struct kth_member_list **list_out,
-                              char why_out[WHY_SIZE])
+                              char *unready_out, char why_out[WHY_SIZE])
 {
     struct kth_client *client = NULL;
     struct kth_member_list *list = NULL;
@@ -62,6 +92,7 @@ enum kth_status members_fetch(const struct node_probe *probe, struct kth_member_
         kth_member_list_free(list);
         status = KTH_ERR_CONFLICT;
     } else {
+        if (unready_out != NULL) node_report_unready(client, unready_out, WHY_SIZE);
         *list_out = list;
     }
     kth_client_close(client, 0);
@@ -94,15 +125,20 @@ static bool level_fetch(const struct kth_member *member, uint32_t timeout_ms, ui
     return status == KTH_OK;
 }
 
-bool members_common_level(const struct kth_member_list *members, uint32_t timeout_ms,
-                          uint32_t *level_out, char why_out[WHY_SIZE])
+bool members_levels(const struct kth_member_list *members, uint32_t timeout_ms,
+                    struct member_levels *levels_out, char why_out[WHY_SIZE])
 {
-    uint32_t lowest = UINT32_MAX;
+    struct member_levels levels = {.common = UINT32_MAX};
     for (size_t i = 0; i < members->count; i++) {
         uint32_t level = 0;
         if (!level_fetch(&members->members[i], timeout_ms, &level, why_out)) return false;
-        if (level < lowest) lowest = level;
+        if (level > levels.highest) levels.highest = level;
+        if (level > levels.common) continue;
+        size_t used = level < levels.common ? 0 : strlen(levels.oldest);
+        levels.common = level;
+        (void)snprintf(levels.oldest + used, sizeof(levels.oldest) - used, "%s%" PRIu64,
+                       used > 0 ? ", " : "", members->members[i].id);
     }
-    *level_out = lowest;
+    *levels_out = levels;
     return true;
 }

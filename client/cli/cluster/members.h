@@ -12,8 +12,14 @@ const struct kth_member *member_find(const struct kth_member_list *list, uint64_
 const struct kth_member *member_leader(const struct kth_member_list *list);
 const struct kth_member *member_self(const struct kth_member_list *list);
 
-/* Returns "leader", "voter", "standby", "joining", "emptied" or "left behind". */
+/* Returns "leader", "voter", "standby", "joining", "emptied", "left behind" or "diverged". */
 const char *member_role_text(const struct kth_member *member);
+
+/* Prints a warning if the cluster has an even number of voters. */
+void members_warn_even(const struct kth_member_list *list);
+
+/* Prints a warning if some voters are unreachable, and the cluster cannot lose another one. */
+void members_warn_no_spare(const struct kth_member_list *list);
 
 /* A request to one node. It uses a new connection, because the node may have restarted. */
 struct node_probe {
@@ -25,13 +31,21 @@ struct node_probe {
 };
 
 /* Fetches the node's member list. Returns KTH_ERR_CONFLICT if the node belongs to another cluster.
- * On any error, writes the reason to @why_out. */
+ * On any error, writes the reason to @why_out. Unless @unready_out is NULL, also asks the node for
+ * its readiness, and writes its reason for not being ready there, or an empty string. */
 enum kth_status members_fetch(const struct node_probe *probe, struct kth_member_list **list_out,
-                              char why_out[WHY_SIZE]);
+                              char *unready_out, char why_out[WHY_SIZE]);
 
-/* Finds the highest feature level that all members support. Queries each member with a timeout of
- * @timeout_ms. If a member does not respond, writes the reason to @why_out and returns false. */
-bool members_common_level(const struct kth_member_list *members, uint32_t timeout_ms,
-                          uint32_t *level_out, char why_out[WHY_SIZE]);
+/* The feature levels that the members support. */
+struct member_levels {
+    uint32_t common;       /* The highest level that all members support. */
+    uint32_t highest;      /* The highest level that any member supports. */
+    char oldest[WHY_SIZE]; /* The ids of the members that support only `common`, such as "4, 5". */
+};
+
+/* Queries each member with a timeout of @timeout_ms. If a member does not respond, writes the
+ * reason to @why_out and returns false. */
+bool members_levels(const struct kth_member_list *members, uint32_t timeout_ms,
+                    struct member_levels *levels_out, char why_out[WHY_SIZE]);
 
 #endif

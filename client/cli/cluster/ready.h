@@ -1,5 +1,6 @@
-/* ready.h - Readiness check for rolling restarts. It applies the same criteria as the HTTP endpoint
- * /readyz, but uses a client protocol query that every release supports. */
+/* ready.h - Readiness check for rolling restarts. A node must report itself as ready, as it does at
+ * /readyz, and must have recent log entries on its disk. The member list alone decides for a node
+ * whose release does not report its readiness. */
 #ifndef KTH_CLIENT_CLI_CLUSTER_READY_H
 #define KTH_CLIENT_CLI_CLUSTER_READY_H
 
@@ -12,10 +13,11 @@ enum ready {
 };
 
 /* Returns the readiness of the node that sent @list. To be ready, the node must have id @id (0
- * accepts any id) and must have applied the log up to index @entry. If the node is not ready,
- * writes the reason to @why_out. */
+ * accepts any id) and must have stored and applied the log up to index @entry. @own_reason is the
+ * node's own reason for not being ready, or empty. If the node is not ready, writes the reason to
+ * @why_out. */
 enum ready ready_evaluate(const struct kth_member_list *list, uint64_t id, uint64_t entry,
-                          char why_out[WHY_SIZE]);
+                          const char *own_reason, char why_out[WHY_SIZE]);
 
 /* Fetches the node's member list and returns the result of ready_evaluate(), or READY_NO on an
  * error. */

@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "client/cli/commands.h"
+#include "client/cli/loadtest/chaos_effect.h"
 #include "client/cli/loadtest/chaos_load.h"
 #include "client/cli/output.h"
 
@@ -196,6 +197,7 @@ static bool fault_undo(struct chaos *chaos, const struct node *node, enum fault 
  * must end. */
 static bool fault_run(struct chaos *chaos, const struct node *node, enum fault how)
 {
+    const struct node_sighting before = chaos_sight(node->address);
     uint64_t begin_ms = chaos_now_ms();
     if (!fault_inject(chaos, node, how)) {
         /* Restore the node even if the fault command failed, because the command may still have
@@ -207,11 +209,19 @@ static bool fault_run(struct chaos *chaos, const struct node *node, enum fault h
         return false;
     }
     uint64_t served_ms = chaos_load_wait(chaos->load, chaos_now_ms(), BACK_MS);
+    bool was_hit = how == FAULT_TRANSFER || chaos_effect_wait(node->address, &before);
     uint64_t fault_ms = chaos_now_ms() - begin_ms;
     if (how != FAULT_TRANSFER && fault_ms < chaos->hold_ms) {
         chaos_pause_ms((uint32_t)(chaos->hold_ms - fault_ms));
     }
     bool restored = fault_undo(chaos, node, how);
+    if (!was_hit) {
+        (void)snprintf(chaos->trouble, sizeof(chaos->trouble),
+                       "the --%s command succeeded, but node %" PRIu64
+                       " kept running for %u s; check that the command reaches that node",
+                       how == FAULT_KILL ? "kill" : "pause", node->id, CHAOS_EFFECT_MS / 1000);
+        return false;
+    }
     if (served_ms == 0) {
         (void)snprintf(chaos->trouble, sizeof(chaos->trouble),
                        "the cluster was unavailable for %u s after node %" PRIu64 " %s",

@@ -84,6 +84,12 @@ expect_text "$scratch/out" 'unfinished'
 within 30 all_answer || fail 'a node was left down'
 passed 'chaos says which command failed, and leaves no node down'
 
+unless_hung "$kathikon" chaos --yes --for 1h --rate 10 --kill true >"$scratch/out" 2>"$scratch/err"
+[ $? -eq 1 ] || fail 'a command that kills nothing passes the test'
+expect_text "$scratch/err" 'kept running'
+expect_text "$scratch/out" ' 0 kills'
+passed 'chaos fails if its command kills nothing'
+
 # ---- A cluster that forgets ----
 
 # It waits until the load has completed some jobs, wipes all nodes, and tells chaos ($1) to stop.

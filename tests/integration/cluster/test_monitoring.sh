@@ -41,11 +41,18 @@ export KATHIKON_NODES=$nodes_c
 leader=$(cluster_leader "$nodes_c")
 one=$((leader % 3 + 1))
 other=$((one % 3 + 1))
+within 20 answers "$leader" '/readyz?spare=true' 200 || fail "no voter may stop: $(cat "$scratch/page")"
 node_stop c "$one" KILL
+within 20 answers "$leader" '/readyz?spare=true' 503 || fail 'a second voter may stop'
+expect_text "$scratch/page" '2 of 3 voters'
 within 20 answers "$leader" /readyz 200 || fail 'two of three are enough'
+shows "$leader" kathikon_voters_unavailable 1 || fail 'the stopped voter is not counted'
+"$kathikon" cluster wait "$leader" >"$scratch/out" 2>&1 || fail "cluster wait: $(cat "$scratch/out")"
+expect_text "$scratch/out" 'do not stop another voter'
 node_stop c "$other" KILL
 within 20 answers "$leader" /readyz 503 || fail 'one of three says that it is ready'
 expect_text "$scratch/page" majority
+within 20 grep -q 'event=health state=no_leader' "$scratch/c/$leader.log" || fail 'the log does not report the lost majority'
 within 20 answers "$leader" /healthz 200 || fail 'a node without a majority must not be killed'
 node_start c "$one"
 node_start c "$other"
@@ -76,11 +83,14 @@ given=$(for node in 1 2 3; do metric "$node" kathikon_backup_time_seconds; done 
 passed 'metrics follow what happens'
 
 # ---- A standby serves clients, and is ready without a vote ----
-"$kathikon" cluster role "$follower" standby >/dev/null || fail 'cluster role standby'
+peer=$("$kathikon" --json cluster status | jq -r --argjson id "$follower" '.members[] | select(.id == $id) | .peer_address')
+"$kathikon" cluster add --standby "$follower" "$peer" >/dev/null || fail 'cluster add --standby'
 has_role() { # NODE ROLE
   "$kathikon" --json cluster status | jq -e --argjson id "$1" --arg role "$2" '.members[] | select(.id == $id) | .[$role]' >/dev/null
 }
 within 10 has_role "$follower" standby || fail 'the standby has a vote'
+"$kathikon" cluster status >"$scratch/out" 2>&1
+expect_text "$scratch/out" 'even number of voters'
 within 10 answers "$follower" /readyz 200 || fail "a standby is not ready: $(cat "$scratch/page")"
 unless_hung "$kathikon" cluster replace "$follower" >/dev/null 2>"$scratch/out" || fail 'replace waits for the vote of a standby'
 expect_text "$scratch/out" 'remains a standby'
@@ -113,3 +123,11 @@ kill -CONT "${!pid}"
 within 30 lags_by_metric '== 0' || fail 'the member is still behind'
 within 30 lags '. == 0' || fail 'cluster status still says that it is behind'
 passed 'how far a member is behind'
+
+# ---- An edited members setting ----
+grep -q event=members_differ "$scratch"/c/?.log && fail 'a node warns about an unchanged members setting'
+node_stop c 1
+sed -i '/^members/s/ 2=127.0.0.1/ 2=127.0.0.2/' "$scratch/c/1.conf"
+node_start c 1
+within 20 grep -q 'event=members_differ peer=2 configured=127.0.0.2' "$scratch/c/1.log" || fail 'the edit is ignored silently'
+passed 'a node logs that its members setting differs from the cluster'

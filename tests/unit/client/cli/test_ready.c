@@ -15,18 +15,19 @@ struct answer {
 
 static void answer_init(struct answer *answer)
 {
-    *answer = (struct answer){.members = {
-                                  {.id = 1, .voter = true, .leader = true, .connected = true},
-                                  {.id = 2, .voter = true, .self = true, .applied_index = 70},
-                                  {.id = 3, .voter = true},
-                              }};
+    *answer = (struct answer){
+        .members = {
+            {.id = 1, .voter = true, .leader = true, .connected = true},
+            {.id = 2, .voter = true, .self = true, .last_index = 70, .applied_index = 70},
+            {.id = 3, .voter = true},
+        }};
     answer->list = (struct kth_member_list){.count = 3, .members = answer->members};
 }
 
 static void expect(const struct answer *answer, enum ready ready, const char *words)
 {
     char why[WHY_SIZE] = "untouched";
-    assert_int_equal(ready_evaluate(&answer->list, 2, 70, why), ready);
+    assert_int_equal(ready_evaluate(&answer->list, 2, 70, "", why), ready);
     if (strstr(why, words) == NULL) fail_msg("it says '%s' instead of '%s'", why, words);
 }
 
@@ -56,14 +57,32 @@ TEST(a_node_that_was_just_started_is_not)
     expect(&answer, READY_NO, "not in a cluster");
 }
 
+TEST(a_node_that_has_applied_entries_but_not_stored_them_is_behind)
+{
+    struct answer answer;
+    answer_init(&answer);
+    answer.members[1].last_index = 69;
+    expect(&answer, READY_BEHIND, "has not caught up");
+}
+
+TEST(a_node_that_reports_a_problem_is_not_ready)
+{
+    struct answer answer;
+    char why[WHY_SIZE];
+    answer_init(&answer);
+    assert_int_equal(ready_evaluate(&answer.list, 2, 70, "the disk is stalled", why), READY_NO);
+    assert_string_equal(why, "the disk is stalled");
+}
+
 TEST(another_node_is_not_taken_for_it)
 {
     struct answer answer;
     char why[WHY_SIZE];
     answer_init(&answer);
-    assert_int_equal(ready_evaluate(&answer.list, 3, 70, why), READY_NO);
+    assert_int_equal(ready_evaluate(&answer.list, 3, 70, "", why), READY_NO);
     assert_string_equal(why, "node 2 responds at its address instead; check the node addresses");
-    assert_int_equal(ready_evaluate(&answer.list, 0, 70, why), READY_YES); /* any was asked for */
+    assert_int_equal(ready_evaluate(&answer.list, 0, 70, "", why),
+                     READY_YES); /* any was asked for */
 }
 
 static void never_answer(struct fake_server *server, const struct fake_request *request,

@@ -1,0 +1,25 @@
+/* node_reports.h - Fetches what nodes report about themselves, for the CLI. The public struct
+ * kth_member has no fields for this data, and cannot gain any without breaking the ABI. */
+#ifndef KTH_CLIENT_LIB_CALLS_NODE_REPORTS_H
+#define KTH_CLIENT_LIB_CALLS_NODE_REPORTS_H
+
+#include "client/lib/core/client.h"
+
+#define LAG_UNKNOWN UINT64_MAX
+
+struct member_report {
+    uint64_t lag_ms;   /* The replication lag that the leader recently reported, or LAG_UNKNOWN. */
+    uint64_t start_ms; /* Unix time when the member's process started, or 0 if it is unknown. */
+    char release[32];  /* Empty if it is unknown. */
+};
+
+/* Sets @reports_out[i] to the latest report on member i of @list. Nodes of older releases and
+ * clusters at feature level 1 do not exchange reports. */
+void member_reports_fetch(struct kth_client *client, const struct kth_member_list *list,
+                          struct member_report *reports_out);
+
+/* Writes the connected node's reason for not being ready to @why_out. Writes an empty string if the
+ * node is ready or does not answer the question. */
+void node_report_unready(struct kth_client *client, char *why_out, size_t why_size);
+
+#endif
