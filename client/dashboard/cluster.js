@@ -1,7 +1,7 @@
 // The Cluster page, with a card for each node and the membership operations.
 import {act, ask, bar, button, bytes, count, done, drop, el, facts, get, lead_in, many, may, note, now, save, say, section,
   send, sign, site, span, tag} from "./kit.js";
-import {is_up, start_command} from "./problems.js";
+import {DIVERGED, is_up, start_command} from "./problems.js";
 
 const OLD_MS = 15000; // Each node reports its statistics every 5 s.
 const ROLES = {voter: "voter", standby: "standby", joining: "catching up"};
@@ -44,12 +44,13 @@ function card(node, last) {
   const behind = Math.max(0, last - node.last_index);
   const answers = is_up(node);
   const is_left = node.state === "left behind";
+  const is_diverged = node.state === "diverged";
   const whom = `Node ${node.id}`;
   const verb = (text, onclick, kind = "") => button(text, onclick, {needs: "cluster", class: "small " + kind, whom});
   return el("li.card", {key: node.id},
-    el("h2", sign(answers ? "good" : "critical"), whom, node.leader && tag("leader"),
+    el("h2", sign(answers && !is_diverged ? "good" : "critical"), whom, node.leader && tag("leader"),
       node.self && tag("this node")),
-    note(is_left ? "Fenced off: a forced recovery created a new cluster without this node." :
+    note(is_left ? "Fenced off: a forced recovery created a new cluster without this node." : is_diverged ? DIVERGED :
       answers ? `Online, ${ROLES[node.role]}.` : "Unreachable. On its machine, restart the node and check its log:"),
     !answers && !is_left && el("pre", {tabindex: "0", "aria-label": "Commands"}, start_command(node).text, "\njournalctl -u kathikond -n 50"),
     facts([

@@ -4,6 +4,7 @@ import {bytes, count, many, span} from "./words.js";
 
 const MINUTE = 60000;
 const SAME_MS = 5000; // A start time that moves by less than this between two responses is treated as unchanged.
+export const DIVERGED = "This node is fenced off because its data differs from the majority's. Follow the runbook for a diverged node.";
 
 // A rule has find(), which returns its problems, and these optional members:
 //   severity       "warning" by default
@@ -17,6 +18,15 @@ export const rules = {
     {words: "New jobs are rejected because a disk is full."}},
   KathikonRoomShort: {severity: "critical", for_ms: MINUTE, limit: 0.9, find: room_short},
   KathikonNodeDown: {for_ms: 2 * MINUTE, warns_at_once: true, find: nodes_down},
+  KathikonNodeDiverged: {severity: "critical", limit: 1, find: ({metrics}, {limit}) => one(metrics, "diverged") >= limit && {words: DIVERGED}},
+  KathikonStatesDiffer: {severity: "critical", for_ms: MINUTE, limit: 1, find: ({metrics}, {limit}) => one(metrics, "state_differs") >= limit &&
+    {words: "This node and another node hold different data. Follow the runbook for a diverged node."}},
+  KathikonNotCompared: {limit: 600, find: ({metrics}, {limit}) => one(metrics, "state_uncompared_seconds") > limit &&
+    {words: `This node has not compared its data with a voter for ${span(one(metrics, "state_uncompared_seconds") * 1000)}.`}},
+  KathikonDiskStalled: {for_ms: MINUTE / 2, warns_at_once: true, limit: 5, find: ({metrics}, {limit}) => one(metrics, "disk_wait_seconds") > limit &&
+    {words: `This node has been waiting for its disk for ${span(one(metrics, "disk_wait_seconds") * 1000)}. Do not stop another node.`}},
+  KathikonNodeNotReady: {for_ms: 5 * MINUTE, find: not_ready},
+  KathikonVoterUnavailable: {for_ms: 10 * MINUTE, limit: 0, find: voters_unavailable},
   KathikonDiskSoonFull: {for_ms: 10 * MINUTE, limit: 2e9, find: ({metrics}, {limit}) =>
     all(metrics, "disk_free_bytes").filter(({value}) => value < limit).map(({value}) => ({words: `This node has only ${bytes(value)} of free disk space.`}))},
   NoWorker: {find: unserved_queues}, // No alert matches this rule, because no metric has the workers' queues.
@@ -123,11 +133,29 @@ function no_leader({cluster}) {
   if (is_led(cluster)) return [];
   if (cluster.nodes.some((node) => node.self && node.state === "left behind"))
     return {words: "This node is fenced off because a forced recovery created a new cluster. Connect to that cluster instead."};
+  if (cluster.nodes.some((node) => node.self && node.state === "diverged")) return []; // The KathikonNodeDiverged rule reports this.
   const gone = cluster.nodes.filter((node) => !is_up(node)).map((node) => node.id);
   const last = gone.pop();
   const why = last === undefined ? "All nodes are reachable, so an election may be in progress." : gone.length === 0 ?
     `Node ${last} is unreachable. Restart it.` : `Nodes ${gone.join(", ")} and ${last} are unreachable. Restart them.`;
   return {words: "The cluster has no leader, so jobs cannot be enqueued, claimed or completed. " + why};
+}
+
+// The reasons for not being ready that no other rule reports, by the label of the metric kathikon_health.
+const UNREADY = {
+  leader_unreachable: "it cannot reach the leader", joining: "it is still joining the cluster", catching_up: "it has not caught up with the leader",
+  cannot_forward: "it cannot forward requests to the leader's client port. Check the firewall",
+};
+
+function not_ready({metrics}) {
+  return all(metrics, "health").filter(({labels}) => labels.state in UNREADY)
+    .map(({labels}) => ({words: `This node is not ready, because ${UNREADY[labels.state]}.`}));
+}
+
+// Reports the voters that are connected but do not acknowledge writes. The KathikonNodeDown rule names the unreachable voters.
+function voters_unavailable({metrics, cluster}, {limit}) {
+  const stuck = one(metrics, "voters_unavailable") - cluster.nodes.filter((node) => node.role === "voter" && !is_up(node)).length;
+  return stuck > limit && {words: `${many(stuck, "voter is", "voters are")} connected but not acknowledging writes. Do not stop another node.`};
 }
 
 // Returns the command that starts a node installed from the Debian package.

@@ -6,6 +6,13 @@
 # To grow to five nodes, run `kubectl scale statefulset kathikon --replicas=5`, then add the members one at a time:
 #   kubectl exec kathikon-0 -- kathikon cluster add 4 kathikon-3.kathikon:7700
 #   kubectl exec kathikon-0 -- kathikon cluster add 5 kathikon-4.kathikon:7700
+#
+# To shrink to three nodes, remove the members BEFORE you scale down. A deleted pod remains a voter, and Kubernetes
+# does not know that, so the next restart of a pod would stop the cluster:
+#   kubectl exec kathikon-0 -- kathikon --yes cluster remove 5
+#   kubectl exec kathikon-0 -- kathikon --yes cluster remove 4
+#   kubectl scale statefulset kathikon --replicas=3
+# Before an update or a drain, `kubectl exec kathikon-0 -- kathikon cluster wait --for 10s` checks all members.
 apiVersion: v1
 kind: Service
 metadata:
@@ -120,7 +127,8 @@ spec:
             httpGet: {path: /healthz, port: http}
             periodSeconds: 2
             failureThreshold: 300
-          # A node without a leader is not ready, but is alive and must not be killed.
+          # A node without a leader is not ready, but is alive and must not be killed. Do not add ?spare=true here,
+          # because all pods would then be unready whenever one of three is down.
           readinessProbe:
             httpGet: {path: /readyz, port: http}
             periodSeconds: 2

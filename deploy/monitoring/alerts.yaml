@@ -17,6 +17,46 @@ groups:
         annotations:
           summary: "There is no leader, so the cluster cannot process jobs"
           description: "A majority of nodes is down or unreachable. See docs/runbooks/lost-majority.md."
+      - alert: KathikonNodeNotReady
+        expr: kathikon_ready == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} is running but not ready"
+          description: "The node's /readyz and the label of kathikon_health give the reason. See docs/operations/monitoring.md."
+      - alert: KathikonVoterUnavailable
+        expr: max(kathikon_voters_unavailable and kathikon_is_leader == 1) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} voters do not count toward the majority"
+          description: "Find them with kathikon cluster status. Start or repair them, or remove them if their machines are gone. See docs/runbooks/add-node.md."
+      - alert: KathikonDiskStalled
+        expr: kathikon_disk_wait_seconds > 5
+        for: 30s
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has been waiting for its disk for {{ $value }} s"
+          description: "Do not stop another node. See docs/runbooks/stalled-disk.md."
+      - alert: KathikonNodeDiverged
+        expr: kathikon_diverged == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} is fenced off because its data differs from the majority's"
+          description: "The node may have the only copy of some jobs. See docs/runbooks/diverged-node.md."
+      - alert: KathikonStatesDiffer
+        expr: kathikon_state_differs == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} and another node hold different data"
+          description: "See docs/runbooks/diverged-node.md."
+      - alert: KathikonNotCompared
+        expr: kathikon_state_uncompared_seconds > 600
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has not compared its data with a voter for {{ $value | humanizeDuration }}"
+          description: "The node is cut off or far behind. See docs/runbooks/diverged-node.md."
       - alert: KathikonManyElections
         expr: max(changes(kathikon_term[15m])) > 3
         labels: {severity: warning}

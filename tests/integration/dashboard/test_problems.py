@@ -37,6 +37,12 @@ BUCKET = 'log_write_seconds_bucket{le="%s"} %d\n'
 RULES = (
     ("KathikonNoLeader", {}, {"cluster": cluster((1,), None)}),
     ("KathikonNodeDown 3", {}, {"cluster": cluster((1, 2))}),
+    ("KathikonNodeDiverged", "kathikon_diverged 0", "kathikon_diverged 1"),
+    ("KathikonStatesDiffer", "kathikon_state_differs 0", "kathikon_state_differs 1"),
+    ("KathikonNotCompared", "kathikon_state_uncompared_seconds 600", "kathikon_state_uncompared_seconds 600.1"),
+    ("KathikonDiskStalled", "kathikon_disk_wait_seconds 5", "kathikon_disk_wait_seconds 5.1"),
+    ("KathikonNodeNotReady", 'kathikon_health{state="ready"} 1', 'kathikon_health{state="cannot_forward"} 1'),
+    ("KathikonVoterUnavailable", "kathikon_voters_unavailable 0", "kathikon_voters_unavailable 1"),
     ("KathikonSpaceShort", "kathikon_space_short 0", "kathikon_space_short 1"),
     ("KathikonRoomShort", "kathikon_state_bytes 90\nkathikon_state_bytes_max 100", "kathikon_state_bytes 91\nkathikon_state_bytes_max 100"),
     ("KathikonDiskSoonFull", "kathikon_disk_free_bytes 2000000000", "kathikon_disk_free_bytes 1999999999"),
