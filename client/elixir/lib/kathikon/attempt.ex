@@ -65,6 +65,8 @@ defmodule Kathikon.Attempt do
 
     send(s.attempt, {:ended, ending, Logger.metadata()})
     last_event(s, ending)
+    # An exception ends the handler's linked processes, so that they do not run alongside the retry.
+    with {:exception, _} <- ending, do: exit(:shutdown)
   end
 
   defp last_event(s, {name, metadata}),

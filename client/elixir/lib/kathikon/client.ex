@@ -10,7 +10,7 @@ defmodule Kathikon.Client do
   alias Kathikon.{Options, Sandbox, Spool}
 
   @derive {Inspect, only: [:nodes, :timeout]}
-  defstruct [:nodes, :timeout, :secret, :tls, :turns, :spool]
+  defstruct [:nodes, :timeout, :secret, :tls, :turns, :spool, :explicit]
   @type t() :: %Kathikon.Client{}
 
   @client_port 7600
@@ -59,7 +59,8 @@ defmodule Kathikon.Client do
       secret: secret(options),
       tls: files,
       turns: turns,
-      spool: spool
+      spool: spool,
+      explicit: options[:url] != nil
     }
 
     # Report an invalid access token now, not on first use.

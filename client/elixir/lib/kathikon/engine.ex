@@ -60,7 +60,10 @@ defmodule Kathikon.Engine do
   def init(options) do
     Process.flag(:trap_exit, true)
     {:ok, _} = :timer.send_interval(@heartbeat_ms, :control)
-    if Sandbox.active?(), do: Logger.info("kathikon: in tests, workers claim only from Kathikon.Testing.node/0")
+
+    if Sandbox.active?() and not options[:client].explicit,
+      do: Logger.info("kathikon: in tests, a worker without `url:` claims only from Kathikon.Testing.node/0")
+
     Shutdown.watch()
     send(self(), :tick)
     {:ok, struct!(__MODULE__, [session: Job.new_id(), stopping: :atomics.new(1, [])] ++ options)}

@@ -1,12 +1,13 @@
 defmodule Kathikon.Sandbox do
   @moduledoc false
-  # Test isolation. Under `mix test`, requests reach only the nodes that Kathikon.Testing started.
+  # Test isolation. Under `mix test`, requests reach only the nodes that Kathikon.Testing started and
+  # those that the program names with `url:`. The environment's cluster and the default are blocked.
   alias Kathikon.{Client, Error}
 
   @compile {:no_warn_undefined, Mix}
   @nodes {__MODULE__, :nodes}
-  @isolated "tests cannot reach a real cluster. Use Kathikon.Testing.recorded/1, drain/1 or node/0, " <>
-              "or set `config :kathikon, test_cluster: true` if the configured cluster is for tests"
+  @isolated "tests cannot reach a real cluster. Use Kathikon.Testing.recorded/1, drain/1 or node/0, pass `url:`, " <>
+              "or set `config :kathikon, test_cluster: true` if the environment's cluster is for tests"
 
   # Returns whether the program runs in Mix's test environment and has no cluster for tests.
   @spec active?() :: boolean()
@@ -27,7 +28,7 @@ defmodule Kathikon.Sandbox do
   defp test_nodes, do: :persistent_term.get(@nodes, [])
 
   # Returns the client to use instead of the given one, or an error if the client must not be used.
-  # Once a test node has been started, clients without an explicit URL use the newest running one.
+  # Once a test node has been started, clients created without `url:` use the newest running one.
   @spec route(Client.t()) :: {:ok, Client.t()} | {:error, Error.t()}
   def route(client) do
     started = test_nodes()
@@ -37,7 +38,7 @@ defmodule Kathikon.Sandbox do
       client.turns and running != [] -> {:ok, %{client | nodes: [hd(running)], secret: nil, spool: nil}}
       client.turns and started != [] -> {:error, Error.new(:unavailable, "the test node has stopped")}
       not active?() -> {:ok, client}
-      client.nodes -- running == [] -> {:ok, %{client | spool: nil}}
+      client.explicit -> {:ok, %{client | spool: nil}}
       true -> {:error, Error.new(:unavailable, @isolated)}
     end
   end

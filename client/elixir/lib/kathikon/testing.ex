@@ -2,9 +2,10 @@ defmodule Kathikon.Testing do
   @moduledoc """
   Test helpers that record inserted jobs, run them, or start a real node.
 
-  Under `mix test`, clients and workers reach only the nodes that `node/1` starts, and the spool is
-  off. Other calls return an error, and workers stay idle. To test against a cluster that you
-  provide, set `config :kathikon, test_cluster: true`.
+  Under `mix test`, clients and workers reach only the nodes that `node/1` starts, and those that
+  you name with `url:` in `Kathikon.Client.new/1` or `config :kathikon`. Other calls return an
+  error, other workers stay idle, and the spool is off. To test against the cluster that the
+  environment names, set `config :kathikon, test_cluster: true`.
   """
   alias Kathikon.{Client, Error, Job, Options, Recorder, Sandbox, Settings}
 

@@ -131,6 +131,19 @@ defmodule WorkTest do
     end
   end
 
+  test "an exception in a handler ends the processes that are linked to it" do
+    test = self()
+
+    ask(fn _ ->
+      send(test, Agent.start_link(fn -> :progress end))
+      raise "no paper"
+    end)
+
+    assert_receive {:ok, agent}
+    monitor = Process.monitor(agent)
+    assert_receive {:DOWN, ^monitor, _, _, _}
+  end
+
   test "every kind of failure has a last event, a warning and the module's backoff" do
     Process.register(self(), :listens)
     Logs.subscribe()
