@@ -31,7 +31,18 @@ module Kathikon
         super
       end
     end
-    ActiveSupport.on_load(:active_job) { prepend IntendedBatch }
+
+    # From Rails 7.2 on, an enqueue can wait until a transaction commits. A retry must not wait for the
+    # transaction of an `around` hook, because the failed attempt would be reported as completed.
+    module ImmediateRetry
+      private
+
+      def raw_enqueue
+        return super unless $!.is_a?(StandardError) && Execution.of(self)
+        ActiveJob::Enqueuing.instance_method(:raw_enqueue).bind_call(self)
+      end
+    end
+    ActiveSupport.on_load(:active_job) { prepend IntendedBatch, ImmediateRetry }
   end
 end
 

@@ -94,7 +94,8 @@ module Kathikon
     end
 
     # Opens a batch and returns it. With a block, the batch is closed when the block returns, or
-    # cancelled if the block raises. Without a block, call Batch#close yourself. Options:
+    # cancelled if the block raises. After `return`, `break` or `throw`, the batch stays open.
+    # Without a block, call Batch#close yourself. Options:
     #
     # - `then`: a NewJob or Active Job to run as the callback job after all jobs finish, even if some
     #   failed.

@@ -106,7 +106,7 @@ class RailsTest < Minitest::Test
       record = ending(ScriptJob.perform_later(*steps))
       assert_equal ["discarded", ["ScriptJob::#{steps.first}: step #{steps.first}"] * attempts], [record["state"], first_lines(record)]
     end
-    assert_equal ["step Busy"], File.readlines("#{SHOP}/reported", chomp: true).grep_v(/IOError|Serializer/) if Rails.respond_to?(:error)
+    assert_equal ["step Busy"], File.readlines("#{SHOP}/reported", chomp: true).grep_v(/IOError|Serializer|Interrupted/) if Rails.respond_to?(:error)
   end
 
   def test_the_cluster_retries_what_rails_does_not_handle
@@ -128,6 +128,20 @@ class RailsTest < Minitest::Test
     assert_equal ["failed", %w[completed discarded]], [batch.wait["state"], batch.results.map(&:state).sort]
   end
 
+  def test_a_job_that_raises_after_it_has_continued_is_not_also_retried
+    job = ScriptJob.perform_later("Interrupted")
+    record = record_when(job) { |found| found["state"] == "completed" || found["errors"].any? }
+    assert_equal [[], 2], [first_lines(record), result(job)["executions"]]
+    assert_match(/already continues as job \h{32}.*step Interrupted/, File.read("#{SHOP}/log"))
+    assert_includes File.read("#{SHOP}/reported"), "step Interrupted" if Rails.respond_to?(:error)
+  end
+
+  def test_retry_on_applies_to_a_job_that_made_an_argument_invalid
+    job = ScriptJob.perform_later("Garbled", "Garbled", value: "text")
+    assert_equal "ScriptJob::Garbled: step Garbled", first_lines(record_when(job) { |found| found["errors"].any? }).first
+    assert_equal ["discarded", 2], ending(job).values_at("state", "attempts")
+  end
+
   def test_a_batch_fails_if_a_member_keeps_failing_under_retry_on
     batch = client.batch { ScriptJob.perform_later("Slow", "Slow") }
     assert_equal ["failed", 1, 1], batch.wait.values_at("state", "members", "discarded")
@@ -141,6 +155,14 @@ class RailsTest < Minitest::Test
       assert_match(/SweepJob .* did not join batch/, log.string)
     ensure
       Kathikon.logger = nil
+    end
+
+    def test_retry_on_fails_the_same_job_if_a_hook_has_opened_a_transaction
+      ScriptJob.enqueue_after_transaction_commit = Rails::VERSION::MAJOR == 7 ? :always : true
+      job = ScriptJob.set(queue: "wrapped").perform_later("Slow", "Slow")
+      Kathikon::Worker.new(queues: [job.queue_name], around: ->(_, &work) { Order.transaction(&work) }).start do
+        assert_equal ["discarded", 2], ending(job).values_at("state", "attempts")
+      end
     end
   end
 

@@ -133,6 +133,14 @@ class WorkerTest < Minitest::Test
     assert_equal ["failed", 1], batch.wait.values_at("state", "cancelled")
   end
 
+  def test_a_batch_whose_block_is_left_early_stays_open_with_a_warning
+    with_log do |said|
+      batch = client.batch { |open| break open }
+      assert_match(/batch #{batch.id} stays open/, said.string)
+      assert_equal "succeeded", batch.tap(&:close).wait["state"]
+    end
+  end
+
   def fill_payroll(interrupt: false)
     outcomes = []
     batch = client.batch(key: "payroll", then: job) do |open|

@@ -49,6 +49,10 @@ module Kathikon
         raise @final_error.extend(Final, Handled) if @final_error
         return if value.is_a?(Exception) || FRAMEWORK_JOB.match?(@data["job_class"]) # `rescue_from` returns the exception
         Payload.map_decimals(value) { |decimal| decimal.to_s("F") }
+      rescue StandardError, Stopped => e
+        raise unless @successor
+        report_late_error(e)
+        { Results::CONTINUED_AS => @successor } # a retry would repeat the work of the successor
       end
 
       # Handles a request from Rails to run this job again at `timestamp`. `error` is the exception
@@ -72,6 +76,12 @@ module Kathikon
         raise @final_error ? e.extend(Final) : e
       ensure
         Thread.current.thread_variable_set(:kathikon_execution, outer)
+      end
+
+      def report_late_error(error)
+        Kathikon.log(:warn, "job #{@attempt.id} (#{@attempt.worker}) is not retried, because it already continues as job " \
+                            "#{@successor}. It then raised #{Endings.reason_of(error)}")
+        ::Rails.error.report(error, handled: true) if defined?(::Rails.error) && !Endings.intentional?(error)
       end
 
       # Returns whether an argument names a serializer or model that this worker lacks.
@@ -100,6 +110,8 @@ module Kathikon
       def same_job?(job, counts)
         return false if @attempt.attempt >= @attempt.max_attempts || counts.bytesize > Endings::REASON_BYTES / 2
         essence(JSON.parse(Kathikon.to_json(Payload.serialize(job)))) == essence(@data)
+      rescue TypeError, ActiveJob::SerializationError
+        true # the changes cannot be stored, so the retry uses the stored job
       end
 
       def essence(data) = data.except(*BOOKKEEPING).reject { |name, value| name.start_with?("_") || value.nil? }

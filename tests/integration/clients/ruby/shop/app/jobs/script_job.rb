@@ -7,6 +7,8 @@ class ScriptJob < ApplicationJob
   class Moved < StandardError; end
   class Later < StandardError; end
   class Closed < StandardError; end
+  class Garbled < Slow; end
+  class Interrupted < StandardError; end
 
   queue_as :scripts
   retry_on Busy, wait: 0, attempts: 3
@@ -18,6 +20,8 @@ class ScriptJob < ApplicationJob
   def perform(*steps, value: nil)
     step = steps[executions - 1]
     raise Kathikon::Retry.new("again", after: 0) if step == "Retry"
+    retry_job if step == "Interrupted"
+    value << "\xF1" if step == "Garbled"
     raise self.class.const_get(step), "step #{step}" if step
     { "version" => 1, "job_id" => job_id, "executions" => executions, "priority" => priority, "class" => value.class.name, "value" => value }
   end
