@@ -45,10 +45,20 @@ static const char *protocol_mismatch(enum port_protocol protocol)
     return NULL;
 }
 
+static bool any_node_welcomed(const struct endpoints *endpoints)
+{
+    for (uint32_t i = 0; i < endpoints->count; i++) {
+        if (endpoints->nodes[i].cluster_id != 0) return true;
+    }
+    return false;
+}
+
 /* Probes the listed ports and records the first problem found. Returns true if none of the ports
- * can ever serve this client. */
+ * can ever serve this client. A probe blocks and would delay a failover, so there is none if a node
+ * has already accepted the client's settings. */
 static bool probe_ports(const struct endpoints *endpoints)
 {
+    if (any_node_welcomed(endpoints)) return false;
     uint32_t mismatches = 0;
     uint64_t until_ms = os_now_ms() + PORTS_MS_MAX;
     for (uint32_t i = 0; i < endpoints->count && os_now_ms() < until_ms; i++) {

@@ -6,8 +6,11 @@
 #include "rpc/client/call_events.h"
 #include "rpc/client/os.h"
 
-#define QUIET_MS       2000u /* Ping a node that is silent for this long with calls in flight. */
-#define PONG_MS        2000u /* Disconnect if the ping gets no reply within this time. */
+#define QUIET_MS       250u  /* Ping a node that owes a response and is silent for this long. */
+#define QUIET_POLL_MS  1000u /* The same, if only long polls are in flight. */
+#define SILENT_MS      4000u /* Disconnect from a node that is silent for this long, */
+#define PONG_MS        2000u /* provided that it had this much time to respond to the ping. */
+#define PING_MS_MAX    500u  /* Upper bound of calls->ping_ms. */
 #define DOUBLED_MAX    3u    /* Maximum doublings of the handshake timeout. */
 #define CONNECT_MS_MIN 100u  /* Lower bound of the connect timeout. */
 #define REPLY_MS_MAX   100u  /* Upper bound of call->reply_ms. */
@@ -19,6 +22,11 @@
 static uint64_t earlier(uint64_t a, uint64_t b)
 {
     return a < b ? a : b;
+}
+
+static uint64_t later(uint64_t a, uint64_t b)
+{
+    return a > b ? a : b;
 }
 
 /* Fails the next call whose deadline is at or before @end_ms. Returns false if there is none. */
@@ -133,22 +141,80 @@ static void send_calls(struct call_engine *calls, uint64_t now_ms)
     }
 }
 
+/* ---- Silent nodes ---- */
+
+/* Returns when to ping the node, or when to disconnect if a ping is outstanding. */
+static uint64_t liveness_due_ms(const struct call_engine *calls)
+{
+    uint64_t received_at_ms = calls->dial.received_at_ms;
+    if (calls->ping_at_ms != 0) {
+        return later(calls->ping_at_ms + PONG_MS, received_at_ms + SILENT_MS);
+    }
+    bool only_polls = calls->open.sent.count == calls->open.sent_slow_count;
+    return received_at_ms + (only_polls ? QUIET_POLL_MS : QUIET_MS);
+}
+
 /* Pings a node that is silent with calls in flight, and disconnects if the ping goes unanswered. */
 static void check_liveness(struct call_engine *calls, uint64_t now_ms)
 {
     if (calls->dial.state != DIAL_OPEN || calls->open.sent.count == 0) return;
     uint64_t received_at_ms = calls->dial.received_at_ms;
-    if (calls->ping_at_ms != 0 && received_at_ms >= calls->ping_at_ms) calls->ping_at_ms = 0;
+    if (calls->ping_at_ms != 0 && received_at_ms >= calls->ping_at_ms) {
+        calls->ping_ms = (uint32_t)earlier(received_at_ms - calls->ping_at_ms, PING_MS_MAX);
+        calls->ping_at_ms = 0;
+    }
+    if (now_ms < liveness_due_ms(calls)) return;
     if (calls->ping_at_ms != 0) {
-        if (now_ms >= calls->ping_at_ms + PONG_MS) {
-            call_engine_connection_lost(calls, now_ms, "the node did not respond to a ping");
-        }
-    } else if (now_ms >= received_at_ms + QUIET_MS) {
-        protocol_ping(&calls->dial.protocol);
-        calls->ping_at_ms = now_ms;
-        if (!dial_flush(&calls->dial)) call_engine_connection_lost(calls, now_ms, calls->dial.why);
+        call_engine_connection_lost(calls, now_ms, "the node did not respond to a ping");
+        return;
+    }
+    protocol_ping(&calls->dial.protocol);
+    calls->ping_at_ms = now_ms;
+    if (!dial_flush(&calls->dial)) call_engine_connection_lost(calls, now_ms, calls->dial.why);
+}
+
+/* Returns when to start looking for another node, or UINT64_MAX if there is no reason to look. Only
+ * a late welcome or a late pong is a reason. Slow calls and long polls on a live node are not, so
+ * they cause no extra connections. */
+static uint64_t scouting_from_ms(const struct call_engine *calls)
+{
+    bool has_other = calls->endpoints.count > 1 || calls->node == calls->endpoints.count;
+    if (!has_other || calls->dial.state == DIAL_CLOSED || open_calls_count(&calls->open) == 0) {
+        return UINT64_MAX;
+    }
+    if (calls->dial.state != DIAL_OPEN) return calls->dialed_at_ms + SCOUT_DELAY_MS;
+    if (calls->ping_at_ms == 0 || calls->open.sent.count == 0 || calls->open.leader_count == 0) {
+        return UINT64_MAX;
+    }
+    return calls->ping_at_ms + calls->ping_ms + SCOUT_DELAY_MS;
+}
+
+/* Runs the scouts while the node is silent, and leaves the node if they find a better one. */
+static void run_scouts(struct call_engine *calls, uint64_t now_ms)
+{
+    if (now_ms < scouting_from_ms(calls)) {
+        call_engine_stop_scouts(calls);
+        return;
+    }
+    const struct scout_task task = {
+        .endpoints = &calls->endpoints,
+        .dial = &calls->dial,
+        .name = calls->name,
+        .node = calls->node,
+        .node_id = calls->node_id,
+        .leader_id = calls->leader_id,
+        .cluster_id = calls->dial.state == DIAL_OPEN ? calls->cluster_id : calls->pinned_id,
+        .needs_leader = calls->open.leader_count > 0,
+    };
+    if (calls->scouts == NULL) calls->scouts = scouts_new();
+    if (calls->scouts == NULL) {
+        call_engine_connection_lost(calls, now_ms, "not enough memory to look for another node");
+    } else if (scouts_step(calls->scouts, &task, now_ms)) {
+        call_engine_connection_lost(calls, now_ms, "the node did not respond in time");
     }
 }
+
+/* ---- Connecting ---- */
 
 /* Returns the connect timeout for the next node. If several nodes are listed, the timeout is at
  * most half of the time until the latest call deadline. One unresponsive node then cannot use up
@@ -173,6 +239,7 @@ static bool connect_next(struct call_engine *calls, uint64_t now_ms)
     uint32_t doubled =
         calls->handshake_timeouts < DOUBLED_MAX ? calls->handshake_timeouts : DOUBLED_MAX;
     uint32_t timeout_ms = connect_timeout_for_next(calls, now_ms);
+    calls->dialed_at_ms = now_ms;
     if (!dial_start(&calls->dial, endpoint, now_ms, timeout_ms, timeout_ms << doubled)) {
         call_engine_connection_lost(calls, now_ms, calls->dial.why);
         return false;
@@ -195,12 +262,14 @@ void call_engine_init(struct call_engine *calls, const char *name, uint32_t conn
 void call_engine_release(struct call_engine *calls)
 {
     if (calls->dial.state == DIAL_OPEN) (void)dial_flush(&calls->dial);
+    call_engine_stop_scouts(calls);
     dial_close(&calls->dial);
     open_calls_release(&calls->open);
 }
 
 void call_engine_drop(struct call_engine *calls)
 {
+    call_engine_stop_scouts(calls);
     dial_close(&calls->dial);
     open_calls_drop(&calls->open);
 }
@@ -294,6 +363,7 @@ static void step_once(struct call_engine *calls, uint64_t now_ms)
         return;
     }
     check_liveness(calls, now_ms);
+    run_scouts(calls, now_ms);
 }
 
 void call_engine_step(struct call_engine *calls)
@@ -350,11 +420,9 @@ uint64_t call_engine_due_ms(const struct call_engine *calls)
     case DIAL_HANDSHAKE: due = earlier(due, dial->deadline_ms); break;
     case DIAL_OPEN:
         if (calls->draining) due = earlier(due, calls->drain_until_ms);
-        if (calls->open.sent.count > 0) {
-            due = earlier(due, calls->ping_at_ms != 0 ? calls->ping_at_ms + PONG_MS
-                                                      : dial->received_at_ms + QUIET_MS);
-        }
+        if (calls->open.sent.count > 0) due = earlier(due, liveness_due_ms(calls));
         break;
     }
-    return due;
+    return earlier(due,
+                   calls->scouts != NULL ? scouts_due_ms(calls->scouts) : scouting_from_ms(calls));
 }

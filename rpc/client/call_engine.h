@@ -18,6 +18,7 @@
 #include "rpc/client/dial.h"
 #include "rpc/client/endpoints.h"
 #include "rpc/client/open_calls.h"
+#include "rpc/client/scouts.h"
 
 #define CALL_ENGINE_SENT_MAX 256u /* Maximum calls in flight. Further calls are queued. */
 #define CALL_NODE_ERROR_SIZE 320u /* Small enough to fit in a call's error message. */
@@ -37,8 +38,13 @@ struct call_engine {
     struct call_list over; /* Calls in CALL_OVER. */
     /* Current limit on calls in flight: sent_limit, or the node's limit if that is lower. */
     uint32_t sent_max;
-    uint32_t sent_limit; /* CALL_ENGINE_SENT_MAX unless the owner changes it. */
-    uint32_t node;       /* Index of the connected endpoint. */
+    uint32_t sent_limit;   /* CALL_ENGINE_SENT_MAX unless the owner changes it. */
+    uint32_t node;         /* Index of the connected endpoint. */
+    uint64_t node_id;      /* From the connected node's welcome frame. 0: there was none yet. */
+    uint64_t leader_id;    /* The leader that this welcome named, or 0. */
+    struct scouts *scouts; /* Set while the engine looks for an alternative to a silent node. */
+    uint64_t dialed_at_ms; /* When the current connection was started. */
+    uint32_t ping_ms;      /* The round-trip time of the latest ping. */
     /* The connected node's cluster, from its welcome frame. 0: the node is not in a cluster yet. */
     uint64_t cluster_id;
     uint64_t pinned_id;  /* Send calls only to nodes of this cluster. 0: any node. */

@@ -77,8 +77,16 @@ static void set_node_error(struct call_engine *calls, enum node_error_rank rank,
                   otherwise);
 }
 
+void call_engine_stop_scouts(struct call_engine *calls)
+{
+    scouts_free(calls->scouts, &calls->endpoints);
+    calls->scouts = NULL;
+}
+
 void call_engine_disconnect(struct call_engine *calls, uint64_t now_ms, bool failed)
 {
+    call_engine_stop_scouts(calls);
+    calls->node_id = calls->leader_id = 0;
     dial_close(&calls->dial);
     open_calls_return_all(&calls->open);
     calls->draining = false;
@@ -161,6 +169,9 @@ static void on_welcome(struct call_engine *calls, const struct wire_welcome *wel
 {
     bool elsewhere = welcome->leader_id != 0 && welcome->leader_id != welcome->node_id;
     dial_welcomed(&calls->dial);
+    call_engine_stop_scouts(calls);
+    calls->node_id = welcome->node_id;
+    calls->leader_id = welcome->leader_id;
     calls->cluster_id = calls->endpoints.nodes[calls->node].cluster_id = welcome->cluster_id;
     calls->rejections = calls->handshake_timeouts = 0;
     calls->sent_max = welcome->in_flight_max;

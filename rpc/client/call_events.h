@@ -8,6 +8,9 @@
 /* Finishes @call with @status and queues its `done` callback. The call must not be OVER already. */
 void call_engine_finish(struct call_engine *calls, struct call *call, enum kth_status status);
 
+/* Ends the search for another node, if one is running. */
+void call_engine_stop_scouts(struct call_engine *calls);
+
 /* Closes the connection and requeues the calls in flight. If @failed, the node moves to the end of
  * the rotation, and the next connection may be delayed by a backoff. */
 void call_engine_disconnect(struct call_engine *calls, uint64_t now_ms, bool failed);

@@ -21,10 +21,7 @@ static void probe_start(struct probe *probe, const struct endpoint *node, const 
         (struct endpoints){.count = 1, .alone = true, .hinted = ENDPOINTS_NONE, .nodes = {*node}};
     /* The connect timeout is effectively unlimited, so only the call's deadline applies. */
     call_engine_init(&probe->calls, "", UINT32_MAX / 16);
-    probe->calls.dial.program = model->program;
-    probe->calls.dial.tls = model->tls;
-    probe->calls.dial.get_token = model->get_token;
-    probe->calls.dial.token_context = model->token_context;
+    dial_init_like(&probe->calls.dial, model);
     call_init(&probe->call, KTH_COMMAND_BYTES_MAX);
     probe->call.any_node = true;
     probe->call.deadline_ms = deadline_ms;

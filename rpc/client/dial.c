@@ -26,6 +26,15 @@ void dial_init(struct dial *dial)
     protocol_init(&dial->protocol);
 }
 
+void dial_init_like(struct dial *dial, const struct dial *model)
+{
+    dial_init(dial);
+    dial->program = model->program;
+    dial->tls = model->tls;
+    dial->get_token = model->get_token;
+    dial->token_context = model->token_context;
+}
+
 /* Closes the descriptor. The owner must stop polling it first, because the descriptor number may be
  * reused. */
 static void drop_fd(struct dial *dial)

@@ -63,6 +63,9 @@ struct dial {
 
 void dial_init(struct dial *dial);
 
+/* Initializes a TCP connection that has the program name, TLS settings and token of @model. */
+void dial_init_like(struct dial *dial, const struct dial *model);
+
 /* Starts connecting to @endpoint. The connection must be CLOSED. @connect_ms is the timeout for
  * connecting, and @handshake_ms is the timeout for the handshake that follows. The handshake
  * timeout restarts once TLS is established. Returns false and sets dial->why on immediate

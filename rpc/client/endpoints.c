@@ -194,6 +194,36 @@ void endpoint_show(const struct endpoint *endpoint, char text[ENDPOINT_TEXT_SIZE
                    (unsigned)endpoint->port);
 }
 
+bool endpoint_is(const struct endpoint *endpoint, struct slice address)
+{
+    struct endpoint named;
+    return parse_one(address, &named) == NULL && same_node(endpoint, &named);
+}
+
+static bool failed_recently(const struct endpoint *endpoint, uint64_t now_ms)
+{
+    return endpoint->failed_at_ms != 0 && now_ms - endpoint->failed_at_ms < ENDPOINT_HINT_IGNORE_MS;
+}
+
+uint32_t endpoints_spare(const struct endpoints *endpoints, uint32_t excluded, uint64_t now_ms)
+{
+    const struct endpoint *nodes = endpoints->nodes;
+    uint32_t best = ENDPOINTS_NONE;
+    for (uint32_t i = 0; i < endpoints->count; i++) {
+        uint32_t node = (endpoints->rotation + i) % endpoints->count;
+        if ((excluded >> node & 1u) != 0 || failed_recently(&nodes[node], now_ms)) continue;
+        if (best == ENDPOINTS_NONE || nodes[node].failed_no < nodes[best].failed_no) best = node;
+    }
+    return best;
+}
+
+void endpoints_prefer(struct endpoints *endpoints, uint32_t node)
+{
+    KTH_ASSERT(node <= endpoints->count);
+    endpoints->hinted = node;
+    endpoints->unlisted.host[0] = '\0';
+}
+
 uint32_t endpoints_take(struct endpoints *endpoints)
 {
     KTH_ASSERT(endpoints->count > 0);
@@ -229,12 +259,8 @@ bool endpoints_hint(struct endpoints *endpoints, struct slice address, uint64_t 
             return true;
         }
     }
-    const struct endpoint *endpoint = &endpoints->nodes[node];
-    if (endpoint->failed_at_ms != 0 && now_ms - endpoint->failed_at_ms < ENDPOINT_HINT_IGNORE_MS) {
-        return false;
-    }
-    endpoints->hinted = node;
-    endpoints->unlisted.host[0] = '\0';
+    if (failed_recently(&endpoints->nodes[node], now_ms)) return false;
+    endpoints_prefer(endpoints, node);
     return true;
 }
 

@@ -62,6 +62,16 @@ enum kth_status endpoints_parse(const char *text, uint64_t seed, struct endpoint
 /* Formats @endpoint as "host:port". */
 void endpoint_show(const struct endpoint *endpoint, char text[ENDPOINT_TEXT_SIZE]);
 
+/* Returns true if @address ("host:port") names @endpoint. */
+bool endpoint_is(const struct endpoint *endpoint, struct slice address);
+
+/* Returns the listed node to try in parallel with the current one, or ENDPOINTS_NONE. Skips the
+ * nodes whose bit is set in @excluded, and the nodes that failed recently. */
+uint32_t endpoints_spare(const struct endpoints *endpoints, uint32_t excluded, uint64_t now_ms);
+
+/* Makes @node the next one to try. */
+void endpoints_prefer(struct endpoints *endpoints, uint32_t node);
+
 /* Returns the index of the next node to try, and consumes any leader hint. */
 uint32_t endpoints_take(struct endpoints *endpoints);
 

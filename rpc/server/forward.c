@@ -147,7 +147,7 @@ static void on_link_closed(struct forward *forward, struct forward_link *link)
     ring_remove(&link->link);
     forward->link_count--;
     if (!link->was_ready) {
-        forward->connect_after_ms = now_ms(forward) + BACKOFF_MS;
+        if (!link->retired) forward->connect_after_ms = now_ms(forward) + BACKOFF_MS;
         track_failure(forward, link);
     }
     server_settle(forward->server);

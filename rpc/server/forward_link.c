@@ -99,7 +99,10 @@ void forward_link_retire(struct forward_link *link)
 {
     if (link->retired || link->state == LINK_CLOSING) return;
     link->retired = true;
-    deadline_arm(&server_of(link)->deadlines, &link->clock, FORWARD_RETIRE_MS);
+    struct server *server = server_of(link);
+    bool silent = uv_now(server->options.loop) - link->heard_ms >= FORWARD_SILENT_MS;
+    deadline_arm(&server->deadlines, &link->clock,
+                 silent ? FORWARD_RETIRE_SILENT_MS : FORWARD_RETIRE_MS);
     close_if_done(link);
 }
 
@@ -338,6 +341,7 @@ static void on_read(struct stream *stream, const uint8_t *data, size_t size)
     struct buffer *in = &link->in;
     if (link->state == LINK_CLOSING) return;
     link->pinged = false;
+    link->heard_ms = uv_now(server_of(link)->options.loop);
     if (in->size == 0) {
         size_t used = take_frames(link, slice_of(data, size));
         if (used < size) buffer_put(in, data + used, size - used);

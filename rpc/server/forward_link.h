@@ -20,6 +20,10 @@
 /* Timeout for the whole setup, from the DNS lookup to the leader's welcome frame. */
 #define FORWARD_CONNECT_MS 2000u
 #define FORWARD_RETIRE_MS  500u
+/* If the node has sent nothing for FORWARD_SILENT_MS when its link is retired, it was probably
+ * replaced because it is down. The link then waits only FORWARD_RETIRE_SILENT_MS for responses. */
+#define FORWARD_SILENT_MS        250u
+#define FORWARD_RETIRE_SILENT_MS 50u
 /* Maximum ping interval. The link closes if the leader stays silent until the next ping. */
 #define FORWARD_PING_MS 5000u
 
@@ -60,6 +64,7 @@ struct forward_link {
     bool is_old;  /* The leader predates release 0.3 and rejects a ping before the hello. */
     uint64_t leader_id;
     uint64_t used_ms;  /* Event-loop time of the last request. */
+    uint64_t heard_ms; /* Event-loop time at which bytes last arrived. */
     uint8_t user_size; /* 0 for anonymous clients. */
     char user[SERVICE_USER_MAX];
     uv_getaddrinfo_t lookup;

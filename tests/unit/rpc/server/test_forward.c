@@ -459,6 +459,18 @@ TEST(after_a_change_of_leader_the_old_one_may_still_answer_for_a_moment)
     expect_error(client, FRAME_ERROR, 2, KTH_ERR_UNKNOWN, ""); /* it did not in time */
 }
 
+TEST(a_replaced_leader_that_was_silent_gets_only_a_short_time_to_answer)
+{
+    struct client *client = client_greet(1);
+    client_heartbeat(client, 1, 0);
+    RIG_WAIT(leader->pending_count == 1);
+    uint64_t replaced_ms = rig_now_ms() + FORWARD_SILENT_MS;
+    RIG_WAIT(rig_now_ms() > replaced_ms);
+    lead_by(0, "");
+    expect_error(client, FRAME_ERROR, 1, KTH_ERR_UNKNOWN, "");
+    assert_true(rig_now_ms() - replaced_ms < FORWARD_RETIRE_MS / 2);
+}
+
 TEST(a_leader_that_drains_gets_no_new_requests)
 {
     struct client *client = client_greet(1);
