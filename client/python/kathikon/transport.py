@@ -223,7 +223,8 @@ class Transport:
         if body is not None and not isinstance(body, bytes):
             body = to_json(body)
             sent.setdefault("Content-Type", "application/json")
-        is_alive = partial(self._is_alive, pool, node) if seconds > RESPONSE_TIMEOUT and len(self.settings.nodes) > 1 else None
+        needs_probes = seconds > RESPONSE_TIMEOUT and len(self.settings.nodes) > 1 and target != "/healthz"
+        is_alive = partial(self._is_alive, pool, node) if needs_probes else None
         try:
             response = await pool.send(node, Request(method, target, sent, body or b"", seconds, max(seconds, to_send), is_alive))
         except Unreached as error:
