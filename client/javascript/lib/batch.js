@@ -55,7 +55,7 @@ export class Batch {
   // isFilled: an earlier call with the same key has already added the members and closed the batch.
   constructor(client, id, {callbackId, isKeyed = false, isFilled = false, duplicates} = {}) {
     Object.defineProperty(this, "client", {value: client});
-    Object.defineProperty(this, "filling", {value: {isKeyed, isFilled, duplicates, position: 0}});
+    Object.defineProperty(this, "filling", {value: {isKeyed, isFilled, duplicates, position: 0, keys: new WeakMap()}});
     Object.defineProperty(this, "callbackId", {value: callbackId});
     this.id = id;
   }
@@ -65,9 +65,15 @@ export class Batch {
     return `batch:${this.id}:${this.filling.position++}`;
   }
 
+  // Returns the job as a member. A keyed batch replaces a random id with one that every attempt derives alike. The batch
+  // remembers the job's key, because the application can send the job again or name it as a dependency.
   _member(job) {
-    const needsKey = this.filling.isKeyed && !hasOwnId(job);
-    return withId({...job, batch: this.id, ...(needsKey ? {id: undefined, key: this._nextKey()} : {})});
+    const {isKeyed, keys} = this.filling;
+    const member = {...job, batch: this.id};
+    if (Array.isArray(job.after)) member.after = job.after.map((one) => (keys.has(one) ? idOfKey(keys.get(one)) : one));
+    if (!isKeyed || hasOwnId(job)) return member;
+    if (!keys.has(job)) keys.set(job, this._nextKey());
+    return withId({...member, id: undefined, key: keys.get(job)});
   }
 
   async enqueue(worker, args, options) {

@@ -99,7 +99,7 @@ export class Client {
   // in that request, and the error names the rejected job.
   async enqueueMany(jobs, {signal, duplicates} = {}) {
     const made = {new: 0, exists: 0, spooled: 0, duplicates: new Map()};
-    const call = {made, signal, duplicates, nextName: fileNames()};
+    const call = {made, signal, duplicates};
     for await (const {group, lines} of bulkRequests(jobs)) {
       try {
         await (lines ? this._enqueueLines(group, lines, call) : this._enqueueAlone(group[0], call));
@@ -118,7 +118,8 @@ export class Client {
     if (outcome !== "duplicate" && id !== job.id.replace(/-/g, "").toLowerCase()) noteId(made, job, id);
   }
 
-  async _enqueueLines(group, lines, {made, signal, duplicates, nextName}) {
+  async _enqueueLines(group, lines, {made, signal, duplicates}) {
+    const nextName = fileNames(); // delays count from this request, because a slow generator may have started hours ago
     const headers = {"Content-Type": "application/x-ndjson"};
     const textOfAll = (trace) => (trace ? lines.map((line) => `${line.slice(0, -1)},${JSON.stringify(trace).slice(1)}`) : lines).join("\n");
     const reply = await this._storeOrSpool(group, nextName, (timeoutMs) =>

@@ -1,6 +1,7 @@
 // The worker engine. It keeps a table of claimed jobs and runs on the application's event loop. Each heartbeat response
 // lists the jobs that the cluster has leased to this worker. The engine compares that list with its table to find jobs
 // that are missing from either.
+import {AsyncResource} from "node:async_hooks";
 import {hostname} from "node:os";
 import process from "node:process";
 import {Invalid, KathikonError, NotFound, OutcomeUnknown, Refused, Stopped, Unavailable} from "./errors.js";
@@ -356,7 +357,9 @@ export class Engine {
         resolve({outcome: ofStop("time limit"), error: controller.signal.reason});
       }, Math.min(timeLimitMs, maxMs));
     });
-    const end = await Promise.race([interrupted, shared.attempts.run(held, run, args, job, claimed.trace)]);
+    // Each job has its own scope, so that a store that it enters with enterWith() cannot reach the next job.
+    const running = new AsyncResource("kathikon.job").runInAsyncScope(() => shared.attempts.run(held, run, args, job, claimed.trace));
+    const end = await Promise.race([interrupted, running]);
     isOver = true;
     clearTimeout(timer);
     if (held.limit) this.keeper.tell({ended: held.token});

@@ -99,6 +99,9 @@ Promise.all(["async_hooks", "fs", "module", "url", "worker_threads"].map((name) 
     else reject(Object.assign(new Error(fields.error.message), fields.error));
   });
 
+  // A service manager signals all processes of a service, and the worker decides when this process exits.
+  if (!parentPort) for (const name of ["SIGTERM", "SIGINT", "SIGHUP"]) process.on(name, () => undefined);
+
   // A thread is reused, so an error that an earlier job left behind must not fail the current job.
   process.on("uncaughtException", (error) => {
     if (process.listenerCount("uncaughtException") > 1) return; // the handler's module handles such errors itself

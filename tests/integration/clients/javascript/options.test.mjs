@@ -1,5 +1,6 @@
 // Tests the options of an embedded worker against a real node.
 import assert from "node:assert/strict";
+import {AsyncLocalStorage} from "node:async_hooks";
 import {once} from "node:events";
 import process from "node:process";
 import {after, before, test} from "node:test";
@@ -150,6 +151,29 @@ test("a batch with a key is filled only once", async () => {
   assert.equal((await client.batch({key: "plain"})).id, byHeader.id);
 });
 
+test("a member of a keyed batch can be sent twice, and can be a dependency", async () => {
+  const first = newJob("nobody", {}, idle);
+  const batch = await client.batch({key: "dependencies"});
+  const {id} = await batch.enqueue(first);
+  const second = await batch.enqueue({...idle, after: [first]});
+  assert.deepEqual((await client.get(second.id)).after, [id]);
+  const again = await batch.enqueue(first);
+  assert.deepEqual([again.id, again.outcome, (await stored(batch)).members], [id, "exists", 2]);
+});
+
+test("a store that a job enters does not reach the other jobs of its claim", async (t) => {
+  const tenant = new AsyncLocalStorage();
+  const {worker} = working(t, {concurrency: 2});
+  worker.handle("tenant", ({name}) => {
+    const previous = tenant.getStore();
+    tenant.enterWith(name);
+    return previous;
+  });
+  const jobs = await Promise.all(["acme", "globex"].map((name) => client.enqueue("tenant", {name}, once1)));
+  tenant.run("the application", () => worker.start());
+  for (const job of jobs) assert.equal(await job.result(soon), "the application");
+});
+
 test("a duplicate in a batch is a warning, or an error on request", async () => {
   const job = {...idle, unique: "held"};
   const holder = await client.enqueue(job);
@@ -184,6 +208,7 @@ test("a handler module's causes, stray errors and unusable results are reported"
     assert.equal(await result("function"), undefined);
     assert.equal(await result("message"), "after a message");
   }
+  assert.equal(await (await client.enqueue("process", {how: "signals"}, once1)).result(soon), "survived");
   assert.equal(lines.filter((line) => line.includes("completes without a result")).length, 2);
   for (const how of ["leave", "trigger"]) assert.equal(await (await client.enqueue("thread", {how}, once1)).result(soon), how);
   assert.match(lines.join("\n"), /after its attempt had ended: AssertionError: left behind/);

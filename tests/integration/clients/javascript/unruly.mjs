@@ -15,6 +15,10 @@ const ways = {
     else process.send({ready: true});
     return "after a message";
   },
+  signals() {
+    for (const name of ["SIGTERM", "SIGINT", "SIGHUP"]) process.kill(process.pid, name); // as a service manager does
+    return nextTurn("survived");
+  },
   leave() {
     new Promise((resolve) => (resumeLeftover = resolve)).then(() => assert.fail("left behind"));
     return "leave";

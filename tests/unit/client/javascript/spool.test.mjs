@@ -95,6 +95,21 @@ test("a file's name has the time at which its call started", async (t) => {
   for (const name of fs.readdirSync(folder)) assert.match(name, new RegExp(`^${startMs}-[0-9a-f]{16}\\.jobs$`));
 });
 
+test("each request of a slow stream of jobs has its own time", async (t) => {
+  const {client, folder} = begin(t);
+  const startMs = Date.now() + 60000;
+  let nowMs = startMs;
+  t.mock.method(Date, "now", () => nowMs);
+  function* stream() {
+    for (let n = 0; n < 1002; n++) {
+      if (n === 1001) nowMs += 3600000;
+      yield {worker: "w", delayMs: 60000};
+    }
+  }
+  await client.enqueueMany(stream());
+  assert.deepEqual(fs.readdirSync(folder).sort().map((name) => parseInt(name, 10) - startMs), [0, 3600000]);
+});
+
 test("a failed sync of the directory is an unknown outcome", async (t) => {
   const {client, folder, lines} = begin(t);
   const {open} = fs.promises;
