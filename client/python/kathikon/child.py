@@ -2,6 +2,7 @@
 from __future__ import annotations
 
 import asyncio
+import contextvars
 import importlib
 import io
 import json
@@ -53,7 +54,7 @@ class Runner:
                 try:
                     self._attempt = attempt
                     self._interrupt()  # the signal may have arrived during the import
-                    return of_call(task, attempt, asyncio.run), False
+                    return contextvars.copy_context().run(of_call, task, attempt, asyncio.run), False
                 finally:
                     self._attempt = None
         except BaseException as error:

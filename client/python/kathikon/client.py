@@ -20,7 +20,7 @@ from .http1 import Pool, now
 from .job import FINISHED, Job, Made, NewJob, new_id
 from .results import payload
 from .settings import seconds, settings
-from .spool import Spool, call_time_ms
+from .spool import Spool, file_names
 from .transport import Transport, to_json
 
 log = logging.getLogger("kathikon")
@@ -31,6 +31,8 @@ NDJSON = {"Content-Type": "application/x-ndjson"}
 LONG_POLL = 30.0  # long-poll duration in seconds, short enough for proxies
 # While jobs are being spooled, the seconds between tries of the cluster, and the timeout of each try.
 PROBE_INTERVAL = 1.0
+
+test_nodes: list[object] = []  # the addresses of the nodes that testing.node() has started
 
 
 @dataclass
@@ -74,6 +76,7 @@ class Client:
         spool: str | None = None,
     ) -> None:
         self._traces_from = 0.0
+        self._is_spool_given = bool(spool)
         spool = spool or os.environ.get("KATHIKON_SPOOL")
         self._spool = Spool(spool) if spool else None
         self._offline_until = 0.0  # spool without trying the cluster until this time; 0 while the cluster responds
@@ -108,8 +111,8 @@ class Client:
         return await self._enqueue(await self.transport.streams(), job)
 
     async def _enqueue(self, pool: Pool, job: NewJob[R]) -> Job[R]:
-        called_ms = call_time_ms()
-        if self._is_offline() and await pool.offload(self._try_spool, job, called_ms):
+        names = file_names()
+        if self._is_offline() and await pool.offload(self._try_spool, job, names):
             return Job(job.id, "", "spooled", self)
         try:
             response = await self._store(pool, job)
@@ -119,7 +122,7 @@ class Client:
             _warn_if_member(job, error.holder)
             return Job(error.holder, "", "duplicate", self)
         except (errors.Unavailable, errors.OutcomeUnknown) as error:
-            if self._spool is not None and await pool.offload(self._try_spool, job, called_ms, error):
+            if self._spool is not None and await pool.offload(self._try_spool, job, names, error):
                 return Job(job.id, "", "spooled", self)
             if isinstance(error, errors.OutcomeUnknown):
                 error.job = job
@@ -141,7 +144,7 @@ class Client:
         self._offline_until = time.monotonic() + 2 * PROBE_INTERVAL
         return PROBE_INTERVAL
 
-    def _try_spool(self, given: NewJob[Any] | list[NewJob[Any]], called_ms: int, error: errors.Error | None = None) -> bool:
+    def _try_spool(self, given: NewJob[Any] | list[NewJob[Any]], names: Iterator[str], error: errors.Error | None = None) -> bool:
         """Write jobs to the spool and return whether that succeeded. Raises OutcomeUnknown if they may be relayed.
 
         Batch members are not spooled, because the batch could finish before they are relayed.
@@ -149,10 +152,12 @@ class Client:
         jobs = given if isinstance(given, list) else [given]
         if self._spool is None or any(job.options.batch is not None for job in jobs):
             return False
+        if not self._is_spool_given and self.transport.settings.nodes in test_nodes:  # that spool leads to a real cluster
+            return False
         if error is not None:
             self._offline_until = 0.0 if isinstance(error, errors.Full) else time.monotonic() + PROBE_INTERVAL  # a full cluster is still reachable
         try:
-            self._spool.write(jobs, called_ms)
+            self._spool.write(jobs, names)
         except errors.OutcomeUnknown as unknown:
             unknown.job = given
             raise
@@ -215,8 +220,8 @@ class Client:
             tally.ids[job.id] = stored.id
 
     def _send_bulk(self, group: list[NewJob[Any]], body: bytes, tally: Tally) -> None:
-        called_ms = call_time_ms()
-        if self._is_offline() and self._try_spool(group, called_ms):
+        names = file_names()
+        if self._is_offline() and self._try_spool(group, names):
             tally.spooled += len(group)
             return
         try:
@@ -224,7 +229,7 @@ class Client:
             if any(self._rejects_traces(problem["detail"]) for problem in response["errors"]):
                 response = self.transport.call("POST", "/v1/jobs", b"\n".join(to_json(job.body()) for job in group), headers=NDJSON)
         except (errors.Unavailable, errors.OutcomeUnknown) as error:
-            if self._try_spool(group, called_ms, error):
+            if self._try_spool(group, names, error):
                 tally.spooled += len(group)
                 return
             if isinstance(error, errors.OutcomeUnknown):
@@ -236,7 +241,7 @@ class Client:
         tally.ids.update((group[scoped["line"] - 1].id, scoped["id"]) for scoped in response.get("ids", ()))
         rejected = [(group[problem["line"] - 1], errors.from_response(problem["status"], problem)) for problem in response["errors"]]
         overflow = [job for job, rejection in rejected if isinstance(rejection, errors.Full) and job.options.batch is None]
-        is_spooled = bool(overflow) and self._try_spool(overflow, called_ms)
+        is_spooled = bool(overflow) and self._try_spool(overflow, names)
         for job, rejection in rejected:
             if isinstance(rejection, errors.Full) and job.options.batch is None and is_spooled:
                 tally.spooled += 1

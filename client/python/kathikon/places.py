@@ -2,6 +2,7 @@
 from __future__ import annotations
 
 import asyncio
+import contextvars
 import importlib
 import queue
 import signal
@@ -21,7 +22,8 @@ Inbox = queue.SimpleQueue[tuple[Work, asyncio.Future[Outcome | None]] | None]
 
 
 class Threads:
-    """A thread pool that grows on demand. Threads are reused, so thread-local state survives between jobs.
+    """A thread pool that grows on demand. Threads are reused, so thread-local state survives between jobs. Context
+    variables do not, because each job runs in its own context.
 
     Call its methods on the engine's event loop.
     """
@@ -62,7 +64,7 @@ class Threads:
             while (given := inbox.get()) is not None:
                 work, end = given
                 try:
-                    outcome = work()
+                    outcome = contextvars.copy_context().run(work)
                 except BaseException as error:
                     outcome = "fail", {"reason": reason_of(error)}
                 self._loop.call_soon_threadsafe(self._ended, end, outcome)
@@ -94,29 +96,31 @@ class Coroutines:
                 self._loop = own
             loop = self._loop
         attempt = running.get()
+        raised: list[BaseException] = []  # emptied before raising, so that the traceback does not refer to its own exception
 
         def cancel(handler: asyncio.Task[Any]) -> None:
             with suppress(RuntimeError):  # the application has closed its loop
                 loop.call_soon_threadsafe(handler.cancel)
 
-        async def run() -> tuple[Any, BaseException | None]:
-            """Return the exception as a value, because a task that raises SystemExit stops its event loop."""
+        async def run() -> Any:
+            """Put the handler's exception in `raised`, because a task that raises SystemExit stops its event loop."""
             handler = asyncio.current_task()
             assert handler is not None
             attempt.when_stopped(partial(cancel, handler))
             try:
-                return await work, None
+                return await work
             except BaseException as error:
                 if isinstance(error, GeneratorExit) or _may_be_ctrl_c(error):
                     raise
-                return None, error
+                raised.append(error)
+                return None
 
-        value, error = asyncio.run_coroutine_threadsafe(run(), loop).result()
-        if isinstance(error, asyncio.CancelledError):
-            attempt.check()
-        if error is not None:
-            raise error
-        return value
+        value = asyncio.run_coroutine_threadsafe(run(), loop).result()
+        if not raised:
+            return value
+        if isinstance(raised[0], asyncio.CancelledError) and attempt.stop_reason is not None:
+            raised[0] = Stopped(attempt.stop_reason)
+        raise raised.pop()
 
     def _serve(self, loop: asyncio.AbstractEventLoop) -> None:
         while not self._closed:

@@ -72,7 +72,7 @@ class Recorded(list[NewJob[Any]]):
             self.take(job)
             return Job(job.id, "available", "new", client)
 
-        def enqueue_many(sender: object, jobs: Iterable[NewJob[Any]], called_ms: int = 0) -> Made:
+        def enqueue_many(sender: object, jobs: Iterable[NewJob[Any]], names: object = None) -> Made:
             before = len(self)
             for job in jobs:
                 self.take(job)

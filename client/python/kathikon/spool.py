@@ -16,22 +16,28 @@ from .transport import to_json
 FILE_JOBS = 1000  # the relay's limits for one file
 FILE_BYTES = 8 << 20
 FREE_SHARE = 10  # stop spooling when less than 1/10 of the file system is free
+FILES_PER_CALL = 1 << 20  # the serial numbers that each call reserves
 
-_named = threading.Lock()  # guards _latest_ms
-_latest_ms = 0  # the latest time in the name of a file that this process has written
+_naming = threading.Lock()  # guards _latest_ms and _latest_serial
+_latest_ms = 0
+_latest_serial = secrets.randbits(63)  # random, so that names differ between processes
 
 
 class MaybeSpooled(OutcomeUnknown, OSError):
     """Writing failed after the relay could already see some of the jobs."""
 
 
-def call_time_ms() -> int:
-    """Return the time for a call that starts now, in milliseconds since the epoch.
+def file_names() -> Iterator[str]:
+    """Return the file names for a call that starts now. They sort after the names of this process's earlier calls.
 
-    The time becomes the file's name. It is later than the name of every file that this process has written, which keeps
-    the jobs in order. The cluster counts a spooled job's delay from this time.
+    The cluster counts a spooled job's delay from the time in the name. A serial number orders the calls within one
+    millisecond, because adding to the time would move it into the future above 1,000 calls per second.
     """
-    return max(time.time_ns() // 1_000_000, _latest_ms + 1)
+    global _latest_ms, _latest_serial
+    with _naming:
+        time_ms = _latest_ms = max(time.time_ns() // 1_000_000, _latest_ms)
+        first = _latest_serial = _latest_serial + FILES_PER_CALL
+    return (f"{time_ms:013}-{serial:016x}.jobs" for serial in range(first, first + FILES_PER_CALL))
 
 
 class Spool:
@@ -52,14 +58,14 @@ class Spool:
         may be relayed despite the failure, the OSError is also an OutcomeUnknown.
         """
         try:
-            self.write([job], call_time_ms())
+            self.write([job], file_names())
         except OutcomeUnknown as error:
             error.job = job
             raise
         return job.id
 
-    def write(self, jobs: Sequence[NewJob[Any]], called_ms: int) -> None:
-        """Write jobs to files, each atomically. `called_ms` comes from call_time_ms(). Raises as `enqueue()` does."""
+    def write(self, jobs: Sequence[NewJob[Any]], names: Iterator[str]) -> None:
+        """Write jobs to files, each atomically. `names` comes from file_names(). Raises as `enqueue()` does."""
         if any(job.options.batch is not None for job in jobs):
             raise Invalid("batch: batch members cannot be spooled, because the batch may finish before they are relayed", field="batch")
         disk = os.statvfs(self.folder)
@@ -68,8 +74,8 @@ class Spool:
         texts = list(_files(jobs))
         is_visible = False
         try:
-            for number, text in enumerate(texts):
-                self._publish(_name(called_ms + number), text)
+            for text in texts:
+                self._publish(next(names), text)
                 is_visible = True
                 self._sync_directory()
         except OSError as error:
@@ -101,13 +107,6 @@ class Spool:
             os.close(folder)
 
 
-def _name(time_ms: int) -> str:
-    global _latest_ms
-    with _named:
-        _latest_ms = max(_latest_ms, time_ms)
-    return f"{time_ms:013}-{secrets.token_hex(8)}.jobs"
-
-
 def _files(jobs: Sequence[NewJob[Any]]) -> Iterator[bytes]:
     """Yield the content of each file. Raises Invalid for a job that no file can hold."""
     lines: list[bytes] = []
@@ -133,5 +132,12 @@ def line(job: NewJob[Any]) -> bytes:
     return to_json(body) + b"\n"
 
 
-if hasattr(os, "register_at_fork"):  # a child must not inherit the lock from a thread that the child does not have
-    os.register_at_fork(before=_named.acquire, after_in_parent=_named.release, after_in_child=_named.release)
+def _reset_child() -> None:
+    """Give a forked process its own serial numbers, so that it cannot overwrite its parent's files."""
+    global _naming, _latest_serial
+    _naming = threading.Lock()  # a thread that the child does not have may hold the old lock
+    _latest_serial = secrets.randbits(63)
+
+
+if hasattr(os, "register_at_fork"):  # Windows has no fork
+    os.register_at_fork(after_in_child=_reset_child)

@@ -21,7 +21,7 @@ from dataclasses import replace
 from pathlib import Path
 from unittest import mock
 
-from .client import default
+from .client import default, test_nodes
 from .recorder import Recorded
 from .secret import Secret
 from .settings import parse_url
@@ -72,6 +72,7 @@ def node(program: str | None = None, settings: str = "", timeout: float = 30.0) 
     )
     try:
         url = f"http://127.0.0.1:{_port(process, directory / 'log', time.monotonic() + timeout)}"
+        test_nodes.append(parse_url(url))
         with mock.patch.dict(os.environ, KATHIKON_URL=url), ExitStack() as patches:
             for transport in all_transports():
                 if not transport.settings.named:

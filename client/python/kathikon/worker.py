@@ -157,7 +157,7 @@ class Worker:
     def _do(self, attempt: Attempt) -> Outcome | None:
         task = tasks[attempt.worker]
         attempt.pages = results.before(self.client.transport, attempt.id)
-        token = running.set(attempt)
+        running.set(attempt)
         error: BaseException | None = None
         with span(attempt) as failed:
             try:
@@ -168,7 +168,7 @@ class Worker:
             if error is not None and not is_deliberate(error):
                 failed(error)
                 self._report_error(error, attempt)
-        running.reset(token)
+        del error  # its traceback refers to this frame, and that cycle would keep the handler's local variables alive
         return outcome
 
     def _handle(self, task: Task[Any, Any, Any], attempt: Attempt) -> tuple[Outcome | None, BaseException | None]:
@@ -188,7 +188,10 @@ class Worker:
             if raised is None:  # keep the handler's exception; without one, the error came from the commit
                 raised = error
         assert raised is not None
-        return of_error(raised, attempt, task.manner.discard_on), raised
+        try:
+            return of_error(raised, attempt, task.manner.discard_on), raised
+        finally:
+            del raised  # break the reference cycle, as _do() does
 
     def _report_error(self, error: BaseException, attempt: Attempt | None) -> None:
         if self.on_error is None:

@@ -1,15 +1,17 @@
 """Application code cannot stop a worker, and the worker does not harm its handlers."""
 import asyncio
+import gc
 import logging
 import os
 import subprocess
 import sys
+import tempfile
 import time
 import unittest
 from unittest import mock
 
 import unruly_tasks as tasks
-from kathikon import Client, JobFailed, NewJob, Worker, stop_workers
+from kathikon import Client, JobFailed, NewJob, Unavailable, Worker, stop_workers
 from kathikon.testing import node
 
 DEADLINE = 30 * int(os.environ.get("KTH_TIME_FACTOR", "1"))
@@ -50,6 +52,28 @@ class GuardTest(Case):
                         self.assertIn(name, self.reason(task.enqueue(name)).splitlines()[0])
             self.assertIsNone(tasks.clock.enqueue().result(DEADLINE))
         self.assertEqual(bystander.result(DEADLINE), ["saved", None])
+
+    def test_a_context_variable_that_a_job_sets_does_not_reach_the_next_job(self):
+        with Worker(self.client, ["unruly"], concurrency=1):
+            for task in tasks.switch_tenant, tasks.switch_tenant_in_process:
+                first, second = (task.enqueue(name).result(DEADLINE) for name in ("acme", "globex"))
+                self.assertEqual(second, first)
+        self.assertEqual(first, "set on import")
+
+    def test_the_local_variables_of_a_failed_handler_are_freed_without_the_cycle_collector(self):
+        gc.disable()
+        self.addCleanup(gc.enable)
+        with self.assertLogs("kathikon", "WARNING"), Worker(self.client, ["unruly"]):
+            for task in tasks.hoard, tasks.hoard_async:
+                self.assertRegex(self.reason(task.enqueue()), "^ValueError")
+                self.wait_until(lambda: not tasks.documents)
+
+    def test_a_client_of_a_test_node_does_not_use_the_spool_of_the_environment(self):
+        folder = self.enterContext(tempfile.TemporaryDirectory())
+        with mock.patch.dict(os.environ, KATHIKON_SPOOL=folder), Client() as client:
+            with mock.patch.object(client.transport, "ask", side_effect=Unavailable("the node has stopped")):
+                self.assertRaises(Unavailable, client.enqueue, NewJob("w", {}))
+        self.assertEqual(os.listdir(folder), [])
 
     def test_an_exit_call_does_not_stop_the_event_loop_of_the_application(self):
         async def application():

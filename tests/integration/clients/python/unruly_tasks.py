@@ -4,6 +4,8 @@ import atexit
 import logging
 import sys
 import time
+import weakref
+from contextvars import ContextVar
 from datetime import datetime
 
 from kathikon import current, task
@@ -40,6 +42,41 @@ async def throw_in_subtask(name):
 @task("raise.process", process=True, **OPTIONS)
 def throw_in_process(name):
     throw(name)
+
+
+tenant = ContextVar("tenant", default="unset")
+tenant.set("set on import")
+
+
+@task("tenant", **OPTIONS)
+def switch_tenant(name):
+    previous = tenant.get()
+    tenant.set(name)
+    return previous
+
+
+@task("tenant.process", process=True, **OPTIONS)
+def switch_tenant_in_process(name):
+    return switch_tenant(name)
+
+
+class Document:
+    pass
+
+
+documents = weakref.WeakSet()
+
+
+@task("hoard", **OPTIONS)
+def hoard():
+    document = Document()
+    documents.add(document)
+    raise ValueError("the document is a local variable of this traceback")
+
+
+@task("hoard.async", **OPTIONS)
+async def hoard_async():
+    hoard()
 
 
 @task("clock", **OPTIONS)
