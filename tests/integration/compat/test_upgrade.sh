@@ -140,6 +140,7 @@ for tool in "$release/bin/kathikon" "$kathikon"; do
 done
 runs 1 "$ours"
 upgrade_says ', unchanged' # the others know no more
+expect_text "$scratch/out" 'held back by these nodes'
 within 10 lists_session_queues || fail 'GET /v1/sessions/queues fails in a cluster of two releases'
 if [ "$known" -lt 3 ]; then
   trace_is null || fail 'a trace is stored although the other nodes do not know traces'
