@@ -5,6 +5,10 @@
 #define ROUNDS_PER_HEARTBEAT 4u
 #define RANKED_TIMEOUTS      2u /* The rounds end this many timeouts after the last message. */
 
+/* Operators raise a node's election timeout to keep that node from leading. The node therefore
+ * delays its first round by a tenth of the amount by which its timeout exceeds this one. */
+#define USUAL_TIMEOUT_MS 1000u
+
 /* An internal libraft function, from src/trail.c. See lost_tail.c for why calling it is safe. */
 raft_term TrailLastTerm(const struct raft_trail *trail);
 
@@ -49,13 +53,17 @@ static void begin(struct replica *r, const char *why)
         const struct peer *peer = &r->peers[i];
         if (peer->voter && peer->id != leader && peer->id < r->options.id) place++;
     }
+    uint64_t delay_ms = place * r->options.heartbeat_ms / STAGGERS_PER_HEARTBEAT;
+    if (r->options.election_timeout_ms > USUAL_TIMEOUT_MS) {
+        delay_ms += (r->options.election_timeout_ms - USUAL_TIMEOUT_MS) / 10;
+    }
     /* Guard e: libraft rejects every vote request while it knows a leader. */
     r->raft.follower_state.current_leader.id = 0;
     r->election = (struct election){
         .term = r->raft.current_term,
         .until_ms = r->raft.election_timer_start +
                     (uint64_t)RANKED_TIMEOUTS * r->options.election_timeout_ms,
-        .round_ms = r->now.mono_ms + place * r->options.heartbeat_ms / STAGGERS_PER_HEARTBEAT,
+        .round_ms = r->now.mono_ms + delay_ms,
     };
     if (replica_is_fenced(r) || r->removed) return;
     replica_log_event(r, 2, "event=leader_lost peer=%llu why=%s", (unsigned long long)leader, why);
@@ -109,14 +117,15 @@ void election_run(struct replica *r)
     (void)driver_step(r, &event);
 }
 
-/* Returns true if this node is a better candidate than the sender of @request. */
+/* Returns true if this node is a better candidate than the sender of @request. With equal logs,
+ * the id decides only between two nodes that are both campaigning. */
 static bool outranks(struct replica *r, const struct raft_request_vote *request)
 {
     uint64_t index = raft_last_index(&r->raft);
     uint64_t term = TrailLastTerm(&r->raft.trail);
     if (term != request->last_log_term) return term > request->last_log_term;
     if (index != request->last_log_index) return index > request->last_log_index;
-    return r->options.id < request->candidate_id;
+    return r->raft.state == RAFT_CANDIDATE && r->options.id < request->candidate_id;
 }
 
 /* Two nodes that granted each other's pre-votes would split the vote, and both would then wait for

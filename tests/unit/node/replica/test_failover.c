@@ -71,6 +71,19 @@ TEST(a_silent_leader_is_replaced_after_one_timeout)
     assert_int_equal(count_late(3, CLUSTER_GONE_NEVER, 2, TIMEOUT_MS + 100), 0);
 }
 
+TEST(a_node_with_a_long_election_timeout_lets_another_node_lead)
+{
+    for (uint32_t seed = 1; seed <= 10; seed++) {
+        begin(3, seed, CLUSTER_GONE_TRULY, 10);
+        uint64_t witness = leader == 1 ? 2 : 1; /* The lowest id would otherwise win. */
+        cluster_replica(cluster, witness)->options.election_timeout_ms = 4 * TIMEOUT_MS;
+        cluster_crash(cluster, leader, (enum disk_mem_tear)0);
+        assert_within(300, has_new_leader());
+        assert_int_not_equal(cluster_leader(cluster), witness);
+        ask_end(cluster);
+    }
+}
+
 TEST(a_minority_that_loses_the_leader_starts_no_term)
 {
     for (uint32_t seed = 1; seed <= 5; seed++) {
