@@ -118,19 +118,21 @@ static bool may(const struct span *span, uint8_t verb, struct slice queue)
     return had(span, verb, &queue);
 }
 
-/* Decides by the queue that the job was in. A nonexistent job requires the permission on all
- * queues. */
+/* Decides by the queue that the job was in. A removed job counts as being in its last queue, which
+ * its tombstone records. */
 static bool may_job(struct sim *sim, const struct span *span, uint8_t verb, const struct kth_id *id)
 {
     const struct book_job *job = book_job_find(&sim->book, id);
     if (job == NULL || may(span, verb, slice_text(""))) return true;
+    const struct job_view *stored = NULL;
     for (uint32_t i = 0; i < job->version_count; i++) {
         const struct job_version *version = &job->versions[i];
         struct span then = *span;
-        if (version->view.state == 0) continue;
+        if (version->view.state != 0) stored = &version->view;
+        if (stored == NULL) continue;
         if (version->index > then.begin) then.begin = version->index;
         if (i + 1 < job->version_count && version[1].index < then.end) then.end = version[1].index;
-        if (may(&then, verb, book_queue_name(version->view.queue))) return true;
+        if (may(&then, verb, book_queue_name(stored->queue))) return true;
     }
     return false;
 }
