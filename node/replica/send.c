@@ -176,8 +176,7 @@ static void send_or_hold(struct replica *r, struct peer *peer, struct raft_messa
         }
     }
     if (r->term_writer.busy) {
-        peer->held = *message; /* Raft tolerates the loss of an earlier held message. */
-        peer->has_held = true;
+        peer->held[message->type] = *message;
     } else {
         (void)send_frame(r, peer->id, message);
     }
@@ -207,7 +206,9 @@ void send_held_messages(struct replica *r)
 {
     for (uint32_t i = 0; i < r->peer_count; i++) {
         struct peer *peer = &r->peers[i];
-        if (peer->has_held) (void)send_frame(r, peer->id, &peer->held);
-        peer->has_held = false;
+        for (unsigned type = 0; type <= RAFT_TIMEOUT_NOW; type++) {
+            if (peer->held[type].type != 0) (void)send_frame(r, peer->id, &peer->held[type]);
+        }
+        memset(peer->held, 0, sizeof(peer->held));
     }
 }

@@ -41,9 +41,9 @@ struct peer {
         uint64_t index;
         uint64_t term;
     } sent;
-    /* The last message for the peer that waits for the term and the vote (see term_writer.h). */
-    struct raft_message held;
-    bool has_held;
+    /* Messages that wait for the term and the vote (see term_writer.h), indexed by type. Only the
+     * newest of each type is kept. A slot whose type is 0 is empty. */
+    struct raft_message held[RAFT_TIMEOUT_NOW + 1];
     /* The peer's request, until this node has applied that entry, and the peer's response if its
      * digest differs. An index of 0 means none. See divergence.h. */
     struct peer_digest digest_request;

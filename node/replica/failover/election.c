@@ -20,6 +20,8 @@ static bool is_ranked(const struct replica *r)
 
 bool election_may_start(const struct replica *r)
 {
+    /* Otherwise a candidate with a slow disk would keep raising a term that no peer has seen. */
+    if (r->term_writer.busy) return false;
     return !r->removed && !replica_is_fenced(r) && !replica_is_replacing(r, &r->members) &&
            capacity_to_lead(r) && !r->disk_health.stalled;
 }
@@ -35,7 +37,7 @@ static bool can_campaign(struct replica *r)
 {
     const struct member *self = members_find_const(&r->members, r->options.id);
     return self != NULL && self->voter && election_may_start(r) && election_may_win(r) &&
-           r->raft.last_stored == raft_last_index(&r->raft) && !r->term_writer.busy;
+           r->raft.last_stored == raft_last_index(&r->raft);
 }
 
 /* Returns the id of the leader that this node follows, or 0. */

@@ -20,6 +20,8 @@ static void write_done(struct disk_work *work)
         term_writer_update(r); /* The values changed again during the write. */
         return;
     }
+    /* A candidate's requests leave only now, so the voters get a whole timeout from here. */
+    if (r->raft.state == RAFT_CANDIDATE) r->raft.election_timer_start = r->now.mono_ms;
     wal_hold(r->wal, false);
     send_held_messages(r);
 }

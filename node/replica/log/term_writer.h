@@ -2,7 +2,7 @@
  *
  * A disk that hangs must not block the event loop, so the writer thread stores both values. Until
  * they are durable, the node sends no Raft message and writes no log entry, because either could
- * depend on them. */
+ * depend on them. It also starts no election, and takes no snapshot of an entry of the new term. */
 #ifndef KTH_NODE_REPLICA_LOG_TERM_WRITER_H
 #define KTH_NODE_REPLICA_LOG_TERM_WRITER_H
 

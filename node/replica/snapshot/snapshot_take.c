@@ -214,6 +214,8 @@ void snapshot_take_consider(struct replica *r)
     scan_changes(r);
     bool restores = store->busy && store->verify;
     if (task->busy || restores || r->phase != PHASE_RUNNING) return;
+    /* After a crash, the node would otherwise start in a term older than its snapshot's. */
+    if (r->applied_term > r->term_vote.term) return;
     bool is_current = r->applied_index <= r->snapshot.index && !is_damaged(r);
     if (is_current || r->now.mono_ms < task->retry_ms) return;
     if (r->configuration_index == 0 || !is_snapshot_due(r)) return;

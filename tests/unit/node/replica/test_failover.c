@@ -196,6 +196,61 @@ TEST(a_vote_counts_only_once_it_is_on_disk)
     ask_end(cluster);
 }
 
+TEST(a_candidate_with_a_slow_disk_raises_the_term_once)
+{
+    for (uint32_t nodes = 3; nodes <= 5; nodes += 2) {
+        begin(nodes, 1, CLUSTER_GONE_TRULY, 30);
+        uint64_t term = status_of(leader).term;
+        uint64_t successor = leader == 1 ? 2 : 1;
+        for (uint64_t id = 1; id <= nodes; id++) { /* Only the successor's requests arrive. */
+            for (uint64_t to = 1; to <= nodes; to++) {
+                if (id != successor && to != successor) cluster_cut(cluster, id, to, true);
+            }
+        }
+        cluster_hang_disk(cluster, successor, DISK_LANE_WRITER, 2500);
+        cluster_crash(cluster, leader, (enum disk_mem_tear)0);
+        assert_within(2900, has_new_leader());
+        assert_int_equal(status_of(successor).term, term + 1);
+        ask_end(cluster);
+    }
+}
+
+static void ignore_result(void *context, enum kth_status status)
+{
+    (void)context;
+    (void)status;
+}
+
+/* The old leader's heartbeats arrive while its successor writes the new term. */
+TEST(a_held_vote_request_survives_later_responses_to_the_same_peer)
+{
+    begin(3, 1, CLUSTER_GONE_TRULY, 2);
+    uint64_t successor = other_than(leader);
+    cluster_crash(cluster, other_than(successor), (enum disk_mem_tear)0);
+    cluster_hang_disk(cluster, successor, DISK_LANE_WRITER, 250);
+    replica_transfer_leadership(cluster_replica(cluster, leader), ignore_result, NULL);
+    cluster_touch(cluster, leader);
+    assert_within(400, cluster_leader(cluster) == successor);
+    ask_end(cluster);
+}
+
+TEST(a_snapshot_waits_until_its_term_is_on_disk)
+{
+    begin(5, 1, CLUSTER_GONE_TRULY, 2);
+    uint64_t hung = leader == 5 ? 4 : 5;
+    cluster_hang_disk(cluster, hung, DISK_LANE_WRITER, 2000);
+    cluster_crash(cluster, leader, (enum disk_mem_tear)0);
+    assert_within(500, has_new_leader());
+    (void)done_enqueue(1, "q");
+    uint64_t index = status_of(cluster_leader(cluster)).applied_index;
+    assert_within(500, status_of(hung).applied_index == index);
+    replica_want_snapshot(cluster_replica(cluster, hung), index);
+    cluster_touch(cluster, hung);
+    assert_within(3000, replica_snapshot_covers(cluster_replica(cluster, hung), index));
+    assert_int_equal(status_of(hung).term, status_of(cluster_leader(cluster)).term);
+    ask_end(cluster);
+}
+
 /* ---- Slow links ---- */
 
 static bool count_bytes(void *context, uint64_t from, uint64_t to, const uint8_t *frame,
@@ -216,6 +271,36 @@ TEST(a_slow_link_carries_each_entry_once)
         (void)done_enqueue_large(job, 8000);
     }
     assert_in_range(bytes, 32000, 40000);
+    ask_end(cluster);
+}
+
+/* Drops every frame from or to the node whose id @context points to. Connections stay open. */
+static bool mute_node(void *context, uint64_t from, uint64_t to, const uint8_t *frame, size_t size)
+{
+    (void)frame;
+    (void)size;
+    return from != *(uint64_t *)context && to != *(uint64_t *)context;
+}
+
+/* The cluster compares the previous entry of every AppendEntries with the sender's log. */
+TEST(a_reelected_leader_forgets_the_entries_that_it_sent_and_lost)
+{
+    begin(3, 1, CLUSTER_GONE_NEVER, 2);
+    uint64_t first = leader;
+    cluster_filter(cluster, mute_node, &first);
+    for (uint32_t i = 0; i < 4; i++) {
+        ask_enqueue(&asks[i], cluster, first, i + 1, "q");
+        cluster_run(cluster, 10);
+    }
+    assert_within(5000, has_new_leader());
+    (void)done_enqueue(5, "q");
+    cluster_filter(cluster, NULL, NULL);
+    assert_true(ask_all_equal(cluster, 3000));
+    leader = cluster_leader(cluster);
+    leader_transfer_start(cluster_replica(cluster, leader), first, ignore_result, NULL);
+    cluster_touch(cluster, leader);
+    assert_within(1000, cluster_leader(cluster) == first);
+    (void)done_enqueue(6, "q");
     ask_end(cluster);
 }
 
