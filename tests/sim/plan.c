@@ -44,7 +44,7 @@ static uint32_t spread(struct prng *prng, uint32_t low, uint32_t high)
 static void draw_faults(struct plan *plan, struct prng *prng)
 {
     unsigned left_out = (unsigned)prng_below(prng, 80);
-    for (unsigned i = 0; i < SIM_FAULT_COUNT; i++) {
+    for (unsigned i = 0; i < SIM_HANG; i++) {
         plan->allowed[i] = !prng_percent(prng, left_out);
         plan->weights[i] = spread(prng, 1, 16);
     }
@@ -135,6 +135,9 @@ void plan_draw(struct plan *plan, uint64_t seed)
     plan->allowed[prng_percent(&prng, 50) ? SIM_WALL : SIM_HOURS] = false;
     if (prng_percent(&prng, 25)) plan->guests = between(&prng, 2, GUESTS_MAX);
     plan->split = prng_percent(&prng, 25);
+    /* This draw is last, so that the seeds in tests/seeds/failed.txt keep their other choices. */
+    plan->allowed[SIM_HANG] = prng_percent(&prng, 40);
+    if (plan->allowed[SIM_HANG]) plan->weights[SIM_HANG] = between(&prng, 8, 48);
 }
 
 void plan_shorten(struct plan *plan, uint32_t operations)

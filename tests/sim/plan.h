@@ -37,7 +37,8 @@
     X(DAMAGE, "damage")       /* bits, pages, lengths of files on a minority */               \
     X(LOST_END, "lost-end")   /* a log loses what was synced last, and a majority has it */   \
     X(TRANSFER, "transfer")   /* leadership is transferred */                                 \
-    X(WORKERS, "workers")     /* workers die, stall past their lease, lie */
+    X(WORKERS, "workers")     /* workers die, stall past their lease, lie */                  \
+    X(HANG, "hang")           /* one disk or all finish no work for several election timeouts */
 
 enum sim_fault {
 #define X(name, text) SIM_##name,

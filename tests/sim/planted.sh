@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Injects the bugs of plants.txt into a copy of the tree, one at a time, and prints how many seeds the simulator needs to find
-# each. Exits with 1 if a bug is not found, or if it first violates an invariant that is not listed for it.
+# each. Exits with 1 if a bug is not found, or if it first violates an invariant that is not listed for it. A bug that lists a
+# unit test of the replica instead must make that test fail.
 #
 #   tests/sim/planted.sh DIRECTORY [SEEDS] [PLANT...]    builds the copy in DIRECTORY; `make sim-planted` runs this
 set -euo pipefail
@@ -52,7 +53,7 @@ field() { # NAME WORD
 }
 
 bad=0
-printf '%-24s %-8s %-6s %s\n' plant 'found by' seeds 'what it is'
+printf '%-26s %-13s %-6s %s\n' plant 'found by' seeds 'what it is'
 while read -r name; do
   [ $# -eq 0 ] || [[ " $* " == *" $name "* ]] || continue
   files=$(field "$name" file | sort -u)
@@ -60,9 +61,15 @@ while read -r name; do
     mv "$copy/$file" "$copy/$file.sound"
     plant "$name" "$file" >"$copy/$file"
   done
-  make -s -C "$copy" build/release/tests/sim/sim_main >"$folder/$name.log" 2>&1 ||
-    { tail -5 "$folder/$name.log"; exit 2; }
-  "$copy/build/release/tests/sim/sim_main" --seed 1 --count "$seeds" --jobs 1 --first >"$folder/$name.log" 2>&1 || true
+  by=$(field "$name" by)
+  if [[ $by == test_* ]]; then
+    run=("build/release/tests/unit/node/replica/$by")
+  else
+    run=(build/release/tests/sim/sim_main --seed 1 --count "$seeds" --jobs 1 --first)
+  fi
+  make -s -C "$copy" "${run[0]}" >"$folder/$name.log" 2>&1 || { tail -5 "$folder/$name.log"; exit 2; }
+  status=0
+  (cd "$copy" && "${run[@]}") >"$folder/$name.log" 2>&1 || status=$?
   for file in $files; do
     mv "$copy/$file.sound" "$copy/$file"
     touch -d @0 "$copy/build/release/${file%.c}.o" # it is of the plant
@@ -75,8 +82,11 @@ while read -r name; do
   seed=${seed%%:*}
   promise=$(sed -n 's/^\(I[0-9]*\): .*/\1/p' <<<"$fault")
   [ -n "$line" ] || { promise=nothing seed='>'$seeds; }
-  printf '%-24s %-8s %-6s %s\n' "$name" "${promise:-?}" "$seed" "$(field "$name" what)"
-  by=$(field "$name" by)
+  if [[ $by == test_* ]]; then
+    seed=-
+    [ "$status" -eq 0 ] || promise=$by
+  fi
+  printf '%-26s %-13s %-6s %s\n' "$name" "${promise:-?}" "$seed" "$(field "$name" what)"
   [[ -n $promise && " $by " == *" $promise "* ]] && continue
   printf '  %s is to be found by %s%s\n' "$name" "${by:-nobody: plants.txt does not say}" "${fault:+, not by: $fault}"
   bad=1

@@ -74,13 +74,14 @@ static bool is_drained(struct cluster *cluster, void *context)
     return book_open(&sim->book) == 0;
 }
 
-/* Returns true if every healthy node has caught up with the oracle. */
+/* Returns true if every healthy node has caught up with the oracle and trusts its disk again. */
 static bool have_all(struct cluster *cluster, void *context)
 {
     const struct sim *sim = context;
     for (uint64_t id = 1; id <= sim->plan.node_count; id++) {
         if (cluster_is_up(cluster, id)) {
-            if (cluster_replica(cluster, id)->applied_index != sim->witness.applied) return false;
+            const struct replica *r = cluster_replica(cluster, id);
+            if (r->applied_index != sim->witness.applied || r->disk_health.stalled) return false;
         } else if ((sim->nemesis.damaged >> id & 1) == 0) {
             return false;
         }
@@ -94,6 +95,7 @@ static void drain(struct sim *sim)
     nemesis_end(&sim->nemesis);
     sim->peace = true;
     sim->peace_ms = sim_now_ms(sim);
+    if (sim->nemesis.hung_until_ms > sim->peace_ms) sim->peace_ms = sim->nemesis.hung_until_ms;
     for (uint64_t id = 1; id <= sim->plan.node_count; id++) {
         uint64_t paused_ms = cluster_paused_until(cluster, id);
         if (paused_ms > sim->peace_ms) sim->peace_ms = paused_ms;

@@ -9,6 +9,7 @@
 #include "node/replica/replica_internal.h"
 #include "node/storage/quarantine.h"
 #include "raft_fsm/base/assert.h"
+#include "tests/support/cluster_check.h"
 #include "tests/support/cluster_net.h"
 
 #define NOTES_MAX       256u
@@ -159,7 +160,7 @@ static void check_digest(struct cluster *cluster, struct node *node,
     if (status->applied_index == node->applied_seen) return;
     node->applied_seen = status->applied_index;
     if (status->applied_index >= DIGESTS_MAX) return;
-    if (status->fenced_by != 0) return; /* it applies what nobody has agreed on */
+    if (replica_is_fenced(node->replica)) return; /* It also applies uncommitted entries. */
     uint64_t *digest = &seen_of(cluster, status->cluster_id)->digest_at[status->applied_index];
     if (*digest == 0) *digest = status->digest;
     if (*digest != status->digest) {
@@ -175,6 +176,7 @@ static void check_node(struct cluster *cluster, struct node *node)
     replica_status(node->replica, &status);
     check_leader(cluster, node, &status);
     check_digest(cluster, node, &status);
+    cluster_check_writes(cluster, node->replica);
     if (status.term < node->term) {
         cluster_fail(cluster, "I22: node %llu went back from term %llu to %llu",
                      (unsigned long long)node->id, (unsigned long long)node->term,
@@ -189,6 +191,12 @@ static void check_node(struct cluster *cluster, struct node *node)
     }
     node->term = status.term;
     node->voted_for = voted_for;
+}
+
+static void check_frame(void *context, uint64_t from, uint64_t to, struct slice frame)
+{
+    const struct replica *replica = node_of(context, from)->replica;
+    if (replica != NULL) cluster_check_frame(context, replica, to, frame);
 }
 
 /* ---- Turns of one node ---- */
@@ -885,6 +893,8 @@ struct cluster *cluster_new(const struct cluster_options *options)
     prng_init(&cluster->prng, options->seed);
     cluster_net_init(&cluster->net, options->node_count, options->delay_ms_max, &cluster->prng,
                      &cluster->now_ms);
+    cluster->net.on_send = check_frame;
+    cluster->net.on_send_context = cluster;
     for (uint32_t i = 0; i < options->node_count; i++) {
         cluster->nodes[i].cluster = cluster;
         cluster->nodes[i].id = i + 1;

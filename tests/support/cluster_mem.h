@@ -7,7 +7,8 @@
  * be paused. The same options and calls produce the same history.
  *
  * These invariants are checked continuously (cluster_fault()): each term has one leader, equal
- * indexes have equal digests, terms never decrease, and no node stops unexpectedly. */
+ * indexes have equal digests, terms never decrease, no node stops unexpectedly, and messages and
+ * writes follow the rules of cluster_check.h. */
 #ifndef KTH_TESTS_SUPPORT_CLUSTER_MEM_H
 #define KTH_TESTS_SUPPORT_CLUSTER_MEM_H
 

@@ -335,6 +335,7 @@ static bool op_send(struct net *endpoint, uint64_t to, enum net_channel channel,
     struct cluster_net *net = endpoint_of(endpoint)->whole;
     uint64_t from = endpoint_of(endpoint)->id;
     struct cluster_link *link = link_of(net, from, to, (uint8_t)channel);
+    if (net->on_send != NULL) net->on_send(net->on_send_context, from, to, slice_of(frame, size));
     if (!link->open) {
         free(frame);
         return false;

@@ -66,6 +66,9 @@ struct cluster_net {
     uint64_t number_last;
     bool (*filter)(void *context, uint64_t from, uint64_t to, const uint8_t *frame, size_t size);
     void *filter_context;
+    /* Sees every frame that a node sends, before the filter does. May be NULL. */
+    void (*on_send)(void *context, uint64_t from, uint64_t to, struct slice frame);
+    void *on_send_context;
 };
 
 void cluster_net_init(struct cluster_net *net, uint32_t node_count, uint32_t delay_ms_max,

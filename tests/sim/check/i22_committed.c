@@ -1,6 +1,6 @@
 /* i22_committed.c - I22: an applied entry has the same content and term on every node, forever.
  * cluster_mem.c checks in every test that each term has one leader and that terms and votes are
- * durable. */
+ * durable. cluster_check.c checks every Raft message and every write. */
 #include "node/replica/replica_internal.h"
 #include "tests/sim/sim.h"
 

@@ -345,6 +345,7 @@ static void (*const deeds[SIM_FAULT_COUNT])(struct nemesis *n) = {
     [SIM_SLOW_DISK] = do_slow_disk, [SIM_EIO] = do_eio,
     [SIM_DAMAGE] = do_damage,       [SIM_LOST_END] = do_lost_end,
     [SIM_TRANSFER] = do_transfer,   [SIM_WORKERS] = do_nothing, /* workers see to that themselves */
+    [SIM_HANG] = disks_hang,
 };
 
 /* ---- When ---- */

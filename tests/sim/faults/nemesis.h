@@ -45,6 +45,7 @@ struct nemesis {
     uint64_t strobe_node;
     int64_t strobe_ms;
     struct clock_hours hours;
+    uint64_t hung_until_ms; /* When the last disk that hangs resumes. */
 };
 
 /* Faults begin after a moment in which the cluster is founded. */
@@ -66,6 +67,9 @@ uint64_t nemesis_any_node(struct nemesis *nemesis);
 
 /* The leader as often as any other, for what happens to it matters most. */
 uint64_t nemesis_victim(struct nemesis *nemesis);
+
+/* disk_hangs.c */
+void disks_hang(struct nemesis *nemesis);
 
 /* clocks.c */
 void clocks_jump(struct nemesis *nemesis);
