@@ -191,6 +191,27 @@ static enum kth_status record_jobs(const struct authorization *auth, struct comm
     return status;
 }
 
+static enum kth_status record_imports(const struct authorization *auth,
+                                      const struct command_import *import, struct error *err)
+{
+    struct reader items;
+    struct import_item item;
+    struct job_export export;
+    enum kth_status status = KTH_OK;
+    if ((import->flags & IMPORT_DRY_RUN) != 0) return KTH_OK;
+    reader_init(&items, import->items);
+    while (status == KTH_OK && import_next(&items, &item)) {
+        if (job_export_decode(item.record, &export) != KTH_OK) continue;
+        const struct proposed_id proposed = {
+            .id = export.job.id,
+            .queue = slice_of(export.job.queue.data, export.job.queue.size),
+            .content_hash = scoped_id_is_marked(&export.job.id) ? export.content_hash : 0,
+        };
+        status = proposed_ids_add(auth->proposed, &proposed, err);
+    }
+    return status;
+}
+
 enum kth_status new_ids_of_superuser(const struct authorization *auth, struct error *err)
 {
     const struct command *command = auth->command;
@@ -204,6 +225,7 @@ enum kth_status new_ids_of_superuser(const struct authorization *auth, struct er
         if (command_decode_enqueue(command->batch_add.jobs, &jobs, &why) != KTH_OK) return KTH_OK;
         return record_jobs(auth, jobs, err);
     case COMMAND_BATCH_OPEN: return new_ids_for_batch(auth, &command->batch_open, &id, err);
+    case COMMAND_IMPORT: return record_imports(auth, &command->import, err);
     case COMMAND_RERUN:
     case COMMAND_SCHEDULE_RUN: return new_ids_for_run(auth, command, err);
     default: return KTH_OK;

@@ -143,6 +143,49 @@ TEST(a_command_cannot_reach_a_job_that_is_stored_after_its_admission)
     free(caller);
 }
 
+/* Admits the request as a user with @rights, and leaves it unapplied. Returns the id under which
+ * the first job of an enqueue was admitted. */
+static struct kth_id propose_as(const char *rights, struct proposed_ids *table)
+{
+    struct command command;
+    struct kth_id id;
+    world_user("u", rights, 0);
+    struct caller *caller = world_caller("u");
+    assert_int_equal(command_decode(buffer_slice(&request), &command, NULL), KTH_OK);
+    struct authorization admission = {.caller = caller,
+                                      .fsm = world,
+                                      .command = &command,
+                                      .bytes = command.bytes,
+                                      .proposed = table};
+    assert_int_equal(authorize(&admission, &why), KTH_OK);
+    proposed_ids_commit(table, 1);
+    memcpy(&id, admission.bytes.data + COMMAND_HEADER_BYTES + sizeof(uint16_t), sizeof(id));
+    buffer_release(&admission.own);
+    buffer_release(&request);
+    free(caller);
+    return id;
+}
+
+TEST(a_team_does_not_get_the_id_of_a_job_that_is_being_imported)
+{
+    const struct job_spec spec = {
+        .id = world_job('x'), .queue = slice_text("mail.q"), .worker = slice_text("w")};
+    const struct job_export job = {
+        .job = {.id = spec.id, .queue = {"a", 1}, .worker = {"w", 1}, .state = KTH_JOB_AVAILABLE},
+        .version = JOB_EXPORT_VERSION};
+    for (uint8_t flags = 0; flags <= IMPORT_DRY_RUN; flags++) {
+        struct proposed_ids table = {.count = 0};
+        command_encode_import(new_request(), &(struct command_import){.flags = flags});
+        import_add(&request, 0, &job);
+        (void)propose_as("cluster", &table);
+        command_encode_enqueue(new_request(), &spec, 1);
+        const struct kth_id admitted = propose_as(PRODUCER, &table);
+        const struct kth_id expected = flags == IMPORT_DRY_RUN ? spec.id : stand_in(spec.id);
+        assert_true(kth_id_equal(&admitted, &expected));
+        proposed_ids_release(&table);
+    }
+}
+
 TEST(a_batch_under_a_stand_in_needs_the_permission_for_its_queue)
 {
     const struct kth_id batch = world_batch('a');
