@@ -3,6 +3,8 @@
 #include <string.h>
 
 #include "node/replica/replica_internal.h"
+#include "node/storage/identity.h"
+#include "raft_fsm/state/state.h"
 #include "tests/unit/node/replica/one_cluster.h"
 
 #define FORCED 4u /* a standby of three voters */
@@ -265,5 +267,61 @@ TEST(who_was_away_does_not_stop_those_who_know_better)
     cluster_run(cluster, 10000);
     for (uint64_t id = 1; id <= 3; id++) {
         if (id != away) assert_false(replica_is_fenced(cluster_replica(cluster, id)));
+    }
+}
+
+/* ---- The record of the split ---- */
+
+static const struct fsm_split *recorded_split(void)
+{
+    return &cluster_replica(cluster, FORCED)->fsm->core.split;
+}
+
+/* Loses the voters, and starts the standby as `kathikond --force-new-cluster` has prepared it. */
+static void recover_standby(void)
+{
+    struct identity identity;
+    struct error err;
+    struct disk *disk = disk_mem_disk(cluster_disk(cluster, FORCED));
+    uint64_t last_index = ask_last_index(cluster, FORCED);
+    for (uint64_t id = 1; id <= FORCED; id++) {
+        cluster_crash(cluster, id, DISK_MEM_KEEP_ALL);
+    }
+    cluster_force(cluster, FORCED, new_id);
+    assert_int_equal(identity_read(disk, &identity, &err), KTH_OK);
+    identity.replaced_id = old_id;
+    identity.replaced_index = last_index;
+    assert_int_equal(identity_write(disk, &identity, &err), KTH_OK);
+    cluster_start(cluster, FORCED);
+}
+
+static bool is_ready(struct cluster *of, void *context)
+{
+    (void)context;
+    return cluster_replica(of, FORCED)->ready;
+}
+
+/* A leader applies its whole log before it becomes ready, so the split was not in that log. */
+static void wait_for_uncommitted_split(void)
+{
+    cluster_slow_disk(cluster, FORCED, 50);
+    assert_true(cluster_wait(cluster, 10000, is_ready, NULL));
+    assert_int_equal(recorded_split()->cluster_id, 0);
+}
+
+TEST(a_split_that_a_crash_has_lost_is_proposed_again_but_only_once)
+{
+    recover_standby();
+    wait_for_uncommitted_split();
+    cluster_crash(cluster, FORCED, DISK_MEM_KEEP_NONE);
+    cluster_start(cluster, FORCED);
+    wait_for_uncommitted_split();
+    for (uint32_t job = 7; job <= 8; job++) {
+        assert_int_equal(ask_leader(cluster), FORCED);
+        ask_enqueue_many(cluster, job, job);
+        assert_int_equal(recorded_split()->cluster_id, old_id);
+        assert_int_equal(recorded_split()->seq, 6);
+        cluster_crash(cluster, FORCED, DISK_MEM_KEEP_NONE);
+        cluster_start(cluster, FORCED);
     }
 }
