@@ -5,6 +5,7 @@
  * the record, and changes the state only if the adapted job can be stored. */
 #include "raft_fsm/apply/commands.h"
 #include "raft_fsm/apply/merge.h"
+#include "raft_fsm/base/cluster_id.h"
 #include "raft_fsm/command/job_compare.h"
 #include "raft_fsm/command/job_options.h"
 #include "raft_fsm/command/layout.h"
@@ -64,6 +65,10 @@ static const char *job_error(const struct kth_job *job)
         if (past->event > KTH_EVENT_CHANGED || past->from == 0) {
             return "the job's history has an event that this release does not support";
         }
+        if (past->at_ms > time_max) return "the job's history has a time after the year 9999";
+    }
+    for (uint32_t i = 0; i < job->error_count; i++) {
+        if (job->errors[i].at_ms > time_max) return "an error has a time after the year 9999";
     }
     return NULL;
 }
@@ -266,6 +271,12 @@ static struct import_row import_one(struct fsm *fsm, const struct command_import
     const char *why = job_error(job);
     if (why != NULL) return rejection(KTH_ERR_INVALID, why);
     const struct merge merge = merge_of(fsm, import, item->source);
+    if (!merge.is_merge && cluster_id_has_replaced(import->cluster_id, item->source)) {
+        return rejection(KTH_ERR_INVALID,
+                         "this cluster replaced the job's cluster in a forced recovery, but has no "
+                         "record of when, so the job may have run here already; merge a dump with "
+                         "`kathikon cluster load --split-at TIME`");
+    }
     if (merge_skips(fsm, &merge, &arrival.export, &arrival.outcome)) {
         return (struct import_row){.outcome = (uint8_t)arrival.outcome};
     }

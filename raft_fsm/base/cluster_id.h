@@ -16,4 +16,10 @@ uint64_t cluster_id_after(uint64_t cluster_id, uint64_t random);
 /* Returns true if cluster @id has replaced cluster @older through one or more forced recoveries. */
 bool cluster_id_is_after(uint64_t id, uint64_t older);
 
+/* Like cluster_id_is_after(), but returns false if either id is 0, which means unknown. */
+static inline bool cluster_id_has_replaced(uint64_t id, uint64_t older)
+{
+    return id != 0 && older != 0 && cluster_id_is_after(id, older);
+}
+
 #endif

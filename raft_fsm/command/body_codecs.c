@@ -5,6 +5,7 @@
  * handwritten, in the same file as the related commands. */
 #include "raft_fsm/command/decode.h"
 #include "raft_fsm/command/fields.h"
+#include "raft_fsm/command/layout.h"
 
 #define X(of, body, ...)                                                                     \
     static void put_##body(struct buffer *to, uint16_t type, const struct of *it)            \
@@ -52,4 +53,11 @@ void command_encode_batch_id(struct buffer *to, uint16_t type, const struct kth_
 void command_encode_schedule_name(struct buffer *to, uint16_t type, struct slice name)
 {
     put_schedule_name(to, type, &(struct command_schedule_name){.name = name});
+}
+
+void command_encode_query_whole_schedule(struct buffer *to, struct slice name)
+{
+    size_t at = to->size;
+    command_encode_schedule_name(to, QUERY_SCHEDULE, name);
+    if (!to->failed) to->data[at + HEADER_VERSION] = 2;
 }

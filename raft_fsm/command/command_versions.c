@@ -56,6 +56,7 @@ void command_note_version(struct command *command, uint16_t type, uint8_t versio
     case COMMAND_BATCH_OPEN:
         if (version == 2) command->batch_open.patient = true;
         break;
+    case QUERY_SCHEDULE: command->schedule_name.is_whole = version == 2; break;
 #define X(known, body) \
     case known: command->body.version = version; break;
         TRACED_TABLE(X)

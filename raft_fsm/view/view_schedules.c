@@ -89,8 +89,13 @@ void view_schedule(const struct fsm *fsm, const struct command_schedule_name *qu
     }
     struct buffer scratch;
     buffer_init(&scratch, KTH_COMMAND_BYTES_MAX);
+    const struct schedule *schedule = schedule_at(&fsm->schedules, slot);
     size_t begin = result_begin(out, QUERY_SCHEDULE);
-    put_plain_row(schedule_at(&fsm->schedules, slot), false, &scratch, out);
+    if (query->is_whole) {
+        put_row(schedule, schedule_job(schedule), out);
+    } else {
+        put_plain_row(schedule, false, &scratch, out);
+    }
     result_end(out, begin);
     buffer_release(&scratch);
 }

@@ -2268,7 +2268,10 @@ components:
         job's last, or a cancel was requested, the job is imported as cancelled. Use `retry` to run such a job again.
 
         Below feature level 4 or without the `cluster` permission, the jobs are instead enqueued again with their remaining attempts and
-        remaining time. A job that must be cancelled then requires the `manage` permission
+        remaining time. A job that must be cancelled then requires the `manage` permission.
+
+        A job from a cluster that this one replaced in a forced recovery is never enqueued again. It is merged if the recovery happened
+        at feature level 4 and the user has the `cluster` permission, and is rejected otherwise
       schema: {type: boolean, default: false}
     Limit: {name: limit, in: query,
       description: The maximum number of rows per page, schema: {type: integer, minimum: 1, maximum: 1000, default: 100}}
@@ -2896,6 +2899,10 @@ components:
         due_at_ms: {type: [integer, 'null'], description: 'The next occurrence, or `null` if there is none'}
         jobs: {type: integer, description: The number of jobs that the schedule has created}
         job: {$ref: '#/components/schemas/LaterJob'}
+        record:
+          description: Only with `whole=true`. The options of the job in the cluster's own encoding, which `import=true` reads
+          type: string
+          contentEncoding: base64
         past:
           type: array
           items:

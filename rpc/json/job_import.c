@@ -177,6 +177,16 @@ static bool is_readable(unsigned kind)
            kind == JOB_OPTION_BATCH || kind == JOB_OPTION_AFTER || kind == JOB_OPTION_TRACE;
 }
 
+void job_import_combine(struct buffer *to, struct slice readable, struct slice recorded)
+{
+    struct job_unique unique;
+    bool has_key = job_unique_find(readable, &unique);
+    for (unsigned kind = 1; kind <= JOB_OPTION_TRACE; kind++) {
+        if (kind == JOB_OPTION_NAMESPACE && !has_key) continue;
+        job_option_copy(to, is_readable(kind) ? readable : recorded, (enum job_option)kind);
+    }
+}
+
 /* Appends the options of @shown and the other options of @recorded to @to, and returns them. */
 static struct slice encode_options(const struct job_fields *shown, struct slice recorded,
                                    struct buffer *to)
@@ -184,9 +194,7 @@ static struct slice encode_options(const struct job_fields *shown, struct slice 
     struct slice readable = job_fields_encode_options(shown, to);
     size_t begin = to->size;
     if (recorded.size == 0 || to->failed) return readable;
-    for (unsigned kind = 1; kind <= JOB_OPTION_TRACE; kind++) {
-        job_option_copy(to, is_readable(kind) ? readable : recorded, (enum job_option)kind);
-    }
+    job_import_combine(to, readable, recorded);
     return slice_of(to->data + begin, to->size - begin);
 }
 

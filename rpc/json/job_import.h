@@ -21,6 +21,10 @@ bool job_import_read(struct slice object, enum job_format format, struct job_imp
                      struct field_error *error_out);
 void job_import_release(struct job_import *job);
 
+/* Appends a block of options to @to. The options that have readable keys come from the block
+ * @readable, and all others from the block @recorded. */
+void job_import_combine(struct buffer *to, struct slice readable, struct slice recorded);
+
 /* Parses the JSON @value of the key `cluster`. An absent value yields 0. Returns false if @value is
  * not a string of 16 hex digits. */
 bool dump_cluster_read(struct slice value, uint64_t *cluster_id_out);

@@ -7,8 +7,9 @@
 #include "client/cli/commands.h"
 #include "client/cli/output.h"
 #include "client/cli/shared_flags.h"
+#include "client/lib/core/client.h"
 #include "client/lib/core/cluster_pin.h"
-#include "rpc/json/job_format.h"
+#include "rpc/json/settings_dump.h"
 
 #define PAGE 1000u
 
@@ -37,44 +38,44 @@ static enum kth_status queue_put(void *context, const struct kth_queue *queue)
     /* Releases before 0.3.0 record no reasons, and reject the query. */
     if (status != KTH_OK && status != KTH_ERR_FORMAT) return ignore_not_found(status);
     output_open();
-    output_text("kind", "queue");
-    output_text("name", queue->name);
-#define X(width, field, mask) output_number(#field, settings.field);
-    KTH_QUEUE_FIELDS(X)
-#undef X
+    queue_dump_add_line(output_writer(), slice_text(queue->name), &settings);
     if (pause.reason[0] != '\0') output_text("pause_reason", pause.reason);
     return line_end(cli);
 }
 
+/* Fetches the schedule @name into @call. */
+static enum kth_status schedule_fetch(struct kth_client *client, struct slice name,
+                                      struct call *call)
+{
+    client_query(client, call);
+    command_encode_query_whole_schedule(&call->command, name);
+    enum kth_status status = client_begin(client) ? client_request(client, call) : KTH_ERR_MISUSE;
+    if (status != KTH_ERR_VERSION && status != KTH_ERR_FORMAT) return status;
+    /* Releases before 0.4.0 do not reveal the namespace of the job's unique key. */
+    call_release(call);
+    client_query(client, call);
+    command_encode_schedule_name(&call->command, QUERY_SCHEDULE, name);
+    return client_begin(client) ? client_request(client, call) : KTH_ERR_MISUSE;
+}
+
 static enum kth_status schedule_put(const struct cli *cli, const char *name)
 {
-    struct kth_schedule_list *list = NULL;
-    enum kth_status status = kth_schedule(cli->client, name, &list);
-    if (status != KTH_OK) return ignore_not_found(status);
-    const struct kth_schedule *schedule = &list->schedules[0];
-    output_open();
-    output_text("kind", "schedule");
-    output_text("name", name);
-    output_text("cron", schedule->cron);
-    output_text("zone", schedule->zone);
-    output_number("missed", schedule->missed);
-    output_bool("skip_overlap", schedule->skip_overlap);
-    output_bool("paused", schedule->paused);
-    const struct job_spec spec = {
-        .queue = slice_text(schedule->queue),
-        .worker = slice_text(schedule->worker),
-        .args = slice_of(schedule->args.data, schedule->args.size),
-        .options = slice_of(schedule->options.data, schedule->options.size),
-        .priority = schedule->priority,
-        .max_attempts = schedule->max_attempts,
-        .lease_ms = schedule->lease_ms,
-    };
-    struct job_fields job;
-    job_fields_decode(&spec, &job);
-    job_write(output_writer(), &job, JOB_FORMAT_DUMP);
-    job_write_payload(output_writer(), "args", spec.args, JOB_FORMAT_DUMP);
-    kth_schedule_list_free(list);
-    return line_end(cli);
+    struct call call;
+    struct reader reader;
+    struct schedule_row row;
+    enum kth_status status = schedule_fetch(cli->client, slice_text(name), &call);
+    if (status == KTH_OK) {
+        reader_init(&reader, call.body);
+        if (schedule_row_next(&reader, &row)) {
+            output_open();
+            schedule_dump_add_line(output_writer(), &row);
+            status = line_end(cli);
+        } else {
+            status = client_fail_format(cli->client, "a schedule");
+        }
+    }
+    call_release(&call);
+    return ignore_not_found(status);
 }
 
 static enum kth_status schedules_put(const struct cli *cli)

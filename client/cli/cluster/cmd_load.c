@@ -11,6 +11,7 @@
 #include "client/lib/core/cluster_pin.h"
 #include "raft_fsm/base/cluster_id.h"
 #include "rpc/json/job_import.h"
+#include "rpc/json/user_input.h"
 
 /* Jobs are sent once their lines have this total size. With the largest job on top, the command
  * still fits KTH_COMMAND_BYTES_MAX. */
@@ -173,7 +174,7 @@ static enum kth_status load_file(struct load *load, FILE *file)
     line_reader_init(&in, fileno(file), SIZE_MAX / 2);
     while (status == KTH_OK && line_reader_next(&in, &text)) {
         load->number++;
-        status = load_line(load, text);
+        if (user_input_bare(text).size > 0) status = load_line(load, text);
     }
     if (status == KTH_OK) status = group_send(load);
     group_close(load);

@@ -11,11 +11,6 @@
     X(CLUSTER, "cluster")                 \
     X(PAUSE_REASON, "pause_reason")       \
     X(NAME, "name")                       \
-    X(CRON, "cron")                       \
-    X(ZONE, "zone")                       \
-    X(MISSED, "missed")                   \
-    X(SKIP_OVERLAP, "skip_overlap")       \
-    X(PAUSED, "paused")                   \
     X(ID, "id")                           \
     X(STATE, "state")                     \
     X(MAX_ATTEMPTS, "max_attempts")       \
@@ -42,9 +37,5 @@ enum kth_status dump_line_open(struct dump_line *line, struct slice text, struct
 
 /* Returns the string at @key, or NULL if there is none; see line_text(). */
 const char *dump_line_text(struct dump_line *line, enum dump_key key);
-bool dump_line_is_true(const struct dump_line *line, enum dump_key key);
-
-/* Reads the settings of a queue. Returns NULL, or an error message. */
-const char *dump_line_queue(const struct dump_line *line, struct kth_queue_settings *settings_out);
 
 #endif

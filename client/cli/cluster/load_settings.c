@@ -1,5 +1,7 @@
 /* load_settings.c - Loads the queues and schedules of a dump. */
 #include "client/cli/cluster/load.h"
+#include "client/lib/core/client.h"
+#include "rpc/json/settings_dump.h"
 
 enum kth_status load_queue(struct load *load, struct dump_line *line)
 {
@@ -7,9 +9,11 @@ enum kth_status load_queue(struct load *load, struct dump_line *line)
     struct kth_queue_settings settings;
     const char *name = dump_line_text(line, DUMP_NAME);
     const char *reason = dump_line_text(line, DUMP_PAUSE_REASON);
-    const char *why = name == NULL ? "the key 'name' is missing from this queue"
-                                   : dump_line_queue(line, &settings);
-    if (why != NULL) return load_invalid_line(load, why);
+    struct field_error error;
+    if (name == NULL) return load_invalid_line(load, "the key 'name' is missing from this queue");
+    if (!queue_dump_read(line->job.line.object, &settings, &error)) {
+        return load_invalid_line(load, error.text);
+    }
     load->others++;
     if ((load->flags & IMPORT_DRY_RUN) != 0) return KTH_OK;
     enum kth_status status = kth_queue_set(client, name, KTH_QUEUE_ALL, &settings, NULL);
@@ -21,32 +25,40 @@ enum kth_status load_queue(struct load *load, struct dump_line *line)
     return load_failed(load, status);
 }
 
-enum kth_status load_schedule(struct load *load, struct dump_line *line)
+static enum kth_status send_command(struct kth_client *client, const struct buffer *command)
+{
+    struct call call;
+    if (!client_begin(client)) return KTH_ERR_MISUSE;
+    call_init(&call, KTH_COMMAND_BYTES_MAX);
+    buffer_put(&call.command, command->data, command->size);
+    return client_request_and_release(client, &call);
+}
+
+static enum kth_status send_schedule(const struct load *load, const struct schedule_import *import)
 {
     struct kth_client *client = load->cli->client;
-    struct kth_new_schedule schedule;
-    struct error err;
-    uint64_t missed = 0;
-    kth_new_schedule_init(&schedule);
-    if (job_line_read(&line->job, JOB_FORMAT_DUMP, &schedule.job, &err) != KTH_OK) {
-        return load_invalid_line(load, err.text);
+    enum kth_status status = send_command(client, &import->set);
+    if ((status == KTH_ERR_VERSION || status == KTH_ERR_FORMAT) && import->fallback.size > 0) {
+        cli_message("the schedule on line %llu is loaded without its `record`, because the "
+                    "cluster's feature level is too low",
+                    (unsigned long long)load->number);
+        status = send_command(client, &import->fallback);
     }
-    schedule.name = dump_line_text(line, DUMP_NAME);
-    schedule.cron = dump_line_text(line, DUMP_CRON);
-    schedule.zone = dump_line_text(line, DUMP_ZONE);
-    schedule.skip_overlap = dump_line_is_true(line, DUMP_SKIP_OVERLAP);
-    if (schedule.name == NULL || schedule.cron == NULL ||
-        !line_number(line->values[DUMP_MISSED], KTH_MISSED_ALL, &missed)) {
-        return load_invalid_line(load, "a schedule needs the keys name, cron and missed");
+    if (status == KTH_OK && import->pause.size > 0) status = send_command(client, &import->pause);
+    return status == KTH_OK ? KTH_OK : load_failed(load, status);
+}
+
+enum kth_status load_schedule(struct load *load, struct dump_line *line)
+{
+    struct schedule_import import;
+    struct field_error error;
+    enum kth_status status = KTH_OK;
+    if (!schedule_import_read(line->job.line.object, &import, &error)) {
+        status = load_invalid_line(load, error.text);
+    } else if ((load->flags & IMPORT_DRY_RUN) == 0) {
+        status = send_schedule(load, &import);
     }
-    schedule.missed = (uint8_t)missed;
-    load->others++;
-    if ((load->flags & IMPORT_DRY_RUN) != 0) return KTH_OK;
-    enum kth_status status = kth_schedule_set(client, &schedule, NULL);
-    if (status == KTH_OK && dump_line_is_true(line, DUMP_PAUSED)) {
-        status = kth_schedule_pause(client, schedule.name, true);
-    }
-    if (status == KTH_OK) return KTH_OK;
-    load->others--;
-    return load_failed(load, status);
+    schedule_import_release(&import);
+    load->others += status == KTH_OK;
+    return status;
 }

@@ -3,8 +3,8 @@
 
 _Static_assert(IMPORT_COUNT_MAX == 1000 && KTH_TIME_MS_MAX == 253402300799999, "texts");
 
-/* The offset of the u32 size of the items in an IMPORT, which follows the flags and the time. */
-#define ITEMS_SIZE_AT (COMMAND_HEADER_BYTES + 1u + 8u)
+/* The offset of the u32 size of the items in an IMPORT, which follows the other fields. */
+#define ITEMS_SIZE_AT (COMMAND_HEADER_BYTES + 1u + 8u + 8u)
 
 enum kth_status validate_query_export(const struct query_export *query, const char **why)
 {

@@ -39,10 +39,14 @@ struct command_import {
     uint8_t flags;
     /* If not 0, the jobs of other sources are merged too, and count as new from this time on. */
     uint64_t split_at_ms;
+    /* The id of this cluster, which the state machine does not know. If not 0, a job from a cluster
+     * that this one replaced is rejected unless it can be merged. */
+    uint64_t cluster_id;
     /* 0 to IMPORT_COUNT_MAX items, each {u64 source, slice32 record}. Read with import_next(). */
     struct slice items;
 };
-#define FIELDS_command_import(F) F(u8, flags), F(u64, split_at_ms), F(slice32, items)
+#define FIELDS_command_import(F) \
+    F(u8, flags), F(u64, split_at_ms), F(u64, cluster_id), F(slice32, items)
 
 struct import_item {
     uint64_t source; /* The id of the cluster that exported the job, or 0 if unknown. */

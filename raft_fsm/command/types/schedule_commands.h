@@ -52,6 +52,7 @@ struct kth_id schedule_job_id(struct slice name, uint64_t occurrence_ms);
  * Occurrences during a pause are skipped. */
 struct command_schedule_name {
     struct slice name;
+    bool is_whole; /* Set by the decoder for version 2 of QUERY_SCHEDULE. */
 };
 #define FIELDS_command_schedule_name(F) F(slice16, name)
 
@@ -104,6 +105,10 @@ void schedule_job_encode(struct buffer *to, const struct job_spec *job);
 
 /* Encodes COMMAND_SCHEDULE_DELETE, _PAUSE or _RESUME, or QUERY_SCHEDULE. */
 void command_encode_schedule_name(struct buffer *to, uint16_t type, struct slice name);
+
+/* Encodes version 2 of QUERY_SCHEDULE, whose result has all options of the job template, for an
+ * export. A release before 0.4.0 rejects it with KTH_ERR_VERSION. */
+void command_encode_query_whole_schedule(struct buffer *to, struct slice name);
 
 /* --- results --- */
 

@@ -109,7 +109,8 @@ static bool needs_older_query(const struct list_export *export)
 {
     if (export->older || export->list->kind->encode_one_older == NULL) return false;
     for (size_t i = 0; i < export->round_size; i++) {
-        if (export->slots[i].upstream.call.status == KTH_ERR_FORMAT) return true;
+        enum kth_status status = export->slots[i].upstream.call.status;
+        if (status == KTH_ERR_FORMAT || status == KTH_ERR_VERSION) return true;
     }
     return false;
 }

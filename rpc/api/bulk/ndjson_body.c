@@ -175,7 +175,7 @@ static struct ndjson_group *free_group(struct ndjson_body *lines)
         (void)node_conn_reset(&group->upstream);
         buffer_clear(&group->fallback);
         group->count = 0;
-        group->needs_follow_up = group->needs_order = false;
+        group->needs_follow_up = group->needs_order = group->forbids_fallback = false;
         return group;
     }
     return NULL;
@@ -193,7 +193,7 @@ static bool fall_back(struct ndjson_group *group)
     struct call *call = &group->upstream.call;
     bool is_unavailable = call->status == KTH_ERR_VERSION || call->status == KTH_ERR_FORMAT ||
                           call->status == KTH_ERR_REFUSED;
-    if (!is_unavailable || group->fallback.size == 0) return false;
+    if (!is_unavailable || group->forbids_fallback || group->fallback.size == 0) return false;
     const struct buffer rejected = call->command;
     call->command = group->fallback;
     group->fallback = rejected;
@@ -290,7 +290,7 @@ static void take_line(struct ndjson_body *lines, struct slice line)
     struct slice value;
     struct ndjson_group *group = lines->group;
     struct buffer *command = &group->upstream.call.command;
-    lines->line.needs_follow_up = lines->line.needs_order = false;
+    lines->line.needs_follow_up = lines->line.needs_order = lines->line.forbids_fallback = false;
     lines->line.fallback = &group->fallback;
     buffer_clear(&lines->line.texts);
     buffer_clear(&lines->line.memory);
@@ -305,6 +305,7 @@ static void take_line(struct ndjson_body *lines, struct slice line)
         bool is_full = group->count == lines->kind->group_max || command->size >= GROUP_BYTES;
         group->needs_follow_up = lines->line.needs_follow_up;
         if (lines->line.needs_order) group->needs_order = true;
+        if (lines->line.forbids_fallback) group->forbids_fallback = true;
         if (is_full || group->needs_follow_up) send_group(lines);
         return;
     }

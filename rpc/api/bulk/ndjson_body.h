@@ -28,6 +28,9 @@ struct ndjson_line {
     /* `add` may build a second command for the same lines here. That command is sent instead if the
      * cluster does not support the first one, or does not allow the user to send it. */
     struct buffer *fallback;
+    /* `add` sets this if the fallback is unsafe for the line. If the cluster then rejects the first
+     * command, all lines of the group are rejected. */
+    bool forbids_fallback;
 };
 
 struct ndjson_group {
@@ -35,6 +38,7 @@ struct ndjson_group {
     struct ndjson_body *lines;
     bool needs_follow_up;   /* The last line needs a follow-up command. */
     bool needs_order;       /* At least one line depends on earlier lines. */
+    bool forbids_fallback;  /* At least one line forbids the fallback. */
     struct buffer fallback; /* See struct ndjson_line. Empty once it has been sent. */
     uint32_t count;
     uint64_t numbers[NDJSON_GROUP_MAX]; /* Line numbers. */

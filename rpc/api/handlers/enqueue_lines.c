@@ -1,8 +1,10 @@
 /* enqueue_lines.c - POST /v1/jobs for bulk enqueue and import, with one job per NDJSON line. */
+#include "raft_fsm/base/cluster_id.h"
 #include "raft_fsm/base/limits.h"
 #include "raft_fsm/command/command.h"
 #include "raft_fsm/command/job_options.h"
 #include "raft_fsm/command/result.h"
+#include "rpc/api/api_internal.h"
 #include "rpc/api/bulk/ndjson_body.h"
 #include "rpc/api/parse/new_job.h"
 #include "rpc/api/routes.h"
@@ -39,21 +41,23 @@ static bool add_new(struct ndjson_line *line, struct slice value, struct buffer 
 }
 
 /* Adds a job to an IMPORT, which needs feature level 4 and the `cluster` permission. The fallback
- * enqueues the job again. */
+ * enqueues the job again. A job from a cluster that this one replaced has no fallback, because an
+ * enqueue cannot tell whether the job has run here already. */
 static bool add_imported(struct ndjson_line *line, struct slice value, struct buffer *command,
                          struct field_error *fault)
 {
+    const struct api_options *options = &line->request->api->options;
+    const struct command_import import = {.cluster_id = options->cluster_id(options->context)};
     struct imported_job again;
     struct job_import job;
     if (!imported_job_read(value, &line->texts, &line->memory, &again, fault)) return false;
     bool is_valid = job_import_read(value, JOB_FORMAT_IMPORT, &job, fault);
     if (is_valid) {
-        if (command->size == 0) {
-            command_encode_import(command, &(struct command_import){.flags = 0});
-        }
+        if (command->size == 0) command_encode_import(command, &import);
         import_add(command, job.source, &job.export);
         add_spec(line, line->fallback, &again.spec);
         line->needs_follow_up = again.last_run;
+        line->forbids_fallback = cluster_id_has_replaced(import.cluster_id, job.source);
     }
     job_import_release(&job);
     return is_valid;

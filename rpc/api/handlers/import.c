@@ -30,9 +30,9 @@ static bool add_queue(struct ndjson_line *line, struct slice value, struct buffe
 static bool add_schedule(struct ndjson_line *line, struct slice value, struct buffer *command,
                          struct field_error *fault)
 {
-    bool paused = false;
-    if (!schedule_read_exported(value, &line->texts, command, &paused, fault)) return false;
-    line->needs_follow_up = paused;
+    struct exported_schedule schedule = {.fallback = line->fallback};
+    if (!schedule_read_exported(value, &line->texts, command, &schedule, fault)) return false;
+    line->needs_follow_up = schedule.paused;
     return true;
 }
 
@@ -51,6 +51,7 @@ static bool take_schedule(struct ndjson_body *lines, struct ndjson_group *group)
     buffer_init(&pause, KTH_COMMAND_BYTES_MAX);
     command_encode_schedule_name(&pause, COMMAND_SCHEDULE_PAUSE, set.schedule_set.name);
     buffer_clear(command);
+    buffer_clear(&group->fallback);
     buffer_put(command, pause.data, pause.size);
     buffer_release(&pause);
     return true;

@@ -8,6 +8,7 @@
 #include "rpc/api/parse/schedule_fields.h"
 #include "rpc/api/routes.h"
 #include "rpc/json/job_json.h"
+#include "rpc/json/settings_dump.h"
 
 /* ---- Show ---- */
 
@@ -24,10 +25,9 @@ static void put_past(struct json_out *out, const struct schedule_past *past)
     json_close_object(out);
 }
 
-static bool put_schedule(struct json_out *out, const struct schedule_row *row,
+static bool add_schedule(struct json_out *out, const struct schedule_row *row,
                          struct job_json_form form, struct buffer *unpacked)
 {
-    json_open_object(out);
     json_add_text(out, "name", row->name);
     json_add_text(out, "cron", row->cron);
     json_add_text(out, "zone", row->zone);
@@ -44,6 +44,14 @@ static bool put_schedule(struct json_out *out, const struct schedule_row *row,
         put_past(out, &row->past[i]);
     }
     json_close_array(out);
+    return good;
+}
+
+static bool put_schedule(struct json_out *out, const struct schedule_row *row,
+                         struct job_json_form form, struct buffer *unpacked)
+{
+    json_open_object(out);
+    bool good = add_schedule(out, row, form, unpacked);
     json_close_object(out);
     return good;
 }
@@ -61,6 +69,11 @@ static bool put_row(struct list *list, struct reader *reader)
 
 static void encode_one(struct slice key, struct buffer *to)
 {
+    command_encode_query_whole_schedule(to, key);
+}
+
+static void encode_one_older(struct slice key, struct buffer *to)
+{
     command_encode_schedule_name(to, QUERY_SCHEDULE, key);
 }
 
@@ -69,15 +82,20 @@ static bool put_one(struct list *list, const struct call *call)
     struct reader reader;
     struct schedule_row row;
     reader_init(&reader, call->body);
-    return schedule_row_next(&reader, &row) &&
-           put_schedule(&list->out, &row, (struct job_json_form){.row = false},
-                        &list->request->unpacked);
+    if (!schedule_row_next(&reader, &row)) return false;
+    json_open_object(&list->out);
+    bool good = add_schedule(&list->out, &row, (struct job_json_form){.row = false},
+                             &list->request->unpacked);
+    schedule_dump_add_record(&list->out, row.job);
+    json_close_object(&list->out);
+    return good;
 }
 
 static const struct list_kind schedules = {.name = "schedules",
                                            .query = QUERY_SCHEDULES,
                                            .put_row = put_row,
                                            .encode_one = encode_one,
+                                           .encode_one_older = encode_one_older,
                                            .put_one = put_one};
 
 void schedules_list(struct api_request *request)

@@ -3,13 +3,14 @@
 #include "raft_fsm/base/limits.h"
 #include "raft_fsm/command/command.h"
 #include "rpc/api/parse/new_job.h"
+#include "rpc/json/settings_dump.h"
 #include "rpc/json/user_input.h"
 
-enum { CRON, ZONE, MISSED, SKIP_OVERLAP, JOB, DRY, NAME, PAUSED, KEYS };
+enum { CRON, ZONE, MISSED, SKIP_OVERLAP, JOB, DRY, NAME, PAUSED, RECORD, KEYS };
 _Static_assert(KEYS <= FIELDS_MAX, "struct fields must hold every key");
 
-static const char *const keys[KEYS] = {"cron", "zone", "missed", "skip_overlap",
-                                       "job",  "dry",  "name",   "paused"};
+static const char *const keys[KEYS] = {"cron", "zone", "missed", "skip_overlap", "job",
+                                       "dry",  "name", "paused", "record"};
 
 const char *const schedule_missed_words[] = {"skip", "once", "all", NULL};
 
@@ -26,13 +27,19 @@ static struct command_schedule_set read_set(struct fields *fields, struct slice 
     };
 }
 
-static void encode(struct fields *fields, struct command_schedule_set *set, struct buffer *command)
+/* Encodes @set with its job. @fallback is NULL unless the schedule is being imported. */
+static void encode(struct fields *fields, struct command_schedule_set *set, struct buffer *command,
+                   struct buffer *fallback)
 {
     struct buffer job;
     field_need(fields, JOB);
     buffer_init(&job, KTH_COMMAND_BYTES_MAX);
     set->job = later_job_read(fields->values[JOB], fields->texts, &job, &fields->fault);
-    if (fields->fault.status == KTH_OK) command_encode_schedule_set(command, set);
+    if (fields->fault.status == KTH_OK && fallback == NULL) {
+        command_encode_schedule_set(command, set);
+    } else if (fields->fault.status == KTH_OK) {
+        schedule_import_encode(set, fields->values[RECORD], command, fallback, &fields->fault);
+    }
     buffer_release(&job);
 }
 
@@ -48,22 +55,22 @@ bool schedule_read(struct slice object, struct slice name, struct buffer *texts,
             .about = NODE_ABOUT_TIMES, .cron = set.cron, .zone = set.zone};
         command_encode_query_node(command, &query);
     } else {
-        encode(&fields, &set, command);
+        encode(&fields, &set, command, NULL);
     }
     *fault = fields.fault;
     return dry;
 }
 
 bool schedule_read_exported(struct slice object, struct buffer *texts, struct buffer *command,
-                            bool *paused_out, struct field_error *fault)
+                            struct exported_schedule *to, struct field_error *fault)
 {
     struct fields fields;
     fields_init_shown(&fields, object, keys, KEYS, texts);
-    *paused_out = field_bool(&fields, PAUSED, false);
+    to->paused = field_bool(&fields, PAUSED, false);
     field_need(&fields, NAME);
     struct command_schedule_set set =
         read_set(&fields, field_text(&fields, NAME, KTH_QUEUE_NAME_MAX));
-    encode(&fields, &set, command);
+    encode(&fields, &set, command, to->fallback);
     *fault = fields.fault;
     return fault->status == KTH_OK;
 }

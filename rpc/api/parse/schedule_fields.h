@@ -11,9 +11,15 @@ extern const char *const schedule_missed_words[]; /* Indexed by enum schedule_mi
 bool schedule_read(struct slice object, struct slice name, struct buffer *texts,
                    struct buffer *command, struct field_error *fault);
 
-/* Works like schedule_read() for a schedule exported by another cluster, and reports whether the
- * schedule was paused. Returns false and sets @fault on error. */
+/* What an exported schedule needs besides the command that sets it. */
+struct exported_schedule {
+    struct buffer *fallback; /* Set by the caller; see schedule_import_encode(). */
+    bool paused;
+};
+
+/* Works like schedule_read() for a schedule exported by another cluster. Returns false and sets
+ * @fault on error. */
 bool schedule_read_exported(struct slice object, struct buffer *texts, struct buffer *command,
-                            bool *paused_out, struct field_error *fault);
+                            struct exported_schedule *to, struct field_error *fault);
 
 #endif

@@ -78,7 +78,7 @@ batch=$("$kathikon" --json batch open | jq -r .id)
 "$kathikon" enqueue member --queue b --batch "$batch" >/dev/null || fail 'enqueue into a batch'
 "$kathikon" cluster dump >"$scratch/dump" 2>"$scratch/out" || fail "dump: $(cat "$scratch/out")"
 expect_text "$scratch/out" '1 of the jobs belong to batches'
-sort -r "$scratch/dump" >"$scratch/turned" # in whatever order
+{ sort -r "$scratch/dump" && printf '\n \n'; } >"$scratch/turned" # The order of the lines and blank lines do not matter.
 # shellcheck disable=SC2154
 export KATHIKON_NODES=$nodes_two
 for file in turned dump; do
@@ -199,6 +199,19 @@ jq -c --arg id "$more" 'select(.id == $id) | .record |= .[:-8] + "AAAAAAA="' "$s
 expect_text "$scratch/out" 'line 1: record: '
 passed 'bad lines are named'
 
+# ---- The record of a schedule carries the namespace of its unique key, also over HTTP ----
+"$kathikon" cluster dump 2>/dev/null | jq -c 'select(.kind == "schedule") | .name = "team"' >"$scratch/plain"
+record=$({ jq -r .record "$scratch/plain" | base64 -d && printf '\376\000\002\000d*'; } | base64 -w 0) # Adds the namespace d*.
+jq -c --arg record "$record" '.record = $record' "$scratch/plain" | "$kathikon" cluster load - 2>"$scratch/out" || fail "load: $(cat "$scratch/out")"
+curl -sf -H 'Accept: application/x-ndjson' "$(http old | sed 's/jobs$/schedules/')?whole=true" |
+  curl -sf -H 'Content-Type: application/x-ndjson' --data-binary @- "$(http seven | sed 's/jobs$/schedules/')?import=true" >"$scratch/out"
+"$kathikon" --nodes "$nodes_seven" cluster dump 2>/dev/null | jq -r 'select(.name == "team") | .record' >"$scratch/out"
+expect_text "$scratch/out" "$record"
+"$kathikon" --yes cron delete team >/dev/null || fail 'cron delete'
+jq -c '.record = "YwABAHg="' "$scratch/plain" | "$kathikon" cluster load - 2>"$scratch/out" && fail 'an unknown option was dropped'
+expect_text "$scratch/out" 'line 1: record: '
+passed 'a schedule keeps all options of its job'
+
 # ---- A trace comes along, and queues and schedules of the new cluster stay as they are, if that is wanted ----
 traced=$(curl -sf --json '{"worker":"w","queue":"slow","trace":"00-t é"}' "$(http old)" | jq -r .id)
 "$kathikon" "${new[@]}" queues resume slow >/dev/null || fail 'queues resume'
@@ -306,9 +319,14 @@ recover() {
   ended=$("$kathikon" enqueue ended) || fail enqueue
   "$kathikon" cancel "$ended" >/dev/null || fail cancel
   "$kathikon" cluster dump >"$scratch/dump" 2>/dev/null || fail dump
+  curl -sf -H 'Accept: application/x-ndjson' "127.0.0.1:$((port + 80))/v1/jobs?whole=true&state=available" >"$scratch/export" || fail 'HTTP export'
   kill -KILL "${pids[@]}" && wait "${pids[@]}" 2>/dev/null
   start "$1"
   export KATHIKON_NODES=127.0.0.1:$port
+}
+import() { # NAME: imports the HTTP export, and prints the number of new, existing and rejected jobs
+  curl -s -H 'Content-Type: application/x-ndjson' --data-binary @"$scratch/export" "$(http "$1")?import=true" |
+    tee "$scratch/out" | jq -c '[.new, .exists, .refused]'
 }
 state() { "$kathikon" --json show "$1" 2>/dev/null | jq -r .state; }
 
@@ -319,13 +337,17 @@ expect_text "$scratch/out" 'merge: 2 new jobs to run, 1 new jobs that have finis
 [ -z "$(state "$first")" ] || fail 'a dry run stored a job'
 "$kathikon" cluster load "$scratch/dump" 2>"$scratch/out" || fail "a merge: $(cat "$scratch/out")"
 [ "$(state "$first") $(state "$second") $(state "$ended")" = 'available scheduled cancelled' ] || fail 'the merge lost a job'
+[ "$(import recorded)" = '[0,2,0]' ] || fail "a merge over HTTP: $(cat "$scratch/out")"
 
 recover unrecorded 3
 "$kathikon" cluster load "$scratch/dump" 2>"$scratch/out" && fail 'a dump of the replaced cluster was loaded below level 4'
 expect_text "$scratch/out" 'cluster upgrade'
+[ "$(import unrecorded)" = '[0,0,2]' ] || fail "an HTTP import below level 4: $(cat "$scratch/out")"
 "$kathikon" --yes cluster upgrade >/dev/null 2>&1 || fail 'cluster upgrade'
 "$kathikon" cluster load "$scratch/dump" 2>"$scratch/out" && fail 'a dump of the replaced cluster was loaded without a split'
 expect_text "$scratch/out" 'Add --split-at TIME'
+[ "$(import unrecorded)" = '[0,0,2]' ] || fail "an HTTP import without a split: $(cat "$scratch/out")"
+expect_text "$scratch/out" 'load --split-at TIME'
 split=(--split-at "$("$kathikon" --json show "$inherited" | jq -r '.inserted_at_ms / 1000 | floor | todate')")
 "$kathikon" cluster load "${split[@]}" --run --dry-run "$scratch/dump" 2>"$scratch/out" || fail "a dry run: $(cat "$scratch/out")"
 expect_text "$scratch/out" 'merge: 2 new jobs to run'

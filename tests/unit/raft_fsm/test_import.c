@@ -293,6 +293,31 @@ TEST(a_merge_does_not_revive_a_job_that_was_finished_and_forgotten_here)
     assert_int_equal(move(pair, 1), IMPORT_STORED); /* A plain load cannot know. */
 }
 
+TEST(a_job_of_a_replaced_cluster_is_rejected_unless_it_can_be_merged)
+{
+    struct pair *pair = *state;
+    assert_int_equal(fx_enqueue(pair->old, 1), KTH_OK);
+    pair->import.cluster_id = OLD_ID + 1;
+    pair->source = OLD_ID;
+    assert_int_equal(move(pair, 1), IMPORT_REJECTED);
+    split(pair);
+    assert_int_equal(move(pair, 1), IMPORT_KNOWN);
+    pair->source = 0;
+    assert_int_equal(move(pair, 1), IMPORT_KNOWN);
+}
+
+TEST(a_job_whose_past_has_an_impossible_time_is_rejected)
+{
+    struct pair *pair = *state;
+    (void)start(pair->old, 1);
+    struct job_export job = export_of(pair, 1);
+    job.job.history[1].at_ms = UINT64_MAX;
+    assert_int_equal(import(pair, &job), IMPORT_REJECTED);
+    job = export_of(pair, 1);
+    job.job.errors[job.job.error_count++] = (struct kth_job_error){.at_ms = UINT64_MAX};
+    assert_int_equal(import(pair, &job), IMPORT_REJECTED);
+}
+
 TEST(a_job_is_new_if_either_its_time_or_its_seq_is_after_the_split)
 {
     struct pair *pair = *state;

@@ -43,7 +43,8 @@ static void put_job(struct buffer *to, bool as_item)
 
 void example_import(struct buffer *to)
 {
-    const struct command_import import = {.flags = IMPORT_RUN, .split_at_ms = 1700000000000};
+    const struct command_import import = {
+        .flags = IMPORT_RUN, .split_at_ms = 1700000000000, .cluster_id = OLD_CLUSTER + 1};
     struct buffer command;
     buffer_init(&command, KTH_COMMAND_BYTES_MAX);
     command_encode_import(&command, &import);

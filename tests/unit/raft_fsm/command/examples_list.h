@@ -66,6 +66,7 @@
     X(schedule_fire)        \
     X(query_schedules)      \
     X(query_schedule)       \
+    X(query_schedule_2)     \
     X(query_wait)           \
     X(query_events)         \
     X(batch_open)           \

@@ -82,6 +82,11 @@ void example_query_schedule(struct buffer *to)
     command_encode_schedule_name(to, QUERY_SCHEDULE, slice_text("nightly"));
 }
 
+void example_query_schedule_2(struct buffer *to)
+{
+    command_encode_query_whole_schedule(to, slice_text("nightly"));
+}
+
 void example_result_schedule_set(struct buffer *to)
 {
     struct schedule_set_result result = {.what = SCHEDULE_CHANGED, .revision = 6};

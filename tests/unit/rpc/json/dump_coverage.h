@@ -5,8 +5,8 @@
 #ifndef KTH_TESTS_UNIT_RPC_JSON_DUMP_COVERAGE_H
 #define KTH_TESTS_UNIT_RPC_JSON_DUMP_COVERAGE_H
 
-/* A job field, flag or option that is CARRIED must be set in some job of test_dump_coverage.c, and
- * must be equal after a dump and a load. test_dump.sh compares queues and schedules. */
+/* A field, flag or option that is CARRIED must be set in some job, queue or schedule of
+ * test_dump_coverage.c, and must be equal after a dump and a load. */
 #define CARRIED           true
 #define LEFT_OUT(because) false
 
@@ -56,8 +56,7 @@
 #define DUMP_FLAG_WAITS          CARRIED
 #define DUMP_FLAG_MEMBER         LEFT_OUT("a dump has no batches")
 
-/* The job of a schedule is carried by its JSON keys, not by a record. It therefore keeps only the
- * options that job_write() and load_schedule() know. */
+/* The job of a schedule keeps all its options. */
 #define DUMP_OPTION_TAGS      CARRIED
 #define DUMP_OPTION_META      CARRIED
 #define DUMP_OPTION_UNIQUE    CARRIED

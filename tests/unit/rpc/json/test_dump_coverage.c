@@ -4,6 +4,7 @@
 #include "rpc/client/values/payload.h"
 #include "rpc/json/job_dump.h"
 #include "rpc/json/job_import.h"
+#include "rpc/json/settings_dump.h"
 #include "tests/support/test.h"
 #include "tests/unit/raft_fsm/every_record.h"
 #include "tests/unit/rpc/json/dump_coverage.h"
@@ -13,9 +14,6 @@
 enum {
 #define X(name, number) RECORD_IS_CARRIED_##name = DUMP_RECORD_##name,
     RECORD_TYPES(X)
-#undef X
-#define X(width, name) SCHEDULE_IS_CARRIED_##name = DUMP_SCHEDULE_##name,
-        SCHEDULE_FIELDS(X)
 #undef X
 };
 
@@ -202,6 +200,148 @@ TEST(a_dump_and_a_load_keep_every_carried_item)
         }
     }
     fx_reload(to);
+    buffer_release(&line);
+    fixture_free(from);
+    fixture_free(to);
+}
+
+/* ---- Queues and schedules ---- */
+
+static void apply_command(struct fixture *fx, const struct buffer *command)
+{
+    buffer_put(fx_next(fx), command->data, command->size);
+    assert_int_equal(fx_apply(fx), KTH_OK);
+}
+
+static const struct kth_queue_settings *settings_of(const struct fixture *fx, struct slice name)
+{
+    return &queue_at(&fx->fsm->queues, queue_table_find(&fx->fsm->queues, name))->settings;
+}
+
+TEST(a_dump_and_a_load_keep_every_setting_of_a_queue)
+{
+    struct fixture *from = fixture_new(NULL);
+    const struct slice name = slice_text("limited");
+    struct kth_queue_settings after;
+    struct field_error error;
+    struct json_out out;
+    struct buffer line;
+    buffer_init(&line, KTH_COMMAND_BYTES_MAX);
+    every_record_make(from);
+    struct kth_queue_settings before = *settings_of(from, name);
+    before.paused = 1;
+    json_out_init(&out, &line);
+    json_open_object(&out);
+    queue_dump_add_line(&out, name, &before);
+    json_close_object(&out);
+    assert_true(queue_dump_read(buffer_slice(&line), &after, &error));
+#define X(width, field, mask)                                          \
+    if (before.field == 0) fail_msg("the queue does not use " #field); \
+    assert_int_equal(after.field, before.field);
+    KTH_QUEUE_FIELDS(X)
+#undef X
+    assert_memory_equal(&after, &before, sizeof(after));
+    buffer_release(&line);
+    fixture_free(from);
+}
+
+/* Stores a paused schedule that uses every field, and whose unique key has a namespace. */
+static void add_schedule(struct fixture *fx, struct slice name)
+{
+    static const uint8_t zeros[2 * PAYLOAD_PACK_MIN];
+    uint8_t packed[sizeof(zeros)];
+    struct buffer options;
+    struct buffer job;
+    buffer_init(&options, KTH_OPTIONS_MAX);
+    buffer_init(&job, KTH_COMMAND_BYTES_MAX);
+    job_option_put(&options, JOB_OPTION_TAGS, slice_text("\1t"));
+    job_option_put(&options, JOB_OPTION_META, slice_text("\xff"));
+    job_unique_put(&options, &(struct job_unique){
+                                 .key = slice_text("k"), .until = KTH_UNIQUE_DONE, .replace = 1});
+    job_option_put(&options, JOB_OPTION_NAMESPACE, slice_text("shop.*"));
+    const struct job_spec spec = {
+        .queue = slice_text("shop.pay"),
+        .worker = slice_text("w"),
+        .args = slice_of(packed, payload_pack(slice_of(zeros, sizeof(zeros)), packed)),
+        .args_raw = sizeof(zeros),
+        .options = buffer_slice(&options),
+        .priority = 2,
+        .max_attempts = 3,
+        .lease_ms = 4000,
+    };
+    schedule_job_encode(&job, &spec);
+    const struct command_schedule_set set = {.name = name,
+                                             .cron = slice_text("0 3 * * *"),
+                                             .zone = slice_text("Europe/Berlin"),
+                                             .missed = SCHEDULE_MISSED_ALL,
+                                             .overlap = SCHEDULE_OVERLAP_SKIP,
+                                             .job = buffer_slice(&job)};
+    command_encode_schedule_set(fx_next(fx), &set);
+    assert_int_equal(fx_apply(fx), KTH_OK);
+    command_encode_schedule_name(fx_next(fx), COMMAND_SCHEDULE_PAUSE, name);
+    assert_int_equal(fx_apply(fx), KTH_OK);
+    buffer_release(&job);
+    buffer_release(&options);
+}
+
+static void dump_schedule(struct fixture *from, struct slice name, struct buffer *line)
+{
+    struct schedule_row row;
+    struct reader reader;
+    struct slice body;
+    struct json_out out;
+    command_encode_query_whole_schedule(fx_query(from), name);
+    assert_int_equal(fx_ask(from, &body), KTH_OK);
+    reader_init(&reader, body);
+    assert_true(schedule_row_next(&reader, &row));
+    json_out_init(&out, line);
+    json_open_object(&out);
+    schedule_dump_add_line(&out, &row);
+    json_close_object(&out);
+}
+
+static const struct schedule *schedule_of(const struct fixture *fx, struct slice name)
+{
+    return schedule_at(&fx->fsm->schedules, schedule_table_find(&fx->fsm->schedules, name));
+}
+
+static void compare_field(const char *name, bool is_carried, uint64_t before, uint64_t after)
+{
+    if (is_carried && before == 0) fail_msg("the schedule does not use %s", name);
+    if (is_carried && before != after) fail_msg("a dump and a load change %s", name);
+}
+
+TEST(a_dump_and_a_load_keep_every_carried_item_of_a_schedule)
+{
+    struct fixture *from = fixture_new(NULL);
+    struct fixture *to = fixture_new(NULL);
+    const struct slice name = slice_text("nightly");
+    struct schedule_import import;
+    struct field_error error;
+    struct buffer line;
+    buffer_init(&line, KTH_COMMAND_BYTES_MAX);
+    raise_level(from);
+    add_schedule(from, name);
+    dump_schedule(from, name, &line);
+    assert_true(schedule_import_read(buffer_slice(&line), &import, &error));
+
+    /* A cluster below feature level 3 accepts only the fallback. */
+    buffer_put(fx_next(to), import.set.data, import.set.size);
+    assert_int_equal(fx_apply(to), KTH_ERR_VERSION);
+    apply_command(to, &import.fallback);
+    fixture_free(to);
+
+    to = fixture_new(NULL);
+    raise_level(to);
+    apply_command(to, &import.set);
+    apply_command(to, &import.pause);
+    const struct schedule *before = schedule_of(from, name);
+    const struct schedule *after = schedule_of(to, name);
+#define X(width, field) compare_field(#field, DUMP_SCHEDULE_##field, before->field, after->field);
+    SCHEDULE_FIELDS(X)
+#undef X
+    assert_true(slice_equal(blob_slice(before->text), blob_slice(after->text)));
+    schedule_import_release(&import);
     buffer_release(&line);
     fixture_free(from);
     fixture_free(to);
