@@ -43,20 +43,21 @@ static enum kth_status check_source(struct load *load, uint64_t source)
 {
     if (source == 0 && load->split_cluster_id != 0 && load->split_at_ms == 0 && !load->unnamed) {
         load->unnamed = true;
-        cli_message("warning: the dump does not name its cluster, so it is loaded, not merged. If "
-                    "it comes from the cluster that this one replaced, finished jobs may run "
-                    "again; dump that cluster with this release instead");
+        cli_message("warning: the dump has no cluster id, so its jobs are loaded without a merge. "
+                    "If the dump is from the old cluster of a forced recovery, finished jobs may "
+                    "run again. To avoid that, dump the old cluster with this release of the CLI");
     }
     if (source == 0 || is_merge(load, source)) return KTH_OK;
     if (!cluster_id_is_after(pin_get(load->cli->client), source)) return KTH_OK;
     if (load->cannot_import != NULL) {
-        cli_message("cannot merge the dump of the cluster that this one replaced in a forced "
-                    "recovery, because %s",
+        cli_message("the dump is from the old cluster of a forced recovery, and cannot be merged, "
+                    "because %s",
                     load->cannot_import);
     } else {
-        cli_message("cannot merge the dump: this cluster replaced the dumped cluster in a forced "
-                    "recovery, but has no record of when. Add --split-at TIME, with the time of "
-                    "the last change that `kathikond --force-new-cluster` printed");
+        cli_message("cannot merge the dump: it is from the old cluster of a forced recovery, and "
+                    "this cluster does not know when the two clusters split. Add --split-at TIME, "
+                    "where TIME is the time of the last change, as printed by `kathikond "
+                    "--force-new-cluster`");
     }
     return KTH_ERR_REFUSED;
 }
@@ -243,8 +244,8 @@ static const struct cli_flag flags[] = {
     {"jobs-only", .help = "import only jobs, not queue settings or schedules"},
     {"finished", .help = "import completed, cancelled and discarded jobs too"},
     {"dry-run", .help = "report what would happen to the jobs, but change nothing"},
-    {"run", .help = "in a merge, run the jobs that would otherwise be held"},
-    {"split-at", "TIME", "merge, and treat the jobs enqueued from TIME on as new",
+    {"run", .help = "in a merge, do not cancel jobs that may already have run"},
+    {"split-at", "TIME", "merge only the jobs that were enqueued at or after TIME",
      .time_ms = &the_load.split_at_ms},
     CLI_FLAGS_END};
 
@@ -284,7 +285,8 @@ const struct cli_command command_cluster_load = {
     "import the output of `cluster dump` (- for stdin)\n"
     "Jobs keep their ids, so it is safe to run the command again after an error. Finished jobs\n"
     "are skipped unless you add --finished.\n\n"
-    "A dump of the cluster that this one replaced in a forced recovery is merged: only the jobs\n"
-    "that were enqueued after the two clusters split are imported, finished or not. A job that\n"
-    "this cluster may have run already is held, which means that it is imported as cancelled.\n",
+    "After a forced recovery, loading a dump of the old cluster performs a merge. A merge imports\n"
+    "only the jobs that were enqueued after the two clusters split, including finished jobs. If\n"
+    "the new cluster may already have run an unfinished job, the merge imports that job as\n"
+    "cancelled, and reports it as `held`.\n",
     flags, load_run};

@@ -93,7 +93,8 @@ static int keep_as_standby(const struct cli *cli, uint64_t id, bool added)
     bool changed = false;
     enum kth_status status = kth_cluster_role(cli->client, id, false, &changed);
     if (status != KTH_OK) {
-        cli_message("node %" PRIu64 " is a member, but may become a voter; repeat this command",
+        cli_message("node %" PRIu64 " was added, but could not be made a standby; repeat this "
+                    "command, or the node may become a voter",
                     id);
     }
     changed = changed || added;

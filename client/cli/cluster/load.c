@@ -77,17 +77,18 @@ void load_count(struct load *load, const struct kth_id *id, enum import_outcome 
                     job, is, job);
         break;
     case IMPORT_HELD:
-        cli_message("job %s %s held: this cluster may have run it or a dependency already, and "
-                    "removed that job since; to run it, use `kathikon retry %s`",
+        cli_message("job %s %s held (loaded as cancelled), because this cluster may already have "
+                    "run and removed the job or one of its dependencies; to run the job, use "
+                    "`kathikon retry %s`",
                     job, is, job);
         break;
     case IMPORT_OTHER_CONTENT:
-        cli_message("job %s %s skipped, because a different job has its id in this cluster", job,
-                    is);
+        cli_message("job %s %s skipped, because this cluster has a different job with the same id",
+                    job, is);
         break;
     case IMPORT_OTHER_END:
-        cli_message("job %s finished or was retried in the old cluster, but keeps the different "
-                    "state that it has in this cluster",
+        cli_message("job %s finished or was retried in the old cluster, so its state differs "
+                    "between the clusters; this cluster's copy of the job is unchanged",
                     job);
         break;
     case IMPORT_FORGOTTEN_RETRIED:

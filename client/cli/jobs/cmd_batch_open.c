@@ -60,7 +60,7 @@ static bool duplicates_parse(const char *text)
 
 /* `batch open` has all of these flags except the first. */
 static const struct cli_flag flags[] = {
-    {"duplicates", "RULE", "what a job whose unique key is held causes (default: warn)",
+    {"duplicates", "RULE", "what to do if a job's unique key is in use (default: warn)",
      "warn|error", .take = duplicates_parse},
     {"then", "WORKER", "when the batch finishes, enqueue a callback job with this task name",
      .text = &given.job.worker},

@@ -221,9 +221,10 @@ static void check_member_addresses(struct replica *r, const struct members *conf
         if (known == NULL || strcmp(known->address, wanted->address) == 0) continue;
         replica_log_event(r, 1,
                           "event=members_differ peer=%llu configured=%.64s used=%.64s text=\"the "
-                          "members setting is ignored after the first start, and differs from the "
-                          "cluster. Move one node with kathikon cluster replace. If a majority "
-                          "has moved, follow the runbook for a lost majority\"",
+                          "members setting is ignored after the first start, but it has a "
+                          "different address for this peer. To change one node's address, use "
+                          "kathikon cluster replace. If a majority of the nodes have new "
+                          "addresses, follow the runbook for a lost majority\"",
                           (unsigned long long)wanted->id, wanted->address, known->address);
     }
 }
