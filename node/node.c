@@ -63,6 +63,7 @@ static void on_prepare(uv_prepare_t *prepare)
         peers_hello_changed(node->peers);
     }
     backups_run(&node->service.backups, node->replica, now.mono_ms);
+    certificate_watch_run(node, now);
     history_sampler_run(&node->sampler, &node->service, now);
     node_health_run(&node->health, node->log, now.mono_ms);
     vitals_run(&node->vitals, node->replica, node->disk, now.mono_ms);
@@ -78,16 +79,6 @@ static void on_prepare(uv_prepare_t *prepare)
 
 /* ---- Signals ---- */
 
-static void reload_tls(struct node *node)
-{
-    struct error err;
-    if (tls_reload(node->tls, &err) == KTH_OK) {
-        log_write(node->log, LOG_LEVEL_INFO, "node", "event=certificates_read");
-    } else {
-        node_log(node, LOG_LEVEL_ERROR, "event=certificates_kept", err.text);
-    }
-}
-
 static void reload_audit(struct node *node)
 {
     struct error err;
@@ -100,8 +91,7 @@ static void reload(struct node *node)
     (void)sd_notifyf(0, "RELOADING=1\nMONOTONIC_USEC=%llu",
                      (unsigned long long)(uv_hrtime() / 1000));
     node->on_reload();
-    if (node->tls != NULL) reload_tls(node);
-    if (node->http != NULL) http_thread_reload(node->http);
+    if (node->tls != NULL) certificate_watch_reload(node);
     if (node->service.audit != NULL) reload_audit(node);
     (void)sd_notify(0, "READY=1");
 }

@@ -3,6 +3,7 @@
 #ifndef KTH_NODE_NODE_INTERNAL_H
 #define KTH_NODE_NODE_INTERNAL_H
 
+#include "node/certificate_watch.h"
 #include "node/cron/calendar.h"
 #include "node/group_commit.h"
 #include "node/http_thread.h"
@@ -44,7 +45,8 @@ struct node {
     struct disk_uv *disk;
     struct peers *peers;
     struct tls *tls; /* NULL without TLS. */
-    bool is_local;   /* The client port listens on loopback only. */
+    struct certificate_watch certificates;
+    bool is_local; /* The client port listens on loopback only. */
     struct schedule_planner *calendar;
     struct replica *replica;
     struct node_service service;

@@ -51,10 +51,12 @@ export const rules = {
   KathikonScheduleDeferred: {for_ms: 5 * MINUTE, limit: 0, within_ms: 10 * MINUTE, find: (facts, {limit}, grown) =>
     grown("schedules_deferred_total").by > limit && {fix: open("Schedules"),
       words: "A schedule cannot run because the leader has no data for its time zone. Install tzdata on the leader."}},
-  KathikonTokenEnds: {limit: 604800, find: ({metrics, now_ms}, {limit}) => {
-    const end_s = one(metrics, "token_end_time_seconds");
-    return end_s > 0 && end_s - now_ms / 1000 < limit && {fix: open("Users"), words: "An access token expires within a week."};
-  }},
+  KathikonTokenEnds: {limit: 604800, find: (facts, {limit}) => ends_within(facts, "token_end_time_seconds", limit) &&
+    {fix: open("Users"), words: "An access token expires within a week."}},
+  KathikonCertificateEnds: {limit: 1209600, find: (facts, {limit}) => ends_within(facts, "certificate_end_time_seconds", limit) &&
+    {words: "This node's TLS certificate expires within 14 days. Replace the certificate and key files."}},
+  KathikonCaEnds: {limit: 2592000, find: (facts, {limit}) => ends_within(facts, "ca_end_time_seconds", limit) &&
+    {words: "The cluster's CA certificate expires within 30 days. Rotate the CA."}},
   KathikonUpgradeNotFinished: {severity: "info", for_ms: 7 * 24 * 60 * MINUTE, find: ({metrics, cluster}) =>
     one(metrics, "feature_level_possible") > cluster.level && {words: "All nodes support a higher feature level. Run kathikon cluster upgrade to enable it."}},
   // The remaining rules have no matching alert.
@@ -271,4 +273,10 @@ function slow_disk({metrics}, {limit}, grown) {
   const bucket = all(metrics, "log_write_seconds_bucket").find(({labels}) => by(labels.le) >= 0.99 * by("+Inf"));
   return by("+Inf") >= 100 && Number(bucket.labels.le.replace("+Inf", "Infinity")) > limit &&
     {words: "This node's disk is slow: more than 1% of log writes take over 100 ms, which delays requests."};
+}
+
+// Returns true if the metric `name` holds a Unix time that is less than `limit_s` seconds away.
+function ends_within({metrics, now_ms}, name, limit_s) {
+  const end_s = one(metrics, name);
+  return end_s > 0 && end_s - now_ms / 1000 < limit_s;
 }

@@ -137,6 +137,18 @@ groups:
         annotations:
           summary: "An access token expires in {{ $value | humanizeDuration }}"
           description: "Run kathikon users to find the token, and replace it. See docs/runbooks/tokens.md."
+      - alert: KathikonCertificateEnds
+        expr: (kathikon_certificate_end_time_seconds > 0) - time() < 1209600
+        labels: {severity: warning}
+        annotations:
+          summary: "The TLS certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
+          description: "Replace the certificate and key files. See docs/operations/tls.md."
+      - alert: KathikonCaEnds
+        expr: min(kathikon_ca_end_time_seconds > 0) - time() < 2592000
+        labels: {severity: warning}
+        annotations:
+          summary: "The cluster's CA certificate expires in {{ $value | humanizeDuration }}"
+          description: "Rotate the CA on all nodes and clients. See docs/operations/tls.md."
       - alert: KathikonUpgradeNotFinished
         expr: max(kathikon_feature_level_possible) > max(kathikon_feature_level)
         for: 7d

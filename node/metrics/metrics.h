@@ -89,6 +89,10 @@
       "Connections per user. Unauthenticated clients count as anonymous.")                         \
     X(TOKEN_END, "token_end_time_seconds", "gauge",                                                \
       "Unix time when the next access token expires, or 0 if none expires.")                       \
+    X(CERTIFICATE_END, "certificate_end_time_seconds", "gauge",                                    \
+      "Unix time when this node's TLS certificate expires, or 0 without TLS.")                     \
+    X(CA_END, "ca_end_time_seconds", "gauge",                                                      \
+      "Unix time when the CA of this node's certificate expires, or 0 without TLS.")               \
     X(FORWARDS, "client_requests_forwarded", "gauge",                                              \
       "In-flight requests that this node has forwarded to the leader.")                            \
     X(MEMORY, "process_resident_memory_bytes", "gauge", "Resident memory size.")                   \

@@ -125,6 +125,8 @@ static void collect_users(struct node_health *health, struct metrics *m)
 {
     const struct node_service *service = health->service;
     const struct fsm *fsm = service->replica == NULL ? NULL : replica_state(service->replica);
+    m->numbers[METRIC_CERTIFICATE_END] = health->expiry.cert.until_ms;
+    m->numbers[METRIC_CA_END] = health->expiry.ca.until_ms;
     m->user_count = user_metrics_collect(&service->access, m->users, METRICS_USERS_MAX);
     if (fsm == NULL) return;
     m->numbers[METRIC_TOKEN_END] = user_metrics_first_expiry_ms(&health->tokens, fsm, m->now_ms);

@@ -26,6 +26,7 @@ struct node_health {
     enum readiness logged; /* The state that was logged last. */
     uint64_t check_ms;     /* Monotonic time of the next check for the log. */
     struct token_expiry_cache tokens;
+    struct tls_expiry expiry; /* All 0 without TLS. */
 };
 
 /* Logs the node's readiness if it has changed. Call this at the end of every event-loop

@@ -232,7 +232,14 @@ static void set_broken(struct dial *dial)
 {
     if (errno == EPROTO && dial->secure != NULL) {
         dial->misconfigured = true;
-        (void)snprintf(dial->why, sizeof dial->why, "%.255s", dial->secure->err.text);
+        if (dial->secure->stale.status == KTH_OK) {
+            (void)snprintf(dial->why, sizeof dial->why, "%.255s", dial->secure->err.text);
+        } else {
+            (void)snprintf(
+                dial->why, sizeof dial->why,
+                "TLS failed with the old certificates, and the new files are invalid: %.180s",
+                dial->secure->stale.text);
+        }
         return;
     }
     set_why(dial, "connection lost", errno);

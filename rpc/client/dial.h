@@ -45,8 +45,8 @@ struct dial {
     struct tls_socket *secure;
     struct protocol protocol;
     /* The owner sets the remaining fields, and dial_close() preserves them. */
-    const char *program;   /* The client software, for the node's logs. */
-    const struct tls *tls; /* NULL: plain TCP. */
+    const char *program; /* The client software, for the node's logs. */
+    struct tls *tls;     /* NULL: plain TCP. */
     /* Fetches the access token for this connection's hello. Leaves @token_out empty for an
      * anonymous client. On failure, sets @err and returns false, which aborts the connection. NULL:
      * always anonymous. */

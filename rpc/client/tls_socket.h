@@ -16,12 +16,13 @@ struct tls_socket {
     size_t plain_size; /* Decrypted bytes in `plain`. */
     size_t plain_taken;
     uint8_t plain[TLS_SOCKET_READ_BYTES + TLS_PLAIN_EXTRA];
-    struct error err; /* The TLS error, after a call fails with EPROTO. */
+    struct error err;   /* The TLS error, after a call fails with EPROTO. */
+    struct error stale; /* Why changed certificate files were rejected, if they were. */
 };
 
-/* Creates a client session that accepts only certificates signed by the CA in @tls. Returns NULL if
- * memory runs out. */
-struct tls_socket *tls_socket_new(const struct tls *tls);
+/* Creates a client session that accepts only certificates signed by the CA in @tls. Rereads the
+ * certificate files if they have changed. Returns NULL if memory runs out. */
+struct tls_socket *tls_socket_new(struct tls *tls);
 void tls_socket_free(struct tls_socket *secure); /* Accepts NULL. */
 
 /* Return the number of bytes transferred, 0 at the end of the stream, or -1 with errno set.

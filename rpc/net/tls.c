@@ -1,41 +1,22 @@
 #include "rpc/net/tls.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <gnutls/gnutls.h>
 #include <gnutls/x509.h>
-#include <inttypes.h>
 #include <poll.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
-#include <unistd.h>
 
 #include "raft_fsm/base/assert.h"
 #include "raft_fsm/base/buffer.h"
 #include "raft_fsm/base/bytes.h"
+#include "rpc/net/tls_internal.h"
 
-#define PRIORITIES "NORMAL:-VERS-ALL:+VERS-TLS1.3"
 /* Limit on buffered ciphertext. A stream encrypts far less than this at once. */
 #define OUT_MAX (64u * 1024 * 1024)
-
-/* The certificates and key, as loaded from the files. They are reference-counted, so existing
- * sessions keep their credentials after tls_reload(). */
-struct tls_keys {
-    gnutls_certificate_credentials_t credentials;
-    atomic_uint uses;
-};
-
-struct tls {
-    gnutls_priority_t priorities;
-    struct tls_keys *keys;
-    char *ca;
-    char *cert; /* NULL if there is no certificate. */
-    char *key;
-    char name[TLS_NODE_NAME_MAX]; /* Required certificate name; empty accepts any. */
-};
 
 struct tls_session {
     gnutls_session_t gnutls;
@@ -49,166 +30,6 @@ struct tls_session {
     gnutls_typed_vdata_st wanted[2]; /* Requirements on the peer's certificate. */
     unsigned wanted_count;
 };
-
-static enum kth_status tls_error(struct error *err, enum kth_status status, const char *what,
-                                 int code)
-{
-    return error_set(err, status, "%s: %s", what, gnutls_strerror(code));
-}
-
-/* ---- Certificates ---- */
-
-void tls_keys_release(struct tls_keys *keys)
-{
-    if (keys == NULL || atomic_fetch_sub(&keys->uses, 1) > 1) return;
-    gnutls_certificate_free_credentials(keys->credentials);
-    free(keys);
-}
-
-/* Checks that @path is readable. GnuTLS reports every file error the same way, without the
- * cause. */
-static enum kth_status try_to_read(const char *path, struct error *err)
-{
-    char byte;
-    int fd = open(path, O_RDONLY | O_CLOEXEC);
-    int code = fd < 0 || read(fd, &byte, 1) < 0 ? errno : 0;
-    if (fd >= 0) (void)close(fd);
-    if (code == 0) return KTH_OK;
-    (void)error_unreadable(err, code, path);
-    err->status = KTH_ERR_INVALID;
-    return KTH_ERR_INVALID;
-}
-
-static enum kth_status read_files(gnutls_certificate_credentials_t credentials,
-                                  const struct tls *tls, struct error *err)
-{
-    enum kth_status status = try_to_read(tls->ca, err);
-    if (status == KTH_OK && tls->cert != NULL) status = try_to_read(tls->cert, err);
-    if (status == KTH_OK && tls->key != NULL) status = try_to_read(tls->key, err);
-    if (status != KTH_OK) return status;
-    int count = gnutls_certificate_set_x509_trust_file(credentials, tls->ca, GNUTLS_X509_FMT_PEM);
-    if (count <= 0) {
-        return error_set(err, KTH_ERR_INVALID, "cannot read the CA certificate '%.120s': %s",
-                         tls->ca,
-                         count == 0 ? "the file contains no certificate" : gnutls_strerror(count));
-    }
-    if (tls->cert == NULL) return KTH_OK;
-    int code =
-        gnutls_certificate_set_x509_key_file(credentials, tls->cert, tls->key, GNUTLS_X509_FMT_PEM);
-    if (code < 0) {
-        return error_set(err, KTH_ERR_INVALID,
-                         "cannot use certificate '%.80s' with key '%.80s': %s", tls->cert, tls->key,
-                         gnutls_strerror(code));
-    }
-    return KTH_OK;
-}
-
-/* Verifies this node's certificate as its peers would. Otherwise the operator would learn of a bad
- * certificate only after the node had dropped out of the cluster. */
-static enum kth_status verify_own_certificate(gnutls_certificate_credentials_t credentials,
-                                              const struct tls *tls, unsigned flags,
-                                              struct error *err)
-{
-    gnutls_x509_trust_list_t trusted;
-    gnutls_x509_crt_t *chain = NULL;
-    unsigned count = 0;
-    unsigned problems = 0;
-    gnutls_datum_t description = {.data = NULL};
-    char purpose[] = GNUTLS_KP_TLS_WWW_SERVER;
-    char name[TLS_NODE_NAME_MAX];
-    (void)snprintf(name, sizeof name, "%s", tls->name);
-    gnutls_typed_vdata_st wanted[] = {
-        {.type = GNUTLS_DT_KEY_PURPOSE_OID, .data = (unsigned char *)purpose},
-        {.type = GNUTLS_DT_DNS_HOSTNAME, .data = (unsigned char *)name},
-    };
-    gnutls_certificate_get_trust_list(credentials, &trusted);
-    int code = gnutls_certificate_get_x509_crt(credentials, 0, &chain, &count);
-    if (code < 0) return tls_error(err, KTH_ERR_NOMEM, "cannot inspect the certificate", code);
-    code = gnutls_x509_trust_list_verify_crt2(trusted, chain, count, wanted, 2, flags, &problems,
-                                              NULL);
-    for (unsigned i = 0; i < count; i++) {
-        gnutls_x509_crt_deinit(chain[i]);
-    }
-    gnutls_free(chain);
-    if (code == 0 && problems == 0) return KTH_OK;
-    (void)gnutls_certificate_verification_status_print(problems, GNUTLS_CRT_X509, &description, 0);
-    (void)error_set(err, KTH_ERR_INVALID, "'%.80s' is not a valid certificate for %s: %s",
-                    tls->cert, tls->name,
-                    description.data == NULL ? "" : (const char *)description.data);
-    gnutls_free(description.data);
-    return KTH_ERR_INVALID;
-}
-
-static enum kth_status keys_read(struct tls *tls, unsigned flags, struct error *err)
-{
-    struct tls_keys *keys = calloc(1, sizeof *keys);
-    if (keys == NULL || gnutls_certificate_allocate_credentials(&keys->credentials) != 0) {
-        free(keys);
-        return error_set(err, KTH_ERR_NOMEM, "out of memory while loading certificates");
-    }
-    atomic_init(&keys->uses, 1);
-    enum kth_status status = read_files(keys->credentials, tls, err);
-    if (status == KTH_OK && tls->name[0] != '\0') {
-        status = verify_own_certificate(keys->credentials, tls, flags, err);
-    }
-    if (status != KTH_OK) {
-        tls_keys_release(keys);
-        return status;
-    }
-    tls_keys_release(tls->keys);
-    tls->keys = keys;
-    return KTH_OK;
-}
-
-enum kth_status tls_reload(struct tls *tls, struct error *err)
-{
-    return keys_read(tls, 0, err);
-}
-
-enum kth_status tls_new(const struct tls_files *files, struct tls **tls_out, struct error *err)
-{
-    KTH_ASSERT(files->ca != NULL);
-    KTH_ASSERT((files->cert == NULL) == (files->key == NULL));
-    struct tls *tls = calloc(1, sizeof *tls);
-    if (tls == NULL) {
-        return error_set(err, KTH_ERR_NOMEM, "out of memory while loading certificates");
-    }
-    tls->ca = strdup(files->ca);
-    if (files->cert != NULL) {
-        tls->cert = strdup(files->cert);
-        tls->key = strdup(files->key);
-    }
-    enum kth_status status = KTH_OK;
-    if (tls->ca == NULL || (files->cert != NULL && (tls->cert == NULL || tls->key == NULL)) ||
-        gnutls_priority_init(&tls->priorities, PRIORITIES, NULL) != 0) {
-        (void)error_set(err, KTH_ERR_NOMEM, "out of memory while setting up TLS");
-        status = KTH_ERR_NOMEM;
-    }
-    if (files->name != NULL) (void)snprintf(tls->name, sizeof tls->name, "%s", files->name);
-    if (status == KTH_OK) status = keys_read(tls, GNUTLS_VERIFY_DISABLE_TIME_CHECKS, err);
-    if (status != KTH_OK) {
-        tls_free(tls);
-        return status;
-    }
-    *tls_out = tls;
-    return KTH_OK;
-}
-
-void tls_free(struct tls *tls)
-{
-    if (tls == NULL) return;
-    if (tls->priorities != NULL) gnutls_priority_deinit(tls->priorities);
-    tls_keys_release(tls->keys);
-    free(tls->ca);
-    free(tls->cert);
-    free(tls->key);
-    free(tls);
-}
-
-void tls_node_name(uint64_t id, char name[TLS_NODE_NAME_MAX])
-{
-    (void)snprintf(name, TLS_NODE_NAME_MAX, "node-%" PRIu64 ".kathikon", id);
-}
 
 /* ---- In-memory transport for GnuTLS ---- */
 
@@ -367,6 +188,16 @@ struct tls_session *tls_session_new(const struct tls *tls, enum tls_role role,
         tls_session_free(session);
         return NULL;
     }
+    return session;
+}
+
+struct tls_session *tls_client_session_new(struct tls *tls, struct error *stale_out)
+{
+    (void)pthread_mutex_lock(&tls->lock);
+    (void)tls_refresh(tls);
+    *stale_out = tls->rejection;
+    struct tls_session *session = tls_session_new(tls, TLS_CLIENT, NULL);
+    (void)pthread_mutex_unlock(&tls->lock);
     return session;
 }
 

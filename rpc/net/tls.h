@@ -11,7 +11,7 @@
  * cannot impersonate another.
  *
  * Only one thread may use a session. Threads may share a `struct tls`, but no other thread may use
- * it during tls_reload(). */
+ * it during tls_reload() or tls_refresh(). */
 #ifndef KTH_RPC_NET_TLS_H
 #define KTH_RPC_NET_TLS_H
 
@@ -46,6 +46,33 @@ void tls_free(struct tls *tls); /* Accepts NULL. Free all sessions first. */
  * wrong just after boot. */
 enum kth_status tls_reload(struct tls *tls, struct error *err);
 
+enum tls_change {
+    TLS_UNCHANGED,
+    TLS_RELOADED,
+    TLS_REJECTED, /* The files have changed, but the old certificates stay in use. */
+};
+
+/* Calls tls_reload() if a file has changed or the previous reload failed. A retry can succeed
+ * because a certificate may not have been valid yet. Returns TLS_REJECTED only once per change. */
+enum tls_change tls_refresh(struct tls *tls);
+
+/* Returns why the latest reload failed, or "" if it succeeded. */
+const char *tls_rejection(const struct tls *tls);
+
+/* A validity period in Unix time. Both fields are 0 if the period is unknown. */
+struct tls_validity {
+    uint64_t from_ms;
+    uint64_t until_ms;
+};
+
+struct tls_expiry {
+    struct tls_validity cert; /* The certificate of this side's chain that expires first. */
+    struct tls_validity ca;   /* The CA that issued that chain. */
+};
+
+/* Returns the validity of the certificates in use. */
+struct tls_expiry tls_expiry(const struct tls *tls);
+
 enum tls_role {
     TLS_CLIENT,        /* Requires a server certificate from the CA. */
     TLS_SERVER,        /* Also accepts clients without a certificate. */
@@ -60,6 +87,11 @@ struct tls_session;
 struct tls_session *tls_session_new(const struct tls *tls, enum tls_role role,
                                     const char *peer_name);
 void tls_session_free(struct tls_session *session); /* Accepts NULL. */
+
+/* Calls tls_refresh(), and creates a TLS_CLIENT session that accepts any certificate from the CA.
+ * Sets @stale_out to the reason why the current files are not in use, or to KTH_OK. Several threads
+ * may call this function at once, provided that they use @tls in no other way. */
+struct tls_session *tls_client_session_new(struct tls *tls, struct error *stale_out);
 
 /* Processes bytes from the peer and writes the plaintext to @plain, which must hold TLS_PLAIN_EXTRA
  * bytes more than @data. Pass empty @data to start the handshake.

@@ -68,7 +68,8 @@ struct kth_client_options {
     /* Paths of PEM files. tls_ca is the certificate of the cluster's certificate authority (CA). If
      * it is set, connections use TLS and nodes must present certificates signed by that CA.
      * tls_cert and tls_key identify the client to nodes that require client certificates. NULL: the
-     * KATHIKON_TLS_CA, KATHIKON_TLS_CERT and KATHIKON_TLS_KEY environment variables, if set. */
+     * KATHIKON_TLS_CA, KATHIKON_TLS_CERT and KATHIKON_TLS_KEY environment variables, if set. A new
+     * connection rereads the files if they have changed. */
     const char *tls_ca;
     const char *tls_cert;
     const char *tls_key;

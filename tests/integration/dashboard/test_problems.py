@@ -58,6 +58,8 @@ RULES = (
     ("KathikonClocksApart 2", 'kathikon_member_clock_ahead_seconds{member="2"} -1', 'kathikon_member_clock_ahead_seconds{member="2"} -1.1'),
     ("KathikonScheduleDeferred", "kathikon_schedules_deferred_total 0", "kathikon_schedules_deferred_total 1"),
     ("KathikonTokenEnds", f"kathikon_token_end_time_seconds {NOW // 1000 + 604800}", f"kathikon_token_end_time_seconds {NOW // 1000 + 604799}"),
+    ("KathikonCertificateEnds", *(f"kathikon_certificate_end_time_seconds {NOW // 1000 + left}" for left in (1209600, 1209599))),
+    ("KathikonCaEnds", *(f"kathikon_ca_end_time_seconds {NOW // 1000 + left}" for left in (2592000, 2591999))),
     ("KathikonUpgradeNotFinished", "kathikon_feature_level_possible 2", "kathikon_feature_level_possible 3"),
     ("Failing w", {"history": history(failed=10)}, {"history": history(failed=11)}),
     ("Held q", {"queues": [queue()]}, {"queues": [queue(paused=True)]}),

@@ -120,10 +120,12 @@ is_replaced() {
 is_replaced || fail 'the node shows a certificate that is not its own'
 rm "$certs/node-3.crt"
 deploy/tls/make-certs "$certs" node 3 >/dev/null
-is_replaced && fail 'how can it know?'
-kill -HUP "${nodes[3]}"
 within 10 is_replaced || fail 'the new certificate is not shown'
 within 10 code /healthz 200 || fail 'a probe after the reload'
+code /metrics 200 --cert "$certs/mailer.crt" --key "$certs/mailer.key" || fail 'no metrics after the reload'
+expiry() { date -d "$(openssl x509 -noout -enddate -in "$1" | cut -d= -f2)" +%s; }
+expect_text "$scratch/page.txt" "kathikon_certificate_end_time_seconds $(expiry "$certs/node-3.crt")"
+expect_text "$scratch/page.txt" "kathikon_ca_end_time_seconds $(expiry "$certs/ca.crt")"
 passed 'monitoring under TLS, for clients alone if so set'
 
 # ---- Other certificates while the node runs ----
@@ -133,13 +135,13 @@ kill -HUP "${nodes[1]}"
 within 10 contains "$scratch/log1" event=certificates_kept || fail 'a bad key was not told of'
 mv "$certs/node-1.kept" "$certs/node-1.key"
 cp -a "$certs" "$scratch/kept"
-kept() { [ "$(grep -c event=certificates_kept "$scratch/log1")" = "$1" ]; }
+# Prints how often node 1 has logged the event $1.
+events() { grep -c "event=$1" "$scratch/log1"; }
+more_than() { [ "$(events "$1")" -gt "$2" ]; }
 cp "$certs/node-2.crt" "$certs/node-1.crt" && cp "$certs/node-2.key" "$certs/node-1.key"
-kill -HUP "${nodes[1]}"
-within 10 kept 2 || fail 'the certificate of another node is taken'
+within 10 contains "$scratch/log1" 'name in the certificate does not match' || fail 'the certificate of another node is taken'
 cp "$scratch/other/node-1.crt" "$scratch/other/node-1.key" "$certs/"
-kill -HUP "${nodes[1]}"
-within 10 kept 3 || fail 'the certificate of another authority is taken'
+within 10 grep -qE 'issuer is unknown|signature in the certificate is invalid' "$scratch/log1" || fail 'the certificate of another CA is taken'
 grep -q 'is not a valid certificate for node-1.kathikon' "$scratch/log1" || fail 'nobody says what is wrong'
 "$kathikond" --data "$scratch/x" --listen_client 127.0.0.1:1 --listen_peer 127.0.0.1:2 --tls_ca "$certs/ca.crt" --tls_cert "$certs/node-1.crt" \
   --tls_key "$certs/node-1.key" --check-config >/dev/null 2>"$scratch/out" && fail 'a node would refuse to start, and the check does not'
@@ -152,6 +154,12 @@ check_fails() {
 }
 within 10 check_fails || fail 'an expired certificate passes the check' # it is valid for the rest of this second
 expect_text "$scratch/out" 'expired'
+pick_port
+env "$mark=1" "$kathikond" --data "$scratch/lone" --listen_client "127.0.0.1:$port" --tls_ca "$certs/ca.crt" \
+  --tls_cert "$certs/node-1.crt" --tls_key "$certs/node-1.key" 2>"$scratch/lone.log" &
+lone=$!
+within 10 contains "$scratch/lone.log" 'event=certificate_expired setting=tls_cert' || fail 'an expired certificate is not logged'
+kill "$lone" && wait "$lone"
 cp "$scratch/kept/node-1.crt" "$scratch/kept/node-1.key" "$certs/"
 
 # Root can read every file, but the owner of the data directory cannot.
@@ -173,8 +181,9 @@ expect_text "$scratch/out" "user $user has no permission to read '$certs/node-1.
 chown "$user" "$certs/node-1.key" && chmod 400 "$certs/node-1.key"
 check_home || fail "the owner may not read the key: $(cat "$scratch/out")"
 passed 'a check reads the files as the service does'
+before=$(events certificates_read)
 kill -HUP "${nodes[1]}"
-within 10 contains "$scratch/log1" event=certificates_read || fail 'the certificates were not read again'
+within 10 more_than certificates_read "$before" || fail 'the certificates were not read again'
 all=127.0.0.1:${clients[1]}
 within 20 serves || fail 'node 1 does not serve after a reload'
 passed 'certificates are read again while the node runs'

@@ -210,6 +210,47 @@ TEST(ending_sends_what_is_queued_and_both_sides_close)
     assert_int_equal(fixture->server.why.status, KTH_OK);
 }
 
+static void in_folder(const char *command)
+{
+    char line[400];
+    (void)snprintf(line, sizeof line, "(cd %s && %s)", folder, command);
+    run(line);
+}
+
+TEST_ALONE(changed_files_are_loaded_only_once_they_are_valid)
+{
+    in_folder("mkdir renewed && cp ca.crt node-1.crt node-1.key renewed");
+    struct tls *tls = load("/renewed", "node-1");
+    assert_int_equal(tls_refresh(tls), TLS_UNCHANGED);
+    in_folder("head -c 200 node-2.crt >renewed/node-1.crt");
+    assert_int_equal(tls_refresh(tls), TLS_REJECTED);
+    assert_int_equal(tls_refresh(tls), TLS_UNCHANGED);
+    in_folder("cp node-2.crt renewed/node-1.crt"); /* The key does not match yet. */
+    assert_int_equal(tls_refresh(tls), TLS_REJECTED);
+    assert_non_null(strstr(tls_rejection(tls), "renewed/node-1.key"));
+    assert_true(tls_has_name(tls, "node-1.kathikon"));
+    in_folder("ln -sf ../node-2.key renewed/node-1.key");
+    assert_int_equal(tls_refresh(tls), TLS_RELOADED);
+    assert_true(tls_has_name(tls, "node-2.kathikon"));
+    assert_int_equal(tls_refresh(tls), TLS_UNCHANGED);
+    tls_free(tls);
+}
+
+TEST_ALONE(a_client_session_uses_the_current_files_or_says_why_not)
+{
+    struct error stale;
+    in_folder("mkdir client && cp ca.crt node-1.crt node-1.key client");
+    struct tls *tls = load("/client", "node-1");
+    in_folder("rm client/node-1.*");
+    tls_session_free(tls_client_session_new(tls, &stale));
+    assert_non_null(strstr(stale.text, "client/node-1.crt"));
+    in_folder("cp node-2.crt client/node-1.crt && cp node-2.key client/node-1.key");
+    tls_session_free(tls_client_session_new(tls, &stale));
+    assert_int_equal(stale.status, KTH_OK);
+    assert_true(tls_has_name(tls, "node-2.kathikon"));
+    tls_free(tls);
+}
+
 TEST_ALONE(files_that_cannot_be_used_are_named)
 {
     struct tls *tls = NULL;
