@@ -6,8 +6,8 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "rpc/client/lookup.h"
 #include "rpc/client/os.h"
+#include "rpc/net/lookup.h"
 #include "rpc/wire/frame.h"
 
 static bool wait_for(int fd, short events, uint64_t until_ms)

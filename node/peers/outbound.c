@@ -4,7 +4,6 @@
 #include <stdlib.h>
 
 #include "raft_fsm/base/assert.h"
-#include "rpc/net/status_uv.h"
 
 #define QUEUE_BYTES_RAFT      (32u * 1024 * 1024)
 #define QUEUE_BYTES_BULK      (4u * 1024 * 1024)
@@ -241,46 +240,43 @@ static const struct addrinfo *choose(const struct addrinfo *found, uint32_t trie
     return NULL;
 }
 
-static void on_lookup(uv_getaddrinfo_t *lookup, int code, struct addrinfo *found)
+static void fail_lookup(struct outbound *outbound, const char *why)
 {
-    struct outbound *outbound = lookup->data;
-    const struct addrinfo *address = code == 0 ? choose(found, outbound->tries) : NULL;
+    struct error err;
+    (void)error_set(&err, KTH_ERR_IO, "cannot resolve '%.128s': %s", outbound->address.host, why);
+    log_failure(outbound, false, &err);
+    schedule_retry(outbound);
+}
+
+static void on_lookup(struct loop_lookup *lookup, struct addrinfo *found, const char *why)
+{
+    struct outbound *outbound = RING_OWNER(lookup, struct outbound, lookup);
+    const struct addrinfo *address = choose(found, outbound->tries);
     struct peers *peers = outbound->peers;
     if (is_stopped(outbound)) {
         outbound->state = OUTBOUND_WAITING;
     } else if (address == NULL) {
-        struct error err;
-        (void)error_uv(&err, code == 0 ? UV_EAI_NODATA : code, "cannot resolve '%.128s'",
-                       outbound->address.host);
-        log_failure(outbound, false, &err);
-        schedule_retry(outbound);
+        fail_lookup(outbound, found == NULL ? why : "the name has no usable address");
     } else {
         connect_to(outbound, address->ai_addr);
     }
-    uv_freeaddrinfo(found);
+    if (found != NULL) freeaddrinfo(found);
     peers_closed_one(peers);
     peers_remote_reap(outbound->remote);
 }
 
 static void try_now(struct outbound *outbound)
 {
-    struct addrinfo hints = {.ai_socktype = SOCK_STREAM, .ai_flags = AI_NUMERICSERV};
     struct peers *peers = outbound->peers;
     struct sockaddr_storage to;
-    char port[8];
     if (address_numeric(&outbound->address, &to)) {
         connect_to(outbound, (struct sockaddr *)&to);
         return;
     }
-    (void)snprintf(port, sizeof(port), "%u", outbound->address.port);
-    outbound->lookup.data = outbound;
-    int code = uv_getaddrinfo(peers->options.loop, &outbound->lookup, on_lookup,
-                              outbound->address.host, port, &hints);
-    if (code != 0) {
-        struct error err;
-        (void)error_uv(&err, code, "cannot resolve '%.128s'", outbound->address.host);
-        log_failure(outbound, false, &err);
-        schedule_retry(outbound);
+    const char *why =
+        loop_lookup_start(&outbound->lookup, peers->options.loop, &outbound->address, on_lookup);
+    if (why != NULL) {
+        fail_lookup(outbound, why);
         return;
     }
     outbound->state = OUTBOUND_LOOKUP;
@@ -325,7 +321,7 @@ void outbound_stop(struct outbound *outbound)
 {
     KTH_ASSERT(is_stopped(outbound));
     deadline_cancel(&outbound->deadline);
-    if (outbound->state == OUTBOUND_LOOKUP) (void)uv_cancel((uv_req_t *)&outbound->lookup);
+    if (outbound->state == OUTBOUND_LOOKUP) loop_lookup_cancel(&outbound->lookup);
     if (outbound->state == OUTBOUND_OPENING || outbound->state == OUTBOUND_UP) {
         stream_close(&outbound->stream);
     }

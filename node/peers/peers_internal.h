@@ -11,6 +11,7 @@
 #include "rpc/net/acceptor.h"
 #include "rpc/net/address.h"
 #include "rpc/net/deadline.h"
+#include "rpc/net/loop_lookup.h"
 #include "rpc/net/stream.h"
 
 #define PEERS_CHANNELS         2u
@@ -35,7 +36,7 @@ struct outbound {
     struct stream stream;
     struct frame_reader reader;
     struct deadline deadline; /* Time of the next attempt, or the handshake timeout. */
-    uv_getaddrinfo_t lookup;
+    struct loop_lookup lookup;
     /* Number of connection attempts since the connection was last stable. It determines the backoff
      * delay and which of the host's addresses to try. */
     uint32_t tries;

@@ -12,6 +12,8 @@
 #include "raft_fsm/base/assert.h"
 #include "rpc/net/address.h"
 
+_Static_assert(ENDPOINT_HOST_MAX <= ADDRESS_HOST_MAX, "lookup_start() must accept every endpoint");
+
 static void set_why(struct dial *dial, const char *what, int error_number)
 {
     char text[128];
@@ -138,7 +140,7 @@ bool dial_start(struct dial *dial, const struct endpoint *endpoint, uint64_t now
     }
     dial->lookup = lookup_start(endpoint->host, endpoint->port, &why);
     if (dial->lookup == NULL) {
-        (void)snprintf(dial->why, sizeof dial->why, "%s", why);
+        (void)snprintf(dial->why, sizeof dial->why, "cannot resolve the host name: %s", why);
         return false;
     }
     dial->state = DIAL_RESOLVING;

@@ -12,10 +12,10 @@
 #include <stdint.h>
 
 #include "rpc/client/endpoints.h"
-#include "rpc/client/lookup.h"
 #include "rpc/client/protocol.h"
 #include "rpc/client/tls_socket.h"
 #include "rpc/client/values/token.h"
+#include "rpc/net/lookup.h"
 
 enum dial_state {
     DIAL_CLOSED,

@@ -6,7 +6,6 @@
 #include "raft_fsm/base/assert.h"
 #include "raft_fsm/command/command.h"
 #include "rpc/net/secret.h"
-#include "rpc/net/status_uv.h"
 #include "rpc/server/server_internal.h"
 
 #define KEEPALIVE_S   10u
@@ -34,7 +33,7 @@ static void release(struct forward_link *link)
     id_table_release(&link->sent);
     buffer_release(&link->in);
     buffer_release(&link->out);
-    uv_freeaddrinfo(link->found);
+    if (link->found != NULL) freeaddrinfo(link->found);
     free(link);
 }
 
@@ -83,8 +82,7 @@ void forward_link_close(struct forward_link *link, const char *why)
     if (has_stream) {
         stream_close(&link->stream);
     } else if (link->looking_up) {
-        /* The callback runs whether or not this succeeds. */
-        (void)uv_cancel((uv_req_t *)&link->lookup);
+        loop_lookup_cancel(&link->lookup);
     }
 }
 
@@ -427,25 +425,19 @@ static const struct stream_events events = {
     .on_closed = on_closed,
 };
 
-static void on_resolved(uv_getaddrinfo_t *lookup, int code, struct addrinfo *found)
+static void on_resolved(struct loop_lookup *lookup, struct addrinfo *found, const char *why)
 {
     struct forward_link *link = RING_OWNER(lookup, struct forward_link, lookup);
     link->looking_up = false;
-    if (link->state == LINK_CLOSING) {
-        uv_freeaddrinfo(found);
-        release(link);
-        return;
-    }
-    if (code != 0 || found == NULL) {
-        struct error err;
-        uv_freeaddrinfo(found);
-        (void)error_uv(&err, code, "cannot resolve the leader's address");
-        forward_link_close(link, err.text);
-        release(link);
-        return;
-    }
     link->found = found;
-    connect_to(link, found, &events);
+    if (link->state != LINK_CLOSING && found != NULL) {
+        connect_to(link, found, &events);
+        return;
+    }
+    struct error err;
+    (void)error_set(&err, KTH_ERR_IO, "cannot resolve the leader's address: %s", why);
+    forward_link_close(link, err.text);
+    release(link);
 }
 
 static bool is_unused(const struct forward_link *link)
@@ -471,17 +463,6 @@ static void on_clock(struct deadline *deadline)
         link->pinged = put(link, &ping);
         deadline_arm(&server_of(link)->deadlines, &link->clock, link->ping_ms);
     }
-}
-
-static bool lookup_start(struct forward_link *link, const struct address *address)
-{
-    char port[8];
-    struct addrinfo hints = {.ai_socktype = SOCK_STREAM, .ai_family = AF_UNSPEC};
-    (void)snprintf(port, sizeof(port), "%u", address->port);
-    int code = uv_getaddrinfo(server_of(link)->options.loop, &link->lookup, on_resolved,
-                              address->host, port, &hints);
-    link->looking_up = code == 0;
-    return code == 0;
 }
 
 struct forward_link *forward_link_open(struct forward *forward, uint64_t leader_id,
@@ -510,7 +491,10 @@ struct forward_link *forward_link_open(struct forward *forward, uint64_t leader_
     ring_init(&link->dirty);
     ring_init(&link->requests);
     deadline_init(&link->clock, on_clock);
-    if (address_parse(link->address, &parsed, &err) != KTH_OK || !lookup_start(link, &parsed)) {
+    link->looking_up = address_parse(link->address, &parsed, &err) == KTH_OK &&
+                       loop_lookup_start(&link->lookup, server_of(link)->options.loop, &parsed,
+                                         on_resolved) == NULL;
+    if (!link->looking_up) {
         free(link);
         return NULL;
     }

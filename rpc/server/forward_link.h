@@ -13,6 +13,7 @@
 #include "raft_fsm/base/buffer.h"
 #include "rpc/net/address.h"
 #include "rpc/net/deadline.h"
+#include "rpc/net/loop_lookup.h"
 #include "rpc/net/stream.h"
 #include "rpc/server/id_table.h"
 #include "rpc/server/requests.h"
@@ -67,7 +68,7 @@ struct forward_link {
     uint64_t heard_ms; /* Event-loop time at which bytes last arrived. */
     uint8_t user_size; /* 0 for anonymous clients. */
     char user[SERVICE_USER_MAX];
-    uv_getaddrinfo_t lookup;
+    struct loop_lookup lookup;
     bool looking_up;
     struct addrinfo *found;    /* All addresses of the leader's host name. */
     const struct addrinfo *to; /* The address being tried. */

@@ -2,16 +2,18 @@
  *
  * getaddrinfo() can block for as long as the name server takes, so it runs on a detached thread
  * while the caller polls a descriptor. The caller may drop a lookup at any time, and the thread
- * then cleans up after itself. A process runs at most LOOKUPS_MAX lookups at once. Any thread may
- * start a lookup, but each lookup has one owner. */
-#ifndef KTH_RPC_CLIENT_LOOKUP_H
-#define KTH_RPC_CLIENT_LOOKUP_H
+ * then cleans up after itself. A process runs at most LOOKUPS_MAX lookups at once. Once half of
+ * them are in use, a name whose dropped lookup still hangs gets no further lookup, so that retries
+ * cannot crowd out other names. An IP address needs no thread. Any thread may start a lookup, but
+ * each lookup has one owner. */
+#ifndef KTH_RPC_NET_LOOKUP_H
+#define KTH_RPC_NET_LOOKUP_H
 
 #include <netdb.h>
 #include <stdbool.h>
 #include <stdint.h>
 
-#define LOOKUPS_MAX 32u
+#define LOOKUPS_MAX 128u
 
 struct lookup;
 

@@ -1,0 +1,177 @@
+#include "rpc/net/lookup.h"
+
+#include <limits.h>
+#include <pthread.h>
+#include <signal.h>
+#include <stdatomic.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/eventfd.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include "raft_fsm/base/assert.h"
+#include "rpc/net/address.h"
+
+#define STACK_BYTES (256u * 1024)
+
+/* The state that the caller and the resolver thread share. It is freed when both have released
+ * it. */
+struct lookup {
+    atomic_uint owners;
+    atomic_bool over; /* Set after `code` and `addresses` are written. */
+    int fd;
+    int code;
+    struct addrinfo *addresses;
+    struct address address;
+    atomic_uintptr_t *slot; /* NULL if the lookup has no thread. */
+};
+
+/* One slot per thread. A slot holds 0 if it is free, the address of its lookup while the caller
+ * waits, and hanging_mark() after the caller has dropped the lookup. */
+static atomic_uintptr_t slots[LOOKUPS_MAX];
+
+/* Returns a hash of the host name. It is odd, so it never equals the address of a lookup. */
+static uintptr_t hanging_mark(const struct lookup *lookup)
+{
+    uintptr_t hash = 0;
+    for (const char *at = lookup->address.host; *at != '\0'; at++) {
+        hash = hash * 131 + (unsigned char)*at;
+    }
+    return hash << 1 | 1;
+}
+
+/* Takes a free slot and returns NULL, or returns why the lookup must not start. */
+static const char *take_slot(struct lookup *lookup)
+{
+    uintptr_t mark = hanging_mark(lookup);
+    uint32_t used = 0;
+    bool hangs = false;
+    for (uint32_t i = 0; i < LOOKUPS_MAX; i++) {
+        uintptr_t value = atomic_load(&slots[i]);
+        if (value != 0) used++;
+        if (value == mark) hangs = true;
+    }
+    if (hangs && used >= LOOKUPS_MAX / 2) return "an earlier lookup of this name still hangs";
+    for (uint32_t i = 0; i < LOOKUPS_MAX; i++) {
+        uintptr_t free_value = 0;
+        if (!atomic_compare_exchange_strong(&slots[i], &free_value, (uintptr_t)lookup)) continue;
+        lookup->slot = &slots[i];
+        return NULL;
+    }
+    return "too many lookups are already waiting for the name servers";
+}
+
+static void lookup_unref(struct lookup *lookup)
+{
+    if (atomic_fetch_sub(&lookup->owners, 1) != 1) return;
+    if (lookup->addresses != NULL) freeaddrinfo(lookup->addresses);
+    (void)close(lookup->fd);
+    free(lookup);
+}
+
+static void resolve(struct lookup *lookup)
+{
+    char port[8];
+    const struct addrinfo hints = {
+        .ai_family = AF_UNSPEC,
+        .ai_socktype = SOCK_STREAM,
+        .ai_flags = AI_NUMERICSERV,
+    };
+    struct addrinfo *addresses = NULL;
+    (void)snprintf(port, sizeof port, "%u", (unsigned)lookup->address.port);
+    lookup->code = getaddrinfo(lookup->address.host, port, &hints, &addresses);
+    lookup->addresses = lookup->code == 0 ? addresses : NULL;
+    atomic_store(&lookup->over, true);
+    (void)eventfd_write(lookup->fd, 1);
+}
+
+static void *run(void *argument)
+{
+    struct lookup *lookup = argument;
+    resolve(lookup);
+    atomic_store(lookup->slot, 0);
+    lookup_unref(lookup);
+    return NULL;
+}
+
+/* Starts the thread with all signals blocked, so that it never receives the application's
+ * signals. */
+static bool start_thread(struct lookup *lookup)
+{
+    pthread_attr_t attributes;
+    pthread_t thread;
+    sigset_t all;
+    sigset_t before;
+    if (pthread_attr_init(&attributes) != 0) return false;
+    (void)sigfillset(&all);
+    (void)pthread_attr_setdetachstate(&attributes, PTHREAD_CREATE_DETACHED);
+    (void)pthread_attr_setstacksize(&attributes, STACK_BYTES);
+    (void)pthread_sigmask(SIG_SETMASK, &all, &before);
+    int failed = pthread_create(&thread, &attributes, run, lookup);
+    (void)pthread_sigmask(SIG_SETMASK, &before, NULL);
+    (void)pthread_attr_destroy(&attributes);
+    return failed == 0;
+}
+
+/* Resolves an IP address immediately, and a name on a new thread. Returns NULL on success, and the
+ * reason otherwise. */
+static const char *begin(struct lookup *lookup)
+{
+    struct sockaddr_storage numeric;
+    if (address_numeric(&lookup->address, &numeric)) {
+        atomic_init(&lookup->owners, 1);
+        resolve(lookup);
+        return NULL;
+    }
+    const char *why = take_slot(lookup);
+    if (why != NULL) return why;
+    atomic_init(&lookup->owners, 2);
+    if (start_thread(lookup)) return NULL;
+    atomic_store(lookup->slot, 0);
+    return "cannot start a thread";
+}
+
+struct lookup *lookup_start(const char *host, uint16_t port, const char **why_out)
+{
+    KTH_ASSERT(strlen(host) <= ADDRESS_HOST_MAX);
+    struct lookup *lookup = calloc(1, sizeof *lookup);
+    if (lookup == NULL) {
+        *why_out = "out of memory";
+        return NULL;
+    }
+    (void)snprintf(lookup->address.host, sizeof lookup->address.host, "%s", host);
+    lookup->address.port = port;
+    lookup->fd = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
+    const char *why = lookup->fd < 0 ? "no file descriptor is available" : begin(lookup);
+    if (why == NULL) return lookup;
+    *why_out = why;
+    if (lookup->fd >= 0) (void)close(lookup->fd);
+    free(lookup);
+    return NULL;
+}
+
+int lookup_fd(const struct lookup *lookup)
+{
+    return lookup->fd;
+}
+
+bool lookup_take(struct lookup *lookup, int *code_out, struct addrinfo **addresses_out)
+{
+    if (!atomic_load(&lookup->over)) return false;
+    *code_out = lookup->code;
+    *addresses_out = lookup->addresses;
+    lookup->addresses = NULL;
+    return true;
+}
+
+void lookup_drop(struct lookup *lookup)
+{
+    if (lookup == NULL) return;
+    uintptr_t waiting = (uintptr_t)lookup;
+    if (lookup->slot != NULL) {
+        (void)atomic_compare_exchange_strong(lookup->slot, &waiting, hanging_mark(lookup));
+    }
+    lookup_unref(lookup);
+}
