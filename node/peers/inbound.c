@@ -1,6 +1,8 @@
 #include "node/peers/peers_internal.h"
 
+#include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "raft_fsm/base/assert.h"
@@ -8,8 +10,9 @@
 #define UNIDENTIFIED_BYTES_MAX (16u * 1024)
 /* Size limit of the send queue. It is small because this node sends only hellos on inbound
  * connections. */
-#define QUEUE_BYTES (64u * 1024)
-#define KEEPALIVE_S 15u
+#define QUEUE_BYTES          (64u * 1024)
+#define KEEPALIVE_S          15u
+#define DUPLICATE_WARNING_MS 60000u
 
 _Static_assert(sizeof(struct inbound) + PEER_HEADER_BYTES + PEER_HELLO_BYTES_MAX <
                    UNIDENTIFIED_BYTES_MAX,
@@ -73,6 +76,35 @@ static bool send_hello(struct inbound *inbound, uint64_t to, enum net_channel ch
     return frame != NULL && stream_write(&inbound->stream, frame, size);
 }
 
+static void set_origin(struct inbound *inbound, const struct peer_hello *hello)
+{
+    struct sockaddr_storage from;
+    char text[ADDRESS_SHOW_MAX];
+    stream_peer(&inbound->stream, &from);
+    (void)address_show((struct sockaddr *)&from, text);
+    char *port = strrchr(text, ':');
+    if (port != NULL) *port = '\0';
+    (void)snprintf(inbound->origin, sizeof inbound->origin, "%s (client address %.*s)", text,
+                   (int)hello->client_address.size, (const char *)hello->client_address.data);
+}
+
+/* Warns if two origins take turns at replacing each other's open connections. A node that has moved
+ * replaces its old connection only once, so these must be two processes with one identity. */
+static void check_duplicate(struct inbound *inbound, const struct inbound *older)
+{
+    struct peers *peers = inbound->peers;
+    if (older->stream.state != STREAM_OPEN || strcmp(older->origin, inbound->origin) == 0) return;
+    memcpy(inbound->replaced, older->origin, sizeof inbound->replaced);
+    uint64_t now_ms = peers_now(peers);
+    if (strcmp(older->replaced, inbound->origin) != 0 || now_ms < peers->duplicate_warn_ms) return;
+    peers->duplicate_warn_ms = now_ms + DUPLICATE_WARNING_MS;
+    log_throttle_write(&peers->throttle, now_ms, THROTTLE_MEMBER, PEER_LOG_WARNING,
+                       "event=peer_duplicate peer=%llu text=\"two processes are running as this "
+                       "node: stop the one that uses a copy of the data directory\" "
+                       "first=\"%s\" second=\"%s\"",
+                       (unsigned long long)inbound->member_id, inbound->origin, older->origin);
+}
+
 /* Closes any older connection from the same node on the same channel. A node that reconnects has
  * abandoned its old connection, even if this side has not noticed yet. */
 static void replace_older(struct inbound *inbound)
@@ -83,7 +115,9 @@ static void replace_older(struct inbound *inbound)
         struct inbound *other = RING_OWNER(link, struct inbound, link);
         link = link->next;
         if (other == inbound || other->member_id != inbound->member_id) continue;
-        if (other->channel == inbound->channel) inbound_close(other);
+        if (other->channel != inbound->channel) continue;
+        check_duplicate(inbound, other);
+        inbound_close(other);
     }
 }
 
@@ -134,6 +168,7 @@ static enum kth_status handle_first_hello(struct inbound *inbound, struct slice 
     inbound->reader.hello_only = false;
     leave_unidentified_list(inbound);
     deadline_cancel(&inbound->deadline);
+    set_origin(inbound, hello);
     replace_older(inbound);
     if (!send_hello(inbound, hello->from, channel)) {
         return error_set(err, KTH_ERR_NOMEM, "cannot send the handshake: out of memory");

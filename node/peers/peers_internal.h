@@ -17,6 +17,7 @@
 #define PEERS_CHANNELS         2u
 #define PEERS_HELLO_MS         5000u
 #define PEERS_UNIDENTIFIED_MAX 64u
+#define PEERS_ORIGIN_SIZE      160u
 #define PEERS_TICK_MS          10u
 
 enum outbound_state {
@@ -65,6 +66,10 @@ struct inbound {
     uint64_t member_id;       /* 0 until the hello is accepted. */
     enum net_channel channel;
     bool received; /* The peer has sent at least one byte. */
+    /* The peer's IP address and advertised client address, which tell two processes apart. */
+    char origin[PEERS_ORIGIN_SIZE];
+    /* The origin of the open connection that this one replaced. */
+    char replaced[PEERS_ORIGIN_SIZE];
 };
 
 struct peers {
@@ -80,6 +85,7 @@ struct peers {
     struct acceptor acceptor;
     uint64_t random;
     struct log_throttle throttle;
+    uint64_t duplicate_warn_ms; /* A duplicate node is not reported again before this time. */
     /* Number of things that must close before shutdown can finish: the acceptor, the connections
      * and the DNS lookups. */
     uint32_t open_count;

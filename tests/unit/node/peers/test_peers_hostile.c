@@ -226,6 +226,28 @@ TEST(a_member_that_connects_again_replaces_its_older_connection)
     free(frame);
 }
 
+TEST(two_processes_that_take_turns_as_one_member_are_reported_and_a_move_is_not)
+{
+    static const char *const addresses[] = {"a:7600", "a:7600", "b:7600", "a:7600", "b:7600"};
+    struct fixture *fixture = *state;
+    struct node *one = node_of(fixture, 1);
+    struct peer_hello hello = hello_of(2, 1);
+    int fds[5];
+    node_start(fixture, 1, 0);
+    for (uint32_t i = 0; i < 5; i++) {
+        hello.client_address = slice_text(addresses[i]);
+        fds[i] = stranger_connect(one->port);
+        stranger_hello(fds[i], &hello);
+        RUN_UNTIL(fixture, one->hello_count == i + 1);
+        assert_int_equal(one->note_count[1], i < 3 ? 0 : 1);
+    }
+    assert_non_null(strstr(one->notes, "event=peer_duplicate peer=2"));
+    assert_non_null(strstr(one->notes, "second=\"127.0.0.1 (client address b:7600)\""));
+    for (size_t i = 0; i < 5; i++) {
+        assert_int_equal(close(fds[i]), 0);
+    }
+}
+
 TEST(a_member_that_sends_damage_loses_that_connection_only)
 {
     struct fixture *fixture = *state;
