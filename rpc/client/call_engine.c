@@ -196,6 +196,7 @@ static void run_scouts(struct call_engine *calls, uint64_t now_ms)
         call_engine_stop_scouts(calls);
         return;
     }
+    uint64_t wanted_id = calls->pinned_id != 0 ? calls->pinned_id : calls->endpoints.home_id;
     const struct scout_task task = {
         .endpoints = &calls->endpoints,
         .dial = &calls->dial,
@@ -203,7 +204,7 @@ static void run_scouts(struct call_engine *calls, uint64_t now_ms)
         .node = calls->node,
         .node_id = calls->node_id,
         .leader_id = calls->leader_id,
-        .cluster_id = calls->dial.state == DIAL_OPEN ? calls->cluster_id : calls->pinned_id,
+        .cluster_id = calls->dial.state == DIAL_OPEN ? calls->cluster_id : wanted_id,
         .needs_leader = calls->open.leader_count > 0,
     };
     if (calls->scouts == NULL) calls->scouts = scouts_new();

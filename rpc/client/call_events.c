@@ -137,19 +137,28 @@ bool call_engine_try_another(struct call_engine *calls, uint64_t now_ms)
     return true;
 }
 
+/* Returns true if the client has a home cluster, and the connected node is in another cluster. */
+static bool is_away(const struct call_engine *calls)
+{
+    uint64_t home_id = calls->endpoints.home_id;
+    return home_id != 0 && calls->cluster_id != 0 && calls->cluster_id != home_id;
+}
+
 bool call_engine_check_cluster(struct call_engine *calls, struct call *call, uint64_t now_ms)
 {
-    char why[96] = "the node is not in a cluster yet; it is new, or is waiting to be added";
+    char why[192] = "the node is not in a cluster yet; it is new, or is waiting to be added";
     uint64_t wanted = call->cluster_id != 0 ? call->cluster_id : calls->pinned_id;
     /* A node that was in no cluster at the handshake may join a cluster later. The engine would not
-     * know that cluster's id, and so could not set pinned_id from the node's result. */
-    bool needs_id = calls->pins && !call->any_node;
-    bool fits = wanted != 0 ? calls->cluster_id == wanted : calls->cluster_id != 0 || !needs_id;
-    if (fits) return true;
+     * know that cluster's id, and so could not neither check it nor set pinned_id. */
+    bool needs_id = (calls->pins || calls->endpoints.home_id != 0) && !call->any_node;
+    bool fits = calls->cluster_id != 0 ? !is_away(calls) : !needs_id;
+    if (wanted != 0 ? calls->cluster_id == wanted : fits) return true;
     if (calls->cluster_id != 0) {
-        (void)snprintf(why, sizeof why,
-                       "the node belongs to cluster %016" PRIx64 ", not to cluster %016" PRIx64,
-                       calls->cluster_id, wanted);
+        (void)snprintf(
+            why, sizeof why,
+            "the node belongs to cluster %016" PRIx64 ", not to cluster %016" PRIx64 "%s",
+            calls->cluster_id, wanted != 0 ? wanted : calls->endpoints.home_id,
+            wanted != 0 ? "" : "; if the cluster was restored from a backup, restart this program");
     }
     set_node_error(calls, wanted != 0 ? NODE_ERROR_UNREACHABLE : NODE_ERROR_REPORTED, ": ",
                    slice_text(why), "");
@@ -172,11 +181,13 @@ static void on_welcome(struct call_engine *calls, const struct wire_welcome *wel
     call_engine_stop_scouts(calls);
     calls->node_id = welcome->node_id;
     calls->leader_id = welcome->leader_id;
-    calls->cluster_id = calls->endpoints.nodes[calls->node].cluster_id = welcome->cluster_id;
+    calls->cluster_id = welcome->cluster_id;
+    endpoints_welcomed(&calls->endpoints, calls->node, welcome->cluster_id);
     calls->rejections = calls->handshake_timeouts = 0;
     calls->sent_max = welcome->in_flight_max;
     if (calls->sent_max > calls->sent_limit) calls->sent_max = calls->sent_limit;
     if (calls->sent_max == 0) calls->sent_max = 1;
+    if (is_away(calls)) return;
     endpoints_learn(&calls->endpoints, welcome->nodes);
     if (elsewhere && calls->redirects < REDIRECTS_MAX && calls->open.leader_count > 0 &&
         endpoints_hint(&calls->endpoints, welcome->leader_address, now_ms)) {
@@ -198,7 +209,8 @@ static void finish_all(struct call_engine *calls, enum kth_status status)
 /* Fails all calls early if no node will ever serve this client. One authentication failure is
  * enough, because all nodes have the same users. (A node that cannot check a login yet returns
  * KTH_ERR_UNAVAILABLE instead.) A version error is final only if every node returns it, because
- * nodes may run different releases. */
+ * nodes may run different releases. A client with a home cluster asks a second node, because the
+ * first address may have passed to a cluster with other users. */
 static void give_up_if_hopeless(struct call_engine *calls, enum kth_status status)
 {
     if (status != KTH_ERR_VERSION && status != KTH_ERR_REFUSED) {
@@ -207,6 +219,8 @@ static void give_up_if_hopeless(struct call_engine *calls, enum kth_status statu
     }
     calls->rejections++;
     if (status == KTH_ERR_VERSION && calls->rejections < calls->endpoints.count) return;
+    if (calls->endpoints.home_id != 0 && calls->endpoints.count > 1 && calls->rejections < 2)
+        return;
     calls->rejections = 0;
     finish_all(calls, status);
 }
@@ -251,6 +265,8 @@ static bool on_result(struct call_engine *calls, struct call *call, struct slice
     if (result_decode(result, &header) != KTH_OK || header.type != call->type) return false;
     call->answered_by = calls->cluster_id;
     if (calls->pins && calls->pinned_id == 0) calls->pinned_id = calls->cluster_id;
+    if (!call->any_node && calls->endpoints.home_id == 0)
+        calls->endpoints.home_id = calls->cluster_id;
     if (is_already_deleted(call, header.status)) header.status = KTH_OK;
     if (header.status != KTH_OK) {
         safe_text_set(call->message, sizeof call->message, header.text,

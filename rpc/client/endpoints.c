@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "raft_fsm/base/assert.h"
+#include "raft_fsm/base/cluster_id.h"
 #include "rpc/json/user_input.h"
 
 #define SCHEME "kathikon://"
@@ -178,6 +179,7 @@ enum kth_status endpoints_parse(const char *text, uint64_t seed, struct endpoint
         if (find_node(&found, &endpoint) == ENDPOINTS_NONE) found.nodes[found.count++] = endpoint;
     }
     KTH_ASSERT(found.count > 0);
+    found.configured = found.count;
     found.rotation = (uint32_t)(next_random(&found) % found.count);
     *endpoints_out = found;
     return KTH_OK;
@@ -306,6 +308,23 @@ void endpoints_defer(struct endpoints *endpoints, uint32_t node)
 {
     KTH_ASSERT(node <= endpoints->count);
     endpoints->nodes[node].failed_no = ++endpoints->failure_no;
+}
+
+void endpoints_welcomed(struct endpoints *endpoints, uint32_t node, uint64_t cluster_id)
+{
+    KTH_ASSERT(node <= endpoints->count);
+    endpoints->nodes[node].cluster_id = cluster_id;
+    if (endpoints->home_id == 0 || cluster_id == 0) return;
+    bool is_everywhere = true;
+    for (uint32_t i = 0; i < endpoints->configured; i++) {
+        if (endpoints->nodes[i].cluster_id == cluster_id) continue;
+        is_everywhere = false;
+        /* The home cluster is alive, so other clusters must start counting again. */
+        if (cluster_id == endpoints->home_id) endpoints->nodes[i].cluster_id = 0;
+    }
+    if (is_everywhere || cluster_id_is_after(cluster_id, endpoints->home_id)) {
+        endpoints->home_id = cluster_id;
+    }
 }
 
 bool endpoints_are_foreign(const struct endpoints *endpoints, uint64_t cluster_id)

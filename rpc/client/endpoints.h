@@ -6,6 +6,9 @@
  * for it are ignored for ENDPOINT_HINT_IGNORE_MS. After every node has failed once, the client
  * pauses with a jittered backoff that doubles up to ENDPOINTS_PAUSE_MS_MAX.
  *
+ * The client stays with its *home* cluster, the first one that served it, because the address of a
+ * node can pass to a node of another cluster. See endpoints_welcomed() for the exceptions.
+ *
  * Does no I/O and reads no clock. Not thread-safe. */
 #ifndef KTH_RPC_CLIENT_ENDPOINTS_H
 #define KTH_RPC_CLIENT_ENDPOINTS_H
@@ -37,10 +40,12 @@ struct endpoint {
 
 struct endpoints {
     uint32_t count;
-    bool alone;        /* Ignore leader hints and never use another node. */
-    uint32_t rotation; /* Where the rotation continues. */
-    uint32_t hinted;   /* The node to try first, or ENDPOINTS_NONE. */
-    uint32_t streak;   /* Failures since the last success. */
+    uint32_t configured; /* The first nodes came from the user, and the others from welcomes. */
+    uint64_t home_id;    /* The home cluster. 0: none yet. */
+    bool alone;          /* Ignore leader hints and never use another node. */
+    uint32_t rotation;   /* Where the rotation continues. */
+    uint32_t hinted;     /* The node to try first, or ENDPOINTS_NONE. */
+    uint32_t streak;     /* Failures since the last success. */
     uint64_t failure_no;
     uint64_t random;
     /* A hinted leader that is not in the list. Its host is empty if there is no such hint. This
@@ -90,6 +95,11 @@ void endpoints_succeeded(struct endpoints *endpoints, uint32_t node);
 
 /* Makes the node the last one to try, without counting a failure. */
 void endpoints_defer(struct endpoints *endpoints, uint32_t node);
+
+/* Records that @node belongs to cluster @cluster_id, or to no cluster if that is 0. That cluster
+ * becomes the home if it replaced the home in a forced recovery. It also becomes the home if all
+ * configured addresses lead to it, which is the case after a restore from a backup. */
+void endpoints_welcomed(struct endpoints *endpoints, uint32_t node, uint64_t cluster_id);
 
 /* Returns true if every node is known to belong to a cluster other than @cluster_id. */
 bool endpoints_are_foreign(const struct endpoints *endpoints, uint64_t cluster_id);
