@@ -256,8 +256,9 @@ struct tls_expiry tls_expiry(const struct tls *tls)
     struct tls_expiry expiry = {{0}, {0}};
     gnutls_x509_crt_t *chain = NULL;
     unsigned count = 0;
-    if (gnutls_certificate_get_x509_crt(tls->keys->credentials, 0, &chain, &count) < 0)
+    if (gnutls_certificate_get_x509_crt(tls->keys->credentials, 0, &chain, &count) < 0) {
         return expiry;
+    }
     for (unsigned i = 0; i < count; i++) {
         struct tls_validity validity = validity_of(chain[i]);
         if (i == 0 || validity.until_ms < expiry.cert.until_ms) expiry.cert = validity;
