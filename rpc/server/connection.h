@@ -22,6 +22,7 @@
 #include "rpc/net/ring.h"
 #include "rpc/net/stream.h"
 #include "rpc/server/id_table.h"
+#include "rpc/server/requests.h"
 #include "rpc/wire/frame.h"
 #include "rpc/wire/message.h"
 
@@ -46,8 +47,9 @@ struct connection {
     struct caller *caller;           /* The authenticated client; NULL until login succeeds. */
     struct login_retry *login_retry; /* A failed login that is waiting for its retry, or NULL. */
     bool paused;
-    bool goodbye;     /* The client was told to move to another node. */
-    bool is_internal; /* An internal connection from this process's HTTP server. */
+    bool goodbye;                 /* The client was told to move to another node. */
+    bool is_internal;             /* An internal connection from this process's HTTP server. */
+    struct spoken_for spoken_for; /* From the latest ping that had a payload. */
     /* The connection counts toward connections_max. False if the server accepted it only to send an
      * error. */
     bool counted;

@@ -90,6 +90,7 @@ bool forward_park(struct forward *forward, struct request *request, struct slice
     if (copy == NULL) return false;
     memcpy(copy, bytes.data, bytes.size);
     request->parked_until_ms = wait_until_ms(forward);
+    request->spoken_for = request->connection->spoken_for;
     park(forward, request, copy, bytes.size);
     return true;
 }
@@ -102,6 +103,7 @@ static void route_parked(struct forward *forward, struct request *request)
     struct command command;
     enum kth_status status = command_decode(slice_of(bytes, size), &command, NULL);
     KTH_ASSERT(status == KTH_OK); /* The same bytes were decoded on arrival. */
+    request_attribute(request->connection, &request->spoken_for);
     if (until_ms <= now_ms(forward)) {
         request_fail(request, KTH_ERR_UNAVAILABLE, NULL);
     } else if (!request_route(request, &command)) {

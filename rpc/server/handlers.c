@@ -1,6 +1,7 @@
 #include "rpc/server/handlers.h"
 
 #include <stdio.h>
+#include <string.h>
 
 #include "raft_fsm/base/assert.h"
 #include "raft_fsm/command/command.h"
@@ -118,6 +119,7 @@ static void handle_request(struct connection *connection, const struct frame *fr
         connection_send_error(connection, FRAME_ERROR, id, KTH_ERR_SHUTDOWN, NULL);
         return;
     }
+    request_attribute(connection, &connection->spoken_for);
     enum kth_status status = command_decode(frame->payload, &command, &why);
     if (server_memory_short(server) && !(status == KTH_OK && is_urgent(command.type))) {
         server->stats.refused++;
@@ -165,9 +167,9 @@ void handle_frame(struct connection *connection, const struct frame *frame)
     case FRAME_CANCEL: handle_cancel(connection, frame); break;
     case FRAME_PING: {
         struct frame pong = *frame;
-        const struct service_ops *ops = connection->server->options.service->ops;
-        if (frame->payload.size > 0 && ops->speak_for != NULL) {
-            ops->speak_for(connection->caller, connection->is_internal, frame->payload);
+        if (frame->payload.size > 0 && frame->payload.size <= FRAME_PING_BYTES_MAX) {
+            connection->spoken_for.size = (uint8_t)frame->payload.size;
+            memcpy(connection->spoken_for.address, frame->payload.data, frame->payload.size);
         }
         pong.type = FRAME_PONG;
         connection_send(connection, &pong);

@@ -93,6 +93,14 @@ void request_drop(struct request *request)
     connection_settle(connection);
 }
 
+void request_attribute(struct connection *connection, const struct spoken_for *client)
+{
+    const struct service_ops *ops = connection->server->options.service->ops;
+    if (client->size == 0 || ops->speak_for == NULL) return;
+    ops->speak_for(connection->caller, connection->is_internal,
+                   slice_of(client->address, client->size));
+}
+
 bool request_is_write(const struct request *request)
 {
     return command_is_write(request->type);

@@ -20,6 +20,7 @@
 #include "rpc/net/ring.h"
 #include "rpc/server/id_table.h"
 #include "rpc/service.h"
+#include "rpc/wire/frame.h"
 
 struct connection;
 struct forward_link;
@@ -31,6 +32,13 @@ enum request_state {
     REQUEST_SERVICE,
     REQUEST_PARKED,
     REQUEST_FORWARDED,
+};
+
+/* The client address that a connection has sent in a ping. A connection from the HTTP server or
+ * from another node carries the requests of many clients. */
+struct spoken_for {
+    uint8_t size; /* 0 if the connection has sent no address. */
+    uint8_t address[FRAME_PING_BYTES_MAX];
 };
 
 struct request {
@@ -46,9 +54,10 @@ struct request {
     uint64_t parked_until_ms; /* While PARKED: event-loop time at which it fails. */
     uint8_t *bytes;           /* While PARKED: the encoded command or query. */
     size_t byte_count;
-    uint16_t type;  /* enum command_type */
-    uint16_t flags; /* Flags of the request frame. */
-    bool blocks;    /* A claim that may wait for jobs. */
+    struct spoken_for spoken_for; /* While PARKED: the request's client. */
+    uint16_t type;                /* enum command_type */
+    uint16_t flags;               /* Flags of the request frame. */
+    bool blocks;                  /* A claim that may wait for jobs. */
     enum request_state state;
     /* Takes a PARKED or FORWARDED request back from the parked list or the forwarding link. */
     void (*recall)(struct request *request);
@@ -89,6 +98,9 @@ void request_drop(struct request *request);
 /* Takes a request back from the service, the parked list or its link, and returns it to the NEW
  * state so that it can be completed. */
 void request_recall(struct request *request);
+
+/* Tells the service which client sent the request that @connection passes to it next. */
+void request_attribute(struct connection *connection, const struct spoken_for *client);
 
 /* Returns true if the request changes the state machine. The outcome of such a request is unknown
  * after a timeout. */

@@ -12,6 +12,7 @@ static struct fake_service *fake_of(struct service *service)
 
 struct caller {
     char name[SERVICE_USER_MAX + 1];
+    char client[SERVICE_USER_MAX + 1];
 };
 
 /* ---- Who asks ---- */
@@ -68,6 +69,14 @@ static void vouch(const struct service *service, struct slice name,
     token_out[name.size] = '\0';
 }
 
+static void speak_for(struct caller *caller, bool inside, struct slice address)
+{
+    (void)inside;
+    KTH_ASSERT(address.size < sizeof(caller->client));
+    memcpy(caller->client, address.data, address.size);
+    caller->client[address.size] = '\0';
+}
+
 static bool is_current(const struct service *service)
 {
     return !((const struct fake_service *)(const void *)service)->behind;
@@ -88,6 +97,7 @@ static enum kth_status take(struct fake_service *fake, const struct service_call
         .request = request, .bytes = copy, .size = bytes.size, .is_query = is_query};
     struct fake_pending *pending = &fake->pending[fake->pending_count - 1];
     memcpy(pending->user, ask->caller->name, sizeof(pending->user));
+    memcpy(pending->client, ask->caller->client, sizeof(pending->client));
     fake->taken_count++;
     return KTH_OK;
 }
@@ -179,6 +189,7 @@ static const struct service_ops ops = {
     .is_authorized = is_authorized,
     .user = user,
     .vouch = vouch,
+    .speak_for = speak_for,
     .is_current = is_current,
     .submit = submit,
     .query = query,

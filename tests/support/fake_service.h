@@ -12,7 +12,8 @@ struct fake_pending {
     uint8_t *bytes;
     size_t size;
     bool is_query;
-    char user[SERVICE_USER_MAX + 1]; /* who asks; "": nobody */
+    char user[SERVICE_USER_MAX + 1];   /* who asks; "": nobody */
+    char client[SERVICE_USER_MAX + 1]; /* The address from speak_for(), or "". */
 };
 
 struct fake_service {

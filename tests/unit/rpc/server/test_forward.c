@@ -323,6 +323,35 @@ TEST(a_node_that_has_had_no_leader_for_long_says_so_soon)
     expect_served(leader, client, 3);
 }
 
+static void speak_for(struct client *client, const char *address)
+{
+    struct frame pong;
+    client_send(client, &(struct frame){.type = FRAME_PING, .payload = slice_text(address)});
+    assert_true(client_next(client, &pong));
+    assert_int_equal(pong.type, FRAME_PONG);
+}
+
+TEST(a_request_that_waits_for_a_leader_keeps_its_client_address)
+{
+    static const char *const addresses[] = {"192.0.2.1:1", "192.0.2.2:2", "192.0.2.3:3"};
+    leader->take_status = KTH_ERR_UNAVAILABLE;
+    struct client *client = client_greet(0);
+    speak_for(client, addresses[0]);
+    client_heartbeat(client, 1, 0);
+    speak_for(client, addresses[1]);
+    client_heartbeat(client, 2, 0);
+    speak_for(client, addresses[2]);
+    leader->take_status = KTH_OK;
+    RIG_WAIT(leader->pending_count == 2);
+    client_heartbeat(client, 3, 0);
+    RIG_WAIT(leader->pending_count == 3);
+    for (size_t i = 0; i < 3; i++) {
+        assert_string_equal(leader->pending[i].client, addresses[i]);
+    }
+    fake_service_echo(leader);
+    expect_results(client, 1, 3);
+}
+
 static void expect_leader_by_name(void)
 {
     char address[64];
