@@ -129,7 +129,7 @@ static bool waits_for(const struct job_spec *spec, const struct kth_id *id)
 static bool duplicate_is_stored(const struct job_spec *spec)
 {
     struct kth_id batch;
-    return job_called_at_ms(spec->options) != 0 && !job_batch_find(spec->options, &batch);
+    return job_stores_duplicate(spec->options) && !job_batch_find(spec->options, &batch);
 }
 
 static struct outcome store(struct fsm *fsm, const struct job_spec *spec, uint64_t content_hash,

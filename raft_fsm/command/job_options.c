@@ -52,6 +52,11 @@ static const char *unique_error(struct slice value)
     return NULL;
 }
 
+static uint64_t call_time_of(struct slice value)
+{
+    return get_u64(value.data) & ~JOB_CALLED_DROP_DUPLICATE;
+}
+
 static bool is_id(struct slice value)
 {
     struct kth_id id;
@@ -88,7 +93,7 @@ static const char *option_error(uint8_t kind, struct slice value)
     case JOB_OPTION_RERUN_OF:
         return is_id(value) ? NULL : "rerun_of must be 16 bytes that are not all zero";
     case JOB_OPTION_CALLED_AT:
-        return value.size == 8 && get_u64(value.data) >= 1 && get_u64(value.data) <= KTH_TIME_MS_MAX
+        return value.size == 8 && call_time_of(value) >= 1 && call_time_of(value) <= KTH_TIME_MS_MAX
                    ? NULL
                    : "the call time is out of range; it must be 1 to 253402300799999 (year 9999)";
     case JOB_OPTION_NAMESPACE:
@@ -209,7 +214,14 @@ struct slice job_options_for_reader(struct slice options, uint8_t version,
 uint64_t job_called_at_ms(struct slice options)
 {
     struct slice value;
-    return job_option_find(options, JOB_OPTION_CALLED_AT, &value) ? get_u64(value.data) : 0;
+    return job_option_find(options, JOB_OPTION_CALLED_AT, &value) ? call_time_of(value) : 0;
+}
+
+bool job_stores_duplicate(struct slice options)
+{
+    struct slice value;
+    return job_option_find(options, JOB_OPTION_CALLED_AT, &value) &&
+           (get_u64(value.data) & JOB_CALLED_DROP_DUPLICATE) == 0;
 }
 
 void job_called_at_put(struct buffer *to, uint64_t called_at_ms)

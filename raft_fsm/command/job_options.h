@@ -29,7 +29,8 @@ enum job_option {
      * are ignored when a repeated enqueue is compared with the stored job.
      *
      * The call time is the wall clock of the producer when it tried to enqueue the job, as a u64 of
-     * 1 to KTH_TIME_MS_MAX milliseconds. The relay sets it for jobs that arrive late. */
+     * 1 to KTH_TIME_MS_MAX milliseconds. The relay sets it for jobs that arrive late. The u64 may
+     * also have the bit JOB_CALLED_DROP_DUPLICATE. */
     JOB_OPTION_CALLED_AT = 252,
     /* Two equal unique keys conflict only within one namespace. A job's namespace is the queue
      * pattern, such as "mail.*", of the permission that allowed the enqueue. The cluster sets this
@@ -66,6 +67,12 @@ struct slice job_options_content(struct slice options);
  * @options or @memory. @options must be valid. */
 struct slice job_options_for_reader(struct slice options, uint8_t version,
                                     uint8_t memory[KTH_OPTIONS_MAX]);
+
+/* With this bit in its call time, a duplicate is dropped instead of being stored as cancelled. */
+#define JOB_CALLED_DROP_DUPLICATE (1ull << 63)
+
+/* Returns true if the job has a call time without that bit. @options must be valid. */
+bool job_stores_duplicate(struct slice options);
 
 /* Returns the job's call time, or 0 if it has none. @options must be valid. */
 uint64_t job_called_at_ms(struct slice options);

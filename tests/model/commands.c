@@ -202,6 +202,7 @@ static void add_call_time(struct commands *commands, struct job_spec *spec)
     struct buffer option;
     uint64_t called_ms = commands->wall_ms + 1000 - below(commands, 20000);
     if (percent(commands, 10)) called_ms = prng_edge(&commands->prng, 1, KTH_TIME_MS_MAX);
+    if (called_ms % 3 == 1) called_ms |= JOB_CALLED_DROP_DUPLICATE;
     buffer_init(&option, KTH_OPTIONS_MAX);
     job_called_at_put(&option, called_ms);
     spec->options = joined(spec->options, buffer_slice(&option));

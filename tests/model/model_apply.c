@@ -19,7 +19,8 @@ static uint64_t call_ms(struct slice options, uint64_t stored_ms)
 {
     struct slice value;
     if (!job_option_find(options, JOB_OPTION_CALLED_AT, &value)) return stored_ms;
-    return get_u64(value.data) < stored_ms ? get_u64(value.data) : stored_ms;
+    uint64_t called_ms = get_u64(value.data) & ~JOB_CALLED_DROP_DUPLICATE;
+    return called_ms < stored_ms ? called_ms : stored_ms;
 }
 
 static struct model_job *job_new(struct model *model, const struct job_spec *spec,
@@ -126,6 +127,7 @@ enum kth_status model_enqueue(struct model *model, const struct job_spec *spec,
     if (holder != NULL && !replace) {
         struct slice value;
         if (job_option_find(spec->options, JOB_OPTION_CALLED_AT, &value) &&
+            get_u64(value.data) < JOB_CALLED_DROP_DUPLICATE &&
             !job_option_find(spec->options, JOB_OPTION_BATCH, &value)) {
             if (!model_has_room(model)) return KTH_ERR_LIMIT;
             add_duplicate(model, spec, content, holder);

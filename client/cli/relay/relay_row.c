@@ -2,6 +2,7 @@
 
 #include "client/lib/calls/enqueue_late.h"
 #include "raft_fsm/base/limits.h"
+#include "raft_fsm/command/job_options.h"
 
 /* Parses the priority, and returns false if it is invalid. The table's CHECK constraints normally
  * prevent an invalid priority, but a user may have changed the constraints. */
@@ -72,12 +73,18 @@ enum kth_status relay_row_job(const struct relay_row *row, struct job_line *line
     return KTH_OK;
 }
 
+/* A row without unique_replace needs its time too, or its job would look newer than a later row
+ * that must replace it. Its duplicates are dropped, because all of an application's jobs pass
+ * through the outbox, and stored duplicates could fill the cluster. */
+static uint64_t outbox_call_time(const struct relay_row *row, const struct kth_new_job *job)
+{
+    if (job->unique_key == NULL || row->called_ms == 0) return 0;
+    return row->called_ms | (job->unique_replace ? 0 : JOB_CALLED_DROP_DUPLICATE);
+}
+
 uint64_t relay_row_call_time(const struct relay_row *row, const struct kth_new_job *job)
 {
-    /* The cluster stores a duplicate that has a call time. All of an application's jobs pass
-     * through its outbox, so those duplicates could fill the cluster. An outbox row therefore has a
-     * call time only where the time protects a newer job. */
-    if (row->line.size == 0) return job->unique_replace ? row->called_ms : 0;
+    if (row->line.size == 0) return outbox_call_time(row, job);
     if (job->unique_key == NULL && job->schedule_in_ms == 0) return 0;
     return row->called_ms != 0 ? row->called_ms : CALL_TIME_UNKNOWN;
 }

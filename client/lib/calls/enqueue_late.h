@@ -10,7 +10,7 @@
 #define CALL_TIME_UNKNOWN KTH_TIME_MS_MAX
 
 /* Like kth_enqueue_many(), but sends call_times[i] (Unix milliseconds, or 0 for none) with jobs[i].
- * Each job needs an id.
+ * Each job needs an id. The time of a job without a delay may have JOB_CALLED_DROP_DUPLICATE.
  *
  * A cluster below feature level 4 does not support call times. It gets each delay as a fixed time,
  * counted from the call. */

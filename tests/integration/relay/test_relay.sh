@@ -77,6 +77,14 @@ sql "UPDATE kathikon_outbox SET created_at = created_at - interval '1 minute'"
 newer=$("$kathikon" enqueue sync --queue replacing --unique sync --replace) || fail enqueue
 once
 [ "$(field "$older" .state) $(field "$newer" .state)" = 'cancelled available' ] || fail 'an older row replaced a newer job'
+# A row replaces the job of an earlier row, although that job reached the cluster after both were inserted.
+remind="SELECT kathikon_enqueue('remind', '1', 'replacing', options => '{\"unique_key\": \"remind\"}')"
+first=$(sql "$remind")
+twin=$(sql "$remind")
+second=$(sql "SELECT kathikon_enqueue('remind', '2', 'replacing', options => '{\"unique_key\": \"remind\", \"unique_replace\": true}')")
+once
+[ "$(field "$first" .state) $(field "$second" .state)" = 'cancelled available' ] || fail 'a later row did not replace an earlier row'
+! "$kathikon" show "$twin" >/dev/null 2>&1 || fail 'a duplicate without unique_replace was stored'
 # A table of release 0.3.0 has the start of the transaction, which must not decide.
 sql 'ALTER TABLE kathikon_outbox ALTER created_at SET DEFAULT now()'
 last=$(replacing 2)
