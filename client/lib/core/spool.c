@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
+#include <pthread.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -23,12 +24,24 @@
 #define NAME_DIGITS 13u
 #define GROUP_BYTES (4u * 1024 * 1024)
 
+static uint64_t first_number;
+
+static void first_number_choose(void)
+{
+    os_random_fill(&first_number, sizeof first_number);
+    first_number >>= 1; /* The numbers must not wrap around. */
+}
+
+/* The number counts up from a random start, because the relay delivers files in name order. The
+ * process id separates the numbers of forked processes. */
 void spool_name(uint64_t called_ms, char name_out[SPOOL_NAME_SIZE])
 {
-    uint64_t random = 0;
-    os_random_fill(&random, sizeof random);
+    static pthread_once_t once = PTHREAD_ONCE_INIT;
+    static _Atomic uint64_t count;
+    (void)pthread_once(&once, first_number_choose);
+    uint64_t number = first_number + ((uint64_t)getpid() << 40) + atomic_fetch_add(&count, 1);
     (void)snprintf(name_out, SPOOL_NAME_SIZE, "%013llu-%016llx" SPOOL_END,
-                   (unsigned long long)called_ms, (unsigned long long)random);
+                   (unsigned long long)called_ms, (unsigned long long)number);
 }
 
 uint64_t spool_name_ms(const char *name)
@@ -37,17 +50,15 @@ uint64_t spool_name_ms(const char *name)
     return strtoull(name, NULL, 10);
 }
 
-/* Returns the time for the name of this process's next file. That is @called_ms, unless an earlier
- * file has the same or a later time, because the relay delivers files in name order. */
-static uint64_t next_file_ms(uint64_t called_ms)
+uint64_t spool_call_ms(void)
 {
     static _Atomic uint64_t last_ms;
+    uint64_t now_ms = os_wall_ms();
     uint64_t before_ms = atomic_load(&last_ms);
-    uint64_t ms = 0;
-    do {
-        ms = called_ms > before_ms ? called_ms : before_ms + 1;
-    } while (!atomic_compare_exchange_weak(&last_ms, &before_ms, ms));
-    return ms;
+    while (before_ms < now_ms) {
+        if (atomic_compare_exchange_weak(&last_ms, &before_ms, now_ms)) return now_ms;
+    }
+    return before_ms;
 }
 
 /* Returns 0 or errno. */
@@ -191,7 +202,7 @@ enum kth_status spool_jobs(int folder, struct kth_new_job *jobs, size_t count, u
                 "cannot spool jobs while less than a tenth of the spool's file system is free");
             break;
         }
-        spool_name(next_file_ms(called_ms), name);
+        spool_name(called_ms, name);
         status = spool_write(folder, name, buffer_slice(&lines), err);
         if (status == KTH_OK) {
             jobs_mark(&jobs[from], next - from, KTH_ERR_SPOOLED, kth_status_text(KTH_ERR_SPOOLED));

@@ -14,7 +14,12 @@
 #define SPOOL_NAME_SIZE 36u /* Size of a file name of the form "MILLISECONDS-RANDOM.jobs". */
 #define SPOOL_END       ".jobs"
 
-/* Generates a new file name for jobs whose enqueue call started at @called_ms. Thread-safe. */
+/* Returns the wall clock for an enqueue call that starts now. The result never decreases, so files
+ * keep their order if the clock is set back. Thread-safe. */
+uint64_t spool_call_ms(void);
+
+/* Generates a new file name for jobs whose enqueue call started at @called_ms. The name sorts after
+ * this process's earlier names with the same time. Thread-safe. */
 void spool_name(uint64_t called_ms, char name_out[SPOOL_NAME_SIZE]);
 
 /* Returns the time in the file name @name, or 0 unless the name starts with a number of exactly 13
@@ -34,7 +39,7 @@ bool spool_line(const struct kth_new_job *job, struct buffer *to);
 enum kth_status spool_open(const char *path, int *folder_out, struct error *err);
 
 /* Spools the @jobs that got no response or were rejected for lack of capacity, and sets their
- * status to KTH_ERR_SPOOLED. Leaves the other jobs unchanged. @called_ms is the wall clock at the
+ * status to KTH_ERR_SPOOLED. Leaves the other jobs unchanged. @called_ms is spool_call_ms() at the
  * start of the enqueue call. Fails like spool_write(). After KTH_ERR_UNKNOWN, the jobs in the last
  * file have that status. */
 enum kth_status spool_jobs(int folder, struct kth_new_job *jobs, size_t count, uint64_t called_ms,

@@ -52,7 +52,7 @@ enum kth_status spool_fallback_enqueue(struct kth_client *client, struct kth_new
     struct spool_fallback *spool_fallback = &client->spool_fallback;
     uint64_t now_ms = os_now_ms();
     uint64_t try_ms = atomic_load(&spool_fallback->try_ms);
-    uint64_t called_ms = os_wall_ms();
+    uint64_t called_ms = spool_call_ms();
     enum kth_status spooled = KTH_OK;
     if (now_ms < try_ms) {
         spooled = spool_jobs(spool_fallback->folder, jobs, bulk->count, called_ms, &err);

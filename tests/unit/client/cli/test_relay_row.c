@@ -1,6 +1,9 @@
 /* test_relay_row.c - Tests converting outbox rows to jobs. */
+#include <dirent.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "client/cli/relay/relay_db.h"
 #include "client/lib/calls/enqueue.h"
@@ -116,6 +119,40 @@ TEST(only_a_plausible_file_name_has_a_call_time)
     assert_int_equal(spool_name_ms("orders.jobs"), 0);
 }
 
+TEST(spool_names_of_one_millisecond_keep_their_order)
+{
+    char before[SPOOL_NAME_SIZE] = "";
+    char name[SPOOL_NAME_SIZE];
+    for (int i = 0; i < 100; i++) {
+        spool_name(1798253165508, name);
+        assert_true(strcmp(before, name) < 0);
+        memcpy(before, name, sizeof name);
+    }
+}
+
+/* A call that waited for its timeout writes its file after calls that started later. */
+TEST(a_spool_file_has_the_time_of_its_own_call)
+{
+    static const uint64_t times[] = {1798253165508, 1798253165508, 1798253135508};
+    char path[] = "/tmp/kathikon-spool-XXXXXX";
+    uint64_t sum = 0;
+    assert_non_null(mkdtemp(path));
+    DIR *files = opendir(path);
+    assert_non_null(files);
+    for (size_t i = 0; i < 3; i++) {
+        job = (struct kth_new_job){.id = {{1}}, .worker = "w", .status = KTH_ERR_UNKNOWN};
+        assert_int_equal(spool_jobs(dirfd(files), &job, 1, times[i], &err), KTH_OK);
+    }
+    rewinddir(files);
+    for (const struct dirent *file; (file = readdir(files)) != NULL;) {
+        sum += spool_name_ms(file->d_name);
+        if (file->d_name[0] != '.') assert_int_equal(unlinkat(dirfd(files), file->d_name, 0), 0);
+    }
+    (void)closedir(files);
+    assert_int_equal(rmdir(path), 0);
+    assert_int_equal(sum, times[0] + times[1] + times[2]);
+}
+
 TEST(a_job_gets_a_call_time_only_if_the_time_changes_its_outcome)
 {
     const struct relay_row spooled = {.line = slice_text("{}"), .called_ms = 7};
@@ -129,7 +166,8 @@ TEST(a_job_gets_a_call_time_only_if_the_time_changes_its_outcome)
     assert_int_equal(relay_row_call_time(&spooled, &delayed), 7);
     assert_int_equal(relay_row_call_time(&spooled, &unique), 7);
     assert_int_equal(relay_row_call_time(&unnamed, &unique), KTH_TIME_MS_MAX);
-    assert_int_equal(relay_row_call_time(&inserted, &unique), 0);
+    assert_int_equal(relay_row_call_time(&inserted, &plain), 0);
+    assert_int_equal(relay_row_call_time(&inserted, &unique), 7 | JOB_CALLED_DROP_DUPLICATE);
     assert_int_equal(relay_row_call_time(&inserted, &replacing), 7);
 }
 
