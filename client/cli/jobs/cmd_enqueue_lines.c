@@ -250,9 +250,14 @@ static int lines_run(struct lines *reader)
         /* NOLINTNEXTLINE(concurrency-mt-unsafe): the CLI is single-threaded */
         cli_message("cannot read the rest of the file: %s", strerror(error));
     }
-    cli_message("%llu new, %llu already existed, %llu rejected",
-                (unsigned long long)reader->created, (unsigned long long)reader->existing,
-                (unsigned long long)reader->rejected);
+    if (reader->keyed != NULL && reader->keyed->filled) {
+        cli_message("an earlier run has closed this batch, so no line was sent or compared with "
+                    "its jobs; to enqueue different lines, use another key");
+    } else {
+        cli_message("%llu new, %llu already existed, %llu rejected",
+                    (unsigned long long)reader->created, (unsigned long long)reader->existing,
+                    (unsigned long long)reader->rejected);
+    }
     if (reader->spooled > 0) {
         cli_message("%llu more jobs were saved in the --spool directory because the cluster did "
                     "not confirm them; a relay (kathikon relay --spool) will deliver them",
