@@ -87,6 +87,8 @@ struct service_ops {
      * does not need an address for the command. This callback may be NULL. */
     const char *(*client)(const struct service *service, const struct caller *caller,
                           uint16_t type);
+    /* Called when the server is about to send @call to the leader, for logging. May be NULL. */
+    void (*on_forward)(struct service *service, const struct service_call *call);
     /* Returns false if this node's copy of the users may be too old to identify callers
      * correctly. */
     bool (*is_current)(const struct service *service);

@@ -117,7 +117,6 @@ static enum kth_status authorize_and_submit(struct node_service *service,
 {
     struct authorization auth;
     enum kth_status status = replica_check_leader(service->replica);
-    if (status == KTH_ERR_NOT_LEADER) audit_hook_forwarded(service, ask);
     if (status != KTH_OK) return status;
     status = authorize_request(service, ask, &auth, err);
     if (status != KTH_OK) return status;
@@ -361,6 +360,11 @@ static const char *client_of(const struct service *base, const struct caller *ca
     return mutable_service(base)->audit != NULL || command_is_audited(type) ? caller->client : NULL;
 }
 
+static void on_forward(struct service *base, const struct service_call *ask)
+{
+    audit_hook_forwarded(service_of(base), ask);
+}
+
 static bool is_current(const struct service *base)
 {
     const struct node_service *service = (const struct node_service *)(const void *)base;
@@ -431,6 +435,7 @@ static const struct service_ops ops = {
     .vouch = vouch,
     .speak_for = access_speak_for,
     .client = client_of,
+    .on_forward = on_forward,
     .is_current = is_current,
     .submit = submit,
     .query = query,

@@ -268,9 +268,10 @@ static bool too_many_blocking(const struct forward *forward, const struct forwar
 
 /* Sends @request to the leader, or fails it, and returns true. Returns false if there is no leader
  * or no link has free capacity. In the second case, also opens a new link if possible. */
-static bool forward_send(struct forward *forward, struct request *request, struct slice bytes)
+static bool forward_send(struct forward *forward, struct request *request,
+                         const struct service_call *call)
 {
-    const struct service *service = forward->server->options.service;
+    struct service *service = forward->server->options.service;
     struct slice user = service->ops->user(request->connection->caller);
     struct service_leader leader = {0};
     bool connecting = false;
@@ -293,7 +294,10 @@ static bool forward_send(struct forward *forward, struct request *request, struc
                          "connect to the leader directly");
             return true;
         }
-        if (forward_link_has_capacity(link)) return forward_link_send(link, request, bytes);
+        if (forward_link_has_capacity(link)) {
+            if (service->ops->on_forward != NULL) service->ops->on_forward(service, call);
+            return forward_link_send(link, request, call->command->bytes);
+        }
         if (link->state < LINK_READY) connecting = true;
     }
     if (!connecting && count < FORWARD_USER_MAX) open_link(forward, &leader, user);
@@ -330,7 +334,7 @@ bool request_route(struct request *request, const struct command *command)
         return false; /* This node is gaining or losing leadership. */
     }
     if (status == KTH_ERR_NOT_LEADER && (request->flags & FRAME_FLAG_FORWARDED) == 0) {
-        return forward_send(&server->forward, request, command->bytes);
+        return forward_send(&server->forward, request, &call);
     }
     if (status == KTH_ERR_VERSION && err.status != status) {
         reject_feature_level(request, command->bytes);

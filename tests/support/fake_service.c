@@ -77,6 +77,12 @@ static void speak_for(struct caller *caller, bool inside, struct slice address)
     caller->client[address.size] = '\0';
 }
 
+static void on_forward(struct service *service, const struct service_call *ask)
+{
+    (void)ask;
+    fake_of(service)->forwarded_count++;
+}
+
 static bool is_current(const struct service *service)
 {
     return !((const struct fake_service *)(const void *)service)->behind;
@@ -189,6 +195,7 @@ static const struct service_ops ops = {
     .is_authorized = is_authorized,
     .user = user,
     .vouch = vouch,
+    .on_forward = on_forward,
     .speak_for = speak_for,
     .is_current = is_current,
     .submit = submit,

@@ -26,6 +26,7 @@ struct fake_service {
     struct fake_pending pending[FAKE_SERVICE_PENDING_MAX]; /* in order of arrival */
     uint32_t pending_count;
     uint32_t taken_count;
+    uint32_t forwarded_count;
     uint32_t cancelled_count;
     uint32_t stale_count;
     size_t stale_body_bytes; /* size of the body of a stale answer */

@@ -321,6 +321,7 @@ TEST(a_node_that_has_had_no_leader_for_long_says_so_soon)
     rig_turns(50);
     lead_by(1, leader->leader_address);
     expect_served(leader, client, 3);
+    assert_int_equal(follower->forwarded_count, 1); /* Only request 3 is logged as passed on. */
 }
 
 static void speak_for(struct client *client, const char *address)
