@@ -23,6 +23,7 @@ enum key {
     KEYS
 };
 
+_Static_assert(KEYS <= FIELDS_MAX, "struct fields must hold every key");
 static const char *const keys[KEYS] = {
     "id",     "state", "attempts", "available_at_ms", "inserted_at_ms", "cancel_requested",
     "result", "error", "cluster",  "record"};

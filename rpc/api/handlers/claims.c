@@ -11,6 +11,7 @@
 
 enum { QUEUES, COUNT, LEASE_MS, WAIT_MS, SESSION, NUMBER, KEYS };
 
+_Static_assert(KEYS <= FIELDS_MAX, "struct fields must hold every key");
 static const char *const keys[KEYS] = {
     [QUEUES] = "queues",   [COUNT] = "count",     [LEASE_MS] = "lease_ms",
     [WAIT_MS] = "wait_ms", [SESSION] = "session", [NUMBER] = "number",

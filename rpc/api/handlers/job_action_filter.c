@@ -294,6 +294,7 @@ static void on_page(struct list *list, bool good)
 static void read_where(struct filter_run *run, struct slice where, struct field_error *fault)
 {
     enum { STATE, QUEUE, WORKER, TAG, BATCH, TEXT, ERROR, SINCE, UNTIL, SESSION, CASE, KEYS };
+    _Static_assert(KEYS <= FIELDS_MAX, "struct fields must hold every key");
     static const char *const keys[KEYS] = {"state",    "queue",   "worker",  "tag",
                                            "batch",    "text",    "error",   "since_ms",
                                            "until_ms", "session", "any_case"};
@@ -348,6 +349,8 @@ static void put_action_fields(const struct fields *fields, struct buffer *to)
 /* Parses the first request's body, which is stored in run->first_body. */
 static void read_first_body(struct filter_run *run, struct field_error *fault)
 {
+    _Static_assert(RUN_KEYS + JOB_ACTION_KEYS_MAX <= FIELDS_MAX,
+                   "struct fields must hold every key");
     const char *keys[RUN_KEYS + JOB_ACTION_KEYS_MAX] = {"where", "dry", "next", "jobs"};
     size_t key_count = RUN_KEYS;
     struct slice body;

@@ -118,6 +118,7 @@ static void on_open(struct api_request *request)
 static void send_open(struct api_request *request, uint8_t version)
 {
     enum { NAME, HOST, PID, TTL, KEYS };
+    _Static_assert(KEYS <= FIELDS_MAX, "struct fields must hold every key");
     static const char *const keys[KEYS] = {"name", "host", "pid", "ttl_ms"};
     struct fields fields;
     fields_init(&fields, request->body, keys, KEYS, &request->texts);
