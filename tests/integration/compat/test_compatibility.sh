@@ -142,7 +142,7 @@ END
 for fill in "${fills[@]}"; do wait "$fill" || fail "$(cat "$scratch"/fill[0-9]*)"; done
 kept answers
 
-# ---- The release's clients keep working when another team has taken their id ----
+# ---- The release's CLI keeps working when another team has taken its id ----
 export KATHIKON_NODES=${nodes[$ours]}
 shop=$("$kathikon" user set shop 'enqueue:shop.*' 2>/dev/null)
 mail=$("$kathikon" user set mail 'enqueue,manage:mail.*' 2>/dev/null)
@@ -160,19 +160,3 @@ as_mail cancel "$taken" >/dev/null || fail 'the job cannot be cancelled by the r
 [ "$(as_mail --json show "$taken" | jq -r '.queue + " " + .state')" = 'mail.first cancelled' ] || fail 'the wrong job is shown'
 [ "$("$kathikon" --json show "$taken" | jq -r .state)" = available ] || fail "the other team's job was cancelled"
 passed "the CLI of $version finds its job after a collision"
-
-if [ "$version" != 0.2.0 ]; then
-  git archive "$(cat "$release/commit")" client/python | tar -x -C "$scratch"
-  PYTHONPATH=$scratch/client/python /usr/bin/python3 -B - "http://${pages[$ours]}" "$shop" "$mail" <<'END' || fail 'see above'
-import sys
-import kathikon
-
-shop, mail = (kathikon.Client(sys.argv[1], token=token) for token in sys.argv[2:])
-send = kathikon.task("w")(lambda: None)
-shop.enqueue(send.options(queue="shop.pay", key="order-1").job())
-first, again = (mail.enqueue(send.options(queue="mail.python", key="order-1").job()) for _ in range(2))
-assert (first.outcome, again.outcome, again.id) == ("new", "exists", first.id), (first, again)
-assert mail.enqueue(send.options(queue="mail.python", after=[first]).job()).outcome == "new"
-END
-  passed "the Python package of $version repeats and chains after a collision"
-fi

@@ -4,6 +4,7 @@
 # - The release's public names and signatures are all in today's package.
 # - The programs pass against today's node with the release's package, which comes from git, and with today's package. So a program
 #   cannot be adapted to a breaking change: it would then fail with the release's package.
+# - The release's package still finds its job when another team has used the job's idempotency key (tests/releases/collision).
 #
 #   tests/integration/compat/test_package_compatibility.sh [LANGUAGE...]      python, javascript, ruby, go, elixir; the default is all
 #
@@ -11,7 +12,7 @@
 # "NAME requires ..." for a name that the release has.
 # shellcheck source=tests/integration/shell/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
-api=$root/tests/releases/api
+api=$root/tests/releases/api collision=$root/tests/releases/collision/collision
 pick_port # stays closed, for the tests of unreachable nodes
 export CLOSED_URL=http://127.0.0.1:$port KATHIKOND=$kathikond KATHIKON_TIMEOUT=$((30 * factor))s TMPDIR=$scratch "$mark=1"
 
@@ -20,27 +21,32 @@ bounded() {
   timeout -k 5 $((60 * factor)) "$@"
 }
 
-# Each function below runs in a copy of the programs. It writes the API of the package in $1 to api.txt, and runs the programs.
+# Each function below runs in a copy of the programs. It writes the API of the package in $1 to api.txt, and runs the programs. It
+# also sets the array `collide` to the command that runs the collision program with that package.
 
 run_python() {
   export PYTHONPATH=$1
+  collide=(/usr/bin/python3 -B "$collision.py")
   /usr/bin/python3 -B "$api/api.py" >api.txt && bounded /usr/bin/python3 -B -m unittest -v test_program
 }
 
 run_javascript() {
   mkdir node_modules
   cp -r "$1" node_modules/kathikon
-  cp "$api/api.mjs" .
+  cp "$api/api.mjs" "$collision.mjs" .
+  collide=(node collision.mjs)
   NODE_PATH=/usr/share/nodejs:/usr/lib/nodejs node api.mjs >api.txt && bounded node program.mjs | tee printed && contains printed 'all passed'
 }
 
 run_ruby() {
   export RUBYLIB=$1/lib PATH=$1/exe:/usr/bin:$PATH MT_NO_PLUGINS=1
+  collide=(ruby "$collision.rb")
   ruby "$api/api.rb" >api.txt && bounded ruby program.rb && cd shop && bounded ruby program.rb
 }
 
 run_go() {
   export HOME=$scratch GOCACHE=${build%/*}/go GOPROXY=off GOFLAGS='' GOTOOLCHAIN=local GOWORK=off
+  collide=(go run "$collision.go")
   go mod init program && go mod edit -require=kathikon@v0.0.0 -replace=kathikon="$1" &&
     go run "$api/api.go" "$1" "$1/kathikontest" >api.txt && go test -vet=off -c -o program . && bounded ./program -test.v
 }
@@ -50,14 +56,33 @@ run_elixir() {
   export HOME=$scratch MIX_HOME=$scratch/mix MIX_BUILD_PATH=$PWD/build ERL_FLAGS='+sbwt none +sbwtdcpu none +sbwtdio none'
   (cd "$1" && mix compile) || return 1
   export ERL_LIBS=$MIX_BUILD_PATH/lib
+  collide=(elixir "$collision.exs")
   elixir "$api/api.exs" >api.txt && bounded elixir program.exs
 }
+
+# survives_collision LANGUAGE: runs the collision program on a new node, where another team has used the program's key.
+survives_collision() (
+  pick_port
+  export KATHIKON_URL=http://127.0.0.1:$port
+  pick_port
+  export KATHIKON_NODES=127.0.0.1:$port
+  "$kathikond" --data "$scratch/node-$version-$1" --segment_size 8M --listen_client "$KATHIKON_NODES" --listen_http "${KATHIKON_URL#*//}" 2>node.log &
+  trap 'kill $!' EXIT
+  local shop mail taken
+  shop=$("$kathikon" user set shop 'enqueue:shop.*') && mail=$("$kathikon" user set mail 'enqueue,manage:mail.*') &&
+    taken=$(KATHIKON_TOKEN=$shop "$kathikon" enqueue pay --queue shop.pay --key "$1") || exit 1
+  {
+    KATHIKON_TOKEN=$mail bounded "${collide[@]}"
+    "$kathikon" --json show "$taken" | jq -r .state
+    "$kathikon" --json jobs --queue "mail.$1" --state cancelled | jq '.jobs | length'
+  } | diff - <(printf '%s\n' 'new exists new' available 2)
+)
 
 # passes LANGUAGE NAME TREE: the programs of $version pass with the package in that tree.
 passes() {
   local here=$scratch/$version/$1-$2
   cp -r "$root/tests/releases/programs/$version/$1" "$here"
-  (cd "$here" && "run_$1" "$3/client/$1") >"$here.log" 2>&1 </dev/null ||
+  (cd "$here" && "run_$1" "$3/client/$1" && { [ "$2" = today ] || survives_collision "$1"; }) >"$here.log" 2>&1 </dev/null ||
     fail "$1: the programs of $version fail with the package of $2:"$'\n'"$(tail -n 60 "$here.log" | cut -c 1-300)"
   passed "$1: the programs of $version pass with the package of $2"
 }
