@@ -73,6 +73,7 @@ func newEngine(ctx context.Context, w *Worker) *engine {
 	e.lifetime, e.cancelLifetime = context.WithCancel(detached{ctx})
 	e.shutdown, e.log = make(chan struct{}), guardLogger(w.Log)
 	e.changed = sync.NewCond(&e.mu)
+	e.register()
 	return e
 }
 
@@ -104,6 +105,7 @@ func (e *engine) stop(err error) {
 }
 
 func (e *engine) run() error {
+	defer e.unregister()
 	if err := e.validate(); err != nil {
 		return err
 	}

@@ -59,7 +59,7 @@ func enqueue[R any](ctx context.Context, c *Client, job NewJob, batch *Batch) (*
 }
 
 // send enqueues one prepared job.
-func send[R any](ctx context.Context, c *Client, call *callTime, job encodedJob, batch *Batch) (Job[R], error) {
+func send[R any](ctx context.Context, c *Client, call *fileNames, job encodedJob, batch *Batch) (Job[R], error) {
 	if batch != nil && batch.isFilled {
 		return Job[R]{ID: job.ID, Outcome: "exists", client: c}, nil
 	}
@@ -121,7 +121,7 @@ func (c *Client) enqueueMany(ctx context.Context, jobs []NewJob, given *Batch) (
 // bulk is the state of one EnqueueMany call: the summary so far, and the next request.
 type bulk struct {
 	client  *Client
-	call    *callTime
+	call    *fileNames
 	made    Made
 	jobs    []encodedJob
 	batches []*Batch // one for each job

@@ -45,7 +45,7 @@ func (o *outage) record(hasResponded bool) {
 
 // sendOrSpool sends the request that enqueues the jobs. If the cluster is unreachable or full, it
 // writes the jobs to the spool instead, if there is one.
-func (c *Client) sendOrSpool(ctx context.Context, call *callTime, jobs []encodedJob, body, response any) (isSpooled bool, err error) {
+func (c *Client) sendOrSpool(ctx context.Context, call *fileNames, jobs []encodedJob, body, response any) (isSpooled bool, err error) {
 	r := request{method: http.MethodPost, path: "/v1/jobs", body: body}
 	if !c.canSpool(jobs) || ctx.Err() != nil {
 		return false, c.call(ctx, r, response)
@@ -83,7 +83,7 @@ func (c *Client) canSpool(jobs []encodedJob) bool {
 
 // spoolAfter writes jobs to the spool after their enqueue has failed with err. If the write also
 // fails, spoolAfter returns the error that tells the caller whether the jobs may run.
-func (c *Client) spoolAfter(err error, call *callTime, jobs []encodedJob) error {
+func (c *Client) spoolAfter(err error, call *fileNames, jobs []encodedJob) error {
 	switch failure := c.spool.write(call, jobs); {
 	case failure == nil:
 		return nil

@@ -5,7 +5,8 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"sync/atomic"
+	"strconv"
+	"sync"
 	"time"
 )
 
@@ -44,36 +45,46 @@ func (s *Spool) Enqueue(job NewJob) (string, error) {
 	return job.ID, nil
 }
 
-// newestFileMS is the greatest time in the names of the spool files that this process has written.
-var newestFileMS atomic.Int64
+// filesPerCall is how many serial numbers each enqueue call reserves.
+const filesPerCall = 1 << 20
 
-// callTime is the time at which an enqueue call started, in Unix milliseconds. The relay reads this
-// time from a file's name, and the cluster counts a job's delay from it.
-type callTime int64
-
-// startCall returns the current time, or a later one if that is necessary to sort the call's files
-// after those of earlier calls. Only a call that writes a file uses up a millisecond, so a high rate
-// of direct enqueues cannot push the names into the future.
-func startCall() *callTime {
-	call := callTime(time.Now().UnixMilli())
-	if newest := callTime(newestFileMS.Load()); call <= newest {
-		call = newest + 1
-	}
-	return &call
+// fileNames generates the names of one enqueue call's files. The cluster counts a job's delay from
+// the time in the name, which is the start of the call. A serial number orders the calls within one
+// millisecond, because adding to the time would move it into the future at high rates.
+type fileNames struct {
+	unixMS int64
+	serial uint64
 }
 
-// nextName returns the name of the call's next file.
-func (c *callTime) nextName() string {
-	ms := int64(*c)
-	*c++
-	for newest := newestFileMS.Load(); newest < ms && !newestFileMS.CompareAndSwap(newest, ms); {
-		newest = newestFileMS.Load()
+// latestCall holds the first name of this process's latest enqueue call.
+var latestCall struct {
+	sync.Mutex
+	fileNames
+}
+
+// startCall returns the names for a call that starts now. They sort after those of earlier calls.
+func startCall() *fileNames {
+	latestCall.Lock()
+	defer latestCall.Unlock()
+	if latestCall.serial == 0 { // start at a random number, so that names differ between processes
+		latestCall.serial, _ = strconv.ParseUint(newID()[17:], 16, 64) // 15 hex digits always parse
 	}
-	return fmt.Sprintf("%013d-%s.jobs", ms, newID()[:16])
+	if now := time.Now().UnixMilli(); now > latestCall.unixMS {
+		latestCall.unixMS = now
+	}
+	latestCall.serial += filesPerCall
+	names := latestCall.fileNames
+	return &names
+}
+
+// next returns the name of the call's next file.
+func (n *fileNames) next() string {
+	n.serial++
+	return fmt.Sprintf("%013d-%016x.jobs", n.unixMS, n.serial)
 }
 
 // write stores up to maxBulkJobs jobs in one or more files.
-func (s *Spool) write(call *callTime, jobs []encodedJob) *Error {
+func (s *Spool) write(call *fileNames, jobs []encodedJob) *Error {
 	files := [][]byte{nil}
 	for _, job := range jobs {
 		line, err := spoolLine(job)
@@ -86,7 +97,7 @@ func (s *Spool) write(call *callTime, jobs []encodedJob) *Error {
 		files[len(files)-1] = append(files[len(files)-1], line...)
 	}
 	for i, text := range files {
-		isVisible, err := s.writeFile(call.nextName(), text)
+		isVisible, err := s.writeFile(call.next(), text)
 		if err != nil && (isVisible || i > 0) {
 			return &Error{Kind: ErrOutcomeUnknown, Type: "unknown", cause: err,
 				Detail: fmt.Sprintf("job %s is in the spool and may run, but the write did not finish: %v", jobs[0].ID, err)}

@@ -5,12 +5,10 @@ import (
 	"encoding/json"
 	"errors"
 	"os"
-	"os/signal"
 	"path/filepath"
 	"regexp"
 	"strconv"
 	"strings"
-	"syscall"
 	"time"
 )
 
@@ -92,10 +90,11 @@ func (w *Worker) validate() error {
 	return nil
 }
 
-// Run processes jobs until the context is done or an operator stops the worker. Use it to embed a
-// worker in a larger program. At shutdown, running jobs have the grace period to finish and are
-// then requeued. Run returns an error only if the worker has no handlers, if its queues are
-// invalid, or if more than Concurrency handlers are still running after their time limit.
+// Run processes jobs until the context is done, an operator stops the worker, or [Worker.Main]
+// receives a signal in the same process. Use Run to embed a worker in a larger program. At shutdown,
+// running jobs have the grace period to finish and are then requeued. Run returns an error only if
+// the worker has no handlers, if its queues are invalid, or if more than Concurrency handlers are
+// still running after their time limit.
 func (w *Worker) Run(ctx context.Context) error {
 	e := newEngine(ctx, w)
 	e.embedded = true
@@ -106,24 +105,17 @@ func (w *Worker) Run(ctx context.Context) error {
 }
 
 // Main runs the worker as a standalone program. It shuts down gracefully on SIGTERM, SIGINT, SIGHUP
-// or an operator's stop request. A second SIGTERM or SIGINT skips the grace period. If the cluster
-// rejects the worker, or on any error that [Worker.Run] would return, the process exits with code
-// 1.
+// or an operator's stop request. A signal also shuts down the process's other workers, and Main then
+// waits for them. A second SIGTERM or SIGINT skips the grace period. If the cluster rejects the
+// worker, or on any error that [Worker.Run] would return, the process exits with code 1.
 func (w *Worker) Main() {
 	e := newEngine(context.Background(), w)
-	signals := make(chan os.Signal, 8)
-	for _, one := range []os.Signal{syscall.SIGTERM, syscall.SIGINT, syscall.SIGHUP} {
-		if !signal.Ignored(one) { // respect nohup
-			signal.Notify(signals, one)
-		}
+	isSignalled := stopOnSignals()
+	err := e.run()
+	if isSignalled.Load() {
+		waitForEngines()
 	}
-	go func() {
-		for one := range signals {
-			// Closing a terminal can send SIGHUP more than once.
-			e.set(func() { e.stopping, e.forced = true, e.forced || e.stopping && one != syscall.SIGHUP })
-		}
-	}()
-	if err := e.run(); err != nil {
+	if err != nil {
 		e.log.Error("kathikon: the worker failed", "error", err)
 		os.Exit(1)
 	}

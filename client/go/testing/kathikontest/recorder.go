@@ -85,8 +85,8 @@ func (r *Recorder) Callback(batchID string) *kathikon.Info {
 }
 
 // Run processes the recorded jobs with the worker's handlers, including jobs that those handlers
-// enqueue. It stops at the first failure and returns that error. To run a callback job, use
-// [Recorder.RunBatch].
+// enqueue. It stops at the first failure and returns that error. The recorder never runs a job
+// again, so [kathikon.Snooze] also counts as a failure. To run a callback job, use [Recorder.RunBatch].
 func (r *Recorder) Run(ctx context.Context, worker *kathikon.Worker) error {
 	for i := 0; i < len(r.Jobs()); i++ {
 		job := r.Jobs()[i]

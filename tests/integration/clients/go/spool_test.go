@@ -56,8 +56,9 @@ func TestAnOutageIsSpooledInOrderWithinTheRelaysLimits(t *testing.T) {
 	expect(t, "4", len(names))
 	for i, wanted := range []string{`1000 {"args":0`, `1000 {"args":1000`, `1 {"args":2000`, `1 {"args":2001`} {
 		start, _, _ := strings.Cut(contents[i], ",")
-		expect(t, wanted+" true", strings.Count(contents[i], "\n"), start, i == 0 || names[i-1][:13] < names[i][:13])
+		expect(t, wanted, strings.Count(contents[i], "\n"), start)
 	}
+	expect(t, names[0][:13], names[2][:13]) // later files of a call do not postpone their jobs
 }
 
 func TestWhatCannotBeSpooledIsAnError(t *testing.T) {
