@@ -9,6 +9,7 @@ module Kathikon
   # be killed with it.
   class Child
     POLL_INTERVAL = 0.1 # seconds between checks for a stop request or a dead child
+    STOP_TIME = 1.0 # seconds that a stopped handler has to clean up before its process is killed
     MESSAGE_MAX = 2 * Endings::RESULT_BYTES
 
     attr_reader :pid, :how # `how` describes the exit status, and is set by `run`
@@ -18,38 +19,40 @@ module Kathikon
     def initialize(attempt, &work)
       @attempt = attempt
       @pipe, theirs = UNIXSocket.pair(:SEQPACKET) # preserves message boundaries
-      @pid = fork { serve(theirs, work) }
-      theirs.close
+      stop_reasons, @stop_reasons = UNIXSocket.pair(:SEQPACKET)
+      @pid = fork { serve(theirs, stop_reasons, work) }
+      [theirs, stop_reasons].each(&:close)
     end
 
-    # Lets the child start the job. Returns the block's value, or nil if the child died or was
-    # stopped.
+    # Lets the child start the job. Returns the block's value, or nil if the child died or had to
+    # be killed.
     def run
       @pipe.send("begin", 0)
       while (message = listen)
         return message[:end] if message.key?(:end)
-        return if @attempt.stop_reason
-        announce_shutdown
-        @attempt.progress(*message[:progress])
+        message[:ready] ? @ready = true : @attempt.progress(*message[:progress])
       end
     rescue SystemCallError
       nil # the child has exited
     ensure
       Watchdog.kill_session(@pid)
-      @pipe.close
+      [@pipe, @stop_reasons].each(&:close)
       @how = how_it_ended
     end
 
     private
 
-    # Returns the child's next message, or nil if the child died or should stop. A grandchild can
+    # Returns the child's next message, or nil if the child died or must be killed. A grandchild can
     # keep the socket open, so this method also polls the process state. It does not reap a dead
     # child, so that the process id cannot be reused yet.
     def listen
       dead = false
-      until @pipe.wait_readable(POLL_INTERVAL)
-        return if dead || @attempt.stop_reason
+      loop do
         announce_shutdown
+        interrupt if @attempt.stop_reason && !@kill_at
+        return if @kill_at && Kathikon.now >= @kill_at
+        break if @pipe.wait_readable(POLL_INTERVAL)
+        return if dead
         dead = Watchdog.state(@pid).start_with?("Z")
       end
       message = @pipe.recv(MESSAGE_MAX)
@@ -63,6 +66,16 @@ module Kathikon
       nil # the child has exited, but its outcome may still be in the socket
     end
 
+    # Makes the child raise Stopped in the handler, and sets the time at which to kill the child. A
+    # child that is not ready still has the application's signal handlers, so it is killed at once.
+    def interrupt
+      @kill_at = Kathikon.now + (@ready ? STOP_TIME : 0)
+      @stop_reasons.send(@attempt.stop_reason, 0)
+      Process.kill(:TERM, @pid) if @ready
+    rescue SystemCallError
+      nil # the child has exited, but its outcome may still be in the socket
+    end
+
     def how_it_ended
       status = Process.wait2(@pid).last
       status.signaled? ? "SIG#{Signal.signame(status.termsig)}" : "exit code #{status.exitstatus}"
@@ -70,17 +83,32 @@ module Kathikon
       "exit status unknown, because the application reaped the process"
     end
 
-    def serve(pipe, work)
-      Signals.catch { nil } # service managers signal every process, but the worker decides when the child exits
+    # ---- Code that runs in the child ----
+
+    def serve(pipe, stop_reasons, work)
+      Signals.catch { stop_handler(stop_reasons) }
       Process.setsid
       pipe.recv(MESSAGE_MAX).to_s.empty? && exit!(0)
       @attempt.on_progress = ->(latest_progress) { pipe.send(JSON.generate(progress: latest_progress), 0) }
       @attempt.shutdown_probe = -> { pipe.wait_readable(0) }
       [STDOUT, STDERR].each { |stream| stream.sync = true unless stream.closed? } # the worker kills this process without warning
-      pipe.send(JSON.generate({ end: work.call }, max_nesting: false), 0)
+      @handling = true
+      pipe.send(JSON.generate(ready: true), 0)
+      outcome = work.call
+      @handling = false
+      pipe.send(JSON.generate({ end: outcome }, max_nesting: false), 0)
       nil until pipe.recv(MESSAGE_MAX).to_s.empty? # exiting with an unread message would reset the socket
     ensure
       exit!(0)
+    end
+
+    # Raises Stopped in the handler if the worker has sent a stop reason. Other signals are ignored,
+    # because service managers signal every process, but the worker decides when the child exits.
+    def stop_handler(stop_reasons)
+      reason = stop_reasons.recv_nonblock(MESSAGE_MAX, exception: false)
+      return unless @handling && reason.is_a?(String) && !reason.empty?
+      @attempt.stop(reason.force_encoding("UTF-8"))
+      Thread.main.raise(Stopped, reason) # unlike Kernel#raise, this respects Thread.handle_interrupt
     end
   end
 end

@@ -5,6 +5,7 @@ require "monitor"
 # is being interrupted.
 require "openssl"
 require_relative "attempt"
+require_relative "child"
 require_relative "claim_queues"
 require_relative "keeper"
 require_relative "task"
@@ -300,15 +301,15 @@ module Kathikon
         ending = Endings.failed(Endings.reason_of(e))
       end
       @lock.synchronize { @handlers[attempt.token] = work }
-      return with_backoff(task, attempt, time_out(attempt, work)) unless work.join(task.time_limit)
+      return with_backoff(task, attempt, time_out(task, attempt, work)) unless work.join(task.time_limit)
       ending&.first == "unknown" ? unknown_task(attempt.worker, ending.last[:reason]) : with_backoff(task, attempt, ending)
     end
 
     # Returns the outcome for a handler that has reached its time limit.
-    def time_out(attempt, work)
+    def time_out(task, attempt, work)
       attempt.stop("time limit")
       notify_error(Error.new("time limit", type: "time_limit"), attempt)
-      track_hung(work)
+      track_hung(work) unless task.process && work.join(Child::STOP_TIME + TICK) # the process exits before the retry starts
       Endings.of_stop("time limit")
     end
 

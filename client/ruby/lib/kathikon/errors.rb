@@ -61,8 +61,8 @@ module Kathikon
   class Unknown < StandardError; end
   # This worker cannot decode the job's arguments, but a worker with newer code may be able to.
   class Undecodable < Unknown; end
-  # Raised by `Kathikon.current.check` when the handler should stop. It is not a StandardError, so a
-  # bare `rescue` does not catch it.
+  # Raised by `Kathikon.current.check` when the handler should stop. With `process: true`, it is also
+  # raised without that call. It is not a StandardError, so a bare `rescue` does not catch it.
   class Stopped < Exception; end
 
   ERROR_CLASSES = { 401 => Refused, 403 => Refused, 404 => NotFound, 409 => Conflict, 503 => Unavailable, 504 => OutcomeUnknown,

@@ -21,7 +21,7 @@ module Kathikon
     # Implements Client#enqueue.
     def enqueue(job)
       return Job.new(Transport.recorder.record(job).id, "available", "new", @client) if Transport.recorder
-      response = send_or_spool([job], Spool::Names.new) { |timeout| post_one(job, timeout) }
+      response = send_or_spool([job], Spool.next_name) { |timeout| post_one(job, timeout) }
       response ? Job.new(*response.values_at("id", "state", "outcome"), @client) : Job.new(job.id, "", "spooled", @client)
     rescue Conflict => e
       raise unless e.type == "duplicate" && e.holder
@@ -35,11 +35,11 @@ module Kathikon
     # Implements Client#enqueue_many. JSON lines cannot carry a lease token, so the jobs that a
     # member adds to its own batch are sent singly.
     def enqueue_many(jobs)
-      made, names = Made.new(0, 0, {}), Spool::Names.new
+      made = Made.new(0, 0, {})
       groups(jobs).each do |pairs|
         group, lines = pairs.transpose
         singly = Transport.recorder || group.any? { |job| Kathikon.membership(job.options[:batch]).any? }
-        singly ? enqueue_singly(group, made) : enqueue_group(group, lines, names, made)
+        singly ? enqueue_singly(group, made) : enqueue_group(group, lines, made)
       rescue OutcomeUnknown => e
         e.job = group
         raise
@@ -67,18 +67,19 @@ module Kathikon
       end
     end
 
-    def enqueue_group(group, lines, names, made)
-      response = send_or_spool(group, names) { |timeout| post_lines(group, lines, timeout) }
+    def enqueue_group(group, lines, made)
+      file_name = Spool.next_name
+      response = send_or_spool(group, file_name) { |timeout| post_lines(group, lines, timeout) }
       return made.add("spooled", group.size) unless response
       %w[new exists].each { |outcome| made.add(outcome, response[outcome]) }
       response["ids"]&.each { |stored| made.ids[group[stored["line"] - 1].id] = stored["id"] }
-      settle(response["errors"].map { |problem| [group[problem["line"] - 1], problem] }, names, made)
+      settle(response["errors"].map { |problem| [group[problem["line"] - 1], problem] }, file_name, made)
     end
 
     # Handles the [job, problem] pairs for the rejected lines of a request.
-    def settle(rejected, names, made)
+    def settle(rejected, file_name, made)
       full, others = rejected.partition { |_, problem| problem["status"] == 507 }
-      if full.any? && spool(full.map(&:first), names)
+      if full.any? && spool(full.map(&:first), file_name)
         made.add("spooled", full.size)
         rejected = others
       end
@@ -116,16 +117,16 @@ module Kathikon
 
     # Yields the request's timeout and returns the block's response. Returns nil if the jobs were
     # spooled instead. During an outage, one call at a time probes the cluster while the others spool.
-    def send_or_spool(jobs, names)
+    def send_or_spool(jobs, file_name)
       return yield(@transport.settings.timeout) unless spoolable?(jobs)
       offline_until = @offline_until
-      return if offline_until && Kathikon.now < offline_until && spool(jobs, names)
+      return if offline_until && Kathikon.now < offline_until && spool(jobs, file_name)
       @offline_until = Kathikon.now + (2 * PROBE_INTERVAL) if offline_until
       begin
         yield([@transport.settings.timeout, offline_until && PROBE_INTERVAL].compact.min).tap { @offline_until = nil }
       rescue Unavailable, OutcomeUnknown => e
         @offline_until = e.is_a?(Full) ? nil : Kathikon.now + PROBE_INTERVAL # a full cluster is still reachable
-        raise e unless spool(jobs, names)
+        raise e unless spool(jobs, file_name)
       end
     end
 
@@ -134,9 +135,9 @@ module Kathikon
     def spoolable?(jobs) = @spool && !@transport.overridden? && jobs.none? { |job| job.options[:batch] }
 
     # Writes the jobs to the spool if possible, and returns whether it did.
-    def spool(jobs, names)
+    def spool(jobs, file_name)
       return false unless spoolable?(jobs)
-      @spool.write(jobs, names)
+      @spool.write(jobs, file_name)
       true
     rescue SystemCallError => e
       Kathikon.log(:warn, "cannot spool #{jobs.size} jobs: #{e.message}")

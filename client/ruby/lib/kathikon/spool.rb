@@ -11,25 +11,17 @@ module Kathikon
     FILE_BYTES = 8 << 20 # the largest file that the relay reads
     FREE_PERCENT = 10 # the spool leaves this share of the file system free
 
-    # Generates the file names for one enqueue call. The relay counts a job's delay from the time in
-    # the name, so create this object when the call starts. A name sorts after the names of all
-    # files that this process wrote before the call.
-    class Names
-      @lock, @latest_ms = Mutex.new, 0
+    @lock, @latest_ms = Mutex.new, 0
 
-      class << self
-        attr_reader :latest_ms
-
-        def use(time_ms) = @lock.synchronize { @latest_ms = [@latest_ms, time_ms].max }
-      end
-
-      def initialize
-        @time_ms = [Process.clock_gettime(Process::CLOCK_REALTIME, :millisecond) - 1, Names.latest_ms].max
-      end
-
-      def next
-        Names.use(@time_ms += 1)
-        format("%013d-%s.jobs", @time_ms, SecureRandom.hex(8))
+    # Returns the file name for a request that starts now. The name sorts after this process's earlier
+    # names. The cluster counts a job's delay from the time in the name. A serial number orders the
+    # names within one millisecond, because adding to the time would move it into the future at high
+    # rates. Internal to the client.
+    def self.next_name
+      @lock.synchronize do
+        @pid, @serial = Process.pid, SecureRandom.random_number(1 << 63) unless @pid == Process.pid # a fork needs its own names
+        @latest_ms = [@latest_ms, Process.clock_gettime(Process::CLOCK_REALTIME, :millisecond)].max
+        format("%013d-%016x.jobs", @latest_ms, @serial += 1)
       end
     end
 
@@ -45,7 +37,7 @@ module Kathikon
     # and OutcomeUnknown if the job was written but may not survive a power failure.
     def enqueue(job, args = {}, **options)
       job = NewJob.from(job, args, **options)
-      write([job], Names.new)
+      write([job], Spool.next_name)
       job.id
     rescue OutcomeUnknown => e
       e.job = job
@@ -53,11 +45,11 @@ module Kathikon
     end
 
     # Writes the jobs of one request to one file, atomically. Internal to the client.
-    def write(jobs, names)
+    def write(jobs, name)
       text = jobs.map { |job| line(job) }.join
       raise Invalid.new("the job has #{text.bytesize} bytes; a spool file holds #{FILE_BYTES}", field: "args") if text.bytesize > FILE_BYTES
       raise Errno::ENOSPC, "the file system of #{@directory} has less than #{FREE_PERCENT}% free" if nearly_full?
-      publish(names.next, text)
+      publish(name, text)
       sync_directory(jobs)
     end
 

@@ -63,13 +63,14 @@ module Kathikon
       return Transport.recorder.call(method, path, body, *headers["Idempotency-Key"]) if Transport.recorder
       check_isolation(method, path)
       nodes, failed, maybe_done, last_error, wait_until = settings.nodes, 0, false, nil, Kathikon.now + wait
+      first = @first # other threads change @first during this call
       loop do
-        node, retry_after, held = nodes[(@first + failed) % nodes.size], 0, [wait_until - Kathikon.now, 0.0].max
+        node, retry_after, held = nodes[(first + failed) % nodes.size], 0, [wait_until - Kathikon.now, 0.0].max
         began, try_timeout = Kathikon.now, try_timeout(wait_until + timeout - Kathikon.now - held, failed)
         begin
           response = send_request(node, method, path, body, query, headers, held, try_timeout)
           if response.status < 300
-            @first += failed
+            @first = first + failed if failed.positive?
             return response.content
           end
           error, retry_after = error_for(response), response.retry_after

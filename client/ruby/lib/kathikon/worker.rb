@@ -129,7 +129,7 @@ module Kathikon
         [Endings.of_error(e, attempt, task.discard_on), Endings.intentional?(e)]
       end
       ending, meant = engine.with_process(child) { child.run }
-      ending, meant = Endings.of_stop(attempt.stop_reason), true if attempt.stop_reason && !ending
+      ending, meant = Endings.of_stop(attempt.stop_reason), true if attempt.stop_reason && ending&.first != "complete"
       ending ||= Endings.failed("its process ended: #{child.how}") unless attempt.stop_reason
       ending&.first == "complete" ? ending : raise(Failed.new(ending, meant))
     end

@@ -1,6 +1,9 @@
 # frozen_string_literal: true
 
-require "kathikon"
+require "kathikon/worker"
+
+# On a busy machine, an `ensure` block may need more than the usual second.
+Kathikon::Child.const_set(:STOP_TIME, Kathikon::Child.send(:remove_const, :STOP_TIME) * Integer(ENV.fetch("KTH_TIME_FACTOR", "1")))
 
 %w[INT HUP].each { |name| trap(name, "DEFAULT") } # the test may run in the background, or under nohup
 
@@ -44,6 +47,20 @@ class LeavingChild
     exit 3 if how == "exit"
     raise "no" if how == "raise"
     "the child's result"
+  end
+end
+
+# Waits until it is stopped, and records what its `ensure` block sees. With `hangs`, that block never ends.
+class CleansUp
+  include Kathikon::Task
+  task "cleanup", queue: "forks", process: true
+
+  def perform(hangs:)
+    File.write("began", "")
+    sleep
+  ensure
+    File.write("cleaned", "#{$!.class} #{Kathikon.current.stop_reason}")
+    sleep if hangs
   end
 end
 

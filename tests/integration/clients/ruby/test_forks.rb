@@ -22,6 +22,18 @@ class ForkTest < Minitest::Test
     assert_equal [@worker.pid] * 3, File.readlines("#{@directory}/ends").map(&:to_i)
   end
 
+  def test_a_stopped_process_runs_its_ensure_blocks_and_is_killed_if_they_hang
+    start_worker("#{__dir__}/forking_tasks.rb")
+    [false, true].each do |hangs|
+      job, limit = client.enqueue("cleanup", { hangs: hangs }, queue: "forks", lease: DEADLINE / 10), Kathikon.now + DEADLINE
+      sleep(0.01) until File.exist?("#{@directory}/began") || Kathikon.now > limit
+      job.cancel
+      assert_equal "cancelled", client.wait_until_finished("/v1/jobs/#{job.id}", DEADLINE)["state"]
+      assert_equal "Kathikon::Stopped cancelled", File.read("#{@directory}/cleaned")
+      File.delete("#{@directory}/began", "#{@directory}/cleaned")
+    end
+  end
+
   %w[thread process].each do |task|
     define_method("test_a_signal_kills_the_child_of_a_handler_in_a_#{task}") do
       start_worker("#{__dir__}/forking_tasks.rb")

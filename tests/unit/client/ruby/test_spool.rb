@@ -24,7 +24,6 @@ class SpoolTest < Minitest::Test
   end
 
   def test_the_name_has_the_time_at_which_the_call_started
-    sleep 0.001 until now_ms > Kathikon::Spool::Names.latest_ms
     before, sent = now_ms, nil
     slow = ->(*) { (sent = now_ms) && sleep(0.01) && raise(Kathikon::OutcomeUnknown) }
     Replace.during(client.transport, :call, slow) { client.enqueue("w") }
@@ -36,7 +35,25 @@ class SpoolTest < Minitest::Test
     last = failing { [assert_equal(1010, client.enqueue_many(jobs).spooled), client.enqueue("w")].last }
     assert_equal [*jobs, last].map(&:id), lines.map { |line| line["id"] }
     assert_equal [1000, 5, 4, 1, 1], files.map { |name| File.foreach("#{@directory}/#{name}").count }
-    assert_equal files.size, files.map(&:to_i).uniq.size
+  end
+
+  def test_names_stay_in_order_without_moving_into_the_future
+    names = Array.new(5000) { Kathikon::Spool.next_name }
+    assert_operator names.last.to_i, :<=, now_ms
+    assert_equal names.uniq.sort, names
+  end
+
+  def test_a_fork_does_not_repeat_the_names_of_its_parent
+    Kathikon::Spool.next_name
+    theirs = IO.popen("-") { |child| child ? child.read : $stdout.syswrite(Kathikon::Spool.next_name) && exit!(0) }
+    refute_equal theirs[/-\h+/], Kathikon::Spool.next_name[/-\h+/]
+  end
+
+  def test_a_streamed_job_gets_the_time_of_its_request
+    produced_at = nil
+    jobs = Enumerator.new { |stream| sleep(0.01) && (produced_at = now_ms) && (stream << Kathikon::NewJob.new("w")) }
+    failing { client.enqueue_many(jobs) }
+    assert_operator files.first.to_i, :>=, produced_at
   end
 
   def test_a_batch_member_and_an_invalid_job_are_not_spooled

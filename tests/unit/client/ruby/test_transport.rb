@@ -86,6 +86,19 @@ class TransportTest < Minitest::Test
     assert_operator @requests.size, :<=, 4
   end
 
+  def test_a_failover_in_another_thread_does_not_send_a_retry_back_to_the_failed_node
+    there, tried = client("http://127.0.0.1:1", "http://127.0.0.1:2"), []
+    there.transport.instance_variable_set(:@first, 0)
+    respond = lambda do |node, *|
+      tried << node.port
+      next Kathikon::Response.new(200, good.last, 0) if node.port == 2
+      Thread.new { there.enqueue("w") }.join if tried.size == 1
+      raise Kathikon::Unanswered
+    end
+    Replace.during(there.transport.instance_variable_get(:@connections), :send_request, respond) { 2.times { there.enqueue("w") } }
+    assert_equal [1, 1, 2, 2, 2], tried
+  end
+
   def test_a_token_goes_to_no_port_that_speaks_tls
     port, seen = tls_port
     there = client(port, node(good), token: "kth_s3cret")
