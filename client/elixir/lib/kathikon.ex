@@ -358,7 +358,6 @@ defmodule Kathikon do
   def run(options) do
     spec = %{spec([lasts: false] ++ Settings.new!(options)) | restart: :temporary, id: make_ref()}
     {:ok, engine} = Supervisor.start_child(Kathikon.Supervisor, spec)
-    {:ok, _} = System.trap_signal(:sigterm, fn -> with :signal <- send(engine, :signal), do: :ok end)
     # Leave SIGHUP ignored if it was ignored at startup, as with nohup. SIGHUP is the lowest bit of
     # the SigIgn mask.
     with {:ok, status} <- File.read("/proc/self/status"), true <- status =~ ~r/^SigIgn:.*[13579bdf]$/m do

@@ -113,7 +113,18 @@ release() {
   within 60 has_lines 3 '^export saw the shutdown' || return 1
   id=$("$kathikon" enqueue Billing.Charge --args '{"amount": 1}' --queue runs) && touch finish && wait "$app" || return 1
   ! grep -F 'watchdog VM exited' printed || return 1
-  for id in "${long[@]}" "$id"; do "$kathikon" show "$id" --json | jq -r '.state'; done | xargs | grep -x 'completed completed completed available'
+  for id in "${long[@]}" "$id"; do "$kathikon" show "$id" --json | jq -r '.state'; done | xargs | grep -x 'completed completed completed available' || return 1
+  # This export never returns, and the grace period is longer than the test may wait.
+  rm finish ledger
+  _build/prod/rel/billing/bin/billing start &
+  app=$!
+  id=$("$kathikon" enqueue Billing.Export --args '{}' --queue exports) && within 60 contains ledger 'export began' || return 1
+  kill -TERM "$app" && within 60 contains ledger 'export saw the shutdown' && kill -TERM "$app" || return 1
+  within 60 is_requeued "$id" && wait "$app"
+}
+
+is_requeued() { # JOB
+  "$kathikon" show "$1" --json | jq -e '.state == "available" and .attempts == 0'
 }
 
 has_lines() { # COUNT PATTERN

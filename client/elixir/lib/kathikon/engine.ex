@@ -29,6 +29,8 @@ defmodule Kathikon.Engine do
   @unknown_ms 600_000
   # How often the worker checks whether the program is shutting down or a test node has started.
   @tick_ms 100
+  # The time that handlers have to clean up after a second SIGTERM.
+  @forced_ms 500
   # The cluster's limits for the jobs of one claim and of one session.
   @claim_max 1000
   @held_max 4096
@@ -51,7 +53,7 @@ defmodule Kathikon.Engine do
   defstruct [:client, :who, :workers, :queues, :concurrency, :around, :grace_ms, :lasts, :session, :session_number] ++
               [:route, :stopping, :parent, :heartbeat_timer, :exit_reason] ++
               [number: 1, count: 0, single_claims: 0, wait_ms: @busy_wait_ms] ++
-              [pause_ms: @pause_ms, refused_at: :first, pauses: false, overdue: false, quiet: false, signals: 0] ++
+              [pause_ms: @pause_ms, refused_at: :first, pauses: false, overdue: false, quiet: false] ++
               [tasks: %{}, held: %{}, untracked: %{}, unknown: %{}, warned: %{}]
 
   def start_link(options), do: GenServer.start_link(__MODULE__, [parent: self()] ++ options)
@@ -118,7 +120,6 @@ defmodule Kathikon.Engine do
   def handle_info(:control, s), do: next(if s.session_number, do: open(s), else: s)
   def handle_info({:overdue, pid}, %{tasks: %{claim: pid}} = s), do: next(heartbeat(%{s | overdue: true}))
   def handle_info({:trouble, about, error}, s), do: {:noreply, warn(s, about, error)}
-  def handle_info(:signal, s), do: {:noreply, %{s | signals: s.signals + 1}}
 
   def handle_info({:progress, token, progress}, %{held: held} = s) when is_map_key(held, token),
     do: next(send_progress(put_in(s.held[token].progress, progress), token))
@@ -418,8 +419,10 @@ defmodule Kathikon.Engine do
     Logger.info("kathikon: shutting down; running jobs: #{running(s)}")
     Watchdog.on_crash(s.client, s.session, :release)
     cleanup_ms = min(Attempt.cleanup_ms(), div(s.grace_ms, 2))
-    s = until(go_quiet(s), began + s.grace_ms - cleanup_ms)
-    s = until(Enum.reduce(Map.keys(s.held), s, &stop(&1, &2, :shutdown)), now() + cleanup_ms)
+    s = until(go_quiet(s), began + s.grace_ms - cleanup_ms, &Shutdown.forced?/0)
+    s = Enum.reduce(Map.keys(s.held), s, &stop(&1, &2, :shutdown))
+    stopped_at = now()
+    s = until(s, stopped_at + cleanup_ms, fn -> Shutdown.forced?() and now() >= stopped_at + @forced_ms end)
     for {_, pid} <- s.tasks, do: Process.exit(pid, :shutdown)
     if s.held != %{}, do: Logger.info("kathikon: requeuing unfinished jobs: #{map_size(s.held)}")
     if s.session_number, do: Transport.call(s.client, "DELETE", "/v1/sessions/#{s.session}", nil, timeout: 1000)
@@ -427,16 +430,17 @@ defmodule Kathikon.Engine do
     %{s | session_number: nil, tasks: %{}, held: %{}}
   end
 
-  defp until(s, time) do
-    if s.held == %{} or s.signals > 1 do
+  # Handles messages until no job is left, the time is reached, or `gives_up` returns true.
+  defp until(s, time, gives_up) do
+    if s.held == %{} or gives_up.() do
       s
     else
       receive do
-        :tick -> until(s, time)
-        {:EXIT, parent, reason} when parent == s.parent -> until(%{s | exit_reason: reason}, time)
-        message -> message |> handle_info(s) |> Tuple.to_list() |> List.last() |> until(time)
+        :tick -> until(s, time, gives_up)
+        {:EXIT, parent, reason} when parent == s.parent -> until(%{s | exit_reason: reason}, time, gives_up)
+        message -> message |> handle_info(s) |> Tuple.to_list() |> List.last() |> until(time, gives_up)
       after
-        max(0, time - now()) -> s
+        min(max(0, time - now()), @tick_ms) -> if now() < time, do: until(s, time, gives_up), else: s
       end
     end
   end

@@ -32,8 +32,10 @@ defmodule Kathikon.Enqueue do
     has_spool =
       client.spool && !Recorder.current() && match?({:ok, %{spool: spool}} when spool != nil, Sandbox.route(client))
 
-    %{client: client, trace: Trace.current(), clock: if(has_spool, do: Spool.start_clock())}
+    %{client: client, trace: Trace.current(), has_spool: has_spool}
   end
+
+  defp spool_names(call), do: if(call.has_spool, do: Spool.reserve_names())
 
   defp body(job, nil), do: Job.body(job)
   defp body(job, trace), do: Map.put(Job.body(job), :trace, trace)
@@ -48,7 +50,7 @@ defmodule Kathikon.Enqueue do
   # ---- Single jobs ----
 
   defp insert(job, call) do
-    case Batch.filled?(job) || Spool.request(call.client, [job], call.clock, &post(&1, job, call.trace)) do
+    case Batch.filled?(job) || Spool.request(call.client, [job], spool_names(call), &post(&1, job, call.trace)) do
       true ->
         {:ok, %{job | outcome: :exists}}
 
@@ -100,17 +102,18 @@ defmodule Kathikon.Enqueue do
 
   defp insert_group(group, summary, call) do
     {jobs, lines} = Enum.unzip(group)
+    names = spool_names(call)
     request = &Transport.call(&1, "POST", "/v1/jobs", {"application/x-ndjson", Enum.join(lines, "\n")})
 
-    case single?(hd(jobs)) || Spool.request(call.client, jobs, call.clock, request) do
+    case single?(hd(jobs)) || Spool.request(call.client, jobs, names, request) do
       true -> reduce_ok(jobs, summary, &count(insert(&1, call), &1, &2, jobs))
       :spooled -> {:ok, add(summary, :spooled, length(jobs))}
-      {:ok, response} -> handle_response(response, jobs, summary, call)
+      {:ok, response} -> handle_response(response, jobs, summary, call, names)
       {:error, error} -> {:error, %{error | job: jobs}}
     end
   end
 
-  defp handle_response(response, jobs, summary, call) do
+  defp handle_response(response, jobs, summary, call, names) do
     job_of = &Enum.at(jobs, &1["line"] - 1)
     summary = summary |> add(:new, response["new"]) |> add(:exists, response["exists"])
     summary = Enum.reduce(response["ids"] || [], summary, &put_id(&2, job_of.(&1).id, &1["id"]))
@@ -121,7 +124,7 @@ defmodule Kathikon.Enqueue do
       count(if(remedy(job, error), do: insert(job, call), else: rejected(job, error)), job, summary, jobs)
     end
 
-    case if(full != [], do: Spool.store(call.client, Enum.map(full, &elem(&1, 0)), call.clock)) do
+    case if(full != [], do: Spool.store(call.client, Enum.map(full, &elem(&1, 0)), names)) do
       nil -> reduce_ok(errors, summary, handle_error)
       :spooled -> reduce_ok(others, add(summary, :spooled, length(full)), handle_error)
       {:error, error} -> {:error, %{error | job: jobs}}

@@ -24,13 +24,28 @@ defmodule Kathikon.HTTP do
     text = ["#{method} #{target} HTTP/1.1\r\n#{lines}\r\n", body]
     destination = {node, node.tls && client.tls}
 
-    if conn = Pool.take(destination) do
-      # If the node has closed the pooled connection, retry immediately on another one.
-      with :closed <- exchange(conn, destination, target, text, ms), do: request(client, node, request, auth, ms)
+    if conn = take_open(destination) do
+      # If the node closes the pooled connection, retry immediately on another one. The node may have
+      # applied the request before it closed the connection.
+      with :closed <- exchange(conn, destination, target, text, ms),
+           {:error, message, _} <- request(client, node, request, auth, ms),
+           do: {:error, message, true}
     else
       with {:ok, conn} <- open(client, node, destination, auth, ms),
            :closed <- exchange(conn, destination, target, text, ms),
            do: {:error, describe(:closed), true}
+    end
+  end
+
+  # Returns a pooled connection that the node has not closed yet, or nil.
+  defp take_open(destination) do
+    with {kind, socket} = conn <- Pool.take(destination) do
+      if kind.recv(socket, 0, 0) == {:error, :timeout} do
+        conn
+      else
+        kind.close(socket)
+        take_open(destination)
+      end
     end
   end
 

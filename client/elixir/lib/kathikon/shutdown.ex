@@ -6,20 +6,26 @@ defmodule Kathikon.Shutdown do
   #
   # SIGTERM announces the shutdown. The grace period begins when the VM starts to stop, which by
   # default is the same moment. If the program handles SIGTERM itself, the grace period begins when
-  # the program stops its first worker.
+  # the program stops its first worker. A second SIGTERM ends the grace period.
 
-  @signalled {__MODULE__, :signalled}
+  @signals {__MODULE__, :signals}
   @grace_began {__MODULE__, :grace_began}
 
   # Starts to watch for SIGTERM. The program's other signal handlers still run.
   @spec watch() :: :ok
   def watch do
-    _ = System.trap_signal(:sigterm, __MODULE__, fn -> :persistent_term.put(@signalled, true) end)
+    _ = System.trap_signal(:sigterm, __MODULE__, fn -> :persistent_term.put(@signals, signals() + 1) end)
     :ok
   end
 
   @spec announced?() :: boolean()
-  def announced?, do: :persistent_term.get(@signalled, false) or :persistent_term.get(@grace_began, nil) != nil
+  def announced?, do: signals() > 0 or :persistent_term.get(@grace_began, nil) != nil
+
+  # Returns whether a second SIGTERM has arrived.
+  @spec forced?() :: boolean()
+  def forced?, do: signals() > 1
+
+  defp signals, do: :persistent_term.get(@signals, 0)
 
   # Returns the monotonic time in milliseconds at which the grace period began, or nil. The VM sends
   # no notification for System.stop/1, so workers poll this function.

@@ -14,8 +14,11 @@ defmodule Kathikon.Spool do
   # During an outage, one call per interval tries the cluster, with the interval as its timeout.
   @probe_ms 1000
 
-  # The time for the name of a call's next file, in Unix milliseconds.
-  @typep clock() :: :atomics.atomics_ref()
+  # How many serial numbers each request reserves.
+  @request_files 1_048_576
+
+  # The time in Unix milliseconds and the first serial number for the names of a request's files.
+  @typep names() :: {integer(), non_neg_integer()}
 
   @doc """
   Writes a job to the spool in `directory`, and returns `{:ok, job}` once the job is on disk.
@@ -34,7 +37,7 @@ defmodule Kathikon.Spool do
          Error.new(:invalid, "batch members cannot be spooled, because the batch may finish before they arrive")}
 
       true ->
-        case write(directory, [job], start_clock()) do
+        case write(directory, [job], reserve_names()) do
           :spooled -> {:ok, %{job | outcome: :spooled}}
           {:error, error} -> {:error, %{error | job: job}}
         end
@@ -42,10 +45,13 @@ defmodule Kathikon.Spool do
   end
 
   @doc false
-  # The agent holds the time in the newest file name, and until when each cluster counts as offline.
+  # The agent holds the names of the latest request, and until when each cluster counts as offline.
+  # Serial numbers start at a random value, so that names differ between programs.
   @spec child_spec(term()) :: Supervisor.child_spec()
-  def child_spec(_),
-    do: %{id: __MODULE__, start: {Agent, :start_link, [fn -> %{last_ms: 0, offline: %{}} end, [name: __MODULE__]]}}
+  def child_spec(_) do
+    <<serial::63, _::1>> = :crypto.strong_rand_bytes(8)
+    %{id: __MODULE__, start: {Agent, :start_link, [fn -> %{names: {0, serial}, offline: %{}} end, [name: __MODULE__]]}}
+  end
 
   @doc false
   # Raises unless the directory is writable. Only the first success is checked, so that inserts
@@ -62,32 +68,34 @@ defmodule Kathikon.Spool do
   end
 
   @doc false
-  # Returns the clock for a call that starts now. The relay counts a job's delay from the time in the
-  # file's name. Only written files advance the time, so a high insert rate cannot make it drift.
-  @spec start_clock() :: clock()
-  def start_clock do
-    clock = :atomics.new(1, [])
-    :atomics.put(clock, 1, max(System.os_time(:millisecond), Agent.get(__MODULE__, & &1.last_ms, :infinity) + 1))
-    clock
+  # Returns the names for a request that starts now, which sort after those of earlier requests. The
+  # cluster counts a job's delay from the time in the name. A serial number orders the names within one
+  # millisecond, because adding to the time would move it into the future at high rates.
+  @spec reserve_names() :: names()
+  def reserve_names, do: Agent.get_and_update(__MODULE__, &reserve_names/1, :infinity)
+
+  defp reserve_names(%{names: {ms, serial}} = state) do
+    names = {max(ms, System.os_time(:millisecond)), serial + @request_files}
+    {names, %{state | names: names}}
   end
 
   @doc false
   # Calls `request` with a client and returns its result. Returns :spooled instead if the cluster is
-  # unreachable or full and the jobs are now in the spool. `clock` is nil if there is no spool.
-  @spec request(Client.t(), [Job.t()], clock() | nil, (Client.t() -> result)) :: result | :spooled | {:error, Error.t()}
+  # unreachable or full and the jobs are now in the spool. `names` is nil if there is no spool.
+  @spec request(Client.t(), [Job.t()], names() | nil, (Client.t() -> result)) :: result | :spooled | {:error, Error.t()}
         when result: term()
-  def request(client, jobs, clock, request) do
-    try_cluster = &(&1 |> request.() |> handle_result(client, jobs, clock))
+  def request(client, jobs, names, request) do
+    try_cluster = &(&1 |> request.() |> handle_result(client, jobs, names))
 
-    case spoolable?(jobs, clock) and Agent.get_and_update(__MODULE__, &take_turn(&1, client.nodes), :infinity) do
+    case spoolable?(jobs, names) and Agent.get_and_update(__MODULE__, &take_turn(&1, client.nodes), :infinity) do
       false -> request.(client)
       :online -> try_cluster.(client)
       :probe -> try_cluster.(%{client | timeout: min(client.timeout, @probe_ms)})
-      :offline -> with nil <- store(client, jobs, clock), do: try_cluster.(client)
+      :offline -> with nil <- store(client, jobs, names), do: try_cluster.(client)
     end
   end
 
-  defp spoolable?(jobs, clock), do: clock != nil and not Enum.any?(jobs, & &1.options[:batch])
+  defp spoolable?(jobs, names), do: names != nil and not Enum.any?(jobs, & &1.options[:batch])
 
   defp take_turn(%{offline: offline} = state, nodes) do
     cond do
@@ -97,20 +105,20 @@ defmodule Kathikon.Spool do
     end
   end
 
-  defp handle_result(result, %{nodes: nodes} = client, jobs, clock) do
+  defp handle_result(result, %{nodes: nodes} = client, jobs, names) do
     reason = with {:error, error} <- result, do: error.reason
     unreachable = reason in [:unavailable, :unknown]
     change = if unreachable, do: &Map.put(&1, nodes, Transport.now() + @probe_ms), else: &Map.delete(&1, nodes)
     Agent.update(__MODULE__, &Map.update!(&1, :offline, change), :infinity)
-    if unreachable or reason == :full, do: store(client, jobs, clock) || result, else: result
+    if unreachable or reason == :full, do: store(client, jobs, names) || result, else: result
   end
 
   @doc false
   # Writes jobs that the cluster did not accept. Returns nil if none of them was written.
-  @spec store(Client.t(), [Job.t()], clock() | nil) :: :spooled | {:error, Error.t()} | nil
-  def store(client, jobs, clock) do
-    with true <- spoolable?(jobs, clock) || nil,
-         {:error, %{reason: :unavailable} = error} <- write(client.spool, jobs, clock) do
+  @spec store(Client.t(), [Job.t()], names() | nil) :: :spooled | {:error, Error.t()} | nil
+  def store(client, jobs, names) do
+    with true <- spoolable?(jobs, names) || nil,
+         {:error, %{reason: :unavailable} = error} <- write(client.spool, jobs, names) do
       Logger.warning("kathikon: #{error.message}")
       nil
     end
@@ -118,7 +126,7 @@ defmodule Kathikon.Spool do
 
   # ---- Files ----
 
-  defp write(directory, jobs, clock) do
+  defp write(directory, jobs, names) do
     files = jobs |> Enum.map(&{&1, line(&1)}) |> Job.chunk_lines(@file_jobs, @file_bytes)
 
     files
@@ -127,7 +135,7 @@ defmodule Kathikon.Spool do
       {[first | _], lines} = Enum.unzip(file)
 
       with :ok <- check_space(directory, lines),
-           :ok <- publish(directory, next_name(clock), lines),
+           :ok <- publish(directory, name(names, written), lines),
            {:sync, :ok} <- {:sync, open(directory, [:read, :directory], &:file.sync/1)} do
         {:cont, :spooled}
       else
@@ -168,11 +176,7 @@ defmodule Kathikon.Spool do
     _ -> false
   end
 
-  defp next_name(clock) do
-    ms = :atomics.add_get(clock, 1, 1) - 1
-    Agent.update(__MODULE__, &%{&1 | last_ms: max(&1.last_ms, ms)}, :infinity)
-    "#{String.pad_leading("#{ms}", 13, "0")}-#{binary_part(Job.new_id(), 0, 16)}.jobs"
-  end
+  defp name({ms, serial}, index), do: to_string(:io_lib.format("~13..0b-~16.16.0b.jobs", [ms, serial + index]))
 
   # Creates the file atomically. The mode overrides the umask, because the relay may be another user
   # in the group.

@@ -51,8 +51,21 @@ defmodule SpoolTest do
     assert hd(lines(second)) =~ ~s("args":{"n":1001}) and hd(lines(second)) =~ ~s("schedule_in_ms":60000)
     [_, time] = Regex.run(~r/\A(\d{13})-[0-9a-f]{16}\.jobs\z/, Path.basename(first))
     assert String.to_integer(time) <= requested_at
-    assert String.starts_with?(Path.basename(second), "#{String.to_integer(time) + 1}-")
     assert Bitwise.band(File.stat!(first).mode, 0o777) == 0o640
+  end
+
+  test "names stay in order without moving into the future" do
+    names = for _ <- 1..5000, do: Spool.reserve_names()
+    assert elem(List.last(names), 0) <= System.os_time(:millisecond)
+    assert names == Enum.sort(Enum.uniq(names))
+  end
+
+  test "a streamed job gets the time of its request", %{directory: directory, offline: offline} do
+    produce = fn _ -> Process.sleep(10) && Job.build(MyWorker, %{at: System.os_time(:millisecond)}) end
+    assert {:ok, %{spooled: 1}} = Kathikon.insert_all(Stream.map([1], produce), client: offline)
+    [file] = files(directory)
+    [_, produced_at] = Regex.run(~r/"at":(\d+)/, File.read!(file))
+    assert Path.basename(file) >= produced_at
   end
 
   test "a bulk insert spools only the jobs that did not fit, and reports scoped ids", %{directory: directory} do
