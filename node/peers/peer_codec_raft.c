@@ -162,7 +162,9 @@ static enum kth_status check_position(const char *message, uint64_t index, uint6
     if (index >= PEER_NUMBER_MAX) return reject(err, message, "log index", index, "below 2^62");
     if (index_term > term) return reject(err, message, "log term", index_term, "at most the term");
     if ((index == 0) != (index_term == 0)) {
-        return reject(err, message, "log term", index_term, "0 if and only if the log index is 0");
+        return reject(err, message, "log term", index_term,
+                      index == 0 ? "0 because the log index is 0"
+                                 : "above 0 because the log index is above 0");
     }
     return KTH_OK;
 }

@@ -82,8 +82,8 @@ static enum kth_status file_create(struct disk *disk, uint32_t bytes, struct dis
     /* Check first, so that a doomed attempt does not fill a nearly full disk completely. */
     if (free_bytes < bytes) {
         return error_set(err, KTH_ERR_NOSPACE,
-                         "a log segment needs %u bytes, but the disk has only %llu free: free "
-                         "space on the data directory's disk",
+                         "a log segment needs %u bytes, but only %llu bytes are available; free "
+                         "up space on the data directory's disk",
                          bytes, (unsigned long long)free_bytes);
     }
     const int flags = DISK_OPEN_WRITE | DISK_OPEN_CREATE | DISK_OPEN_LOG;

@@ -57,8 +57,7 @@ enum kth_status validate_import(const struct command_import *import, const char 
         return reject("job count is out of range; it must be at most 1000", why);
     }
     if (import->flags > (IMPORT_DRY_RUN | IMPORT_RUN | IMPORT_HOLD_ORPHANS)) {
-        return reject("flags are invalid for import; they must be a combination of 1, 2 and 4",
-                      why);
+        return reject("the flags of an import command must be a combination of 1, 2 and 4", why);
     }
     if (import->split_at_ms > KTH_TIME_MS_MAX) {
         return reject("split_at_ms is out of range; it must be at most 253402300799999", why);

@@ -24,7 +24,7 @@ enum kth_status validate_retry(const struct command_retry *retry, const char **w
 {
     if (kth_id_is_zero(&retry->id)) return reject(WHY_ID, why);
     if (retry->flags > RETRY_KEEP_ATTEMPTS) {
-        return reject("flags are invalid for retry; they must be 0 or 1", why);
+        return reject("the flags of a retry command must be 0 or 1", why);
     }
     return KTH_OK;
 }
