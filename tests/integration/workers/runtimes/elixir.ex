@@ -1,7 +1,8 @@
 # The conformance handlers for the Elixir package, with one module per task.
 limits = %{hang: 1, limited: String.to_integer(System.fetch_env!("LONG"))}
 
-names = ~w(ok odd hang hog slow wait program limited crash bad-hook bad-backoff bad-error exit tidy snooze-past snooze-far
+names =
+  ~w(ok odd hang hog slow wait program limited crash bad-hook bad-backoff bad-error exit tidy snooze-past snooze-far
            retry-past retry-far not-json too-large fill grow checkpoint caused)a
 
 for name <- names do
@@ -53,7 +54,10 @@ defmodule Handlers do
   def perform(:hang), do: Process.sleep(:infinity)
   # nothing that is written in Elixir can hold the interpreter
   def perform(:hog), do: Process.sleep(1000 * String.to_integer(System.fetch_env!("LONG")))
-  def perform(:slow), do: with(:ok <- started(), do: until(fn -> File.exists?(System.fetch_env!("STARTED") <> ".go") end))
+
+  def perform(:slow),
+    do: with(:ok <- started(), do: until(fn -> File.exists?(System.fetch_env!("STARTED") <> ".go") end))
+
   def perform(:wait), do: with(:ok <- started(), do: Process.sleep(:infinity))
   def perform(:crash), do: program("sleep 600 & echo $! >$STARTED; kill -SEGV $$")
   def perform(name) when name in [:program, :limited], do: program("echo $$ >$STARTED; exec sleep 600")
@@ -95,7 +99,15 @@ defmodule Handlers do
   def main do
     [concurrency, grace] = for name <- ~w(CONCURRENCY GRACE), do: String.to_integer(System.fetch_env!(name))
     {:ok, _} = Application.ensure_all_started(:kathikon)
-    options = [workers: @names, queues: [System.fetch_env!("QUEUE")], concurrency: concurrency, grace: grace, around: &around/2]
+
+    options = [
+      workers: @names,
+      queues: [System.fetch_env!("QUEUE")],
+      concurrency: concurrency,
+      grace: grace,
+      around: &around/2
+    ]
+
     if System.get_env("EMBEDDED"), do: embedded(options), else: Kathikon.run(options)
   end
 
