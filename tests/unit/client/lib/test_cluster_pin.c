@@ -90,6 +90,7 @@ TEST(addresses_that_pass_to_another_cluster_in_turn_get_no_job)
     struct pair pair = pair_start();
     pair_move(&pair, 7, UNRELATED);
     assert_int_equal(enqueue_one(pair.client), KTH_OK);
+    assert_false(fake_server_wait(pair.second, 1, 0));
     pair_move(&pair, UNRELATED, 7);
     endpoints_prefer(&pair.client->engine.calls.endpoints, 0);
     assert_int_equal(enqueue_one(pair.client), KTH_OK);
