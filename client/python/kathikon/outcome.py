@@ -3,7 +3,8 @@ from __future__ import annotations
 
 import inspect
 import json
-from collections.abc import Callable, Coroutine
+import traceback
+from collections.abc import Callable, Coroutine, Mapping
 from typing import TYPE_CHECKING, Any
 
 from . import errors, forks
@@ -57,17 +58,34 @@ def of_call(task: Task[Any, Any, Any], attempt: Attempt, wait: Callable[[Corouti
     """Run the handler and return its successful outcome, or raise. `wait` runs an async handler's coroutine."""
     if not isinstance(attempt.args, dict):
         raise Failed((UNSUPPORTED, {"reason": f"task {task.name}: the job's arguments must be a JSON object keyed by parameter name"}))
+    try:
+        return of_result(call(task, attempt.args, wait), attempt)
+    except TypeError as error:
+        if not _is_mismatch(error, task, attempt.args):
+            raise
+        raise Failed((UNSUPPORTED, {"reason": headline(error)})) from error
+
+
+def call(task: Task[Any, Any, Any], args: Mapping[str, Any], wait: Callable[[Coroutine[Any, Any, Any]], Any]) -> Any:
+    """Run the handler to its end and return its value. Raises RuntimeError if the call only created a generator."""
     with forks.Boundary():
-        try:
-            value = task.function(**attempt.args)
-        except TypeError as error:
-            if error.__traceback__ is None or error.__traceback__.tb_next is not None:
-                raise
-            # The traceback has no frame of the handler, so the call itself failed.
-            raise Failed((UNSUPPORTED, {"reason": headline(error)})) from error
-    if inspect.iscoroutine(value):
+        value = task.function(**args)
+    while inspect.iscoroutine(value):
         value = wait(forks.guarded(value))
-    return of_result(value, attempt)
+    if inspect.isgenerator(value) or inspect.isasyncgen(value):
+        for function in task.function, inspect.unwrap(task.function):
+            if inspect.isgeneratorfunction(function) or inspect.isasyncgenfunction(function):
+                raise RuntimeError(f"task {task.name}: the handler is a generator function, so its body never runs; remove `yield`")
+    return value
+
+
+def _is_mismatch(error: TypeError, task: Task[Any, Any, Any], args: dict[str, Any]) -> bool:
+    """Return whether the error means that the arguments do not match the handler's parameters."""
+    frames = [frame.f_code for frame, _ in traceback.walk_tb(error.__traceback__)]
+    if frames[-1] is call.__code__:  # the call itself failed
+        return True
+    # The signature alone cannot decide, because a decorator may supply arguments itself.
+    return getattr(inspect.unwrap(task.function), "__code__", None) not in frames and not task.accepts(args)
 
 
 def of_result(value: Any, attempt: Attempt) -> Outcome:

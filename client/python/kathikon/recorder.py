@@ -2,7 +2,6 @@
 from __future__ import annotations
 
 import asyncio
-import inspect
 import json
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
@@ -16,7 +15,7 @@ from .client import Client
 from .errors import Discard
 from .http1 import Pool
 from .job import Job, Made, NewJob, new_id
-from .outcome import of_result
+from .outcome import call, of_result
 from .spool import Spool
 from .task import tasks
 from .transport import Transport, to_json
@@ -116,9 +115,7 @@ class Recorded(list[NewJob[Any]]):
         attempt = Attempt(facts, lambda percent, note: None, pages)
         token = running.set(attempt)
         try:
-            value = tasks[job.worker].function(**job.args)
-            if inspect.iscoroutine(value):
-                value = asyncio.run(value)
+            value = call(tasks[job.worker], job.args, asyncio.run)
             self._finished[job.id] = {**facts, "state": "completed", "errors": [], **of_result(value, attempt)[1]}
         except Discard as error:
             if not may_discard:

@@ -82,6 +82,14 @@ class Task(Generic[P, C, R]):
         """Async version of `enqueue()`."""
         return await default().enqueue_async(self.job(*args, **kwargs))
 
+    def accepts(self, args: dict[str, Any]) -> bool:
+        """Return whether a job's arguments match the handler's parameters."""
+        try:
+            self._signature.bind(**args)
+        except TypeError:
+            return False
+        return True
+
     def with_backoff(self, attempt: int, outcome: Outcome | None) -> Outcome | None:
         """Return the outcome with the task's retry delay added, unless the handler chose a delay."""
         backoff = self.manner.backoff

@@ -124,7 +124,7 @@ class Worker:
         return self
 
     def __exit__(self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None) -> None:
-        if self._engine is not None:
+        if self._engine is not None and self._engine in engines:  # a forked child has no engine to wait for
             self._engine.stop()
             self._engine.over.wait()
 
@@ -135,7 +135,7 @@ class Worker:
 
     async def __aexit__(self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None) -> None:
         """Shut down without blocking the event loop, because handlers are still running on it."""
-        if self._engine is not None:
+        if self._engine is not None and self._engine in engines:
             self._engine.stop()
             while not self._engine.over.is_set():
                 await asyncio.sleep(0.01)

@@ -24,6 +24,23 @@ signal.signal(signal.SIGINT, signal.default_int_handler)  # the test may run in 
 signal.signal(signal.SIGHUP, signal.SIG_DFL)
 """
 
+# A server that forks its children inside the block, as Gunicorn does with --preload.
+FORKING_SERVER = """
+import os, signal, sys, kathikon
+with kathikon.Worker(queues=["forks"]):
+    child = os.fork()
+    if child == 0:
+        signal.alarm(int(sys.argv[1]))
+        sys.exit(7)
+    print(os.waitstatus_to_exitcode(os.waitpid(child, 0)[1]))
+"""
+
+
+class EmbeddedTest(unittest.TestCase):
+    def test_a_forked_child_leaves_the_block_of_an_embedded_worker(self):
+        with node():
+            self.assertEqual(subprocess.check_output([sys.executable, "-B", "-c", FORKING_SERVER, str(DEADLINE)]), b"7\n")
+
 
 class ForkTest(unittest.TestCase):
     @classmethod

@@ -1,12 +1,16 @@
 """Tests how a job's outcome is determined, without a cluster or threads."""
+import asyncio
+import functools
 import math
 import unittest
 from datetime import timedelta
 
 from kathikon import Discard, Retry, Snooze, Stopped
 from kathikon.attempt import Attempt
-from kathikon.outcome import after_rejection, of_error, of_result
+from kathikon.job import Options
+from kathikon.outcome import UNSUPPORTED, after_rejection, of_call, of_error, of_result
 from kathikon.reason import ERRORS_MAX, REASON_BYTES, reason_of
+from kathikon.task import HandlerOptions, Task
 
 
 def attempt():
@@ -128,3 +132,75 @@ class ReasonTest(unittest.TestCase):
                 raise SystemExit
 
         self.assertRegex(reason_of(Odd()), r"Odd: <str\(\) failed>$")
+
+
+def logged(function):
+    @functools.wraps(function)
+    def wrapper(*args, **kwargs):
+        return function(*args, **kwargs)
+    return wrapper
+
+
+def timed(function):
+    @functools.wraps(function)
+    async def wrapper(*args, **kwargs):
+        return await function(*args, **kwargs)
+    return wrapper
+
+
+class CallTest(unittest.TestCase):
+    def call(self, function, **args):
+        one = attempt()
+        one.args = args
+        try:
+            return of_call(Task("w", function, Options(), HandlerOptions()), one, asyncio.run)
+        except Exception as error:
+            return of_error(error, one)
+
+    def test_a_generator_function_fails_because_its_body_never_runs(self):
+        def pay():
+            yield
+
+        async def pay_async():
+            yield
+
+        for handler in pay, pay_async, logged(pay):
+            verb, fields = self.call(handler)
+            self.assertEqual(verb, "fail")
+            self.assertIn("task w: the handler is a generator function", fields["reason"])
+
+    def test_a_handler_that_only_returns_a_generator_has_done_its_work(self):
+        with self.assertLogs("kathikon", "WARNING"):
+            self.assertEqual(self.call(lambda: (row for row in "ab")), ("complete", {}))
+
+    def test_a_coroutine_that_an_async_handler_returns_is_awaited(self):
+        async def pay():
+            return "paid"
+
+        async def handler():
+            return pay()
+
+        self.assertEqual(self.call(handler), ("complete", {"result": "paid"}))
+
+    def test_mismatched_arguments_are_left_to_a_newer_worker_despite_decorators(self):
+        def pay(cents): ...
+
+        async def pay_async(cents): ...
+
+        for handler in pay, logged(pay), pay_async, timed(pay_async):
+            self.assertEqual(self.call(handler, cents=1, currency="EUR")[0], UNSUPPORTED)
+
+    def test_a_type_error_in_a_handler_or_in_its_decorator_is_an_ordinary_failure(self):
+        def pay(session, cents):
+            raise TypeError("a bug")
+
+        @functools.wraps(pay)
+        def with_session(**args):
+            return pay("session", **args)
+
+        @functools.wraps(pay)
+        def broken(**args):
+            raise TypeError("a bug")
+
+        self.assertEqual(self.call(with_session, cents=1)[0], "fail")
+        self.assertEqual(self.call(broken, session="", cents=1)[0], "fail")
