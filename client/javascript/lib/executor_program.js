@@ -76,6 +76,9 @@ Promise.all(["async_hooks", "fs", "module", "url", "worker_threads"].map((name) 
       // A module that was compiled to CommonJS has its default export one level down.
       const handler = typeof exported === "function" ? exported : exported && exported.default;
       if (typeof handler !== "function") throw new TypeError("the default export of " + module + " is not a function");
+      if (/GeneratorFunction$/.test(handler[Symbol.toStringTag])) { // see runnable() in outcome.js
+        throw new TypeError("the handler is a generator function, so its body never runs; use an async function");
+      }
       value = await shared.attempts.run(attempt, handler, args, given);
     } catch (error) {
       return notify({error: describe(error)});

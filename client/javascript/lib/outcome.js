@@ -9,6 +9,12 @@ const delayMsMax = 315360000000; // the cluster's limit on a delay: 10 years
 const isDelay = (ms) => typeof ms === "number" && !Number.isNaN(ms);
 const clamped = (ms) => Math.min(Math.max(0, Math.round(ms)), delayMsMax);
 
+// Returns the handler, or throws if it is a generator function, whose job would complete without having run.
+export function runnable(handler) {
+  if (!/GeneratorFunction$/.test(handler[Symbol.toStringTag])) return handler;
+  throw new TypeError("the handler is a generator function, so its body never runs; use an async function");
+}
+
 // Returns the outcome for a return value. The work has succeeded, so a value that cannot be stored still completes the
 // job. `onDropped` then receives the explanation.
 export function ofResult(value, onDropped) {

@@ -2,7 +2,7 @@
 import {Client} from "./client.js";
 import {Job, newBody, newId, parseEnqueueArgs, withId} from "./job.js";
 import {checkNames} from "./options.js";
-import {ofResult} from "./outcome.js";
+import {ofResult, runnable} from "./outcome.js";
 import {paged} from "./results.js";
 import {Spool} from "./spool.js";
 import {Transport} from "./transport.js";
@@ -33,7 +33,7 @@ class Run {
     const known = this.worker.handlers.get(job.worker);
     if (!known) throw new Error(`the worker has no handler for the recorded task ${job.worker}`);
     const exported = known.handler instanceof URL ? (await import(/* webpackIgnore: true */ known.handler.href)).default : known.handler;
-    const handler = exported.default || exported;
+    const handler = runnable(exported.default || exported);
     const attempt = {
       id: job.id, worker: job.worker, queue: job.queue || "default", tags: job.tags || [], meta: job.meta, batch: job.batch,
       attempt: 1, maxAttempts: 1, stopping: false, signal: new AbortController().signal,

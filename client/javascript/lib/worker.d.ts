@@ -93,10 +93,11 @@ export class Worker<Jobs extends Record<keyof Jobs, JobType> = AnyJobs> {
   run(): Promise<void>;
   /**
    * Runs the worker inside an application until end(). It does not handle signals or exit the process. If the worker
-   * cannot start, it emits `error`. Without a listener, it logs the error and sets `process.exitCode` to 1.
+   * cannot start, it emits `error`. Without a listener, it logs the error and sets `process.exitCode` to 1. It does
+   * nothing if the worker is already running, and throws if the worker is still shutting down.
    */
   start(): this;
-  /** Shuts down gracefully after start(). Resolves once all jobs have finished or been requeued after the grace period. */
+  /** Shuts down gracefully. Resolves once all jobs have finished or been requeued after the grace period. */
   end(): Promise<void>;
   /** Starts a graceful shutdown without waiting for it. This also stops run(). */
   stop(): void;

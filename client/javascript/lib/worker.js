@@ -8,7 +8,7 @@ import {guardProcess} from "./guard.js";
 import {mark} from "./keeper.js";
 import {DefinedJob} from "./job.js";
 import {checkFunctions, checkNames} from "./options.js";
-import {ofError, ofResult} from "./outcome.js";
+import {ofError, ofResult, runnable} from "./outcome.js";
 import {reasonOf} from "./reason.js";
 import {before} from "./results.js";
 import {safely} from "./safely.js";
@@ -72,11 +72,13 @@ export class Worker extends EventEmitter {
 
   // Processes jobs until SIGTERM, SIGINT, SIGHUP or stop().
   run() {
-    return withSignals(() => (this.running = this._work(false)));
+    return withSignals(() => (this._isRunning() ? this.running : (this.running = this._work(false))));
   }
 
   // Runs the worker inside an application until end(). It does not handle signals or exit the process.
   start() {
+    if (this._isRunning()) return this;
+    clearInterval(this.keepAlive); // left from a run that an operator stopped
     this.keepAlive = setInterval(() => undefined, 1 << 30); // keeps the process alive if an operator stops the worker
     this.running = this.working = this._work(true);
     this.working.catch((error) => {
@@ -90,8 +92,15 @@ export class Worker extends EventEmitter {
 
   // Shuts down gracefully and resolves when the worker has stopped.
   async end() {
-    this.stop();
-    await this.working;
+    clearInterval(this.keepAlive);
+    if (this.engine || !this.running) this._stop(); // after the worker has stopped, this would stop its next run
+    await (this.running === this.working ? this.working : this.running.catch(() => undefined)); // run() reports its error
+  }
+
+  // Returns whether the worker is running. Throws during a shutdown, which would silently stop the new run too.
+  _isRunning() {
+    if (this.engine && this.isStopping) throw new Error("the worker is still shutting down; await end() before you start it again");
+    return this.engine !== null;
   }
 
   // Starts a graceful shutdown: stops claiming jobs, and gives running jobs the grace period to finish.
@@ -141,7 +150,7 @@ export class Worker extends EventEmitter {
       await this._finish(engine);
       clearInterval(alive);
       shared.workers.delete(this);
-      [this.engine, this.isStopping, this.forced] = [null, false, false]; // the worker can be started again
+      [this.engine, this.isStopping, this.forced, this.wish] = [null, false, false, null]; // the worker can be started again
     }
   }
 
@@ -179,7 +188,7 @@ export class Worker extends EventEmitter {
     const end = {};
     const onDropped = (why) => this.log(`kathikon: job ${job.id} (${job.worker}) completes without a result: ${why}`, "warning");
     const call = async () => {
-      if (!isModule) return {value: await handler(args, job)};
+      if (!isModule) return {value: await runnable(handler)(args, job)};
       return this.engine.executors.run(handler, asProcess, args, job, before(this.client.transport, job.id, job.signal));
     };
     const does = async () => {

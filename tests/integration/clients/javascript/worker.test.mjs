@@ -247,3 +247,37 @@ test("a worker that cannot start exits with an error", () => {
     assert.equal(status, 1);
   }
 });
+
+test("a generator function fails its job, because its body never runs", async () => {
+  const module = new URL("data:text/javascript,export default function* () {}");
+  const other = new Worker({client, queues: ["generators"], log: () => undefined});
+  other.handle("inline", async function* () {}).handle("module", module).start();
+  try {
+    for (const name of ["inline", "module"]) {
+      const job = await client.enqueue(name, {}, {queue: "generators", maxAttempts: 1});
+      await assert.rejects(job.result({timeoutMs: 30000 * factor}), /the handler is a generator function/);
+    }
+  } finally {
+    await other.end();
+  }
+});
+
+test("repeated calls of start() and end() neither leave a worker behind nor prevent a restart", () => {
+  const script = `
+    import assert from "node:assert/strict";
+    import {Worker} from "kathikon/worker";
+    const worker = new Worker({queues: ["restarts"]}).handle("w", () => "done");
+    const work = async () => console.log(await (await worker.client.enqueue("w", {}, {queue: "restarts"})).result());
+    worker.start().start();
+    await work();
+    const ending = worker.end();
+    assert.throws(() => worker.start(), /still shutting down/);
+    await ending;
+    await worker.end();
+    worker.run();
+    await work();
+    await worker.end();
+    await worker.start().end();`;
+  const {status, stdout, stderr} = spawnSync(process.execPath, ["--input-type=module", "-e", script], {timeout: 30000 * factor, killSignal: "SIGKILL"});
+  assert.deepEqual([status, String(stdout), String(stderr)], [0, "done\ndone\n", ""]);
+});
