@@ -6,6 +6,11 @@
 
 #include "node/replica/replica_internal.h"
 #include "raft_fsm/base/assert.h"
+#include "raft_fsm/base/features.h"
+
+/* An internal libraft function, from src/trail.c. Returns 0 if the log has no entry at @index. See
+ * lost_tail.c for why calling it is safe. */
+raft_term TrailTermOf(const struct raft_trail *trail, raft_index index);
 
 static void step_message(struct replica *r, struct raft_message *message)
 {
@@ -122,6 +127,34 @@ static void record_commit(struct replica *r, const struct raft_append_entries *a
     r->leader_commit = append->leader_commit;
 }
 
+/* Returns the index of the first committed entry for which the leader's @append has another term, or
+ * 0 if there is none. Raft rules that out unless a majority has lost committed entries. */
+static uint64_t find_contradiction(const struct replica *r,
+                                   const struct raft_append_entries *append)
+{
+    if (append->term < r->raft.current_term) return 0;
+    for (uint64_t i = 0; i <= append->n_entries; i++) {
+        uint64_t index = append->prev_log_index + i;
+        if (index > r->raft.commit_index) break;
+        uint64_t own_term = index == 0 ? 0 : TrailTermOf(&r->raft.trail, index);
+        uint64_t term = i == 0 ? append->prev_log_term : append->entries[i - 1].term;
+        if (own_term != 0 && own_term != term) return index;
+    }
+    return 0;
+}
+
+/* Guard v: fences this node off if the leader contradicts a committed entry, and returns true if the
+ * node is fenced off. libraft would stop the node. After a restart, the node would no longer know
+ * that the entry was committed, and would overwrite what may be the only copy. */
+static bool fence_if_contradicted(struct replica *r, const struct raft_append_entries *append)
+{
+    if (!replica_is_fenced(r) && feature_at(fsm_level(r->fsm), FEATURE_DIGESTS)) {
+        uint64_t index = find_contradiction(r, append);
+        if (index != 0) node_fence_diverged(r, index);
+    }
+    return replica_is_fenced(r);
+}
+
 static void receive_append(struct replica *r, struct raft_message *message)
 {
     struct raft_append_entries *append = &message->append_entries;
@@ -193,6 +226,10 @@ void receive_raft(struct replica *r, const struct peer *from, struct peer_messag
             replica_log_event(r, 0, "event=two_leaders term=%llu peer=%llu",
                               (unsigned long long)r->raft.current_term,
                               (unsigned long long)from->id);
+            peer_message_release(received, true);
+            return;
+        }
+        if (fence_if_contradicted(r, &message->append_entries)) {
             peer_message_release(received, true);
             return;
         }

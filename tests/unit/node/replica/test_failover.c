@@ -334,6 +334,34 @@ TEST(a_node_that_a_majority_contradicts_stays_fenced_off_after_a_restart)
     cluster_free(cluster);
 }
 
+/* Passes node @id a heartbeat of @term, from a leader whose last entry has that term too. */
+static void receive_other_log(uint64_t id, uint64_t term)
+{
+    struct replica *replica = cluster_replica(cluster, id);
+    struct peer_message message = {.raft.type = RAFT_APPEND_ENTRIES};
+    message.raft.append_entries = (struct raft_append_entries){
+        .term = term, .prev_log_index = ask_applied(cluster, id), .prev_log_term = term};
+    receive_raft(replica, replica_peer(replica, leader), &message);
+    cluster_run(cluster, 1000);
+}
+
+TEST(a_node_keeps_the_committed_entries_that_a_rolled_back_majority_has_lost)
+{
+    begin(3, 1, CLUSTER_GONE_TRULY, 2);
+    uint64_t id = other_than(leader);
+    uint64_t term = raft_current_term(&cluster_replica(cluster, id)->raft);
+    receive_other_log(id, term - 1); /* A deposed leader proves nothing. */
+    assert_int_equal(status_of(id).diverged_index, 0);
+    uint64_t committed = ask_applied(cluster, id);
+    receive_other_log(id, term + 1);
+    cluster_crash(cluster, id, (enum disk_mem_tear)0);
+    cluster_start(cluster, id);
+    cluster_run(cluster, 1000);
+    assert_int_equal(status_of(id).diverged_index, committed);
+    assert_true(ask_applied(cluster, id) >= committed);
+    cluster_free(cluster);
+}
+
 TEST(without_a_majority_nodes_only_warn)
 {
     begin(3, 1, CLUSTER_GONE_TRULY, 2);
