@@ -121,6 +121,9 @@ static enum kth_status load_job(struct load *load, struct dump_line *line, uint6
     bool merges = is_merge(load, source);
     load->merged = load->merged || merges;
     load->members += load->pass == LOAD_FIRST && line->values[DUMP_BATCH].size > 0;
+    if (load->pass == LOAD_FIRST && !merges && line->state >= KTH_JOB_COMPLETED) {
+        buffer_put(&load->finished_ids, &id, sizeof(id));
+    }
     if (!load->finished && !merges && is_skipped(load, line, &id, &status)) return status;
     status = load->cannot_import == NULL ? load_import_add(load) : load_enqueue_add(load);
     if (status != KTH_OK) return status;
@@ -181,7 +184,8 @@ static enum kth_status load_file(struct load *load, FILE *file)
     group_close(load);
     if (in.error != 0) load->error = in.error;
     line_reader_release(&in);
-    if (status != KTH_OK || (!load->awaited.failed && !load->assumed.failed)) return status;
+    bool lacks_memory = load->awaited.failed || load->assumed.failed || load->finished_ids.failed;
+    if (status != KTH_OK || !lacks_memory) return status;
     cli_message("cannot load the dump: out of memory");
     return KTH_ERR_NOMEM;
 }
@@ -221,7 +225,9 @@ static enum kth_status load_rest(struct load *load)
         status = load_temporary(load, file);
         if (load->deferred_count >= before && !load->changed) load->pass = LOAD_LAST;
     }
-    return status == KTH_OK ? load->refused : status;
+    if (status != KTH_OK) return status;
+    load_report_outdated(load);
+    return load->refused;
 }
 
 /* Loads @file, closes it, prints the summary and returns the exit code. */
@@ -272,11 +278,13 @@ static int load_run(struct cli *cli)
     }
     buffer_init(&load->awaited, SIZE_MAX);
     buffer_init(&load->assumed, SIZE_MAX);
+    buffer_init(&load->finished_ids, SIZE_MAX);
     int code = load_all(load, file);
     if (load->deferred != NULL) (void)fclose(load->deferred);
     if (load->failed != NULL) (void)fclose(load->failed);
     buffer_release(&load->awaited);
     buffer_release(&load->assumed);
+    buffer_release(&load->finished_ids);
     return code;
 }
 

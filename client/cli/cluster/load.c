@@ -4,6 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/lib/calls/job_details.h"
+
 enum kth_status load_invalid_line(const struct load *load, const char *why)
 {
     cli_message("cannot load line %llu: %s", (unsigned long long)load->number, why);
@@ -78,8 +80,8 @@ void load_count(struct load *load, const struct kth_id *id, enum import_outcome 
         break;
     case IMPORT_HELD:
         cli_message("job %s %s held (loaded as cancelled), because this cluster may already have "
-                    "run and removed the job or one of its dependencies; to run the job, use "
-                    "`kathikon retry %s`",
+                    "run and removed the job or one of its dependencies; to run the job now, even "
+                    "if it has a delay or dependencies, use `kathikon retry %s`",
                     job, is, job);
         break;
     case IMPORT_OTHER_CONTENT:
@@ -98,6 +100,30 @@ void load_count(struct load *load, const struct kth_id *id, enum import_outcome 
         break;
     default: break;
     }
+}
+
+static enum kth_status report_if_unfinished(void *context, const struct job_export *here)
+{
+    (void)context;
+    char job[KTH_ID_TEXT_SIZE];
+    if (here->job.state >= KTH_JOB_COMPLETED) return KTH_OK;
+    kth_id_format(&here->job.id, job);
+    cli_message("warning: job %s has finished or was cancelled in the dump, but is still %s in "
+                "this cluster; to keep the job from running, use `kathikon cancel %s`",
+                job, kth_job_state_text(here->job.state), job);
+    return KTH_OK;
+}
+
+void load_report_outdated(struct load *load)
+{
+    struct kth_client *client = load->cli->client;
+    const struct kth_id *ids = (const struct kth_id *)load->finished_ids.data;
+    size_t count = load->finished_ids.size / sizeof(*ids);
+    if (count == 0) return;
+    if (job_details_get(client, ids, count, report_if_unfinished, NULL) == KTH_OK) return;
+    cli_message("warning: cannot check whether the dump's finished jobs are still waiting in this "
+                "cluster: %s",
+                kth_client_error(client));
 }
 
 /* Returns the number of jobs whose outcome is from @first to @last. */

@@ -49,6 +49,8 @@ struct load {
     /* In a dry run, ids of the jobs that would be stored. Those of earlier passes are sorted. */
     struct buffer assumed;
     size_t assumed_sorted; /* The number of sorted ids. */
+    /* Ids of the dump's finished jobs, except in a merge, where the cluster compares the states. */
+    struct buffer finished_ids;
 
     enum kth_status refused; /* Status of the last rejected job. */
     uint64_t outcomes[IMPORT_OUTCOME_COUNT];
@@ -80,6 +82,10 @@ enum kth_status load_defer(struct load *load, struct slice object);
 
 /* Counts the @outcome of job @id, and names the job if an operator should look at it. */
 void load_count(struct load *load, const struct kth_id *id, enum import_outcome outcome);
+
+/* Names the jobs that are finished in the dump but unfinished in this cluster. That happens if an
+ * earlier dump was loaded, and the source cluster then cancelled, replaced or ran the job. */
+void load_report_outdated(struct load *load);
 
 /* Prints how many jobs had each outcome. */
 void load_print_summary(const struct load *load);

@@ -63,6 +63,14 @@ expect_text "$scratch/out" '1 jobs; 6 jobs already existed, 0 finished jobs were
 cmp "$scratch/bytes" "$scratch/$bytes" || fail 'the bytes of a job are others'
 passed 'a dump is loaded into another cluster'
 
+# ---- A second load names the jobs that were cancelled after the first dump ----
+"$kathikon" cancel "$later" >/dev/null || fail cancel
+"$kathikon" cluster dump >"$scratch/dump" 2>/dev/null || fail dump
+"$kathikon" "${new[@]}" cluster load "$scratch/dump" 2>"$scratch/out" || fail "load: $(cat "$scratch/out")"
+expect_text "$scratch/out" "job $later has finished or was cancelled in the dump, but is still scheduled"
+[ "$(grep -c warning "$scratch/out")" = 1 ] || fail "the load named other jobs too: $(cat "$scratch/out")"
+passed 'a job that was cancelled between two dumps is named'
+
 # ---- Jobs that wait for others go on waiting for those that have not ended ----
 start one
 start two
@@ -335,6 +343,14 @@ recover recorded 4
 expect_text "$scratch/out" 'dry run, would load: 1 queues and schedules, 3 jobs; 1 jobs already existed'
 expect_text "$scratch/out" 'merge: 2 new jobs to run, 1 new jobs that have finished, 0 new jobs held'
 [ -z "$(state "$first")" ] || fail 'a dry run stored a job'
+"$kathikon" user set admin cluster >"$scratch/admin" 2>/dev/null || fail 'user set'
+admin=(--token-file "$scratch/admin" --yes)
+"$kathikon" "${admin[@]}" user set anonymous 'enqueue,inspect,manage:*' >/dev/null 2>&1 || fail 'user set anonymous'
+[ "$(import recorded)" = '[0,0,2]' ] || fail "an HTTP import without the cluster permission: $(cat "$scratch/out")"
+"$kathikon" cluster load "$scratch/dump" 2>"$scratch/out" && fail 'a user without the cluster permission merged a dump'
+expect_text "$scratch/out" "requires the 'cluster' permission"
+[ -z "$(state "$first")" ] || fail 'a user without the cluster permission stored a job'
+"$kathikon" "${admin[@]}" user set anonymous cluster >/dev/null 2>&1 || fail 'user set anonymous'
 "$kathikon" cluster load "$scratch/dump" 2>"$scratch/out" || fail "a merge: $(cat "$scratch/out")"
 [ "$(state "$first") $(state "$second") $(state "$ended")" = 'available scheduled cancelled' ] || fail 'the merge lost a job'
 [ "$(import recorded)" = '[0,2,0]' ] || fail "a merge over HTTP: $(cat "$scratch/out")"
