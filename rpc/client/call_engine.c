@@ -135,7 +135,9 @@ static void send_calls(struct call_engine *calls, uint64_t now_ms)
     if (calls->dial.state != DIAL_OPEN || calls->draining) return;
     for (;;) {
         struct call *call = open_calls_next(&calls->open, calls->sent_max, now_ms);
-        if (call == NULL || !call_engine_check_cluster(calls, call, now_ms)) break;
+        /* call_engine_push() can find an overdue call. The next step, which is due, expires it. */
+        if (call == NULL || call->deadline_ms <= now_ms) break;
+        if (!call_engine_check_cluster(calls, call, now_ms)) break;
         if (protocol_pending(&calls->dial.protocol).size > PENDING_MAX) break;
         if (!send_call(calls, call, now_ms)) break;
     }

@@ -149,7 +149,7 @@ bool call_engine_check_cluster(struct call_engine *calls, struct call *call, uin
     char why[192] = "the node is not in a cluster yet; it is new, or is waiting to be added";
     uint64_t wanted = call->cluster_id != 0 ? call->cluster_id : calls->pinned_id;
     /* A node that was in no cluster at the handshake may join a cluster later. The engine would not
-     * know that cluster's id, and so could not neither check it nor set pinned_id. */
+     * know that cluster's id, and so could neither check it nor set pinned_id. */
     bool needs_id = (calls->pins || calls->endpoints.home_id != 0) && !call->any_node;
     bool fits = calls->cluster_id != 0 ? !is_away(calls) : !needs_id;
     if (wanted != 0 ? calls->cluster_id == wanted : fits) return true;
