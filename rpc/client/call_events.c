@@ -219,8 +219,9 @@ static void give_up_if_hopeless(struct call_engine *calls, enum kth_status statu
     }
     calls->rejections++;
     if (status == KTH_ERR_VERSION && calls->rejections < calls->endpoints.count) return;
-    if (calls->endpoints.home_id != 0 && calls->endpoints.count > 1 && calls->rejections < 2)
+    if (calls->endpoints.home_id != 0 && calls->endpoints.count > 1 && calls->rejections < 2) {
         return;
+    }
     calls->rejections = 0;
     finish_all(calls, status);
 }
@@ -265,8 +266,9 @@ static bool on_result(struct call_engine *calls, struct call *call, struct slice
     if (result_decode(result, &header) != KTH_OK || header.type != call->type) return false;
     call->answered_by = calls->cluster_id;
     if (calls->pins && calls->pinned_id == 0) calls->pinned_id = calls->cluster_id;
-    if (!call->any_node && calls->endpoints.home_id == 0)
+    if (!call->any_node && calls->endpoints.home_id == 0) {
         calls->endpoints.home_id = calls->cluster_id;
+    }
     if (is_already_deleted(call, header.status)) header.status = KTH_OK;
     if (header.status != KTH_OK) {
         safe_text_set(call->message, sizeof call->message, header.text,
