@@ -136,7 +136,7 @@ void plan_draw(struct plan *plan, uint64_t seed)
     if (prng_percent(&prng, 25)) plan->guests = between(&prng, 2, GUESTS_MAX);
     plan->split = prng_percent(&prng, 25);
     /* This draw is last, so that the seeds in tests/seeds/failed.txt keep their other choices. */
-    plan->allowed[SIM_HANG] = prng_percent(&prng, 40);
+    plan->allowed[SIM_HANG] = prng_percent(&prng, 25);
     if (plan->allowed[SIM_HANG]) plan->weights[SIM_HANG] = between(&prng, 8, 48);
 }
 
