@@ -11,6 +11,7 @@
 
 #include "node/access/authorize.h"
 #include "node/access/scoped_ids.h"
+#include "raft_fsm/base/assert.h"
 #include "raft_fsm/command/job_options.h"
 #include "tests/support/decoded.h"
 #include "tests/support/prng.h"
@@ -311,7 +312,9 @@ static void finish_entry(bool is_lost)
     buffer_release(&proposal->bytes);
     proposed_ids_expire(&run.table, run.finished);
     if (request->action == DELETE && status == KTH_OK) {
-        find(false, &ids.id)->removed_at_level = fsm_level(world);
+        struct stored *removed = find(false, &ids.id);
+        KTH_ASSERT(removed != NULL);
+        removed->removed_at_level = fsm_level(world);
     }
     if (request->action != ENQUEUE && request->action != OPEN) return;
     if (status == KTH_OK) record(proposal, &ids);

@@ -23,11 +23,12 @@ static void begin(uint32_t nodes, uint64_t seed, enum cluster_gone gone, uint32_
     leader = ask_leader(cluster);
 }
 
-static struct replica_status status_of(uint64_t id)
+/* Returns the status of node @id, which is valid until the next call. */
+static const struct replica_status *status_of(uint64_t id)
 {
-    struct replica_status status;
+    static struct replica_status status;
     replica_status(cluster_replica(cluster, id), &status);
-    return status;
+    return &status;
 }
 
 static bool has_new_leader(void)
@@ -88,7 +89,7 @@ TEST(a_minority_that_loses_the_leader_starts_no_term)
 {
     for (uint32_t seed = 1; seed <= 5; seed++) {
         begin(5, seed, CLUSTER_GONE_ALWAYS, 2);
-        uint64_t term = status_of(leader).term;
+        uint64_t term = status_of(leader)->term;
         for (uint64_t i = 0; i < 2; i++) {
             cluster_cut(cluster, leader, (leader + i) % 5 + 1, true);
             cluster_cut(cluster, (leader + i) % 5 + 1, leader, true);
@@ -96,7 +97,7 @@ TEST(a_minority_that_loses_the_leader_starts_no_term)
         cluster_run(cluster, 5000);
         cluster_heal(cluster);
         cluster_run(cluster, 1000);
-        assert_int_equal(status_of(leader).term, term);
+        assert_int_equal(status_of(leader)->term, term);
         ask_end(cluster);
     }
 }
@@ -107,10 +108,10 @@ TEST(a_standby_forgets_a_silent_leader)
     uint64_t standby = other_than(leader);
     assert_int_equal(done_change(CLUSTER_STANDBY, standby).status, KTH_OK);
     cluster_run(cluster, 500);
-    assert_int_equal(status_of(standby).leader_id, leader);
+    assert_int_equal(status_of(standby)->leader_id, leader);
     cluster_isolate(cluster, standby);
     cluster_run(cluster, TIMEOUT_MS + 100);
-    assert_int_equal(status_of(standby).leader_id, 0);
+    assert_int_equal(status_of(standby)->leader_id, 0);
     cluster_heal(cluster);
     ask_end(cluster);
 }
@@ -120,18 +121,18 @@ TEST(a_standby_forgets_a_silent_leader)
 TEST(a_leader_whose_log_write_hangs_steps_down_and_follows_its_successor)
 {
     begin(3, 1, CLUSTER_GONE_TRULY, 2);
-    uint64_t term = status_of(leader).term;
+    uint64_t term = status_of(leader)->term;
     cluster_hang_disk(cluster, leader, DISK_LANE_WRITER, 20000);
     (void)done_enqueue(1, "q");
     assert_within(3500, has_new_leader());
     (void)done_enqueue(2, "q");
     cluster_run(cluster, 5000);
-    assert_true(status_of(leader).disk_stalled);
-    assert_in_range(status_of(leader).disk_wait_ms, 7000, 9000);
-    assert_int_equal(status_of(leader).term, term); /* The new term is not on its disk yet. */
-    assert_int_equal(status_of(leader).leader_id, cluster_leader(cluster));
+    assert_true(status_of(leader)->disk_stalled);
+    assert_in_range(status_of(leader)->disk_wait_ms, 7000, 9000);
+    assert_int_equal(status_of(leader)->term, term); /* The new term is not on its disk yet. */
+    assert_int_equal(status_of(leader)->leader_id, cluster_leader(cluster));
     assert_true(ask_all_equal(cluster, 20000));
-    assert_within(15000, !status_of(leader).disk_stalled);
+    assert_within(15000, !status_of(leader)->disk_stalled);
     ask_end(cluster);
 }
 
@@ -152,7 +153,7 @@ TEST(a_leader_whose_next_segment_hangs_steps_down)
     cluster_hang_disk(cluster, leader, DISK_LANE_POOL, 20000);
     fill_log();
     assert_within(4000, has_new_leader());
-    assert_true(status_of(leader).disk_stalled);
+    assert_true(status_of(leader)->disk_stalled);
     assert_true(ask_all_equal(cluster, 30000));
     ask_end(cluster);
 }
@@ -161,7 +162,7 @@ TEST(disks_that_hang_together_cause_no_election)
 {
     for (int lane = DISK_LANE_WRITER; lane <= DISK_LANE_POOL; lane++) {
         begin(3, 1, CLUSTER_GONE_TRULY, 2);
-        uint64_t term = status_of(leader).term;
+        uint64_t term = status_of(leader)->term;
         for (uint64_t id = 1; id <= 3; id++) { /* The leader's disk recovers last. */
             cluster_hang_disk(cluster, id, (enum disk_lane)lane, id == leader ? 22000 : 20000);
         }
@@ -171,13 +172,13 @@ TEST(disks_that_hang_together_cause_no_election)
             ask_enqueue(&asks[0], cluster, leader, 1, "q");
         }
         cluster_run(cluster, 10000);
-        assert_true(status_of(leader).disk_stalled);
-        assert_false(status_of(leader).members[other_than(leader) - 1].healthy);
+        assert_true(status_of(leader)->disk_stalled);
+        assert_false(status_of(leader)->members[other_than(leader) - 1].healthy);
         cluster_run(cluster, 20000);
         assert_int_equal(asks[0].answers, 1);
         assert_int_equal(cluster_leader(cluster), leader);
-        assert_int_equal(status_of(leader).term, term);
-        assert_true(status_of(leader).members[other_than(leader) - 1].healthy);
+        assert_int_equal(status_of(leader)->term, term);
+        assert_true(status_of(leader)->members[other_than(leader) - 1].healthy);
         ask_end(cluster);
     }
 }
@@ -191,7 +192,7 @@ TEST(a_vote_counts_only_once_it_is_on_disk)
     cluster_run(cluster, 9000);
     assert_int_equal(cluster_leader(cluster), 0);
     assert_true(cluster_replica(cluster, hung)->term_writer.busy);
-    assert_true(status_of(hung).disk_stalled);
+    assert_true(status_of(hung)->disk_stalled);
     assert_within(5000, has_new_leader());
     ask_end(cluster);
 }
@@ -200,7 +201,7 @@ TEST(a_candidate_with_a_slow_disk_raises_the_term_once)
 {
     for (uint32_t nodes = 3; nodes <= 5; nodes += 2) {
         begin(nodes, 1, CLUSTER_GONE_TRULY, 30);
-        uint64_t term = status_of(leader).term;
+        uint64_t term = status_of(leader)->term;
         uint64_t successor = leader == 1 ? 2 : 1;
         for (uint64_t id = 1; id <= nodes; id++) { /* Only the successor's requests arrive. */
             for (uint64_t to = 1; to <= nodes; to++) {
@@ -210,7 +211,7 @@ TEST(a_candidate_with_a_slow_disk_raises_the_term_once)
         cluster_hang_disk(cluster, successor, DISK_LANE_WRITER, 2500);
         cluster_crash(cluster, leader, (enum disk_mem_tear)0);
         assert_within(2900, has_new_leader());
-        assert_int_equal(status_of(successor).term, term + 1);
+        assert_int_equal(status_of(successor)->term, term + 1);
         ask_end(cluster);
     }
 }
@@ -242,12 +243,12 @@ TEST(a_snapshot_waits_until_its_term_is_on_disk)
     cluster_crash(cluster, leader, (enum disk_mem_tear)0);
     assert_within(500, has_new_leader());
     (void)done_enqueue(1, "q");
-    uint64_t index = status_of(cluster_leader(cluster)).applied_index;
-    assert_within(500, status_of(hung).applied_index == index);
+    uint64_t index = status_of(cluster_leader(cluster))->applied_index;
+    assert_within(500, status_of(hung)->applied_index == index);
     replica_want_snapshot(cluster_replica(cluster, hung), index);
     cluster_touch(cluster, hung);
     assert_within(3000, replica_snapshot_covers(cluster_replica(cluster, hung), index));
-    assert_int_equal(status_of(hung).term, status_of(cluster_leader(cluster)).term);
+    assert_int_equal(status_of(hung)->term, status_of(cluster_leader(cluster))->term);
     ask_end(cluster);
 }
 
@@ -323,13 +324,13 @@ TEST(a_node_that_a_majority_contradicts_stays_fenced_off_after_a_restart)
     for (uint64_t id = 1; id <= 3; id++) {
         assert_int_equal(replica_is_fenced(cluster_replica(cluster, id)), id == leader);
     }
-    assert_true(status_of(other_than(leader)).state_differs);
+    assert_true(status_of(other_than(leader))->state_differs);
     assert_true(has_new_leader());
     cluster_crash(cluster, leader, (enum disk_mem_tear)0);
     cluster_start(cluster, leader);
     cluster_crash(cluster, cluster_leader(cluster), (enum disk_mem_tear)0);
     cluster_run(cluster, 10000);
-    assert_int_not_equal(status_of(leader).diverged_index, 0);
+    assert_int_not_equal(status_of(leader)->diverged_index, 0);
     assert_int_equal(cluster_leader(cluster), 0); /* The fenced node does not vote. */
     cluster_free(cluster);
 }
@@ -351,13 +352,13 @@ TEST(a_node_keeps_the_committed_entries_that_a_rolled_back_majority_has_lost)
     uint64_t id = other_than(leader);
     uint64_t term = raft_current_term(&cluster_replica(cluster, id)->raft);
     receive_other_log(id, term - 1); /* A deposed leader proves nothing. */
-    assert_int_equal(status_of(id).diverged_index, 0);
+    assert_int_equal(status_of(id)->diverged_index, 0);
     uint64_t committed = ask_applied(cluster, id);
     receive_other_log(id, term + 1);
     cluster_crash(cluster, id, (enum disk_mem_tear)0);
     cluster_start(cluster, id);
     cluster_run(cluster, 1000);
-    assert_int_equal(status_of(id).diverged_index, committed);
+    assert_int_equal(status_of(id)->diverged_index, committed);
     assert_true(ask_applied(cluster, id) >= committed);
     cluster_free(cluster);
 }
@@ -371,7 +372,7 @@ TEST(without_a_majority_nodes_only_warn)
     for (uint64_t id = 1; id <= 3; id++) {
         assert_false(replica_is_fenced(cluster_replica(cluster, id)));
         assert_non_null(cluster_note(cluster, id, "state_differs"));
-        assert_in_range(status_of(id).uncompared_ms, 0, 2 * TIMEOUT_MS);
+        assert_in_range(status_of(id)->uncompared_ms, 0, 2 * TIMEOUT_MS);
     }
     cluster_free(cluster);
 }
