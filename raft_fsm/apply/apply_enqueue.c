@@ -47,6 +47,11 @@ struct outcome duplicate_key_outcome(const struct fsm *fsm, uint32_t slot)
     };
 }
 
+static bool waits_for_first_claim(const struct job *job)
+{
+    return job->token == 0 && (job->state == KTH_JOB_SCHEDULED || job->state == KTH_JOB_AVAILABLE);
+}
+
 /* Returns the slot of the job that holds the unique key of @spec, or SLOT_NONE. Sets *@replace_out
  * if @spec has the `replace` option and may replace that job. A job can be replaced only if it was
  * never claimed and, since feature level 2, only if it is in the same queue as @spec. A job that
@@ -59,13 +64,12 @@ static uint32_t key_holder_of(const struct fsm *fsm, const struct job_spec *spec
     uint32_t key_holder = keys_holder(fsm, &unique, spec->queue);
     if (key_holder == SLOT_NONE || unique.replace == 0) return key_holder;
     const struct job *job = job_at(&fsm->jobs, key_holder);
-    bool waits = job->state == KTH_JOB_SCHEDULED || job->state == KTH_JOB_AVAILABLE;
     bool is_near = !fsm_has(fsm, FEATURE_NEAR_REPLACE) ||
                    slice_equal(queue_name(&fsm->queues, job->queue), spec->queue);
     bool is_newer = job_called_at_ms(spec->options) != 0 &&
                     transition_call_ms(job_payload(job).options, job->inserted_ms) >
                         transition_call_ms(spec->options, fsm->core.wall_ms);
-    *replace_out = job->token == 0 && waits && is_near && !is_newer;
+    *replace_out = waits_for_first_claim(job) && is_near && !is_newer;
     return key_holder;
 }
 
@@ -208,6 +212,22 @@ static struct outcome enqueue_item(struct fsm *fsm, const struct job_spec *spec,
     return enqueue_job(fsm, spec, job_compare_hash(content, 1), inside);
 }
 
+/* Copies the call time of the repeated enqueue @spec to the stored job, if that job can still be
+ * replaced. A producer spools a job when its request times out, but the request can arrive much
+ * later. Without its call time, that job would look newer than the jobs spooled after it. */
+static void adopt_call_time(struct fsm *fsm, const struct job_spec *spec)
+{
+    struct job_unique unique;
+    if (!job_unique_find(spec->options, &unique)) return;
+    uint64_t called_ms = job_called_at_ms(spec->options);
+    uint32_t slot = job_table_find(&fsm->jobs, &spec->id);
+    if (called_ms == 0 || slot == SLOT_NONE) return;
+    const struct job *job = job_at(&fsm->jobs, slot);
+    if (waits_for_first_claim(job) && job_called_at_ms(job_payload(job).options) == 0) {
+        transition_set_call_time(fsm, slot, called_ms);
+    }
+}
+
 /* Returns the part of the enqueue item @item that is hashed. A repeated enqueue may carry a
  * different trace or call time, so those options are left out. The result may be stored in @memory,
  * which the caller must release. */
@@ -272,6 +292,7 @@ static void enqueue_all(struct fsm *fsm, struct command_enqueue jobs, uint32_t i
             outcome = enqueue_item(fsm, &spec, content_of(&spec, content, &memory), inside);
             buffer_release(&memory);
         }
+        if (outcome.status == KTH_ERR_EXISTS) adopt_call_time(fsm, &spec);
         item_result_encode(out, outcome.status, outcome.state, outcome.why);
         if (outcome.status == KTH_ERR_DUPLICATE) {
             buffer_put(out, outcome.holder.bytes, KTH_ID_BYTES);

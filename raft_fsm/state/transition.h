@@ -26,6 +26,9 @@ void transition_enqueue_duplicate(struct fsm *fsm, const struct job_spec *spec,
  * is the job's call time, unless the job has none or the producer's clock was ahead. */
 uint64_t transition_call_ms(struct slice options, uint64_t inserted_ms);
 
+/* Gives the job in @slot, which must have no call time, the call time @called_ms. */
+void transition_set_call_time(struct fsm *fsm, uint32_t slot, uint64_t called_ms);
+
 /* Returns how many bytes enqueueing @spec adds to the state size. */
 uint64_t transition_enqueue_cost(const struct job_spec *spec);
 

@@ -245,6 +245,8 @@ static void put_enqueue(struct commands *commands, const struct model *model, st
         if (i > 0 && percent(commands, 20)) {
             specs[i] = specs[i - 1];
             if (specs[i].args_raw == 600) pack_args(commands, &specs[i]);
+            bool is_bare = job_options_content(specs[i].options).size == specs[i].options.size;
+            if (is_bare && model->level >= 4) add_call_time(commands, &specs[i]);
         }
         if (percent(commands, 3)) specs[i].id = commands_some_own_id(commands, model);
         if (percent(commands, 1)) specs[i].id = (struct kth_id){{0}};

@@ -176,6 +176,28 @@ static struct slice content_of(struct model *model, const struct job_spec *spec,
     return slice_of(bytes, left);
 }
 
+/* A repeated enqueue gives its call time to a unique job that has none and was never claimed. */
+static void adopt_call_time(struct model *model, const struct job_spec *spec)
+{
+    struct model_job *job = model_find_any(model, &spec->id);
+    struct slice value;
+    uint64_t called_ms = call_ms(spec->options, UINT64_MAX);
+    if (job->gone || job->view.token != 0 || job->view.state > KTH_JOB_AVAILABLE) return;
+    struct slice old = model_slice(job->view.options);
+    if (called_ms == UINT64_MAX || job_option_find(old, JOB_OPTION_CALLED_AT, &value) ||
+        !job_option_find(spec->options, JOB_OPTION_UNIQUE, &value)) {
+        return;
+    }
+    struct buffer options;
+    size_t before = untraced(old).size;
+    buffer_init(&options, KTH_OPTIONS_MAX);
+    buffer_put(&options, old.data, before);
+    job_called_at_put(&options, called_ms);
+    buffer_put(&options, old.data + before, old.size - before);
+    job->view.options = model_bytes(model_copy(model, buffer_slice(&options)));
+    buffer_release(&options);
+}
+
 static void apply_enqueue(struct model *model, uint16_t type, struct command_enqueue jobs,
                           const struct model_batch *inside, struct buffer *results)
 {
@@ -196,6 +218,7 @@ static void apply_enqueue(struct model *model, uint16_t type, struct command_enq
         if (sound && status == KTH_ERR_CONFLICT) { /* it may be known by the very bytes */
             status = model_enqueue(model, &spec, content, inside, &state);
         }
+        if (status == KTH_ERR_EXISTS) adopt_call_time(model, &spec);
         item_result_encode(results, status, state, NULL);
         if (status == KTH_ERR_DUPLICATE) {
             const struct kth_id *holder =

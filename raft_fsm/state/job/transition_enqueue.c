@@ -115,3 +115,25 @@ void transition_enqueue_duplicate(struct fsm *fsm, const struct job_spec *spec,
     move_finish(fsm, job);
     move_enter(fsm, slot, job);
 }
+
+void transition_set_call_time(struct fsm *fsm, uint32_t slot, uint64_t called_ms)
+{
+    struct job *job = move_edit_begin(fsm, slot);
+    struct blob *old = job->payload;
+    struct job_payload payload = job_payload(job);
+    const struct slice content = job_options_content(payload.options);
+    struct buffer options;
+    buffer_init(&options, KTH_OPTIONS_MAX);
+    buffer_put(&options, content.data, content.size);
+    job_called_at_put(&options, called_ms);
+    job_option_copy(&options, payload.options, JOB_OPTION_NAMESPACE);
+    job_option_copy(&options, payload.options, JOB_OPTION_TRACE);
+    /* All options fit at their largest sizes. Abort instead of diverging if out of memory. */
+    KTH_ASSERT(!options.failed);
+    payload.options = buffer_slice(&options);
+    job->payload = NULL;
+    job_set_payload(job, &fsm->cow, &payload);
+    blob_free(&fsm->cow, old);
+    buffer_release(&options);
+    move_edit_end(fsm, job);
+}
