@@ -248,7 +248,8 @@ TEST(a_snapshot_waits_until_its_term_is_on_disk)
     replica_want_snapshot(cluster_replica(cluster, hung), index);
     cluster_touch(cluster, hung);
     assert_within(3000, replica_snapshot_covers(cluster_replica(cluster, hung), index));
-    assert_int_equal(status_of(hung)->term, status_of(cluster_leader(cluster))->term);
+    uint64_t leader_term = status_of(cluster_leader(cluster))->term;
+    assert_int_equal(status_of(hung)->term, leader_term);
     ask_end(cluster);
 }
 
