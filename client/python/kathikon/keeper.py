@@ -59,7 +59,11 @@ class Keeper:
                     if lines:
                         self.receive(json.loads(lines[-1]))
                 self.flush()
-                if time.monotonic() >= self.due() and not self.is_stopped():
+                if time.monotonic() < self.due():
+                    continue
+                if self.is_stopped():
+                    time.sleep(POLL_INTERVAL)  # the heartbeat stays overdue, so select() does not wait
+                else:
                     self.heartbeat()
         self.report_exit()
 

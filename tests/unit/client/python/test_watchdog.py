@@ -60,6 +60,15 @@ class KeeperTest(unittest.TestCase):
         self.end()
         self.assertEqual((self.failed(), self.node.requests[-1][0]), ([], "/v1/sessions/s"))
 
+    def test_it_sleeps_between_checks_of_a_suspended_worker(self):
+        with mock.patch.object(self.keeper, "is_stopped", return_value=True) as checks, mock.patch("kathikon.keeper.time", wraps=time) as clock:
+            self.tell()
+            self.until(lambda: checks.call_count >= 2)
+            sleeps, requests = clock.sleep.call_count, len(self.node.requests)
+        self.assertEqual(self.hear()["jobs"], JOBS)
+        self.end()
+        self.assertEqual((sleeps > 0, requests), (True, 0))
+
     def test_a_token_goes_to_no_port_that_speaks_tls(self):
         port = TlsPort()
         self.addCleanup(port.stop)
