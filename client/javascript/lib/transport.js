@@ -143,6 +143,7 @@ export class Transport {
       if (reply.wrongPort && wrong.add(at).size === nodes.length) throw failure;
       if (reply.status && reply.status !== 503 && reply.status !== 504) throw failure;
       if (reply.sent || reply.status === 504) maybeDone = true;
+      if (reply.resend && performance.now() < tries.untilMs) continue;
       if (lastError === null || !reply.silent) lastError = failure; // prefer an earlier error to a timeout
       const pause = tries.pauseMs(performance.now(), reply.retryAfterMs || 0);
       if (pause === null) {
@@ -155,8 +156,9 @@ export class Transport {
     }
   }
 
-  // Sends one try to one node and returns the response or {error, sent, silent}. If the node has closed a pooled
-  // connection, retries immediately on another.
+  // Sends one try to one node and returns the response or {error, sent, silent}. If a pooled connection fails,
+  // retries a GET immediately and sets `resend` for a write. Usually the node had closed the idle connection,
+  // but the node may also have applied the write and then died.
   async _try(node, method, target, body, headers, times, signal) {
     const text = body === undefined || typeof body === "string" ? body : textOf(body);
     const all = {...headers, ...authHeader(this.settings)};
@@ -168,6 +170,7 @@ export class Transport {
       if (signal && signal.aborted) throw signal.reason;
       if (reply.refused && node.clientPort) return (await this._checkClientPort(node, signal)) || reply;
       if (!reply.stale || (needsProbe && !failure)) return reply; // the probe's connection cannot be stale
+      if (!failure && method !== "GET") return {...reply, resend: true};
     }
   }
 

@@ -20,7 +20,7 @@ const limits = new Map(); // by lease token: {id, at}
 const groups = new Set(); // process groups of handler processes
 const plainHttp = new Set(); // nodes known to use plain HTTP. Only these nodes get the access token without TLS
 let settings, agents, session, last;
-let first = 0;
+let first = 0; // the node that a new request tries first
 let everyMs = controlPollMs;
 let beatAt = 0;
 let controlPollAt = 0;
@@ -29,7 +29,7 @@ let pingSentAt = 0; // when the ping that awaits a reply was sent, or 0
 let warned = false;
 let ending = false;
 
-const nextNode = () => (first = (first + 1) % settings.nodes.length);
+const nodeAfter = (at) => (first = (at + 1) % settings.nodes.length);
 const heard = () => ([pingSentAt, warned, pingAt] = [0, false, now() + pingMs]);
 // After a warning, restarts the blocked-loop timer, which then counts toward hangsMs.
 const warn = () => ([pingSentAt, warned] = [now(), true]);
@@ -96,18 +96,19 @@ async function post(node, method, path, text, ms) {
 async function send(method, path, body, ms) {
   const until = now() + ms;
   const {nodes} = settings;
+  let at = first; // concurrent requests also move the shared index
   for (let failed = 0; ; failed++) {
     const left = Math.max(until - now(), 1);
     const timeoutMs = nodes.length > 1 ? Math.min(left / 2, 4000) : left;
     let why;
     try {
-      const reply = await post(nodes[first], method, path + "?timeout_ms=" + Math.round(timeoutMs), JSON.stringify(body), timeoutMs + 500);
+      const reply = await post(nodes[at], method, path + "?timeout_ms=" + Math.round(timeoutMs), JSON.stringify(body), timeoutMs + 500);
       if (reply.status < 500) return reply;
       why = reply.text;
     } catch (error) {
       why = error.message || error.code;
     }
-    nextNode();
+    at = nodeAfter(at);
     const pause = Math.min(50 * 2 ** failed, 1000);
     if (now() + pause >= until) throw new Error(why);
     await new Promise((resolve) => setTimeout(resolve, pause));

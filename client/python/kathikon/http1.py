@@ -36,6 +36,12 @@ class Unanswered(Exception):
     """The request was sent but got no response, so its outcome is unknown."""
 
 
+class Stale(Unanswered):
+    """A pooled connection closed during a write. Usually the node had closed the idle connection, so the caller should
+    resend at once. However, the node may also have applied the write and then died.
+    """
+
+
 class WrongPort(Unreached):
     """The address is the wrong port of a node. The request had no effect, and retrying will not help."""
 
@@ -116,7 +122,7 @@ class Pool:
                 idle.pop().close()
 
     async def send(self, node: Node, request: Request) -> Response:
-        """Send a request and return the response. If the node has closed a pooled connection, retry on another."""
+        """Send a request and return the response. If a pooled connection fails, retry a GET and raise Stale for a write."""
         idle = self._idle.setdefault(node, [])
         while True:
             needs_probe = "Authorization" in request.headers and not node.tls and node not in self._plain_http
@@ -136,6 +142,8 @@ class Pool:
             except ConnectionError as error:
                 if not pooled:
                     raise Unanswered(str(error)) from None
+                if request.method != "GET":
+                    raise Stale(str(error)) from None
             except (OSError, ValueError) as error:
                 raise Unanswered(str(error) or type(error).__name__) from None
             finally:  # also on cancellation: closing the connection makes the node drop the pending request

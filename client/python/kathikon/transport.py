@@ -18,7 +18,7 @@ from typing import Any
 from urllib.parse import urlencode
 
 from . import errors
-from .http1 import LIVENESS_INTERVAL, Response, Blocking, Request, Streams, Unanswered, Unreached, Pool, WrongPort, now
+from .http1 import LIVENESS_INTERVAL, Response, Blocking, Request, Stale, Streams, Unanswered, Unreached, Pool, WrongPort, now
 from .settings import HTTP_PORT_OFFSET, Node, Settings
 
 PAUSE = 0.05  # initial retry backoff; doubles up to PAUSE_MAX
@@ -194,6 +194,8 @@ class Transport:
                 failure = errors.Unavailable(f"{nodes[at]}: {error}")
             except Unanswered as error:
                 done = "maybe"
+                if isinstance(error, Stale) and self._clock() < policy.until:
+                    continue
                 failure = errors.Unavailable(f"{nodes[at]}: {error}")
             else:
                 if response.status < 300:

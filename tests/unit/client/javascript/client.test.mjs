@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import {Buffer} from "node:buffer";
 import {createServer} from "node:http";
 import {connect, createServer as createPort} from "node:net";
-import {mkdtempSync, rmSync, writeFileSync} from "node:fs";
+import {mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSync} from "node:fs";
 import {tmpdir} from "node:os";
 import {join} from "node:path";
 import process from "node:process";
@@ -20,15 +20,15 @@ import {toJson} from "./node_modules/kathikon/lib/json.js";
 import {delayed, ofError, ofResult} from "./node_modules/kathikon/lib/outcome.js";
 import {parseUrl, settings, authHeader} from "./node_modules/kathikon/lib/settings.js";
 import {payload} from "./node_modules/kathikon/lib/typed.js";
-import {RetryPolicy} from "./node_modules/kathikon/lib/transport.js";
+import {RetryPolicy, sleep} from "./node_modules/kathikon/lib/transport.js";
 
 const factor = Number(process.env.KTH_TIME_FACTOR || 1);
 const hangMs = 60000 * factor; // the timeout of calls that must get an answer
 const shortMs = 500 * factor; // the timeout of calls that must run out of time, after one try at least
 
 // A fake node that uses the next answer for each request. An answer is [status, body] (a string body imitates a proxy's page),
-// null to cut the connection, "hang", or raw bytes. A client with an access token sends GET /v1 first, and `greetings`
-// collects the headers of those requests.
+// null to cut the connection, "die" to stop listening as well, "hang", or raw bytes. A client with an access token sends
+// GET /v1 first, and `greetings` collects the headers of those requests.
 async function madeUpNode(t, ...answers) {
   const requests = [];
   const greetings = [];
@@ -48,7 +48,8 @@ async function madeUpNode(t, ...answers) {
       requests.push([request.url, body]);
       who.add(request.headers.authorization);
       const answer = answers.length > 0 ? answers.shift() : [200, {}];
-      if (answer === null) request.socket.destroy();
+      if (answer === "die") server.close();
+      if (answer === null || answer === "die") request.socket.destroy();
       else if (Buffer.isBuffer(answer)) request.socket.end(answer);
       else if (answer !== "hang") {
         const json = answer[0] < 300 ? "application/json" : "application/problem+json";
@@ -345,6 +346,40 @@ test("no connection means that nothing was done, and a cut answer that nobody kn
   const error = await cutting.enqueue("w", {n: 1}).catch((caught) => caught);
   assert.ok(error instanceof OutcomeUnknown);
   assert.deepEqual(error.job.args, {n: 1});
+});
+
+test("a job that a node read from a pooled connection has an unknown outcome, and keeps its id in the spool", async (t) => {
+  const connected = async (answers, options) => {
+    const node = await madeUpNode(t, [200, {}], ...answers);
+    const client = new Client({url: node.url, timeoutMs: shortMs, ...options});
+    t.after(() => client.close());
+    await client.transport.call("GET", "/x", undefined, {timeoutMs: hangMs});
+    return {client, idRead: () => JSON.parse(node.requests[1][1]).id};
+  };
+  for (const answers of [["die"], [null, ...Array(50).fill([503, {}])]]) {
+    for (const token of [undefined, "kth_s3cret"]) {
+      const {client, idRead} = await connected(answers, {token});
+      await assert.rejects(client.enqueue("w"), (error) => error instanceof OutcomeUnknown && error.job.id === idRead());
+    }
+  }
+  await assert.rejects((await connected(["die"])).client.get("1"), Unavailable);
+  const spool = mkdtempSync(join(tmpdir(), "kathikon-"));
+  t.after(() => rmSync(spool, {recursive: true}));
+  const {client, idRead} = await connected(["die"], {spool});
+  const job = await client.enqueue("w");
+  assert.deepEqual([job.outcome, job.id], ["spooled", idRead()]);
+  assert.deepEqual(readdirSync(spool).map((name) => JSON.parse(readFileSync(join(spool, name), "utf8")).id), [job.id]);
+});
+
+test("each of the watchdog's concurrent requests moves on to the next node", async (t) => {
+  const [down, up] = [await madeUpNode(t, ...Array(50).fill([503, {}])), await madeUpNode(t)];
+  const limits = ["1", "2", "3"].map((id) => ({limit: {id, token: id, at: 0}}));
+  const hello = () => [...limits, {session: {id: "s", number: 1, who: {}}}];
+  const keeper = new Keeper(settings({url: `${down.url},${up.url}`}, {}), {said: () => undefined, hello, log: () => undefined});
+  t.after(() => keeper.end());
+  const until = performance.now() + hangMs;
+  while (up.requests.length < 4 && down.requests.length <= 4 && performance.now() < until) await sleep(10);
+  assert.deepEqual([down.requests.length, up.requests.length], [4, 4]); // three failed jobs and one heartbeat
 });
 
 test("refusals are thrown at once", async (t) => {

@@ -6,11 +6,13 @@ import logging
 import os
 import socket
 import ssl
+import tempfile
 import threading
 import time
 import traceback
 import unittest
 import warnings
+from pathlib import Path
 from unittest import mock
 
 from kathikon import Client, Conflict, Full, Invalid, NewJob, OutcomeUnknown, Refused, Unavailable
@@ -124,6 +126,12 @@ class MadeUpNode:
         stop_listening(self.listener)
         for connection in self.open:
             connection.close()
+
+
+def dying_node():
+    """Return a fake node that responds to one request, and dies after it has read the next request."""
+    node = MadeUpNode((200, {}), lambda: stop_listening(node.listener))
+    return node
 
 
 class TlsPort:
@@ -258,6 +266,15 @@ class BlockingTest(Case):
         with self.assertRaises(Unavailable):
             self.call(self.nodes(MadeUpNode(*[None] * 50), timeout=SHORT), "GET", "/x")
 
+    def test_a_write_that_a_node_read_from_a_pooled_connection_has_an_unknown_outcome(self):
+        for method, node, kind in (("POST", dying_node(), OutcomeUnknown), ("GET", dying_node(), Unavailable),
+                                   ("POST", MadeUpNode((200, {}), None, *[(503, {})] * 50), OutcomeUnknown)):
+            with self.subTest(method=method, answers=len(node.answers)):
+                transport = self.nodes(node)
+                self.call(transport, "GET", "/x")
+                with self.assertRaises(kind):
+                    self.call(transport, method, "/x", {}, timeout=SHORT)
+
     def test_a_token_goes_to_no_port_that_speaks_tls(self):
         port, node = TlsPort(), MadeUpNode((200, {"here": 2}))
         transport = self.nodes(port, node, timeout=HANG, token="kth_s3cret")
@@ -346,6 +363,25 @@ class ClientTest(Case):
                 told.append("".join(traceback.format_exception(caught.exception)))
         self.assertEqual({headers.get("authorization") for headers in node.headers}, {"Bearer kth_s3cret"})
         self.assertNotIn("s3cret", str(told + logged.output))
+
+    def test_a_job_that_a_dying_node_read_keeps_its_id_in_the_error_and_in_the_spool(self):
+        def connected(node, **options):
+            self.addCleanup(node.stop)
+            client = self.enterContext(Client(f"http://{node.node}", timeout=SHORT, **options))
+            client.transport.call("GET", "/x", timeout=HANG)
+            return client
+
+        def id_read_by(node):
+            self.wait_for(lambda: len(node.requests) == 2)
+            return json.loads(node.requests[1][1])["id"]
+        node = dying_node()
+        with self.assertRaises(OutcomeUnknown) as caught:
+            connected(node).enqueue(NewJob("w", {}))
+        self.assertEqual(caught.exception.job.id, id_read_by(node))
+        node, folder = dying_node(), self.enterContext(tempfile.TemporaryDirectory())
+        job = connected(node, spool=folder).enqueue(NewJob("w", {}))
+        self.assertEqual((job.outcome, job.id), ("spooled", id_read_by(node)))
+        self.assertEqual([json.loads(file.read_text())["id"] for file in Path(folder).iterdir()], [job.id])
 
     def test_jobs_of_a_generator_are_sent_again_as_they_were(self):
         node = MadeUpNode(None, (503, {}), (200, {"new": 3, "exists": 0, "errors": []}))
