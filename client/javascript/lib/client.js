@@ -97,7 +97,9 @@ export class Client {
 
   // Enqueues any number of jobs, up to 1,000 per request. If the cluster rejects a job, it still stores the other jobs
   // in that request, and the error names the rejected job.
-  async enqueueMany(jobs, {signal, duplicates} = {}) {
+  async enqueueMany(jobs, {duplicates, ...options} = {}) {
+    checkNames(options, ["signal"], "bulk enqueue");
+    const {signal} = options;
     const made = {new: 0, exists: 0, spooled: 0, duplicates: new Map()};
     const call = {made, signal, duplicates};
     for await (const {group, lines} of bulkRequests(jobs)) {
@@ -199,6 +201,7 @@ export class Client {
   // Waits for a job to finish and returns its result. There is no timeout by default. With {coming: true}, also waits
   // for a spooled job to reach the cluster.
   async result(id, {coming = false, timeoutMs = Infinity, ...options} = {}) {
+    checkNames(options, ["coming", "timeoutMs", "signal"], "result");
     const until = performance.now() + numberOf(timeoutMs, "timeoutMs", {endless: true});
     while (coming) {
       try {

@@ -445,6 +445,8 @@ test("a reason includes causes and group members, and is bounded", () => {
 test("an unknown or invalid option is rejected with advice", async () => {
   const client = new Client();
   assert.throws(() => new Client({timeout: 5}), /timeout is not a client option; did you mean timeoutMs\?/);
+  await assert.rejects(client.enqueueMany([], {queue: "mail"}), /queue is not a bulk enqueue option/);
+  await assert.rejects(client.result("0".repeat(32), {timeout: 5}), /did you mean timeoutMs\?/);
   assert.throws(() => new Worker({queue: "mail"}), /did you mean queues\?/);
   assert.throws(() => new Worker({around: {}}), /around must be a function/);
   for (const [options, why] of [[{backoff: [1]}, /did you mean backoffMs/], [{backoffMs: 5}, /must be an array/], [{discardOn: Error}, /must be an array/]]) {
