@@ -1,5 +1,6 @@
 # frozen_string_literal: true
 
+require "monitor"
 require_relative "attempt"
 require_relative "job"
 
@@ -17,8 +18,9 @@ module Kathikon
 
     def initialize(client, **options)
       Settings.check_options(options, OPTIONS, "batch")
-      @client, @key, @duplicates, @lock, @position = client, options[:key], options[:duplicates] || "warn", Mutex.new, -1
+      @client, @key, @duplicates, @lock, @position = client, options[:key], options[:duplicates] || "warn", Monitor.new, -1
       raise ArgumentError, %(duplicates must be "warn" or "error", not #{@duplicates.inspect}) unless %w[warn error].include?(@duplicates.to_s)
+      @member_keys = {} # maps the id that the application knows to the key that replaced it
       found = create(options)
       @id, @callback_id, @filled = found["id"], found["job_id"], @key && found["state"] != "open"
       return unless @key && found["need"] == CANCELLED
@@ -43,8 +45,10 @@ module Kathikon
 
     # Returns the NewJob that `enqueue` sends. Internal to the package.
     def member(job, args = {}, **options)
-      job = NewJob.from(job, args, repeatable: !@key.nil?, **options)
-      @key && job.random_id? ? job.with(batch: @id, key: next_key) : job.with(batch: @id)
+      new = NewJob.from(job, args, repeatable: !@key.nil?, **options).with(batch: @id)
+      return new unless @key
+      new = new.with(after: NewJob.ids_of(new.options[:after]).map { |id| stored_id(id) }) if new.options[:after]
+      new.random_id? ? new.with(key: key_for(job)) : new
     end
 
     # Yields this batch and then closes it. Internal to the client.
@@ -107,6 +111,18 @@ module Kathikon
 
     def call(...) = @client.transport.call(...)
     def next_key = "batch:#{@id}:#{@lock.synchronize { @position += 1 }}"
+
+    # Returns the key for a member with a random id. A NewJob that is sent again keeps its position.
+    # An Active Job gets a new position, because Rails runs a job object once for each enqueue.
+    def key_for(job)
+      @lock.synchronize do
+        next @member_keys[job.id] ||= next_key if job.is_a?(NewJob)
+        job.respond_to?(:job_id) ? @member_keys[job.job_id.delete("-")] = next_key : next_key
+      end
+    end
+
+    # Returns the id under which a dependency is stored, which differs if this batch gave it a key.
+    def stored_id(id) = (key = @lock.synchronize { @member_keys[id.delete("-")] }) ? NewJob.id_of(key) : id
 
     # Opens the batch in the cluster, or finds the batch that has the key. Returns its record.
     def create(options)

@@ -65,7 +65,8 @@ module Kathikon
 
     def run
       log(:info, "serving queues #{@queues.to_a.join(", ")} with concurrency #{@worker.concurrency}")
-      loops = %i[claim listen flush_progress].map { |step| Thread.new { Thread.handle_interrupt(Cut => :never) { forever(step) } } }
+      # The threads inherit this mask, which also defers a Cut that arrives before they begin to run.
+      loops = Thread.handle_interrupt(Cut => :never) { %i[claim listen flush_progress].map { |step| Thread.new { forever(step) } } }
       @claimer = loops.first
       wait { @stopping }
       quiet

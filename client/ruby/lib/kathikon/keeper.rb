@@ -119,6 +119,10 @@ module Kathikon
       rescue Unavailable, OutcomeUnknown
         sleep(POLL_INTERVAL)
         retry if Kathikon.now < limit
+      rescue NotFound, Conflict
+        nil # the session has already ended, so it holds no jobs
+      rescue Error => e
+        warn "kathikon: the watchdog cannot close the worker's session, so its jobs wait for their leases to expire: #{e.message}"
       end
     end
 

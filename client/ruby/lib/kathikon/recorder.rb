@@ -6,6 +6,7 @@ module Kathikon
   module Testing
     # A recorded job. `options` has the options that it was enqueued with, such as `delay` and
     # `unique`. `state` is "available" until the job has run, and then "completed" or "discarded".
+    # A job that has raised Snooze is "scheduled".
     class RecordedJob < Attempt
       attr_reader :options, :state, :result, :error
 
@@ -20,6 +21,9 @@ module Kathikon
         ending = Endings.of_result(run { task.do(self) })
         @state, @error = "completed", nil
         @result = ending.last[:result]
+      rescue Snooze
+        @state = "scheduled"
+        raise
       rescue StandardError => e
         @state, @error = "discarded", Endings.reason_of(e)
         raise
@@ -45,12 +49,14 @@ module Kathikon
 
       # Finishes the closed batches, innermost first. Runs each batch's remaining members and then
       # its callback job, if the `when` option allows. A member's exception counts as its failure.
-      # Returns the callback jobs that ran.
+      # If a member snoozes, its batch stays unfinished until the next call. Returns the callback
+      # jobs that ran.
       def run_callbacks
         batches.keys.reverse.filter_map do |id|
           batch = batches[id]
           next unless batch.state == "closed"
           run_members(id)
+          next if waiting?(id)
           batch.state = outcome_of(id)
           batch.callback&.tap(&:perform) if [nil, "ended", batch.state].include?(batch.body["when"])
         end
@@ -94,10 +100,14 @@ module Kathikon
 
       def run_members(id)
         each do |job|
-          job.perform if job.batch == id && job.state == "available"
+          job.perform if job.batch == id && %w[available scheduled].include?(job.state)
         rescue StandardError
           nil # the job has recorded its error
         end
+      end
+
+      def waiting?(id)
+        members(id).any? { |job| job.state == "scheduled" } || batches.values.any? { |inner| inner.body["outer"] == id && inner.state == "closed" }
       end
 
       def counts(id) = { "state" => batches[id].state, "completed" => 0, "cancelled" => 0, "discarded" => 0, **members(id).map(&:state).tally }

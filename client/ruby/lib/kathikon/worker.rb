@@ -66,10 +66,9 @@ module Kathikon
 
     # Starts the worker in background threads without trapping signals. With a block, stops the
     # worker when the block ends. Without a block, returns the worker, which runs until you call
-    # `stop`.
+    # `stop`. A worker that is already running is not started a second time.
     def start
-      @engine = Engine.new(self, true)
-      @thread = Thread.new(@engine, &:run)
+      @thread = Thread.new(@engine = Engine.new(self, true), &:run) unless @thread&.alive?
       return self unless block_given?
       begin
         yield self

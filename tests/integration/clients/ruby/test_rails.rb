@@ -72,6 +72,13 @@ class RailsTest < Minitest::Test
     assert_equal [job.job_id, "BigDecimal", "19.99"], result(job).values_at("job_id", "class", "value")
   end
 
+  def test_a_member_of_a_batch_with_a_key_can_depend_on_an_active_job
+    client.batch(key: "rails chain") do |batch|
+      batch.enqueue(first = ScriptJob.new)
+      assert_equal 1, batch.enqueue(ScriptJob.new, after: first).result["executions"]
+    end
+  end
+
   def test_a_job_object_that_is_enqueued_twice_runs_twice
     job = ScriptJob.new
     ids = [job.enqueue.provider_job_id, job.enqueue.provider_job_id, client.enqueue(job).id]
@@ -92,6 +99,10 @@ class RailsTest < Minitest::Test
     job = ScriptJob.perform_later("Busy", "Retry", "Slow", "Busy")
     assert_equal 5, result(job)["executions"]
     assert_equal ["ScriptJob::Busy: step Busy", "again", "ScriptJob::Slow: step Slow", "ScriptJob::Busy: step Busy"], first_lines(ending(job))
+  end
+
+  def test_a_retry_keeps_the_locale_even_as_a_new_job
+    assert_equal "fr", result(I18n.with_locale(:fr) { ScriptJob.perform_later("Busy", "Moved") })["locale"]
   end
 
   def test_retry_on_sets_the_delay_and_the_job_can_be_cancelled_meanwhile

@@ -29,6 +29,7 @@ module Tasks
     Kathikon.client.enqueue_many([Crawl.set(batch: Kathikon.current.batch).job(depth: 2)])
     Kathikon.client.batch(outer: Kathikon.current.batch) { |inner| inner.enqueue(Add.job(a: 1)) } && 0
   end
+  task(:Nap, "nap") { Thread.current[:awake] ? 7 : raise(Kathikon::Snooze, 60) }
   task(:Clock, "clock") { Time.now }
   task(:Exit, "exit", backoff: ->(_) { exit }) { |how:| how == "thread" ? Thread.exit : exit }
   [false, true].each do |process|
@@ -161,6 +162,27 @@ class WorkerTest < Minitest::Test
     assert_equal [batch.id] * 2, (["batch:#{batch.id}:2", "own"].map { |key| client.get(Kathikon::NewJob.id_of(key))["batch"] })
     batch.cancel
     assert_match(/was cancelled/, assert_raises(Kathikon::Conflict) { fill_payroll }.message)
+  end
+
+  def test_a_batch_with_a_key_recognizes_a_member_by_its_original_id
+    2.times do
+      batch = client.batch(key: "chain") do |open|
+        stored = open.enqueue(first = job)
+        assert_equal [stored.id, "exists"], open.enqueue(first).to_a.values_at(0, 2)
+        open.enqueue_many([second = job(after: first), job(after: [first.id, second])])
+      end
+      assert_equal 3, client.request("GET", "/v1/batches/#{batch.id}")["members"]
+    end
+  end
+
+  def test_one_stop_ends_a_worker_that_was_started_twice
+    worker, others = Kathikon::Worker.new(queues: ["unused"]), Kathikon::Engine.running
+    2.times do
+      2.times { worker.start }
+      assert_equal 1, (Kathikon::Engine.running - others).size
+      2.times { worker.stop }
+      assert_empty Kathikon::Engine.running - others
+    end
   end
 
   def test_a_duplicate_in_a_batch_is_a_warning_or_an_error
@@ -316,6 +338,15 @@ class WorkerTest < Minitest::Test
       assert_equal %w[POST POST], jobs.calls.map(&:first)
       jobs.run
       assert_raises(RuntimeError) { client.get("1") }
+    end
+  end
+
+  def test_a_recorded_batch_waits_for_a_snoozed_member
+    Kathikon::Testing.recorded do |jobs|
+      client.batch(then: Tasks::Sum.job) { |outer| outer.batch(then: Tasks::Sum.job) { |inner| inner.enqueue(Tasks::Nap.job) } }
+      assert_equal [[], "scheduled"], [jobs.run_callbacks, jobs.first.state]
+      Thread.current[:awake] = true
+      assert_equal [7, 7], jobs.run_callbacks.map(&:result)
     end
   end
 

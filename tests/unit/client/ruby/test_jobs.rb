@@ -54,6 +54,13 @@ class JobsTest < Minitest::Test
     assert_match(/SystemExit/, perform { exit }.last[:reason])
   end
 
+  def test_a_returned_enumerator_is_not_run_again_and_gets_a_specific_warning
+    seen = []
+    verb, fields = perform { [1, 2].lazy.map { |number| seen << number }.each_slice(2) { nil } }
+    assert_equal ["complete", [1, 2]], [verb, seen]
+    assert_match(/which the worker does not run/, fields[:dropped])
+  end
+
   def test_what_is_around_a_handler_sees_its_error_and_cannot_hide_it
     seen, told = [], []
     hides = lambda do |_, &work|

@@ -152,6 +152,13 @@ class TransportTest < Minitest::Test
     assert_raises(Kathikon::Unavailable) { client(address, timeout: SHORT).enqueue(job) }
   end
 
+  def test_the_outcome_is_unknown_if_a_node_dies_after_reading_from_a_pooled_connection
+    there = client(node(good, :cut), timeout: 4 * SHORT)
+    there.enqueue("w")
+    @servers.each(&:close)
+    assert_raises(Kathikon::OutcomeUnknown) { there.enqueue("w") }
+  end
+
   def test_refusals_are_errors_of_their_kind
     said = JSON.generate(type: "urn:kathikon:invalid", detail: "priority: too high", field: "priority")
     kinds = { 400 => Kathikon::Invalid, 401 => Kathikon::Refused, 404 => Kathikon::NotFound, 409 => Kathikon::Conflict, 507 => Kathikon::Full }

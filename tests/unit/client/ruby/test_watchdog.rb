@@ -47,6 +47,14 @@ class WatchdogTest < Minitest::Test
     assert_equal [%w[POST heartbeat], ["POST", "fail", ["1", "time limit"]]], @cluster.said
   end
 
+  def test_a_rejected_crash_report_raises_no_exception
+    after(nil)
+    { 404 => /\A\z/, 403 => /\Akathikon: the watchdog cannot close .*\n\z/ }.each do |status, output|
+      Kathikon::Transport.recorder = ->(*) { raise Kathikon.error_for(status, {}) }
+      assert_output("", output) { @watchdog.send(:clean_up_after_worker) }
+    end
+  end
+
   def test_after_long_enough_none_of_its_jobs_moves
     after(601)
     capture_io { @watchdog.send(:heartbeat) }

@@ -119,6 +119,7 @@ module Kathikon
       # Enqueues the job that continues this one. It joins this job's batch, so the batch waits for it.
       def continue_as_new_job(job, timestamp)
         successor = Payload.new_job(job, at: timestamp, key: "#{@attempt.id} again", batch: @attempt.batch)
+        successor.args.update(@data.slice("locale")) # some Rails versions store the worker's locale instead
         @successor = Kathikon.client.enqueue(successor).id
       rescue Conflict => e
         raise unless e.type == "conflict"

@@ -16,6 +16,7 @@ class Shop < Rails::Application
   config.secret_key_base = "x" * 32
   config.logger = Logger.new($stderr)
   config.log_level = :fatal
+  config.i18n.available_locales = %i[en fr]
   config.active_job.queue_adapter = :kathikon
   config.active_job.queue_name_prefix = "shop"
   config.action_mailer.delivery_method = :file

@@ -23,6 +23,7 @@ class ScriptJob < ApplicationJob
     retry_job if step == "Interrupted"
     value << "\xF1" if step == "Garbled"
     raise self.class.const_get(step), "step #{step}" if step
-    { "version" => 1, "job_id" => job_id, "executions" => executions, "priority" => priority, "class" => value.class.name, "value" => value }
+    { "version" => 1, "job_id" => job_id, "executions" => executions, "priority" => priority, "class" => value.class.name, "value" => value,
+      "locale" => I18n.locale }
   end
 end
