@@ -5,7 +5,8 @@ defmodule Kathikon.Batch do
   require Logger
   alias Kathikon.{Client, Context, Error, Job, Options, Transport}
 
-  # - positions: counts the members that get their key from the batch; nil if the batch has no key
+  # - positions: an ETS table that counts the members that get their key from the batch, and maps
+  #   their random ids to their new ids; nil if the batch has no key
   # - filled: an earlier attempt has closed the batch, so nothing is sent
   defstruct [:id, :positions, :duplicates, filled: false]
 
@@ -19,7 +20,9 @@ defmodule Kathikon.Batch do
     duplicates = Options.check!(options[:duplicates] || :warn, :duplicates, ":warn or :error", &(&1 in [:warn, :error]))
     client = options[:client] || Client.new()
 
-    with {:ok, batch} <- open(client, options) do
+    with {:ok, batch, key} <- open(client, options) do
+      batch = %{batch | positions: key && :ets.new(__MODULE__, [:public])}
+
       try do
         Context.bind({:batch, batch.id}, %{batch | duplicates: duplicates}, fn -> fill.(batch.id) end)
       catch
@@ -29,6 +32,8 @@ defmodule Kathikon.Batch do
       else
         {:error, _} = error -> with {:ok, _} <- abandon(client, batch), do: error
         _ -> with {:ok, _} <- close(client, batch), do: {:ok, batch.id}
+      after
+        if key, do: :ets.delete(batch.positions)
       end
     end
   end
@@ -36,19 +41,19 @@ defmodule Kathikon.Batch do
   defp open(client, options) do
     outer = filling(options[:outer])
     key = options[:key] || next_key(outer)
-    batch = %__MODULE__{id: if(key, do: Job.id_of_key(key), else: Job.new_id()), positions: key && :atomics.new(1, [])}
+    batch = %__MODULE__{id: if(key, do: Job.id_of_key(key), else: Job.new_id())}
     body = options |> Keyword.take([:when, :if_failed, :note, :need, :outer]) |> Map.new() |> Map.put(:id, batch.id)
     body = if options[:then], do: Map.put(body, :job, Job.later_body(options[:then])), else: body
 
     if outer && outer.filled do
-      {:ok, %{batch | filled: true}}
+      {:ok, %{batch | filled: true}, key}
     else
       case Transport.call(client, "POST", "/v1/batches", Map.merge(body, membership(options[:outer]))) do
         {:ok, %{"need" => @cancelled, "id" => id}} ->
           {:error, Error.new(:conflict, "batch #{id} was cancelled; use another key to run its jobs again")}
 
         {:ok, %{"id" => id, "state" => state}} ->
-          {:ok, %{batch | id: id, filled: key != nil and state != "open"}}
+          {:ok, %{batch | id: id, filled: key != nil and state != "open"}, key}
 
         {:error, _} = error ->
           error
@@ -66,19 +71,36 @@ defmodule Kathikon.Batch do
   defp filling(id), do: id && Context.get({:batch, id})
 
   defp next_key(%{id: id, positions: positions}) when positions != nil,
-    do: "batch:#{id}:#{:atomics.add_get(positions, 1, 1) - 1}"
+    do: "batch:#{id}:#{:ets.update_counter(positions, :count, 1, {:count, -1})}"
 
   defp next_key(_), do: nil
 
   # ---- Members ----
 
   # Returns the job with a key that depends on its position, if its batch has a key and the job has
-  # neither a key nor an explicit id.
+  # neither a key nor an explicit id. The new id also replaces the random id where later members name
+  # it in `after`. A job that is sent again keeps its position.
   @spec with_key(Job.t()) :: Job.t()
-  def with_key(%{options: options} = job) do
-    key = not is_map_key(options, :id) && next_key(filling(options[:batch]))
-    if key, do: Job.put_id(job, Job.id_of_key(key)), else: job
+  def with_key(job) do
+    case filling(job.options[:batch]) do
+      %{positions: positions} = batch when positions != nil -> job |> rename_dependencies(batch) |> rename(batch)
+      _ -> job
+    end
   end
+
+  defp rename_dependencies(%{options: %{after: ids}} = job, batch),
+    do: put_in(job.options.after, Enum.map(ids, &(new_id(batch, &1) || &1)))
+
+  defp rename_dependencies(job, _), do: job
+
+  defp rename(%{options: %{id: _}} = job, _), do: job
+
+  defp rename(job, batch) do
+    if !new_id(batch, job.id), do: :ets.insert_new(batch.positions, {job.id, Job.id_of_key(next_key(batch))})
+    Job.put_id(job, new_id(batch, job.id))
+  end
+
+  defp new_id(batch, id), do: Enum.find_value(:ets.lookup(batch.positions, id), &elem(&1, 1))
 
   # Returns whether an earlier attempt has already filled and closed the job's batch.
   @spec filled?(Job.t()) :: boolean()

@@ -10,10 +10,18 @@ defmodule Kathikon.Outcome do
   @reason_bytes 4096
   @result_bytes 65_536
 
+  # Such a job is not retried, because the handler may already have done a part of its work.
+  @lazy_result "perform/1 returned a Stream or a Task, so its work may not be done; call Stream.run/1 or Task.await/2 first"
+
+  # Many streams, such as those of Task.async_stream/3, are functions with two arguments.
+  defguardp is_lazy(value) when is_struct(value, Stream) or is_struct(value, Task) or is_function(value, 2)
+
   # Returns the outcome for the return value of `perform/1`.
   @spec of_return(term(), Job.t()) :: t()
   def of_return(:ok, _), do: {:complete, %{}}
   def of_return({:ok, nil}, _), do: {:complete, %{}}
+  def of_return({:ok, lazy}, _) when is_lazy(lazy), do: fail(@lazy_result, %{permanent: true})
+  def of_return({:ok, [lazy | _]}, _) when is_lazy(lazy), do: fail(@lazy_result, %{permanent: true})
   def of_return({:ok, result}, job), do: {:complete, result_fields(result, job)}
   def of_return({:error, reason}, _), do: fail(reason)
 

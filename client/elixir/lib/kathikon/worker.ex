@@ -9,7 +9,8 @@ defmodule Kathikon.Worker do
   `perform/1` receives a `Kathikon.Job` and returns one of:
 
     * `:ok` or `{:ok, result}` - completes the job. A result that is not JSON, or is larger than
-      64 KiB, is dropped with a warning.
+      64 KiB, is dropped with a warning. A `Stream` or a `Task` as the result fails the job
+      permanently, because its work may not be done.
     * `{:error, reason}` - fails the attempt, as do an exception, `:error` and any other tuple that
       starts with `:error`. The job is retried after the backoff.
     * `{:error, reason, seconds}` - fails the attempt and retries after that delay.

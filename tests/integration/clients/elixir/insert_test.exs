@@ -147,6 +147,21 @@ defmodule InsertTest do
     assert message =~ "was cancelled"
   end
 
+  test "a batch with a key recognizes a member by its original id" do
+    link = &Job.build(MyWorker, %{}, queue: :chain, after: &1)
+
+    {:ok, batch} =
+      Kathikon.batch([key: "chain"], fn batch ->
+        first = link.([])
+        assert {:ok, %{id: id, outcome: :new}} = Kathikon.insert(first, batch: batch)
+        assert {:ok, %{id: ^id, outcome: :exists}} = Kathikon.insert(first, batch: batch)
+        second = link.([first])
+        assert {:ok, %{new: 2}} = Kathikon.insert_all([second, link.([id, second.id])], batch: batch)
+      end)
+
+    assert {:ok, %{"members" => 3}} = Kathikon.request("GET", "/v1/batches/#{batch}")
+  end
+
   test "a duplicate in a batch is a warning, or an error on request" do
     job = fn -> Job.build(MyWorker, %{}, queue: :held, unique: "held") end
     {:ok, %{id: holder}} = Kathikon.insert(job.())

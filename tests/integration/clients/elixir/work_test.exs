@@ -109,6 +109,9 @@ defmodule WorkTest do
     for {function, reason} <- [
           {fn _ -> :discard end, "discarded"},
           {fn _ -> {:discard, "no such user"} end, "no such user"},
+          {fn _ -> {:ok, Stream.map([1], & &1)} end, "returned a Stream or a Task"},
+          {fn _ -> {:ok, Task.async_stream([1], & &1)} end, "returned a Stream or a Task"},
+          {fn _ -> {:ok, [Task.async(fn -> 1 end)]} end, "returned a Stream or a Task"},
           {fn _ -> 5 end, "perform/1 returned 5"}
         ] do
       assert {:error, %Error{reason: :failed, message: message, job: %{state: :discarded}}} =
