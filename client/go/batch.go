@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"unicode"
 )
@@ -31,6 +32,7 @@ type Batch struct {
 type memberKeys struct {
 	batchID string
 	count   atomic.Int64
+	given   sync.Map // maps a member's random id to the key that replaced it
 }
 
 // NewBatch holds the options for creating a batch.
@@ -170,6 +172,33 @@ func (b *Batch) nextKey() string {
 		return ""
 	}
 	return fmt.Sprintf("batch:%s:%d", b.keys.batchID, b.keys.count.Add(1)-1)
+}
+
+// withKey returns the job as a member of a batch that has a key, or unchanged if the batch is nil
+// or has no key. A key replaces the job's random id, also where later members name that id in
+// After. A job that is sent again keeps its key.
+func (b *Batch) withKey(job NewJob) NewJob {
+	if b == nil || b.keys == nil {
+		return job
+	}
+	job.After = append([]string(nil), job.After...) // the caller owns the original
+	for i, id := range job.After {
+		if key, isReplaced := b.keys.given.Load(id); isReplaced {
+			job.After[i] = NewJob{Options: Options{Key: key.(string)}}.withID().ID
+		}
+	}
+	switch {
+	case job.Key != "" || job.ID != job.randomID:
+	case job.ID == "":
+		job.Key = b.nextKey()
+	default:
+		key, isResent := b.keys.given.Load(job.ID)
+		if !isResent {
+			key, _ = b.keys.given.LoadOrStore(job.ID, b.nextKey())
+		}
+		job.ID, job.Key = "", key.(string)
+	}
+	return job
 }
 
 // membership returns the id and lease token of the running job if that job is a member of the

@@ -21,12 +21,7 @@ type jobObserver interface{ Observe(NewJob) }
 
 // prepare assigns the job's id and encodes the job. The batch is nil unless the job is a member.
 func (c *Client) prepare(ctx context.Context, job NewJob, batch *Batch) (encodedJob, error) {
-	if job.Key == "" && job.ID == job.randomID {
-		if job.Key = batch.nextKey(); job.Key != "" {
-			job.ID = ""
-		}
-	}
-	job = job.withID()
+	job = batch.withKey(job).withID()
 	if job.Trace == "" {
 		job.Trace = c.traceContext(ctx)
 	}

@@ -44,6 +44,13 @@ func Snooze(delay time.Duration) error {
 	return &outcome{"snooze", fields{"delay_ms": delayMS(rounded)}, fmt.Errorf("snoozed for %s", delay)}
 }
 
+// IsSnooze reports whether a handler that returns err snoozes its job. Use it in middleware and in
+// tests to distinguish [Snooze] from a failure.
+func IsSnooze(err error) bool {
+	requested := requestedOutcome(err)
+	return requested != nil && requested.verb == "snooze"
+}
+
 // requestedOutcome returns the first Discard, RetryAfter or Snooze that err wraps, or nil. Unlike
 // errors.As, it survives an Unwrap method that panics or forms a cycle.
 func requestedOutcome(err error) (found *outcome) {

@@ -15,8 +15,12 @@ import (
 // Node starts a single-node cluster for this test and returns its URL. It runs $KATHIKOND, or
 // kathikond from the PATH. The node exits when the test ends, even if the test process is killed.
 // The test fails if the node is not ready within a minute.
+//
+// Node unsets KATHIKON_SPOOL for the rest of the process, because a relay would forward a test's
+// spooled jobs to the real cluster. To test with a spool, set [kathikon.Config.Spool].
 func Node(t testing.TB) string {
 	t.Helper()
+	os.Unsetenv("KATHIKON_SPOOL") // parallel tests cannot use t.Setenv
 	program := os.Getenv("KATHIKOND")
 	if program == "" {
 		program = "kathikond"

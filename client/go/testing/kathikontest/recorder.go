@@ -85,8 +85,9 @@ func (r *Recorder) Callback(batchID string) *kathikon.Info {
 }
 
 // Run processes the recorded jobs with the worker's handlers, including jobs that those handlers
-// enqueue. It stops at the first failure and returns that error. The recorder never runs a job
-// again, so [kathikon.Snooze] also counts as a failure. To run a callback job, use [Recorder.RunBatch].
+// enqueue. It stops at the first error that a handler returns, including a [kathikon.Snooze], and
+// returns that error. To let jobs snooze, use [Recorder.Drain]. To run a callback job, use
+// [Recorder.RunBatch].
 func (r *Recorder) Run(ctx context.Context, worker *kathikon.Worker) error {
 	for i := 0; i < len(r.Jobs()); i++ {
 		job := r.Jobs()[i]
@@ -97,9 +98,30 @@ func (r *Recorder) Run(ctx context.Context, worker *kathikon.Worker) error {
 	return nil
 }
 
-// RunBatch runs the batch's members that have not run yet, and then its callback job, whose result
-// it returns. Each member gets one attempt, so a member that fails is discarded. RunBatch returns
-// an error if the cluster would not create the callback job. It does not run nested batches.
+// Drain runs each unfinished job once, including jobs that the handlers enqueue, and stops at the
+// first failure. A snooze is not a failure. Drain returns the jobs that snoozed, and the next call
+// runs them again.
+func (r *Recorder) Drain(ctx context.Context, worker *kathikon.Worker) (snoozed []kathikon.Info, err error) {
+	for i := 0; i < len(r.Jobs()); i++ {
+		job := r.latest(r.Jobs()[i])
+		if isFinished(job) {
+			continue
+		}
+		if err := r.run(ctx, worker, job); kathikon.IsSnooze(err) {
+			snoozed = append(snoozed, r.latest(job))
+		} else if err != nil {
+			return snoozed, fmt.Errorf("%s: %w", job.Task, err)
+		}
+	}
+	return snoozed, nil
+}
+
+func isFinished(job kathikon.Info) bool { return job.State == "completed" || job.State == "discarded" }
+
+// RunBatch runs the batch's unfinished members, and then its callback job, whose result it returns.
+// Each member gets one attempt, so a member that fails is discarded. RunBatch returns an error if
+// the cluster would not create the callback job. If a member has snoozed, that error satisfies
+// [kathikon.IsSnooze], and the next call runs the member again. RunBatch does not run nested batches.
 //
 // The callback job can read its members' results if the worker uses the recorder's client.
 func (r *Recorder) RunBatch(ctx context.Context, worker *kathikon.Worker, batchID string) (any, error) {
@@ -113,10 +135,16 @@ func (r *Recorder) RunBatch(ctx context.Context, worker *kathikon.Worker, batchI
 	if opened.state != "closed" {
 		return nil, fmt.Errorf("batch %s is %s, so its callback job would not run", batchID, opened.state)
 	}
+	var waiting error
 	for i := 0; i < len(r.Jobs()); i++ {
-		if job := r.latest(r.Jobs()[i]); job.Batch == batchID && job.State == "" {
-			_ = r.run(ctx, worker, job) // the callback job sees the failure
+		if job := r.latest(r.Jobs()[i]); job.Batch == batchID && !isFinished(job) {
+			if err := r.run(ctx, worker, job); kathikon.IsSnooze(err) { // the callback job sees other errors
+				waiting = fmt.Errorf("batch %s is waiting for %s: %w", batchID, job.Task, err)
+			}
 		}
+	}
+	if waiting != nil {
+		return nil, waiting
 	}
 	if state := r.summary(opened).State; opened.When != "" && opened.When != "ended" && opened.When != state {
 		return nil, fmt.Errorf("batch %s has %s, so its callback job would not run", batchID, state)
@@ -128,7 +156,9 @@ func (r *Recorder) RunBatch(ctx context.Context, worker *kathikon.Worker, batchI
 func (r *Recorder) run(ctx context.Context, worker *kathikon.Worker, job kathikon.Info) error {
 	result, err := worker.Try(ctx, job)
 	job.State, job.Attempts = "completed", 1
-	if err != nil {
+	if kathikon.IsSnooze(err) {
+		job.State, job.Attempts = "scheduled", 0
+	} else if err != nil {
 		job.State = "discarded"
 		job.Errors = append(job.Errors, struct {
 			Attempt int

@@ -55,6 +55,20 @@ func testKeyedBatch(t *testing.T, client *kathikon.Client) {
 	expect(t, "<nil> failed", batch.Wait(ctx), batch.State)
 }
 
+func testKeyedChain(t *testing.T, client *kathikon.Client) {
+	ctx, task := soon(t), kathikon.NewTask[int, any]("link", kathikon.Options{Queue: "chain"})
+	batch, err := client.Batch(ctx, kathikon.NewBatch{Key: "chain"}, func(batch *kathikon.Batch) error {
+		first := task.Job(1)
+		stored, again := must(batch.Enqueue(ctx, first)), must(batch.Enqueue(ctx, first))
+		expect(t, stored.ID+" exists", again.ID, again.Outcome)
+		second := task.Job(2, kathikon.Options{After: []string{first.ID}})
+		_, err := batch.EnqueueMany(ctx, []kathikon.NewJob{second, task.Job(3, kathikon.Options{After: []string{stored.ID, second.ID}})})
+		expect(t, first.ID, second.After[0])
+		return err
+	})
+	expect(t, "<nil> 3", err, batch.Members)
+}
+
 func testGrowingBatch(t *testing.T, client *kathikon.Client) {
 	ctx, queue := soon(t), kathikon.Options{Queue: "growing", MaxAttempts: 1}
 	crawl, report := kathikon.NewTask[int, any]("crawl", queue), kathikon.NewTask[any, string]("report", queue)
@@ -140,6 +154,31 @@ func TestTheRecorderKeepsOptionsAndRunsCallbackJobs(t *testing.T) {
 	batch = must(client.Batch(ctx, kathikon.NewBatch{Then: &then, When: "succeeded"}, fill))
 	_, err := recorder.RunBatch(ctx, worker, batch.ID)
 	expect(t, "batch "+batch.ID+" has failed, so its callback job would not run", err)
+}
+
+func TestTheRecorderRunsASnoozedJobAgain(t *testing.T) {
+	ctx, snoozes := context.Background(), 3
+	client, recorder := kathikontest.Recorded(t)
+	worker := kathikon.NewWorker(client, kathikon.WorkerConfig{})
+	nap, report := kathikon.NewTask[any, any]("nap"), kathikon.NewTask[any, string]("report")
+	nap.Handle(worker, func(context.Context, any) (any, error) {
+		if snoozes--; snoozes >= 0 {
+			return nil, kathikon.Snooze(time.Hour)
+		}
+		return nil, nil
+	})
+	report.Handle(worker, reportFailures)
+	then := report.Job(nil)
+	batch := must(client.Batch(ctx, kathikon.NewBatch{Then: &then}, func(batch *kathikon.Batch) error {
+		_, err := batch.Enqueue(ctx, nap.Job(nil))
+		return err
+	}))
+	expect(t, "nap: snoozed for 1h0m0s", recorder.Run(ctx, worker))
+	_, err := recorder.RunBatch(ctx, worker, batch.ID)
+	expect(t, "true false false", kathikon.IsSnooze(err), kathikon.IsSnooze(kathikon.Discard(err)), kathikon.IsSnooze(nil))
+	expect(t, "scheduled", must(recorder.Drain(ctx, worker))[0].State)
+	expect(t, "[]", must(recorder.Drain(ctx, worker)))
+	expect(t, "succeeded with 1 of 1 -1", must(recorder.RunBatch(ctx, worker, batch.ID)), snoozes)
 }
 
 func TestABulkEnqueueReturnsTheStoredIDs(t *testing.T) {

@@ -334,3 +334,12 @@ func TestAnIPv6AddressWorks(t *testing.T) {
 	defer there.Close()
 	expect(t, "<nil>", enqueue(t, kathikon.Config{URL: listener.Addr().String(), Token: "kth_s3cret"}))
 }
+
+func TestTheOutcomeIsUnknownIfANodeDiesAfterReadingFromAPooledConnection(t *testing.T) {
+	there := serve(t, made, func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) })
+	client := clientOf(t, kathikon.Config{URL: there.URL, Timeout: scaled(time.Second)})
+	must(client.Enqueue(soon(t), kathikon.NewJob{Task: "w"}))
+	there.Listener.Close()
+	_, err := client.Enqueue(soon(t), kathikon.NewJob{Task: "w"})
+	expect(t, "true", errors.Is(err, kathikon.ErrOutcomeUnknown))
+}

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	kathikon "kathikon.example/kathikon.git/client/go"
+	"kathikon.example/kathikon.git/client/go/testing/kathikontest"
 )
 
 // spooled returns the names and contents of a spool's files, in the relay's order.
@@ -85,4 +86,16 @@ func TestABulkEnqueueSpoolsOnlyTheJobsThatDidNotFit(t *testing.T) {
 	made := must(clientOf(t, kathikon.Config{URL: there.URL, Spool: directory}).EnqueueMany(soon(t), []kathikon.NewJob{{Task: "stored"}, {Task: "left"}}))
 	_, contents := spooled(directory)
 	expect(t, `1 1 {"args":{},"id":"`+made.IDs[1]+`","worker":"left"}`, made.New, made.Spooled, contents[0])
+}
+
+func TestAClientOfATestNodeIgnoresTheEnvironmentsSpool(t *testing.T) {
+	directory := t.TempDir()
+	t.Setenv("KATHIKON_SPOOL", directory)
+	var client *kathikon.Client
+	t.Run("while the node runs", func(t *testing.T) {
+		client = clientOf(t, kathikon.Config{URL: kathikontest.Node(t), Timeout: 100 * time.Millisecond})
+	})
+	_, err := client.Enqueue(soon(t), kathikon.NewJob{Task: "w"})
+	names, _ := spooled(directory)
+	expect(t, "true []", err != nil, names)
 }

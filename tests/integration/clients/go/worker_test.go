@@ -87,7 +87,7 @@ func TestWithANode(t *testing.T) {
 		"jobs": testJobs, "ends": testEnds, "batch": testBatch, "many": testMany, "around": testAround, "progress": testProgress, "other": testOther, "hung": testHung,
 		"guard": testGuard, "results": testResultsThatCannotBeStored, "logger": testPanickingLogger, "arguments": testUndecodableArguments,
 		"limits": testLimits, "stopping": testStopping, "leftover": testLeftoverProcess, "tracing": testTracing, "punctual": testResultBeforeTimeLimit,
-		"keyed batch": testKeyedBatch, "growing batch": testGrowingBatch, "duplicates": testDuplicateMembers,
+		"keyed batch": testKeyedBatch, "growing batch": testGrowingBatch, "duplicates": testDuplicateMembers, "chain": testKeyedChain,
 	} {
 		test := test
 		t.Run(name, func(t *testing.T) { t.Parallel(); test(t, client) })
