@@ -2,6 +2,7 @@
 
 #include "node/access/id_lookup.h"
 #include "node/access/scoped_ids.h"
+#include "raft_fsm/base/hashed_id.h"
 
 enum verdict {
     VERDICT_UNKNOWN,
@@ -65,8 +66,8 @@ static enum kth_status hide(const struct authorization *a, struct resolve_reques
                      a->caller->name, request.is_batch ? "batch" : "job");
 }
 
-enum kth_status resolve(const struct authorization *a, struct resolve_request request,
-                        struct kth_id *id_inout, struct error *err)
+static enum kth_status choose(const struct authorization *a, struct resolve_request request,
+                              struct kth_id *id_inout, struct error *err)
 {
     const struct rights *rights = &a->caller->rights;
     bool may_use_all = (rights->everywhere & request.verbs) != 0;
@@ -86,4 +87,26 @@ enum kth_status resolve(const struct authorization *a, struct resolve_request re
     bool keeps_id = verdict == VERDICT_REMOVED || may_use_all || request.purpose == RESOLVE_QUERY ||
                     (request.purpose == RESOLVE_REFERENCE && verdict != VERDICT_DENIED);
     return keeps_id ? KTH_OK : hide(a, request, id_inout, err);
+}
+
+/* Returns true if the caller wants to manage the job @id, but a schedule or a batch could create
+ * another team's job under that id first. The leader's table of proposals lacks such jobs, so only
+ * a stored job is certain to keep the id. A worker's report is exempt, because it must reach the
+ * tombstone and has no effect without the job's lease token. */
+static bool could_be_generated(const struct authorization *a, struct resolve_request request,
+                               const struct kth_id *id)
+{
+    bool manages_job = request.purpose == RESOLVE_TARGET && !request.is_batch &&
+                       request.verbs == COMMAND_VERB_MANAGE;
+    return manages_job && (a->caller->rights.everywhere & request.verbs) == 0 &&
+           hashed_id_is_v8(id) && !scoped_id_is_marked(id) &&
+           id_lookup(a, false, id).presence != ID_STORED;
+}
+
+enum kth_status resolve(const struct authorization *a, struct resolve_request request,
+                        struct kth_id *id_inout, struct error *err)
+{
+    enum kth_status status = choose(a, request, id_inout, err);
+    if (status != KTH_OK || !could_be_generated(a, request, id_inout)) return status;
+    return hide(a, request, id_inout, err);
 }

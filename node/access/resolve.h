@@ -19,7 +19,9 @@
  * the state machine responds with "not found" and reveals nothing. */
 enum resolve_purpose {
     /* The command acts on the object. Even an unknown id is replaced, because the state machine
-     * could create another team's job under it before the command is applied. */
+     * could create another team's job under it before the command is applied. A command that
+     * manages a job gets the fallback id as well if the job is not stored and a schedule or a batch
+     * could generate its id. */
     RESOLVE_TARGET,
     /* A new job depends on the job, or joins the batch. Only another team's id is replaced. A
      * worker that runs a member of the batch may join it without a permission for the batch. */

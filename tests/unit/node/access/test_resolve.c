@@ -253,6 +253,60 @@ TEST(a_removed_job_belongs_to_the_team_of_its_queue)
     assert_int_equal(send_as(OUTSIDER), KTH_ERR_NOT_FOUND);
 }
 
+/* Authorizes a cancel of @id by OWNER, and stores the authorized command in @cancel_out. */
+static void admit_cancel(struct kth_id id, struct proposed_ids *table, struct buffer *cancel_out)
+{
+    struct command command;
+    world_user("u", OWNER, 0);
+    struct caller *caller = world_caller("u");
+    command_encode_cancel(new_request(), &(struct command_cancel){.id = id});
+    assert_int_equal(command_decode(buffer_slice(&request), &command, NULL), KTH_OK);
+    struct authorization auth = {.caller = caller,
+                                 .fsm = world,
+                                 .command = &command,
+                                 .bytes = command.bytes,
+                                 .proposed = table};
+    assert_int_equal(authorize(&auth, &why), KTH_OK);
+    buffer_init(cancel_out, 4096);
+    buffer_put(cancel_out, auth.bytes.data, auth.bytes.size);
+    buffer_release(&auth.own);
+    buffer_release(&request);
+    free(caller);
+}
+
+TEST(a_proposed_id_gives_no_access_to_the_callback_job_of_another_team)
+{
+    const struct kth_id batch = world_batch('a');
+    const struct job_spec spec = {
+        .id = batch_job_id(&batch), .queue = slice_text("mail.q"), .worker = slice_text("w")};
+    struct proposed_ids table = {.count = 0};
+    struct buffer admitted;
+    struct result_header header;
+    command_encode_enqueue(new_request(), &spec, 1);
+    (void)propose_as(OWNER, &table);
+    admit_cancel(spec.id, &table, &admitted);
+    proposed_ids_release(&table);
+
+    /* This command was already in flight, and it creates the callback job. */
+    command_encode_batch_id(new_request(), COMMAND_BATCH_CLOSE, &batch);
+    assert_int_equal(send_as("cluster"), KTH_OK);
+    assert_int_equal(result_decode(world_apply(&admitted), &header), KTH_OK);
+    assert_int_equal(header.status, KTH_ERR_NOT_FOUND);
+}
+
+/* The tombstone could expire, and the schedule could fire, before the command is applied. */
+TEST(a_removed_id_gives_no_access_to_the_scheduled_job_of_another_team)
+{
+    const struct kth_id id = schedule_job_id(slice_text("a"), WORLD_MS);
+    struct buffer admitted;
+    store_job(OWNER, id, "mail.q");
+    assert_int_equal(cancel(OWNER, id), KTH_OK);
+    remove_job(id);
+    admit_cancel(id, NULL, &admitted);
+    assert_memory_not_equal(admitted.data + COMMAND_HEADER_BYTES, id.bytes, KTH_ID_BYTES);
+    buffer_release(&admitted);
+}
+
 TEST(a_repeat_is_compared_after_its_dependencies_are_resolved)
 {
     uint8_t after[1 + KTH_ID_BYTES] = {JOB_AFTER_CANCEL};
