@@ -90,8 +90,7 @@ static bool is_skipped(struct load *load, const struct dump_line *line, const st
     bool cancels = load->cannot_import != NULL && load_enqueue_cancels(line);
     *status_out = KTH_OK;
     if (load->pass == LOAD_FAILED) {
-        bool wanted =
-            cancels || load_ids_have(&load->awaited, load->awaited.size / sizeof(*id), id);
+        bool wanted = cancels || load_is_awaited(load, id);
         if (wanted) load->ended--;
         return !wanted;
     }
@@ -174,7 +173,6 @@ static enum kth_status load_file(struct load *load, FILE *file)
     struct slice text;
     enum kth_status status = KTH_OK;
     load->number = 0;
-    load->assumed_sorted = load_ids_sort(&load->assumed);
     line_reader_init(&in, fileno(file), SIZE_MAX / 2);
     while (status == KTH_OK && line_reader_next(&in, &text)) {
         load->number++;
@@ -184,7 +182,8 @@ static enum kth_status load_file(struct load *load, FILE *file)
     group_close(load);
     if (in.error != 0) load->error = in.error;
     line_reader_release(&in);
-    bool lacks_memory = load->awaited.failed || load->assumed.failed || load->finished_ids.failed;
+    bool lacks_memory = load->awaited.failed || load->assumed.failed ||
+                        load->assumed_later.failed || load->finished_ids.failed;
     if (status != KTH_OK || !lacks_memory) return status;
     cli_message("cannot load the dump: out of memory");
     return KTH_ERR_NOMEM;
@@ -206,12 +205,14 @@ static enum kth_status load_temporary(struct load *load, FILE *file)
 /* Runs the passes after the first, and returns the status. */
 static enum kth_status load_rest(struct load *load)
 {
-    (void)load_ids_sort(&load->awaited);
+    load_index_ids(load);
     load->pass = LOAD_FAILED;
     enum kth_status status = load_temporary(load, load->failed);
     load->failed = NULL;
     load->pass = LOAD_DEFERRED;
     while (status == KTH_OK && load->deferred_count > 0) {
+        status = load_sort_deferred(load);
+        if (status != KTH_OK) return status;
         FILE *file = load->deferred;
         uint64_t before = load->deferred_count;
         load->deferred = tmpfile();
@@ -278,12 +279,14 @@ static int load_run(struct cli *cli)
     }
     buffer_init(&load->awaited, SIZE_MAX);
     buffer_init(&load->assumed, SIZE_MAX);
+    buffer_init(&load->assumed_later, SIZE_MAX);
     buffer_init(&load->finished_ids, SIZE_MAX);
     int code = load_all(load, file);
     if (load->deferred != NULL) (void)fclose(load->deferred);
     if (load->failed != NULL) (void)fclose(load->failed);
     buffer_release(&load->awaited);
     buffer_release(&load->assumed);
+    buffer_release(&load->assumed_later);
     buffer_release(&load->finished_ids);
     return code;
 }

@@ -48,16 +48,52 @@ static int by_bytes(const void *a, const void *b)
     return memcmp(a, b, sizeof(struct kth_id));
 }
 
-size_t load_ids_sort(struct buffer *ids)
+static void ids_sort(struct buffer *ids)
 {
     size_t count = ids->size / sizeof(struct kth_id);
     if (count > 0) qsort(ids->data, count, sizeof(struct kth_id), by_bytes);
-    return count;
 }
 
-bool load_ids_have(const struct buffer *ids, size_t count, const struct kth_id *id)
+/* Returns the index of @id in the sorted @ids, or SIZE_MAX if @id is missing. */
+static size_t ids_find(const struct buffer *ids, const struct kth_id *id)
 {
-    return count > 0 && bsearch(id, ids->data, count, sizeof(*id), by_bytes) != NULL;
+    if (ids->size == 0) return SIZE_MAX;
+    const struct kth_id *first = (const struct kth_id *)ids->data;
+    const struct kth_id *found = bsearch(id, first, ids->size / sizeof(*id), sizeof(*id), by_bytes);
+    return found == NULL ? SIZE_MAX : (size_t)(found - first);
+}
+
+void load_index_ids(struct load *load)
+{
+    size_t count = load->awaited.size / sizeof(struct kth_id);
+    ids_sort(&load->awaited);
+    ids_sort(&load->assumed);
+    if (count == 0 || (load->flags & IMPORT_DRY_RUN) == 0) return;
+    uint8_t *marks = buffer_grow(&load->assumed_later, count);
+    if (marks != NULL) memset(marks, 0, count);
+}
+
+bool load_is_awaited(const struct load *load, const struct kth_id *id)
+{
+    return ids_find(&load->awaited, id) != SIZE_MAX;
+}
+
+void load_assume(struct load *load, const struct kth_id *id)
+{
+    if (load->pass == LOAD_FIRST) {
+        buffer_put(&load->assumed, id, sizeof(*id));
+        return;
+    }
+    size_t index = ids_find(&load->awaited, id);
+    if (index < load->assumed_later.size) load->assumed_later.data[index] = 1;
+}
+
+bool load_is_assumed(const struct load *load, const struct kth_id *id)
+{
+    if (load->pass == LOAD_FIRST) return false;
+    if (ids_find(&load->assumed, id) != SIZE_MAX) return true;
+    size_t index = ids_find(&load->awaited, id);
+    return index < load->assumed_later.size && load->assumed_later.data[index] != 0;
 }
 
 /* ---- Outcomes ---- */
@@ -75,7 +111,8 @@ void load_count(struct load *load, const struct kth_id *id, enum import_outcome 
         break;
     case IMPORT_LAST_ATTEMPT:
         cli_message("job %s was on its last attempt during the dump, so it %s loaded as cancelled; "
-                    "to run it again, use `kathikon retry %s`",
+                    "its dependents follow their --if-failed rule; to run the job again, use "
+                    "`kathikon retry %s`",
                     job, is, job);
         break;
     case IMPORT_HELD:

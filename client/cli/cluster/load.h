@@ -2,7 +2,8 @@
  *
  * cmd_load.c reads the dump and decides which lines to load in which pass. load_import.c stores jobs
  * in their state. If the cluster or the user's permissions do not allow that, load_enqueue.c
- * enqueues the jobs again instead. load_settings.c loads queues and schedules. */
+ * enqueues the jobs again instead. load_settings.c loads queues and schedules. load_sort.c orders
+ * the jobs that have dependencies. */
 #ifndef KTH_CLIENT_CLI_CLUSTER_LOAD_H
 #define KTH_CLIENT_CLI_CLUSTER_LOAD_H
 
@@ -46,9 +47,10 @@ struct load {
     FILE *failed; /* Temporary file of the jobs for LOAD_FAILED. */
     /* Ids of all jobs that other jobs wait for. Sorted after the first pass. */
     struct buffer awaited;
-    /* In a dry run, ids of the jobs that would be stored. Those of earlier passes are sorted. */
+    /* In a dry run, ids of the jobs that the first pass would store. Sorted after that pass. */
     struct buffer assumed;
-    size_t assumed_sorted; /* The number of sorted ids. */
+    /* In a dry run, one byte for each id in `awaited`: 1 if a later pass would store that job. */
+    struct buffer assumed_later;
     /* Ids of the dump's finished jobs, except in a merge, where the cluster compares the states. */
     struct buffer finished_ids;
 
@@ -90,11 +92,24 @@ void load_report_outdated(struct load *load);
 /* Prints how many jobs had each outcome. */
 void load_print_summary(const struct load *load);
 
-/* Sorts the ids in @ids and returns their number. */
-size_t load_ids_sort(struct buffer *ids);
+/* Returns true if another job waits for job @id. Call after load_index_ids(). */
+bool load_is_awaited(const struct load *load, const struct kth_id *id);
 
-/* Returns true if @id is among the first @count ids in @ids, which must be sorted. */
-bool load_ids_have(const struct buffer *ids, size_t count, const struct kth_id *id);
+/* Sorts `awaited` and `assumed`, and prepares `assumed_later`. Call after the first pass. */
+void load_index_ids(struct load *load);
+
+/* Notes that a dry run would store job @id. */
+void load_assume(struct load *load, const struct kth_id *id);
+
+/* Returns true if a dry run would have stored the awaited job @id. Returns false in the first pass. */
+bool load_is_assumed(const struct load *load, const struct kth_id *id);
+
+/* ---- load_sort.c ---- */
+
+/* Sorts the deferred jobs so that each follows its dependencies, and returns the status. LOAD_LAST
+ * gets the reverse order, so that a merge holds a job before it holds that job's dependency. The
+ * cluster would otherwise treat the held dependency as failed, and cancel or run the job. */
+enum kth_status load_sort_deferred(struct load *load);
 
 /* ---- load_settings.c ---- */
 

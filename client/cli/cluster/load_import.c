@@ -1,5 +1,7 @@
 /* load_import.c - Loads jobs with COMMAND_IMPORT, which stores each job in its state. The cluster
  * decides what happens to each job, including the rules of a merge. */
+#include <string.h>
+
 #include "client/cli/cluster/load.h"
 #include "client/lib/core/client.h"
 #include "rpc/json/job_import.h"
@@ -7,6 +9,8 @@
 /* The IMPORT of the jobs that are waiting to be sent. The CLI is single-threaded. */
 static struct call call;
 static struct kth_id ids[LOAD_GROUP_MAX];
+/* In a dry run, relies[i][k] is true if job i was sent without its dependency on job k. */
+static bool relies[LOAD_GROUP_MAX][LOAD_GROUP_MAX];
 
 static void command_open(const struct load *load)
 {
@@ -46,11 +50,34 @@ enum kth_status load_import_probe(struct load *load)
     return KTH_OK;
 }
 
+/* Returns true, and notes it in `relies`, if a dry run expects to store the dependency @id in the
+ * same command as the job that is being added. */
+static bool rely_on(const struct load *load, const struct kth_id *id)
+{
+    if (load->pass != LOAD_DEFERRED || (load->flags & IMPORT_DRY_RUN) == 0) return false;
+    for (size_t i = 0; i < load->count; i++) {
+        if (!kth_id_equal(&ids[i], id)) continue;
+        relies[load->count][i] = true;
+        return true;
+    }
+    return false;
+}
+
+/* Returns true if job @index relied on a dependency that the dry run would not store after all. */
+static bool lacks_dependency(const struct load *load, size_t index)
+{
+    for (size_t i = 0; i < index; i++) {
+        if (relies[index][i] && !load_is_assumed(load, &ids[i])) return true;
+    }
+    return false;
+}
+
 /* Notes the dependencies that @export waits for. A dry run stores nothing, so the cluster would not
  * find a dependency from the same dump. Such a dependency is therefore removed from the job. */
 static void note_dependencies(struct load *load, struct job_export *export)
 {
     struct job_after after;
+    memset(relies[load->count], 0, sizeof(*relies));
     if (!job_after_find(slice_of(export->job.options.data, export->job.options.size), &after)) {
         return;
     }
@@ -58,7 +85,7 @@ static void note_dependencies(struct load *load, struct job_export *export)
         struct kth_id id = job_after_at(&after, i);
         if ((export->waits_for >> i & 1) == 0) continue;
         if (load->pass == LOAD_FIRST) buffer_put(&load->awaited, &id, sizeof(id));
-        if (load_ids_have(&load->assumed, load->assumed_sorted, &id)) {
+        if (load_is_assumed(load, &id) || rely_on(load, &id)) {
             export->waits_for &= ~((uint64_t)1 << i);
         }
     }
@@ -85,14 +112,15 @@ enum kth_status load_import_add(struct load *load)
  * deferred, because the dependency may appear later in the file. */
 static enum kth_status take_row(struct load *load, size_t index, const struct import_row *row)
 {
-    if (row->status == KTH_ERR_NOT_FOUND && load->pass != LOAD_LAST) {
+    bool is_early = row->status == KTH_ERR_NOT_FOUND || lacks_dependency(load, index);
+    if (is_early && load->pass != LOAD_LAST) {
         return load_defer(load, load->lines[index].job.line.object);
     }
     if (row->status != KTH_OK) {
         return load_rejected(load, &ids[index], (enum kth_status)row->status, row->text);
     }
     if ((load->flags & IMPORT_DRY_RUN) != 0 && import_outcome_is_stored(row->outcome)) {
-        buffer_put(&load->assumed, &ids[index], sizeof(*ids));
+        load_assume(load, &ids[index]);
     }
     load_count(load, &ids[index], (enum import_outcome)row->outcome);
     return KTH_OK;

@@ -107,6 +107,24 @@ expect_text "$scratch/out" 'a dependency was not found'
 for id in "$second" "$third"; do expect_text "$scratch/out" "$id"; done # all that are missing are named
 passed 'jobs wait for the same jobs after a load'
 
+# ---- A long dependency chain that alternates between queues takes one extra pass, and not one pass for each job ----
+jq -nc 'def id: "c" * 28 + tostring; range(1000; 1450) |
+  {id: id, worker: "link", queue: "chain\(. % 2)", after: (if . > 1000 then [. - 1 | id] else [] end)}' |
+  "$kathikon" --nodes "$nodes_one" enqueue --jsonl - >/dev/null 2>&1 || fail 'enqueue of a chain'
+"$kathikon" --nodes "$nodes_one" cluster dump 2>/dev/null | jq -c 'select(.worker == "link")' >"$scratch/chain"
+jq -c 'select(.id | endswith("1100") | not)' "$scratch/chain" >"$scratch/cut"
+"$kathikon" cluster load --dry-run "$scratch/cut" 2>"$scratch/out" && fail 'a dry run accepted a broken chain'
+expect_text "$scratch/out" ' 100 jobs; 0 jobs already existed'
+applied() { "$kathikon" --json stats | jq .applied_index; }
+for flag in --dry-run --jobs-only; do
+  before=$(applied)
+  "$kathikon" cluster load "$flag" "$scratch/chain" 2>"$scratch/out" || fail "load $flag: $(cat "$scratch/out")"
+  expect_text "$scratch/out" ' 450 jobs; 0 jobs already existed'
+  entries=$(($(applied) - before))
+  [ "$entries" -lt 100 ] || fail "load $flag wrote $entries log entries for a chain of 450 jobs"
+done
+passed 'a long dependency chain is loaded with few requests'
+
 # ---- Also for one that has failed, until it is retried; and two jobs that had one key after each other both come ----
 start three
 start four
@@ -324,6 +342,7 @@ recover() {
   start_pair "$@"
   first=$("$kathikon" enqueue first) || fail enqueue
   second=$("$kathikon" enqueue second --after "$first") || fail enqueue
+  third=$("$kathikon" enqueue third --after "$second" --if-failed run) || fail enqueue
   ended=$("$kathikon" enqueue ended) || fail enqueue
   "$kathikon" cancel "$ended" >/dev/null || fail cancel
   "$kathikon" cluster dump >"$scratch/dump" 2>/dev/null || fail dump
@@ -340,8 +359,8 @@ state() { "$kathikon" --json show "$1" 2>/dev/null | jq -r .state; }
 
 recover recorded 4
 "$kathikon" cluster load --dry-run "$scratch/dump" 2>"$scratch/out" || fail "a dry run: $(cat "$scratch/out")"
-expect_text "$scratch/out" 'dry run, would load: 1 queues and schedules, 3 jobs; 1 jobs already existed'
-expect_text "$scratch/out" 'merge: 2 new jobs to run, 1 new jobs that have finished, 0 new jobs held'
+expect_text "$scratch/out" 'dry run, would load: 1 queues and schedules, 4 jobs; 1 jobs already existed'
+expect_text "$scratch/out" 'merge: 3 new jobs to run, 1 new jobs that have finished, 0 new jobs held'
 [ -z "$(state "$first")" ] || fail 'a dry run stored a job'
 "$kathikon" user set admin cluster >"$scratch/admin" 2>/dev/null || fail 'user set'
 admin=(--token-file "$scratch/admin" --yes)
@@ -366,8 +385,12 @@ expect_text "$scratch/out" 'Add --split-at TIME'
 expect_text "$scratch/out" 'load --split-at TIME'
 split=(--split-at "$("$kathikon" --json show "$inherited" | jq -r '.inserted_at_ms / 1000 | floor | todate')")
 "$kathikon" cluster load "${split[@]}" --run --dry-run "$scratch/dump" 2>"$scratch/out" || fail "a dry run: $(cat "$scratch/out")"
-expect_text "$scratch/out" 'merge: 2 new jobs to run'
+expect_text "$scratch/out" 'merge: 3 new jobs to run'
 "$kathikon" cluster load "${split[@]}" "$scratch/dump" 2>"$scratch/out" || fail "a merge: $(cat "$scratch/out")"
 expect_text "$scratch/out" "job $first was held"
 [ "$(state "$first") $(state "$inherited")" = 'cancelled available' ] || fail 'the merge held the wrong jobs'
+# If a job is held because its dependency is unknown, its dependents are held too.
+jq -c 'select(.worker == "second" or .worker == "third") | del(.record) | (.id, .after[]) |= "abcdef" + .[6:]' "$scratch/dump" >"$scratch/cut"
+"$kathikon" cluster load "${split[@]}" --run "$scratch/cut" 2>"$scratch/out" || fail "a merge: $(cat "$scratch/out")"
+expect_text "$scratch/out" "job abcdef${third:6} was held"
 passed 'a dump of the replaced cluster is merged'
