@@ -199,7 +199,7 @@ void endpoint_show(const struct endpoint *endpoint, char text[ENDPOINT_TEXT_SIZE
 bool endpoint_is(const struct endpoint *endpoint, struct slice address)
 {
     struct endpoint named;
-    return parse_one(address, &named) == NULL && same_node(endpoint, &named);
+    return address.size > 0 && parse_one(address, &named) == NULL && same_node(endpoint, &named);
 }
 
 static bool failed_recently(const struct endpoint *endpoint, uint64_t now_ms)

@@ -35,6 +35,25 @@ static enum kth_status try_to_read(const char *path, struct error *err)
     return KTH_ERR_INVALID;
 }
 
+/* Parses the certificates in the file at @path and returns a GnuTLS error code. GnuTLS 3.7 leaks
+ * memory each time that it is asked to use a truncated file, so the file is checked first. */
+static int check_certificates(const char *path)
+{
+    gnutls_datum_t text = {.data = NULL};
+    gnutls_x509_crt_t *chain = NULL;
+    unsigned count = 0;
+    int code = gnutls_load_file(path, &text);
+    if (code < 0) return code;
+    code = gnutls_x509_crt_list_import2(&chain, &count, &text, GNUTLS_X509_FMT_PEM, 0);
+    gnutls_free(text.data);
+    if (code < 0) return code;
+    for (unsigned i = 0; i < count; i++) {
+        gnutls_x509_crt_deinit(chain[i]);
+    }
+    gnutls_free(chain);
+    return 0;
+}
+
 static enum kth_status read_files(gnutls_certificate_credentials_t credentials,
                                   const struct tls *tls, struct error *err)
 {
@@ -49,8 +68,11 @@ static enum kth_status read_files(gnutls_certificate_credentials_t credentials,
                          count == 0 ? "the file contains no certificate" : gnutls_strerror(count));
     }
     if (tls->cert == NULL) return KTH_OK;
-    int code =
-        gnutls_certificate_set_x509_key_file(credentials, tls->cert, tls->key, GNUTLS_X509_FMT_PEM);
+    int code = check_certificates(tls->cert);
+    if (code == 0) {
+        code = gnutls_certificate_set_x509_key_file(credentials, tls->cert, tls->key,
+                                                    GNUTLS_X509_FMT_PEM);
+    }
     if (code < 0) {
         return error_set(err, KTH_ERR_INVALID,
                          "cannot use certificate '%.80s' with key '%.80s': %s", tls->cert, tls->key,
