@@ -23,7 +23,7 @@ const char *state_size_error(const struct fsm *fsm, uint64_t cost)
 {
     uint64_t most = fsm_state_max(fsm);
     bool fits = fsm->state_bytes < most && cost <= most - fsm->state_bytes;
-    return fits ? NULL : "the state size limit (state_bytes_max) has been reached";
+    return fits ? NULL : "the state size limit (state_max) has been reached";
 }
 
 void apply_room(struct fsm *fsm, const struct command *command, struct buffer *out)
