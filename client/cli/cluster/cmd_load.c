@@ -119,7 +119,6 @@ static enum kth_status load_job(struct load *load, struct dump_line *line, uint6
     }
     bool merges = is_merge(load, source);
     load->merged = load->merged || merges;
-    load->members += load->pass == LOAD_FIRST && line->values[DUMP_BATCH].size > 0;
     if (load->pass == LOAD_FIRST && !merges && line->state >= KTH_JOB_COMPLETED) {
         buffer_put(&load->finished_ids, &id, sizeof(id));
     }
@@ -183,7 +182,8 @@ static enum kth_status load_file(struct load *load, FILE *file)
     if (in.error != 0) load->error = in.error;
     line_reader_release(&in);
     bool lacks_memory = load->awaited.failed || load->assumed.failed ||
-                        load->assumed_later.failed || load->finished_ids.failed;
+                        load->assumed_later.failed || load->finished_ids.failed ||
+                        load->known_ids.failed;
     if (status != KTH_OK || !lacks_memory) return status;
     cli_message("cannot load the dump: out of memory");
     return KTH_ERR_NOMEM;
@@ -227,6 +227,7 @@ static enum kth_status load_rest(struct load *load)
         if (load->deferred_count >= before && !load->changed) load->pass = LOAD_LAST;
     }
     if (status != KTH_OK) return status;
+    load_report_held(load);
     load_report_outdated(load);
     return load->refused;
 }
@@ -281,6 +282,7 @@ static int load_run(struct cli *cli)
     buffer_init(&load->assumed, SIZE_MAX);
     buffer_init(&load->assumed_later, SIZE_MAX);
     buffer_init(&load->finished_ids, SIZE_MAX);
+    buffer_init(&load->known_ids, SIZE_MAX);
     int code = load_all(load, file);
     if (load->deferred != NULL) (void)fclose(load->deferred);
     if (load->failed != NULL) (void)fclose(load->failed);
@@ -288,6 +290,7 @@ static int load_run(struct cli *cli)
     buffer_release(&load->assumed);
     buffer_release(&load->assumed_later);
     buffer_release(&load->finished_ids);
+    buffer_release(&load->known_ids);
     return code;
 }
 

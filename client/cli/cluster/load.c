@@ -98,12 +98,14 @@ bool load_is_assumed(const struct load *load, const struct kth_id *id)
 
 /* ---- Outcomes ---- */
 
-void load_count(struct load *load, const struct kth_id *id, enum import_outcome outcome)
+void load_count(struct load *load, const struct dump_line *line, const struct kth_id *id,
+                enum import_outcome outcome)
 {
     const char *is = (load->flags & IMPORT_DRY_RUN) != 0 ? "would be" : "was";
     char job[KTH_ID_TEXT_SIZE];
     kth_id_format(id, job);
     load->outcomes[outcome]++;
+    if (import_outcome_is_stored(outcome) && line->values[DUMP_BATCH].size > 0) load->members++;
     switch ((int)outcome) {
     case IMPORT_WITHOUT_KEY:
         cli_message("job %s %s loaded without its unique key, because another job holds that key",
@@ -120,6 +122,11 @@ void load_count(struct load *load, const struct kth_id *id, enum import_outcome 
                     "run and removed the job or one of its dependencies; to run the job now, even "
                     "if it has a delay or dependencies, use `kathikon retry %s`",
                     job, is, job);
+        break;
+    case IMPORT_KNOWN:
+        if (load->merged && line->state < KTH_JOB_COMPLETED) {
+            buffer_put(&load->known_ids, id, sizeof(*id));
+        }
         break;
     case IMPORT_OTHER_CONTENT:
         cli_message("job %s %s skipped, because this cluster has a different job with the same id",
@@ -151,16 +158,50 @@ static enum kth_status report_if_unfinished(void *context, const struct job_expo
     return KTH_OK;
 }
 
-void load_report_outdated(struct load *load)
+/* Returns true if a merge held @job, and nothing has happened to the job since. */
+static bool is_held(const struct kth_job *job)
+{
+    if (job->state != KTH_JOB_CANCELLED) return false;
+    if (job->error_count == 0 || job->history_count == 0) return false;
+    const struct kth_job_error *error = &job->errors[job->error_count - 1];
+    return error->at_ms == job->history[job->history_count - 1].at_ms &&
+           slice_equal(slice_of(error->reason.data, error->reason.size),
+                       slice_text(IMPORT_ERROR_HELD));
+}
+
+static enum kth_status report_if_held(void *context, const struct job_export *here)
+{
+    (void)context;
+    char job[KTH_ID_TEXT_SIZE];
+    if (!is_held(&here->job)) return KTH_OK;
+    kth_id_format(&here->job.id, job);
+    cli_message("job %s is already held (loaded as cancelled); to run the job now, even if it has "
+                "a delay or dependencies, use `kathikon retry %s`",
+                job, job);
+    return KTH_OK;
+}
+
+/* Passes this cluster's copy of each job in @ids to @report. If that fails, prints a warning that
+ * the @question is unanswered. */
+static void report_each(struct load *load, const struct buffer *ids, job_details_take report,
+                        const char *question)
 {
     struct kth_client *client = load->cli->client;
-    const struct kth_id *ids = (const struct kth_id *)load->finished_ids.data;
-    size_t count = load->finished_ids.size / sizeof(*ids);
-    if (count == 0) return;
-    if (job_details_get(client, ids, count, report_if_unfinished, NULL) == KTH_OK) return;
-    cli_message("warning: cannot check whether the dump's finished jobs are still waiting in this "
-                "cluster: %s",
-                kth_client_error(client));
+    const struct kth_id *first = (const struct kth_id *)ids->data;
+    size_t count = ids->size / sizeof(*first);
+    if (count == 0 || job_details_get(client, first, count, report, NULL) == KTH_OK) return;
+    cli_message("warning: cannot check whether %s: %s", question, kth_client_error(client));
+}
+
+void load_report_held(struct load *load)
+{
+    report_each(load, &load->known_ids, report_if_held, "the jobs that already existed are held");
+}
+
+void load_report_outdated(struct load *load)
+{
+    report_each(load, &load->finished_ids, report_if_unfinished,
+                "the dump's finished jobs are still waiting in this cluster");
 }
 
 /* Returns the number of jobs whose outcome is from @first to @last. */
@@ -189,6 +230,10 @@ void load_print_summary(const struct load *load)
                     total(load, IMPORT_FINISHED, IMPORT_LAST_ATTEMPT),
                     total(load, IMPORT_HELD, IMPORT_HELD),
                     total(load, IMPORT_FORGOTTEN, IMPORT_FORGOTTEN_RETRIED));
+    }
+    if (load->outcomes[IMPORT_HELD] > 0) {
+        cli_message("warning: the cluster removes held jobs that exceed the age or the count in "
+                    "their queue's --keep-cancelled setting; check it with `kathikon queues show`");
     }
     if (load->members > 0) {
         cli_message("%llu jobs %s loaded without their batch, because a dump does not contain "

@@ -53,11 +53,13 @@ struct load {
     struct buffer assumed_later;
     /* Ids of the dump's finished jobs, except in a merge, where the cluster compares the states. */
     struct buffer finished_ids;
+    /* In a merge, ids of the dump's unfinished jobs that this cluster already had. */
+    struct buffer known_ids;
 
     enum kth_status refused; /* Status of the last rejected job. */
     uint64_t outcomes[IMPORT_OUTCOME_COUNT];
     uint64_t ended;   /* Finished jobs that were skipped. */
-    uint64_t members; /* Jobs that belonged to a batch. */
+    uint64_t members; /* Stored jobs that belonged to a batch. */
     uint64_t others;  /* Number of queues and schedules loaded. */
     bool merged;      /* Some job came from the cluster that this one replaced. */
     bool unnamed;     /* Some job did not name its cluster. */
@@ -82,8 +84,13 @@ enum kth_status load_keep(FILE *file, struct slice object);
 /* Saves the JSON @object for the next pass, and returns the status. */
 enum kth_status load_defer(struct load *load, struct slice object);
 
-/* Counts the @outcome of job @id, and names the job if an operator should look at it. */
-void load_count(struct load *load, const struct kth_id *id, enum import_outcome outcome);
+/* Counts the @outcome of job @id from @line, and names the job if an operator should look at it. */
+void load_count(struct load *load, const struct dump_line *line, const struct kth_id *id,
+                enum import_outcome outcome);
+
+/* Names the known jobs that an earlier request held and that nobody has retried. That request can
+ * be this load's own, if its response was lost and the client sent the request again. */
+void load_report_held(struct load *load);
 
 /* Names the jobs that are finished in the dump but unfinished in this cluster. That happens if an
  * earlier dump was loaded, and the source cluster then cancelled, replaced or ran the job. */

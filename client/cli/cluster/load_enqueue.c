@@ -138,7 +138,7 @@ static enum kth_status take_outcome(struct load *load, size_t index)
     enum kth_status status = load->pass == LOAD_FAILED ? cancel_stored(load, index) : KTH_OK;
     bool is_undecided = is_last_attempt(line) && !is_cancel_requested(line);
     enum import_outcome stored = is_undecided ? IMPORT_LAST_ATTEMPT : IMPORT_STORED;
-    if (status == KTH_OK) load_count(load, &job->id, existed ? IMPORT_KNOWN : stored);
+    if (status == KTH_OK) load_count(load, line, &job->id, existed ? IMPORT_KNOWN : stored);
     return status;
 }
 

@@ -122,7 +122,7 @@ static enum kth_status take_row(struct load *load, size_t index, const struct im
     if ((load->flags & IMPORT_DRY_RUN) != 0 && import_outcome_is_stored(row->outcome)) {
         load_assume(load, &ids[index]);
     }
-    load_count(load, &ids[index], (enum import_outcome)row->outcome);
+    load_count(load, &load->lines[index], &ids[index], (enum import_outcome)row->outcome);
     return KTH_OK;
 }
 

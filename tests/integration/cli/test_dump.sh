@@ -89,10 +89,10 @@ expect_text "$scratch/out" '1 of the jobs belong to batches'
 { sort -r "$scratch/dump" && printf '\n \n'; } >"$scratch/turned" # The order of the lines and blank lines do not matter.
 # shellcheck disable=SC2154
 export KATHIKON_NODES=$nodes_two
-for file in turned dump; do
-  "$kathikon" cluster load "$scratch/$file" 2>"$scratch/out" || fail "load $file: $(cat "$scratch/out")"
-  expect_text "$scratch/out" '1 jobs were loaded without their batch'
-done
+"$kathikon" cluster load "$scratch/turned" 2>"$scratch/out" || fail "load: $(cat "$scratch/out")"
+expect_text "$scratch/out" '1 jobs were loaded without their batch'
+"$kathikon" cluster load "$scratch/dump" 2>"$scratch/out" || fail "load again: $(cat "$scratch/out")"
+grep -q 'without their batch' "$scratch/out" && fail 'a batch member that already existed was counted as loaded'
 expect_text "$scratch/out" '0 jobs; 4 jobs already existed'
 for id in "$second" "$third"; do
   [ "$("$kathikon" --json show "$id" | jq -r .state)" = scheduled ] || fail 'a job no longer waits for another'
@@ -388,7 +388,13 @@ split=(--split-at "$("$kathikon" --json show "$inherited" | jq -r '.inserted_at_
 expect_text "$scratch/out" 'merge: 3 new jobs to run'
 "$kathikon" cluster load "${split[@]}" "$scratch/dump" 2>"$scratch/out" || fail "a merge: $(cat "$scratch/out")"
 expect_text "$scratch/out" "job $first was held"
+expect_text "$scratch/out" "their queue's --keep-cancelled setting"
 [ "$(state "$first") $(state "$inherited")" = 'cancelled available' ] || fail 'the merge held the wrong jobs'
+# A repeated request names the jobs that are still held, but not a job that an operator has retried and cancelled.
+{ "$kathikon" retry "$third" && "$kathikon" cancel "$third"; } >/dev/null || fail 'retry and cancel'
+"$kathikon" cluster load "${split[@]}" --dry-run "$scratch/dump" 2>"$scratch/out" || fail "a dry run: $(cat "$scratch/out")"
+for id in "$first" "$second"; do expect_text "$scratch/out" "job $id is already held"; done
+[ "$(grep -c 'is already held' "$scratch/out")" = 2 ] || fail "other jobs were named as held: $(cat "$scratch/out")"
 # If a job is held because its dependency is unknown, its dependents are held too.
 jq -c 'select(.worker == "second" or .worker == "third") | del(.record) | (.id, .after[]) |= "abcdef" + .[6:]' "$scratch/dump" >"$scratch/cut"
 "$kathikon" cluster load "${split[@]}" --run "$scratch/cut" 2>"$scratch/out" || fail "a merge: $(cat "$scratch/out")"
