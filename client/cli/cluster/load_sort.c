@@ -62,7 +62,7 @@ static bool copy_sorted(struct sorter *sorter, size_t count, bool is_reversed, F
         offset += (off_t)object.size + 1;
     }
     if (sorter->entries.failed) return false;
-    struct entry *entries = (struct entry *)sorter->entries.data;
+    struct entry *entries = (struct entry *)(void *)sorter->entries.data;
     if (count > 0) qsort(entries, count, sizeof(*entries), by_seq);
     for (size_t i = 0; i < count; i++) {
         offset = entries[is_reversed ? count - 1 - i : i].offset;
