@@ -105,7 +105,8 @@ void load_count(struct load *load, const struct dump_line *line, const struct kt
     char job[KTH_ID_TEXT_SIZE];
     kth_id_format(id, job);
     load->outcomes[outcome]++;
-    if (import_outcome_is_stored(outcome) && line->values[DUMP_BATCH].size > 0) load->members++;
+    bool is_stored = import_outcome_is_stored((uint8_t)outcome);
+    if (is_stored && line->values[DUMP_BATCH].size > 0) load->members++;
     switch ((int)outcome) {
     case IMPORT_WITHOUT_KEY:
         cli_message("job %s %s loaded without its unique key, because another job holds that key",
