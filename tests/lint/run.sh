@@ -229,7 +229,7 @@ javascript() {
   export NODE_PATH=/usr/share/nodejs:/usr/lib/nodejs
   files -name '*.js' -o -name '*.mjs' | each eslint "${options[@]}" || return 1
   # The JavaScript package stores its helper programs as strings.
-  for program in client/javascript/lib/*_program.js; do
+  for program in $(files -path './client/javascript/lib/*_program.js'); do
     sed '/String\.raw.$/d; /^.;$/d' "$program" | eslint "${options[@]}" --env node --global globalThis,structuredClone --stdin || return 1
   done
 }
