@@ -34,8 +34,8 @@ struct load {
     uint64_t split_cluster_id; /* The cluster that this one replaced in a forced recovery, or 0. */
 
     enum load_pass pass;
-    uint64_t number; /* Current line number. */
     int error;       /* errno of a failed read. */
+    uint64_t number; /* Current line number. */
     /* The lines of the jobs that are waiting to be sent. lines[count] is the line being parsed. */
     struct dump_line lines[LOAD_GROUP_MAX];
     size_t count;
@@ -56,13 +56,13 @@ struct load {
     /* In a merge, ids of the dump's unfinished jobs that this cluster already had. */
     struct buffer known_ids;
 
-    enum kth_status refused; /* Status of the last rejected job. */
     uint64_t outcomes[IMPORT_OUTCOME_COUNT];
-    uint64_t ended;   /* Finished jobs that were skipped. */
-    uint64_t members; /* Stored jobs that belonged to a batch. */
-    uint64_t others;  /* Number of queues and schedules loaded. */
-    bool merged;      /* Some job came from the cluster that this one replaced. */
-    bool unnamed;     /* Some job did not name its cluster. */
+    uint64_t ended;          /* Finished jobs that were skipped. */
+    uint64_t members;        /* Stored jobs that belonged to a batch. */
+    uint64_t others;         /* Number of queues and schedules loaded. */
+    enum kth_status refused; /* Status of the last rejected job. */
+    bool merged;             /* Some job came from the cluster that this one replaced. */
+    bool unnamed;            /* Some job did not name its cluster. */
 };
 
 /* ---- load.c ---- */

@@ -211,8 +211,8 @@ KTH_API void kth_new_job_init(struct kth_new_job *job);
  * Returns KTH_ERR_CONFLICT if the id belongs to a job with different content. Returns
  * KTH_ERR_DUPLICATE and stores nothing if another job, job->holder, has the unique key. The cluster
  * can also reject the job with KTH_ERR_INVALID, KTH_ERR_LIMIT (jobs_max), KTH_ERR_MEMORY
- * (state_bytes_max), KTH_ERR_QUEUES or KTH_ERR_NOSPACE. After KTH_ERR_UNKNOWN, call again with the
- * same job. */
+ * (state_max), KTH_ERR_QUEUES or KTH_ERR_NOSPACE. After KTH_ERR_UNKNOWN, call again with the same
+ * job. */
 KTH_API KTH_MUST enum kth_status kth_enqueue(struct kth_client *client, struct kth_new_job *job);
 
 /* Enqueues many jobs, using as many requests as the limits require. Each job gets its own status,
