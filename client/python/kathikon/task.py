@@ -57,14 +57,14 @@ class Task(Generic[P, C, R]):
                 raise TypeError(f"task {name}: job arguments are passed by name, so the parameter {parameter} is not supported")
         functools.update_wrapper(self, function)
 
-    def __call__(self, /, *args: P.args, **kwargs: P.kwargs) -> C:
+    def __call__(self, *args: P.args, **kwargs: P.kwargs) -> C:
         return self.function(*args, **kwargs)
 
     def options(self, **options: Any) -> Task[P, C, R]:
         """Return a copy of the task with the given job options changed. See `Options`."""
         return Task(self.name, self.function, changed(self.defaults, options), self.manner)
 
-    def job(self, /, *args: P.args, **kwargs: P.kwargs) -> NewJob[R]:
+    def job(self, *args: P.args, **kwargs: P.kwargs) -> NewJob[R]:
         """Return a NewJob with these arguments, without enqueuing it."""
         named: dict[str, Any] = {}
         for name, value in self._signature.bind(*args, **kwargs).arguments.items():
@@ -74,11 +74,11 @@ class Task(Generic[P, C, R]):
                 named[name] = value
         return NewJob(self.name, named, self.defaults)
 
-    def enqueue(self, /, *args: P.args, **kwargs: P.kwargs) -> Job[R]:
+    def enqueue(self, *args: P.args, **kwargs: P.kwargs) -> Job[R]:
         """Enqueue a job with the default client, which is configured from the environment. See `Client.enqueue()`."""
         return default().enqueue(self.job(*args, **kwargs))
 
-    async def enqueue_async(self, /, *args: P.args, **kwargs: P.kwargs) -> Job[R]:
+    async def enqueue_async(self, *args: P.args, **kwargs: P.kwargs) -> Job[R]:
         """Async version of `enqueue()`."""
         return await default().enqueue_async(self.job(*args, **kwargs))
 

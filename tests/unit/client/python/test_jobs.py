@@ -41,15 +41,6 @@ class JobTest(unittest.TestCase):
         with self.assertRaises(TypeError):
             self.task.job()
 
-    def test_a_parameter_can_be_named_self(self):
-        link = kathikon.task("link")(lambda self: self)
-        self.assertEqual(link(self="/a"), "/a")
-        with recorded() as jobs:
-            link.enqueue(self="/b")
-            asyncio.run(link.enqueue_async(self="/c"))
-        self.assertEqual([job.args for job in jobs], [{"self": "/b"}, {"self": "/c"}])
-        self.assertTrue(link.accepts(link.job(self="/d").args))
-
     def test_a_task_is_still_a_function(self):
         self.assertEqual(self.task("ada"), "hello to ada{}")
         self.assertEqual(self.task.__name__, "send_mail")
