@@ -124,7 +124,8 @@ passed 'a delay counts from the call, and a spooled job does not replace a newer
 
 # failing CALL PATH COMMAND...: runs the command, whose first such system call on that path fails.
 failing() {
-  strace -f -qq -o /dev/null -P "$2" -e trace="$1" -e inject="$1":error=EIO:when=1 "${@:3}"
+  # LeakSanitizer does not work under strace.
+  ASAN_OPTIONS=detect_leaks=0 strace -f -qq -o /dev/null -P "$2" -e trace="$1" -e inject="$1":error=EIO:when=1 "${@:3}"
 }
 pick_port
 KATHIKON_NODES=127.0.0.1:$port failing fsync "$spool" "$kathikon" --timeout 100ms enqueue w --id "$(id_of 111)" --spool "$spool" 2>said
