@@ -157,7 +157,8 @@ enum kth_status tls_reload(struct tls *tls, struct error *err)
 {
     tls->stamp = stamp_take(tls);
     enum kth_status status = keys_read(tls, 0, err);
-    tls->rejection = status == KTH_OK ? (struct error){.status = KTH_OK} : *err;
+    tls->rejection = (struct error){.status = KTH_OK};
+    if (status != KTH_OK) tls->rejection = *err;
     return status;
 }
 
