@@ -168,7 +168,7 @@ def held(lines):
     yield "p50 of enqueue under HTTP load, relative to native load", ratio(
         of("paced-beside-http", "enq_p50_us"), of("paced-beside-native", "enq_p50_us")), "<=", 2, ""
     yield "restart of a node with a million jobs", of("restart", "value"), "<=", 2000, "ms"
-    yield "p50 from killing the leader to the next enqueue", of("recovery", "value"), "<=", 1800, "ms"
+    yield "p50 from killing the leader to the next enqueue", of("recovery", "value"), "<=", 100, "ms"
     yield "server CPU per job in mixed-peak, relative to NATS", ratio(
         of("mixed-peak", "srv_us_per_job"), of("mixed-peak", "srv_us_per_job", peer="nats-3")), "<=", 0.25, ""
 
@@ -326,8 +326,8 @@ def print_headline(headers, lines):
     enqueued, processed = (figure(rate(lines, OURS, phase)) for phase in ("enq-conc64", "mixed-peak"))
     print(textwrap.fill(
         f"On {headers[0]['cores']} cores shared by three nodes and their clients, Kathikon accepts **{enqueued} jobs per second** from "
-        f"64 connections, and runs **{processed} jobs per second** end to end. A failover takes about "
-        f"{median(lines[OURS, 'recovery'], 'value') / 1000:.1f} seconds.", 120))
+        f"64 connections, and runs **{processed} jobs per second** end to end. Replacing a crashed leader takes about "
+        f"{median(lines[OURS, 'recovery'], 'value'):.0f} ms.", 120))
 
 
 def print_throughput(headers, lines):
