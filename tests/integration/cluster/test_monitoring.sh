@@ -46,7 +46,7 @@ node_stop c "$one" KILL
 within 20 answers "$leader" '/readyz?spare=true' 503 || fail 'a second voter may stop'
 expect_text "$scratch/page" '2 of 3 voters'
 within 20 answers "$leader" /readyz 200 || fail 'two of three are enough'
-shows "$leader" kathikon_voters_unavailable 1 || fail 'the stopped voter is not counted'
+within 20 shows "$leader" kathikon_voters_unavailable 1 || fail 'the stopped voter is not counted'
 "$kathikon" cluster wait "$leader" >"$scratch/out" 2>&1 || fail "cluster wait: $(cat "$scratch/out")"
 expect_text "$scratch/out" 'do not stop another voter'
 node_stop c "$other" KILL
@@ -85,8 +85,12 @@ passed 'metrics follow what happens'
 # ---- A standby serves clients, and is ready without a vote ----
 peer=$("$kathikon" --json cluster status | jq -r --argjson id "$follower" '.members[] | select(.id == $id) | .peer_address')
 "$kathikon" cluster add --standby "$follower" "$peer" >/dev/null || fail 'cluster add --standby'
-has_role() { # NODE ROLE
-  "$kathikon" --json cluster status | jq -e --argjson id "$1" --arg role "$2" '.members[] | select(.id == $id) | .[$role]' >/dev/null
+has_role() { # NODE ROLE: checks every node, because later commands can ask any node and a standby learns of its role last.
+  local address
+  for address in ${nodes_c//,/ }; do
+    "$kathikon" --nodes "$address" --json cluster status | jq -e --argjson id "$1" --arg role "$2" \
+      '.members[] | select(.id == $id) | .[$role]' >/dev/null || return 1
+  done
 }
 within 10 has_role "$follower" standby || fail 'the standby has a vote'
 "$kathikon" cluster status >"$scratch/out" 2>&1
