@@ -1,5 +1,6 @@
 /* readiness.h - Judges whether a node is ready, which means that it can serve clients, is a full
- * member, has caught up with the log, and has tried to repair the damage that a transfer has found.
+ * member, has caught up with the log, and is not repairing payloads. A node is repairing after a
+ * transfer has found damage, and while it repeats a failed repair.
  *
  * This is the only place that makes that judgement. /readyz, `kathikon cluster wait`, the log and
  * the metrics all report its result, and the alerts and the dashboard read the metrics.
