@@ -244,15 +244,30 @@ static enum kth_status awaited_find(struct dump_jobs *dump, const struct kth_job
     return job_details_read(dump->cli->client, ids, count, &sink);
 }
 
-/* Returns true if a retryable job became due during the dump. The listing can miss such a job,
- * because the cluster moves it to the front of the retryable list without emitting an event. */
+/* Returns true if a retryable job became due between the start of the dump and @now_ms. The listing
+ * can miss such a job, because the cluster moves it to the front of the retryable list without
+ * emitting an event. */
 static bool is_due_late(const struct dump_jobs *dump, const struct kth_job *job, uint64_t now_ms)
 {
     return job->available_at_ms + LATE_MS >= dump->source.wall_ms && job->available_at_ms <= now_ms;
 }
 
+/* Remembers that @job is in the dump, if the second listing of retryable jobs could select it. A job
+ * that does not fit in the buffer is written twice, which a load tolerates. */
+static void retry_note(struct dump_jobs *dump, const struct kth_job *job)
+{
+    if (dump->state != KTH_JOB_RETRYABLE || !is_due_late(dump, job, UINT64_MAX)) return;
+    buffer_put(&dump->retries, &job->id, sizeof(job->id));
+}
+
+static bool retry_is_noted(const struct dump_jobs *dump, const struct kth_id *id)
+{
+    size_t count = dump->retries.size / sizeof(*id);
+    return count > 0 && bsearch(id, dump->retries.data, count, sizeof(*id), by_bytes) != NULL;
+}
+
 /* Writes the jobs of a page. If @now_ms is not 0, writes only the jobs that became due during the
- * dump. */
+ * dump and that the first listing missed. */
 static enum kth_status page_put(struct dump_jobs *dump, const struct kth_job_list *list,
                                 uint64_t now_ms)
 {
@@ -262,7 +277,12 @@ static enum kth_status page_put(struct dump_jobs *dump, const struct kth_job_lis
     if (status != KTH_OK) return status;
     for (size_t i = 0; i < list->count && i < PAGE; i++) {
         const struct kth_job *job = &list->jobs[i];
-        if (now_ms == 0 || is_due_late(dump, job, now_ms)) ids[count++] = job->id;
+        if (now_ms == 0) {
+            retry_note(dump, job);
+            ids[count++] = job->id;
+        } else if (is_due_late(dump, job, now_ms) && !retry_is_noted(dump, &job->id)) {
+            ids[count++] = job->id;
+        }
     }
     status = jobs_put(dump, ids, count);
     return status == KTH_OK ? follow(dump) : status;
@@ -291,8 +311,11 @@ static enum kth_status queue_put(void *context, const struct kth_queue *queue)
     struct dump_jobs *dump = context;
     struct kth_stats stats;
     if (queue->counts[dump->state] == 0) return KTH_OK;
+    buffer_clear(&dump->retries);
     enum kth_status status = list_put(dump, queue->name, 0);
     if (status != KTH_OK || dump->state != KTH_JOB_RETRYABLE) return status;
+    size_t noted = dump->retries.size / sizeof(struct kth_id);
+    if (noted > 0) qsort(dump->retries.data, noted, sizeof(struct kth_id), by_bytes);
     status = kth_stats(dump->cli->client, &stats);
     return status == KTH_OK ? list_put(dump, queue->name, stats.wall_ms) : status;
 }
@@ -329,6 +352,7 @@ enum kth_status dump_jobs_begin(struct dump_jobs *dump, struct cli *cli)
     buffer_init(&dump->awaited, PAGE * KTH_AFTER * sizeof(struct kth_id));
     buffer_init(&dump->states, PAGE * KTH_AFTER);
     buffer_init(&dump->postponed, POSTPONED_MAX * sizeof(struct kth_id));
+    buffer_init(&dump->retries, POSTPONED_MAX * sizeof(struct kth_id));
     kth_events_options_init(&dump->events);
     dump->events.cursor = KTH_EVENTS_NOW;
     enum kth_status status = kth_events(cli->client, &dump->events, &list);
@@ -359,4 +383,5 @@ void dump_jobs_end(struct dump_jobs *dump)
     buffer_release(&dump->awaited);
     buffer_release(&dump->states);
     buffer_release(&dump->postponed);
+    buffer_release(&dump->retries);
 }

@@ -14,6 +14,8 @@ struct dump_jobs {
     int state; /* The job state being listed. States with lower values were already listed. */
     /* Ids of the jobs that became available while that state was being listed, oldest first. */
     struct buffer postponed;
+    /* Ids of the current queue's retryable jobs that were written and may become due. */
+    struct buffer retries;
     struct buffer awaited; /* Sorted ids of the jobs that the current page's jobs depend on. */
     struct buffer states;  /* The state of each job in `awaited`, or 0 if the job was deleted. */
     uint64_t jobs;         /* Lines written. */

@@ -300,8 +300,9 @@ within 20 leads || fail 'the retry is not due'
 cat <&3 >"$scratch/dump"
 wait "$dumper" || fail "dump: $(cat "$scratch/out")"
 grep -q "\"id\":\"$first\"" "$scratch/dump" || fail 'a job whose retry was due during the dump is missing'
+[ "$(grep -c '"kind":"job"' "$scratch/dump")" = 1001 ] || fail "a due retry is listed twice: $(cat "$scratch/out")"
 export KATHIKON_NODES=$nodes_old
-passed 'a retry that is due during a dump is not missed'
+passed 'a retry that is due during a dump is listed once'
 
 # ---- Workers do not: a job that they end would run again ----
 "$kathikon" cluster dump >"$scratch/pipe" 2>"$scratch/out" &
