@@ -213,6 +213,7 @@ static enum node_exit start_disk(struct node *node)
         return fail_data_dir(node, &err);
     }
     node->dir_is_open = true;
+    if (data_dir_check_payloads(&node->dir, true, &err) != KTH_OK) return fail_data_dir(node, &err);
     data_dir_read_ahead(&node->dir);
     if (disk_uv_open(&node->loop, &node->dir, &node->disk, &err) != KTH_OK) {
         return fail(node, "event=data_folder_refused", &err, NODE_EXIT_DATA);

@@ -4,6 +4,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "node/offline/stale_marker.h"
 #include "node/replica/startup/restore.h"
 #include "node/replica/startup/verify.h"
 #include "node/storage/disk/disk_view.h"
@@ -59,7 +60,8 @@ enum node_exit offline_restore(const struct config *config)
     char when[LOG_TIME_SIZE] = "";
     enum kth_status status = offline_disk_open(&dir, config->data, false, &err);
     if (status != KTH_OK) return fail("cannot restore", &err);
-    status = restore(config, disk_uv_disk(dir.disk), &restored, &err);
+    status = stale_marker_remove(disk_uv_disk(dir.disk), &err);
+    if (status == KTH_OK) status = restore(config, disk_uv_disk(dir.disk), &restored, &err);
     offline_disk_close(&dir);
     if (status != KTH_OK) return fail("cannot restore", &err);
     if (restored.damaged.count > 0) {
@@ -113,15 +115,23 @@ static void print_data_dir(const struct verified *found)
     print_state(found);
 }
 
-static enum kth_status verify_dir_at(const char *path, struct verified *found, struct error *err)
+enum kth_status offline_verify_dir(struct offline_disk *dir, struct verified *found_out,
+                                   struct error *err)
 {
     struct replica_options options;
-    struct offline_disk dir;
-    enum kth_status status = offline_disk_open(&dir, path, true, err);
+    enum kth_status status = data_dir_check_payloads(&dir->dir, false, err);
     if (status != KTH_OK) return status;
     replica_options_init(&options);
     options.fsm.level_max = process_level();
-    status = verify_directory(&options, disk_uv_disk(dir.disk), found, err);
+    return verify_directory(&options, disk_uv_disk(dir->disk), found_out, err);
+}
+
+static enum kth_status verify_dir_at(const char *path, struct verified *found, struct error *err)
+{
+    struct offline_disk dir;
+    enum kth_status status = offline_disk_open(&dir, path, true, err);
+    if (status != KTH_OK) return status;
+    status = offline_verify_dir(&dir, found, err);
     offline_disk_close(&dir);
     return status;
 }

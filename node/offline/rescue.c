@@ -5,9 +5,11 @@
 
 #include "node/offline/quorum_probe.h"
 #include "node/replica/cluster/members.h"
+#include "node/replica/startup/verify.h"
 #include "node/storage/disk/offline_disk.h"
 #include "node/storage/identity.h"
 #include "node/storage/quarantine.h"
+#include "node/storage/repair_hints.h"
 #include "node/storage/snapshot_file.h"
 #include "node/storage/term_vote.h"
 #include "node/storage/wal/wal.h"
@@ -199,8 +201,37 @@ static void warn_diverged(const struct identity *identity)
         (unsigned long long)identity->node_id, (unsigned long long)identity->diverged_index);
 }
 
-static enum node_exit force(struct disk *disk, const struct config *config)
+/* Cuts off the advice in @err that relies on the old cluster, whose majority is lost. */
+static void drop_repair_advice(struct error *err)
 {
+    static const char *const endings[] = {": start the node to repair", ": " STORAGE_ADVICE,
+                                          "; " STORAGE_ADVICE};
+    for (size_t i = 0; i < sizeof(endings) / sizeof(endings[0]); i++) {
+        char *ending = strstr(err->text, endings[i]);
+        if (ending != NULL) *ending = '\0';
+    }
+}
+
+/* Only warns, because a damaged node can still be the best survivor, or the only one. */
+static void warn_if_damaged(struct offline_disk *dir, const struct identity *identity)
+{
+    struct verified ignored;
+    struct error err;
+    if (offline_verify_dir(dir, &ignored, &err) == KTH_OK) return;
+    drop_repair_advice(&err);
+    (void)fprintf(
+        stderr,
+        /* The runbook for a lost region looks for "failed verification". */
+        "kathikond: warning: the data of node %llu failed verification: %s.\n"
+        "A recovered cluster cannot repair its data from the old nodes, and a job with damaged\n"
+        "args cannot run. Prefer a surviving node that has the same term and entry but prints no\n"
+        "warning. Keep the data of all other nodes, including the " QUARANTINE_PREFIX "* files.\n",
+        (unsigned long long)identity->node_id, err.text);
+}
+
+static enum node_exit force(struct offline_disk *dir, const struct config *config)
+{
+    struct disk *disk = disk_uv_disk(dir->disk);
     struct identity identity;
     struct log_end end = {.index = 0};
     struct error err;
@@ -216,6 +247,7 @@ static enum node_exit force(struct disk *disk, const struct config *config)
     if (end_find(disk, config, &end, &err) != KTH_OK) return fail(&err);
     (void)snprintf(name, sizeof(name), "%016llx", (unsigned long long)identity.cluster_id);
     if (identity.diverged_index != 0) warn_diverged(&identity);
+    warn_if_damaged(dir, &identity);
     if (strcmp(name, config->force_cluster) != 0) {
         explain(config, &identity, &end);
         return NODE_EXIT_USAGE;
@@ -242,7 +274,7 @@ enum node_exit rescue_force(const struct config *config)
     struct offline_disk dir;
     struct error err;
     if (offline_disk_open(&dir, config->data, false, &err) != KTH_OK) return fail(&err);
-    enum node_exit exit = force(disk_uv_disk(dir.disk), config);
+    enum node_exit exit = force(&dir, config);
     offline_disk_close(&dir);
     return exit;
 }

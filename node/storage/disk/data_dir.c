@@ -142,17 +142,32 @@ static bool is_payload_file(const char *name)
     return strncmp(name, PAYLOAD_FILE_PREFIX, strlen(PAYLOAD_FILE_PREFIX)) == 0;
 }
 
-/* Payload files are opened only when they are needed, and a failure would then count as damage. */
-static enum kth_status check_permission(int dir_fd, const char *name, struct error *err)
+static enum kth_status check_permission(int dir_fd, const char *name, int mode, struct error *err)
 {
     if (!is_payload_file(name)) return KTH_OK;
-    int fd = openat(dir_fd, name, O_RDONLY | O_NONBLOCK | O_NOFOLLOW | O_CLOEXEC);
+    int fd = openat(dir_fd, name, mode | O_NONBLOCK | O_NOFOLLOW | O_CLOEXEC);
     if (fd >= 0) (void)close(fd);
     if (fd >= 0 || errno != EACCES) return KTH_OK;
     return error_sys(err, EACCES,
                      "cannot open '%s'; the user who runs the node must own all files in the data "
                      "directory",
                      name);
+}
+
+static enum kth_status check_readable(int dir_fd, const char *name, struct error *err)
+{
+    return check_permission(dir_fd, name, O_RDONLY, err);
+}
+
+static enum kth_status check_writable(int dir_fd, const char *name, struct error *err)
+{
+    return check_permission(dir_fd, name, O_RDWR, err);
+}
+
+enum kth_status data_dir_check_payloads(const struct data_dir *dir, bool for_writing,
+                                        struct error *err)
+{
+    return files_each(dir->dir_fd, for_writing ? check_writable : check_readable, err);
 }
 
 /* If @name is a log segment, waits until any writes that a killed process left in flight to it have
@@ -186,7 +201,6 @@ enum kth_status data_dir_open(const char *path, struct data_dir *dir_out, struct
     }
     status = lock_take(lock_fd, LOCK_EX, path, err);
     if (status == KTH_OK) status = files_each(dir_fd, wait_for_writes, err);
-    if (status == KTH_OK) status = files_each(dir_fd, check_permission, err);
     if (status != KTH_OK) goto done;
     *dir_out = (struct data_dir){.dir_fd = dir_fd, .lock_fd = lock_fd};
     dir_fd = lock_fd = -1; /* The caller owns both descriptors now. */
@@ -214,7 +228,6 @@ enum kth_status data_dir_open_readonly(const char *path, struct data_dir *dir_ou
         dir.lock_fd = dup(dir.dir_fd);
         if (dir.lock_fd < 0) status = error_sys(err, errno, "cannot open '%s'", path);
     }
-    if (status == KTH_OK) status = files_each(dir.dir_fd, check_permission, err);
     if (status == KTH_OK) {
         *dir_out = dir;
         return KTH_OK;

@@ -4,6 +4,8 @@
 #ifndef KTH_NODE_STORAGE_DISK_DATA_DIR_H
 #define KTH_NODE_STORAGE_DISK_DATA_DIR_H
 
+#include <stdbool.h>
+
 #include "raft_fsm/base/status.h"
 #include "rpc/net/error.h"
 
@@ -14,7 +16,7 @@ struct data_dir {
 
 /* Opens and locks the directory @path. A missing directory is created with mode 0700, but its
  * parents are not. Removes the group's write permission and rejects a world-writable directory.
- * Fails if the process has no permission to read a payload file. Waits for any write that a killed process left in flight.
+ * Waits for any write that a killed process left in flight.
  *
  * Returns KTH_ERR_BUSY if another process holds the lock. Release the directory with
  * data_dir_close(). */
@@ -23,6 +25,12 @@ enum kth_status data_dir_open(const char *path, struct data_dir *dir_out, struct
 enum kth_status data_dir_open_readonly(const char *path, struct data_dir *dir_out,
                                        struct error *err);
 void data_dir_close(struct data_dir *dir);
+
+/* Returns KTH_ERR_IO if the process has no permission to read a payload file or, with @for_writing,
+ * to write one. Those files are opened only when they are needed, and a failed read would then
+ * count as damage. */
+enum kth_status data_dir_check_payloads(const struct data_dir *dir, bool for_writing,
+                                        struct error *err);
 
 /* Asks the kernel to prefetch all files but the payloads. Startup reads those files in full, so the
  * log can be fetched while the snapshot is being restored. */

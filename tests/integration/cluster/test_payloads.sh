@@ -40,9 +40,35 @@ passed 'a follower receives the args and serves them from its disk'
 
 for node in 1 2 3; do node_stop big "$node" KILL; done
 "$kathikond" --verify "$scratch/big/$late" >"$scratch/out" 2>&1 || fail "verify: $(cat "$scratch/out")"
+force=("$kathikond" --config "$scratch/big/$late.conf" --force-new-cluster)
+"${force[@]}" ask >"$scratch/out" 2>&1
+grep -q warning "$scratch/out" && fail "a forced recovery warns about intact data: $(cat "$scratch/out")"
 printf 'damage' | dd of="$scratch/big/$late/payloads-0000000000000000" bs=1 seek=50000 conv=notrunc status=none
 "$kathikond" --verify "$scratch/big/$late" >"$scratch/out" 2>&1 && fail 'damaged args pass verification'
 expect_text "$scratch/out" 'the args of 1 job are damaged'
+warning="warning: the data of node $late failed verification: the args of 1 job are damaged"
+"${force[@]}" ask >"$scratch/out" 2>&1
+[ $? -eq 64 ] || fail "the report of a forced recovery has another exit code: $(cat "$scratch/out")"
+expect_text "$scratch/out" "$warning"
+grep -q 'start the node' "$scratch/out" && fail 'a forced recovery promises a repair from the lost nodes'
+cp -a "$scratch/big/$late" "$scratch/copy"
+"${force[@]}" "$(sed -n 's/.* of cluster \([0-9a-f]*\) .*/\1/p' "$scratch/out")" --data "$scratch/copy" >"$scratch/report" 2>&1 ||
+  fail "damaged args prevent a forced recovery: $(cat "$scratch/report")"
+expect_text "$scratch/report" "$warning"
+passed 'a forced recovery warns about damaged args'
+
+# Root needs no permission unless it drops its capabilities.
+restricted=("$kathikond" --config "$scratch/big/$late.conf" --data "$scratch/copy")
+[ "$(id -u)" -ne 0 ] || restricted=(setpriv --bounding-set -all --inh-caps -all "${restricted[@]}")
+chmod 400 "$scratch/copy/payloads-0000000000000000"
+unless_hung "${restricted[@]}" >"$scratch/out" 2>&1 && fail 'a node starts with a read-only payload file'
+expect_text "$scratch/out" 'must own all files'
+chmod 0 "$scratch/copy/payloads-0000000000000000"
+"${restricted[@]}" --force-new-cluster ask >"$scratch/out" 2>&1
+expect_text "$scratch/out" 'must own all files'
+"${restricted[@]}" --rejoin >"$scratch/out" 2>&1 || fail "an unreadable payload file prevents a rejoin: $(cat "$scratch/out")"
+passed 'a payload file without permission prevents a start, but not a rejoin'
+
 cluster_start big 3
 # The damaged node may be the leader, and it can repair the args only once another node is ready to supply them.
 within 30 has_all --stale --nodes "$(address_of "$late")" || fail 'the damaged args were not repaired'
@@ -54,14 +80,29 @@ passed 'the args survive a restart, and damaged args are repaired'
 for node in 1 2 3; do node_stop big "$node"; done
 "$kathikond" --verify "$scratch/backup" >"$scratch/out" 2>&1 || fail "verify: $(cat "$scratch/out")"
 cluster_make restored 1 "${settings[@]}"
-"$kathikond" --config "$scratch/restored/1.conf" --restore "$scratch/backup" >/dev/null || fail 'restore'
+restore=("$kathikond" --config "$scratch/restored/1.conf" --restore "$scratch/backup")
+"${restore[@]}" >/dev/null || fail 'restore'
+# An unfinished restore leaves its marker and no identity file. Early in the restore, there is no log either.
+for missing in 'identity' 'identity wal-* meta-* snapshot-*'; do
+  (cd "$scratch/restored/1" && eval "rm $missing" && touch restore.tmp) || fail "cannot remove $missing"
+  "${restore[@]}" >"$scratch/out" 2>&1 || fail "a restore cannot be repeated without $missing: $(cat "$scratch/out")"
+done
 cluster_start restored 1
 # shellcheck disable=SC2154 # cluster_make sets the variable
 has_all --nodes "$nodes_restored" || fail 'the restored cluster lacks args'
 passed 'a backup carries the args'
 
-# A single node cannot repair, so the args of this job are lost.
+# Release 0.3.0 does not remove the marker of an unfinished restore when it starts.
 node_stop restored 1
+for damage in 'echo >identity' 'rm identity' 'rm identity wal-*'; do
+  rm -r "$scratch/copy" && cp -a "$scratch/restored/1" "$scratch/copy"
+  (cd "$scratch/copy" && eval "$damage" && touch restore.tmp) || fail "cannot run '$damage'"
+  "${restore[@]}" --data "$scratch/copy" >"$scratch/out" 2>&1 && fail "a restore overwrites data after '$damage'"
+  expect_text "$scratch/out" 'not empty'
+done
+passed 'a stale restore.tmp does not let a restore overwrite data'
+
+# A single node cannot repair, so the args of this job are lost.
 printf 'damage' | dd of="$scratch/restored/1/payloads-0000000000000000" bs=1 seek=50000 conv=notrunc status=none
 cluster_start restored 1
 export KATHIKON_NODES=$nodes_restored

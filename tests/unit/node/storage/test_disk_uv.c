@@ -504,25 +504,34 @@ static void use_capabilities(bool on)
     assert_int_equal(syscall(SYS_capset, &header, sets), 0);
 }
 
+static enum kth_status check_payloads(struct rig *rig, bool for_writing)
+{
+    use_capabilities(false);
+    enum kth_status status = data_dir_check_payloads(&rig->dir, for_writing, &rig->err);
+    use_capabilities(true);
+    return status;
+}
+
 static void a_payload_file_without_permission_is_not_taken_for_damage(void **state)
 {
     struct rig *rig = *state;
     struct data_dir second;
-    struct error read_error;
     const char *name = "payloads-0000000000000000";
     rig->disk->ops->close(file_make(rig, name));
+    assert_int_equal(check_payloads(rig, true), KTH_OK);
+    assert_int_equal(fchmodat(rig->dir.dir_fd, name, 0400, 0), 0);
+    assert_int_equal(check_payloads(rig, false), KTH_OK);
+    assert_int_equal(check_payloads(rig, true), KTH_ERR_IO);
     assert_int_equal(fchmodat(rig->dir.dir_fd, name, 0, 0), 0);
+    assert_int_equal(check_payloads(rig, false), KTH_ERR_IO);
+    assert_non_null(strstr(rig->err.text, "Permission denied"));
+    /* The directory still opens, because --rejoin only renames the file. */
     rig_close(rig);
     use_capabilities(false);
     enum kth_status opened = data_dir_open(rig->path, &second, &rig->err);
-    enum kth_status read = data_dir_open_readonly(rig->path, &second, &read_error);
     use_capabilities(true);
-    assert_int_equal(opened, KTH_ERR_IO);
-    assert_int_equal(read, KTH_ERR_IO);
-    assert_non_null(strstr(rig->err.text, "Permission denied"));
-    char path[200];
-    (void)snprintf(path, sizeof(path), "%s/%s", rig->path, name);
-    assert_int_equal(chmod(path, 0600), 0);
+    assert_int_equal(opened, KTH_OK);
+    data_dir_close(&second);
     rig_open(rig);
 }
 
