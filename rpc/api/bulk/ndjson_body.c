@@ -291,6 +291,7 @@ static void take_line(struct ndjson_body *lines, struct slice line)
     struct ndjson_group *group = lines->group;
     struct buffer *command = &group->upstream.call.command;
     lines->line.needs_follow_up = lines->line.needs_order = lines->line.forbids_fallback = false;
+    lines->line.is_generated = false;
     lines->line.fallback = &group->fallback;
     buffer_clear(&lines->line.texts);
     buffer_clear(&lines->line.memory);
@@ -301,6 +302,7 @@ static void take_line(struct ndjson_body *lines, struct slice line)
     } else if (json_check(user_input_bare(line), JSON_DEPTH, &value, &err) != KTH_OK) {
         field_error_set(&fault, KTH_ERR_FORMAT, NULL, "%s", err.text);
     } else if (lines->kind->add(&lines->line, value, command, &fault)) {
+        group->is_generated[group->count] = lines->line.is_generated;
         group->numbers[group->count++] = lines->line.number;
         bool is_full = group->count == lines->kind->group_max || command->size >= GROUP_BYTES;
         group->needs_follow_up = lines->line.needs_follow_up;

@@ -31,6 +31,8 @@ struct ndjson_line {
     /* `add` sets this if the fallback is unsafe for the line. If the cluster then rejects the first
      * command, all lines of the group are rejected. */
     bool forbids_fallback;
+    /* `add` sets this if the API generated the job's id. See struct job_row. */
+    bool is_generated;
 };
 
 struct ndjson_group {
@@ -42,6 +44,7 @@ struct ndjson_group {
     struct buffer fallback; /* See struct ndjson_line. Empty once it has been sent. */
     uint32_t count;
     uint64_t numbers[NDJSON_GROUP_MAX]; /* Line numbers. */
+    bool is_generated[NDJSON_GROUP_MAX];
 };
 
 struct ndjson_kind {

@@ -34,6 +34,7 @@ static bool add_new(struct ndjson_line *line, struct slice value, struct buffer 
     }
     if (kth_id_is_zero(&job.spec.id)) {
         job.spec.id = api_new_id(line->request, line->number, fault);
+        line->is_generated = api_generates_ids(line->request);
     }
     if (fault->status != KTH_OK) return false;
     add_spec(line, command, &job.spec);
@@ -99,7 +100,7 @@ static bool take(struct ndjson_body *lines, struct ndjson_group *group)
                 query_imported_job(group, &spec.id);
                 return true;
             }
-            ndjson_count(lines, item.status == KTH_OK);
+            ndjson_count(lines, item.status == KTH_OK || group->is_generated[i]);
             continue;
         }
         const struct problem problem = {
