@@ -262,7 +262,7 @@ static void write_metrics(struct node_health *health, struct buffer *body)
     m->now_ms = node_time().wall_ms;
     enum readiness state = judge(health);
     m->health = readiness_name(state);
-    m->numbers[METRIC_READY] = state == READINESS_READY;
+    m->numbers[METRIC_READY] = readiness_is_ready(state);
     m->numbers[METRIC_START] = health->start_ms;
     disk_uv_times(health->disk, &times);
     m->time_count = DISK_TIMES;
@@ -323,7 +323,7 @@ void node_health_respond(struct node_health *health, const struct query_node *qu
     struct node_result answer = {.good = true, .text = slice_text("ok")};
     if (query->about == NODE_ABOUT_READY) {
         enum readiness state = judge(health);
-        answer.good = state == READINESS_READY;
+        answer.good = readiness_is_ready(state);
         answer.text = slice_text(readiness_text(state));
     } else if (query->about == NODE_ABOUT_SPARE) {
         answer.good = write_spare(health, &text);

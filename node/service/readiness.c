@@ -37,6 +37,9 @@ static const struct {
                                   "check the firewall and the leader's advertise_client setting"},
     [READINESS_REPAIRING] = {"repairing", "the node is repairing damaged job args with copies from "
                                           "the other nodes: keep all nodes running"},
+    [READINESS_STATE_DIFFERS] = {"state_differs",
+                                 "the node serves clients, but its data differs from another "
+                                 "node's: follow the runbook for diverged nodes"},
     [READINESS_READY] = {"ready", "ready"},
 };
 
@@ -77,7 +80,9 @@ enum readiness readiness_judge(const struct replica_status *status, struct port_
     if (status->commit_stalled) return READINESS_CANNOT_COMMIT;
     enum readiness state = status->ready ? READINESS_READY : READINESS_LEADER_LOADING;
     if (status->leader_id != status->id) state = judge_follower(status, ports.forwarding_fails);
-    return state == READINESS_READY && status->repairing ? READINESS_REPAIRING : state;
+    if (state != READINESS_READY) return state;
+    if (status->repairing) return READINESS_REPAIRING;
+    return status->state_differs ? READINESS_STATE_DIFFERS : READINESS_READY;
 }
 
 struct voter_count readiness_count_voters(const struct replica_status *status)

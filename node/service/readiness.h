@@ -31,8 +31,16 @@ enum readiness {
     READINESS_CATCHING_UP,
     READINESS_CANNOT_FORWARD,
     READINESS_REPAIRING,
+    /* The node still counts as ready. Both sides of a difference report it, so a load balancer
+     * could otherwise be left without any node. */
+    READINESS_STATE_DIFFERS,
     READINESS_READY,
 };
+
+static inline bool readiness_is_ready(enum readiness state)
+{
+    return state == READINESS_READY || state == READINESS_STATE_DIFFERS;
+}
 
 /* The problems that the replica does not know about. */
 struct port_problems {

@@ -71,8 +71,8 @@ static enum ready poll_node(struct wait *wait, uint64_t id, const char *address,
                                          "kathikon wait"};
         ready = ready_probe(&probe, id, wait->entry, why);
     }
-    /* A wait for one node must succeed while another node is down. */
-    if (ready == READY_LINK_DOWN && is_for_one_node(wait)) ready = READY_YES;
+    /* A wait for one node must succeed while another node is down or holds other data. */
+    if (ready == READY_DEGRADED && is_for_one_node(wait)) ready = READY_YES;
     if (ready == READY_YES) wait->count++;
     if (ready <= worst) return worst;
     if (id != 0) (void)snprintf(name, sizeof(name), "node %" PRIu64, id);
@@ -215,6 +215,6 @@ const struct cli_command command_cluster_wait = {
     "wait until one node or all nodes are ready\n"
     "NODE is a node id or a client address (HOST:PORT). A node is ready when it serves clients,\n"
     "is a voter or standby, and has caught up with the leader. Without NODE, every voter must\n"
-    "also be connected to every other voter. In a rolling restart, wait for all nodes before you\n"
-    "restart the next node.\n",
+    "also be connected to every other voter, and no node may report that its data differs.\n"
+    "In a rolling restart, wait for all nodes before you restart the next node.\n",
     ready_flags, ready_run};

@@ -91,12 +91,12 @@ void members_warn_unready(const struct kth_member_list *list, const struct membe
         const struct node_probe probe = {member->client_address, cluster_id, timeout_ms,
                                          "kathikon cluster status"};
         struct kth_member_list *own_list = NULL;
-        char reason[WHY_SIZE];
+        struct health_report health;
         char why[WHY_SIZE];
-        if (members_fetch(&probe, &own_list, reason, why) != KTH_OK) continue;
+        if (members_fetch(&probe, &own_list, &health, why) != KTH_OK) continue;
         kth_member_list_free(own_list);
-        if (reason[0] == '\0') continue;
-        cli_message("warning: node %" PRIu64 " is not ready: %s", member->id, reason);
+        if (!health.is_unready) continue;
+        cli_message("warning: node %" PRIu64 " is not ready: %s", member->id, health.problem);
     }
 }
 
@@ -109,7 +109,7 @@ int members_exit_code(int code, bool has_begun)
 }
 
 enum kth_status members_fetch(const struct node_probe *probe, struct kth_member_list **list_out,
-                              char *unready_out, char why_out[WHY_SIZE])
+                              struct health_report *health_out, char why_out[WHY_SIZE])
 {
     struct kth_client *client = NULL;
     struct kth_member_list *list = NULL;
@@ -131,7 +131,7 @@ enum kth_status members_fetch(const struct node_probe *probe, struct kth_member_
         kth_member_list_free(list);
         status = KTH_ERR_CONFLICT;
     } else {
-        if (unready_out != NULL) node_report_unready(client, unready_out, WHY_SIZE);
+        if (health_out != NULL) node_report_health(client, health_out);
         *list_out = list;
     }
     kth_client_close(client, 0);

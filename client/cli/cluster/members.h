@@ -45,10 +45,10 @@ struct node_probe {
 };
 
 /* Fetches the node's member list. Returns KTH_ERR_CONFLICT if the node belongs to another cluster.
- * On any error, writes the reason to @why_out. Unless @unready_out is NULL, also asks the node for
- * its readiness, and writes its reason for not being ready there, or an empty string. */
+ * On any error, writes the reason to @why_out. Unless @health_out is NULL, also asks the node for
+ * its readiness. */
 enum kth_status members_fetch(const struct node_probe *probe, struct kth_member_list **list_out,
-                              char *unready_out, char why_out[WHY_SIZE]);
+                              struct health_report *health_out, char why_out[WHY_SIZE]);
 
 /* The feature levels that the members support. */
 struct member_levels {

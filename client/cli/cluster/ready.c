@@ -16,7 +16,7 @@ static const struct kth_member *unreachable_voter(const struct kth_member_list *
 }
 
 enum ready ready_evaluate(const struct kth_member_list *list, uint64_t id, uint64_t entry,
-                          const char *own_reason, char why_out[WHY_SIZE])
+                          const struct health_report *health, char why_out[WHY_SIZE])
 {
     const struct kth_member *self = member_self(list);
     const struct kth_member *leader = member_leader(list);
@@ -30,8 +30,8 @@ enum ready ready_evaluate(const struct kth_member_list *list, uint64_t id, uint6
                        "node %" PRIu64 " responds at its address instead; check the node addresses",
                        self->id);
         return READY_NO;
-    } else if (own_reason[0] != '\0') {
-        why = own_reason;
+    } else if (health->is_unready) {
+        why = health->problem;
     } else if (leader == NULL || !leader->connected) {
         why = "it has no connection to a leader";
     } else if (!self->voter && !self->standby) {
@@ -39,13 +39,16 @@ enum ready ready_evaluate(const struct kth_member_list *list, uint64_t id, uint6
     } else if (self->applied_index < entry || self->last_index < entry) {
         why = "it has not caught up with the leader yet";
         ready = READY_BEHIND;
+    } else if (health->problem[0] != '\0') {
+        why = health->problem;
+        ready = READY_DEGRADED;
     } else if (self->voter && unreachable != NULL) {
         (void)snprintf(why_out, WHY_SIZE,
                        "it cannot reach node %" PRIu64 " at %s, so stopping another voter could "
                        "stop the cluster. Check the firewall and the certificates of both nodes, "
                        "and look for event=peer_unreachable in their logs",
                        unreachable->id, unreachable->peer_address);
-        return READY_LINK_DOWN;
+        return READY_DEGRADED;
     } else {
         ready = READY_YES;
     }
@@ -57,9 +60,9 @@ enum ready ready_probe(const struct node_probe *probe, uint64_t id, uint64_t ent
                        char why_out[WHY_SIZE])
 {
     struct kth_member_list *list = NULL;
-    char reason[WHY_SIZE];
-    if (members_fetch(probe, &list, reason, why_out) != KTH_OK) return READY_NO;
-    enum ready ready = ready_evaluate(list, id, entry, reason, why_out);
+    struct health_report health;
+    if (members_fetch(probe, &list, &health, why_out) != KTH_OK) return READY_NO;
+    enum ready ready = ready_evaluate(list, id, entry, &health, why_out);
     kth_member_list_free(list);
     return ready;
 }

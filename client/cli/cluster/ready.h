@@ -9,19 +9,19 @@
 /* The values are ordered from best to worst. */
 enum ready {
     READY_YES,
-    /* A voter that is ready but cannot reach another voter. The leader cannot see a broken link
-     * between two followers, although they may need that link to elect the next leader. */
-    READY_LINK_DOWN,
+    /* The node is ready, but its data differs from another node's, or it is a voter that cannot
+     * reach another voter. The leader cannot see a broken link between two followers, although
+     * they may need that link to elect the next leader. */
+    READY_DEGRADED,
     READY_BEHIND, /* Healthy, but has not applied the latest log entries. */
     READY_NO,
 };
 
 /* Returns the readiness of the node that sent @list. To be ready, the node must have id @id (0
- * accepts any id) and must have stored and applied the log up to index @entry. @own_reason is the
- * node's own reason for not being ready, or empty. Unless the result is READY_YES, writes the
- * reason to @why_out. */
+ * accepts any id) and must have stored and applied the log up to index @entry. @health is the
+ * node's own judgement. Unless the result is READY_YES, writes the reason to @why_out. */
 enum ready ready_evaluate(const struct kth_member_list *list, uint64_t id, uint64_t entry,
-                          const char *own_reason, char why_out[WHY_SIZE]);
+                          const struct health_report *health, char why_out[WHY_SIZE]);
 
 /* Fetches the node's member list and returns the result of ready_evaluate(), or READY_NO on an
  * error. */

@@ -45,18 +45,19 @@ void member_reports_fetch(struct kth_client *client, const struct kth_member_lis
     call_release(&call);
 }
 
-void node_report_unready(struct kth_client *client, char *why_out, size_t why_size)
+void node_report_health(struct kth_client *client, struct health_report *report_out)
 {
     struct call call;
     struct node_result result;
     call_init(&call, KTH_COMMAND_BYTES_MAX);
     call.any_node = true;
     command_encode_query_node(&call.command, &(struct query_node){.about = NODE_ABOUT_READY});
-    why_out[0] = '\0';
+    *report_out = (struct health_report){.is_unready = false};
     if (client_request(client, &call) == KTH_OK && node_result_decode(call.body, &result) &&
-        !result.good) {
-        (void)snprintf(why_out, why_size, "%.*s", (int)result.text.size,
-                       (const char *)result.text.data);
+        !slice_equal(result.text, slice_text("ready"))) {
+        report_out->is_unready = !result.good;
+        (void)snprintf(report_out->problem, sizeof(report_out->problem), "%.*s",
+                       (int)result.text.size, (const char *)result.text.data);
     }
     call_release(&call);
 }

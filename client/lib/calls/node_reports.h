@@ -18,9 +18,15 @@ struct member_report {
 void member_reports_fetch(struct kth_client *client, const struct kth_member_list *list,
                           struct member_report *reports_out);
 
-/* Writes the connected node's reason for not being ready to @why_out. Writes an empty string if the
- * node is ready or does not answer the question. */
-void node_report_unready(struct kth_client *client, char *why_out, size_t why_size);
+/* A node's own judgement of its readiness. */
+struct health_report {
+    bool is_unready;
+    /* Why the node is not ready, or a problem that it has although it is ready. Otherwise empty. */
+    char problem[256];
+};
+
+/* Fetches the connected node's judgement. A node that does not answer counts as ready. */
+void node_report_health(struct kth_client *client, struct health_report *report_out);
 
 struct payload_report {
     uint64_t bytes;     /* The size of the job args that are stored on disk. */

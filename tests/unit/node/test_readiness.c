@@ -29,6 +29,8 @@ TEST(the_most_serious_problem_is_reported)
 {
     make_healthy(2, 3);
     expect(false, "ready");
+    status.state_differs = true;
+    expect(false, "state_differs");
     status.repairing = true;
     expect(false, "repairing");
     expect(true, "cannot_forward");
@@ -60,6 +62,17 @@ TEST(a_leader_with_damage_or_a_stalled_disk_is_not_ready)
     expect(false, "repairing");
     status.disk_stalled = true;
     expect(false, "disk_stalled");
+}
+
+TEST(a_node_whose_data_differs_stays_in_the_load_balancer)
+{
+    const struct port_problems none = {.forwarding_fails = false};
+    make_healthy(1, 3);
+    status.state_differs = true;
+    expect(false, "state_differs");
+    assert_true(readiness_is_ready(readiness_judge(&status, none)));
+    status.repairing = true;
+    assert_false(readiness_is_ready(readiness_judge(&status, none)));
 }
 
 TEST(a_leader_that_cannot_commit_is_not_ready)

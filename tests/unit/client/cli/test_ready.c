@@ -13,6 +13,8 @@ struct answer {
     struct kth_member_list list;
 };
 
+static const struct health_report healthy = {.is_unready = false};
+
 static void answer_init(struct answer *answer)
 {
     *answer = (struct answer){
@@ -27,7 +29,7 @@ static void answer_init(struct answer *answer)
 static void expect(const struct answer *answer, enum ready ready, const char *words)
 {
     char why[WHY_SIZE] = "untouched";
-    assert_int_equal(ready_evaluate(&answer->list, 2, 70, "", why), ready);
+    assert_int_equal(ready_evaluate(&answer->list, 2, 70, &healthy, why), ready);
     if (strstr(why, words) == NULL) fail_msg("it says '%s' instead of '%s'", why, words);
 }
 
@@ -69,9 +71,21 @@ TEST(a_node_that_reports_a_problem_is_not_ready)
 {
     struct answer answer;
     char why[WHY_SIZE];
+    const struct health_report stalled = {.is_unready = true, .problem = "the disk is stalled"};
     answer_init(&answer);
-    assert_int_equal(ready_evaluate(&answer.list, 2, 70, "the disk is stalled", why), READY_NO);
+    assert_int_equal(ready_evaluate(&answer.list, 2, 70, &stalled, why), READY_NO);
     assert_string_equal(why, "the disk is stalled");
+}
+
+TEST(a_ready_node_that_reports_a_problem_is_degraded)
+{
+    struct answer answer;
+    char why[WHY_SIZE];
+    const struct health_report differs = {.problem = "the data differs"};
+    answer_init(&answer);
+    assert_int_equal(ready_evaluate(&answer.list, 2, 70, &differs, why), READY_DEGRADED);
+    assert_string_equal(why, "the data differs");
+    assert_int_equal(ready_evaluate(&answer.list, 2, 71, &differs, why), READY_BEHIND);
 }
 
 TEST(another_node_is_not_taken_for_it)
@@ -79,9 +93,9 @@ TEST(another_node_is_not_taken_for_it)
     struct answer answer;
     char why[WHY_SIZE];
     answer_init(&answer);
-    assert_int_equal(ready_evaluate(&answer.list, 3, 70, "", why), READY_NO);
+    assert_int_equal(ready_evaluate(&answer.list, 3, 70, &healthy, why), READY_NO);
     assert_string_equal(why, "node 2 responds at its address instead; check the node addresses");
-    assert_int_equal(ready_evaluate(&answer.list, 0, 70, "", why),
+    assert_int_equal(ready_evaluate(&answer.list, 0, 70, &healthy, why),
                      READY_YES); /* any was asked for */
 }
 
