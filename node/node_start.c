@@ -149,6 +149,7 @@ static void on_connection(void *context, uint64_t id, enum net_channel channel, 
     struct node *node = context;
     replica_set_time(node->replica, node_time());
     replica_connection(node->replica, id, channel, up);
+    if (up && channel == NET_CHANNEL_RAFT) vitals_forget_stop(&node->vitals, id);
 }
 
 static void on_gone(void *context, uint64_t id)

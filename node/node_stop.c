@@ -129,6 +129,7 @@ void node_stop(struct node *node)
 {
     node->phase = NODE_STOPPING;
     node->health.stopping = true;
+    vitals_announce_stop(&node->vitals);
     (void)sd_notify(0, "STOPPING=1\nSTATUS=transferring leadership and finishing pending requests");
     if (node->peers != NULL) {
         replica_set_time(node->replica, node_time());

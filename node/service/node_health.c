@@ -5,6 +5,7 @@
 
 #include "node/metrics/metrics.h"
 #include "node/service/local_query.h"
+#include "node/service/node_stats.h"
 #include "node/service/node_time.h"
 #include "node/system/process.h"
 #include "node/version.h"
@@ -63,6 +64,7 @@ static bool write_spare(const struct node_health *health, struct buffer *text)
         return false;
     }
     replica_status(health->service->replica, &status);
+    vitals_exclude_stopping(health->service->vitals, &status);
     struct voter_count voters = readiness_count_voters(&status);
     int size = snprintf(
         line, sizeof(line), "%u of %u voters are available, so %s", voters.available, voters.total,
@@ -73,11 +75,11 @@ static bool write_spare(const struct node_health *health, struct buffer *text)
 
 /* ---- Metrics ---- */
 
-static void collect_replica(struct metrics *m, const struct replica *replica)
+static void collect_replica(struct metrics *m, const struct node_service *service)
 {
     struct replica_status status;
     uint64_t *numbers = m->numbers;
-    replica_status(replica, &status);
+    replica_status(service->replica, &status);
     numbers[METRIC_IS_LEADER] = status.ready;
     numbers[METRIC_HAS_LEADER] = status.leader_id != 0;
     numbers[METRIC_SPACE_SHORT] = status.space_short;
@@ -105,9 +107,6 @@ static void collect_replica(struct metrics *m, const struct replica *replica)
     numbers[METRIC_STATE_DIFFERS] = status.state_differs;
     numbers[METRIC_DIVERGED] = status.diverged_index != 0;
     numbers[METRIC_UNCOMPARED] = status.uncompared_ms;
-    struct voter_count voters = readiness_count_voters(&status);
-    numbers[METRIC_VOTERS_UNAVAILABLE] = voters.total - voters.available;
-    numbers[METRIC_VOTERS_SPARE] = voters.spare;
     m->has_state = status.applied_index > 0;
     for (uint32_t i = 0; i < status.member_count; i++) {
         const struct replica_member_status *member = &status.members[i];
@@ -121,6 +120,10 @@ static void collect_replica(struct metrics *m, const struct replica *replica)
             .clock_ahead_ms = member->clock_ahead_ms,
         };
     }
+    vitals_exclude_stopping(service->vitals, &status); /* This changes `connected`. */
+    struct voter_count voters = readiness_count_voters(&status);
+    numbers[METRIC_VOTERS_UNAVAILABLE] = voters.total - voters.available;
+    numbers[METRIC_VOTERS_SPARE] = voters.spare;
 }
 
 static void collect_server(uint64_t *numbers, const struct server *server)
@@ -282,7 +285,7 @@ static void write_metrics(struct node_health *health, struct buffer *body)
     m->numbers[METRIC_MEMORY] = usage.memory_bytes;
     m->numbers[METRIC_CPU] = usage.cpu_ms;
     m->numbers[METRIC_FDS] = process_fds();
-    if (health->service->replica != NULL) collect_replica(m, health->service->replica);
+    if (health->service->replica != NULL) collect_replica(m, health->service);
     if (m->has_state) {
         write_with_state(health, m, body);
     } else {

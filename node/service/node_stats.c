@@ -6,6 +6,8 @@
 #include "raft_fsm/command/result.h"
 
 #define BROADCAST_MS 5000u
+/* These bytes do not decode as statistics, so earlier releases ignore them. */
+#define STOP_NOTICE "stopping"
 
 uint32_t vitals_p99_us(const struct disk_times *before, const struct disk_times *now)
 {
@@ -38,12 +40,37 @@ static struct vitals_report *slot_of(struct node_vitals *vitals, uint64_t id)
 void vitals_store(struct node_vitals *vitals, uint64_t from, struct slice bytes)
 {
     struct vitals ignored;
-    if (bytes.size > VITALS_BYTES_MAX || !vitals_decode(bytes, &ignored)) return;
+    bool is_notice = slice_equal(bytes, slice_text(STOP_NOTICE));
+    if (!is_notice && (bytes.size > VITALS_BYTES_MAX || !vitals_decode(bytes, &ignored))) return;
     struct vitals_report *report = slot_of(vitals, from);
-    report->id = from;
+    if (report->id != from) *report = (struct vitals_report){.id = from, .at_ms = vitals->now_ms};
+    report->is_stopping = is_notice;
+    if (is_notice) return;
     report->at_ms = vitals->now_ms;
     report->size = (uint16_t)bytes.size;
     memcpy(report->bytes, bytes.data, bytes.size);
+}
+
+void vitals_announce_stop(struct node_vitals *vitals)
+{
+    vitals->is_stopping = true;
+    vitals->next_ms = 0;
+}
+
+void vitals_forget_stop(struct node_vitals *vitals, uint64_t id)
+{
+    struct vitals_report *report = slot_of(vitals, id);
+    if (report->id == id) report->is_stopping = false;
+}
+
+void vitals_exclude_stopping(const struct node_vitals *vitals, struct replica_status *status)
+{
+    for (uint32_t i = 0; i < REPLICA_MEMBERS_MAX; i++) {
+        const struct vitals_report *report = &vitals->reports[i];
+        for (uint32_t k = 0; report->is_stopping && k < status->member_count; k++) {
+            if (status->members[k].id == report->id) status->members[k].connected = false;
+        }
+    }
 }
 
 _Static_assert(VITALS_LAGS_MAX == REPLICA_MEMBERS_MAX - 1, "one lag value per follower");
@@ -95,6 +122,10 @@ void vitals_run(struct node_vitals *vitals, struct replica *replica, struct disk
     vitals->now_ms = mono_ms;
     if (mono_ms < vitals->next_ms) return;
     vitals->next_ms = mono_ms + BROADCAST_MS;
+    if (vitals->is_stopping) {
+        replica_broadcast_vitals(replica, slice_text(STOP_NOTICE));
+        return;
+    }
     const struct vitals now = collect(vitals, replica, disk);
     buffer_init(&bytes, VITALS_BYTES_MAX);
     vitals_encode(&bytes, &now);
@@ -113,7 +144,7 @@ void vitals_respond(const struct node_vitals *vitals, struct buffer *result)
     buffer_put_u16(result, 0);
     for (uint32_t i = 0; i < REPLICA_MEMBERS_MAX; i++) {
         const struct vitals_report *report = &vitals->reports[i];
-        if (report->id == 0) continue;
+        if (report->size == 0) continue;
         vitals_row_encode(result, report->id, vitals->now_ms - report->at_ms,
                           slice_of(report->bytes, report->size));
         count++;

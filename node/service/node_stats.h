@@ -1,6 +1,7 @@
 /* node_stats.h - Node statistics, called "vitals" in the protocol. Each node broadcasts its
  * statistics every 5 seconds, so any node can report the statistics of all nodes, along with their
- * age. Loop thread only. */
+ * age. A node that is shutting down broadcasts a notice instead, so that the other nodes stop
+ * counting it as an available voter. Loop thread only. */
 #ifndef KTH_NODE_SERVICE_NODE_STATS_H
 #define KTH_NODE_SERVICE_NODE_STATS_H
 
@@ -11,12 +12,14 @@
 struct vitals_report {
     uint64_t id; /* 0 if the slot is unused. */
     uint64_t at_ms;
-    uint16_t size;
+    bool is_stopping;
+    uint16_t size; /* 0 if only a shutdown notice has arrived. */
     uint8_t bytes[VITALS_BYTES_MAX];
 };
 
 struct node_vitals {
     uint64_t id;
+    bool is_stopping;
     uint64_t start_ms;     /* Wall-clock time when the process started. */
     uint64_t now_ms;       /* Monotonic, like the times below. */
     uint64_t next_ms;      /* Time of the next broadcast. */
@@ -35,8 +38,18 @@ uint32_t vitals_p99_us(const struct disk_times *before, const struct disk_times 
 void vitals_run(struct node_vitals *vitals, struct replica *replica, struct disk_uv *disk,
                 uint64_t mono_ms);
 
-/* Stores the statistics received from node @from. Ignores invalid data. */
+/* Makes vitals_run() broadcast the shutdown notice, starting with its next call. */
+void vitals_announce_stop(struct node_vitals *vitals);
+
+/* Stores the statistics or the shutdown notice received from node @from. Ignores invalid data. */
 void vitals_store(struct node_vitals *vitals, uint64_t from, struct slice bytes);
+
+/* Drops the shutdown notice of node @id. Call this after connecting to that node, which may have
+ * restarted. */
+void vitals_forget_stop(struct node_vitals *vitals, uint64_t id);
+
+/* Marks the members in @status that are shutting down as not connected. */
+void vitals_exclude_stopping(const struct node_vitals *vitals, struct replica_status *status);
 
 /* Writes the complete result of a QUERY_VITALS to @result. */
 void vitals_respond(const struct node_vitals *vitals, struct buffer *result);

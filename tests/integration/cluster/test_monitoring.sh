@@ -52,10 +52,36 @@ node_stop c "$other" KILL
 within 20 answers "$leader" /readyz 503 majority || fail "one of three does not report the lost majority: $(cat "$scratch/page")"
 within 20 grep -q 'event=health state=no_leader' "$scratch/c/$leader.log" || fail 'the log does not report the lost majority'
 within 20 answers "$leader" /healthz 200 || fail 'a node without a majority must not be killed'
-node_start c "$one"
+node_start c "$one" --grace 600000
 node_start c "$other"
 for node in 1 2 3; do within 20 answers "$node" /readyz 200 || fail "node $node: $(cat "$scratch/page")"; done
 passed 'healthz and readyz tell of the node and of the majority'
+
+# ---- An upload that lasts for minutes delays a node's shutdown ----
+env "$mark=1" /usr/bin/python3 - "${web[one]#*:}" >"$scratch/upload" <<'PYTHON' &
+import socket, sys, time
+with socket.create_connection(("127.0.0.1", int(sys.argv[1]))) as node:
+    node.sendall(b"POST /v1/jobs HTTP/1.1\r\nHost: 127.0.0.1\r\nContent-Type: application/json\r\n"
+                 b"Expect: 100-continue\r\nContent-Length: 1000000\r\n\r\n")
+    print(node.recv(100), flush=True)
+    for _ in range(2000):
+        node.sendall(b" " * 400)
+        time.sleep(0.1)
+PYTHON
+upload=$!
+within 20 contains "$scratch/upload" '100 Continue' || fail "the upload has not begun: $(cat "$scratch/upload")"
+within 20 answers "$other" '/readyz?spare=true' 200 || fail "no voter may stop: $(cat "$scratch/page")"
+pid=pid_c_$one
+kill "${!pid}"
+for node in "$leader" "$other"; do
+  within 20 answers "$node" '/readyz?spare=true' 503 '2 of 3 voters' || fail "node $node counts a stopping voter: $(cat "$scratch/page")"
+  within 20 shows "$node" "kathikon_member_connected{member=\"$one\"}" 1 || fail 'the upload has not delayed the shutdown'
+done
+kill "$upload"
+wait "${!pid}" || fail 'the node has not shut down gracefully'
+node_start c "$one"
+for node in 1 2 3; do within 20 answers "$node" '/readyz?spare=true' 200 || fail "node $node: $(cat "$scratch/page")"; done
+passed 'a voter that is shutting down is not counted as available'
 
 # ---- Metrics follow ----
 for _ in 1 2 3; do "$kathikon" enqueue w --queue mail >/dev/null || fail 'enqueue'; done

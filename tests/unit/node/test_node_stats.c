@@ -73,6 +73,33 @@ TEST(who_was_silent_longest_gives_way_and_nonsense_is_left_out)
     assert_int_equal(row.vitals.applied_index, 2);
 }
 
+static bool counts_node_2(const struct node_vitals *vitals)
+{
+    struct replica_status status = {
+        .member_count = 2, .members = {{.id = 2, .connected = true}, {.id = 3, .connected = true}}};
+    vitals_exclude_stopping(vitals, &status);
+    assert_true(status.members[1].connected);
+    return status.members[0].connected;
+}
+
+TEST(a_shutdown_notice_lasts_until_the_node_reconnects_or_sends_statistics)
+{
+    struct node_vitals vitals = {.now_ms = 1000};
+    struct vitals_row row = {.id = 0};
+    vitals_store(&vitals, 2, slice_text("stopping"));
+    assert_false(counts_node_2(&vitals));
+    assert_int_equal(ask(&vitals, 2, &row), 0);
+    hear(&vitals, 2, 7);
+    assert_true(counts_node_2(&vitals));
+    vitals_store(&vitals, 2, slice_text("stopping"));
+    vitals_forget_stop(&vitals, 3);
+    assert_false(counts_node_2(&vitals));
+    assert_int_equal(ask(&vitals, 2, &row), 1);
+    assert_int_equal(row.vitals.applied_index, 7);
+    vitals_forget_stop(&vitals, 2);
+    assert_true(counts_node_2(&vitals));
+}
+
 TEST(the_slowest_of_a_hundred_writes_is_told)
 {
     struct disk_times before = {.counts = {[0] = 500, [3] = 1}};
