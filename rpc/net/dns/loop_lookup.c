@@ -13,6 +13,7 @@ static void on_closed(uv_handle_t *handle)
      * old address would have to time out, which delays the connection to the replacement. */
     bool is_gone = code == EAI_NONAME || code == EAI_NODATA;
     bool found = code == 0 || (!is_gone && last_known_get(&lookup->name, &addresses));
+    lookup->uses_last_known = found && code != 0;
     lookup->done(lookup, found ? &addresses : NULL, gai_strerror(code));
 }
 

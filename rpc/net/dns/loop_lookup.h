@@ -26,6 +26,7 @@ struct loop_lookup {
     struct lookup *running; /* NULL if the lookup could not start. */
     struct address name;
     loop_lookup_done *done;
+    bool uses_last_known; /* `done` received the last known addresses, which may be outdated. */
 };
 
 /* Starts resolving @address, and returns NULL. @done is later called once from the loop, and

@@ -358,11 +358,16 @@ TEST(a_request_that_waits_for_a_leader_keeps_its_client_address)
     expect_results(client, 1, 3);
 }
 
-static void expect_leader_by_name(void)
+static void lead_by_name(void)
 {
     char address[64];
     (void)snprintf(address, sizeof(address), "leader.test:%u", server_port(rig.nodes[0].server));
     lead_by(1, address);
+}
+
+static void expect_leader_by_name(void)
+{
+    lead_by_name();
     struct client *client = client_greet(1);
     client_heartbeat(client, 1, 0);
     expect_served(leader, client, 1);
@@ -373,7 +378,7 @@ TEST(all_addresses_of_the_leaders_name_are_tried)
     expect_leader_by_name(); /* nobody listens on 127.0.0.2 */
 }
 
-TEST(a_follower_forwards_to_the_last_known_addresses_during_a_dns_outage)
+static void begin_dns_outage(void)
 {
     const struct address name = {.host = "leader.test", .port = server_port(rig.nodes[0].server)};
     struct host_addresses addresses;
@@ -383,7 +388,22 @@ TEST(a_follower_forwards_to_the_last_known_addresses_during_a_dns_outage)
         (void)usleep(10000);
     }
     dns_is_down = true;
+}
+
+TEST(a_follower_forwards_to_the_last_known_addresses_during_a_dns_outage)
+{
+    begin_dns_outage();
     expect_leader_by_name();
+}
+
+TEST(a_login_that_is_rejected_at_a_last_known_address_is_not_final)
+{
+    leader->stranger = "bob";
+    begin_dns_outage();
+    lead_by_name();
+    struct client *client = client_greet_as(1, "bob");
+    client_heartbeat(client, 1, 0);
+    expect_error(client, FRAME_ERROR, 1, KTH_ERR_UNAVAILABLE, "");
 }
 
 /* Its queue is full: connects to it get no answer. */
