@@ -25,6 +25,14 @@ groups:
         annotations:
           summary: "There is no leader, so the cluster cannot process jobs"
           description: "A majority of nodes is down or unreachable. See docs/runbooks/lost-majority.md."
+      - alert: KathikonSeveralLeaders
+        # After an election, the last scrapes of the old and the new leader overlap for up to one scrape interval.
+        expr: sum by (kathikon_cluster) (kathikon_is_leader) > 1
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $value }} nodes lead, so new jobs are split between separate clusters"
+          description: "A node may have started with an empty data directory and without its members setting. See docs/runbooks/replace-node.md. If these are meant to be separate clusters, give each its own kathikon_cluster label."
       - alert: KathikonCannotCommit
         expr: count by (kathikon_cluster) (kathikon_health{state="cannot_commit"}) > 0
         for: 30s

@@ -31,6 +31,8 @@ MINUTES = {
     "healthy": ("", {}),
     "one node is down": ("NodeDown", {'up{job="kathikon"}': (1, 0), "is_leader": (1, None)}),
     "no node leads": ("NoLeader", {"is_leader": 0}),
+    "two nodes lead": ("SeveralLeaders", {"is_leader": 1}),
+    "the scrapes of two leaders overlap once": ("", {"is_leader": (1, "0x7 1")}),
     "all nodes are down": ("NoLeader NodeDown", {**GONE, 'up{job="kathikon"}': 0}),
     "the targets have disappeared": ("NoLeader", {**GONE, **REMOVED}),
     "the leader cannot commit": ("CannotCommit", {'health{state="cannot_commit"}': (1, None)}),
