@@ -108,7 +108,9 @@ static enum kth_status op_open(struct disk *disk, const char *name, int flags,
     if ((flags & DISK_OPEN_CREATE) == 0) loop_count(mem);
     if (mem->off) return error_set(err, KTH_ERR_IO, "'%s': the power is off", name);
     if (inode == NULL) return error_set(err, KTH_ERR_NOT_FOUND, "'%s' is not there", name);
-    bool has_payloads = strncmp(name, PAYLOAD_FILE_PREFIX, strlen(PAYLOAD_FILE_PREFIX)) == 0;
+    /* Only the numbered files hold payloads. */
+    bool has_payloads =
+        strncmp(name, PAYLOAD_FILE_PREFIX "0", strlen(PAYLOAD_FILE_PREFIX) + 1) == 0;
     if (has_payloads && mem->lacks_descriptors) {
         return error_set(err, KTH_ERR_NOMEM, "'%s': too many open files", name);
     }

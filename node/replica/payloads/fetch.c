@@ -256,6 +256,13 @@ static void encode(struct payload_fetch *fetch, const struct proposal *proposal)
     drop_payloads(fetch);
 }
 
+/* Returns true if the state is about to be replaced, and lacks payloads because of an early sweep. */
+static bool is_swept(const struct replica *r)
+{
+    return early_sweep_affects(r, r->applied_index) && replica_leader_id(r) != 0 &&
+           !r->fence.is_set;
+}
+
 /* Responds if possible, and otherwise starts what the response needs. A query sees a later committed
  * state than in its first attempt, which is still linearizable. */
 static void attempt(struct payload_fetch *fetch)
@@ -279,6 +286,8 @@ static void attempt(struct payload_fetch *fetch)
         finish(fetch, KTH_OK, buffer_slice(&r->results));
     } else if (++fetch->attempts > ATTEMPTS_MAX) {
         fail(fetch, KTH_ERR_OVERLOADED);
+    } else if (fetches->damaged.count > 0 && is_swept(r)) {
+        fail(fetch, KTH_ERR_UNAVAILABLE);
     } else if (fetches->damaged.count > 0) {
         repair_damaged(fetch);
     } else if (fetches->lost_count > 0) {

@@ -6,7 +6,6 @@
 #define SWEEP_PAUSE_MS      50u
 #define SCRUB_BYTES_PER_MS  8192u
 #define SCRUB_AFTER_LOSS_MS 600000u /* Time to the next pass if a payload was not repaired. */
-#define GAP_BYTES_SHORT     4096u   /* The smallest gap to free while disk space is low. */
 
 /* ---- On a pool thread ---- */
 
@@ -45,7 +44,7 @@ static bool needs_space(const struct replica *r)
 
 bool replica_snapshot_is_evicted(const struct replica *r, uint64_t index)
 {
-    return needs_space(r) && index < r->snapshot.index;
+    return (needs_space(r) && index < r->snapshot.index) || early_sweep_affects(r, index);
 }
 
 void maintenance_sweep_again(struct replica *r)
@@ -137,7 +136,7 @@ static bool is_connecting(struct replica *r)
 static bool scrub_prepare(struct replica *r, struct pass_slice *slice)
 {
     struct maintenance *m = &r->payloads.maintenance;
-    if (m->scrub.is_repairing) return false;
+    if (m->scrub.is_repairing || early_sweep_affects(r, r->snapshot.index)) return false;
     slice->is_recheck = recheck_prepare(r, slice);
     if (slice->is_recheck) return true;
     if (recheck_is_pending(r) || r->now.mono_ms < m->scrub.slice_ms) return false;
@@ -207,6 +206,8 @@ static void slice_done(struct disk_work *work)
     struct maintenance *m = &r->payloads.maintenance;
     m->busy = false;
     if (r->failed || r->phase != PHASE_RUNNING) return;
+    /* An early sweep may have begun during the slice. The next slice then repeats the work. */
+    if (m->slice.run == scrub_slice && early_sweep_affects(r, m->slice.index)) return;
     if (m->slice.status != KTH_OK) {
         slice_failed(r, &m->slice);
     } else if (m->slice.is_recheck) {

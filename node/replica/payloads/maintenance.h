@@ -13,6 +13,8 @@
 #include "node/storage/payloads/manifest.h"
 #include "node/storage/payloads/payload_files.h"
 
+#define GAP_BYTES_SHORT 4096u /* The smallest gap to free while disk space is low. */
+
 /* One slice of a pass. A pool thread owns this struct while the slice runs. */
 struct pass_slice {
     enum kth_status (*run)(struct pass_slice *slice, struct manifest *manifest);

@@ -84,6 +84,10 @@ static uint64_t staggered(const struct replica *r, uint64_t limit)
  * rejected and the log may not grow at all, so a snapshot is due once it frees more than it takes. */
 bool payloads_snapshot_is_due(const struct replica *r, uint64_t log_bytes)
 {
+    /* The node has caught up from the log after an early sweep, so its snapshot has gaps. */
+    if (early_sweep_affects(r, r->snapshot.index) && !early_sweep_affects(r, r->applied_index)) {
+        return true;
+    }
     const struct snapshot_payloads *then = &r->snapshot.payloads;
     struct fsm_payloads now = fsm_payloads(r->fsm);
     uint64_t added = now.end - then->end;

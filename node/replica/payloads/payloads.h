@@ -5,6 +5,7 @@
 #define KTH_NODE_REPLICA_PAYLOADS_PAYLOADS_H
 
 #include "node/replica/payloads/disk_reserve.h"
+#include "node/replica/payloads/early_sweep.h"
 #include "node/replica/payloads/fetch.h"
 #include "node/replica/payloads/lost_jobs.h"
 #include "node/replica/payloads/maintenance.h"
@@ -23,6 +24,7 @@ struct payloads {
     struct repair repair;
     struct repair_server server;
     struct maintenance maintenance;
+    struct early_sweep early_sweep;
     struct recheck recheck;
     struct payload_limit limit;
     struct disk_reserve reserve;

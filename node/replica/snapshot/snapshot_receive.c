@@ -10,7 +10,9 @@
  * (guard j), empties the log, swaps the state machines, and reports completion to libraft.
  *
  * A crash before the rename leaves the old state. After the rename, recovery finds that the log
- * does not reach the snapshot, and empties the log. */
+ * does not reach the snapshot, and empties the log.
+ *
+ * After a transfer has found the disk full, the next one only frees space (early_sweep.h). */
 #include <stdlib.h>
 
 #include "node/replica/replica_internal.h"
@@ -33,9 +35,9 @@ static void store_done(struct disk_work *work);
 static bool has_work(const struct snapshot_incoming *incoming)
 {
     const struct snapshot_store *store = &incoming->store;
-    if (incoming->transfer == 0) return store->receiver != NULL; /* Delete the abandoned file. */
+    if (incoming->transfer == 0) return snapshot_store_is_open(store); /* Clean up. */
     if (store->is_stored) return false;
-    bool is_open = store->receiver != NULL && store->file_transfer == incoming->transfer;
+    bool is_open = snapshot_store_is_open(store) && store->file_transfer == incoming->transfer;
     return !is_open || incoming->waiting.count > 0 || incoming->offset == incoming->total_bytes;
 }
 
@@ -55,7 +57,7 @@ static void store_next(struct replica *r)
     struct snapshot_incoming *incoming = &r->incoming;
     struct snapshot_store *store = &incoming->store;
     if (store->busy || r->failed || r->phase != PHASE_RUNNING || !has_work(incoming)) return;
-    bool is_open = store->receiver != NULL && store->file_transfer == incoming->transfer;
+    bool is_open = snapshot_store_is_open(store) && store->file_transfer == incoming->transfer;
     store->busy = true;
     store->disk = r->options.disk;
     store->fsm_options = &r->options.fsm;
@@ -67,6 +69,8 @@ static void store_next(struct replica *r)
     store->payloads_durable = payloads_durable(r);
     store->verify = is_open && incoming->offset == incoming->total_bytes;
     store->has_damage = !address_range_is_empty(incoming->progress.damaged);
+    store->only_sweeps = incoming->only_sweeps;
+    store->early_sweep = r->payloads.early_sweep;
     store->restores_later = snapshot_load_is_needed(r);
     if (is_open) {
         store->chunks = incoming->waiting;
@@ -123,6 +127,7 @@ static void receive_failed(struct replica *r, enum kth_status status, const stru
 {
     replica_log_event(r, 1, "event=snapshot_receive_failed error=\"%s\"", err->text);
     if (status == KTH_ERR_IO) replica_fail(r, err);
+    if (status == KTH_ERR_NOSPACE) r->incoming.unfit_index = r->incoming.last_index;
     reject(r, status);
 }
 
@@ -160,9 +165,12 @@ void snapshot_receive_begin(struct replica *r, const struct peer *from,
     incoming->offset = incoming->offset_received = 0;
     if (begin->term < raft_current_term(&r->raft) || begin->last_index <= r->applied_index) {
         reject(r, KTH_ERR_STATE);
-    } else {
-        store_next(r);
+        return;
     }
+    bool has_payloads = begin->payload_bytes > 0 || r->payloads.tail.end > 0;
+    incoming->only_sweeps = has_payloads && incoming->unfit_index > r->applied_index;
+    if (incoming->only_sweeps) early_sweep_begin(r, begin->last_index);
+    store_next(r);
 }
 
 void snapshot_receive_chunk(struct replica *r, const struct peer *from,
@@ -279,6 +287,9 @@ static void store_done(struct disk_work *work)
         drop_stored(r);
     } else if (store->status != KTH_OK) {
         receive_failed(r, store->status, &store->err);
+    } else if (store->sweep != NULL && stream_sweep_is_done(store->sweep)) {
+        incoming->unfit_index = 0;
+        reject(r, KTH_ERR_STATE); /* The leader starts the next transfer without a backoff. */
     } else if (store->verify) {
         snapshot_receive_continue(r);
     } else if (store->transfer != 0) {

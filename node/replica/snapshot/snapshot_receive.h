@@ -3,7 +3,9 @@
 #ifndef KTH_NODE_REPLICA_SNAPSHOT_SNAPSHOT_RECEIVE_H
 #define KTH_NODE_REPLICA_SNAPSHOT_SNAPSHOT_RECEIVE_H
 
+#include "node/replica/payloads/early_sweep.h"
 #include "node/replica/snapshot/snapshot_send.h"
+#include "node/storage/payloads/stream_sweep.h"
 
 struct fsm;
 struct fsm_options;
@@ -39,7 +41,11 @@ struct snapshot_store {
     /* The complete file and its payloads. Both are NULL while no payloads are being received. */
     struct snapshot_reader *reader;
     struct bundle *bundle;
-    uint64_t last_index; /* Index and term that the leader announced. */
+    bool only_sweeps;           /* The transfer serves an early sweep, and stores no file. */
+    struct stream_sweep *sweep; /* Takes the place of `receiver` in such a transfer. */
+    struct early_sweep early_sweep;
+    uint64_t saved_index; /* The index of the early sweep that was saved last. */
+    uint64_t last_index;  /* Index and term that the leader announced. */
     uint64_t last_term;
     enum kth_status status;
     struct error err;
@@ -60,6 +66,9 @@ struct snapshot_incoming {
     uint64_t offset;           /* Bytes written or skipped. */
     uint64_t offset_received;  /* Bytes received, including those not yet written. */
     struct chunk_list waiting; /* Chunks that are waiting for the pool thread. */
+    /* The snapshot that did not fit on the disk, or 0 if an early sweep has finished since then. */
+    uint64_t unfit_index;
+    bool only_sweeps;
     struct snapshot_store store;
     /* How far the latest transfer came. It stored the payloads of the snapshot at `index` below
      * `address`, and a later snapshot refers to no others below that address. */
@@ -85,6 +94,8 @@ void snapshot_receive_release(struct replica *r); /* Frees all resources at shut
 /* snapshot_store.c */
 /* Does the work described by r->incoming.storing. Runs on a pool thread. */
 void snapshot_store_run(struct disk_work *work);
+/* Returns true if a file or an early sweep is open. It belongs to store->file_transfer. */
+bool snapshot_store_is_open(const struct snapshot_store *store);
 void snapshot_store_abort(struct snapshot_store *store); /* Closes and deletes the file. */
 void chunk_list_free(struct chunk_list *list);
 

@@ -45,7 +45,7 @@ static void on_rejected(struct replica *r, struct peer *peer, enum kth_status st
     uint32_t doubled = peer->snapshot_rejections < BACKOFF_DOUBLINGS_MAX ? peer->snapshot_rejections
                                                                          : BACKOFF_DOUBLINGS_MAX;
     snapshot_send_stop(r, peer);
-    if (status == KTH_ERR_STATE) return; /* The follower no longer needs a snapshot. */
+    if (status == KTH_ERR_STATE) return; /* The follower needs no more of this transfer. */
     peer->snapshot_rejections++;
     peer->snapshot_retry_ms = r->now.mono_ms + (BACKOFF_MS << doubled);
     bool damaged = status == KTH_ERR_CORRUPT || status == KTH_ERR_FORMAT;
@@ -79,6 +79,7 @@ void snapshot_send_start(struct replica *r, struct peer *peer)
     struct snapshot_outgoing *outgoing = &peer->outgoing;
     if (outgoing->transfer != 0 || r->snapshot.index == 0) return;
     if (r->now.mono_ms < peer->snapshot_retry_ms) return;
+    if (early_sweep_affects(r, r->snapshot.index)) return; /* A new snapshot is already due. */
     if (!r->options.net->ops->connected(r->options.net, peer->id, NET_CHANNEL_BULK)) return;
     uint64_t term = raft_current_term(&r->raft);
     *outgoing = (struct snapshot_outgoing){

@@ -17,10 +17,20 @@ void chunk_list_free(struct chunk_list *list)
     list->count = 0;
 }
 
-static enum kth_status file_open(struct snapshot_store *store)
+static enum kth_status transfer_open(struct snapshot_store *store, struct payload_dir dir)
 {
     store->file_transfer = store->transfer;
-    return snapshot_receiver_open(store->disk, &store->receiver, &store->err);
+    if (!store->only_sweeps) {
+        return snapshot_receiver_open(store->disk, &store->receiver, &store->err);
+    }
+    store->sweep = stream_sweep_new(dir, store->last_index, GAP_BYTES_SHORT);
+    if (store->sweep != NULL) return KTH_OK;
+    return error_set(&store->err, KTH_ERR_NOMEM, "out of memory while freeing payloads");
+}
+
+bool snapshot_store_is_open(const struct snapshot_store *store)
+{
+    return store->receiver != NULL || store->sweep != NULL;
 }
 
 static void payloads_close(struct snapshot_store *store)
@@ -35,7 +45,9 @@ void snapshot_store_abort(struct snapshot_store *store)
 {
     payloads_close(store);
     snapshot_receiver_abort(store->receiver);
+    stream_sweep_free(store->sweep);
     store->receiver = NULL;
+    store->sweep = NULL;
 }
 
 /* Returns true if the snapshot has a valid configuration, without which the node could not
@@ -95,6 +107,32 @@ static enum kth_status chunks_write(struct snapshot_store *store, struct payload
     return status;
 }
 
+/* Saves the early sweep unless that is done. A full disk is no error, because the sweep must then
+ * free some space first. */
+static enum kth_status sweep_save(struct snapshot_store *store)
+{
+    if (store->saved_index == store->early_sweep.index) return KTH_OK;
+    enum kth_status status = early_sweep_save(store->disk, store->early_sweep, &store->err);
+    if (status == KTH_OK) store->saved_index = store->early_sweep.index;
+    return status == KTH_ERR_NOSPACE ? KTH_OK : status;
+}
+
+static enum kth_status chunks_sweep(struct snapshot_store *store)
+{
+    const struct chunk_list *list = &store->chunks;
+    enum kth_status status = sweep_save(store);
+    for (uint32_t i = 0; i < list->count && status == KTH_OK; i++) {
+        struct slice bytes = slice_of(list->at[i].bytes, list->at[i].size);
+        status = stream_sweep_put(store->sweep, bytes, &store->err);
+        if (status == KTH_OK) status = sweep_save(store);
+    }
+    if (status != KTH_OK || store->end < store->file_bytes || stream_sweep_is_done(store->sweep)) {
+        return status;
+    }
+    return error_set(&store->err, KTH_ERR_CORRUPT,
+                     "the received snapshot ends within its manifest");
+}
+
 static enum kth_status state_restore(struct snapshot_store *store, struct fsm **fsm_out)
 {
     enum kth_status status =
@@ -136,12 +174,15 @@ void snapshot_store_run(struct disk_work *work)
     struct replica *r = work->context;
     struct snapshot_store *store = &r->incoming.store;
     store->status = KTH_OK;
-    if (store->receiver != NULL && store->file_transfer != store->transfer) {
+    if (snapshot_store_is_open(store) && store->file_transfer != store->transfer) {
         snapshot_store_abort(store);
     }
     if (store->transfer == 0) return;
-    if (store->receiver == NULL) {
-        store->status = file_open(store);
+    if (!snapshot_store_is_open(store)) {
+        store->status = transfer_open(store, replica_payload_dir(r));
+    } else if (store->sweep != NULL) {
+        store->status = chunks_sweep(store);
+        chunk_list_free(&store->chunks);
     } else if (store->verify) {
         store->status = verify_and_commit(store);
     } else {

@@ -268,6 +268,7 @@ enum kth_status recovery_open(struct replica *r, struct error *err)
     enum kth_status status = term_vote_open(&r->term_vote, r->options.disk, err);
     if (status == KTH_OK) status = snapshot_load(r, err);
     if (status == KTH_OK) status = recheck_recover(r, err);
+    if (status == KTH_OK) status = early_sweep_recover(r, err);
     if (status != KTH_OK) return status;
     payloads_attach(r);
     struct wal_options options = {

@@ -28,9 +28,11 @@ static enum kth_status check_payload_files(const struct replica *r, struct error
     struct damaged_jobs damaged = {.count = 0};
     enum kth_status status = offline_payloads_check(r->fsm, r->snapshot.payloads.end,
                                                     replica_payload_dir(r), &damaged, err);
-    return status != KTH_OK
-               ? status
-               : reject_damage(&damaged, "start the node to repair them from the other nodes", err);
+    const char *advice = "start the node to repair them from the other nodes";
+    if (early_sweep_affects(r, wal_last_index(r->wal))) {
+        advice = "the node freed them while catching up. Start it, so that it can finish";
+    }
+    return status != KTH_OK ? status : reject_damage(&damaged, advice, err);
 }
 
 static enum kth_status check_backup_payloads(struct snapshot_reader *reader, const struct fsm *fsm,
@@ -94,7 +96,10 @@ enum kth_status verify_directory(const struct replica_options *options, struct d
     own.disk = disk_view_disk(view);
     struct verified verified = {.cluster_id = identity.cluster_id, .node_id = identity.node_id};
     status = replica_new(&own, &r, err);
-    if (status == KTH_OK) status = recovery_open(r, err);
+    if (status == KTH_OK) {
+        r->bootstrap.cluster_id = identity.cluster_id;
+        status = recovery_open(r, err);
+    }
     if (status == KTH_OK && wal_last_index(r->wal) == 0 && r->snapshot.index == 0 &&
         !identity.founding) {
         status = error_set(err, KTH_ERR_CORRUPT, "the log is missing");

@@ -171,6 +171,7 @@ static enum kth_status files_remove(struct disk *disk, uint64_t begin, uint64_t 
             char name[DISK_NAME_MAX];
             payload_file_name(listing.numbers[i], name);
             status = disk->ops->remove(disk, name, err);
+            if (status == KTH_ERR_NOT_FOUND) status = KTH_OK; /* Two sweeps can run at once. */
         }
     } while (status == KTH_OK && listing.count == REMOVE_MAX);
     return status;

@@ -2,7 +2,8 @@
  * files, unless a fault damaged it. The payloads of its newest snapshot are also synced, so that the
  * files alone can serve that snapshot after a power failure.
  *
- * The check runs right after each start and each new snapshot, before the scrub can hide a loss. */
+ * The check runs right after each start and each new snapshot, before the scrub can hide a loss.
+ * It skips the states and snapshots that are older than the node's last early sweep. */
 #include "node/replica/replica_internal.h"
 #include "tests/sim/payload_disk.h"
 #include "tests/sim/sim.h"
@@ -15,6 +16,8 @@ struct seen {
 
 static void check(struct sim *sim, struct seen *seen, uint64_t id)
 {
+    uint64_t applied_index = cluster_replica(sim->cluster, id)->applied_index;
+    if (applied_index < sim->payload_faults.swept_index[id]) return;
     payload_disk_state_refs(sim, id, &seen->refs);
     const struct payload_ref *missing = payload_disk_first_missing(sim, id, &seen->refs, true);
     if (missing == NULL) return;
@@ -42,6 +45,7 @@ static void node(struct sim *sim, void *self, uint64_t id, const struct replica 
     seen->life[id] = life;
     seen->snapshot[id] = r->snapshot.index;
     check(sim, seen, id);
+    if (r->snapshot.index < sim->payload_faults.swept_index[id]) return;
     if (r->snapshot.payloads.end > 0) check_synced(sim, seen, id);
 }
 

@@ -21,6 +21,7 @@ struct seen {
 
 static void check(struct sim *sim, const struct node_seen *seen, uint64_t id, uint64_t index)
 {
+    if (index < sim->payload_faults.swept_index[id]) return; /* An early sweep may leave gaps. */
     for (uint32_t i = 0; i < MANIFESTS; i++) {
         const struct ref_list *refs = &seen->manifests[i].refs;
         for (size_t k = 0; seen->manifests[i].index == index && k < refs->count; k++) {

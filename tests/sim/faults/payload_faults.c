@@ -170,6 +170,8 @@ void payload_faults_on_turn(struct sim *sim, uint64_t id)
     const struct replica *r = cluster_replica(sim->cluster, id);
     bool has_damage = !address_range_is_empty(r->incoming.progress.damaged);
     if (has_damage && sim->plan.allowed[SIM_EIO]) sim->payload_faults.read_failed = true;
+    uint64_t *swept_index = &sim->payload_faults.swept_index[id];
+    if (r->payloads.early_sweep.index > *swept_index) *swept_index = r->payloads.early_sweep.index;
 }
 
 static bool is_settled(struct sim *sim, uint64_t id, struct ref_list *refs)

@@ -6,6 +6,7 @@
 #define KTH_TESTS_SIM_FAULTS_PAYLOAD_FAULTS_H
 
 #include "node/replica/payloads/ref_list.h"
+#include "tests/support/cluster_mem.h"
 #include "tests/support/prng.h"
 
 struct sim;
@@ -16,6 +17,8 @@ struct payload_faults {
     struct ref_list lost;    /* The payloads that are damaged on every node at present. */
     /* An injected read error may have kept a leader from sending an unknown payload. */
     bool read_failed;
+    /* The newest snapshot by which each node has swept early. A crash can make the node forget it. */
+    uint64_t swept_index[CLUSTER_NODES_MAX + 1];
     struct {
         uint64_t node; /* 0 if no backup is running. */
         uint64_t life; /* A restart of the node ends the backup. */

@@ -3,6 +3,8 @@
 
 #include "node/storage/payloads/manifest.h"
 #include "node/storage/payloads/payload_bundle.h"
+#include "node/storage/payloads/stream_sweep.h"
+#include "node/storage/snapshot_format.h"
 #include "tests/unit/node/storage/wal_rig.h"
 
 #define FILE_BYTES    65536u
@@ -107,6 +109,43 @@ TEST(a_discard_removes_whole_files_and_spares_the_neighbors)
     assert_false(disk_mem_exists(*state, "payloads-0000000000000002"));
     for (uint32_t i = 0; i < PAYLOADS; i++) {
         assert_int_equal(is_intact(*state, i), (i < 100 || i >= 400) && i != 500 && i != 501);
+    }
+}
+
+/* Passes the snapshot file to a sweep in small pieces, until the sweep is done or fails. */
+static enum kth_status sweep_stream(struct disk_mem *mem, uint64_t index)
+{
+    struct stream_sweep *sweep = stream_sweep_new(dir_of(mem), index, PAYLOAD_BYTES);
+    struct slice file = disk_mem_bytes(mem, SNAPSHOT);
+    enum kth_status status = KTH_OK;
+    for (size_t at = 0; status == KTH_OK && !stream_sweep_is_done(sweep); at += 7) {
+        assert_true(at + 7 <= file.size);
+        status = stream_sweep_put(sweep, slice_of(file.data + at, 7), &err);
+    }
+    stream_sweep_free(sweep);
+    return status;
+}
+
+TEST(a_stream_sweep_frees_exactly_the_payloads_that_the_manifest_omits)
+{
+    write_payloads(*state);
+    snapshot_reader_close(snapshot_make(*state));
+    assert_int_equal(sweep_stream(*state, 7), KTH_OK);
+    for (uint32_t i = 0; i < PAYLOADS; i++) {
+        assert_int_equal(is_intact(*state, i), i % 2 == 0);
+    }
+}
+
+TEST(a_stream_sweep_frees_nothing_by_another_snapshot_or_a_damaged_chunk)
+{
+    write_payloads(*state);
+    snapshot_reader_close(snapshot_make(*state));
+    assert_int_equal(sweep_stream(*state, 8), KTH_ERR_CORRUPT);
+    assert_true(is_intact(*state, 1));
+    disk_mem_flip(*state, SNAPSHOT, snapshot_manifest_offset(1) + SNAPSHOT_CHUNK_BYTES, 0);
+    assert_int_equal(sweep_stream(*state, 7), KTH_ERR_CORRUPT);
+    for (uint32_t i = 2 * SNAPSHOT_CHUNK_REFS; i < PAYLOADS; i++) {
+        assert_true(is_intact(*state, i));
     }
 }
 
