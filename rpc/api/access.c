@@ -6,7 +6,7 @@ const char *access_check(const struct http_access *access, enum route_body body,
     if (body == ROUTE_PROBE) return NULL;
     if (access->clients_only && access->encrypted && !is_client) {
         return "tls_clients = yes, so you must present a client certificate signed by the "
-               "cluster's CA";
+               "cluster's CA, and that certificate must not have expired";
     }
     if (body <= ROUTE_METRICS) return NULL;
     if (access->clients_only && !access->encrypted) {

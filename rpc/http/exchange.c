@@ -243,9 +243,21 @@ static struct gnutls_session_int *tls_session_of(const struct exchange *exchange
         ->tls_session;
 }
 
+bool exchange_check_certificate(struct exchange *exchange)
+{
+    if (!exchange_is_encrypted(exchange)) return true;
+    bool was_trusted = exchange_client_is_trusted(exchange);
+    exchange->connection->certificate = tls_verify_client(tls_session_of(exchange));
+    if (!was_trusted || exchange_client_is_trusted(exchange)) return true;
+    exchange_reject(exchange, 503,
+                    "the client certificate of this connection has expired; retry on a new "
+                    "connection with the renewed certificate");
+    return false;
+}
+
 bool exchange_client_is_trusted(const struct exchange *exchange)
 {
-    return exchange_is_encrypted(exchange) && tls_client_is_verified(tls_session_of(exchange));
+    return exchange->connection->certificate == TLS_CERTIFICATE_VALID;
 }
 
 bool exchange_client_user(const struct exchange *exchange, char name_out[TLS_USER_SIZE])

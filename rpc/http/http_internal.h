@@ -57,6 +57,8 @@ struct http_connection {
     bool in_handshake;               /* Suspended until more TLS handshake data arrives. */
     struct buffer target;            /* Raw request target, zero-terminated. */
     const char *target_address;      /* The target's address in libmicrohttpd's buffer. */
+    /* The client's certificate, as verified for the latest request. */
+    enum tls_certificate certificate;
     bool has_begun; /* A request head is arriving, or the first one is still expected. */
     /* The server is closing the connection before the client has sent the whole request. */
     bool has_unread;
@@ -149,6 +151,10 @@ void exchange_suspend(struct exchange *exchange);
 /* Starts watching a suspended exchange's socket for a hangup. Only the periodic sweep calls this,
  * because most exchanges get their response before the next sweep. */
 void exchange_watch(struct exchange *exchange);
+
+/* Verifies the client's certificate. If it has expired since the connection's previous request,
+ * rejects the exchange with a status that clients retry, and returns false. */
+bool exchange_check_certificate(struct exchange *exchange);
 
 /* Returns true if the exchange may use the capacity reserved for urgent requests. */
 bool exchange_is_urgent(const struct exchange *exchange);

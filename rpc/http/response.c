@@ -94,6 +94,14 @@ static struct MHD_Response *response_new(struct exchange *exchange)
                                            exchange->response.bytes.data, MHD_RESPMEM_PERSISTENT);
 }
 
+/* Returns true if the request may have failed because of the client's certificate. A client can
+ * present a renewed certificate only on a new connection. */
+static bool needs_new_certificate(const struct exchange *exchange)
+{
+    return exchange->connection->certificate == TLS_CERTIFICATE_INVALID &&
+           exchange->response.status >= 400;
+}
+
 /* Adds the Connection or Keep-Alive header. The advertised timeout is 90% of the real one, so that
  * a client does not send a request just as the server closes the connection. */
 static bool add_keep_alive(const struct exchange *exchange, struct MHD_Response *response)
@@ -101,7 +109,7 @@ static bool add_keep_alive(const struct exchange *exchange, struct MHD_Response 
     const struct http *http = exchange->connection->http;
     const char *requested = exchange_header(exchange, MHD_HTTP_HEADER_CONNECTION);
     char value[32];
-    if (exchange->is_last || http->draining) {
+    if (exchange->is_last || http->draining || needs_new_certificate(exchange)) {
         return MHD_add_response_header(response, MHD_HTTP_HEADER_CONNECTION, "close") == MHD_YES;
     }
     uint32_t seconds = http->options.limits.idle_ms / 1000 * 9 / 10;

@@ -247,10 +247,11 @@ static int check_client(gnutls_session_t gnutls, bool *shown_out)
     return code == 0 && status != 0 ? GNUTLS_E_CERTIFICATE_ERROR : code;
 }
 
-bool tls_client_is_verified(struct gnutls_session_int *gnutls)
+enum tls_certificate tls_verify_client(struct gnutls_session_int *gnutls)
 {
     bool shown = false;
-    return check_client(gnutls, &shown) == 0 && shown;
+    if (check_client(gnutls, &shown) != 0) return TLS_CERTIFICATE_INVALID;
+    return shown ? TLS_CERTIFICATE_VALID : TLS_CERTIFICATE_NONE;
 }
 
 static bool is_fatal(int code)

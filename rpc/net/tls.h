@@ -157,8 +157,14 @@ struct tls_source {
 /* Makes @gnutls read from @source, which must stay at the same address while the session exists. */
 void tls_read_from(struct gnutls_session_int *gnutls, struct tls_source *source);
 
-/* Returns true if the peer of @gnutls presented a valid client certificate from the CA. */
-bool tls_client_is_verified(struct gnutls_session_int *gnutls);
+enum tls_certificate {
+    TLS_CERTIFICATE_NONE,
+    TLS_CERTIFICATE_VALID,   /* A client certificate from the CA. */
+    TLS_CERTIFICATE_INVALID, /* Any other certificate, including an expired one. */
+};
+
+/* Verifies the certificate that the peer of @gnutls presented, at the current time. */
+enum tls_certificate tls_verify_client(struct gnutls_session_int *gnutls);
 
 /* Works like tls_peer_user(), for a GnuTLS session. */
 bool tls_client_user(struct gnutls_session_int *gnutls, char name_out[TLS_USER_SIZE]);

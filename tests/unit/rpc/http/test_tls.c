@@ -1,5 +1,7 @@
 /* test_tls.c - Tests that the HTTP server behaves the same with TLS. */
+#include <gnutls/gnutls.h>
 #include <stdlib.h>
+#include <time.h>
 
 #include "tests/support/test.h"
 #include "tests/unit/rpc/http/certificates.h"
@@ -27,6 +29,7 @@ static int free_papers(void **state)
 static int start(void **state)
 {
     (void)state;
+    gnutls_global_set_time_function(time);
     owner_start(NULL, papers.node);
     return 0;
 }
@@ -82,6 +85,34 @@ TEST(a_client_is_known_by_its_certificate)
     guest = guest_open_tls(papers.anybody);
     guest_say(guest, "GET /who" HEAD "\r\n");
     expect(guest_hear(guest), 200, "encrypted");
+}
+
+static time_t in_ten_years(time_t *now_out)
+{
+    time_t now = time(NULL) + (time_t)10 * 365 * 86400;
+    if (now_out != NULL) *now_out = now;
+    return now;
+}
+
+TEST(a_connection_whose_certificate_has_expired_is_closed_after_an_error)
+{
+    struct guest *used = guest_open_tls(papers.client);
+    struct guest *unused = guest_open_tls(papers.client);
+    guest_say(used, "GET /who" HEAD "\r\n");
+    expect(guest_hear(used), 200, "known");
+    gnutls_global_set_time_function(in_ten_years);
+
+    guest_say(used, "POST /take" HEAD "Content-Length: 5\r\n\r\nhello");
+    assert_int_equal(guest_hear(used)->status, 503);
+    assert_int_equal(owner.requests, 1);
+    guest_hear_end(used);
+
+    /* A client that does not need its certificate keeps its connection. */
+    guest_say(unused, "GET /who" HEAD "\r\n");
+    expect(guest_hear(unused), 200, "encrypted");
+    guest_say(unused, "POST /take?max=1" HEAD "Content-Length: 5\r\n\r\nhello");
+    assert_int_equal(guest_hear(unused)->status, 413);
+    guest_hear_end(unused);
 }
 
 /* libmicrohttpd would ask it again and again. */
