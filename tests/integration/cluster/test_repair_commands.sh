@@ -65,6 +65,23 @@ expect_text "$scratch/out" 'up to entry'
 grep -qF 'kathikond --' "$scratch/out" && fail "the chart prints the manual steps: $(cat "$scratch/out")"
 passed "the chart's report omits the manual steps"
 
+# This rclone downloads a file that is not a backup.
+cat >"$scratch/chart/rclone" <<'SCRIPT'
+#!/bin/sh
+echo garbage >"$3"
+SCRIPT
+chmod +x "$scratch/chart/rclone"
+echo 'restore garbage.kth' >"$scratch/chart/action"
+init_container() {
+  PATH=$scratch/chart:$PATH BACKUP_REMOTE=store: POD=kathikon-1 KATHIKON_DATA=$scratch/c/2 sh "$scratch/chart/recover.sh" >"$scratch/out" 2>&1
+}
+init_container && fail 'the chart restored a corrupt backup'
+expect_text "$scratch/out" 'cannot restore'
+rm "$scratch"/chart/{id,pods,action}
+init_container || fail "the pod does not start after the request is cancelled: $(cat "$scratch/out")"
+[ ! -e "$scratch/c/restoring" ] || fail 'the files of a failed restore stay on the volume'
+passed "the chart deletes the files of a cancelled restore"
+
 # shellcheck disable=SC2086
 "$kathikond" $command >"$scratch/out" 2>&1 || fail "the command that it names: $(cat "$scratch/out")"
 # The node has moved to another peer address, and has the settings of an added node.

@@ -32,7 +32,6 @@ restore() { # FILE
   *: | */) backup=$BACKUP_REMOTE$1 ;;
   *) backup=$BACKUP_REMOTE/$1 ;;
   esac
-  rm -rf "$volume/restoring"
   mkdir "$volume/restoring"
   rclone copyto "$backup" "$volume/restoring/backup.kth" || die "cannot download $backup"
   [ -f "$volume/restoring/backup.kth" ] || die "the backup $backup does not exist; request another file"
@@ -47,6 +46,8 @@ restore() { # FILE
   rm -r "$volume/restoring"
 }
 
+# The files of a failed restore can fill the volume, so they must go even if the operator has cancelled the request.
+rm -rf "$volume/restoring"
 [ -e "$request/pods" ] || exit 0
 tr ' ' '\n' <"$request/pods" | grep -qxF "$POD" || exit 0
 [ -s "$request/id" ] || die "the request has no key 'id'; create the ConfigMap again with a unique id, or delete it"
