@@ -81,6 +81,7 @@ pick_port
 touch "$scratch"/kept/kathikon-{2023,2024,2025}0101T000000Z.kth.damaged
 keep "127.0.0.1:$port" 300ms && fail 'no backup was taken, and nothing is wrong'
 expect_kept '*.damaged' 2024 2025
+[ ! -e "$scratch/kept/kathikon-20220102T000000Z.kth.part" ] || fail 'a partial file stays until a backup succeeds'
 rm "$scratch"/kept/*.damaged
 [ "$(find "$scratch/kept" -name '*.kth' | wc -l)" = 3 ] || fail 'a backup went though no new one came'
 keep "$nodes_old" $((30 * factor))s || fail "deploy/backup: $(cat "$scratch/out")"
