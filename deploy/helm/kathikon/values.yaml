@@ -59,6 +59,7 @@ networkPolicy:
   # Only the nodes can connect to the peer port.
   enabled: true
   # The sources that can connect to the client and HTTP ports, as in a network policy's `from`. If empty, all sources can.
+  # The chart's own pods can always connect, but Prometheus and any ingress must be in the list.
   clients: []
 
 monitoring:
