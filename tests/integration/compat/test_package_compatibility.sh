@@ -6,6 +6,8 @@
 #   cannot be adapted to a breaking change: it would then fail with the release's package.
 # - The release's package still finds its job when another team has used the job's idempotency key (tests/releases/collision).
 #
+# The programs of the upcoming release, which tests/releases/build does not list yet, run only with today's package.
+#
 #   tests/integration/compat/test_package_compatibility.sh [LANGUAGE...]      python, javascript, ruby, go, elixir; the default is all
 #
 # The scripts in tests/releases/api print one fact per line, beginning with a public name. Today's package may add facts, but no
@@ -46,14 +48,18 @@ run_ruby() {
 
 run_go() {
   export HOME=$scratch GOCACHE=${build%/*}/go GOPROXY=off GOFLAGS='' GOTOOLCHAIN=local GOWORK=off
-  collide=(go run "$collision.go")
-  go mod init program && go mod edit -require=kathikon@v0.0.0 -replace=kathikon="$1" &&
+  # Programs import the package by its full path since 0.4.0. The collision program uses the short path, which every release has.
+  local module=kathikon.example/kathikon.git/client/go
+  grep -qF "$module" ./*.go || module=kathikon
+  collide=(go run -modfile=collision.mod "$collision.go")
+  go mod init program && cp go.mod collision.mod && go mod edit -require=kathikon@v0.0.0 -replace=kathikon="$1" collision.mod &&
+    go mod edit -require="$module@v0.0.0" -replace="$module=$1" &&
     go run "$api/api.go" "$1" "$1/kathikontest" >api.txt && go test -vet=off -c -o program . && bounded ./program -test.v
 }
 
 run_elixir() {
-  # The Erlang VM's busy waiting costs CPU time that other tests need.
-  export HOME=$scratch MIX_HOME=$scratch/mix MIX_BUILD_PATH=$PWD/build ERL_FLAGS='+sbwt none +sbwtdcpu none +sbwtdio none'
+  # Each package is compiled only once. The Erlang VM's busy waiting costs CPU time that other tests need.
+  export HOME=$scratch MIX_HOME=$scratch/mix MIX_BUILD_PATH=$scratch/compiled$1 ERL_FLAGS='+sbwt none +sbwtdcpu none +sbwtdio none'
   (cd "$1" && mix compile) || return 1
   export ERL_LIBS=$MIX_BUILD_PATH/lib
   collide=(elixir "$collision.exs")
@@ -104,6 +110,12 @@ for programs in "$root"/tests/releases/programs/*; do
   version=${programs##*/}
   commit=$("$root/tests/releases/build" --list | awk -v version="$version" '$1 == version { print $2 }')
   mkdir "$scratch/$version"
+  if [ -z "$commit" ]; then
+    upcoming=$("$kathikond" --version)
+    [ "${upcoming%%~*}" = "kathikond $version" ] || fail "tests/releases/build does not list $version, but this is already $upcoming"
+    for language; do passes "$language" today "$root"; done
+    continue
+  fi
   git -C "$root" archive "$commit" "${@/#/client/}" | tar -x -C "$scratch/$version" ||
     fail "cannot take the packages of $version from git; in a shallow clone, run git fetch --unshallow"
   for language; do
