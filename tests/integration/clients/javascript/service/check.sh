@@ -23,7 +23,11 @@ check_service() {
     posts 7 '{"error":"JobFailed"}' || return 1
   for task in reindex compact sweep; do ids+=("$("$kathikon" enqueue "shop.$task" --queue maintenance --args '{}')"); done
   for id in "${ids[@]}"; do within 60 has_progress "$id" || { "$kathikon" show "$id"; return 1; }; done
-  kill -TERM "$service"
+  if [ "$2" = tsx ]; then # That command kills a child that takes over 30 ms to confirm a forwarded signal.
+    kill -TERM "$(pgrep -P "$service" -f "$3")"
+  else
+    kill -TERM "$service"
+  fi
   for id in "${ids[@]}"; do
     unless_hung "$kathikon" wait "$id" >/dev/null && "$kathikon" show "$id" --json | jq -e '.result | fromjson == "saved"' >/dev/null || return 1
   done
