@@ -21,7 +21,8 @@ Rows = Iterator[tuple[str, ...]]  # the heading, then the rows
 LIMITS = {
     "Jobs that one request can enqueue or update": "{KTH_ENQUEUE_COUNT_MAX}",
     "Jobs returned by one claim":
-        "{KTH_CLAIM_COUNT_MAX} jobs from {KTH_CLAIM_QUEUES_MAX} queues, about {KTH_CLAIM_BYTES_MAX:size} in total",
+        "{KTH_CLAIM_COUNT_MAX} jobs from {KTH_CLAIM_QUEUES_MAX} queues, about {KTH_CLAIM_BYTES_MAX:size} in total "
+        "({KTH_CLAIM_UNPACKED_MAX:size} after decompression)",
     "Time that a claim can wait for jobs": "{KTH_WAIT_MS_MAX:time}",
     "Result of a job": "{KTH_RESULT_MAX:size}",
     "Error message of an attempt": "truncated to {KTH_REASON_MAX:size}, or to {KTH_REASON_FULL_MAX:size} while memory is full",

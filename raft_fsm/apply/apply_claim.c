@@ -12,6 +12,8 @@
 
 #define CLAIMED_BYTES_ABOUT 64u /* Approximate size of a job in a result, without its strings. */
 
+_Static_assert(KTH_ARGS_MAX <= KTH_CLAIM_UNPACKED_MAX, "a claim always takes its first job");
+
 static void put_claimed(const struct fsm *fsm, uint32_t slot, uint8_t version, struct buffer *out)
 {
     uint8_t options[KTH_OPTIONS_MAX];
@@ -198,11 +200,15 @@ static void claim_new(struct fsm *fsm, uint32_t session, const struct command_cl
     uint32_t count = 0;
     uint32_t expiries_left = KTH_CLAIM_EXPIRIES_MAX;
     uint64_t bytes = 0;
+    uint64_t unpacked = 0;
     while (count < count_max) {
         uint32_t slot = next_job(fsm, &picker, &expiries_left);
         if (slot == SLOT_NONE) break;
-        bytes += claimed_bytes(fsm, job_at(&fsm->jobs, slot));
+        const struct job *job = job_at(&fsm->jobs, slot);
+        bytes += claimed_bytes(fsm, job);
+        unpacked += job_args_raw(job) & ~JOB_ARGS_STORED;
         if (count > 0 && bytes > KTH_CLAIM_BYTES_MAX) break;
+        if (unpacked > KTH_CLAIM_UNPACKED_MAX && fsm_has(fsm, FEATURE_UNPACKED_CLAIMS)) break;
         /* Skipping the job would let the jobs behind it keep the worker busy forever. */
         if (count >= claim->count_max && !prefetch_is_safe(fsm, slot)) break;
         picker_commit(fsm, &picker);

@@ -46,6 +46,7 @@
     X(PAYLOADS, 4, "args of 512 bytes or more")                                      \
     X(SHORT_ERRORS, 4, "the errors of a failed job")                                 \
     X(SHORT_HISTORY, 4, "a job's history and errors far above the state size limit") \
+    X(UNPACKED_CLAIMS, 4, "a claim of jobs with compressed args")                    \
     X(CANCEL_CURSORS, 4, "a batch cancel whose cursor points at finished members")
 
 enum feature {

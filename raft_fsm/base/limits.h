@@ -53,7 +53,9 @@
 #define KTH_CLAIM_COUNT_MAX    1000u
 #define KTH_CLAIM_QUEUES_MAX   64u
 /* A claim stops adding jobs at this size, but always returns at least one job. */
-#define KTH_CLAIM_BYTES_MAX    (2u * 1024 * 1024)
+#define KTH_CLAIM_BYTES_MAX (2u * 1024 * 1024)
+/* The same for the sum of the compressed args once they are decompressed, from feature level 4 on. */
+#define KTH_CLAIM_UNPACKED_MAX (8u * 1024 * 1024)
 #define KTH_CLAIM_EXPIRIES_MAX 100u              /* Expired jobs that one claim cancels. */
 #define KTH_WAIT_MS_MAX        (10u * 60 * 1000) /* The longest that a claim may block. */
 #define KTH_PAGE_MAX           1000u             /* Rows in one page of a list. */

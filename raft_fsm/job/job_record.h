@@ -175,12 +175,18 @@ static inline bool job_payload_is_stored(const struct job_payload *payload)
     return (payload->args_raw & JOB_ARGS_STORED) != 0;
 }
 
-/* Returns true if the job's args are stored outside the state. The header of the long form starts
+/* Returns job_payload(job).args_raw without decoding the rest. The header of the long form starts
  * with 0 and ends with args_raw. */
+static inline uint32_t job_args_raw(const struct job *job)
+{
+    bool is_long = job->payload != NULL && job->payload->data[0] == 0;
+    return is_long ? get_u32(job->payload->data + JOB_PAYLOAD_HEAD_MAX - 4) : 0;
+}
+
+/* Returns true if the job's args are stored outside the state. */
 static inline bool job_is_stored(const struct job *job)
 {
-    return job->payload != NULL && job->payload->data[0] == 0 &&
-           (get_u32(job->payload->data + JOB_PAYLOAD_HEAD_MAX - 4) & JOB_ARGS_STORED) != 0;
+    return (job_args_raw(job) & JOB_ARGS_STORED) != 0;
 }
 
 /* Returns the reference of a job for which job_is_stored() is true. */

@@ -12,6 +12,12 @@
 /* JSON can need six bytes for one byte of a job, and a buffer allocates up to twice its size. */
 #define GROWTH_MAX 12u
 
+/* A claim with a session must deliver all its jobs; see claim_capacity(). Each job is allowed 1 KiB
+ * for its keys and numbers. */
+_Static_assert(6u * (KTH_CLAIM_BYTES_MAX + KTH_CLAIM_UNPACKED_MAX) + 1024u * KTH_CLAIM_COUNT_MAX <=
+                   REQUEST_RESPONSE_MAX,
+               "the jobs of a claim fit in a response");
+
 void claim_drop(struct claim *claim)
 {
     node_conn_cancel(&claim->upstream);

@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "raft_fsm/command/job_rules.h"
+#include "tests/support/packed.h"
 #include "tests/support/payload_store_mem.h"
 #include "tests/support/test.h"
 #include "tests/unit/raft_fsm/fixture.h"
@@ -259,6 +260,37 @@ TEST(the_size_limit_of_a_claim_counts_stored_args)
     }
     assert_int_equal(fx_claim(fx, 1, 1, 4, &claimed), KTH_OK);
     assert_int_equal(claimed.count, 2);
+}
+
+/* Enqueues ten jobs whose args decompress to 1 MiB each, and returns how many one claim takes. */
+static uint32_t claim_compressed(void)
+{
+    for (uint64_t n = 1; n <= 10; n++) {
+        struct job_spec spec = fx_spec(n);
+        spec.args = packed_fill(1, KTH_ARGS_MAX, 1);
+        spec.args_raw = KTH_ARGS_MAX;
+        assert_int_equal(fx_enqueue_spec(fx, &spec), KTH_OK);
+    }
+    assert_int_equal(fx_claim(fx, 1, 1, 10, &claimed), KTH_OK);
+    return claimed.count;
+}
+
+TEST(a_claim_limits_the_decompressed_size_of_stored_args)
+{
+    assert_int_equal(claim_compressed(), 8);
+    assert_true(fsm_payloads(fx->fsm).end > 0);
+}
+
+TEST(a_claim_limits_the_decompressed_size_of_args_in_the_state)
+{
+    assert_int_equal(set_limit(0), KTH_OK);
+    assert_int_equal(claim_compressed(), 8);
+}
+
+TEST_WITH(a_claim_ignores_the_decompressed_size_below_the_feature_level, NULL, teardown)
+{
+    start_at(FEATURE_UNPACKED_CLAIMS - 1);
+    assert_int_equal(claim_compressed(), 10);
 }
 
 TEST(no_query_returns_a_job_without_its_args)
