@@ -66,7 +66,7 @@ void replica_status(const struct replica *r, struct replica_status *status_out)
         .state_differs = divergence_is_suspected(r),
         .commit_stalled = r->commit_health.stalled,
         .disk_stalled = r->disk_health.stalled,
-        .repairing = recheck_is_pending(r),
+        .repairing = recheck_blocks_readiness(r),
         .disk_wait_ms = disk_health_wait_ms(r),
         .stored_index = r->raft.last_stored,
         .space_short = r->capacity.is_short,

@@ -154,9 +154,10 @@ static bool scrub_prepare(struct replica *r, struct pass_slice *slice)
     return true;
 }
 
-void maintenance_report_lost(struct replica *r, size_t count)
+void maintenance_report_lost(struct replica *r, const struct repair_request *request)
 {
     struct maintenance *m = &r->payloads.maintenance;
+    size_t count = request->lost.count - request->unwritten_count;
     if (count == 0) return;
     uint64_t again_ms = r->now.mono_ms + SCRUB_AFTER_LOSS_MS;
     if (m->scrub.pass_ms > again_ms) m->scrub.pass_ms = again_ms;
@@ -171,7 +172,7 @@ static void on_repaired(void *context)
 {
     struct replica *r = context;
     struct maintenance *m = &r->payloads.maintenance;
-    maintenance_report_lost(r, m->scrub.repair.lost.count);
+    maintenance_report_lost(r, &m->scrub.repair);
     repair_request_release(&m->scrub.repair);
     m->scrub.is_repairing = false;
 }

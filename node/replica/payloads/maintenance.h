@@ -60,8 +60,8 @@ struct maintenance {
 void maintenance_run(struct replica *r); /* Starts the next slice if one is due. */
 void maintenance_sweep_again(struct replica *r);
 void maintenance_scrub_soon(struct replica *r);
-/* Logs that @count payloads were not repaired, and scrubs again soon. Does nothing if @count is 0. */
-void maintenance_report_lost(struct replica *r, size_t count);
+/* If the finished @request got no copy of some payloads, logs that and scrubs again soon. */
+void maintenance_report_lost(struct replica *r, const struct repair_request *request);
 void maintenance_release(struct replica *r);
 
 /* passes.c: the work of one slice, on a pool thread. */

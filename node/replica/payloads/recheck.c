@@ -21,6 +21,13 @@ void recheck_postpone(struct replica *r, const struct ref_list *lost)
     }
 }
 
+void recheck_add_unwritten(struct replica *r, const struct payload_ref *ref)
+{
+    if (ref->address >= r->snapshot.payloads.end) return;
+    recheck_add(r, address_range_of(ref));
+    r->payloads.recheck.retry_ms = r->now.mono_ms + RECHECK_RETRY_MS;
+}
+
 enum kth_status recheck_recover(struct replica *r, struct error *err)
 {
     bool exists = false;
@@ -36,6 +43,12 @@ bool recheck_is_pending(const struct replica *r)
     if (!address_range_is_empty(recheck->postponed) && repair_reaches_all(r)) return true;
     return recheck->is_repairing || !address_range_is_empty(recheck->current) ||
            !address_range_is_empty(recheck->waiting);
+}
+
+bool recheck_blocks_readiness(const struct replica *r)
+{
+    if (replica_is_leader(r) && r->payloads.recheck.retry_ms != 0) return false;
+    return recheck_is_pending(r);
 }
 
 /* Runs on a pool thread. */
@@ -68,11 +81,12 @@ bool recheck_prepare(struct replica *r, struct pass_slice *slice)
     struct recheck *recheck = &r->payloads.recheck;
     if (!recheck_is_pending(r)) {
         recheck->deadline_ms = 0;
+        recheck->retry_ms = 0;
         if (!marker_is_obsolete(r)) return false;
         slice->run = unmark_slice;
         return true;
     }
-    if (recheck->is_repairing) return false;
+    if (recheck->is_repairing || r->now.mono_ms < recheck->retry_ms) return false;
     if (address_range_is_empty(recheck->current)) {
         if (awaits_members(r)) return false;
         if (repair_reaches_all(r)) recheck_add(r, address_range_take(&recheck->postponed));
@@ -89,7 +103,7 @@ static void on_repaired(void *context)
 {
     struct replica *r = context;
     struct recheck *recheck = &r->payloads.recheck;
-    maintenance_report_lost(r, recheck->repair.lost.count);
+    maintenance_report_lost(r, &recheck->repair);
     repair_request_release(&recheck->repair);
     recheck->is_repairing = false;
     maintenance_run(r);

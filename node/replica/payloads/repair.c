@@ -91,7 +91,7 @@ static void batch_release(struct repair_batch *batch)
     *batch = (struct repair_batch){.count = 0};
 }
 
-/* Ends the batch. Its payloads are lost, except for the copies if @is_written. */
+/* Ends the batch. Its payloads stay damaged, except for the copies if @is_written. */
 static void batch_finish(struct replica *r, bool is_written)
 {
     struct repair *repair = &r->payloads.repair;
@@ -99,9 +99,14 @@ static void batch_finish(struct replica *r, bool is_written)
     for (uint32_t i = 0; i < batch->count; i++) {
         if (is_written && batch->copies[i] != NULL) {
             r->payloads.counts.repaired++;
-        } else {
-            ref_list_add(&repair->first->lost, &batch->refs[i]);
+            continue;
+        }
+        ref_list_add(&repair->first->lost, &batch->refs[i]);
+        if (batch->copies[i] == NULL) {
             r->payloads.counts.lost++;
+        } else {
+            repair->first->unwritten_count++;
+            recheck_add_unwritten(r, &batch->refs[i]);
         }
     }
     repair->position += batch->count;
@@ -159,6 +164,7 @@ void repair_submit(struct replica *r, struct repair_request *request)
         end = &(*end)->next;
     }
     request->missed_member = false;
+    request->unwritten_count = 0;
     request->next = NULL;
     *end = request;
     proceed(r);

@@ -15,6 +15,7 @@
 struct repair_request {
     struct ref_list damaged; /* The payloads to repair. The list is empty when done() is called. */
     struct ref_list lost;    /* The payloads that were not repaired are added here, sorted. */
+    size_t unwritten_count;  /* How many of the added payloads had a copy that was not written. */
     bool is_hopeless;        /* Treat the payloads as lost without asking for them. */
     bool is_patient;         /* Also wait for members that timed out in a recent request. */
     bool missed_member;      /* Set by the repair if a member was unreachable or timed out. */

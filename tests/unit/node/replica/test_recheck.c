@@ -178,6 +178,36 @@ TEST(a_failed_repair_of_the_scrub_is_repeated_when_a_stopped_member_returns)
     assert_intact_after_a_power_failure(leader);
 }
 
+static void ignore_result(void *context, enum kth_status status)
+{
+    (void)context;
+    (void)status;
+}
+
+TEST(a_repair_that_found_the_disk_full_is_repeated_and_counts_no_payload_as_lost)
+{
+    struct disk_mem *disk = cluster_disk(cluster, leader);
+    disk_mem_cut(disk, FILE_NAME, (JOBS - 10) * JOB_BYTES);
+    disk_mem_limit(disk, disk_mem_used_bytes(disk));
+    maintenance_scrub_soon(cluster_replica(cluster, leader));
+    assert_within(5000, cluster_note(cluster, leader, "event=payload_repair_failed") != NULL);
+    cluster_run(cluster, 1000);
+    assert_false(status_of(leader)->repairing); /* Full disks never make every node unready. */
+    replica_transfer_leadership(cluster_replica(cluster, leader), ignore_result, NULL);
+    cluster_touch(cluster, leader);
+    assert_within(5000, cluster_leader(cluster) == keeper);
+    for (uint32_t i = 0; i < 30; i++) {
+        cluster_run(cluster, RECHECK_RETRY_MS / 10);
+        assert_true(status_of(leader)->repairing);
+    }
+    assert_in_range(status_of(leader)->payload_counts.damaged, 20, 50); /* The attempts pause. */
+    disk_mem_limit(disk, UINT64_MAX);
+    wait_until_ready(leader);
+    assert_int_equal(status_of(leader)->payload_counts.lost, 0);
+    assert_null(cluster_note(cluster, leader, "event=payload_unrepaired"));
+    assert_intact_after_a_power_failure(leader);
+}
+
 TEST(the_scrub_after_a_start_waits_for_the_other_members)
 {
     transfer();
