@@ -52,6 +52,7 @@ enum kth_status replica_submit(struct replica *r, const struct command *command,
     if (size > KTH_COMMAND_BYTES_MAX) return KTH_ERR_TOO_LARGE;
     bool makes_jobs = info->kind == COMMAND_KIND_MAKES_JOBS;
     status = capacity_for_command(r, makes_jobs, size);
+    if (status == KTH_ERR_NOSPACE && makes_jobs) capacity_on_rejected_jobs(r, size);
     if (status != KTH_OK) return status;
     if (!proposer_has_capacity(&r->proposer, size)) return KTH_ERR_OVERLOADED;
     proposal_init(proposal);

@@ -22,6 +22,12 @@ static uint64_t reserve_bytes(const struct replica *r)
     return r->options.segment_bytes / 8; /* 8 MiB with the default segment size. */
 }
 
+/* Returns the log space that a command of @size bytes needs. */
+static uint64_t command_bytes(size_t size)
+{
+    return size + WAL_RECORD_OVERHEAD + LEADER_RESERVE_BYTES;
+}
+
 /* Returns true if the WAL cannot allocate another segment. Free space does not reflect an exhausted
  * quota, so this also checks whether a WAL write has run out of space. */
 static bool disk_is_full(const struct replica *r)
@@ -87,9 +93,13 @@ static const struct peer *find_successor(const struct replica *r)
 {
     const struct peer *best = NULL;
     uint32_t with_room = 0;
+    /* A successor that rejected the same command would transfer leadership back. */
+    uint64_t reserve = reserve_bytes(r);
+    uint64_t rejected = command_bytes(r->capacity.rejected_bytes);
+    uint64_t need = reserve + (rejected > reserve ? rejected : reserve);
     for (uint32_t i = 0; i < r->peer_count; i++) {
         const struct peer *peer = &r->peers[i];
-        bool has_room = peer->capacity_known && peer->capacity_bytes >= 2 * reserve_bytes(r);
+        bool has_room = peer->capacity_known && peer->capacity_bytes >= need;
         if (!peer->voter || !has_room || !peer_keeps_up(r, peer)) continue;
         with_room++;
         if (best == NULL || peer->capacity_bytes > best->capacity_bytes) best = peer;
@@ -115,12 +125,23 @@ static void transfer_if_others_have_space(struct replica *r)
     leader_transfer_start(r, successor->id, on_transferred, r);
 }
 
+static bool log_lacks(const struct replica *r, uint64_t bytes)
+{
+    return log_space_left(r) < bytes && !r->capacity.log_can_grow;
+}
+
 static void update_shortage(struct replica *r)
 {
     uint64_t reserve = reserve_bytes(r);
-    if (r->capacity.is_short) reserve += reserve / 2; /* Hysteresis prevents flapping. */
-    bool is_short = (log_space_left(r) < reserve && !r->capacity.log_can_grow) ||
-                    !majority_has(r, reserve) || r->payloads.limit.is_disk_short;
+    if (r->capacity.rejects_all) reserve += reserve / 2; /* Hysteresis prevents flapping. */
+    r->capacity.rejects_all =
+        log_lacks(r, reserve) || !majority_has(r, reserve) || r->payloads.limit.is_disk_short;
+    /* Once all jobs are rejected, a successor with space for only the small ones is useful too. */
+    if (r->capacity.rejects_all ||
+        !log_lacks(r, reserve + command_bytes(r->capacity.rejected_bytes))) {
+        r->capacity.rejected_bytes = 0;
+    }
+    bool is_short = r->capacity.rejects_all || r->capacity.rejected_bytes > 0;
     if (is_short == r->capacity.is_short) return;
     r->capacity.is_short = is_short;
     if (is_short) {
@@ -141,7 +162,9 @@ void capacity_update(struct replica *r)
     r->capacity.log_can_grow = !disk_is_full(r);
     /* Only the leader admits jobs and receives capacity reports. */
     if (!replica_is_leader(r)) {
+        r->capacity.rejects_all = false;
         r->capacity.is_short = false;
+        r->capacity.rejected_bytes = 0;
         return;
     }
     update_shortage(r);
@@ -150,15 +173,21 @@ void capacity_update(struct replica *r)
 
 enum kth_status capacity_for_command(const struct replica *r, bool jobs, size_t size)
 {
-    uint64_t need = size + WAL_RECORD_OVERHEAD + LEADER_RESERVE_BYTES;
+    uint64_t need = command_bytes(size);
     if (jobs) {
         if (!memory_limit_fits(r, 0)) return KTH_ERR_MEMORY;
-        if (r->capacity.is_short) return KTH_ERR_NOSPACE;
+        if (r->capacity.rejects_all) return KTH_ERR_NOSPACE;
         need += reserve_bytes(r);
     }
     if (log_space_left(r) >= need) return KTH_OK;
     /* Commands can wait while the next segment is created, so reject only if the disk is full. */
     return disk_is_full(r) ? KTH_ERR_NOSPACE : KTH_OK;
+}
+
+void capacity_on_rejected_jobs(struct replica *r, size_t size)
+{
+    if (r->capacity.rejects_all || size <= r->capacity.rejected_bytes) return;
+    r->capacity.rejected_bytes = size;
 }
 
 bool capacity_for_entries(const struct replica *r, uint64_t payload_bytes, uint64_t count)

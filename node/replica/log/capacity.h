@@ -15,7 +15,10 @@ struct replica;
 
 struct capacity {
     bool log_can_grow; /* At the last check, the disk had space for another segment. */
-    bool is_short;     /* Leader only: new jobs are being rejected. */
+    bool rejects_all;  /* Leader only: new jobs are being rejected regardless of their size. */
+    bool is_short;     /* Leader only: all new jobs, or only large ones, are being rejected. */
+    /* Leader only: the size of the largest rejected command while smaller jobs still fit, or 0. */
+    size_t rejected_bytes;
     /* While is_short is true: when the leader may next transfer leadership to a node with space. */
     uint64_t transfer_ms;
     /* The node has already logged that it cannot start until disk space is freed. */
@@ -26,6 +29,9 @@ void capacity_update(struct replica *r);
 /* Checks that there is capacity for a command of @size bytes. @jobs is true if the command creates
  * jobs, now or later. Returns KTH_OK, KTH_ERR_MEMORY or KTH_ERR_NOSPACE. */
 enum kth_status capacity_for_command(const struct replica *r, bool jobs, size_t size);
+/* Records that a command with jobs, of @size bytes, got KTH_ERR_NOSPACE. Space then counts as short
+ * until such a command would fit. Smaller jobs that fit are still accepted. */
+void capacity_on_rejected_jobs(struct replica *r, size_t size);
 bool capacity_for_entries(const struct replica *r, uint64_t payload_bytes, uint64_t count);
 /* Returns true if the log has space for the first entry of a new leader. */
 bool capacity_to_lead(const struct replica *r);

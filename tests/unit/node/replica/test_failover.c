@@ -311,6 +311,38 @@ TEST(a_leader_with_a_full_disk_steps_down_once_a_majority_has_space_without_it)
     ask_end(cluster);
 }
 
+TEST(a_leader_that_rejects_only_large_jobs_accepts_small_ones_and_steps_down_once)
+{
+    begin(3, 1, CLUSTER_GONE_TRULY, 2);
+    uint64_t term = status_of(leader)->term;
+    for (uint64_t id = 1; id <= 3; id++) {
+        fill_disk(id);
+    }
+    for (uint32_t job = 1; wal_free_bytes(cluster_replica(cluster, leader)->wal) > 40000; job++) {
+        assert_true(job < 1000);
+        (void)done_enqueue_large(job, 400);
+    }
+    cluster_run(cluster, 1000);
+    assert_false(status_of(leader)->space_short);
+    ask_enqueue_large(&asks[0], cluster, leader, 1000, 40000, 0);
+    assert_int_equal(asks[0].refused, KTH_ERR_NOSPACE);
+    for (uint32_t job = 1001; job <= 1003; job++) { /* No other node has space for it either. */
+        cluster_run(cluster, 5000);
+        assert_true(status_of(leader)->space_short);
+        assert_int_equal(done_enqueue(job, "q").item, KTH_OK);
+    }
+    assert_int_equal(status_of(leader)->term, term);
+    for (uint64_t id = 1; id <= 3; id++) {
+        if (id != leader) disk_mem_limit(cluster_disk(cluster, id), UINT64_MAX);
+    }
+    assert_within(5000, has_new_leader());
+    assert_int_equal(done_enqueue_large(1000, 40000).item, KTH_OK);
+    cluster_run(cluster, 15000);
+    assert_int_equal(status_of(leader)->term, term + 1);
+    disk_mem_limit(cluster_disk(cluster, leader), UINT64_MAX);
+    ask_end(cluster);
+}
+
 TEST(a_full_follower_is_not_healthy_and_keeps_its_reserve_if_the_majority_needs_it)
 {
     begin(3, 1, CLUSTER_GONE_TRULY, 2);
