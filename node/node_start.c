@@ -8,7 +8,6 @@
 #include "node/null_net.h"
 #include "node/service/node_time.h"
 #include "node/storage/disk/file_system.h"
-#include "node/storage/identity.h"
 #include "node/storage/payloads/reserve_file.h"
 #include "node/system/process.h"
 #include "node/version.h"
@@ -293,24 +292,11 @@ static void generate_pass(struct node *node)
     node_log(node, LOG_LEVEL_WARNING, "event=no_pass", err.text);
 }
 
-/* Returns the value for replica_options.address, which may be stored in @buffer. A forced recovery
- * stores the node's address anew, and a node with join = yes has no members setting to supply it. */
-static const char *own_peer_address(const struct node *node, char buffer[ADDRESS_TEXT_MAX + 1])
-{
-    struct identity identity;
-    struct error ignored;
-    if (node->peers == NULL) return "";
-    if (!node->config->join || !config_peer_address(node->config, buffer)) return NULL;
-    if (identity_read(disk_uv_disk(node->disk), &identity, &ignored) != KTH_OK) return NULL;
-    return identity.forced ? buffer : NULL;
-}
-
 static enum node_exit start_replica(struct node *node)
 {
     const struct config *config = node->config;
     struct replica_member members[CONFIG_MEMBERS_MAX];
     struct replica_options options;
-    char address[ADDRESS_TEXT_MAX + 1];
     struct error err;
     for (uint32_t i = 0; i < config->members.count; i++) {
         members[i] = (struct replica_member){.id = config->members.at[i].id,
@@ -321,7 +307,7 @@ static enum node_exit start_replica(struct node *node)
     options.id = config->node_id;
     options.members = members;
     options.member_count = config->members.count;
-    options.address = own_peer_address(node, address);
+    options.address = node->peers == NULL ? "" : NULL;
     options.disk = disk_uv_disk(node->disk);
     options.net = node->peers != NULL ? peers_net(node->peers) : null_net();
     options.planner = node->calendar;

@@ -144,10 +144,6 @@ static inline bool config_is_set(const struct config *config, const char *name)
 enum kth_status config_load(int argc, char *const *argv, char *const *environment,
                             struct config *config_out, struct error *err);
 
-/* Chooses the address in listen_peer that other nodes can connect to. Returns false if that address
- * is a wildcard address or has port 0. */
-bool config_peer_address(const struct config *config, char address_out[ADDRESS_TEXT_MAX + 1]);
-
 /* Prints the text of --help. */
 void config_help(FILE *to);
 

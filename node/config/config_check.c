@@ -104,20 +104,15 @@ static enum kth_status check_members(struct config *config, struct error *err)
     return KTH_OK;
 }
 
-bool config_peer_address(const struct config *config, char address_out[ADDRESS_TEXT_MAX + 1])
-{
-    choose_address(config->listen_peer[0] == '\0' ? "127.0.0.1:7700" : config->listen_peer,
-                   address_out);
-    return !is_wildcard(address_out) && has_port(address_out);
-}
-
 /* Makes this node the only member of a single-node cluster. If the node has no peer port, no other
  * nodes can be added, and nothing connects to the member address that is chosen here. */
 static enum kth_status set_single_member(struct config *config, struct error *err)
 {
     if (config->join) return KTH_OK;
     struct config_member self = {.id = config->node_id};
-    if (!config_peer_address(config, self.address)) {
+    choose_address(config->listen_peer[0] == '\0' ? "127.0.0.1:7700" : config->listen_peer,
+                   self.address);
+    if (is_wildcard(self.address) || !has_port(self.address)) {
         return error_set(err, KTH_ERR_INVALID,
                          "listen_peer = %s is a wildcard address or has port 0; set members = "
                          "%llu=HOST:PORT to an address that other nodes can reach",

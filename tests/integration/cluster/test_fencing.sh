@@ -61,10 +61,6 @@ node_stop r 1
 passed '--stale does not pass off an unapplied log as an empty cluster'
 
 # ---- Both clusters serve: the old nodes cannot reach the peer port of the forced node ----
-# The first start stores the peer address, to which the node returns below.
-node_start r 4
-within 30 cluster_serves "$new" || fail "the forced node does not serve: $(tail -n 3 "$scratch/r/4.log")"
-node_stop r 4
 pick_port
 sed -i "s/^listen_peer .*/listen_peer = 127.0.0.1:$port/" "$scratch/r/4.conf"
 for node in 1 2 3 4; do node_start r "$node"; done

@@ -84,18 +84,9 @@ passed "the chart deletes the files of a cancelled restore"
 
 # shellcheck disable=SC2086
 "$kathikond" $command >"$scratch/out" 2>&1 || fail "the command that it names: $(cat "$scratch/out")"
-# The node has moved to another peer address, and has the settings of an added node.
-pick_port
-moved=127.0.0.1:$port
-sed -i "s/^members = .*/join = yes\nlisten_peer = $moved/" "$scratch/c/2.conf"
 node_start c 2
 within 20 "$kathikon" --nodes "$nodes_c" --timeout 1s show "$id" >/dev/null 2>&1 || fail 'node 2 does not go on alone'
 passed 'a lost majority is left behind with the command that is printed'
-lists_moved_node() {
-  "$kathikon" --nodes "$nodes_c" cluster status >"$scratch/out" 2>&1 && contains "$scratch/out" "$moved"
-}
-within 20 lists_moved_node || fail "the forced node keeps its old peer address: $(cat "$scratch/out")"
-passed 'a forced node with join = yes takes its peer address from listen_peer'
 
 # Mark node 3 as diverged at log index 7. See node/storage/identity.c for the layout of the file.
 /usr/bin/python3 - "$scratch/c/3/identity" <<'PYTHON' || fail 'cannot edit the identity file'
