@@ -17,3 +17,8 @@ const char *access_check(const struct http_access *access, enum route_body body,
     return "clients on other machines can access only metrics and health probes, because this "
            "node's listen_client setting contains only loopback addresses";
 }
+
+bool access_uses_certificate(bool clients_only, enum route_body body, bool has_authorization)
+{
+    return body != ROUTE_PROBE && (clients_only || !has_authorization);
+}

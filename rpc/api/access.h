@@ -20,4 +20,8 @@ struct http_access {
 const char *access_check(const struct http_access *access, enum route_body body, bool is_client,
                          bool is_local);
 
+/* Returns true if a client's certificate can decide the outcome of a request for a route of kind
+ * @body, either because the port requires a certificate or because it identifies the user. */
+bool access_uses_certificate(bool clients_only, enum route_body body, bool has_authorization);
+
 #endif

@@ -186,9 +186,19 @@ static const char *access_error(const struct api *api, const struct exchange *ex
                         address_is_loopback(exchange_address(exchange)));
 }
 
+/* Returns false if the request was rejected because the client must present its new certificate. */
+static bool check_expiry(const struct api *api, struct exchange *exchange,
+                         const struct route *route)
+{
+    bool has_authorization = exchange_header(exchange, "Authorization") != NULL;
+    return !access_uses_certificate(api->options.clients_only, route->body, has_authorization) ||
+           exchange_check_expiry(exchange);
+}
+
 /* Returns false if the access rules rejected the request. */
 static bool check_access(struct api *api, struct exchange *exchange, const struct route *route)
 {
+    if (!check_expiry(api, exchange, route)) return false;
     const char *why = access_error(api, exchange, route);
     if (why == NULL) return true;
     reject(exchange, 403, "refused", "this client may not use the API", why);
@@ -277,6 +287,7 @@ static void serve_protocol(struct api *api, struct exchange *exchange)
     static const struct route route = {.method = "POST", .path = "/", .body = ROUTE_JSON};
     struct api_protocol *protocol = api->options.protocol;
     char why[ORIGIN_MESSAGE_SIZE];
+    if (!check_expiry(api, exchange, &route)) return;
     struct origin origin = exchange_origin(exchange);
     const char *denied = access_error(api, exchange, &route);
     unsigned code = denied != NULL ? 403 : origin_check(&origin, api->options.hosts, why);

@@ -243,12 +243,16 @@ static struct gnutls_session_int *tls_session_of(const struct exchange *exchange
         ->tls_session;
 }
 
-bool exchange_check_certificate(struct exchange *exchange)
+void exchange_verify_certificate(struct exchange *exchange)
 {
-    if (!exchange_is_encrypted(exchange)) return true;
-    bool was_trusted = exchange_client_is_trusted(exchange);
+    if (!exchange_is_encrypted(exchange)) return;
     exchange->connection->certificate = tls_verify_client(tls_session_of(exchange));
-    if (!was_trusted || exchange_client_is_trusted(exchange)) return true;
+    if (exchange_client_is_trusted(exchange)) exchange->connection->was_trusted = true;
+}
+
+bool exchange_check_expiry(struct exchange *exchange)
+{
+    if (!exchange->connection->was_trusted || exchange_client_is_trusted(exchange)) return true;
     exchange_reject(exchange, 503,
                     "the client certificate of this connection has expired; retry on a new "
                     "connection with the renewed certificate");

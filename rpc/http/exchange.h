@@ -62,6 +62,11 @@ bool exchange_is_encrypted(const struct exchange *exchange);
 /* Returns true if the client presented a certificate signed by the cluster's CA. */
 bool exchange_client_is_trusted(const struct exchange *exchange);
 
+/* Returns false if the client's certificate has expired since an earlier request on the connection.
+ * The server then responds with 503 and closes the connection, so that the client retries with its
+ * renewed certificate. Call this for requests that depend on the certificate. */
+bool exchange_check_expiry(struct exchange *exchange);
+
 /* Copies the common name of the client's certificate. Returns false if there is no trusted
  * certificate, or if the certificate does not have exactly one common name. */
 bool exchange_client_user(const struct exchange *exchange, char name_out[TLS_USER_SIZE]);

@@ -59,6 +59,7 @@ struct http_connection {
     const char *target_address;      /* The target's address in libmicrohttpd's buffer. */
     /* The client's certificate, as verified for the latest request. */
     enum tls_certificate certificate;
+    bool was_trusted; /* The certificate was valid for at least one request. */
     bool has_begun; /* A request head is arriving, or the first one is still expected. */
     /* The server is closing the connection before the client has sent the whole request. */
     bool has_unread;
@@ -152,9 +153,8 @@ void exchange_suspend(struct exchange *exchange);
  * because most exchanges get their response before the next sweep. */
 void exchange_watch(struct exchange *exchange);
 
-/* Verifies the client's certificate. If it has expired since the connection's previous request,
- * rejects the exchange with a status that clients retry, and returns false. */
-bool exchange_check_certificate(struct exchange *exchange);
+/* Verifies the client's certificate. Call this before the application sees the exchange. */
+void exchange_verify_certificate(struct exchange *exchange);
 
 /* Returns true if the exchange may use the capacity reserved for urgent requests. */
 bool exchange_is_urgent(const struct exchange *exchange);

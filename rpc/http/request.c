@@ -155,7 +155,7 @@ static void dispatch(struct exchange *exchange)
     const struct http *http = exchange->connection->http;
     uint32_t most = http->options.limits.connections;
     exchange->stage = STAGE_DISPATCHED;
-    if (!exchange_check_certificate(exchange)) return;
+    exchange_verify_certificate(exchange);
     if (http->busy_count > most - most / HTTP_RESERVE_DIVISOR && !exchange_is_urgent(exchange)) {
         exchange_reject(exchange, 503, "too many concurrent requests; retry later");
         return;

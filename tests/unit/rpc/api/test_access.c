@@ -29,3 +29,12 @@ TEST(a_plain_port_does_not_go_around_certificates)
     assert_open((struct http_access){.clients_only = true, .encrypted = true}, true, false, "jmp");
     assert_open((struct http_access){.encrypted = true}, false, false, "jmp");
 }
+
+TEST(probes_and_requests_with_a_token_do_not_depend_on_an_optional_certificate)
+{
+    assert_false(access_uses_certificate(true, ROUTE_PROBE, false));
+    assert_false(access_uses_certificate(false, ROUTE_JSON, true));
+    assert_true(access_uses_certificate(false, ROUTE_JSON, false));
+    assert_true(access_uses_certificate(true, ROUTE_JSON, true));
+    assert_true(access_uses_certificate(true, ROUTE_METRICS, true));
+}

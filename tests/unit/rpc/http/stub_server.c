@@ -163,6 +163,8 @@ static void on_request(void *context, struct exchange *exchange)
                exchange_client_is_trusted(exchange) ? "known"
                : is_encrypted                       ? "encrypted"
                                                     : "plain");
+    } else if (strcmp(path, "/certified") == 0) {
+        if (exchange_check_expiry(exchange)) answer(exchange, 200, "now");
     } else if (strcmp(path, "/text") == 0) {
         answer_text(exchange);
     } else if (strcmp(path, "/take") == 0 || strcmp(path, "/urgent/take") == 0) {

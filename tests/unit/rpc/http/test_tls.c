@@ -102,14 +102,15 @@ TEST(a_connection_whose_certificate_has_expired_is_closed_after_an_error)
     expect(guest_hear(used), 200, "known");
     gnutls_global_set_time_function(in_ten_years);
 
-    guest_say(used, "POST /take" HEAD "Content-Length: 5\r\n\r\nhello");
+    guest_say(used, "GET /who" HEAD "\r\n");
+    expect(guest_hear(used), 200, "encrypted");
+    guest_say(used, "POST /certified" HEAD "Content-Length: 5\r\n\r\nhello");
     assert_int_equal(guest_hear(used)->status, 503);
-    assert_int_equal(owner.requests, 1);
     guest_hear_end(used);
 
-    /* A client that does not need its certificate keeps its connection. */
-    guest_say(unused, "GET /who" HEAD "\r\n");
-    expect(guest_hear(unused), 200, "encrypted");
+    /* A retry would not help a client whose certificate was never valid. */
+    guest_say(unused, "GET /certified" HEAD "\r\n");
+    expect(guest_hear(unused), 200, "now");
     guest_say(unused, "POST /take?max=1" HEAD "Content-Length: 5\r\n\r\nhello");
     assert_int_equal(guest_hear(unused)->status, 413);
     guest_hear_end(unused);
