@@ -54,6 +54,9 @@ static enum kth_status damaged(const char *part, struct error *err)
 static enum kth_status discard_gap(struct stream_sweep *sweep, uint64_t end, struct error *err)
 {
     uint64_t begin = payload_ref_end(&sweep->last);
+    if (atomic_load(&sweep->files.dir.disk->stops)) {
+        return error_set(err, KTH_ERR_CLOSED, "the node is shutting down");
+    }
     if (end <= begin || end - begin < sweep->gap_bytes_min) return KTH_OK;
     enum kth_status status = payload_files_discard(&sweep->files, begin, end, err);
     return status == KTH_ERR_REFUSED || status == KTH_ERR_NOSPACE ? KTH_OK : status;

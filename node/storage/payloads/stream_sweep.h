@@ -17,8 +17,8 @@ struct stream_sweep *stream_sweep_new(struct payload_dir dir, uint64_t index,
 void stream_sweep_free(struct stream_sweep *sweep); /* Accepts NULL. */
 
 /* Takes the next @bytes of the snapshot file, and frees the gaps that they prove. Ignores the bytes
- * after the manifest. Returns KTH_ERR_CORRUPT if the header or the manifest is invalid. After an
- * error, the caller may only free the sweep. */
+ * after the manifest. Returns KTH_ERR_CORRUPT if the header or the manifest is invalid, and
+ * KTH_ERR_CLOSED if the disk is stopping. After an error, the caller may only free the sweep. */
 enum kth_status stream_sweep_put(struct stream_sweep *sweep, struct slice bytes, struct error *err);
 
 bool stream_sweep_is_done(const struct stream_sweep *sweep);

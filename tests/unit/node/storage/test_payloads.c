@@ -136,6 +136,15 @@ TEST(a_stream_sweep_frees_exactly_the_payloads_that_the_manifest_omits)
     }
 }
 
+TEST(a_stream_sweep_ends_when_the_node_stops)
+{
+    write_payloads(*state);
+    snapshot_reader_close(snapshot_make(*state));
+    atomic_store(&dir_of(*state).disk->stops, true);
+    assert_int_equal(sweep_stream(*state, 7), KTH_ERR_CLOSED);
+    assert_true(is_intact(*state, 1));
+}
+
 TEST(a_stream_sweep_frees_nothing_by_another_snapshot_or_a_damaged_chunk)
 {
     write_payloads(*state);
