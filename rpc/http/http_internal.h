@@ -60,7 +60,7 @@ struct http_connection {
     /* The client's certificate, as verified for the latest request. */
     enum tls_certificate certificate;
     bool was_trusted; /* The certificate was valid for at least one request. */
-    bool has_begun; /* A request head is arriving, or the first one is still expected. */
+    bool has_begun;   /* A request head is arriving, or the first one is still expected. */
     /* The server is closing the connection before the client has sent the whole request. */
     bool has_unread;
     bool is_cut; /* The socket was shut down; the next event ends the connection. */

@@ -15,11 +15,12 @@ static uint64_t log_and_delay(struct replica *r, const struct kth_id *id)
     uint64_t now_ms = r->now.mono_ms;
     char text[KTH_ID_TEXT_SIZE];
     kth_id_format(id, text);
-    replica_log_event(r, 1,
-                      "event=payload_lost job=%s text=\"the job's args are damaged on disk, and this "
-                      "node could not get or write an intact copy, so the job is postponed. Start "
-                      "all nodes, and check this node's disk space\"",
-                      text);
+    replica_log_event(
+        r, 1,
+        "event=payload_lost job=%s text=\"the job's args are damaged on disk, and this "
+        "node could not get or write an intact copy, so the job is postponed. Start "
+        "all nodes, and check this node's disk space\"",
+        text);
     uint64_t due_ms = lost->last_due_ms + LOST_DELAY_GAP_MS;
     if (due_ms < now_ms + LOST_DELAY_MS || due_ms > now_ms + LOST_DELAY_MS_MAX) {
         due_ms = now_ms + LOST_DELAY_MS;
