@@ -12,9 +12,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define DAY_MS  86400000u
-#define WAIT_MS 20000u
-
 struct kth_client *client;
 struct kth_id deleted_job;
 char long_text[TEXT_BYTES];
@@ -28,6 +25,15 @@ const char *named(const char *name)
     char *to = names[next++ % 16];
     (void)snprintf(to, sizeof names[0], "%s.%s", prefix, name);
     return to;
+}
+
+struct kth_id id_named(const char *name)
+{
+    struct kth_id id = {{0}};
+    const char *text = named(name);
+    expect(strlen(text) <= sizeof id.bytes, "the prefix is too long for an id");
+    memcpy(id.bytes, text, strlen(text));
+    return id;
 }
 
 void must_by(struct kth_client *who, enum kth_status status, const char *what)
@@ -448,6 +454,7 @@ int main(int argc, char **argv)
     chains();
     lost();
     fill_level3();
+    fill_level4();
     operate();
     look();
     (void)puts("all of it is there");

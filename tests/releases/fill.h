@@ -10,6 +10,9 @@ extern struct kth_client *client;
 /* PREFIX.@name: the names that belong to this run. Good for the next 16 calls. */
 const char *named(const char *name);
 
+/* Returns the id whose bytes are PREFIX.@name, padded with zeros. */
+struct kth_id id_named(const char *name);
+
 /* Ends the program, and says why, unless @status is KTH_OK, or @is_true. */
 void must(enum kth_status status, const char *what);
 void must_by(struct kth_client *who, enum kth_status status, const char *what);
@@ -43,6 +46,12 @@ void look_at_users(void);
 void fill_level3(void);
 void look_at_level3(void);
 
+/* The same for feature level 4, and releases before 0.4.0. */
+void fill_level4(void);
+void look_at_level4(void);
+
+#define DAY_MS   86400000u
+#define WAIT_MS  20000u
 #define NEVER_MS 253402300799999u /* the latest time that a job may wait for */
 
 /* Arguments that are stored compressed, and some that are no text. */

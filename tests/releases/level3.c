@@ -15,16 +15,6 @@ static struct kth_client *red;
 static struct kth_client *blue;
 static struct kth_id follower;
 
-/* Returns the id whose bytes are PREFIX.@name, padded with zeros. */
-static struct kth_id id_named(const char *name)
-{
-    struct kth_id id = {{0}};
-    const char *text = named(name);
-    expect(strlen(text) <= sizeof id.bytes, "the prefix is too long for an id");
-    memcpy(id.bytes, text, strlen(text));
-    return id;
-}
-
 /* Creates the user PREFIX.@name and returns a client for it. The access token is the user's name in hex, padded with zeros. */
 static struct kth_client *team(const char *name)
 {

@@ -154,4 +154,5 @@ void look(void)
     look_at_the_cluster();
     look_at_users();
     look_at_level3();
+    look_at_level4();
 }

@@ -45,11 +45,14 @@ kept() {
 }
 
 # ---- The library. Programs have its structs compiled in, so these never change: what comes later is a function of its own ----
+includes() {
+  (cd "$1/include" && printf '#include <%s>\n' kathikon/*.h)
+}
 declarations() {
-  printf '#include <kathikon/%s.h>\n' async testing users worker | cc -std=c11 -E -I"$1/include" - | awk -f tests/releases/declarations.awk
+  includes "$1" | cc -std=c11 -E -I"$1/include" - | awk -f tests/releases/declarations.awk
 }
 constants() {
-  printf '#include <kathikon/%s.h>\n' async testing users worker | cc -std=c11 -E -dM -I"$1/include" - |
+  includes "$1" | cc -std=c11 -E -dM -I"$1/include" - |
     grep -E '^#define KTH_[A-Z_]+ +[A-Z0-9"(-]' | grep -v 'KTH_VERSION'
 }
 symbols() {
@@ -93,6 +96,21 @@ queues show first.red.jobs
 queues pause first.common --reason moving
 batch open --if-failed wait
 relay --spool $scratch --status"
+  # Commands and flags that 0.4.0 added.
+  [[ $version == 0.[23].0 ]] || later+="
+groups first.groups
+jobs --queue first.groups --group rate
+show $(hex first.saved 32)
+show $(hex first.moved 32)
+checkpoint $(hex first.saved 32)
+cron show first.ruled
+batch show $(hex first.ruled 32)
+queues show first.full
+queues set first.full --waiting-max 2
+queues redrive first.letters
+enqueue w --queue new --key a --group a --expires-in 1h
+--yes group move first.turns a first.other
+--yes group cancel first.turns b"
   while IFS= read -r words; do
     [ -n "$words" ] || continue
     echo "\"$words\""
@@ -153,7 +171,10 @@ as_mail() {
 }
 KATHIKON_TOKEN=$shop "$kathikon" enqueue w --queue shop.pay --id "$taken" >/dev/null || fail 'the first team cannot enqueue'
 for _ in 1 2; do
-  [ "$(as_mail enqueue w --queue mail.first --id "$taken")" = "$taken" ] || fail 'the enqueue does not return the requested id'
+  printed=$(as_mail enqueue w --queue mail.first --id "$taken") || fail 'the second team cannot enqueue'
+  expected=$taken # Since 0.4.0, the CLI prints the scoped id instead.
+  [[ $version == 0.[23].0 ]] || expected=$(as_mail --json jobs --queue mail.first | jq -r '.jobs[0].id')
+  [ "$printed" = "$expected" ] || fail "the enqueue prints the id $printed instead of $expected"
 done
 as_mail enqueue w --queue mail.second --after "$taken" >/dev/null || fail 'the requested id cannot be a dependency'
 [ "$(as_mail --json jobs --queue mail.first | jq '.jobs | length')" = 1 ] || fail 'the repeat created a second job'

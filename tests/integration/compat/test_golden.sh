@@ -3,13 +3,18 @@
 # continue to work with it: the data directory, the backup, the dump and the spool. No check may depend on the age of the data.
 # shellcheck source=tests/integration/shell/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
+# shellcheck source=tests/integration/shell/release.sh
+. "$root/tests/integration/shell/release.sh"
 cd "$root" || exit 1
 
 # serves DIRECTORY: starts a single node on it. Sets $node.
 serves() {
   pick_port
+  export KATHIKON_URL=http://127.0.0.1:$port
+  pick_port
   export KATHIKON_NODES=127.0.0.1:$port
-  env "$mark=1" "$kathikond" --data "$1" --segment_size 8M --listen_client "$KATHIKON_NODES" 2>"$scratch/log" &
+  env "$mark=1" "$kathikond" --data "$1" --segment_size 8M --listen_client "$KATHIKON_NODES" --listen_http "${KATHIKON_URL#*//}" \
+    2>"$scratch/log" &
   node=$!
   within 30 "$kathikon" --timeout 2s stats >/dev/null 2>&1 || fail "the node does not serve $1: $(tail -n 3 "$scratch/log")"
 }
@@ -47,16 +52,12 @@ holds() {
   [ ! -s "$here/changed" ] || fail "lost or changed: $(head -n 3 "$here/changed")"
 }
 
+# has_level LEVEL: the release supports that feature level. Releases 0.1.0 to 0.4.0 each added one level.
+has_level() {
+  [[ $version != 0.[0-$(($1 - 1))].* ]]
+}
+
 # ---- Feature level 3: the data of tests/releases/level3.c ----
-
-has_level3() {
-  [[ $version != 0.[12].0 ]]
-}
-
-# hex TEXT DIGITS: prints the text in hex, padded with zeros. level3.c derives ids and access tokens in the same way.
-hex() {
-  printf '%s%064d' "$(printf '%s' "$1" | od -An -vtx1 | tr -d ' \n')" 0 | cut -c "1-$2"
-}
 
 # as USER COMMAND...
 as() {
@@ -91,9 +92,115 @@ batch_waits() { # PREFIX
 holds_level3() { # PREFIX
   holds ".trace != null and .queue == \"$1.traced\""
   shows ".paused_by == \"$1.red\" and .pause_reason == \"the database moves\"" queues show "$1.red.jobs"
-  "$kathikon" --json events | jq -en "any(inputs; .queue == \"$1.removed\")" >/dev/null || fail 'the events of a deleted queue lack its name'
+  "$kathikon" --json events | jq -es "any(.queue == \"$1.removed\")" >/dev/null || fail 'the events of a deleted queue lack its name'
   teams_are_separate "$1"
   batch_waits "$1"
+}
+
+# ---- Feature level 4: the data of tests/releases/level4.c and level4.sh ----
+
+# args_of PREFIX SIZE: prints in hex the args that level4.c generates.
+args_of() {
+  awk -v state=$(($2 * 256 + $(printf %d "'$1"))) -v size="$2" \
+    'BEGIN { while (size--) printf "%02x", (state = state * 48271 % 2147483647) % 256 }'
+}
+
+# runs_with QUEUE ARGS...: the queue's next jobs have these args, which are given in hex.
+runs_with() {
+  : >"$here/ran"
+  work "$1" $(($# - 1)) "od -An -vtx1 | tr -d ' \\n' >>'$here/ran'; echo >>'$here/ran'"
+  printf '%s\n' "${@:2}" | cmp - "$here/ran" || fail "the jobs of $1 have other args"
+}
+
+has_payloads() { # PREFIX
+  local part
+  part=$(args_of "$1" 700)
+  runs_with "$1.stored" "$(args_of "$1" 511)" "$(args_of "$1" 512)" "$(args_of "$1" 4097)" "$part$part$part"
+  runs_with "$1.shared" "$(args_of "$1" 600)" "$(args_of "$1" 600)"
+  "$kathikon" cron run "$1.ruled" >/dev/null || fail 'cron run'
+  "$kathikon" batch close "$(hex "$1.ruled" 32)" >/dev/null || fail 'batch close'
+  shows '.jobs | length == 2 and all(.group == "made" and .group_limit == 2 and .expires_at_ms == .inserted_at_ms + 86400000)' \
+    jobs --queue "$1.ruled"
+  runs_with "$1.ruled" "$(args_of "$1" 520)" "$(args_of "$1" 530)"
+}
+
+# Rate limits use the lease clock, which does not advance while the data is stored. A restore frees the group that has a limit.
+has_groups() { # PREFIX
+  shows "[.groups[] | [.group, .blocked_by]] as [\$limit, \$order, \$rate] | .groups[1].first_job == \"$(hex "$1.order" 32)\" and
+    \$limit == [\"limit\", (if .groups[0].executing == 1 then \"limit\" else null end)] and
+    \$order == [\"order\", \"order\"] and \$rate == [\"rate\", \"rate\"]" groups "$1.groups"
+  "$kathikon" enqueue work --queue "$1.emptied" --group empty --group-rate 1/31d >/dev/null || fail 'enqueue'
+  shows '.groups[0].blocked_by == "rate"' groups "$1.emptied"
+  work "$1.turns" 1 true
+  shows '[.groups[].group] == ["a"]' groups "$1.turns"
+  shows '[.groups[].group] == ["retried"]' groups "$1.regrouped"
+  shows '.state == "available" and .expires_at_ms == 253402300799999' show "$(hex "$1.never" 32)"
+  shows '.event == "enqueued" or .event == "expired"' events --queue "$1.expiry"
+  expect_text "$scratch/out" "\"job\":\"$(hex "$1.expired" 32)\",\"queue\":\"$1.expiry\",\"event\":\"expired\""
+}
+
+has_queue_rules() { # PREFIX
+  "$kathikon" enqueue work --queue "$1.full" >"$scratch/out" 2>&1 && fail 'a queue has lost its limit on waiting jobs'
+  shows '.waiting_max == 1 and .counts.available == 1' queues show "$1.full"
+  work "$1.full" 1 false
+  shows '.counts.available == 2' queues show "$1.letters"
+  "$kathikon" queues redrive "$1.letters" >/dev/null 2>&1 || fail 'redrive'
+  runs_with "$1.source" "$(args_of "$1" 540)"
+}
+
+# answers FILTER ACTION QUEUE JSON_MEMBERS: the response to the SQS request satisfies the jq filter.
+answers() {
+  sqs "${@:2}" >"$scratch/out" 2>&1 || fail "$2 of $3: $(cat "$scratch/out")"
+  jq -e "$1" "$scratch/out" >/dev/null || fail "$2 of $3: expected $1: $(cat "$scratch/out")"
+}
+
+# revives QUEUE GROUP: cancels and retries the group's messages in order. That removes their expiry, whether or not it has passed.
+revives() {
+  local id
+  for id in $(jq -r "select(.queue == \"$1\" and .group == \"$2\") | .id" "$here/before"); do
+    "$kathikon" cancel "$id" >/dev/null 2>&1
+    "$kathikon" retry "$id" >/dev/null || fail "cannot retry message $id"
+  done
+}
+
+has_messages() { # PREFIX
+  local body all='"AttributeNames":["All"],"MessageAttributeNames":["All"],"MaxNumberOfMessages":10'
+  answers '.Tags == {team: "red"}' ListQueueTags "$1-mail" ''
+  answers '.Attributes | .VisibilityTimeout == "45" and .MessageRetentionPeriod == "86400" and (.RedrivePolicy | contains("-dead"))' \
+    GetQueueAttributes "$1-mail" '"AttributeNames":["All"]'
+  answers '.Messages[0] | .Body == "dead" and (.Attributes.DeadLetterQueueSourceArn | endswith("-mail")) and
+    .MessageAttributes.text.StringValue == "äda" and .MessageAttributes.bytes.BinaryValue == "YQAK/w=="' ReceiveMessage "$1-dead" "$all"
+  revives "$1-mail" tenant
+  answers '.Messages[0] | .Body == "large" and .MessageAttributes.long.StringValue == "0" * 5000' ReceiveMessage "$1-mail" "$all"
+  answers '.Messages // [] == []' ReceiveMessage "$1-purged" "$all"
+  shows '.counts.executing == 0' queues show "$1-purged"
+
+  "$kathikon" --json jobs --queue "$1-orders.fifo" --group busy --state available | jq -r '.jobs[].id' |
+    xargs -r "$kathikon" cancel >/dev/null 2>&1 # A restore makes the message in flight visible.
+  revives "$1-orders.fifo" account
+  for body in one two; do
+    answers "[.Messages[].Body] == [\"$body\"]" ReceiveMessage "$1-orders.fifo" "$all"
+    sqs DeleteMessage "$1-orders.fifo" "\"ReceiptHandle\":$(jq '.Messages[0].ReceiptHandle' "$scratch/out")" >/dev/null || fail 'DeleteMessage'
+  done
+}
+
+holds_level4() { # PREFIX
+  # Tombstones last for ten minutes on the lease clock.
+  "$kathikon" enqueue other --id "$(hex "$1.deleted" 32)" >"$scratch/out" 2>&1
+  expect_text "$scratch/out" 'different content'
+  shows '.checkpoint == "page 7 of 17" and [.errors[].reason | length] == [256, 2999]' show "$(hex "$1.saved" 32)"
+  shows '.checkpoint.base64 == "YQAK/yIB"' show "$(hex "$1.saving" 32)"
+  shows ".checkpoint == \"old\" and .attempts == 1 and .group_ordered and .args == \"$(noise 450 2)\"" show "$(hex "$1.merged" 32)"
+  has_payloads "$1"
+  has_groups "$1"
+  has_queue_rules "$1"
+  has_messages "$1"
+}
+
+# The cluster knows that the dump comes from the region that it has replaced, and so imports a finished job.
+knows_split() { # PREFIX
+  "$kathikon" cluster load "$golden/$1-region.jsonl" 2>"$scratch/out" || fail "the merge: $(cat "$scratch/out")"
+  shows '.counts.completed == 1' queues show "$1.unmerged"
 }
 
 # Relays a copy of the golden spool. No file may be left or rejected.
@@ -115,9 +222,14 @@ data_directory() {
   diff <(grep -oE "$facts" "$golden/verified") <(grep -oE "$facts" "$here/verified") || fail 'the data directory holds another state'
   serves "$here/node"
   holds true
-  if has_level3; then
+  if has_level 3; then
     holds_level3 first # from the snapshot
     holds_level3 second # from the log
+  fi
+  if has_level 4; then
+    holds_level4 first
+    holds_level4 second
+    knows_split second
   fi
   # The release has relayed these files already. Today's relay must send the same bytes, or the node rejects them as other jobs.
   [ ! -d "$golden/spool" ] || relays
@@ -133,8 +245,12 @@ backup() {
   "$kathikond" --data "$here/restored" --segment_size 8M --restore "$golden/backup.bin" >/dev/null || fail 'the backup cannot be restored'
   serves "$here/restored"
   # Schedules made further jobs after the backup. A restore ends all leases, which finishes a job with a cancel request.
-  holds '(.name // .queue | startswith("first.")) and (.kind != "job" or (.queue | IN("first.made", "first.executing") | not))'
-  if has_level3; then holds_level3 first; fi
+  holds '(.name // .queue | test("^first[.-]")) and (.kind != "job" or (.queue | IN("first.made", "first.executing") | not))'
+  if has_level 3; then holds_level3 first; fi
+  if has_level 4; then
+    holds_level4 first
+    knows_split first
+  fi
   works
   stops
   passed "the backup of $version"
@@ -148,6 +264,12 @@ spool_and_dump() {
   fi
   "$kathikon" cluster load "$here/before" 2>"$here/out" || fail "the dump: $(cat "$here/out")"
   holds '.kind != "job" or (.state == "available" and .attempts == 0 and .batch == null and .unique_key == null)' # a load changes the other jobs
+  if has_level 4; then # Since this level, a dump has the state of each job.
+    holds '.kind == "job" and .batch == null and (.queue | test("^[a-z]+[.](saved|merged|letters|groups)$"))'
+    shows '.checkpoint == "page 7 of 17" and .attempts == 2' show "$(hex first.saved 32)"
+    has_queue_rules first
+    has_messages second
+  fi
   works
   stops
   passed "the dump of $version"

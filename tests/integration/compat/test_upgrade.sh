@@ -151,10 +151,14 @@ chmod +x "$ours"
 relay_late 'new=1 known=1' 1 2
 [ "$("$kathikon" --json show "$(printf %032x 1)" | jq .scheduled_at_ms)" = $((called_ms + 60000)) ] || fail 'the delay does not count from the call'
 
-rejects_rules group
-printf '{"id":"%032x","worker":"w","queue":"beside"%s}\n' 8 ',"group":"a"' 9 '' >"$scratch/spool/$called_ms-1.jobs"
-"$kathikon" relay --spool "$scratch/spool" --exit-when-idle 100ms 2>"$scratch/out"
-expect_text "$scratch/out" 'new=1 known=0 duplicate=0 refused=1'
+if [ "$known" -lt 4 ]; then
+  rejects_rules group
+  printf '{"id":"%032x","worker":"w","queue":"beside"%s}\n' 8 ',"group":"a"' 9 '' >"$scratch/spool/$called_ms-1.jobs"
+  "$kathikon" relay --spool "$scratch/spool" --exit-when-idle 100ms 2>"$scratch/out"
+  expect_text "$scratch/out" 'new=1 known=0 duplicate=0 refused=1'
+else
+  cluster_stores_payloads "$nodes_c" # so that the snapshots below have payloads
+fi
 
 : >"$scratch/refused"
 loaders=()
@@ -196,7 +200,7 @@ passed "two releases at work together, and back: $acked jobs, none refused, none
 
 # ---- Raising the feature level is permanent ----
 within 10 offers "$level" || fail 'the cluster does not say that it could rise'
-rejects_rules 'kathikon cluster upgrade'
+[ "$known" -ge 4 ] || rejects_rules 'kathikon cluster upgrade'
 "$kathikon" cluster status >"$scratch/out"
 expect_text "$scratch/out" 'kathikon cluster upgrade'
 within 10 grep -q "event=upgrade_possible level=$level" "$scratch"/c/?.log || fail 'no leader says that the cluster could rise'
@@ -215,7 +219,8 @@ has_ended() {
 }
 within 20 has_ended || fail 'a release that does not know the level goes on'
 wait "$pid_c_3" && fail 'it ended with 0'
-expect_text "$scratch/c/3.log" "feature level $level, and this kathikond knows only $known"
+grep -qE "feature level $level, (and|but) this kathikond (knows only|supports only level) $known" "$scratch/c/3.log" ||
+  fail "the earlier release does not name the feature levels: $(tail -n 3 "$scratch/c/3.log")"
 starts 3 "$ours"
 within 15 trace_is 00-t || fail 'a trace is not stored'
 everything raised "$release/lib"
@@ -245,7 +250,7 @@ stored=$("$release/bin/kathikon" enqueue w --queue stored --args-file "$scratch/
 for words in "show $stored" 'cluster dump' "cluster backup $scratch/backup"; do
   earlier_runs "$words"
 done
-"$kathikond" --verify "$scratch/backup" >"$scratch/out" 2>&1 || fail "the earlier release's backup: $(cat "$scratch/out")"
+"$ours" --verify "$scratch/backup" >"$scratch/out" 2>&1 || fail "the earlier release's backup: $(cat "$scratch/out")"
 unless_hung "$release/bin/kathikon" work --queue stored --max-jobs 1 --exec "cat >'$scratch/ran'" 2>/dev/null
 cmp "$scratch/large" "$scratch/ran" || fail 'the earlier release gets other args'
 agree

@@ -22,3 +22,14 @@ fill_build() {
   cc -std=c11 -D_GNU_SOURCE -DRELEASE=$((major * 100 + minor)) -Werror=implicit-function-declaration -Werror=undef \
     "$root"/tests/releases/*.c -I"$1/include" -L"$1/lib" -lkathikon -o "$scratch/fill" || fail "cannot build fill for release $2"
 }
+
+# hex TEXT DIGITS: prints the text in hex, padded with zeros. The fill program derives ids and access tokens in the same way.
+hex() {
+  printf '%s%064d' "$(printf '%s' "$1" | od -An -vtx1 | tr -d ' \n')" 0 | cut -c "1-$2"
+}
+
+# sqs ACTION QUEUE JSON_MEMBERS: sends an unsigned SQS request to $KATHIKON_URL, and prints the response. QUEUE may be empty.
+sqs() {
+  local members=${2:+\"QueueUrl\":\"$KATHIKON_URL/000000000000/$2\"${3:+,}}$3
+  curl -sS --fail-with-body -H 'Content-Type: application/x-amz-json-1.0' -H "X-Amz-Target: AmazonSQS.$1" -d "{$members}" "$KATHIKON_URL/"
+}
