@@ -134,7 +134,8 @@ void batch_open(struct api_request *request)
     }
     if (kth_id_is_zero(&open.id)) open.id = api_new_id(request, 0, &fields.fault);
     buffer_init(&job, KTH_COMMAND_BYTES_MAX);
-    open.job = later_job_read(fields.values[JOB], &request->texts, &job, &fields.fault);
+    open.job =
+        later_job_read(fields.values[JOB], &open.outer, &request->texts, &job, &fields.fault);
     if (fields.fault.status == KTH_OK && open.patient) {
         command_encode_batch_open_patient(api_command(request), &open);
     } else if (fields.fault.status == KTH_OK) {

@@ -140,11 +140,20 @@ bool imported_job_read(struct slice object, struct buffer *texts, struct buffer 
 
 /* ---- Jobs of schedules and batches ---- */
 
-struct slice later_job_read(struct slice object, struct buffer *texts, struct buffer *to,
-                            struct field_error *fault)
+/* Reads a job, which joins the batch @outer unless it names a batch itself. */
+static bool read_in_batch(struct slice object, const struct kth_id *outer, struct buffer *texts,
+                          struct job_fields *job, struct field_error *fault)
+{
+    if (!job_read(object, JOB_FORMAT_HTTP, texts, job, fault)) return false;
+    if (outer != NULL && kth_id_is_zero(&job->batch)) job->batch = *outer;
+    return true;
+}
+
+struct slice later_job_read(struct slice object, const struct kth_id *outer, struct buffer *texts,
+                            struct buffer *to, struct field_error *fault)
 {
     struct buffer memory;
-    struct new_job job;
+    struct job_fields job = {.tag_count = 0};
     struct job_expiry expiry;
     struct slice trace;
     if (object.size == 0 || json_type(object) == JSON_NULL || fault->status != KTH_OK) {
@@ -153,7 +162,7 @@ struct slice later_job_read(struct slice object, struct buffer *texts, struct bu
     buffer_init(&memory, object.size + NEW_JOB_MEMORY);
     if (!buffer_reserve(&memory, object.size + NEW_JOB_MEMORY - 1)) {
         field_error_set(fault, KTH_ERR_NOMEM, NULL, "out of memory while reading the job");
-    } else if (!new_job_read(object, texts, &memory, &job, fault)) {
+    } else if (!read_in_batch(object, outer, texts, &job, fault) || !encode(&job, &memory, fault)) {
         /* @fault has the reason. */
     } else if (!kth_id_is_zero(&job.spec.id) || !kth_id_is_zero(&job.member_lease.member)) {
         field_error_set(fault, KTH_ERR_INVALID, "job",

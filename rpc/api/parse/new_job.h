@@ -35,8 +35,11 @@ bool imported_job_read(struct slice object, struct buffer *texts, struct buffer 
                        struct imported_job *job_out, struct field_error *fault_out);
 
 /* Reads the job that a schedule or a batch will create, and encodes it into @to. Returns the
- * encoded job, which is empty if @object is empty or null. */
-struct slice later_job_read(struct slice object, struct buffer *texts, struct buffer *to,
-                            struct field_error *fault);
+ * encoded job, which is empty if @object is empty or null.
+ *
+ * The callback job of a nested batch joins the parent batch, whose id is *@outer. That id is zero
+ * if the batch is not nested. For a schedule, @outer is NULL. */
+struct slice later_job_read(struct slice object, const struct kth_id *outer, struct buffer *texts,
+                            struct buffer *to, struct field_error *fault);
 
 #endif

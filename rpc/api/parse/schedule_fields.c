@@ -34,7 +34,7 @@ static void encode(struct fields *fields, struct command_schedule_set *set, stru
     struct buffer job;
     field_need(fields, JOB);
     buffer_init(&job, KTH_COMMAND_BYTES_MAX);
-    set->job = later_job_read(fields->values[JOB], fields->texts, &job, &fields->fault);
+    set->job = later_job_read(fields->values[JOB], NULL, fields->texts, &job, &fields->fault);
     if (fields->fault.status == KTH_OK && fallback == NULL) {
         command_encode_schedule_set(command, set);
     } else if (fields->fault.status == KTH_OK) {

@@ -104,6 +104,24 @@ class BatchesTest(ApiTest):
         self.assertNotIn("job", batches[0])
         self.refused(post("/v1/batches", {"note": "twice"}, keys), 409, "conflict")
 
+    def test_the_outer_batch_waits_for_the_callback_job_of_a_nested_batch(self):
+        outer, _ = self.open()
+        inner, callback = self.open(outer=outer.rpartition("/")[2], job={"worker": "sum", "queue": self.queue})
+        for path in inner, outer:
+            self.good(post(path + "/close"))
+        self.assertEqual([self.good(get(path))["state"] for path in (inner, outer)], ["succeeded", "closed"])
+        self.assertEqual(self.good(get("/v1/jobs/" + callback))["batch"], outer.rpartition("/")[2])
+        self.end("complete")
+        shown = self.good(get(outer))
+        self.assertEqual((shown["state"], shown["members"], shown["completed"]), ("succeeded", 2, 2))
+
+    def test_the_callback_job_of_a_nested_batch_may_name_only_the_outer_batch(self):
+        outer, other = (self.open()[0].rpartition("/")[2] for _ in range(2))
+        job, key = {"worker": "sum", "queue": self.queue}, {"Idempotency-Key": self.queue}
+        self.refused(post("/v1/batches", {"outer": outer, "job": {**job, "batch": other}}), 400, "invalid")
+        first, again = (self.good(post("/v1/batches", {"outer": outer, "job": same}, key), 201) for same in ({**job, "batch": outer}, job))
+        self.assertEqual(first, again)
+
     def test_what_it_cannot_be_is_refused(self):
         for body, field in (({"need": -1}, "need"), ({"when": "later"}, "when"), ({"member_token": "5"}, "member"),
                             ({"job": {"queue": "a"}}, "worker"), ({"job": {"worker": "a", "id": "0" * 31 + "f"}}, "job")):

@@ -38,6 +38,17 @@ class CollisionsTest(ApiTest):
             self.assertEqual((first["outcome"], again["outcome"], again["id"]), ("new", "exists", first["id"]))
             self.assertEqual(self.stored(first["id"])["queue"], job["queue"])
 
+    def test_the_callback_job_of_a_nested_batch_joins_the_outer_batch_of_its_own_team(self):
+        outer, inner = uuid.uuid4().hex, uuid.uuid4().hex
+        for team in TEAMS:
+            job = {"worker": "w", "queue": "collide." + team}
+            stored = self.ask(team, "POST", "/v1/batches", {"id": outer, "job": job})["id"]
+            self.assertEqual(stored == outer, team == TEAMS[0])
+            first, again = (self.ask(team, "POST", "/v1/batches", {"id": inner, "outer": id, "job": job}) for id in (outer, stored))
+            self.assertEqual(first, again)
+            self.ask(team, "POST", f"/v1/batches/{inner}/close")
+            self.assertEqual(self.stored(first["job_id"])["batch"], stored)
+
     def test_a_bulk_enqueue_has_stored_ids_and_rejects_only_forbidden_rows(self):
         taken = self.ask("shop", "POST", "/v1/jobs", {"worker": "w", "queue": "collide.shop"})["id"]
         forbidden = (0, 17, 18, 39)

@@ -23,6 +23,18 @@ defmodule Crawl do
   end
 end
 
+defmodule Split do
+  use Kathikon.Worker, queue: :work
+
+  @impl true
+  def perform(job) do
+    jobs = for n <- [10, 20], do: Kathikon.Job.build(Echo, %{n: n})
+    options = [then: Kathikon.Job.build(Total, %{}), outer: Kathikon.batch_of(job)]
+    {:ok, _} = Kathikon.batch(options, &Kathikon.insert_all(jobs, batch: &1))
+    {:ok, 100}
+  end
+end
+
 defmodule Post do
   use Kathikon.Worker, queue: :work, group_ordered: true
 
@@ -85,7 +97,7 @@ defmodule ProgramTest do
 
   setup_all do
     url = Testing.node()
-    workers = [Echo, Total, Crawl, Post, Checkout, Unstorable, Hooked]
+    workers = [Echo, Total, Crawl, Split, Post, Checkout, Unstorable, Hooked]
 
     around = fn job, perform ->
       Process.put(:job_id, job.id)
@@ -190,6 +202,16 @@ defmodule ProgramTest do
     fill = fn outer -> for numbers <- [[1, 2], [-1]], do: {:ok, _} = Kathikon.batch([outer: outer], echoes(numbers)) end
     {:ok, batch} = Kathikon.batch([], fill)
     assert {:ok, %{"state" => "failed", "members" => 2, "completed" => 1}} = Kathikon.wait(batch)
+  end
+
+  test "nested batches with callback jobs" do
+    fill = fn outer ->
+      {:ok, _} = Kathikon.batch([outer: outer] ++ total(), echoes([1, 2]))
+      insert!(Split, %{}, batch: outer)
+    end
+
+    for _ <- 1..2, do: assert(callback_result(Kathikon.batch([key: "regions"] ++ total(), fill)) == {:ok, 133})
+    assert List.last(Testing.drain(fn -> Kathikon.batch(total(), fill) end)).result == 133
   end
 
   test "batch that needs one member" do

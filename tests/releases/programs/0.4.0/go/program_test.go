@@ -31,6 +31,7 @@ var (
 	total      = kathikon.NewTask[any, int]("total", work)
 	upstream   = kathikon.NewTask[any, string]("upstream", work)
 	crawl      = kathikon.NewTask[int, any]("crawl", work)
+	split      = kathikon.NewTask[any, int]("split", work)
 	post       = kathikon.NewTask[int, string]("post", options{Queue: "work", GroupOrdered: true})
 	checkout   = kathikon.NewTask[any, int32]("checkout", work)
 	unstorable = kathikon.NewTask[any, float64]("unstorable", work)
@@ -105,6 +106,12 @@ func newWorker(client *kathikon.Client, queue string) *kathikon.Worker {
 			return nil, failure(crawl.Enqueue(ctx, client, depth+1, options{Batch: job.Batch, Key: job.ID}))
 		}
 		return nil, nil
+	})
+	split.Handle(worker, func(ctx context.Context, _ any) (int, error) {
+		inner := kathikon.NewBatch{Outer: kathikon.Current(ctx).Batch, Then: callback(total.Job(nil))}
+		return 100, failure(client.Batch(ctx, inner, func(batch *kathikon.Batch) error {
+			return failure(batch.EnqueueMany(ctx, []kathikon.NewJob{echo.Job(10), echo.Job(20)}))
+		}))
 	})
 	post.Handle(worker, func(ctx context.Context, n int) (string, error) {
 		posted <- n
@@ -247,6 +254,15 @@ func TestNode(t *testing.T) {
 		}))
 		check(batch.Wait(ctx))
 		expect(t, "failed 2 1", batch.State, batch.Members, batch.Completed)
+	})
+	t.Run("nested batches with callback jobs", func(t *testing.T) {
+		for run := 0; run < 2; run++ {
+			batch := must(client.Batch(ctx, kathikon.NewBatch{Key: "regions", Then: callback(total.Job(nil))}, func(outer *kathikon.Batch) error {
+				must(client.Batch(ctx, kathikon.NewBatch{Outer: outer.ID, Then: callback(total.Job(nil))}, echoes(1, 2)))
+				return failure(outer.Enqueue(ctx, split.Job(nil)))
+			}))
+			expect(t, "133", callbackResult(batch))
+		}
 	})
 	t.Run("batch that needs one member", func(t *testing.T) {
 		batch := must(client.Batch(ctx, kathikon.NewBatch{Need: 1, Then: callback(upstream.Job(nil))}, echoes(1, -1)))

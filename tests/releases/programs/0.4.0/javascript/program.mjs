@@ -31,6 +31,10 @@ function newWorker(client, options) {
     .handle("crawl", async ({depth}, job) => {
       if (depth < 3) await client.enqueue("crawl", {depth: depth + 1}, {...work, batch: job.batch, key: job.id});
     })
+    .handle("split", async (args, job) => {
+      await client.batch({then, outer: job.batch}, (inner) => inner.enqueueMany(echoes(10, 20)));
+      return 100;
+    })
     .handle("post", ({n}, job) => {
       posted.push(n);
       if (n === 1 && job.attempt === 1) throw new Retry("busy", {afterMs: 50});
@@ -132,6 +136,16 @@ const tests = {
     });
     const {state, members, completed} = await batch.wait();
     assert.deepEqual([state, members, completed], ["failed", 2, 1]);
+  },
+
+  async nestedBatchesWithCallbackJobs(client) {
+    for (let run = 0; run < 2; run++) {
+      const batch = await client.batch({then, key: "regions"}, async (outer) => {
+        await outer.batch({then}, (inner) => inner.enqueueMany(echoes(1, 2)));
+        await outer.enqueue("split", {}, work);
+      });
+      assert.equal(await callbackResult(client, batch), 133);
+    }
   },
 
   async batchThatNeedsOneMember(client) {

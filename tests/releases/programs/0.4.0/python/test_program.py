@@ -36,6 +36,13 @@ def crawl(depth):
     return depth
 
 
+@task("split", queue="work")
+def split():
+    with client.batch(then=total.job(), outer=current().batch) as inner:
+        inner.enqueue_many(echo.job(n) for n in (10, 20))
+    return 100
+
+
 @task("post", queue="work", group_ordered=True)
 def post(n):
     posted.append(n)
@@ -181,6 +188,15 @@ class Working(unittest.TestCase):
             with client.batch(outer=outer.id) as inner:
                 inner.enqueue(echo.job(-1))
         self.assertEqual([outer.wait()[key] for key in ("state", "members", "completed")], ["failed", 2, 1])
+
+    def test_nested_batches_with_callback_jobs(self):
+        for _ in range(2):
+            with client.batch(then=total.job(), key="regions") as outer:
+                with outer.batch(then=total.job()) as inner:
+                    inner.enqueue_many(echo.job(n) for n in (1, 2))
+                outer.enqueue(split.job())
+            self.assertEqual(client.result(outer.job_id, coming=True), 133)
+        self.assertEqual(sorted(one.result for one in outer.results()), [3, 30, 100])
 
     def test_batch_that_needs_one_member(self):
         with client.batch(need=1) as batch:

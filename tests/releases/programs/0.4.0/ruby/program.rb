@@ -92,6 +92,17 @@ class ProgramTest < Minitest::Test
     assert_equal ["failed", 2, 1], batch.wait.values_at("state", "members", "completed")
   end
 
+  def test_nested_batches_with_callback_jobs
+    start_worker
+    2.times do
+      batch = client.batch(then: Total.job, key: "regions") do |outer|
+        outer.batch(then: Total.job) { |inner| inner.enqueue_many(echoes(1, 2)) }
+        outer.enqueue(Split.job)
+      end
+      assert_equal 133, callback_result(batch)
+    end
+  end
+
   def test_batch_that_needs_one_member
     start_worker
     assert_equal ["succeeded", 1], client.batch(need: 1) { |batch| batch.enqueue_many(echoes(1, -1)) }.wait.values_at("state", "discarded")

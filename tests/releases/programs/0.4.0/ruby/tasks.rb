@@ -29,6 +29,16 @@ class Crawl
   end
 end
 
+class Split
+  include Kathikon::Task
+  task "split", queue: "work"
+
+  def perform
+    Kathikon.client.batch(then: Total.job, outer: Kathikon.current.batch) { |inner| inner.enqueue_many([10, 20].map { |n| Echo.job(n: n) }) }
+    100
+  end
+end
+
 class Post
   include Kathikon::Task
   task "post", queue: "work", group_ordered: true
