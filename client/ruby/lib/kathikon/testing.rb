@@ -41,7 +41,8 @@ module Kathikon
       guard = IO.popen(["/bin/sh", "-c", end_it, process.pid.to_s, directory, { pgroup: true }], "w")
       url = "http://127.0.0.1:#{port(process, "#{directory}/log", Kathikon.now + timeout)}"
       ENV.update("KATHIKON_URL" => url, "KATHIKON_SPOOL" => nil)
-      Transport.override = Settings.new
+      # The node would reject an access token that belongs to another cluster.
+      Transport.override = Settings.new(environment: ENV.to_h.reject { |name, _| name.include?("TOKEN") })
       yield url
     ensure
       Transport.override = outer

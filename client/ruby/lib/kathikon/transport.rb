@@ -111,7 +111,7 @@ module Kathikon
     end
 
     def check_isolation(method, path)
-      return unless Transport.isolated && !@settings.named && !overridden?
+      return unless Transport.isolated && !@settings.named && !Transport.override
       raise Invalid, "a test sent #{method} #{path} to the configured cluster; use Kathikon::Testing.recorded or Kathikon::Testing.node"
     end
 
