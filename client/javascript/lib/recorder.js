@@ -67,7 +67,8 @@ class Run {
   // Finishes one closed batch whose members have all finished, and runs its callback job. Returns false if there is none.
   async _finishBatch() {
     const batches = [...this.jobs.batches.values()];
-    const membersOf = ({id}) => [...this.jobs.filter(({batch}) => batch === id), ...batches.filter(({outer}) => outer === id)];
+    const jobs = [...this.jobs, ...this.jobs.callbacks.filter(({id}) => this.outcomes.has(id))];
+    const membersOf = ({id}) => [...jobs.filter(({batch}) => batch === id), ...batches.filter(({outer}) => outer === id)];
     const batch = batches.find((one) => one.isClosed && !this.outcomes.has(one.id) && membersOf(one).every(({id}) => this.outcomes.has(id)));
     if (!batch) return false;
     const members = membersOf(batch).map(({id}) => this.outcomes.get(id));
@@ -134,7 +135,8 @@ export async function recorded(test) {
     // The request has the callback job in the API's form, so the job is taken from the options instead.
     [Client.prototype, "batch", async function (options = {}, fill) {
       const batch = await openBatch.call(this, options, fill);
-      if (options.then) jobs.batches.get(batch.id).callback = asReceived(withId({...options.then, id: batch.callbackId}));
+      const fields = {id: batch.callbackId, ...(options.outer && {batch: options.outer})};
+      if (options.then) jobs.batches.get(batch.id).callback = asReceived(withId({...options.then, ...fields}));
       return batch;
     }],
     [Spool.prototype, "enqueue", async (...given) => jobs.take(parseEnqueueArgs(...given).job).id],

@@ -87,7 +87,9 @@ class Recorded(list[NewJob[Any]]):
             opened = open_batch(client, then, **options)
             if then is not None:
                 opened.job_id = opened.job_id or new_id()
-                self._batches[opened.id].callback = _as_received(replace(then, id=opened.job_id))
+                recorded = self._batches[opened.id]
+                member = then.with_options(batch=recorded.fields["outer"]) if "outer" in recorded.fields else then
+                recorded.callback = _as_received(replace(member, id=opened.job_id))
             return opened
 
         with (mock.patch.multiple(Client, _enqueue=enqueue, enqueue_many=enqueue_many, batch=batch), mock.patch.object(Transport, "ask", ask),
@@ -152,7 +154,7 @@ class Recorded(list[NewJob[Any]]):
                 batch.state = "succeeded" if has_succeeded else "failed"
                 counts = {"id": id, "state": batch.state, "members": members, "completed": completed, "cancelled": 0, "discarded": members - completed}
                 if batch.callback is not None and batch.fields.get("when", "ended") in ("ended", batch.state):
-                    self._run(batch.callback, {"kind": "batch", "batch": counts, "jobs": jobs, "gone": 0})
+                    self._run(batch.callback, {"kind": "batch", "batch": counts, "jobs": jobs, "gone": 0}, may_discard="outer" in batch.fields)
                 return True
         return False
 

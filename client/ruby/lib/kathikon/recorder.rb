@@ -66,16 +66,7 @@ module Kathikon
       # its callback job, if the `when` option allows. A member's exception counts as its failure.
       # If a member snoozes, its batch stays unfinished until the next call. Returns the callback
       # jobs that ran.
-      def run_callbacks
-        batches.keys.reverse.filter_map do |id|
-          batch = batches[id]
-          next unless batch.state == "closed"
-          run_members(id)
-          next if waiting?(id)
-          batch.state = outcome_of(id)
-          batch.callback&.tap(&:perform) if [nil, "ended", batch.state].include?(batch.body["when"])
-        end
-      end
+      def run_callbacks = finish(batches.keys)
 
       # Returns the upstream Results of a recorded job, for `Kathikon.current.before`.
       def before(id, partial: false)
@@ -105,12 +96,27 @@ module Kathikon
       private
 
       def batches = @batches ||= {}
+      def nested(id) = batches.select { |_, inner| inner.body["outer"] == id }
       def members(id) = [*self, *callbacks.reject { |job| job.state == "available" }].select { |job| job.batch == id }
 
       def open_batch(id, body)
         callback = body["job"] && RecordedJob.new({ **body["job"], "id" => NewJob.new_id, "batch" => body["outer"] }, {}, self)
         batch = batches[id] ||= RecordedBatch.new("open", body, callback)
         { "id" => id, "state" => batch.state, "job_id" => batch.callback&.id }
+      end
+
+      # Finishes the given batches and the nested batches that their members open. Returns the
+      # callback jobs that ran.
+      def finish(ids)
+        ids.reverse.flat_map do |id|
+          batch, known = batches[id], batches.keys
+          next [] unless batch.state == "closed"
+          run_members(id)
+          ran = finish(nested(id).keys - known)
+          next ran if waiting?(id)
+          batch.state = outcome_of(id)
+          batch.callback && [nil, "ended", batch.state].include?(batch.body["when"]) ? ran << batch.callback.tap(&:perform) : ran
+        end
       end
 
       def run_members(id)
@@ -121,15 +127,18 @@ module Kathikon
         end
       end
 
-      def waiting?(id)
-        members(id).any? { |job| job.state == "scheduled" } || batches.values.any? { |inner| inner.body["outer"] == id && inner.state == "closed" }
+      # Returns the states of a batch's members. A nested batch counts as a job in the equivalent state.
+      def states(id)
+        as_job = { "closed" => "scheduled", "succeeded" => "completed", "failed" => "discarded" }
+        members(id).map(&:state) + nested(id).values.filter_map { |inner| as_job[inner.state] }
       end
 
-      def counts(id) = { "state" => batches[id].state, "completed" => 0, "cancelled" => 0, "discarded" => 0, **members(id).map(&:state).tally }
+      def waiting?(id) = states(id).include?("scheduled")
+      def counts(id) = { "state" => batches[id].state, "completed" => 0, "cancelled" => 0, "discarded" => 0, **states(id).tally }
 
       def outcome_of(id)
         need = batches[id].body["need"].to_i
-        counts(id)["completed"] >= (need.zero? ? members(id).size : need) ? "succeeded" : "failed"
+        counts(id)["completed"] >= (need.zero? ? states(id).size : need) ? "succeeded" : "failed"
       end
     end
   end

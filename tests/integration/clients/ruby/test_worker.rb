@@ -29,6 +29,7 @@ module Tasks
     Kathikon.client.enqueue_many([Crawl.set(batch: Kathikon.current.batch).job(depth: 2)])
     Kathikon.client.batch(outer: Kathikon.current.batch) { |inner| inner.enqueue(Add.job(a: 1)) } && 0
   end
+  task(:Split, "split") { Kathikon.client.batch(then: Sum.job, outer: Kathikon.current.batch) { |inner| inner.enqueue(Add.job(a: 2)) } && 100 }
   task(:Nap, "nap") { Thread.current[:awake] ? 7 : raise(Kathikon::Snooze, 60) }
   task(:Clock, "clock") { Time.now }
   task(:Exit, "exit", backoff: ->(_) { exit }) { |how:| how == "thread" ? Thread.exit : exit }
@@ -106,6 +107,17 @@ class WorkerTest < Minitest::Test
       end
     end
     assert_equal [[true, "available", "new"], [true, "scheduled", "new"], [holder.id, "", "duplicate"], "priority"] * 15, outcomes.map(&:value)
+  end
+
+  def test_a_worker_reaches_the_test_node_despite_isolation_and_an_access_token
+    token, ENV["KATHIKON_TOKEN"] = ENV["KATHIKON_TOKEN"], "kth_#{"0" * 64}"
+    Kathikon::Testing.isolate
+    Kathikon::Testing.node(timeout: 600) do
+      Kathikon::Worker.new(queues: ["ruby"]).start { assert_equal 2, Tasks::Add.enqueue(a: 1).result }
+    end
+  ensure
+    Kathikon::Transport.isolated = false
+    ENV["KATHIKON_TOKEN"] = token
   end
 
   def test_steps_resume_in_the_next_attempt_and_a_lost_lease_stops_them
@@ -407,6 +419,20 @@ class WorkerTest < Minitest::Test
       assert_equal [[], "scheduled"], [jobs.run_callbacks, jobs.first.state]
       Thread.current[:awake] = true
       assert_equal [7, 7], jobs.run_callbacks.map(&:result)
+    end
+  end
+
+  def test_a_recorded_batch_includes_the_batches_that_its_members_open
+    Kathikon::Testing.recorded do |jobs|
+      client.batch(then: Tasks::Sum.job) { |outer| outer.enqueue(Tasks::Split.job) }
+      assert_equal [3, 103], jobs.run_callbacks.map(&:result)
+    end
+  end
+
+  def test_a_recorded_batch_fails_if_a_nested_batch_fails
+    Kathikon::Testing.recorded do |jobs|
+      client.batch(then: Tasks::Sum.job, when: "failed") { |outer| outer.batch { |inner| inner.enqueue(Tasks::Flaky.job) } }
+      assert_equal 1, jobs.run_callbacks.size
     end
   end
 

@@ -517,6 +517,31 @@ test("recorded() runs callback jobs with their members' results", async () => {
   assert.deepEqual(seen, [["enough", "succeeded", "zero"], ["enough", "succeeded", 7]]);
 });
 
+test("recorded() counts the callback job of a nested batch as a member of the outer batch", async () => {
+  const client = new Client({url: "http://127.0.0.1:1"});
+  const then = {worker: "total"};
+  const totals = [];
+  const worker = new Worker({client}).handle("part", ({n}) => n);
+  worker.handle("split", async (args, job) => {
+    await client.batch({then, outer: job.batch}, (inner) => inner.enqueue("part", {n: 3}));
+    return 100;
+  });
+  worker.handle("total", async (args, job) => {
+    let sum = 0;
+    for await (const {result} of await job.before()) sum += result;
+    totals.push(sum);
+    return sum;
+  });
+  await recorded(async (jobs) => {
+    await client.batch({then}, async (outer) => {
+      await outer.batch({then, when: "failed"}, (inner) => inner.enqueue("part", {n: 20}));
+      await outer.enqueue("split");
+    });
+    await jobs.run(worker, {callbacks: true});
+  });
+  assert.deepEqual(totals, [3, 103]);
+});
+
 test("recorded() writes enqueues down and runs them", async () => {
   const client = new Client();
   const done = [];

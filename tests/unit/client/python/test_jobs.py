@@ -181,7 +181,7 @@ class RecordedTest(unittest.TestCase):
         @kathikon.task("report")
         def report(name: str) -> None:
             before = kathikon.current().before()
-            seen.append((name, before.state, [(one.args["n"], one.result, one.error) for one in before]))
+            seen.append((name, before.state, [(*one.args.values(), one.result, one.error) for one in before]))
 
         with recorded() as jobs, kathikon.Client().batch(report.job("outer"), need=2) as outer:
             first = outer.enqueue(double.job(1))
@@ -193,7 +193,7 @@ class RecordedTest(unittest.TestCase):
         self.assertEqual(jobs.callbacks[0].id, outer.job_id)
         jobs.run(callbacks=True)
         self.assertEqual(seen, [("after", None, [(1, 2, None)]), ("inner", "failed", [(2, None, "no such row"), (3, 6, None)]),
-                                ("outer", "succeeded", [(1, 2, None)])])
+                                ("outer", "succeeded", [(1, 2, None), ("inner", None, None)])])
 
     def test_spools_workers_and_a_run_after_the_block_do_not_reach_a_cluster(self):
         closed = self.enterContext(socket.socket())
