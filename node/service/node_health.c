@@ -25,6 +25,7 @@ static enum readiness judge(const struct node_health *health)
     if (health->stopping) return READINESS_STOPPING;
     if (health->server == NULL || health->service->replica == NULL) return READINESS_STARTING;
     replica_status(health->service->replica, &status);
+    status.commit_stalled |= vitals_leader_is_stalled(health->service->vitals, status.leader_id);
     server_stats(health->server, &stats);
     const struct port_problems ports = {
         .certificate_expired = health->certificate_expired && health->http_tls,

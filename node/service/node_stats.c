@@ -6,8 +6,12 @@
 #include "raft_fsm/command/result.h"
 
 #define BROADCAST_MS 5000u
-/* These bytes do not decode as statistics, so earlier releases ignore them. */
-#define STOP_NOTICE "stopping"
+/* These notices do not decode as statistics, so earlier releases ignore them. */
+#define STOP_NOTICE  "stopping"
+#define STALL_NOTICE "cannot_commit"
+
+#define STALL_REPEAT_MS 500u  /* A leader that cannot commit repeats its notice this often. */
+#define STALL_VALID_MS  2000u /* A follower believes that notice for this long. */
 
 uint32_t vitals_p99_us(const struct disk_times *before, const struct disk_times *now)
 {
@@ -40,6 +44,11 @@ static struct vitals_report *slot_of(struct node_vitals *vitals, uint64_t id)
 void vitals_store(struct node_vitals *vitals, uint64_t from, struct slice bytes)
 {
     struct vitals ignored;
+    if (slice_equal(bytes, slice_text(STALL_NOTICE))) {
+        vitals->stall.leader_id = from;
+        vitals->stall.until_ms = vitals->now_ms + STALL_VALID_MS;
+        return;
+    }
     bool is_notice = slice_equal(bytes, slice_text(STOP_NOTICE));
     if (!is_notice && (bytes.size > VITALS_BYTES_MAX || !vitals_decode(bytes, &ignored))) return;
     struct vitals_report *report = slot_of(vitals, from);
@@ -70,6 +79,22 @@ void vitals_exclude_stopping(const struct node_vitals *vitals, struct replica_st
         for (uint32_t k = 0; report->is_stopping && k < status->member_count; k++) {
             if (status->members[k].id == report->id) status->members[k].connected = false;
         }
+    }
+}
+
+bool vitals_leader_is_stalled(const struct node_vitals *vitals, uint64_t leader_id)
+{
+    return vitals->stall.leader_id == leader_id && vitals->now_ms < vitals->stall.until_ms;
+}
+
+static void announce_stall(struct node_vitals *vitals, struct replica *replica)
+{
+    struct replica_status status;
+    if (vitals->now_ms < vitals->stall.check_ms) return;
+    vitals->stall.check_ms = vitals->now_ms + STALL_REPEAT_MS;
+    replica_status(replica, &status);
+    if (status.commit_stalled && status.leader_id == status.id) {
+        replica_broadcast_vitals(replica, slice_text(STALL_NOTICE));
     }
 }
 
@@ -120,6 +145,7 @@ void vitals_run(struct node_vitals *vitals, struct replica *replica, struct disk
 {
     struct buffer bytes;
     vitals->now_ms = mono_ms;
+    announce_stall(vitals, replica);
     if (mono_ms < vitals->next_ms) return;
     vitals->next_ms = mono_ms + BROADCAST_MS;
     if (vitals->is_stopping) {

@@ -1,7 +1,8 @@
 /* node_stats.h - Node statistics, called "vitals" in the protocol. Each node broadcasts its
  * statistics every 5 seconds, so any node can report the statistics of all nodes, along with their
  * age. A node that is shutting down broadcasts a notice instead, so that the other nodes stop
- * counting it as an available voter. Loop thread only. */
+ * counting it as an available voter. A leader that cannot commit also broadcasts a notice, because a
+ * follower that lacks the newest entries cannot detect that by itself. Loop thread only. */
 #ifndef KTH_NODE_SERVICE_NODE_STATS_H
 #define KTH_NODE_SERVICE_NODE_STATS_H
 
@@ -20,6 +21,11 @@ struct vitals_report {
 struct node_vitals {
     uint64_t id;
     bool is_stopping;
+    struct {
+        uint64_t check_ms;  /* When this node next checks whether to send the notice. */
+        uint64_t leader_id; /* The sender of the latest notice. */
+        uint64_t until_ms;  /* When that notice expires. */
+    } stall;
     uint64_t start_ms;     /* Wall-clock time when the process started. */
     uint64_t now_ms;       /* Monotonic, like the times below. */
     uint64_t next_ms;      /* Time of the next broadcast. */
@@ -41,7 +47,7 @@ void vitals_run(struct node_vitals *vitals, struct replica *replica, struct disk
 /* Makes vitals_run() broadcast the shutdown notice, starting with its next call. */
 void vitals_announce_stop(struct node_vitals *vitals);
 
-/* Stores the statistics or the shutdown notice received from node @from. Ignores invalid data. */
+/* Stores the statistics or the notice received from node @from. Ignores invalid data. */
 void vitals_store(struct node_vitals *vitals, uint64_t from, struct slice bytes);
 
 /* Drops the shutdown notice of node @id. Call this after connecting to that node, which may have
@@ -50,6 +56,9 @@ void vitals_forget_stop(struct node_vitals *vitals, uint64_t id);
 
 /* Marks the members in @status that are shutting down as not connected. */
 void vitals_exclude_stopping(const struct node_vitals *vitals, struct replica_status *status);
+
+/* Returns true if node @leader_id has recently announced that it cannot commit. */
+bool vitals_leader_is_stalled(const struct node_vitals *vitals, uint64_t leader_id);
 
 /* Writes the complete result of a QUERY_VITALS to @result. */
 void vitals_respond(const struct node_vitals *vitals, struct buffer *result);

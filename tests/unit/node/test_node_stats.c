@@ -100,6 +100,21 @@ TEST(a_shutdown_notice_lasts_until_the_node_reconnects_or_sends_statistics)
     assert_true(counts_node_2(&vitals));
 }
 
+TEST(a_stall_notice_applies_to_its_sender_and_expires)
+{
+    struct node_vitals vitals = {.now_ms = 1000};
+    struct vitals_row row = {.id = 0};
+    assert_false(vitals_leader_is_stalled(&vitals, 0));
+    vitals_store(&vitals, 2, slice_text("cannot_commit"));
+    assert_int_equal(ask(&vitals, 2, &row), 0);
+    assert_true(counts_node_2(&vitals));
+    vitals.now_ms += 1999;
+    assert_true(vitals_leader_is_stalled(&vitals, 2));
+    assert_false(vitals_leader_is_stalled(&vitals, 3));
+    vitals.now_ms++;
+    assert_false(vitals_leader_is_stalled(&vitals, 2));
+}
+
 TEST(the_slowest_of_a_hundred_writes_is_told)
 {
     struct disk_times before = {.counts = {[0] = 500, [3] = 1}};
