@@ -158,13 +158,12 @@ static void on_link_closed(struct forward *forward, struct forward_link *link)
 static void on_link_rejected(struct forward *forward, struct forward_link *link, struct slice why)
 {
     const struct service *service = forward->server->options.service;
-    /* A last known address may have passed to another cluster, which has other users. */
-    if (link->lookup.uses_last_known) return;
     /* A rejected login is not a connection failure, so it must not delay the links of other
      * users. */
     link->was_ready = true;
     forward->failures.leader_id = 0;
-    if (!service->ops->is_current(service)) return;
+    /* A last known address may have passed to another cluster, which has other users. */
+    if (!service->ops->is_current(service) || link->lookup.uses_last_known) return;
     (void)snprintf(forward->rejection.user, sizeof(forward->rejection.user), "%.*s",
                    (int)link->user_size, link->user);
     (void)snprintf(forward->rejection.why, sizeof(forward->rejection.why), "%.*s", (int)why.size,
