@@ -20,5 +20,6 @@ const char *access_check(const struct http_access *access, enum route_body body,
 
 bool access_uses_certificate(bool clients_only, enum route_body body, bool has_authorization)
 {
-    return body != ROUTE_PROBE && (clients_only || !has_authorization);
+    if (body == ROUTE_PROBE) return false;
+    return clients_only || (body != ROUTE_OPEN && !has_authorization);
 }

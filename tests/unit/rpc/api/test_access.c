@@ -34,6 +34,7 @@ TEST(probes_and_requests_with_a_token_do_not_depend_on_an_optional_certificate)
 {
     assert_false(access_uses_certificate(true, ROUTE_PROBE, false));
     assert_false(access_uses_certificate(false, ROUTE_JSON, true));
+    assert_false(access_uses_certificate(false, ROUTE_OPEN, false));
     assert_true(access_uses_certificate(false, ROUTE_JSON, false));
     assert_true(access_uses_certificate(true, ROUTE_JSON, true));
     assert_true(access_uses_certificate(true, ROUTE_METRICS, true));
