@@ -144,6 +144,13 @@ static bool on_frame(void *context, uint64_t from, enum net_channel channel, con
     return replica_receive(node->replica, from, channel, frame, size);
 }
 
+static void on_frame_part(void *context, uint64_t from)
+{
+    struct node *node = context;
+    replica_set_time(node->replica, node_time());
+    replica_receive_part(node->replica, from);
+}
+
 static void on_connection(void *context, uint64_t id, enum net_channel channel, bool up)
 {
     struct node *node = context;
@@ -259,6 +266,7 @@ static enum node_exit start_peers(struct node *node)
         .hello_fill = hello_fill,
         .hello_check = hello_check,
         .on_frame = on_frame,
+        .on_frame_part = on_frame_part,
         .on_connection = on_connection,
         .on_gone = on_gone,
         .on_note = on_peers_note,

@@ -18,7 +18,7 @@ export const rules = {
     {words: "New jobs are rejected because a disk is full."}},
   KathikonCannotCommit: {severity: "critical", for_ms: MINUTE / 2, find: ({metrics}) =>
     all(metrics, "health").some(({labels}) => labels.state === "cannot_commit") &&
-    {words: "The cluster cannot process jobs, because a majority of the voters is not storing new entries. Check their disks."}},
+    {words: "The cluster cannot process jobs, because a majority of the voters is not storing new entries. Check their disks and the network."}},
   KathikonRoomShort: {severity: "critical", for_ms: MINUTE, limit: 0.9, find: room_short},
   KathikonPayloadsNearLimit: {severity: "critical", for_ms: MINUTE, limit: 0.9, find: payloads_near_limit},
   KathikonConnectionsNearLimit: {severity: "critical", for_ms: MINUTE, limit: 0.9, find: connections_near_limit},

@@ -107,3 +107,8 @@ enum kth_status frame_reader_next(struct frame_reader *reader, struct slice *inp
     }
     return KTH_OK;
 }
+
+bool frame_reader_has_large_part(const struct frame_reader *reader)
+{
+    return reader->frame_size > FIRST_BYTES && reader->size < reader->frame_size;
+}

@@ -34,4 +34,8 @@ void frame_reader_release(struct frame_reader *reader);
 enum kth_status frame_reader_next(struct frame_reader *reader, struct slice *input,
                                   struct slice *frame_out, struct error *err);
 
+/* Returns true if the reader holds the start of a frame that is larger than any hello. On the Raft
+ * channel, only an AppendEntries message can be that large. */
+bool frame_reader_has_large_part(const struct frame_reader *reader);
+
 #endif

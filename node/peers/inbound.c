@@ -214,6 +214,14 @@ static enum kth_status handle_frame(struct inbound *inbound, struct slice frame,
     return KTH_OK;
 }
 
+static void report_part(const struct inbound *inbound)
+{
+    const struct peers_options *options = &inbound->peers->options;
+    if (options->on_frame_part == NULL || inbound->channel != NET_CHANNEL_RAFT) return;
+    if (!frame_reader_has_large_part(&inbound->reader)) return;
+    options->on_frame_part(options->context, inbound->member_id);
+}
+
 static void on_read(struct stream *stream, const uint8_t *data, size_t size)
 {
     struct inbound *inbound = stream->options.context;
@@ -223,7 +231,10 @@ static void on_read(struct stream *stream, const uint8_t *data, size_t size)
     while (stream->state == STREAM_OPEN) {
         struct slice frame;
         enum kth_status status = frame_reader_next(&inbound->reader, &input, &frame, &err);
-        if (status == KTH_OK && frame.size == 0) return;
+        if (status == KTH_OK && frame.size == 0) {
+            report_part(inbound);
+            return;
+        }
         if (status == KTH_OK) status = handle_frame(inbound, frame, &err);
         if (status != KTH_OK) {
             log_rejection(inbound, PEER_LOG_WARNING, err.text);

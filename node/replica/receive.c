@@ -164,6 +164,7 @@ static void receive_append(struct replica *r, struct raft_message *message)
     rebase(r, append);
     take_what_fits(r, append);
     r->message_term_is_stale = append->term < r->raft.current_term;
+    if (!r->message_term_is_stale) r->slow_link.message_ms = r->now.mono_ms;
     /* The current leader considers this node a member again. */
     if (r->removed && !r->message_term_is_stale) {
         r->removed = false;

@@ -29,6 +29,7 @@
 #include "node/replica/failover/disk_health.h"
 #include "node/replica/failover/divergence.h"
 #include "node/replica/failover/election.h"
+#include "node/replica/failover/slow_link.h"
 #include "node/replica/log/capacity.h"
 #include "node/replica/log/lag.h"
 #include "node/replica/log/log_cache.h"
@@ -176,6 +177,7 @@ struct replica {
     struct election election;
     struct disk_health disk_health;
     struct commit_health commit_health;
+    struct slow_link slow_link;
     struct divergence divergence;
     struct known_commit known_commit;
     struct membership membership;

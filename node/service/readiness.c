@@ -25,7 +25,7 @@ static const struct {
                              "no leader is known: check that a majority of nodes is running"},
     [READINESS_CANNOT_COMMIT] = {"cannot_commit",
                                  "the leader cannot commit, because a majority of the voters is "
-                                 "not storing new entries: check their disks"},
+                                 "not storing new entries: check their disks and the network"},
     [READINESS_LEADER_LOADING] = {"leader_loading", "the leader is not ready yet: it is still "
                                                     "loading the latest changes"},
     [READINESS_LEADER_UNREACHABLE] = {"leader_unreachable", "this node cannot reach the leader"},

@@ -6,6 +6,7 @@
 
 #define OPEN_MS_MAX  20u
 #define RETRY_MS_MAX 200u
+#define PIECE_MS     50u /* A slow link delivers a piece of a frame this often. */
 
 /* ---- What happens when: a heap by time and number ---- */
 
@@ -261,26 +262,31 @@ static uint64_t arrival(struct cluster_net *net, struct cluster_link *link, size
     return at;
 }
 
-static void part_add(struct cluster_net *net, uint64_t from, uint64_t to, uint8_t channel,
-                     uint8_t *frame, size_t size)
-{
-    struct cluster_link *link = link_of(net, from, to, channel);
-    add(net, (struct cluster_event){.at_ms = arrival(net, link, size),
-                                    .kind = CLUSTER_FRAME,
-                                    .from = from,
-                                    .to = to,
-                                    .channel = channel,
-                                    .life = link->life,
-                                    .frame = frame,
-                                    .size = size});
-}
-
 static uint8_t *copy_of(const uint8_t *bytes, size_t size)
 {
     uint8_t *copy = malloc(size);
     KTH_ASSERT(copy != NULL);
     memcpy(copy, bytes, size);
     return copy;
+}
+
+/* Adds bytes of a frame. A slow link that keeps the order delivers them in pieces, as TCP does. */
+static void part_add(struct cluster_net *net, uint64_t from, uint64_t to, uint8_t channel,
+                     uint8_t *frame, size_t size)
+{
+    struct cluster_link *link = link_of(net, from, to, channel);
+    struct cluster_event event = {
+        .kind = CLUSTER_FRAME, .from = from, .to = to, .channel = channel, .life = link->life};
+    uint64_t end_ms = arrival(net, link, size);
+    size_t rate = net->trouble.in_order ? net->trouble.bytes_per_ms : 0;
+    size_t piece = rate > 0 ? rate * PIECE_MS : size;
+    for (size_t at = 0; at < size; at += piece) {
+        event.size = size - at < piece ? size - at : piece;
+        event.frame = copy_of(frame + at, event.size);
+        event.at_ms = end_ms - (rate > 0 ? (size - at - event.size) / rate : 0);
+        add(net, event);
+    }
+    free(frame);
 }
 
 /* Whole, or in two parts between which the connection may break. */
@@ -306,6 +312,12 @@ struct slice cluster_net_frame(struct cluster_net *net, const struct cluster_eve
     enum kth_status status = frame_reader_next(&link->reader, input, &frame, &err);
     KTH_ASSERT(status == KTH_OK);
     return frame;
+}
+
+bool cluster_net_has_large_part(struct cluster_net *net, const struct cluster_event *event)
+{
+    const struct cluster_link *link = link_of(net, event->from, event->to, event->channel);
+    return frame_reader_has_large_part(&link->reader);
 }
 
 /* Every link is retried continuously, so an unwelcome node receives its rejection. */

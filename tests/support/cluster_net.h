@@ -98,6 +98,8 @@ bool cluster_net_opened(struct cluster_net *net, uint64_t now_ms, const struct c
  * valid until the next call. */
 struct slice cluster_net_frame(struct cluster_net *net, const struct cluster_event *event,
                                struct slice *input);
+/* Returns true if the link of @event has delivered only a part of a large frame. */
+bool cluster_net_has_large_part(struct cluster_net *net, const struct cluster_event *event);
 
 uint64_t cluster_net_due(struct cluster_net *net); /* UINT64_MAX: nothing is */
 /* The next event that still counts; its frame is the caller's. Requires: something is due. */

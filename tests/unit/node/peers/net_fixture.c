@@ -72,6 +72,13 @@ static bool on_frame(void *context, uint64_t from, enum net_channel channel, con
     return true;
 }
 
+static void on_frame_part(void *context, uint64_t from)
+{
+    struct node *node = context;
+    assert_false(node->stopped);
+    node->part_count[from]++;
+}
+
 static void on_gone(void *context, uint64_t id)
 {
     struct node *node = context;
@@ -197,6 +204,7 @@ void node_start(struct fixture *fixture, uint64_t id, unsigned others)
     node->options.hello_fill = hello_fill;
     node->options.hello_check = hello_check;
     node->options.on_frame = on_frame;
+    node->options.on_frame_part = on_frame_part;
     node->options.on_connection = on_connection;
     node->options.on_gone = on_gone;
     node->options.on_note = on_note;

@@ -54,6 +54,7 @@ TEST(the_largest_frames_pass_while_others_are_sent)
     struct node *two = node_of(fixture, 2);
     RUN_UNTIL(fixture, two->frame_count[1][NET_CHANNEL_RAFT] == 8);
     assert_true(two->frame_bytes[1][NET_CHANNEL_RAFT] > 4 * sizeof(bytes));
+    assert_true(two->part_count[1] >= 4); /* No read returns a whole frame of this size. */
 }
 
 TEST(a_hello_that_waited_during_a_slow_start_is_dropped)

@@ -1,0 +1,22 @@
+#include "node/replica/replica_internal.h"
+
+#define LIBRAFT_FEATURES 1u /* libraft sets this bit in every response that has a capacity. */
+
+void replica_receive_part(struct replica *r, uint64_t from)
+{
+    struct raft *raft = &r->raft;
+    uint64_t now_ms = r->now.mono_ms;
+    uint64_t limit_ms = (uint64_t)SLOW_LINK_TIMEOUTS * r->options.election_timeout_ms;
+    if (r->phase != PHASE_RUNNING || from != replica_leader_id(r)) return;
+    /* The kernel of a crashed leader keeps sending what the process had written. */
+    if (!peer_is_connected(r, from)) return;
+    if (now_ms - r->slow_link.message_ms >= limit_ms) return;
+    if (now_ms - raft->election_timer_start < r->options.heartbeat_ms) return;
+    raft->election_timer_start = now_ms;
+    /* A held response would replace an acknowledgment that waits for the same write. */
+    if (r->term_writer.busy) return;
+    struct raft_message response = {.type = RAFT_APPEND_ENTRIES_RESULT, .server_id = from};
+    response.append_entries_result = (struct raft_append_entries_result){
+        .term = raft->current_term, .features = LIBRAFT_FEATURES, .capacity = capacity_units(r)};
+    send_messages(r, &response, 1);
+}

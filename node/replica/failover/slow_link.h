@@ -1,0 +1,25 @@
+/* slow_link.h - Keeps a leader in office while a large entry crosses a slow link (guard w in
+ * ../README.md).
+ *
+ * Heartbeats wait behind the entry on the same connection. If the transfer takes longer than an
+ * election timeout, the followers would start an election and the leader would step down. The next
+ * leader would then send the entry again.
+ *
+ * A follower therefore treats the arriving bytes as a heartbeat. It restarts its election timer,
+ * and sends a response that acknowledges nothing. The response only tells the leader, of any
+ * release, that this node still follows it, so no entry can commit because of it.
+ *
+ * A follower does this for at most SLOW_LINK_TIMEOUTS after the last complete message. Otherwise a
+ * leader with a nearly dead link could block a majority that would work without it. */
+#ifndef KTH_NODE_REPLICA_FAILOVER_SLOW_LINK_H
+#define KTH_NODE_REPLICA_FAILOVER_SLOW_LINK_H
+
+#include <stdint.h>
+
+#define SLOW_LINK_TIMEOUTS 10u
+
+struct slow_link {
+    uint64_t message_ms; /* When the last complete AppendEntries from a current leader arrived. */
+};
+
+#endif

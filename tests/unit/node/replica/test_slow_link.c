@@ -1,0 +1,94 @@
+/* test_slow_link.c - Tests entries that need several election timeouts to cross a link. All times
+ * are virtual. */
+#include "node/replica/replica_internal.h"
+#include "tests/unit/node/replica/one_cluster.h"
+
+#define TIMEOUT_MS   1000u
+#define BYTES_PER_MS 10u
+#define SEEDS        10u
+
+static struct ask large;
+
+/* Starts a cluster with slow links, and enqueues a job that needs @timeouts to cross a link. */
+static void begin(uint32_t nodes, uint64_t seed, uint32_t timeouts)
+{
+    struct cluster_options options;
+    cluster_options_init(&options, nodes, seed);
+    options.replica.election_timeout_ms = TIMEOUT_MS;
+    options.replica.heartbeat_ms = 100;
+    options.replica.segment_bytes = 1024u * 1024;
+    options.replica.snapshot_bytes_min = 1024u * 1024;
+    options.gone = CLUSTER_GONE_NEVER;
+    cluster_begin(&options);
+    cluster_trouble(cluster,
+                    &(struct cluster_trouble){.in_order = true, .bytes_per_ms = BYTES_PER_MS});
+    cluster_run(cluster, 3000);
+    leader = ask_leader(cluster);
+    ask_enqueue_large(&large, cluster, leader, 1, (size_t)timeouts * TIMEOUT_MS * BYTES_PER_MS, 0);
+    assert_int_equal(large.refused, KTH_OK);
+}
+
+static uint64_t leader_known_to(uint64_t id)
+{
+    return replica_leader_id(cluster_replica(cluster, id));
+}
+
+/* Runs for @ms, and checks that every running node knows the leader all the time. */
+static void assert_leader_stays(uint32_t nodes, uint32_t ms)
+{
+    for (uint32_t passed = 0; passed < ms; passed += 20) {
+        cluster_run(cluster, 20);
+        for (uint64_t id = 1; id <= nodes; id++) {
+            if (cluster_is_up(cluster, id)) assert_int_equal(leader_known_to(id), leader);
+        }
+    }
+}
+
+TEST(a_slow_entry_causes_no_election_and_commits_only_after_it_has_arrived)
+{
+    for (uint32_t seed = 1; seed <= SEEDS; seed++) {
+        uint32_t nodes = seed % 2 == 0 ? 3 : 5;
+        begin(nodes, seed, 4);
+        if (seed > SEEDS / 2) cluster_crash(cluster, other_than(leader), (enum disk_mem_tear)0);
+        assert_leader_stays(nodes, 3900);
+        assert_int_equal(large.answers, 0);
+        assert_leader_stays(nodes, 1000);
+        assert_int_equal(large.answers, 1);
+        assert_int_equal(large.item, KTH_OK);
+        ask_end(cluster);
+    }
+}
+
+TEST(followers_give_up_a_leader_whose_entry_exceeds_the_limit)
+{
+    begin(3, 1, SLOW_LINK_TIMEOUTS + 4);
+    assert_leader_stays(3, (SLOW_LINK_TIMEOUTS - 1) * TIMEOUT_MS);
+    assert_within(2 * TIMEOUT_MS + 100, leader_known_to(other_than(leader)) != leader);
+    ask_end(cluster);
+}
+
+/* The bytes that a crashed leader had written keep arriving, but its peer port is closed. */
+TEST(a_follower_that_cannot_respond_does_not_wait_for_the_entry)
+{
+    begin(3, 1, 6);
+    uint64_t follower = other_than(leader);
+    assert_leader_stays(3, 2 * TIMEOUT_MS);
+    cluster_cut(cluster, follower, leader, true);
+    assert_within(TIMEOUT_MS + 100, leader_known_to(follower) != leader);
+    ask_end(cluster);
+}
+
+TEST(bytes_from_another_node_do_not_keep_a_silent_leader_in_office)
+{
+    begin(3, 1, 0);
+    uint64_t follower = other_than(leader);
+    uint64_t third = 6 - leader - follower;
+    cluster_run(cluster, 500);
+    cluster_cut(cluster, leader, follower, true);
+    for (uint32_t ms = 0; ms < TIMEOUT_MS + 100; ms += 20) {
+        cluster_run(cluster, 20);
+        replica_receive_part(cluster_replica(cluster, follower), third);
+    }
+    assert_int_equal(leader_known_to(follower), 0);
+    ask_end(cluster);
+}
