@@ -61,7 +61,8 @@ func (r *Recorder) Enqueued() []kathikon.NewJob {
 	return append([]kathikon.NewJob(nil), r.enqueued...)
 }
 
-// Observe records a job for [Recorder.Enqueued]. The client calls it; tests do not need to.
+// Observe records a job for [Recorder.Enqueued]. It is exported only so that the client can call
+// it, and any release may change or remove it.
 func (r *Recorder) Observe(job kathikon.NewJob) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

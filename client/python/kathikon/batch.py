@@ -121,7 +121,7 @@ class Batch:
             return member
         if isinstance(job.options.after, (list, tuple)):
             member = member.with_options(after=[self._stored_as(dependency) for dependency in job.options.after])
-        generated = job.generated_id()
+        generated = job._generated_id()
         if generated is None:
             return member
         if generated not in self._keys:
@@ -130,7 +130,7 @@ class Batch:
 
     def _stored_as(self, dependency: str | Job[Any] | NewJob[Any]) -> str | Job[Any] | NewJob[Any]:
         """Return the id that this batch gave to a dependency, or else the dependency itself."""
-        generated = dependency.generated_id() if isinstance(dependency, NewJob) else None
+        generated = dependency._generated_id() if isinstance(dependency, NewJob) else None
         return id_of_key(self._keys[generated]) if generated is not None and generated in self._keys else dependency
 
     def _next_key(self) -> str:

@@ -164,7 +164,7 @@ class NewJob(Generic[R]):
             object.__setattr__(self, "id", id_of_key(self.options.key) if self.options.key else new_id())
             object.__setattr__(self, "_generated", None if self.options.key else GeneratedId(self.id))
 
-    def generated_id(self) -> GeneratedId | None:
+    def _generated_id(self) -> GeneratedId | None:
         """Return the id if it is random, or None if the application chose the id or a key."""
         return self._generated if self._generated == self.id else None
 

@@ -85,7 +85,7 @@ def _is_mismatch(error: TypeError, task: Task[Any, Any, Any], args: dict[str, An
     if frames[-1] is call.__code__:  # the call itself failed
         return True
     # The signature alone cannot decide, because a decorator may supply arguments itself.
-    return getattr(inspect.unwrap(task.function), "__code__", None) not in frames and not task.accepts(args)
+    return getattr(inspect.unwrap(task.function), "__code__", None) not in frames and not task._accepts(args)
 
 
 def of_result(value: Any, attempt: Attempt) -> Outcome:

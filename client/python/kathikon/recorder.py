@@ -58,7 +58,7 @@ class Recorded(list[NewJob[Any]]):
         With `callbacks`, each closed batch then finishes, and its callback job runs with the members' results. A member
         that raises Discard counts as discarded instead of failing the test.
         """
-        with self.recording():
+        with self._recording():
             done = 0
             while True:
                 for job in self[done:]:
@@ -68,7 +68,7 @@ class Recorded(list[NewJob[Any]]):
                     return
 
     @contextmanager
-    def recording(self) -> Iterator[None]:
+    def _recording(self) -> Iterator[None]:
         """Redirect all clients and spools to this recorder."""
         async def enqueue(client: Client, pool: Pool, job: NewJob[Any]) -> Job[Any]:
             self.take(job)

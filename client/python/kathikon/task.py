@@ -82,7 +82,7 @@ class Task(Generic[P, C, R]):
         """Async version of `enqueue()`."""
         return await default().enqueue_async(self.job(*args, **kwargs))
 
-    def accepts(self, args: dict[str, Any]) -> bool:
+    def _accepts(self, args: dict[str, Any]) -> bool:
         """Return whether a job's arguments match the handler's parameters."""
         try:
             self._signature.bind(**args)

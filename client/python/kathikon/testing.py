@@ -38,7 +38,7 @@ def recorded() -> Iterator[Recorded]:
     started inside the block runs no jobs.
     """
     jobs = Recorded()
-    with jobs.recording():
+    with jobs._recording():
         yield jobs
 
 

@@ -3,7 +3,10 @@
 :ok = Application.load(:kathikon)
 
 # The documentation calls these fields the package's own.
-internal = %{Kathikon.Job => [:lease, :options], Kathikon.Client => [:nodes, :timeout, :secret, :tls, :turns]}
+internal = %{
+  Kathikon.Job => [:lease, :options],
+  Kathikon.Client => [:nodes, :timeout, :secret, :tls, :turns, :spool, :explicit]
+}
 
 for module <- Application.spec(:kathikon, :modules),
     {:docs_v1, _, _, _, %{"en" => _}, _, entries} <- [Code.fetch_docs(module)] do

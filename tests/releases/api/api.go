@@ -12,6 +12,9 @@ import (
 	"strings"
 )
 
+// internal lists the methods that are exported only for calls between the module's own packages.
+var internal = map[string]bool{"kathikontest.*Recorder.Observe": true}
+
 // signature returns the type of a node, without the names of parameters and results.
 func signature(node ast.Expr) string {
 	ast.Inspect(node, func(inner ast.Node) bool {
@@ -65,7 +68,9 @@ func show(prefix string, declaration ast.Decl) {
 			}
 			prefix += receiver + "."
 		}
-		fmt.Println(prefix+found.Name.Name, "is", signature(found.Type))
+		if name := prefix + found.Name.Name; !internal[name] {
+			fmt.Println(name, "is", signature(found.Type))
+		}
 	case *ast.GenDecl:
 		for _, spec := range found.Specs {
 			switch own := spec.(type) {

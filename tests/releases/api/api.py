@@ -15,6 +15,8 @@ PROTOCOLS = re.compile(r"__(init|call|iter|a?enter|a?exit)__")
 
 def function(name, value):
     for place, parameter in enumerate(inspect.signature(value).parameters.values()):
+        if parameter.name.startswith("_") and parameter.default is not parameter.empty:
+            continue
         if parameter.kind in (parameter.VAR_POSITIONAL, parameter.VAR_KEYWORD):
             print(name, "takes", parameter.kind.description)
             continue
@@ -40,7 +42,8 @@ def show(name, value):
             if issubclass(base, BaseException):
                 print(name, "extends", base.__name__)
         for field in dataclasses.fields(value) if dataclasses.is_dataclass(value) else ():
-            show(f"{name}.{field.name}", None)
+            if not field.name.startswith("_"):
+                show(f"{name}.{field.name}", None)
         for member, found in inspect.getmembers(value, lambda found: inspect.isfunction(found) or isinstance(found, property)):
             if not member.startswith("_") or PROTOCOLS.fullmatch(member):
                 show(f"{name}.{member}", found)

@@ -9,18 +9,19 @@ require "kathikon/worker"
 # Ruby needs public methods for calls between the package's own classes, so each module names those that programs do not use.
 # The lists include names from earlier releases, because this script also runs against those.
 MODULES = {
-  "Kathikon::Attempt" => %i[initialize latest_progress lease limit_at limit_at= on_progress= run say= sent_progress sent_progress= since stop
-                            token told told= word],
-  "Kathikon::Batch" => %i[abandon initialize],
+  "Kathikon::Attempt" => %i[enqueued_at finished finished= forget_checkpoint initialize latest_progress lease limit_at limit_at=
+                            on_progress= prefetched prefetched= record run say= sent_progress sent_progress= shutdown_probe= since stop
+                            token told told= trace word],
+  "Kathikon::Batch" => %i[abandon fill initialize member],
   "Kathikon::Client" => %i[transport wait_until_finished when_ended],
   "Kathikon::Job" => %i[client client=],
-  "Kathikon::Made" => [],
-  "Kathikon::NewJob" => %i[body later],
+  "Kathikon::Made" => %i[add],
+  "Kathikon::NewJob" => %i[body later random_id?],
   "Kathikon::Outcome" => [],
   "Kathikon::Results" => %i[initialize],
   "Kathikon::Task::Definition" => %i[defaults handle],
   "Kathikon::Testing" => [],
-  "Kathikon::Testing::Recorded" => %i[call],
+  "Kathikon::Testing::Recorded" => %i[before call record],
   "Kathikon::Worker" => %i[notify_error perform tell],
   "ActiveJob::QueueAdapters::KathikonAdapter" => [],
 }.freeze
@@ -51,7 +52,8 @@ MODULES.each { |name, internal| show_module(name, internal) }
 { Kathikon => %i[client client= current logger logger=], Kathikon::Testing => %i[node recorded] }.each do |owner, methods|
   methods.each { |method| show("#{owner}.#{method}", owner.method(method)) if owner.respond_to?(method) }
 end
-(Kathikon.constants - [:Unknown]).map { |name| Kathikon.const_get(name) }.grep(Class).select { |found| found < Exception }.each do |error|
+constants = Kathikon.constants - %i[Undecodable Unknown] # Only the package raises and rescues these two.
+constants.map { |name| Kathikon.const_get(name) }.grep(Class).select { |found| found < Exception }.each do |error|
   show_module(error.name, [])
   error.ancestors.grep(Class).each { |base| puts "#{error} extends #{base}" }
 end

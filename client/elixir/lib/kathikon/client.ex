@@ -11,6 +11,7 @@ defmodule Kathikon.Client do
 
   @derive {Inspect, only: [:nodes, :timeout]}
   defstruct [:nodes, :timeout, :secret, :tls, :turns, :spool, :explicit]
+  @typedoc "A client, which `new/1` returns. Its fields are internal."
   @type t() :: %Kathikon.Client{}
 
   @client_port 7600

@@ -27,8 +27,8 @@ module Kathikon
 
     attr_reader :id, :worker, :queue, :attempt, :max_attempts, :tags, :batch, :token, :args, :meta, :stop_reason, :group
     attr_reader :lease, :since, :latest_progress, :trace # internal to the engine
-    attr_accessor :sent_progress, :prefetched, :finished
-    attr_writer :on_progress, :shutdown_probe
+    attr_accessor :sent_progress, :prefetched, :finished # internal to the engine
+    attr_writer :on_progress, :shutdown_probe # internal to the engine
 
     def initialize(job, client = nil)
       @id, @worker, @queue, @attempt, @max_attempts, @tags, @batch, @token =
@@ -39,6 +39,7 @@ module Kathikon
       @enqueued_at_ms = job["inserted_at_ms"] || Process.clock_gettime(Process::CLOCK_REALTIME, :millisecond)
     end
 
+    # Returns the Time at which the job was enqueued. Internal to the Active Job adapter.
     def enqueued_at = Time.at(@enqueued_at_ms / 1000r)
 
     # Returns the Time after which no further attempt starts, or nil.

@@ -60,6 +60,7 @@ module Kathikon
   # This worker has no handler for the job, but another worker may have one.
   class Unknown < StandardError; end
   # This worker cannot decode the job's arguments, but a worker with newer code may be able to.
+  # Internal to the package.
   class Undecodable < Unknown; end
   # Raised by `Kathikon.current.check` when the handler should stop. With `process: true`, it is also
   # raised without that call. It is not a StandardError, so a bare `rescue` does not catch it.

@@ -96,7 +96,7 @@ module Kathikon
       copy.tap { copy.random_id = @random_id if copy.id == @id && !options[:id] }
     end
 
-    # Returns whether the job was given neither a key nor an id.
+    # Returns whether the job was given neither a key nor an id. Internal to the package.
     def random_id? = @random_id
 
     def body = { "id" => @id, **later }

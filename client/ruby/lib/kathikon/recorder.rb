@@ -68,7 +68,7 @@ module Kathikon
       # jobs that ran.
       def run_callbacks = finish(batches.keys)
 
-      # Returns the upstream Results of a recorded job, for `Kathikon.current.before`.
+      # Returns the upstream Results of a recorded job, for `Kathikon.current.before`. Internal to the package.
       def before(id, partial: false)
         batch_id, = batches.find { |_, batch| batch.callback&.id == id }
         ids = find { |job| job.id == id }&.then { |job| NewJob.ids_of(job.options[:after]) } || []
