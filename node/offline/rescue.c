@@ -149,8 +149,11 @@ enum node_exit rescue_rejoin(const struct config *config)
     enum kth_status status = quarantine(disk_uv_disk(dir.disk), config, &files, &err);
     offline_disk_close(&dir);
     if (status != KTH_OK) return fail(&err);
-    (void)printf("Moved %u files to %s/" QUARANTINE_PREFIX
-                 "*. Delete them once 'kathikon cluster status' shows this node as a voter.\n"
+    (void)printf("Moved %u files to %s/" QUARANTINE_PREFIX "*.\n"
+                 "Keep them until this node is rebuilt and you are sure that the cluster has "
+                 "every job that they contain.\n"
+                 "After a forced recovery, they can hold the only copy of a job or of its args, so "
+                 "keep them until the jobs from before the recovery have run.\n"
                  "Start node %llu now. The other nodes will rebuild it automatically, once all "
                  "other voters are up.\n",
                  files, config->data, (unsigned long long)config->node_id);

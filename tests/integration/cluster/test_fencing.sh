@@ -179,6 +179,7 @@ passed 'no second cluster is forced while the recovered node responds'
 
 # ---- Home again ----
 "$kathikond" --config "$scratch/r/1.conf" --rejoin >"$scratch/out" 2>&1 || fail "rejoin: $(cat "$scratch/out")"
+expect_text "$scratch/out" 'they can hold the only copy of a job'
 node_start r 1
 within 20 "$kathikon" --nodes "$new" cluster add 1 "$(sed -n 's/^members = 1=\([^ ]*\).*/\1/p' "$scratch/r/1.conf")" >"$scratch/out" 2>&1 ||
   fail "cluster add: $(cat "$scratch/out")"
