@@ -55,6 +55,7 @@ struct cluster_trouble {
     bool in_order;
     unsigned half_percent; /* so many frames come in two parts; wants in_order */
     uint32_t bytes_per_ms; /* of each direction of each link; 0: any number */
+    uint64_t slow_to;      /* If not 0, bytes_per_ms limits only the links to this node. */
 };
 
 void cluster_options_init(struct cluster_options *options, uint32_t node_count, uint64_t seed);

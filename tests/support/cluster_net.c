@@ -246,8 +246,15 @@ static struct cluster_endpoint *endpoint_of(struct net *net)
     return (struct cluster_endpoint *)net; /* it is the first member */
 }
 
+/* Returns the bytes per millisecond of the links to node @to, or 0 if they have no limit. */
+static size_t rate_to(const struct cluster_net *net, uint64_t to)
+{
+    return net->trouble.slow_to == 0 || net->trouble.slow_to == to ? net->trouble.bytes_per_ms : 0;
+}
+
 /* When @size bytes that are sent now have arrived. */
-static uint64_t arrival(struct cluster_net *net, struct cluster_link *link, size_t size)
+static uint64_t arrival(struct cluster_net *net, struct cluster_link *link, size_t size,
+                        size_t rate)
 {
     uint64_t now = *net->now_ms;
     uint64_t at = now + prng_below(net->prng, net->delay_ms_max + 1);
@@ -257,7 +264,7 @@ static uint64_t arrival(struct cluster_net *net, struct cluster_link *link, size
         if (!net->trouble.in_order) return at; /* and is overtaken */
     }
     if (at < link->last_ms) at = link->last_ms;
-    if (net->trouble.bytes_per_ms > 0) at += size / net->trouble.bytes_per_ms;
+    if (rate > 0) at += size / rate;
     link->last_ms = at;
     return at;
 }
@@ -277,8 +284,8 @@ static void part_add(struct cluster_net *net, uint64_t from, uint64_t to, uint8_
     struct cluster_link *link = link_of(net, from, to, channel);
     struct cluster_event event = {
         .kind = CLUSTER_FRAME, .from = from, .to = to, .channel = channel, .life = link->life};
-    uint64_t end_ms = arrival(net, link, size);
-    size_t rate = net->trouble.in_order ? net->trouble.bytes_per_ms : 0;
+    uint64_t end_ms = arrival(net, link, size, rate_to(net, to));
+    size_t rate = net->trouble.in_order ? rate_to(net, to) : 0;
     size_t piece = rate > 0 ? rate * PIECE_MS : size;
     for (size_t at = 0; at < size; at += piece) {
         event.size = size - at < piece ? size - at : piece;
@@ -380,7 +387,7 @@ static size_t op_queued_bytes(struct net *endpoint, uint64_t to, enum net_channe
     struct cluster_net *net = from->whole;
     const struct cluster_link *link = link_of(net, from->id, to, (uint8_t)channel);
     uint64_t now = *net->now_ms;
-    return link->last_ms > now ? (link->last_ms - now) * net->trouble.bytes_per_ms : 0;
+    return link->last_ms > now ? (link->last_ms - now) * rate_to(net, to) : 0;
 }
 
 void cluster_net_init(struct cluster_net *net, uint32_t node_count, uint32_t delay_ms_max,

@@ -9,6 +9,8 @@ raft_term TrailLastTerm(const struct raft_trail *trail);
  * A log that ends in an earlier term may have entries that the leader does not have. */
 static bool awaits_majority(const struct replica *r, uint64_t commit)
 {
+    /* A newer commit index may be waiting behind a large entry. */
+    if (slow_link_wait_ms(r) >= r->options.election_timeout_ms) return false;
     return replica_leader_id(r) != 0 && r->raft.last_stored > commit &&
            TrailLastTerm(&r->raft.trail) == r->raft.current_term;
 }

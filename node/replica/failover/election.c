@@ -152,6 +152,9 @@ bool election_on_request(struct replica *r, const struct raft_request_vote *requ
 {
     struct election *election = &r->election;
     check_silence(r, vote_silence_ms(r));
+    if (followed(r) != 0 && slow_link_wait_ms(r) >= SLOW_LINK_TIMEOUTS * vote_silence_ms(r)) {
+        begin(r, "silent");
+    }
     if (!is_ranked(r) || !request->pre_vote || request->term != election->term + 1) return true;
     if (!outranks(r, request)) {
         election->yield_ms = r->now.mono_ms + r->options.heartbeat_ms;

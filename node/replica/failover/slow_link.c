@@ -1,16 +1,26 @@
 #include "node/replica/replica_internal.h"
 
 #define LIBRAFT_FEATURES 1u /* libraft sets this bit in every response that has a capacity. */
+#define BEHIND_TIMEOUTS  3u /* A follower is not ready after waiting this long for a message. */
+
+uint64_t slow_link_wait_ms(const struct replica *r)
+{
+    const struct slow_link *link = &r->slow_link;
+    if (replica_is_leader(r) || link->part_ms <= link->message_ms) return 0;
+    return link->part_ms - link->message_ms;
+}
 
 void replica_receive_part(struct replica *r, uint64_t from)
 {
     struct raft *raft = &r->raft;
     uint64_t now_ms = r->now.mono_ms;
-    uint64_t limit_ms = (uint64_t)SLOW_LINK_TIMEOUTS * r->options.election_timeout_ms;
+    uint64_t timeout_ms = r->options.election_timeout_ms;
     if (r->phase != PHASE_RUNNING || from != replica_leader_id(r)) return;
     /* The kernel of a crashed leader keeps sending what the process had written. */
     if (!peer_is_connected(r, from)) return;
-    if (now_ms - r->slow_link.message_ms >= limit_ms) return;
+    r->slow_link.part_ms = now_ms;
+    if (slow_link_wait_ms(r) >= BEHIND_TIMEOUTS * timeout_ms) r->caught_up = false;
+    if (slow_link_wait_ms(r) >= SLOW_LINK_TIMEOUTS * timeout_ms) return;
     if (now_ms - raft->election_timer_start < r->options.heartbeat_ms) return;
     raft->election_timer_start = now_ms;
     /* A held response would replace an acknowledgment that waits for the same write. */

@@ -10,7 +10,8 @@
  * release, that this node still follows it, so no entry can commit because of it.
  *
  * A follower does this for at most SLOW_LINK_TIMEOUTS after the last complete message. Otherwise a
- * leader with a nearly dead link could block a majority that would work without it. */
+ * leader with a nearly dead link could block a majority that would work without it. The same limit
+ * applies to a leader that hangs or steps down while its kernel is still sending an entry. */
 #ifndef KTH_NODE_REPLICA_FAILOVER_SLOW_LINK_H
 #define KTH_NODE_REPLICA_FAILOVER_SLOW_LINK_H
 
@@ -18,8 +19,14 @@
 
 #define SLOW_LINK_TIMEOUTS 10u
 
+struct replica;
+
 struct slow_link {
     uint64_t message_ms; /* When the last complete AppendEntries from a current leader arrived. */
+    uint64_t part_ms;    /* When a part of a message from the leader last arrived. */
 };
+
+/* Returns how long this follower has been receiving the leader's next message, or 0. */
+uint64_t slow_link_wait_ms(const struct replica *r);
 
 #endif

@@ -9,8 +9,7 @@
 
 static struct ask large;
 
-/* Starts a cluster with slow links, and enqueues a job that needs @timeouts to cross a link. */
-static void begin(uint32_t nodes, uint64_t seed, uint32_t timeouts)
+static void begin_idle(uint32_t nodes, uint64_t seed)
 {
     struct cluster_options options;
     cluster_options_init(&options, nodes, seed);
@@ -24,8 +23,26 @@ static void begin(uint32_t nodes, uint64_t seed, uint32_t timeouts)
                     &(struct cluster_trouble){.in_order = true, .bytes_per_ms = BYTES_PER_MS});
     cluster_run(cluster, 3000);
     leader = ask_leader(cluster);
+}
+
+/* Enqueues a job that needs @timeouts to cross a slow link. */
+static void enqueue_large(uint32_t timeouts)
+{
     ask_enqueue_large(&large, cluster, leader, 1, (size_t)timeouts * TIMEOUT_MS * BYTES_PER_MS, 0);
     assert_int_equal(large.refused, KTH_OK);
+}
+
+static void begin(uint32_t nodes, uint64_t seed, uint32_t timeouts)
+{
+    begin_idle(nodes, seed);
+    enqueue_large(timeouts);
+}
+
+static bool reports_no_commits(uint64_t id)
+{
+    static struct replica_status status;
+    replica_status(cluster_replica(cluster, id), &status);
+    return status.commit_stalled;
 }
 
 static uint64_t leader_known_to(uint64_t id)
@@ -91,4 +108,49 @@ TEST(bytes_from_another_node_do_not_keep_a_silent_leader_in_office)
     }
     assert_int_equal(leader_known_to(follower), 0);
     ask_end(cluster);
+}
+
+TEST(a_raised_timeout_does_not_delay_the_replacement_of_a_slow_leader)
+{
+    begin_idle(3, 1);
+    uint64_t follower = other_than(leader);
+    struct replica *witness = cluster_replica(cluster, 6 - leader - follower);
+    witness->options.election_timeout_ms = 4 * TIMEOUT_MS;
+    raft_set_election_timeout(&witness->raft, 4 * TIMEOUT_MS);
+    enqueue_large(2 * SLOW_LINK_TIMEOUTS);
+    assert_within((SLOW_LINK_TIMEOUTS + 3) * TIMEOUT_MS, leader_known_to(follower) == follower);
+    ask_end(cluster);
+}
+
+TEST(no_node_claims_to_be_healthy_while_an_entry_blocks_all_writes)
+{
+    begin(3, 1, 6);
+    const struct replica *follower = cluster_replica(cluster, other_than(leader));
+    cluster_run(cluster, 2 * TIMEOUT_MS);
+    assert_true(!reports_no_commits(leader) && replica_is_current(follower));
+    cluster_run(cluster, 2 * TIMEOUT_MS);
+    assert_true(reports_no_commits(leader) && !replica_is_current(follower));
+    assert_within(4 * TIMEOUT_MS, !reports_no_commits(leader) && replica_is_current(follower));
+    ask_end(cluster);
+}
+
+/* The follower stores the small job, but learns of its commit only after the large job. */
+TEST(a_follower_behind_the_only_slow_link_does_not_blame_the_majority)
+{
+    for (uint32_t seed = 1; seed <= SEEDS; seed++) {
+        struct ask small;
+        begin_idle(3, seed);
+        uint64_t slow = other_than(leader);
+        cluster_trouble(cluster, &(struct cluster_trouble){.in_order = true,
+                                                           .bytes_per_ms = BYTES_PER_MS,
+                                                           .slow_to = slow});
+        ask_enqueue(&small, cluster, leader, 2, "q");
+        cluster_run(cluster, seed);
+        enqueue_large(8);
+        assert_leader_stays(3, 5 * TIMEOUT_MS);
+        assert_int_equal(large.answers, 1);
+        assert_false(reports_no_commits(slow));
+        assert_false(replica_is_current(cluster_replica(cluster, slow)));
+        ask_end(cluster);
+    }
 }
