@@ -9,8 +9,6 @@ raft_term TrailLastTerm(const struct raft_trail *trail);
  * A log that ends in an earlier term may have entries that the leader does not have. */
 static bool awaits_majority(const struct replica *r, uint64_t commit)
 {
-    /* A newer commit index may be waiting behind a large entry. */
-    if (slow_link_wait_ms(r) >= r->options.election_timeout_ms) return false;
     return replica_leader_id(r) != 0 && r->raft.last_stored > commit &&
            TrailLastTerm(&r->raft.trail) == r->raft.current_term;
 }
@@ -19,6 +17,8 @@ void commit_health_tick(struct replica *r)
 {
     struct commit_health *health = &r->commit_health;
     uint64_t timeout_ms = r->options.election_timeout_ms;
+    /* A newer commit index may be waiting behind a large entry, so keep the last verdict. */
+    if (slow_link_wait_ms(r) >= timeout_ms) return;
     /* A follower's own commit index also stands still while only that follower lacks entries. */
     uint64_t commit = r->commit_max > r->leader_commit ? r->commit_max : r->leader_commit;
     if (commit == health->sampled && awaits_majority(r, commit)) {

@@ -154,3 +154,20 @@ TEST(a_follower_behind_the_only_slow_link_does_not_blame_the_majority)
         ask_end(cluster);
     }
 }
+
+TEST(a_slow_entry_does_not_hide_a_stalled_majority)
+{
+    struct ask small;
+    begin_idle(5, 1);
+    uint64_t healthy = (leader + 3) % 5 + 1;
+    for (uint64_t i = 0; i < 3; i++) {
+        cluster_hang_disk(cluster, (leader + i) % 5 + 1, DISK_LANE_WRITER, 15 * TIMEOUT_MS);
+    }
+    ask_enqueue(&small, cluster, leader, 2, "q");
+    assert_within(4 * TIMEOUT_MS, reports_no_commits(healthy));
+    enqueue_large(4);
+    cluster_run(cluster, 2 * TIMEOUT_MS);
+    assert_true(reports_no_commits(healthy));
+    assert_within(15 * TIMEOUT_MS, large.answers == 1 && !reports_no_commits(healthy));
+    ask_end(cluster);
+}
