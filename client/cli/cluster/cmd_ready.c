@@ -2,7 +2,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
-#include <time.h>
+#include <unistd.h>
 
 #include "client/cli/cluster/ready.h"
 #include "client/cli/commands.h"
@@ -21,6 +21,9 @@
 /* How long a node may be missing from the member list. A node leaves the list briefly while it is
  * being replaced. */
 #define GONE_MS 10000u
+/* A node that needs this long to reach a log index has not caught up, because the log has grown in
+ * the meantime. */
+#define LAG_MS 3000u
 
 static uint64_t wait_ms = WAIT_MS;
 
@@ -39,6 +42,8 @@ struct wait {
     /* Log index that a node must have applied to be ready. If 0, the next poll fetches a new
      * index. */
     uint64_t entry;
+    uint64_t entry_ms;      /* When @entry was fetched. */
+    bool entry_is_old;      /* A node still lacked @entry after LAG_MS. */
     uint64_t missing_ms;    /* When node @id first went missing from the member list, or 0. */
     size_t count;           /* Number of ready nodes. */
     enum kth_status status; /* Status of the last request to the cluster. */
@@ -102,6 +107,21 @@ static enum ready poll_members(struct wait *wait, const struct kth_member_list *
     return READY_NO;
 }
 
+/* Updates the target log index after a poll that began at @poll_ms and found @ready. Returns the
+ * final result of that poll. The target stays while nodes are only lagging, because they might never
+ * reach a target that keeps advancing. If they reach it late, they must reach a new target too. */
+static enum ready update_target(struct wait *wait, enum ready ready, uint64_t poll_ms)
+{
+    if (ready == READY_BEHIND) {
+        wait->entry_is_old = poll_ms - wait->entry_ms >= LAG_MS;
+        return ready;
+    }
+    bool was_late = wait->entry_is_old;
+    wait->entry = 0;
+    wait->entry_is_old = false;
+    return ready == READY_YES && was_late ? READY_BEHIND : ready;
+}
+
 static enum ready poll_cluster(struct wait *wait)
 {
     struct kth_member_list *list = NULL;
@@ -112,18 +132,21 @@ static enum ready poll_cluster(struct wait *wait)
     if (wait->status == KTH_OK) wait->status = kth_cluster(wait->client, &list);
     if (wait->status != KTH_OK) {
         wait->missing_ms = 0; /* Without a member list, the node does not count as missing. */
+        wait->entry = 0;
         (void)snprintf(wait->why, sizeof(wait->why), "the cluster is not responding: %s",
                        kth_client_error(wait->client));
         return READY_NO;
     }
-    if (wait->entry == 0) wait->entry = stats.applied_index;
+    uint64_t poll_ms = os_now_ms();
+    if (wait->entry == 0) {
+        wait->entry = stats.applied_index;
+        wait->entry_ms = poll_ms;
+    }
     enum ready ready = wait->address != NULL ? poll_node(wait, 0, wait->address, READY_YES)
                                              : poll_members(wait, list);
+    ready = update_target(wait, ready, poll_ms);
     if (ready == READY_YES && is_for_one_node(wait)) members_warn_no_spare(list);
     kth_member_list_free(list);
-    /* Keep the target log index while nodes are only lagging, because they might never reach a
-     * target that keeps advancing. If a node is down, fetch a new target on the next poll. */
-    if (ready == READY_NO) wait->entry = 0;
     return ready;
 }
 
@@ -154,7 +177,6 @@ static bool is_hopeless(const struct cli *cli, const struct wait *wait, int *cod
 
 static int wait_for(const struct cli *cli, struct wait *wait)
 {
-    const struct timespec pause = {.tv_nsec = POLL_MS * 1000000L};
     char printed[sizeof(wait->why)] = "";
     uint64_t message_ms = os_now_ms() + MESSAGE_MS;
     int code = CLI_OK;
@@ -169,7 +191,7 @@ static int wait_for(const struct cli *cli, struct wait *wait)
             cli_message("waiting: %s", wait->why);
             (void)snprintf(printed, sizeof(printed), "%s", wait->why);
         }
-        (void)nanosleep(&pause, NULL);
+        (void)usleep(POLL_MS * 1000);
     }
     return CLI_OK;
 }

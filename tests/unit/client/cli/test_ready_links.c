@@ -1,9 +1,10 @@
-/* test_ready_links.c - Tests `cluster wait` against a cluster with broken links between nodes. */
+/* test_ready_links.c - Tests `cluster wait` against a cluster with broken or slow links. */
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "client/cli/commands.h"
+#include "rpc/client/os.h"
 #include "tests/support/fake_server.h"
 #include "tests/support/test.h"
 #include "tests/support/use_virtual_clock.h"
@@ -16,11 +17,22 @@
 struct scene {
     bool is_cut[NODES + 1][NODES + 1]; /* The first node cannot reach the second node. */
     uint64_t lagging_id;
+    uint64_t lag_ms;       /* How far that node is behind. The log grows by one entry per ms. */
+    uint64_t lag_until_ms; /* When that node catches up, or 0 if it never does. */
+    uint32_t for_s;        /* The value of --for. With 0, the command polls once. */
     uint64_t unready_id;
     char *argument; /* The NODE argument, or NULL. */
     struct fake_server *servers[NODES + 1];
     char printed[1024];
 };
+
+static uint64_t index_of(const struct scene *scene, uint64_t id)
+{
+    uint64_t now_ms = os_now_ms();
+    bool lags =
+        id == scene->lagging_id && (scene->lag_until_ms == 0 || now_ms < scene->lag_until_ms);
+    return 100000 + now_ms - (lags ? scene->lag_ms : 0);
+}
 
 static void put_members(struct buffer *to, const struct scene *scene, uint64_t self)
 {
@@ -34,8 +46,8 @@ static void put_members(struct buffer *to, const struct scene *scene, uint64_t s
             .is_leader = id == LEADER,
             .is_self = id == self,
             .connected = !scene->is_cut[self][id],
-            .last_index = 100,
-            .applied_index = id == scene->lagging_id ? 1 : 100,
+            .last_index = index_of(scene, LEADER),
+            .applied_index = index_of(scene, id),
             .peer_address = slice_text(peers[id]),
             .client_address = slice_text(scene->servers[id]->address),
         };
@@ -51,6 +63,11 @@ static void serve(struct fake_server *server, const struct fake_request *request
     reply->action = FAKE_ANSWER;
     if (request->type == QUERY_CLUSTER) {
         put_members(&reply->result, scene, server->node_id);
+    } else if (request->type == QUERY_STATS) {
+        size_t begin = result_begin(&reply->result, QUERY_STATS);
+        stats_result_encode(&reply->result,
+                            &(struct stats_result){.applied_index = index_of(scene, LEADER)});
+        result_end(&reply->result, begin);
     } else if (request->type != QUERY_NODE) {
         fake_good(server, request, number, reply);
     } else if (server->node_id == scene->unready_id) {
@@ -62,10 +79,11 @@ static void serve(struct fake_server *server, const struct fake_request *request
     }
 }
 
-/* Polls the cluster once, and checks the exit code and that standard error contains @text. */
+/* Runs the command, and checks the exit code and that standard error contains @text. */
 static void expect(struct scene *scene, int code, const char *text)
 {
-    char flag[] = "--for=0s";
+    char flag[32];
+    (void)snprintf(flag, sizeof(flag), "--for=%us", scene->for_s);
     char *argv[] = {flag, scene->argument, NULL};
     for (uint64_t id = 1; id <= NODES; id++) {
         scene->servers[id] = fake_server_start(serve, scene);
@@ -118,6 +136,25 @@ TEST(a_problem_of_a_node_is_reported_instead_of_a_broken_link)
 {
     expect(&(struct scene){.is_cut[1][3] = true, .unready_id = 3}, CLI_UNREACHABLE,
            "node 3 is not ready: stopping");
-    expect(&(struct scene){.is_cut[3][1] = true, .lagging_id = 1}, CLI_UNREACHABLE,
+    expect(&(struct scene){.is_cut[3][1] = true, .lagging_id = 1, .lag_ms = 60000}, CLI_UNREACHABLE,
            "node 1 is not ready: it has not caught up");
+}
+
+TEST(a_node_that_stays_far_behind_a_growing_log_is_not_ready)
+{
+    expect(&(struct scene){.lagging_id = 1, .lag_ms = 5000, .for_s = 12}, CLI_UNREACHABLE,
+           "timed out: node 1 is not ready: it has not caught up");
+}
+
+TEST(a_node_that_stays_slightly_behind_a_growing_log_is_ready)
+{
+    expect(&(struct scene){.lagging_id = 1, .lag_ms = 2000, .for_s = 12}, CLI_OK, "");
+}
+
+TEST(a_node_that_was_far_behind_is_ready_once_it_has_caught_up)
+{
+    uint64_t until_ms = os_now_ms() + 8000;
+    expect(&(struct scene){.lagging_id = 1, .lag_ms = 5000, .lag_until_ms = until_ms, .for_s = 12},
+           CLI_OK, "");
+    assert_true(os_now_ms() >= until_ms);
 }
