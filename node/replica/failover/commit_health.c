@@ -17,11 +17,11 @@ void commit_health_tick(struct replica *r)
 {
     struct commit_health *health = &r->commit_health;
     uint64_t timeout_ms = r->options.election_timeout_ms;
-    /* A newer commit index may be waiting behind a large entry, so keep the last verdict. */
-    if (slow_link_wait_ms(r) >= timeout_ms) return;
     /* A follower's own commit index also stands still while only that follower lacks entries. */
     uint64_t commit = r->commit_max > r->leader_commit ? r->commit_max : r->leader_commit;
     if (commit == health->sampled && awaits_majority(r, commit)) {
+        /* A newer commit index may be waiting behind large entries, so keep the last verdict. */
+        if (slow_link_is_busy(r)) return;
         health->wait_ms += UPKEEP_MS;
         if (health->wait_ms >= STALL_TIMEOUTS * timeout_ms) health->stalled = true;
         return;

@@ -10,6 +10,12 @@ uint64_t slow_link_wait_ms(const struct replica *r)
     return link->part_ms - link->message_ms;
 }
 
+bool slow_link_is_busy(const struct replica *r)
+{
+    uint64_t part_ms = r->slow_link.part_ms;
+    return part_ms != 0 && r->now.mono_ms - part_ms < r->options.election_timeout_ms;
+}
+
 void replica_receive_part(struct replica *r, uint64_t from)
 {
     struct raft *raft = &r->raft;

@@ -15,6 +15,7 @@
 #ifndef KTH_NODE_REPLICA_FAILOVER_SLOW_LINK_H
 #define KTH_NODE_REPLICA_FAILOVER_SLOW_LINK_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 #define SLOW_LINK_TIMEOUTS 10u
@@ -28,5 +29,8 @@ struct slow_link {
 
 /* Returns how long this follower has been receiving the leader's next message, or 0. */
 uint64_t slow_link_wait_ms(const struct replica *r);
+
+/* Returns true if this follower has received part of a message within the last election timeout. */
+bool slow_link_is_busy(const struct replica *r);
 
 #endif

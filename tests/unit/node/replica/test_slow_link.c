@@ -17,6 +17,7 @@ static void begin_idle(uint32_t nodes, uint64_t seed)
     options.replica.heartbeat_ms = 100;
     options.replica.segment_bytes = 1024u * 1024;
     options.replica.snapshot_bytes_min = 1024u * 1024;
+    options.replica.unapplied_entries_max = 8;
     options.gone = CLUSTER_GONE_NEVER;
     cluster_begin(&options);
     cluster_trouble(cluster,
@@ -169,5 +170,26 @@ TEST(a_slow_entry_does_not_hide_a_stalled_majority)
     cluster_run(cluster, 2 * TIMEOUT_MS);
     assert_true(reports_no_commits(healthy));
     assert_within(15 * TIMEOUT_MS, large.answers == 1 && !reports_no_commits(healthy));
+    ask_end(cluster);
+}
+
+/* All entries of the burst leave before the first commit, so they carry the same commit index. */
+TEST(a_follower_behind_a_burst_of_entries_does_not_blame_the_majority)
+{
+    static struct ask burst[8];
+    begin_idle(3, 1);
+    uint64_t slow = other_than(leader);
+    cluster_trouble(cluster, &(struct cluster_trouble){
+                                 .in_order = true, .bytes_per_ms = BYTES_PER_MS, .slow_to = slow});
+    cluster_hang_disk(cluster, 6 - leader - slow, DISK_LANE_WRITER, 800);
+    for (uint32_t i = 0; i < 8; i++) {
+        ask_enqueue_large(&burst[i], cluster, leader, i + 1, 800 * BYTES_PER_MS, 0);
+        cluster_run(cluster, 90);
+    }
+    for (uint32_t ms = 0; ms < 8 * TIMEOUT_MS; ms += 20) {
+        cluster_run(cluster, 20);
+        assert_false(reports_no_commits(slow));
+    }
+    assert_int_equal(burst[7].answers, 1);
     ask_end(cluster);
 }
