@@ -7,6 +7,10 @@
 #include "node/replica/replica_internal.h"
 #include "raft_fsm/base/assert.h"
 
+/* An internal libraft function, from src/trail.c. Returns 0 if the log has no entry at @index. See
+ * lost_tail.c for why calling it is safe. */
+raft_term TrailTermOf(const struct raft_trail *trail, raft_index index);
+
 static bool send_frame(struct replica *r, uint64_t to, const struct raft_message *message)
 {
     size_t size = 0;
@@ -124,12 +128,26 @@ static void skip_sent(const struct peer *peer, struct raft_append_entries *appen
     append->prev_log_term = peer->sent.term;
 }
 
+/* Guard m: extends @append back to the entries that did not fit in the send queue. libraft believes
+ * that it has sent them, and the follower would reject everything after the gap. */
+static void fill_gap(const struct replica *r, const struct peer *peer,
+                     struct raft_append_entries *append)
+{
+    if (peer->sent.leader_term != append->term || !peer->sent.is_incomplete) return;
+    if (peer->sent.index >= append->prev_log_index) return;
+    if (TrailTermOf(&r->raft.trail, peer->sent.index) == 0) return; /* The log was compacted. */
+    append->n_entries += (unsigned)(append->prev_log_index - peer->sent.index);
+    append->prev_log_index = peer->sent.index;
+    append->prev_log_term = peer->sent.term;
+}
+
 static void send_append(struct replica *r, struct peer *peer, struct raft_message *message)
 {
     const struct raft_append_entries *append = &message->append_entries;
     struct net *net = r->options.net;
     if (r->term_writer.busy) return; /* The next heartbeat sends the entries. */
     skip_sent(peer, &message->append_entries);
+    fill_gap(r, peer, &message->append_entries);
     if (append->n_entries == 0) {
         message->append_entries.entries = NULL;
         (void)send_frame(r, message->server_id, message);
@@ -138,8 +156,7 @@ static void send_append(struct replica *r, struct peer *peer, struct raft_messag
     struct rest rest = {.first = append->prev_log_index + 1,
                         .count = entries_allowed(r, message->server_id, append),
                         .previous_term = append->prev_log_term};
-    /* Stop when the follower's send queue is full. The follower rejects the next message because of
-     * the gap, and libraft then resends the missing entries. */
+    /* Stop when the follower's send queue is full. The next message continues from there. */
     while (rest.count > 0 &&
            net->ops->queued_bytes(net, message->server_id, NET_CHANNEL_RAFT) <= SEND_QUEUE_BYTES) {
         if (!piece_send(r, message, &rest)) return;
@@ -147,6 +164,7 @@ static void send_append(struct replica *r, struct peer *peer, struct raft_messag
         peer->sent.index = rest.first - 1;
         peer->sent.term = rest.previous_term;
     }
+    peer->sent.is_incomplete = rest.count > 0;
 }
 
 static void complete_append_result(const struct replica *r,

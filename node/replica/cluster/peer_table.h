@@ -40,6 +40,7 @@ struct peer {
         uint64_t leader_term; /* The term in which this node sent the entry, or 0 if unknown. */
         uint64_t index;
         uint64_t term;
+        bool is_incomplete; /* Later entries did not fit in the send queue. */
     } sent;
     /* Messages that wait for the term and the vote (see term_writer.h), indexed by type. Only the
      * newest of each type is kept. A slot whose type is 0 is empty. */

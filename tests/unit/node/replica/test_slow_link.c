@@ -9,14 +9,14 @@
 
 static struct ask large;
 
-static void begin_idle(uint32_t nodes, uint64_t seed)
+static void begin_with(uint32_t nodes, uint64_t seed, uint32_t segment_bytes)
 {
     struct cluster_options options;
     cluster_options_init(&options, nodes, seed);
     options.replica.election_timeout_ms = TIMEOUT_MS;
     options.replica.heartbeat_ms = 100;
-    options.replica.segment_bytes = 1024u * 1024;
-    options.replica.snapshot_bytes_min = 1024u * 1024;
+    options.replica.segment_bytes = segment_bytes;
+    options.replica.snapshot_bytes_min = 16ull * segment_bytes;
     options.replica.unapplied_entries_max = 8;
     options.gone = CLUSTER_GONE_NEVER;
     cluster_begin(&options);
@@ -24,6 +24,11 @@ static void begin_idle(uint32_t nodes, uint64_t seed)
                     &(struct cluster_trouble){.in_order = true, .bytes_per_ms = BYTES_PER_MS});
     cluster_run(cluster, 3000);
     leader = ask_leader(cluster);
+}
+
+static void begin_idle(uint32_t nodes, uint64_t seed)
+{
+    begin_with(nodes, seed, 1024u * 1024);
 }
 
 /* Enqueues a job that needs @timeouts to cross a slow link. */
@@ -191,5 +196,42 @@ TEST(a_follower_behind_a_burst_of_entries_does_not_blame_the_majority)
         assert_false(reports_no_commits(slow));
     }
     assert_int_equal(burst[7].answers, 1);
+    ask_end(cluster);
+}
+
+struct traffic {
+    uint64_t to;
+    size_t bytes;
+};
+
+static bool count_bytes(void *context, uint64_t from, uint64_t to, const uint8_t *frame,
+                        size_t size)
+{
+    struct traffic *traffic = context;
+    (void)from;
+    (void)frame;
+    if (to == traffic->to) traffic->bytes += size;
+    return true;
+}
+
+TEST(a_backlog_that_exceeds_the_send_queue_crosses_the_link_once)
+{
+    const size_t job_bytes = 200000;
+    const uint32_t backlog = 2 * SEND_QUEUE_BYTES / job_bytes;
+    const uint32_t jobs = backlog + 40;
+    begin_with(3, 1, 8u * 1024 * 1024);
+    struct traffic traffic = {.to = other_than(leader)};
+    cluster_trouble(cluster, &(struct cluster_trouble){
+                                 .in_order = true, .bytes_per_ms = 2000, .slow_to = traffic.to});
+    cluster_filter(cluster, count_bytes, &traffic);
+    for (uint32_t job = 1; job <= jobs; job++) {
+        assert_int_equal(done_enqueue_large(job, job_bytes).item, KTH_OK);
+        if (job > backlog) cluster_run(cluster, 200);
+    }
+    const struct replica *follower = cluster_replica(cluster, traffic.to);
+    assert_within(60000,
+                  follower->applied_index == cluster_replica(cluster, leader)->applied_index);
+    assert_in_range(traffic.bytes, jobs * job_bytes, jobs * job_bytes * 21 / 20);
+    cluster_filter(cluster, NULL, NULL);
     ask_end(cluster);
 }
