@@ -112,7 +112,7 @@ static enum ready poll_members(struct wait *wait, const struct kth_member_list *
  * reach a target that keeps advancing. If they reach it late, they must reach a new target too. */
 static enum ready update_target(struct wait *wait, enum ready ready, uint64_t poll_ms)
 {
-    if (ready == READY_BEHIND) {
+    if (ready == READY_BEHIND || ready == READY_DEGRADED) {
         wait->entry_is_old = poll_ms - wait->entry_ms >= LAG_MS;
         return ready;
     }
