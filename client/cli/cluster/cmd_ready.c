@@ -237,6 +237,7 @@ const struct cli_command command_cluster_wait = {
     "wait until one node or all nodes are ready\n"
     "NODE is a node id or a client address (HOST:PORT). A node is ready when it serves clients,\n"
     "is a voter or standby, and has caught up with the leader. Without NODE, every voter must\n"
-    "also be connected to every other voter, and no node may report that its data differs.\n"
+    "also be connected to every other voter, no node may report that its data differs, and the\n"
+    "leader of three or more voters must confirm that one of them may stop.\n"
     "In a rolling restart, wait for all nodes before you restart the next node.\n",
     ready_flags, ready_run};

@@ -108,6 +108,22 @@ int members_exit_code(int code, bool has_begun)
     return CLI_UNKNOWN;
 }
 
+/* Fetches the judgement of the node that sent @list. Only the leader knows whether the other voters
+ * still store entries. Fewer than three voters can never lose one, so that is not a problem. */
+static void health_fetch(struct kth_client *client, const struct kth_member_list *list,
+                         struct health_report *health_out)
+{
+    const struct kth_member *self = member_self(list);
+    size_t voters = 0;
+    for (size_t i = 0; i < list->count; i++) {
+        voters += list->members[i].voter;
+    }
+    node_report_health(client, health_out);
+    if (self != NULL && self->leader && voters >= 3 && health_out->problem[0] == '\0') {
+        node_report_spare(client, health_out);
+    }
+}
+
 enum kth_status members_fetch(const struct node_probe *probe, struct kth_member_list **list_out,
                               struct health_report *health_out, char why_out[WHY_SIZE])
 {
@@ -131,7 +147,7 @@ enum kth_status members_fetch(const struct node_probe *probe, struct kth_member_
         kth_member_list_free(list);
         status = KTH_ERR_CONFLICT;
     } else {
-        if (health_out != NULL) node_report_health(client, health_out);
+        if (health_out != NULL) health_fetch(client, list, health_out);
         *list_out = list;
     }
     kth_client_close(client, 0);

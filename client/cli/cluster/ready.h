@@ -9,8 +9,8 @@
 /* The values are ordered from best to worst. */
 enum ready {
     READY_YES,
-    /* The node is ready, but its data differs from another node's, or it is a voter that cannot
-     * reach another voter. The leader cannot see a broken link between two followers, although
+    /* The node is ready, but its data differs from another node's, it is a leader that needs all
+     * available voters, or it is a voter that cannot reach another voter. The leader cannot see a broken link between two followers, although
      * they may need that link to elect the next leader. */
     READY_DEGRADED,
     READY_BEHIND, /* Healthy, but has not applied the latest log entries. */

@@ -62,6 +62,23 @@ void node_report_health(struct kth_client *client, struct health_report *report_
     call_release(&call);
 }
 
+void node_report_spare(struct kth_client *client, struct health_report *report)
+{
+    struct call call;
+    struct node_result result;
+    call_init(&call, KTH_COMMAND_BYTES_MAX);
+    call.any_node = true;
+    command_encode_query_node(&call.command, &(struct query_node){.about = NODE_ABOUT_SPARE});
+    if (client_request(client, &call) == KTH_OK && node_result_decode(call.body, &result) &&
+        !result.good) {
+        (void)snprintf(
+            report->problem, sizeof(report->problem),
+            "as the leader, it reports that %.*s. Check each voter for a full or slow disk",
+            (int)result.text.size, (const char *)result.text.data);
+    }
+    call_release(&call);
+}
+
 /* Returns the integer that follows @prefix in the text of the @metrics, or 0 if there is none. */
 static uint64_t metric_value(struct slice metrics, const char *prefix)
 {

@@ -28,6 +28,10 @@ struct health_report {
 /* Fetches the connected node's judgement. A node that does not answer counts as ready. */
 void node_report_health(struct kth_client *client, struct health_report *report_out);
 
+/* Asks the connected node, which must be the leader, whether the cluster can lose a voter. If it
+ * cannot, stores the reason as the problem in @report. A node that does not answer changes nothing. */
+void node_report_spare(struct kth_client *client, struct health_report *report);
+
 struct payload_report {
     uint64_t bytes;     /* The size of the job args that are stored on disk. */
     uint64_t bytes_max; /* The limit for `bytes`, or 0 if new args stay in memory. */

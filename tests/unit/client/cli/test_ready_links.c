@@ -21,7 +21,9 @@ struct scene {
     uint64_t lag_until_ms; /* When that node catches up, or 0 if it never does. */
     uint32_t for_s;        /* The value of --for. With 0, the command polls once. */
     uint64_t unready_id;
-    char *argument; /* The NODE argument, or NULL. */
+    uint64_t no_spare_id; /* This node is ready, but reports that no voter may stop. */
+    bool has_two_voters;  /* Node 3 is a standby too. */
+    char *argument;       /* The NODE argument, or NULL. */
     struct fake_server *servers[NODES + 1];
     char printed[1024];
 };
@@ -42,7 +44,8 @@ static void put_members(struct buffer *to, const struct scene *scene, uint64_t s
     for (uint64_t id = 1; id <= NODES; id++) {
         const struct member_row row = {
             .id = id,
-            .role = id == STANDBY ? MEMBER_STANDBY : MEMBER_VOTER,
+            .role =
+                id == STANDBY || (id == 3 && scene->has_two_voters) ? MEMBER_STANDBY : MEMBER_VOTER,
             .is_leader = id == LEADER,
             .is_self = id == self,
             .connected = !scene->is_cut[self][id],
@@ -73,6 +76,16 @@ static void serve(struct fake_server *server, const struct fake_request *request
     } else if (server->node_id == scene->unready_id) {
         size_t begin = result_begin(&reply->result, QUERY_NODE);
         node_result_encode(&reply->result, &(struct node_result){.text = slice_text("stopping")});
+        result_end(&reply->result, begin);
+    } else if (server->node_id == scene->no_spare_id) {
+        struct command command;
+        const char *why = NULL;
+        assert_int_equal(command_decode(slice_of(request->bytes, request->size), &command, &why),
+                         KTH_OK);
+        bool good = command.query_node.about != NODE_ABOUT_SPARE;
+        struct node_result result = {good, slice_text(good ? "ready" : "no voter may stop")};
+        size_t begin = result_begin(&reply->result, QUERY_NODE);
+        node_result_encode(&reply->result, &result);
         result_end(&reply->result, begin);
     } else { /* Like an old release, the node does not report its readiness. */
         result_encode_status(&reply->result, QUERY_NODE, KTH_ERR_INVALID, "unknown query");
@@ -157,4 +170,17 @@ TEST(a_node_that_was_far_behind_is_ready_once_it_has_caught_up)
     expect(&(struct scene){.lagging_id = 1, .lag_ms = 5000, .lag_until_ms = until_ms, .for_s = 12},
            CLI_OK, "");
     assert_true(os_now_ms() >= until_ms);
+}
+
+TEST(a_wait_for_all_nodes_fails_if_the_leader_needs_every_available_voter)
+{
+    expect(&(struct scene){.no_spare_id = LEADER}, CLI_UNREACHABLE,
+           "node 2 is not ready: as the leader, it reports that no voter may stop");
+}
+
+TEST(a_missing_spare_voter_is_ignored_for_one_node_and_for_two_voters)
+{
+    char id[] = "2";
+    expect(&(struct scene){.no_spare_id = LEADER, .argument = id}, CLI_OK, "");
+    expect(&(struct scene){.no_spare_id = LEADER, .has_two_voters = true}, CLI_OK, "");
 }
