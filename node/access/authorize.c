@@ -420,8 +420,9 @@ static enum kth_status check_permissions(struct authorization *a, struct error *
         return status == KTH_OK && opens_batch ? on_new_batch(a, err) : status;
     }
     /* QUERY_NODE reveals data about all queues, so it requires permission for all queues. The
-     * exception is readiness, which /readyz also shows to everyone. */
-    if (a->command->type == QUERY_NODE && a->command->query_node.about != NODE_ABOUT_READY) {
+     * exceptions are the two judgements that /readyz also shows to everyone. */
+    if (a->command->type == QUERY_NODE && a->command->query_node.about != NODE_ABOUT_READY &&
+        a->command->query_node.about != NODE_ABOUT_SPARE) {
         return on_queue(a, verbs, slice_of(NULL, 0), err);
     }
     enum kth_status status = on_any(a, verbs, err);

@@ -130,6 +130,11 @@ static bool log_lacks(const struct replica *r, uint64_t bytes)
     return log_space_left(r) < bytes && !r->capacity.log_can_grow;
 }
 
+bool capacity_self_is_short(const struct replica *r)
+{
+    return r->raft_started && (log_lacks(r, reserve_bytes(r)) || r->payloads.limit.is_disk_short);
+}
+
 static void update_shortage(struct replica *r)
 {
     uint64_t reserve = reserve_bytes(r);

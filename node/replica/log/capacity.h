@@ -41,5 +41,7 @@ bool capacity_to_enter(const struct replica *r);
 uint16_t capacity_units(const struct replica *r);
 /* Returns true if @peer has told this leader that it has too little disk space for new jobs. */
 bool capacity_peer_is_short(const struct replica *r, const struct peer *peer);
+/* Returns true if this node has too little disk space to accept new jobs. */
+bool capacity_self_is_short(const struct replica *r);
 
 #endif

@@ -307,6 +307,18 @@ TEST(who_has_cluster_may_all_but_a_leaders_part)
     }
 }
 
+TEST(only_the_public_probes_of_a_node_need_no_permission_for_all_queues)
+{
+    struct sample sample;
+    sample_make(&sample, QUERY_NODE);
+    for (uint8_t about = NODE_ABOUT_HEALTH; about <= NODE_ABOUT_SPARE; about++) {
+        bool is_public = about == NODE_ABOUT_READY || about == NODE_ABOUT_SPARE;
+        sample.command.query_node.about = about;
+        assert_int_equal(ask("inspect:a", &sample, NULL), is_public ? 'y' : '.');
+    }
+    sample_release(&sample);
+}
+
 /* ---- The second queue, which hides ---- */
 
 TEST(a_schedule_takes_a_right_on_the_queue_of_its_job)

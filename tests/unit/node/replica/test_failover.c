@@ -299,6 +299,7 @@ TEST(a_leader_with_a_full_disk_steps_down_once_a_majority_has_space_without_it)
     enqueue_until_short();
     cluster_run(cluster, 15000);
     assert_int_equal(cluster_leader(cluster), leader);
+    assert_false(status_of(leader)->members[leader - 1].healthy);
     disk_mem_limit(cluster_disk(cluster, follower), UINT64_MAX);
     assert_within(5000, has_new_leader());
     uint64_t successor = cluster_leader(cluster);
@@ -351,6 +352,8 @@ TEST(a_full_follower_is_not_healthy_and_keeps_its_reserve_if_the_majority_needs_
     cluster_crash(cluster, other_than(follower), DISK_MEM_KEEP_ALL);
     enqueue_until_short();
     assert_false(status_of(leader)->members[follower - 1].healthy);
+    assert_true(status_of(leader)->members[leader - 1].healthy);
+    assert_false(status_of(follower)->members[follower - 1].healthy);
     assert_int_equal(done_session(1).result, KTH_OK); /* Other commands still commit. */
     disk_mem_limit(cluster_disk(cluster, follower), UINT64_MAX);
     assert_within(5000, !status_of(leader)->space_short);
