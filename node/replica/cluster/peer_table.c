@@ -39,6 +39,9 @@ bool peer_is_far_behind(const struct replica *r, const struct peer *peer)
 
 bool peer_keeps_up(const struct replica *r, const struct peer *peer)
 {
+    /* A new leader cannot tell how old the entries of earlier leaders are. */
+    raft_index match = 0;
+    if (raft_match_index(&r->raft, peer->id, &match) != 0 || match < r->ready_index) return false;
     return peer_is_healthy(r, peer) && !peer_is_far_behind(r, peer);
 }
 

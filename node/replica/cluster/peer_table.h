@@ -89,7 +89,7 @@ bool peer_is_healthy(const struct replica *r, const struct peer *peer);
 /* Returns true if @peer lags behind this leader by five election timeouts or more. A write that
  * needed such a peer for its majority would time out. */
 bool peer_is_far_behind(const struct replica *r, const struct peer *peer);
-/* Returns true if @peer is healthy and not far behind. */
+/* Returns true if @peer is healthy, has the entries of earlier leaders, and is not far behind. */
 bool peer_keeps_up(const struct replica *r, const struct peer *peer);
 /* Rebuilds the table. Call after the membership or the current admin request changes. */
 void peer_table_update(struct replica *r);

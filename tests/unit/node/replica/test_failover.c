@@ -411,6 +411,28 @@ TEST(a_follower_that_responds_but_lags_far_behind_is_not_healthy)
     ask_end(cluster);
 }
 
+TEST(a_new_leader_does_not_count_a_follower_that_lacks_older_entries)
+{
+    begin(3, 1, CLUSTER_GONE_TRULY, 2);
+    uint64_t follower = other_than(leader);
+    uint64_t successor = 6 - leader - follower;
+    cluster_trouble(cluster, &(struct cluster_trouble){
+                                 .in_order = true, .bytes_per_ms = 4, .slow_to = follower});
+    for (uint32_t job = 1; job <= 20; job++) {
+        (void)done_enqueue_large(job, 1000);
+    }
+    assert_int_equal(done_change(CLUSTER_TRANSFER, successor).result, KTH_OK);
+    assert_within(1000, cluster_leader(cluster) == successor);
+    uint64_t last_index = status_of(successor)->last_index;
+    for (uint32_t ms = 0; ms < 2000; ms += 20) {
+        cluster_run(cluster, 20);
+        assert_true(status_of(follower)->last_index < last_index);
+        assert_false(status_of(successor)->members[follower - 1].healthy);
+    }
+    assert_within(10000, status_of(successor)->members[follower - 1].healthy);
+    ask_end(cluster);
+}
+
 /* ---- Slow links ---- */
 
 static bool count_bytes(void *context, uint64_t from, uint64_t to, const uint8_t *frame,
