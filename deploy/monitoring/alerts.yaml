@@ -55,7 +55,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $value }} voters are unavailable to at least one node"
-          description: "Do not stop another node. The query kathikon_member_connected == 0 shows which node cannot reach which. If both nodes are running, check the firewall and the certificates. Otherwise, find the voters with kathikon cluster status. Start or repair them, or remove them if their machines are gone. See docs/runbooks/add-node.md."
+          description: "Do not stop another node. The query kathikon_member_connected == 0 shows which node cannot reach which. If both nodes are running, check the firewall and the certificates. Otherwise, find the voters with kathikon cluster status. Start or repair them, or remove them if their machines are gone. A voter with a full or stalled disk counts too. See docs/runbooks/add-node.md."
       - alert: KathikonDiskStalled
         expr: kathikon_disk_wait_seconds > 5
         for: 30s

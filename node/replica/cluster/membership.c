@@ -110,7 +110,10 @@ bool membership_needs_voter(struct replica *r, const struct member *voter)
 {
     uint32_t others = 0;
     uint32_t healthy = 0;
-    if (!voter->voter || !is_healthy(r, voter)) return false;
+    /* A voter that lags is still needed, because the cluster resumes once it has caught up. */
+    const struct peer *peer = replica_peer(r, voter->id);
+    bool responds = voter->id == r->options.id || (peer != NULL && peer_is_healthy(r, peer));
+    if (!voter->voter || !responds) return false;
     for (uint32_t i = 0; i < r->members.count; i++) {
         const struct member *member = &r->members.at[i];
         if (!member->voter || member->id == voter->id) continue;

@@ -13,7 +13,7 @@ struct membership {
     uint64_t warning_ms;   /* When to log that a promotion is still delayed, or 0. */
 };
 
-/* Returns true if @voter is a healthy voter, and too few of the other voters are healthy to form a
+/* Returns true if @voter is a responding voter, and too few of the other voters are healthy to form a
  * majority of the current voters without it. */
 bool membership_needs_voter(struct replica *r, const struct member *voter);
 /* Returns true if the leader may propose a new configuration now. Otherwise stores the reason in

@@ -429,6 +429,11 @@ TEST(a_new_leader_does_not_count_a_follower_that_lacks_older_entries)
         assert_true(status_of(follower)->last_index < last_index);
         assert_false(status_of(successor)->members[follower - 1].healthy);
     }
+    /* Without the old leader, the majority needs the follower although it lags. */
+    cluster_crash(cluster, leader, DISK_MEM_KEEP_ALL);
+    cluster_run(cluster, 100);
+    struct replica *r = cluster_replica(cluster, successor);
+    assert_true(membership_needs_voter(r, members_find_const(&r->members, follower)));
     assert_within(10000, status_of(successor)->members[follower - 1].healthy);
     ask_end(cluster);
 }
