@@ -133,7 +133,7 @@ static void skip_sent(const struct peer *peer, struct raft_append_entries *appen
 static void fill_gap(const struct replica *r, const struct peer *peer,
                      struct raft_append_entries *append)
 {
-    if (peer->sent.leader_term != append->term || !peer->sent.is_incomplete) return;
+    if (!peer->sent.is_incomplete || append->term != peer->sent.leader_term) return;
     if (peer->sent.index >= append->prev_log_index) return;
     if (TrailTermOf(&r->raft.trail, peer->sent.index) == 0) return; /* The log was compacted. */
     append->n_entries += (unsigned)(append->prev_log_index - peer->sent.index);
