@@ -17,6 +17,7 @@ _Static_assert(ENDPOINTS_MAX <= 32, "`tried` has one bit per endpoint");
 struct scout {
     struct dial dial;
     uint32_t node;
+    uint32_t address;    /* Index of this host's address that a scout has tried last. */
     uint64_t leader_id;  /* From the node's latest response. 0: the node knows no leader. */
     uint64_t waiting_ms; /* When the scout began to connect, or sent its latest question. */
     uint64_t ask_at_ms;  /* When to send the next question. 0: the node owes a response. */
@@ -50,6 +51,9 @@ static void scout_close(struct scout *scout, struct endpoints *endpoints)
         endpoints->nodes[scout->node].failed_at_ms = 0;
     } else {
         endpoints_defer(endpoints, scout->node);
+        if (scout->dial.state == DIAL_CONNECTING && dial_untried_count(&scout->dial) > 0) {
+            dial_skip_address(&scout->dial, &endpoints->nodes[scout->node]);
+        }
     }
     dial_close(&scout->dial);
     scout->leader_id = 0;
@@ -57,6 +61,10 @@ static void scout_close(struct scout *scout, struct endpoints *endpoints)
 
 void scouts_free(struct scouts *scouts, struct endpoints *endpoints)
 {
+    /* The open scouts come last, because they know which address of their host works. */
+    for (uint32_t i = 0; scouts != NULL && i < SCOUTS_MAX; i++) {
+        if (scouts->scouts[i].dial.state != DIAL_OPEN) scout_close(&scouts->scouts[i], endpoints);
+    }
     for (uint32_t i = 0; scouts != NULL && i < SCOUTS_MAX; i++) {
         scout_close(&scouts->scouts[i], endpoints);
     }
@@ -72,6 +80,25 @@ static struct dial *scout_prepare(struct scouts *scouts, const struct scout_task
     *scout = (struct scout){.node = node, .waiting_ms = now_ms};
     dial_init_like(&scout->dial, task->dial);
     return &scout->dial;
+}
+
+/* Connects to the next address of a host whose scout is still connecting. Returns false if no such
+ * address is left. */
+static bool start_at_next_address(struct scouts *scouts, const struct scout_task *task,
+                                  uint64_t now_ms)
+{
+    for (uint32_t i = 0; i < SCOUTS_MAX; i++) {
+        struct scout *scout = &scouts->scouts[(scouts->started + i) % SCOUTS_MAX];
+        if (scout->address < scout->dial.address) scout->address = scout->dial.address;
+        while (scout->dial.state == DIAL_CONNECTING &&
+               scout->address + 1 < scout->dial.address_count) {
+            /* The address is copied, because the new scout may replace this one. */
+            const union socket_address address = scout->dial.addresses[++scout->address];
+            struct dial *dial = scout_prepare(scouts, task, scout->node, now_ms);
+            if (dial_start_at(dial, &address, now_ms, TIMEOUT_MS)) return true;
+        }
+    }
+    return false;
 }
 
 /* Connects to the next node or address that does not fail immediately. */
@@ -91,6 +118,7 @@ static void start_next(struct scouts *scouts, const struct scout_task *task, uin
         started = dial_start_at(scout_prepare(scouts, task, task->node, now_ms),
                                 &task->dial->addresses[++scouts->address], now_ms, TIMEOUT_MS);
     }
+    if (!started) started = start_at_next_address(scouts, task, now_ms);
     if (started) scouts->started++;
     /* The silent host's addresses are unknown until its name is resolved. */
     bool has_more = started || task->dial->state == DIAL_RESOLVING;

@@ -4,9 +4,10 @@
  * and the engine keeps its own connection meanwhile, so a node that is merely slow loses nothing.
  *
  * A search tries each listed node at most once, and skips nodes that failed recently. It then tries
- * the other addresses of the silent node's host name, which may belong to other nodes. It starts one
- * scout every SCOUT_DELAY_MS until a node names a leader. If that leader is the silent node, the
- * scout repeats the question until an election has replaced the leader.
+ * the other addresses of the silent node's host name, which may belong to other nodes, and finally
+ * the other addresses of the scouts' own hosts. It starts one scout every SCOUT_DELAY_MS until a node
+ * names a leader. If that leader is the silent node, the scout repeats the question until an election
+ * has replaced the leader.
  *
  * The engine's owner polls only one descriptor, so a timer drives the scouts. Not thread-safe. */
 #ifndef KTH_RPC_CLIENT_SCOUTS_H

@@ -24,13 +24,17 @@ static struct fake_server *nodes[NODES];
 static _Atomic uint64_t elected_ms;
 static _Atomic int leader_action; /* The enum fake_action of the first node. */
 
-/* Replaces the resolver. A host name has one address for each node. */
+static _Atomic uint16_t hanging_port; /* A port on which connecting hangs. */
+
+/* Replaces the resolver. The name dual.test has `hanging_port` and then the requested port as its
+ * addresses. Any other host name has one address for each node. */
 int getaddrinfo(const char *host, const char *port, const struct addrinfo *hints,
                 struct addrinfo **addresses_out)
 {
     bool is_name = strcmp(host, "127.0.0.1") != 0;
     if (is_name && (hints->ai_flags & AI_NUMERICHOST) != 0) return EAI_NONAME;
-    uint32_t count = is_name ? NODES : 1;
+    bool is_dual = strcmp(host, "dual.test") == 0;
+    uint32_t count = is_dual ? 2 : is_name ? NODES : 1;
     struct {
         struct addrinfo info;
         struct sockaddr_in in;
@@ -39,7 +43,8 @@ int getaddrinfo(const char *host, const char *port, const struct addrinfo *hints
     for (uint32_t i = 0; i < count; i++) {
         list[i].in.sin_family = AF_INET;
         list[i].in.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
-        list[i].in.sin_port = htons(is_name ? nodes[i]->port : (uint16_t)strtoul(port, NULL, 10));
+        uint16_t number = is_name && !is_dual ? nodes[i]->port : (uint16_t)strtoul(port, NULL, 10);
+        list[i].in.sin_port = htons(is_dual && i == 0 ? hanging_port : number);
         list[i].info.ai_addr = (struct sockaddr *)&list[i].in;
         list[i].info.ai_next = i + 1 < count ? &list[i + 1].info : NULL;
     }
@@ -269,6 +274,40 @@ TEST(the_other_addresses_of_a_host_name_are_tried_while_the_first_hangs)
     (void)time_enqueue(client_of_name(), KTH_OK);
     assert_int_equal(nodes[0]->connection_count, 1);
     assert_int_equal(nodes[1]->connection_count, 1);
+}
+
+/* Opens `hanging_port`. The kernel drops further connection requests, because the listener's queue
+ * is full. Stores the descriptors to close in @fds_out. */
+static void open_hanging_port(int fds_out[2])
+{
+    struct sockaddr_in in = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+    socklen_t size = sizeof in;
+    for (int i = 0; i < 2; i++) {
+        fds_out[i] = socket(AF_INET, SOCK_STREAM, 0);
+        assert_true(fds_out[i] >= 0);
+    }
+    assert_int_equal(bind(fds_out[0], (struct sockaddr *)&in, size), 0);
+    assert_int_equal(listen(fds_out[0], 0), 0);
+    assert_int_equal(getsockname(fds_out[0], (struct sockaddr *)&in, &size), 0);
+    assert_int_equal(connect(fds_out[1], (struct sockaddr *)&in, size), 0);
+    hanging_port = ntohs(in.sin_port);
+}
+
+TEST(a_stopped_node_does_not_block_names_whose_first_address_hangs)
+{
+    int fds[2];
+    char list[96];
+    open_hanging_port(fds);
+    nodes[1]->leader_id = nodes[2]->leader_id = 2;
+    nodes[1]->leader_address = nodes[2]->leader_address = nodes[1]->address;
+    (void)snprintf(list, sizeof list, "dual.test:%u,dual.test:%u,dual.test:%u", fake_dead_port(),
+                   nodes[1]->port, nodes[2]->port);
+    struct kth_client *client = client_of(list, 30000);
+    client->engine.calls.endpoints.rotation = 0;
+    client->engine.calls.connect_timeout_ms = 60000; /* No address is given up for its timeout. */
+    assert_in_range(time_enqueue(client, KTH_OK), 0, 4000);
+    (void)close(fds[0]);
+    (void)close(fds[1]);
 }
 
 TEST(a_node_that_cannot_serve_is_left_for_another_address_of_its_host_name)
