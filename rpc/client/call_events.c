@@ -105,6 +105,8 @@ void call_engine_disconnect(struct call_engine *calls, uint64_t now_ms, bool fai
     /* This comes first, because a scout may know a better address than the next one. */
     if (failed) record_node_failure(calls, now_ms);
     call_engine_stop_scouts(calls);
+    /* The failed node also goes behind the nodes whose scouts had no response yet. */
+    if (failed) endpoints_defer(&calls->endpoints, calls->node);
     calls->node_id = calls->leader_id = 0;
     dial_close(&calls->dial);
     open_calls_return_all(&calls->open);

@@ -27,12 +27,17 @@ static _Atomic int leader_action; /* The enum fake_action of the first node. */
 static _Atomic uint16_t hanging_port; /* A port on which connecting hangs. */
 
 /* Replaces the resolver. The name dual.test has `hanging_port` and then the requested port as its
- * addresses. Any other host name has one address for each node. */
+ * addresses. The name slow.test has the requested port, after a delay. Any other host name has one
+ * address for each node. */
 int getaddrinfo(const char *host, const char *port, const struct addrinfo *hints,
                 struct addrinfo **addresses_out)
 {
     bool is_name = strcmp(host, "127.0.0.1") != 0;
     if (is_name && (hints->ai_flags & AI_NUMERICHOST) != 0) return EAI_NONAME;
+    if (strcmp(host, "slow.test") == 0) {
+        (void)usleep(1200 * 1000);
+        is_name = false;
+    }
     bool is_dual = strcmp(host, "dual.test") == 0;
     uint32_t count = is_dual ? 2 : is_name ? NODES : 1;
     struct {
@@ -308,6 +313,20 @@ TEST(a_stopped_node_does_not_block_names_whose_first_address_hangs)
     assert_in_range(time_enqueue(client, KTH_OK), 0, 4000);
     (void)close(fds[0]);
     (void)close(fds[1]);
+}
+
+/* The stopped node rejects the connection while the other names are still being resolved. */
+TEST(a_stopped_node_does_not_block_names_that_resolve_slowly)
+{
+    char list[96];
+    nodes[1]->leader_id = nodes[2]->leader_id = 2;
+    nodes[1]->leader_address = nodes[2]->leader_address = nodes[1]->address;
+    (void)snprintf(list, sizeof list, "slow.test:%u,slow.test:%u,slow.test:%u", fake_dead_port(),
+                   nodes[1]->port, nodes[2]->port);
+    struct kth_client *client = client_of(list, 10000);
+    client->engine.calls.endpoints.rotation = 0;
+    assert_in_range(time_enqueue(client, KTH_OK), 1200, 3000);
+    (void)usleep(1300 * 1000); /* Let the abandoned lookups end. */
 }
 
 TEST(a_node_that_cannot_serve_is_left_for_another_address_of_its_host_name)
