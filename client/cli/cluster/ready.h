@@ -10,8 +10,9 @@
 enum ready {
     READY_YES,
     /* The node is ready, but its data differs from another node's, it is a leader that needs all
-     * available voters, or it is a voter that cannot reach another voter. The leader cannot see a broken link between two followers, although
-     * they may need that link to elect the next leader. */
+     * available voters, or it is a voter that cannot reach another voter. The leader cannot see a
+     * broken link between two followers, although they may need that link to elect the next
+     * leader. */
     READY_DEGRADED,
     READY_BEHIND, /* Healthy, but has not applied the latest log entries. */
     READY_NO,
