@@ -4,17 +4,42 @@
 #include "node/replica/replica_internal.h"
 #include "tests/sim/sim.h"
 
+#define HOLD_MS_MAX 1000u
+
 struct seen {
     uint64_t term;
     unsigned terms; /* since the peace settled */
 };
 
+static bool is_outside(const struct sim *sim, uint64_t id)
+{
+    return (sim->nemesis.outside >> id & 1) != 0;
+}
+
+/* Returns how long the leader may hold a claim. A claim of a damaged payload also waits for a copy
+ * from a member outside the healthy majority, until the repair times out. */
+static uint64_t hold_ms_max(const struct sim *sim, uint64_t leader)
+{
+    const struct repair *repair = &cluster_replica(sim->cluster, leader)->payloads.repair;
+    const struct repair_batch *batch = &repair->batch;
+    bool is_delayed = false;
+    for (uint32_t i = 0; i < batch->asked.count; i++) {
+        if ((batch->pending[i] & batch->missing) == 0) continue;
+        is_delayed |= is_outside(sim, batch->asked.at[i]);
+    }
+    for (uint32_t i = 0; i < repair->silent.count; i++) {
+        is_delayed |= is_outside(sim, repair->silent.at[i]);
+    }
+    return is_delayed ? HOLD_MS_MAX + REPAIR_TIMEOUT_MS : HOLD_MS_MAX;
+}
+
 /* A claim that a node holds although there is a job for it. */
 static void look_at_waiting(struct sim *sim, uint64_t leader)
 {
     /* A leader with a slow disk also holds a claim while it reads the payloads of its jobs. */
-    bool is_slow = (sim->nemesis.outside >> leader & 1) != 0;
+    bool is_slow = is_outside(sim, leader);
     if (is_slow && cluster_replica(sim->cluster, leader)->payloads.fetches.used > 0) return;
+    uint64_t limit_ms = hold_ms_max(sim, leader);
     for (uint32_t i = 0; i < sim->workload.count; i++) {
         const struct request *request = &sim->workload.actors[i].request;
         struct command command;
@@ -26,7 +51,7 @@ static void look_at_waiting(struct sim *sim, uint64_t leader)
         for (uint32_t j = 0; j < sim->book.job_count; j++) {
             const struct book_job *job = &sim->book.jobs[j];
             uint64_t both_ms = job->claimable_ms > since ? job->claimable_ms : since;
-            if (job->claimable_ms == 0 || both_ms + 1000 > sim_now_ms(sim)) continue;
+            if (job->claimable_ms == 0 || both_ms + limit_ms > sim_now_ms(sim)) continue;
             for (uint32_t q = 0; q < command.claim.queue_count; q++) {
                 if (!slice_equal(command.claim.queues[q], book_queue_name(job->view.queue)))
                     continue;
