@@ -44,8 +44,8 @@
       "Time since this node last compared its data with a voter, or 0 if no comparison is "        \
       "possible.")                                                                                 \
     X(VOTERS_UNAVAILABLE, "voters_unavailable", "gauge",                                           \
-      "Voters that are disconnected from this node. The leader also counts silent or lagging "     \
-      "voters and stalled or full disks.")                                                         \
+      "Voters that are disconnected from this node, and this voter if its disk is full. The "      \
+      "leader also counts silent or lagging voters and stalled or full disks.")                    \
     X(VOTERS_SPARE, "voters_spare", "gauge",                                                       \
       "How many more voters can fail before the cluster loses its majority.")                      \
     X(MEMBER_CONNECTED, "member_connected", "gauge", "1 if this node is connected to the member.") \
