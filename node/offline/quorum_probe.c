@@ -1,5 +1,7 @@
 #include "node/offline/quorum_probe.h"
 
+#include <stddef.h>
+
 #include "node/config/certificates.h"
 #include "node/peers/peers.h"
 #include "node/service/node_time.h"
@@ -7,11 +9,17 @@
 
 #define PROBE_TIMEOUT_MS 5000u /* The same as the hello timeout of a running node. */
 
+enum voter_state {
+    VOTER_ABSENT,
+    VOTER_UNVERIFIED, /* Its address responds, but TLS fails, so it may or may not be running. */
+    VOTER_AVAILABLE,
+};
+
 struct probe {
     const struct identity *identity;
     const struct members *members;
-    uint64_t available[MEMBERS_MAX]; /* The voters that are available. */
-    uint32_t count;
+    enum voter_state voters[MEMBERS_MAX]; /* In the order of `members`. */
+    struct error tls_failures[MEMBERS_MAX];
     uint64_t recovered; /* A node that already runs a successor of this cluster, or 0. */
     struct peers *peers;
     uv_loop_t loop;
@@ -42,22 +50,29 @@ static void on_timeout(uv_timer_t *timer)
     peers_stop(probe->peers, on_stopped, probe);
 }
 
-static bool has_majority(const struct probe *probe)
+static bool has_majority(const struct probe *probe, enum voter_state at_least)
 {
-    return probe->count > members_voters(probe->members) / 2;
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < probe->members->count; i++) {
+        if (probe->voters[i] >= at_least) count++;
+    }
+    return count > members_voters(probe->members) / 2;
 }
 
 static bool is_decided(const struct probe *probe)
 {
-    return has_majority(probe) || probe->recovered != 0;
+    return has_majority(probe, VOTER_AVAILABLE) || probe->recovered != 0;
 }
 
-static bool is_available(const struct probe *probe, uint64_t id)
+static void on_tls_failure(void *context, uint64_t id, const struct error *why)
 {
-    for (uint32_t i = 0; i < probe->count; i++) {
-        if (probe->available[i] == id) return true;
-    }
-    return false;
+    struct probe *probe = context;
+    const struct member *member = members_find_const(probe->members, id);
+    if (member == NULL || !member->voter) return;
+    ptrdiff_t at = member - probe->members->at;
+    if (probe->voters[at] == VOTER_AVAILABLE) return;
+    probe->voters[at] = VOTER_UNVERIFIED;
+    probe->tls_failures[at] = *why;
 }
 
 /* Returns true if the sender of @hello runs a successor of this node's cluster. A fenced-off node
@@ -84,9 +99,7 @@ static bool hello_check(void *context, const struct peer_hello *hello, struct er
         why, KTH_ERR_REFUSED,
         "this connection only checked whether the other node is running; closing it is expected");
     bool was_decided = is_decided(probe);
-    if (is_voter && !is_available(probe, hello->from)) {
-        probe->available[probe->count++] = hello->from;
-    }
+    if (is_voter) probe->voters[member - probe->members->at] = VOTER_AVAILABLE;
     if (is_recovered(probe->identity, hello)) probe->recovered = hello->from;
     /* Stop through the timer, because peers_stop() must not be called inside this callback. */
     if (!was_decided && is_decided(probe)) (void)uv_timer_start(&probe->timer, on_timeout, 0, 0);
@@ -108,6 +121,7 @@ static enum kth_status start(struct probe *probe, const struct config *config,
         .context = probe,
         .hello_fill = hello_fill,
         .hello_check = hello_check,
+        .on_tls_failure = on_tls_failure,
     };
     for (uint32_t i = 0; i < probe->members->count; i++) {
         const struct member *member = &probe->members->at[i];
@@ -134,9 +148,10 @@ static enum kth_status reject(const struct probe *probe, struct error *err)
                          "from this node instead, first stop all nodes of the recovered cluster",
                          (unsigned long long)probe->recovered);
     }
-    for (uint32_t i = 0; i < probe->count; i++) {
-        used += (size_t)snprintf(nodes + used, sizeof(nodes) - used, "%s%llu", i > 0 ? ", " : "",
-                                 (unsigned long long)probe->available[i]);
+    for (uint32_t i = 0; i < probe->members->count; i++) {
+        if (probe->voters[i] != VOTER_AVAILABLE) continue;
+        used += (size_t)snprintf(nodes + used, sizeof(nodes) - used, "%s%llu", used > 0 ? ", " : "",
+                                 (unsigned long long)probe->members->at[i].id);
     }
     return error_set(err, KTH_ERR_REFUSED,
                      "a majority of voters is available (node ids: %.50s), so nothing was changed: "
@@ -145,13 +160,28 @@ static enum kth_status reject(const struct probe *probe, struct error *err)
                      nodes);
 }
 
+/* Rejects the recovery if the voters with which TLS has failed would complete a majority. */
+static enum kth_status check_unverified(const struct probe *probe, struct error *err)
+{
+    if (!has_majority(probe, VOTER_UNVERIFIED)) return KTH_OK;
+    uint32_t at = 0;
+    while (probe->voters[at] != VOTER_UNVERIFIED) {
+        at++;
+    }
+    return error_set(err, KTH_ERR_REFUSED,
+                     "a majority of voters may be running, so nothing was changed: fix the "
+                     "certificates, or stop node %llu. Its address responds, but the connection "
+                     "fails: %.100s",
+                     (unsigned long long)probe->members->at[at].id, probe->tls_failures[at].text);
+}
+
 enum kth_status quorum_probe_check(const struct config *config, const struct identity *identity,
                                    const struct members *members, struct error *err)
 {
     struct probe probe = {.identity = identity, .members = members};
     const struct member *self = members_find_const(members, config->node_id);
     struct tls *tls = NULL;
-    if (self != NULL && self->voter) probe.available[probe.count++] = self->id;
+    if (self != NULL && self->voter) probe.voters[self - members->at] = VOTER_AVAILABLE;
     enum kth_status status = certificates_open(config, &tls, err);
     if (status != KTH_OK) return status;
     if (uv_loop_init(&probe.loop) != 0) {
@@ -164,5 +194,6 @@ enum kth_status quorum_probe_check(const struct config *config, const struct ide
     (void)uv_run(&probe.loop, UV_RUN_DEFAULT);
     (void)uv_loop_close(&probe.loop);
     tls_free(tls);
-    return status == KTH_OK && is_decided(&probe) ? reject(&probe, err) : status;
+    if (status != KTH_OK) return status;
+    return is_decided(&probe) ? reject(&probe, err) : check_unverified(&probe, err);
 }

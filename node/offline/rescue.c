@@ -162,17 +162,27 @@ enum node_exit rescue_rejoin(const struct config *config)
 
 /* ---- --force-new-cluster ---- */
 
+/* Prints the command that confirms the recovery. It keeps the TLS settings, without which the
+ * recovery could not check whether the other voters are running. */
+static void print_command(const struct config *config, uint64_t cluster_id)
+{
+    if (config->file[0] != '\0') {
+        (void)fprintf(stderr, "    kathikond --config %s", config->file);
+    } else {
+        (void)fprintf(stderr, "    kathikond --data %s --node_id %llu", config->data,
+                      (unsigned long long)config->node_id);
+        if (config->tls_ca[0] != '\0') {
+            (void)fprintf(stderr, " --tls_ca %s --tls_cert %s --tls_key %s", config->tls_ca,
+                          config->tls_cert, config->tls_key);
+        }
+        if (config->insecure) (void)fputs(" --insecure", stderr);
+    }
+    (void)fprintf(stderr, " --force-new-cluster %016llx\n", (unsigned long long)cluster_id);
+}
+
 static void explain(const struct config *config, const struct identity *identity,
                     const struct log_end *end)
 {
-    /* The command-line options that select this node, for the suggested command. */
-    char which[2 * CONFIG_PATH_MAX + 64];
-    if (config->file[0] != '\0') {
-        (void)snprintf(which, sizeof(which), "--config %s", config->file);
-    } else {
-        (void)snprintf(which, sizeof(which), "--data %s --node_id %llu", config->data,
-                       (unsigned long long)config->node_id);
-    }
     char when[LOG_TIME_SIZE] = "an unknown time";
     if (end->wall_ms != 0) offline_time_text(end->wall_ms, when);
     (void)fprintf(
@@ -187,11 +197,10 @@ static void explain(const struct config *config, const struct identity *identity
         "Compare this report on all surviving nodes. Choose the node with the highest term and,\n"
         "among those, the highest entry. The other nodes must not run with their old data: run\n"
         "kathikond --rejoin on each, then kathikon cluster add.\n"
-        "To proceed, run this command on the chosen node only:\n\n"
-        "    kathikond %s --force-new-cluster %016llx\n",
+        "To proceed, run this command on the chosen node only:\n\n",
         (unsigned long long)config->node_id, (unsigned long long)identity->cluster_id,
-        (unsigned long long)end->index, (unsigned long long)end->term, when, which,
-        (unsigned long long)identity->cluster_id);
+        (unsigned long long)end->index, (unsigned long long)end->term, when);
+    print_command(config, identity->cluster_id);
 }
 
 static void warn_diverged(const struct identity *identity)

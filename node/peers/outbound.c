@@ -119,6 +119,10 @@ static void on_closed(struct stream *stream, const struct error *why)
     if (!is_stopped(outbound)) {
         if (was_up) outbound->warn_next_ms = 0;
         log_failure(outbound, was_up, why->status == KTH_OK ? &outbound->why : why);
+        /* A stream reports KTH_ERR_REFUSED only for TLS. */
+        if (!was_up && why->status == KTH_ERR_REFUSED && peers->options.on_tls_failure != NULL) {
+            peers->options.on_tls_failure(peers->options.context, outbound->member_id, why);
+        }
     }
     schedule_retry(outbound);
     /* If this was the last open connection during a shutdown, the shutdown continues. */

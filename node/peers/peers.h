@@ -62,6 +62,9 @@ struct peers_options {
     /* Called when node @id appears to be down: no Raft connection from it is open, and the last
      * attempt to connect to it has failed. May be NULL. */
     void (*on_gone)(void *context, uint64_t id);
+    /* Called when the address of node @id has responded, but the TLS handshake has failed. May be
+     * NULL. */
+    void (*on_tls_failure)(void *context, uint64_t id, const struct error *why);
     /* Receives rate-limited log messages. @level is 0 for errors, 1 for warnings, 2 for info and 3
      * for debug. */
     void (*on_note)(void *context, int level, const char *text);
