@@ -171,12 +171,12 @@ static void print_command(const struct config *config, uint64_t cluster_id)
     } else {
         (void)fprintf(stderr, "    kathikond --data %s --node_id %llu", config->data,
                       (unsigned long long)config->node_id);
-        if (config->tls_ca[0] != '\0') {
-            (void)fprintf(stderr, " --tls_ca %s --tls_cert %s --tls_key %s", config->tls_ca,
-                          config->tls_cert, config->tls_key);
-        }
-        if (config->insecure) (void)fputs(" --insecure", stderr);
     }
+    if (config->tls_ca[0] != '\0') {
+        (void)fprintf(stderr, " --tls_ca %s --tls_cert %s --tls_key %s", config->tls_ca,
+                      config->tls_cert, config->tls_key);
+    }
+    if (config->insecure) (void)fputs(" --insecure yes", stderr);
     (void)fprintf(stderr, " --force-new-cluster %016llx\n", (unsigned long long)cluster_id);
 }
 

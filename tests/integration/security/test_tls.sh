@@ -195,7 +195,7 @@ passed 'certificates are read again while the node runs'
 
 # ---- A forced recovery on a node that cannot complete TLS with the running majority ----
 force() { # CLUSTER CERTIFICATES
-  "$kathikond" --data "$scratch/node1" --node_id 1 --members "$members" --tls_ca "$2/ca.crt" --tls_cert "$2/node-1.crt" \
+  "$kathikond" --data "$scratch/node1" --node_id 1 --members "$members" --insecure yes --tls_ca "$2/ca.crt" --tls_cert "$2/node-1.crt" \
     --tls_key "$2/node-1.key" --force-new-cluster "$1" >"$scratch/out" 2>&1
 }
 kill -TERM "${nodes[1]}" && wait "${nodes[1]}"
