@@ -21,7 +21,8 @@ struct probe {
     enum voter_state voters[MEMBERS_MAX]; /* In the order of `members`. */
     struct error tls_failures[MEMBERS_MAX];
     uint64_t recovered; /* A node that already runs a successor of this cluster, or 0. */
-    struct peers *peers;
+    struct peers *plain;
+    struct peers *encrypted; /* NULL without TLS settings. */
     uv_loop_t loop;
     uv_timer_t timer;
 };
@@ -39,15 +40,15 @@ static void hello_fill(void *context, struct peer_hello *hello)
 
 static void on_stopped(void *context)
 {
-    struct probe *probe = context;
-    probe->peers = NULL;
-    uv_close((uv_handle_t *)&probe->timer, NULL);
+    (void)context; /* The event loop ends once all handles are closed. */
 }
 
 static void on_timeout(uv_timer_t *timer)
 {
     struct probe *probe = timer->data;
-    peers_stop(probe->peers, on_stopped, probe);
+    if (probe->plain != NULL) peers_stop(probe->plain, on_stopped, probe);
+    if (probe->encrypted != NULL) peers_stop(probe->encrypted, on_stopped, probe);
+    uv_close((uv_handle_t *)timer, NULL);
 }
 
 static bool has_majority(const struct probe *probe, enum voter_state at_least)
@@ -106,6 +107,8 @@ static bool hello_check(void *context, const struct peer_hello *hello, struct er
     return false;
 }
 
+/* Connects to the other members with TLS, if @tls is set, and also without it. The command's
+ * settings may differ from those of the running nodes, and must not hide them. */
 static enum kth_status start(struct probe *probe, const struct config *config,
                              const struct tls *tls, struct error *err)
 {
@@ -114,7 +117,7 @@ static enum kth_status start(struct probe *probe, const struct config *config,
         .loop = &probe->loop,
         .self_id = config->node_id,
         .listen = "127.0.0.1:0", /* The probe expects no incoming connections. */
-        .insecure = config->insecure,
+        .insecure = true, /* A hello contains no secret, and a reply can only stop the recovery. */
         .tls = tls,
         .members = others,
         .hello_ms = PROBE_TIMEOUT_MS,
@@ -129,12 +132,17 @@ static enum kth_status start(struct probe *probe, const struct config *config,
         others[options.member_count++] = (struct peers_member){member->id, member->address};
     }
     if (options.member_count == 0) return KTH_OK;
-    enum kth_status status = peers_start(&options, &probe->peers, err);
-    if (status != KTH_OK) return status;
+    enum kth_status status = KTH_OK;
+    if (tls != NULL) {
+        status = peers_start(&options, &probe->encrypted, err);
+        options.tls = NULL;
+        options.on_tls_failure = NULL; /* The encrypted connection identifies a node with TLS. */
+    }
+    if (status == KTH_OK) status = peers_start(&options, &probe->plain, err);
     (void)uv_timer_init(&probe->loop, &probe->timer);
     probe->timer.data = probe;
-    (void)uv_timer_start(&probe->timer, on_timeout, PROBE_TIMEOUT_MS, 0);
-    return KTH_OK;
+    (void)uv_timer_start(&probe->timer, on_timeout, status == KTH_OK ? PROBE_TIMEOUT_MS : 0, 0);
+    return status;
 }
 
 static enum kth_status reject(const struct probe *probe, struct error *err)
@@ -170,7 +178,7 @@ static enum kth_status check_unverified(const struct probe *probe, struct error 
     }
     return error_set(err, KTH_ERR_REFUSED,
                      "a majority of voters may be running, so nothing was changed: fix the "
-                     "certificates, or stop node %llu. Its address responds, but the connection "
+                     "TLS setup, or stop node %llu. Its address responds, but the connection "
                      "fails: %.100s",
                      (unsigned long long)probe->members->at[at].id, probe->tls_failures[at].text);
 }

@@ -12,9 +12,10 @@
  *
  * Returns KTH_OK if a forced recovery may proceed. Returns KTH_ERR_REFUSED if a majority of voters
  * is reachable, or if a member already runs a recovered cluster, and names those nodes in @err. If
- * this node is a voter, it counts as reachable. So does a voter if either side rejects the other's
- * certificate. A voter that closes the connection without a TLS alert, or that these settings do not
- * allow a connection to, counts as lost. Any other status means that the probe could not run. */
+ * this node is a voter, it counts as reachable. So does a voter whose address responds with TLS
+ * but cannot be identified, because a certificate is rejected or missing. An address that merely
+ * accepts a connection does not count, because a proxy does that for a dead node too. Any other
+ * status means that the probe could not run. */
 enum kth_status quorum_probe_check(const struct config *config, const struct identity *identity,
                                    const struct members *members, struct error *err);
 

@@ -163,7 +163,7 @@ enum node_exit rescue_rejoin(const struct config *config)
 /* ---- --force-new-cluster ---- */
 
 /* Prints the command that confirms the recovery. It keeps the TLS settings, without which the
- * recovery could not check whether the other voters are running. */
+ * recovery could not identify the nodes that are still running. */
 static void print_command(const struct config *config, uint64_t cluster_id)
 {
     if (config->file[0] != '\0') {

@@ -106,6 +106,13 @@ static void check_node(struct outbound *outbound, bool was_up)
     }
 }
 
+static void report_tls_failure(const struct outbound *outbound, const struct error *why)
+{
+    const struct peers_options *options = &outbound->peers->options;
+    if (options->on_tls_failure == NULL) return;
+    options->on_tls_failure(options->context, outbound->member_id, why);
+}
+
 static void on_closed(struct stream *stream, const struct error *why)
 {
     struct outbound *outbound = stream->options.context;
@@ -120,9 +127,7 @@ static void on_closed(struct stream *stream, const struct error *why)
         if (was_up) outbound->warn_next_ms = 0;
         log_failure(outbound, was_up, why->status == KTH_OK ? &outbound->why : why);
         /* A stream reports KTH_ERR_REFUSED only for TLS. */
-        if (!was_up && why->status == KTH_ERR_REFUSED && peers->options.on_tls_failure != NULL) {
-            peers->options.on_tls_failure(peers->options.context, outbound->member_id, why);
-        }
+        if (!was_up && why->status == KTH_ERR_REFUSED) report_tls_failure(outbound, why);
     }
     schedule_retry(outbound);
     /* If this was the last open connection during a shutdown, the shutdown continues. */
@@ -205,6 +210,13 @@ static void on_read(struct stream *stream, const uint8_t *data, size_t size)
     struct outbound *outbound = stream->options.context;
     struct slice input = slice_of(data, size);
     struct error err = {.status = KTH_OK};
+    bool is_first = outbound->state == OUTBOUND_OPENING && outbound->reader.size == 0;
+    if (is_first && tls_is_alert(input)) {
+        (void)error_set(&err, KTH_ERR_REFUSED,
+                        "the other node requires TLS: set tls_ca, tls_cert and tls_key");
+        report_tls_failure(outbound, &err);
+        close_why(outbound, &err);
+    }
     while (stream->state == STREAM_OPEN) {
         struct slice frame;
         enum kth_status status = frame_reader_next(&outbound->reader, &input, &frame, &err);

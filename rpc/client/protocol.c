@@ -5,6 +5,7 @@
 
 #include "raft_fsm/base/assert.h"
 #include "raft_fsm/base/text.h"
+#include "rpc/net/tls.h"
 
 #define IN_MAX (FRAME_HEADER_BYTES + FRAME_RESULT_BYTES_MAX + PROTOCOL_READ_BYTES)
 
@@ -261,9 +262,7 @@ static const char *describe_bad_frame(const struct protocol *protocol, struct sl
     if (is_http(protocol, bytes)) {
         return "this is an HTTP port; use the node's client port instead (7600 by default)";
     }
-    if (bytes.data[0] == 0x15 && bytes.data[1] == 3) { /* A TLS alert (RFC 8446). */
-        return "the node requires TLS; set tls_ca (KATHIKON_TLS_CA)";
-    }
+    if (tls_is_alert(bytes)) return "the node requires TLS; set tls_ca (KATHIKON_TLS_CA)";
     return "the server is not a Kathikon node; check the address and port";
 }
 

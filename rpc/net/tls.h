@@ -135,6 +135,13 @@ bool tls_has_name(const struct tls *tls, const char *name);
 /* Formats the name that the certificate of node @id must have. */
 void tls_node_name(uint64_t id, char name[TLS_NODE_NAME_MAX]);
 
+/* Returns true if @reply starts with a TLS alert (RFC 8446), which is how a TLS server responds to
+ * an unencrypted request. */
+static inline bool tls_is_alert(struct slice reply)
+{
+    return reply.size >= 2 && reply.data[0] == 0x15 && reply.data[1] == 3;
+}
+
 /* ---- For a library that manages its own GnuTLS sessions ---- */
 
 struct tls_keys;

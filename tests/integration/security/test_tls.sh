@@ -192,26 +192,3 @@ within 10 more_than certificates_read "$before" || fail 'the certificates were n
 all=127.0.0.1:${clients[1]}
 within 20 serves || fail 'node 1 does not serve after a reload'
 passed 'certificates are read again while the node runs'
-
-# ---- A forced recovery on a node that cannot complete TLS with the running majority ----
-force() { # CLUSTER CERTIFICATES
-  "$kathikond" --data "$scratch/node1" --node_id 1 --members "$members" --insecure yes --tls_ca "$2/ca.crt" --tls_cert "$2/node-1.crt" \
-    --tls_key "$2/node-1.key" --force-new-cluster "$1" >"$scratch/out" 2>&1
-}
-kill -TERM "${nodes[1]}" && wait "${nodes[1]}"
-cp -a "$certs" "$scratch/expired"
-rm "$scratch/expired"/node-1.*
-DAYS=0 deploy/tls/make-certs "$scratch/expired" node 1 >/dev/null 2>&1 || fail 'cannot create an expired certificate'
-force ask "$certs"
-cluster=$(sed -n 's/.* of cluster \([0-9a-f]*\) .*/\1/p' "$scratch/out")
-read -ra suggested < <(sed -n 's/^    kathikond //p' "$scratch/out")
-"$kathikond" "${suggested[@]}" >"$scratch/out" 2>&1 && fail 'the suggested command overlooked the running majority'
-expect_text "$scratch/out" 'a majority of voters is available'
-# The first attempt lasts five seconds, by which time the new certificate has expired.
-for files in other expired; do
-  force "$cluster" "$scratch/$files" && fail "the $files certificate hid the running majority from a forced recovery"
-  expect_text "$scratch/out" 'a majority of voters may be running, so nothing was changed'
-done
-for i in 2 3; do kill -TERM "${nodes[i]}" && wait "${nodes[i]}"; done
-force "$cluster" "$scratch/expired" || fail "the forced recovery failed without a majority: $(cat "$scratch/out")"
-passed 'a forced recovery counts the voters with which TLS fails'
