@@ -93,6 +93,13 @@ static size_t head_size(struct MHD_Connection *base)
     return MHD_get_connection_info(base, MHD_CONNECTION_INFO_REQUEST_HEADER_SIZE)->header_size;
 }
 
+/* Returns true if only an overwritten CRLF lies between @line and @end. The old versions also end
+ * the head at a header without a name, whose value remains there. */
+static bool is_empty_line(const char *line, const char *end)
+{
+    return line + 2 == end && line[0] == '\0' && line[1] == '\0';
+}
+
 static const char *find_error(struct MHD_Connection *base, const struct head *head,
                               struct header_scan *scan)
 {
@@ -109,7 +116,7 @@ static const char *find_error(struct MHD_Connection *base, const struct head *he
     }
     (void)MHD_get_connection_values(base, MHD_HEADER_KIND, on_header, scan);
     if (scan->why == NULL && scan->next != NULL &&
-        scan->next + 2 != head->method + head_size(base)) {
+        !is_empty_line(scan->next, head->method + head_size(base))) {
         return "the last header line contains a zero byte, does not end with CRLF, or is folded";
     }
     return scan->why;
