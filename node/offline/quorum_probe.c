@@ -1,11 +1,13 @@
 #include "node/offline/quorum_probe.h"
 
 #include <stddef.h>
+#include <stdlib.h>
 
 #include "node/config/certificates.h"
 #include "node/peers/peers.h"
 #include "node/service/node_time.h"
 #include "raft_fsm/base/cluster_id.h"
+#include "rpc/net/address.h"
 
 #define PROBE_TIMEOUT_MS 5000u /* The same as the hello timeout of a running node. */
 
@@ -21,8 +23,9 @@ struct probe {
     enum voter_state voters[MEMBERS_MAX]; /* In the order of `members`. */
     struct error tls_failures[MEMBERS_MAX];
     uint64_t recovered; /* A node that already runs a successor of this cluster, or 0. */
-    struct peers *plain;
-    struct peers *encrypted; /* NULL without TLS settings. */
+    char addresses[MEMBERS_MAX][ADDRESS_NAME_MAX][ADDRESS_SHOW_MAX]; /* Empty if unused. */
+    struct peers *plain[ADDRESS_NAME_MAX];     /* The connections to each member's nth address. */
+    struct peers *encrypted[ADDRESS_NAME_MAX]; /* NULL without TLS settings. */
     uv_loop_t loop;
     uv_timer_t timer;
 };
@@ -46,8 +49,10 @@ static void on_stopped(void *context)
 static void on_timeout(uv_timer_t *timer)
 {
     struct probe *probe = timer->data;
-    if (probe->plain != NULL) peers_stop(probe->plain, on_stopped, probe);
-    if (probe->encrypted != NULL) peers_stop(probe->encrypted, on_stopped, probe);
+    for (uint32_t n = 0; n < ADDRESS_NAME_MAX; n++) {
+        if (probe->plain[n] != NULL) peers_stop(probe->plain[n], on_stopped, probe);
+        if (probe->encrypted[n] != NULL) peers_stop(probe->encrypted[n], on_stopped, probe);
+    }
     uv_close((uv_handle_t *)timer, NULL);
 }
 
@@ -86,6 +91,13 @@ static bool is_recovered(const struct identity *identity, const struct peer_hell
            cluster_id_has_replaced(hello->cluster_id, identity->cluster_id);
 }
 
+/* Returns the cluster that the recovery replaces, even if the command has already run once. */
+static uint64_t old_cluster_id(const struct identity *identity)
+{
+    return identity->forced && identity->replaced_id != 0 ? identity->replaced_id
+                                                          : identity->cluster_id;
+}
+
 /* Counts the sender of @hello as available if it is a voter. A node that was fenced off or lost its
  * data is not counted, because it cannot vote. */
 static bool hello_check(void *context, const struct peer_hello *hello, struct error *why)
@@ -94,7 +106,7 @@ static bool hello_check(void *context, const struct peer_hello *hello, struct er
     const struct member *member = members_find_const(probe->members, hello->from);
     bool is_voter = member != NULL && member->voter && member->instance == hello->instance &&
                     hello->membership == PEER_MEMBER_FULL &&
-                    hello->cluster_id == probe->identity->cluster_id;
+                    hello->cluster_id == old_cluster_id(probe->identity);
     /* Reject every connection, because the probe needs only the hello. */
     (void)error_set(
         why, KTH_ERR_REFUSED,
@@ -107,15 +119,31 @@ static bool hello_check(void *context, const struct peer_hello *hello, struct er
     return false;
 }
 
-/* Connects to the other members with TLS, if @tls is set, and also without it. The command's
- * settings may differ from those of the running nodes, and must not hide them. */
-static enum kth_status start(struct probe *probe, const struct config *config,
-                             const struct tls *tls, struct error *err)
+/* Resolves the other members before the timeout starts, because DNS can be slow during an outage.
+ * A member whose name does not resolve gets no address, as a running node could not reach it. */
+static void resolve(struct probe *probe)
+{
+    for (uint32_t i = 0; i < probe->members->count; i++) {
+        const struct member *member = &probe->members->at[i];
+        struct address_list list;
+        struct error ignored;
+        if (member->id == probe->identity->node_id) continue;
+        if (address_resolve(member->address, &list, &ignored) != KTH_OK) continue;
+        for (uint32_t n = 0; n < list.count && n < ADDRESS_NAME_MAX; n++) {
+            (void)address_show((const struct sockaddr *)&list.at[n], probe->addresses[i][n]);
+        }
+    }
+}
+
+/* Connects to address number @n of each member that has one: with TLS if @tls is set, and also
+ * without it. The command's settings may differ from those of the running nodes. */
+static enum kth_status connect_all(struct probe *probe, uint32_t n, const struct tls *tls,
+                                   struct error *err)
 {
     struct peers_member others[MEMBERS_MAX];
     struct peers_options options = {
         .loop = &probe->loop,
-        .self_id = config->node_id,
+        .self_id = probe->identity->node_id,
         .listen = "127.0.0.1:0", /* The probe expects no incoming connections. */
         .insecure = true, /* A hello contains no secret, and a reply can only stop the recovery. */
         .tls = tls,
@@ -127,21 +155,33 @@ static enum kth_status start(struct probe *probe, const struct config *config,
         .on_tls_failure = on_tls_failure,
     };
     for (uint32_t i = 0; i < probe->members->count; i++) {
-        const struct member *member = &probe->members->at[i];
-        if (member->id == config->node_id) continue;
-        others[options.member_count++] = (struct peers_member){member->id, member->address};
+        const char *address = probe->addresses[i][n];
+        if (address[0] == '\0') continue;
+        others[options.member_count++] = (struct peers_member){probe->members->at[i].id, address};
     }
     if (options.member_count == 0) return KTH_OK;
-    enum kth_status status = KTH_OK;
     if (tls != NULL) {
-        status = peers_start(&options, &probe->encrypted, err);
+        enum kth_status status = peers_start(&options, &probe->encrypted[n], err);
+        if (status != KTH_OK) return status;
         options.tls = NULL;
         options.on_tls_failure = NULL; /* The encrypted connection identifies a node with TLS. */
     }
-    if (status == KTH_OK) status = peers_start(&options, &probe->plain, err);
+    return peers_start(&options, &probe->plain[n], err);
+}
+
+/* Tries all addresses at once, so that a silent address cannot hide a working one. */
+static enum kth_status start(struct probe *probe, const struct tls *tls, struct error *err)
+{
+    enum kth_status status = KTH_OK;
+    resolve(probe);
+    uv_update_time(&probe->loop);
+    for (uint32_t n = 0; n < ADDRESS_NAME_MAX && status == KTH_OK; n++) {
+        status = connect_all(probe, n, tls, err);
+    }
+    bool should_wait = status == KTH_OK && probe->plain[0] != NULL;
     (void)uv_timer_init(&probe->loop, &probe->timer);
     probe->timer.data = probe;
-    (void)uv_timer_start(&probe->timer, on_timeout, status == KTH_OK ? PROBE_TIMEOUT_MS : 0, 0);
+    (void)uv_timer_start(&probe->timer, on_timeout, should_wait ? PROBE_TIMEOUT_MS : 0, 0);
     return status;
 }
 
@@ -161,6 +201,13 @@ static enum kth_status reject(const struct probe *probe, struct error *err)
         used += (size_t)snprintf(nodes + used, sizeof(nodes) - used, "%s%llu", used > 0 ? ", " : "",
                                  (unsigned long long)probe->members->at[i].id);
     }
+    if (probe->identity->forced) {
+        return error_set(err, KTH_ERR_REFUSED,
+                         "the old voters are running again (node ids: %.50s), so nothing was "
+                         "changed. This node was already recovered, and starting it would fence "
+                         "them off: to keep their cluster, run kathikond --rejoin on this node",
+                         nodes);
+    }
     return error_set(err, KTH_ERR_REFUSED,
                      "a majority of voters is available (node ids: %.50s), so nothing was changed: "
                      "start this node normally. To force a new cluster anyway, stop the other "
@@ -176,32 +223,44 @@ static enum kth_status check_unverified(const struct probe *probe, struct error 
     while (probe->voters[at] != VOTER_UNVERIFIED) {
         at++;
     }
-    return error_set(err, KTH_ERR_REFUSED,
-                     "a majority of voters may be running, so nothing was changed: fix the "
-                     "TLS setup, or stop node %llu. Its address responds, but the connection "
-                     "fails: %.100s",
-                     (unsigned long long)probe->members->at[at].id, probe->tls_failures[at].text);
+    return error_set(
+        err, KTH_ERR_REFUSED,
+        "a majority of voters may be running, so nothing was changed: fix the "
+        "TLS setup and retry, or stop node %llu. Its address responds, but the connection "
+        "fails: %.100s",
+        (unsigned long long)probe->members->at[at].id, probe->tls_failures[at].text);
+}
+
+static enum kth_status run(struct probe *probe, const struct tls *tls, struct error *err)
+{
+    const struct member *self = members_find_const(probe->members, probe->identity->node_id);
+    /* After an earlier recovery, this node can no longer vote in the old cluster. */
+    if (self != NULL && self->voter && !probe->identity->forced) {
+        probe->voters[self - probe->members->at] = VOTER_AVAILABLE;
+    }
+    if (uv_loop_init(&probe->loop) != 0) {
+        return error_set(
+            err, KTH_ERR_NOMEM,
+            "cannot check whether the other voters are running: cannot create an event loop");
+    }
+    enum kth_status status = start(probe, tls, err);
+    (void)uv_run(&probe->loop, UV_RUN_DEFAULT);
+    (void)uv_loop_close(&probe->loop);
+    if (status != KTH_OK) return status;
+    return is_decided(probe) ? reject(probe, err) : check_unverified(probe, err);
 }
 
 enum kth_status quorum_probe_check(const struct config *config, const struct identity *identity,
                                    const struct members *members, struct error *err)
 {
-    struct probe probe = {.identity = identity, .members = members};
-    const struct member *self = members_find_const(members, config->node_id);
     struct tls *tls = NULL;
-    if (self != NULL && self->voter) probe.voters[self - members->at] = VOTER_AVAILABLE;
+    struct probe *probe = calloc(1, sizeof(*probe));
+    if (probe == NULL) return error_set(err, KTH_ERR_NOMEM, "out of memory");
+    probe->identity = identity;
+    probe->members = members;
     enum kth_status status = certificates_open(config, &tls, err);
-    if (status != KTH_OK) return status;
-    if (uv_loop_init(&probe.loop) != 0) {
-        tls_free(tls);
-        return error_set(
-            err, KTH_ERR_NOMEM,
-            "cannot check whether the other voters are running: cannot create an event loop");
-    }
-    status = start(&probe, config, tls, err);
-    (void)uv_run(&probe.loop, UV_RUN_DEFAULT);
-    (void)uv_loop_close(&probe.loop);
+    if (status == KTH_OK) status = run(probe, tls, err);
     tls_free(tls);
-    if (status != KTH_OK) return status;
-    return is_decided(&probe) ? reject(&probe, err) : check_unverified(&probe, err);
+    free(probe);
+    return status;
 }

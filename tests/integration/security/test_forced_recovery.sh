@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # Tests that --force-new-cluster finds a running majority whatever its TLS settings are, and that it succeeds once the majority is
-# gone. The members have addresses outside loopback, so they run in a private network namespace.
+# gone. The members have host names and addresses outside loopback, so they run in private namespaces.
 if [ "${1:-}" != apart ]; then
-  spaces=(--net)
+  spaces=(--net --mount)
   [ "$(id -u)" -eq 0 ] || spaces+=(--user --map-root-user)
   exec unshare "${spaces[@]}" "$0" apart
 fi
@@ -12,6 +12,8 @@ fi
 . "$root/tests/integration/shell/cluster.sh"
 PATH=$PATH:/usr/sbin:/sbin
 { ip link set lo up && ip address add 10.0.0.1/32 dev lo; } || fail 'cannot set up the network'
+printf '%s\n' '127.0.0.1 localhost' '10.0.0.1 queue' >"$scratch/hosts"
+mount --bind "$scratch/hosts" /etc/hosts || fail 'cannot replace /etc/hosts'
 
 make_certs() { # NAME ARGUMENT...
   "$root/deploy/tls/make-certs" "$scratch/$1" "${@:2}" >/dev/null 2>&1 || fail "make-certs $* failed"
@@ -23,10 +25,10 @@ make_certs other ca
 make_certs other node 1
 for node in 1 2 3; do make_certs valid node "$node"; done
 
-# start_without_node_1 NAME: starts a cluster whose configuration exists, and stops node 1 once it is a member.
+# start_without_node_1 NAME HOST: starts a cluster whose configuration exists, and stops node 1 once it is a member.
 start_without_node_1() {
   local nodes=nodes_$1
-  sed -i '/^members/s/127.0.0.1/10.0.0.1/g' "$scratch/$1"/*.conf
+  sed -i "/^members/s/127.0.0.1/$2/g" "$scratch/$1"/*.conf
   cluster_start "$1" 3
   "$kathikon" --nodes "${!nodes}" --timeout $((30 * factor))s cluster wait >/dev/null || fail "the cluster $1 is not healthy"
   node_stop "$1" 1
@@ -59,12 +61,31 @@ expect_suggestion_rejected() {
 
 # ---- A cluster without TLS ----
 cluster_make plain 3 'insecure = yes'
-start_without_node_1 plain
+start_without_node_1 plain queue
 expect_rejection plain none 'a majority of voters is available'
 expect_rejection plain valid 'a majority of voters is available'
 expect_suggestion_rejected --config "$scratch/plain/1.conf"
 expect_suggestion_rejected --data "$scratch/plain/1" --node_id 1 --listen_client 0.0.0.0:7600 --insecure yes
 passed 'a forced recovery finds a majority that does not use TLS'
+
+# Packets for 169.254.7.2 go to a link on which no one answers. The resolver lists that address first, because it is link-local.
+ip -batch - <<<'link add near type veth peer name far
+address add 169.254.7.1/24 dev near
+link set near up
+link set far up
+neighbour add 169.254.7.2 lladdr 02:00:00:00:00:02 dev near' || fail 'cannot set up a silent address'
+printf '%s\n' '127.0.0.1 localhost' '169.254.7.2 queue' '10.0.0.1 queue' >"$scratch/hosts"
+expect_rejection plain none 'a majority of voters is available'
+printf '%s\n' '127.0.0.1 localhost' '10.0.0.1 queue' >"$scratch/hosts"
+passed 'a silent address does not hide the next one'
+
+for node in 2 3; do node_stop plain "$node"; done
+force plain none "$(cluster_id plain)" || fail "the forced recovery failed without a majority: $(cat "$scratch/out")"
+for node in 2 3; do node_start plain "$node"; done
+# shellcheck disable=SC2154 # cluster_make sets it
+within 30 cluster_serves "$nodes_plain" || fail 'the old majority does not serve'
+expect_rejection plain none 'the old voters are running again'
+passed 'a repeated recovery finds a majority that has returned'
 
 # ---- A cluster with TLS ----
 ca=$scratch/valid/ca.crt
@@ -72,7 +93,7 @@ cluster_make tls 3 "tls_ca = $ca"
 for node in 1 2 3; do
   printf '%s\n' "tls_cert = $scratch/valid/node-$node.crt" "tls_key = $scratch/valid/node-$node.key" >>"$scratch/tls/$node.conf"
 done
-KATHIKON_TLS_CA=$ca start_without_node_1 tls
+KATHIKON_TLS_CA=$ca start_without_node_1 tls 10.0.0.1
 expect_suggestion_rejected --config "$scratch/tls/1.conf"
 expect_suggestion_rejected --data "$scratch/tls/1" --node_id 1 --tls_ca "$ca" --tls_cert "$scratch/valid/node-1.crt" \
   --tls_key "$scratch/valid/node-1.key"
