@@ -50,6 +50,11 @@ enum kth_status peer_header_decode(const uint8_t *header, uint8_t *type_out, uin
     uint32_t size = get_u32(header + 4);
     uint16_t type = get_u16(header + 8);
     uint16_t version = get_u16(header + 10);
+    if (header[0] == 0x16 && header[1] == 3) { /* A TLS handshake (RFC 8446). */
+        return error_set(err, KTH_ERR_FORMAT,
+                         "the other side uses TLS, but this node does not: set tls_ca, tls_cert "
+                         "and tls_key on all nodes or on none");
+    }
     if (get_u32(header) != PEER_MAGIC) {
         return error_set(err, KTH_ERR_FORMAT,
                          "the other side does not use the peer protocol of kathikond: check that "

@@ -429,6 +429,10 @@ TEST(a_header_is_judged_before_its_payload_comes)
     memcpy(header, sample->frame, sizeof(header));
     header[0] = 'G';
     assert_int_equal(peer_header_decode(header, &type, &size, &err), KTH_ERR_FORMAT);
+    header[0] = 0x16;
+    header[1] = 3;
+    assert_int_equal(peer_header_decode(header, &type, &size, &err), KTH_ERR_FORMAT);
+    assert_non_null(strstr(err.text, "the other side uses TLS"));
     memcpy(header, sample->frame, sizeof(header));
     put_u16(header + 8, PEER_FRAME_DIGEST + 1);
     assert_int_equal(peer_header_decode(header, &type, &size, &err), KTH_ERR_FORMAT);
