@@ -81,6 +81,13 @@ static void on_tls_failure(void *context, uint64_t id, const struct error *why)
     probe->tls_failures[at] = *why;
 }
 
+/* Returns the cluster that the recovery replaces, even if the command has already run once. */
+static uint64_t old_cluster_id(const struct identity *identity)
+{
+    return identity->forced && identity->replaced_id != 0 ? identity->replaced_id
+                                                          : identity->cluster_id;
+}
+
 /* Returns true if the sender of @hello runs a successor of this node's cluster. A fenced-off node
  * also reports the successor's id, but it still knows this node's instance id. */
 static bool is_recovered(const struct identity *identity, const struct peer_hello *hello)
@@ -88,14 +95,7 @@ static bool is_recovered(const struct identity *identity, const struct peer_hell
     bool is_old_peer =
         (hello->flags & PEER_HELLO_KNOWN) != 0 && hello->to_instance == identity->instance;
     return hello->membership == PEER_MEMBER_FULL && !is_old_peer &&
-           cluster_id_has_replaced(hello->cluster_id, identity->cluster_id);
-}
-
-/* Returns the cluster that the recovery replaces, even if the command has already run once. */
-static uint64_t old_cluster_id(const struct identity *identity)
-{
-    return identity->forced && identity->replaced_id != 0 ? identity->replaced_id
-                                                          : identity->cluster_id;
+           cluster_id_has_replaced(hello->cluster_id, old_cluster_id(identity));
 }
 
 /* Counts the sender of @hello as available if it is a voter. A node that was fenced off or lost its

@@ -80,12 +80,26 @@ printf '%s\n' '127.0.0.1 localhost' '10.0.0.1 queue' >"$scratch/hosts"
 passed 'a silent address does not hide the next one'
 
 for node in 2 3; do node_stop plain "$node"; done
-force plain none "$(cluster_id plain)" || fail "the forced recovery failed without a majority: $(cat "$scratch/out")"
+old_cluster=$(cluster_id plain)
+force plain none "$old_cluster" || fail "the forced recovery failed without a majority: $(cat "$scratch/out")"
 for node in 2 3; do node_start plain "$node"; done
 # shellcheck disable=SC2154 # cluster_make sets it
 within 30 cluster_serves "$nodes_plain" || fail 'the old majority does not serve'
 expect_rejection plain none 'the old voters are running again'
 passed 'a repeated recovery finds a majority that has returned'
+
+# Each recovery raises the id by a random amount. Of two nodes, the one with the higher id must still recognize the other.
+for node in 2 3; do node_stop plain "$node"; done
+"$kathikond" --config "$scratch/plain/2.conf" --force-new-cluster "$old_cluster" >"$scratch/out" 2>&1 || fail "$(cat "$scratch/out")"
+if [[ $(sed -n 's/.* as cluster \([0-9a-f]*\),.*/\1/p' "$scratch/out") > $(cluster_id plain) ]]; then lower=1; else lower=2; fi
+node_start plain "$lower"
+within 30 cluster_serves "$nodes_plain" || fail 'the recovered node does not serve'
+higher=$scratch/plain/$((3 - lower)).conf
+id=$("$kathikond" --config "$higher" --force-new-cluster ask 2>&1 | sed -n 's/.* of cluster \([0-9a-f]*\) .*/\1/p')
+"$kathikond" --config "$higher" --force-new-cluster "$id" >"$scratch/out" 2>&1 && fail 'the recovery overlooked a recovered node'
+expect_text "$scratch/out" 'already runs a recovered cluster'
+node_stop plain "$lower"
+passed 'a repeated recovery finds a node that was recovered in the meantime'
 
 # ---- A cluster with TLS ----
 ca=$scratch/valid/ca.crt
