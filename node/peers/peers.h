@@ -62,8 +62,8 @@ struct peers_options {
     /* Called when node @id appears to be down: no Raft connection from it is open, and the last
      * attempt to connect to it has failed. May be NULL. */
     void (*on_gone)(void *context, uint64_t id);
-    /* Called when an outbound connection to node @id fails because a certificate is rejected, or
-     * because only that node uses TLS. A timeout or a plain close is not reported. May be NULL. */
+    /* Called when an outbound connection to node @id fails with any TLS error, or because only
+     * that node uses TLS. A timeout or a plain close is not reported. May be NULL. */
     void (*on_tls_failure)(void *context, uint64_t id, const struct error *why);
     /* Receives rate-limited log messages. @level is 0 for errors, 1 for warnings, 2 for info and 3
      * for debug. */
