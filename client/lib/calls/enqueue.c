@@ -129,10 +129,8 @@ static struct slice put_options(const struct kth_new_job *job, const struct kth_
     return slice_of(to->data + begin, to->size - begin);
 }
 
-/* Like enqueue_spec(), but adds @rules unless it is NULL, and the call time @called_ms unless it is
- * 0. The rules need another RULES_BYTES_MAX bytes of @memory. */
-static struct job_spec spec_of(const struct kth_new_job *job, const struct kth_job_rules *rules,
-                               uint64_t called_ms, struct buffer *memory)
+struct job_spec enqueue_spec(const struct kth_new_job *job, const struct kth_job_rules *rules,
+                             uint64_t called_ms, struct buffer *memory)
 {
     struct job_spec spec = {
         .id = job->id,
@@ -155,11 +153,6 @@ static struct job_spec spec_of(const struct kth_new_job *job, const struct kth_j
     return spec;
 }
 
-struct job_spec enqueue_spec(const struct kth_new_job *job, struct buffer *memory)
-{
-    return spec_of(job, NULL, 0, memory);
-}
-
 enum kth_status enqueue_encode_template(struct kth_client *client, struct kth_new_job job,
                                         const struct kth_job_rules *rules, struct buffer *to)
 {
@@ -172,7 +165,7 @@ enum kth_status enqueue_encode_template(struct kth_client *client, struct kth_ne
         return client_fail(client, KTH_ERR_NOMEM,
                            "not enough memory for the request in the client");
     }
-    struct job_spec spec = spec_of(&job, rules, 0, &memory);
+    struct job_spec spec = enqueue_spec(&job, rules, 0, &memory);
     schedule_job_encode(to, &spec);
     buffer_release(&memory);
     return KTH_OK;
@@ -243,7 +236,7 @@ static bool encode_items(const struct bulk_call *bulk, const size_t *indexes, si
         const char *trace = trace_of(bulk, indexes[i]);
         uint64_t called_ms = bulk->call_times == NULL ? 0 : bulk->call_times[indexes[i]];
         specs[i] =
-            spec_of(&jobs[indexes[i]], rules_at(bulk->rules, indexes[i]), called_ms, &memory);
+            enqueue_spec(&jobs[indexes[i]], rules_at(bulk->rules, indexes[i]), called_ms, &memory);
         if (trace != NULL) trace_add(&specs[i], trace, &memory);
     }
     /* All jobs in a call have the same `member` field, so read it from the first job. */

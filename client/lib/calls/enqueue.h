@@ -19,9 +19,11 @@ size_t enqueue_fits(const struct kth_new_job *jobs, size_t count);
 enum kth_status enqueue_encode_template(struct kth_client *client, struct kth_new_job job,
                                         const struct kth_job_rules *rules, struct buffer *to);
 
-/* Converts @job to the command format. The result points into @job and @memory, which needs
- * enqueue_memory(job) free bytes. Reserve memory for all jobs first, so that the buffer never
- * moves. */
-struct job_spec enqueue_spec(const struct kth_new_job *job, struct buffer *memory);
+/* Converts @job to the command format, with @rules unless it is NULL, and with the call time
+ * @called_ms unless it is 0. The result points into @job and @memory, which needs
+ * enqueue_memory(job) free bytes, and RULES_BYTES_MAX more for rules. Reserve memory for all jobs
+ * first, so that the buffer never moves. */
+struct job_spec enqueue_spec(const struct kth_new_job *job, const struct kth_job_rules *rules,
+                             uint64_t called_ms, struct buffer *memory);
 
 #endif

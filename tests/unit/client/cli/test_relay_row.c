@@ -8,6 +8,7 @@
 #include "client/cli/relay/relay_db.h"
 #include "client/lib/calls/enqueue.h"
 #include "client/lib/core/bulk_call.h"
+#include "client/lib/core/rules.h"
 #include "client/lib/core/spool.h"
 #include "raft_fsm/base/limits.h"
 #include "tests/support/golden.h"
@@ -31,13 +32,15 @@ static struct relay_row row_of(const char *args, const char *run_at, const char 
     };
 }
 
-/* Appends the command by which @job is stored. */
-static void command_put(const struct kth_new_job *asked, struct buffer *to)
+/* Appends the command that enqueues @new_job. */
+static void command_put(const struct kth_new_job *new_job, const struct kth_job_rules *rules,
+                        uint64_t called_ms, struct buffer *to)
 {
     struct buffer memory;
-    buffer_init(&memory, enqueue_memory(asked));
-    assert_true(buffer_reserve(&memory, enqueue_memory(asked)));
-    struct job_spec spec = enqueue_spec(asked, &memory);
+    size_t bytes = enqueue_memory(new_job) + RULES_BYTES_MAX;
+    buffer_init(&memory, bytes);
+    assert_true(buffer_reserve(&memory, bytes));
+    struct job_spec spec = enqueue_spec(new_job, rules, called_ms, &memory);
     command_encode_enqueue(to, &spec, 1);
     buffer_release(&memory);
 }
@@ -88,8 +91,8 @@ TEST(a_spooled_job_is_the_same_bytes_as_its_first_try)
         assert_true(spool_line(&jobs[i], NULL, &text));
         const struct relay_row row = {.line = slice_of(text.data, text.size - 1)};
         assert_int_equal(relay_row_job(&row, &line, &job, &err), KTH_OK);
-        command_put(&jobs[i], &first);
-        command_put(&job, &second);
+        command_put(&jobs[i], NULL, 0, &first);
+        command_put(&job, NULL, 0, &second);
         assert_true(slice_equal(buffer_slice(&first), buffer_slice(&second)));
         job_line_close(&line);
         buffer_release(&text);
@@ -176,8 +179,22 @@ TEST(a_job_gets_a_call_time_only_if_the_time_changes_its_outcome)
     assert_int_equal(relay_row_call_time(&inserted, &replacing, &(struct kth_job_rules){0}), 7);
 }
 
-/* If this test fails, a row that is in flight during an upgrade is rejected as a conflicting
- * job. */
+/* Compares the commands for @rows with the golden file @name. If they differ, a row that is in
+ * flight during an upgrade is rejected as a conflicting job. */
+static void assert_golden(const char *name, const struct relay_row *rows, size_t count)
+{
+    struct buffer bytes;
+    buffer_init(&bytes, 4096);
+    for (size_t i = 0; i < count; i++) {
+        assert_int_equal(relay_row_job(&rows[i], &line, &job, &err), KTH_OK);
+        command_put(&job, &line.rules, relay_row_call_time(&rows[i], &job, &line.rules), &bytes);
+        job_line_close(&line);
+    }
+    assert_false(bytes.failed);
+    assert_true(golden_equal(name, buffer_slice(&bytes)));
+    buffer_release(&bytes);
+}
+
 TEST(a_row_is_the_same_bytes_in_every_release)
 {
     const struct relay_row rows[] = {
@@ -190,16 +207,24 @@ TEST(a_row_is_the_same_bytes_in_every_release)
                "\"unique_key\": \"invoice:17\", \"max_attempts\": 3, \"unique_until\": \"10m\", "
                "\"unique_replace\": true}"),
     };
-    struct buffer bytes;
-    buffer_init(&bytes, 4096);
+    assert_golden("relay/rows.hex", rows, sizeof(rows) / sizeof(*rows));
+}
+
+TEST(a_row_with_a_group_an_expiry_or_a_call_time_is_the_same_bytes_in_every_release)
+{
+    struct relay_row rows[] = {
+        row_of("", "",
+               "{\"group\": \"shop:7\", \"group_limit\": 3, \"group_rate_count\": 10, "
+               "\"group_rate_period_ms\": 60000, \"expires_at_ms\": 1798253165508}"),
+        row_of("", "",
+               "{\"group\": \"shop:7\", \"group_ordered\": true, \"expires_in_ms\": 90000}"),
+        row_of("", "", "{\"unique_key\": \"invoice:17\"}"),
+        row_of("", "", "{\"unique_key\": \"invoice:17\", \"unique_replace\": true}"),
+    };
     for (size_t i = 0; i < sizeof(rows) / sizeof(*rows); i++) {
-        assert_int_equal(relay_row_job(&rows[i], &line, &job, &err), KTH_OK);
-        command_put(&job, &bytes);
-        job_line_close(&line);
+        rows[i].called_ms = 1764079375123;
     }
-    assert_false(bytes.failed);
-    assert_true(golden_equal("relay/rows.hex", buffer_slice(&bytes)));
-    buffer_release(&bytes);
+    assert_golden("relay/rows_level4.hex", rows, sizeof(rows) / sizeof(*rows));
 }
 
 TEST(past_times_run_at_once_and_others_then)

@@ -164,6 +164,18 @@ TEST(a_node_whose_log_passes_an_early_sweep_replaces_its_snapshot)
     assert_false(replica_snapshot_is_evicted(r, r->snapshot.index));
 }
 
+TEST(the_format_of_the_sweep_file_has_not_changed)
+{
+    const struct early_sweep sweep = {.cluster_id = 0xabcdef, .index = 7};
+    struct disk_mem *disk = cluster_disk(cluster, follower);
+    assert_int_equal(early_sweep_save(disk_mem_disk(disk), sweep, &err), KTH_OK);
+    struct slice bytes = disk_mem_bytes(disk, "payloads-swept");
+    assert_int_equal(bytes.size, 512);
+    assert_memory_equal(bytes.data, "KTHSWEP1\x01\0\0\0\0\0\0\0", 16);
+    assert_int_equal(get_u64(bytes.data + 16), sweep.cluster_id);
+    assert_int_equal(get_u64(bytes.data + 24), sweep.index);
+}
+
 TEST(a_forced_recovery_reports_the_freed_payloads_and_keeps_the_others)
 {
     struct ask ask;
