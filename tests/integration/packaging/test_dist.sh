@@ -18,7 +18,7 @@ quietly() {
 mkdir "$scratch/deb"
 for package in kathikon kathikond libkathikon1 libkathikon-dev; do echo "$package" >"$scratch/deb/${package}_${version}_all.deb"; done
 deploy/container/fit >"$scratch/deb/Containerfile"
-quietly deploy/dist/build "$scratch" "$version" "$build"
+(umask 077 && quietly deploy/dist/build "$scratch" "$version" "$build") || exit 1
 (cd "$dist" && quietly sha256sum --strict --check SHA256SUMS) || exit 1
 jq -e .panels "$dist/monitoring/grafana.json" >/dev/null || fail 'the release has no Grafana dashboard'
 [ "$(find "$dist" -type f | wc -l)" -eq $(($(wc -l <"$dist/SHA256SUMS") + 1)) ] || fail "files without a sum: $(ls -R "$dist")"
@@ -29,7 +29,16 @@ passed 'a release is complete, and its sums hold'
 
 tar -xzOf "$dist/helm/kathikon-${version/\~/-}.tgz" kathikon/monitoring/alerts.yaml >"$scratch/alerts" || fail 'the chart has no alert rules'
 git show HEAD:deploy/monitoring/alerts.yaml | cmp - "$scratch/alerts" || fail "the chart's alert rules are not those of deploy/monitoring"
-passed 'the Helm chart contains the files that it links to'
+tar -xzOf "$dist/helm/kathikon-${version/\~/-}.tgz" kathikon/LICENSE | cmp - LICENSE || fail 'the chart has no license'
+passed 'the Helm chart contains its license and the files that it links to'
+
+(umask 077 && quietly deploy/install-pages "$scratch/pages") || exit 1
+wrong=$({
+  find "$dist" "$scratch/pages" -printf '%M %p\n'
+  for archive in "$dist"/*.{tar.gz,tgz} "$dist"/helm/*; do tar -tvzf "$archive"; done
+} | grep -vE '^(l|[-d]rw.r-.r-. )' | head)
+[ -z "$wrong" ] || fail "these files are private, or others can write them: $wrong"
+passed 'the permissions of the files do not depend on the umask'
 
 # What scanners read, by the schema's required fields; each version is that of the package which the program was linked with.
 sbom=$dist/kathikon-$version.cdx.json
@@ -131,7 +140,7 @@ passed 'the Elixir package enqueues a job and gets its result'
 
 cd "$scratch/elsewhere" || exit 1
 quietly /usr/bin/python3 -m zipfile --extract "$(find "$dist/goproxy" -name '*.zip')" module
-for readme in "$scratch"/python/lib/python3*/site-packages/kathikon-*/METADATA node_modules/kathikon/client/javascript/README.md \
+for readme in "$scratch"/python/lib/python3*/site-packages/kathikon-*/METADATA node_modules/kathikon/{.,client/javascript}/README.md \
   "$GEM_HOME"/gems/kathikon-*/README.md kathikon-{go,elixir}-"$version"/README.md "$(find module -name README.md)"; do
   # shellcheck disable=SC2016 # The backticks are Markdown.
   pages=$(grep -oP '`\Kdocs/[^`]+\.md(?=`)' "$readme") || fail "$readme does not refer to the manual"

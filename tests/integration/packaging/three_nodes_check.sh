@@ -25,7 +25,7 @@ inside begin apt-get -qy purge kathikond kathikon >"$scratch/log" 2>&1 || fail "
 rm "$scratch/begin/root"/*.deb
 cp "$machine"/* "$scratch/begin/usr/bin" # where apt lets the scripts of packages look, too
 mkdir -p "$scratch/begin/run/systemd/system" # by which packages know that systemd runs
-umount "$scratch/begin/proc" "$scratch/begin"
+umount --recursive "$scratch/begin" || fail 'cannot unmount the first system'
 
 desk=$scratch/desk
 system_new desk "$scratch/.begin/upper:$base"
