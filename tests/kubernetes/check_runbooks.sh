@@ -117,6 +117,15 @@ volume_of() { # POD
   echo "$scratch/volumes/$(kubectl get pvc "data-$1" --output 'jsonpath={.spec.volumeName}')"
 }
 
+machine_of() { # POD
+  kubectl get pod "$1" --output 'jsonpath={.spec.nodeName}' 2>/dev/null
+}
+
+is_scheduled() { # POD...
+  local pod
+  for pod; do [ -n "$(machine_of "$pod")" ] || return 1; done
+}
+
 is_unready() { # POD
   [ "$(kubectl get pod "$1" --output 'jsonpath={.status.conditions[?(@.type=="Ready")].status}')" = False ]
 }
@@ -329,13 +338,28 @@ expect_cluster 5
 passed 'a backup is restored into a new installation that has five nodes and new tokens'
 
 quietly kubectl exec kathikon-0 -- kathikon cluster transfer 4 # The leader has every acknowledged job.
+fourth=$(machine_of kathikon-3) fifth=$(machine_of kathikon-4)
 # All pods stop first, because an empty node does not bootstrap a cluster if it has met one of the first three old nodes.
 quietly kubectl scale statefulset kathikon --replicas 0
 within 120 has_no_nodes || fail "these pods do not stop: $(cat "$scratch/out")"
 quietly kubectl delete pvc data-kathikon-{0,1,2}
+# The empty pods could take any free machine. Here, kathikon-0 takes that of kathikon-3, and none takes that of kathikon-4.
+quietly kubectl cordon --selector "kubernetes.io/hostname!=$fourth"
+quietly kubectl scale statefulset kathikon --replicas 1
+within 120 is_scheduled kathikon-0 || fail 'kathikon-0 is not scheduled'
+quietly kubectl uncordon --selector "kubernetes.io/hostname!=$fifth"
 quietly kubectl scale statefulset kathikon --replicas 5
+within 120 is_scheduled kathikon-{1,2} || fail 'kathikon-1 and kathikon-2 are not scheduled'
+quietly kubectl uncordon "$fifth"
 within 120 has_logged kathikon-0 kathikond event=start || fail 'kathikon-0 does not start with an empty volume'
 quietly kubectl exec kathikon-0 -- kathikon --timeout $((60 * factor))s queues
+within 120 is_scheduled kathikon-4 || fail 'kathikon-4 is not scheduled'
+quietly kubectl describe pod kathikon-3
+expect_text "$scratch/out" 'anti-affinity rules'
+follow "$runbooks" 'Free the machine of a pending pod'
+within 120 is_scheduled kathikon-3 || fail 'kathikon-3 does not get its machine back'
+passed 'a pod gets its machine back from a pod with a new volume'
+
 sed 's/kathikon-0/kathikon-3/; s/^for node in 2 3/for node in 1 2 3 5/' "$runbooks" >three-empty.md
 follow three-empty.md 'Lost majority'
 expect_cluster 5
