@@ -156,11 +156,16 @@ def payload_targets(lines):
     for work in ("sweep", "scrub", "search"):
         yield f"p99 of enqueue during a {work}, relative to baseline", ratio(
             of(f"payloads-{work}", "enq_p99_us"), of("payloads-idle", "enq_p99_us")), "<=", 2, ""
-    jobs = of("capacity-jobs", peer=OURS)
-    if jobs:
-        yield "Jobs of 4 KB held by 3 nodes of 2 GiB each", jobs, ">=", 2500000, "jobs"
-        yield "Rejected while one of these nodes was replaced", of("capacity-rejected", peer=OURS), "<=", 0, "jobs"
-        yield "Restart of one of these nodes", of("capacity-restart", peer=OURS), "<=", 30, "s"
+
+
+def capacity_targets(lines):
+    """Yields the targets of `make capacity`, in the format of held()."""
+    def of(phase):
+        return median(lines.get((OURS, phase), []), "value")
+
+    yield "Jobs of 4 KB held by 3 nodes of 2 GiB each", of("capacity-jobs"), ">=", 2500000, "jobs"
+    yield "Rejected while one of these nodes was replaced", of("capacity-rejected"), "<=", 0, "jobs"
+    yield "Restart of one of these nodes", of("capacity-restart"), "<=", 30, "s"
 
 
 def held(lines):
@@ -355,7 +360,7 @@ def print_tables(headers, lines):
         print()
         print_failover(lines)
     print()
-    print_targets([*held(lines), *payload_targets(lines)])
+    print_targets([*held(lines), *payload_targets(lines), *capacity_targets(lines)])
     print_shares(lines)
     print_phases(lines)
     print_figures(lines)
@@ -433,6 +438,8 @@ def publish(root, headers, lines):
         write_between(page, "large", print_large, lines)
     if ("kathikon-1", "backlog-memory") in lines:
         write_between(page, "payloads", print_targets, payload_targets(lines))
+    if (OURS, "capacity-jobs") in lines:
+        write_between(page, "capacity", print_targets, capacity_targets(lines))
     if (OURS, "enq-sync") not in lines:
         return
     write_between(os.path.join(root, "README.md"), "headline", print_headline, headers, lines)
