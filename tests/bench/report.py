@@ -170,20 +170,15 @@ def capacity_targets(lines):
 
 def held(lines):
     """Yields the performance targets as (description, measured value, comparison, target, unit)."""
-    def of(phase, field, x=None, peer=OURS):
-        runs = lines.get((peer, phase), [])
-        return median(runs if x is None else [line for line in runs if line.get("x") == x], field)
+    def of(phase, field, peer=OURS):
+        return median(lines.get((peer, phase), []), field)
 
     yield "server CPU per job in enq-conc64", median(plain(lines.get((OURS, "enq-conc64"), [])), "srv_us_per_job"), "<=", 20, "us"
     own = of("own-disks-p99", "value")
     yield "p99 at 15,000 enqueues/s with separate disks, relative to one node", own and own / 100, "<=", 1.5, ""
-    deep = max([line["x"] for line in lines.get((OURS, "deep-enq-conc64"), [])], default=0)
     sync = of("disk-sync-p99", "value")
     latency = None if sync is None else 3 * sync + 1000
-    yield "enq-conc64 with a million waiting jobs, relative to a thousand", ratio(
-        of("deep-enq-conc64", "jobs_per_s", deep), of("deep-enq-conc64", "jobs_per_s", 1000)), ">=", 0.9, ""
-    yield "con-conc64 with a million waiting jobs, relative to a thousand", ratio(
-        of("deep-con-conc64", "jobs_per_s", deep), of("deep-con-conc64", "jobs_per_s", 1000)), ">=", 0.9, ""
+    yield "mixed-peak with a million waiting jobs, relative to a thousand", ratio(of("deep-share", "value"), 100), ">=", 0.9, ""
     yield "memory per waiting job", of("deep-memory", "value"), "<=", 400, "bytes"
     yield "p99 of enqueue in mixed-half (target: 3 disk syncs + 1 ms)", of("mixed-half", "enq_p99_us"), "<=", latency, "us"
     yield "p99 of complete in mixed-half (same target)", of("mixed-half", "ack_p99_us"), "<=", latency, "us"
@@ -410,14 +405,13 @@ def print_latency(lines):
     def latency(phase, name):
         return ", ".join(f"{median(lines[OURS, phase], f'{name}_{part}_us') / 1000:.1f}" for part in ("p50", "p99")) + " ms"
 
-    deep = collect_plots(lines)["jobs waiting"]["deep-enq-conc64"]
     title("Three nodes", "Result")
     row("Enqueue latency with 1 connection (p50, p99)", latency("enq-sync", "enq"))
     row("Enqueue latency at half of peak load (p50, p99)", latency("mixed-half", "enq"))
     row("From enqueue to a waiting worker (p50, p99)", latency("hand-over", "e2e"))
     row("Enqueue rate over HTTP with 64 connections", f"{figure(value('web-conc64'))} jobs/s")
     row("Enqueue rate over HTTP with bulk requests", f"{figure(value('web-lines'))} jobs/s")
-    row("Enqueue rate with a million waiting jobs", f"{deep[max(deep)] / deep[min(deep)]:.0%} of the rate with a thousand")
+    row("End-to-end rate with a million waiting jobs", f"{value('deep-share'):.0f}% of the rate with a thousand")
     row("Memory per waiting job", f"{figure(value('deep-memory'))} bytes")
     row("Restart of a node with a million jobs", f"{value('restart') / 1000:.1f} s")
 

@@ -192,39 +192,43 @@ static void restart(struct bench *bench)
     figure(bench, "restart", (double)(now_ns() - begun) / 1e6, "ms");
 }
 
-/* With @waiting jobs before, and what the phases themselves leave; three times, for medians are compared. */
-static void at_depths(struct bench *bench, unsigned waiting)
+static void preload(struct bench *bench, const char *name, uint64_t jobs)
 {
-    struct load_options enqueue = {.producers = 64, .milliseconds = bench->phase_ms};
-    struct load_options claim = {.workers = 64, .milliseconds = bench->phase_ms};
-    bench->along = "jobs waiting";
-    bench->x = waiting;
-    for (bench->run = 1; bench->run <= 3; bench->run++) {
-        (void)phase(bench, "deep-enq-conc64", &enqueue);
-        (void)phase(bench, "deep-con-conc64", &claim);
-    }
-    bench->run = 1;
-    bench->along = NULL;
+    struct load_options load = {
+        .producers = 4, .window = 4, .list = 100, .milliseconds = 300000, .jobs_max = jobs};
+    queue_new(bench);
+    (void)phase(bench, name, &load);
+}
+
+/* Compares the end-to-end rate of @bench's current queue with that of a short queue in a second
+ * cluster. The workers keep up with the producers, so both queues keep their length. */
+static void compare_with_short_queue(struct bench *bench)
+{
+    struct bench shallow = *bench;
+    bench_up(&shallow);
+    preload(&shallow, "shallow-preload", 1000);
+    struct side alone = {&shallow,
+                         {.producers = 32, .workers = 32, .ahead = true, .queue = shallow.queue}};
+    struct side beside = {bench, alone.load};
+    beside.load.queue = bench->queue;
+    pairs_run("deep-share", PAIRS_SLOW_RATE, &alone, &beside);
+    cluster_free(&shallow.cluster);
 }
 
 static void deep(struct bench *bench)
 {
-    struct load_options preload = {
-        .producers = 4, .window = 4, .list = 100, .milliseconds = 300000, .jobs_max = 1000};
     struct load_options paced = {
         .producers = 64, .milliseconds = 5 * bench->phase_ms, .rate = 10000};
     queue_new(bench);
     (void)phase(bench, "shallow-enq-paced", &paced);
-    queue_new(bench);
-    (void)phase(bench, "shallow-preload", &preload);
-    at_depths(bench, 1000);
-    preload.jobs_max = bench->deep_jobs;
+    /* The leader's buffers and caches grow with the first bulk load, and are not a cost per job. */
+    preload(bench, "warm-up", 250000);
     double before = (double)leader_resident_kib(bench);
-    (void)phase(bench, "deep-preload", &preload);
+    preload(bench, "deep-preload", bench->deep_jobs);
     double after = (double)leader_resident_kib(bench);
     figure(bench, "deep-memory", (after - before) * 1024 / (double)bench->deep_jobs, "bytes/job");
     if (bench->cluster.count > 1) restart(bench);
-    at_depths(bench, (unsigned)bench->deep_jobs);
+    compare_with_short_queue(bench);
     pages(bench);
     (void)phase(bench, "deep-enq-paced", &paced); /* long enough for a snapshot to fall into it */
     if (bench->cluster.count > 1) failover(bench, "deep-");

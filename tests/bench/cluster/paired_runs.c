@@ -24,6 +24,7 @@ static const struct {
     const char *unit;
 } kinds[] = {
     [PAIRS_RATE] = {200, "% of the rate alone"},
+    [PAIRS_SLOW_RATE] = {40, "% of the rate alone"},
     [PAIRS_P99] = {40, "% of the p99 of one node"},
 };
 

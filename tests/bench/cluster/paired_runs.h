@@ -13,8 +13,9 @@ struct side {
 };
 
 enum pairs_of {
-    PAIRS_RATE, /* jobs a second */
-    PAIRS_P99,  /* of enqueues */
+    PAIRS_RATE,      /* Jobs per second. */
+    PAIRS_SLOW_RATE, /* The same in longer slices, for loads with one request per connection. */
+    PAIRS_P99,       /* The p99 latency of enqueues. */
 };
 
 /* Runs both in turns, and prints the median of what @beside has of @alone, in percent. */
