@@ -55,9 +55,16 @@ postgres_stop() {
   wait "$postgres_pid" 2>/dev/null
 }
 
-# postgres_kill: all its processes.
+postgres_suspended() {
+  [[ $(ps -o state= -p "$postgres_pid") == T ]]
+}
+
+# postgres_kill: kills the server and all its sessions. The server is suspended first, so that it starts no session after they are listed.
+# Such a session could wait forever for a lock that a killed one holds, and its shared memory would keep the next server from starting.
 postgres_kill() {
   local pids
+  kill -STOP "$postgres_pid"
+  within 30 postgres_suspended || fail 'PostgreSQL did not stop on SIGSTOP'
   mapfile -t pids < <(pgrep -P "$postgres_pid")
   kill -KILL "$postgres_pid" "${pids[@]}" 2>/dev/null # some may have ended by themselves
   wait "$postgres_pid" 2>/dev/null
