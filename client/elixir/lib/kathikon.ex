@@ -9,7 +9,7 @@ defmodule Kathikon do
   other than the configured one, pass the option `client: Kathikon.Client.new(...)`.
   """
   alias Kathikon.{Batch, Checkpoint, Client, Engine, Enqueue, Error, Job, JSON, Options}
-  alias Kathikon.{Results, Settings, Shutdown, Transport}
+  alias Kathikon.{Results, Settings, Shutdown, Subprocess, Transport}
 
   @type id() :: String.t() | Job.t()
   @type error() :: {:error, Error.t()}
@@ -338,27 +338,12 @@ defmodule Kathikon do
   @spec save_checkpoint(Job.t(), term()) :: :ok
   def save_checkpoint(%Job{} = job, value), do: Checkpoint.save(job, value)
 
-  # Runs a program, and kills its process group when the program exits or the port closes. The group
-  # never includes the Erlang VM, because the VM starts each port in a separate session (see
-  # erl_child_setup.c).
-  @guard ~S"""
-  exec 3<&0
-  { cat <&3 >/dev/null; kill -KILL -$$; } &
-  "$@" </dev/null 2>&1
-  printf '\n%s' $?
-  kill -KILL -$$
-  """
-
   @doc """
   Runs an external program from `perform/1` and returns `{output, status}`, like `System.cmd/2`.
   The output includes stderr. The program and its child processes are killed when the job stops.
   """
   @spec cmd(String.t(), [String.t()]) :: {binary(), non_neg_integer()}
-  def cmd(program, args) do
-    {raw, _} = System.cmd("/bin/sh", ["-c", @guard, "sh", program | args])
-    [_, output, status] = Regex.run(~r/\A(.*)\n(\d+)\z/s, raw)
-    {output, String.to_integer(status)}
-  end
+  def cmd(program, args), do: Subprocess.run(program, args)
 
   @doc """
   Returns the child specification for running a worker under a supervisor. Raises `ArgumentError`

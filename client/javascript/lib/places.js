@@ -2,42 +2,14 @@
 // immediately, even in a busy loop. A thread is reused for the module's next job. A process is not reused, so nothing
 // that a job starts outlives the job.
 import {spawn} from "node:child_process";
-import {readFileSync, readdirSync} from "node:fs";
 import process from "node:process";
 import {Worker as Thread} from "node:worker_threads";
 import {executorProgram} from "./executor_program.js";
 import {mark} from "./keeper.js";
 import {shared} from "./shared.js";
+import {descendantsOf, kill, killSession} from "./subprocesses.js";
 
 const checkpointMethods = ["load", "save", "beginStep", "finishStep", "abandonStep"];
-
-function kill(pid) {
-  try {
-    process.kill(pid, "SIGKILL");
-  } catch {
-    // the process has already exited
-  }
-}
-
-// Kills all descendant processes of a thread. Does nothing on systems without /proc.
-function killChildren(task) {
-  let pids;
-  try {
-    pids = readFileSync(`/proc/${task}/children`, "latin1").split(" ").filter(Boolean).map(Number);
-  } catch {
-    return;
-  }
-  for (const pid of pids) {
-    let tasks = [];
-    try {
-      tasks = readdirSync(`/proc/${pid}/task`);
-    } catch {
-      // the process has already exited
-    }
-    for (const one of tasks) killChildren(`${pid}/task/${one}`);
-    kill(pid);
-  }
-}
 
 // Returns this process's Node.js options, except those for inline scripts, debugging, tests and watch mode.
 function optionsOfNode() {
@@ -57,7 +29,7 @@ function errorOf({cause, errors, ...fields}) {
 }
 
 class Executor {
-  // With asProcess, starts a process in a new process group and registers the group with the watchdog.
+  // With asProcess, starts a process in a new session and registers the session with the watchdog.
   constructor(module, asProcess, {tell, onLateError}) {
     Object.assign(this, {module, asProcess, tell, alive: true, task: null});
     if (asProcess) {
@@ -133,16 +105,19 @@ class Executor {
     this._send({stopping: this.asProcess ? Int32Array.from(stopping) : stopping});
   }
 
-  // Terminates the thread or process, and all processes that it started.
+  // Terminates the thread or process, and kills the thread's descendants or the process's session.
   end() {
     if (!this.alive) return undefined;
     this.alive = false;
     if (!this.asProcess) {
-      if (this.task) killChildren(this.task);
-      return this.runner.terminate();
+      // The thread is terminated before the processes are killed, so that it cannot react by starting others.
+      const descendants = this.task ? descendantsOf(this.task) : [];
+      const exited = this.runner.terminate();
+      for (const pid of descendants) kill(pid);
+      return exited;
     }
     if (!this.runner.pid) return undefined;
-    kill(-this.runner.pid);
+    killSession(this.runner.pid);
     this.tell({noGroup: this.runner.pid});
     return undefined;
   }

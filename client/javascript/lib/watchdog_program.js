@@ -20,12 +20,13 @@ const controlPollMs = 20000; // interval between polls for control requests
 const pingMs = 1000; // interval between pings to the worker's event loop
 const lateMs = 1000; // the watchdog fails a job this long after its time limit
 const crashReportMs = 30000;
+const killRoundsMax = 100; // how many times to look for process groups that started while others were being killed
 const staggerMs = 500; // the delay before a request also goes to the next node
 const slowLookupMs = 100; // after this long, a connection uses the name's last known addresses
 const names = new Map(); // by host name: {known, pending}, its last addresses and its pending DNS lookup
 const failedAt = new Map(); // by node: the IP address that most recently did not serve a request
 const limits = new Map(); // by lease token: {id, at}
-const groups = new Set(); // process groups of handler processes
+const leaders = new Set(); // handler processes, each of which leads a Unix session
 const plainHttp = new Set(); // nodes known to use plain HTTP. Only these nodes get the access token without TLS
 let settings, route, secureAgent, session, last;
 let first = 0; // the node that a new request tries first
@@ -262,6 +263,28 @@ function isStopped() {
   }
 }
 
+// Returns the result of an action, or an empty array if the process has exited or the system has no /proc.
+function orEmpty(action) {
+  try {
+    return action();
+  } catch {
+    return [];
+  }
+}
+
+// Kills every process group in the handlers' Unix sessions, as killSession() in subprocesses.js does.
+function killHandlerProcesses() {
+  const statOf = (pid) => orEmpty(() => fs.readFileSync("/proc/" + pid + "/stat", "latin1").split(") ").pop().split(" ", 4).map(Number));
+  const groups = new Set(leaders);
+  for (let round = 0, killed = 0; round < killRoundsMax && killed < groups.size; round++) {
+    for (const group of [...groups].slice(killed)) orEmpty(() => process.kill(-group, "SIGKILL"));
+    killed = groups.size;
+    for (const [, , group, leader] of orEmpty(() => fs.readdirSync("/proc")).filter(Number).map(statOf)) {
+      if (leaders.has(leader)) groups.add(group);
+    }
+  }
+}
+
 // Reports the worker's crash. If one job caused it, fails that job and releases the others.
 async function end() {
   if (ending) return;
@@ -269,13 +292,7 @@ async function end() {
   // Close stderr, so that a process reading the worker's stderr from a pipe does not wait for the watchdog.
   fs.closeSync(2);
   fs.openSync(require("node:os").devNull, "w"); // reuses file descriptor 2
-  for (const group of groups) {
-    try {
-      process.kill(-group, "SIGKILL");
-    } catch {
-      // the group has already exited
-    }
-  }
+  killHandlerProcesses();
   if (session) {
     const path = "/v1/sessions/" + session.id;
     const jobs = jobsOf(await send("POST", path + "/heartbeat", {}, crashReportMs)) || [];
@@ -312,8 +329,8 @@ port.on("message", (fields) => {
   if (fields.beat) beatAt = Math.min(beatAt, now());
   if (fields.limit) limits.set(fields.limit.token, fields.limit);
   if (fields.ended) limits.delete(fields.ended);
-  if (fields.group) groups.add(fields.group);
-  if (fields.noGroup) groups.delete(fields.noGroup);
+  if (fields.group) leaders.add(fields.group);
+  if (fields.noGroup) leaders.delete(fields.noGroup);
   if (fields.last) last = fields.last;
   if (fields.heard) heard();
   if (fields.bye) process.exit();

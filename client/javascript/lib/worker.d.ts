@@ -87,7 +87,7 @@ export interface HandlerOptions {
    * of the failed attempt's number.
    */
   backoffMs?: number[] | ((attempt: number) => number);
-  /** Run a handler module in a separate process. Any processes that it starts are killed when the job ends. */
+  /** Run a handler module in a separate process. When the job ends, every process in its Unix session is killed. */
   process?: boolean;
 }
 

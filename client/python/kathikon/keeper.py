@@ -27,6 +27,7 @@ POLL_INTERVAL = 0.5  # interval between checks that the worker is alive
 RESPONSE_TIMEOUT_MIN, RESPONSE_TIMEOUT_MAX = 1.0, 4.0  # within these bounds, the timeout is the heartbeat interval
 HEDGE_DELAY = 0.5  # how long to wait for a node before also trying the next node
 PENDING_MAX = 4  # maximum unfinished requests per node; a DNS lookup has no timeout
+KILL_ROUNDS_MAX = 100  # how many times to look for process groups that started while a session was being killed
 LOOKUP_PATIENCE = 0.1  # how long to wait for a DNS lookup before using the last known addresses
 BLOCKED_WARN = 5.0  # warn when the worker has been blocked for this long
 BLOCKED_MAX = 600.0  # fail all jobs when the worker has been blocked for this long
@@ -320,16 +321,26 @@ def probe_plain_http(connection: http.client.HTTPConnection) -> None:
                           "if it uses TLS, specify https://")
 
 
-def end_session(leader: int) -> None:
-    """Kill a session leader's process group, then any other processes in its session."""
-    try:
-        os.killpg(leader, signal.SIGKILL)
-    except OSError:
-        pass  # the group has already exited
+def process_groups(session: int) -> set[int]:
+    """Return the process groups of a session, or an empty set on a system without /proc."""
+    groups = set()
     for name in filter(str.isdigit, os.listdir("/proc") if os.path.isdir("/proc") else []):
-        try:
-            with open(f"/proc/{name}/stat", "rb") as stat:
-                if int(stat.read().rpartition(b")")[2].split()[3]) == leader:
-                    os.kill(int(name), signal.SIGKILL)
-        except (OSError, ValueError):
-            pass
+        with contextlib.suppress(OSError, ValueError), open(f"/proc/{name}/stat", "rb") as stat:
+            group, its_session = map(int, stat.read().rpartition(b")")[2].split()[2:4])
+            if its_session == session:
+                groups.add(group)
+    return groups
+
+
+def end_session(leader: int) -> None:
+    """Kill every process group in a leader's session. A group is killed atomically, so no member escapes by forking."""
+    groups = {leader}
+    killed: set[int] = set()
+    for _ in range(KILL_ROUNDS_MAX):
+        for group in groups:
+            with contextlib.suppress(OSError):  # the group has already exited
+                os.killpg(group, signal.SIGKILL)
+        killed |= groups
+        groups = process_groups(leader) - killed
+        if not groups:
+            return

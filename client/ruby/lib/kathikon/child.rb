@@ -9,6 +9,7 @@ module Kathikon
   # be killed with it.
   class Child
     POLL_INTERVAL = 0.1 # seconds between checks for a stop request or a dead child
+    EXIT_POLL_INTERVAL = 0.005 # seconds between checks on a child that has closed its socket
     STOP_TIME = 1.0 # seconds that a stopped handler has to clean up before its process is killed
     MESSAGE_MAX = 2 * Endings::RESULT_BYTES
 
@@ -35,7 +36,7 @@ module Kathikon
     rescue SystemCallError
       nil # the child has exited
     ensure
-      Watchdog.kill_session(@pid)
+      kill
       [@pipe, @stop_reasons].each(&:close)
       @how = how_it_ended
     end
@@ -56,7 +57,15 @@ module Kathikon
         dead = Watchdog.state(@pid).start_with?("Z")
       end
       message = @pipe.recv(MESSAGE_MAX)
-      JSON.parse(message, symbolize_names: true, max_nesting: false) unless message.to_s.empty?
+      return await_exit if message.to_s.empty?
+      JSON.parse(message, symbolize_names: true, max_nesting: false)
+    end
+
+    # Gives a child that has closed its socket time to exit, so that SIGKILL does not replace its
+    # exit status. Returns nil.
+    def await_exit
+      deadline = @kill_at || (Kathikon.now + STOP_TIME)
+      sleep(EXIT_POLL_INTERVAL) while Kathikon.now < deadline && Watchdog.state(@pid).match?(/\A[^Z]/)
     end
 
     # Sends one message. The child knows from a readable socket that the worker is stopping.
@@ -74,6 +83,15 @@ module Kathikon
       Process.kill(:TERM, @pid) if @ready
     rescue SystemCallError
       nil # the child has exited, but its outcome may still be in the socket
+    end
+
+    # Kills the child by its process id first, because it may not have started its session yet.
+    def kill
+      Process.kill(:KILL, @pid)
+    rescue SystemCallError
+      nil # the application has reaped the child
+    ensure
+      Watchdog.kill_session(@pid)
     end
 
     def how_it_ended

@@ -17,6 +17,8 @@ module Kathikon
     BLOCKED_LIMIT = 600.0 # fail all jobs when the worker has been blocked for this long
     # How long to retry the crash report. After this time, the session has expired anyway.
     CRASH_REPORT_LIMIT = 60.0
+    # How many times to look for process groups that started while a session was being killed.
+    KILL_ROUNDS_MAX = 100
 
     # `control_interval` is the time between polls for a control request (quiet or stop).
     def initialize(parent, control_interval, settings)
@@ -49,14 +51,28 @@ module Kathikon
       ""
     end
 
-    # Kills a session leader and its descendants: first the leader's process group, then all other
-    # processes in the session.
+    # Returns the process groups of a session, or an empty array on a system without /proc. The
+    # leader is skipped: during setsid(2), /proc can show its new session with the worker's group.
+    def self.process_groups(session)
+      (Dir.glob("[0-9]*", base: "/proc") - [session.to_s]).filter_map do |process|
+        group, its_session = state(process).split.values_at(2, 3)
+        group.to_i if its_session == session.to_s
+      end.uniq
+    end
+
+    # Kills every process group in a leader's session. A group is killed atomically, so no member
+    # escapes by forking.
     def self.kill_session(leader)
-      others = Dir.glob("[0-9]*", base: "/proc").select { |process| state(process).split[3] == leader.to_s }
-      [-leader, *others.map(&:to_i)].each do |process|
-        Process.kill(:KILL, process)
-      rescue SystemCallError
-        nil # already exited
+      groups, killed = [leader], []
+      KILL_ROUNDS_MAX.times do
+        groups.each do |group|
+          Process.kill(:KILL, -group)
+        rescue SystemCallError
+          nil # already exited
+        end
+        killed += groups
+        groups = process_groups(leader) - killed
+        break if groups.empty?
       end
     end
 

@@ -340,6 +340,45 @@ defmodule WorkTest do
     assert Kathikon.cmd("sh", ["-c", "echo out; echo err >&2; exit 3"]) == {"out\nerr\n", 3}
   end
 
+  test "a subprocess with its own process group is killed when the job stops or the program exits" do
+    test = self()
+    start = fn -> "timeout 600 sh -c 'echo $$ >#{pipe(test)}; exec sleep 600' &" end
+    pid = spawn(fn -> Kathikon.cmd("sh", ["-c", "#{start.()} wait"]) end)
+    assert_receive {:pipe, path}
+    child = started(path)
+    Process.exit(pid, :kill)
+    gone(child)
+
+    command = Task.async(fn -> Kathikon.cmd("sh", ["-c", "#{start.()} echo $$ >#{pipe(test)}; wait"]) end)
+    assert_receive {:pipe, path}
+    assert_receive {:pipe, program_path}
+    child = started(path)
+    {_, 0} = System.cmd("sh", ["-c", "kill -TERM #{started(program_path)}"])
+    assert {_, 143} = Task.await(command, :infinity)
+    gone(child)
+  end
+
+  test "the output of a leftover subprocess does not change a program's exit status" do
+    writer = "(for i in $(seq 5000); do printf 7; sleep 0.001; done) & exit 3"
+    for _ <- 1..20, do: assert({_, 3} = Kathikon.cmd("sh", ["-c", writer]))
+  end
+
+  test "a stopped pipeline does not treat its killed producer as the end of its input" do
+    test = self()
+    published = Path.join(System.tmp_dir!(), Kathikon.Job.new_id())
+    on_exit(fn -> File.rm(published) end)
+
+    for _ <- 1..20 do
+      consumer = "sh -c 'echo $$ >#{pipe(test)}; read line; : >#{published}'"
+      pid = spawn(fn -> Kathikon.cmd("sh", ["-c", "sleep 600 | #{consumer}"]) end)
+      assert_receive {:pipe, path}
+      child = started(path)
+      Process.exit(pid, :kill)
+      gone(child)
+      refute File.exists?(published)
+    end
+  end
+
   defp pipe(test) do
     path = Path.join(System.tmp_dir!(), Kathikon.Job.new_id())
     send(test, {:pipe, path})
