@@ -158,7 +158,7 @@ static void on_certificate_user(struct api_request *request)
     char name[TLS_USER_SIZE];
     const struct call *call = &request->upstream.call;
     /* A cluster that runs release 0.1.0 has no users. */
-    bool has_no_users = call->status == KTH_ERR_VERSION || call->status == KTH_ERR_FORMAT;
+    bool has_no_users = status_is_unsupported(call->status);
     struct user_row row;
     bool user_exists = call->status == KTH_OK && exchange_client_user(request->exchange, name) &&
                        user_find(call->body, slice_text(name), &row);

@@ -30,8 +30,9 @@ struct call {
     uint32_t stall_ms;
     bool any_node; /* The call does not need the leader. */
     bool stale;    /* The node responds from its local state. Implies any_node. */
-    /* The result should have the details of feature level 4 if the cluster supports them, such as
-     * the stored ids of an enqueue or the group of a job. The engine raises the command's version, and restores it if the cluster rejects it. */
+    /* Send the command in the newest version that the cluster supports, so that the result has
+     * details such as the stored ids of an enqueue or the group of a job. For an older cluster, the
+     * engine lowers the version as far as command_lower_version() allows, which may drop traces. */
     bool wants_details;
     /* Send only to nodes of this cluster. If 0, the engine's pinned_id applies. */
     uint64_t cluster_id;
@@ -54,8 +55,7 @@ struct call {
     /* Private to the engine. */
     enum call_state state;
     uint16_t type;
-    bool maybe_applied;  /* An earlier attempt may have taken effect. */
-    uint8_t raised_from; /* The command's version before `wants_details` raised it, or 0. */
+    bool maybe_applied; /* An earlier attempt may have taken effect. */
     uint32_t attempts;
     uint32_t reply_ms; /* The last part of the time limit, reserved for the node's response. */
     uint8_t *answer;

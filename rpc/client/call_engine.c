@@ -88,12 +88,14 @@ static uint32_t reply_ms_of(const struct call *call, uint64_t now_ms)
     return (uint32_t)earlier((call->deadline_ms - now_ms) / 4, REPLY_MS_MAX);
 }
 
-/* Lets a long poll encode its command for this attempt. Returns false if memory runs out. */
-static bool encode_again(struct call *call, uint64_t now_ms)
+/* Prepares the command of @call for this attempt. Returns false if memory runs out. */
+static bool encode_again(const struct call_engine *calls, struct call *call, uint64_t now_ms)
 {
-    if (call->prepare == NULL) return true;
-    if (!call->prepare(call, now_ms)) return false;
-    if (call->raised_from != 0) command_raise_version(&call->command, COMMAND_VERSION_LEVEL_4);
+    if (call->prepare != NULL && !call->prepare(call, now_ms)) return false;
+    if (!call->wants_details) return true;
+    bool is_older = now_ms < calls->version_until_ms;
+    command_raise_version(&call->command, is_older ? calls->version_max : COMMAND_VERSION_LEVEL_4);
+    if (is_older) (void)command_lower_version(&call->command, calls->version_max);
     return true;
 }
 
@@ -102,7 +104,7 @@ static bool send_call(struct call_engine *calls, struct call *call, uint64_t now
 {
     bool first = calls->open.sent.count == 0;
     bool waits = protocol_pending(&calls->dial.protocol).size > 0;
-    if (!encode_again(call, now_ms) || !open_calls_send(&calls->open, call)) {
+    if (!encode_again(calls, call, now_ms) || !open_calls_send(&calls->open, call)) {
         fail_memory(calls, call);
         return true;
     }
@@ -315,16 +317,6 @@ void call_engine_drop(struct call_engine *calls)
     open_calls_drop(&calls->open);
 }
 
-static void ask_for_details(const struct call_engine *calls, struct call *call, uint64_t now_ms)
-{
-    call->raised_from = 0;
-    if (!call->wants_details || now_ms < calls->no_details_until_ms) return;
-    uint8_t version = command_jobs_version(buffer_slice(&call->command));
-    if (version >= COMMAND_VERSION_LEVEL_4) return;
-    call->raised_from = version;
-    command_raise_version(&call->command, COMMAND_VERSION_LEVEL_4);
-}
-
 void call_engine_submit(struct call_engine *calls, struct call *call)
 {
     call_reset(call);
@@ -335,7 +327,6 @@ void call_engine_submit(struct call_engine *calls, struct call *call)
     if (good && !call->command.failed) {
         call->type = command_type_peek(buffer_slice(&call->command));
         call->reply_ms = reply_ms_of(call, now_ms);
-        ask_for_details(calls, call, now_ms);
         if (open_calls_add(&calls->open, call)) return;
     }
     fail_memory(calls, call);

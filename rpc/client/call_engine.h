@@ -59,8 +59,10 @@ struct call_engine {
     bool always_send_from;
     bool draining; /* The connection is draining and takes no new calls. */
     uint64_t drain_until_ms;
-    /* Ignore call->wants_details until then, because the cluster is older. */
-    uint64_t no_details_until_ms;
+    /* Until this time, calls with `wants_details` are sent in at most version_max, because the
+     * cluster rejected a later version. */
+    uint64_t version_until_ms;
+    uint8_t version_max;
     uint64_t ping_at_ms; /* When the outstanding ping was sent. 0: none. */
     /* The node has responded to no call since this time. 0: no calls are in flight. */
     uint64_t unanswered_since_ms;

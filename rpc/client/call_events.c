@@ -14,22 +14,27 @@
 
 /* After this many redirects, stay connected and let the node forward calls to the leader. */
 #define REDIRECTS_MAX 3u
-#define OVERLOADS_MAX 2u     /* Overload errors per call before trying another node. */
-#define DRAIN_MS      250u   /* How long a draining connection waits for outstanding responses. */
-#define LATE_MS       900u   /* Switch nodes after this long without a response to any call. */
-#define NO_DETAILS_MS 60000u /* How long to stop asking an older cluster for details. */
+#define OVERLOADS_MAX 2u   /* Overload errors per call before trying another node. */
+#define DRAIN_MS      250u /* How long a draining connection waits for outstanding responses. */
+#define LATE_MS       900u /* Switch nodes after this long without a response to any call. */
+/* How long to use an older command version. The feature level may have been raised by then. */
+#define OLD_VERSION_MS 10000u
 
 /* ---- Finishing calls ---- */
 
-/* Queues @call again in its original version, if only `wants_details` made it too new for the cluster.
- * Returns false otherwise. */
-static bool retry_without_details(struct call_engine *calls, struct call *call)
+/* Queues @call again in the version below the one that the cluster rejected, and remembers that
+ * version for later calls. Returns false if the call has no older form. */
+static bool fall_back(struct call_engine *calls, struct call *call)
 {
-    if (call->state != CALL_SENT || !command_lower_version(&call->command, call->raised_from)) {
-        return false;
+    if (call->state != CALL_SENT || !call->wants_details) return false;
+    uint8_t version = (uint8_t)(command_jobs_version(buffer_slice(&call->command)) - 1);
+    if (!command_lower_version(&call->command, version)) return false;
+    uint64_t now_ms = os_now_ms();
+    if (now_ms >= calls->version_until_ms || version < calls->version_max) {
+        calls->version_max = version;
+        calls->version_until_ms = now_ms + OLD_VERSION_MS;
     }
-    call->raised_from = 0;
-    calls->no_details_until_ms = os_now_ms() + NO_DETAILS_MS;
+    call->message[0] = '\0';
     open_calls_return(&calls->open, call, 0);
     return true;
 }
@@ -37,7 +42,7 @@ static bool retry_without_details(struct call_engine *calls, struct call *call)
 void call_engine_finish(struct call_engine *calls, struct call *call, enum kth_status status)
 {
     KTH_ASSERT(call->state != CALL_OVER);
-    if (status == KTH_ERR_VERSION && retry_without_details(calls, call)) return;
+    if (status == KTH_ERR_VERSION && fall_back(calls, call)) return;
     if (call_is_open(call)) open_calls_remove(&calls->open, call);
     call->state = CALL_OVER;
     call->status = status;

@@ -60,7 +60,7 @@ static enum kth_status schedule_fetch(struct kth_client *client, struct slice na
     client_query(client, call);
     command_encode_query_whole_schedule(&call->command, name);
     enum kth_status status = client_begin(client) ? client_request(client, call) : KTH_ERR_MISUSE;
-    if (status != KTH_ERR_VERSION && status != KTH_ERR_FORMAT) return status;
+    if (!status_is_unsupported(status)) return status;
     /* Releases before 0.4.0 do not reveal the namespace of the job's unique key. */
     call_release(call);
     client_query(client, call);

@@ -82,7 +82,7 @@ static enum kth_status send_schedule(const struct load *load, const struct sched
 {
     struct kth_client *client = load->cli->client;
     enum kth_status status = send_command(client, &import->set);
-    if ((status == KTH_ERR_VERSION || status == KTH_ERR_FORMAT) && import->fallback.size > 0) {
+    if (status_is_unsupported(status) && import->fallback.size > 0) {
         cli_message("the schedule on line %llu is loaded without its `record`, because the "
                     "cluster's feature level is too low",
                     (unsigned long long)load->number);

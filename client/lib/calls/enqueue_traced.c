@@ -14,6 +14,5 @@ enum kth_status enqueue_traced(struct kth_client *client, struct kth_new_job *jo
                            "jobs[%zu].size is wrong: call kth_new_job_init() first", wrong);
     }
     bulk.traces = traces;
-    enum kth_status status = bulk_call_run(client, &bulk);
-    return status == KTH_ERR_VERSION ? kth_enqueue_many_with(client, jobs, rules, count) : status;
+    return bulk_call_run(client, &bulk);
 }

@@ -8,18 +8,13 @@
 #define WINDOW_LARGE 2u  /* Requests in flight after a large job. A job can take 2 MiB. */
 #define LARGE_BYTES  (16u * 1024)
 
-/* The queries for a job, from the most to the least complete. Earlier releases reject the first
- * two. */
-enum form { FORM_EXPORT, FORM_TRACED, FORM_PLAIN };
-
 struct fetch {
     struct kth_client *client;
     struct waiter waiter;
     struct call calls[WINDOW]; /* Job i uses calls[i % WINDOW]. */
     bool over[WINDOW];
     struct kth_id ids[WINDOW];
-    enum form forms[WINDOW];
-    enum form form; /* The best form that the cluster has not rejected. */
+    bool lacks_export; /* A node has rejected QUERY_EXPORT. */
     size_t width;
     size_t open;
 };
@@ -30,16 +25,15 @@ static void submit(struct fetch *fetch, size_t place)
     struct call *call = &fetch->calls[place];
     call_reset(call);
     buffer_clear(&call->command);
-    if (fetch->form == FORM_EXPORT) {
+    if (!fetch->lacks_export) {
         command_encode_query_export(&call->command,
                                     &(struct query_export){.id = fetch->ids[place]});
     } else {
         command_encode_query_job(&call->command, &(struct query_job){.id = fetch->ids[place]});
     }
-    if (fetch->form == FORM_TRACED) command_raise_version(&call->command, COMMAND_VERSION_TRACED);
+    call->wants_details = true;
     call->stale = fetch->client->stale;
     call->deadline_ms = client_deadline_ms(fetch->client, 0);
-    fetch->forms[place] = fetch->form;
     fetch->over[place] = false;
     fetch->open++;
     shared_engine_submit(&fetch->client->engine, &fetch->waiter, call);
@@ -50,14 +44,13 @@ static void await_response(struct fetch *fetch)
 {
     struct call *call = shared_engine_take(&fetch->client->engine, &fetch->waiter);
     size_t place = (size_t)(call - fetch->calls);
-    enum form sent = fetch->forms[place];
     fetch->open--;
-    bool is_unsupported = call->status == KTH_ERR_VERSION || call->status == KTH_ERR_FORMAT;
-    if (!is_unsupported || sent == FORM_PLAIN) {
+    if (!status_is_unsupported(call->status) ||
+        command_type_peek(buffer_slice(&call->command)) != QUERY_EXPORT) {
         fetch->over[place] = true;
         return;
     }
-    if (fetch->form == sent) fetch->form = sent == FORM_EXPORT ? FORM_TRACED : FORM_PLAIN;
+    fetch->lacks_export = true;
     submit(fetch, place);
 }
 

@@ -39,7 +39,7 @@ enum kth_status queue_attributes_set(struct kth_client *client, const char *queu
     call_init(&call, KTH_COMMAND_BYTES_MAX);
     command_encode_queue_attributes(&call.command, &set);
     status = client_request_and_release(client, &call);
-    if (status != KTH_ERR_FORMAT && status != KTH_ERR_VERSION) return status;
+    if (!status_is_unsupported(status)) return status;
     return client_fail(client, KTH_ERR_VERSION,
                        "dead-letter queues and limits on waiting jobs need feature level 4: "
                        "upgrade every node, then run 'kathikon cluster upgrade'");

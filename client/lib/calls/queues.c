@@ -99,7 +99,7 @@ enum kth_status kth_queue_pause(struct kth_client *client, const char *queue, co
     call_init(&call, KTH_COMMAND_BYTES_MAX);
     command_encode_queue_pause(&call.command, &pause);
     status = request_info(client, &call, info_out);
-    if (status != KTH_ERR_VERSION && status != KTH_ERR_FORMAT) return status;
+    if (!status_is_unsupported(status)) return status;
     return kth_queue_set(client, queue, KTH_QUEUE_PAUSED, &paused, info_out);
 }
 

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "raft_fsm/base/limits.h"
+#include "raft_fsm/command/command.h"
 #include "rpc/api/api_internal.h"
 
 #define KEY_MAX     KTH_QUEUE_NAME_MAX /* The longest name or id. */
@@ -125,7 +126,7 @@ static bool needs_older_query(const struct list_export *export)
     if (export->older || export->list->kind->encode_one_older == NULL) return false;
     for (size_t i = 0; i < export->round_size; i++) {
         enum kth_status status = export->slots[i].upstream.call.status;
-        if (status == KTH_ERR_FORMAT || status == KTH_ERR_VERSION) return true;
+        if (status_is_unsupported(status)) return true;
     }
     return false;
 }

@@ -191,8 +191,7 @@ static bool is_line_error(enum kth_status status)
 static bool fall_back(struct ndjson_group *group)
 {
     struct call *call = &group->upstream.call;
-    bool is_unavailable = call->status == KTH_ERR_VERSION || call->status == KTH_ERR_FORMAT ||
-                          call->status == KTH_ERR_REFUSED;
+    bool is_unavailable = status_is_unsupported(call->status) || call->status == KTH_ERR_REFUSED;
     if (!is_unavailable || group->forbids_fallback || group->fallback.size == 0) return false;
     const struct buffer rejected = call->command;
     call->command = group->fallback;

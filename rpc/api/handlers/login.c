@@ -71,7 +71,7 @@ static void on_users(struct api_request *request)
     struct reader reader;
     struct user_row row;
     request->handles_errors = false;
-    if (call->status == KTH_ERR_VERSION || call->status == KTH_ERR_FORMAT) {
+    if (status_is_unsupported(call->status)) {
         /* The cluster runs release 0.1.0, which has no users. */
         respond_admin(request, USER_ANONYMOUS);
         return;

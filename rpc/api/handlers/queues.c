@@ -78,12 +78,6 @@ static void on_queue(struct api_request *request)
     respond_queue(request, request->upstream.call.body, NULL);
 }
 
-/* Returns true if the call failed because the leader's release lacks the query. */
-static bool leader_is_older(const struct call *call)
-{
-    return call->status == KTH_ERR_FORMAT || call->status == KTH_ERR_VERSION;
-}
-
 /* A result that is kept while further queries run. */
 struct saved_result {
     size_t size;
@@ -107,7 +101,7 @@ static void on_facts(struct api_request *request)
     const struct saved_queue *saved = request->handler_state;
     const struct call *call = &request->upstream.call;
     struct pause_result pause = {.since_ms = 0};
-    if (!leader_is_older(call) && api_reject_if_call_failed(request)) return;
+    if (!status_is_unsupported(call->status) && api_reject_if_call_failed(request)) return;
     (void)pause_result_decode(slice_of(saved->pause.bytes, saved->pause.size), &pause);
     respond_queue(request,
                   call->status == KTH_OK ? call->body
@@ -192,7 +186,7 @@ static void on_before(struct api_request *request)
 
 static void on_facts_before(struct api_request *request)
 {
-    if (!leader_is_older(&request->upstream.call)) {
+    if (!status_is_unsupported(request->upstream.call.status)) {
         on_before(request);
         return;
     }
@@ -223,7 +217,7 @@ static void on_paused(struct api_request *request)
 {
     const struct call *call = &request->upstream.call;
     request->handles_errors = false;
-    if (call->status == KTH_ERR_VERSION || call->status == KTH_ERR_FORMAT) {
+    if (status_is_unsupported(call->status)) {
         set_paused(request, true);
     } else if (!api_reject_if_call_failed(request)) {
         on_queue(request);

@@ -132,7 +132,7 @@ static void on_slot_done(struct call *call)
 {
     struct call_slot *slot = call->owner;
     struct bulk_pause *bulk = slot->bulk;
-    bool is_older = call->status == KTH_ERR_VERSION || call->status == KTH_ERR_FORMAT;
+    bool is_older = status_is_unsupported(call->status);
     node_conn_finished(&slot->upstream);
     bulk->open--;
     if (call->status == KTH_OK) {

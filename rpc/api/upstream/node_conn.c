@@ -4,17 +4,12 @@
 #include <stdlib.h>
 
 #include "raft_fsm/base/assert.h"
-#include "raft_fsm/command/command.h"
 #include "rpc/client/loop_driver.h"
-#include "rpc/client/os.h"
 #include "rpc/net/address.h"
 #include "rpc/net/ring.h"
 #include "rpc/wire/message.h"
 
 #define CONNECT_MS 2000u
-/* How long to use an older command version after the cluster rejects a newer one. The feature level may have been
- * raised by then. */
-#define OLD_VERSION_MS 10000u
 
 struct node_conn_channel {
     struct node_conn *node_conn;
@@ -96,54 +91,6 @@ static struct node_conn_channel *channel_for(struct node_conn *node_conn, bool l
     return NULL;
 }
 
-/* ---- Command versions ---- */
-
-/* Gives @command the newest version that the cluster is believed to support. */
-static void set_version(const struct node_conn *node_conn, struct buffer *command)
-{
-    uint8_t version = COMMAND_VERSION_LEVEL_4;
-    if (os_now_ms() < node_conn->version_until_ms) version = node_conn->version_max;
-    command_raise_version(command, version);
-    (void)command_lower_version(command, version);
-}
-
-/* Lowers a @command that the cluster rejected by one version, and remembers that version for later
- * commands. Returns false if the command cannot be lowered. */
-static bool fall_back(struct node_conn *node_conn, struct buffer *command)
-{
-    uint8_t version = (uint8_t)(command_jobs_version(buffer_slice(command)) - 1);
-    if (!command_lower_version(command, version)) return false;
-    uint64_t now_ms = os_now_ms();
-    if (now_ms >= node_conn->version_until_ms || version < node_conn->version_max) {
-        node_conn->version_max = version;
-        node_conn->version_until_ms = now_ms + OLD_VERSION_MS;
-    }
-    return true;
-}
-
-static bool prepare(struct call *call, uint64_t now_ms)
-{
-    struct node_call *upstream = RING_OWNER(call, struct node_call, call);
-    if (!upstream->prepare(call, now_ms)) return false;
-    set_version(upstream->channel->node_conn, &call->command);
-    return true;
-}
-
-static void on_done(struct call *call)
-{
-    struct node_call *upstream = RING_OWNER(call, struct node_call, call);
-    struct node_conn_channel *channel = upstream->channel;
-    if (call->status == KTH_ERR_VERSION && fall_back(channel->node_conn, &call->command)) {
-        call_reset(call);
-        call_engine_submit(&channel->calls, call);
-        loop_driver_soon(&channel->driver);
-        return;
-    }
-    call->prepare = upstream->prepare;
-    call->done = upstream->done;
-    call->done(call);
-}
-
 /* ---- Calls ---- */
 
 bool node_conn_submit(struct node_conn *node_conn, struct node_call *upstream, bool long_poll)
@@ -157,11 +104,7 @@ bool node_conn_submit(struct node_conn *node_conn, struct node_call *upstream, b
                        from == NULL ? "internal" : from);
     }
     upstream->channel = channel;
-    upstream->prepare = upstream->call.prepare;
-    upstream->done = upstream->call.done;
-    if (upstream->prepare != NULL) upstream->call.prepare = prepare;
-    upstream->call.done = on_done;
-    set_version(node_conn, &upstream->call.command);
+    upstream->call.wants_details = true;
     if (channel->for_long_polls) channel->long_poll_count++;
     call_engine_submit(&channel->calls, &upstream->call);
     loop_driver_soon(&channel->driver);
@@ -189,8 +132,6 @@ void node_conn_cancel(struct node_call *upstream)
     struct node_conn_channel *channel = upstream->channel;
     node_conn_finished(upstream);
     call_engine_withdraw(&channel->calls, &upstream->call);
-    upstream->call.prepare = upstream->prepare;
-    upstream->call.done = upstream->done;
     loop_driver_soon(&channel->driver);
 }
 

@@ -1,11 +1,8 @@
 /* node_conn.h - One HTTP client's internal connections to the node.
  *
  * Calls use the client protocol (rpc/client) over in-process sockets. Permissions, limits,
- * forwarding and deadlines therefore work as they do for any other client.
- *
- * Claims, enqueues and queries are sent in their newest version (TRACED_TABLE in raft_fsm/command).
- * If the cluster rejects that version, this module resends the command in an older one, provided
- * that the command loses only traces or details of its result.
+ * forwarding and deadlines therefore work as they do for any other client. Every call has
+ * `wants_details`, so the engine adapts its command to an older cluster.
  *
  * Long polls, such as claims and waits, use separate connections so that they never delay a call
  * that finishes a job. Connections are opened on demand. Use this module only on the event-loop
@@ -30,10 +27,6 @@ struct node_conn {
     const struct token *token;
     bool always_send_from;                                      /* See call_engine.h. */
     struct node_conn_channel *channels[NODE_CONN_CHANNELS_MAX]; /* NULL until opened. */
-    /* Until this time, commands are sent in at most version_max, because the cluster rejected a
-     * later version. */
-    uint64_t version_until_ms;
-    uint8_t version_max;
     /* Calls `closed` from the event loop, even if no channel was ever opened. */
     uv_timer_t close_timer;
     uint32_t closing;
@@ -44,9 +37,6 @@ struct node_conn {
 struct node_call {
     struct call call;
     struct node_conn_channel *channel; /* NULL unless the call is in flight. */
-    /* The caller's callbacks, saved while this module's wrappers replace them in `call`. */
-    bool (*prepare)(struct call *call, uint64_t now_ms);
-    void (*done)(struct call *call);
 };
 
 /* Initializes @node_conn. Each connection authenticates with @token, which must outlive @node_conn.

@@ -3,6 +3,8 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "raft_fsm/command/command.h"
+
 const struct sqs_code_info *sqs_code_info(enum sqs_code code)
 {
     static const struct sqs_code_info rows[] = {
@@ -27,7 +29,7 @@ bool sqs_fail(struct sqs_error *err, enum sqs_code code, const char *format, ...
 bool sqs_fail_status(struct sqs_error *err, enum kth_status status, struct slice message)
 {
     /* A node of an earlier release reports an unknown command as KTH_ERR_FORMAT. */
-    if (status == KTH_ERR_VERSION || status == KTH_ERR_FORMAT) {
+    if (status_is_unsupported(status)) {
         return sqs_fail(err, SQS_UNSUPPORTED,
                         "the SQS API needs feature level 4; upgrade all nodes, then run kathikon "
                         "cluster upgrade");
