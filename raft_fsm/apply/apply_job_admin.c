@@ -1,5 +1,6 @@
 /* apply_job_admin.c - Operator commands for a single job: retry, delete and change. */
 #include "raft_fsm/apply/commands.h"
+#include "raft_fsm/job/job_history.h"
 #include "raft_fsm/state/group/group_turns.h"
 #include "raft_fsm/state/transition.h"
 #include "raft_fsm/state/transition_keys.h"
@@ -23,7 +24,17 @@ void reject_duplicate_key(uint16_t type, const struct kth_id *holder, struct buf
     result_encode_status(out, type, KTH_ERR_DUPLICATE, why);
 }
 
-/* Retries a job. Retrying an available job succeeds and changes nothing. */
+/* Returns true if a retry may be what made @job scheduled. An overfull state keeps no history. */
+static bool waits_after_retry(const struct fsm *fsm, const struct job *job)
+{
+    uint32_t count = job_history_count(job);
+    if (!fsm_has(fsm, FEATURE_RETRY_WAITS)) return false;
+    if (count == 0) return job->history_total > 0;
+    return job_history_at(job, count - 1)->event == KTH_EVENT_RETRIED;
+}
+
+/* Retries a job. The command can be resent, so it succeeds and changes nothing if the job is
+ * available or waits after a retry. */
 void apply_retry(struct fsm *fsm, const struct command *command, struct buffer *out)
 {
     uint32_t slot = job_find_or_reject(fsm, &command->retry.id, COMMAND_RETRY, out);
@@ -39,6 +50,12 @@ void apply_retry(struct fsm *fsm, const struct command *command, struct buffer *
             reject_duplicate_key(COMMAND_RETRY, &job_at(&fsm->jobs, rival)->id, out);
             return;
         }
+        if (transition_retry_is_early(fsm, job_at(&fsm->jobs, slot))) {
+            result_encode_status(out, COMMAND_RETRY, KTH_ERR_STATE,
+                                 "the merge has also held a dependency of the job; first retry "
+                                 "that dependency, or delete it if it has run");
+            return;
+        }
         transition_retry(fsm, slot, (command->retry.flags & RETRY_KEEP_ATTEMPTS) != 0);
         break;
     case KTH_JOB_EXECUTING:
@@ -49,6 +66,7 @@ void apply_retry(struct fsm *fsm, const struct command *command, struct buffer *
                              "the job is completed; use rerun to enqueue a copy of it");
         return;
     default:
+        if (waits_after_retry(fsm, job_at(&fsm->jobs, slot))) break;
         result_encode_status(out, COMMAND_RETRY, KTH_ERR_STATE,
                              "the job is scheduled; change its time instead");
         return;

@@ -11,6 +11,8 @@
 #include "raft_fsm/apply/commands.h"
 #include "raft_fsm/command/job_compare.h"
 #include "raft_fsm/state/generated_ids.h"
+#include "raft_fsm/state/transition.h"
+#include "raft_fsm/state/transition_keys.h"
 #include "raft_fsm/state/transition_schedule.h"
 
 #define WHY_NONE "no schedule has that name"
@@ -106,6 +108,28 @@ void apply_schedule_resume(struct fsm *fsm, const struct command *command, struc
 
 /* --- Jobs --- */
 
+/* Returns true if the unfinished @job waits in a dead-letter queue, which may have no worker. */
+static bool is_dead_letter(const struct fsm *fsm, const struct job *job)
+{
+    struct slice source;
+    return fsm_has(fsm, FEATURE_DEAD_RUNS) && job->state != KTH_JOB_EXECUTING &&
+           job_option_find(job_payload(job).options, JOB_OPTION_MOVED_FROM, &source);
+}
+
+/* Frees the unique key of @spec if a dead letter of the same schedule would hold it indefinitely.
+ * All jobs of a schedule have the same @content_hash. */
+static void free_key(struct fsm *fsm, const struct job_spec *spec, uint64_t content_hash)
+{
+    struct job_unique unique;
+    if (!job_unique_find(spec->options, &unique) || unique.until != KTH_UNIQUE_DONE) return;
+    uint32_t slot = keys_holder(fsm, &unique, spec->queue);
+    if (slot == SLOT_NONE) return;
+    const struct job *holder = job_at(&fsm->jobs, slot);
+    if (holder->content_hash == content_hash && is_dead_letter(fsm, holder)) {
+        transition_remove_key(fsm, slot);
+    }
+}
+
 /* Enqueues the schedule's job with @id. The content hash covers only the schedule's name, so a
  * repeated request is recognized even if the schedule was edited in between. */
 static struct outcome make_job(struct fsm *fsm, uint32_t slot, const struct kth_id *id)
@@ -115,8 +139,9 @@ static struct outcome make_job(struct fsm *fsm, uint32_t slot, const struct kth_
     schedule_job_decode(schedule_job(schedule), &spec);
     spec.id = *id;
     struct slice name = schedule_name(schedule);
-    return enqueue_job(fsm, &spec, XXH3_64bits_withSeed(name.data, name.size, KTH_SCHEDULES_MAX),
-                       PRODUCER_CLUSTER);
+    uint64_t content_hash = XXH3_64bits_withSeed(name.data, name.size, KTH_SCHEDULES_MAX);
+    free_key(fsm, &spec, content_hash);
+    return enqueue_job(fsm, &spec, content_hash, PRODUCER_CLUSTER);
 }
 
 static bool has_ended(const struct fsm *fsm, const struct kth_id *id)
@@ -124,7 +149,7 @@ static bool has_ended(const struct fsm *fsm, const struct kth_id *id)
     uint32_t slot = kth_id_is_zero(id) ? SLOT_NONE : job_table_find(&fsm->jobs, id);
     if (slot == SLOT_NONE) return true;
     const struct job *job = job_at(&fsm->jobs, slot);
-    return job->state == JOB_GONE || job_is_finished(job);
+    return job->state == JOB_GONE || job_is_finished(job) || is_dead_letter(fsm, job);
 }
 
 /* Returns the id of an unfinished job that the schedule created, or a zero id if there is none.

@@ -47,7 +47,9 @@
     X(SHORT_ERRORS, 4, "the errors of a failed job")                                 \
     X(SHORT_HISTORY, 4, "a job's history and errors far above the state size limit") \
     X(UNPACKED_CLAIMS, 4, "a claim of jobs with compressed args")                    \
-    X(CANCEL_CURSORS, 4, "a batch cancel whose cursor points at finished members")
+    X(CANCEL_CURSORS, 4, "a batch cancel whose cursor points at finished members")   \
+    X(RETRY_WAITS, 5, "the retry of a finished job")                                 \
+    X(DEAD_RUNS, 5, "a schedule's job that waits in a dead-letter queue")
 
 enum feature {
 #define X(name, level, what) FEATURE_##name = level,

@@ -19,7 +19,7 @@ static const char *check_waiting(const struct fsm *fsm, const struct job *job, u
     return NULL;
 }
 
-/* Checks that a list's edges belong to the group's upstream job and are in enqueue order. */
+/* Checks that a list's edges belong to the group's upstream job and are in order. */
 static const char *check_list(const struct fsm *fsm, const struct dependency_group *group,
                               bool awaits_retry, uint64_t *edges)
 {
@@ -41,9 +41,9 @@ static const char *check_list(const struct fsm *fsm, const struct dependency_gro
         if (!kth_id_equal(&id, upstream) || (after.failed == JOB_AFTER_WAIT) != awaits_retry) {
             return "a dependency edge does not match the dependent's options";
         }
-        if (dependent->seq < seq) return "the dependents of a job are out of order";
+        if (job_dependent_seq(dependent) < seq) return "the dependents of a job are out of order";
         if (count++ > group->count[awaits_retry]) return "a list of dependents has a cycle";
-        seq = dependent->seq;
+        seq = job_dependent_seq(dependent);
     }
     *edges += count;
     return count == group->count[awaits_retry] ? NULL : "the number of dependents is wrong";

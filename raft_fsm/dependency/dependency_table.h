@@ -2,8 +2,8 @@
  *
  * Each edge connects a waiting job (the dependent) to one job that it waits for (the upstream job).
  * Edges can be looked up by either job. The graph is derived from the records of the waiting jobs.
- * A restore adds the jobs in enqueue order, so the dependents of a job are always listed in that
- * order. Jobs are identified by slot. Not thread-safe. */
+ * The dependents of a job are listed in the order in which they began to wait, also after a
+ * restore. Jobs are identified by slot. Not thread-safe. */
 #ifndef KTH_RAFT_FSM_DEPENDENCY_DEPENDENCY_TABLE_H
 #define KTH_RAFT_FSM_DEPENDENCY_DEPENDENCY_TABLE_H
 

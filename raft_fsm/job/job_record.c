@@ -144,8 +144,8 @@ static bool lease_is_valid(const struct job *job)
 {
     if (job->state != KTH_JOB_EXECUTING) {
         bool waits = (job->flags & JOB_FLAG_WAITS) != 0;
-        return job->session == 0 && job->claim_no == 0 && (job->waits_for != 0) == waits &&
-               job->held_lease_ms == 0;
+        return job->session == 0 && (waits || job->claim_no == 0) &&
+               (job->waits_for != 0) == waits && job->held_lease_ms == 0;
     }
     return job->session != 0 && job->claim_no != 0 && job->token != 0 && job->deadline_ms != 0 &&
            job->held_lease_ms >= KTH_LEASE_MS_MIN && job->held_lease_ms <= KTH_LEASE_MS_MAX &&

@@ -77,9 +77,13 @@ struct job {
         /* With JOB_FLAG_WAITS, bit i is set while the job waits for its i-th dependency. */
         uint64_t waits_for;
     };
-    uint64_t claim_no; /* Claim number while executing, otherwise 0. */
-    uint64_t session;  /* Number of the session holding the lease, or 0. */
-    uint32_t queue;    /* The queue's slot, which is also the queue's number. */
+    union {
+        uint64_t claim_no; /* Claim number while executing, otherwise 0. */
+        /* With JOB_FLAG_WAITS, the seq that the job's retry has taken, or 0 without a retry. */
+        uint64_t retry_seq;
+    };
+    uint64_t session; /* Number of the session holding the lease, or 0. */
+    uint32_t queue;   /* The queue's slot, which is also the queue's number. */
     uint32_t lease_ms;
     /* The length of the current lease. Each heartbeat moves the deadline to this long from now. */
     uint32_t held_lease_ms;
@@ -152,6 +156,12 @@ static inline bool job_is_claimable(const struct job *job)
 {
     return job->state == KTH_JOB_AVAILABLE ||
            (job->state == KTH_JOB_RETRYABLE && (job->flags & JOB_FLAG_DUE) != 0);
+}
+
+/* Returns the position of a job with JOB_FLAG_WAITS among the dependents of its upstream jobs. */
+static inline uint64_t job_dependent_seq(const struct job *job)
+{
+    return job->retry_seq != 0 ? job->retry_seq : job->seq;
 }
 
 /* The immutable data that was enqueued. */

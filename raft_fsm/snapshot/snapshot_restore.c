@@ -458,15 +458,31 @@ static enum kth_status index_batches(struct fsm *fsm)
     return status;
 }
 
-/* Rebuilds the dependency graph and the batches' member lists. @sorted is ordered by seq. */
-static enum kth_status index_relations(struct fsm *fsm, const struct ordered *sorted)
+/* Rebuilds the batches' member lists. @sorted is ordered by seq. */
+static void index_members(struct fsm *fsm, const struct ordered *sorted)
 {
     for (uint32_t i = 0; i < fsm->jobs.records.used; i++) {
         uint32_t slot = sorted[i].slot;
-        uint8_t flags = job_at(&fsm->jobs, slot)->flags;
-        if ((flags & JOB_FLAG_MEMBER) != 0) transition_batch_list(fsm, slot);
-        if ((flags & JOB_FLAG_WAITS) == 0) continue;
-        if (!transition_dependency_index(fsm, slot)) return KTH_ERR_CORRUPT;
+        if ((job_at(&fsm->jobs, slot)->flags & JOB_FLAG_MEMBER) != 0) {
+            transition_batch_list(fsm, slot);
+        }
+    }
+}
+
+/* Rebuilds the dependency graph. @items and @spare must each have space for all jobs. */
+static enum kth_status index_dependents(struct fsm *fsm, struct ordered *items,
+                                        struct ordered *spare)
+{
+    uint32_t count = 0;
+    for (uint32_t slot = 0; slot < fsm->jobs.records.used; slot++) {
+        const struct job *job = job_at(&fsm->jobs, slot);
+        if ((job->flags & JOB_FLAG_WAITS) == 0) continue;
+        if (job->retry_seq > fsm->core.seq) return KTH_ERR_CORRUPT;
+        items[count++] = (struct ordered){.key = job_dependent_seq(job), .slot = slot};
+    }
+    const struct ordered *sorted = order_sort(items, spare, count);
+    for (uint32_t i = 0; i < count; i++) {
+        if (!transition_dependency_index(fsm, sorted[i].slot)) return KTH_ERR_CORRUPT;
     }
     return KTH_OK;
 }
@@ -505,7 +521,8 @@ static enum kth_status finish(struct fsm_restore *restore)
     struct ordered *spare = memory_alloc(((size_t)count + 1) * sizeof(*spare));
     const struct ordered *sorted = NULL;
     status = sort_jobs(fsm, key_seq, items, spare, &sorted);
-    if (status == KTH_OK) status = index_relations(fsm, sorted);
+    if (status == KTH_OK) index_members(fsm, sorted);
+    if (status == KTH_OK) status = index_dependents(fsm, items, spare);
     if (status == KTH_OK) status = sort_jobs(fsm, key_order, items, spare, &sorted);
     if (status == KTH_OK) status = index_jobs(fsm, sorted);
     if (status == KTH_OK) status = group_records_index(fsm);

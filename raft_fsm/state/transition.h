@@ -87,8 +87,16 @@ void transition_cancel(struct fsm *fsm, uint32_t slot);
 void transition_expire(struct fsm *fsm, uint32_t slot);
 
 /* Moves a retryable, discarded or cancelled job to available. A finished job loses its expiry, and
- * its attempt count unless @keep_attempts is set. */
+ * its attempt count unless @keep_attempts is set. A finished job becomes scheduled instead if a
+ * dependency is unfinished, or if a merge has held the job and its start time has not come. */
 void transition_retry(struct fsm *fsm, uint32_t slot, bool keep_attempts);
+
+/* Returns true if a merge has held both @job and one of its dependencies. That dependency has not
+ * failed, so a retry of @job must not override it. */
+bool transition_retry_is_early(const struct fsm *fsm, const struct job *job);
+
+/* Removes the unique key from the options of the job, which must hold that key. */
+void transition_remove_key(struct fsm *fsm, uint32_t slot);
 
 /* Changes the queue, priority or run time of a scheduled, available or retryable job. The job goes
  * to the end of its new list, but a new priority alone does not reorder an ordered group. */

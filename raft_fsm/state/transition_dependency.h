@@ -30,8 +30,8 @@ bool transition_dependency_has(const struct fsm *fsm, uint32_t slot);
 void transition_dependency_moved(struct fsm *fsm, uint32_t slot);
 
 /* Unblocks or cancels up to @work dependents of finished jobs, and returns the number processed.
- * The upstream jobs are handled in enqueue order, and so are the dependents of each upstream
- * job. */
+ * The upstream jobs are handled in enqueue order, and the dependents of each upstream job in the
+ * order in which they began to wait. */
 uint32_t transition_dependency_work(struct fsm *fsm, uint32_t work);
 
 #endif

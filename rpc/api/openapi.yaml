@@ -663,6 +663,7 @@ paths:
       summary: Retry a job now
       description: |
         Applies to retryable, discarded and cancelled jobs. A finished job's attempt count is reset, unless `keep_attempts` is true.
+        From feature level 5 on, a finished job waits again for its unfinished dependencies.
       parameters: [{$ref: '#/components/parameters/Timeout'}]
       requestBody:
         content:

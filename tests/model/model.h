@@ -46,8 +46,9 @@ struct model_job {
     uint64_t deadline_ms;   /* executing: on the lease clock */
     uint32_t held_lease_ms; /* executing: what a heartbeat renews it by */
     struct slice checkpoint;
-    uint64_t saves; /* While executing: the number of the last save of the checkpoint. */
-    uint64_t waits; /* bit i: the i-th of the jobs that it is to run after keeps it waiting */
+    uint64_t saves;     /* While executing: the number of the last save of the checkpoint. */
+    uint64_t waits;     /* bit i: the i-th of the jobs that it is to run after keeps it waiting */
+    uint64_t retry_seq; /* The seq that its last retry took to wait again, or 0. */
     struct model_batch *batch; /* that it joined, be it gone by now; NULL: none */
     struct model_group *group; /* While the job is claimable, executing or the holder, else NULL. */
     bool holds;                /* The job is the holder of its group. */

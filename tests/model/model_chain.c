@@ -68,6 +68,25 @@ uint64_t model_chain_pending(const struct model *model, struct slice options)
     return pending;
 }
 
+uint64_t model_chain_unfinished(const struct model *model, const struct model_job *job)
+{
+    struct job_after after;
+    uint64_t unfinished = 0;
+    if (!job_after_find(model_slice(job->view.options), &after)) return 0;
+    for (uint32_t i = 0; i < after.count; i++) {
+        struct kth_id id = job_after_at(&after, i);
+        const struct model_job *upstream = model_find_any(model, &id);
+        if (upstream == NULL || upstream->view.inserted_at_ms > job->view.inserted_at_ms) continue;
+        if (verdict_of(upstream) == VERDICT_NONE) unfinished |= (uint64_t)1 << i;
+    }
+    return unfinished;
+}
+
+static uint64_t waits_since(const struct model_job *job)
+{
+    return job->retry_seq != 0 ? job->retry_seq : job->view.seq;
+}
+
 /* One job that waits for another, which has ended in a way that matters to it. */
 struct turn {
     const struct model_job *first;
@@ -83,7 +102,7 @@ static bool comes_before(const struct turn *a, const struct turn *b)
     bool b_waits = b->failed == JOB_AFTER_WAIT;
     if (a->first->view.seq != b->first->view.seq) return a->first->view.seq < b->first->view.seq;
     if (a_waits != b_waits) return b_waits;
-    if (a->second != b->second) return a->second->view.seq < b->second->view.seq;
+    if (a->second != b->second) return waits_since(a->second) < waits_since(b->second);
     return a->place < b->place;
 }
 

@@ -269,13 +269,13 @@ void model_expire(struct model *model, struct model_job *job)
     model_move(model, job, KTH_EVENT_EXPIRED, KTH_JOB_CANCELLED, 0);
 }
 
-void model_lift_expiry(struct model *model, struct model_job *job)
+void model_remove_option(struct model *model, struct model_job *job, enum job_option removed)
 {
     struct buffer options;
     if (job->view.options.size == 0) return;
     buffer_init(&options, KTH_OPTIONS_MAX);
     for (unsigned kind = 1; kind <= JOB_OPTION_TRACE; kind++) {
-        if (kind == JOB_OPTION_EXPIRY) continue;
+        if (kind == removed) continue;
         job_option_copy(&options, model_slice(job->view.options), (enum job_option)kind);
     }
     KTH_ASSERT(!options.failed);

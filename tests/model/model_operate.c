@@ -19,12 +19,15 @@ void model_retry_job(struct model *model, struct model_job *job, bool keep_attem
     if (is_finished(job)) {
         if (!keep_attempts) job->view.attempts = 0;
         job->started = false;
-        model_lift_expiry(model, job);
+        model_remove_option(model, job, JOB_OPTION_EXPIRY);
+        if (model->level >= 5) job->waits = model_chain_unfinished(model, job);
     }
     forget_end(job);
     job->due = false;
-    job->view.available_at_ms = model->wall_ms;
-    model_move(model, job, KTH_EVENT_RETRIED, KTH_JOB_AVAILABLE, 0);
+    bool waits = job->waits != 0;
+    if (waits) job->retry_seq = ++model->seq;
+    job->view.available_at_ms = waits ? 0 : model->wall_ms;
+    model_move(model, job, KTH_EVENT_RETRIED, waits ? KTH_JOB_SCHEDULED : KTH_JOB_AVAILABLE, 0);
 }
 
 void model_retry(struct model *model, const struct command_retry *retry, struct buffer *results)
@@ -36,7 +39,8 @@ void model_retry(struct model *model, const struct command_retry *retry, struct 
     } else if (job->view.state == KTH_JOB_EXECUTING) {
         status = KTH_ERR_EXECUTING;
     } else if (job->view.state == KTH_JOB_COMPLETED || job->view.state == KTH_JOB_SCHEDULED) {
-        status = KTH_ERR_STATE;
+        bool is_repeat = job->view.history[job->view.history_count - 1].event == KTH_EVENT_RETRIED;
+        if (!is_repeat) status = KTH_ERR_STATE;
     } else if (model_key_rival(model, job) != NULL) {
         status = KTH_ERR_DUPLICATE;
     } else if (job->view.state != KTH_JOB_AVAILABLE) {

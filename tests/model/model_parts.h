@@ -211,6 +211,8 @@ bool model_chain_has(const struct model *model, const struct kth_id *id);
 
 /* Those of them that keep a job waiting; see struct model_job. */
 uint64_t model_chain_pending(const struct model *model, struct slice options);
+/* Returns a bit mask of the dependencies that a retry of @job waits for. */
+uint64_t model_chain_unfinished(const struct model *model, const struct model_job *job);
 
 /* Goes on with at most @work jobs that waited for others; returns how many. */
 uint32_t model_chain_work(struct model *model, uint32_t work);
@@ -251,7 +253,7 @@ bool model_group_row(const struct model *model, const struct model_group *group,
 /* Returns when @job expires, or UINT64_MAX if it has no expiry or does not wait. */
 uint64_t model_expiry_ms(const struct model_job *job);
 void model_expire(struct model *model, struct model_job *job);
-void model_lift_expiry(struct model *model, struct model_job *job);
+void model_remove_option(struct model *model, struct model_job *job, enum job_option removed);
 
 /* Returns how many jobs, sessions and ids it moved. */
 uint32_t model_tick(struct model *model);

@@ -110,6 +110,13 @@ static void note(const struct model *model, struct model_schedule *schedule,
     row->jobs++;
 }
 
+static bool is_dead_letter(const struct model *model, const struct model_job *job)
+{
+    struct slice source;
+    return model->level >= 5 && job->view.state != KTH_JOB_EXECUTING &&
+           job_option_find(model_slice(job->view.options), JOB_OPTION_MOVED_FROM, &source);
+}
+
 static enum kth_status schedule_make_job(struct model *model, const struct model_schedule *schedule,
                                          const struct kth_id *id, uint8_t *state_out)
 {
@@ -120,6 +127,14 @@ static enum kth_status schedule_make_job(struct model *model, const struct model
     buffer_put(&content, schedule->row.name.data, schedule->row.name.size);
     schedule_job_decode(schedule->row.job, &spec);
     spec.id = *id;
+    struct job_unique unique;
+    struct model_job *holder = model_key_holder(model, spec.options, spec.queue);
+    if (holder != NULL && slice_equal(holder->content, buffer_slice(&content)) &&
+        job_unique_find(spec.options, &unique) && unique.until == KTH_UNIQUE_DONE &&
+        is_dead_letter(model, holder)) {
+        model_remove_option(model, holder, JOB_OPTION_NAMESPACE);
+        model_remove_option(model, holder, JOB_OPTION_UNIQUE);
+    }
     enum kth_status status = model_enqueue(model, &spec, buffer_slice(&content), NULL, state_out);
     buffer_release(&content);
     return status;
@@ -129,7 +144,8 @@ static bool job_has_ended(const struct model *model, const struct kth_id *id)
 {
     const struct model_job *job = model_job_find(model, id);
     return job == NULL || job->view.state == KTH_JOB_COMPLETED ||
-           job->view.state == KTH_JOB_CANCELLED || job->view.state == KTH_JOB_DISCARDED;
+           job->view.state == KTH_JOB_CANCELLED || job->view.state == KTH_JOB_DISCARDED ||
+           is_dead_letter(model, job);
 }
 
 /* The job that the next occurrence waits for; NULL: none. */

@@ -63,8 +63,7 @@ static void take_lease(struct world *world, struct words *words, struct kth_id *
     *token = job->token[number];
 }
 
-/* tag=TEXT meta=TEXT key=TEXT [until=start|done|5s] [replace] */
-static void take_options(struct words *words, struct buffer *block)
+void take_options(struct words *words, struct buffer *block)
 {
     const char *tag = words_take(words, "tag");
     const char *meta = words_take(words, "meta");

@@ -32,4 +32,7 @@ void put_close(struct world *world, struct words *words);
 void put_delete_batch(struct world *world, struct words *words);
 void put_cancel_batch(struct world *world, struct words *words);
 
+/* Reads the words tag=TEXT meta=TEXT key=TEXT [until=start|done|5s] [replace] into @block. */
+void take_options(struct words *words, struct buffer *block);
+
 #endif

@@ -19,6 +19,7 @@ void put_schedule(struct world *world, struct words *words)
     take_args(words, &spec);
     struct buffer options;
     buffer_init(&options, KTH_OPTIONS_MAX);
+    take_options(words, &options);
     take_rules(world, words, &options);
     spec.options = buffer_slice(&options);
     buffer_init(&job, KTH_COMMAND_BYTES_MAX);

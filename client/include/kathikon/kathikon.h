@@ -383,9 +383,10 @@ KTH_API KTH_MUST enum kth_status kth_wish(struct kth_client *client, int *wish_o
 KTH_API KTH_MUST enum kth_status kth_cancel(struct kth_client *client, const struct kth_id *id,
                                             bool request, uint8_t *state_out);
 
-/* Makes a retryable, discarded or cancelled job available immediately, even if it was waiting for
- * dependencies. A finished job's attempt count is reset unless @keep_attempts is true. An available
- * job is left unchanged, so the call is idempotent.
+/* Makes a retryable, discarded or cancelled job available immediately, even if a dependency has
+ * failed. From feature level 5 on, a finished job waits again for its unfinished dependencies. A
+ * finished job's attempt count is reset unless @keep_attempts is true. A job that is available, or
+ * that waits after a retry, is left unchanged, so the call is idempotent.
  *
  * Returns KTH_ERR_EXECUTING if the job is running, KTH_ERR_STATE if it is scheduled or completed,
  * or KTH_ERR_NOT_FOUND. Returns KTH_ERR_DUPLICATE if the job had finished and another job now holds

@@ -8,7 +8,7 @@
 
 #define RETRY_KEEP_ATTEMPTS 1u /* Keep the attempt count of a finished job. */
 
-/* Makes a retryable, discarded or cancelled job available. */
+/* Makes a retryable, discarded or cancelled job available, or scheduled if it must wait again. */
 struct command_retry {
     struct kth_id id;
     uint8_t flags;

@@ -23,7 +23,7 @@ struct job *move_leave(struct fsm *fsm, uint32_t slot);
 void move_enter(struct fsm *fsm, uint32_t slot, struct job *job);
 
 /* Sets the job's option @kind to @value, or removes the option if @value is empty. The job must be
- * out of the digest, and the option must not be part of the job's content. */
+ * out of the digest. Its content hash does not change. */
 void move_set_option(struct fsm *fsm, struct job *job, enum job_option kind, struct slice value);
 
 /* Changes the job's state, records the change in the job's history and publishes an event. */

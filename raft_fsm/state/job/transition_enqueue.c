@@ -127,3 +127,12 @@ void transition_set_call_time(struct fsm *fsm, uint32_t slot, uint64_t called_ms
     }
     move_edit_end(fsm, job);
 }
+
+void transition_remove_key(struct fsm *fsm, uint32_t slot)
+{
+    struct job *job = move_edit_begin(fsm, slot);
+    keys_drop(fsm, slot, job);
+    move_set_option(fsm, job, JOB_OPTION_NAMESPACE, slice_of(NULL, 0));
+    move_set_option(fsm, job, JOB_OPTION_UNIQUE, slice_of(NULL, 0));
+    move_edit_end(fsm, job);
+}

@@ -4,9 +4,7 @@
 #include "raft_fsm/state/idle_queues.h"
 #include "raft_fsm/state/job/job_move.h"
 #include "raft_fsm/state/transition.h"
-#include "raft_fsm/state/transition_batch.h"
 #include "raft_fsm/state/transition_dependency.h"
-#include "raft_fsm/state/transition_keys.h"
 
 void transition_due(struct fsm *fsm, uint32_t slot)
 {
@@ -30,7 +28,7 @@ void transition_dependency_met(struct fsm *fsm, uint32_t slot, uint32_t place)
         return;
     }
     struct job *job = move_leave(fsm, slot);
-    job->waits_for = 0;
+    job->waits_for = job->retry_seq = 0;
     move_set_flags(job, 0);
     if (job->available_ms <= fsm->core.wall_ms) {
         move_set_state(fsm, job, KTH_EVENT_DUE, KTH_JOB_AVAILABLE, 0);
@@ -44,7 +42,7 @@ static void cancel(struct fsm *fsm, uint32_t slot, uint8_t event)
     bool waits = (job_at(&fsm->jobs, slot)->flags & JOB_FLAG_WAITS) != 0;
     if (waits) transition_dependency_leave(fsm, slot);
     struct job *job = move_leave(fsm, slot);
-    if (waits) job->waits_for = 0;
+    if (waits) job->waits_for = job->retry_seq = 0;
     move_set_state(fsm, job, event, KTH_JOB_CANCELLED, 0);
     move_finish(fsm, job);
     move_enter(fsm, slot, job);
@@ -58,25 +56,6 @@ void transition_cancel(struct fsm *fsm, uint32_t slot)
 void transition_expire(struct fsm *fsm, uint32_t slot)
 {
     cancel(fsm, slot, KTH_EVENT_EXPIRED);
-}
-
-void transition_retry(struct fsm *fsm, uint32_t slot, bool keep_attempts)
-{
-    const struct job *now = job_at(&fsm->jobs, slot);
-    bool is_member = (now->flags & JOB_FLAG_MEMBER) != 0;
-    if (is_member && job_is_finished(now)) transition_batch_retried(fsm, slot);
-    struct job *job = move_leave(fsm, slot);
-    if (job_is_finished(job)) {
-        if (!keep_attempts) job->attempts = 0;
-        move_lift_expiry(fsm, job);
-        keys_take(fsm, slot, job, true);
-    }
-    move_set_state(fsm, job, KTH_EVENT_RETRIED, KTH_JOB_AVAILABLE, 0);
-    move_set_flags(job, 0);
-    job->finished_ms = 0;
-    job->available_ms = fsm->core.wall_ms;
-    move_enter(fsm, slot, job);
-    if (!dependency_table_empty(&fsm->dependencies)) transition_dependency_moved(fsm, slot);
 }
 
 /* Returns true if @job waits in an ordered group, and @change moves it neither to a later time

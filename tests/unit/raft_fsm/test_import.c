@@ -376,6 +376,37 @@ TEST(a_job_that_was_sent_to_both_regions_runs_once)
     assert_memory_equal(held->errors[0].reason.data, IMPORT_ERROR_HELD, strlen(IMPORT_ERROR_HELD));
 }
 
+static enum kth_status retry(struct fixture *fx, uint64_t n)
+{
+    command_encode_retry(fx_next(fx), &(struct command_retry){.id = fx_id(n)});
+    return fx_apply(fx);
+}
+
+TEST(a_held_job_keeps_its_start_time_and_dependencies_when_it_is_retried)
+{
+    struct pair *pair = *state;
+    struct job_spec delayed = fx_spec(1);
+    delayed.schedule_in_ms = 5000;
+    command_encode_level(fx_next(pair->new), &(struct command_level){FEATURE_RETRY_WAITS});
+    assert_int_equal(fx_apply(pair->new), KTH_OK);
+    assert_int_equal(fx_enqueue_spec(pair->old, &delayed), KTH_OK);
+    enqueue_with(pair->old, 2, NULL, 1);
+    pair->import.split_at_ms = 1;
+    assert_int_equal(move(pair, 2), IMPORT_HELD);
+    assert_int_equal(move(pair, 1), IMPORT_HELD);
+    assert_int_equal(retry(pair->new, 2), KTH_ERR_STATE);
+    assert_int_equal(retry(pair->new, 1), KTH_OK);
+    assert_int_equal(retry(pair->new, 2), KTH_OK);
+    fx_pass(pair->new, 4999);
+    assert_int_equal(fx_tick(pair->new), 0);
+    assert_int_equal(fx_state(pair->new, 1), KTH_JOB_SCHEDULED);
+    fx_pass(pair->new, 1);
+    assert_int_equal(fx_tick(pair->new), 1);
+    assert_int_equal(fx_state(pair->new, 2), KTH_JOB_SCHEDULED);
+    assert_int_equal(fx_complete(pair->new, 1, fx_claim_one(pair->new, WORKER, 1)), KTH_OK);
+    assert_int_equal(fx_state(pair->new, 2), KTH_JOB_AVAILABLE);
+}
+
 TEST(a_late_second_merge_holds_what_the_first_one_brought)
 {
     struct pair *pair = *state;
