@@ -114,5 +114,6 @@ void worker_pause(struct kth_worker *worker, uint32_t ms)
 bool worker_is_retryable(enum kth_status status)
 {
     return status == KTH_ERR_UNKNOWN || status == KTH_ERR_TIMEOUT || status == KTH_ERR_NOMEM ||
-           status == KTH_ERR_UNAVAILABLE || status == KTH_ERR_OVERLOADED;
+           status == KTH_ERR_UNAVAILABLE || status == KTH_ERR_OVERLOADED ||
+           status == KTH_ERR_NOSPACE;
 }

@@ -32,8 +32,9 @@ struct node {
     bool silent_once;    /* nor does the first release */
     bool refuse_results; /* Rejects completions that have a result. */
     bool refuse_snoozes;
-    bool refuse; /* completions and failures */
-    bool hold;   /* the first completion gets none either, until the next claim has come */
+    bool full_once; /* Rejects the first completion for lack of disk space. */
+    bool refuse;    /* completions and failures */
+    bool hold;      /* the first completion gets none either, until the next claim has come */
     bool holds;
     uint32_t claims_to_fail; /* The first claims get an error. */
     uint32_t lost_jobs;      /* The first claims get no job, although one is ready. */
@@ -108,6 +109,12 @@ static void answer(struct fake_server *server, const struct fake_request *reques
         node->claims_to_fail--;
         reply->action = FAKE_ERROR;
         reply->error = (struct wire_error){.status = KTH_ERR_IO, .text = slice_text("stalled")};
+        return;
+    }
+    if (request->type == COMMAND_COMPLETE && node->full_once) {
+        node->full_once = false;
+        reply->action = FAKE_ERROR;
+        reply->error = (struct wire_error){.status = KTH_ERR_NOSPACE, .text = slice_text("full")};
         return;
     }
     bool has_result = memmem(request->bytes, request->size, "a result", 8) != NULL;
@@ -641,6 +648,14 @@ TEST(a_job_whose_result_is_rejected_is_completed_without_it)
     begin(1, 1);
     run_until(has_result, &bench.node.completed, 1);
     assert_int_equal(bench.node.failed, 0);
+}
+
+TEST(an_outcome_that_a_full_disk_rejects_is_reported_again)
+{
+    bench.node.full_once = true;
+    begin(1, 1);
+    run_until(has_result, &bench.node.completed, 1);
+    assert_false(bench.node.full_once);
 }
 
 TEST(a_rejected_report_does_not_discard_the_job)
