@@ -14,12 +14,14 @@ import (
 // Step calls do as a named part of the job that belongs to ctx, and saves its result in the job's
 // checkpoint. A later attempt gets the saved result without calling do. The result always passes
 // through encoding/json, so all attempts see the same value. If the worker dies before the result
-// is saved, do runs again.
+// is saved, do runs again. If the cluster is full, the result is returned unsaved, and the next
+// step saves it.
 //
 // Each step of an attempt needs its own name, but a step that failed may be tried again. Steps may
 // run concurrently. No step starts once ctx is done.
 func Step[R any](ctx context.Context, name string, do func(context.Context) (R, error)) (result R, err error) {
-	p := &Current(ctx).checkpoint
+	job := Current(ctx)
+	p := &job.checkpoint
 	if name == "" || !utf8.ValidString(name) {
 		return result, invalid("name", "a step needs a name in UTF-8, not %q", name)
 	} else if _, isUsed := p.names.LoadOrStore(name, true); isUsed {
@@ -51,6 +53,12 @@ func Step[R any](ctx context.Context, name string, do func(context.Context) (R, 
 	}
 	if !isSaved {
 		err = p.saveStep(name, text)
+	}
+	if errors.Is(err, ErrFull) { // a full cluster drains only if its jobs finish
+		p.warnOnce.Do(func() {
+			job.engine.log.Warn("kathikon: the cluster is too full to save a step, so a retry may repeat the step", "job", job.ID, "error", err)
+		})
+		err = nil
 	}
 	hasSucceeded = err == nil
 	return result, err
@@ -90,8 +98,9 @@ func (r *Running) SaveCheckpoint(value any) error {
 
 // checkpoint is an attempt's view of its job's checkpoint.
 type checkpoint struct {
-	store checkpointStore
-	names sync.Map // of the steps that are running or have succeeded
+	store    checkpointStore
+	names    sync.Map // of the steps that are running or have succeeded
+	warnOnce sync.Once
 
 	mu       sync.Mutex // held during requests, so that concurrent steps keep each other's results
 	isLoaded bool
@@ -150,7 +159,10 @@ func (p *checkpoint) saveStep(name string, result json.RawMessage) error {
 	if err != nil {
 		return err
 	}
-	return p.write(text)
+	if err = p.write(text); errors.Is(err, ErrFull) {
+		p.text = text // the next step's save includes this result
+	}
+	return err
 }
 
 // checkpointStore keeps a checkpoint between attempts. Nil means that there is none.

@@ -315,7 +315,8 @@ defmodule Kathikon do
   If the function returns `{:ok, value}`, `:ok` or a plain value, the value is saved in the job's
   checkpoint. The step then returns `{:ok, value}` as decoded from JSON, in this and every later
   attempt. Any other tuple, `:error` and `:discard` are returned unchanged, and the step can run
-  again. A step also runs again if the worker dies before the save, so make it idempotent.
+  again. A step also runs again if the worker dies before the save, so make it idempotent. If the
+  cluster is full, the value is returned unsaved, and the next step saves it.
 
   Raises `ArgumentError` if the value is not JSON or the attempt has already used the name, and
   otherwise raises like `save_checkpoint/2`.

@@ -1,6 +1,6 @@
 // A running job's checkpoint, and the steps that are stored in it as a JSON object from names to results.
 import {Buffer} from "node:buffer";
-import {Invalid, NotFound, upgradeAdvice} from "./errors.js";
+import {Full, Invalid, NotFound, upgradeAdvice} from "./errors.js";
 import {textOf, toJson} from "./json.js";
 import {payload} from "./typed.js";
 
@@ -26,9 +26,9 @@ export function clusterStore(transport, lease) {
 
 export class Checkpoint {
   // The store has read() and write(fields), where the fields are {checkpoint} or {}. Once `signal` has aborted, no
-  // further step starts.
-  constructor(store, signal) {
-    Object.assign(this, {store, signal, fields: null, names: new Set(), queue: Promise.resolve()});
+  // further step starts. warn(error) is called for the first step that a full cluster cannot save.
+  constructor(store, signal, warn) {
+    Object.assign(this, {store, signal, warn, hasWarned: false, fields: null, names: new Set(), queue: Promise.resolve()});
   }
 
   // Resolves to the saved value, or undefined if there is none.
@@ -81,7 +81,7 @@ export class Checkpoint {
   // Saves the result and resolves to its JSON round trip, which is what a later attempt gets.
   async finishStep(name, value) {
     const result = roundTrip(value);
-    await this._inTurn(async () => this._write({...(await this._readSteps()), [name]: result}));
+    await this._inTurn(async () => this._writeSteps({...(await this._readSteps()), [name]: result}));
     return result;
   }
 
@@ -107,6 +107,18 @@ export class Checkpoint {
     if (steps === undefined || steps === null) return {};
     if (typeof steps === "object" && !Array.isArray(steps) && !Buffer.isBuffer(steps)) return steps;
     throw new TypeError("the job's checkpoint is not a JSON object, so it cannot hold steps; use either step() or saveCheckpoint()");
+  }
+
+  // Saves the steps. If the cluster is full, keeps them for the next save, so that the job can finish.
+  async _writeSteps(steps) {
+    const checkpoint = roundTrip(steps);
+    try {
+      await this._write(checkpoint);
+    } catch (error) {
+      if (!(error instanceof Full)) throw error;
+      if (!this.hasWarned) this.warn(error);
+      Object.assign(this, {fields: {checkpoint}, hasWarned: true});
+    }
   }
 
   async _write(value) {

@@ -63,7 +63,8 @@ export class Lease {
   }
 
   get checkpoint() {
-    this.saved = this.saved || new Checkpoint(clusterStore(this.engine.client.transport, this), this.signal);
+    const warn = (error) => this.engine.warn(`job ${this.id}: the cluster is too full to save a step, so a retry may repeat the step`, error, 0);
+    this.saved = this.saved || new Checkpoint(clusterStore(this.engine.client.transport, this), this.signal, warn);
     return this.saved;
   }
 

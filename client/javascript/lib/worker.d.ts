@@ -30,7 +30,8 @@ export interface Attempt {
    * Calls `does` and saves its result in the job's checkpoint, unless an earlier attempt has saved a step with this name.
    * Resolves to the result after a JSON round trip, so every attempt sees the same value: a Date becomes a string, and
    * undefined becomes null. Rejects if this attempt has already used the name. A step runs again if the worker dies
-   * before the save, so it must be idempotent.
+   * before the save, so it must be idempotent. If the cluster is full, the result is returned unsaved, and the next
+   * step saves it.
    */
   step<Result>(name: string, does: () => Result | Promise<Result>): Promise<Result>;
   /** Resolves to the job's checkpoint, or to undefined if it has none. Even a first attempt can find a checkpoint. */

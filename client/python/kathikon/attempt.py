@@ -94,7 +94,7 @@ class Attempt:
 
         The result must be JSON. Every attempt gets the decoded JSON, so a tuple becomes a list. If the worker crashes
         before the save, the step runs again. Raises ValueError if this attempt has already used the name, and Stopped
-        if the lease is lost.
+        if the lease is lost. If the cluster is full, the result is returned unsaved, and the next step saves it.
         """
         checkpoint = self._open_checkpoint()
         with checkpoint.reserved(name):
@@ -143,7 +143,7 @@ class Attempt:
 
     def _open_checkpoint(self) -> Checkpoint:
         with self._lock:
-            self._checkpoint = self._checkpoint or Checkpoint(self.open_store(self))
+            self._checkpoint = self._checkpoint or Checkpoint(self.open_store(self), self.id)
             return self._checkpoint
 
     def _check_lease(self) -> None:

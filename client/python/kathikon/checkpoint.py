@@ -9,6 +9,7 @@ from contextlib import contextmanager
 from typing import TYPE_CHECKING, Any, Protocol
 
 from . import errors
+from .logs import log
 from .results import payload
 from .transport import Transport, to_json
 
@@ -64,10 +65,11 @@ class ClusterStore:
 class Checkpoint:
     """A checkpoint as one attempt sees it: loaded on first use, and then cached. Any number of threads may use it."""
 
-    def __init__(self, store: Store) -> None:
-        self._store = store
+    def __init__(self, store: Store, job_id: str) -> None:
+        self._store, self._job_id = store, job_id
         self._lock = threading.RLock()  # held during requests, so that saves are sent one after another
         self._is_loaded = False
+        self._has_warned = False
         self._value: Any = None
         self._names: dict[str, object] = {}  # the steps that this attempt has started
 
@@ -113,7 +115,14 @@ class Checkpoint:
         except TypeError as error:
             raise TypeError(f"the result of step {name!r} cannot be saved: {error}") from None
         with self._lock:
-            self.save({**self._steps(), name: stored})
+            steps = self._steps()
+            try:
+                self.save({**steps, name: stored})
+            except errors.Full as error:  # a full cluster drains only if its jobs finish
+                self._is_loaded = True  # keep the rejected value for the next step's save
+                if not self._has_warned:
+                    log.warning("job %s: the cluster is too full to save a step, so a retry may repeat the step: %s", self._job_id, error)
+                self._has_warned = True
         return stored
 
     def _cached(self) -> Any:

@@ -31,6 +31,8 @@ IN_PLACE = {  # of the node's answer, which never gets the request
     "page": answer(200, "text/html", "<h1>We are back soon</h1>"),
     "invalid": refusal(400, "urn:kathikon:invalid", "no such letters"),
     "forbidden": refusal(403, "urn:kathikon:forbidden", "not allowed"),
+    "memory": refusal(507, "urn:kathikon:memory", "out of memory"),
+    "nospace": refusal(507, "urn:kathikon:nospace", "out of disk space"),
 }
 
 

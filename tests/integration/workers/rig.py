@@ -310,6 +310,8 @@ class Run:
         for text in self.row.get("log", []):
             if text.encode() not in (self.folder / "log").read_bytes():
                 return f"the worker's output lacks {text!r}"
+        if "log_once" in self.row and (count := (self.folder / "log").read_bytes().count(self.row["log_once"].encode())) != 1:
+            return f"the worker's output has {self.row['log_once']!r} {count} times"
         if "program" in self.row:
             if not self.started.exists():
                 return "the program was never started"

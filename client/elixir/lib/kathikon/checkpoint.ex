@@ -4,6 +4,7 @@ defmodule Kathikon.Checkpoint do
   # sends one save at a time. So steps in concurrent tasks keep each other's results. The server exits
   # with the attempt.
   use GenServer
+  require Logger
   alias Kathikon.{Attempt, Error, Job, JSON, Recorder, Transport}
 
   @spec load(Job.t()) :: term()
@@ -59,7 +60,8 @@ defmodule Kathikon.Checkpoint do
   @impl true
   def init({id, lease}) do
     Process.monitor(lease.attempt)
-    {:ok, %{path: "/v1/jobs/#{id}/checkpoint", lease: lease, loaded: false, value: nil, names: MapSet.new()}}
+    path = "/v1/jobs/#{id}/checkpoint"
+    {:ok, %{id: id, path: path, lease: lease, loaded: false, warned: false, value: nil, names: MapSet.new()}}
   end
 
   @impl true
@@ -88,7 +90,16 @@ defmodule Kathikon.Checkpoint do
     end
   end
 
-  def handle_call({:finish, name, result}, _, s), do: store(s, Map.put(s.value || %{}, name, result))
+  # If the cluster is full, the result is kept for the next save, so that the job can finish.
+  def handle_call({:finish, name, result}, _, s) do
+    steps = Map.put(s.value || %{}, name, result)
+
+    with {:reply, {:error, %{reason: :full} = error}, s} <- store(s, steps) do
+      text = "the cluster is too full to save a step, so a retry may repeat the step"
+      if not s.warned, do: Logger.warning("kathikon: job #{s.id}: #{text}: #{error.message}")
+      {:reply, {:ok, nil}, %{s | value: steps, warned: true}}
+    end
+  end
 
   @impl true
   def handle_info({:DOWN, _, :process, _, _}, s), do: {:stop, :normal, s}

@@ -285,7 +285,7 @@ defmodule Kathikon.Engine do
         s = Enum.reduce(late, warn(s, "heartbeat failed", error), &stop(&1, &2, :lost))
         schedule_heartbeat(s, every_ms(s))
 
-      error.reason in [:unavailable, :unknown, :unreadable] ->
+      error.reason in [:unavailable, :full, :unknown, :unreadable] ->
         pause(warn(s, "cannot claim jobs", error), s.pause_ms)
 
       not s.lasts and s.refused_at != nil and (s.refused_at == :first or now() > s.refused_at + @refused_ms) ->

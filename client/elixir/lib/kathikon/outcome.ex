@@ -72,7 +72,7 @@ defmodule Kathikon.Outcome do
       {:error, %{reason: :invalid, message: why}} ->
         if simpler = simplify(outcome, why), do: deliver(simpler, post, engine, pause_ms), else: :ok
 
-      {:error, %{reason: reason}} when reason in [:unavailable, :unknown, :unreadable, :refused] ->
+      {:error, %{reason: reason}} when reason in [:unavailable, :full, :unknown, :unreadable, :refused] ->
         Process.sleep(pause_ms)
         deliver(outcome, post, engine, min(2 * pause_ms, 5000))
 

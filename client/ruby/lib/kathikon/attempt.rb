@@ -47,7 +47,8 @@ module Kathikon
 
     # Runs the block and saves its result in the job's checkpoint. If an earlier attempt has finished
     # the step, returns the saved result instead. In both cases the result has been converted to JSON
-    # and back. A step that was interrupted before its result was saved runs again.
+    # and back. A step that was interrupted before its result was saved runs again. If the cluster is
+    # full, the result is returned unsaved, and the next step saves it.
     #
     # Raises ArgumentError if this attempt has already used the name, and Stopped if the lease is lost.
     def step(name, &block) = checkpoint.step(name, &block)

@@ -55,7 +55,7 @@ module Kathikon
         @lock.synchronize { return copy(steps[name]) if steps.key?(name) }
         @attempt.check if ["lost", "time limit"].include?(@attempt.stop_reason) # another attempt may be running this step
         result = round_trip(yield, "the result of step #{name.inspect}")
-        uninterrupted { write({ **steps, name => result }) }
+        uninterrupted { write_steps({ **steps, name => result }) }
         copy(result)
       rescue Exception
         @lock.synchronize { @names.delete(name) } # the handler may try the step again
@@ -84,6 +84,14 @@ module Kathikon
     def steps
       return current || {} if current.nil? || current.is_a?(Hash)
       raise TypeError, "the job's checkpoint is not a JSON object, so it holds no steps; use either step or save_checkpoint in a job"
+    end
+
+    # Saves the steps. If the cluster is full, keeps them for the next save, so that the job can finish.
+    def write_steps(value)
+      write(value)
+    rescue Full => e
+      Kathikon.log(:warn, "job #{@attempt.id}: the cluster is too full to save a step, so a retry may repeat the step: #{e.message}") unless @warned
+      @value, @loaded, @warned = value, true, true
     end
 
     def write(value)

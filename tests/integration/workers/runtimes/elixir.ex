@@ -3,7 +3,7 @@ limits = %{hang: 1, limited: String.to_integer(System.fetch_env!("LONG"))}
 
 names =
   ~w(ok odd hang hog slow wait program limited crash bad-hook bad-backoff bad-error exit tidy snooze-past snooze-far
-           retry-past retry-far not-json too-large fill grow checkpoint caused)a
+           retry-past retry-far not-json too-large fill grow checkpoint steps caused)a
 
 for name <- names do
   defmodule name do
@@ -45,6 +45,11 @@ defmodule Handlers do
     started()
     until(fn -> Kathikon.stopping?(job) end)
     IO.puts("checkpoint saved")
+  end
+
+  def perform(:steps, job) do
+    results = for name <- ~w(a b c), do: elem(Kathikon.step(job, name, fn -> job.attempts + 1 end), 1)
+    Kathikon.save_checkpoint(job, "sum #{Enum.sum(results)}")
   end
 
   def perform(name, _job), do: perform(name)

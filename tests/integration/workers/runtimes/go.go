@@ -78,6 +78,18 @@ func runs(script string) func(context.Context, none) (any, error) {
 	}
 }
 
+func steps(ctx context.Context, _ none) (any, error) {
+	job, sum := kathikon.Current(ctx), 0
+	for _, name := range []string{"a", "b", "c"} {
+		result, err := kathikon.Step(ctx, name, func(context.Context) (int, error) { return job.Attempt, nil })
+		if err != nil {
+			return nil, err
+		}
+		sum += result
+	}
+	return nil, job.SaveCheckpoint(fmt.Sprint("sum ", sum))
+}
+
 func main() {
 	client, err := kathikon.NewClient(kathikon.Config{})
 	if err != nil {
@@ -155,6 +167,7 @@ func main() {
 		<-kathikon.Current(ctx).Stopping()
 		return fmt.Println("checkpoint saved")
 	})
+	handle("steps", steps)
 	handle("caused", returns(nil, &invoiceError{"no invoice", errors.New("disk is full")}))
 	program := `echo $$ >"$STARTED"; exec sleep 600`
 	handle("program", runs(program))

@@ -7,7 +7,7 @@ import {setTimeout as sleep} from "node:timers/promises";
 import {fileURLToPath} from "node:url";
 import {isMainThread} from "node:worker_threads";
 
-const {QUEUE, STARTED, GRACE, LONG, EMBEDDED, CONCURRENCY, PREFETCH} = process.env;
+const {QUEUE, STARTED, GRACE, LONG, EMBEDDED, CONCURRENCY, PREFETCH, IN_PROCESS} = process.env;
 const CENTURY_MS = 100 * 365 * 24 * 3600 * 1000;
 const started = (pid) => writeFileSync(STARTED, String(pid));
 
@@ -28,8 +28,15 @@ class Unprintable extends Error {
   }
 }
 
+async function steps(args, job) {
+  let sum = 0;
+  for (const name of "abc") sum += await job.step(name, () => job.attempt);
+  await job.saveCheckpoint(`sum ${sum}`);
+}
+
 // Runs in a process of its own.
 export default async function program(args, job) {
+  if (job.worker === "steps") return steps(args, job);
   const child = spawn("sleep", ["600"], {stdio: "ignore"});
   started(child.pid);
   if (job.worker === "crash") process.kill(process.pid, "SIGSEGV");
@@ -103,6 +110,7 @@ async function main() {
       while (!job.stopping) await sleep(50);
       console.log("checkpoint saved");
     })
+    .handle("steps", IN_PROCESS ? new URL(import.meta.url) : steps, {process: Boolean(IN_PROCESS)})
     .handle("caused", () => raise(new Error("no invoice", {cause: new Error("disk is full")})))
     .handle("program", new URL(import.meta.url), {process: true})
     .handle("limited", new URL(import.meta.url), {process: true, timeLimitMs: LONG * 1000})

@@ -171,6 +171,12 @@ if __name__ != "__main__":  # a process of its own has to find them by the name 
     def limited():
         program()
 
+    @task("steps", queue=QUEUE, process="IN_PROCESS" in os.environ)
+    async def steps():
+        job = current()
+        results = [job.step("a", lambda: job.attempt), *[await job.step_async(name, lambda: job.attempt) for name in "bc"]]
+        job.save_checkpoint(f"sum {sum(results)}")
+
     @task("crash", queue=QUEUE, process=True)
     def crash():
         started(subprocess.Popen(["sleep", "600"]).pid)

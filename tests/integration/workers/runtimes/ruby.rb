@@ -82,6 +82,10 @@ handle("checkpoint") do
   sleep 0.05 until Kathikon.current.stopping?
   puts "checkpoint saved"
 end
+handle("steps", process: ENV.key?("IN_PROCESS")) do
+  job = Kathikon.current
+  job.save_checkpoint("sum #{%w[a b c].sum { |name| job.step(name) { job.attempt } }}")
+end
 handle("caused") { raise "no invoice", cause: IOError.new("disk is full") }
 program = lambda do
   started(process = spawn("sleep", "600"))

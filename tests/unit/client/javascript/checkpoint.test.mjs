@@ -34,8 +34,8 @@ test("an older node's rejection says what to upgrade", async (t) => {
 });
 
 test("concurrent steps keep each other's results, and every save has a new number", async (t) => {
-  const {job, requests} = await attemptOf(t, ({body}) => (body.number === 1 ? [507, {}] : [200, {checkpoint: {saved: {n: 1}}}]));
-  await assert.rejects(job.step("date", () => 1), {name: "Full"});
+  const {job, requests} = await attemptOf(t, ({body}) => (body.number === 1 ? [400, {}] : [200, {checkpoint: {saved: {n: 1}}}]));
+  await assert.rejects(job.step("date", () => 1), {name: "Invalid"});
   const steps = [job.step("saved", assert.fail), job.step("date", () => new Date(0)), job.step("__proto__", async () => undefined)];
   const [saved, ...results] = await Promise.all(steps);
   assert.deepEqual([saved, results], [{n: 1}, ["1970-01-01T00:00:00.000Z", null]]);
