@@ -2,6 +2,7 @@
 
 #include "raft_fsm/command/job_rules.h"
 #include "raft_fsm/job/job_errors.h"
+#include "raft_fsm/view/list_seek.h"
 #include "raft_fsm/view/visibility.h"
 
 #define CURSOR_VERSION 1u /* This cursor format holds the id of the last scanned job. */
@@ -25,6 +26,14 @@ static uint32_t anchor_of(const struct dead_scan *scan, struct slice cursor)
     return job_table_find(jobs, &id);
 }
 
+/* Returns true if @job is in the list of the scan @context, and has been scanned. */
+static bool is_passed(const void *context, const struct job *job)
+{
+    const struct dead_scan *scan = context;
+    return job->state == KTH_JOB_DISCARDED && job->order <= scan->order &&
+           (scan->filter->queue.size == 0 || job->queue == scan->queue);
+}
+
 bool dead_scan_begin(struct dead_scan *scan, struct slice cursor)
 {
     const struct fsm *fsm = scan->fsm;
@@ -34,25 +43,27 @@ bool dead_scan_begin(struct dead_scan *scan, struct slice cursor)
     scan->links = job_session_links(&fsm->jobs);
     scan->order_max = UINT64_MAX;
     scan->at = SLOT_NONE;
-    uint32_t queue = SLOT_NONE;
     if (filter->queue.size > 0) {
-        queue = queue_table_find(&fsm->queues, filter->queue);
+        scan->queue = queue_table_find(&fsm->queues, filter->queue);
         scan->links = job_state_links(&fsm->jobs);
         scan->list = NULL;
-        if (queue != SLOT_NONE) {
-            scan->list = &queue_side_at(&fsm->queues, queue)->in_state[KTH_JOB_DISCARDED];
+        if (scan->queue != SLOT_NONE) {
+            scan->list = &queue_side_at(&fsm->queues, scan->queue)->in_state[KTH_JOB_DISCARDED];
         }
     }
     if (cursor.size == 0) return true;
     if (cursor.size != DEAD_CURSOR_BYTES || cursor.data[0] != version) return false;
     scan->order = get_u64(cursor.data + 1);
     uint32_t slot = anchor_of(scan, cursor);
-    if (slot == SLOT_NONE) return true;
-    const struct job *job = job_at(&fsm->jobs, slot);
-    bool same = job->state == KTH_JOB_DISCARDED && job->order <= scan->order &&
-                (filter->queue.size == 0 || job->queue == queue);
-    if (same) scan->at = slot;
+    if (slot != SLOT_NONE && is_passed(scan, job_at(&fsm->jobs, slot))) scan->at = slot;
     return true;
+}
+
+void dead_scan_seek(struct dead_scan *scan)
+{
+    const struct list_seek seek = {.links = scan->links, .is_passed = is_passed, .context = scan};
+    if (scan->at != SLOT_NONE || scan->list == NULL) return;
+    scan->at = list_seek(scan->fsm, scan->list, &seek);
 }
 
 void dead_scan_cursor(const struct dead_scan *scan, uint8_t to[DEAD_CURSOR_BYTES])

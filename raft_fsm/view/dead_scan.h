@@ -23,6 +23,7 @@ struct dead_scan {
     uint32_t budget;
     const struct slot_list *list; /* NULL if the queue does not exist. */
     struct slot_links links;
+    uint32_t queue;     /* The slot of the filter's queue, if the filter names one. */
     uint64_t order_max; /* The scan stops at jobs with a later order stamp. */
     uint64_t order;     /* The highest order stamp scanned. */
     /* The slot of the job after which the scan continues, or SLOT_NONE to start at the head. */
@@ -33,6 +34,10 @@ struct dead_scan {
 /* Starts a scan at @cursor, and returns false if the cursor is invalid. A cursor issued to a client
  * that may see all queues is invalid for a restricted client, and vice versa. */
 bool dead_scan_begin(struct dead_scan *scan, struct slice cursor);
+
+/* Finds the scan's place quickly if the anchor has left the list. Only for queries; see
+ * list_seek.h. */
+void dead_scan_seek(struct dead_scan *scan);
 
 /* Returns the next matching job, or SLOT_NONE at the end or when the budget is exhausted. Before
  * the next call, either remove the job from the list or call dead_scan_advance(). */

@@ -13,6 +13,7 @@
 #include "raft_fsm/job/job_history.h"
 #include "raft_fsm/payload/stored_args.h"
 #include "raft_fsm/view/error_kind.h"
+#include "raft_fsm/view/list_seek.h"
 
 #define CURSOR_VERSION 1u
 #define STEPS_MAX      20000u
@@ -133,20 +134,31 @@ static uint8_t part_of(const struct job *job)
     return (job->flags & JOB_FLAG_GROUP) != 0 ? JOB_SCAN_GROUPED : JOB_SCAN_BY_PRIORITY;
 }
 
-/* Returns the first job to scan in @list. If the last job that the previous page scanned is still
- * in the list, the scan continues right after that job. */
+/* Returns true if @job is in the current list of the scan @context, and has been scanned. */
+static bool is_passed_in_list(const void *context, const struct job *job)
+{
+    const struct job_scan *scan = context;
+    const struct job_scan_position *place = &scan->place;
+    return job->queue == scan->queue && job->state == scan->query->state &&
+           part_of(job) == place->part && is_passed(scan, job) &&
+           (place->part != JOB_SCAN_BY_PRIORITY || job->priority == place->priority);
+}
+
+/* Returns the first job to visit in @list. */
 static uint32_t list_begin(const struct job_scan *scan, const struct slot_list *list)
 {
-    const struct fsm *fsm = scan->fsm;
-    const struct job_scan_position *place = &scan->place;
-    uint32_t slot = job_table_find(&fsm->jobs, &place->anchor);
-    uint32_t first = scan->query->newest ? list->last : list->first;
-    if (slot == SLOT_NONE) return first;
-    const struct job *job = job_at(&fsm->jobs, slot);
-    bool same = job->queue == scan->queue && job->state == scan->query->state &&
-                part_of(job) == place->part && is_passed(scan, job) &&
-                (place->part != JOB_SCAN_BY_PRIORITY || job->priority == place->priority);
-    return same ? next_of(scan, slot) : first;
+    const struct job_table *jobs = &scan->fsm->jobs;
+    uint32_t slot = job_table_find(jobs, &scan->place.anchor);
+    if (slot != SLOT_NONE && is_passed_in_list(scan, job_at(jobs, slot))) {
+        return next_of(scan, slot);
+    }
+    const struct list_seek seek = {.links = job_state_links(jobs),
+                                   .is_reverse = scan->query->newest,
+                                   .is_passed = is_passed_in_list,
+                                   .context = scan};
+    slot = scan->is_query ? list_seek(scan->fsm, list, &seek) : SLOT_NONE;
+    if (slot != SLOT_NONE) return slot;
+    return scan->query->newest ? list->last : list->first;
 }
 
 /* --- Filters --- */
@@ -317,6 +329,7 @@ enum kth_status job_scan_begin(struct job_scan *scan, const struct fsm *fsm,
     *scan = (struct job_scan){
         .fsm = fsm,
         .query = query,
+        .is_query = true,
         .queue = queue_table_find(&fsm->queues, query->queue),
         .steps_left = STEPS_MAX,
         .bytes_left = BYTES_MAX,

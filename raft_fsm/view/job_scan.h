@@ -2,10 +2,10 @@
  * reverse.
  *
  * The cursor identifies the last scanned job by its list, order stamp and id. If that job (the
- * anchor) is still in the list, the next scan resumes after it. Otherwise the scan starts at the
- * head of the list and uses the order stamp to skip the jobs already scanned. If the budget runs
- * out while skipping, the cursor records how far the scan got. A job that stays in its list is
- * therefore returned exactly once, even if other jobs change between pages.
+ * anchor) is still in the list, the next scan resumes after it. Otherwise the scan finds its place
+ * by the order stamp: a query uses list_seek.h, and a command skips jobs from the head of the list.
+ * If the budget runs out while skipping, the cursor records how far the scan got. A job that stays
+ * in its list is therefore returned exactly once, even if other jobs change between pages.
  *
  * The budget limits both the jobs visited and the bytes searched. A scan only reads the state.
  * Owner thread only. */
@@ -35,6 +35,7 @@ struct job_scan {
     const struct fsm *fsm;
     const struct query_search *query;
     const struct batch *batch; /* If not NULL, only members of this batch match. */
+    bool is_query;             /* The scan is not part of a replicated command. */
     uint32_t queue;
     struct job_scan_position place;
     uint32_t at; /* The next job to visit. Valid while `open` is set. */

@@ -16,6 +16,7 @@ void view_dead(const struct fsm *fsm, const struct query_dead *query,
                              "invalid cursor: use the cursor from the previous page of this query");
         return;
     }
+    dead_scan_seek(&scan);
     size_t begin = result_begin(out, QUERY_DEAD);
     size_t count_at = out->size;
     buffer_put_u16(out, 0);

@@ -106,6 +106,7 @@ void view_members(const struct fsm *fsm, const struct batch_members *query,
         return;
     }
     scan.visible = visible;
+    scan.jobs.is_query = true;
     size_t begin = result_begin(out, QUERY_MEMBERS);
     size_t count_at = out->size;
     buffer_put_u16(out, 0);

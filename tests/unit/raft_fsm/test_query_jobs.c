@@ -162,7 +162,7 @@ TEST(a_cursor_goes_on_when_its_job_has_gone_or_moved_to_the_back)
     assert_rows(&rows, moved, 2);
 }
 
-TEST(a_long_look_for_the_place_ends_early_and_goes_on_with_the_next_page)
+TEST(a_page_finds_its_place_in_a_long_list_after_the_last_job_has_left)
 {
     struct fixture *fx = *state;
     struct rows rows = {.count = 0};
@@ -198,12 +198,7 @@ TEST(a_long_look_for_the_place_ends_early_and_goes_on_with_the_next_page)
     }
     assert_int_equal(last, 44990);
     assert_int_equal(fx_cancel(fx, 44990, 0), KTH_OK);
-    uint32_t pages = 0;
-    do {
-        assert_int_equal(page(fx, "default", KTH_JOB_AVAILABLE, 10, &rows), KTH_OK);
-        pages++;
-    } while (rows.count == 0 && pages < 10);
-    assert_int_equal(pages, 3);
+    assert_int_equal(page(fx, "default", KTH_JOB_AVAILABLE, 10, &rows), KTH_OK);
     assert_int_equal(rows.count, 10);
     assert_int_equal(rows.job[0], 44991);
     assert_int_equal(rows.job[9], 45000);
