@@ -108,6 +108,7 @@ static struct api_request *request_new(struct api *api, struct exchange *exchang
     buffer_init(&request->response, REQUEST_RESPONSE_MAX);
     request->unpacked = &api->unpacked;
     call_init(&request->upstream.call, KTH_COMMAND_BYTES_MAX);
+    call_sequence_init(&request->sequence, 0);
     request->upstream.call.from = exchange_client(exchange, request->client);
     if (decode_path_params(request, match)) return request;
     ring_remove(&request->link);
@@ -126,6 +127,7 @@ void api_request_free(struct api_request *request)
     if (request->protocol != NULL) request->protocol->end(request);
     if (request->api_client != NULL) api_client_unref(request->api_client);
     call_release(&request->upstream.call);
+    call_sequence_release(&request->sequence);
     buffer_release(&request->texts);
     buffer_release(&request->response);
     buffer_release(&request->names_memory);

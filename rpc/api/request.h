@@ -59,6 +59,7 @@ struct api_request {
     struct buffer *unpacked;
 
     struct node_call upstream;
+    struct call_sequence sequence; /* For a handler that sends several commands. */
     void (*then)(struct api_request *request);
     /* For a long poll: encodes the query again for each attempt, with the remaining wait time. */
     void (*encode)(struct api_request *request, uint32_t wait_ms, struct buffer *to);

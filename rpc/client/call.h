@@ -9,6 +9,7 @@
 #include "raft_fsm/base/limits.h"
 #include "raft_fsm/base/status.h"
 #include "rpc/client/ordered_set.h"
+#include "rpc/net/ring.h"
 
 #define CALL_ERROR_SIZE 384u
 
@@ -19,6 +20,18 @@ enum call_state {
     CALL_SENT,
     CALL_OVER, /* The outcome is known, but `done` has not been called yet. */
     CALL_DONE,
+};
+
+/* A call's place in a sequence. Private to call_sequence.h. */
+struct call_order {
+    struct call_sequence *sequence; /* NULL if the call is independent of all others. */
+    uint64_t position;
+    struct ring link;
+    uint64_t group;     /* For a command on one existing job: the key of its ordered group. */
+    struct buffer keys; /* For a bulk command: its ordered groups and unique keys. */
+    struct withheld_jobs *withheld;
+    bool has_dependencies;
+    bool is_admitted;
 };
 
 struct call {
@@ -66,6 +79,7 @@ struct call {
     struct ordered_set_node queue_node;  /* Used in CALL_QUEUED and CALL_PAUSED. */
     struct call *next;                   /* Links finished calls in a struct call_list. */
     struct call *previous;
+    struct call_order order;
 };
 
 /* Initializes an empty call whose command may grow to @command_bytes_max bytes. */

@@ -141,6 +141,16 @@ static bool send_call(struct call_engine *calls, struct call *call, uint64_t now
     return true;
 }
 
+/* Returns true if the sequence of @call, if any, allows sending it now. Otherwise the call leaves
+ * the send queue. */
+static bool admit(struct call_engine *calls, struct call *call)
+{
+    if (call->order.sequence == NULL) return true;
+    enum call_admission admission = call_sequence_admit(&calls->open, call);
+    if (admission == CALL_DECIDED) call_engine_finish(calls, call, call->status);
+    return admission == CALL_ADMITTED;
+}
+
 static void send_calls(struct call_engine *calls, uint64_t now_ms)
 {
     if (calls->dial.state != DIAL_OPEN || calls->draining) return;
@@ -150,7 +160,7 @@ static void send_calls(struct call_engine *calls, uint64_t now_ms)
         if (call == NULL || call->deadline_ms <= now_ms) break;
         if (!call_engine_check_cluster(calls, call, now_ms)) break;
         if (protocol_pending(&calls->dial.protocol).size > PENDING_MAX) break;
-        if (!send_call(calls, call, now_ms)) break;
+        if (admit(calls, call) && !send_call(calls, call, now_ms)) break;
     }
 }
 
@@ -317,6 +327,13 @@ void call_engine_drop(struct call_engine *calls)
     open_calls_drop(&calls->open);
 }
 
+static void leave_sequence(struct call_engine *calls, struct call *call)
+{
+    if (call->order.sequence == NULL) return;
+    call_sequence_leave(&calls->open, call, os_now_ms());
+    if (!ring_is_empty(&call->order.sequence->calls)) calls->fresh = true;
+}
+
 void call_engine_submit(struct call_engine *calls, struct call *call)
 {
     call_reset(call);
@@ -324,6 +341,7 @@ void call_engine_submit(struct call_engine *calls, struct call *call)
     calls->fresh = true;
     uint64_t now_ms = os_now_ms();
     bool good = call->prepare == NULL || call->prepare(call, now_ms);
+    if (call->order.sequence != NULL && !call_sequence_enter(call)) good = false;
     if (good && !call->command.failed) {
         call->type = command_type_peek(buffer_slice(&call->command));
         call->reply_ms = reply_ms_of(call, now_ms);
@@ -337,12 +355,12 @@ void call_engine_withdraw(struct call_engine *calls, struct call *call)
     if (call->state == CALL_OVER) {
         call_list_remove(&calls->over, call);
         call->state = CALL_NEW;
-        return;
+    } else {
+        if (call->state == CALL_SENT) protocol_forget(&calls->dial.protocol, call->request_id);
+        open_calls_remove(&calls->open, call);
+        call->status = KTH_ERR_UNKNOWN;
     }
-    if (call->state == CALL_SENT) {
-        protocol_forget(&calls->dial.protocol, call->request_id);
-    }
-    open_calls_remove(&calls->open, call);
+    leave_sequence(calls, call);
 }
 
 static void run_done_callbacks(struct call_engine *calls)
@@ -351,6 +369,7 @@ static void run_done_callbacks(struct call_engine *calls)
         struct call *call = calls->over.first;
         call_list_remove(&calls->over, call);
         call->state = CALL_DONE;
+        leave_sequence(calls, call);
         if (call->done != NULL) call->done(call);
     }
 }

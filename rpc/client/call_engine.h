@@ -5,7 +5,7 @@
  * engine retries the call on the next node or on the hinted leader. Retries are safe because every
  * command carries a job id, claim number or lease token that lets the cluster detect duplicates. At
  * its deadline a call fails with KTH_ERR_TIMEOUT if it definitely had no effect, and with
- * KTH_ERR_UNKNOWN otherwise.
+ * KTH_ERR_UNKNOWN otherwise. Calls take effect in any order, unless they are in a call_sequence.
  *
  * The engine never blocks and must be driven by a poll loop. The submitter owns each call and must
  * not move it until it is DONE or withdrawn. Not thread-safe. */
@@ -15,6 +15,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "rpc/client/call_sequence.h"
 #include "rpc/client/dial.h"
 #include "rpc/client/endpoints.h"
 #include "rpc/client/open_calls.h"

@@ -140,7 +140,6 @@ struct call *open_calls_find(const struct open_calls *open, uint64_t request_id)
 
 void open_calls_return(struct open_calls *open, struct call *call, uint64_t not_before_ms)
 {
-    KTH_ASSERT(call->state == CALL_SENT);
     unlink_call(open, call);
     if (not_before_ms == 0) {
         enqueue(open, call);

@@ -49,7 +49,7 @@ bool open_calls_send(struct open_calls *open, struct call *call);
 /* Returns the call in flight with @request_id, or NULL if it has finished or was requeued. */
 struct call *open_calls_find(const struct open_calls *open, uint64_t request_id);
 
-/* Requeues the in-flight @call for a retry at or after @not_before_ms. 0 means no backoff. */
+/* Requeues the open @call, to be sent at or after @not_before_ms. 0 means no backoff. */
 void open_calls_return(struct open_calls *open, struct call *call, uint64_t not_before_ms);
 
 /* Requeues all calls in flight and records that they may have taken effect. */

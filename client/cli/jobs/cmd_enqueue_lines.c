@@ -17,7 +17,7 @@
 #include "client/cli/jobs/rule_flags.h"
 #include "client/cli/output.h"
 #include "client/cli/progress.h"
-#include "client/lib/calls/enqueue.h"
+#include "client/lib/core/client.h"
 
 #define GROUP_MAX 500u /* Maximum number of jobs sent together. */
 /* Maximum total size of the input lines sent together. */
@@ -149,21 +149,14 @@ static size_t same_member_count(const struct kth_new_job *jobs, size_t count)
     return same;
 }
 
-/* Sends the pending jobs and returns the status. If the jobs need several requests, the requests
- * normally run concurrently. They run in sequence if a job has dependencies or a unique key,
- * because its outcome can then depend on a job in an earlier request. */
+/* Sends the pending jobs and returns the status. */
 static enum kth_status group_send(struct lines *reader)
 {
     enum kth_status status = KTH_OK;
-    bool ordered = false;
-    for (size_t i = 0; i < reader->count; i++) {
-        ordered = ordered || reader->jobs[i].after_count > 0 || reader->jobs[i].unique_key != NULL;
-    }
     for (size_t i = 0, end = 0; status == KTH_OK && end < reader->count;) {
         struct kth_new_job *jobs = &reader->jobs[end];
         const struct kth_job_rules *rules = &reader->rules[end];
-        size_t left = same_member_count(jobs, reader->count - end);
-        size_t together = ordered ? enqueue_fits(jobs, left) : left;
+        size_t together = same_member_count(jobs, reader->count - end);
         status =
             reader->keyed != NULL
                 ? kth_batch_enqueue_with(reader->cli->client, reader->keyed, jobs, rules, together)
@@ -308,7 +301,12 @@ static int file_run(struct cli *cli, int fd, const struct kth_new_job *common)
     object_reader_init(&reader->in, fd, LINE_MAX_BYTES);
     bool sized = fstat(fd, &info) == 0 && S_ISREG(info.st_mode);
     progress_begin(&reader->progress, sized ? (uint64_t)info.st_size : 0);
+    struct call_sequence sequence;
+    call_sequence_init(&sequence, 0);
+    cli->client->bulk_sequence = &sequence;
     int code = lines_run(reader);
+    cli->client->bulk_sequence = NULL;
+    call_sequence_release(&sequence);
     object_reader_release(&reader->in);
     return code;
 }

@@ -126,12 +126,16 @@ static enum kth_status act_on_page(struct action *action, const struct kth_job_l
 {
     enum kth_status status = KTH_OK;
     if (page->count > CALLS_MAX) return client_fail_format(action->client, "a list request");
+    struct call_sequence sequence;
+    call_sequence_init(&sequence, action->client->timeout_ms);
     for (size_t i = 0; i < page->count; i++) {
         call_init(&action->calls[i], KTH_COMMAND_BYTES_MAX);
         encode(action, &page->jobs[i].id, &action->calls[i].command);
+        call_sequence_add_action(&sequence, &action->calls[i], call_sequence_group(&page->jobs[i]));
     }
     client_run_all(action->client, action->calls, page->count,
                    client_deadline_ms(action->client, 0));
+    call_sequence_release(&sequence);
     for (size_t i = 0; i < page->count; i++) {
         struct call *call = &action->calls[i];
         bool has_moved_on = call->status == KTH_ERR_EXECUTING || call->status == KTH_ERR_STATE ||

@@ -39,11 +39,15 @@ static bool encode_move(const struct redrive *redrive, const struct kth_job *job
 static enum kth_status move_page(struct redrive *redrive, const struct kth_job_list *page)
 {
     size_t count = 0;
+    struct call_sequence sequence;
+    call_sequence_init(&sequence, redrive->client->timeout_ms);
     for (size_t i = 0; i < page->count && i < PAGE_JOBS; i++) {
-        if (encode_move(redrive, &page->jobs[i], &redrive->calls[count])) count++;
+        if (!encode_move(redrive, &page->jobs[i], &redrive->calls[count])) continue;
+        call_sequence_add_action(&sequence, &redrive->calls[count++],
+                                 call_sequence_group(&page->jobs[i]));
     }
-    if (count == 0) return KTH_OK;
     client_run_all(redrive->client, redrive->calls, count, client_deadline_ms(redrive->client, 0));
+    call_sequence_release(&sequence);
     enum kth_status status = KTH_OK;
     for (size_t i = 0; i < count; i++) {
         struct call *call = &redrive->calls[i];

@@ -17,6 +17,7 @@ struct run {
     struct kth_client *client;
     struct waiter waiter;
     const struct bulk_call *bulk;
+    struct call_sequence *sequence; /* NULL for a single item. */
     struct part parts[BULK_CALL_REQUESTS];
     size_t next; /* Index of the next unsent item. */
     uint64_t deadline_ms;
@@ -98,6 +99,7 @@ static void begin_part(struct run *run, struct part *part)
     part->call.deadline_ms = run->deadline_ms;
     part->call.wants_details = bulk->wants_details;
     part->busy = true;
+    if (run->sequence != NULL) call_sequence_add(run->sequence, &part->call);
     shared_engine_submit(&run->client->engine, &run->waiter, &part->call);
 }
 
@@ -149,6 +151,13 @@ enum kth_status bulk_call_run(struct kth_client *client, const struct bulk_call 
     run->client = client;
     run->bulk = bulk;
     waiter_init(&run->waiter);
+    struct call_sequence sequence;
+    call_sequence_init(&sequence, 0);
+    if (bulk->count > 1) run->sequence = &sequence;
+    if (client->bulk_sequence != NULL) {
+        run->sequence = client->bulk_sequence;
+        run->sequence->failure = KTH_OK; /* The caller has dealt with any failed call. */
+    }
     run->deadline_ms =
         bulk->timeout_ms > 0 ? os_now_ms() + bulk->timeout_ms : client_deadline_ms(client, 0);
     size_t wanted = bulk->count == 1 || bulk->rules != NULL ? 1 : BULK_CALL_REQUESTS;
@@ -165,6 +174,7 @@ enum kth_status bulk_call_run(struct kth_client *client, const struct bulk_call 
         end_part(run, part_count);
     }
     fail_rest(run);
+    call_sequence_release(&sequence);
     waiter_release(&run->waiter);
     for (size_t i = 0; i < part_count; i++) {
         call_release(&run->parts[i].call);

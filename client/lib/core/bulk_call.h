@@ -18,7 +18,7 @@ struct bulk_call {
     /* call_times[i] is the call time of job i (JOB_OPTION_CALLED_AT), or 0. The array may be NULL. */
     const uint64_t *call_times;
     /* rules[i] has the group and the expiry of job i. The array is NULL if no job has either. Jobs
-     * with rules are sent one request at a time, because their order can matter. */
+     * with rules are sent one request at a time, because groups.h promises to store them all in order. */
     const struct kth_job_rules *rules;
     size_t count;
     size_t request_count_max;

@@ -83,6 +83,8 @@ struct kth_client {
     struct credential credential;
     _Atomic bool stale;
     struct spool_fallback spool_fallback;
+    /* If set, all bulk calls count as parts of one request. Only for a single-threaded program. */
+    struct call_sequence *bulk_sequence;
     char name[KTH_SESSION_NAME_MAX + 1];
 };
 

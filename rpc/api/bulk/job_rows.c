@@ -175,6 +175,7 @@ static void send_next(struct api_request *request)
         if (!command_merge(command, bytes_of(bulk, row))) break;
         bulk->merged++;
     }
+    call_sequence_add(&request->sequence, &request->upstream.call);
     api_call(request, on_result);
 }
 

@@ -31,8 +31,6 @@ struct ndjson_body {
     struct buffer waiting; /* Input that arrived while no group was free to take more lines. */
     struct ndjson_group groups[GROUPS];
     struct ndjson_group *group; /* The group being filled, or NULL. */
-    /* A complete group that waits for the earlier groups to finish, or NULL. */
-    struct ndjson_group *held;
     uint32_t sent;
     bool skipping; /* Discarding the rest of an oversized line. */
     bool ended;
@@ -168,14 +166,13 @@ static void check_memory(struct ndjson_body *lines)
 
 static struct ndjson_group *free_group(struct ndjson_body *lines)
 {
-    if (lines->held != NULL) return NULL; /* Later lines must not overtake the held group. */
     for (size_t i = 0; i < GROUPS; i++) {
         if (lines->groups[i].upstream.channel != NULL) continue;
         struct ndjson_group *group = &lines->groups[i];
         (void)node_conn_reset(&group->upstream);
         buffer_clear(&group->fallback);
         group->count = 0;
-        group->needs_follow_up = group->needs_order = group->forbids_fallback = false;
+        group->needs_follow_up = group->forbids_fallback = false;
         return group;
     }
     return NULL;
@@ -255,11 +252,6 @@ static void on_group(struct call *call)
         submit(group);
         return;
     }
-    if (lines->held != NULL && lines->sent == 0) {
-        struct ndjson_group *held = lines->held;
-        lines->held = NULL;
-        submit(held);
-    }
     struct buffer waiting = lines->waiting;
     buffer_init(&lines->waiting, LINE_BYTES_MAX * 2);
     take_lines(lines, buffer_slice(&waiting));
@@ -273,11 +265,8 @@ static void send_group(struct ndjson_body *lines)
     struct ndjson_group *group = lines->group;
     if (group->count == 0) return;
     lines->group = NULL;
-    if (group->needs_order && lines->sent > 0) {
-        lines->held = group;
-    } else {
-        submit(group);
-    }
+    call_sequence_add(&lines->line.request->sequence, &group->upstream.call);
+    submit(group);
 }
 
 /* ---- Lines ---- */
@@ -289,7 +278,7 @@ static void take_line(struct ndjson_body *lines, struct slice line)
     struct slice value;
     struct ndjson_group *group = lines->group;
     struct buffer *command = &group->upstream.call.command;
-    lines->line.needs_follow_up = lines->line.needs_order = lines->line.forbids_fallback = false;
+    lines->line.needs_follow_up = lines->line.forbids_fallback = false;
     lines->line.is_generated = false;
     lines->line.fallback = &group->fallback;
     buffer_clear(&lines->line.texts);
@@ -305,7 +294,6 @@ static void take_line(struct ndjson_body *lines, struct slice line)
         group->numbers[group->count++] = lines->line.number;
         bool is_full = group->count == lines->kind->group_max || command->size >= GROUP_BYTES;
         group->needs_follow_up = lines->line.needs_follow_up;
-        if (lines->line.needs_order) group->needs_order = true;
         if (lines->line.forbids_fallback) group->forbids_fallback = true;
         if (is_full || group->needs_follow_up) send_group(lines);
         return;
@@ -423,6 +411,7 @@ void ndjson_begin(struct api_request *request, const struct ndjson_kind *kind)
     lines->line.request = request;
     lines->kind = kind;
     lines->timeout_ms = request->deadline_ms - os_now_ms();
+    request->sequence.timeout_ms = (uint32_t)lines->timeout_ms;
     buffer_init(&lines->partial, LINE_BYTES_MAX + 1);
     buffer_init(&lines->waiting, LINE_BYTES_MAX * 2);
     buffer_init(&lines->line.texts, LINE_BYTES_MAX + 2);

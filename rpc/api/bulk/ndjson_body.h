@@ -22,9 +22,6 @@ struct ndjson_line {
     /* `add` sets this if the line needs a second command, for example to pause an imported
      * schedule. Such a line is the last in its group. */
     bool needs_follow_up;
-    /* `add` sets this if the line's outcome depends on earlier lines. A leader change can reorder
-     * the commands in flight, so the line's group is sent only after all earlier groups finish. */
-    bool needs_order;
     /* `add` may build a second command for the same lines here. That command is sent instead if the
      * cluster does not support the first one, or does not allow the user to send it. */
     struct buffer *fallback;
@@ -39,7 +36,6 @@ struct ndjson_group {
     struct node_call upstream;
     struct ndjson_body *lines;
     bool needs_follow_up;   /* The last line needs a follow-up command. */
-    bool needs_order;       /* At least one line depends on earlier lines. */
     bool forbids_fallback;  /* At least one line forbids the fallback. */
     struct buffer fallback; /* See struct ndjson_line. Empty once it has been sent. */
     uint32_t count;

@@ -2,7 +2,6 @@
 #include "raft_fsm/base/cluster_id.h"
 #include "raft_fsm/base/limits.h"
 #include "raft_fsm/command/command.h"
-#include "raft_fsm/command/job_options.h"
 #include "raft_fsm/command/result.h"
 #include "rpc/api/api_internal.h"
 #include "rpc/api/bulk/ndjson_body.h"
@@ -12,11 +11,8 @@
 #include "rpc/json/job_import.h"
 
 /* Appends a job to the enqueue command in @command, starting the command if necessary. */
-static void add_spec(struct ndjson_line *line, struct buffer *command, const struct job_spec *spec)
+static void add_spec(struct buffer *command, const struct job_spec *spec)
 {
-    struct slice ignored;
-    line->needs_order = job_option_find(spec->options, JOB_OPTION_AFTER, &ignored) ||
-                        job_option_find(spec->options, JOB_OPTION_UNIQUE, &ignored);
     if (command->size == 0) command_encode_enqueue(command, NULL, 0);
     command_add_job(command, spec);
 }
@@ -37,7 +33,7 @@ static bool add_new(struct ndjson_line *line, struct slice value, struct buffer 
         line->is_generated = api_generates_ids(line->request);
     }
     if (fault->status != KTH_OK) return false;
-    add_spec(line, command, &job.spec);
+    add_spec(command, &job.spec);
     return true;
 }
 
@@ -56,7 +52,7 @@ static bool add_imported(struct ndjson_line *line, struct slice value, struct bu
     if (is_valid) {
         if (command->size == 0) command_encode_import(command, &import);
         import_add(command, job.source, &job.export);
-        add_spec(line, line->fallback, &again.spec);
+        add_spec(line->fallback, &again.spec);
         line->needs_follow_up = again.last_run;
         line->forbids_fallback = cluster_id_has_replaced(import.cluster_id, job.source);
     }

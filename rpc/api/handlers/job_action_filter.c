@@ -59,6 +59,7 @@ struct filter_run {
     size_t next;
     size_t open;
     struct kth_id jobs[KTH_PAGE_MAX];
+    uint64_t groups[KTH_PAGE_MAX]; /* See call_sequence_group(). */
     struct call_slot slots[CALL_SLOTS];
 };
 
@@ -230,6 +231,7 @@ static void slot_next(struct call_slot *slot)
     struct api_request *request = run->request;
     struct field_error ignored = {.status = KTH_OK}; /* The fields were validated earlier. */
     if (run->next == run->count) return;
+    uint64_t group = run->groups[run->next];
     slot->job = run->jobs[run->next++];
     slot->cancels = run->purges;
     struct buffer *command = node_conn_reset(&slot->upstream);
@@ -241,6 +243,7 @@ static void slot_next(struct call_slot *slot)
     } else {
         job_action_encode(run->action, buffer_slice(&run->action_fields), &row, command, &ignored);
     }
+    call_sequence_add_action(&request->sequence, &slot->upstream.call, group);
     slot_send(slot);
 }
 
@@ -270,6 +273,7 @@ static void take_job(struct list *list, const struct kth_job *job)
     if (list->jobs.by.state == 0 && (states_of(run->action) & 1u << job->state) == 0) return;
     if (job_since_ms(job) > run->cutoff_ms || run->count == KTH_PAGE_MAX) return;
     if (job->history_count == 0) run->may_repeat = true;
+    run->groups[run->count] = call_sequence_group(job);
     run->jobs[run->count++] = job->id;
 }
 

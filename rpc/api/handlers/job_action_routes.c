@@ -1,11 +1,13 @@
 /* job_action_routes.c - Routes for the actions in job_actions.h. A request acts on the job in its
  * path, or on up to 1,000 jobs in its body. A bulk completion is one command. The other bulk
- * requests run a command per job, several at a time. */
+ * requests run a command per job, several at a time. If the commands requeue the jobs, a first pass
+ * over the rows looks up the jobs, so that the jobs of an ordered group keep the order of the rows. */
 #include <stdlib.h>
 #include <string.h>
 
 #include "raft_fsm/base/assert.h"
 #include "raft_fsm/base/limits.h"
+#include "raft_fsm/command/command.h"
 #include "rpc/api/api_internal.h"
 #include "rpc/api/auth.h"
 #include "rpc/api/bulk/job_rows.h"
@@ -14,7 +16,7 @@
 #include "rpc/api/routes.h"
 #include "rpc/json/json_read.h"
 
-#define CALL_SLOTS 32u
+#define CALL_SLOTS 64u
 
 /* ---- Single job ---- */
 
@@ -73,7 +75,12 @@ struct bulk_action {
     struct api_request *request;
     const struct job_action *action;
     struct json_cursor rows;
-    size_t next; /* Index of the next row to send. */
+    struct json_cursor lookups; /* The rows that the first pass has not reached. */
+    size_t next_lookup;
+    size_t open_lookups;
+    bool lacks_groups; /* A lookup has failed, so all jobs count as one ordered group. */
+    uint64_t groups[JOB_ROWS_MAX]; /* See call_sequence_group(). */
+    size_t next;                   /* Index of the next row to send. */
     size_t count;
     size_t finished;
     bool refused; /* At least one row was rejected. */
@@ -133,6 +140,8 @@ static void slot_next(struct call_slot *slot)
         buffer_clear(&request->texts);
         job_action_encode(bulk->action, item, &row, command, &fault);
         slot->shown = row.shown;
+        call_sequence_add_action(&request->sequence, &slot->upstream.call,
+                                 bulk->lacks_groups ? 1 : bulk->groups[slot->row]);
         if (fault.status == KTH_OK &&
             api_call_parallel(request, &slot->upstream, slot, on_slot_done)) {
             return;
@@ -145,6 +154,56 @@ static void slot_next(struct call_slot *slot)
         problem_write(&problem, &bulk->results[slot->row]);
         bulk->refused = true;
         bulk->finished++;
+    }
+}
+
+static void send_rows(struct bulk_action *bulk)
+{
+    for (size_t i = 0; i < CALL_SLOTS && bulk->next < bulk->count; i++) {
+        slot_next(&bulk->slots[i]);
+    }
+    if (bulk->finished == bulk->count) respond_bulk(bulk);
+}
+
+static void look_up_next(struct call_slot *slot);
+
+static void on_lookup(struct call *call)
+{
+    struct call_slot *slot = call->owner;
+    struct bulk_action *bulk = slot->bulk;
+    struct kth_job job;
+    node_conn_finished(&slot->upstream);
+    if (call->status == KTH_OK &&
+        kth_job_decode(call->body.data, call->body.size, &job) == KTH_OK) {
+        bulk->groups[slot->row] = call_sequence_group(&job);
+    } else if (call->status != KTH_ERR_NOT_FOUND && call->status != KTH_ERR_REFUSED) {
+        bulk->lacks_groups = true;
+    }
+    call_reset(call); /* Frees the job's arguments. */
+    look_up_next(slot);
+    if (--bulk->open_lookups == 0) send_rows(bulk);
+}
+
+/* Queries the next job that its row requeues, if any is left. */
+static void look_up_next(struct call_slot *slot)
+{
+    struct bulk_action *bulk = slot->bulk;
+    struct slice item;
+    while (bulk->next_lookup < bulk->count && json_next_item(&bulk->lookups, &item)) {
+        struct field_error fault = {.status = KTH_OK};
+        struct job_action_row row = {.request = bulk->request, .number = ++bulk->next_lookup};
+        struct buffer *command = node_conn_reset(&slot->upstream);
+        slot->row = bulk->next_lookup - 1;
+        buffer_clear(&bulk->request->texts);
+        job_action_encode(bulk->action, item, &row, command, &fault);
+        if (fault.status != KTH_OK || !call_sequence_is_requeue(buffer_slice(command))) continue;
+        buffer_clear(command);
+        command_encode_query_job(command, &(struct query_job){.id = row.job});
+        if (api_call_parallel(bulk->request, &slot->upstream, slot, on_lookup)) {
+            bulk->open_lookups++;
+            return;
+        }
+        bulk->lacks_groups = true;
     }
 }
 
@@ -166,10 +225,11 @@ void jobs_apply_action(struct api_request *request)
     for (size_t i = 0; i < bulk->count; i++) {
         buffer_init(&bulk->results[i], REQUEST_RESPONSE_MAX);
     }
-    for (size_t i = 0; i < CALL_SLOTS && bulk->next < bulk->count; i++) {
-        slot_next(&bulk->slots[i]);
+    bulk->lookups = bulk->rows;
+    for (size_t i = 0; i < CALL_SLOTS && bulk->count > 1; i++) {
+        look_up_next(&bulk->slots[i]);
     }
-    if (bulk->finished == bulk->count) respond_bulk(bulk);
+    if (bulk->open_lookups == 0) send_rows(bulk);
 }
 
 /* ---- Bulk completions ---- */

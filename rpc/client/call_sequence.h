@@ -1,0 +1,68 @@
+/* call_sequence.h - Keeps the order of the calls that make up one bulk request.
+ *
+ * Calls in flight can overtake each other, because each is forwarded and resent separately. The
+ * engine therefore holds a call of a sequence until the earlier calls that matter to it are done:
+ * those with a job of the same ordered group or with the same unique key, and all of them if the
+ * call has a job with dependencies. Other calls are pipelined, and sequences are independent.
+ *
+ * The order must also survive if the user sends the failed part of the request again:
+ * - After a call has failed for a temporary reason, the calls whose order matters fail unsent.
+ * - After an ordered job was rejected for lack of capacity, the later jobs of its group get the
+ *   same rejection. The other jobs of an enqueue are still sent. An import fails as a whole.
+ *
+ * An operation takes time in proportion to the open calls of the sequence. Does no I/O and reads no
+ * clock. The engine's lock also protects its sequences. */
+#ifndef KTH_RPC_CLIENT_CALL_SEQUENCE_H
+#define KTH_RPC_CLIENT_CALL_SEQUENCE_H
+
+#include "raft_fsm/command/job.h"
+#include "rpc/client/open_calls.h"
+
+struct call_sequence {
+    struct ring calls; /* The submitted calls that are not done, by position. */
+    uint64_t length;
+    uint32_t timeout_ms;
+    enum kth_status failure; /* The status of the calls that fail unsent, or KTH_OK. */
+    /* The sorted keys of the groups with a rejected job. If the buffer has failed, every ordered
+     * group counts as blocked. */
+    struct buffer blocked;
+    enum kth_status blocked_status;
+};
+
+/* Initializes @sequence. Unless @timeout_ms is 0, the deadlines of its held calls restart with
+ * that timeout whenever one of its calls is done. */
+void call_sequence_init(struct call_sequence *sequence, uint32_t timeout_ms);
+void call_sequence_release(struct call_sequence *sequence); /* No call may be open. */
+
+/* Gives @call the next position in @sequence. Call this before submitting a bulk command. A call
+ * that its `done` callback submits again keeps its position. Needs no lock. */
+void call_sequence_add(struct call_sequence *sequence, struct call *call);
+
+/* Works like call_sequence_add() for an encoded command on one existing job. Such a command does
+ * not name the job's group, so the caller passes the result of call_sequence_group(). */
+void call_sequence_add_action(struct call_sequence *sequence, struct call *call, uint64_t group);
+
+/* Returns the key of the ordered group of @job, or 0 if the job is not ordered. */
+uint64_t call_sequence_group(const struct kth_job *job);
+
+/* Returns true if @command on one job can put a job at the end of its group. */
+bool call_sequence_is_requeue(struct slice command);
+
+/* ---- For the engine ---- */
+
+/* Registers the submitted @call. Returns false if memory runs out. */
+bool call_sequence_enter(struct call *call);
+
+enum call_admission {
+    CALL_ADMITTED,
+    CALL_HELD,    /* The call is paused until another call leaves the sequence. */
+    CALL_DECIDED, /* The call must finish unsent, with the status that it now has. */
+};
+
+/* Decides whether the queued @call may be sent. */
+enum call_admission call_sequence_admit(struct open_calls *open, struct call *call);
+
+/* Records the outcome of the finished or withdrawn @call, and requeues the held calls. */
+void call_sequence_leave(struct open_calls *open, struct call *call, uint64_t now_ms);
+
+#endif
