@@ -119,8 +119,8 @@ void examples_print(const struct cli_command *command);
  * enables spooling unless @spool is NULL. enqueue_outcome() and enqueue_state() return the outcome
  * and the job state to print for a job that was not rejected. */
 bool enqueue_connect(struct cli *cli, const char *spool);
-const char *enqueue_outcome(const struct kth_new_job *job);
-const char *enqueue_state(const struct kth_new_job *job);
+const char *enqueue_outcome(enum kth_status status);
+const char *enqueue_state(enum kth_status status, uint8_t state);
 
 /* Runs `enqueue --jsonl` on the file @path and returns the exit code. @common supplies the defaults
  * for each job, including its batch and dependencies. @spool may be NULL. */

@@ -81,6 +81,7 @@ struct slice job_fields_encode_options(const struct job_fields *job, struct buff
     if (job->after_count > 0) job_after_put(to, job->if_failed, job->after, job->after_count);
     if (job->group.key.size > 0) job_group_put(to, &job->group);
     if ((job->expiry.at_ms | job->expiry.in_ms) != 0) job_expiry_put(to, &job->expiry);
+    if (job->called_ms != 0) job_called_at_put(to, job->called_ms);
     if (job->trace.size > 0) job_option_put(to, JOB_OPTION_TRACE, job->trace);
-    return slice_of(to->data + begin, to->size - begin);
+    return to->size == begin ? slice_of(NULL, 0) : slice_of(to->data + begin, to->size - begin);
 }

@@ -21,6 +21,7 @@ struct job_fields {
     uint8_t if_failed;        /* enum job_after_failed */
     struct job_group group;   /* `key` is empty if the job has no group. */
     struct job_expiry expiry; /* Both times are 0 if the job does not expire. */
+    uint64_t called_ms; /* JOB_OPTION_CALLED_AT, or 0. It is only encoded, and has no JSON key. */
     struct slice trace;
     /* Lets a running member of a closed batch add this job to the batch. */
     struct batch_member_lease member_lease;

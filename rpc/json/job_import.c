@@ -247,12 +247,7 @@ static void take_definition(struct job_import *import, const struct job_spec *sp
     job->max_attempts = spec->max_attempts;
     job->lease_ms = spec->lease_ms;
     job->args = bytes_from(spec->args);
-    job->args_raw = 0;
-    if (spec->args.size <= PAYLOAD_PACK_MIN) return;
-    size_t packed = payload_pack(spec->args, import->memory.data + import->memory.size);
-    if (packed == 0) return;
-    job->args = (struct kth_bytes){.data = buffer_grow(&import->memory, packed), .size = packed};
-    job->args_raw = (uint32_t)spec->args.size;
+    job->args_raw = spec->args_raw;
 }
 
 /* Returns an error message if the job's record could not hold one of its names, or else NULL. */
@@ -297,6 +292,7 @@ bool job_import_read(struct slice object, enum job_format format, struct job_imp
         field_error_set(error_out, KTH_ERR_INVALID, NULL, "%s", why);
         return false;
     }
+    payload_pack_spec(&shown.spec, &job_out->memory);
     take_definition(job_out, &shown.spec);
     job_out->export.version = JOB_EXPORT_VERSION;
     return true;

@@ -158,13 +158,7 @@ static void read_job(struct slice object, struct fields *fields, struct buffer *
     buffer_init(&memory, memory_size);
     if (buffer_reserve(&memory, memory_size)) {
         job.spec.options = job_fields_encode_options(&job, &memory);
-        uint8_t *block = memory.data + memory.size;
-        bool may_pack = !memory.failed && job.spec.args.size > PAYLOAD_PACK_MIN;
-        size_t packed = may_pack ? payload_pack(job.spec.args, block) : 0;
-        if (packed > 0) {
-            job.spec.args_raw = (uint32_t)job.spec.args.size;
-            job.spec.args = slice_of(block, packed);
-        }
+        payload_pack_spec(&job.spec, &memory);
         schedule_job_encode(to, &job.spec);
     }
     if (memory.failed || to->failed) {

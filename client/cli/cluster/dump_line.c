@@ -8,6 +8,7 @@ static const char *const keys[DUMP_KEYS] = {
 
 enum kth_status dump_line_open(struct dump_line *line, struct slice text, struct error *err)
 {
+    line->job = (struct job_line){.options.data = NULL};
     enum kth_status status = line_open(&line->job.line, text, err);
     if (status != KTH_OK) return status;
     status = json_pick(line->job.line.object, keys, DUMP_KEYS, line->values, err);

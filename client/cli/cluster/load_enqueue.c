@@ -6,14 +6,12 @@
 #include <string.h>
 
 #include "client/cli/cluster/load.h"
-#include "client/lib/calls/enqueue_traced.h"
+#include "client/lib/calls/enqueue.h"
 #include "rpc/json/imported_job.h"
 #include "rpc/json/job_import.h"
 
 /* The jobs that are waiting to be sent. The CLI is single-threaded. */
-static struct kth_new_job jobs[LOAD_GROUP_MAX];
-static const char *traces[LOAD_GROUP_MAX]; /* Each job's trace context, or NULL. */
-static struct kth_job_rules rules[LOAD_GROUP_MAX];
+static struct pending_job jobs[LOAD_GROUP_MAX];
 
 static bool is_last_attempt(const struct dump_line *line)
 {
@@ -44,12 +42,11 @@ bool load_enqueue_cancels(const struct dump_line *line)
 enum kth_status load_enqueue_add(struct load *load)
 {
     struct dump_line *line = &load->lines[load->count];
-    struct kth_new_job *job = &jobs[load->count];
+    struct job_fields job = {.tag_count = 0};
     uint64_t attempts = 0;
     uint64_t at_ms = 0;
     struct error err;
-    kth_new_job_init(job);
-    if (job_line_read(&line->job, JOB_FORMAT_DUMP, job, &err) != KTH_OK) {
+    if (job_line_read(&line->job, JOB_FORMAT_DUMP, &job, &err) != KTH_OK) {
         return load_invalid_line(load, err.text);
     }
     if (!line_number(line->values[DUMP_ATTEMPTS], UINT32_MAX, &attempts) ||
@@ -57,24 +54,23 @@ enum kth_status load_enqueue_add(struct load *load)
         return load_invalid_line(
             load, "the key 'attempts' or 'available_at_ms' is missing or not a number");
     }
-    traces[load->count] = line->job.trace;
-    rules[load->count] = line->job.rules;
     if (load->pass == LOAD_FIRST) {
-        buffer_put(&load->awaited, job->after, job->after_count * sizeof(*job->after));
+        buffer_put(&load->awaited, job.after, job.after_count * sizeof(*job.after));
     }
     if (load->pass == LOAD_FAILED) {
         /* Leave max_attempts unchanged, because `kathikon retry` resets the attempt count. */
-        job->unique_key = NULL;
-        job->after_count = 0;
-        rules[load->count].expires_at_ms = 0; /* A retry would lift the expiry. */
-        job->schedule_at_ms = IMPORTED_JOB_NEVER_MS;
-        return KTH_OK;
+        job.unique.key = slice_of(NULL, 0);
+        job.after_count = 0;
+        job.expiry.at_ms = 0; /* A retry would lift the expiry. */
+        job.spec.schedule_at_ms = IMPORTED_JOB_NEVER_MS;
+    } else {
+        bool waits = line->state == KTH_JOB_SCHEDULED || line->state == KTH_JOB_RETRYABLE;
+        job.spec.schedule_at_ms = waits ? at_ms : 0;
+        job.spec.max_attempts = imported_job_attempts(job.spec.max_attempts, attempts,
+                                                      line->state == KTH_JOB_EXECUTING);
     }
-    job->max_attempts =
-        imported_job_attempts(job->max_attempts, attempts, line->state == KTH_JOB_EXECUTING);
-    if (line->state == KTH_JOB_SCHEDULED || line->state == KTH_JOB_RETRYABLE) {
-        job->schedule_at_ms = at_ms;
-    }
+    (void)job_line_encode(&line->job, &job,
+                          &jobs[load->count]); /* take_outcome() reports errors. */
     return KTH_OK;
 }
 
@@ -84,11 +80,11 @@ static enum kth_status cancel_stored(struct load *load, size_t index)
 {
     struct kth_client *client = load->cli->client;
     struct kth_job *job = NULL;
-    enum kth_status status = kth_get(client, &jobs[index].id, &job);
+    enum kth_status status = kth_get(client, &jobs[index].spec.id, &job);
     if (status == KTH_ERR_NOT_FOUND) return KTH_OK;
     if (status == KTH_OK && job->state == KTH_JOB_SCHEDULED &&
         job->available_at_ms == IMPORTED_JOB_NEVER_MS) {
-        status = kth_cancel(client, &jobs[index].id, false, NULL);
+        status = kth_cancel(client, &jobs[index].spec.id, false, NULL);
     }
     kth_job_free(job);
     return status == KTH_OK ? KTH_OK : load_failed(load, status);
@@ -99,7 +95,7 @@ static enum kth_status cancel_stored(struct load *load, size_t index)
 static enum kth_status defer_without_key(struct load *load, size_t index)
 {
     char id[KTH_ID_TEXT_SIZE];
-    kth_id_format(&jobs[index].id, id);
+    kth_id_format(&jobs[index].spec.id, id);
     cli_message("job %s will be loaded without its unique key, because another job has that key "
                 "(%s)",
                 id, jobs[index].error);
@@ -127,19 +123,20 @@ static enum kth_status defer_without_key(struct load *load, size_t index)
 
 /* Names a stored job that has lost its checkpoint or its place in an ordered group, which an enqueue
  * cannot carry. */
-static void report_losses(const struct dump_line *line, const struct kth_id *id)
+static void report_losses(const struct dump_line *line, const struct job_spec *spec)
 {
+    struct job_group group;
     struct job_import job;
     struct field_error ignored;
     char text[KTH_ID_TEXT_SIZE];
-    kth_id_format(id, text);
+    kth_id_format(&spec->id, text);
     bool is_read = job_import_read(line->job.line.object, JOB_FORMAT_DUMP, &job, &ignored);
     if (is_read && job.export.checkpoint.size > 0) {
         cli_message("job %s was loaded without its checkpoint, so it will start from the beginning",
                     text);
     }
-    if (is_read && line->job.rules.group_ordered && job.export.job.token != 0 &&
-        line->state < KTH_JOB_COMPLETED) {
+    if (is_read && job_group_find(spec->options, &group) && group.ordered &&
+        job.export.job.token != 0 && line->state < KTH_JOB_COMPLETED) {
         cli_message(
             "job %s has already started, but later jobs of its ordered group can now overtake it",
             text);
@@ -151,27 +148,27 @@ static void report_losses(const struct dump_line *line, const struct kth_id *id)
  * deferred, because the dependency may appear later in the file. */
 static enum kth_status take_outcome(struct load *load, size_t index)
 {
-    const struct kth_new_job *job = &jobs[index];
+    const struct pending_job *job = &jobs[index];
     const struct dump_line *line = &load->lines[index];
     /* A conflict means that the job exists and was modified after an earlier load. */
     bool existed = job->status == KTH_ERR_EXISTS || job->status == KTH_ERR_CONFLICT;
     if (job->status == KTH_ERR_DUPLICATE) return defer_without_key(load, index);
     if (!existed && job->status != KTH_OK) {
-        bool waits = job->status == KTH_ERR_NOT_FOUND && job->after_count > 0;
+        bool waits = job->status == KTH_ERR_NOT_FOUND && pending_job_has(job, JOB_OPTION_AFTER);
         if (waits && load->pass != LOAD_LAST) return load_defer(load, line->job.line.object);
-        return load_rejected(load, &job->id, job->status, slice_text(job->error));
+        return load_rejected(load, &job->spec.id, job->status, slice_text(job->error));
     }
     enum kth_status status = load->pass == LOAD_FAILED ? cancel_stored(load, index) : KTH_OK;
-    if (!existed) report_losses(line, &job->id);
+    if (!existed) report_losses(line, &job->spec);
     bool is_undecided = is_last_attempt(line) && !is_cancel_requested(line);
     enum import_outcome stored = is_undecided ? IMPORT_LAST_ATTEMPT : IMPORT_STORED;
-    if (status == KTH_OK) load_count(load, line, &job->id, existed ? IMPORT_KNOWN : stored);
+    if (status == KTH_OK) load_count(load, line, &job->spec.id, existed ? IMPORT_KNOWN : stored);
     return status;
 }
 
 enum kth_status load_enqueue_send(struct load *load)
 {
-    enum kth_status status = enqueue_traced(load->cli->client, jobs, rules, traces, load->count);
+    enum kth_status status = enqueue_pending(load->cli->client, jobs, load->count);
     if (status != KTH_OK) return load_failed(load, status);
     for (size_t i = 0; i < load->count && status == KTH_OK; i++) {
         status = take_outcome(load, i);

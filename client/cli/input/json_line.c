@@ -10,8 +10,9 @@ enum kth_status line_open(struct line *line, struct slice text, struct error *er
     if (json_type(value) != JSON_OBJECT) {
         return error_set(err, KTH_ERR_FORMAT, "expected a JSON object");
     }
-    /* Three times the text size is enough for the text, its decoded strings, and their copies as C
-     * strings. A string with its NUL terminator is never longer than its quoted form. */
+    /* Three times the text size is enough for the text, and for both job_read() and line_text() to
+     * decode its strings. A string with its NUL terminator is never longer than its quoted
+     * form. */
     buffer_init(&line->memory, 3 * value.size);
     if (!buffer_reserve(&line->memory, 3 * value.size)) {
         return error_set(err, KTH_ERR_NOMEM, "out of memory");

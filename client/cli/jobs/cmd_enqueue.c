@@ -98,8 +98,8 @@ static int job_print(const struct cli *cli, const struct kth_new_job *job)
     if (!cli->json) return printf("%s\n", text) < 0 ? CLI_REFUSED : CLI_OK;
     output_open();
     output_text("id", text);
-    output_text("outcome", enqueue_outcome(job));
-    output_text("state", enqueue_state(job));
+    output_text("outcome", enqueue_outcome(job->status));
+    output_text("state", enqueue_state(job->status, job->state));
     return output_close() ? CLI_OK : CLI_REFUSED;
 }
 

@@ -17,6 +17,7 @@
 #include "client/cli/jobs/rule_flags.h"
 #include "client/cli/output.h"
 #include "client/cli/progress.h"
+#include "client/lib/calls/enqueue.h"
 #include "client/lib/core/client.h"
 
 #define GROUP_MAX 500u /* Maximum number of jobs sent together. */
@@ -24,16 +25,16 @@
 #define GROUP_BYTES_MAX (4u * 1024 * 1024)
 #define LINE_MAX_BYTES  (4u * 1024 * 1024)
 
-const char *enqueue_outcome(const struct kth_new_job *job)
+const char *enqueue_outcome(enum kth_status status)
 {
-    if (job->status == KTH_ERR_SPOOLED) return "spooled";
-    return job->status == KTH_ERR_EXISTS ? "exists" : "new";
+    if (status == KTH_ERR_SPOOLED) return "spooled";
+    return status == KTH_ERR_EXISTS ? "exists" : "new";
 }
 
-const char *enqueue_state(const struct kth_new_job *job)
+const char *enqueue_state(enum kth_status status, uint8_t state)
 {
-    if (job->status == KTH_ERR_SPOOLED) return "unknown";
-    return job->state == 0 ? "gone" : kth_job_state_text(job->state);
+    if (status == KTH_ERR_SPOOLED) return "unknown";
+    return state == 0 ? "gone" : kth_job_state_text(state);
 }
 
 bool enqueue_connect(struct cli *cli, const char *spool)
@@ -46,15 +47,13 @@ bool enqueue_connect(struct cli *cli, const char *spool)
 
 struct lines {
     struct cli *cli;
-    const struct kth_new_job *common;         /* Defaults for every job. */
-    const struct kth_job_rules *common_rules; /* May be NULL. */
-    struct kth_keyed_batch *keyed;            /* The batch that `batch enqueue` fills, or NULL. */
+    struct job_fields common;      /* Defaults for every job. */
+    struct kth_keyed_batch *keyed; /* The batch that `batch enqueue` fills, or NULL. */
     bool duplicates_fail;
     struct kth_claimed running; /* The job that runs this command. Zero if there is none. */
     struct object_reader in;
     struct progress progress;
-    struct kth_new_job jobs[GROUP_MAX];
-    struct kth_job_rules rules[GROUP_MAX];
+    struct pending_job jobs[GROUP_MAX];
     struct job_line lines[GROUP_MAX];
     uint64_t numbers[GROUP_MAX]; /* Line number of each pending job. */
     size_t count;
@@ -93,10 +92,10 @@ static void job_print(const struct lines *reader, const char *id, uint64_t numbe
 
 /* Reports a job whose outcome is unknown. The job may have been stored, so the user needs its id to
  * retry without creating a duplicate. */
-static void job_report_unknown(struct lines *reader, const struct kth_new_job *job, uint64_t number)
+static void job_report_unknown(struct lines *reader, const struct pending_job *job, uint64_t number)
 {
     char text[KTH_ID_TEXT_SIZE];
-    kth_id_format(&job->id, text);
+    kth_id_format(&job->spec.id, text);
     if (reader->keyed != NULL) return; /* Repeating the command sends the same ids. */
     if (reader->open++ == 0) reader->first_unknown = number;
     if (reader->cli->json) {
@@ -109,14 +108,14 @@ static void job_report_unknown(struct lines *reader, const struct kth_new_job *j
                 (unsigned long long)number, text);
 }
 
-static void job_report(struct lines *reader, const struct kth_new_job *job, uint64_t number)
+static void job_report(struct lines *reader, const struct pending_job *job, uint64_t number)
 {
     char text[KTH_ID_TEXT_SIZE];
     if (job->status == KTH_ERR_UNKNOWN) {
         job_report_unknown(reader, job, number);
         return;
     }
-    if (job->status == KTH_ERR_DUPLICATE && !kth_id_is_zero(&job->batch)) {
+    if (job->status == KTH_ERR_DUPLICATE && pending_job_has(job, JOB_OPTION_BATCH)) {
         progress_clear(&reader->progress);
         cli_message("line %llu: %s; the batch does not wait for that job",
                     (unsigned long long)number, job->error);
@@ -135,15 +134,17 @@ static void job_report(struct lines *reader, const struct kth_new_job *job, uint
     } else {
         reader->created++;
     }
-    kth_id_format(&job->id, text);
-    job_print(reader, text, number, enqueue_outcome(job), enqueue_state(job));
+    kth_id_format(&job->spec.id, text);
+    job_print(reader, text, number, enqueue_outcome(job->status),
+              enqueue_state(job->status, job->state));
 }
 
 /* Returns how many of the first @count jobs name the same batch member, as one call requires. */
-static size_t same_member_count(const struct kth_new_job *jobs, size_t count)
+static size_t same_member_count(const struct pending_job *jobs, size_t count)
 {
     size_t same = 1;
-    while (same < count && kth_id_equal(&jobs[same].member, &jobs[0].member)) {
+    while (same < count &&
+           kth_id_equal(&jobs[same].member_lease.member, &jobs[0].member_lease.member)) {
         same++;
     }
     return same;
@@ -154,13 +155,9 @@ static enum kth_status group_send(struct lines *reader)
 {
     enum kth_status status = KTH_OK;
     for (size_t i = 0, end = 0; status == KTH_OK && end < reader->count;) {
-        struct kth_new_job *jobs = &reader->jobs[end];
-        const struct kth_job_rules *rules = &reader->rules[end];
+        struct pending_job *jobs = &reader->jobs[end];
         size_t together = same_member_count(jobs, reader->count - end);
-        status =
-            reader->keyed != NULL
-                ? kth_batch_enqueue_with(reader->cli->client, reader->keyed, jobs, rules, together)
-                : kth_enqueue_many_with(reader->cli->client, jobs, rules, together);
+        status = enqueue_pending(reader->cli->client, jobs, together);
         for (end += together; i < end; i++) {
             job_report(reader, &reader->jobs[i], reader->numbers[i]);
         }
@@ -186,7 +183,8 @@ static bool looks_like_csv(struct slice text)
 static bool object_add(struct lines *reader, struct slice text, uint64_t number)
 {
     struct error err;
-    struct kth_new_job *job = &reader->jobs[reader->count];
+    struct pending_job *job = &reader->jobs[reader->count];
+    struct job_line *line = &reader->lines[reader->count];
     bool first =
         reader->count + reader->created + reader->existing + reader->rejected + reader->spooled ==
         0;
@@ -200,19 +198,22 @@ static bool object_add(struct lines *reader, struct slice text, uint64_t number)
                     "{\"worker\":\"mail.send\",\"args\":{\"to\":\"ada@example.org\"}}");
         return false;
     }
-    *job = *reader->common;
-    if (job_line_open_with(&reader->lines[reader->count], text, reader->common_rules, job, &err) !=
-        KTH_OK) {
+    struct job_fields fields = reader->common;
+    if (job_line_open(line, text, JOB_FORMAT_LINE, &fields, &err) != KTH_OK) {
         line_reject(reader, number, err.text);
         /* Skipping the line would shift the positions of later members once the line is fixed. */
         return reader->keyed == NULL;
     }
-    if (reader->keyed == NULL && kth_id_is_zero(&job->id)) kth_id_new(&job->id);
-    if (!kth_id_is_zero(&job->batch) && kth_id_equal(&job->batch, &reader->running.batch)) {
-        job->member = reader->running.id;
-        job->member_token = reader->running.token;
+    if (reader->keyed != NULL) {
+        if (kth_id_is_zero(&fields.spec.id)) kth_batch_next_id(reader->keyed, &fields.spec.id);
+        fields.batch = reader->keyed->id;
+    } else if (!kth_id_is_zero(&fields.batch) &&
+               kth_id_equal(&fields.batch, &reader->running.batch)) {
+        fields.member_lease =
+            (struct batch_member_lease){reader->running.id, reader->running.token};
     }
-    reader->rules[reader->count] = reader->lines[reader->count].rules;
+    (void)job_line_encode(line, &fields, job); /* job_report() prints the error. */
+    if (reader->keyed != NULL && reader->keyed->filled) job->status = KTH_ERR_EXISTS;
     reader->numbers[reader->count++] = number;
     reader->bytes += text.size;
     return true;
@@ -292,12 +293,11 @@ int enqueue_input_open(const char *what, const char *path)
 
 static struct lines given_lines; /* Too large for the stack. */
 
-static int file_run(struct cli *cli, int fd, const struct kth_new_job *common)
+static int file_run(struct cli *cli, int fd)
 {
     struct lines *reader = &given_lines;
     struct stat info;
     reader->cli = cli;
-    reader->common = common;
     object_reader_init(&reader->in, fd, LINE_MAX_BYTES);
     bool sized = fstat(fd, &info) == 0 && S_ISREG(info.st_mode);
     progress_begin(&reader->progress, sized ? (uint64_t)info.st_size : 0);
@@ -326,18 +326,16 @@ int enqueue_lines(struct cli *cli, const char *path, const char *spool,
     int fd = enqueue_input_open("--jsonl", path);
     if (fd < 0) return CLI_USAGE;
     given_lines.duplicates_fail = true;
-    given_lines.common_rules = &rules_given;
+    public_job_fields(common, &rules_given, &given_lines.common);
     bool ready = running_read(&given_lines.running) && enqueue_connect(cli, spool);
-    int code = ready ? file_run(cli, fd, common) : CLI_USAGE;
+    int code = ready ? file_run(cli, fd) : CLI_USAGE;
     if (fd != STDIN_FILENO) (void)close(fd);
     return code;
 }
 
 int enqueue_members(struct cli *cli, int fd, struct kth_keyed_batch *keyed, bool duplicates_fail)
 {
-    static struct kth_new_job common;
-    kth_new_job_init(&common);
     given_lines.keyed = keyed;
     given_lines.duplicates_fail = duplicates_fail;
-    return file_run(cli, fd, &common);
+    return file_run(cli, fd);
 }

@@ -1,31 +1,30 @@
 #include "client/cli/relay/relay_held.h"
 
 #include <stdio.h>
-#include <string.h>
 
 #include "raft_fsm/base/text.h"
 
-static const char *name_of(const char *queue)
+static struct slice name_of(struct slice queue)
 {
-    return queue[0] == '\0' ? "default" : queue;
+    return queue.size == 0 ? slice_text("default") : queue;
 }
 
-size_t relay_held_find(const struct relay_held *held, const char *queue)
+size_t relay_held_find(const struct relay_held *held, struct slice queue)
 {
     size_t index = 0;
-    while (index < held->count && strcmp(held->queues[index], name_of(queue)) != 0) {
+    while (index < held->count && !slice_equal(slice_text(held->queues[index]), name_of(queue))) {
         index++;
     }
     return index;
 }
 
-bool relay_held_add(struct relay_held *held, const char *queue)
+bool relay_held_add(struct relay_held *held, struct slice queue)
 {
     if (relay_held_find(held, queue) < held->count) return true;
-    if (held->count == RELAY_HELD_MAX || !text_is_queue_name(slice_text(name_of(queue)))) {
-        return false;
-    }
-    (void)snprintf(held->queues[held->count++], sizeof(*held->queues), "%s", name_of(queue));
+    struct slice name = name_of(queue);
+    if (held->count == RELAY_HELD_MAX || !text_is_queue_name(name)) return false;
+    (void)snprintf(held->queues[held->count++], sizeof(*held->queues), "%.*s", (int)name.size,
+                   (const char *)name.data);
     held->has_grown = true;
     return true;
 }

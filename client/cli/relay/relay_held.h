@@ -10,6 +10,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "raft_fsm/base/bytes.h"
 #include "raft_fsm/base/limits.h"
 
 #define RELAY_HELD_MAX 256u
@@ -25,10 +26,10 @@ struct relay_held {
 
 /* Returns the index of @queue in held->queues, or held->count if the queue is not held. An empty
  * name means the default queue. */
-size_t relay_held_find(const struct relay_held *held, const char *queue);
+size_t relay_held_find(const struct relay_held *held, struct slice queue);
 
 /* Holds @queue. Returns false if the name is invalid or RELAY_HELD_MAX other queues are held. */
-bool relay_held_add(struct relay_held *held, const char *queue);
+bool relay_held_add(struct relay_held *held, struct slice queue);
 
 /* Ends a round. Returns true if it released the queues. The RELAY_HELD_MS until a release start
  * after the first round that added no queue, so the other queues get that much time however long

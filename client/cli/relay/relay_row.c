@@ -26,69 +26,67 @@ static bool time_read(const char *text, uint64_t *ms_out)
 
 /* Parses a spool line and returns the status. The line must produce an identical job each time it
  * is sent, so it needs a job id. */
-static enum kth_status line_job(struct slice text, struct job_line *line,
-                                struct kth_new_job *job_out, struct error *err)
+static enum kth_status line_read(struct slice text, struct job_line *line, struct job_fields *job,
+                                 struct error *err)
 {
-    struct kth_new_job job;
-    kth_new_job_init(&job);
-    job.queue = ""; /* The default queue. */
-    enum kth_status status = job_line_open(line, text, JOB_FORMAT_LINE, &job, err);
-    if (status != KTH_OK) return status;
-    if (!kth_id_is_zero(&job.id)) {
-        *job_out = job;
-        return KTH_OK;
-    }
+    enum kth_status status = job_line_open(line, text, JOB_FORMAT_LINE, job, err);
+    if (status != KTH_OK || !kth_id_is_zero(&job->spec.id)) return status;
     job_line_close(line);
     return error_set(
         err, KTH_ERR_INVALID,
         "id: is required, so that the relay can resend the job without creating a duplicate");
 }
 
-enum kth_status relay_row_job(const struct relay_row *row, struct job_line *line,
-                              struct kth_new_job *job_out, struct error *err)
+static enum kth_status columns_read(const struct relay_row *row, struct job_line *line,
+                                    struct job_fields *job, struct error *err)
 {
-    struct kth_new_job job;
-    if (row->line.size > 0) return line_job(row->line, line, job_out, err);
-    kth_new_job_init(&job);
-    job.worker = row->worker;
-    job.queue = row->queue;
-    job.args = row->args.data;
-    job.args_size = row->args.size;
-    if (!kth_id_parse(row->id, &job.id) || kth_id_is_zero(&job.id)) {
+    job->spec.worker = slice_text(row->worker);
+    job->spec.queue = slice_text(row->queue);
+    job->spec.args = row->args;
+    if (!kth_id_parse(row->id, &job->spec.id) || kth_id_is_zero(&job->spec.id)) {
         return error_set(err, KTH_ERR_INVALID, "id: expected a nonzero UUID");
     }
-    if (!priority_read(row->priority, &job.priority)) {
+    if (!priority_read(row->priority, &job->spec.priority)) {
         return error_set(err, KTH_ERR_INVALID, "priority: expected a number from 0 to 65535");
     }
-    if (!time_read(row->run_at, &job.schedule_at_ms)) {
+    if (!time_read(row->run_at, &job->spec.schedule_at_ms)) {
         return error_set(err, KTH_ERR_INVALID,
                          "run_at: expected a time no later than the year 9999");
     }
-    *line = (struct job_line){.tags = {NULL}};
-    if (row->options.size > 0) {
-        enum kth_status status = job_line_open(line, row->options, JOB_FORMAT_OPTIONS, &job, err);
-        if (status != KTH_OK) return status;
-    }
-    *job_out = job;
-    return KTH_OK;
+    *line = (struct job_line){.options.data = NULL};
+    if (row->options.size == 0) return KTH_OK;
+    return job_line_open(line, row->options, JOB_FORMAT_OPTIONS, job, err);
 }
 
 /* A row without unique_replace needs its time too, or its job would look newer than a later row
  * that must replace it. Its duplicates are dropped, because all of an application's jobs pass
  * through the outbox, and stored duplicates could fill the cluster. */
-static uint64_t outbox_call_time(const struct relay_row *row, const struct kth_new_job *job)
+static uint64_t outbox_call_time(const struct relay_row *row, const struct job_fields *job)
 {
-    if (job->unique_key == NULL || row->called_ms == 0) return 0;
-    return row->called_ms | (job->unique_replace ? 0 : JOB_CALLED_DROP_DUPLICATE);
+    if (job->unique.key.data == NULL || row->called_ms == 0) return 0;
+    return row->called_ms | (job->unique.replace != 0 ? 0 : JOB_CALLED_DROP_DUPLICATE);
 }
 
-uint64_t relay_row_call_time(const struct relay_row *row, const struct kth_new_job *job,
-                             const struct kth_job_rules *rules)
+/* Returns the call time to send with @job, or 0 if the job needs none. */
+static uint64_t call_time(const struct relay_row *row, const struct job_fields *job)
 {
-    if (job->unique_key == NULL && rules->expires_in_ms != 0 && row->called_ms != 0) {
+    if (job->unique.key.data == NULL && job->expiry.in_ms != 0 && row->called_ms != 0) {
         return row->called_ms;
     }
     if (row->line.size == 0) return outbox_call_time(row, job);
-    if (job->unique_key == NULL && job->schedule_in_ms == 0) return 0;
+    if (job->unique.key.data == NULL && job->spec.schedule_in_ms == 0) return 0;
     return row->called_ms != 0 ? row->called_ms : CALL_TIME_UNKNOWN;
+}
+
+enum kth_status relay_row_job(const struct relay_row *row, struct job_line *line,
+                              struct pending_job *job_out, struct error *err)
+{
+    struct job_fields job = {.tag_count = 0};
+    enum kth_status status = row->line.size > 0 ? line_read(row->line, line, &job, err)
+                                                : columns_read(row, line, &job, err);
+    if (status != KTH_OK) return status;
+    job.called_ms = call_time(row, &job);
+    if (job_line_encode(line, &job, job_out)) return KTH_OK;
+    job_line_close(line);
+    return error_set(err, job_out->status, "%s", job_out->error);
 }

@@ -25,10 +25,6 @@ struct relay_row {
 /* Fills @job_out, which points into @row and @line, and returns the status. After KTH_OK the caller
  * must close @line. On failure, @err has the reason and there is nothing to close. */
 enum kth_status relay_row_job(const struct relay_row *row, struct job_line *line,
-                              struct kth_new_job *job_out, struct error *err);
-
-/* Returns the call time to send with @job and @rules, which were read from @row, or 0 if the job needs none. */
-uint64_t relay_row_call_time(const struct relay_row *row, const struct kth_new_job *job,
-                             const struct kth_job_rules *rules);
+                              struct pending_job *job_out, struct error *err);
 
 #endif

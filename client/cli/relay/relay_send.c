@@ -1,7 +1,5 @@
 #include "client/cli/relay/relay_send.h"
 
-#include <string.h>
-
 #include "client/lib/calls/enqueue.h"
 #include "raft_fsm/base/assert.h"
 #include "rpc/client/values/safe_text.h"
@@ -10,9 +8,7 @@ struct sending {
     const struct relay_cluster *cluster;
     struct relay_held *held;
     struct relay_outcome *outcomes;
-    struct kth_new_job jobs[RELAY_ROWS_MAX]; /* The jobs of the valid rows. */
-    uint64_t call_times[RELAY_ROWS_MAX];
-    struct kth_job_rules rules[RELAY_ROWS_MAX];
+    struct pending_job jobs[RELAY_ROWS_MAX]; /* The jobs of the valid rows. */
     struct job_line lines[RELAY_ROWS_MAX];
     size_t row_indexes[RELAY_ROWS_MAX]; /* The row index of each job. */
     size_t count;
@@ -47,7 +43,7 @@ static void outcome_set(struct relay_outcome *outcome, enum relay_fate fate, con
 /* Returns true if the cluster's response to @job means that the job's queue must be held: the queue
  * is full, or the job does not fit under payload_max. A missing dependency may be among the held
  * rows. */
-static bool must_hold(const struct sending *sending, const struct kth_new_job *job)
+static bool must_hold(const struct sending *sending, const struct pending_job *job)
 {
     return job->status == KTH_ERR_LIMIT || job->status == KTH_ERR_NOSPACE ||
            (job->status == KTH_ERR_NOT_FOUND && sending->held->count > 0);
@@ -58,10 +54,10 @@ static void outcomes_record(struct sending *sending, size_t begin, size_t end,
                             enum kth_status status)
 {
     for (size_t i = begin; i < end; i++) {
-        const struct kth_new_job *job = &sending->jobs[i];
+        const struct pending_job *job = &sending->jobs[i];
         if (sending->is_cut && job->status == KTH_ERR_UNKNOWN) continue;
         bool waits = status == KTH_OK && must_hold(sending, job);
-        bool is_held = waits && relay_held_add(sending->held, job->queue);
+        bool is_held = waits && relay_held_add(sending->held, job->spec.queue);
         enum relay_fate fate = waits ? RELAY_RETRY : fate_of(job->status);
         /* The missing dependency may be the job of an earlier row that must be retried, so retry
          * this row too. */
@@ -75,18 +71,19 @@ static void outcomes_record(struct sending *sending, size_t begin, size_t end,
     }
 }
 
-/* Returns how many of the @count jobs from index @first go into one request. The request ends before
+/* Returns how many of the @count jobs go into one request. The request ends before
  * a job that would overtake an earlier job of its ordered group if that job's dependency is missing. */
-static size_t request_size(const struct sending *sending, size_t first, size_t count)
+static size_t request_size(const struct pending_job *jobs, size_t count)
 {
-    const struct kth_new_job *jobs = &sending->jobs[first];
-    const struct kth_job_rules *rules = &sending->rules[first];
+    struct job_group group;
+    struct job_group other;
     size_t size = enqueue_fits(jobs, count);
     for (size_t i = 0; i < size; i++) {
-        if (!rules[i].group_ordered || rules[i].group == NULL || jobs[i].after_count == 0) continue;
+        if (!job_group_find(jobs[i].spec.options, &group) || !group.ordered) continue;
+        if (!pending_job_has(&jobs[i], JOB_OPTION_AFTER)) continue;
         for (size_t later = i + 1; later < size; later++) {
-            const char *group = rules[later].group;
-            if (group != NULL && strcmp(group, rules[i].group) == 0) size = later;
+            if (!job_group_find(jobs[later].spec.options, &other)) continue;
+            if (slice_equal(other.key, group.key)) size = later;
         }
     }
     return size;
@@ -97,19 +94,17 @@ static size_t request_size(const struct sending *sending, size_t first, size_t c
 static enum kth_status jobs_send(struct sending *sending, size_t first, size_t count)
 {
     const struct relay_cluster *cluster = sending->cluster;
-    struct kth_new_job *jobs = &sending->jobs[first];
-    const uint64_t *call_times = &sending->call_times[first];
+    struct pending_job *jobs = &sending->jobs[first];
     enum kth_status status = KTH_OK;
-    /* Preset an error, because a call that fails early may leave a job's status at 0 (KTH_OK). */
+    /* Only jobs without an outcome are sent, and queues_send() sends jobs a second time. */
     for (size_t i = 0; i < count; i++) {
         jobs[i].status = KTH_ERR_UNKNOWN;
     }
     for (size_t begin = 0, end = 0; status == KTH_OK && !sending->is_cut && begin < count;
          begin = end) {
         if (begin > 0 && cluster->now_ms() >= sending->until_ms) return KTH_ERR_TIMEOUT;
-        end = begin + request_size(sending, first + begin, count - begin);
-        status = cluster->enqueue(cluster->context, &jobs[begin], &sending->rules[first + begin],
-                                  &call_times[begin], end - begin);
+        end = begin + request_size(&jobs[begin], count - begin);
+        status = cluster->enqueue(cluster->context, &jobs[begin], end - begin);
         /* The queue may have room by the next request, whose jobs would then overtake this one. */
         for (size_t i = begin; status == KTH_OK && i < end; i++) {
             if (must_hold(sending, &jobs[i])) sending->is_cut = true;
@@ -124,7 +119,7 @@ static size_t forbidden_find(const struct sending *sending, size_t end)
 {
     for (size_t i = 0; i < end; i++) {
         if (sending->jobs[i].status == KTH_ERR_REFUSED &&
-            strcmp(sending->jobs[i].queue, sending->jobs[end].queue) == 0) {
+            slice_equal(sending->jobs[i].spec.queue, sending->jobs[end].spec.queue)) {
             return i;
         }
     }
@@ -161,9 +156,9 @@ static void queues_send(struct sending *sending)
     sending->until_ms = sending->cluster->now_ms() + RELAY_SEND_MS;
     size_t end = 0;
     for (size_t begin = 0; begin < sending->count && !sending->is_cut; begin = end) {
-        const char *queue = sending->jobs[begin].queue;
+        struct slice queue = sending->jobs[begin].spec.queue;
         for (end = begin + 1; end < sending->count; end++) {
-            if (strcmp(sending->jobs[end].queue, queue) != 0) break;
+            if (!slice_equal(sending->jobs[end].spec.queue, queue)) break;
         }
         if (sending->status == KTH_OK && sending->cluster->now_ms() < sending->until_ms) {
             queue_send(sending, begin, end);
@@ -181,11 +176,9 @@ static void row_read(struct sending *sending, const struct relay_row *row, size_
     enum relay_fate fate = status == KTH_OK ? RELAY_RETRY : fate_of(status);
     outcome_set(&sending->outcomes[place], fate, err.text);
     const struct relay_held *held = sending->held;
-    if (status == KTH_OK && relay_held_find(held, sending->jobs[at].queue) < held->count) {
+    if (status == KTH_OK && relay_held_find(held, sending->jobs[at].spec.queue) < held->count) {
         job_line_close(&sending->lines[at]);
     } else if (status == KTH_OK) {
-        sending->rules[at] = sending->lines[at].rules;
-        sending->call_times[at] = relay_row_call_time(row, &sending->jobs[at], &sending->rules[at]);
         sending->row_indexes[sending->count++] = place;
     }
     /* Memory ran out while parsing the row, so record the error and retry the row later. */

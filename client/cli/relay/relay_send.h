@@ -27,9 +27,7 @@ struct relay_outcome {
 struct relay_cluster {
     void *context;
     /* Behaves like enqueue_late(). */
-    enum kth_status (*enqueue)(void *context, struct kth_new_job *jobs,
-                               const struct kth_job_rules *rules, const uint64_t *call_times,
-                               size_t count);
+    enum kth_status (*enqueue)(void *context, struct pending_job *jobs, size_t count);
     /* Returns true if the cluster responds and accepts the relay's access token. */
     bool (*answers)(void *context);
     uint64_t (*now_ms)(void);

@@ -57,13 +57,11 @@ static void timeout_set(const struct cli *cli, uint32_t most_ms)
     kth_client_set_timeout(cli->client, shorter ? cli->timeout_ms : most_ms);
 }
 
-static enum kth_status cluster_enqueue(void *context, struct kth_new_job *jobs,
-                                       const struct kth_job_rules *rules,
-                                       const uint64_t *call_times, size_t count)
+static enum kth_status cluster_enqueue(void *context, struct pending_job *jobs, size_t count)
 {
     const struct cli *cli = context;
     timeout_set(cli, RELAY_SEND_MS);
-    return enqueue_late(cli->client, jobs, rules, call_times, count);
+    return enqueue_late(cli->client, jobs, count);
 }
 
 static bool cluster_answers(void *context)

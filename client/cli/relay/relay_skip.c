@@ -19,10 +19,10 @@ static uint64_t hash_name(const char *name)
 static size_t queue_of(const struct relay_held *held, const struct relay_row *row)
 {
     struct job_line line;
-    struct kth_new_job job;
+    struct pending_job job;
     struct error err;
     if (relay_row_job(row, &line, &job, &err) != KTH_OK) return held->count;
-    size_t index = relay_held_find(held, job.queue);
+    size_t index = relay_held_find(held, job.spec.queue);
     job_line_close(&line);
     return index;
 }

@@ -81,7 +81,10 @@ static void read_answer(struct operation *operation, struct kth_async_result *re
     struct slice body = operation->call.body;
     enum kth_status status = KTH_OK;
     switch (operation->kind) {
-    case OPERATION_ITEMS: end_items(operation, result); return;
+    case OPERATION_ITEMS:
+        end_items(operation, result);
+        public_jobs_report(&operation->jobs);
+        return;
     case OPERATION_OPEN:
     case OPERATION_CLAIM: end_claim(operation, result); return;
     case OPERATION_HEARTBEAT:
@@ -113,6 +116,7 @@ static void read_answer(struct operation *operation, struct kth_async_result *re
 static void operation_free(struct operation *operation)
 {
     call_release(&operation->call);
+    public_jobs_release(&operation->jobs);
     free(operation->indexes);
     free(operation->claim);
     free(operation->queue_names);
@@ -363,13 +367,16 @@ enum kth_status kth_async_enqueue_with(struct kth_async *async, struct kth_new_j
                                        const struct kth_job_rules *rules, size_t count,
                                        struct kth_async_call *call)
 {
-    size_t wrong = 0;
     struct operation *operation = begin(async, call, OPERATION_ITEMS);
     if (operation == NULL) return refusal(async);
     if (jobs == NULL && count > 0) return drop(operation, KTH_ERR_MISUSE, "jobs is NULL");
-    if (!bulk_call_jobs(jobs, rules, count, &operation->bulk, &wrong)) {
+    if (public_jobs_find_unset(jobs, count) < count) {
         return drop(operation, KTH_ERR_MISUSE, "a job's size is wrong: call kth_new_job_init()");
     }
+    if (!public_jobs_init(&operation->jobs, jobs, rules, count)) {
+        return drop(operation, KTH_ERR_NOMEM, "not enough memory for the request");
+    }
+    bulk_call_jobs(operation->jobs.pending, count, &operation->bulk);
     return submit_items(operation, call);
 }
 

@@ -7,6 +7,7 @@
 
 #include "client/lib/core/bulk_call.h"
 #include "client/lib/core/client.h"
+#include "client/lib/core/public_jobs.h"
 #include "rpc/client/loop_driver.h"
 #include "rpc/client/request_ids.h"
 #include "rpc/net/ring.h"
@@ -30,7 +31,8 @@ struct operation {
     uint64_t ticket;
     kth_async_done *done;
     void *data;
-    struct bulk_call bulk; /* For OPERATION_ITEMS. */
+    struct bulk_call bulk;   /* For OPERATION_ITEMS. */
+    struct public_jobs jobs; /* The items of an enqueue. */
     size_t *indexes;
     size_t index_count;
     struct command_claim *claim; /* For OPERATION_OPEN and OPERATION_CLAIM. */

@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "client/lib/core/client.h"
+#include "client/lib/core/public_jobs.h"
 #include "rpc/client/values/idempotency_key.h"
 #include "rpc/json/user_input.h"
 
@@ -41,10 +42,10 @@ enum kth_status kth_batch_enqueue_with(struct kth_client *client, struct kth_key
     if (keyed == NULL || (jobs == NULL && count > 0)) {
         return client_fail(client, KTH_ERR_MISUSE, "the argument keyed or jobs is NULL");
     }
-    for (size_t i = 0; i < count; i++) {
-        if (jobs[i].size == sizeof *jobs) continue;
+    size_t wrong = public_jobs_find_unset(jobs, count);
+    if (wrong < count) {
         return client_fail(client, KTH_ERR_MISUSE,
-                           "jobs[%zu].size is wrong: call kth_new_job_init() first", i);
+                           "jobs[%zu].size is wrong: call kth_new_job_init() first", wrong);
     }
     for (size_t i = 0; i < count; i++) {
         struct kth_new_job *job = &jobs[i];

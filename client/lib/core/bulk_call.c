@@ -35,7 +35,7 @@ static void note_failure(struct run *run, enum kth_status status, const char *me
 const char *bulk_call_message(const struct bulk_call *bulk, enum kth_status status,
                               const char *message)
 {
-    return status == KTH_ERR_VERSION && bulk->rules != NULL ? RULES_NEED_LEVEL : message;
+    return status == KTH_ERR_VERSION && bulk->has_rules ? RULES_NEED_LEVEL : message;
 }
 
 static void fail_part(struct run *run, struct part *part, enum kth_status status,
@@ -160,7 +160,7 @@ enum kth_status bulk_call_run(struct kth_client *client, const struct bulk_call 
     }
     run->deadline_ms =
         bulk->timeout_ms > 0 ? os_now_ms() + bulk->timeout_ms : client_deadline_ms(client, 0);
-    size_t wanted = bulk->count == 1 || bulk->rules != NULL ? 1 : BULK_CALL_REQUESTS;
+    size_t wanted = bulk->count == 1 || bulk->has_rules ? 1 : BULK_CALL_REQUESTS;
     for (; part_count < wanted && per_request > 0; part_count++) {
         struct part *part = &run->parts[part_count];
         call_init(&part->call, KTH_COMMAND_BYTES_MAX);

@@ -4,6 +4,7 @@
 #define KTH_CLIENT_LIB_CORE_BULK_CALL_H
 
 #include "client/lib/core/client.h"
+#include "client/lib/core/pending_job.h"
 #include "client/lib/core/rules.h"
 
 #define BULK_CALL_REQUESTS 8u
@@ -12,14 +13,9 @@
 
 struct bulk_call {
     void *items;
-    /* traces[i] is the trace context of job i, or NULL. The array is NULL if no job has a trace
-     * context. */
-    const char *const *traces;
-    /* call_times[i] is the call time of job i (JOB_OPTION_CALLED_AT), or 0. The array may be NULL. */
-    const uint64_t *call_times;
-    /* rules[i] has the group and the expiry of job i. The array is NULL if no job has either. Jobs
-     * with rules are sent one request at a time, because groups.h promises to store them all in order. */
-    const struct kth_job_rules *rules;
+    /* A job has a group or an expiry. The jobs are then sent one request at a time, because
+     * groups.h promises to store them all in order. */
+    bool has_rules;
     size_t count;
     size_t request_count_max;
     /* Returns the approximate encoded size of item @index, or 0 to skip the item. */
@@ -47,11 +43,8 @@ bool bulk_call_take_body(const struct bulk_call *bulk, const size_t *indexes, si
 const char *bulk_call_message(const struct bulk_call *bulk, enum kth_status status,
                               const char *message);
 
-/* Prepares a bulk enqueue by validating each job and generating missing ids. @rules may be NULL. If a job was not
- * initialized by kth_new_job_init(), stores its index in *@wrong_out, changes nothing and returns
- * false. */
-bool bulk_call_jobs(struct kth_new_job *jobs, const struct kth_job_rules *rules, size_t count,
-                    struct bulk_call *bulk_out, size_t *wrong_out);
+/* Prepares a bulk enqueue of the @jobs that have no outcome yet, which must share one member lease. */
+void bulk_call_jobs(struct pending_job *jobs, size_t count, struct bulk_call *bulk_out);
 
 /* Prepares a bulk completion by validating each item. */
 void bulk_call_completions(struct kth_done *done, size_t count, struct bulk_call *bulk_out);

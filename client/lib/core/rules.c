@@ -2,26 +2,12 @@
 
 _Static_assert(KTH_GROUP_SIZE == KTH_GROUP_KEY_MAX + 1, "the public constant must match");
 
-const struct kth_job_rules *rules_at(const struct kth_job_rules *rules, size_t index)
-{
-    return rules == NULL ? NULL : &rules[index];
-}
-
-static bool has_group(const struct kth_job_rules *rules)
+bool rules_are_set(const struct kth_job_rules *rules)
 {
     return rules != NULL &&
            (rules->group != NULL || rules->group_ordered ||
-            (rules->group_limit | rules->group_rate_count | rules->group_rate_period_ms) != 0);
-}
-
-static bool has_expiry(const struct kth_job_rules *rules)
-{
-    return rules != NULL && (rules->expires_at_ms | rules->expires_in_ms) != 0;
-}
-
-bool rules_are_set(const struct kth_job_rules *rules)
-{
-    return has_group(rules) || has_expiry(rules);
+            (rules->group_limit | rules->group_rate_count | rules->group_rate_period_ms |
+             rules->expires_at_ms | rules->expires_in_ms) != 0);
 }
 
 struct job_group rules_group(const struct kth_job_rules *rules)
@@ -54,20 +40,4 @@ struct kth_job_rules rules_of(const char *key, const struct job_group *group,
         .expires_at_ms = expiry.at_ms,
         .expires_in_ms = expiry.in_ms,
     };
-}
-
-const char *rules_error(const struct kth_job_rules *rules)
-{
-    const struct job_group group = rules_group(rules);
-    const struct job_expiry expiry = rules_expiry(rules);
-    const char *why = has_group(rules) ? job_group_error(&group) : NULL;
-    return why == NULL && has_expiry(rules) ? job_expiry_error(&expiry) : why;
-}
-
-void rules_put(struct buffer *to, const struct kth_job_rules *rules)
-{
-    const struct job_group group = rules_group(rules);
-    const struct job_expiry expiry = rules_expiry(rules);
-    if (has_group(rules)) job_group_put(to, &group);
-    if (has_expiry(rules)) job_expiry_put(to, &expiry);
 }

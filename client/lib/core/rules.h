@@ -7,19 +7,11 @@
 
 #include "raft_fsm/command/job_rules.h"
 
-#define RULES_BYTES_MAX (KTH_GROUP_KEY_MAX + 40u) /* The most that rules_put() appends. */
-
 #define RULES_NEED_LEVEL \
     "groups and expiry need feature level 4; upgrade all nodes and run 'kathikon cluster upgrade'"
 
-/* Returns &rules[index], or NULL if @rules is NULL. */
-const struct kth_job_rules *rules_at(const struct kth_job_rules *rules, size_t index);
-
 /* Returns true if @rules sets any field. */
 bool rules_are_set(const struct kth_job_rules *rules);
-
-/* Returns a static message if @rules is invalid, or else NULL. */
-const char *rules_error(const struct kth_job_rules *rules);
 
 struct job_group rules_group(const struct kth_job_rules *rules);
 struct job_expiry rules_expiry(const struct kth_job_rules *rules);
@@ -27,8 +19,5 @@ struct job_expiry rules_expiry(const struct kth_job_rules *rules);
 /* Returns the rules for @group and @expiry. @key is the group's key as a C string, or NULL. */
 struct kth_job_rules rules_of(const char *key, const struct job_group *group,
                               struct job_expiry expiry);
-
-/* Appends the options for @rules, which must be valid. */
-void rules_put(struct buffer *to, const struct kth_job_rules *rules);
 
 #endif

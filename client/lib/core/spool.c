@@ -13,11 +13,8 @@
 #include <unistd.h>
 
 #include "client/lib/core/bulk_call.h"
-#include "client/lib/core/new_job_fields.h"
-#include "client/lib/core/rules.h"
 #include "raft_fsm/base/text.h"
 #include "rpc/client/os.h"
-#include "rpc/client/values/safe_text.h"
 #include "rpc/json/job_format.h"
 
 /* Group-readable, because the relay may run as another user in the directory's group. */
@@ -98,29 +95,29 @@ enum kth_status spool_write(int folder, const char *name, struct slice text, str
 /* Returns true if the job can be spooled. A batch member cannot be spooled, because the batch could
  * finish before the relay sends the job. The job's strings must be valid UTF-8, because the spool
  * stores JSON. */
-static bool is_for_spool(const struct kth_new_job *job)
+static bool is_for_spool(const struct pending_job *job)
 {
-    if (!kth_id_is_zero(&job->batch) || !kth_id_is_zero(&job->member)) return false;
-    if (job->if_failed > KTH_IF_FAILED_WAIT) return false;
-    if (!text_is_utf8(slice_text(job->worker))) return false;
-    if (job->queue != NULL && !text_is_utf8(slice_text(job->queue))) return false;
-    if (job->unique_key != NULL && !text_is_utf8(slice_text(job->unique_key))) return false;
-    for (size_t i = 0; i < job->tag_count; i++) {
-        if (!text_is_utf8(slice_text(job->tags[i]))) return false;
+    struct job_fields fields;
+    job_fields_decode(&job->spec, &fields);
+    if (!kth_id_is_zero(&fields.batch) || !kth_id_is_zero(&job->member_lease.member)) return false;
+    if (fields.if_failed > JOB_AFTER_WAIT) return false;
+    for (size_t i = 0; i < fields.tag_count; i++) {
+        if (!text_is_utf8(fields.tags[i])) return false;
     }
-    return true;
+    return text_is_utf8(job->spec.worker) && text_is_utf8(job->spec.queue) &&
+           text_is_utf8(fields.unique.key);
 }
 
-bool spool_line(const struct kth_new_job *job, const struct kth_job_rules *rules, struct buffer *to)
+bool spool_line(const struct pending_job *job, struct buffer *to)
 {
     struct json_out out;
     struct job_fields fields;
     if (!is_for_spool(job)) return false;
-    new_job_fields(job, rules, &fields);
+    job_fields_decode(&job->spec, &fields);
     json_out_init(&out, to);
     out.plain = true;
     json_open_object(&out);
-    json_add_id(&out, "id", &job->id);
+    json_add_id(&out, "id", &job->spec.id);
     job_write(&out, &fields, JOB_FORMAT_LINE);
     job_write_payload(&out, "args", fields.spec.args, JOB_FORMAT_LINE);
     json_close_object(&out);
@@ -153,7 +150,7 @@ static bool has_free_space(int folder)
            about.f_favail >= about.f_files / FREE_SHARE;
 }
 
-static bool needs_spooling(const struct kth_new_job *job)
+static bool needs_spooling(const struct pending_job *job)
 {
     return job->status == KTH_ERR_UNKNOWN || job->status == KTH_ERR_NOSPACE ||
            job->status == KTH_ERR_MEMORY || job->status == KTH_ERR_LIMIT ||
@@ -164,33 +161,30 @@ static bool needs_spooling(const struct kth_new_job *job)
  * next file starts. */
 static size_t lines_gather(const struct bulk_call *bulk, size_t from, struct buffer *lines)
 {
-    const struct kth_new_job *jobs = bulk->items;
+    const struct pending_job *jobs = bulk->items;
     size_t lines_count = 0;
     size_t at = from;
     buffer_clear(lines);
     for (; at < bulk->count && lines_count < SPOOL_JOBS_MAX && lines->size < GROUP_BYTES; at++) {
-        if (needs_spooling(&jobs[at]) && spool_line(&jobs[at], rules_at(bulk->rules, at), lines)) {
-            lines_count++;
-        }
+        if (needs_spooling(&jobs[at]) && spool_line(&jobs[at], lines)) lines_count++;
     }
     return at;
 }
 
 /* Sets the status and the message of the @jobs that lines_gather() wrote. */
-static void jobs_mark(struct kth_new_job *jobs, size_t count, enum kth_status status,
+static void jobs_mark(struct pending_job *jobs, size_t count, enum kth_status status,
                       const char *why)
 {
     for (size_t i = 0; i < count; i++) {
         if (!needs_spooling(&jobs[i]) || !is_for_spool(&jobs[i])) continue;
-        jobs[i].status = status;
-        safe_text_set(jobs[i].error, sizeof jobs[i].error, slice_text(why), "");
+        pending_job_fail(&jobs[i], status, why);
     }
 }
 
 enum kth_status spool_jobs(int folder, const struct bulk_call *bulk, uint64_t called_ms,
                            struct error *err)
 {
-    struct kth_new_job *jobs = bulk->items;
+    struct pending_job *jobs = bulk->items;
     char name[SPOOL_NAME_SIZE];
     struct buffer lines;
     enum kth_status status = KTH_OK;

@@ -4,9 +4,7 @@
 #ifndef KTH_CLIENT_LIB_CORE_SPOOL_H
 #define KTH_CLIENT_LIB_CORE_SPOOL_H
 
-#include <kathikon/groups.h>
-
-#include "raft_fsm/base/buffer.h"
+#include "client/lib/core/pending_job.h"
 #include "rpc/net/error.h"
 
 struct bulk_call;
@@ -32,10 +30,8 @@ uint64_t spool_name_ms(const char *name);
  * if no file was written, and KTH_ERR_UNKNOWN if the file exists but may not survive a crash. */
 enum kth_status spool_write(int folder, const char *name, struct slice text, struct error *err);
 
-/* Appends the line for @job, which must have an id. @rules may be NULL. Returns false and appends
- * nothing if the job cannot be spooled. */
-bool spool_line(const struct kth_new_job *job, const struct kth_job_rules *rules,
-                struct buffer *to);
+/* Appends the line for @job. Returns false and appends nothing if the job cannot be spooled. */
+bool spool_line(const struct pending_job *job, struct buffer *to);
 
 /* Opens a producer's spool directory. The directory must already exist, so that a missing relay is
  * noticed at startup. */

@@ -26,9 +26,10 @@ enum kth_status kth_client_set_spool(struct kth_client *client, const char *fold
     return KTH_OK;
 }
 
-static bool has_status(const struct kth_new_job *jobs, size_t count, enum kth_status status)
+static bool has_status(const struct bulk_call *bulk, enum kth_status status)
 {
-    for (size_t i = 0; i < count; i++) {
+    const struct pending_job *jobs = bulk->items;
+    for (size_t i = 0; i < bulk->count; i++) {
         if (jobs[i].status == status) return true;
     }
     return false;
@@ -45,8 +46,7 @@ static bool is_full(enum kth_status status)
     return status == KTH_ERR_MEMORY || status == KTH_ERR_NOSPACE;
 }
 
-enum kth_status spool_fallback_enqueue(struct kth_client *client, struct kth_new_job *jobs,
-                                       struct bulk_call *bulk)
+enum kth_status spool_fallback_enqueue(struct kth_client *client, struct bulk_call *bulk)
 {
     struct error err;
     struct spool_fallback *spool_fallback = &client->spool_fallback;
@@ -57,7 +57,7 @@ enum kth_status spool_fallback_enqueue(struct kth_client *client, struct kth_new
     if (now_ms < try_ms) {
         spooled = spool_jobs(spool_fallback->folder, bulk, called_ms, &err);
         if (spooled == KTH_ERR_UNKNOWN) return client_fail(client, spooled, "%s", err.text);
-        if (!has_status(jobs, bulk->count, KTH_ERR_UNKNOWN)) return KTH_OK;
+        if (!has_status(bulk, KTH_ERR_UNKNOWN)) return KTH_OK;
     }
     if (try_ms != 0 && now_ms >= try_ms) {
         /* Make other threads keep spooling while this thread tries the cluster. */
@@ -70,9 +70,9 @@ enum kth_status spool_fallback_enqueue(struct kth_client *client, struct kth_new
     spooled = spool_jobs(spool_fallback->folder, bulk, called_ms, &err);
     if (spooled == KTH_ERR_UNKNOWN) return client_fail(client, spooled, "%s", err.text);
     if (status == KTH_OK) return KTH_OK; /* Each job has its own status. */
-    if (spooled == KTH_OK && !has_status(jobs, bulk->count, KTH_ERR_UNKNOWN)) return KTH_OK;
+    if (spooled == KTH_OK && !has_status(bulk, KTH_ERR_UNKNOWN)) return KTH_OK;
     /* The call must not report that nothing was done while the relay has jobs to deliver. */
-    if (has_status(jobs, bulk->count, KTH_ERR_SPOOLED)) status = KTH_ERR_UNKNOWN;
+    if (has_status(bulk, KTH_ERR_SPOOLED)) status = KTH_ERR_UNKNOWN;
     if (spooled == KTH_OK) return status;
     char message[CLIENT_ERROR_SIZE];
     (void)snprintf(message, sizeof message, "%s", kth_client_error(client));

@@ -13,9 +13,7 @@ struct spool_fallback {
     _Atomic uint64_t try_ms; /* When to try the cluster again. 0: the cluster is reachable. */
 };
 
-/* Like bulk_call_run(), but spools the jobs that get no response. @jobs are the bulk call's
- * items. */
-enum kth_status spool_fallback_enqueue(struct kth_client *client, struct kth_new_job *jobs,
-                                       struct bulk_call *bulk);
+/* Like bulk_call_run(), but spools the jobs that get no response. */
+enum kth_status spool_fallback_enqueue(struct kth_client *client, struct bulk_call *bulk);
 
 #endif

@@ -5,16 +5,6 @@
 #include "rpc/json/imported_job.h"
 #include "rpc/json/job_format.h"
 
-static void compress_args(struct job_spec *spec, struct buffer *memory)
-{
-    if (spec->args.size <= PAYLOAD_PACK_MIN) return;
-    uint8_t *to = memory->data + memory->size; /* The caller has reserved enough capacity. */
-    size_t packed = payload_pack(spec->args, to);
-    if (packed == 0) return;
-    spec->args_raw = (uint32_t)spec->args.size;
-    spec->args = slice_of(buffer_grow(memory, packed), packed);
-}
-
 /* Completes `job->spec` with the encoded options and the compressed arguments. Returns false and
  * sets @fault if @memory is full. */
 static bool encode(struct job_fields *job, struct buffer *memory, struct field_error *fault)
@@ -24,7 +14,7 @@ static bool encode(struct job_fields *job, struct buffer *memory, struct field_e
         field_error_set(fault, KTH_ERR_NOMEM, NULL, "out of memory while reading the job");
         return false;
     }
-    compress_args(&job->spec, memory);
+    payload_pack_spec(&job->spec, memory);
     return true;
 }
 

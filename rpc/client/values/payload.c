@@ -14,6 +14,15 @@ size_t payload_pack(struct slice args, void *to)
     return size > 0 ? (size_t)size : 0;
 }
 
+void payload_pack_spec(struct job_spec *spec, struct buffer *memory)
+{
+    if (spec->args.size <= PAYLOAD_PACK_MIN || memory->failed) return;
+    size_t packed = payload_pack(spec->args, memory->data + memory->size);
+    if (packed == 0) return;
+    spec->args_raw = (uint32_t)spec->args.size;
+    spec->args = slice_of(buffer_grow(memory, packed), packed);
+}
+
 bool payload_unpack(struct slice args, uint32_t raw, void *to)
 {
     KTH_ASSERT(raw <= KTH_ARGS_MAX);

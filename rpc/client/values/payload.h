@@ -9,13 +9,17 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "raft_fsm/base/bytes.h"
+#include "raft_fsm/command/command.h"
 
 #define PAYLOAD_PACK_MIN 512u /* Arguments up to this size are not compressed. */
 
 /* Compresses @args into @to, which must hold args.size bytes. Returns the size of the block, or 0
  * if compression would save less than an eighth. */
 size_t payload_pack(struct slice args, void *to);
+
+/* Compresses the arguments of @spec into @memory if that saves space. For arguments above
+ * PAYLOAD_PACK_MIN, @memory must have spare capacity for their size. */
+void payload_pack_spec(struct job_spec *spec, struct buffer *memory);
 
 /* Returns the uncompressed size of @args. @raw is the original size that was stored with a
  * compressed block, or 0 if @args is not compressed. */

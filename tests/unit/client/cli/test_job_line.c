@@ -1,4 +1,5 @@
 /* test_job_line.c - Tests parsing the lines of `enqueue --jsonl`. */
+#include <kathikon/kathikon.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -6,25 +7,27 @@
 #include "tests/support/test.h"
 
 static struct job_line line;
-static struct kth_new_job job;
+static struct job_fields job;
 static struct error err;
 
 /* With what all lines have: a priority, a time and a tag. */
 static bool take(const char *text)
 {
-    static const char *tags[] = {"common"};
-    kth_new_job_init(&job);
-    job.priority = 9;
-    job.schedule_in_ms = 1000;
-    job.tags = tags;
-    job.tag_count = 1;
+    job = (struct job_fields){.spec = {.priority = 9, .schedule_in_ms = 1000},
+                              .tags = {slice_text("common")},
+                              .tag_count = 1};
     return job_line_open(&line, slice_text(text), JOB_FORMAT_LINE, &job, &err) == KTH_OK;
+}
+
+static void assert_text(struct slice text, const char *wanted)
+{
+    assert_true(slice_equal(text, slice_text(wanted)));
 }
 
 static void assert_args(const char *bytes, size_t size)
 {
-    assert_int_equal(job.args_size, size);
-    assert_memory_equal(job.args, bytes, size);
+    assert_int_equal(job.spec.args.size, size);
+    assert_memory_equal(job.spec.args.data, bytes, size);
 }
 
 TEST(a_line_says_what_its_job_is)
@@ -34,28 +37,28 @@ TEST(a_line_says_what_its_job_is)
                      "\"lease_ms\":1000,\"schedule_at_ms\":253402300799999,\"tags\":[\"a\",\"b\"],"
                      "\"meta\":\"m\\u0000\",\"unique_key\":\"k\",\"unique_until\":\"10m\","
                      "\"unique_replace\":true,\"id\":\"000102030405060708090a0b0c0d0e0f\"}\r\n"));
-    assert_string_equal(job.worker, "send \xc3\xa4");
-    assert_string_equal(job.queue, "mail");
-    assert_int_equal(job.priority, 65535);
-    assert_int_equal(job.max_attempts, 1);
-    assert_int_equal(job.lease_ms, 1000);
-    assert_true(job.schedule_at_ms == 253402300799999 && job.schedule_in_ms == 0);
+    assert_text(job.spec.worker, "send \xc3\xa4");
+    assert_text(job.spec.queue, "mail");
+    assert_int_equal(job.spec.priority, 65535);
+    assert_int_equal(job.spec.max_attempts, 1);
+    assert_int_equal(job.spec.lease_ms, 1000);
+    assert_true(job.spec.schedule_at_ms == 253402300799999 && job.spec.schedule_in_ms == 0);
     assert_int_equal(job.tag_count, 2);
-    assert_string_equal(job.tags[0], "a");
-    assert_string_equal(job.tags[1], "b");
-    assert_int_equal(job.meta_size, 2);
-    assert_memory_equal(job.meta, "m", 2);
-    assert_string_equal(job.unique_key, "k");
-    assert_int_equal(job.unique_until, KTH_UNIQUE_SPAN);
-    assert_int_equal(job.unique_ms, 600000);
-    assert_true(job.unique_replace);
-    assert_int_equal(job.id.bytes[15], 15);
+    assert_text(job.tags[0], "a");
+    assert_text(job.tags[1], "b");
+    assert_int_equal(job.meta.size, 2);
+    assert_memory_equal(job.meta.data, "m", 2);
+    assert_text(job.unique.key, "k");
+    assert_int_equal(job.unique.until, KTH_UNIQUE_SPAN);
+    assert_int_equal(job.unique.span_ms, 600000);
+    assert_true(job.unique.replace);
+    assert_int_equal(job.spec.id.bytes[15], 15);
     job_line_close(&line);
 
     assert_true(take("{\"worker\":\"w\"}"));
-    assert_int_equal(job.priority, 9);
-    assert_int_equal(job.schedule_in_ms, 1000);
-    assert_string_equal(job.tags[0], "common");
+    assert_int_equal(job.spec.priority, 9);
+    assert_int_equal(job.spec.schedule_in_ms, 1000);
+    assert_text(job.tags[0], "common");
     job_line_close(&line);
 }
 
@@ -82,16 +85,15 @@ TEST(a_line_says_what_its_job_waits_for)
 
 TEST(options_alone_are_no_job)
 {
-    kth_new_job_init(&job);
-    job.worker = "own";
+    job = (struct job_fields){.spec.worker = slice_text("own")};
     assert_int_equal(job_line_open(&line, slice_text("{\"max_attempts\":3,\"unique_key\":\"k\"}"),
                                    JOB_FORMAT_OPTIONS, &job, &err),
                      KTH_OK);
-    assert_string_equal(job.worker, "own");
-    assert_int_equal(job.max_attempts, 3);
-    assert_string_equal(job.unique_key, "k");
+    assert_text(job.spec.worker, "own");
+    assert_int_equal(job.spec.max_attempts, 3);
+    assert_text(job.unique.key, "k");
     job_line_close(&line);
-    kth_new_job_init(&job);
+    job = (struct job_fields){.tag_count = 0};
     assert_int_equal(
         job_line_open(&line, slice_text("{\"worker\":\"w\"}"), JOB_FORMAT_OPTIONS, &job, &err),
         KTH_ERR_INVALID);
@@ -118,19 +120,19 @@ TEST(arguments_are_what_was_written)
     job_line_close(&line);
 }
 
-TEST(a_line_has_memory_for_strings_that_are_decoded_and_then_copied)
+TEST(a_line_has_memory_for_strings_that_are_decoded)
 {
     char text[512];
     (void)snprintf(text, sizeof text, "{\"worker\":\"\\/%0254d\"}", 0);
     assert_true(take(text));
-    assert_int_equal(strlen(job.worker), 255);
+    assert_int_equal(job.spec.worker.size, 255);
     job_line_close(&line);
 }
 
 TEST(the_zero_id_is_no_id)
 {
     assert_true(take("{\"worker\":\"w\",\"id\":\"00000000-0000-0000-0000-000000000000\"}"));
-    assert_true(kth_id_is_zero(&job.id));
+    assert_true(kth_id_is_zero(&job.spec.id));
     job_line_close(&line);
 }
 
@@ -140,10 +142,10 @@ TEST(numbers_and_gaps_of_a_data_frame_are_understood)
     assert_true(take("{\"worker\":\"w\",\"priority\":5.0,\"lease_ms\":30000.000,"
                      "\"max_attempts\":\"4\",\"queue\":\" mail "
                      "\",\"tags\":null,\"schedule_in_ms\":null,\"args\":null}"));
-    assert_int_equal(job.priority, 5);
-    assert_int_equal(job.lease_ms, 30000);
-    assert_int_equal(job.max_attempts, 4);
-    assert_string_equal(job.queue, "mail");
+    assert_int_equal(job.spec.priority, 5);
+    assert_int_equal(job.spec.lease_ms, 30000);
+    assert_int_equal(job.spec.max_attempts, 4);
+    assert_text(job.spec.queue, "mail");
     assert_args("null", 4);
     job_line_close(&line);
 }

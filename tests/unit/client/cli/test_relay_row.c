@@ -8,14 +8,13 @@
 #include "client/cli/relay/relay_db.h"
 #include "client/lib/calls/enqueue.h"
 #include "client/lib/core/bulk_call.h"
-#include "client/lib/core/rules.h"
 #include "client/lib/core/spool.h"
 #include "raft_fsm/base/limits.h"
 #include "tests/support/golden.h"
 #include "tests/support/test.h"
 
 static struct job_line line;
-static struct kth_new_job job;
+static struct pending_job job;
 static struct error err;
 
 static struct relay_row row_of(const char *args, const char *run_at, const char *options)
@@ -32,25 +31,13 @@ static struct relay_row row_of(const char *args, const char *run_at, const char 
     };
 }
 
-/* Appends the command that enqueues @new_job. */
-static void command_put(const struct kth_new_job *new_job, const struct kth_job_rules *rules,
-                        uint64_t called_ms, struct buffer *to)
-{
-    struct buffer memory;
-    size_t bytes = enqueue_memory(new_job) + RULES_BYTES_MAX;
-    buffer_init(&memory, bytes);
-    assert_true(buffer_reserve(&memory, bytes));
-    struct job_spec spec = enqueue_spec(new_job, rules, called_ms, &memory);
-    command_encode_enqueue(to, &spec, 1);
-    buffer_release(&memory);
-}
-
 /* A first try may have arrived, and another job under its id would be refused. */
 TEST(a_spooled_job_is_the_same_bytes_as_its_first_try)
 {
     static const struct kth_id after[] = {{{1}}, {{2}}};
     static const char *const tags[] = {"\xc3\xa4", "b"};
     struct kth_new_job jobs[3];
+    struct public_jobs all;
     struct buffer text;
     struct buffer first;
     struct buffer second;
@@ -84,25 +71,30 @@ TEST(a_spooled_job_is_the_same_bytes_as_its_first_try)
     jobs[2].unique_until = KTH_UNIQUE_START;
     jobs[2].args = " {\"n\": 1.50} ";
     jobs[2].args_size = 13;
+    assert_true(public_jobs_init(&all, jobs, NULL, 3));
     for (size_t i = 0; i < 3; i++) {
         buffer_init(&text, 4096);
         buffer_init(&first, 4096);
         buffer_init(&second, 4096);
-        assert_true(spool_line(&jobs[i], NULL, &text));
+        assert_true(spool_line(&all.pending[i], &text));
         const struct relay_row row = {.line = slice_of(text.data, text.size - 1)};
         assert_int_equal(relay_row_job(&row, &line, &job, &err), KTH_OK);
-        command_put(&jobs[i], NULL, 0, &first);
-        command_put(&job, NULL, 0, &second);
+        command_encode_enqueue(&first, &all.pending[i].spec, 1);
+        job.spec.options = job_options_content(job.spec.options);
+        command_encode_enqueue(&second, &job.spec, 1);
         assert_true(slice_equal(buffer_slice(&first), buffer_slice(&second)));
         job_line_close(&line);
         buffer_release(&text);
         buffer_release(&first);
         buffer_release(&second);
     }
-    jobs[0].batch.bytes[0] = 1; /* which may have ended by then */
-    assert_false(spool_line(&jobs[0], NULL, &text));
+    public_jobs_release(&all);
+    jobs[0].batch.bytes[0] = 1;  /* which may have ended by then */
     jobs[1].unique_key = "\xff"; /* JSON has no such text */
-    assert_false(spool_line(&jobs[1], NULL, &text));
+    assert_true(public_jobs_init(&all, jobs, NULL, 2));
+    assert_false(spool_line(&all.pending[0], &text));
+    assert_false(spool_line(&all.pending[1], &text));
+    public_jobs_release(&all);
 }
 
 TEST(a_line_without_an_id_is_rejected)
@@ -144,7 +136,8 @@ TEST(a_spool_file_has_the_time_of_its_own_call)
     DIR *files = opendir(path);
     assert_non_null(files);
     for (size_t i = 0; i < 3; i++) {
-        job = (struct kth_new_job){.id = {{1}}, .worker = "w", .status = KTH_ERR_UNKNOWN};
+        job = (struct pending_job){.spec = {.id = {{1}}, .worker = slice_text("w")},
+                                   .status = KTH_ERR_UNKNOWN};
         assert_int_equal(spool_jobs(dirfd(files), &(struct bulk_call){.items = &job, .count = 1},
                                     times[i], &err),
                          KTH_OK);
@@ -159,24 +152,36 @@ TEST(a_spool_file_has_the_time_of_its_own_call)
     assert_int_equal(sum, times[0] + times[1] + times[2]);
 }
 
+/* Returns the encoded call time of the job of @row, or 0 if it has none. */
+static uint64_t call_time_of(struct relay_row row, uint64_t called_ms)
+{
+    struct slice value;
+    row.called_ms = called_ms;
+    assert_int_equal(relay_row_job(&row, &line, &job, &err), KTH_OK);
+    bool has_time = job_option_find(job.spec.options, JOB_OPTION_CALLED_AT, &value);
+    uint64_t encoded = has_time ? get_u64(value.data) : 0;
+    job_line_close(&line);
+    return encoded;
+}
+
+static struct relay_row spooled(const char *keys)
+{
+    static char text[128];
+    (void)snprintf(text, sizeof text, "{\"id\":\"%032d\",\"worker\":\"w\"%s}", 1, keys);
+    return (struct relay_row){.line = slice_text(text)};
+}
+
 TEST(a_job_gets_a_call_time_only_if_the_time_changes_its_outcome)
 {
-    const struct relay_row spooled = {.line = slice_text("{}"), .called_ms = 7};
-    const struct relay_row unnamed = {.line = slice_text("{}")};
-    const struct relay_row inserted = {.called_ms = 7};
-    const struct kth_new_job plain = {.worker = "w"};
-    const struct kth_new_job delayed = {.schedule_in_ms = 1};
-    const struct kth_new_job unique = {.unique_key = "k"};
-    const struct kth_new_job replacing = {.unique_key = "k", .unique_replace = true};
-    assert_int_equal(relay_row_call_time(&spooled, &plain, &(struct kth_job_rules){0}), 0);
-    assert_int_equal(relay_row_call_time(&spooled, &delayed, &(struct kth_job_rules){0}), 7);
-    assert_int_equal(relay_row_call_time(&spooled, &unique, &(struct kth_job_rules){0}), 7);
-    assert_int_equal(relay_row_call_time(&unnamed, &unique, &(struct kth_job_rules){0}),
-                     KTH_TIME_MS_MAX);
-    assert_int_equal(relay_row_call_time(&inserted, &plain, &(struct kth_job_rules){0}), 0);
-    assert_int_equal(relay_row_call_time(&inserted, &unique, &(struct kth_job_rules){0}),
+    assert_int_equal(call_time_of(spooled(""), 7), 0);
+    assert_int_equal(call_time_of(spooled(",\"schedule_in_ms\":1"), 7), 7);
+    assert_int_equal(call_time_of(spooled(",\"unique_key\":\"k\""), 7), 7);
+    assert_int_equal(call_time_of(spooled(",\"unique_key\":\"k\""), 0), KTH_TIME_MS_MAX);
+    assert_int_equal(call_time_of(row_of("", "", ""), 7), 0);
+    assert_int_equal(call_time_of(row_of("", "", "{\"unique_key\":\"k\"}"), 7),
                      7 | JOB_CALLED_DROP_DUPLICATE);
-    assert_int_equal(relay_row_call_time(&inserted, &replacing, &(struct kth_job_rules){0}), 7);
+    assert_int_equal(
+        call_time_of(row_of("", "", "{\"unique_key\":\"k\",\"unique_replace\":true}"), 7), 7);
 }
 
 /* Compares the commands for @rows with the golden file @name. If they differ, a row that is in
@@ -187,7 +192,7 @@ static void assert_golden(const char *name, const struct relay_row *rows, size_t
     buffer_init(&bytes, 4096);
     for (size_t i = 0; i < count; i++) {
         assert_int_equal(relay_row_job(&rows[i], &line, &job, &err), KTH_OK);
-        command_put(&job, &line.rules, relay_row_call_time(&rows[i], &job, &line.rules), &bytes);
+        command_encode_enqueue(&bytes, &job.spec, 1);
         job_line_close(&line);
     }
     assert_false(bytes.failed);
@@ -233,11 +238,11 @@ TEST(past_times_run_at_once_and_others_then)
     for (size_t i = 0; i < sizeof(past) / sizeof(*past); i++) {
         struct relay_row row = row_of("", past[i], "");
         assert_int_equal(relay_row_job(&row, &line, &job, &err), KTH_OK);
-        assert_int_equal(job.schedule_at_ms, 0);
+        assert_int_equal(job.spec.schedule_at_ms, 0);
     }
     struct relay_row last = row_of("", "253402300799999", "");
     assert_int_equal(relay_row_job(&last, &line, &job, &err), KTH_OK);
-    assert_int_equal(job.schedule_at_ms, KTH_TIME_MS_MAX);
+    assert_int_equal(job.spec.schedule_at_ms, KTH_TIME_MS_MAX);
 }
 
 static void assert_refused(struct relay_row row, const char *message)

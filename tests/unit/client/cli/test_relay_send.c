@@ -22,23 +22,20 @@ static uint64_t now_ms;
 static uint64_t call_ms;
 static unsigned calls;
 
-static enum kth_status enqueue(void *context, struct kth_new_job *jobs,
-                               const struct kth_job_rules *rules, const uint64_t *call_times,
-                               size_t count)
+static enum kth_status enqueue(void *context, struct pending_job *jobs, size_t count)
 {
     enum kth_status status = whole;
-    (void)call_times;
-    (void)rules;
     (void)context;
     calls++;
     now_ms += call_ms;
     if (status == KTH_ERR_MISUSE) return status; /* as the library does before it looks at jobs */
     for (size_t i = 0; i < count; i++) {
-        if (forbidden != NULL && strcmp(jobs[i].queue, forbidden) == 0) status = KTH_ERR_REFUSED;
+        if (forbidden == NULL) break;
+        if (slice_equal(jobs[i].spec.queue, slice_text(forbidden))) status = KTH_ERR_REFUSED;
     }
     for (size_t i = 0; i < count; i++) {
         bool refused = status == KTH_ERR_MEMORY || status == KTH_ERR_REFUSED;
-        jobs[i].status = status == KTH_OK ? item_status[jobs[i].id.bytes[15] - 1]
+        jobs[i].status = status == KTH_OK ? item_status[jobs[i].spec.id.bytes[15] - 1]
                          : refused        ? status
                                           : KTH_ERR_UNKNOWN;
         (void)snprintf(jobs[i].error, sizeof(jobs[i].error), "%s", status == KTH_OK ? "" : "words");
@@ -221,7 +218,7 @@ TEST(a_job_that_depends_on_a_held_job_is_kept_at_the_head_of_its_group)
                                  "\"after\": [\"00000000000000000000000000000001\"]}");
     rows[3].options = slice_text("{\"group\": \"g\", \"group_ordered\": true}");
     item_status[1] = KTH_ERR_NOT_FOUND;
-    assert_true(relay_held_add(&held, "even"));
+    assert_true(relay_held_add(&held, slice_text("even")));
     assert_int_equal(relay_send(&cluster, &held, rows, 4, outcomes), KTH_OK);
     assert_int_equal(outcomes[1].fate, RELAY_RETRY);
     assert_int_equal(outcomes[3].fate, RELAY_RETRY);
@@ -233,7 +230,7 @@ TEST(with_too_many_full_queues_the_relay_backs_off)
     for (unsigned i = 0; i < RELAY_HELD_MAX; i++) {
         char name[16];
         (void)snprintf(name, sizeof(name), "q%u", i);
-        assert_true(relay_held_add(&held, name));
+        assert_true(relay_held_add(&held, slice_text(name)));
     }
     item_status[0] = KTH_ERR_LIMIT;
     assert_int_equal(relay_send(&cluster, &held, rows, 1, outcomes), KTH_ERR_LIMIT);
@@ -242,8 +239,8 @@ TEST(with_too_many_full_queues_the_relay_backs_off)
 
 TEST(queues_are_released_only_after_the_other_queues_had_their_time)
 {
-    assert_true(relay_held_add(&held, ""));
-    assert_int_equal(relay_held_find(&held, "default"), 0);
+    assert_true(relay_held_add(&held, slice_text("")));
+    assert_int_equal(relay_held_find(&held, slice_text("default")), 0);
     assert_false(relay_held_end_round(&held, 1));
     assert_false(relay_held_end_round(&held, 60000));
     assert_false(relay_held_end_round(&held, 60000 + RELAY_HELD_MS - 1));
