@@ -207,3 +207,14 @@ TEST(an_invalid_line_is_rejected_with_the_key_and_the_reason)
         if (strstr(err.text, cases[i][1]) == NULL) fail_msg("%s: %s", cases[i][0], err.text);
     }
 }
+
+TEST(a_default_that_cannot_be_encoded_rejects_the_job)
+{
+    static const uint8_t tag[KTH_TAG_MAX + 1];
+    struct pending_job pending;
+    assert_true(take("{\"worker\":\"w\"}"));
+    job.tags[0] = slice_of(tag, sizeof tag);
+    assert_false(job_line_encode(&line, &job, &pending));
+    assert_int_equal(pending.status, KTH_ERR_INVALID);
+    job_line_close(&line);
+}
