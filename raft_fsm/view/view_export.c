@@ -5,7 +5,7 @@
 #include "raft_fsm/view/view.h"
 
 /* Returns the dependencies that @job waits for. A dependency that has completed is left out even if
- * the job has not been told yet, because a load skips completed jobs. */
+ * the job has not been told yet, because a load may skip completed jobs. */
 static uint64_t unmet_dependencies(const struct fsm *fsm, const struct job *job)
 {
     struct job_after after;

@@ -143,6 +143,12 @@ paths:
       parameters:
         - {$ref: '#/components/parameters/IdempotencyKey'}
         - {$ref: '#/components/parameters/Import'}
+        - name: finished
+          in: query
+          description: |
+            If `true`, an import also stores finished jobs, with their results. Requires `import=true`, feature level 4 and the
+            `cluster` permission.
+          schema: {type: boolean, default: false}
         - {$ref: '#/components/parameters/Timeout'}
       requestBody:
         required: true
@@ -2399,7 +2405,7 @@ components:
       name: import
       in: query
       description: |
-        If `true`, the lines were exported from another cluster with `whole=true`. Finished jobs are skipped. The other jobs
+        If `true`, the lines were exported from another cluster with `whole=true`. Finished jobs are skipped by default. The other jobs
         are stored with their ids, attempts, errors and history. An attempt that was running counts as used. If that attempt was the
         job's last, or a cancel was requested, the job is imported as cancelled. Use `retry` to run such a job again.
 

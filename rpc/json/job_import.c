@@ -17,6 +17,8 @@ enum key {
     INSERTED_AT_MS,
     CANCEL_REQUESTED,
     RESULT,
+    RESULT_TEXT,
+    RESULT_BASE64,
     ERROR,
     CLUSTER,
     RECORD,
@@ -24,9 +26,18 @@ enum key {
 };
 
 _Static_assert(KEYS <= FIELDS_MAX, "struct fields must hold every key");
-static const char *const keys[KEYS] = {
-    "id",     "state", "attempts", "available_at_ms", "inserted_at_ms", "cancel_requested",
-    "result", "error", "cluster",  "record"};
+static const char *const keys[KEYS] = {"id",
+                                       "state",
+                                       "attempts",
+                                       "available_at_ms",
+                                       "inserted_at_ms",
+                                       "cancel_requested",
+                                       "result",
+                                       "result_text",
+                                       "result_base64",
+                                       "error",
+                                       "cluster",
+                                       "record"};
 
 static struct kth_bytes bytes_from(struct slice slice)
 {
@@ -133,7 +144,13 @@ static void read_progress(struct fields *fields, enum job_format format, struct 
     if (!field_is_given(fields, RECORD) && job->state == KTH_JOB_SCHEDULED) {
         job->scheduled_at_ms = job->available_at_ms;
     }
-    if (format == JOB_FORMAT_DUMP) read_outcome(fields, job);
+    struct slice result;
+    if (format == JOB_FORMAT_DUMP) {
+        read_outcome(fields, job);
+    } else if (job->state == KTH_JOB_COMPLETED &&
+               field_payload(fields, RESULT, KTH_RESULT_MAX, &result)) {
+        job->result = bytes_from(result);
+    }
 }
 
 /* ---- The job's options ---- */
@@ -210,6 +227,7 @@ static const char *combine_options(struct job_import *import, struct job_fields 
     struct job_fields recorded;
     uint64_t mask = 0;
     job_fields_decode(&spec, &recorded);
+    import->batch = recorded.batch;
     bool holds_key = before.holds_key && shown->unique.key.data != NULL;
     bool same_key = shows_key(&shown->unique, &recorded.unique, &before);
     bool same_dependencies = shows_dependencies(shown, &recorded, &mask);

@@ -9,7 +9,8 @@
 #include "rpc/json/job_format.h"
 
 struct job_import {
-    uint64_t source; /* The id of the cluster that exported the job, or 0 if unknown. */
+    uint64_t source;     /* The id of the cluster that exported the job, or 0 if unknown. */
+    struct kth_id batch; /* The batch in the job's record, or zero. The import drops the batch. */
     struct job_export export;
     struct buffer texts; /* The job points into these two buffers and into the JSON. */
     struct buffer memory;

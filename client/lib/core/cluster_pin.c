@@ -60,3 +60,11 @@ uint64_t pin_get(struct kth_client *client)
     shared_engine_unlock(&client->engine);
     return cluster_id;
 }
+
+void pin_connected(struct kth_client *client)
+{
+    struct call_engine *calls = &client->engine.calls;
+    shared_engine_lock(&client->engine);
+    if (calls->pinned_id == 0) calls->pinned_id = calls->cluster_id;
+    shared_engine_unlock(&client->engine);
+}

@@ -26,6 +26,9 @@ enum kth_status pin_survey(struct kth_client *client, enum pin_purpose purpose,
 /* Pins the handle to @cluster_id. With 0, pins the first cluster that responds to a call. */
 void pin_set(struct kth_client *client, uint64_t cluster_id);
 
+/* Pins the cluster of the connected node, unless a cluster is pinned already. */
+void pin_connected(struct kth_client *client);
+
 /* Returns the pinned cluster, or 0 if there is none yet. */
 uint64_t pin_get(struct kth_client *client);
 

@@ -39,7 +39,7 @@ static bool add_new(struct ndjson_line *line, struct slice value, struct buffer 
 
 /* Adds a job to an IMPORT, which needs feature level 4 and the `cluster` permission. The fallback
  * enqueues the job again. A job from a cluster that this one replaced has no fallback, because an
- * enqueue cannot tell whether the job has run here already. */
+ * enqueue cannot tell whether the job has run here already. A finished job has no fallback either. */
 static bool add_imported(struct ndjson_line *line, struct slice value, struct buffer *command,
                          struct field_error *fault)
 {
@@ -47,14 +47,17 @@ static bool add_imported(struct ndjson_line *line, struct slice value, struct bu
     const struct command_import import = {.cluster_id = options->cluster_id(options->context)};
     struct imported_job again;
     struct job_import job;
-    if (!imported_job_read(value, &line->texts, &line->memory, &again, fault)) return false;
+    bool is_unfinished = imported_job_read(value, &line->texts, &line->memory, &again, fault);
+    if (fault->status != KTH_OK) return false;
+    if (!is_unfinished && !api_flag(line->request, "finished", fault)) return false;
     bool is_valid = job_import_read(value, JOB_FORMAT_IMPORT, &job, fault);
     if (is_valid) {
         if (command->size == 0) command_encode_import(command, &import);
         import_add(command, job.source, &job.export);
-        add_spec(line->fallback, &again.spec);
-        line->needs_follow_up = again.last_run;
-        line->forbids_fallback = cluster_id_has_replaced(import.cluster_id, job.source);
+        if (is_unfinished) add_spec(line->fallback, &again.spec);
+        line->needs_follow_up = is_unfinished && again.last_run;
+        line->forbids_fallback =
+            !is_unfinished || cluster_id_has_replaced(import.cluster_id, job.source);
     }
     job_import_release(&job);
     return is_valid;
@@ -110,9 +113,10 @@ static bool take(struct ndjson_body *lines, struct ndjson_group *group)
     return false;
 }
 
-static void take_import_row(struct ndjson_body *lines, uint64_t number, const struct kth_id *id,
+static void take_import_row(struct ndjson_body *lines, uint64_t number, const struct kth_job *job,
                             const struct import_row *row)
 {
+    const struct kth_id *id = &job->id;
     struct problem problem = {
         .status = (enum kth_status)row->status, .detail = row->text, .job = id};
     if (row->outcome == IMPORT_OTHER_CONTENT) {
@@ -126,8 +130,9 @@ static void take_import_row(struct ndjson_body *lines, uint64_t number, const st
     ndjson_count(lines, import_outcome_is_stored(row->outcome));
     if (row->outcome == IMPORT_WITHOUT_KEY) {
         ndjson_report(lines, NDJSON_WITHOUT_KEY, id);
-    } else if (import_outcome_is_stored(row->outcome) && row->outcome != IMPORT_STORED) {
-        ndjson_report(lines, NDJSON_CANCELLED, id); /* Every line holds an unfinished job. */
+    } else if (import_outcome_is_stored(row->outcome) && row->outcome != IMPORT_STORED &&
+               job->state < KTH_JOB_COMPLETED) {
+        ndjson_report(lines, NDJSON_CANCELLED, id);
     }
 }
 
@@ -148,7 +153,7 @@ static void take_import(struct ndjson_body *lines, struct ndjson_group *group,
             return;
         }
         (void)job_export_decode(item.record, &export);
-        take_import_row(lines, group->numbers[i], &export.job.id, &row);
+        take_import_row(lines, group->numbers[i], &export.job, &row);
     }
 }
 
@@ -186,6 +191,9 @@ void jobs_enqueue_lines(struct api_request *request)
     static const struct ndjson_kind imported = {KTH_ENQUEUE_COUNT_MAX, add_imported, take_imported};
     struct field_error fault = {.status = KTH_OK};
     bool imports = api_flag(request, "import", &fault);
+    if (api_flag(request, "finished", &fault) && !imports) {
+        field_error_set(&fault, KTH_ERR_INVALID, "finished", "finished: requires import=true");
+    }
     if (!api_reject_if_invalid(request, &fault)) {
         ndjson_begin(request, imports ? &imported : &new_jobs);
     }

@@ -93,7 +93,7 @@ export KATHIKON_NODES=$nodes_two
 expect_text "$scratch/out" '1 jobs were loaded without their batch'
 "$kathikon" cluster load "$scratch/dump" 2>"$scratch/out" || fail "load again: $(cat "$scratch/out")"
 grep -q 'without their batch' "$scratch/out" && fail 'a batch member that already existed was counted as loaded'
-expect_text "$scratch/out" '0 jobs; 4 jobs already existed'
+expect_text "$scratch/out" '0 jobs; 5 jobs already existed'
 for id in "$second" "$third"; do
   [ "$("$kathikon" --json show "$id" | jq -r .state)" = scheduled ] || fail 'a job no longer waits for another'
 done
@@ -367,7 +367,7 @@ expect_text "$scratch/out" 'merge: 3 new jobs to run, 1 new jobs that have finis
 admin=(--token-file "$scratch/admin" --yes)
 "$kathikon" "${admin[@]}" user set anonymous 'enqueue,inspect,manage:*' >/dev/null 2>&1 || fail 'user set anonymous'
 [ "$(import recorded)" = '[0,0,2]' ] || fail "an HTTP import without the cluster permission: $(cat "$scratch/out")"
-"$kathikon" cluster load "$scratch/dump" 2>"$scratch/out" && fail 'a user without the cluster permission merged a dump'
+"$kathikon" cluster load --jobs-only "$scratch/dump" 2>"$scratch/out" && fail 'a user without the cluster permission merged a dump'
 expect_text "$scratch/out" "requires the 'cluster' permission"
 [ -z "$(state "$first")" ] || fail 'a user without the cluster permission stored a job'
 "$kathikon" "${admin[@]}" user set anonymous cluster >/dev/null 2>&1 || fail 'user set anonymous'

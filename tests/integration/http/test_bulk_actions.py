@@ -86,6 +86,16 @@ class RunsTest(ApiTest):
         self.assertEqual([error["reason"] for error in came["errors"]], ["why"])
         self.assertEqual({key: came[key] for key in wanted}, wanted)
 
+    def test_finished_jobs_are_imported_with_their_results_on_request(self):
+        for key, result in {"result": {"n": 9}, "result_text": "nine", "result_base64": "/wA="}.items():
+            job, copy = self.make(), uuid.uuid4().hex
+            self.good(post(f"/v1/jobs/{job}/complete", {"token": self.claim()[0]["token"], key: result}))
+            lines = get(f"/v1/jobs?whole=true&state=completed&queue={self.queue}", Accept=LINES).raw.decode().replace(job, copy)
+            answer = self.good(post("/v1/jobs?import=true&finished=true", lines, {"Content-Type": LINES}))
+            self.assertEqual((answer["new"], answer["refused"], answer.get("cancelled")), (1, 0, None))
+            self.assertEqual(self.show(copy)[key], result)
+        self.assertEqual(post("/v1/jobs?finished=true", lines, {"Content-Type": LINES}).status, 400)
+
     def test_an_imported_job_whose_unique_key_is_held_is_stored_and_named(self):
         job = self.make(unique_key=uuid.uuid4().hex)
         lines = get(f"/v1/jobs?whole=true&state=available&queue={self.queue}", Accept=LINES).raw.decode()

@@ -5,7 +5,7 @@
  * record have no seq, and may need one pass for each link of their chain. */
 #include <stdlib.h>
 
-#include "client/cli/cluster/load.h"
+#include "client/cli/dump/load.h"
 #include "rpc/json/job_import.h"
 
 /* A line of the file that is being sorted. */
@@ -75,7 +75,7 @@ enum kth_status load_sort_deferred(struct load *load)
 {
     struct sorter sorter = {.file = load->deferred};
     buffer_init(&sorter.entries, SIZE_MAX);
-    load->deferred = tmpfile();
+    load->deferred = load_temporary_open();
     bool is_sorted = load->deferred != NULL && copy_sorted(&sorter, load->deferred_count,
                                                            load->pass == LOAD_LAST, load->deferred);
     (void)fclose(sorter.file);
@@ -83,6 +83,6 @@ enum kth_status load_sort_deferred(struct load *load)
     buffer_release(&sorter.entries);
     if (is_sorted) return KTH_OK;
     cli_message("cannot sort the jobs that have dependencies; check the free memory, and the free "
-                "space in /tmp");
+                "space in TMPDIR or /tmp");
     return KTH_ERR_IO;
 }

@@ -2,10 +2,10 @@
  * user without the `cluster` permission.
  *
  * An enqueue cannot store a finished job. Jobs that must not run until an operator retries them are
- * therefore scheduled for the far future and then cancelled, in the pass LOAD_FAILED. */
+ * therefore scheduled for the far future and then cancelled, in the pass LOAD_UPSTREAM. */
 #include <string.h>
 
-#include "client/cli/cluster/load.h"
+#include "client/cli/dump/load.h"
 #include "client/lib/calls/enqueue.h"
 #include "rpc/json/imported_job.h"
 #include "rpc/json/job_import.h"
@@ -54,10 +54,7 @@ enum kth_status load_enqueue_add(struct load *load)
         return load_invalid_line(
             load, "the key 'attempts' or 'available_at_ms' is missing or not a number");
     }
-    if (load->pass == LOAD_FIRST) {
-        buffer_put(&load->awaited, job.after, job.after_count * sizeof(*job.after));
-    }
-    if (load->pass == LOAD_FAILED) {
+    if (load->pass == LOAD_UPSTREAM) {
         /* Leave max_attempts unchanged, because `kathikon retry` resets the attempt count. */
         job.unique.key = slice_of(NULL, 0);
         job.after_count = 0;
@@ -149,8 +146,8 @@ static void report_losses(const struct dump_line *line, const struct job_spec *s
 static enum kth_status take_outcome(struct load *load, size_t index)
 {
     const struct pending_job *job = &jobs[index];
-    const struct dump_line *line = &load->lines[index];
-    /* A conflict means that the job exists and was modified after an earlier load. */
+    struct dump_line *line = &load->lines[index];
+    /* load_check_existing() decides whether a conflict is with a different job. */
     bool existed = job->status == KTH_ERR_EXISTS || job->status == KTH_ERR_CONFLICT;
     if (job->status == KTH_ERR_DUPLICATE) return defer_without_key(load, index);
     if (!existed && job->status != KTH_OK) {
@@ -158,7 +155,7 @@ static enum kth_status take_outcome(struct load *load, size_t index)
         if (waits && load->pass != LOAD_LAST) return load_defer(load, line->job.line.object);
         return load_rejected(load, &job->spec.id, job->status, slice_text(job->error));
     }
-    enum kth_status status = load->pass == LOAD_FAILED ? cancel_stored(load, index) : KTH_OK;
+    enum kth_status status = load->pass == LOAD_UPSTREAM ? cancel_stored(load, index) : KTH_OK;
     if (!existed) report_losses(line, &job->spec);
     bool is_undecided = is_last_attempt(line) && !is_cancel_requested(line);
     enum import_outcome stored = is_undecided ? IMPORT_LAST_ATTEMPT : IMPORT_STORED;

@@ -1,30 +1,35 @@
 /* load.h - The state of `kathikon cluster load`, which its files share.
  *
- * cmd_load.c reads the dump and decides which lines to load in which pass. load_import.c stores jobs
- * in their state. If the cluster or the user's permissions do not allow that, load_enqueue.c
- * enqueues the jobs again instead. load_settings.c loads queues and schedules. load_sort.c orders
- * the jobs that have dependencies. */
-#ifndef KTH_CLIENT_CLI_CLUSTER_LOAD_H
-#define KTH_CLIENT_CLI_CLUSTER_LOAD_H
+ * load_scan.c checks the dump, and cmd_load.c decides which lines to load in which pass.
+ * load_import.c stores jobs in their state. If the cluster or the user's permissions do not allow
+ * that, load_enqueue.c enqueues the jobs again instead. load_existing.c checks the jobs whose ids are
+ * taken. load_settings.c loads queues and schedules. load_sort.c orders the jobs that have
+ * dependencies. */
+#ifndef KTH_CLIENT_CLI_DUMP_LOAD_H
+#define KTH_CLIENT_CLI_DUMP_LOAD_H
 
 #include <stdio.h>
 
 #include "client/cli/cli.h"
-#include "client/cli/cluster/dump_line.h"
+#include "client/cli/dump/dump_line.h"
+#include "client/cli/dump/load_graph.h"
 
 #define LOAD_GROUP_MAX 200u /* Maximum number of jobs sent together. */
 
 enum load_pass {
-    LOAD_FIRST,    /* The dump itself. */
-    LOAD_FAILED,   /* The failed jobs that other jobs wait for. */
-    LOAD_DEFERRED, /* The jobs whose dependencies were missing. Repeats while it makes progress. */
-    LOAD_LAST,     /* The same jobs once more, to report those that cannot be stored. */
+    LOAD_SETTINGS,  /* Queues and schedules. */
+    LOAD_UPSTREAM,  /* The finished jobs that other jobs need, before a worker can claim those. */
+    LOAD_JOBS,      /* All other jobs. */
+    LOAD_DEFERRED,  /* The jobs whose dependencies were missing. Repeats while it makes progress. */
+    LOAD_LAST,      /* The same jobs once more, to report those that cannot be stored. */
+    LOAD_FORGOTTEN, /* The completed jobs that a merge has skipped, but that its new jobs need. */
 };
 
 struct load {
     struct cli *cli;
     bool jobs_only;
     bool finished;        /* Load finished jobs too. */
+    bool partial;         /* Accept a truncated dump, and skip lines that are not JSON. */
     uint8_t flags;        /* IMPORT_DRY_RUN and IMPORT_RUN. */
     uint64_t split_at_ms; /* From --split-at, or 0. */
 
@@ -33,37 +38,40 @@ struct load {
     const char *cannot_import; /* Why jobs must be enqueued instead, or NULL. */
     uint64_t split_cluster_id; /* The cluster that this one replaced in a forced recovery, or 0. */
 
+    /* What load_scan() has learned about the dump. */
+    uint64_t end;          /* The number of the last line. */
+    uint64_t settings_end; /* The number of the last line with a queue or schedule. */
+    struct load_graph graph;
+    /* Ids of the dump's finished jobs, except in a merge, where the cluster compares the states. */
+    struct buffer finished_ids;
+
     enum load_pass pass;
-    int error;       /* errno of a failed read. */
     uint64_t number; /* Current line number. */
     /* The lines of the jobs that are waiting to be sent. lines[count] is the line being parsed. */
     struct dump_line lines[LOAD_GROUP_MAX];
     size_t count;
     size_t bytes; /* The total size of those lines. */
 
-    FILE *deferred; /* Temporary file of jobs to send again in the next pass. */
+    FILE *deferred; /* Temporary file of jobs to send again in the next pass, or NULL. */
     uint64_t deferred_count;
     bool changed; /* A deferred job was modified, so the next pass may succeed in storing it. */
-    FILE *failed; /* Temporary file of the jobs for LOAD_FAILED. */
-    /* Ids of all jobs that other jobs wait for. Sorted after the first pass. */
-    struct buffer awaited;
-    /* In a dry run, ids of the jobs that the first pass would store. Sorted after that pass. */
-    struct buffer assumed;
-    /* In a dry run, one byte for each id in `awaited`: 1 if a later pass would store that job. */
-    struct buffer assumed_later;
-    /* Ids of the dump's finished jobs, except in a merge, where the cluster compares the states. */
-    struct buffer finished_ids;
-    /* In a merge, ids of the dump's unfinished jobs that this cluster already had. */
-    struct buffer known_ids;
 
     uint64_t outcomes[IMPORT_OUTCOME_COUNT];
     uint64_t ended;          /* Finished jobs that were skipped. */
+    uint64_t different;      /* Jobs whose id belongs to a different job. */
     uint64_t members;        /* Stored jobs that belonged to a batch. */
     uint64_t others;         /* Number of queues and schedules loaded. */
     enum kth_status refused; /* Status of the last rejected job. */
     bool merged;             /* Some job came from the cluster that this one replaced. */
     bool unnamed;            /* Some job did not name its cluster. */
+    bool cannot_compare;     /* The user lacks the permission to read some existing job. */
 };
+
+/* Returns true if the jobs of the cluster @source are merged. */
+static inline bool load_is_merge(const struct load *load, uint64_t source)
+{
+    return load->split_at_ms != 0 || (source != 0 && source == load->split_cluster_id);
+}
 
 /* ---- load.c ---- */
 
@@ -78,6 +86,14 @@ enum kth_status load_failed(const struct load *load, enum kth_status status);
 enum kth_status load_rejected(struct load *load, const struct kth_id *id, enum kth_status status,
                               struct slice why);
 
+/* Each of these functions reports a failure and returns its status. @error is an errno value. */
+enum kth_status load_read_failed(const struct load *load, int error);
+enum kth_status load_out_of_memory(void);
+enum kth_status load_temporary_failed(void);
+
+/* Creates an unnamed file in TMPDIR or /tmp. Returns NULL and sets errno on failure. */
+FILE *load_temporary_open(void);
+
 /* Appends the JSON @object to a temporary @file, and returns the status. */
 enum kth_status load_keep(FILE *file, struct slice object);
 
@@ -85,12 +101,8 @@ enum kth_status load_keep(FILE *file, struct slice object);
 enum kth_status load_defer(struct load *load, struct slice object);
 
 /* Counts the @outcome of job @id from @line, and names the job if an operator should look at it. */
-void load_count(struct load *load, const struct dump_line *line, const struct kth_id *id,
+void load_count(struct load *load, struct dump_line *line, const struct kth_id *id,
                 enum import_outcome outcome);
-
-/* Names the known jobs that an earlier request held and that nobody has retried. That request can
- * be this load's own, if its response was lost and the client sent the request again. */
-void load_report_held(struct load *load);
 
 /* Names the jobs that are finished in the dump but unfinished in this cluster. That happens if an
  * earlier dump was loaded, and the source cluster then cancelled, replaced or ran the job. */
@@ -99,17 +111,17 @@ void load_report_outdated(struct load *load);
 /* Prints how many jobs had each outcome. */
 void load_print_summary(const struct load *load);
 
-/* Returns true if another job waits for job @id. Call after load_index_ids(). */
-bool load_is_awaited(const struct load *load, const struct kth_id *id);
+/* ---- load_scan.c ---- */
 
-/* Sorts `awaited` and `assumed`, and prepares `assumed_later`. Call after the first pass. */
-void load_index_ids(struct load *load);
+/* Reads the rest of @file, and writes its lines to @copy unless that is NULL. Changes nothing in the
+ * cluster. Returns KTH_OK if the dump can be loaded. */
+enum kth_status load_scan(struct load *load, FILE *file, FILE *copy);
 
-/* Notes that a dry run would store job @id. */
-void load_assume(struct load *load, const struct kth_id *id);
+/* ---- load_existing.c ---- */
 
-/* Returns true if a dry run would have stored the awaited job @id. Returns false in the first pass. */
-bool load_is_assumed(const struct load *load, const struct kth_id *id);
+/* Checks the jobs that were just sent and already existed, and returns the status. Rejects a job
+ * whose id belongs to a different job, and names a job that an earlier request has held. */
+enum kth_status load_check_existing(struct load *load);
 
 /* ---- load_sort.c ---- */
 

@@ -2,9 +2,9 @@
  * migration to another version or system. cmd_load.c imports them. */
 #include <stdio.h>
 
-#include "client/cli/cluster/dump_jobs.h"
 #include "client/cli/cluster/stale_warning.h"
 #include "client/cli/commands.h"
+#include "client/cli/dump/dump_jobs.h"
 #include "client/cli/output.h"
 #include "client/cli/shared_flags.h"
 #include "client/lib/calls/queue_rules.h"
@@ -15,10 +15,10 @@
 
 #define PAGE 1000u
 
-static enum kth_status line_end(const struct cli *cli)
+static enum kth_status line_end(struct dump_jobs *dump)
 {
-    dump_add_cluster(output_writer(), pin_get(cli->client));
-    return output_close() ? KTH_OK : KTH_ERR_IO;
+    dump_add_cluster(output_writer(), pin_get(dump->cli->client));
+    return dump_end_line(dump, NULL);
 }
 
 /* Maps KTH_ERR_NOT_FOUND to KTH_OK, to skip an object that was deleted after it was listed. */
@@ -29,25 +29,25 @@ static enum kth_status ignore_not_found(enum kth_status status)
 
 static enum kth_status queue_put(void *context, const struct kth_queue *queue)
 {
-    const struct cli *cli = context;
+    struct dump_jobs *dump = context;
     struct kth_queue_info *info = NULL;
-    enum kth_status status = kth_queue(cli->client, queue->name, &info);
+    enum kth_status status = kth_queue(dump->cli->client, queue->name, &info);
     if (status != KTH_OK) return ignore_not_found(status);
     const struct kth_queue_settings settings = info->settings;
     kth_queue_info_free(info);
     struct kth_queue_note pause = {.since_at_ms = 0};
-    if (settings.paused != 0) status = kth_queue_paused(cli->client, queue->name, &pause);
+    if (settings.paused != 0) status = kth_queue_paused(dump->cli->client, queue->name, &pause);
     /* Releases before 0.3.0 record no reasons, and reject the query. */
     if (status != KTH_OK && status != KTH_ERR_FORMAT) return ignore_not_found(status);
     struct call call;
     struct queue_attributes attributes;
-    status = queue_attributes_get(cli->client, queue->name, &call, &attributes);
+    status = queue_attributes_get(dump->cli->client, queue->name, &call, &attributes);
     if (status == KTH_OK) {
         output_open();
         queue_dump_add_line(output_writer(), slice_text(queue->name), &settings);
         queue_json_attributes(output_writer(), &attributes);
         if (pause.reason[0] != '\0') output_text("pause_reason", pause.reason);
-        status = line_end(cli);
+        status = line_end(dump);
     }
     call_release(&call);
     return ignore_not_found(status);
@@ -68,38 +68,38 @@ static enum kth_status schedule_fetch(struct kth_client *client, struct slice na
     return client_begin(client) ? client_request(client, call) : KTH_ERR_MISUSE;
 }
 
-static enum kth_status schedule_put(const struct cli *cli, const char *name)
+static enum kth_status schedule_put(struct dump_jobs *dump, const char *name)
 {
     struct call call;
     struct reader reader;
     struct schedule_row row;
-    enum kth_status status = schedule_fetch(cli->client, slice_text(name), &call);
+    enum kth_status status = schedule_fetch(dump->cli->client, slice_text(name), &call);
     if (status == KTH_OK) {
         reader_init(&reader, call.body);
         if (schedule_row_next(&reader, &row)) {
             output_open();
             schedule_dump_add_line(output_writer(), &row);
-            status = line_end(cli);
+            status = line_end(dump);
         } else {
-            status = client_fail_format(cli->client, "a schedule");
+            status = client_fail_format(dump->cli->client, "a schedule");
         }
     }
     call_release(&call);
     return ignore_not_found(status);
 }
 
-static enum kth_status schedules_put(const struct cli *cli)
+static enum kth_status schedules_put(struct dump_jobs *dump)
 {
     char *cursor = NULL;
     struct kth_schedule_list *list = NULL;
     enum kth_status status;
     do {
         struct kth_schedule_list *before = list;
-        status = kth_schedules(cli->client, PAGE, cursor, &list);
+        status = kth_schedules(dump->cli->client, PAGE, cursor, &list);
         kth_schedule_list_free(before);
         if (status != KTH_OK) return status;
         for (size_t i = 0; i < list->count && status == KTH_OK; i++) {
-            status = schedule_put(cli, list->schedules[i].name);
+            status = schedule_put(dump, list->schedules[i].name);
         }
         cursor = list->cursor;
     } while (status == KTH_OK && cursor != NULL);
@@ -142,10 +142,10 @@ static int dump_run(struct cli *cli)
     kth_client_set_stale(cli->client, cli_given(cli, "stale"));
     if (cli_given(cli, "stale")) stale_warn(cli);
     enum kth_status status = dump_jobs_begin(&jobs, cli);
-    if (status == KTH_OK) status = dump_queues_each(cli, queue_put, cli);
-    if (status == KTH_OK) status = schedules_put(cli);
+    if (status == KTH_OK) status = dump_queues_each(cli, queue_put, &jobs);
+    if (status == KTH_OK) status = schedules_put(&jobs);
     if (status == KTH_OK) status = dump_jobs_put(&jobs);
-    dump_jobs_end(&jobs);
+    dump_jobs_end(&jobs, status == KTH_OK);
     if (ferror(stdout) != 0 || fflush(stdout) != 0) {
         cli_message("cluster dump: cannot write to standard output, so the dump is incomplete; "
                     "check for a full disk or a closed pipe");

@@ -1,8 +1,9 @@
 /* dump_line.h - Reads a line of `cluster dump`, which describes a queue, a schedule or a job. */
-#ifndef KTH_CLIENT_CLI_CLUSTER_DUMP_LINE_H
-#define KTH_CLIENT_CLI_CLUSTER_DUMP_LINE_H
+#ifndef KTH_CLIENT_CLI_DUMP_DUMP_LINE_H
+#define KTH_CLIENT_CLI_DUMP_DUMP_LINE_H
 
 #include "client/cli/input/job_line.h"
+#include "raft_fsm/command/command.h"
 
 /* The JSON keys that `cluster load` reads directly. job_line_read() reads the keys that define a
  * job. */
@@ -16,6 +17,7 @@
     X(MAX_ATTEMPTS, "max_attempts")       \
     X(ATTEMPTS, "attempts")               \
     X(AVAILABLE_AT_MS, "available_at_ms") \
+    X(BATCH_MEMBERS, "batch_members")     \
     X(BATCH, "batch")
 
 enum dump_key {
@@ -25,14 +27,23 @@ enum dump_key {
         DUMP_KEYS
 };
 
+enum dump_line_kind { DUMP_LINE_JOB, DUMP_LINE_QUEUE, DUMP_LINE_SCHEDULE, DUMP_LINE_INCOMPLETE };
+
 struct dump_line {
     struct job_line job; /* Owns the text and everything that is decoded from it. */
     struct slice values[DUMP_KEYS];
-    int state; /* The state of a job. The caller sets this field. */
+    enum dump_line_kind kind;
+    uint64_t source; /* The id of the dumped cluster, or 0 if unknown. */
+    /* The remaining fields are only for jobs. The load sets the last two. */
+    struct kth_id id;
+    int state;
+    enum import_outcome outcome;
+    const char *lacks_results; /* Why the job loses upstream results, or NULL. */
 };
 
 /* Parses @text. Unknown keys are ignored, because a later release may have written them. After
- * KTH_OK, the caller must call job_line_close(&line->job). */
+ * KTH_OK, the caller must call job_line_close(&line->job). Returns KTH_ERR_FORMAT if @text is not
+ * a JSON object, and KTH_ERR_INVALID if the object is not a line of a dump. */
 enum kth_status dump_line_open(struct dump_line *line, struct slice text, struct error *err);
 
 /* Returns the string at @key, or NULL if there is none; see line_text(). */

@@ -1,13 +1,16 @@
 /* dump_jobs.h - Writes the jobs of a running cluster as lines for `cluster load`. */
-#ifndef KTH_CLIENT_CLI_CLUSTER_DUMP_JOBS_H
-#define KTH_CLIENT_CLI_CLUSTER_DUMP_JOBS_H
+#ifndef KTH_CLIENT_CLI_DUMP_DUMP_JOBS_H
+#define KTH_CLIENT_CLI_DUMP_DUMP_JOBS_H
 
 #include "client/cli/cli.h"
+#include "client/cli/dump/dump_marks.h"
 #include "raft_fsm/base/buffer.h"
 #include "rpc/json/job_dump.h"
 
 struct dump_jobs {
     struct cli *cli;
+    struct dump_writer writer;
+    struct buffer callbacks; /* See dump_callbacks.h. */
     struct dump_source source;
     bool has_exports; /* The node returns records that say which dependencies are unmet. */
     struct kth_events_options events;
@@ -31,7 +34,12 @@ enum kth_status dump_jobs_begin(struct dump_jobs *dump, struct cli *cli);
 /* Prints all jobs. Returns KTH_ERR_BEHIND if events happened faster than they could be read. */
 enum kth_status dump_jobs_put(struct dump_jobs *dump);
 
-void dump_jobs_end(struct dump_jobs *dump);
+/* Ends the line that output_open() began, and returns the status. @job is NULL unless the line
+ * describes a job. */
+enum kth_status dump_end_line(struct dump_jobs *dump, const struct kth_job *job);
+
+/* Ends the output, which a load rejects unless @is_whole is set, and releases the memory. */
+void dump_jobs_end(struct dump_jobs *dump, bool is_whole);
 
 /* Calls @each for every queue, and stops at the first status other than KTH_OK. */
 enum kth_status dump_queues_each(struct cli *cli,

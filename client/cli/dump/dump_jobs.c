@@ -7,11 +7,12 @@
  *
  * A load makes jobs available in the order of their lines. A job that becomes available while that
  * state is being listed is therefore written after the listing, so that it overtakes no older job. */
-#include "client/cli/cluster/dump_jobs.h"
+#include "client/cli/dump/dump_jobs.h"
 
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/cli/dump/dump_callbacks.h"
 #include "client/cli/output.h"
 #include "client/lib/calls/job_details.h"
 #include "client/lib/core/cluster_pin.h"
@@ -79,6 +80,13 @@ static enum kth_status narrow_dependencies(struct dump_jobs *dump, struct job_ex
     return KTH_OK;
 }
 
+enum kth_status dump_end_line(struct dump_jobs *dump, const struct kth_job *job)
+{
+    const struct buffer *line = output_writer()->to;
+    bool is_added = !line->failed && dump_writer_add(&dump->writer, buffer_slice(line), job);
+    return is_added ? KTH_OK : KTH_ERR_IO;
+}
+
 static enum kth_status job_put(void *context, const struct job_export *fetched)
 {
     struct dump_jobs *dump = context;
@@ -90,7 +98,10 @@ static enum kth_status job_put(void *context, const struct job_export *fetched)
     if (status != KTH_OK) return status;
     output_open();
     job_dump_add_line(output_writer(), &export, &dump->source);
-    if (!output_close()) return KTH_ERR_IO;
+    uint64_t members = dump_callbacks_members(&dump->callbacks, &job->id);
+    if (members > 0) json_add_u64(output_writer(), "batch_members", members);
+    status = dump_end_line(dump, job);
+    if (status != KTH_OK) return status;
     dump->jobs++;
     dump->members += !has_ended(job->state) &&
                      job_batch_find(slice_of(job->options.data, job->options.size), &batch);
@@ -349,6 +360,8 @@ enum kth_status dump_jobs_begin(struct dump_jobs *dump, struct cli *cli)
     struct kth_stats stats;
     struct kth_event_list *list = NULL;
     *dump = (struct dump_jobs){.cli = cli};
+    dump_writer_init(&dump->writer, stdout);
+    buffer_init(&dump->callbacks, SIZE_MAX);
     buffer_init(&dump->awaited, PAGE * KTH_AFTER * sizeof(struct kth_id));
     buffer_init(&dump->states, PAGE * KTH_AFTER);
     buffer_init(&dump->postponed, POSTPONED_MAX * sizeof(struct kth_id));
@@ -368,7 +381,7 @@ enum kth_status dump_jobs_begin(struct dump_jobs *dump, struct cli *cli)
 
 enum kth_status dump_jobs_put(struct dump_jobs *dump)
 {
-    enum kth_status status = KTH_OK;
+    enum kth_status status = dump_callbacks_read(dump->cli->client, &dump->callbacks);
     for (dump->state = 1; dump->state < KTH_JOB_STATE_COUNT && status == KTH_OK; dump->state++) {
         status = dump_queues_each(dump->cli, queue_put, dump);
         /* Process the pending events before listing the next state. */
@@ -378,8 +391,10 @@ enum kth_status dump_jobs_put(struct dump_jobs *dump)
     return status;
 }
 
-void dump_jobs_end(struct dump_jobs *dump)
+void dump_jobs_end(struct dump_jobs *dump, bool is_whole)
 {
+    dump_writer_finish(&dump->writer, is_whole);
+    buffer_release(&dump->callbacks);
     buffer_release(&dump->awaited);
     buffer_release(&dump->states);
     buffer_release(&dump->postponed);

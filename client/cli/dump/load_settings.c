@@ -1,5 +1,5 @@
 /* load_settings.c - Loads the queues and schedules of a dump. */
-#include "client/cli/cluster/load.h"
+#include "client/cli/dump/load.h"
 #include "client/lib/calls/queue_rules.h"
 #include "client/lib/core/client.h"
 #include "rpc/json/settings_dump.h"

@@ -2,7 +2,7 @@
  * decides what happens to each job, including the rules of a merge. */
 #include <string.h>
 
-#include "client/cli/cluster/load.h"
+#include "client/cli/dump/load.h"
 #include "client/lib/core/client.h"
 #include "rpc/json/job_import.h"
 
@@ -16,6 +16,7 @@ static void command_open(const struct load *load)
 {
     struct command_import import = {.flags = load->flags, .split_at_ms = load->split_at_ms};
     if (load->pass == LOAD_LAST) import.flags |= IMPORT_HOLD_ORPHANS;
+    if (load->pass == LOAD_FORGOTTEN) import.split_at_ms = 0;
     call_release(&call);
     call_init(&call, KTH_COMMAND_BYTES_MAX);
     command_encode_import(&call.command, &import);
@@ -50,6 +51,12 @@ enum kth_status load_import_probe(struct load *load)
     return KTH_OK;
 }
 
+/* Returns true if this is a dry run that would have stored job @id. */
+static bool is_assumed(const struct load *load, const struct kth_id *id)
+{
+    return (load->flags & IMPORT_DRY_RUN) != 0 && load_graph_has(&load->graph, id, GRAPH_STORED);
+}
+
 /* Returns true, and notes it in `relies`, if a dry run expects to store the dependency @id in the
  * same command as the job that is being added. */
 static bool rely_on(const struct load *load, const struct kth_id *id)
@@ -67,14 +74,14 @@ static bool rely_on(const struct load *load, const struct kth_id *id)
 static bool lacks_dependency(const struct load *load, size_t index)
 {
     for (size_t i = 0; i < index; i++) {
-        if (relies[index][i] && !load_is_assumed(load, &ids[i])) return true;
+        if (relies[index][i] && !is_assumed(load, &ids[i])) return true;
     }
     return false;
 }
 
-/* Notes the dependencies that @export waits for. A dry run stores nothing, so the cluster would not
- * find a dependency from the same dump. Such a dependency is therefore removed from the job. */
-static void note_dependencies(struct load *load, struct job_export *export)
+/* Removes the dependencies that a dry run would have stored from those that @export waits for,
+ * because the cluster would not find them. */
+static void assume_dependencies(const struct load *load, struct job_export *export)
 {
     struct job_after after;
     memset(relies[load->count], 0, sizeof(*relies));
@@ -84,11 +91,39 @@ static void note_dependencies(struct load *load, struct job_export *export)
     for (uint32_t i = 0; i < after.count; i++) {
         struct kth_id id = job_after_at(&after, i);
         if ((export->waits_for >> i & 1) == 0) continue;
-        if (load->pass == LOAD_FIRST) buffer_put(&load->awaited, &id, sizeof(id));
-        if (load_is_assumed(load, &id) || rely_on(load, &id)) {
+        if (is_assumed(load, &id) || rely_on(load, &id)) {
             export->waits_for &= ~((uint64_t)1 << i);
         }
     }
+}
+
+/* Gives a callback @job the members of its batch as dependencies that it does not wait for, so that
+ * the job can read their results without the batch. An id that no job has takes the place of the
+ * members that are missing or do not fit, so the handler gets an error instead of too few results.
+ * Puts the new options in @options. Returns false if memory runs out. */
+static bool link_members(struct load *load, struct kth_job *job, struct buffer *options)
+{
+    struct dump_line *line = &load->lines[load->count];
+    struct slice before = slice_of(job->options.data, job->options.size);
+    struct kth_id members[KTH_AFTER_MAX];
+    struct job_after after;
+    uint64_t expected = 0;
+    (void)line_number(line->values[DUMP_BATCH_MEMBERS], UINT64_MAX, &expected);
+    size_t count = load_graph_members(&load->graph, &job->id, members);
+    if ((count == 0 && expected == 0) || job_after_find(before, &after)) return true;
+    if (count < expected) line->lacks_results = "the dump lacks members of the job's batch";
+    if (count > KTH_AFTER_MAX) line->lacks_results = "the job's batch has more than 64 members";
+    if (line->lacks_results != NULL) {
+        if (count >= KTH_AFTER_MAX) count = KTH_AFTER_MAX - 1;
+        members[count++] = batch_job_id(&job->id);
+    }
+    uint8_t value[1 + sizeof(members)] = {JOB_AFTER_RUN};
+    memcpy(value + 1, members, count * sizeof(*members));
+    job_options_replace(options, before, JOB_OPTION_AFTER,
+                        slice_of(value, 1 + count * sizeof(*members)));
+    if (options->failed) return false;
+    job->options = (struct kth_bytes){.data = options->data, .size = options->size};
+    return true;
 }
 
 enum kth_status load_import_add(struct load *load)
@@ -98,8 +133,13 @@ enum kth_status load_import_add(struct load *load)
     enum kth_status status = KTH_OK;
     if (job_import_read(load->lines[load->count].job.line.object, JOB_FORMAT_DUMP, &job, &error)) {
         if (load->count == 0) command_open(load);
-        note_dependencies(load, &job.export);
-        import_add(&call.command, job.source, &job.export);
+        struct buffer options;
+        buffer_init(&options, KTH_OPTIONS_MAX);
+        assume_dependencies(load, &job.export);
+        if (!link_members(load, &job.export.job, &options)) status = load_out_of_memory();
+        /* The cluster does not apply the rules of a merge to a job without a source. */
+        import_add(&call.command, load->pass == LOAD_FORGOTTEN ? 0 : job.source, &job.export);
+        buffer_release(&options);
         ids[load->count] = job.export.job.id;
     } else {
         status = load_invalid_line(load, error.text);
@@ -118,9 +158,6 @@ static enum kth_status take_row(struct load *load, size_t index, const struct im
     }
     if (row->status != KTH_OK) {
         return load_rejected(load, &ids[index], (enum kth_status)row->status, row->text);
-    }
-    if ((load->flags & IMPORT_DRY_RUN) != 0 && import_outcome_is_stored(row->outcome)) {
-        load_assume(load, &ids[index]);
     }
     load_count(load, &load->lines[index], &ids[index], (enum import_outcome)row->outcome);
     return KTH_OK;

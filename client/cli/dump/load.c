@@ -1,8 +1,12 @@
 /* load.c - The messages, counters and temporary files of `kathikon cluster load`. */
-#include "client/cli/cluster/load.h"
+#include "client/cli/dump/load.h"
 
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "client/lib/calls/job_details.h"
 
@@ -29,84 +33,89 @@ enum kth_status load_rejected(struct load *load, const struct kth_id *id, enum k
     return status == KTH_ERR_NOT_FOUND ? KTH_OK : status;
 }
 
+enum kth_status load_read_failed(const struct load *load, int error)
+{
+    /* NOLINTNEXTLINE(concurrency-mt-unsafe): the CLI is single-threaded */
+    cli_message("cannot read the rest of %s: %s", load->cli->argv[0], strerror(error));
+    return KTH_ERR_IO;
+}
+
+enum kth_status load_out_of_memory(void)
+{
+    cli_message("cannot load the dump: out of memory");
+    return KTH_ERR_NOMEM;
+}
+
+/* ---- Temporary files ---- */
+
+static const char *temporary_directory(void)
+{
+    const char *path = getenv("TMPDIR"); /* NOLINT(concurrency-mt-unsafe): one thread */
+    return path != NULL && access(path, W_OK | X_OK) == 0 ? path : "/tmp";
+}
+
+FILE *load_temporary_open(void)
+{
+    char path[PATH_MAX];
+    (void)snprintf(path, sizeof(path), "%s/kathikon-load-XXXXXX", temporary_directory());
+    int fd = mkostemp(path, O_CLOEXEC);
+    if (fd < 0) return NULL;
+    (void)unlink(path);
+    FILE *file = fdopen(fd, "w+");
+    if (file == NULL) (void)close(fd);
+    return file;
+}
+
+enum kth_status load_temporary_failed(void)
+{
+    const char *why = strerror(errno); /* NOLINT(concurrency-mt-unsafe): one thread */
+    cli_message("cannot write a temporary file in %s: %s; set TMPDIR to a writable directory with "
+                "enough space for the dump",
+                temporary_directory(), why);
+    return KTH_ERR_IO;
+}
+
 enum kth_status load_keep(FILE *file, struct slice object)
 {
     bool kept = fwrite(object.data, 1, object.size, file) == object.size;
-    if (kept && fputc('\n', file) != EOF) return KTH_OK;
-    cli_message("cannot write a temporary file; check the free space in /tmp");
-    return KTH_ERR_IO;
+    return kept && fputc('\n', file) != EOF ? KTH_OK : load_temporary_failed();
 }
 
 enum kth_status load_defer(struct load *load, struct slice object)
 {
+    if (load->deferred == NULL) load->deferred = load_temporary_open();
+    if (load->deferred == NULL) return load_temporary_failed();
     load->deferred_count++;
     return load_keep(load->deferred, object);
 }
 
-static int by_bytes(const void *a, const void *b)
-{
-    return memcmp(a, b, sizeof(struct kth_id));
-}
-
-static void ids_sort(struct buffer *ids)
-{
-    size_t count = ids->size / sizeof(struct kth_id);
-    if (count > 0) qsort(ids->data, count, sizeof(struct kth_id), by_bytes);
-}
-
-/* Returns the index of @id in the sorted @ids, or SIZE_MAX if @id is missing. */
-static size_t ids_find(const struct buffer *ids, const struct kth_id *id)
-{
-    if (ids->size == 0) return SIZE_MAX;
-    const struct kth_id *first = (const struct kth_id *)ids->data;
-    const struct kth_id *found = bsearch(id, first, ids->size / sizeof(*id), sizeof(*id), by_bytes);
-    return found == NULL ? SIZE_MAX : (size_t)(found - first);
-}
-
-void load_index_ids(struct load *load)
-{
-    size_t count = load->awaited.size / sizeof(struct kth_id);
-    ids_sort(&load->awaited);
-    ids_sort(&load->assumed);
-    if (count == 0 || (load->flags & IMPORT_DRY_RUN) == 0) return;
-    uint8_t *marks = buffer_grow(&load->assumed_later, count);
-    if (marks != NULL) memset(marks, 0, count);
-}
-
-bool load_is_awaited(const struct load *load, const struct kth_id *id)
-{
-    return ids_find(&load->awaited, id) != SIZE_MAX;
-}
-
-void load_assume(struct load *load, const struct kth_id *id)
-{
-    if (load->pass == LOAD_FIRST) {
-        buffer_put(&load->assumed, id, sizeof(*id));
-        return;
-    }
-    size_t index = ids_find(&load->awaited, id);
-    if (index < load->assumed_later.size) load->assumed_later.data[index] = 1;
-}
-
-bool load_is_assumed(const struct load *load, const struct kth_id *id)
-{
-    if (load->pass == LOAD_FIRST) return false;
-    if (ids_find(&load->assumed, id) != SIZE_MAX) return true;
-    size_t index = ids_find(&load->awaited, id);
-    return index < load->assumed_later.size && load->assumed_later.data[index] != 0;
-}
-
 /* ---- Outcomes ---- */
 
-void load_count(struct load *load, const struct dump_line *line, const struct kth_id *id,
+/* Records that the job of @line was stored, and warns if the job has lost upstream results. */
+static void note_stored(struct load *load, const struct dump_line *line, const char *job)
+{
+    load_graph_set(&load->graph, &line->id, GRAPH_STORED);
+    if (line->values[DUMP_BATCH].size > 0) load->members++;
+    const char *why = line->lacks_results;
+    if (load->cannot_import != NULL && load_graph_has_results(&load->graph, &line->id)) {
+        why = load->cannot_import;
+    }
+    if (why == NULL || line->state == KTH_JOB_COMPLETED) return;
+    cli_message("warning: job %s cannot read all of its upstream results in this cluster, "
+                "because %s",
+                job, why);
+}
+
+void load_count(struct load *load, struct dump_line *line, const struct kth_id *id,
                 enum import_outcome outcome)
 {
     const char *is = (load->flags & IMPORT_DRY_RUN) != 0 ? "would be" : "was";
     char job[KTH_ID_TEXT_SIZE];
     kth_id_format(id, job);
     load->outcomes[outcome]++;
-    bool is_stored = import_outcome_is_stored((uint8_t)outcome);
-    if (is_stored && line->values[DUMP_BATCH].size > 0) load->members++;
+    if (import_outcome_is_stored((uint8_t)outcome)) note_stored(load, line, job);
+    line->id = *id;
+    line->outcome = outcome;
     switch ((int)outcome) {
     case IMPORT_WITHOUT_KEY:
         cli_message("job %s %s loaded without its unique key, because another job holds that key",
@@ -120,19 +129,11 @@ void load_count(struct load *load, const struct dump_line *line, const struct kt
         break;
     case IMPORT_HELD:
         cli_message("job %s %s held (loaded as cancelled), because this cluster may already have "
-                    "run and removed the job or one of its dependencies; to run the job now, even "
-                    "if it has a delay or dependencies, use `kathikon retry %s`",
+                    "run and removed the job or one of its dependencies; to run the job, "
+                    "use `kathikon retry %s`",
                     job, is, job);
         break;
-    case IMPORT_KNOWN:
-        if (load->merged && line->state < KTH_JOB_COMPLETED) {
-            buffer_put(&load->known_ids, id, sizeof(*id));
-        }
-        break;
-    case IMPORT_OTHER_CONTENT:
-        cli_message("job %s %s skipped, because this cluster has a different job with the same id",
-                    job, is);
-        break;
+    case IMPORT_FORGOTTEN: load_graph_set(&load->graph, id, GRAPH_FORGOTTEN); break;
     case IMPORT_OTHER_END:
         cli_message("job %s finished or was retried in the old cluster, so its state differs "
                     "between the clusters; this cluster's copy of the job is unchanged",
@@ -159,50 +160,15 @@ static enum kth_status report_if_unfinished(void *context, const struct job_expo
     return KTH_OK;
 }
 
-/* Returns true if a merge held @job, and nothing has happened to the job since. */
-static bool is_held(const struct kth_job *job)
-{
-    if (job->state != KTH_JOB_CANCELLED) return false;
-    if (job->error_count == 0 || job->history_count == 0) return false;
-    const struct kth_job_error *error = &job->errors[job->error_count - 1];
-    return error->at_ms == job->history[job->history_count - 1].at_ms &&
-           slice_equal(slice_of(error->reason.data, error->reason.size),
-                       slice_text(IMPORT_ERROR_HELD));
-}
-
-static enum kth_status report_if_held(void *context, const struct job_export *here)
-{
-    (void)context;
-    char job[KTH_ID_TEXT_SIZE];
-    if (!is_held(&here->job)) return KTH_OK;
-    kth_id_format(&here->job.id, job);
-    cli_message("job %s is already held (loaded as cancelled); to run the job now, even if it has "
-                "a delay or dependencies, use `kathikon retry %s`",
-                job, job);
-    return KTH_OK;
-}
-
-/* Passes this cluster's copy of each job in @ids to @report. If that fails, prints a warning that
- * the @question is unanswered. */
-static void report_each(struct load *load, const struct buffer *ids, job_details_take report,
-                        const char *question)
-{
-    struct kth_client *client = load->cli->client;
-    const struct kth_id *first = (const struct kth_id *)ids->data;
-    size_t count = ids->size / sizeof(*first);
-    if (count == 0 || job_details_get(client, first, count, report, NULL) == KTH_OK) return;
-    cli_message("warning: cannot check whether %s: %s", question, kth_client_error(client));
-}
-
-void load_report_held(struct load *load)
-{
-    report_each(load, &load->known_ids, report_if_held, "the jobs that already existed are held");
-}
-
 void load_report_outdated(struct load *load)
 {
-    report_each(load, &load->finished_ids, report_if_unfinished,
-                "the dump's finished jobs are still waiting in this cluster");
+    struct kth_client *client = load->cli->client;
+    const struct kth_id *ids = (const struct kth_id *)load->finished_ids.data;
+    size_t count = load->finished_ids.size / sizeof(*ids);
+    if (job_details_get(client, ids, count, report_if_unfinished, NULL) == KTH_OK) return;
+    cli_message("warning: cannot check whether the dump's finished jobs are still waiting in this "
+                "cluster: %s",
+                kth_client_error(client));
 }
 
 /* Returns the number of jobs whose outcome is from @first to @last. */
@@ -223,7 +189,8 @@ void load_print_summary(const struct load *load)
                 "finished jobs were skipped",
                 is_dry_run ? "dry run, would load" : "loaded", (unsigned long long)load->others,
                 total(load, IMPORT_STORED, IMPORT_HELD),
-                total(load, IMPORT_KNOWN, IMPORT_OTHER_END), (unsigned long long)load->ended);
+                total(load, IMPORT_KNOWN, IMPORT_OTHER_END) - load->different,
+                (unsigned long long)load->ended);
     if (load->merged) {
         cli_message("merge: %llu new jobs to run, %llu new jobs that have finished, %llu new jobs "
                     "held, %llu jobs that this cluster has finished and removed",

@@ -1,0 +1,237 @@
+/* cmd_load.c - `kathikon cluster load`: imports the output of `cluster dump`.
+ *
+ * Jobs keep their ids, so loading is idempotent. A job can be stored only after its dependencies,
+ * and the dump has no particular order, so loading takes several passes; see enum load_pass. */
+#include <errno.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "client/cli/commands.h"
+#include "client/cli/dump/load.h"
+#include "client/cli/input/line_reader.h"
+#include "rpc/json/user_input.h"
+
+/* Jobs are sent once their lines have this total size. With the largest job on top, the command
+ * still fits KTH_COMMAND_BYTES_MAX. */
+#define GROUP_BYTES_MAX (2u * 1024 * 1024)
+
+static struct load the_load; /* Too large for the stack. */
+
+/* ---- Lines ---- */
+
+static void group_close(struct load *load)
+{
+    for (size_t i = 0; i < load->count; i++) {
+        job_line_close(&load->lines[i].job);
+    }
+    load->count = 0;
+    load->bytes = 0;
+}
+
+static enum kth_status group_send(struct load *load)
+{
+    if (load->count == 0) return KTH_OK;
+    enum kth_status status =
+        load->cannot_import == NULL ? load_import_send(load) : load_enqueue_send(load);
+    if (status == KTH_OK) status = load_check_existing(load);
+    group_close(load);
+    return status;
+}
+
+/* Returns true if the load includes the job of @line even if the job is finished and not needed. */
+static bool loads_finished(const struct load *load, const struct dump_line *line)
+{
+    return load->finished || load_is_merge(load, line->source);
+}
+
+/* Returns true if the job of @line belongs to LOAD_UPSTREAM. */
+static bool is_upstream(const struct load *load, const struct dump_line *line)
+{
+    if (line->state < KTH_JOB_COMPLETED) {
+        return load->cannot_import != NULL && load_enqueue_cancels(line);
+    }
+    /* Failed jobs stay in one pass, because a bulk retry depends on their order. */
+    if (line->state != KTH_JOB_COMPLETED && loads_finished(load, line)) {
+        return load->graph.needs_failed;
+    }
+    return load_graph_has(&load->graph, &line->id, GRAPH_NEEDED);
+}
+
+/* Returns true if the current pass sends the job of @line. Counts the jobs that no pass sends. */
+static bool select_job(struct load *load, const struct dump_line *line)
+{
+    if (load->pass == LOAD_SETTINGS) return false;
+    if (load->pass == LOAD_UPSTREAM) return is_upstream(load, line);
+    if (load->pass == LOAD_FORGOTTEN) {
+        return line->state == KTH_JOB_COMPLETED && is_upstream(load, line) &&
+               load_graph_has(&load->graph, &line->id, GRAPH_FORGOTTEN);
+    }
+    if (load->pass != LOAD_JOBS) return true;
+    if (is_upstream(load, line)) return false;
+    if (line->state < KTH_JOB_COMPLETED || loads_finished(load, line)) return true;
+    load->ended++;
+    return false;
+}
+
+/* Handles @line and returns the status. If the line's job is to be sent, increments load->count, and
+ * @line must then stay open. */
+static enum kth_status load_object(struct load *load, struct dump_line *line)
+{
+    if (load->pass == LOAD_SETTINGS) {
+        if (line->kind == DUMP_LINE_QUEUE) return load_queue(load, line);
+        if (line->kind == DUMP_LINE_SCHEDULE) return load_schedule(load, line);
+    }
+    if (line->kind != DUMP_LINE_JOB || !select_job(load, line)) return KTH_OK;
+    enum kth_status status =
+        load->cannot_import == NULL ? load_import_add(load) : load_enqueue_add(load);
+    if (status != KTH_OK) return status;
+    load->count++;
+    load->bytes += line->job.line.object.size;
+    return KTH_OK;
+}
+
+static enum kth_status load_line(struct load *load, struct slice text)
+{
+    size_t index = load->count;
+    struct dump_line *line = &load->lines[index];
+    struct error err;
+    enum kth_status status = dump_line_open(line, text, &err);
+    if (status == KTH_ERR_FORMAT && load->partial) return KTH_OK; /* The scan has reported it. */
+    if (status != KTH_OK) return load_invalid_line(load, err.text);
+    status = load_object(load, line);
+    if (load->count == index) job_line_close(&line->job);
+    if (load->count < LOAD_GROUP_MAX && load->bytes < GROUP_BYTES_MAX) return status;
+    return group_send(load);
+}
+
+/* ---- Passes ---- */
+
+/* Runs @pass on the @count lines that start at offset @start of @file, and returns the status. */
+static enum kth_status load_pass(struct load *load, enum load_pass pass, FILE *file, off_t start,
+                                 uint64_t count)
+{
+    struct line_reader in;
+    struct slice text;
+    enum kth_status status = KTH_OK;
+    if (fflush(file) != 0) return load_temporary_failed();
+    if (lseek(fileno(file), start, SEEK_SET) < 0) return load_read_failed(load, errno);
+    load->pass = pass;
+    load->number = 0;
+    line_reader_init(&in, fileno(file), SIZE_MAX / 2);
+    while (status == KTH_OK && load->number < count && line_reader_next(&in, &text)) {
+        load->number++;
+        if (user_input_bare(text).size > 0) status = load_line(load, text);
+    }
+    if (status == KTH_OK && load->number < count) {
+        status = load_read_failed(load, in.error != 0 ? in.error : ENODATA);
+    }
+    if (status == KTH_OK) status = group_send(load);
+    group_close(load);
+    line_reader_release(&in);
+    return status;
+}
+
+static enum kth_status load_deferred(struct load *load)
+{
+    enum kth_status status = KTH_OK;
+    load->pass = LOAD_DEFERRED;
+    while (status == KTH_OK && load->deferred_count > 0) {
+        status = load_sort_deferred(load);
+        if (status != KTH_OK) return status;
+        FILE *file = load->deferred;
+        uint64_t before = load->deferred_count;
+        load->deferred = NULL;
+        load->deferred_count = 0;
+        load->changed = false;
+        status = load_pass(load, load->pass, file, 0, before);
+        (void)fclose(file);
+        if (load->deferred_count >= before && !load->changed) load->pass = LOAD_LAST;
+    }
+    return status;
+}
+
+/* Loads the scanned dump at offset @start of @file, and returns the status. */
+static enum kth_status load_passes(struct load *load, FILE *file, off_t start)
+{
+    struct load_graph *graph = &load->graph;
+    enum kth_status status = KTH_OK;
+    if (!load->jobs_only) status = load_pass(load, LOAD_SETTINGS, file, start, load->settings_end);
+    bool has_upstream =
+        graph->needs_completed || graph->needs_failed || load->cannot_import != NULL;
+    if (status == KTH_OK && has_upstream) {
+        status = load_pass(load, LOAD_UPSTREAM, file, start, load->end);
+    }
+    if (status == KTH_OK) status = load_pass(load, LOAD_JOBS, file, start, load->end);
+    if (status == KTH_OK) status = load_deferred(load);
+    if (status == KTH_OK && load->outcomes[IMPORT_FORGOTTEN] > 0) {
+        if (!load_graph_select(graph, GRAPH_STORED, true)) return load_out_of_memory();
+        if (graph->needs_completed)
+            status = load_pass(load, LOAD_FORGOTTEN, file, start, load->end);
+    }
+    if (status != KTH_OK) return status;
+    load_report_outdated(load);
+    return load->refused;
+}
+
+/* Loads @file, prints the summary and returns the status. A pipe can be read only once, so the scan
+ * copies it to a temporary file. */
+static enum kth_status load_all(struct load *load, FILE *file)
+{
+    struct stat info;
+    bool is_regular = fstat(fileno(file), &info) == 0 && S_ISREG(info.st_mode);
+    off_t start = is_regular ? lseek(fileno(file), 0, SEEK_CUR) : 0;
+    FILE *copy = is_regular ? NULL : load_temporary_open();
+    if (!is_regular && copy == NULL) return load_temporary_failed();
+    enum kth_status status = cli_connect(load->cli) ? load_scan(load, file, copy) : KTH_ERR_INVALID;
+    if (status == KTH_OK) status = load_passes(load, is_regular ? file : copy, start);
+    if (copy != NULL) (void)fclose(copy);
+    load_print_summary(load);
+    return status;
+}
+
+static const struct cli_flag flags[] = {
+    {"jobs-only", .help = "import only jobs, not queue settings or schedules"},
+    {"finished", .help = "import completed, cancelled and discarded jobs too"},
+    {"partial", .help = "load the intact lines of a truncated or damaged dump"},
+    {"dry-run", .help = "report what would happen to the jobs, but change nothing"},
+    {"run", .help = "in a merge, do not cancel jobs that may already have run"},
+    {"split-at", "TIME", "merge only the jobs that were enqueued at or after TIME",
+     .time_ms = &the_load.split_at_ms},
+    CLI_FLAGS_END};
+
+static int load_run(struct cli *cli)
+{
+    struct load *load = &the_load;
+    if (!cli_read(cli)) return CLI_USAGE;
+    load->cli = cli;
+    load->jobs_only = cli_given(cli, "jobs-only");
+    load->finished = cli_given(cli, "finished");
+    load->partial = cli_given(cli, "partial");
+    if (cli_given(cli, "dry-run")) load->flags |= IMPORT_DRY_RUN;
+    if (cli_given(cli, "run")) load->flags |= IMPORT_RUN;
+    FILE *file = strcmp(cli->argv[0], "-") == 0 ? stdin : fopen(cli->argv[0], "re");
+    if (file == NULL) {
+        cli_message("%s: %s", cli->argv[0], strerror(errno)); /* NOLINT(concurrency-mt-unsafe) */
+        return CLI_USAGE;
+    }
+    load_graph_init(&load->graph);
+    buffer_init(&load->finished_ids, SIZE_MAX);
+    int code = cli_exit_of(load_all(load, file));
+    if (file != stdin) (void)fclose(file);
+    if (load->deferred != NULL) (void)fclose(load->deferred);
+    load_graph_release(&load->graph);
+    buffer_release(&load->finished_ids);
+    return code;
+}
+
+const struct cli_command command_cluster_load = {
+    "cluster load", "FILE",
+    "import the output of `cluster dump` (- for stdin)\n"
+    "Jobs keep their ids, so it is safe to run the command again after an error. Finished jobs\n"
+    "are skipped unless another job needs their results or you add --finished.\n\n"
+    "After a forced recovery, loading a dump of the old cluster performs a merge. A merge imports\n"
+    "only the jobs that were enqueued after the two clusters split, including finished jobs. If\n"
+    "the new cluster may already have run an unfinished job, the merge imports that job as\n"
+    "cancelled, and reports it as `held`.\n",
+    flags, load_run};

@@ -1,0 +1,136 @@
+/* load_scan.c - Reads a whole dump before `cluster load` changes anything. The scan rejects a dump
+ * that is truncated or has an invalid job, and builds the dump's dependency graph. */
+#include "client/cli/dump/dump_marks.h"
+#include "client/cli/dump/load.h"
+#include "client/cli/input/line_reader.h"
+#include "client/lib/core/cluster_pin.h"
+#include "raft_fsm/base/cluster_id.h"
+#include "rpc/json/user_input.h"
+
+#define ADVICE "Dump or copy it again, or add --partial to load the intact lines"
+
+/* Checks that the cluster can do what the flags ask for. Call once, before loading anything. */
+static enum kth_status check_flags(struct load *load)
+{
+    enum kth_status status = load_import_probe(load);
+    pin_connected(load->cli->client); /* A rejected probe has no result that pins the cluster. */
+    bool needs_import = load->finished || load->flags != 0 || load->split_at_ms != 0;
+    if (status != KTH_OK || load->cannot_import == NULL || !needs_import) return status;
+    cli_message("cannot load with --finished, --dry-run, --run or --split-at, because %s",
+                load->cannot_import);
+    return KTH_ERR_REFUSED;
+}
+
+/* Refuses the lines of a cluster that this one has replaced unless they can be merged, because a
+ * plain load would run the jobs again that this cluster has finished and removed. */
+static enum kth_status check_source(struct load *load, uint64_t source)
+{
+    if (source == 0 && load->split_cluster_id != 0 && load->split_at_ms == 0 && !load->unnamed) {
+        load->unnamed = true;
+        cli_message("warning: the dump has no cluster id, so its jobs are loaded without a merge. "
+                    "If the dump is from the old cluster of a forced recovery, finished jobs may "
+                    "run again. To avoid that, dump the old cluster with this release of the CLI");
+    }
+    if (source == 0 || load_is_merge(load, source)) return KTH_OK;
+    if (!cluster_id_is_after(pin_get(load->cli->client), source)) return KTH_OK;
+    if (load->cannot_import != NULL) {
+        cli_message("the dump is from the old cluster of a forced recovery, and cannot be merged, "
+                    "because %s",
+                    load->cannot_import);
+    } else {
+        cli_message("cannot merge the dump: it is from the old cluster of a forced recovery, and "
+                    "this cluster does not know when the two clusters split. Add --split-at TIME, "
+                    "where TIME is the time of the last change, as printed by `kathikond "
+                    "--force-new-cluster`");
+    }
+    return KTH_ERR_REFUSED;
+}
+
+/* Reports a dump that has the @ending after line @number, and returns the status. */
+static enum kth_status check_ending(const struct load *load, enum dump_ending ending,
+                                    uint64_t number)
+{
+    if (ending == DUMP_WHOLE || load->partial) return KTH_OK;
+    if (ending == DUMP_SHORTENED) {
+        cli_message("warning: the dump is incomplete after line %llu, unless you have filtered or "
+                    "sorted its lines",
+                    (unsigned long long)number);
+        return KTH_OK;
+    }
+    cli_message("the dump is incomplete: it is truncated after line %llu. " ADVICE,
+                (unsigned long long)number);
+    return KTH_ERR_INVALID;
+}
+
+static enum kth_status scan_job(struct load *load, const struct dump_line *line)
+{
+    struct job_import job;
+    struct field_error error;
+    bool merges = load_is_merge(load, line->source);
+    bool is_finished = line->state >= KTH_JOB_COMPLETED;
+    load->merged = load->merged || merges;
+    if (is_finished && !merges) buffer_put(&load->finished_ids, &line->id, sizeof(line->id));
+    load_graph_add_job(&load->graph, &line->id, line->state);
+    bool is_valid = job_import_read(line->job.line.object, JOB_FORMAT_DUMP, &job, &error);
+    if (is_valid) load_graph_add_edges(&load->graph, &job);
+    job_import_release(&job);
+    bool is_imported = load->cannot_import == NULL && (!is_finished || load->finished || merges);
+    return is_valid || !is_imported ? KTH_OK : load_invalid_line(load, error.text);
+}
+
+static enum kth_status scan_object(struct load *load, const struct dump_line *line)
+{
+    if (line->kind == DUMP_LINE_INCOMPLETE) {
+        return check_ending(load, DUMP_TRUNCATED, load->number - 1);
+    }
+    enum kth_status status = load->probed ? KTH_OK : check_flags(load);
+    if (status == KTH_OK) status = check_source(load, line->source);
+    if (status != KTH_OK) return status;
+    if (line->kind == DUMP_LINE_JOB) return scan_job(load, line);
+    load->settings_end = load->number;
+    return KTH_OK;
+}
+
+static enum kth_status scan_line(struct load *load, struct dump_checker *checker, struct slice text)
+{
+    struct dump_line *line = &load->lines[0];
+    struct error err;
+    enum kth_status status = dump_line_open(line, text, &err);
+    if (status != KTH_OK) {
+        (void)load_invalid_line(load, err.text);
+        if (status != KTH_ERR_FORMAT) return KTH_ERR_INVALID;
+        if (load->partial) return KTH_OK;
+        cli_message("the dump is incomplete or damaged. " ADVICE);
+        return KTH_ERR_INVALID;
+    }
+    status = check_ending(load, dump_checker_add(checker, line->job.line.object), load->number - 1);
+    if (status == KTH_OK) status = scan_object(load, line);
+    job_line_close(&line->job);
+    return status;
+}
+
+enum kth_status load_scan(struct load *load, FILE *file, FILE *copy)
+{
+    struct dump_checker checker = {.count = 0};
+    struct line_reader in;
+    struct slice text;
+    enum kth_status status = KTH_OK;
+    line_reader_init(&in, fileno(file), SIZE_MAX / 2);
+    while (status == KTH_OK && line_reader_next(&in, &text)) {
+        load->number++;
+        if (user_input_bare(text).size > 0) status = scan_line(load, &checker, text);
+        if (status == KTH_OK && copy != NULL) status = load_keep(copy, text);
+    }
+    if (in.error != 0) status = load_read_failed(load, in.error);
+    line_reader_release(&in);
+    if (status == KTH_OK) status = check_ending(load, checker.ending, load->number);
+    if (status != KTH_OK) return status;
+    if (load->number == 0) {
+        cli_message("warning: the dump is empty, so it is incomplete unless its cluster was empty");
+    }
+    load->end = load->number;
+    bool has_memory =
+        !load->finished_ids.failed && load_graph_index(&load->graph) &&
+        load_graph_select(&load->graph, GRAPH_UNFINISHED, load->cannot_import == NULL);
+    return has_memory ? KTH_OK : load_out_of_memory();
+}
