@@ -6,6 +6,7 @@
 #include "raft_fsm/state/queue_limits.h"
 #include "raft_fsm/state/retention.h"
 #include "raft_fsm/state/state.h"
+#include "raft_fsm/state/transition_queue.h"
 #include "raft_fsm/state/transition_tombstone.h"
 #include "raft_fsm/state/transition_user.h"
 
@@ -72,17 +73,18 @@ static uint64_t earlier(uint64_t a, uint64_t b)
  * tick is delayed by FSM_REMOVALS_LATE_MS unless capacity is low. */
 static uint64_t removal_due(const struct fsm *fsm, uint64_t due)
 {
-    return due == UINT64_MAX || retention_memory_is_low(fsm) ? due : due + FSM_REMOVALS_LATE_MS;
+    return due == UINT64_MAX || retention_capacity_is_low(fsm) ? due : due + FSM_REMOVALS_LATE_MS;
 }
 
 uint64_t fsm_due_wall_ms(const struct fsm *fsm)
 {
     uint64_t removal = timer_heap_due(&fsm->retention);
-    removal = earlier(removal, retention_eviction_due(fsm));
+    removal = earlier(removal, retention_next_eviction(fsm).due_ms);
     removal = earlier(removal, idle_queue_due(fsm));
     removal = earlier(removal, timer_heap_due(&fsm->ended));
     removal = earlier(removal, timer_heap_due(&fsm->gone_timers));
     uint64_t due = earlier(removal_due(fsm, removal), timer_heap_due(&fsm->due));
+    due = earlier(due, transition_queue_deleted_due(fsm));
     /* Any dependents that are ready to be processed need a tick immediately. */
     return earlier(due, timer_heap_due(&fsm->dependencies.ready));
 }
@@ -176,6 +178,14 @@ bool fsm_claim_is_settled(const struct fsm *fsm, const struct kth_id *session, u
     if (slot == SLOT_NONE) return true;
     if (session_claim_seen(session_at(&fsm->sessions, slot), claim_no) != CLAIM_NEW) return true;
     return session_side_at(&fsm->sessions, slot)->job_count >= KTH_SESSION_LEASES_MAX;
+}
+
+uint32_t fsm_empty_groups(const struct fsm *fsm, struct slice queue)
+{
+    uint32_t slot = queue_table_find(&fsm->queues, queue);
+    if (slot == SLOT_NONE) return 0;
+    const struct queue_groups *groups = &queue_side_at(&fsm->queues, slot)->groups;
+    return groups->count - groups->with_jobs;
 }
 
 bool fsm_has_session(const struct fsm *fsm, const struct kth_id *session)

@@ -26,6 +26,7 @@
 #include "raft_fsm/base/status.h"
 
 struct command;
+struct disk_space;
 struct command_batch_open;
 struct job_spec;
 struct fsm;
@@ -263,6 +264,9 @@ bool fsm_queue_is_open(const struct fsm *fsm, struct slice queue);
  * claim would be rejected (unknown session, claim number too old, or too many leases). */
 bool fsm_claim_is_settled(const struct fsm *fsm, const struct kth_id *session, uint64_t claim_no);
 
+/* Returns how many groups of @queue have no jobs, and exist only for their token bucket. */
+uint32_t fsm_empty_groups(const struct fsm *fsm, struct slice queue);
+
 /* Returns true if @session is open. */
 bool fsm_has_session(const struct fsm *fsm, const struct kth_id *session);
 
@@ -278,6 +282,9 @@ uint64_t fsm_state_bytes(const struct fsm *fsm);
  * are evicted early as the state approaches it. The limit is the same on every node, regardless of
  * the node's memory (see state_max_command.h). */
 uint64_t fsm_state_max(const struct fsm *fsm);
+
+/* Returns what the disks can hold, as the leader last replicated it. See state_max_command.h. */
+const struct disk_space *fsm_disk_space(const struct fsm *fsm);
 
 /* Estimates how many bytes the state grows by when @command, which creates jobs, is applied. The
  * estimate can be much larger than the command, because some commands copy a stored job. */
@@ -296,9 +303,10 @@ void fsm_reset_after_restore(struct fsm *fsm);
 /* --- Payloads: large args that the node stores (see node/replica/payloads/README.md) --- */
 
 struct fsm_payloads {
-    uint64_t end;       /* The address that the next payload gets. */
-    uint64_t bytes;     /* The sum of the sizes in all jobs' references. */
-    uint64_t bytes_max; /* The limit on `bytes`. While it is 0, new args stay in the state. */
+    uint64_t end;             /* The address that the next payload gets. */
+    uint64_t bytes;           /* The size of all payloads. */
+    uint64_t evictable_bytes; /* The part of `bytes` that only completed jobs refer to. */
+    uint64_t bytes_max;       /* The limit on `bytes`. While it is 0, new args stay in the state. */
 };
 struct fsm_payloads fsm_payloads(const struct fsm *fsm);
 

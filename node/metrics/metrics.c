@@ -169,7 +169,11 @@ static void write_groups(const struct metrics *m, enum metric metric, struct buf
     reader_init(&body, m->queues);
     uint16_t count = read_u16(&body);
     for (uint32_t i = 0; i < count && i < METRICS_QUEUES_MAX && queue_row_next(&body, &row); i++) {
-        if (!m->groups[i].has_any) continue;
+        if (metric == METRIC_QUEUE_EMPTY_GROUPS && m->groups[i].empty > 0) {
+            put(to, "%s{queue=\"%.*s\"} %u\n", metric_name(metric), (int)row.name.size,
+                (const char *)row.name.data, m->groups[i].empty);
+        }
+        if (metric != METRIC_QUEUE_GROUPS || !m->groups[i].has_any) continue;
         put(to, "%s{queue=\"%.*s\",state=\"ready\"} %u\n", metric_name(metric), (int)row.name.size,
             (const char *)row.name.data, m->groups[i].ready);
         put(to, "%s{queue=\"%.*s\",state=\"blocked\"} %u\n", metric_name(metric),
@@ -256,6 +260,7 @@ static writer *const writers[METRIC_COUNT] = {
     [METRIC_QUEUE_AGE] = write_queues,
     [METRIC_QUEUE_PAUSED] = write_queues,
     [METRIC_QUEUE_GROUPS] = write_groups,
+    [METRIC_QUEUE_EMPTY_GROUPS] = write_groups,
     [METRIC_QUEUE_WAITING_MAX] = write_rules,
     [METRIC_QUEUE_DEAD_LETTER] = write_rules,
     [METRIC_QUEUE_MOVES] = write_moves,

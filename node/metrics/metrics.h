@@ -114,6 +114,8 @@
     X(QUEUE_GROUPS, "queue_groups", "gauge",                                                       \
       "Number of groups whose next job can start (ready) or is held back by a group rule "         \
       "(blocked).")                                                                                \
+    X(QUEUE_EMPTY_GROUPS, "queue_empty_groups", "gauge",                                           \
+      "Number of groups without jobs that take memory until their rate limit has refilled.")       \
     X(QUEUE_MOVES, "queue_moves_total", "counter",                                                 \
       "Job state transitions in the 47 busiest queues, since this node started tracking them.")    \
     X(WORKER_MOVES, "worker_moves_total", "counter",                                               \
@@ -173,6 +175,7 @@ struct metric_groups {
     bool has_any; /* Queues without groups get no series. */
     uint32_t ready;
     uint32_t blocked;
+    uint32_t empty;
 };
 
 struct metric_user {

@@ -26,7 +26,7 @@ static uint32_t payload_max(uint16_t type)
     case PEER_FRAME_SNAPSHOT_BEGIN: return SNAPSHOT_BEGIN_BYTES + 8;
     case PEER_FRAME_SNAPSHOT_CHUNK: return CHUNK_FIXED_BYTES + PEER_CHUNK_BYTES_MAX;
     case PEER_FRAME_SNAPSHOT_ACK: return SNAPSHOT_ACK_BYTES;
-    case PEER_FRAME_CAPACITY: return CAPACITY_BYTES + 8;
+    case PEER_FRAME_CAPACITY: return 4 * CAPACITY_BYTES;
     case PEER_FRAME_PASS: return PEER_PASS_BYTES;
     case PEER_FRAME_VITALS: return 2 + PEER_VITALS_MAX;
     case PEER_FRAME_PAYLOAD_REQUEST: return PAYLOAD_REF_BYTES;
@@ -220,6 +220,13 @@ static enum kth_status decode_capacity(struct reader *reader, struct peer_capaci
     room->bytes = read_u64(reader);
     room->has_payload_bytes = reader_left(reader) > 0;
     if (room->has_payload_bytes) room->payload_bytes = read_u64(reader);
+    if (reader_left(reader) > 0) {
+        room->disk_space.state_bytes = read_u64(reader);
+        room->disk_space.payload_bytes = read_u64(reader);
+        if (!reader->failed && room->disk_space.payload_bytes == 0) {
+            return reject(err, "room", "disk space", "nonzero");
+        }
+    }
     if (!reader_done(reader)) return reject(err, "room", "size", "the total size of its fields");
     return room->bytes != 0 ? KTH_OK : reject(err, "room", "bytes", "nonzero");
 }
@@ -441,11 +448,15 @@ uint8_t *peer_encode_snapshot_ack(const struct peer_snapshot_ack *ack, size_t *s
 uint8_t *peer_encode_capacity(const struct peer_capacity *room, size_t *size_out)
 {
     KTH_ASSERT(room->bytes != 0);
-    size_t later = room->has_payload_bytes ? 8 : 0;
-    uint8_t *frame = frame_new(PEER_FRAME_CAPACITY, CAPACITY_BYTES + later);
+    const uint64_t fields[] = {room->bytes, room->payload_bytes, room->disk_space.state_bytes,
+                               room->disk_space.payload_bytes};
+    size_t count = room->has_payload_bytes ? 2 : 1;
+    if (room->disk_space.payload_bytes != 0) count = 4;
+    uint8_t *frame = frame_new(PEER_FRAME_CAPACITY, count * CAPACITY_BYTES);
     if (frame == NULL) return NULL;
-    put_u64(frame + PEER_HEADER_BYTES, room->bytes);
-    if (later > 0) put_u64(frame + PEER_HEADER_BYTES + CAPACITY_BYTES, room->payload_bytes);
+    for (size_t i = 0; i < count; i++) {
+        put_u64(frame + PEER_HEADER_BYTES + i * CAPACITY_BYTES, fields[i]);
+    }
     return frame_seal(frame, size_out);
 }
 

@@ -17,6 +17,7 @@
 #include "raft_fsm/base/bytes.h"
 #include "raft_fsm/base/payload_ref.h"
 #include "raft_fsm/base/status.h"
+#include "raft_fsm/command/types/state_max_command.h"
 #include "rpc/net/error.h"
 
 #define PEER_HEADER_BYTES 24u
@@ -109,6 +110,8 @@ struct peer_capacity {
     uint64_t bytes;         /* Never 0. */
     bool has_payload_bytes; /* Requires FEATURE_PAYLOADS. */
     uint64_t payload_bytes; /* The follower's limit on the size of job payloads. */
+    /* Sent only with a nonzero payload size, which requires FEATURE_DISK_SPACE. */
+    struct disk_space disk_space;
 };
 
 /* Requests or supplies a job's payload. See node/replica/payloads/repair.h. */

@@ -216,6 +216,7 @@ static void upkeep(struct replica *r)
     payloads_upkeep(r);
     capacity_update(r);
     memory_limit_update(r);
+    disk_space_update(r);
     node_tokens_send(r);
     divergence_tick(r);
     if (replica_is_leader(r)) {

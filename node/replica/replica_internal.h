@@ -31,6 +31,7 @@
 #include "node/replica/failover/election.h"
 #include "node/replica/failover/slow_link.h"
 #include "node/replica/log/capacity.h"
+#include "node/replica/log/disk_space.h"
 #include "node/replica/log/lag.h"
 #include "node/replica/log/log_cache.h"
 #include "node/replica/log/lost_tail.h"
@@ -185,6 +186,7 @@ struct replica {
     struct feature_level feature_level;
     struct lag lag; /* Used only on the leader. */
     struct memory_limit memory_limit;
+    struct disk_estimate disk_estimate;
     struct majority_clock majority_clock;
     uint64_t clock_sent_ms; /* When this node last sent its time to its peers. */
     void (*stopped)(void *context);

@@ -164,7 +164,8 @@ static struct metric_groups count_groups(const struct node_health *health, struc
     (void)group_totals_next(&body, &totals);
     buffer_release(&answer);
     buffer_release(&query);
-    return (struct metric_groups){totals.groups > 0, totals.ready, totals.blocked};
+    return (struct metric_groups){totals.groups > 0, totals.ready, totals.blocked,
+                                  fsm_empty_groups(replica_state(health->service->replica), queue)};
 }
 
 /* Queries each queue separately, because the queue list shows neither pauses nor groups. */

@@ -35,10 +35,11 @@ static enum kth_status check_capacity(const struct fsm *fsm, uint32_t slot,
                                       const struct queue_attributes *before,
                                       const struct queue_attributes *after, const char **why_out)
 {
-    enum kth_status status = slot == SLOT_NONE ? queue_check_capacity(fsm, why_out) : KTH_OK;
+    enum kth_status status =
+        slot == SLOT_NONE ? queue_check_capacity(fsm, HEADROOM_NONE, why_out) : KTH_OK;
     /* The rule and the limit are small, and an operator needs them most when the state is full. */
     if (status != KTH_OK || after->data.size <= before->data.size) return status;
-    *why_out = state_size_error(fsm, after->data.size - before->data.size);
+    *why_out = state_size_error(fsm, after->data.size - before->data.size, HEADROOM_NONE);
     return *why_out == NULL ? KTH_OK : KTH_ERR_MEMORY;
 }
 

@@ -29,6 +29,13 @@ uint32_t batch_of_member_lease(const struct fsm *fsm, const struct batch_member_
     return (job->flags & JOB_FLAG_MEMBER) != 0 ? transition_batch_of(fsm, job) : SLOT_NONE;
 }
 
+enum headroom lease_headroom(const struct fsm *fsm, const struct batch_member_lease *lease)
+{
+    uint32_t slot = SLOT_NONE;
+    bool is_running = lease_find(fsm, &lease->member, lease->token, JOB_END_NONE, &slot) == KTH_OK;
+    return is_running ? HEADROOM_JOBS : HEADROOM_NONE;
+}
+
 enum kth_status batch_admits(const struct fsm *fsm, const struct kth_id *id, uint32_t inside,
                              const char **why_out)
 {
@@ -86,7 +93,7 @@ static enum kth_status check_capacity(const struct fsm *fsm, const struct comman
         return KTH_ERR_BATCHES;
     }
     uint64_t cost = batch_cost_of(open->note.size + open->owner.size, open->job.size, true);
-    *why = state_size_error(fsm, cost);
+    *why = state_size_error(fsm, cost, lease_headroom(fsm, &open->member_lease));
     if (*why != NULL) return KTH_ERR_MEMORY;
     if (open->job.size == 0) return KTH_OK;
     struct kth_id job = batch_job_id(&open->id);

@@ -19,9 +19,9 @@ uint64_t fsm_state_max(const struct fsm *fsm)
                                           : fsm->options.state_bytes_max;
 }
 
-const char *state_size_error(const struct fsm *fsm, uint64_t cost)
+const char *state_size_error(const struct fsm *fsm, uint64_t cost, enum headroom headroom)
 {
-    uint64_t most = fsm_state_max(fsm);
+    uint64_t most = fsm_limit_with(fsm, fsm_state_max(fsm), headroom);
     bool fits = fsm->state_bytes < most && cost <= most - fsm->state_bytes;
     return fits ? NULL : "the state size limit (state_max) has been reached";
 }
@@ -45,6 +45,21 @@ void apply_payload_max(struct fsm *fsm, const struct command *command, struct bu
     }
     fsm->core.payload_max_bytes = command->payload_max.bytes;
     result_encode_status(out, COMMAND_PAYLOAD_MAX, KTH_OK, NULL);
+}
+
+const struct disk_space *fsm_disk_space(const struct fsm *fsm)
+{
+    return &fsm->core.disk;
+}
+
+void apply_disk_space(struct fsm *fsm, const struct command *command, struct buffer *out)
+{
+    if (!fsm_has(fsm, FEATURE_DISK_SPACE)) {
+        result_encode_status(out, COMMAND_DISK_SPACE, KTH_ERR_VERSION, WHY_LEVEL);
+        return;
+    }
+    fsm->core.disk = command->disk_space;
+    result_encode_status(out, COMMAND_DISK_SPACE, KTH_OK, NULL);
 }
 
 void apply_split(struct fsm *fsm, const struct command *command, struct buffer *out)

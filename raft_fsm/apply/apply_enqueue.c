@@ -153,13 +153,14 @@ static enum kth_status check_capacity(const struct fsm *fsm, const struct job_sp
 {
     *why = job_count_error(fsm);
     if (*why != NULL) return KTH_ERR_LIMIT;
-    *why = state_size_error(fsm, transition_enqueue_cost(spec) + (is_new ? QUEUE_COST : 0));
+    *why = state_size_error(fsm, transition_enqueue_cost(spec) + (is_new ? QUEUE_COST : 0),
+                            by.headroom);
     if (*why != NULL) return KTH_ERR_MEMORY;
-    if (by.is_client && !stored_args_fit(fsm, spec->args.size)) {
+    if (by.is_client && !stored_args_fit(fsm, spec->args.size, by.headroom)) {
         *why = WHY_PAYLOAD_MAX;
         return KTH_ERR_NOSPACE;
     }
-    return is_new ? queue_check_capacity(fsm, why) : KTH_OK;
+    return is_new ? queue_check_capacity(fsm, by.headroom, why) : KTH_OK;
 }
 
 static struct outcome store(struct fsm *fsm, const struct job_spec *spec, uint64_t content_hash,
@@ -224,10 +225,9 @@ struct outcome enqueue_job(struct fsm *fsm, const struct job_spec *spec, uint64_
  * level 1, and jobs whose args expand too much to be decompressed, have that kind of hash. Without
  * the second comparison, a resent request could be reported as a conflict. */
 static struct outcome enqueue_item(struct fsm *fsm, const struct job_spec *spec,
-                                   struct slice content, uint32_t inside)
+                                   struct slice content, struct producer by)
 {
     uint64_t hash = job_compare_hash(content, fsm->core.level);
-    const struct producer by = {.inside = inside, .is_client = true};
     struct outcome outcome = enqueue_job(fsm, spec, hash, by);
     if (outcome.status != KTH_ERR_CONFLICT || spec->args_raw == 0) return outcome;
     return enqueue_job(fsm, spec, job_compare_hash(content, 1), by);
@@ -297,21 +297,9 @@ static void put_stored_ids(struct command_enqueue jobs, struct buffer *out)
     }
 }
 
-static bool is_ordered(const struct job_spec *spec)
-{
-    struct job_group group;
-    return job_group_find(spec->options, &group) && group.ordered;
-}
-
-static bool is_known(const struct fsm *fsm, const struct kth_id *id)
-{
-    return job_table_find(&fsm->jobs, id) != SLOT_NONE ||
-           tombstone_table_find(&fsm->tombstones, id) != NULL;
-}
-
-/* Enqueues the @jobs. After payload_max has rejected an ordered job, it also rejects the new ordered
+/* Enqueues the @jobs. After a size limit has rejected an ordered job, it also rejects the new ordered
  * jobs that follow, because a smaller job would otherwise overtake the rejected one. */
-static void enqueue_all(struct fsm *fsm, struct command_enqueue jobs, uint32_t inside,
+static void enqueue_all(struct fsm *fsm, struct command_enqueue jobs, struct producer by,
                         struct buffer *out)
 {
     struct job_spec spec;
@@ -319,17 +307,21 @@ static void enqueue_all(struct fsm *fsm, struct command_enqueue jobs, uint32_t i
     struct buffer memory;
     enum kth_status status = KTH_OK;
     const char *why = NULL;
-    bool rejects_ordered = false;
+    struct outcome full = {.status = KTH_OK};
     const struct command_enqueue all = jobs;
     buffer_put_u16(out, jobs.count);
     while (enqueue_next(&jobs, &spec, &content, &status, &why)) {
         struct outcome outcome = rejection(status, why);
-        if (rejects_ordered && status == KTH_OK && is_ordered(&spec) && !is_known(fsm, &spec.id)) {
-            outcome = rejection(KTH_ERR_NOSPACE, WHY_PAYLOAD_MAX);
+        if (full.status != KTH_OK && status == KTH_OK && job_options_are_ordered(spec.options) &&
+            !id_is_known(fsm, &spec.id)) {
+            outcome = full;
         } else if (status == KTH_OK) {
-            outcome = enqueue_item(fsm, &spec, content_of(&spec, content, &memory), inside);
+            outcome = enqueue_item(fsm, &spec, content_of(&spec, content, &memory), by);
             buffer_release(&memory);
-            if (outcome.status == KTH_ERR_NOSPACE && is_ordered(&spec)) rejects_ordered = true;
+            bool is_full =
+                outcome.status == KTH_ERR_NOSPACE ||
+                (outcome.status == KTH_ERR_MEMORY && fsm_has(fsm, FEATURE_ORDERED_REJECTIONS));
+            if (is_full && job_options_are_ordered(spec.options)) full = outcome;
         }
         if (outcome.status == KTH_ERR_EXISTS) adopt_call_time(fsm, &spec);
         item_result_encode(out, outcome.status, outcome.state, outcome.why);
@@ -345,7 +337,8 @@ static void enqueue_all(struct fsm *fsm, struct command_enqueue jobs, uint32_t i
 void apply_enqueue(struct fsm *fsm, const struct command *command, struct buffer *out)
 {
     size_t begin = result_begin(out, COMMAND_ENQUEUE);
-    enqueue_all(fsm, command->enqueue, SLOT_NONE, out);
+    enqueue_all(fsm, command->enqueue, (struct producer){.inside = SLOT_NONE, .is_client = true},
+                out);
     result_end(out, begin);
 }
 
@@ -360,6 +353,10 @@ void apply_batch_add(struct fsm *fsm, const struct command *command, struct buff
         return;
     }
     size_t begin = result_begin(out, COMMAND_BATCH_ADD);
-    enqueue_all(fsm, jobs, batch_of_member_lease(fsm, &command->batch_add.member_lease), out);
+    const struct batch_member_lease *lease = &command->batch_add.member_lease;
+    const struct producer by = {.inside = batch_of_member_lease(fsm, lease),
+                                .is_client = true,
+                                .headroom = lease_headroom(fsm, lease)};
+    enqueue_all(fsm, jobs, by, out);
     result_end(out, begin);
 }

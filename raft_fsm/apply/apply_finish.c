@@ -209,8 +209,8 @@ void apply_progress(struct fsm *fsm, const struct command *command, struct buffe
     moved_result(fsm, COMMAND_PROGRESS, slot, out);
 }
 
-/* Stores the job's checkpoint and renews its lease. A worker can finish a job without a larger
- * checkpoint, so a full state rejects one. */
+/* Stores the job's checkpoint and renews its lease. A checkpoint outlives its lease, so even saves
+ * need a limit. */
 void apply_checkpoint(struct fsm *fsm, const struct command *command, struct buffer *out)
 {
     const struct command_checkpoint *save = &command->checkpoint;
@@ -224,8 +224,9 @@ void apply_checkpoint(struct fsm *fsm, const struct command *command, struct buf
     const struct job_work saved = job_work(job_at(&fsm->jobs, slot));
     if (save->number > saved.number) {
         bool grows = save->data.size > saved.checkpoint.size;
-        const char *why =
-            grows ? state_size_error(fsm, save->data.size - saved.checkpoint.size) : NULL;
+        const char *why = grows ? state_size_error(fsm, save->data.size - saved.checkpoint.size,
+                                                   HEADROOM_CHECKPOINTS)
+                                : NULL;
         if (why != NULL) {
             result_encode_status(out, COMMAND_CHECKPOINT, KTH_ERR_MEMORY, why);
             return;

@@ -9,6 +9,7 @@
 #include "raft_fsm/base/memory.h"
 #include "raft_fsm/command/job_compare.h"
 #include "raft_fsm/command/job_options.h"
+#include "raft_fsm/command/job_rules.h"
 #include "raft_fsm/command/layout.h"
 #include "raft_fsm/payload/stored_args.h"
 #include "raft_fsm/state/transition_dependency.h"
@@ -245,13 +246,14 @@ static struct import_row store(struct fsm *fsm, struct arrival *arrival, bool is
     uint32_t queue = queue_table_find(&fsm->queues, name);
     const char *why = job_count_error(fsm);
     if (why != NULL) return rejection(KTH_ERR_LIMIT, why);
-    why = state_size_error(fsm,
-                           transition_import_cost(export) + (queue == SLOT_NONE ? QUEUE_COST : 0));
+    why = state_size_error(
+        fsm, transition_import_cost(export) + (queue == SLOT_NONE ? QUEUE_COST : 0), HEADROOM_NONE);
     if (why != NULL) return rejection(KTH_ERR_MEMORY, why);
-    if (!stored_args_fit(fsm, export->job.args.size)) {
+    if (!stored_args_fit(fsm, export->job.args.size, HEADROOM_NONE)) {
         return rejection(KTH_ERR_NOSPACE, WHY_PAYLOAD_MAX);
     }
-    enum kth_status status = queue == SLOT_NONE ? queue_check_capacity(fsm, &why) : KTH_OK;
+    enum kth_status status =
+        queue == SLOT_NONE ? queue_check_capacity(fsm, HEADROOM_NONE, &why) : KTH_OK;
     if (status != KTH_OK) return rejection(status, why);
     if (!is_dry_run) {
         if (export->content_hash == 0) export->content_hash = content_hash_of(fsm, &export->job);
@@ -261,8 +263,10 @@ static struct import_row store(struct fsm *fsm, struct arrival *arrival, bool is
     return (struct import_row){.outcome = (uint8_t)arrival->outcome};
 }
 
+/* Imports one job. *@full keeps the result of the first ordered job that did not fit. The ordered jobs
+ * that follow get the same result, because a smaller job would otherwise overtake that one. */
 static struct import_row import_one(struct fsm *fsm, const struct command_import *import,
-                                    const struct import_item *item)
+                                    const struct import_item *item, struct import_row *full)
 {
     struct arrival arrival = {.now = fsm->core.wall_ms};
     struct kth_job *job = &arrival.export.job;
@@ -289,11 +293,15 @@ static struct import_row import_one(struct fsm *fsm, const struct command_import
         return rejection(KTH_ERR_NOT_FOUND,
                          "a dependency was not found: it never existed or was removed");
     }
+    bool is_ordered = fsm_has(fsm, FEATURE_ORDERED_REJECTIONS) &&
+                      job_options_are_ordered(slice_from(job->options));
+    if (is_ordered && full->status != KTH_OK) return *full;
     struct buffer options;
     buffer_init(&options, KTH_OPTIONS_MAX);
     trim_options(job, settle_key(fsm, &arrival), &options);
     struct import_row row = store(fsm, &arrival, (import->flags & IMPORT_DRY_RUN) != 0);
     buffer_release(&options);
+    if (is_ordered && (row.status == KTH_ERR_MEMORY || row.status == KTH_ERR_NOSPACE)) *full = row;
     return row;
 }
 
@@ -301,6 +309,7 @@ void apply_import(struct fsm *fsm, const struct command *command, struct buffer 
 {
     struct reader items;
     struct import_item item;
+    struct import_row full = {.status = KTH_OK};
     if (!fsm_has(fsm, FEATURE_IMPORTS)) {
         result_encode_status(out, COMMAND_IMPORT, KTH_ERR_VERSION, WHY_LEVEL);
         return;
@@ -309,7 +318,7 @@ void apply_import(struct fsm *fsm, const struct command *command, struct buffer 
     buffer_put_u64(out, fsm->core.split.cluster_id);
     reader_init(&items, command->import.items);
     while (import_next(&items, &item)) {
-        const struct import_row row = import_one(fsm, &command->import, &item);
+        const struct import_row row = import_one(fsm, &command->import, &item, &full);
         import_row_encode(out, &row);
         fsm_step(fsm, FSM_MOVE_STEPS);
     }

@@ -101,7 +101,7 @@ static bool target_queue(struct fsm *fsm, struct slice name, uint32_t *queue_out
     uint32_t queue = queue_table_find(&fsm->queues, name);
     if (queue == SLOT_NONE) {
         const char *why = NULL;
-        enum kth_status status = queue_check_capacity(fsm, &why);
+        enum kth_status status = queue_check_capacity(fsm, HEADROOM_NONE, &why);
         if (status != KTH_OK) {
             result_encode_status(out, COMMAND_CHANGE, status, why);
             return false;

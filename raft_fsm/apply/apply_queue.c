@@ -6,13 +6,14 @@
 
 static const char no_queue[] = "no queue has that name";
 
-enum kth_status queue_check_capacity(const struct fsm *fsm, const char **why_out)
+enum kth_status queue_check_capacity(const struct fsm *fsm, enum headroom headroom,
+                                     const char **why_out)
 {
     if (queue_table_count(&fsm->queues) + fsm->reserved >= KTH_QUEUES_MAX) {
         *why_out = "the limit of 1000000 queues has been reached; delete unused queues";
         return KTH_ERR_QUEUES;
     }
-    *why_out = state_size_error(fsm, QUEUE_COST);
+    *why_out = state_size_error(fsm, QUEUE_COST, headroom);
     return *why_out == NULL ? KTH_OK : KTH_ERR_MEMORY;
 }
 
@@ -24,7 +25,7 @@ static uint32_t find_or_create(struct fsm *fsm, uint16_t type, struct slice name
     uint32_t slot = queue_table_find(&fsm->queues, name);
     if (slot != SLOT_NONE) return slot;
     const char *why = NULL;
-    enum kth_status status = queue_check_capacity(fsm, &why);
+    enum kth_status status = queue_check_capacity(fsm, HEADROOM_NONE, &why);
     if (status == KTH_OK) return transition_queue_add(fsm, name);
     result_encode_status(out, type, status, why);
     return SLOT_NONE;

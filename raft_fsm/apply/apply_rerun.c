@@ -55,6 +55,7 @@ void apply_rerun(struct fsm *fsm, const struct command *command, struct buffer *
                              runs ? "the job is executing" : "the job has not finished");
         return;
     }
+    if (job_is_stored(old)) payload_usage_share(&fsm->payloads, slot);
     struct outcome outcome = make_copy(fsm, old, &rerun->id);
     if (outcome.status == KTH_ERR_DUPLICATE) {
         reject_duplicate_key(COMMAND_RERUN, &outcome.holder, out);

@@ -51,7 +51,7 @@ void apply_schedule_set(struct fsm *fsm, const struct command *command, struct b
         return;
     }
     uint64_t cost = schedule_cost_of(set->cron.size + set->zone.size + set->job.size);
-    const char *why = state_size_error(fsm, cost);
+    const char *why = state_size_error(fsm, cost, HEADROOM_NONE);
     if (why != NULL) {
         result_encode_status(out, command->type, KTH_ERR_MEMORY, why);
         return;

@@ -76,16 +76,13 @@ static uint32_t make_due(struct fsm *fsm, uint32_t work)
 /* Returns the next finished job that is due for removal, or SLOT_NONE. */
 static uint32_t finished_due(const struct fsm *fsm)
 {
-    uint8_t state = KTH_JOB_COMPLETED;
-    uint32_t queue;
-    if (timer_heap_due(&fsm->retention) <= fsm->core.wall_ms) {
-        queue = timer_heap_first(&fsm->retention)->slot;
-        (void)retention_due(fsm, queue, &state);
-    } else if (retention_eviction_due(fsm) <= fsm->core.wall_ms) {
-        queue = timer_heap_first(&fsm->eviction)->slot;
-    } else {
-        return SLOT_NONE;
+    if (timer_heap_due(&fsm->retention) > fsm->core.wall_ms) {
+        const struct eviction next = retention_next_eviction(fsm);
+        return next.due_ms <= fsm->core.wall_ms ? next.slot : SLOT_NONE;
     }
+    uint8_t state = KTH_JOB_COMPLETED;
+    uint32_t queue = timer_heap_first(&fsm->retention)->slot;
+    (void)retention_due(fsm, queue, &state);
     return queue_side_at(&fsm->queues, queue)->in_state[state].first;
 }
 
@@ -141,13 +138,25 @@ static uint32_t expire_tombstones(struct fsm *fsm, uint32_t work)
     return moved;
 }
 
+static uint32_t drop_deleted_groups(struct fsm *fsm, uint32_t work)
+{
+    uint32_t moved = 0;
+    while (moved < work && transition_queue_deleted_due(fsm) <= fsm->core.wall_ms) {
+        transition_group_drop_first(fsm, timer_heap_first(&fsm->deleted)->slot);
+        moved++;
+    }
+    return moved;
+}
+
 static uint32_t drop_idle(struct fsm *fsm, uint32_t work)
 {
     uint32_t moved = 0;
     while (moved < work && idle_queue_due(fsm) <= fsm->core.wall_ms) {
         uint32_t slot = timer_heap_first(&fsm->idle)->slot;
         fsm_step(fsm, 1);
-        if (queue_at(&fsm->queues, slot)->expiry_ms != 0 &&
+        bool keeps_buckets = fsm_has(fsm, FEATURE_DELETED_GROUPS) &&
+                             queue_side_at(&fsm->queues, slot)->groups.count > 0;
+        if (queue_at(&fsm->queues, slot)->expiry_ms != 0 && !keeps_buckets &&
             transition_queue_can_expire(fsm, slot)) {
             transition_queue_expire(fsm, slot);
         } else {
@@ -172,6 +181,7 @@ void apply_tick(struct fsm *fsm, const struct command *command, struct buffer *o
     if (moved < work) moved += drop_finished(fsm, work - moved);
     if (moved < work) moved += drop_batches(fsm, work - moved);
     if (moved < work) moved += expire_tombstones(fsm, work - moved);
+    if (moved < work) moved += drop_deleted_groups(fsm, work - moved);
     if (moved < work) moved += drop_idle(fsm, work - moved);
     size_t begin = result_begin(out, COMMAND_TICK);
     buffer_put_u32(out, moved);

@@ -33,6 +33,7 @@ struct producer {
     uint32_t inside; /* See batch_admits(). */
     /* The limits on waiting jobs and on payloads apply only to clients, which can try again. */
     bool is_client;
+    enum headroom headroom;
 };
 #define PRODUCER_CLUSTER ((struct producer){.inside = SLOT_NONE})
 
@@ -45,7 +46,11 @@ struct outcome enqueue_job(struct fsm *fsm, const struct job_spec *spec, uint64_
 /* Returns an error message if @cost more bytes would exceed the state size limit, otherwise NULL.
  * Commands that create records call this function. Commands such as complete and fail do not, so
  * workers can finish jobs even when the state is full. */
-const char *state_size_error(const struct fsm *fsm, uint64_t cost);
+const char *state_size_error(const struct fsm *fsm, uint64_t cost, enum headroom headroom);
+
+/* Returns the headroom for the new jobs of a client that presents @lease. The leased job need not
+ * belong to a batch. */
+enum headroom lease_headroom(const struct fsm *fsm, const struct batch_member_lease *lease);
 
 /* Returns an error message if the limit on the number of jobs is reached, otherwise NULL. */
 const char *job_count_error(const struct fsm *fsm);
@@ -63,7 +68,8 @@ enum kth_status batch_admits(const struct fsm *fsm, const struct kth_id *id, uin
                              const char **why_out);
 
 /* Returns KTH_OK if another queue can be created, or an error with a message in *@why_out. */
-enum kth_status queue_check_capacity(const struct fsm *fsm, const char **why_out);
+enum kth_status queue_check_capacity(const struct fsm *fsm, enum headroom headroom,
+                                     const char **why_out);
 
 /* Gives the queue at @slot the settings of @from that @mask selects. */
 void queue_change_settings(struct fsm *fsm, uint32_t slot, const struct kth_queue_settings *from,

@@ -23,4 +23,5 @@ void fsm_reset_after_restore(struct fsm *fsm)
         transition_session_remove(fsm, session);
     }
     fsm->core.token += TOKEN_GAP;
+    fsm->core.disk = (struct disk_space){0, 0}; /* The new cluster has other disks. */
 }

@@ -49,7 +49,13 @@
     X(UNPACKED_CLAIMS, 4, "a claim of jobs with compressed args")                    \
     X(CANCEL_CURSORS, 4, "a batch cancel whose cursor points at finished members")   \
     X(RETRY_WAITS, 5, "the retry of a finished job")                                 \
-    X(DEAD_RUNS, 5, "a schedule's job that waits in a dead-letter queue")
+    X(DEAD_RUNS, 5, "a schedule's job that waits in a dead-letter queue")            \
+    X(HEADROOM, 5, "what a running job stores in a full cluster")                    \
+    X(ORDERED_REJECTIONS, 5, "the ordered jobs after one that did not fit")          \
+    X(SHARED_PAYLOADS, 5, "a payload that several jobs share")                       \
+    X(PAYLOAD_EVICTION, 5, "a shortage of payload space")                            \
+    X(DISK_SPACE, 5, "free disk space")                                              \
+    X(DELETED_GROUPS, 5, "the token buckets of a queue without jobs")
 
 enum feature {
 #define X(name, level, what) FEATURE_##name = level,

@@ -13,7 +13,6 @@
 struct recount {
     uint64_t hash_sum;
     uint64_t state_bytes;
-    uint64_t stored_bytes;
     uint64_t counts[KTH_JOB_STATE_COUNT];
     uint64_t gone;
     uint64_t jobs;
@@ -37,6 +36,8 @@ static const char *check_timer(const struct fsm *fsm, uint32_t slot, const struc
     uint64_t *members = &sum->gone_timers;
     bool waits = (job->flags & JOB_FLAG_WAITS) != 0; /* Blocked by dependencies. */
     bool expires = (job->flags & JOB_FLAG_EXPIRES) != 0;
+    /* check_payloads() checks the timers of these jobs. */
+    if (job->state == KTH_JOB_COMPLETED && job_is_stored(job)) return NULL;
     if (job_is_finished(job) || ((job_is_claimable(job) || waits) && !expires)) {
         return job_side_at(&fsm->jobs, slot)->timer_place == 0 ? NULL
                                                                : "a job has an unexpected timer";
@@ -106,7 +107,6 @@ static const char *check_job(const struct fsm *fsm, uint32_t slot, const struct 
     sum->jobs++;
     sum->hash_sum += job_hash(job);
     sum->state_bytes += job_cost(job);
-    sum->stored_bytes += job_stored_bytes(job);
     if (job->state == JOB_GONE) {
         sum->gone++;
     } else {
@@ -383,9 +383,7 @@ bool fsm_check(const struct fsm *fsm, const char **why_out)
     if (why == NULL) why = check_expired_queues(fsm, &sum.hash_sum, &sum.state_bytes);
     if (why == NULL && sum.hash_sum != fsm->hash_sum) why = "the digest is wrong";
     if (why == NULL && sum.state_bytes != fsm->state_bytes) why = "the size of the state is wrong";
-    if (why == NULL && sum.stored_bytes != fsm->stored_bytes) {
-        why = "the size of the payloads is wrong";
-    }
+    if (why == NULL) why = check_payloads(fsm);
     if (why == NULL) return true;
     *why_out = why;
     return false;

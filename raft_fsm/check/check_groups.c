@@ -159,6 +159,10 @@ static const char *check_queue(const struct fsm *fsm, uint32_t queue, const stru
         counted.executing_jobs != groups->executing_jobs) {
         return "a queue's group count is wrong";
     }
+    bool is_due = groups->count > 0 && queue_table_has_expired(&fsm->queues, queue);
+    if (is_due != (queue_side_at(&fsm->queues, queue)->deleted_place != 0)) {
+        return "the heap of deleted queues is wrong";
+    }
     return check_turn_lists(fsm, queue);
 }
 

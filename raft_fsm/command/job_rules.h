@@ -64,4 +64,11 @@ uint64_t job_enqueued_at_ms(struct slice options, uint64_t inserted_ms);
 /* Returns when a job that has @options and was stored at @inserted_ms expires, or 0 for never. */
 uint64_t job_expires_at_ms(struct slice options, uint64_t inserted_ms);
 
+/* Returns true if a job with @options belongs to an ordered group. */
+static inline bool job_options_are_ordered(struct slice options)
+{
+    struct job_group group;
+    return job_group_find(options, &group) && group.ordered;
+}
+
 #endif

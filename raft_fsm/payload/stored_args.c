@@ -20,7 +20,8 @@ static void set_stored(struct fsm *fsm, struct job *job, const struct job_payloa
     job_set_payload(job, &fsm->cow, &stored);
 }
 
-void stored_args_set_slow_path(struct fsm *fsm, struct job *job, const struct job_payload *payload)
+void stored_args_set_slow_path(struct fsm *fsm, uint32_t slot, struct job *job,
+                               const struct job_payload *payload)
 {
     /* The limit is 0 below the feature level. A rerun passes the reference of the original job. */
     if (fsm->core.payload_max_bytes != 0 && !job_payload_is_stored(payload)) {
@@ -28,7 +29,7 @@ void stored_args_set_slow_path(struct fsm *fsm, struct job *job, const struct jo
     } else {
         job_set_payload(job, &fsm->cow, payload);
     }
-    fsm->stored_bytes += job_stored_bytes(job);
+    if (job_is_stored(job)) payload_usage_add(&fsm->payloads, slot);
 }
 
 struct fsm_stored_job stored_args_describe(const struct job *job)
@@ -87,13 +88,14 @@ void fsm_use_store(struct fsm *fsm, const struct fsm_store *store)
 struct fsm_payloads fsm_payloads(const struct fsm *fsm)
 {
     return (struct fsm_payloads){.end = fsm->core.stored_end,
-                                 .bytes = fsm->stored_bytes,
+                                 .bytes = fsm_payload_bytes(fsm),
+                                 .evictable_bytes = fsm->payloads.evictable_bytes,
                                  .bytes_max = fsm->core.payload_max_bytes};
 }
 
 void fsm_each_stored_job(const struct fsm *fsm, fsm_stored_job_visitor each, void *context)
 {
-    if (fsm->stored_bytes == 0) return;
+    if (fsm->payloads.bytes == 0) return;
     for (uint32_t slot = 0; slot < fsm->jobs.records.slot_count; slot++) {
         const struct job *job = pages_peek(&fsm->jobs.records, slot);
         if (job == NULL || job->state == 0 || !job_is_stored(job)) continue;

@@ -8,16 +8,17 @@
 #include "raft_fsm/state/state.h"
 
 /* Sets the payload of a new job whose args are large or are a reference already. */
-void stored_args_set_slow_path(struct fsm *fsm, struct job *job, const struct job_payload *payload);
+void stored_args_set_slow_path(struct fsm *fsm, uint32_t slot, struct job *job,
+                               const struct job_payload *payload);
 
 /* Sets the payload of a new job, and passes large args to the store. */
-static inline void stored_args_set(struct fsm *fsm, struct job *job,
+static inline void stored_args_set(struct fsm *fsm, uint32_t slot, struct job *job,
                                    const struct job_payload *payload)
 {
     if (payload->args.size < PAYLOAD_BYTES_MIN && !job_payload_is_stored(payload)) {
         job_set_payload(job, &fsm->cow, payload);
     } else {
-        stored_args_set_slow_path(fsm, job, payload);
+        stored_args_set_slow_path(fsm, slot, job, payload);
     }
 }
 
@@ -26,10 +27,11 @@ static inline void stored_args_set(struct fsm *fsm, struct job *job,
     "payload_max on all nodes"
 
 /* Returns true if a new job with @args_size bytes of args stays within the limit on payloads. */
-static inline bool stored_args_fit(const struct fsm *fsm, size_t args_size)
+static inline bool stored_args_fit(const struct fsm *fsm, size_t args_size, enum headroom headroom)
 {
     uint64_t limit = fsm->core.payload_max_bytes;
-    return args_size < PAYLOAD_BYTES_MIN || limit == 0 || fsm->stored_bytes + args_size <= limit;
+    return args_size < PAYLOAD_BYTES_MIN || limit == 0 ||
+           fsm_payload_bytes(fsm) + args_size <= fsm_limit_with(fsm, limit, headroom);
 }
 
 /* Replaces the reference in @payload, which must be the stored payload of @job, with the args. The

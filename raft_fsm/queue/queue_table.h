@@ -82,6 +82,7 @@ struct queue_side {
     uint32_t retention_place; /* Position in the heap of queues with finished jobs. */
     uint32_t eviction_place;  /* Position in the heap of queues with completed jobs. */
     uint32_t idle_place;      /* Position in the heap of idle queues. */
+    uint32_t deleted_place;   /* Position in the heap of deleted queues with groups. */
     uint32_t free_place;      /* Position in the heap of free slots. */
     /* The number of retained events that refer to this queue number, including events of deleted
      * queues that had the same number. */

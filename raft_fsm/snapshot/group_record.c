@@ -2,11 +2,12 @@
 
 #include <stdlib.h>
 
+#include "raft_fsm/base/containers/order_sort.h"
 #include "raft_fsm/base/memory.h"
 #include "raft_fsm/command/job_rules.h"
-#include "raft_fsm/snapshot/order_sort.h"
 #include "raft_fsm/snapshot/snapshot_format.h"
 #include "raft_fsm/state/group/transition_group.h"
+#include "raft_fsm/state/transition_queue.h"
 
 static bool group_fits(const struct fsm *fsm, const struct group *group, struct slice key)
 {
@@ -33,6 +34,7 @@ enum kth_status group_record_restore(struct fsm *fsm, struct slice fields)
     if (reader.failed || fsm->jobs.records.used > 0) return KTH_ERR_FORMAT;
     if (!group_fits(fsm, &group, key)) return KTH_ERR_CORRUPT;
     (void)transition_group_restore(fsm, &group, key);
+    transition_queue_groups_changed(fsm, (uint32_t)group.queue);
     return KTH_OK;
 }
 

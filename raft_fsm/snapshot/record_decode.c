@@ -76,6 +76,13 @@ enum kth_status payloads_record_restore(struct fsm *fsm, struct slice fields)
     return valid ? KTH_OK : KTH_ERR_CORRUPT;
 }
 
+enum kth_status disk_space_record_restore(struct fsm *fsm, struct slice fields)
+{
+    if (fields.size != RECORD_DISK_SPACE_BYTES) return KTH_ERR_FORMAT;
+    fsm->core.disk = (struct disk_space){get_u64(fields.data), get_u64(fields.data + 8)};
+    return fsm_has(fsm, FEATURE_DISK_SPACE) ? KTH_OK : KTH_ERR_CORRUPT;
+}
+
 /* Returns true if the queue has not expired, or if it has expired and all its data except the name
  * was reset. */
 static bool expiry_is_valid(const struct queue *queue)

@@ -43,4 +43,7 @@ enum kth_status split_record_restore(struct fsm *fsm, struct slice fields);
 /* Restores the payload counters, which must precede the queues. */
 enum kth_status payloads_record_restore(struct fsm *fsm, struct slice fields);
 
+/* Restores what the disks can hold. */
+enum kth_status disk_space_record_restore(struct fsm *fsm, struct slice fields);
+
 #endif

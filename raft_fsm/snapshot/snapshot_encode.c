@@ -200,6 +200,14 @@ static void put_payloads(struct chunk_writer *writer, const struct fsm_core *cor
     put_record(writer, RECORD_PAYLOADS, fixed, sizeof(fixed), 0);
 }
 
+static void put_disk_space(struct chunk_writer *writer, const struct disk_space *space)
+{
+    uint8_t fixed[RECORD_DISK_SPACE_BYTES];
+    if (space->state_bytes == 0 && space->payload_bytes == 0) return;
+    (void)next_u64(next_u64(fixed, space->state_bytes), space->payload_bytes);
+    put_record(writer, RECORD_DISK_SPACE, fixed, sizeof(fixed), 0);
+}
+
 static void put_queue(struct chunk_writer *writer, uint64_t level, uint32_t slot,
                       const struct queue *queue)
 {
@@ -416,6 +424,7 @@ enum kth_status fsm_snapshot_write(const struct fsm_snapshot *snapshot, fsm_snap
     put_state_max(&writer, snapshot->core.state_max_bytes);
     put_split(&writer, &snapshot->core.split);
     put_payloads(&writer, &snapshot->core);
+    put_disk_space(&writer, &snapshot->core.disk);
     for (uint32_t slot = 0; slot < snapshot->queues.slot_count; slot++) {
         const struct queue *queue = frozen_pages_at(&snapshot->queues, slot);
         if (queue != NULL && queue->name_size != 0) {

@@ -38,6 +38,7 @@ static const uint8_t snapshot_magic[4] = {'K', 'S', 'N', 'P'};
     X(STATE_MAX, 43)  /* The u64 state size limit, if the cluster has set one. */                \
     X(SPLIT, 49)      /* SPLIT_FIELDS, after a forced recovery. */                               \
     X(PAYLOADS, 47)   /* The u64 next payload address and the u64 limit, if either is set. */    \
+    X(DISK_SPACE, 51) /* The two u64 sizes of struct disk_space, if either is set. */            \
     X(QUEUE, 2)       /* In ascending order of queue numbers. */                                 \
     X(PAUSE, 45)      /* A pause_result for the preceding queue, if one was recorded. */         \
     X(ATTRIBUTES, 48) /* The queue_attributes of the preceding queue, if it has any. */          \
@@ -61,6 +62,7 @@ enum record_type {
 #define RECORD_SESSION_CONTROL_BYTES 2u
 #define RECORD_STATE_MAX_BYTES       8u
 #define RECORD_PAYLOADS_BYTES        16u
+#define RECORD_DISK_SPACE_BYTES      16u
 
 #define EVENTS_PER_RECORD 256u
 #define EVENT_BYTES       (EVENT_WORDS * 8)

@@ -3,12 +3,12 @@
  * unique. */
 #include <stdlib.h>
 
+#include "raft_fsm/base/containers/order_sort.h"
 #include "raft_fsm/base/memory.h"
 #include "raft_fsm/payload/stored_args.h"
 #include "raft_fsm/snapshot/attributes_record.h"
 #include "raft_fsm/snapshot/chunk.h"
 #include "raft_fsm/snapshot/group_record.h"
-#include "raft_fsm/snapshot/order_sort.h"
 #include "raft_fsm/snapshot/record_decode.h"
 #include "raft_fsm/snapshot/user_record.h"
 #include "raft_fsm/state/group/transition_group.h"
@@ -247,6 +247,7 @@ static enum kth_status restore_job(struct fsm_restore *restore, struct slice fie
     uint32_t slot = job_table_add(&fsm->jobs, &job.id);
     struct job *record = pages_edit(&fsm->jobs.records, slot);
     *record = job;
+    if (job_is_stored(&job)) payload_usage_restore(&fsm->payloads, slot);
     if (job.state == KTH_JOB_EXECUTING) {
         job_side_at(&fsm->jobs, slot)->session_slot = session_slot(fsm, job.session);
     }
@@ -337,6 +338,7 @@ static enum kth_status restore_record(struct fsm_restore *restore, uint8_t type,
     case RECORD_STATE_MAX: return restore_state_max(restore->fsm, fields);
     case RECORD_SPLIT: return split_record_restore(restore->fsm, fields);
     case RECORD_PAYLOADS: return payloads_record_restore(restore->fsm, fields);
+    case RECORD_DISK_SPACE: return disk_space_record_restore(restore->fsm, fields);
     case RECORD_QUEUE: return restore_queue(restore, fields);
     case RECORD_PAUSE: return restore_pause(restore, fields);
     case RECORD_ATTRIBUTES: return attributes_record_restore(restore->fsm, fields);

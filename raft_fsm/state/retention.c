@@ -57,39 +57,74 @@ void retention_changed(struct fsm *fsm, uint32_t slot)
     side->oldest_completed_ms = oldest_completed_ms;
 }
 
-/* Returns half of @whole, or three quarters of it if @three_quarters is set. */
-static uint64_t threshold(uint64_t whole, bool three_quarters)
+/* How much of a limit is in use. */
+enum usage { USAGE_LOW, USAGE_OVER_HALF, USAGE_OVER_THREE_QUARTERS };
+
+static enum usage usage_of(uint64_t used, uint64_t limit)
 {
-    uint64_t half = whole / 2;
-    return three_quarters ? half + half / 2 : half;
+    uint64_t half = limit / 2;
+    if (used <= half) return USAGE_LOW;
+    return used > half + half / 2 ? USAGE_OVER_THREE_QUARTERS : USAGE_OVER_HALF;
 }
 
-/* Returns true if the job count, the state or the payloads exceed half of its limit, or three quarters if
- * @three_quarters is set. Tombstones do not count as jobs here, because evicting jobs would only
- * create more tombstones. */
-static bool usage_exceeds(const struct fsm *fsm, bool three_quarters)
+static enum usage higher(enum usage a, enum usage b)
 {
-    uint64_t jobs = fsm->jobs.records.used - fsm->jobs_gone;
-    uint64_t payload_max = fsm->core.payload_max_bytes;
-    return jobs > threshold(fsm->options.jobs_max, three_quarters) ||
-           fsm->state_bytes > threshold(fsm_state_max(fsm), three_quarters) ||
-           (payload_max != 0 && fsm->stored_bytes > threshold(payload_max, three_quarters));
+    return a > b ? a : b;
 }
 
-bool retention_memory_is_low(const struct fsm *fsm)
+/* Returns the smaller of @limit and @other, unless @other is 0, which means no limit. */
+static uint64_t capped(uint64_t limit, uint64_t other)
 {
-    return usage_exceeds(fsm, true);
+    return other != 0 && other < limit ? other : limit;
 }
 
-uint64_t retention_eviction_due(const struct fsm *fsm)
+/* Tombstones do not count as jobs here, because evicting jobs would only create more tombstones. */
+static enum usage usage_of_state(const struct fsm *fsm)
 {
-    uint64_t since = timer_heap_due(&fsm->eviction);
+    uint64_t limit = capped(fsm_state_max(fsm), fsm->core.disk.state_bytes);
+    return higher(usage_of(fsm->jobs.records.used - fsm->jobs_gone, fsm->options.jobs_max),
+                  usage_of(fsm->state_bytes, limit));
+}
+
+static enum usage usage_of_payloads(const struct fsm *fsm)
+{
+    uint64_t limit = capped(UINT64_MAX, fsm->core.payload_max_bytes);
+    return usage_of(fsm_payload_bytes(fsm), capped(limit, fsm->core.disk.payload_bytes));
+}
+
+bool retention_capacity_is_low(const struct fsm *fsm)
+{
+    return higher(usage_of_state(fsm), usage_of_payloads(fsm)) == USAGE_OVER_THREE_QUARTERS;
+}
+
+/* Returns when the first job of @completed is evicted at this @usage, or UINT64_MAX for never. */
+static uint64_t eviction_due(const struct fsm *fsm, const struct timer_heap *completed,
+                             enum usage usage)
+{
+    if (usage == USAGE_LOW || completed->count == 0) return UINT64_MAX;
     uint64_t min_age_ms = fsm->options.dedup_window_ms;
-    if (since == UINT64_MAX || !usage_exceeds(fsm, false)) return UINT64_MAX;
     if (fsm_has(fsm, FEATURE_SHORT_RETENTION)) {
-        uint64_t least =
-            retention_memory_is_low(fsm) ? KTH_COMPLETED_MS_LOW_MEMORY : KTH_COMPLETED_MS_MIN;
-        if (min_age_ms > least) min_age_ms = least;
+        min_age_ms = capped(min_age_ms, usage == USAGE_OVER_HALF ? KTH_COMPLETED_MS_MIN
+                                                                 : KTH_COMPLETED_MS_LOW_MEMORY);
     }
-    return since + min_age_ms;
+    return timer_heap_due(completed) + min_age_ms;
+}
+
+struct eviction retention_next_eviction(const struct fsm *fsm)
+{
+    enum usage state = usage_of_state(fsm);
+    enum usage payloads = usage_of_payloads(fsm);
+    if (!fsm_has(fsm, FEATURE_PAYLOAD_EVICTION)) {
+        state = higher(state, payloads);
+        payloads = USAGE_LOW;
+    }
+    uint64_t state_ms = eviction_due(fsm, &fsm->eviction, state);
+    uint64_t payload_ms = eviction_due(fsm, &fsm->payloads.evictable, payloads);
+    if (payload_ms < state_ms) {
+        return (struct eviction){payload_ms, timer_heap_first(&fsm->payloads.evictable)->slot};
+    }
+    if (state_ms == UINT64_MAX) return (struct eviction){UINT64_MAX, SLOT_NONE};
+    const struct queue_side *queue =
+        queue_side_at(&fsm->queues, timer_heap_first(&fsm->eviction)->slot);
+    return (struct eviction){state_ms, queue->in_state[KTH_JOB_COMPLETED].first};
 }

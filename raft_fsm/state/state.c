@@ -56,6 +56,7 @@ struct fsm *fsm_state_new(const struct fsm_options *options)
     tombstone_table_init(&fsm->tombstones, &fsm->cow);
     user_table_init(&fsm->users, &fsm->cow);
     group_table_init(&fsm->groups, &fsm->cow);
+    payload_usage_init(&fsm->payloads, &fsm->jobs);
     fsm->group_left = SLOT_NONE;
 
     uint32_t place = offsetof(struct job_side, timer_place);
@@ -68,6 +69,7 @@ struct fsm *fsm_state_new(const struct fsm_options *options)
                     offsetof(struct queue_side, retention_place));
     timer_heap_init(&fsm->eviction, &fsm->queues.side, offsetof(struct queue_side, eviction_place));
     timer_heap_init(&fsm->idle, &fsm->queues.side, offsetof(struct queue_side, idle_place));
+    timer_heap_init(&fsm->deleted, &fsm->queues.side, offsetof(struct queue_side, deleted_place));
     timer_heap_init(&fsm->rates, &fsm->queues.side, offsetof(struct queue_side, rate_place));
     timer_heap_init(&fsm->calendar, &fsm->schedules.side,
                     offsetof(struct schedule_side, timer_place));
@@ -96,6 +98,8 @@ void fsm_state_free(struct fsm *fsm)
     timer_heap_release(&fsm->calendar);
     timer_heap_release(&fsm->ended);
     timer_heap_release(&fsm->group_timers);
+    timer_heap_release(&fsm->deleted);
+    payload_usage_release(&fsm->payloads);
     group_table_release(&fsm->groups, &fsm->cow);
     user_table_release(&fsm->users);
     tombstone_table_release(&fsm->tombstones);

@@ -14,11 +14,13 @@
 #include "raft_fsm/base/containers/timer_heap.h"
 #include "raft_fsm/base/word_hash.h"
 #include "raft_fsm/batch/batch_table.h"
+#include "raft_fsm/command/types/state_max_command.h"
 #include "raft_fsm/dependency/dependency_table.h"
 #include "raft_fsm/event/event_ring.h"
 #include "raft_fsm/fsm.h"
 #include "raft_fsm/group/group_table.h"
 #include "raft_fsm/job/job_table.h"
+#include "raft_fsm/job/payload_usage.h"
 #include "raft_fsm/queue/queue_table.h"
 #include "raft_fsm/schedule/schedule_table.h"
 #include "raft_fsm/session/session_table.h"
@@ -61,7 +63,8 @@ struct fsm_core {
     uint64_t state_max_bytes;
     struct fsm_split split;
     uint64_t stored_end;        /* The address that the next payload gets. See stored_args.h. */
-    uint64_t payload_max_bytes; /* The limit on stored_bytes, or 0 to keep args in the state. */
+    uint64_t payload_max_bytes; /* The limit on payloads, or 0 to keep args in the state. */
+    struct disk_space disk;
 };
 
 _Static_assert(OFFSET_AFTER(struct fsm_core, level) == CORE_WORDS * 8,
@@ -92,6 +95,7 @@ struct fsm {
     struct timer_heap idle;         /* Wall clock: idle queues. */
     struct timer_heap rates;        /* Lease clock: queues that have reached their rate limit. */
     struct timer_heap group_timers; /* Lease clock: groups that wait for their token bucket. */
+    struct timer_heap deleted;      /* Always due: deleted queues that still have groups. */
     struct timer_heap calendar;     /* Wall clock: schedules, by next evaluation time. */
 
     uint64_t counts[KTH_JOB_STATE_COUNT];
@@ -102,7 +106,7 @@ struct fsm {
     uint64_t hash_sum; /* Sum of all record hashes, modulo 2^64. */
     /* The state size, computed from fixed costs so that it is equal on every node. */
     uint64_t state_bytes;
-    uint64_t stored_bytes; /* The sum of the sizes in all jobs' payload references. */
+    struct payload_usage payloads;
 
     /* The dead-letter list: all discarded jobs, linked through job_side.in_session. */
     struct slot_list dead;
@@ -144,6 +148,25 @@ static inline bool fsm_has(const struct fsm *fsm, enum feature feature)
 /* Returns an empty state, or NULL if allocation fails. */
 struct fsm *fsm_state_new(const struct fsm_options *options);
 void fsm_state_free(struct fsm *fsm);
+
+/* Returns the size of the payloads, as the limits count it. */
+static inline uint64_t fsm_payload_bytes(const struct fsm *fsm)
+{
+    return fsm_has(fsm, FEATURE_SHARED_PAYLOADS) ? fsm->payloads.bytes
+                                                 : fsm->payloads.referenced_bytes;
+}
+
+/* How far a command may exceed a size limit, in sixteenths of the limit. Running jobs get headroom,
+ * because only finishing them frees space. Histories and errors can take the first two sixteenths,
+ * and jobs that enqueue more jobs must leave space for checkpoints. */
+enum headroom { HEADROOM_NONE = 0, HEADROOM_JOBS = 3, HEADROOM_CHECKPOINTS = 4 };
+
+static inline uint64_t fsm_limit_with(const struct fsm *fsm, uint64_t limit, enum headroom headroom)
+{
+    if (headroom == HEADROOM_NONE || !fsm_has(fsm, FEATURE_HEADROOM)) return limit;
+    uint64_t extra = limit / 16 * headroom;
+    return extra > UINT64_MAX - limit ? UINT64_MAX : limit + extra;
+}
 
 /* Returns true if the state exceeds its limit by an eighth, so that no job's history or errors may
  * grow. Claims and failures are never rejected, and could otherwise triple the size of each job. */

@@ -24,6 +24,7 @@ uint32_t transition_queue_add(struct fsm *fsm, struct slice name)
     } else {
         count_out(fsm, slot);
         queue_table_renew(&fsm->queues, slot);
+        transition_queue_groups_changed(fsm, slot);
     }
     count_in(fsm, slot);
     idle_queue_job_removed(fsm, slot);
@@ -146,6 +147,15 @@ void transition_queue_expire(struct fsm *fsm, uint32_t slot)
     count_out(fsm, slot);
     queue_table_expire(&fsm->queues, slot);
     count_in(fsm, slot);
+    transition_queue_groups_changed(fsm, slot);
+}
+
+void transition_queue_groups_changed(struct fsm *fsm, uint32_t slot)
+{
+    bool is_due = queue_at(&fsm->queues, slot)->expired != 0 &&
+                  queue_side_at(&fsm->queues, slot)->groups.count > 0;
+    timer_heap_set(&fsm->deleted, slot, is_due ? 0 : UINT64_MAX);
+    transition_queue_unreferenced(fsm, slot);
 }
 
 void transition_queue_unreferenced(struct fsm *fsm, uint32_t slot)

@@ -39,6 +39,16 @@ void transition_queue_expire(struct fsm *fsm, uint32_t slot);
  * tombstone of the queue. */
 void transition_queue_unreferenced(struct fsm *fsm, uint32_t slot);
 
+/* Updates whether ticks must remove the queue's groups. Call after restoring a group, and after
+ * removing the queue's last group. */
+void transition_queue_groups_changed(struct fsm *fsm, uint32_t slot);
+
+/* Returns 0 if a tick must remove the groups of a deleted queue, otherwise UINT64_MAX. */
+static inline uint64_t transition_queue_deleted_due(const struct fsm *fsm)
+{
+    return fsm->deleted.count > 0 && fsm_has(fsm, FEATURE_DELETED_GROUPS) ? 0 : UINT64_MAX;
+}
+
 /* Returns false if the queue, which has no jobs, must stay until the token buckets of its groups are
  * full. That happens only in a cluster that uses more than QUEUE_SLOTS_FOR_TOMBSTONES numbers. */
 bool transition_queue_can_expire(const struct fsm *fsm, uint32_t slot);

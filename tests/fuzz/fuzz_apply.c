@@ -81,7 +81,8 @@ static bool is_unmodeled(struct slice entry)
     if (entry_decode(entry, &header, &stream) != KTH_OK) return false;
     while (command_split(&stream, &command) == KTH_OK) {
         uint16_t type = command_type_peek(command);
-        if (type == COMMAND_IMPORT || type == COMMAND_SPLIT || type == COMMAND_PAYLOAD_MAX)
+        if (type == COMMAND_IMPORT || type == COMMAND_SPLIT || type == COMMAND_PAYLOAD_MAX ||
+            type == COMMAND_DISK_SPACE)
             return true;
     }
     return false;

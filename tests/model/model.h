@@ -48,6 +48,7 @@ struct model_job {
     struct slice checkpoint;
     uint64_t saves;     /* While executing: the number of the last save of the checkpoint. */
     uint64_t waits;     /* bit i: the i-th of the jobs that it is to run after keeps it waiting */
+    uint64_t payload;   /* Identifies the args on disk, which reruns share. 0 for args in memory. */
     uint64_t retry_seq; /* The seq that its last retry took to wait again, or 0. */
     struct model_batch *batch; /* that it joined, be it gone by now; NULL: none */
     struct model_group *group; /* While the job is claimable, executing or the holder, else NULL. */
@@ -125,6 +126,8 @@ struct model {
     struct fsm_options options;
     bool limits_waiting; /* The job that is being enqueued comes from a client. */
     uint32_t level;
+    uint64_t payload_max;
+    uint64_t payload_space; /* What the disks can hold, or 0 for plenty. */
     uint64_t wall_ms;
     uint64_t lease_ms;
     uint64_t seq;

@@ -54,6 +54,7 @@ static struct model_job *job_new(struct model *model, const struct job_spec *spe
         .scheduled_at_ms = at,
         .available_at_ms = later ? at : model->wall_ms,
     };
+    if (model->payload_max != 0 && spec->args.size >= 512) job->payload = job->view.seq;
     model->totals.enqueued++;
     return job;
 }
@@ -816,7 +817,8 @@ static void apply_command(struct model *model, struct slice bytes, struct buffer
     case COMMAND_TICK: apply_tick(model, results); break;
     case COMMAND_LEVEL: model_level(model, command.level.level, results); break;
     case COMMAND_STATE_MAX: model_room(model, results); break;
-    case COMMAND_PAYLOAD_MAX: model_payload_max(model, results); break;
+    case COMMAND_PAYLOAD_MAX:
+    case COMMAND_DISK_SPACE: model_disk_limit(model, &command, results); break;
     case COMMAND_RETRY: model_retry(model, &command.retry, results); break;
     case COMMAND_DELETE: model_delete(model, &command.delete, results); break;
     case COMMAND_PROGRESS: apply_progress(model, &command.progress, results); break;

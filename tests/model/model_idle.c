@@ -30,6 +30,7 @@ struct model_queue *model_queue_place(const struct model *model, struct slice na
             queue->lapsed_name.size > 0 && (has_events(model, i) || has_tombstones(model, i) ||
                                             model_has_groups(model, queue->lapsed_name, false));
         if (is_kept && slice_equal(queue->lapsed_name, name)) return queue;
+        if (!is_kept) queue->lapsed_name = slice_of(NULL, 0);
         if (!is_kept && lowest == NULL) lowest = queue;
     }
     return lowest;
@@ -79,7 +80,8 @@ void model_unwake(struct model *model, const struct model_queue *queue)
 
 void model_queue_lapse(struct model *model, struct model_queue *queue)
 {
-    if (queue->expiry_ms == 0) { /* it was idle before the level rose */
+    bool keeps_buckets = model->level >= 5 && model_has_groups(model, queue->name, false);
+    if (keeps_buckets || queue->expiry_ms == 0) { /* 0: it was idle before the level rose */
         model_queue_left(model, queue->name);
         return;
     }

@@ -92,10 +92,3 @@ struct kth_id model_free_id(const struct model *model, struct kth_id id)
     }
     return id;
 }
-
-/* Where the args are stored changes no result, as long as the limit is far away. */
-void model_payload_max(const struct model *model, struct buffer *results)
-{
-    bool is_known = feature_at(model->level, FEATURE_PAYLOADS);
-    result_encode_status(results, COMMAND_PAYLOAD_MAX, is_known ? KTH_OK : KTH_ERR_VERSION, NULL);
-}

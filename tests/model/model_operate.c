@@ -86,6 +86,9 @@ void model_rerun(struct model *model, const struct command_rerun *rerun, struct 
             .lease_ms = old->view.lease_ms,
         };
         status = model_enqueue(model, &spec, slice_of(rerun->of.bytes, KTH_ID_BYTES), NULL, &state);
+        if (status == KTH_OK && old->payload != 0) {
+            model_find_any(model, &rerun->id)->payload = old->payload;
+        }
         buffer_release(&options);
     }
     const struct model_job *copy = model_job_find(model, &rerun->id);

@@ -157,7 +157,11 @@ bool model_has_room(const struct model *model);
 /* model_level.c */
 void model_level(struct model *model, uint32_t level, struct buffer *results);
 void model_room(const struct model *model, struct buffer *results);
-void model_payload_max(const struct model *model, struct buffer *results);
+void model_disk_limit(struct model *model, const struct command *command, struct buffer *results);
+/* Returns true if the payloads take more than three quarters of the disks. */
+bool model_disk_is_short(const struct model *model);
+/* Returns the job to evict for disk space and sets *@due_out, or returns NULL and sets UINT64_MAX. */
+struct model_job *model_disk_victim(const struct model *model, uint64_t *due_out);
 
 /* What counts of an item of an enqueue: with its args unpacked, if they are to be. */
 struct slice model_content(struct model *model, struct slice content);

@@ -117,6 +117,30 @@ static struct model_queue *rate_due(const struct model *model)
     return first;
 }
 
+/* Returns the job to evict next, for memory or for disk space, and sets *@due_out. */
+static struct model_job *next_victim(const struct model *model, uint64_t *due_out)
+{
+    uint64_t disk_ms;
+    struct model_job *for_disk = model_disk_victim(model, &disk_ms);
+    struct model_job *for_memory = model_keep_crowded(model, due_out);
+    if (*due_out <= disk_ms) return for_memory;
+    *due_out = disk_ms;
+    return for_disk;
+}
+
+/* Returns the oldest group of the first deleted queue that has groups, or NULL. */
+static struct model_group *deleted_group(const struct model *model)
+{
+    for (unsigned i = 0; i < model->queue_count && model->level >= 5; i++) {
+        struct slice name = model->queues[i].lapsed_name;
+        if (name.size == 0 || model_queue_find(model, name) != NULL) continue;
+        for (struct model_group *group = model->groups; group != NULL; group = group->next) {
+            if (!group->removed && slice_equal(group->queue, name)) return group;
+        }
+    }
+    return NULL;
+}
+
 /* A session ends as a whole, however many jobs it holds: half of one would be none. */
 static uint32_t lose_session(struct model *model, struct model_session *session)
 {
@@ -181,7 +205,7 @@ static uint32_t tick_once(struct model *model)
         model_remove(model, model_keep_first(model, keeper->name, &unused));
         return 1;
     }
-    job = model_keep_crowded(model, &due);
+    job = next_victim(model, &due);
     if (job != NULL && due <= model->wall_ms) {
         model_remove(model, job);
         return 1;
@@ -192,6 +216,11 @@ static uint32_t tick_once(struct model *model)
         return 1;
     }
     if (forget_one(model)) return 1;
+    group = deleted_group(model);
+    if (group != NULL) {
+        group->removed = true;
+        return 1;
+    }
     queue = model_queue_idle(model, &due);
     if (due > model->wall_ms) return 0;
     model_queue_lapse(model, queue);
@@ -217,7 +246,10 @@ static void earlier(uint64_t *due, uint64_t at)
 /* A tick for removals alone comes late: see fsm.h. */
 static void removal(const struct model *model, uint64_t *due, uint64_t at)
 {
-    if (at != UINT64_MAX && !model_room_is_short(model)) at += FSM_REMOVALS_LATE_MS;
+    if (at != UINT64_MAX && at < *due && !model_room_is_short(model) &&
+        !model_disk_is_short(model)) {
+        at += FSM_REMOVALS_LATE_MS;
+    }
     earlier(due, at);
 }
 
@@ -234,13 +266,13 @@ uint64_t model_due_wall_ms(const struct model *model)
         if (model_keep_first(model, model->queues[i].name, &at) != NULL) removal(model, &due, at);
     }
     uint64_t retired;
-    (void)model_keep_crowded(model, &retired);
+    (void)next_victim(model, &retired);
     removal(model, &due, retired);
     (void)model_batch_retired(model, &retired);
     removal(model, &due, retired);
     (void)model_queue_idle(model, &retired);
     removal(model, &due, retired);
-    if (model_chain_ready(model)) due = 0;
+    if (model_chain_ready(model) || deleted_group(model) != NULL) due = 0;
     return due;
 }
 

@@ -57,8 +57,9 @@ struct peer {
     bool clock_skewed;
     bool capacity_known;
     bool payload_max_known;
-    /* The limit that the peer reported, if payload_max_known is true. */
+    /* The limit and the space that the peer reported, if payload_max_known is true. */
     uint64_t payload_bytes_max;
+    struct disk_space disk_space;
     uint64_t state_bytes_max; /* The memory limit that the peer reported to this leader, or 0. */
     struct {
         uint64_t sent_ms; /* When this node last sent its token hash to the peer, or 0. */

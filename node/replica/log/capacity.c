@@ -178,15 +178,29 @@ void capacity_update(struct replica *r)
 
 enum kth_status capacity_for_command(const struct replica *r, bool jobs, size_t size)
 {
+    return jobs && !memory_limit_fits(r, 0) ? KTH_ERR_MEMORY : capacity_on_disk(r, jobs, size);
+}
+
+enum kth_status capacity_on_disk(const struct replica *r, bool jobs, size_t size)
+{
     uint64_t need = command_bytes(size);
     if (jobs) {
-        if (!memory_limit_fits(r, 0)) return KTH_ERR_MEMORY;
         if (r->capacity.rejects_all) return KTH_ERR_NOSPACE;
         need += reserve_bytes(r);
     }
     if (log_space_left(r) >= need) return KTH_OK;
     /* Commands can wait while the next segment is created, so reject only if the disk is full. */
     return disk_is_full(r) ? KTH_ERR_NOSPACE : KTH_OK;
+}
+
+bool capacity_propose(struct replica *r, const struct buffer *command)
+{
+    if (command->failed || capacity_for_command(r, false, command->size) != KTH_OK ||
+        !proposer_has_capacity(&r->proposer, command->size)) {
+        return false;
+    }
+    proposer_append(&r->proposer, buffer_slice(command), NULL);
+    return true;
 }
 
 void capacity_on_rejected_jobs(struct replica *r, size_t size)

@@ -10,6 +10,7 @@
 
 #define CAPACITY_UNIT 4096u /* Peers report free log space in units of this many bytes. */
 
+struct buffer;
 struct peer;
 struct replica;
 
@@ -29,6 +30,10 @@ void capacity_update(struct replica *r);
 /* Checks that there is capacity for a command of @size bytes. @jobs is true if the command creates
  * jobs, now or later. Returns KTH_OK, KTH_ERR_MEMORY or KTH_ERR_NOSPACE. */
 enum kth_status capacity_for_command(const struct replica *r, bool jobs, size_t size);
+/* Works like capacity_for_command(), but does not check the memory. */
+enum kth_status capacity_on_disk(const struct replica *r, bool jobs, size_t size);
+/* Proposes the leader's own @command if there is capacity for it. Returns true if there was. */
+bool capacity_propose(struct replica *r, const struct buffer *command);
 /* Records that a command with jobs, of @size bytes, got KTH_ERR_NOSPACE. Space then counts as short
  * until such a command would fit. Smaller jobs that fit are still accepted. */
 void capacity_on_rejected_jobs(struct replica *r, size_t size);

@@ -81,9 +81,7 @@ static void propose(struct replica *r)
     struct buffer command;
     buffer_init(&command, 64);
     command_encode_state_max(&command, &(struct command_state_max){.bytes = least});
-    if (!command.failed && capacity_for_command(r, false, command.size) == KTH_OK &&
-        proposer_has_capacity(&r->proposer, command.size)) {
-        proposer_append(&r->proposer, buffer_slice(&command), NULL);
+    if (capacity_propose(r, &command)) {
         r->memory_limit.retry_ms = r->now.mono_ms + RETRY_MS;
         replica_log_event(r, 2, "event=state_max bytes=%llu node=%llu", (unsigned long long)least,
                           (unsigned long long)id);

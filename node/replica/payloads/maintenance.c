@@ -63,10 +63,17 @@ static bool older_snapshot_is_open(const struct replica *r)
     return pinned != 0 && pinned < r->snapshot.index;
 }
 
+bool maintenance_sweep_is_pending(const struct replica *r)
+{
+    const struct maintenance *m = &r->payloads.maintenance;
+    return r->snapshot.payloads.end != 0 &&
+           (m->sweep.is_running || m->sweep.index != r->snapshot.index);
+}
+
 static bool sweep_prepare(struct replica *r, struct pass_slice *slice)
 {
     struct maintenance *m = &r->payloads.maintenance;
-    if (!m->sweep.is_running && m->sweep.index == r->snapshot.index) return false;
+    if (!maintenance_sweep_is_pending(r)) return false;
     if (older_snapshot_is_open(r) || r->now.mono_ms < m->sweep.slice_ms) return false;
     if (!m->sweep.is_running) {
         m->sweep.is_running = true;

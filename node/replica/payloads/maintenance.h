@@ -59,6 +59,9 @@ struct maintenance {
 
 void maintenance_run(struct replica *r); /* Starts the next slice if one is due. */
 void maintenance_sweep_again(struct replica *r);
+
+/* Returns true until the sweep has freed the payloads that the newest snapshot omits. */
+bool maintenance_sweep_is_pending(const struct replica *r);
 void maintenance_scrub_soon(struct replica *r);
 /* If the finished @request got no copy of some payloads, logs that and scrubs again soon. */
 void maintenance_report_lost(struct replica *r, const struct repair_request *request);

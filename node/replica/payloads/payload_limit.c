@@ -10,11 +10,9 @@ static uint64_t smaller(uint64_t a, uint64_t b)
     return a < b ? a : b;
 }
 
-/* Returns the space for the log of the workers that finish jobs. It never exceeds what the payloads
- * take, so a few payloads do not block a small disk. */
-static uint64_t log_margin(const struct replica *r)
+uint64_t payload_limit_log_margin(const struct replica *r, uint64_t payload_bytes)
 {
-    return smaller(4 * (uint64_t)r->options.segment_bytes, fsm_payloads(r->fsm).bytes);
+    return smaller(4 * (uint64_t)r->options.segment_bytes, payload_bytes);
 }
 
 /* Returns true if the disk may not hold what the node must write before it can free any space: the
@@ -29,7 +27,7 @@ static bool disk_is_short(const struct replica *r)
     if (tail->end == 0 || disk->ops->free_bytes(disk, &free_bytes, &ignored) != KTH_OK) {
         return false;
     }
-    uint64_t log_bytes = log_margin(r);
+    uint64_t log_bytes = payload_limit_log_margin(r, fsm_payloads(r->fsm).bytes);
     /* Hysteresis prevents flapping. */
     if (r->payloads.limit.is_disk_short) log_bytes += log_bytes / 4;
     return free_bytes + r->payloads.reserve.bytes <
@@ -44,22 +42,26 @@ static uint64_t reserve_needed(const struct replica *r)
     uint64_t stored_bytes = fsm_payloads(r->fsm).bytes;
     if (stored_bytes == 0 || r->incoming.last_index > r->applied_index) return 0;
     return smaller(r->options.payloads.tail_bytes, stored_bytes) + 2 * r->snapshot.file_bytes +
-           log_margin(r) + r->options.segment_bytes / 4;
+           payload_limit_log_margin(r, stored_bytes) + r->options.segment_bytes / 4;
 }
 
 static void report(struct replica *r)
 {
     struct payload_limit *limit = &r->payloads.limit;
     uint64_t leader = replica_leader_id(r);
-    bool reported = limit->sent_term == r->role_term && r->now.mono_ms - limit->sent_ms < RESEND_MS;
+    bool reported = limit->sent_term == r->role_term &&
+                    r->now.mono_ms - limit->sent_ms < RESEND_MS &&
+                    !disk_space_differs(&limit->sent_space, &r->disk_estimate.space);
     if (leader == 0 || reported) return;
     const struct peer_capacity capacity = {.bytes = r->options.state_bytes_max,
                                            .has_payload_bytes = true,
-                                           .payload_bytes = r->options.payloads.bytes_max};
+                                           .payload_bytes = r->options.payloads.bytes_max,
+                                           .disk_space = r->disk_estimate.space};
     size_t size = 0;
     uint8_t *frame = peer_encode_capacity(&capacity, &size);
     if (!peer_send(r, leader, NET_CHANNEL_RAFT, frame, size)) return;
     limit->sent_term = r->role_term;
+    limit->sent_space = capacity.disk_space;
     limit->sent_ms = r->now.mono_ms;
 }
 
@@ -68,6 +70,7 @@ void payload_limit_receive(struct peer *peer, const struct peer_capacity *capaci
     if (!capacity->has_payload_bytes) return;
     peer->payload_max_known = true;
     peer->payload_bytes_max = capacity->payload_bytes;
+    peer->disk_space = capacity->disk_space;
 }
 
 /* Returns the smallest limit among the voters. A voter that has not reported counts with the current
@@ -92,9 +95,7 @@ static void propose(struct replica *r)
     struct buffer command;
     buffer_init(&command, 64);
     command_encode_payload_max(&command, &(struct command_payload_max){.bytes = least});
-    if (!command.failed && capacity_for_command(r, false, command.size) == KTH_OK &&
-        proposer_has_capacity(&r->proposer, command.size)) {
-        proposer_append(&r->proposer, buffer_slice(&command), NULL);
+    if (capacity_propose(r, &command)) {
         r->payloads.limit.retry_ms = r->now.mono_ms + RETRY_MS;
         replica_log_event(r, 2, "event=payload_max bytes=%llu", (unsigned long long)least);
     }

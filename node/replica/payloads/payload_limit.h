@@ -9,15 +9,18 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "raft_fsm/command/types/state_max_command.h"
+
 struct peer;
 struct peer_capacity;
 struct replica;
 
 struct payload_limit {
-    uint64_t sent_term; /* Term in which this node last reported its limit. */
-    uint64_t sent_ms;   /* Time of that report. */
-    uint64_t retry_ms;  /* Leader only: earliest time for the next proposal. */
-    bool is_near_limit; /* Leader only: the warning about the limit has been logged. */
+    uint64_t sent_term;           /* Term in which this node last reported its limit. */
+    uint64_t sent_ms;             /* Time of that report. */
+    struct disk_space sent_space; /* The estimate in that report. See log/disk_space.h. */
+    uint64_t retry_ms;            /* Leader only: earliest time for the next proposal. */
+    bool is_near_limit;           /* Leader only: the warning about the limit has been logged. */
     /* This node stores payloads, and its disk has too little free space for new jobs. */
     bool is_disk_short;
 };
@@ -26,5 +29,9 @@ struct payload_limit {
  * the cluster-wide limit. Call periodically. */
 void payload_limit_update(struct replica *r);
 void payload_limit_receive(struct peer *peer, const struct peer_capacity *capacity);
+
+/* Returns the disk space to keep for the log of the workers that finish jobs. It never exceeds
+ * @payload_bytes, so a few payloads do not block a small disk. */
+uint64_t payload_limit_log_margin(const struct replica *r, uint64_t payload_bytes);
 
 #endif

@@ -72,6 +72,13 @@ static uint64_t minus(uint64_t a, uint64_t b)
     return a > b ? a - b : 0;
 }
 
+uint64_t payloads_removed_bytes(const struct replica *r)
+{
+    const struct snapshot_payloads *then = &r->snapshot.payloads;
+    struct fsm_payloads now = fsm_payloads(r->fsm);
+    return minus(then->bytes + (now.end - then->end), now.bytes);
+}
+
 /* Adds a node-specific fraction to @limit, so that the nodes take snapshots at different times. */
 static uint64_t staggered(const struct replica *r, uint64_t limit)
 {
@@ -88,12 +95,9 @@ bool payloads_snapshot_is_due(const struct replica *r, uint64_t log_bytes)
     if (early_sweep_affects(r, r->snapshot.index) && !early_sweep_affects(r, r->applied_index)) {
         return true;
     }
-    const struct snapshot_payloads *then = &r->snapshot.payloads;
-    struct fsm_payloads now = fsm_payloads(r->fsm);
-    uint64_t added = now.end - then->end;
-    uint64_t removed = minus(then->bytes + added, now.bytes);
-    bool frees_space = removed > r->snapshot.file_bytes + r->options.snapshot_bytes_min / 8;
-    if (r->payloads.limit.is_disk_short && frees_space) return true;
+    if (disk_space_wants_snapshot(r)) return true;
+    uint64_t added = fsm_payloads(r->fsm).end - r->snapshot.payloads.end;
+    uint64_t removed = payloads_removed_bytes(r);
     uint64_t weighted = minus(log_bytes, added - added / 4) + removed / 4;
     return log_bytes + removed / 4 > staggered(r, r->options.snapshot_bytes_min) &&
            weighted > staggered(r, r->snapshot.file_bytes);

@@ -48,4 +48,7 @@ void payloads_release(struct replica *r);
  * @log_bytes were appended since the newest snapshot. */
 bool payloads_snapshot_is_due(const struct replica *r, uint64_t log_bytes);
 
+/* Returns the size of the payloads that were removed since the newest snapshot. */
+uint64_t payloads_removed_bytes(const struct replica *r);
+
 #endif

@@ -16,3 +16,10 @@ enum kth_status validate_payload_max(const struct command_payload_max *limit, co
     }
     return KTH_OK;
 }
+
+enum kth_status validate_disk_space(const struct disk_space *space, const char **why)
+{
+    (void)space;
+    (void)why;
+    return KTH_OK;
+}

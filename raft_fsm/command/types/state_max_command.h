@@ -24,4 +24,13 @@ struct command_payload_max {
 };
 #define FIELDS_command_payload_max(F) F(u64, bytes)
 
+/* COMMAND_DISK_SPACE says how large the state and the payloads can become before the disks are full.
+ * These sizes reject no job, and only make eviction start earlier. A size of 0 means that there is
+ * plenty of space. The result has no body. */
+struct disk_space {
+    uint64_t state_bytes;
+    uint64_t payload_bytes;
+};
+#define FIELDS_disk_space(F) F(u64, state_bytes), F(u64, payload_bytes)
+
 #endif

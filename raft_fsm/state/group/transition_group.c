@@ -48,7 +48,15 @@ static void remove_group(struct fsm *fsm, uint32_t slot)
     fsm->hash_sum -= group_hash(group);
     fsm->state_bytes -= group_cost(group);
     group_table_remove(&fsm->groups, &fsm->cow, slot);
-    if (groups->count == 0) transition_queue_unreferenced(fsm, queue);
+    if (groups->count == 0) transition_queue_groups_changed(fsm, queue);
+}
+
+void transition_group_drop_first(struct fsm *fsm, uint32_t queue)
+{
+    uint32_t slot = queue_side_at(&fsm->queues, queue)->groups.by_number.first;
+    fsm_step(fsm, FSM_MOVE_STEPS);
+    timer_heap_remove(&fsm->group_timers, slot);
+    remove_group(fsm, slot);
 }
 
 static void set_record(struct fsm *fsm, uint32_t slot, uint64_t turn, uint64_t full_us)

@@ -23,6 +23,9 @@ void transition_group_ungrouped_claimed(struct fsm *fsm, uint32_t queue);
 /* Settles the first group in the heap of group timers, which must be due. */
 void transition_group_due(struct fsm *fsm);
 
+/* Removes the oldest group of the deleted @queue, although its token bucket is not full. */
+void transition_group_drop_first(struct fsm *fsm, uint32_t queue);
+
 /* Returns the most that the group of a job with @options can add to the state size. */
 uint64_t transition_group_cost(struct slice options);
 

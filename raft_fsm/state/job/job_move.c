@@ -81,6 +81,8 @@ static void index_add(struct fsm *fsm, uint32_t slot, const struct job *job)
         }
         if (job->state == KTH_JOB_DISCARDED) {
             slot_list_append(&fsm->dead, job_session_links(&fsm->jobs), slot);
+        } else if (job->state == KTH_JOB_COMPLETED && job_is_stored(job)) {
+            payload_usage_complete(&fsm->payloads, slot);
         }
     }
     if (job->state == KTH_JOB_EXECUTING) {
@@ -136,9 +138,9 @@ static void index_remove(struct fsm *fsm, uint32_t slot, const struct job *job)
 void transition_index(struct fsm *fsm, uint32_t slot)
 {
     const struct job *job = job_at(&fsm->jobs, slot);
+    if (job_is_stored(job)) payload_usage_add(&fsm->payloads, slot);
     index_add(fsm, slot, job);
     fsm->hash_sum += job_hash(job);
-    fsm->stored_bytes += job_stored_bytes(job);
     fsm->state_bytes += job_cost(job);
 }
 

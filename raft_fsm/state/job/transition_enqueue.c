@@ -63,7 +63,7 @@ static uint32_t record_add(struct fsm *fsm, const struct job_spec *spec, uint64_
                                           or_else(settings->max_attempts, KTH_ATTEMPTS_DEFAULT));
     job->state = at > now ? KTH_JOB_SCHEDULED : KTH_JOB_AVAILABLE;
     struct job_payload payload = payload_of(spec);
-    stored_args_set(fsm, job, &payload);
+    stored_args_set(fsm, slot, job, &payload);
     if (spec->options.size > 0) job->flags = job_rule_flags(spec->options);
     fsm->core.enqueued++;
     return slot;

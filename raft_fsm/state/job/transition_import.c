@@ -132,7 +132,7 @@ void transition_import(struct fsm *fsm, const struct job_export *export, uint32_
                                           or_else(settings->max_attempts, KTH_ATTEMPTS_DEFAULT));
     job->state = from->state;
     struct job_payload payload = payload_of(from);
-    stored_args_set(fsm, job, &payload);
+    stored_args_set(fsm, slot, job, &payload);
     if (job->state == KTH_JOB_COMPLETED) {
         job_set_result(job, &fsm->cow, slice_from(from->result));
     } else {

@@ -35,7 +35,7 @@ void transition_remove(struct fsm *fsm, uint32_t slot)
     if ((job->flags & JOB_FLAG_KEY) != 0) keys_drop(fsm, slot, job);
     if ((job->flags & JOB_FLAG_MEMBER) != 0) batch = transition_batch_unlist(fsm, slot);
     split_on_removed(fsm, job);
-    fsm->stored_bytes -= job_stored_bytes(job);
+    if (job_is_stored(job)) payload_usage_remove(&fsm->payloads, slot);
     job_free_blobs(job, &fsm->cow);
     leave_tombstone(fsm, slot, job);
     if (batch != SLOT_NONE) transition_batch_settle(fsm, batch);

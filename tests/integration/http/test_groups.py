@@ -79,6 +79,13 @@ class WaitTest(ApiTest):
         streamed = get(place + "?limit=1", Accept="application/x-ndjson").lines
         self.assertEqual([row["group"] for row in streamed], [*rules, "free"])
 
+    def test_a_metric_counts_the_groups_that_have_only_a_token_bucket(self):
+        for group in "abc":
+            self.make(group=group, group_rate_count=1, group_rate_period_ms=HOUR_MS)
+        for job in self.claim(count=2):
+            self.good(post(f"/v1/jobs/{job['id']}/complete", {"token": job["token"]}))
+        self.assertIn(f'kathikon_queue_empty_groups{{queue="{self.queue}"}} 2\n', get("/metrics").raw.decode())
+
     def test_an_expired_job_is_cancelled_and_a_retry_lifts_its_expiry(self):
         job = self.make(expires_in_ms=1)
         shown = self.show(job, f"?wait_ms={HOUR_MS // 6}")

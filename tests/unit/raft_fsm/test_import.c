@@ -1,6 +1,7 @@
 /* test_import.c - COMMAND_IMPORT, and the merge after a COMMAND_SPLIT. Each test has an old and a
  * new cluster. */
 #include "raft_fsm/command/job_options.h"
+#include "raft_fsm/command/job_rules.h"
 #include "tests/support/test.h"
 #include "tests/unit/raft_fsm/fixture.h"
 
@@ -138,6 +139,35 @@ static void split(struct pair *pair)
 }
 
 /* ---- Loading ---- */
+
+TEST(a_small_ordered_job_does_not_overtake_one_that_does_not_fit)
+{
+    static const uint8_t args[2000];
+    struct pair *pair = *state;
+    struct buffer ordered;
+    struct buffer command;
+    command_encode_level(fx_next(pair->new), &(struct command_level){FEATURE_ORDERED_REJECTIONS});
+    command_encode_payload_max(fx_next(pair->new), &(struct command_payload_max){.bytes = 1000});
+    assert_int_equal(fx_apply(pair->new), KTH_OK);
+    buffer_init(&ordered, KTH_OPTIONS_MAX);
+    buffer_init(&command, KTH_COMMAND_BYTES_MAX);
+    job_group_put(&ordered, &(struct job_group){.key = slice_text("a"), .ordered = true});
+    command_encode_import(&command, &pair->import);
+    for (uint64_t n = 1; n <= 3; n++) {
+        struct job_spec spec = fx_spec(n);
+        if (n == 1) spec.args = slice_of(args, sizeof args);
+        if (n < 3) spec.options = buffer_slice(&ordered);
+        assert_int_equal(fx_enqueue_spec(pair->old, &spec), KTH_OK);
+        const struct job_export export = export_of(pair, n);
+        import_add(&command, pair->source, &export);
+    }
+    buffer_put(fx_next(pair->new), command.data, command.size);
+    assert_int_equal(fx_apply(pair->new), KTH_OK);
+    assert_int_equal(fx_state(pair->new, 2), 0);
+    assert_int_equal(fx_state(pair->new, 3), KTH_JOB_AVAILABLE);
+    buffer_release(&command);
+    buffer_release(&ordered);
+}
 
 TEST(an_import_and_a_split_need_feature_level_4)
 {

@@ -224,6 +224,108 @@ TEST(completed_jobs_are_evicted_near_the_limit)
     assert_int_equal(fsm_payloads(fx->fsm).bytes, 0);
 }
 
+static void raise_level(void)
+{
+    command_encode_level(fx_next(fx), &(struct command_level){.level = FSM_LEVEL});
+    assert_int_equal(fx_apply(fx), KTH_OK);
+}
+
+static void run(uint64_t n, size_t size)
+{
+    assert_int_equal(enqueue(n, size), KTH_OK);
+    assert_int_equal(fx_complete(fx, n, fx_claim_one(fx, 1, n)), KTH_OK);
+}
+
+/* Restores a snapshot, lets a second pass, and returns the number of jobs that a tick evicts. */
+static uint32_t evict(void)
+{
+    fx_reload(fx);
+    fsm_use_store(fx->fsm, &mem.store);
+    fx_pass(fx, KTH_COMPLETED_MS_LOW_MEMORY);
+    return fx_tick(fx);
+}
+
+TEST(a_payload_shortage_spares_small_jobs_from_level_5_on)
+{
+    struct job_spec backlog = fx_spec(9);
+    backlog.queue = slice_text("backlog");
+    backlog.args = args_of(9, 8000);
+    assert_int_equal(set_limit(10000), KTH_OK);
+    assert_int_equal(fx_enqueue_spec(fx, &backlog), KTH_OK);
+    run(1, 10);
+    assert_int_equal(evict(), 1);
+    raise_level();
+    run(2, 10);
+    run(3, 1000);
+    assert_int_equal(evict(), 1);
+    assert_int_equal(fx_state(fx, 2), KTH_JOB_COMPLETED);
+}
+
+TEST(a_shared_payload_counts_once_and_is_evicted_only_if_that_frees_it)
+{
+    assert_int_equal(set_limit(10000), KTH_OK);
+    run(1, 9000);
+    for (uint64_t n = 2; n <= 3; n++) {
+        command_encode_rerun(fx_next(fx), &(struct command_rerun){.of = fx_id(1), .id = fx_id(n)});
+        assert_int_equal(fx_apply(fx), KTH_OK);
+    }
+    assert_int_equal(fsm_payloads(fx->fsm).bytes, 27000);
+    raise_level();
+    assert_int_equal(fsm_payloads(fx->fsm).bytes, 9000);
+    assert_int_equal(enqueue(4, 1000), KTH_OK);
+    assert_int_equal(fx_complete(fx, 2, fx_claim_one(fx, 1, 2)), KTH_OK);
+    assert_int_equal(fx_cancel(fx, 3, 0), KTH_OK);
+    assert_int_equal(evict(), 0);
+    delete_job(3);
+    assert_int_equal(evict(), 2);
+    assert_int_equal(fsm_payloads(fx->fsm).bytes, 1000);
+}
+
+static enum kth_status set_disk_space(uint64_t state_bytes, uint64_t payload_bytes)
+{
+    command_encode_disk_space(fx_next(fx), &(struct disk_space){state_bytes, payload_bytes});
+    return fx_apply(fx);
+}
+
+TEST(short_disks_evict_the_oldest_jobs_but_reject_none)
+{
+    assert_int_equal(set_disk_space(0, 4000), KTH_ERR_VERSION);
+    raise_level();
+    assert_int_equal(set_disk_space(0, 4000), KTH_OK);
+    run(1, 10);
+    run(2, 2500);
+    run(3, 2500);
+    assert_int_equal(evict(), 1);
+    assert_int_equal(fx_state(fx, 2), 0);
+    assert_int_equal(set_disk_space(1000, 0), KTH_OK);
+    assert_int_equal(evict(), 2);
+}
+
+TEST_WITH(a_small_ordered_job_does_not_overtake_one_that_lacks_memory, NULL, teardown)
+{
+    struct buffer ordered;
+    struct job_spec specs[] = {fx_spec(1), fx_spec(2)};
+    start_at(FEATURE_ORDERED_REJECTIONS - 1);
+    command_encode_state_max(fx_next(fx), &(struct command_state_max){KTH_STATE_MAX_MIN});
+    assert_int_equal(fx_apply(fx), KTH_OK);
+    for (uint64_t n = 10; n < 25; n++) {
+        assert_int_equal(enqueue(n, KTH_ARGS_MAX), KTH_OK);
+    }
+    buffer_init(&ordered, KTH_OPTIONS_MAX);
+    job_group_put(&ordered, &(struct job_group){.key = slice_text("a"), .ordered = true});
+    specs[0].options = specs[1].options = buffer_slice(&ordered);
+    specs[0].args = args_of(1, KTH_ARGS_MAX);
+    for (uint64_t round = 0; round < 2; round++) {
+        specs[1].id = fx_id(2 + round);
+        command_encode_enqueue(fx_next(fx), specs, 2);
+        assert_int_equal(fx_apply(fx), KTH_OK);
+        assert_int_equal(fx_item(fx, 0).status, KTH_ERR_MEMORY);
+        assert_int_equal(fx_item(fx, 1).status, round == 0 ? KTH_OK : KTH_ERR_MEMORY);
+        raise_level();
+    }
+    buffer_release(&ordered);
+}
+
 TEST(a_claim_without_its_args_takes_effect_and_is_answered_later)
 {
     struct buffer claim;

@@ -94,6 +94,7 @@ static const struct expected {
     {COMMAND_TICK, "....", "....", "...."},
     {COMMAND_SPLIT, "....", "....", "...."},
     {COMMAND_STATE_MAX, "....", "....", "...."},
+    {COMMAND_DISK_SPACE, "....", "....", "...."},
     {COMMAND_PAYLOAD_MAX, "....", "....", "...."},
     {COMMAND_SCHEDULE_FIRE, "....", "....", "...."},
 };
@@ -299,8 +300,8 @@ TEST(who_has_cluster_may_all_but_a_leaders_part)
         struct sample sample;
         uint16_t type = matrix[i].type;
         bool nobody = type == COMMAND_TICK || type == COMMAND_STATE_MAX ||
-                      type == COMMAND_PAYLOAD_MAX || type == COMMAND_SPLIT ||
-                      type == COMMAND_SCHEDULE_FIRE;
+                      type == COMMAND_PAYLOAD_MAX || type == COMMAND_DISK_SPACE ||
+                      type == COMMAND_SPLIT || type == COMMAND_SCHEDULE_FIRE;
         sample_make(&sample, type);
         assert_int_equal(ask("cluster", &sample, NULL), nobody ? '.' : 'y');
         sample_release(&sample);

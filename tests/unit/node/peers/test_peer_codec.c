@@ -359,7 +359,7 @@ TEST(the_frames_for_payloads_match_their_golden_files)
     static const uint8_t bytes[512] = {1, 2, 3};
     struct peer_payload payload = {.ref = {0x0102030405, 0x1112131415161718, sizeof(bytes)}};
     const struct peer_snapshot_begin begin = {3, 5, 1000, 4, 0x100000, 0x2122232425};
-    const struct peer_capacity capacity = {1u << 30, true, 0x3132333435};
+    struct peer_capacity capacity = {1u << 30, true, 0x3132333435, {0, 0}};
     size_t size = 0;
     uint8_t *frame = peer_encode_payload(PEER_FRAME_PAYLOAD_REQUEST, &payload, &size);
     expect_golden("peer/payload_request.hex", frame, size);
@@ -370,6 +370,9 @@ TEST(the_frames_for_payloads_match_their_golden_files)
     expect_golden("peer/snapshot_begin_with_payloads.hex", frame, size);
     frame = peer_encode_capacity(&capacity, &size);
     expect_golden("peer/capacity_with_payloads.hex", frame, size);
+    capacity.disk_space = (struct disk_space){0x4142434445, 0x5152535455};
+    frame = peer_encode_capacity(&capacity, &size);
+    expect_golden("peer/capacity_with_disk_space.hex", frame, size);
 }
 
 TEST(every_flipped_bit_is_refused)
@@ -399,7 +402,7 @@ TEST(a_header_is_judged_before_its_payload_comes)
         {PEER_FRAME_SNAPSHOT_BEGIN, 48},
         {PEER_FRAME_SNAPSHOT_CHUNK, 16 + PEER_CHUNK_BYTES_MAX},
         {PEER_FRAME_SNAPSHOT_ACK, 24},
-        {PEER_FRAME_CAPACITY, 16},
+        {PEER_FRAME_CAPACITY, 32},
         {PEER_FRAME_PAYLOAD_REQUEST, 20},
         {PEER_FRAME_PAYLOAD, 20 + KTH_ARGS_MAX},
         {PEER_FRAME_PASS, 32},

@@ -132,3 +132,9 @@ void cluster_wait_on(uint64_t end_ms, const char *condition)
     if (cluster_now_ms(cluster) >= end_ms) fail_msg("it does not come true: %s", condition);
     cluster_run(cluster, 1);
 }
+
+void leave_free(uint64_t id, uint64_t bytes)
+{
+    struct disk_mem *disk = cluster_disk(cluster, id);
+    disk_mem_limit(disk, disk_mem_used_bytes(disk) + bytes);
+}

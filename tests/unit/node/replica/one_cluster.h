@@ -24,6 +24,9 @@ int cluster_end(void **state);
 /* The node behind @id in a ring of three. */
 uint64_t other_than(uint64_t id);
 
+/* Resizes the disk of node @id so that @bytes are free. */
+void leave_free(uint64_t id, uint64_t bytes);
+
 /* Each function sends a request to the current leader, and fails the test if no response
  * arrives. */
 struct ask done_session(uint32_t session);

@@ -64,12 +64,6 @@ static int setup(void **state)
 
 EACH_TEST_WITH(setup, cluster_end)
 
-static void leave_free(uint64_t bytes)
-{
-    struct disk_mem *disk = cluster_disk(cluster, follower);
-    disk_mem_limit(disk, disk_mem_used_bytes(disk) + bytes);
-}
-
 static enum kth_status verify(void)
 {
     struct verified verified;
@@ -106,7 +100,7 @@ static void crash_after_sweep(void)
 {
     cluster_filter(cluster, drop_chunks_after_sweep, NULL);
     cluster_start(cluster, follower);
-    leave_free(0);
+    leave_free(follower, 0);
     assert_within(10000, has_swept());
     cluster_run(cluster, 500);
     cluster_crash(cluster, follower, DISK_MEM_KEEP_NONE);
@@ -115,14 +109,14 @@ static void crash_after_sweep(void)
 TEST(a_follower_frees_its_old_payloads_if_the_new_ones_do_not_fit)
 {
     cluster_start(cluster, follower);
-    leave_free(30 * JOB_BYTES);
+    leave_free(follower, 30 * JOB_BYTES);
     assert_catches_up();
 }
 
 TEST(a_follower_frees_its_old_payloads_if_not_even_the_snapshot_file_fits)
 {
     cluster_start(cluster, follower);
-    leave_free(0);
+    leave_free(follower, 0);
     assert_catches_up();
 }
 

@@ -447,6 +447,7 @@ TEST(a_follower_repairs_what_was_damaged_on_the_leader_that_sent_it)
     cluster_crash(cluster, follower, DISK_MEM_KEEP_ALL);
     enqueue(1, 80);
     snapshot_all();
+    cluster_run(cluster, RECHECK_CONNECT_MS); /* The first scrub must not find the damage. */
     disk_mem_flip(cluster_disk(cluster, leader), FIRST_FILE, 7, 0);
     cluster_start(cluster, follower);
     assert_true(ask_all_equal(cluster, 10000));
@@ -475,12 +476,6 @@ TEST_WITH(the_leader_warns_near_the_limit, NULL, cluster_end)
     assert_null(cluster_note(cluster, leader, "payload_room_back"));
     delete_jobs(18, 18);
     assert_within(1000, cluster_note(cluster, leader, "payload_room_back") != NULL);
-}
-
-static void leave_free(uint64_t id, uint64_t bytes)
-{
-    struct disk_mem *disk = cluster_disk(cluster, id);
-    disk_mem_limit(disk, disk_mem_used_bytes(disk) + bytes);
 }
 
 TEST(new_jobs_are_rejected_while_a_majority_is_short_of_disk_space)

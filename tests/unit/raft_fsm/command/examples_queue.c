@@ -190,6 +190,12 @@ void example_room(struct buffer *to)
     command_encode_state_max(to, &(struct command_state_max){.bytes = 2147483648});
 }
 
+void example_disk_space(struct buffer *to)
+{
+    command_encode_disk_space(
+        to, &(struct disk_space){.state_bytes = 1u << 30, .payload_bytes = 5000000000});
+}
+
 void example_payload_max(struct buffer *to)
 {
     command_encode_payload_max(to, &(struct command_payload_max){.bytes = 107374182400});

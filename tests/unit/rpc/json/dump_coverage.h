@@ -13,6 +13,7 @@
 #define DUMP_RECORD_HEAD            LEFT_OUT("clocks, counters and the level belong to one cluster")
 #define DUMP_RECORD_STATE_MAX       LEFT_OUT("the limit depends on the memory of the nodes")
 #define DUMP_RECORD_SPLIT           LEFT_OUT("it describes the past of one cluster")
+#define DUMP_RECORD_DISK_SPACE      LEFT_OUT("each cluster measures its own disks")
 #define DUMP_RECORD_PAYLOADS        LEFT_OUT("addresses belong to one cluster; jobs carry their args")
 #define DUMP_RECORD_QUEUE           CARRIED /* All of KTH_QUEUE_FIELDS, but no rate bucket. */
 #define DUMP_RECORD_ATTRIBUTES      CARRIED /* Except for the revision. */

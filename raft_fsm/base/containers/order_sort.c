@@ -1,4 +1,4 @@
-#include "raft_fsm/snapshot/order_sort.h"
+#include "raft_fsm/base/containers/order_sort.h"
 
 #define DIGIT_BITS 11u
 #define DIGITS     (1u << DIGIT_BITS)

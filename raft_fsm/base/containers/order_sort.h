@@ -1,7 +1,7 @@
 /* order_sort.h - A stable radix sort of slots by a 64-bit key. Unlike qsort(), it behaves the same
  * on every platform. */
-#ifndef KTH_RAFT_FSM_SNAPSHOT_ORDER_SORT_H
-#define KTH_RAFT_FSM_SNAPSHOT_ORDER_SORT_H
+#ifndef KTH_RAFT_FSM_BASE_CONTAINERS_ORDER_SORT_H
+#define KTH_RAFT_FSM_BASE_CONTAINERS_ORDER_SORT_H
 
 #include <stdint.h>
 

@@ -1,0 +1,56 @@
+/* check_payloads.c - Recounts the payloads, and checks which jobs can be evicted to free them. */
+#include <stdlib.h>
+
+#include "raft_fsm/base/containers/order_sort.h"
+#include "raft_fsm/base/memory.h"
+#include "raft_fsm/check/check_parts.h"
+
+/* Returns the slot of the job to evict first among the @count @jobs of one payload, or SLOT_NONE if
+ * one of them has not completed. */
+static uint32_t first_to_evict(const struct fsm *fsm, const struct ordered *jobs, uint32_t count)
+{
+    uint32_t first = jobs[0].slot;
+    for (uint32_t i = 0; i < count; i++) {
+        const struct job *job = job_at(&fsm->jobs, jobs[i].slot);
+        if (job->state != KTH_JOB_COMPLETED) return SLOT_NONE;
+        if (job->order < job_at(&fsm->jobs, first)->order) first = jobs[i].slot;
+    }
+    return first;
+}
+
+/* Checks the totals against the @count @jobs, which are sorted by the address of their payload. */
+static const char *check_sorted(const struct fsm *fsm, const struct ordered *jobs, uint32_t count)
+{
+    const struct payload_usage *usage = &fsm->payloads;
+    struct payload_usage sum = {.bytes = 0};
+    for (uint32_t begin = 0, end = 0; begin < count; begin = end) {
+        uint32_t size = job_stored_bytes(job_at(&fsm->jobs, jobs[begin].slot));
+        for (; end < count && jobs[end].key == jobs[begin].key; end++) {
+            sum.referenced_bytes += size;
+        }
+        sum.bytes += size;
+        uint32_t slot = first_to_evict(fsm, jobs + begin, end - begin);
+        if (slot == SLOT_NONE) continue;
+        const struct job *job = job_at(&fsm->jobs, slot);
+        const struct timer timer = {.due = job->finished_ms, .seq = job->order, .slot = slot};
+        if (!timer_heap_contains(&usage->evictable, &timer)) return "a payload cannot be evicted";
+        sum.evictable_bytes += size;
+    }
+    bool is_right = sum.bytes == usage->bytes && sum.referenced_bytes == usage->referenced_bytes &&
+                    sum.evictable_bytes == usage->evictable_bytes;
+    return is_right ? NULL : "the size of the payloads is wrong";
+}
+
+const char *check_payloads(const struct fsm *fsm)
+{
+    struct ordered *items = memory_alloc((2 * (size_t)fsm->jobs.records.used + 1) * sizeof(*items));
+    uint32_t count = 0;
+    for (uint32_t slot = 0; slot < fsm->jobs.records.slot_count; slot++) {
+        const struct job *job = pages_peek(&fsm->jobs.records, slot);
+        if (job == NULL || job->state == 0 || !job_is_stored(job)) continue;
+        items[count++] = (struct ordered){.key = job_stored_ref(job).address, .slot = slot};
+    }
+    const char *why = check_sorted(fsm, order_sort(items, items + count, count), count);
+    free(items);
+    return why;
+}

@@ -1,0 +1,42 @@
+/* payload_usage.h - Reference counts for payloads: how much space they take, and which completed jobs
+ * can be evicted to free some.
+ *
+ * A rerun shares the payload of its original job. Only shared payloads have a record, so other jobs
+ * pay no memory. All of this data is derived from the jobs. Not thread-safe. */
+#ifndef KTH_RAFT_FSM_JOB_PAYLOAD_USAGE_H
+#define KTH_RAFT_FSM_JOB_PAYLOAD_USAGE_H
+
+#include "raft_fsm/base/containers/timer_heap.h"
+#include "raft_fsm/job/job_table.h"
+
+struct payload_usage {
+    const struct job_table *jobs;
+    uint64_t bytes;            /* The size of all payloads. */
+    uint64_t referenced_bytes; /* The same, but a payload counts once for each of its jobs. */
+    uint64_t evictable_bytes;  /* The size of the payloads whose jobs have all completed. */
+    /* The first job to complete of each such payload, by completion time. */
+    struct timer_heap evictable;
+    struct cow own; /* Never frozen, because snapshots do not include the records. */
+    struct pages shared;
+    struct hash_index by_address;
+};
+
+void payload_usage_init(struct payload_usage *usage, const struct job_table *jobs);
+void payload_usage_release(struct payload_usage *usage);
+
+/* The following functions take the slot of a job for which job_is_stored() is true. */
+
+/* Counts a new job as not completed, and later as completed. */
+void payload_usage_add(struct payload_usage *usage, uint32_t slot);
+void payload_usage_complete(struct payload_usage *usage, uint32_t slot);
+
+/* Stops counting a job. Call before its record changes. */
+void payload_usage_remove(struct payload_usage *usage, uint32_t slot);
+
+/* Lets other jobs refer to the payload of a job that has been counted. */
+void payload_usage_share(struct payload_usage *usage, uint32_t slot);
+
+/* Does the same during a restore, if the job is a rerun. Call before any job is counted. */
+void payload_usage_restore(struct payload_usage *usage, uint32_t slot);
+
+#endif
