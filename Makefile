@@ -207,7 +207,7 @@ help:
 	@echo 'make unit          run only the unit, model and scenario tests'
 	@echo 'make integration   run only the integration tests of the node and the CLI (make integration-long: the others)'
 	@echo 'make sim N=10000   run the deterministic cluster simulator with N seeds'
-	@echo 'make chaos         inject kills, partitions, power failures and full disks: 15 minutes (make chaos-long: hours)'
+	@echo 'make chaos         inject kills, partitions, power failures and full disks: 20 minutes (make chaos-long: hours)'
 	@echo 'make soak          load three nodes for two hours, with a fault every five minutes; SOAK_MINUTES=120 SOAK_RATE=10000'
 	@echo 'make lint format   run the fast linters (make lint-long: the slow ones); format the C sources'
 	@echo 'make docs          regenerate the tables in docs/reference from the source code'

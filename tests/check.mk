@@ -208,7 +208,9 @@ run-sim-same:
 CHAOS_SEED  ?= $(shell date +%s)
 CHAOS_RUN    = $(TEST_ENV) $(firstword $(CHAOS)) --seed $(CHAOS_SEED)
 CHAOS_SHORT := $(addprefix run-chaos-,broken killed users groups large)
-run-chaos_short: $(CHAOS_SHORT)
+run-chaos_short: $(CHAOS_SHORT) $(B)/logs/product_checks.log
+$(B)/logs/product_checks.log: $(addprefix tests/chaos/product/,test_checks.py checks.py history.py)
+	@$(TEST) $@ $<
 run-chaos-broken: private MIX := --seconds 4 canary own/everything
 run-chaos-killed: private MIX := --seconds 5 own/kill
 run-chaos-users: private MIX := --seconds 5 --users own/everything
@@ -223,6 +225,7 @@ chaos: $(PROGRAMS) $(CHAOS)
 	@$(CHAOS_RUN) --seconds 25 --users canary own
 	@$(CHAOS_RUN) --seconds 25 --large canary $(addprefix own/,kill power disk cluster storage everything)
 	@$(CHAOS_RUN) --count 1 region
+	@$(TEST_ENV) tests/chaos/product/main.py --count 15 $(CHAOS_SEED)
 chaos-bars: $(PROGRAMS) $(CHAOS)
 	@$(CHAOS_RUN) bars
 # The soak test reads its other settings, such as SOAK_RATE, from the environment. See tests/chaos/README.md.
@@ -235,6 +238,7 @@ chaos-long: $(PROGRAMS) $(CHAOS)
 	@$(CHAOS_RUN) --large canary own dqlite
 	@$(CHAOS_RUN) --users canary own dqlite
 	@$(CHAOS_RUN) --count 120 region
+	@$(TEST_ENV) tests/chaos/product/main.py --count 300 $(CHAOS_SEED)
 
 # ---- Fresh seeds and regression seeds ----
 

@@ -1,0 +1,61 @@
+"""Runs the programs in agents/, each of which uses one client as an application would. See ../README.md for their protocol."""
+import fcntl
+import os
+import subprocess
+from pathlib import Path
+
+import api
+import rig
+from waiting import Failure
+
+SOURCES = {path.stem: path for path in sorted((Path(__file__).resolve().parent / "agents").glob("*.*"))}
+LANGUAGES = [name for name in SOURCES if name != "cli"]
+COMPILERS = {"go": rig.compile_go, "elixir": rig.compile_elixir}
+ERLANG_FLAGS = "+S 1 +sbwt none +sbwtdcpu none +sbwtdio none"  # By default, idle schedulers spin.
+
+
+def command_of(name):
+    """Returns the command that starts an agent, after compiling the agent if it is outdated."""
+    source, program = SOURCES[name], rig.BUILD / "tests/chaos/agents" / name
+    if name not in COMPILERS:
+        return [*rig.HOW[source.suffix], source]
+    program.parent.mkdir(exist_ok=True)
+    with open(program.with_suffix(".lock"), "w") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        changed = max(path.stat().st_mtime for path in [source, *(rig.ROOT / "client" / name).rglob(f"*{source.suffix}")])
+        if not program.exists() or program.stat().st_mtime < changed:
+            COMPILERS[name](source, program)
+    return [program]
+
+
+class Agent:
+    def __init__(self, name, directory, queues):
+        self.name, self.directory, self.queues, self.command, self.starts = name, directory, queues, command_of(name), 0
+        self._start()
+
+    def _start(self):
+        self.starts += 1
+        env = {**api.CLIENT_ENV, "QUEUES": ",".join(self.queues), "JOURNAL": f"{self.name}-{self.starts}.journal",
+               "ERL_FLAGS": ERLANG_FLAGS, "PATH": f"{rig.BUILD}:{os.environ['PATH']}"}
+        with open(self.directory / f"{self.name}.log", "ab") as log:
+            self.process = subprocess.Popen(self.command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=log, env=env,
+                                            cwd=self.directory, text=True, start_new_session=True)
+
+    def check_alive(self):
+        if self.process.poll() is not None:
+            raise Failure(f"the {self.name} agent exited with {self.process.returncode}")
+
+    def restart(self):
+        self.check_alive()
+        self.process.kill()
+        self.process.wait()
+        self._start()
+
+    def ask(self, line):
+        """Sends a line and returns the response, which is empty if the agent was killed."""
+        process = self.process
+        try:
+            print(line, file=process.stdin, flush=True)
+        except BrokenPipeError:
+            return ""
+        return process.stdout.readline().strip()
