@@ -1,4 +1,4 @@
-/* pending_job.h - A job on its way to the cluster. Every enqueue of the library and the CLI uses this
+/* pending_job.h - A job to enqueue, and its outcome. Every enqueue of the library and the CLI uses this
  * type, whether the job comes from the public structs, a line of JSON or an outbox row. */
 #ifndef KTH_CLIENT_LIB_CORE_PENDING_JOB_H
 #define KTH_CLIENT_LIB_CORE_PENDING_JOB_H
@@ -9,9 +9,8 @@
 struct pending_job {
     struct job_spec spec; /* The options are encoded. The arguments are not yet compressed. */
     struct batch_member_lease member_lease;
-    bool has_rules; /* The job has a group or an expiry. */
-    bool
-        has_own_id; /* The producer chose the id, so the cluster may replace it with a scoped id. */
+    bool has_rules;  /* The job has a group or an expiry. */
+    bool has_own_id; /* The producer chose the id, so the cluster may scope it. */
     /* The outcome, as in struct kth_new_job. Only a job with KTH_ERR_UNKNOWN is sent. */
     uint8_t state;
     enum kth_status status;
