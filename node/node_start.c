@@ -144,11 +144,11 @@ static bool on_frame(void *context, uint64_t from, enum net_channel channel, con
     return replica_receive(node->replica, from, channel, frame, size);
 }
 
-static void on_frame_part(void *context, uint64_t from)
+static void on_frame_part(void *context, uint64_t from, enum net_channel channel)
 {
     struct node *node = context;
     replica_set_time(node->replica, node_time());
-    replica_receive_part(node->replica, from);
+    replica_receive_part(node->replica, from, channel);
 }
 
 static void on_connection(void *context, uint64_t id, enum net_channel channel, bool up)

@@ -312,7 +312,8 @@ struct fsm_payloads fsm_payloads(const struct fsm *fsm);
 
 struct fsm_stored_job {
     struct kth_id id;
-    uint64_t token; /* The current or last lease token. */
+    uint64_t token;    /* The current or last lease token. */
+    uint32_t lease_ms; /* The duration of the current lease, or 0. */
     struct payload_ref ref;
 };
 

@@ -8,7 +8,10 @@
  *
  * Functions return KTH_ERR_NOSPACE if the disk is full, KTH_ERR_NOT_FOUND if a file is missing,
  * KTH_ERR_EXISTS if a file already exists, and KTH_ERR_IO for any other failure. They put a message
- * in @err. Never retry a failed sync, because the contents of the file are unknown afterwards. */
+ * in @err. Never retry a failed sync, because the contents of the file are unknown afterwards.
+ *
+ * A bad sector makes its block unreadable until the whole block is overwritten or discarded. Writing
+ * a part of that block fails too, because the kernel must read the rest first. */
 #ifndef KTH_NODE_INTERFACES_DISK_H
 #define KTH_NODE_INTERFACES_DISK_H
 
@@ -24,6 +27,8 @@ struct disk;
 struct disk_file;
 
 #define DISK_NAME_MAX 64 /* Maximum size of a file name, including the NUL. */
+
+#define DISK_BLOCK_BYTES 4096u /* The unit in which files are read, written and discarded. */
 
 #define DISK_OPEN_READ   1 /* Open an existing file for reading. */
 #define DISK_OPEN_WRITE  2 /* Open an existing file for reading and writing. */

@@ -217,9 +217,8 @@ static enum kth_status handle_frame(struct inbound *inbound, struct slice frame,
 static void report_part(const struct inbound *inbound)
 {
     const struct peers_options *options = &inbound->peers->options;
-    if (options->on_frame_part == NULL || inbound->channel != NET_CHANNEL_RAFT) return;
-    if (!frame_reader_has_large_part(&inbound->reader)) return;
-    options->on_frame_part(options->context, inbound->member_id);
+    if (options->on_frame_part == NULL || !frame_reader_has_large_part(&inbound->reader)) return;
+    options->on_frame_part(options->context, inbound->member_id, inbound->channel);
 }
 
 static void on_read(struct stream *stream, const uint8_t *data, size_t size)

@@ -54,9 +54,9 @@ struct peers_options {
      * call. Return false for a malformed frame to close the connection. */
     bool (*on_frame)(void *context, uint64_t from, enum net_channel channel, const uint8_t *frame,
                      size_t size);
-    /* Called when more bytes of a large frame have arrived from member @from on the Raft channel,
-     * and the frame is still incomplete. May be NULL. */
-    void (*on_frame_part)(void *context, uint64_t from);
+    /* Called when more bytes of a large frame have arrived from member @from, and the frame is
+     * still incomplete. May be NULL. */
+    void (*on_frame_part)(void *context, uint64_t from, enum net_channel channel);
     /* Called when an outbound connection goes up or down. */
     void (*on_connection)(void *context, uint64_t id, enum net_channel channel, bool up);
     /* Called when node @id appears to be down: no Raft connection from it is open, and the last

@@ -357,6 +357,7 @@ void replica_run(struct replica *r)
 
 static void receive_bulk(struct replica *r, struct peer *peer, const struct peer_message *message)
 {
+    if (message->type != PEER_FRAME_PAYLOAD_REQUEST) repair_on_traffic(r, peer->id);
     switch (message->type) {
     case PEER_FRAME_SNAPSHOT_BEGIN: snapshot_receive_begin(r, peer, &message->begin); break;
     case PEER_FRAME_SNAPSHOT_CHUNK: snapshot_receive_chunk(r, peer, &message->chunk); break;

@@ -153,9 +153,9 @@ bool replica_receive(struct replica *replica, uint64_t from, enum net_channel ch
                      const uint8_t *frame, size_t size);
 void replica_connection(struct replica *replica, uint64_t peer, enum net_channel channel, bool up);
 
-/* Reports that more bytes of a large, still incomplete frame have arrived from node @from on the
- * Raft channel. See failover/slow_link.h. */
-void replica_receive_part(struct replica *replica, uint64_t from);
+/* Reports that more bytes of a large, still incomplete frame have arrived from node @from. See
+ * failover/slow_link.h and payloads/repair.h. */
+void replica_receive_part(struct replica *replica, uint64_t from, enum net_channel channel);
 
 /* Reports that @peer has closed its connections and cannot be reached. If @peer is the leader, an
  * election starts at once. A false report can cost an election, but never data. */

@@ -91,8 +91,23 @@ enum kth_status small_file_replace(struct disk *disk, const char *name,
     return status;
 }
 
+static bool has_bad_sector(struct disk *disk, const char *name)
+{
+    struct disk_file *handle = NULL;
+    struct error ignored;
+    uint64_t size = 0;
+    uint8_t byte;
+    if (disk->ops->open(disk, name, DISK_OPEN_READ, &handle, &ignored) != KTH_OK) return false;
+    bool is_bad = disk->ops->size(handle, &size, &ignored) == KTH_OK &&
+                  disk->ops->read(handle, 0, &byte, 1, &ignored) == KTH_ERR_IO;
+    disk->ops->close(handle);
+    return is_bad;
+}
+
 enum kth_status small_file_overwrite(struct disk *disk, const char *name,
                                      const struct small_file *file, struct error *err)
 {
-    return write_and_sync(disk, name, DISK_OPEN_WRITE, file, err);
+    enum kth_status status = write_and_sync(disk, name, DISK_OPEN_WRITE, file, err);
+    if (status != KTH_ERR_IO || !has_bad_sector(disk, name)) return status;
+    return small_file_replace(disk, name, file, err);
 }

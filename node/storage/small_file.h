@@ -35,7 +35,8 @@ enum kth_status small_file_read(struct disk *disk, const char *name,
 enum kth_status small_file_replace(struct disk *disk, const char *name,
                                    const struct small_file *file, struct error *err);
 
-/* Overwrites the existing file @name in place and syncs it. */
+/* Overwrites the existing file @name in place and syncs it. Replaces the file if a bad sector
+ * prevents that. */
 enum kth_status small_file_overwrite(struct disk *disk, const char *name,
                                      const struct small_file *file, struct error *err);
 

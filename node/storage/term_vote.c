@@ -12,12 +12,12 @@ static const struct small_format format = {.magic = "KTHMETA1", .version = 1};
 static const char *const names[2] = {"meta-a", "meta-b"};
 
 struct term_vote_copy {
-    enum kth_status status; /* KTH_OK, KTH_ERR_NOT_FOUND or KTH_ERR_CORRUPT */
+    enum kth_status status; /* The result of small_file_read(). */
     struct error err;
     struct term_vote term_vote;
 };
 
-static enum kth_status copy_read(struct disk *disk, const char *name, struct term_vote_copy *copy)
+static void copy_read(struct disk *disk, const char *name, struct term_vote_copy *copy)
 {
     struct small_file file;
     copy->status = small_file_read(disk, name, &format, &file, &copy->err);
@@ -29,9 +29,14 @@ static enum kth_status copy_read(struct disk *disk, const char *name, struct ter
             .voted_for = get_u64(file.bytes + OFFSET_VOTED_FOR),
         };
     }
-    bool known = copy->status == KTH_OK || copy->status == KTH_ERR_NOT_FOUND ||
-                 copy->status == KTH_ERR_CORRUPT;
-    return known ? KTH_OK : copy->status;
+}
+
+/* Returns true if the result of reading @copy is an error that rewriting the file must not hide. */
+static bool copy_is_fatal(const struct term_vote_copy *copy, const struct term_vote_copy *other)
+{
+    if (copy->status == KTH_ERR_IO) return other->status != KTH_OK;
+    return copy->status != KTH_OK && copy->status != KTH_ERR_NOT_FOUND &&
+           copy->status != KTH_ERR_CORRUPT;
 }
 
 static enum kth_status copy_write(const struct term_vote *term_vote, const char *name, bool exists,
@@ -114,11 +119,12 @@ enum kth_status term_vote_open(struct term_vote *term_vote, struct disk *disk, s
     /* A killed process may have left a directory entry that is not durable yet. */
     enum kth_status status = disk->ops->sync_dir(disk, err);
     if (status != KTH_OK) return status;
+    copy_read(disk, names[0], &copies[0]);
+    copy_read(disk, names[1], &copies[1]);
     for (int i = 0; i < 2; i++) {
-        status = copy_read(disk, names[i], &copies[i]);
-        if (status != KTH_OK) {
+        if (copy_is_fatal(&copies[i], &copies[1 - i])) {
             *err = copies[i].err;
-            return status;
+            return copies[i].status;
         }
     }
     status = values_find(copies, &found, err);

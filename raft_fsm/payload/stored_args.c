@@ -34,7 +34,10 @@ void stored_args_set_slow_path(struct fsm *fsm, uint32_t slot, struct job *job,
 
 struct fsm_stored_job stored_args_describe(const struct job *job)
 {
-    return (struct fsm_stored_job){.id = job->id, .token = job->token, .ref = job_stored_ref(job)};
+    return (struct fsm_stored_job){.id = job->id,
+                                   .token = job->token,
+                                   .lease_ms = job->held_lease_ms,
+                                   .ref = job_stored_ref(job)};
 }
 
 enum fsm_found stored_args_get(const struct fsm *fsm, const struct job *job,

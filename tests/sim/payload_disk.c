@@ -108,6 +108,11 @@ bool payload_disk_manifest(struct sim *sim, uint64_t id, struct ref_list *list)
 bool payload_disk_is_excused(const struct sim *sim, const struct payload_ref *ref)
 {
     const struct payload_faults *faults = &sim->payload_faults;
+    for (size_t i = 0; i < faults->bad_blocks.count; i++) {
+        const struct payload_ref *block = &faults->bad_blocks.at[i];
+        if (block->address >= payload_ref_end(ref)) continue;
+        if (ref->address < payload_ref_end(block)) return true;
+    }
     return faults->read_failed || ref_list_find(&faults->damaged, ref) != SIZE_MAX;
 }
 

@@ -729,8 +729,8 @@ static void frames_deliver(struct cluster *cluster, struct node *to,
         cluster_fail(cluster, "I23: node %llu refuses a frame of node %llu",
                      (unsigned long long)event->to, (unsigned long long)event->from);
     }
-    if (event->channel == NET_CHANNEL_RAFT && cluster_net_has_large_part(&cluster->net, event)) {
-        replica_receive_part(to->replica, event->from);
+    if (cluster_net_has_large_part(&cluster->net, event)) {
+        replica_receive_part(to->replica, event->from, (enum net_channel)event->channel);
     }
     turn_end(cluster, to);
 }

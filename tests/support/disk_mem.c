@@ -76,6 +76,19 @@ static enum kth_status call_begin(struct disk_mem *mem, const char *name, bool *
     return error_set(err, KTH_ERR_IO, "'%s': the power fails", name);
 }
 
+static bool touches_bad_block(const struct mem_inode *inode, uint64_t begin, uint64_t end)
+{
+    return inode->bad == MEM_BAD_UNREADABLE && begin < inode->bad_offset + DISK_BLOCK_BYTES &&
+           end > inode->bad_offset;
+}
+
+/* Makes the bad block readable if it lies entirely between @begin and @end. */
+static void rewrite_bad_block(struct mem_inode *inode, uint64_t begin, uint64_t end)
+{
+    bool covers = begin <= inode->bad_offset && end >= inode->bad_offset + DISK_BLOCK_BYTES;
+    if (covers && inode->bad == MEM_BAD_UNREADABLE) inode->bad = MEM_BAD_REWRITTEN;
+}
+
 uint64_t disk_mem_used_bytes(const struct disk_mem *mem)
 {
     uint64_t sum = 0;
@@ -148,6 +161,9 @@ static enum kth_status op_read(struct disk_file *file, uint64_t offset, void *to
     if (offset > inode->size || size > inode->size - (size_t)offset) {
         return error_set(err, KTH_ERR_FORMAT, "read past the end of a file");
     }
+    if (touches_bad_block(inode, offset, offset + size)) {
+        return error_set(err, KTH_ERR_IO, "read: a bad sector");
+    }
     if (size > 0) memcpy(to, inode->data + offset, size);
     return KTH_OK;
 }
@@ -169,6 +185,12 @@ static enum kth_status op_write(struct disk_file *file, uint64_t offset, const s
     uint64_t used = disk_mem_used_bytes(mem);
     if (act && grows > 0 && (used > mem->limit_bytes || grows > mem->limit_bytes - used)) {
         return error_set(err, KTH_ERR_NOSPACE, "write: the disk is full");
+    }
+    if (act) rewrite_bad_block(file->inode, offset, offset + total);
+    /* As on XFS, a write beyond the end of the file first pads the last block. */
+    uint64_t begin = offset < file->inode->size ? offset : file->inode->size;
+    if (act && touches_bad_block(file->inode, begin, offset + total)) {
+        return error_set(err, KTH_ERR_IO, "write: a bad sector");
     }
     for (size_t i = 0; act && i < piece_count; i++) {
         mem_inode_write(file->inode, (size_t)offset, pieces[i]);
@@ -219,6 +241,7 @@ static enum kth_status op_discard(struct disk_file *file, uint64_t offset, uint6
     bool act;
     enum kth_status status = call_begin(file->mem, "discard", &act, err);
     uint64_t end = offset + size < file->inode->size ? offset + size : file->inode->size;
+    if (act) rewrite_bad_block(file->inode, offset, offset + size);
     for (uint64_t at = offset; act && at < end; at += sizeof(zeros)) {
         size_t part = end - at < sizeof(zeros) ? (size_t)(end - at) : sizeof(zeros);
         if (memcmp(file->inode->data + at, zeros, part) == 0) continue;
@@ -470,6 +493,17 @@ void disk_mem_flip(struct disk_mem *mem, const char *name, uint64_t offset, unsi
     struct mem_inode *inode = mem_folder_find(&mem->folder, name);
     KTH_ASSERT(inode != NULL);
     mem_inode_flip(inode, (size_t)offset, bit);
+}
+
+bool disk_mem_bad_sector(struct disk_mem *mem, const char *name, uint64_t offset)
+{
+    struct mem_inode *inode = mem_folder_find(&mem->folder, name);
+    KTH_ASSERT(inode != NULL && offset < inode->size);
+    if (inode->saved_count > 0 || inode->bad != MEM_BAD_NONE) return false;
+    inode->bad = MEM_BAD_UNREADABLE;
+    inode->bad_offset = (size_t)(offset - offset % DISK_BLOCK_BYTES);
+    memset(inode->data + inode->bad_offset, 0, DISK_BLOCK_BYTES); /* Within the capacity. */
+    return true;
 }
 
 void disk_mem_overwrite(struct disk_mem *mem, const char *name, uint64_t offset, struct slice bytes)

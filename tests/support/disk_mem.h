@@ -89,6 +89,11 @@ size_t disk_mem_files_open(const struct disk_mem *mem);
 /* Inverts one bit, durably. @bit: 0 to 7. Requires: the file is there and long enough. */
 void disk_mem_flip(struct disk_mem *mem, const char *name, uint64_t offset, unsigned bit);
 
+/* Destroys the block that contains @offset, as a bad sector does. Reads and partial writes of the block
+ * fail until it is overwritten or discarded as a whole, and a power failure can undo that until the next
+ * sync. Returns false and does nothing if the file has unsynced writes or already has a bad sector. */
+bool disk_mem_bad_sector(struct disk_mem *mem, const char *name, uint64_t offset);
+
 /* Puts @bytes there, durably, as a disk that writes to the wrong place does. Requires: it lies within the
  * file, which is there. */
 void disk_mem_overwrite(struct disk_mem *mem, const char *name, uint64_t offset,

@@ -100,6 +100,7 @@ void mem_inode_sync(struct mem_inode *inode)
     }
     inode->saved_count = lost;
     inode->has_lost = lost > 0;
+    if (inode->bad == MEM_BAD_REWRITTEN) inode->bad = MEM_BAD_NONE;
     inode->size_durable = inode->size;
 }
 
@@ -137,6 +138,7 @@ void mem_inode_resize(struct mem_inode *inode, size_t size)
 {
     inode_reserve(inode, size);
     if (size < inode->size) memset(inode->data + size, 0, inode->size - size);
+    if (size <= inode->bad_offset) inode->bad = MEM_BAD_NONE;
     inode->size = size;
     mem_inode_sync(inode);
 }
@@ -171,6 +173,9 @@ static void inode_tear(struct mem_inode *inode, enum disk_mem_tear tear, struct 
         inode->saved[i].lost = false;
         if (!keep) {
             memcpy(inode->data + offset, saved->bytes, DISK_MEM_SECTOR);
+            if (inode->bad == MEM_BAD_REWRITTEN && offset == inode->bad_offset) {
+                inode->bad = MEM_BAD_UNREADABLE;
+            }
         } else {
             size_t end = offset + DISK_MEM_SECTOR;
             if (end > inode->size) end = inode->size;

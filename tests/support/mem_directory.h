@@ -21,6 +21,8 @@ struct mem_inode {
     size_t saved_count;
     size_t saved_capacity;
     bool has_lost;
+    enum mem_bad { MEM_BAD_NONE, MEM_BAD_UNREADABLE, MEM_BAD_REWRITTEN /* but not synced */ } bad;
+    size_t bad_offset; /* The start of the block that has the bad sector. */
     uint8_t *is_saved; /* one byte a sector, capacity / DISK_MEM_SECTOR of them */
 };
 

@@ -35,6 +35,10 @@ struct peer {
     uint64_t capacity_bytes;
     uint64_t response_ms; /* When the peer last responded to this node's AppendEntries. */
     struct snapshot_outgoing outgoing;
+    struct {
+        uint64_t busy_until_ms; /* The bulk channel counts as busy until this time. */
+        bool was_late;          /* The peer's last timeout was followed by a response. */
+    } repair;                   /* See payloads/repair.h. */
     /* The last log entry that the connection to the peer has accepted (see send.c). */
     struct {
         uint64_t leader_term; /* The term in which this node sent the entry, or 0 if unknown. */

@@ -16,7 +16,7 @@ bool slow_link_is_busy(const struct replica *r)
     return part_ms != 0 && r->now.mono_ms - part_ms < r->options.election_timeout_ms;
 }
 
-void replica_receive_part(struct replica *r, uint64_t from)
+static void on_raft_part(struct replica *r, uint64_t from)
 {
     struct raft *raft = &r->raft;
     uint64_t now_ms = r->now.mono_ms;
@@ -35,4 +35,13 @@ void replica_receive_part(struct replica *r, uint64_t from)
     response.append_entries_result = (struct raft_append_entries_result){
         .term = raft->current_term, .features = LIBRAFT_FEATURES, .capacity = capacity_units(r)};
     send_messages(r, &response, 1);
+}
+
+void replica_receive_part(struct replica *r, uint64_t from, enum net_channel channel)
+{
+    if (channel == NET_CHANNEL_RAFT) {
+        on_raft_part(r, from);
+    } else {
+        repair_on_traffic(r, from);
+    }
 }

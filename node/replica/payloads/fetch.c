@@ -9,6 +9,11 @@
 #define REPAIRS_MAX  3u
 #define SNOOZE_BYTES 64u /* Upper bound for the size of a snooze command. */
 
+/* A claim's leases run while it waits for a repair, and an expired lease costs an attempt. */
+#define CLAIM_WAIT_MS    (REPAIR_TIMEOUT_MS + 1000u)
+#define CROWDED_WAIT_MS  250u  /* The limit for any fetch while other requests wait for its slot. */
+#define OVERDUE_DELAY_MS 3000u /* The snooze of a job whose repair is still running. */
+
 /* ---- Waiting proposals ---- */
 
 bool fetch_is_needed(const struct replica *r, struct slice result)
@@ -29,6 +34,11 @@ void fetch_claim(struct replica *r, struct proposal *proposal, struct slice comm
 void fetch_query(struct replica *r, struct proposal *proposal)
 {
     proposal_list_add(&r->payloads.fetches.queries, proposal);
+}
+
+static bool has_waiting(const struct fetches *fetches)
+{
+    return fetches->claims.first != NULL || fetches->queries.first != NULL;
 }
 
 static struct slice request_of(const struct proposal *proposal)
@@ -172,6 +182,22 @@ static void repair_damaged(struct payload_fetch *fetch)
     repair_submit(r, &fetch->repair);
 }
 
+void fetch_check(struct replica *r)
+{
+    struct fetches *fetches = &r->payloads.fetches;
+    for (uint32_t i = 0; i < FETCHES_MAX && fetches->used > 0; i++) {
+        struct payload_fetch *fetch = &fetches->at[i];
+        if (fetch->state != FETCH_REPAIRING) continue;
+        uint64_t wait_ms = fetch->is_claim ? fetch->wait_ms : UINT64_MAX;
+        if (fetches->used == FETCHES_MAX && has_waiting(fetches)) wait_ms = CROWDED_WAIT_MS;
+        if (r->now.mono_ms - fetch->start_ms < wait_ms) continue;
+        repair_withdraw(r, &fetch->repair);
+        fetch->is_overdue = true;
+        fetch->state = FETCH_READY;
+        if (!fetch->is_claim) fail(fetch, KTH_ERR_OVERLOADED);
+    }
+}
+
 static void on_snoozed(struct proposal *proposal, enum kth_status status, struct slice result)
 {
     struct payload_fetch *fetch = proposal->context;
@@ -201,7 +227,8 @@ static void snooze_lost(struct payload_fetch *fetch)
     fetch->snooze = (struct proposal){.done = on_snoozed, .context = fetch};
     for (uint32_t i = 0; i < fetches->lost_count; i++) {
         const struct fsm_stored_job *job = &fetches->lost[i];
-        const struct command_snooze snooze = {job->id, job->token, lost_jobs_report(r, &job->id)};
+        uint64_t delay_ms = fetch->is_overdue ? OVERDUE_DELAY_MS : lost_jobs_report(r, &job->id);
+        const struct command_snooze snooze = {job->id, job->token, delay_ms};
         buffer_clear(&command);
         command_encode_snooze(&command, &snooze);
         proposer_append(&r->proposer, buffer_slice(&command),
@@ -216,8 +243,9 @@ enum fsm_found fetch_find(struct replica *r, const struct fsm_stored_job *job,
                           const uint8_t **bytes_out)
 {
     struct fetches *fetches = &r->payloads.fetches;
-    const struct payload_fetch *fetch = fetches->current;
+    struct payload_fetch *fetch = fetches->current;
     if (fetch == NULL) return FSM_FOUND_MISSING;
+    if (fetch->wait_ms > job->lease_ms / 2) fetch->wait_ms = job->lease_ms / 2;
     if (ref_list_find(&fetch->repair.lost, &job->ref) != SIZE_MAX) {
         if (fetch->is_claim && fetches->lost_count < FETCH_SNOOZES_MAX) {
             fetches->lost[fetches->lost_count++] = *job;
@@ -312,9 +340,8 @@ static uint32_t first_in(const struct fetches *fetches, enum fetch_state state)
 bool fetch_has_work(const struct replica *r)
 {
     const struct fetches *fetches = &r->payloads.fetches;
-    bool is_waited_for = fetches->claims.first != NULL || fetches->queries.first != NULL;
     if (r->failed || r->phase != PHASE_RUNNING || fetches->reading == FETCH_READS_MAX) return false;
-    if (is_waited_for && fetches->used < FETCHES_MAX) return true;
+    if (has_waiting(fetches) && fetches->used < FETCHES_MAX) return true;
     return fetches->used > 0 && first_in(fetches, FETCH_READY) < FETCHES_MAX;
 }
 
@@ -338,8 +365,11 @@ void fetch_run_all(struct replica *r)
             struct proposal_list *list = next_list(fetches);
             at = first_in(fetches, FETCH_UNUSED);
             KTH_ASSERT(at < FETCHES_MAX);
-            fetches->at[at] = (struct payload_fetch){
-                .r = r, .state = FETCH_READY, .is_claim = list == &fetches->claims};
+            fetches->at[at] = (struct payload_fetch){.r = r,
+                                                     .state = FETCH_READY,
+                                                     .is_claim = list == &fetches->claims,
+                                                     .start_ms = r->now.mono_ms,
+                                                     .wait_ms = CLAIM_WAIT_MS};
             fetches->used++;
             proposal_list_add(&fetches->at[at].client, proposal_list_take(list));
         }

@@ -2,7 +2,8 @@
  *
  * A fetch encodes the response and notes the payloads that are missing. A pool thread reads them,
  * and the fetch encodes the response again with those bytes in memory. Damaged payloads are repaired
- * first. If a payload is lost, a claim snoozes its job and responds with the other jobs. */
+ * first. If a payload is lost or its repair is slow, a claim snoozes its job and responds with the
+ * other jobs. */
 #ifndef KTH_NODE_REPLICA_PAYLOADS_FETCH_H
 #define KTH_NODE_REPLICA_PAYLOADS_FETCH_H
 
@@ -23,6 +24,9 @@ struct payload_fetch {
     bool is_claim;
     uint32_t attempts; /* How often the response was encoded. */
     uint32_t repairs;
+    uint64_t start_ms;
+    uint32_t wait_ms; /* How long after start_ms a claim stops waiting for a repair. */
+    bool is_overdue;  /* The claim has stopped waiting, so repair.lost includes slow repairs. */
     /* The payloads that were read. bytes[i] belongs to refs.at[i], and is NULL if that payload is
      * damaged. A pool thread owns these fields in FETCH_READING. */
     struct ref_list refs;
@@ -65,6 +69,7 @@ enum fsm_found fetch_find(struct replica *r, const struct fsm_stored_job *job,
 bool fetch_has_work(
     const struct replica *r); /* Returns true if fetch_run_all() would do anything. */
 void fetch_run_all(struct replica *r);
+void fetch_check(struct replica *r);    /* Ends overdue waits for repairs. Call periodically. */
 void fetch_fail_all(struct replica *r); /* Fails all proposals, because the replica is stopping. */
 void fetch_release(struct replica *r);  /* Drops all proposals without calling done(). */
 

@@ -44,6 +44,7 @@ void payloads_upkeep(struct replica *r)
 {
     payload_limit_update(r);
     repair_check(r);
+    fetch_check(r);
     maintenance_run(r);
 }
 

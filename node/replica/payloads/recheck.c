@@ -14,6 +14,31 @@ void recheck_add_received(struct replica *r, struct address_range range)
     recheck_add(r, range);
 }
 
+/* Schedules the erased addresses that the newest snapshot covers. */
+static void schedule_erased(struct replica *r)
+{
+    struct address_range *erased = &r->payloads.recheck.erased;
+    struct address_range covered = *erased;
+    if (covered.end > r->snapshot.payloads.end) covered.end = r->snapshot.payloads.end;
+    if (address_range_is_empty(covered)) return;
+    recheck_add(r, covered);
+    erased->begin = covered.end;
+}
+
+void recheck_add_erased(struct replica *r, struct address_range range)
+{
+    char name[DISK_NAME_MAX];
+    if (address_range_is_empty(range)) return;
+    payload_file_name(range.begin / r->options.payloads.file_bytes, name);
+    replica_log_event(r, 1,
+                      "event=payload_bad_sector file=%s address=%llu text=\"a block was "
+                      "unreadable, so this node overwrites it and repairs the job args in it. "
+                      "Check this node's disk\"",
+                      name, (unsigned long long)range.begin);
+    address_range_extend(&r->payloads.recheck.erased, range);
+    schedule_erased(r);
+}
+
 void recheck_postpone(struct replica *r, const struct ref_list *lost)
 {
     for (size_t i = 0; i < lost->count && lost->at[i].address < r->snapshot.payloads.end; i++) {
@@ -79,6 +104,7 @@ static bool awaits_members(struct replica *r)
 bool recheck_prepare(struct replica *r, struct pass_slice *slice)
 {
     struct recheck *recheck = &r->payloads.recheck;
+    schedule_erased(r);
     if (!recheck_is_pending(r)) {
         recheck->deadline_ms = 0;
         recheck->retry_ms = 0;

@@ -1,5 +1,6 @@
 /* recheck.h - Repairs the damage that a snapshot transfer has found, on the sender and the receiver.
- * It also repeats any repair that failed while a member was unreachable or the disk was full.
+ * It also repeats any repair that failed while a member was unreachable or the disk was full,
+ * and repairs the payloads around a bad sector that a write has found.
  *
  * Such a payload may have only one intact copy left, on the node that the operator replaces next. A
  * recheck is therefore a scrub of the affected addresses at full speed, and the node is not ready
@@ -22,8 +23,9 @@ struct recheck {
     /* Payloads that were not repaired while a member was unreachable. They do not keep the node
      * unready, and are rechecked once all members are reachable. */
     struct address_range postponed;
-    uint64_t deadline_ms; /* When to stop waiting for members, or 0 if there is no work. */
-    uint64_t retry_ms;    /* When to continue after a copy could not be written, or 0. */
+    struct address_range erased; /* Erased blocks that no snapshot's manifest covers yet. */
+    uint64_t deadline_ms;        /* When to stop waiting for members, or 0 if there is no work. */
+    uint64_t retry_ms;           /* When to continue after a copy could not be written, or 0. */
     bool is_repairing;
     bool has_marker; /* The file MARKER_REPAIR exists. */
     struct repair_request repair;
@@ -35,6 +37,10 @@ void recheck_add(struct replica *r, struct address_range range);
 /* Does the same after a snapshot was installed. The file MARKER_REPAIR must exist unless @range is
  * empty. */
 void recheck_add_received(struct replica *r, struct address_range range);
+
+/* Logs that a write has zeroed unreadable blocks in @range, which may be empty, and schedules a
+ * recheck of the payloads that share those blocks. Newer payloads wait for the next snapshot. */
+void recheck_add_erased(struct replica *r, struct address_range range);
 
 /* Schedules a recheck of the sorted list @lost for the time when all members are reachable. Skips the
  * payloads that are newer than the snapshot, because a recheck reads only its manifest. */

@@ -3,6 +3,7 @@
 #define KTH_NODE_REPLICA_PAYLOADS_REF_LIST_H
 
 #include <stdlib.h>
+#include <string.h>
 
 #include "raft_fsm/base/memory.h"
 #include "raft_fsm/base/payload_ref.h"
@@ -41,6 +42,15 @@ static inline size_t ref_list_find(const struct ref_list *list, const struct pay
     const struct payload_ref *found =
         bsearch(ref, list->at, list->count, sizeof(*list->at), payload_ref_compare);
     return found == NULL ? SIZE_MAX : (size_t)(found - list->at);
+}
+
+/* Removes @ref from the sorted @list if it is there. */
+static inline void ref_list_remove(struct ref_list *list, const struct payload_ref *ref)
+{
+    size_t at = ref_list_find(list, ref);
+    if (at == SIZE_MAX) return;
+    list->count--;
+    memmove(list->at + at, list->at + at + 1, (list->count - at) * sizeof(*list->at));
 }
 
 static inline void ref_list_release(struct ref_list *list)

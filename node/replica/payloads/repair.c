@@ -24,20 +24,47 @@ static void id_remove(struct id_list *list, uint64_t id)
     if (at < list->count) list->at[at] = list->at[--list->count];
 }
 
+static bool is_connected(const struct replica *r, uint64_t id)
+{
+    return r->options.net->ops->connected(r->options.net, id, NET_CHANNEL_BULK);
+}
+
 /* ---- Batches ---- */
 
-/* Requests the first @count payloads of the batch from member @id. Returns the mask of the requests
- * that were sent. */
-static uint32_t ask(struct replica *r, uint64_t id, uint32_t count)
+/* Requests the payloads of the batch in @mask from member @id. */
+static void ask(struct replica *r, uint64_t id, uint32_t mask)
 {
-    uint32_t sent = 0;
-    for (uint32_t i = 0; i < count; i++) {
+    for (uint32_t i = 0; i < REPAIR_BATCH_MAX; i++) {
+        if ((mask >> i & 1) == 0) continue;
         const struct peer_payload request = {.ref = r->payloads.repair.batch.refs[i]};
         size_t size = 0;
         uint8_t *frame = peer_encode_payload(PEER_FRAME_PAYLOAD_REQUEST, &request, &size);
-        if (peer_send(r, id, NET_CHANNEL_BULK, frame, size)) sent |= 1u << i;
+        (void)peer_send(r, id, NET_CHANNEL_BULK, frame, size);
     }
-    return sent;
+}
+
+/* Keeps @bytes if they are the first intact copy of payload @at. */
+static void batch_offer(struct repair_batch *batch, uint32_t at, struct slice bytes)
+{
+    if (batch->copies[at] != NULL || !payload_ref_matches(&batch->refs[at], bytes)) return;
+    batch->copies[at] = memory_alloc(bytes.size);
+    memcpy(batch->copies[at], bytes.data, bytes.size);
+    batch->missing &= ~(1u << at);
+}
+
+static void batch_ask(struct replica *r, struct peer *peer)
+{
+    struct repair *repair = &r->payloads.repair;
+    struct repair_batch *batch = &repair->batch;
+    if (peer->guest || !is_connected(r, peer->id)) return;
+    if (id_find(&repair->silent, peer->id) < repair->silent.count) {
+        ask(r, peer->id, 1); /* A response shows that the member is back. */
+        return;
+    }
+    if (peer->repair.was_late) peer->repair.busy_until_ms = r->now.mono_ms + REPAIR_STALL_MS;
+    ask(r, peer->id, batch->missing);
+    batch->pending[batch->asked.count] = batch->missing;
+    id_add(&batch->asked, peer->id);
 }
 
 static void batch_start(struct replica *r)
@@ -48,24 +75,21 @@ static void batch_start(struct replica *r)
     size_t left = request->damaged.count - repair->position;
     uint64_t bytes = 0;
     *batch = (struct repair_batch){.refs = request->damaged.at + repair->position,
+                                   .start_ms = r->now.mono_ms,
                                    .deadline_ms = r->now.mono_ms + REPAIR_TIMEOUT_MS};
     for (; batch->count < left && batch->count < REPAIR_BATCH_MAX; batch->count++) {
-        bytes += batch->refs[batch->count].size;
+        const struct payload_ref *ref = &batch->refs[batch->count];
+        const uint8_t *own = tail_find(&r->payloads.tail, ref);
+        bytes += ref->size;
         if (batch->count > 0 && bytes > KTH_ARGS_MAX) break;
         batch->missing |= 1u << batch->count;
+        if (own != NULL) batch_offer(batch, batch->count, slice_of(own, ref->size));
     }
     bool starts_afresh = request->is_patient && repair->position == 0;
     if (starts_afresh || r->now.mono_ms > repair->silent_until_ms) repair->silent.count = 0;
     if (!repair_reaches_all(r)) request->missed_member = true;
     for (uint32_t i = 0; i < r->peer_count && !request->is_hopeless; i++) {
-        uint64_t id = r->peers[i].id;
-        if (r->peers[i].guest) continue;
-        if (id_find(&repair->silent, id) < repair->silent.count) {
-            (void)ask(r, id, 1); /* A response shows that the member is back. */
-        } else {
-            batch->pending[batch->asked.count] = ask(r, id, batch->count);
-            id_add(&batch->asked, id);
-        }
+        batch_ask(r, &r->peers[i]);
     }
 }
 
@@ -99,6 +123,11 @@ static void batch_finish(struct replica *r, bool is_written)
     for (uint32_t i = 0; i < batch->count; i++) {
         if (is_written && batch->copies[i] != NULL) {
             r->payloads.counts.repaired++;
+            /* The waiting requests need not download the same payload again. */
+            for (struct repair_request *next = repair->first->next; next != NULL;
+                 next = next->next) {
+                ref_list_remove(&next->damaged, &batch->refs[i]);
+            }
             continue;
         }
         ref_list_add(&repair->first->lost, &batch->refs[i]);
@@ -176,6 +205,32 @@ void repair_request_release(struct repair_request *request)
     ref_list_release(&request->lost);
 }
 
+static void orphan_done(void *context)
+{
+    repair_request_release(context);
+}
+
+void repair_withdraw(struct replica *r, struct repair_request *request)
+{
+    struct repair *repair = &r->payloads.repair;
+    struct repair_request **link = &repair->first;
+    bool has_begun = repair->first == request;
+    for (size_t i = has_begun ? repair->position : 0; i < request->damaged.count; i++) {
+        ref_list_add(&request->lost, &request->damaged.at[i]);
+    }
+    ref_list_sort(&request->lost);
+    while (*link != request) {
+        link = &(*link)->next;
+    }
+    *link = has_begun ? &repair->orphan : request->next;
+    if (!has_begun) return;
+    repair->orphan = (struct repair_request){.missed_member = request->missed_member,
+                                             .done = orphan_done,
+                                             .context = &repair->orphan,
+                                             .next = request->next};
+    ref_list_move(&repair->orphan.damaged, &request->damaged); /* The batch points into the list. */
+}
+
 /* ---- Writing the copies ---- */
 
 static void write_run(struct disk_work *work)
@@ -191,6 +246,7 @@ static void write_run(struct disk_work *work)
         repair->status = payload_files_write(&files, ref->address, bytes, &repair->err);
     }
     if (repair->status == KTH_OK) repair->status = payload_files_sync(&files, &repair->err);
+    repair->erased = files.erased;
     payload_files_close(&files);
 }
 
@@ -206,6 +262,7 @@ static void write_done(struct disk_work *work)
         replica_fail(r, &repair->err);
         return;
     }
+    recheck_add_erased(r, repair->erased);
     maintenance_sweep_again(r); /* A payload's job may have been removed in the meantime. */
     batch_finish(r, repair->status == KTH_OK);
     proceed(r);
@@ -222,31 +279,30 @@ static void write_start(struct replica *r)
 
 /* ---- Responses and timeouts ---- */
 
+void repair_on_traffic(struct replica *r, uint64_t from)
+{
+    struct id_list *silent = &r->payloads.repair.silent;
+    struct peer *peer = replica_peer(r, from);
+    if (peer == NULL) return;
+    peer->repair.busy_until_ms = r->now.mono_ms + REPAIR_STALL_MS;
+    if (id_find(silent, from) < silent->count) peer->repair.was_late = true;
+    id_remove(silent, from);
+}
+
 void repair_on_response(struct replica *r, uint64_t from, const struct peer_payload *response)
 {
     struct repair *repair = &r->payloads.repair;
     struct repair_batch *batch = &repair->batch;
     uint32_t member = id_find(&batch->asked, from);
     uint32_t at = 0;
-    id_remove(&repair->silent, from);
     while (at < batch->count && !payload_ref_equal(&response->ref, &batch->refs[at])) {
         at++;
     }
     /* The response is late if its batch has ended or no longer waits. */
     if (at == batch->count || member == batch->asked.count || !batch_waits(batch)) return;
     batch->pending[member] &= ~(1u << at);
-    batch->deadline_ms = r->now.mono_ms + REPAIR_TIMEOUT_MS;
-    if (batch->copies[at] == NULL && payload_ref_matches(&response->ref, response->bytes)) {
-        batch->copies[at] = memory_alloc(response->bytes.size);
-        memcpy(batch->copies[at], response->bytes.data, response->bytes.size);
-        batch->missing &= ~(1u << at);
-    }
+    batch_offer(batch, at, response->bytes);
     proceed(r);
-}
-
-static bool is_connected(const struct replica *r, uint64_t id)
-{
-    return r->options.net->ops->connected(r->options.net, id, NET_CHANNEL_BULK);
 }
 
 bool repair_reaches_all(const struct replica *r)
@@ -257,26 +313,69 @@ bool repair_reaches_all(const struct replica *r)
     return r->payloads.repair.silent.count == 0;
 }
 
-void repair_check(struct replica *r)
+/* Returns the time until which the link to any member that the batch waits for counts as busy. */
+static uint64_t busy_until_ms(struct replica *r)
+{
+    const struct repair_batch *batch = &r->payloads.repair.batch;
+    uint64_t until_ms = 0;
+    for (uint32_t i = 0; i < batch->asked.count; i++) {
+        const struct peer *peer = replica_peer(r, batch->asked.at[i]);
+        bool is_awaited = peer != NULL && (batch->pending[i] & batch->missing) != 0;
+        if (!is_awaited || !is_connected(r, peer->id)) continue;
+        if (until_ms < peer->repair.busy_until_ms) until_ms = peer->repair.busy_until_ms;
+    }
+    return until_ms;
+}
+
+/* Sends the outstanding requests again, because a full send queue drops requests and responses. */
+static void batch_repeat(struct replica *r)
+{
+    struct repair_batch *batch = &r->payloads.repair.batch;
+    batch->was_repeated = true;
+    batch->deadline_ms = r->now.mono_ms + REPAIR_TIMEOUT_MS;
+    for (uint32_t i = 0; i < batch->asked.count; i++) {
+        ask(r, batch->asked.at[i], batch->pending[i] & batch->missing);
+    }
+}
+
+static void batch_time_out(struct replica *r)
 {
     struct repair *repair = &r->payloads.repair;
     struct repair_batch *batch = &repair->batch;
+    repair->first->missed_member = true;
+    for (uint32_t i = 0; i < batch->asked.count; i++) {
+        struct peer *peer = replica_peer(r, batch->asked.at[i]);
+        if (peer != NULL && (batch->pending[i] & batch->missing) != 0) {
+            peer->repair.was_late = false;
+            id_add(&repair->silent, peer->id);
+        }
+        batch->pending[i] = 0;
+    }
+    proceed(r);
+}
+
+void repair_check(struct replica *r)
+{
+    struct repair *repair = &r->payloads.repair;
+    const struct repair_batch *batch = &repair->batch;
     /* A member cannot respond to the requests of a closed connection, so it gets a new chance. */
     for (uint32_t i = repair->silent.count; i-- > 0;) {
         uint64_t id = repair->silent.at[i];
         if (!is_connected(r, id)) id_remove(&repair->silent, id);
     }
     if (!batch_waits(batch) || r->now.mono_ms < batch->deadline_ms) return;
-    repair->first->missed_member = true;
-    for (uint32_t i = 0; i < batch->asked.count; i++) {
-        if ((batch->pending[i] & batch->missing) != 0) id_add(&repair->silent, batch->asked.at[i]);
-        batch->pending[i] = 0;
+    uint64_t busy_ms = busy_until_ms(r);
+    if (r->now.mono_ms < busy_ms) return;
+    if (busy_ms > batch->start_ms && !batch->was_repeated) {
+        batch_repeat(r);
+    } else {
+        batch_time_out(r);
     }
-    proceed(r);
 }
 
 void repair_release(struct replica *r)
 {
     batch_release(&r->payloads.repair.batch);
+    repair_request_release(&r->payloads.repair.orphan);
     free(r->payloads.server.frame);
 }

@@ -58,6 +58,11 @@ static void read_next(struct replica *r)
 void repair_on_request(struct replica *r, uint64_t from, const struct payload_ref *ref)
 {
     struct repair_server *server = &r->payloads.server;
+    struct peer *peer = replica_peer(r, from);
+    /* The next batch may have to wait behind this response. A running batch is ahead of it. */
+    if (peer != NULL && r->payloads.repair.batch.count == 0) {
+        peer->repair.busy_until_ms = r->now.mono_ms + REPAIR_STALL_MS;
+    }
     const uint8_t *bytes = tail_find(&r->payloads.tail, ref);
     if (bytes != NULL) {
         size_t size = 0;

@@ -100,6 +100,7 @@ static void write_run(struct disk_work *work)
         tail->awaited.has_advanced = true;
     }
     if (tail->status == KTH_OK) tail->status = payload_files_sync(&files, &tail->err);
+    tail->erased = files.erased;
     payload_files_close(&files);
 }
 
@@ -127,6 +128,7 @@ static void write_done(struct disk_work *work)
     struct tail *tail = &r->payloads.tail;
     tail->busy = false;
     if (!replica_is_up(r)) return;
+    recheck_add_erased(r, tail->erased);
     if (tail->status == KTH_OK) {
         on_written(r);
     } else if (tail->status == KTH_ERR_NOSPACE || tail->status == KTH_ERR_NOMEM) {

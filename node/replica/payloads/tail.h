@@ -8,7 +8,7 @@
 
 #include "node/interfaces/disk.h"
 #include "node/replica/failover/disk_health.h"
-#include "raft_fsm/base/payload_ref.h"
+#include "node/storage/payloads/address_range.h"
 
 #define TAIL_FULL_FACTOR 4u  /* The tail may grow by this factor while the disk is full. */
 #define TAIL_BLOCKS      32u /* The tail's size is divided into this many blocks. */
@@ -36,6 +36,7 @@ struct tail {
     struct awaited_work awaited;
     struct slice pieces[TAIL_BLOCKS];
     size_t piece_count;
+    struct address_range erased; /* The unreadable blocks that the write has zeroed. */
     enum kth_status status;
     struct error err;
 };

@@ -12,8 +12,7 @@
 
 #include "raft_fsm/base/assert.h"
 
-#define PIECES_MAX 64u   /* Maximum number of buffers per pwritev() call. */
-#define HOLE_BYTES 4096u /* Only whole blocks of this size are discarded. */
+#define PIECES_MAX 64u /* Maximum number of buffers per pwritev() call. */
 
 enum kth_status disk_failed(struct error *err, int number, const char *what, const char *name)
 {
@@ -87,12 +86,39 @@ void file_close(struct disk_file *file)
     free(file);
 }
 
+/* Works like pread(), but bypasses the page cache and stops at the end of a block. The cache reads up
+ * to 2 MiB as a unit, so one bad sector also hides the intact blocks around it. */
+static ssize_t read_uncached(int fd, uint8_t *to, size_t size, uint64_t offset)
+{
+    _Alignas(DISK_BLOCK_BYTES) uint8_t block[DISK_BLOCK_BYTES];
+    size_t skip = offset % DISK_BLOCK_BYTES;
+    int flags = fcntl(fd, F_GETFL);
+    ssize_t n = -1;
+    if (flags >= 0 && fcntl(fd, F_SETFL, flags | O_DIRECT) == 0) {
+        n = TEMP_FAILURE_RETRY(pread(fd, block, sizeof(block), (off_t)(offset - skip)));
+        (void)fcntl(fd, F_SETFL, flags);
+    }
+    if (n < 0) {
+        errno = EIO;
+        return -1;
+    }
+    if ((size_t)n <= skip) return 0;
+    if (size > (size_t)n - skip) size = (size_t)n - skip;
+    memcpy(to, block + skip, size);
+    return (ssize_t)size;
+}
+
 enum kth_status file_read(struct disk_file *file, uint64_t offset, void *to, size_t size,
                           struct error *err)
 {
     uint8_t *at = to;
+    bool cache_failed = false;
     while (size > 0) {
-        ssize_t n = pread(file->fd, at, size, (off_t)offset);
+        ssize_t n = cache_failed ? -1 : pread(file->fd, at, size, (off_t)offset);
+        if (n < 0 && (cache_failed || errno == EIO)) {
+            cache_failed = true;
+            n = read_uncached(file->fd, at, size, offset);
+        }
         if (n < 0 && errno == EINTR) continue;
         if (n < 0) return file_failed(file, err, errno, "read");
         if (n == 0) {
@@ -138,6 +164,23 @@ static size_t pieces_take(const struct slice *pieces, size_t count, size_t skip,
     return taken;
 }
 
+/* Repeats a write that has failed with EIO, up to the end of its first block, if the page cache cannot
+ * load that part of the file. btrfs loads a whole unit of the cache before a write, and so fails on a
+ * bad sector nearby. A short write to an empty cache gets a unit of one block. Works like pwrite(). */
+static ssize_t write_evicting(int fd, struct iovec from, uint64_t offset)
+{
+    size_t block_rest = DISK_BLOCK_BYTES - offset % DISK_BLOCK_BYTES;
+    off_t size = lseek(fd, 0, SEEK_END);
+    uint8_t byte;
+    if (size <= 0 || pread(fd, &byte, 1, (off_t)offset < size ? (off_t)offset : size - 1) >= 0) {
+        errno = EIO;
+        return -1;
+    }
+    (void)posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED);
+    if (from.iov_len > block_rest) from.iov_len = block_rest;
+    return pwritev(fd, &from, 1, (off_t)offset);
+}
+
 static enum kth_status write_cached(struct disk_file *file, uint64_t offset,
                                     const struct slice *pieces, size_t piece_count,
                                     struct error *err)
@@ -153,6 +196,7 @@ static enum kth_status write_cached(struct disk_file *file, uint64_t offset,
         if (piece_count == 0) return KTH_OK;
         size_t count = pieces_take(pieces, piece_count, skip, to);
         ssize_t n = pwritev(file->fd, to, (int)count, (off_t)offset);
+        if (n < 0 && errno == EIO) n = write_evicting(file->fd, to[0], offset);
         if (n < 0 && errno == EINTR) continue;
         if (n <= 0) return file_failed(file, err, n < 0 ? errno : EIO, "write");
         offset += (uint64_t)n;
@@ -212,8 +256,8 @@ enum kth_status file_truncate(struct disk_file *file, uint64_t size, struct erro
 enum kth_status file_discard(struct disk_file *file, uint64_t offset, uint64_t size,
                              struct error *err)
 {
-    off_t begin = (off_t)((offset + HOLE_BYTES - 1) / HOLE_BYTES * HOLE_BYTES);
-    off_t end = (off_t)((offset + size) / HOLE_BYTES * HOLE_BYTES);
+    off_t begin = (off_t)((offset + DISK_BLOCK_BYTES - 1) / DISK_BLOCK_BYTES * DISK_BLOCK_BYTES);
+    off_t end = (off_t)((offset + size) / DISK_BLOCK_BYTES * DISK_BLOCK_BYTES);
     if (begin >= end) return KTH_OK;
     /* Punching a hole writes to the file system's journal, even if the range is a hole already. */
     off_t data = lseek(file->fd, begin, SEEK_DATA);

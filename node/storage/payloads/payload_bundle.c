@@ -148,6 +148,7 @@ static enum kth_status store(struct bundle *bundle, struct error *err)
         note_damage(bundle);
     } else if (bundle->files.dir.disk != NULL) {
         status = payload_files_write(&bundle->files, bundle->ref.address, bytes, err);
+        address_range_extend(&bundle->damaged_range, address_range_take(&bundle->files.erased));
     }
     if (status == KTH_OK) status = advance(bundle, err);
     bool is_due =

@@ -34,7 +34,8 @@ void bundle_close(struct bundle *bundle); /* Accepts NULL. Does not sync. */
 
 const struct payload_damage *bundle_damage(const struct bundle *bundle);
 
-/* Returns a range that covers the damaged payloads that were found since the previous call. */
+/* Returns a range that covers the damaged payloads and unreadable blocks that were found
+ * since the previous call. */
 struct address_range bundle_take_damaged_range(struct bundle *bundle);
 
 /* Reads @size bytes at @offset of the bundle. A damaged payload is counted and reads as zeros.

@@ -1,5 +1,6 @@
 #include "node/storage/payloads/payload_files.h"
 
+#include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -108,6 +109,61 @@ enum kth_status payload_files_load(struct payload_files *files, const struct pay
                      (unsigned long long)ref->address);
 }
 
+/* ---- Writing ---- */
+
+/* Zeroes the block at @offset of the open file if it is unreadable, which makes the disk remap the bad
+ * sector. Returns the status of that write, or KTH_ERR_NOT_FOUND if the block is not bad. */
+static enum kth_status block_erase(struct payload_files *files, uint64_t offset, struct error *err)
+{
+    static const uint8_t zeros[DISK_BLOCK_BYTES];
+    const struct slice block = slice_of(zeros, sizeof(zeros));
+    const struct disk_ops *ops = files->dir.disk->ops;
+    uint64_t address = files->number * files->dir.file_bytes + offset;
+    struct error ignored;
+    uint8_t byte;
+    if (ops->read(files->file, offset, &byte, 1, &ignored) != KTH_ERR_IO) return KTH_ERR_NOT_FOUND;
+    address_range_extend(&files->erased, (struct address_range){address, address + block.size});
+    return ops->write(files->file, offset, &block, 1, err);
+}
+
+/* Erases the unreadable blocks that may have failed a write from @begin up to @end. Returns KTH_ERR_IO
+ * and keeps @err if there are none. */
+static enum kth_status blocks_erase(struct payload_files *files, uint64_t begin, uint64_t end,
+                                    struct error *err)
+{
+    uint64_t size = 0;
+    enum kth_status status = files->dir.disk->ops->size(files->file, &size, err);
+    if (status != KTH_OK) return status;
+    /* A write beyond the end of a file also pads the file's last block. */
+    if (begin > size) begin = size;
+    if (end > size) end = size;
+    enum kth_status result = KTH_ERR_IO;
+    for (uint64_t at = begin - begin % DISK_BLOCK_BYTES; at < end; at += DISK_BLOCK_BYTES) {
+        status = block_erase(files, at, err);
+        if (status == KTH_ERR_NOT_FOUND) continue;
+        if (status != KTH_OK) return status;
+        result = KTH_OK;
+    }
+    return result;
+}
+
+static enum kth_status file_write(struct payload_files *files, uint64_t offset, struct slice bytes,
+                                  struct error *err)
+{
+    /* Keeps a thread from erasing a block that another thread has just rewritten. */
+    static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
+    const struct disk_ops *ops = files->dir.disk->ops;
+    files->is_dirty = true;
+    (void)pthread_mutex_lock(&mutex);
+    enum kth_status status = ops->write(files->file, offset, &bytes, 1, err);
+    if (status == KTH_ERR_IO) {
+        status = blocks_erase(files, offset, offset + bytes.size, err);
+        if (status == KTH_OK) status = ops->write(files->file, offset, &bytes, 1, err);
+    }
+    (void)pthread_mutex_unlock(&mutex);
+    return status;
+}
+
 enum kth_status payload_files_write(struct payload_files *files, uint64_t address,
                                     struct slice bytes, struct error *err)
 {
@@ -118,10 +174,7 @@ enum kth_status payload_files_write(struct payload_files *files, uint64_t addres
         struct slice part =
             slice_of(bytes.data + done, (size_t)size_in_file(files, at, bytes.size - done));
         status = file_select(files, at, DISK_OPEN_WRITE | DISK_OPEN_CREATE, err);
-        if (status == KTH_OK) {
-            files->is_dirty = true;
-            status = ops->write(files->file, at % files->dir.file_bytes, &part, 1, err);
-        }
+        if (status == KTH_OK) status = file_write(files, at % files->dir.file_bytes, part, err);
         /* XFS preallocates up to a file's size after the end of a growing file, and holds that space
          * for minutes. Truncating a complete file to its own size releases the space. */
         if (status == KTH_OK && (at + part.size) % files->dir.file_bytes == 0) {

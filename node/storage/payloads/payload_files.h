@@ -7,7 +7,7 @@
 #define KTH_NODE_STORAGE_PAYLOADS_PAYLOAD_FILES_H
 
 #include "node/interfaces/disk.h"
-#include "raft_fsm/base/payload_ref.h"
+#include "node/storage/payloads/address_range.h"
 
 /* The size of a payload file. It is part of the disk format, so only tests use another size. */
 #define PAYLOAD_FILE_BYTES (256u * 1024 * 1024)
@@ -24,7 +24,8 @@ struct payload_files {
     struct disk_file *file; /* NULL if no file is open. */
     uint64_t number;
     bool is_writable;
-    bool is_dirty; /* The open file has unsynced writes. */
+    bool is_dirty;               /* The open file has unsynced writes. */
+    struct address_range erased; /* Covers the unreadable blocks that writes have zeroed. */
 };
 
 void payload_file_name(uint64_t number, char name_out[DISK_NAME_MAX]);
@@ -46,7 +47,8 @@ void payload_files_read_ahead(struct payload_files *files, uint64_t address, uin
 enum kth_status payload_files_load(struct payload_files *files, const struct payload_ref *ref,
                                    uint8_t *to, struct error *err);
 
-/* Writes @bytes at @address, and creates missing files. */
+/* Writes @bytes at @address, and creates missing files. An unreadable block that is in the way is
+ * zeroed first, and added to files->erased. The other payloads in that block remain damaged. */
 enum kth_status payload_files_write(struct payload_files *files, uint64_t address,
                                     struct slice bytes, struct error *err);
 

@@ -37,6 +37,28 @@ static void flip(struct sim *sim, uint64_t id, const struct payload_ref *ref)
                 (unsigned long long)ref->address);
 }
 
+/* Makes the block at @address unreadable, unless a payload in it is newer than the manifest @refs or
+ * lacks a copy on some node. */
+static void destroy_block(struct sim *sim, uint64_t id, const struct ref_list *refs,
+                          uint64_t address)
+{
+    uint64_t file_bytes = sim->plan.replica.payloads.file_bytes;
+    uint64_t begin = address - address % DISK_BLOCK_BYTES;
+    uint64_t end = begin + DISK_BLOCK_BYTES;
+    char name[DISK_NAME_MAX];
+    if (end > cluster_replica(sim->cluster, id)->snapshot.payloads.end) return;
+    for (size_t i = 0; i < refs->count && refs->at[i].address < end; i++) {
+        if (payload_ref_end(&refs->at[i]) <= begin) continue;
+        if (!is_intact_everywhere(sim, &refs->at[i])) return;
+    }
+    payload_file_name(address / file_bytes, name);
+    if (!disk_mem_bad_sector(cluster_disk(sim->cluster, id), name, address % file_bytes)) return;
+    ref_list_add(&sim->payload_faults.bad_blocks,
+                 &(struct payload_ref){.address = begin, .size = DISK_BLOCK_BYTES});
+    cluster_say(sim->cluster, "n%llu: the block at %llu has a bad sector", (unsigned long long)id,
+                (unsigned long long)begin);
+}
+
 /* Returns a running node, which is mostly the leader, or 0. */
 static uint64_t pick_node(struct sim *sim)
 {
@@ -59,6 +81,7 @@ static void strike(void *context)
     /* The scrub finds only what a snapshot lists. */
     (void)payload_disk_manifest(sim, id, &refs);
     size_t first = refs.count == 0 ? 0 : (size_t)prng_below(prng, refs.count);
+    if (first % 4 == 1) destroy_block(sim, id, &refs, refs.at[first].address);
     for (size_t i = first; i < refs.count && i < first + 4; i++) {
         if (is_intact_everywhere(sim, &refs.at[i])) flip(sim, id, &refs.at[i]);
     }
@@ -163,6 +186,7 @@ void payload_faults_release(struct payload_faults *faults)
 {
     ref_list_release(&faults->damaged);
     ref_list_release(&faults->lost);
+    ref_list_release(&faults->bad_blocks);
 }
 
 void payload_faults_on_turn(struct sim *sim, uint64_t id)

@@ -1,7 +1,7 @@
-/* payload_faults.h - Requests extra snapshots, pins snapshots as a backup does, and flips bits in the
- * payload files of running nodes. A payload is damaged only while every node has an intact copy, so it
- * can always be repaired in the end. Some seeds also damage every copy of a payload, and undo that
- * after a while. */
+/* payload_faults.h - Requests extra snapshots, pins snapshots as a backup does, and flips bits and
+ * destroys sectors in the payload files of running nodes. A payload is damaged only while every node
+ * has an intact copy, so it can always be repaired in the end. Some seeds also damage every copy of a
+ * payload, and undo that after a while. */
 #ifndef KTH_TESTS_SIM_FAULTS_PAYLOAD_FAULTS_H
 #define KTH_TESTS_SIM_FAULTS_PAYLOAD_FAULTS_H
 
@@ -13,8 +13,9 @@ struct sim;
 
 struct payload_faults {
     struct prng prng;
-    struct ref_list damaged; /* Every payload that was damaged on some node, sorted. */
-    struct ref_list lost;    /* The payloads that are damaged on every node at present. */
+    struct ref_list damaged;    /* Every payload that was damaged on some node, sorted. */
+    struct ref_list lost;       /* The payloads that are damaged on every node at present. */
+    struct ref_list bad_blocks; /* Every block that got a bad sector on some node. */
     /* An injected read error may have kept a leader from sending an unknown payload. */
     bool read_failed;
     /* The newest snapshot by which each node has swept early. A crash can make the node forget it. */

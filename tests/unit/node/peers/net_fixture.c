@@ -72,11 +72,11 @@ static bool on_frame(void *context, uint64_t from, enum net_channel channel, con
     return true;
 }
 
-static void on_frame_part(void *context, uint64_t from)
+static void on_frame_part(void *context, uint64_t from, enum net_channel channel)
 {
     struct node *node = context;
     assert_false(node->stopped);
-    node->part_count[from]++;
+    node->part_count[from][channel]++;
 }
 
 static void on_gone(void *context, uint64_t id)

@@ -35,7 +35,7 @@ struct node {
     uint32_t down_count;
     uint32_t gone_count;
     uint64_t frame_count[NODES_MAX + 1][2];
-    uint64_t part_count[NODES_MAX + 1];
+    uint64_t part_count[NODES_MAX + 1][2];
     uint64_t frame_bytes[NODES_MAX + 1][2];
     uint64_t next_offset[NODES_MAX + 1][2]; /* chunks must come in order */
     bool refuse_frames;

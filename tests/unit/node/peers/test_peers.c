@@ -54,7 +54,22 @@ TEST(the_largest_frames_pass_while_others_are_sent)
     struct node *two = node_of(fixture, 2);
     RUN_UNTIL(fixture, two->frame_count[1][NET_CHANNEL_RAFT] == 8);
     assert_true(two->frame_bytes[1][NET_CHANNEL_RAFT] > 4 * sizeof(bytes));
-    assert_true(two->part_count[1] >= 4); /* No read returns a whole frame of this size. */
+    /* No read returns a whole frame of this size. */
+    assert_true(two->part_count[1][NET_CHANNEL_RAFT] >= 4);
+}
+
+TEST(the_parts_of_a_large_frame_are_also_reported_on_the_bulk_channel)
+{
+    static const uint8_t bytes[KTH_ARGS_MAX];
+    const struct peer_payload copy = {{.size = sizeof(bytes)}, slice_of(bytes, sizeof(bytes))};
+    struct fixture *fixture = *state;
+    size_t size = 0;
+    start_two(fixture);
+    struct net *net = peers_net(node_of(fixture, 1)->peers);
+    uint8_t *frame = peer_encode_payload(PEER_FRAME_PAYLOAD, &copy, &size);
+    assert_true(net->ops->send(net, 2, NET_CHANNEL_BULK, frame, size));
+    RUN_UNTIL(fixture, node_of(fixture, 2)->frame_count[1][NET_CHANNEL_BULK] == 1);
+    assert_true(node_of(fixture, 2)->part_count[1][NET_CHANNEL_BULK] > 0);
 }
 
 TEST(a_hello_that_waited_during_a_slow_start_is_dropped)

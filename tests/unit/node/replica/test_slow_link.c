@@ -110,7 +110,7 @@ TEST(bytes_from_another_node_do_not_keep_a_silent_leader_in_office)
     cluster_cut(cluster, leader, follower, true);
     for (uint32_t ms = 0; ms < TIMEOUT_MS + 100; ms += 20) {
         cluster_run(cluster, 20);
-        replica_receive_part(cluster_replica(cluster, follower), third);
+        replica_receive_part(cluster_replica(cluster, follower), third, NET_CHANNEL_RAFT);
     }
     assert_int_equal(leader_known_to(follower), 0);
     ask_end(cluster);

@@ -254,3 +254,44 @@ TEST(a_bundle_reuses_intact_local_payloads_up_to_a_limit_and_makes_them_durable)
     disk_mem_power_on(*state, DISK_MEM_KEEP_NONE, 1);
     assert_true(is_intact(*state, 10));
 }
+
+TEST(a_bundle_erases_only_the_unreadable_block_and_reports_it_as_damage)
+{
+    struct snapshot_reader *reader = snapshot_make(*state);
+    struct bundle *bundle = NULL;
+    write_payloads(*state);
+    /* The second block holds the end of payload 6 to the start of payload 13. */
+    assert_true(disk_mem_bad_sector(*state, "payloads-0000000000000000", DISK_BLOCK_BYTES));
+    assert_int_equal(bundle_open(reader, dir_of(*state), &bundle, &err), KTH_OK);
+    assert_int_equal(bundle_reuse(bundle, &err), KTH_OK);
+    assert_int_equal(bundle_put(bundle, bytes_of(6), &err), KTH_OK);
+    struct address_range damaged = bundle_take_damaged_range(bundle);
+    assert_int_equal(damaged.begin, DISK_BLOCK_BYTES);
+    assert_int_equal(damaged.end, 2 * DISK_BLOCK_BYTES);
+    bundle_close(bundle);
+    snapshot_reader_close(reader);
+    for (uint32_t i = 0; i < PAYLOADS; i++) {
+        assert_int_equal(is_intact(*state, i), i <= 6 || i > 13);
+    }
+}
+
+TEST(a_write_beyond_an_unreadable_last_block_succeeds)
+{
+    struct payload_files files = {.dir = dir_of(*state)};
+    assert_int_equal(payload_files_write(&files, 0, bytes_of(0), &err), KTH_OK);
+    assert_int_equal(payload_files_sync(&files, &err), KTH_OK);
+    assert_true(disk_mem_bad_sector(*state, "payloads-0000000000000000", 0));
+    assert_int_equal(payload_files_write(&files, ref_of(50).address, bytes_of(50), &err), KTH_OK);
+    payload_files_close(&files);
+    assert_true(is_intact(*state, 50));
+}
+
+TEST(a_failed_write_to_readable_blocks_erases_nothing_and_is_not_repeated)
+{
+    struct payload_files files = {.dir = dir_of(*state)};
+    write_payloads(*state);
+    disk_mem_fail_at(*state, 1, KTH_ERR_IO);
+    assert_int_equal(payload_files_write(&files, 0, bytes_of(0), &err), KTH_ERR_IO);
+    payload_files_close(&files);
+    assert_true(is_intact(*state, 1));
+}

@@ -225,3 +225,20 @@ TEST(a_damaged_or_missing_identity_beside_data_is_refused)
 }
 
 EACH_TEST_WITH(disk_setup, disk_teardown)
+
+TEST(a_bad_sector_under_one_copy_loses_no_vote)
+{
+    struct term_vote term_vote = written(*state, 3, 1);
+    assert_true(disk_mem_bad_sector(*state, "meta-b", 0));
+    assert_int_equal(term_vote_write(&term_vote, 4, 2, &err), KTH_OK);
+    for (int i = 0; i < 2; i++) {
+        power_cycle(*state, DISK_MEM_KEEP_NONE, 0);
+        assert_true(disk_mem_bad_sector(*state, i == 0 ? "meta-a" : "meta-b", 0));
+        assert_int_equal(term_vote_open(&term_vote, disk_mem_disk(*state), &err), KTH_OK);
+        assert_int_equal(term_vote.term, 4);
+        assert_int_equal(term_vote.voted_for, 2);
+    }
+    assert_true(disk_mem_bad_sector(*state, "meta-a", 0));
+    assert_true(disk_mem_bad_sector(*state, "meta-b", 0));
+    assert_int_equal(term_vote_open(&term_vote, disk_mem_disk(*state), &err), KTH_ERR_IO);
+}
