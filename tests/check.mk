@@ -346,6 +346,8 @@ capacity: $(PROGRAMS) $(BENCH)
 	@mkdir -p $(BENCH_TO)
 	@$(TEST_ENV) tests/bench/capacity.sh > $(BENCH_TO)/capacity.jsonl
 	@tests/bench/report.py $(BENCH_TO)/capacity.jsonl
+bench-actions: $(PROGRAMS)
+	@$(TEST_ENV) tests/bench/bulk_actions.sh
 bench-holes: $(PROGRAMS) $(BENCH)
 	@$(TEST_ENV) tests/bench/holes.sh
 
