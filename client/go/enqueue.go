@@ -157,6 +157,20 @@ func (b *bulk) sendSingly(ctx context.Context, job encodedJob, batch *Batch) err
 	return nil
 }
 
+// followSpooled spools the jobs if an ordered job among them could overtake a job that this call
+// has spooled.
+func (b *bulk) followSpooled(jobs []encodedJob) (isSpooled bool, err error) {
+	if b.made.Spooled == 0 || !b.client.canSpool(jobs) {
+		return false, nil
+	}
+	for _, job := range jobs {
+		if job.GroupOrdered {
+			return b.client.trySpool(b.call, jobs)
+		}
+	}
+	return false, nil
+}
+
 // flush sends the pending jobs in one request and adds the response to the summary.
 func (b *bulk) flush(ctx context.Context) error {
 	jobs, batches, lines := b.jobs, b.batches, b.lines
@@ -171,7 +185,10 @@ func (b *bulk) flush(ctx context.Context) error {
 			ID   string
 		}
 	}
-	isSpooled, err := b.client.sendOrSpool(ctx, b.call, jobs, lines, func(r request) error { return b.client.call(ctx, r, &response) })
+	isSpooled, err := b.followSpooled(jobs)
+	if !isSpooled && err == nil {
+		isSpooled, err = b.client.sendOrSpool(ctx, b.call, jobs, lines, func(r request) error { return b.client.call(ctx, r, &response) })
+	}
 	if err != nil {
 		return err
 	} else if isSpooled {

@@ -52,11 +52,9 @@ func (c *Client) sendOrSpool(ctx context.Context, call *fileNames, jobs []encode
 	}
 	timeout, isAdmitted := c.outage.admit()
 	if !isAdmitted {
-		if failure := c.spool.write(call, jobs); failure == nil {
-			return true, nil
-		} else if failure.Kind != ErrUnavailable {
-			return false, failure
-		} // otherwise the spool is unusable, so try the cluster after all
+		if isSpooled, err = c.trySpool(call, jobs); isSpooled || err != nil {
+			return isSpooled, err
+		}
 	}
 	r.timeout = shortest(timeout, c.config.Timeout)
 	err = send(r)
@@ -69,6 +67,16 @@ func (c *Client) sendOrSpool(ctx context.Context, call *fileNames, jobs []encode
 		err = c.spoolAfter(err, call, jobs)
 	}
 	return needsSpool && err == nil, err
+}
+
+// trySpool writes unsent jobs to the spool. It returns false and no error if the spool is unusable,
+// so that the caller tries the cluster after all.
+func (c *Client) trySpool(call *fileNames, jobs []encodedJob) (isSpooled bool, err error) {
+	failure := c.spool.write(call, jobs)
+	if failure != nil && failure.Kind != ErrUnavailable {
+		return false, failure
+	}
+	return failure == nil, nil
 }
 
 // canSpool reports whether the client has a spool and none of the jobs is a batch member.

@@ -214,9 +214,12 @@ const struct cli_command command_group_cancel = {
     "The command cancels scheduled, available and retryable jobs. Running jobs continue.\n",
     NULL, cancel_run};
 
+/* The scheduled jobs go after the available ones, which they would overtake if they became due in the
+ * new queue. The last pass finds the jobs that became due in the old queue. */
 static int move_run(struct cli *cli)
 {
-    static const int states[] = {KTH_JOB_RETRYABLE, KTH_JOB_SCHEDULED, KTH_JOB_AVAILABLE, 0};
+    static const int states[] = {KTH_JOB_RETRYABLE, KTH_JOB_AVAILABLE, KTH_JOB_SCHEDULED,
+                                 KTH_JOB_AVAILABLE, 0};
     if (!cli_read(cli)) return CLI_USAGE;
     const char *to = cli->argv[2];
     if (!text_is_queue_name(slice_text(to))) {

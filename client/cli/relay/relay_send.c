@@ -105,9 +105,11 @@ static enum kth_status jobs_send(struct sending *sending, size_t first, size_t c
         if (begin > 0 && cluster->now_ms() >= sending->until_ms) return KTH_ERR_TIMEOUT;
         end = begin + request_size(&jobs[begin], count - begin);
         status = cluster->enqueue(cluster->context, &jobs[begin], end - begin);
-        /* The queue may have room by the next request, whose jobs would then overtake this one. */
+        /* There may be room by the next request, whose jobs would then overtake this one. */
         for (size_t i = begin; status == KTH_OK && i < end; i++) {
-            if (must_hold(sending, &jobs[i])) sending->is_cut = true;
+            bool blocks_group = fate_of(jobs[i].status) == RELAY_RETRY &&
+                                job_options_are_ordered(jobs[i].spec.options);
+            if (blocks_group || must_hold(sending, &jobs[i])) sending->is_cut = true;
         }
     }
     return status;

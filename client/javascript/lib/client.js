@@ -140,7 +140,9 @@ export class Client {
     const nextName = fileNames(); // delays count from this request, because a slow generator may have started hours ago
     const headers = {"Content-Type": "application/x-ndjson"};
     const textOfAll = (trace) => (trace ? lines.map((line) => `${line.slice(0, -1)},${JSON.stringify(trace).slice(1)}`) : lines).join("\n");
-    const reply = await this._storeOrSpool(group, nextName, (timeoutMs) =>
+    // Ordered jobs must not overtake the jobs that this call has spooled.
+    const isSpooled = made.spooled > 0 && group.some((job) => job.groupOrdered) && (await this._trySpool(group, nextName));
+    const reply = isSpooled ? null : await this._storeOrSpool(group, nextName, (timeoutMs) =>
       this._traced((trace) => this.transport.call("POST", "/v1/jobs", textOfAll(trace), {headers, signal, timeoutMs})));
     if (!reply) {
       made.spooled += group.length;

@@ -6,6 +6,7 @@
 
 #include "client/lib/core/bulk_call.h"
 #include "client/lib/core/spool.h"
+#include "raft_fsm/command/job_rules.h"
 #include "rpc/client/os.h"
 
 /* While the cluster is unreachable, one enqueue per TRY_MS tries the cluster again, with TRY_MS as
@@ -46,6 +47,16 @@ static bool is_full(enum kth_status status)
     return status == KTH_ERR_MEMORY || status == KTH_ERR_NOSPACE;
 }
 
+/* Returns true if a job of @bulk could overtake a spooled job of its ordered group. */
+static bool must_follow(const struct spool_fallback *spool_fallback, const struct bulk_call *bulk)
+{
+    const struct pending_job *jobs = bulk->items;
+    for (size_t i = 0; spool_fallback->has_spooled && i < bulk->count; i++) {
+        if (job_options_are_ordered(jobs[i].spec.options)) return true;
+    }
+    return false;
+}
+
 enum kth_status spool_fallback_enqueue(struct kth_client *client, struct bulk_call *bulk)
 {
     struct error err;
@@ -54,7 +65,7 @@ enum kth_status spool_fallback_enqueue(struct kth_client *client, struct bulk_ca
     uint64_t try_ms = atomic_load(&spool_fallback->try_ms);
     uint64_t called_ms = spool_call_ms();
     enum kth_status spooled = KTH_OK;
-    if (now_ms < try_ms) {
+    if (now_ms < try_ms || must_follow(spool_fallback, bulk)) {
         spooled = spool_jobs(spool_fallback->folder, bulk, called_ms, &err);
         if (spooled == KTH_ERR_UNKNOWN) return client_fail(client, spooled, "%s", err.text);
         if (!has_status(bulk, KTH_ERR_UNKNOWN)) return KTH_OK;
@@ -69,6 +80,9 @@ enum kth_status spool_fallback_enqueue(struct kth_client *client, struct bulk_ca
     if (status != KTH_OK && !is_unreachable(status) && !is_full(status)) return status;
     spooled = spool_jobs(spool_fallback->folder, bulk, called_ms, &err);
     if (spooled == KTH_ERR_UNKNOWN) return client_fail(client, spooled, "%s", err.text);
+    if (client->bulk_sequence != NULL && has_status(bulk, KTH_ERR_SPOOLED)) {
+        spool_fallback->has_spooled = true;
+    }
     if (status == KTH_OK) return KTH_OK; /* Each job has its own status. */
     if (spooled == KTH_OK && !has_status(bulk, KTH_ERR_UNKNOWN)) return KTH_OK;
     /* The call must not report that nothing was done while the relay has jobs to deliver. */

@@ -231,7 +231,8 @@ class Client:
 
     def _send_bulk(self, group: list[NewJob[Any]], body: bytes, tally: Tally) -> None:
         names = file_names()
-        if self._is_offline() and self._try_spool(group, names):
+        follows_spooled = tally.spooled > 0 and any(job.options.group_ordered for job in group)  # ordered jobs must not overtake
+        if (follows_spooled or self._is_offline()) and self._try_spool(group, names):
             tally.spooled += len(group)
             return
         try:

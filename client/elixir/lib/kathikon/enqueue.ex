@@ -105,12 +105,19 @@ defmodule Kathikon.Enqueue do
     names = spool_names(call)
     request = &Transport.call(&1, "POST", "/v1/jobs", {"application/x-ndjson", Enum.join(lines, "\n")})
 
-    case single?(hd(jobs)) || Spool.request(call.client, jobs, names, request) do
+    case single?(hd(jobs)) || follow_spooled(jobs, summary, call, names) ||
+           Spool.request(call.client, jobs, names, request) do
       true -> reduce_ok(jobs, summary, &count(insert(&1, call), &1, &2, jobs))
       :spooled -> {:ok, add(summary, :spooled, length(jobs))}
       {:ok, response} -> handle_response(response, jobs, summary, call, names)
       {:error, error} -> {:error, %{error | job: jobs}}
     end
+  end
+
+  # Ordered jobs must not overtake the jobs that this call has spooled.
+  defp follow_spooled(jobs, summary, call, names) do
+    if Map.get(summary, :spooled, 0) > 0 and Enum.any?(jobs, & &1.options[:group_ordered]),
+      do: Spool.store(call.client, jobs, names)
   end
 
   defp handle_response(response, jobs, summary, call, names) do

@@ -70,7 +70,9 @@ module Kathikon
 
     def enqueue_group(group, lines, made)
       file_name = Spool.next_name
-      response = send_or_spool(group, file_name) { |timeout| post_lines(group, lines, timeout) }
+      # Ordered jobs must not overtake the jobs that this call has spooled.
+      is_spooled = made.spooled.positive? && group.any? { |job| job.options[:group_ordered] } && spool(group, file_name)
+      response = send_or_spool(group, file_name) { |timeout| post_lines(group, lines, timeout) } unless is_spooled
       return made.add("spooled", group.size) unless response
       %w[new exists].each { |outcome| made.add(outcome, response[outcome]) }
       response["ids"]&.each { |stored| made.ids[group[stored["line"] - 1].id] = stored["id"] }

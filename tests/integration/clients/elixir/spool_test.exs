@@ -69,17 +69,27 @@ defmodule SpoolTest do
     assert Path.basename(file) >= produced_at
   end
 
+  # Inserts the jobs through a server that responds to each request with the summary.
+  defp insert_all_with(summary, jobs, directory) do
+    {:ok, listener} = :gen_tcp.listen(0, ip: {127, 0, 0, 1}, active: true)
+    {:ok, port} = :inet.port(listener)
+    head = "HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Type: application/json\r\n"
+    response = "#{head}Content-Length: #{byte_size(summary)}\r\n\r\n#{summary}"
+    serve = fn _ -> with {:ok, socket} <- :gen_tcp.accept(listener), do: :gen_tcp.send(socket, response) end
+    start_supervised!({Task, fn -> Enum.each(1..3, serve) end})
+    Kathikon.insert_all(jobs, client: Client.new(url: "127.0.0.1:#{port}", spool: directory))
+  end
+
+  test "ordered jobs follow a spooled job of the same call", %{directory: directory} do
+    jobs = for _ <- 1..2000, do: Job.build(MyWorker, %{}, group: "g", group_ordered: true)
+    summary = ~S({"new":999,"exists":0,"errors":[{"line":1000,"status":507}]})
+    assert {:ok, %{new: 999, spooled: 1001}} = insert_all_with(summary, jobs, directory)
+  end
+
   test "a bulk insert spools only the jobs that did not fit, and reports scoped ids", %{directory: directory} do
     [scoped, full, _] = jobs = for n <- 1..3, do: Job.build(MyWorker, %{n: n})
     summary = ~S({"new":2,"exists":0,"ids":[{"line":1,"id":"stored"}],"errors":[{"line":2,"status":507}]})
-    {:ok, listener} = :gen_tcp.listen(0, ip: {127, 0, 0, 1}, active: false)
-    {:ok, port} = :inet.port(listener)
-    client = Client.new(url: "127.0.0.1:#{port}", spool: directory)
-    inserted = Task.async(fn -> Kathikon.insert_all(jobs, client: client) end)
-    {:ok, socket} = :gen_tcp.accept(listener)
-    head = "HTTP/1.1 200 OK\r\nContent-Type: application/json\r\nContent-Length: #{byte_size(summary)}\r\n\r\n"
-    :ok = :gen_tcp.send(socket, head <> summary)
-    assert {:ok, %{new: 2, spooled: 1, ids: ids}} = Task.await(inserted, :infinity)
+    assert {:ok, %{new: 2, spooled: 1, ids: ids}} = insert_all_with(summary, jobs, directory)
     assert ids == %{scoped.id => "stored"}
     assert [line] = Enum.flat_map(files(directory), &lines/1)
     assert line =~ full.id

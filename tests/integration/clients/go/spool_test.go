@@ -88,6 +88,16 @@ func TestABulkEnqueueSpoolsOnlyTheJobsThatDidNotFit(t *testing.T) {
 	expect(t, `1 1 {"args":{},"id":"`+made.IDs[1]+`","worker":"left"}`, made.New, made.Spooled, contents[0])
 }
 
+func TestOrderedJobsFollowASpooledJobOfTheSameCall(t *testing.T) {
+	there := serve(t, says(207, "application/json", `{"new":999,"errors":[{"line":1000,"status":507}]}`))
+	jobs := make([]kathikon.NewJob, 2000)
+	for i := range jobs {
+		jobs[i].Task, jobs[i].Group, jobs[i].GroupOrdered = "w", "g", true
+	}
+	made := must(clientOf(t, kathikon.Config{URL: there.URL, Spool: t.TempDir()}).EnqueueMany(soon(t), jobs))
+	expect(t, "999 1001", made.New, made.Spooled)
+}
+
 func TestAClientOfATestNodeIgnoresTheEnvironmentsSpool(t *testing.T) {
 	directory := t.TempDir()
 	t.Setenv("KATHIKON_SPOOL", directory)

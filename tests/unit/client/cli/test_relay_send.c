@@ -212,6 +212,16 @@ TEST(no_request_follows_the_one_that_found_a_full_queue)
     assert_int_equal(outcomes[4].fate, RELAY_RETRY);
 }
 
+TEST(no_request_follows_an_ordered_job_that_found_the_memory_full)
+{
+    static char args[KTH_ARGS_MAX];
+    rows[0].args = slice_of(args, sizeof(args));
+    rows[0].options = rows[2].options = slice_text("{\"group\": \"g\", \"group_ordered\": true}");
+    item_status[0] = KTH_ERR_MEMORY;
+    assert_int_equal(relay_send(&cluster, &held, rows, 3, outcomes), KTH_ERR_MEMORY);
+    assert_int_equal(outcomes[2].fate, RELAY_RETRY);
+}
+
 TEST(a_job_that_depends_on_a_held_job_is_kept_at_the_head_of_its_group)
 {
     rows[1].options = slice_text("{\"group\": \"g\", \"group_ordered\": true, "

@@ -67,6 +67,14 @@ test("many jobs are few files, and those without room are written alone", async 
   assert.deepEqual([made.new, made.spooled, found.lines().length], [1, 1, 2501]);
 });
 
+test("ordered jobs follow a spooled job of the same call", async (t) => {
+  const found = begin(t);
+  const jobs = Array.from({length: 2000}, (_, n) => ({worker: "w", args: {n}, group: "g", groupOrdered: true}));
+  found.answer = {new: 999, exists: 0, errors: [{line: 1000, status: 507, detail: "full"}]};
+  assert.equal((await found.client.enqueueMany(jobs)).new, 999);
+  assert.deepEqual(found.lines().map(({args}) => args.n), jobs.slice(999).map(({args}) => args.n));
+});
+
 test("what is refused, or of a batch, or finds no room, is not written", async (t) => {
   const found = begin(t);
   const {client, folder} = found;

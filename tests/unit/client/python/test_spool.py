@@ -80,6 +80,11 @@ class SpoolTest(unittest.TestCase):
         made = self.client.enqueue_many([NewJob("w", {"n": -1}), NewJob("w", {"n": -2})])
         self.assertEqual((made.new, made.spooled, self.lines()[-1]["args"]), (1, 1, {"n": -2}))
 
+    def test_ordered_jobs_follow_a_spooled_job_of_the_same_call(self):
+        self.answer = {"new": 999, "exists": 0, "errors": [{"line": 1000, "status": 507, "detail": "full"}]}
+        made = self.client.enqueue_many(NewJob("w", {"n": n}, Options(group="g", group_ordered=True)) for n in range(2000))
+        self.assertEqual((made.new, [line["args"]["n"] for line in self.lines()]), (999, list(range(999, 2000))))
+
     def test_what_is_refused_or_of_a_batch_or_finds_no_room_is_not_written(self):
         with self.assertRaises(errors.Unavailable):
             self.client.enqueue(NewJob("w", {}, Options(batch="1")))

@@ -37,6 +37,13 @@ class SpoolTest < Minitest::Test
     assert_equal [1000, 5, 4, 1, 1], files.map { |name| File.foreach("#{@directory}/#{name}").count }
   end
 
+  def test_ordered_jobs_follow_a_spooled_job_of_the_same_call
+    jobs = Array.new(2000) { Kathikon::NewJob.new("w", {}, group: "g", group_ordered: true) }
+    response = { "new" => 999, "exists" => 0, "errors" => [{ "line" => 1000, "status" => 507 }] }
+    Replace.during(client.transport, :call, ->(*) { response }) { assert_equal 999, client.enqueue_many(jobs).new }
+    assert_equal jobs.drop(999).map(&:id), lines.map { |line| line["id"] }
+  end
+
   def test_names_stay_in_order_without_moving_into_the_future
     names = Array.new(5000) { Kathikon::Spool.next_name }
     assert_operator names.last.to_i, :<=, now_ms
