@@ -8,7 +8,7 @@
 #include "raft_fsm/base/buffer.h"
 #include "raft_fsm/base/limits.h"
 #include "raft_fsm/base/status.h"
-#include "rpc/client/ordered_set.h"
+#include "rpc/client/containers/ordered_set.h"
 #include "rpc/net/ring.h"
 
 #define CALL_ERROR_SIZE 384u

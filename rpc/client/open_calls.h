@@ -9,7 +9,7 @@
 #define KTH_RPC_CLIENT_OPEN_CALLS_H
 
 #include "rpc/client/call.h"
-#include "rpc/client/request_ids.h"
+#include "rpc/client/containers/request_ids.h"
 
 struct open_calls {
     struct ordered_set queued;      /* Queued calls, in submission order. */

@@ -8,8 +8,8 @@
 #include "client/lib/core/bulk_call.h"
 #include "client/lib/core/client.h"
 #include "client/lib/core/public_jobs.h"
+#include "rpc/client/containers/request_ids.h"
 #include "rpc/client/loop_driver.h"
-#include "rpc/client/request_ids.h"
 #include "rpc/net/ring.h"
 
 enum operation_kind {

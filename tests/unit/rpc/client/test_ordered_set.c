@@ -1,6 +1,6 @@
 
 
-#include "rpc/client/ordered_set.h"
+#include "rpc/client/containers/ordered_set.h"
 #include "rpc/net/ring.h"
 #include "tests/support/test.h"
 

@@ -1,6 +1,6 @@
 
 
-#include "rpc/client/request_ids.h"
+#include "rpc/client/containers/request_ids.h"
 #include "tests/support/test.h"
 
 TEST(a_number_finds_its_thing_until_it_is_given_back_and_is_never_given_again)

@@ -4,8 +4,8 @@
  * Nodes usually arrive in order and are appended to a linked list in O(1). Nodes that arrive out of
  * order go into a heap in O(log n). Heap memory is reserved in advance, so adding a node cannot
  * fail. Use RING_OWNER to get from a node to the struct that contains it. Not thread-safe. */
-#ifndef KTH_RPC_CLIENT_ORDERED_SET_H
-#define KTH_RPC_CLIENT_ORDERED_SET_H
+#ifndef KTH_RPC_CLIENT_CONTAINERS_ORDERED_SET_H
+#define KTH_RPC_CLIENT_CONTAINERS_ORDERED_SET_H
 
 #include <stdbool.h>
 #include <stddef.h>

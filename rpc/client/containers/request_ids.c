@@ -1,4 +1,4 @@
-#include "rpc/client/request_ids.h"
+#include "rpc/client/containers/request_ids.h"
 
 #include <stdlib.h>
 

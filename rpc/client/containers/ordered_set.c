@@ -1,4 +1,4 @@
-#include "rpc/client/ordered_set.h"
+#include "rpc/client/containers/ordered_set.h"
 
 #include <stdlib.h>
 

@@ -3,8 +3,8 @@
  * An entry's slot is its id modulo the capacity, and ids whose slot is occupied are skipped. The
  * table is at most half full, so lookup and removal take O(1), and assignment takes amortized O(1).
  * Not thread-safe. */
-#ifndef KTH_RPC_CLIENT_REQUEST_IDS_H
-#define KTH_RPC_CLIENT_REQUEST_IDS_H
+#ifndef KTH_RPC_CLIENT_CONTAINERS_REQUEST_IDS_H
+#define KTH_RPC_CLIENT_CONTAINERS_REQUEST_IDS_H
 
 #include <stdbool.h>
 #include <stddef.h>
