@@ -166,8 +166,9 @@ static enum kth_status load_passes(struct load *load, FILE *file, off_t start)
     if (status == KTH_OK) status = load_deferred(load);
     if (status == KTH_OK && load->outcomes[IMPORT_FORGOTTEN] > 0) {
         if (!load_graph_select(graph, GRAPH_STORED, true)) return load_out_of_memory();
-        if (graph->needs_completed)
+        if (graph->needs_completed) {
             status = load_pass(load, LOAD_FORGOTTEN, file, start, load->end);
+        }
     }
     if (status != KTH_OK) return status;
     load_report_outdated(load);

@@ -164,8 +164,9 @@ bool load_graph_select(struct load_graph *graph, enum graph_flag roots, bool wit
     }
     for (size_t i = 0; i < count; i++) {
         bool can_run = (jobs[i].flags & (GRAPH_UNFINISHED | GRAPH_COMPLETED)) != GRAPH_COMPLETED;
-        if (can_run && (jobs[i].flags & roots) != 0)
+        if (can_run && (jobs[i].flags & roots) != 0) {
             visit(graph, &jobs[i].id, with_results, &stack);
+        }
     }
     while (stack.size > 0) {
         struct kth_id id;
