@@ -120,7 +120,7 @@ export class Client {
     const call = {made, signal, duplicates};
     for await (const {group, lines} of bulkRequests(jobs)) {
       try {
-        await (lines ? this._enqueueLines(group, lines, call) : this._enqueueAlone(group[0], call));
+        await (lines ? this._enqueueLines(group, lines, call, made.spooled > 0) : this._enqueueAlone(group[0], call));
       } catch (error) {
         if (error instanceof OutcomeUnknown) error.job = group;
         throw error;
@@ -136,12 +136,12 @@ export class Client {
     if (outcome !== "duplicate" && id !== job.id.replace(/-/g, "").toLowerCase()) noteId(made, job, id);
   }
 
-  async _enqueueLines(group, lines, {made, signal, duplicates}) {
+  async _enqueueLines(group, lines, {made, signal, duplicates}, hasSpooled) {
     const nextName = fileNames(); // delays count from this request, because a slow generator may have started hours ago
     const headers = {"Content-Type": "application/x-ndjson"};
     const textOfAll = (trace) => (trace ? lines.map((line) => `${line.slice(0, -1)},${JSON.stringify(trace).slice(1)}`) : lines).join("\n");
     // Ordered jobs must not overtake the jobs that this call has spooled.
-    const isSpooled = made.spooled > 0 && group.some((job) => job.groupOrdered) && (await this._trySpool(group, nextName));
+    const isSpooled = hasSpooled && group.some((job) => job.groupOrdered) && (await this._trySpool(group, nextName));
     const reply = isSpooled ? null : await this._storeOrSpool(group, nextName, (timeoutMs) =>
       this._traced((trace) => this.transport.call("POST", "/v1/jobs", textOfAll(trace), {headers, signal, timeoutMs})));
     if (!reply) {
