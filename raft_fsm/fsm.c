@@ -220,15 +220,11 @@ static uint64_t payload_bytes(const struct fsm *fsm, const struct kth_id *id)
 
 uint64_t fsm_growth(const struct fsm *fsm, const struct command *command)
 {
-    struct command_enqueue jobs;
-    const char *why = NULL;
     size_t size = command->bytes.size;
     uint64_t growth = size + NEW_JOB_COST;
     switch (command->type) {
-    case COMMAND_ENQUEUE: return size + command->enqueue.count * NEW_JOB_COST;
-    case COMMAND_BATCH_ADD:
-        if (command_decode_enqueue(command->batch_add.jobs, &jobs, &why) != KTH_OK) return growth;
-        return size + jobs.count * NEW_JOB_COST;
+    case COMMAND_ENQUEUE:
+    case COMMAND_BATCH_ADD: return size + command_new_jobs(command).count * NEW_JOB_COST;
     case COMMAND_IMPORT: return size + import_count(&command->import) * NEW_JOB_COST;
     case COMMAND_RERUN: return growth + payload_bytes(fsm, &command->rerun.of);
     case COMMAND_SCHEDULE_RUN:

@@ -149,7 +149,7 @@ bool value_duration(const char *option, const char *text, uint64_t low_ms, uint6
 bool value_time(const char *option, const char *text, uint64_t *ms_out);
 bool value_id(const char *option, const char *text, struct kth_id *id_out);
 /* Reads the job id and lease token that `kathikon work` puts in a command's environment. With these
- * two values, a running job can add jobs to its own batch even after the batch is closed. Leaves
+ * two values, a running job can add jobs to a full cluster, or to its own closed batch. Leaves
  * the outputs unchanged if the environment has no lease token. Prints an error and returns false if
  * a value is invalid. */
 bool value_member_lease(struct kth_id *member_out, uint64_t *token_out);

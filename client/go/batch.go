@@ -105,7 +105,7 @@ func (c *Client) openBatch(ctx context.Context, batch NewBatch) (*Batch, error) 
 		*Batch
 		Need int64
 	}{Batch: made}
-	err := c.call(ctx, request{method: http.MethodPost, path: "/v1/batches", body: body, key: batch.Key}, &response)
+	err := c.call(ctx, request{method: http.MethodPost, path: "/v1/batches", body: body, key: batch.Key, lease: leaseHeader(ctx)}, &response)
 	if err != nil || batch.Key == "" {
 		return made, err
 	}
@@ -208,6 +208,15 @@ func membership(ctx context.Context, batchID string) (id, token string) {
 		return job.ID, job.Token
 	}
 	return "", ""
+}
+
+// leaseHeader returns the header value that lets the running job add work to a full cluster, or ""
+// outside a handler.
+func leaseHeader(ctx context.Context) string {
+	if job, ok := ctx.Value(runningKey{}).(*Running); ok && job.Token != "" {
+		return job.ID + ":" + job.Token
+	}
+	return ""
 }
 
 // checkDuplicate handles a job that was skipped as a duplicate. For a batch member it logs a

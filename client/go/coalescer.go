@@ -74,7 +74,8 @@ func (s *coalescer) call(ctx context.Context, single request, body []byte, respo
 	case <-ctx.Done():
 		return gaveUp(ctx.Err(), !s.withdraw(own), ctx.Err())
 	}
-	if own.isFinal {
+	needsLease := single.lease != "" && errors.Is(own.err, ErrFull) // a shared request carries no lease
+	if own.isFinal && !needsLease {
 		*response = own.receipt
 		return own.err
 	}

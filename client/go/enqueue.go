@@ -102,7 +102,7 @@ func (c *Client) enqueueMany(ctx context.Context, jobs []NewJob, given *Batch) (
 		if err != nil {
 			return upload.made, err
 		}
-		// A bulk request cannot carry a member's lease token.
+		// Before release 0.5, a bulk request cannot carry a member's lease token.
 		if member, _ := membership(ctx, job.Batch); member != "" || batch != nil && batch.isFilled {
 			err = upload.sendSingly(ctx, encoded, batch)
 		} else {

@@ -46,7 +46,7 @@ func (o *outage) record(hasResponded bool) {
 // sendOrSpool calls send with the request that enqueues the jobs. If the cluster is unreachable or
 // full, it writes the jobs to the spool instead, if there is one.
 func (c *Client) sendOrSpool(ctx context.Context, call *fileNames, jobs []encodedJob, body any, send func(request) error) (isSpooled bool, err error) {
-	r := request{method: http.MethodPost, path: "/v1/jobs", body: body}
+	r := request{method: http.MethodPost, path: "/v1/jobs", body: body, lease: leaseHeader(ctx)}
 	if !c.canSpool(jobs) || ctx.Err() != nil {
 		return false, send(r)
 	}

@@ -35,6 +35,7 @@ type request struct {
 	wait         time.Duration // how long the node may hold a long poll
 	timeout      time.Duration // time allowed in addition to wait; 0 uses Config.Timeout
 	key          string        // the Idempotency-Key header; default: random
+	lease        string        // the Kathikon-Lease header, if any
 	once         bool          // do not retry; the caller's own retry goes to the next node
 	maybeDone    bool          // an earlier request with the same content may have taken effect
 }
@@ -48,6 +49,9 @@ func (c *Client) call(ctx context.Context, r request, response any) (err error) 
 	// The idempotency key covers objects that are created without an id. It also lets net/http
 	// resend the request if the node has closed an idle connection.
 	header := http.Header{"Content-Type": {"application/json"}, "Idempotency-Key": {or(r.key, newID())}}
+	if r.lease != "" {
+		header.Set("Kathikon-Lease", r.lease)
+	}
 	body, isLines := r.body.([]byte)
 	if isLines {
 		header.Set("Content-Type", "application/x-ndjson")

@@ -156,15 +156,11 @@ static void list_claimed(struct json_out *json, const struct command_claim *clai
 
 static void put_list(const struct line *line, const struct command *command)
 {
-    struct command_enqueue made;
-    const char *why;
     if (line->json == NULL) return;
+    struct command_enqueue made = command_new_jobs(command);
     switch (command->type) {
-    case COMMAND_ENQUEUE: list_new_jobs(line->json, &command->enqueue); break;
-    case COMMAND_BATCH_ADD:
-        if (command_decode_enqueue(command->batch_add.jobs, &made, &why) != KTH_OK) break;
-        list_new_jobs(line->json, &made);
-        break;
+    case COMMAND_ENQUEUE:
+    case COMMAND_BATCH_ADD: list_new_jobs(line->json, &made); break;
     case COMMAND_CLAIM: list_claimed(line->json, &command->claim); break;
     case COMMAND_COMPLETE: list_finished_jobs(line->json, command->complete); break;
     default: break;
@@ -191,12 +187,26 @@ static void put_new_job(const struct line *line, const struct kth_id *id)
 #define PUT_TOTALS(body, field)   (void)0
 #define PUT_NOTHING(body, field)  put_rest(line, command)
 
+/* Returns the type to log. A running job's BATCH_ADD that adds to no batch is a plain enqueue. */
+static uint16_t logged_type(const struct command *command)
+{
+    if (command->type != COMMAND_BATCH_ADD) return command->type;
+    struct command_enqueue jobs = command_new_jobs(command);
+    struct job_spec spec;
+    struct kth_id batch;
+    enum kth_status status;
+    while (enqueue_next(&jobs, &spec, NULL, &status, NULL)) {
+        if (status == KTH_OK && job_batch_find(spec.options, &batch)) return COMMAND_BATCH_ADD;
+    }
+    return COMMAND_ENQUEUE;
+}
+
 static void describe(struct line *line, const struct caller *caller, const struct command *command)
 {
     put_name(line, "user", slice_text(caller->name));
     put_token(line, "token", caller->token);
     put_name(line, "client", slice_text(caller->client));
-    put_name(line, "command", slice_text(command_info(command->type)->name));
+    put_name(line, "command", slice_text(command_info(logged_type(command))->name));
     switch (command->type) {
 #define X(type, number, name, body, since, kind, verb, object, field) \
     case type: PUT_##object(body, field); break;

@@ -215,15 +215,11 @@ static enum kth_status record_imports(const struct authorization *auth,
 enum kth_status new_ids_of_superuser(const struct authorization *auth, struct error *err)
 {
     const struct command *command = auth->command;
-    struct command_enqueue jobs;
     struct kth_id id;
-    const char *why = NULL;
     if (auth->proposed == NULL) return KTH_OK;
     switch (command->type) {
-    case COMMAND_ENQUEUE: return record_jobs(auth, command->enqueue, err);
-    case COMMAND_BATCH_ADD:
-        if (command_decode_enqueue(command->batch_add.jobs, &jobs, &why) != KTH_OK) return KTH_OK;
-        return record_jobs(auth, jobs, err);
+    case COMMAND_ENQUEUE:
+    case COMMAND_BATCH_ADD: return record_jobs(auth, command_new_jobs(command), err);
     case COMMAND_BATCH_OPEN: return new_ids_for_batch(auth, &command->batch_open, &id, err);
     case COMMAND_IMPORT: return record_imports(auth, &command->import, err);
     case COMMAND_RERUN:

@@ -142,6 +142,7 @@ paths:
         request succeeds.
       parameters:
         - {$ref: '#/components/parameters/IdempotencyKey'}
+        - {$ref: '#/components/parameters/Lease'}
         - {$ref: '#/components/parameters/Import'}
         - name: finished
           in: query
@@ -1672,6 +1673,7 @@ paths:
         the request idempotent.
       parameters:
         - {$ref: '#/components/parameters/IdempotencyKey'}
+        - {$ref: '#/components/parameters/Lease'}
         - {$ref: '#/components/parameters/Timeout'}
       requestBody:
         content:
@@ -2357,6 +2359,14 @@ components:
         key, so a retry refers to the same object. The id is the first 16 bytes of the key's SHA-256, formatted as a UUIDv8. An `id`
         in the body takes precedence.
       example: welcome-4711
+      schema: {type: string}
+    Lease:
+      name: Kathikon-Lease
+      in: header
+      description: |
+        The id and lease token of the running job that sends the request, separated by a colon. The header is the default for
+        `member` and `member_token`, and also applies to NDJSON. From feature level 5 on, a running job may exceed `state_max` and
+        `payload_max` by 3/16, so that a full cluster can drain. An invalid lease is ignored.
       schema: {type: string}
     Timeout:
       name: timeout_ms

@@ -362,6 +362,17 @@ static struct slice idempotency_key(const struct api_request *request)
     return user_input_bare(slice_text(header == NULL ? "" : header));
 }
 
+struct batch_member_lease api_lease(const struct api_request *request)
+{
+    struct batch_member_lease lease = {.token = 0};
+    char id[37];
+    char token[21];
+    const char *header = exchange_header(request->exchange, "Kathikon-Lease");
+    bool is_valid = header != NULL && sscanf(header, " %36[^:]:%20[0-9]", id, token) == 2 &&
+                    kth_id_parse(id, &lease.member) && json_u64(slice_text(token), &lease.token);
+    return is_valid ? lease : (struct batch_member_lease){.token = 0};
+}
+
 bool api_generates_ids(const struct api_request *request)
 {
     return idempotency_key(request).size == 0;

@@ -10,6 +10,7 @@
 #ifndef KTH_RPC_API_REQUEST_H
 #define KTH_RPC_API_REQUEST_H
 
+#include "raft_fsm/command/types/batch_commands.h"
 #include "rpc/api/problem.h"
 #include "rpc/api/upstream/node_conn.h"
 #include "rpc/client/values/cursor.h"
@@ -189,6 +190,10 @@ struct kth_id api_new_id(const struct api_request *request, uint64_t row,
 
 /* Returns true if api_new_id() generates the request's ids, so no earlier request has used them. */
 bool api_generates_ids(const struct api_request *request);
+
+/* Returns the lease in the Kathikon-Lease header. The job id is zero if the header is missing or
+ * malformed. */
+struct batch_member_lease api_lease(const struct api_request *request);
 
 /* Parses the path parameter at index @name as an id. Sets @fault if the id is invalid. */
 struct kth_id api_id(const struct api_request *request, unsigned name, struct field_error *fault);

@@ -47,8 +47,7 @@ static bool if_failed_parse(const char *text)
 
 static bool in_parse(const char *text)
 {
-    return value_id("--in", text, &given.outer) &&
-           value_member_lease(&given.member, &given.member_token);
+    return value_id("--in", text, &given.outer);
 }
 
 static bool duplicates_parse(const char *text)
@@ -101,6 +100,8 @@ static bool begin(struct cli *cli)
     for (size_t i = 0; i < sizeof(of_job) / sizeof(*of_job); i++) {
         if (!cli_needs(cli, of_job[i], "then")) return false;
     }
+    bool is_lease_valid = value_member_lease(&given.member, &given.member_token);
+    if (!is_lease_valid && !kth_id_is_zero(&given.outer)) return false;
     given.job.args = job_args;
     if (job_args != NULL) given.job.args_size = strlen(job_args);
     return cli_connect(cli);

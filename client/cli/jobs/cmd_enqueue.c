@@ -48,9 +48,7 @@ static bool if_failed_parse(const char *text)
 
 static bool batch_parse(const char *text)
 {
-    struct kth_new_job *job = &job_given.job;
-    return value_id("--batch", text, &job->batch) &&
-           value_member_lease(&job->member, &job->member_token);
+    return value_id("--batch", text, &job_given.job.batch);
 }
 
 static bool key_parse(const char *text)
@@ -152,6 +150,8 @@ static int enqueue_run(struct cli *cli)
     job_flags_begin();
     if (!cli_flags(cli) || !flags_check(cli)) return CLI_USAGE;
     struct kth_new_job *job = job_flags_end(cli);
+    bool is_lease_valid = value_member_lease(&job->member, &job->member_token);
+    if (!is_lease_valid && !kth_id_is_zero(&job->batch)) return CLI_USAGE;
     if (given.jsonl != NULL) {
         if (cli->argc > 0) {
             return cli_usage(cli,

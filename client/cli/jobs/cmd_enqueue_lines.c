@@ -50,7 +50,6 @@ struct lines {
     struct job_fields common;      /* Defaults for every job. */
     struct kth_keyed_batch *keyed; /* The batch that `batch enqueue` fills, or NULL. */
     bool duplicates_fail;
-    struct kth_claimed running; /* The job that runs this command. Zero if there is none. */
     struct object_reader in;
     struct progress progress;
     struct pending_job jobs[GROUP_MAX];
@@ -207,10 +206,6 @@ static bool object_add(struct lines *reader, struct slice text, uint64_t number)
     if (reader->keyed != NULL) {
         if (kth_id_is_zero(&fields.spec.id)) kth_batch_next_id(reader->keyed, &fields.spec.id);
         fields.batch = reader->keyed->id;
-    } else if (!kth_id_is_zero(&fields.batch) &&
-               kth_id_equal(&fields.batch, &reader->running.batch)) {
-        fields.member_lease =
-            (struct batch_member_lease){reader->running.id, reader->running.token};
     }
     (void)job_line_encode(line, &fields, job); /* job_report() prints the error. */
     if (reader->keyed != NULL && reader->keyed->filled) job->status = KTH_ERR_EXISTS;
@@ -311,15 +306,6 @@ static int file_run(struct cli *cli, int fd)
     return code;
 }
 
-/* Reads the batch and the lease of the job that runs this command under `kathikon work`. Prints an
- * error and returns false if the lease is malformed. */
-static bool running_read(struct kth_claimed *running)
-{
-    const char *batch = getenv("KATHIKON_BATCH"); /* NOLINT(concurrency-mt-unsafe): one thread */
-    if (batch == NULL || !kth_id_parse(batch, &running->batch)) return true;
-    return value_member_lease(&running->id, &running->token);
-}
-
 int enqueue_lines(struct cli *cli, const char *path, const char *spool,
                   const struct kth_new_job *common)
 {
@@ -327,14 +313,15 @@ int enqueue_lines(struct cli *cli, const char *path, const char *spool,
     if (fd < 0) return CLI_USAGE;
     given_lines.duplicates_fail = true;
     public_job_fields(common, &rules_given, &given_lines.common);
-    bool ready = running_read(&given_lines.running) && enqueue_connect(cli, spool);
-    int code = ready ? file_run(cli, fd) : CLI_USAGE;
+    int code = enqueue_connect(cli, spool) ? file_run(cli, fd) : CLI_USAGE;
     if (fd != STDIN_FILENO) (void)close(fd);
     return code;
 }
 
 int enqueue_members(struct cli *cli, int fd, struct kth_keyed_batch *keyed, bool duplicates_fail)
 {
+    struct batch_member_lease *lease = &given_lines.common.member_lease;
+    (void)value_member_lease(&lease->member, &lease->token);
     given_lines.keyed = keyed;
     given_lines.duplicates_fail = duplicates_fail;
     return file_run(cli, fd);

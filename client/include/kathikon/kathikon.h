@@ -190,6 +190,8 @@ struct kth_new_job {
     struct kth_id batch; /* The batch that the job joins. Zero: none. */
     /* A closed batch accepts new jobs only from a worker that is running one of the batch's
      * members. To add a job to a closed batch, give the running member's id and lease token here.
+     * With the id and lease token of any running job, a job or batch can also exceed the cluster's
+     * size limits, so set both fields whenever a handler enqueues.
      * All jobs in one call must name the same member. Zero: none. */
     struct kth_id member;
     uint64_t member_token;

@@ -16,6 +16,12 @@ export function membership(batch) {
   return batch && attempt && !attempt.ended && attempt.batch === batch ? {member: attempt.id, member_token: attempt.token} : null;
 }
 
+// Returns the header that lets a running job add work to a full cluster, or null for other callers.
+export function leaseHeader() {
+  const attempt = shared.attempts.getStore();
+  return attempt && !attempt.ended ? {"Kathikon-Lease": `${attempt.id}:${attempt.token}`} : null;
+}
+
 // Warns or throws because a job did not join its batch: the job `holder` already has its unique key.
 export function reportDuplicate(job, holder, duplicates) {
   const text = `job ${job.id} (${job.worker}) did not join batch ${job.batch}, because job ${holder} holds its unique key`;
@@ -34,7 +40,7 @@ export async function openBatch(client, options, fill) {
   const body = {id, when, if_failed: ifFailed, note, job: then && laterBody(then)};
   if (need !== undefined) body.need = numberOf(need, "need");
   if (outer) Object.assign(body, {outer}, membership(outer));
-  const stored = await client.transport.call("POST", "/v1/batches", body, {signal});
+  const stored = await client.transport.call("POST", "/v1/batches", body, {headers: leaseHeader(), signal});
   if (isKeyed && stored.need === cancelledNeed) {
     throw new Conflict(`batch ${stored.id} with the key ${JSON.stringify(key)} was cancelled; use another key to start over`, {type: "state", status: 409});
   }

@@ -1,7 +1,7 @@
 // The client: enqueues and manages jobs, batches and schedules. index.d.ts is the API reference.
 import {Buffer} from "node:buffer";
 import process from "node:process";
-import {membership, openBatch, reportDuplicate} from "./batch.js";
+import {leaseHeader, membership, openBatch, reportDuplicate} from "./batch.js";
 import {Coalescer} from "./coalescer.js";
 import {Conflict, Full, JobFailed, NotFound, OutcomeUnknown, TimeoutError, Unavailable, fromResponse} from "./errors.js";
 import {Job, parseEnqueueArgs, laterBody, newBody, newId, withId} from "./job.js";
@@ -25,7 +25,7 @@ const uncoalescedMs = 60000; // how long to send each job alone after a node old
 
 // Yields the jobs and lines of each bulk request. Callers need the jobs to resend or spool them, and cannot read the
 // input again if it is a generator. A job for the running job's own batch is yielded alone and without a line, because
-// bulk requests cannot carry a lease token.
+// bulk requests cannot carry a lease token before release 0.5.
 async function* bulkRequests(jobs) {
   let group = [];
   let lines = [];
@@ -101,9 +101,11 @@ export class Client {
   // Sends a job's JSON text and returns the node's response. Concurrent calls share a request, unless a call has its
   // own timeout.
   async _sendJob(text, signal, timeoutMs) {
-    const alone = (effect) => this.transport.call("POST", "/v1/jobs", text, {signal, timeoutMs, effect});
+    const headers = leaseHeader();
+    const alone = (effect) => this.transport.call("POST", "/v1/jobs", text, {headers, signal, timeoutMs, effect});
     if (timeoutMs !== undefined || (this.coalescesFrom > 0 && performance.now() < this.coalescesFrom)) return alone();
     const {row, error, effect} = await this.coalescer.send(text, alone, signal);
+    if (row && row.status === 507 && headers) return alone({...effect}); // a shared request carries no lease
     if (row && row.status) throw fromResponse(row.status, row);
     if (row) return row;
     if (error instanceof Unavailable || error instanceof OutcomeUnknown) throw new error.constructor(error.message, error);
@@ -138,7 +140,7 @@ export class Client {
 
   async _enqueueLines(group, lines, {made, signal, duplicates}, hasSpooled) {
     const nextName = fileNames(); // delays count from this request, because a slow generator may have started hours ago
-    const headers = {"Content-Type": "application/x-ndjson"};
+    const headers = {"Content-Type": "application/x-ndjson", ...leaseHeader()};
     const textOfAll = (trace) => (trace ? lines.map((line) => `${line.slice(0, -1)},${JSON.stringify(trace).slice(1)}`) : lines).join("\n");
     // Ordered jobs must not overtake the jobs that this call has spooled.
     const isSpooled = hasSpooled && group.some((job) => job.groupOrdered) && (await this._trySpool(group, nextName));

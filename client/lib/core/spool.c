@@ -99,7 +99,7 @@ static bool is_for_spool(const struct pending_job *job)
 {
     struct job_fields fields;
     job_fields_decode(&job->spec, &fields);
-    if (!kth_id_is_zero(&fields.batch) || !kth_id_is_zero(&job->member_lease.member)) return false;
+    if (!kth_id_is_zero(&fields.batch)) return false;
     if (fields.if_failed > JOB_AFTER_WAIT) return false;
     for (size_t i = 0; i < fields.tag_count; i++) {
         if (!text_is_utf8(fields.tags[i])) return false;

@@ -200,6 +200,12 @@ def membership(batch: str | None) -> dict[str, str]:
     return {"member": attempt.id, "member_token": attempt._token}
 
 
+def lease_header() -> dict[str, str]:
+    """Return the header that lets the running job add work to a full cluster. Return no header outside a handler."""
+    attempt = running.get(None)
+    return {} if attempt is None or attempt._token is None else {"Kathikon-Lease": f"{attempt.id}:{attempt._token}"}
+
+
 def current() -> Attempt:
     """Return the job that the calling handler is running. Raises LookupError outside a handler."""
     try:

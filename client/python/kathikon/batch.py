@@ -10,7 +10,7 @@ from types import TracebackType
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from . import errors
-from .attempt import membership
+from .attempt import lease_header, membership
 from .http1 import now
 from .job import FINISHED, GeneratedId, Job, Made, NewJob, id_of_key, new_id
 from .pool import Pool
@@ -36,7 +36,8 @@ class Batch:
             raise ValueError(f'duplicates must be "warn" or "error", not {duplicates!r}')
         # This id is the one that a node derives from an Idempotency-Key. Unlike a header, it allows any text as the key.
         wanted = {"id": new_id() if key is None else id_of_key(key), **fields, **membership(fields["outer"])}
-        opened = client.transport.call("POST", "/v1/batches", {name: value for name, value in wanted.items() if value is not None})
+        body = {name: value for name, value in wanted.items() if value is not None}
+        opened = client.transport.call("POST", "/v1/batches", body, headers=lease_header())
         self.id: str = opened["id"]
         self.job_id: str | None = opened.get("job_id")
         if key is not None and opened["need"] == CANCELLED:

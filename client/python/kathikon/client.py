@@ -15,7 +15,7 @@ from typing import Any, TypeVar
 from urllib.parse import quote
 
 from . import errors, trace
-from .attempt import membership
+from .attempt import lease_header, membership
 from .batch import Batch
 from .coalescer import Coalescer
 from .http1 import now
@@ -182,10 +182,14 @@ class Client:
         return await self._post_job(pool, body, timeout)
 
     async def _post_job(self, pool: Pool, body: dict[str, Any], timeout: float | None) -> Any:
-        if timeout is not None:  # a shared request has the client's usual timeout
-            return await self.transport.ask(pool, "POST", "/v1/jobs", to_json(body), headers=JSON, timeout=timeout)
-        pool.coalescer = pool.coalescer or Coalescer()
-        return await pool.coalescer.enqueue(self.transport, pool, to_json(body))
+        if timeout is None:  # a shared request has the client's usual timeout, and carries no lease
+            pool.coalescer = pool.coalescer or Coalescer()
+            try:
+                return await pool.coalescer.enqueue(self.transport, pool, to_json(body))
+            except errors.Full:
+                if not lease_header():
+                    raise
+        return await self.transport.ask(pool, "POST", "/v1/jobs", to_json(body), headers={**JSON, **lease_header()}, timeout=timeout)
 
     def _trace_context(self) -> str | None:
         """Return the trace context for new jobs. Return None for a minute after a node of release 0.2 or older has
@@ -207,7 +211,7 @@ class Client:
         """
         tally = Tally()
         for needs_lease, run in itertools.groupby(jobs, lambda job: bool(membership(job.options.batch))):
-            if needs_lease:  # a bulk request cannot carry the running member's lease token
+            if needs_lease:  # before release 0.5, a bulk request cannot carry the running member's lease token
                 for job in run:
                     self._send_single(job, tally)
             else:
@@ -236,7 +240,7 @@ class Client:
             tally.spooled += len(group)
             return
         try:
-            response = self.transport.call("POST", "/v1/jobs", body, headers=NDJSON, timeout=self._probe_timeout())
+            response = self.transport.call("POST", "/v1/jobs", body, headers={**NDJSON, **lease_header()}, timeout=self._probe_timeout())
             if any(self._rejects_traces(problem["detail"]) for problem in response["errors"]):
                 response = self.transport.call("POST", "/v1/jobs", b"\n".join(to_json(job.body()) for job in group), headers=NDJSON)
         except (errors.Unavailable, errors.OutcomeUnknown) as error:

@@ -131,6 +131,8 @@ void batch_open(struct api_request *request)
         open.member_lease.token = field_token(&fields, MEMBER_TOKEN);
     } else if (field_is_given(&fields, MEMBER_TOKEN)) {
         field_need(&fields, MEMBER);
+    } else {
+        open.member_lease = api_lease(request);
     }
     if (kth_id_is_zero(&open.id)) open.id = api_new_id(request, 0, &fields.fault);
     buffer_init(&job, KTH_COMMAND_BYTES_MAX);

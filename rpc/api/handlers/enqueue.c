@@ -54,6 +54,9 @@ static void encode_job(struct job_row *row, struct buffer *to, struct field_erro
             row->is_generated = api_generates_ids(row->request);
         }
         row->id = job.spec.id;
+        if (row->number == 0 && kth_id_is_zero(&job.member_lease.member)) {
+            job.member_lease = api_lease(row->request);
+        }
         if (kth_id_is_zero(&job.member_lease.member)) {
             command_encode_enqueue(to, &job.spec, 1);
         } else {

@@ -33,6 +33,10 @@ static bool add_new(struct ndjson_line *line, struct slice value, struct buffer 
         line->is_generated = api_generates_ids(line->request);
     }
     if (fault->status != KTH_OK) return false;
+    if (command->size == 0) {
+        const struct batch_member_lease lease = api_lease(line->request);
+        if (!kth_id_is_zero(&lease.member)) command_encode_batch_add(command, &lease, NULL, 0);
+    }
     add_spec(command, &job.spec);
     return true;
 }
@@ -84,12 +88,13 @@ static bool take(struct ndjson_body *lines, struct ndjson_group *group)
     enum kth_status ignored;
     const char *why = NULL;
     (void)command_decode(buffer_slice(&group->upstream.call.command), &command, NULL);
+    struct command_enqueue jobs = command_new_jobs(&command);
     if (!item_results_begin(group->upstream.call.body, group->count, &results)) {
         ndjson_abort_bad_result(lines);
         return false;
     }
     for (uint32_t i = 0; item_results_next(&results, &item); i++) {
-        (void)enqueue_next(&command.enqueue, &spec, NULL, &ignored, &why);
+        (void)enqueue_next(&jobs, &spec, NULL, &ignored, &why);
         if (item.status == KTH_OK || item.status == KTH_ERR_EXISTS) {
             if (!kth_id_is_zero(&item.id) && !kth_id_equal(&item.id, &spec.id)) {
                 ndjson_report_stored_id(lines, group->numbers[i], &item.id);

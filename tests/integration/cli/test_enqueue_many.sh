@@ -87,14 +87,29 @@ pick_port
 export KATHIKON_NODES=127.0.0.1:$port
 env "$mark=1" "$kathikond" --data "$scratch/limited" --listen_client "127.0.0.1:$port" --payload_max 10K 2>"$scratch/limited.log" &
 within 20 contains "$scratch/limited.log" 'event=payload_max' || fail "$(cat "$scratch/limited.log")"
-has_limit() { [ "$("$kathikon" --json stats | jq .payload_bytes_max)" = 10240 ]; }
-within 20 has_limit || fail 'stats does not show payload_max'
+has_limit() { [ "$("$kathikon" --json stats | jq .payload_bytes_max)" = "$1" ]; }
+within 20 has_limit 10240 || fail 'stats does not show payload_max'
 { head -n 4 "$scratch/large"; echo '{"worker":"w"}'; } | "$kathikon" enqueue --jsonl - >/dev/null 2>"$scratch/said" && fail 'payload_max is ignored'
 expect_text "$scratch/said" 'line 4: large args have reached their disk limit (payload_max): run or delete jobs, or raise payload_max on all nodes'
 expect_text "$scratch/said" '3 new, 0 already existed, 2 rejected'
 "$kathikon" enqueue w --args "\"$words\"" --spool "$scratch/spool" >/dev/null 2>"$scratch/said" || fail "a job is not spooled: $(cat "$scratch/said")"
 expect_text "$scratch/said" 'it was saved in'
 passed 'payload_max rejects only large jobs'
+
+# ---- A backlog at payload_max drains, even if each job enqueues another ----
+pick_port
+export KATHIKON_NODES=127.0.0.1:$port
+env "$mark=1" "$kathikond" --data "$scratch/backlog" --listen_client "127.0.0.1:$port" --payload_max 64K 2>"$scratch/backlog.log" &
+within 20 has_limit 65536 || fail 'stats does not show payload_max'
+head -n 30 "$scratch/large" | "$kathikon" enqueue --jsonl - --max-attempts 1000 >"$scratch/ids" 2>/dev/null && fail 'the backlog does not reach payload_max'
+KATHIKON_JOB_ID=$(head -n 1 "$scratch/ids") KATHIKON_TOKEN=1 "$kathikon" enqueue w --args "\"$words\"" --spool "$scratch/spool" >/dev/null 2>"$scratch/said"
+expect_text "$scratch/said" 'it was saved in' # An invalid lease gives no headroom, and does not prevent spooling.
+"$kathikon" queues set default --backoff fixed --backoff-base 200ms --backoff-cap 200ms >/dev/null || fail 'cannot set the backoff'
+env "$mark=1" "$kathikon" work --queue default --exec "'$kathikon' enqueue w --queue next --args-file -" 2>"$scratch/work.log" &
+has_drained() { [ "$("$kathikon" --json queues show next 2>/dev/null | jq .counts.available)" = "$(wc -l <"$scratch/ids")" ]; }
+within 30 has_drained || fail "the backlog does not drain: $(tail -n 3 "$scratch/work.log")"
+kill $!
+passed 'a backlog at payload_max drains'
 
 # ---- A job follows its dependency, even if the two do not fit in one request ----
 export KATHIKON_NODES=$first_node

@@ -1,7 +1,8 @@
 """Tests that each row of a bulk enqueue or completion has the result of its single request."""
+import json
 import uuid
 
-from api import ApiTest, get, post, store
+from api import LINES, ApiTest, get, post, store
 
 
 def outcomes(rows):
@@ -32,6 +33,16 @@ class BulkRowsTest(ApiTest):
         jobs = [self.job(), self.job(batch=batch, **lease), self.job(batch=batch), self.job()]
         rows = self.good(post("/v1/jobs/enqueue", {"jobs": jobs}), 207)["jobs"]
         self.assertEqual(outcomes(rows), ["new", "new", "state", "new"])
+
+    def test_only_a_valid_lease_header_has_an_effect(self):
+        batch = self.good(post("/v1/batches", {}), 201)["id"]
+        member = self.make(batch=batch)
+        lease = f"{member}:{self.claim()[0]['token']}"
+        self.good(post(f"/v1/batches/{batch}/close"))
+        for header in (lease, lease + "0", member, f"{member}:{'9' * 50}", f"{'0' * 32}:1", "x" * 100, ":"):
+            lines = "\n".join(json.dumps(job) for job in (self.job(), self.job(batch=batch), self.job(group="g")))
+            summary = post("/v1/jobs", lines, {"Content-Type": LINES, "Kathikon-Lease": header}).json
+            self.assertEqual((summary["new"], summary.get("ids")), (3 if header == lease else 2, None), header)
 
     def test_an_idempotency_key_covers_jobs_without_ids(self):
         body = {"jobs": [{"worker": "test", "queue": self.queue}] * 2}

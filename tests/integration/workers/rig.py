@@ -413,6 +413,37 @@ class BacklogRun(Run):
             return await super().play()
 
 
+class FullRun(Run):
+    """A row on a separate node that is at its memory limit."""
+
+    async def prepare(self):
+        await super().prepare()
+        for size in (200_000, 4000, 0):  # smaller jobs fill the space that larger jobs leave
+            for _ in range(100):
+                jobs = [{"worker": "ballast", "args_text": os.urandom(size // 2).hex()} for _ in range(10)]
+                if (await self.node.call("POST", "/v1/jobs/enqueue", {"jobs": jobs}))["jobs"][-1].get("status") == 507:
+                    break
+            else:
+                raise AssertionError("the node does not fill up")
+
+    async def fault_of_jobs(self, jobs):
+        """Judges by counts, because a full node soon removes completed jobs."""
+        counts = (await self.node.call("GET", f"/v1/queues/{self.queue}"))["counts"]
+        return ", ".join(f"{count} jobs are {state}" for state, count in counts.items() if count and state != "completed")
+
+    async def play(self):
+        async def has_limit():
+            return "event=state_max" in (self.folder / "node.log").read_text()
+
+        with reserve_port() as client, reserve_port() as http_:
+            self.node = Node(client.getsockname()[1], self.folder, "--state_max", "16M", "--payload_max", "0", http_port=http_.getsockname()[1])
+            try:
+                return await super().play() if await within(PATIENCE, has_limit) else "the node does not start"
+            finally:
+                self.node.process.kill()
+                self.node.process.wait()
+
+
 def compile_c(path, program):
     """With the library of this build, and its compiler."""
     compiler = [word for word in (BUILD / "flags").read_text().split() if not word.startswith("-") or "-fsanitize" in word]
@@ -442,7 +473,7 @@ async def judge(node, runtime, row, folder, gate):
     """Runs one row. Returns the runtime, the row's name, the failure message (empty if the row passed) and the seconds taken."""
     async with contextlib.nullcontext() if row.get("waits") else gate:
         began = time.monotonic()
-        run = (BacklogRun if "backlog" in row else Run)(node, runtime, row, folder)
+        run = (BacklogRun if "backlog" in row else FullRun if "full" in row else Run)(node, runtime, row, folder)
         try:
             fault = await run.play()
         except Exception as error:  # of the rig, or a node that is gone: a row that cannot be judged has not passed

@@ -48,7 +48,9 @@ defmodule Kathikon.Batch do
     if outer && outer.filled do
       {:ok, %{batch | filled: true}, key}
     else
-      case Transport.call(client, "POST", "/v1/batches", Map.merge(body, membership(options[:outer]))) do
+      body = Map.merge(body, membership(options[:outer]))
+
+      case Transport.call(client, "POST", "/v1/batches", body, headers: lease_header()) do
         {:ok, %{"need" => @cancelled, "id" => id}} ->
           {:error, Error.new(:conflict, "batch #{id} was cancelled; use another key to run its jobs again")}
 
@@ -113,6 +115,15 @@ defmodule Kathikon.Batch do
     case batch && Context.get(:job) do
       %Job{id: id, lease: %{batch: ^batch, token: token}} -> %{member: id, member_token: token}
       _ -> %{}
+    end
+  end
+
+  # Returns the header that lets the running job add work to a full cluster, or none outside a handler.
+  @spec lease_header() :: [{String.t(), String.t()}]
+  def lease_header do
+    case Context.get(:job) do
+      %Job{id: id, lease: %{token: token}} -> [{"Kathikon-Lease", "#{id}:#{token}"}]
+      _ -> []
     end
   end
 

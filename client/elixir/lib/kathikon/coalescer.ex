@@ -25,13 +25,14 @@ defmodule Kathikon.Coalescer do
   @spec start_link(term()) :: GenServer.on_start()
   def start_link(_), do: GenServer.start_link(__MODULE__, nil, name: __MODULE__)
 
-  # Enqueues an encoded job, and returns what a single POST /v1/jobs would return.
-  @spec enqueue(Client.t(), String.t()) :: {:ok, map()} | {:error, Error.t()}
-  def enqueue(client, job) do
+  # Enqueues an encoded job, and returns what a single POST /v1/jobs would return. A shared request
+  # cannot carry the `lease` header, so the job is sent again alone if the cluster is full.
+  @spec enqueue(Client.t(), String.t(), [{String.t(), String.t()}]) :: {:ok, map()} | {:error, Error.t()}
+  def enqueue(client, job, lease) do
     began = Transport.now()
 
     post = fn maybe_done ->
-      options = [timeout: client.timeout - (Transport.now() - began), maybe_done: maybe_done]
+      options = [timeout: client.timeout - (Transport.now() - began), maybe_done: maybe_done, headers: lease]
       Transport.call(client, "POST", "/v1/jobs", {"application/json", job}, options)
     end
 
@@ -41,6 +42,7 @@ defmodule Kathikon.Coalescer do
       case GenServer.call(__MODULE__, {client, job}, :infinity) do
         {:send, request} -> tap(post.(false), fn _ -> GenServer.cast(__MODULE__, {:done, client, request}) end)
         {:resend, maybe_done} -> post.(maybe_done)
+        {:error, %{reason: :full}} when lease != [] -> post.(false)
         result -> result
       end
     end

@@ -74,7 +74,7 @@ defmodule Kathikon.Enqueue do
 
   defp post(client, job, trace) do
     body = Map.merge(body(job, trace), Batch.membership(job.options[:batch]))
-    request = &Coalescer.enqueue(client, &1)
+    request = &Coalescer.enqueue(client, &1, Batch.lease_header())
 
     with {:error, error} = rejection <- request.(JSON.encode!(body, "job")) do
       case remedy(job, error) do
@@ -97,13 +97,14 @@ defmodule Kathikon.Enqueue do
 
   # ---- Bulk requests ----
 
-  # A bulk request cannot carry the lease token of a member that adds to its own batch.
+  # Before release 0.5, a bulk request cannot carry the lease token of a member that adds to its own batch.
   defp single?(job), do: Batch.filled?(job) or Batch.membership(job.options[:batch]) != %{}
 
   defp insert_group(group, summary, call) do
     {jobs, lines} = Enum.unzip(group)
     names = spool_names(call)
-    request = &Transport.call(&1, "POST", "/v1/jobs", {"application/x-ndjson", Enum.join(lines, "\n")})
+    options = [headers: Batch.lease_header()]
+    request = &Transport.call(&1, "POST", "/v1/jobs", {"application/x-ndjson", Enum.join(lines, "\n")}, options)
 
     case single?(hd(jobs)) || follow_spooled(jobs, summary, call, names) ||
            Spool.request(call.client, jobs, names, request) do

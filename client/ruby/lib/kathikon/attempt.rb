@@ -15,6 +15,9 @@ module Kathikon
     attempt&.token && batch.is_a?(String) && batch.delete("-") == attempt.batch ? { member: attempt.id, member_token: attempt.token } : {}
   end
 
+  # Returns the header that lets the running job add work to a full cluster, or an empty Hash outside a handler.
+  def self.lease_header = current&.token ? { "Kathikon-Lease" => "#{current.id}:#{current.token}" } : {}
+
   # One attempt at a job, as its handler sees it. Get it with `Kathikon.current`.
   #
   # `id` is the job id, which is the same in every attempt. `worker` is the task name, `attempt`

@@ -33,7 +33,7 @@ module Kathikon
       raise
     end
 
-    # Implements Client#enqueue_many. JSON lines cannot carry a lease token, so the jobs that a
+    # Implements Client#enqueue_many. Before release 0.5, JSON lines cannot carry a lease token, so the jobs that a
     # member adds to its own batch are sent singly.
     def enqueue_many(jobs)
       made = Made.new(0, 0, {})
@@ -101,13 +101,17 @@ module Kathikon
     # ---- Requests ----
 
     def post_one(job, timeout, context = trace)
-      @coalescer.enqueue(Kathikon.to_json({ **job.body, **context, **Kathikon.membership(job.options[:batch]) }), timeout)
+      text = Kathikon.to_json({ **job.body, **context, **Kathikon.membership(job.options[:batch]) })
+      @coalescer.enqueue(text, timeout)
+    rescue Full # a shared request carries no lease
+      Kathikon.lease_header.any? ? @transport.call("POST", "/v1/jobs", text, headers: Kathikon.lease_header, timeout: timeout) : raise
     rescue Invalid => e
       context.any? && rejects_traces?(e.message) ? post_one(job, timeout, {}) : raise
     end
 
     def post_lines(group, lines, timeout)
-      post = ->(all) { @transport.call("POST", "/v1/jobs", all.join("\n"), headers: { "Content-Type" => "application/x-ndjson" }, timeout: timeout) }
+      headers = { "Content-Type" => "application/x-ndjson", **Kathikon.lease_header }
+      post = ->(all) { @transport.call("POST", "/v1/jobs", all.join("\n"), headers: headers, timeout: timeout) }
       response = post.call(lines)
       return response unless response["errors"].any? { |problem| rejects_traces?(problem["detail"]) }
       post.call(group.map { |job| Kathikon.to_json(job.body) })

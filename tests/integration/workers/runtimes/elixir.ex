@@ -3,7 +3,7 @@ limits = %{hang: 1, limited: String.to_integer(System.fetch_env!("LONG"))}
 
 names =
   ~w(ok odd hang hog slow wait program limited crash bad-hook bad-backoff bad-error exit tidy snooze-past snooze-far
-           retry-past retry-far not-json too-large fill grow checkpoint steps caused)a
+           retry-past retry-far not-json too-large fill grow fan-out checkpoint steps caused)a
 
 for name <- names do
   defmodule name do
@@ -39,6 +39,14 @@ defmodule Handlers do
     end
 
     with {:ok, _} <- Kathikon.batch([key: job.id], fill), do: :ok
+  end
+
+  def perform(:"fan-out", _job) do
+    Stream.run(
+      Task.async_stream(1..20, fn _ -> {:ok, _} = add_member(nil) end, max_concurrency: 20, timeout: :infinity)
+    )
+
+    Kathikon.batch([], &Kathikon.insert_all([member(&1), member(&1)]))
   end
 
   def perform(:checkpoint, job) do
@@ -90,7 +98,8 @@ defmodule Handlers do
   defp around(%{worker: :"bad-hook"}, _perform), do: throw("broken hook")
   defp around(_job, perform), do: perform.()
 
-  defp add_member(batch), do: Kathikon.insert(:ok, %{}, queue: System.fetch_env!("QUEUE"), batch: batch)
+  defp add_member(batch), do: Kathikon.insert(member(batch))
+  defp member(batch), do: Kathikon.Job.build(:ok, %{}, queue: System.fetch_env!("QUEUE"), batch: batch)
 
   # Returns true only the first time that a handler of this worker calls it.
   defp first_call?, do: tap(not File.exists?(System.fetch_env!("STARTED")), fn _ -> started() end)

@@ -162,6 +162,24 @@ func main() {
 		_, err := client.Enqueue(ctx, member(kathikon.Current(ctx).Batch))
 		return nil, err
 	})
+	handle("fan-out", func(ctx context.Context, _ none) (any, error) {
+		results := make(chan error, 20)
+		for i := 0; i < cap(results); i++ {
+			go func() {
+				_, err := client.Enqueue(ctx, member(""))
+				results <- err
+			}()
+		}
+		for i := 0; i < cap(results); i++ {
+			if err := <-results; err != nil {
+				return nil, err
+			}
+		}
+		return client.Batch(ctx, kathikon.NewBatch{}, func(batch *kathikon.Batch) error {
+			_, err := client.EnqueueMany(ctx, []kathikon.NewJob{member(batch.ID), member(batch.ID)})
+			return err
+		})
+	})
 	handle("checkpoint", func(ctx context.Context, _ none) (any, error) {
 		started(os.Getpid())
 		<-kathikon.Current(ctx).Stopping()

@@ -105,6 +105,10 @@ async function main() {
       });
     })
     .handle("grow", async (args, job) => (await client.enqueue("ok", {}, {queue: QUEUE, batch: job.batch})).id)
+    .handle("fan-out", async () => {
+      await Promise.all(Array.from({length: 20}, () => client.enqueue("ok", {}, {queue: QUEUE})));
+      await client.batch({}, (batch) => batch.enqueueMany([1, 2].map(() => ({worker: "ok", args: {}, queue: QUEUE}))));
+    })
     .handle("checkpoint", async (args, job) => {
       started(process.pid);
       while (!job.stopping) await sleep(50);

@@ -194,6 +194,26 @@ static void grow(struct kth_task *task, void *data)
     kth_client_close(client, 0);
 }
 
+static void fan_out(struct kth_task *task, void *data)
+{
+    struct kth_client *client = open_client();
+    struct kth_new_job jobs[] = {new_member(), new_member(), new_member()};
+    struct kth_new_batch batch;
+    (void)data;
+    kth_new_batch_init(&batch);
+    batch.member = kth_task_job(task)->id;
+    batch.member_token = kth_task_job(task)->token;
+    if (kth_batch_open(client, &batch) != KTH_OK) abort();
+    for (size_t i = 0; i < 3; i++) {
+        if (i > 0) jobs[i].batch = batch.id;
+        jobs[i].member = batch.member;
+        jobs[i].member_token = batch.member_token;
+        if (kth_enqueue(client, &jobs[i]) != KTH_OK) abort();
+    }
+    if (kth_batch_close(client, &batch.id) != KTH_OK) abort();
+    kth_client_close(client, 0);
+}
+
 static void on_stop(int number)
 {
     static volatile sig_atomic_t stops;
@@ -233,6 +253,7 @@ int main(void)
                     {"not-json", not_json, 0},
                     {"too-large", too_large, 0},
                     {"fill", fill, 0},
+                    {"fan-out", fan_out, 0},
                     {"grow", grow, 0}};
     const char *queue = getenv("QUEUE");
     const char *why = "";

@@ -133,6 +133,13 @@ def grow():
     ok.options(batch=current().batch).enqueue()
 
 
+@task("fan-out", queue=QUEUE)
+def fan_out():
+    ok.enqueue()
+    with Client().batch() as batch:
+        batch.enqueue_many([ok.job(), ok.job()])
+
+
 @task("checkpoint", queue=QUEUE)
 def checkpoint():
     started(os.getpid())

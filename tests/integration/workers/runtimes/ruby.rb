@@ -77,6 +77,10 @@ handle("fill") do
   end.id
 end
 handle("grow") { DoOk.set(batch: Kathikon.current.batch).enqueue.id }
+handle("fan-out") do
+  DoOk.enqueue
+  Kathikon.client.batch { |batch| batch.enqueue_many([DoOk.job, DoOk.job]) }.id
+end
 handle("checkpoint") do
   started(Process.pid)
   sleep 0.05 until Kathikon.current.stopping?

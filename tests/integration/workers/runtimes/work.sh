@@ -52,5 +52,10 @@ fill)
   printf '{"worker": "ok", "queue": "%s", "args": {}}\n' "$QUEUE" "$QUEUE" "$QUEUE" | "$KATHIKON" batch enqueue - --key "$KATHIKON_JOB_ID" || exit
   [ "$KATHIKON_ATTEMPT" -gt 1 ] || { echo interrupted >&2 && exit 1; }
   ;;
+fan-out)
+  "$KATHIKON" enqueue ok --queue "$QUEUE" || exit
+  echo '{"worker": "ok"}' | "$KATHIKON" enqueue --jsonl - --queue "$QUEUE" || exit
+  printf '{"worker": "ok", "queue": "%s"}\n' "$QUEUE" "$QUEUE" | "$KATHIKON" batch enqueue -
+  ;;
 grow) "$KATHIKON" enqueue ok --queue "$QUEUE" --batch "$KATHIKON_BATCH" ;;
 esac

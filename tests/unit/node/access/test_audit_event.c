@@ -85,4 +85,19 @@ TEST(each_command_that_changes_something_has_a_line_that_names_it)
     free(caller);
 }
 
+TEST(a_lease_alone_does_not_change_the_name_of_an_enqueue)
+{
+    const struct batch_member_lease lease = {.member = {{1}}, .token = 1};
+    const struct job_spec spec = {.id = {{2}}, .worker = slice_text("w")};
+    struct buffer bytes;
+    struct command command;
+    struct audit_event event;
+    buffer_init(&bytes, KTH_COMMAND_BYTES_MAX);
+    command_encode_batch_add(&bytes, &lease, &spec, 1);
+    assert_int_equal(command_decode(buffer_slice(&bytes), &command, NULL), KTH_OK);
+    audit_event_describe(&event, &(struct caller){.token = 1}, &command);
+    assert_non_null(strstr(event.text, "command=enqueue"));
+    buffer_release(&bytes);
+}
+
 EACH_TEST_WITH(world_setup, world_teardown)
