@@ -4,9 +4,15 @@
  * A node applies a new feature level even if it does not support that level. The node must then
  * exit (see fsm_level()), because its state would diverge from the other nodes. */
 #include "raft_fsm/apply/commands.h"
+#include "raft_fsm/state/transition_dependency.h"
 
 void apply_level(struct fsm *fsm, const struct command *command, struct buffer *out)
 {
+    /* This level changes which dependents are ready, so finish those that the old rule made ready. */
+    if (!fsm_has(fsm, FEATURE_RETRY_WAITS) &&
+        feature_at(command->level.level, FEATURE_RETRY_WAITS)) {
+        (void)transition_dependency_work(fsm, UINT32_MAX);
+    }
     if (command->level.level > fsm->core.level) fsm->core.level = command->level.level;
     size_t begin = result_begin(out, COMMAND_LEVEL);
     buffer_put_u32(out, (uint32_t)fsm->core.level);

@@ -50,12 +50,6 @@ void apply_retry(struct fsm *fsm, const struct command *command, struct buffer *
             reject_duplicate_key(COMMAND_RETRY, &job_at(&fsm->jobs, rival)->id, out);
             return;
         }
-        if (transition_retry_is_early(fsm, job_at(&fsm->jobs, slot))) {
-            result_encode_status(out, COMMAND_RETRY, KTH_ERR_STATE,
-                                 "the merge has also held a dependency of the job; first retry "
-                                 "that dependency, or delete it if it has run");
-            return;
-        }
         transition_retry(fsm, slot, (command->retry.flags & RETRY_KEEP_ATTEMPTS) != 0);
         break;
     case KTH_JOB_EXECUTING:

@@ -1,4 +1,5 @@
 #include "raft_fsm/check/check_parts.h"
+#include "raft_fsm/job/job_errors.h"
 
 /* Checks the pending dependencies of @job, and adds their number to *@pairs. */
 static const char *check_waiting(const struct fsm *fsm, const struct job *job, uint64_t *pairs)
@@ -55,6 +56,7 @@ static const char *check_group(const struct fsm *fsm, uint32_t slot, uint64_t *e
     const struct job *job = job_at(&fsm->jobs, group->upstream - 1);
     const uint32_t *place = chunks_at(&fsm->dependencies.group_side, slot);
     bool ended = job_is_finished(job) || job->state == JOB_GONE;
+    if (fsm_has(fsm, FEATURE_RETRY_WAITS) && job_is_held(job)) ended = false;
     bool failed = ended && job->state != KTH_JOB_COMPLETED && job->state != JOB_GONE;
     bool ready = ended && (!failed || group->count[0] > 0);
     if (group->count[0] + group->count[1] == 0) return "a group of dependents is empty";

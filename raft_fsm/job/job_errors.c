@@ -2,6 +2,8 @@
 
 #include "raft_fsm/base/limits.h"
 #include "raft_fsm/base/text.h"
+#include "raft_fsm/command/types/dump_commands.h"
+#include "raft_fsm/job/job_history.h"
 
 /* A job's errors while they are edited. The reasons may point into the job's blob. */
 struct error_list {
@@ -121,4 +123,14 @@ void job_errors_view(const struct job *job, struct kth_job *view)
     }
     view->error_count = count;
     view->errors_dropped = job->errors_dropped;
+}
+
+bool job_is_held(const struct job *job)
+{
+    uint32_t count = job_history_count(job);
+    if (job->state != KTH_JOB_CANCELLED || count == 0) return false;
+    const struct job_event *event = job_history_at(job, count - 1);
+    const struct job_error error = job_errors_last(job);
+    return event->event == KTH_EVENT_CANCELLED && event->at_ms == error.at_ms &&
+           slice_equal(error.reason, slice_text(IMPORT_ERROR_HELD));
 }

@@ -34,6 +34,10 @@ struct job_error {
 /* Returns the most recent error, or a zeroed struct if there is none. */
 struct job_error job_errors_last(const struct job *job);
 
+/* Returns true if a merge has cancelled @job only because the job may have run already, and the job
+ * has not been retried since. */
+bool job_is_held(const struct job *job);
+
 /* Fills in the errors of @view. The reasons point into the job's blob. */
 void job_errors_view(const struct job *job, struct kth_job *view);
 

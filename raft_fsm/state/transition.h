@@ -91,10 +91,6 @@ void transition_expire(struct fsm *fsm, uint32_t slot);
  * dependency is unfinished, or if a merge has held the job and its start time has not come. */
 void transition_retry(struct fsm *fsm, uint32_t slot, bool keep_attempts);
 
-/* Returns true if a merge has held both @job and one of its dependencies. That dependency has not
- * failed, so a retry of @job must not override it. */
-bool transition_retry_is_early(const struct fsm *fsm, const struct job *job);
-
 /* Removes the unique key from the options of the job, which must hold that key. */
 void transition_remove_key(struct fsm *fsm, uint32_t slot);
 

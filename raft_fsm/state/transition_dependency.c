@@ -1,14 +1,18 @@
 #include "raft_fsm/state/transition_dependency.h"
 
+#include "raft_fsm/job/job_errors.h"
 #include "raft_fsm/state/transition.h"
 
 /* The outcome of an upstream job, as its dependents see it. */
 enum verdict { VERDICT_NONE, VERDICT_DONE, VERDICT_FAILED, VERDICT_GONE };
 
-static enum verdict verdict_of(const struct job *job)
+static enum verdict verdict_of(const struct fsm *fsm, const struct job *job)
 {
     if (job->state == KTH_JOB_COMPLETED) return VERDICT_DONE;
-    if (job_is_finished(job)) return VERDICT_FAILED;
+    if (job_is_finished(job)) {
+        return fsm_has(fsm, FEATURE_RETRY_WAITS) && job_is_held(job) ? VERDICT_NONE
+                                                                     : VERDICT_FAILED;
+    }
     if (job->state != JOB_GONE) return VERDICT_NONE;
     /* A removed job's record no longer has its final state. The job had completed if a complete
      * command ended its last lease. */
@@ -25,7 +29,7 @@ uint64_t transition_dependency_pending(const struct fsm *fsm, struct slice optio
         uint32_t slot = job_table_find(&fsm->jobs, &id);
         if (slot == SLOT_NONE) continue;
         const struct job *job = job_at(&fsm->jobs, slot);
-        enum verdict verdict = verdict_of(job);
+        enum verdict verdict = verdict_of(fsm, job);
         if (verdict == VERDICT_DONE || job->state == JOB_GONE) continue;
         if (verdict == VERDICT_FAILED && after.failed == JOB_AFTER_RUN) continue;
         pending |= (uint64_t)1 << i;
@@ -33,12 +37,30 @@ uint64_t transition_dependency_pending(const struct fsm *fsm, struct slice optio
     return pending;
 }
 
+uint64_t transition_dependency_unfinished(const struct fsm *fsm, const struct job *job)
+{
+    struct job_after after;
+    uint64_t unfinished = 0;
+    if (!job_after_find(job_payload(job).options, &after)) return 0;
+    for (uint32_t i = 0; i < after.count; i++) {
+        struct kth_id id = job_after_at(&after, i);
+        uint32_t slot = job_table_find(&fsm->jobs, &id);
+        if (slot == SLOT_NONE || kth_id_equal(&id, &job->id)) continue;
+        const struct job *upstream = job_at(&fsm->jobs, slot);
+        /* A newer job has only reused the id, and waiting for it could form a cycle. An import
+         * keeps the enqueue time, but not the seq. */
+        if (upstream->seq > job->seq && upstream->inserted_ms > job->inserted_ms) continue;
+        if (verdict_of(fsm, upstream) == VERDICT_NONE) unfinished |= (uint64_t)1 << i;
+    }
+    return unfinished;
+}
+
 /* Updates whether the dependents of the job in slot @upstream are ready to be processed. */
 static void refresh(struct fsm *fsm, uint32_t upstream, uint32_t group)
 {
     const struct dependency_group *waiting = dependency_group_at(&fsm->dependencies, group);
     const struct job *job = job_at(&fsm->jobs, upstream);
-    enum verdict verdict = verdict_of(job);
+    enum verdict verdict = verdict_of(fsm, job);
     /* If the upstream job failed, the dependents in list[1] keep waiting for it to be retried. */
     bool ready = verdict != VERDICT_NONE && (waiting->count[0] > 0 || verdict != VERDICT_FAILED);
     dependency_table_ready(&fsm->dependencies, group, job->seq, ready);
@@ -95,7 +117,7 @@ static void process_next_dependent(struct fsm *fsm, uint32_t group)
 {
     const struct dependency_group *waiting = dependency_group_at(&fsm->dependencies, group);
     uint32_t upstream = waiting->upstream - 1;
-    enum verdict verdict = verdict_of(job_at(&fsm->jobs, upstream));
+    enum verdict verdict = verdict_of(fsm, job_at(&fsm->jobs, upstream));
     uint32_t slot = waiting->list[waiting->count[0] > 0 ? 0 : 1].first;
     const struct dependency_edge edge = *dependency_edge_at(&fsm->dependencies, slot);
     struct job_after after;

@@ -15,6 +15,10 @@
  * wait for a failed dependency either. */
 uint64_t transition_dependency_pending(const struct fsm *fsm, struct slice options);
 
+/* Returns a bit mask of the dependencies that a retry of @job waits for: those that are unfinished,
+ * or that a merge has held. */
+uint64_t transition_dependency_unfinished(const struct fsm *fsm, const struct job *job);
+
 /* Adds an edge to the dependency graph for each job that the job at @slot waits for. Returns false
  * if one of those jobs does not exist. */
 bool transition_dependency_index(struct fsm *fsm, uint32_t slot);

@@ -10,6 +10,7 @@
 
 void model_level(struct model *model, uint32_t level, struct buffer *results)
 {
+    if (model->level < 5 && level >= 5) (void)model_chain_work(model, UINT32_MAX);
     if (level > model->level) model->level = level;
     size_t begin = result_begin(results, COMMAND_LEVEL);
     buffer_put_u32(results, model->level);

@@ -392,9 +392,9 @@ expect_text "$scratch/out" "job $first was held"
 expect_text "$scratch/out" "their queue's --keep-cancelled setting"
 [ "$(state "$first") $(state "$inherited")" = 'cancelled available' ] || fail 'the merge held the wrong jobs'
 # A repeated request names the jobs that are still held, but not a job that an operator has retried and cancelled.
-{ "$kathikon" retry "$first" && "$kathikon" cancel "$first"; } >/dev/null || fail 'retry and cancel'
+{ "$kathikon" retry "$third" && "$kathikon" cancel "$third"; } >/dev/null || fail 'retry and cancel'
 "$kathikon" cluster load "${split[@]}" --dry-run "$scratch/dump" 2>"$scratch/out" || fail "a dry run: $(cat "$scratch/out")"
-for id in "$second" "$third"; do expect_text "$scratch/out" "job $id is already held"; done
+for id in "$first" "$second"; do expect_text "$scratch/out" "job $id is already held"; done
 [ "$(grep -c 'is already held' "$scratch/out")" = 2 ] || fail "other jobs were named as held: $(cat "$scratch/out")"
 # If a job is held because its dependency is unknown, its dependents are held too.
 jq -c 'select(.worker == "second" or .worker == "third") | del(.record) | (.id, .after[]) |= "abcdef" + .[6:]' "$scratch/dump" >"$scratch/cut"

@@ -424,9 +424,9 @@ TEST(a_held_job_keeps_its_start_time_and_dependencies_when_it_is_retried)
     pair->import.split_at_ms = 1;
     assert_int_equal(move(pair, 2), IMPORT_HELD);
     assert_int_equal(move(pair, 1), IMPORT_HELD);
-    assert_int_equal(retry(pair->new, 2), KTH_ERR_STATE);
-    assert_int_equal(retry(pair->new, 1), KTH_OK);
     assert_int_equal(retry(pair->new, 2), KTH_OK);
+    fx_reload(pair->new);
+    assert_int_equal(retry(pair->new, 1), KTH_OK);
     fx_pass(pair->new, 4999);
     assert_int_equal(fx_tick(pair->new), 0);
     assert_int_equal(fx_state(pair->new, 1), KTH_JOB_SCHEDULED);

@@ -100,6 +100,6 @@
     X(job_event, zero)      \
     X(queue, attributes)    \
     X(schedule, text)       \
-    X(fsm_core, payload_max_bytes)
+    X(fsm_core, disk)
 
 #endif
