@@ -36,7 +36,7 @@ static const char *check_timer(const struct fsm *fsm, uint32_t slot, const struc
     uint64_t *members = &sum->gone_timers;
     bool waits = (job->flags & JOB_FLAG_WAITS) != 0; /* Blocked by dependencies. */
     bool expires = (job->flags & JOB_FLAG_EXPIRES) != 0;
-    /* check_payloads() checks the timers of these jobs. */
+    /* Such a job can be in the heap of shared payloads. */
     if (job->state == KTH_JOB_COMPLETED && job_is_stored(job)) return NULL;
     if (job_is_finished(job) || ((job_is_claimable(job) || waits) && !expires)) {
         return job_side_at(&fsm->jobs, slot)->timer_place == 0 ? NULL

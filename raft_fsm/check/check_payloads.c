@@ -5,6 +5,11 @@
 #include "raft_fsm/base/memory.h"
 #include "raft_fsm/check/check_parts.h"
 
+static bool is_older(const struct fsm *fsm, uint32_t slot, uint32_t other)
+{
+    return job_at(&fsm->jobs, slot)->order < job_at(&fsm->jobs, other)->order;
+}
+
 /* Returns the slot of the job to evict first among the @count @jobs of one payload, or SLOT_NONE if
  * one of them has not completed. */
 static uint32_t first_to_evict(const struct fsm *fsm, const struct ordered *jobs, uint32_t count)
@@ -13,7 +18,7 @@ static uint32_t first_to_evict(const struct fsm *fsm, const struct ordered *jobs
     for (uint32_t i = 0; i < count; i++) {
         const struct job *job = job_at(&fsm->jobs, jobs[i].slot);
         if (job->state != KTH_JOB_COMPLETED) return SLOT_NONE;
-        if (job->order < job_at(&fsm->jobs, first)->order) first = jobs[i].slot;
+        if (is_older(fsm, jobs[i].slot, first)) first = jobs[i].slot;
     }
     return first;
 }
@@ -23,6 +28,7 @@ static const char *check_sorted(const struct fsm *fsm, const struct ordered *job
 {
     const struct payload_usage *usage = &fsm->payloads;
     struct payload_usage sum = {.bytes = 0};
+    uint32_t oldest = SLOT_NONE;
     for (uint32_t begin = 0, end = 0; begin < count; begin = end) {
         uint32_t size = job_stored_bytes(job_at(&fsm->jobs, jobs[begin].slot));
         for (; end < count && jobs[end].key == jobs[begin].key; end++) {
@@ -31,11 +37,10 @@ static const char *check_sorted(const struct fsm *fsm, const struct ordered *job
         sum.bytes += size;
         uint32_t slot = first_to_evict(fsm, jobs + begin, end - begin);
         if (slot == SLOT_NONE) continue;
-        const struct job *job = job_at(&fsm->jobs, slot);
-        const struct timer timer = {.due = job->finished_ms, .seq = job->order, .slot = slot};
-        if (!timer_heap_contains(&usage->evictable, &timer)) return "a payload cannot be evicted";
+        if (oldest == SLOT_NONE || is_older(fsm, slot, oldest)) oldest = slot;
         sum.evictable_bytes += size;
     }
+    if (oldest != payload_usage_oldest(usage)) return "the wrong payload would be evicted next";
     bool is_right = sum.bytes == usage->bytes && sum.referenced_bytes == usage->referenced_bytes &&
                     sum.evictable_bytes == usage->evictable_bytes;
     return is_right ? NULL : "the size of the payloads is wrong";

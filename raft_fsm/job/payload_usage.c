@@ -13,7 +13,8 @@ struct payload_users {
 void payload_usage_init(struct payload_usage *usage, const struct job_table *jobs)
 {
     *usage = (struct payload_usage){.jobs = jobs};
-    timer_heap_init(&usage->evictable, &jobs->side, offsetof(struct job_side, timer_place));
+    slot_list_init(&usage->completed);
+    timer_heap_init(&usage->completed_shared, &jobs->side, offsetof(struct job_side, timer_place));
     cow_init(&usage->own);
     pages_init(&usage->shared, &usage->own, sizeof(struct payload_users));
     hash_index_init(&usage->by_address);
@@ -24,7 +25,7 @@ void payload_usage_release(struct payload_usage *usage)
     hash_index_release(&usage->by_address);
     pages_release(&usage->shared);
     cow_release(&usage->own);
-    timer_heap_release(&usage->evictable);
+    timer_heap_release(&usage->completed_shared);
 }
 
 /* Returns the slot of the record of the payload at @address, or SLOT_NONE if it is not shared. */
@@ -40,32 +41,14 @@ static uint32_t find_shared(const struct payload_usage *usage, uint64_t address)
     return at;
 }
 
-/* Adds a record without jobs for the payload of @job and returns it, or returns NULL if the payload
- * has a record already. */
-static struct payload_users *add_shared(struct payload_usage *usage, const struct job *job)
+/* Adds a record without jobs for the payload @ref, which must have none. */
+static void add_shared(struct payload_usage *usage, struct payload_ref ref)
 {
-    const struct payload_ref ref = job_stored_ref(job);
-    if (find_shared(usage, ref.address) != SLOT_NONE) return NULL;
     uint32_t at = pages_take_slot(&usage->shared);
     struct payload_users *users = pages_edit(&usage->shared, at);
     *users = (struct payload_users){.address = ref.address, .size = ref.size};
     slot_list_init(&users->completed);
     hash_index_insert(&usage->by_address, word_hash_mix(ref.address), at);
-    return users;
-}
-
-static void add_evictable(struct payload_usage *usage, uint32_t slot, uint32_t size)
-{
-    const struct job *job = job_at(usage->jobs, slot);
-    const struct timer timer = {.due = job->finished_ms, .seq = job->order, .slot = slot};
-    timer_heap_add(&usage->evictable, &timer);
-    usage->evictable_bytes += size;
-}
-
-static void remove_evictable(struct payload_usage *usage, uint32_t slot, uint32_t size)
-{
-    timer_heap_remove(&usage->evictable, slot);
-    usage->evictable_bytes -= size;
 }
 
 static bool is_unused(const struct payload_users *users)
@@ -79,7 +62,9 @@ static struct payload_users *edit_begin(struct payload_usage *usage, uint32_t at
     struct payload_users *users = pages_edit(&usage->shared, at);
     if (is_unused(users)) return users;
     usage->bytes -= users->size;
-    if (users->pins == 0) remove_evictable(usage, users->completed.first, users->size);
+    if (users->pins > 0) return users;
+    usage->evictable_bytes -= users->size;
+    timer_heap_remove(&usage->completed_shared, users->completed.first);
     return users;
 }
 
@@ -93,7 +78,10 @@ static void edit_end(struct payload_usage *usage, uint32_t at)
         return;
     }
     usage->bytes += users->size;
-    if (users->pins == 0) add_evictable(usage, users->completed.first, users->size);
+    if (users->pins > 0) return;
+    usage->evictable_bytes += users->size;
+    uint32_t first = users->completed.first;
+    timer_heap_set(&usage->completed_shared, first, job_at(usage->jobs, first)->order);
 }
 
 void payload_usage_add(struct payload_usage *usage, uint32_t slot)
@@ -109,18 +97,15 @@ void payload_usage_add(struct payload_usage *usage, uint32_t slot)
     edit_end(usage, at);
 }
 
-void payload_usage_complete(struct payload_usage *usage, uint32_t slot)
+bool payload_usage_complete_shared(struct payload_usage *usage, uint32_t slot)
 {
-    const struct payload_ref ref = job_stored_ref(job_at(usage->jobs, slot));
-    uint32_t at = find_shared(usage, ref.address);
-    if (at == SLOT_NONE) {
-        add_evictable(usage, slot, ref.size);
-        return;
-    }
+    uint32_t at = find_shared(usage, job_stored_ref(job_at(usage->jobs, slot)).address);
+    if (at == SLOT_NONE) return false;
     struct payload_users *users = edit_begin(usage, at);
     users->pins--;
     slot_list_append(&users->completed, job_session_links(usage->jobs), slot);
     edit_end(usage, at);
+    return true;
 }
 
 void payload_usage_remove(struct payload_usage *usage, uint32_t slot)
@@ -131,7 +116,9 @@ void payload_usage_remove(struct payload_usage *usage, uint32_t slot)
     usage->referenced_bytes -= ref.size;
     if (at == SLOT_NONE) {
         usage->bytes -= ref.size;
-        if (job->state == KTH_JOB_COMPLETED) remove_evictable(usage, slot, ref.size);
+        if (job->state != KTH_JOB_COMPLETED) return;
+        usage->evictable_bytes -= ref.size;
+        slot_list_remove(&usage->completed, job_session_links(usage->jobs), slot);
         return;
     }
     struct payload_users *users = edit_begin(usage, at);
@@ -146,20 +133,30 @@ void payload_usage_remove(struct payload_usage *usage, uint32_t slot)
 void payload_usage_share(struct payload_usage *usage, uint32_t slot)
 {
     const struct job *job = job_at(usage->jobs, slot);
-    struct payload_users *users = add_shared(usage, job);
-    if (users == NULL) return;
-    if (job->state == KTH_JOB_COMPLETED) {
-        slot_list_append(&users->completed, job_session_links(usage->jobs), slot);
-    } else {
-        users->pins = 1;
-    }
+    const struct payload_ref ref = job_stored_ref(job);
+    if (find_shared(usage, ref.address) != SLOT_NONE) return;
+    payload_usage_remove(usage, slot);
+    add_shared(usage, ref);
+    payload_usage_add(usage, slot);
+    if (job->state == KTH_JOB_COMPLETED) payload_usage_complete(usage, slot, job);
 }
 
 void payload_usage_restore(struct payload_usage *usage, uint32_t slot)
 {
     const struct job *job = job_at(usage->jobs, slot);
+    const struct payload_ref ref = job_stored_ref(job);
     struct slice original;
-    if (job_option_find(job_payload(job).options, JOB_OPTION_RERUN_OF, &original)) {
-        (void)add_shared(usage, job);
+    if (job_option_find(job_payload(job).options, JOB_OPTION_RERUN_OF, &original) &&
+        find_shared(usage, ref.address) == SLOT_NONE) {
+        add_shared(usage, ref);
     }
+}
+
+uint32_t payload_usage_oldest(const struct payload_usage *usage)
+{
+    const struct timer *shared = timer_heap_first(&usage->completed_shared);
+    uint32_t slot = usage->completed.first;
+    if (shared == NULL) return slot;
+    return slot != SLOT_NONE && job_at(usage->jobs, slot)->order < shared->due ? slot
+                                                                               : shared->slot;
 }

@@ -14,8 +14,10 @@ struct payload_usage {
     uint64_t bytes;            /* The size of all payloads. */
     uint64_t referenced_bytes; /* The same, but a payload counts once for each of its jobs. */
     uint64_t evictable_bytes;  /* The size of the payloads whose jobs have all completed. */
-    /* The first job to complete of each such payload, by completion time. */
-    struct timer_heap evictable;
+    /* The completed jobs whose payload is not shared, linked through job_side.in_session. */
+    struct slot_list completed;
+    /* The first job of each shared payload whose jobs have all completed, by order stamp. */
+    struct timer_heap completed_shared;
     struct cow own; /* Never frozen, because snapshots do not include the records. */
     struct pages shared;
     struct hash_index by_address;
@@ -24,11 +26,25 @@ struct payload_usage {
 void payload_usage_init(struct payload_usage *usage, const struct job_table *jobs);
 void payload_usage_release(struct payload_usage *usage);
 
+/* Returns the oldest job whose payload only completed jobs refer to, or SLOT_NONE. */
+uint32_t payload_usage_oldest(const struct payload_usage *usage);
+
 /* The following functions take the slot of a job for which job_is_stored() is true. */
 
-/* Counts a new job as not completed, and later as completed. */
+/* Counts a new job as not completed. */
 void payload_usage_add(struct payload_usage *usage, uint32_t slot);
-void payload_usage_complete(struct payload_usage *usage, uint32_t slot);
+
+/* The slow path of payload_usage_complete(). Returns false if the job's payload is not shared. */
+bool payload_usage_complete_shared(struct payload_usage *usage, uint32_t slot);
+
+/* Counts @job as completed. */
+static inline void payload_usage_complete(struct payload_usage *usage, uint32_t slot,
+                                          const struct job *job)
+{
+    if (usage->shared.used > 0 && payload_usage_complete_shared(usage, slot)) return;
+    usage->evictable_bytes += job_stored_ref(job).size;
+    slot_list_append(&usage->completed, job_session_links(usage->jobs), slot);
+}
 
 /* Stops counting a job. Call before its record changes. */
 void payload_usage_remove(struct payload_usage *usage, uint32_t slot);

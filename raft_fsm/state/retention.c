@@ -97,17 +97,23 @@ bool retention_capacity_is_low(const struct fsm *fsm)
     return higher(usage_of_state(fsm), usage_of_payloads(fsm)) == USAGE_OVER_THREE_QUARTERS;
 }
 
-/* Returns when the first job of @completed is evicted at this @usage, or UINT64_MAX for never. */
-static uint64_t eviction_due(const struct fsm *fsm, const struct timer_heap *completed,
-                             enum usage usage)
+/* Returns the eviction of the completed job in @slot, which may be SLOT_NONE, at this @usage. */
+static struct eviction eviction_of(const struct fsm *fsm, uint32_t slot, enum usage usage)
 {
-    if (usage == USAGE_LOW || completed->count == 0) return UINT64_MAX;
+    if (usage == USAGE_LOW || slot == SLOT_NONE) return (struct eviction){UINT64_MAX, SLOT_NONE};
     uint64_t min_age_ms = fsm->options.dedup_window_ms;
     if (fsm_has(fsm, FEATURE_SHORT_RETENTION)) {
         min_age_ms = capped(min_age_ms, usage == USAGE_OVER_HALF ? KTH_COMPLETED_MS_MIN
                                                                  : KTH_COMPLETED_MS_LOW_MEMORY);
     }
-    return timer_heap_due(completed) + min_age_ms;
+    return (struct eviction){job_at(&fsm->jobs, slot)->finished_ms + min_age_ms, slot};
+}
+
+static uint32_t oldest_completed(const struct fsm *fsm)
+{
+    const struct timer *queue = timer_heap_first(&fsm->eviction);
+    if (queue == NULL) return SLOT_NONE;
+    return queue_side_at(&fsm->queues, queue->slot)->in_state[KTH_JOB_COMPLETED].first;
 }
 
 struct eviction retention_next_eviction(const struct fsm *fsm)
@@ -118,13 +124,7 @@ struct eviction retention_next_eviction(const struct fsm *fsm)
         state = higher(state, payloads);
         payloads = USAGE_LOW;
     }
-    uint64_t state_ms = eviction_due(fsm, &fsm->eviction, state);
-    uint64_t payload_ms = eviction_due(fsm, &fsm->payloads.evictable, payloads);
-    if (payload_ms < state_ms) {
-        return (struct eviction){payload_ms, timer_heap_first(&fsm->payloads.evictable)->slot};
-    }
-    if (state_ms == UINT64_MAX) return (struct eviction){UINT64_MAX, SLOT_NONE};
-    const struct queue_side *queue =
-        queue_side_at(&fsm->queues, timer_heap_first(&fsm->eviction)->slot);
-    return (struct eviction){state_ms, queue->in_state[KTH_JOB_COMPLETED].first};
+    const struct eviction any = eviction_of(fsm, oldest_completed(fsm), state);
+    const struct eviction large = eviction_of(fsm, payload_usage_oldest(&fsm->payloads), payloads);
+    return large.due_ms < any.due_ms ? large : any;
 }

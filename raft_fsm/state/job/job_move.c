@@ -82,7 +82,7 @@ static void index_add(struct fsm *fsm, uint32_t slot, const struct job *job)
         if (job->state == KTH_JOB_DISCARDED) {
             slot_list_append(&fsm->dead, job_session_links(&fsm->jobs), slot);
         } else if (job->state == KTH_JOB_COMPLETED && job_is_stored(job)) {
-            payload_usage_complete(&fsm->payloads, slot);
+            payload_usage_complete(&fsm->payloads, slot, job);
         }
     }
     if (job->state == KTH_JOB_EXECUTING) {
@@ -91,6 +91,7 @@ static void index_add(struct fsm *fsm, uint32_t slot, const struct job *job)
         slot_list_append(&side->jobs, job_session_links(&fsm->jobs), slot);
         side->job_count++;
     }
+    if (job_is_finished(job)) return;
     struct timer_heap *heap = fsm_heap_of(fsm, job);
     if (heap != NULL) {
         struct timer timer = {.due = fsm_job_due(fsm, job), .seq = job->seq, .slot = slot};

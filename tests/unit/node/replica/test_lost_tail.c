@@ -154,11 +154,12 @@ TEST(one_that_cut_its_log_lets_the_others_choose)
 TEST(after_a_power_cut_of_all_they_lead_again)
 {
     lose_a_job(forgetful);
+    cluster_run(cluster, 50); /* The committed job must reach a disk that keeps it. */
     cluster_crash(cluster, leader, DISK_MEM_KEEP_NONE);
     cluster_crash(cluster, third, DISK_MEM_KEEP_NONE);
     cluster_start(cluster, forgetful);
     cluster_start(cluster, third);
-    ask_all_there(cluster, 1, JOBS);
+    ask_all_there(cluster, 1, JOBS + 1);
 }
 
 EACH_TEST_WITH(setup, cluster_end)
