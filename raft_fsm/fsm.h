@@ -286,6 +286,9 @@ uint64_t fsm_state_max(const struct fsm *fsm);
 /* Returns what the disks can hold, as the leader last replicated it. See state_max_command.h. */
 const struct disk_space *fsm_disk_space(const struct fsm *fsm);
 
+/* Returns true if @command creates jobs with the lease of a running job, and so may exceed the limits. */
+bool fsm_has_headroom(const struct fsm *fsm, const struct command *command);
+
 /* Estimates how many bytes the state grows by when @command, which creates jobs, is applied. The
  * estimate can be much larger than the command, because some commands copy a stored job. */
 uint64_t fsm_growth(const struct fsm *fsm, const struct command *command);
@@ -303,10 +306,9 @@ void fsm_reset_after_restore(struct fsm *fsm);
 /* --- Payloads: large args that the node stores (see node/replica/payloads/README.md) --- */
 
 struct fsm_payloads {
-    uint64_t end;             /* The address that the next payload gets. */
-    uint64_t bytes;           /* The size of all payloads. */
-    uint64_t evictable_bytes; /* The part of `bytes` that only completed jobs refer to. */
-    uint64_t bytes_max;       /* The limit on `bytes`. While it is 0, new args stay in the state. */
+    uint64_t end;       /* The address that the next payload gets. */
+    uint64_t bytes;     /* The size of all payloads. */
+    uint64_t bytes_max; /* The limit on `bytes`. While it is 0, new args stay in the state. */
 };
 struct fsm_payloads fsm_payloads(const struct fsm *fsm);
 

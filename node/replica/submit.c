@@ -39,15 +39,6 @@ static bool proposal_init_query(struct proposal *proposal, struct slice query)
     return true;
 }
 
-/* Returns true if @command claims to come from a running job. The state machine checks the
- * lease, and lets such a command exceed the memory limit. */
-static bool has_headroom(const struct replica *r, const struct command *command)
-{
-    if (!feature_at(fsm_level(r->fsm), FEATURE_HEADROOM)) return false;
-    return command->type == COMMAND_BATCH_ADD ||
-           (command->type == COMMAND_BATCH_OPEN && command->batch_open.member_lease.token != 0);
-}
-
 enum kth_status replica_submit(struct replica *r, const struct command *command,
                                struct proposal *proposal)
 {
@@ -61,8 +52,8 @@ enum kth_status replica_submit(struct replica *r, const struct command *command,
     if (size > KTH_COMMAND_BYTES_MAX) return KTH_ERR_TOO_LARGE;
     bool makes_jobs = info->kind == COMMAND_KIND_MAKES_JOBS;
     status = capacity_for_command(r, makes_jobs, size);
-    if (status == KTH_ERR_MEMORY && has_headroom(r, command)) {
-        status = capacity_on_disk(r, true, size);
+    if (status != KTH_OK && fsm_has_headroom(r->fsm, command)) {
+        status = capacity_for_running_job(r, size);
     }
     if (status == KTH_ERR_NOSPACE && makes_jobs) capacity_on_rejected_jobs(r, size);
     if (status != KTH_OK) return status;

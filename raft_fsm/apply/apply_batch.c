@@ -36,6 +36,15 @@ enum headroom lease_headroom(const struct fsm *fsm, const struct batch_member_le
     return is_running ? HEADROOM_JOBS : HEADROOM_NONE;
 }
 
+bool fsm_has_headroom(const struct fsm *fsm, const struct command *command)
+{
+    const struct batch_member_lease *lease = NULL;
+    if (command->type == COMMAND_BATCH_ADD) lease = &command->batch_add.member_lease;
+    if (command->type == COMMAND_BATCH_OPEN) lease = &command->batch_open.member_lease;
+    return lease != NULL && fsm_has(fsm, FEATURE_HEADROOM) &&
+           lease_headroom(fsm, lease) != HEADROOM_NONE;
+}
+
 enum kth_status batch_admits(const struct fsm *fsm, const struct kth_id *id, uint32_t inside,
                              const char **why_out)
 {

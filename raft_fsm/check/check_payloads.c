@@ -38,11 +38,9 @@ static const char *check_sorted(const struct fsm *fsm, const struct ordered *job
         uint32_t slot = first_to_evict(fsm, jobs + begin, end - begin);
         if (slot == SLOT_NONE) continue;
         if (oldest == SLOT_NONE || is_older(fsm, slot, oldest)) oldest = slot;
-        sum.evictable_bytes += size;
     }
     if (oldest != payload_usage_oldest(usage)) return "the wrong payload would be evicted next";
-    bool is_right = sum.bytes == usage->bytes && sum.referenced_bytes == usage->referenced_bytes &&
-                    sum.evictable_bytes == usage->evictable_bytes;
+    bool is_right = sum.bytes == usage->bytes && sum.referenced_bytes == usage->referenced_bytes;
     return is_right ? NULL : "the size of the payloads is wrong";
 }
 

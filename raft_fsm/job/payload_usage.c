@@ -62,9 +62,7 @@ static struct payload_users *edit_begin(struct payload_usage *usage, uint32_t at
     struct payload_users *users = pages_edit(&usage->shared, at);
     if (is_unused(users)) return users;
     usage->bytes -= users->size;
-    if (users->pins > 0) return users;
-    usage->evictable_bytes -= users->size;
-    timer_heap_remove(&usage->completed_shared, users->completed.first);
+    if (users->pins == 0) timer_heap_remove(&usage->completed_shared, users->completed.first);
     return users;
 }
 
@@ -79,7 +77,6 @@ static void edit_end(struct payload_usage *usage, uint32_t at)
     }
     usage->bytes += users->size;
     if (users->pins > 0) return;
-    usage->evictable_bytes += users->size;
     uint32_t first = users->completed.first;
     timer_heap_set(&usage->completed_shared, first, job_at(usage->jobs, first)->order);
 }
@@ -117,7 +114,6 @@ void payload_usage_remove(struct payload_usage *usage, uint32_t slot)
     if (at == SLOT_NONE) {
         usage->bytes -= ref.size;
         if (job->state != KTH_JOB_COMPLETED) return;
-        usage->evictable_bytes -= ref.size;
         slot_list_remove(&usage->completed, job_session_links(usage->jobs), slot);
         return;
     }
@@ -138,7 +134,7 @@ void payload_usage_share(struct payload_usage *usage, uint32_t slot)
     payload_usage_remove(usage, slot);
     add_shared(usage, ref);
     payload_usage_add(usage, slot);
-    if (job->state == KTH_JOB_COMPLETED) payload_usage_complete(usage, slot, job);
+    if (job->state == KTH_JOB_COMPLETED) payload_usage_complete(usage, slot);
 }
 
 void payload_usage_restore(struct payload_usage *usage, uint32_t slot)

@@ -13,7 +13,6 @@ struct payload_usage {
     const struct job_table *jobs;
     uint64_t bytes;            /* The size of all payloads. */
     uint64_t referenced_bytes; /* The same, but a payload counts once for each of its jobs. */
-    uint64_t evictable_bytes;  /* The size of the payloads whose jobs have all completed. */
     /* The completed jobs whose payload is not shared, linked through job_side.in_session. */
     struct slot_list completed;
     /* The first job of each shared payload whose jobs have all completed, by order stamp. */
@@ -37,12 +36,10 @@ void payload_usage_add(struct payload_usage *usage, uint32_t slot);
 /* The slow path of payload_usage_complete(). Returns false if the job's payload is not shared. */
 bool payload_usage_complete_shared(struct payload_usage *usage, uint32_t slot);
 
-/* Counts @job as completed. */
-static inline void payload_usage_complete(struct payload_usage *usage, uint32_t slot,
-                                          const struct job *job)
+/* Counts the job as completed. */
+static inline void payload_usage_complete(struct payload_usage *usage, uint32_t slot)
 {
     if (usage->shared.used > 0 && payload_usage_complete_shared(usage, slot)) return;
-    usage->evictable_bytes += job_stored_ref(job).size;
     slot_list_append(&usage->completed, job_session_links(usage->jobs), slot);
 }
 

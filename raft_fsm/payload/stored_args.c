@@ -92,7 +92,6 @@ struct fsm_payloads fsm_payloads(const struct fsm *fsm)
 {
     return (struct fsm_payloads){.end = fsm->core.stored_end,
                                  .bytes = fsm_payload_bytes(fsm),
-                                 .evictable_bytes = fsm->payloads.evictable_bytes,
                                  .bytes_max = fsm->core.payload_max_bytes};
 }
 

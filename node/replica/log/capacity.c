@@ -178,19 +178,24 @@ void capacity_update(struct replica *r)
 
 enum kth_status capacity_for_command(const struct replica *r, bool jobs, size_t size)
 {
-    return jobs && !memory_limit_fits(r, 0) ? KTH_ERR_MEMORY : capacity_on_disk(r, jobs, size);
-}
-
-enum kth_status capacity_on_disk(const struct replica *r, bool jobs, size_t size)
-{
     uint64_t need = command_bytes(size);
     if (jobs) {
+        if (!memory_limit_fits(r, 0)) return KTH_ERR_MEMORY;
         if (r->capacity.rejects_all) return KTH_ERR_NOSPACE;
         need += reserve_bytes(r);
     }
     if (log_space_left(r) >= need) return KTH_OK;
     /* Commands can wait while the next segment is created, so reject only if the disk is full. */
     return disk_is_full(r) ? KTH_ERR_NOSPACE : KTH_OK;
+}
+
+enum kth_status capacity_for_running_job(const struct replica *r, size_t size)
+{
+    /* A follower with headroom reports half of the reserve or more. See capacity_units(). */
+    if (r->payloads.limit.lacks_headroom || !majority_has(r, reserve_bytes(r) * 3 / 8)) {
+        return KTH_ERR_NOSPACE;
+    }
+    return capacity_for_command(r, false, size + reserve_bytes(r) / 2);
 }
 
 bool capacity_propose(struct replica *r, const struct buffer *command)
@@ -244,9 +249,8 @@ uint16_t capacity_units(const struct replica *r)
         bytes += segment_bytes > GROWING_BYTES_MIN ? segment_bytes : GROWING_BYTES_MIN;
     }
     /* Reporting less than the reserve makes the leader reject new jobs, but not other commands. */
-    if (r->payloads.limit.is_disk_short && bytes > reserve_bytes(r) / 2) {
-        bytes = reserve_bytes(r) / 2;
-    }
+    uint64_t short_bytes = reserve_bytes(r) / (r->payloads.limit.lacks_headroom ? 4 : 2);
+    if (r->payloads.limit.is_disk_short && bytes > short_bytes) bytes = short_bytes;
     uint64_t units = bytes / CAPACITY_UNIT;
     return units < UINT16_MAX ? (uint16_t)units : UINT16_MAX;
 }

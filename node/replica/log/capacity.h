@@ -30,8 +30,9 @@ void capacity_update(struct replica *r);
 /* Checks that there is capacity for a command of @size bytes. @jobs is true if the command creates
  * jobs, now or later. Returns KTH_OK, KTH_ERR_MEMORY or KTH_ERR_NOSPACE. */
 enum kth_status capacity_for_command(const struct replica *r, bool jobs, size_t size);
-/* Works like capacity_for_command(), but does not check the memory. */
-enum kth_status capacity_on_disk(const struct replica *r, bool jobs, size_t size);
+/* Checks the same for jobs that a running job enqueues. They may use half of the reserved disk space,
+ * and only the state machine limits their memory. */
+enum kth_status capacity_for_running_job(const struct replica *r, size_t size);
 /* Proposes the leader's own @command if there is capacity for it. Returns true if there was. */
 bool capacity_propose(struct replica *r, const struct buffer *command);
 /* Records that a command with jobs, of @size bytes, got KTH_ERR_NOSPACE. Space then counts as short

@@ -53,7 +53,7 @@ static void estimate(struct replica *r)
     free_bytes += r->payloads.reserve.bytes + reclaimable_bytes(r);
     uint64_t total_bytes = minus(free_bytes + stored.bytes, tail->end - tail->durable);
     r->disk_estimate.space = (struct disk_space){
-        .state_bytes = state_capacity(r, free_bytes + stored.evictable_bytes),
+        .state_bytes = state_capacity(r, total_bytes),
         .payload_bytes = payload_capacity(r, total_bytes),
     };
 }
@@ -87,18 +87,12 @@ static void sizes_add(struct sizes *sizes, uint64_t bytes)
     sizes->bytes[at] = bytes;
 }
 
-/* Returns the size for the cluster, of which @used bytes are in use. A majority must have space. The
- * other voters count only if eviction can relieve them, although @kept bytes cannot be evicted.
- * One disk that other data has filled therefore does not cost the cluster all its results. */
-static uint64_t choose(const struct replica *r, const struct sizes *sizes, uint64_t used,
-                       uint64_t kept)
+/* Returns the size that a majority can hold, or PLENTY if @used is far below it. The cluster works
+ * without the other voters, so one disk that other data has filled costs no results. */
+static uint64_t choose(const struct replica *r, const struct sizes *sizes, uint64_t used)
 {
     uint32_t at = members_voters(&r->members) / 2;
-    if (at >= sizes->count) return PLENTY;
-    while (at + 1 < sizes->count && sizes->bytes[at + 1] / 2 > kept) {
-        at++;
-    }
-    return used > sizes->bytes[at] / 4 ? sizes->bytes[at] : PLENTY;
+    return at < sizes->count && used > sizes->bytes[at] / 4 ? sizes->bytes[at] : PLENTY;
 }
 
 static struct disk_space cluster_estimate(const struct replica *r)
@@ -113,11 +107,9 @@ static struct disk_space cluster_estimate(const struct replica *r)
         sizes_add(&state, peer->payload_max_known ? peer->disk_space.state_bytes : PLENTY);
         sizes_add(&payloads, peer->payload_max_known ? peer->disk_space.payload_bytes : PLENTY);
     }
-    const struct fsm_payloads stored = fsm_payloads(r->fsm);
-    uint64_t state_bytes = fsm_state_bytes(r->fsm);
     return (struct disk_space){
-        .state_bytes = choose(r, &state, state_bytes, state_bytes),
-        .payload_bytes = choose(r, &payloads, stored.bytes, stored.bytes - stored.evictable_bytes),
+        .state_bytes = choose(r, &state, fsm_state_bytes(r->fsm)),
+        .payload_bytes = choose(r, &payloads, fsm_payloads(r->fsm).bytes),
     };
 }
 

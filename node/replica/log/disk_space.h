@@ -2,7 +2,7 @@
  *
  * Other data may share a node's disk, so the configured limits do not say what fits. Each node
  * estimates how large the state and the payloads can become, and reports that to the leader. The
- * leader replicates one estimate for the cluster, and the state machine evicts completed jobs as it
+ * leader replicates what a majority can hold, and the state machine evicts completed jobs as it
  * does near the configured limits. A cluster with plenty of space replicates nothing. */
 #ifndef KTH_NODE_REPLICA_LOG_DISK_SPACE_H
 #define KTH_NODE_REPLICA_LOG_DISK_SPACE_H

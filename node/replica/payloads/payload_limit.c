@@ -16,8 +16,8 @@ uint64_t payload_limit_log_margin(const struct replica *r, uint64_t payload_byte
 }
 
 /* Returns true if the disk may not hold what the node must write before it can free any space: the
- * tail, the snapshots that the sweep needs, and the log. */
-static bool disk_is_short(const struct replica *r)
+ * tail, the snapshots that the sweep needs, and so many @quarters of the log's margin. */
+static bool disk_is_short(const struct replica *r, uint64_t quarters)
 {
     const struct tail *tail = &r->payloads.tail;
     struct disk *disk = r->options.disk;
@@ -27,9 +27,7 @@ static bool disk_is_short(const struct replica *r)
     if (tail->end == 0 || disk->ops->free_bytes(disk, &free_bytes, &ignored) != KTH_OK) {
         return false;
     }
-    uint64_t log_bytes = payload_limit_log_margin(r, fsm_payloads(r->fsm).bytes);
-    /* Hysteresis prevents flapping. */
-    if (r->payloads.limit.is_disk_short) log_bytes += log_bytes / 4;
+    uint64_t log_bytes = payload_limit_log_margin(r, fsm_payloads(r->fsm).bytes) * quarters / 4;
     return free_bytes + r->payloads.reserve.bytes <
            tail->end - tail->durable + 2 * r->snapshot.file_bytes + log_bytes;
 }
@@ -128,11 +126,14 @@ static void warn_if_near_limit(struct replica *r)
 void payload_limit_update(struct replica *r)
 {
     if (!feature_at(fsm_level(r->fsm), FEATURE_PAYLOADS)) return;
-    bool is_short = disk_is_short(r);
+    /* Hysteresis prevents flapping. */
+    bool is_short = disk_is_short(r, r->payloads.limit.is_disk_short ? 5 : 4);
     disk_reserve_update(r, reserve_needed(r), is_short);
     is_short = is_short || r->payloads.reserve.is_spent;
     if (is_short && !r->payloads.limit.is_disk_short) maintenance_sweep_again(r);
     r->payloads.limit.is_disk_short = is_short;
+    r->payloads.limit.lacks_headroom =
+        is_short && (r->payloads.reserve.is_spent || disk_is_short(r, 2));
     if (replica_is_leader(r)) {
         warn_if_near_limit(r);
         propose(r);

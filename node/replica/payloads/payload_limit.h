@@ -23,6 +23,7 @@ struct payload_limit {
     bool is_near_limit;           /* Leader only: the warning about the limit has been logged. */
     /* This node stores payloads, and its disk has too little free space for new jobs. */
     bool is_disk_short;
+    bool lacks_headroom; /* The space is too little even for the jobs that running jobs enqueue. */
 };
 
 /* Checks the free disk space. Reports this node's limit to the leader or, on the leader, proposes

@@ -82,7 +82,7 @@ static void index_add(struct fsm *fsm, uint32_t slot, const struct job *job)
         if (job->state == KTH_JOB_DISCARDED) {
             slot_list_append(&fsm->dead, job_session_links(&fsm->jobs), slot);
         } else if (job->state == KTH_JOB_COMPLETED && job_is_stored(job)) {
-            payload_usage_complete(&fsm->payloads, slot, job);
+            payload_usage_complete(&fsm->payloads, slot);
         }
     }
     if (job->state == KTH_JOB_EXECUTING) {

@@ -50,27 +50,49 @@ TEST(completed_jobs_do_not_fill_disks_that_are_smaller_than_the_limit)
     assert_within(3000, fsm_disk_space(leader_state())->payload_bytes == 0);
 }
 
-TEST(completed_jobs_do_not_fill_the_small_disk_of_one_follower)
-{
-    start(1u << 30);
-    leave_free(other_than(leader), DISK_BYTES);
-    run_jobs(JOBS);
-    assert_true(ask_all_equal(cluster, 5000));
-    assert_false(capacity_self_is_short(cluster_replica(cluster, other_than(leader))));
-}
-
-TEST(no_job_is_evicted_for_one_follower_that_the_backlog_fills_anyway)
+TEST(one_full_disk_evicts_jobs_only_if_the_majority_needs_that_node)
 {
     start(1u << 30);
     run_jobs(10);
-    for (uint32_t job = 11; job <= 50; job++) {
-        assert_int_equal(done_enqueue_large(job, JOB_BYTES).item, KTH_OK);
-    }
     leave_free(other_than(leader), 0);
     cluster_run(cluster, 5000);
-    assert_int_equal(fsm_payloads(leader_state()).evictable_bytes, 10 * JOB_BYTES);
+    assert_int_equal(fsm_payloads(leader_state()).bytes, 10 * JOB_BYTES);
     cluster_crash(cluster, other_than(other_than(leader)), DISK_MEM_KEEP_ALL);
-    assert_within(5000, fsm_payloads(leader_state()).evictable_bytes == 0);
+    assert_within(5000, fsm_payloads(leader_state()).bytes < 10 * JOB_BYTES);
+}
+
+/* Leaves each follower @percent of the log's margin, and returns whether the leader then admits a job
+ * that is enqueued with the lease @token of job 1. */
+static enum kth_status admit_with(uint64_t percent, uint64_t token)
+{
+    const struct batch_member_lease lease = {.member = ask_id(1), .token = token};
+    const struct job_spec spec = {.id = ask_id(99), .worker = slice_text("child")};
+    struct buffer command;
+    struct ask ask;
+    for (uint64_t id = other_than(leader); id != leader; id = other_than(id)) {
+        const struct replica *r = cluster_replica(cluster, id);
+        uint64_t margin = payload_limit_log_margin(r, fsm_payloads(r->fsm).bytes);
+        leave_free(id, 2 * r->snapshot.file_bytes + margin * percent / 100);
+    }
+    cluster_run(cluster, 1000);
+    buffer_init(&command, 1000);
+    command_encode_batch_add(&command, &lease, &spec, 1);
+    ask_send(&ask, cluster, leader, &command);
+    assert_true(ask.refused != KTH_OK || ask_wait(&ask, 1000));
+    return ask.refused;
+}
+
+TEST(a_running_job_can_enqueue_until_half_of_the_reserved_space_is_used)
+{
+    start(1u << 30);
+    for (uint32_t job = 1; job <= 50; job++) {
+        assert_int_equal(done_enqueue_large(job, JOB_BYTES).item, KTH_OK);
+    }
+    uint64_t token = done_claim(1, 1, "large").token;
+    cluster_run(cluster, 1000);
+    assert_int_equal(admit_with(80, token + 1), KTH_ERR_NOSPACE);
+    assert_int_equal(admit_with(80, token), KTH_OK);
+    assert_int_equal(admit_with(40, token), KTH_ERR_NOSPACE);
 }
 
 TEST(completed_jobs_are_evicted_if_their_snapshots_fill_the_disks)
