@@ -9,6 +9,8 @@
 #define MARKER_REPAIR "repair-pending"
 /* The data files belong to a restore that has not finished. A successful start removes this file. */
 #define MARKER_RESTORE "restore.tmp"
+/* Exists only for a moment, to test whether the disk works. */
+#define MARKER_PROBE "probe.tmp"
 
 /* Both functions are idempotent, and their result is durable. */
 enum kth_status marker_create(struct disk *disk, const char *name, struct error *err);

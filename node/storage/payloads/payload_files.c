@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "node/storage/identity.h"
+#include "node/storage/marker_file.h"
 
 #define REMOVE_MAX 64u /* Maximum number of files removed per listing of the directory. */
 
@@ -111,6 +112,13 @@ enum kth_status payload_files_load(struct payload_files *files, const struct pay
 
 /* ---- Writing ---- */
 
+static bool is_unreadable(const struct payload_files *files, uint64_t offset)
+{
+    struct error ignored;
+    uint8_t byte;
+    return files->dir.disk->ops->read(files->file, offset, &byte, 1, &ignored) == KTH_ERR_IO;
+}
+
 /* Zeroes the block at @offset of the open file if it is unreadable, which makes the disk remap the bad
  * sector. Returns the status of that write, or KTH_ERR_NOT_FOUND if the block is not bad. */
 static enum kth_status block_erase(struct payload_files *files, uint64_t offset, struct error *err)
@@ -119,9 +127,12 @@ static enum kth_status block_erase(struct payload_files *files, uint64_t offset,
     const struct slice block = slice_of(zeros, sizeof(zeros));
     const struct disk_ops *ops = files->dir.disk->ops;
     uint64_t address = files->number * files->dir.file_bytes + offset;
-    struct error ignored;
-    uint8_t byte;
-    if (ops->read(files->file, offset, &byte, 1, &ignored) != KTH_ERR_IO) return KTH_ERR_NOT_FOUND;
+    if (!is_unreadable(files, offset)) return KTH_ERR_NOT_FOUND;
+    /* An outage of the whole device also hides intact blocks, so first check that a sync works. */
+    enum kth_status status = marker_create(files->dir.disk, MARKER_PROBE, err);
+    if (status == KTH_OK) status = marker_remove(files->dir.disk, MARKER_PROBE, err);
+    if (status != KTH_OK) return status;
+    if (!is_unreadable(files, offset)) return KTH_ERR_NOT_FOUND;
     address_range_extend(&files->erased, (struct address_range){address, address + block.size});
     return ops->write(files->file, offset, &block, 1, err);
 }

@@ -286,6 +286,26 @@ TEST(a_write_beyond_an_unreadable_last_block_succeeds)
     assert_true(is_intact(*state, 50));
 }
 
+static enum kth_status fail_sync(struct disk *disk, struct error *error)
+{
+    (void)disk;
+    return error_set(error, KTH_ERR_IO, "the device is offline");
+}
+
+TEST(an_outage_of_the_whole_device_erases_nothing)
+{
+    static struct disk_ops offline;
+    struct payload_files files = {.dir = dir_of(*state)};
+    write_payloads(*state);
+    assert_true(disk_mem_bad_sector(*state, "payloads-0000000000000000", 0));
+    offline = *files.dir.disk->ops;
+    offline.sync_dir = fail_sync;
+    files.dir.disk->ops = &offline;
+    assert_int_equal(payload_files_write(&files, 0, bytes_of(0), &err), KTH_ERR_IO);
+    assert_int_equal(files.erased.end, 0);
+    payload_files_close(&files);
+}
+
 TEST(a_failed_write_to_readable_blocks_erases_nothing_and_is_not_repeated)
 {
     struct payload_files files = {.dir = dir_of(*state)};
