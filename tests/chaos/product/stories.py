@@ -127,6 +127,12 @@ def bulk_actions(user):
         user.note(jobs, is_retried=True)
         api.act_on("cancel", {"queue": queue, "state": "available"})
         api.act_on("retry", {"queue": queue, "state": "cancelled"})
+    dependent = user.job(after=[jobs[-1]["id"]], tags=[user.name])
+    user.send([dependent])
+    if user.random.random() < 0.5:
+        user.note([dependent], is_retried=True)
+        api.act_on("cancel", {"tag": user.name, "state": "scheduled"})
+        api.act_on("retry", {"tag": user.name, "state": "cancelled"})
     user.note(jobs[::groups], may_end=["cancelled"], is_deleted=True)
     api.cli("group", "cancel", queue, jobs[0]["group"])
     api.act_on("delete", {"queue": queue, "state": "cancelled"})
@@ -136,11 +142,11 @@ def bulk_actions(user):
 
 def backlog(user):
     """Enqueues ever smaller jobs, until the cluster rejects even the smallest that count toward its limit."""
-    share_with_steps = user.random.choice([0.5, 1])
+    steps = user.random.choice([{}, {"step": True}, {"step": True}])
     for count, queue, size, meta in user.run.limit.backlog:
+        args = SUCCEEDS if queue == "bulk" else steps
         for _ in range(1000):
-            jobs = [user.job(queue, size, {"step": user.random.random() < share_with_steps, **SUCCEEDS}, meta=user.noise(meta))
-                    for _ in range(count)]
+            jobs = [user.job(queue, size, args, meta=user.noise(meta)) for _ in range(count)]
             if user.offer(jobs) == "full":
                 break
         else:
