@@ -28,7 +28,7 @@ LIMITS = [
     Limit("memory", {"state_max": "16M"}, [(400, "bulk", 10, 4000), *SMALL]),
     Limit("memory with arguments", {"state_max": "24M", "payload_max": 0}, LARGE + SMALL),
     Limit("payload space", {"payload_max": "24M"}, LARGE),
-    Limit("disk", {"payload_max": "1G", "disk": "112M"}, LARGE[:1]),
+    Limit("disk", {"payload_max": "1G", "disk": "96M"}, LARGE[:1]),
 ]
 PACKAGE_QUEUES = {
     "narrow": {"executing_max": QUEUE_LIMITS["narrow"]},
@@ -78,7 +78,8 @@ class Run:
         self.recover()
         deck = self.random.sample(stories.ALL, len(stories.ALL))
         for first in range(3):
-            self.round(deck[first::3], faults.ALL)
+            self.tell([stories.bulk_request, *deck[first::3]], faults.ALL, self.random.choice([*faults.MOMENTS, "a large request"]))
+            self.recover()
         if self.migration:
             self.migrate()
         if self.limit.backlog:
@@ -86,15 +87,11 @@ class Run:
             self.set_queues("pause")
             self.tell([stories.backlog], moment="a large request")
             self.set_queues("resume")
-            self.round(self.random.sample(stories.ALL, 4), faults.FAILOVERS)
+            self.tell(self.random.sample(stories.ALL, 4), moment=self.random.choice(["an enqueue", "a worker's report"]))
+            self.recover()
         self.schedules.pause()
         self.drain()
         self.history.digests = self.cluster.digests()
-
-    def round(self, chosen, possible_faults):
-        self.tell([stories.bulk_request, *chosen], possible_faults, self.random.choice([*faults.MOMENTS, "a large request"]))
-        self.recover()
-        self.schedules.record()
 
     def tell(self, chosen, possible_faults=faults.FAILOVERS, moment="any request"):
         """Runs stories concurrently under a fault."""
@@ -139,6 +136,7 @@ class Run:
         user = User(self)
         for user.producer in self.producers:
             user.send([user.job(size=50_000)])
+        self.schedules.record()
         self.may_be_full = False
 
     def migrate(self):

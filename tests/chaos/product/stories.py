@@ -24,7 +24,7 @@ def priorities(user):
 
 
 def bulk_request(user):
-    count, size, groups = user.random.choice([(2200, 10, 100), (300, 10_000, 20), (40, 80_000, 2), (4, 800_000, 1)])
+    count, size, groups = user.random.choice([(1200, 10, 200), (220, 10_000, 40), (28, 80_000, 4), (3, 750_000, 1)])
     user.send_ordered(count, groups, "bulk" if count > 100 else "work", size=size, args=SUCCEEDS)
 
 
@@ -121,7 +121,7 @@ def retry_of_discarded_jobs(user):
 
 def bulk_actions(user):
     queue = f"parked-{user.name}"  # No worker serves this queue.
-    count, groups = user.random.choice([(30, 2), (1200, 60)])
+    count, groups = user.random.choice([(30, 3), (30, 3), (1100, 100)])
     jobs = user.send_ordered(count, groups, queue, size=10, args=SUCCEEDS)
     if user.random.random() < 0.5:
         user.note(jobs, is_retried=True)
