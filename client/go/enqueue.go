@@ -124,6 +124,15 @@ type bulk struct {
 	jobs    []encodedJob
 	batches []*Batch // one for each job
 	lines   []byte
+
+	hasSpooledOrdered bool
+}
+
+func (b *bulk) addSpooled(jobs []encodedJob) {
+	b.made.Spooled += len(jobs)
+	for _, job := range jobs {
+		b.hasSpooledOrdered = b.hasSpooledOrdered || job.GroupOrdered
+	}
 }
 
 // add appends a job to the next request, and sends the request when it is full.
@@ -160,7 +169,7 @@ func (b *bulk) sendSingly(ctx context.Context, job encodedJob, batch *Batch) err
 // followSpooled spools the jobs if an ordered job among them could overtake a job that this call
 // has spooled.
 func (b *bulk) followSpooled(jobs []encodedJob) (isSpooled bool, err error) {
-	if b.made.Spooled == 0 || !b.client.canSpool(jobs) {
+	if !b.hasSpooledOrdered || !b.client.canSpool(jobs) {
 		return false, nil
 	}
 	for _, job := range jobs {
@@ -192,7 +201,7 @@ func (b *bulk) flush(ctx context.Context) error {
 	if err != nil {
 		return err
 	} else if isSpooled {
-		b.made.Spooled += len(jobs)
+		b.addSpooled(jobs)
 	}
 	b.made.New, b.made.Exists = b.made.New+response.New, b.made.Exists+response.Exists
 	ids := make([]string, len(jobs))
@@ -225,7 +234,7 @@ func (b *bulk) flush(ctx context.Context) error {
 		if failure := b.client.spoolAfter(full, b.call, overflow); failure != nil {
 			return failure
 		}
-		b.made.Spooled += len(overflow)
+		b.addSpooled(overflow)
 	}
 	if err == nil {
 		b.made.IDs = append(b.made.IDs, ids...)

@@ -228,6 +228,11 @@ static enum kth_status objects_enqueue(struct lines *reader)
         if (pauses || reader->count == GROUP_MAX || reader->bytes >= GROUP_BYTES_MAX) {
             status = group_send(reader);
         }
+        if (pauses && object_reader_would_block(&reader->in)) {
+            /* A pipe can stay open indefinitely, so a pause ends the request and unblocks its groups. */
+            call_sequence_release(reader->cli->client->bulk_sequence);
+            call_sequence_init(reader->cli->client->bulk_sequence, 0);
+        }
         if (status == KTH_OK && ((pauses && fflush(stdout) != 0) || ferror(stdout) != 0)) {
             status = KTH_ERR_IO;
         }

@@ -119,10 +119,10 @@ export class Client {
     checkNames(options, ["signal"], "bulk enqueue");
     const {signal} = options;
     const made = {new: 0, exists: 0, spooled: 0, duplicates: new Map()};
-    const call = {made, signal, duplicates};
+    const call = {made, signal, duplicates, hasSpooledOrdered: false};
     for await (const {group, lines} of bulkRequests(jobs)) {
       try {
-        await (lines ? this._enqueueLines(group, lines, call, made.spooled > 0) : this._enqueueAlone(group[0], call));
+        await (lines ? this._enqueueLines(group, lines, call) : this._enqueueAlone(group[0], call));
       } catch (error) {
         if (error instanceof OutcomeUnknown) error.job = group;
         throw error;
@@ -138,16 +138,21 @@ export class Client {
     if (outcome !== "duplicate" && id !== job.id.replace(/-/g, "").toLowerCase()) noteId(made, job, id);
   }
 
-  async _enqueueLines(group, lines, {made, signal, duplicates}, hasSpooled) {
+  async _enqueueLines(group, lines, call) {
+    const {made, signal, duplicates} = call;
+    const addSpooled = (jobs) => {
+      made.spooled += jobs.length;
+      if (jobs.some((job) => job.groupOrdered)) call.hasSpooledOrdered = true;
+    };
     const nextName = fileNames(); // delays count from this request, because a slow generator may have started hours ago
     const headers = {"Content-Type": "application/x-ndjson", ...leaseHeader()};
     const textOfAll = (trace) => (trace ? lines.map((line) => `${line.slice(0, -1)},${JSON.stringify(trace).slice(1)}`) : lines).join("\n");
     // Ordered jobs must not overtake the jobs that this call has spooled.
-    const isSpooled = hasSpooled && group.some((job) => job.groupOrdered) && (await this._trySpool(group, nextName));
+    const isSpooled = call.hasSpooledOrdered && group.some((job) => job.groupOrdered) && (await this._trySpool(group, nextName));
     const reply = isSpooled ? null : await this._storeOrSpool(group, nextName, (timeoutMs) =>
       this._traced((trace) => this.transport.call("POST", "/v1/jobs", textOfAll(trace), {headers, signal, timeoutMs})));
     if (!reply) {
-      made.spooled += group.length;
+      addSpooled(group);
       return;
     }
     made.new += reply.new;
@@ -156,7 +161,7 @@ export class Client {
     for (const problem of reply.errors) {
       const job = group[problem.line - 1];
       const error = fromResponse(problem.status, problem);
-      if (error instanceof Full && (await this._trySpool([job], nextName))) made.spooled += 1;
+      if (error instanceof Full && (await this._trySpool([job], nextName))) addSpooled([job]);
       else if (error.type === "duplicate") {
         made.duplicates.set(job.id, error.holder);
         if (job.batch) reportDuplicate(job, error.holder, duplicates);

@@ -57,6 +57,18 @@ static bool must_follow(const struct spool_fallback *spool_fallback, const struc
     return false;
 }
 
+static enum kth_status spool(struct kth_client *client, struct bulk_call *bulk, uint64_t called_ms,
+                             struct error *err)
+{
+    const struct pending_job *jobs = bulk->items;
+    enum kth_status status = spool_jobs(client->spool_fallback.folder, bulk, called_ms, err);
+    for (size_t i = 0; client->bulk_sequence != NULL && i < bulk->count; i++) {
+        client->spool_fallback.has_spooled |=
+            jobs[i].status == KTH_ERR_SPOOLED && job_options_are_ordered(jobs[i].spec.options);
+    }
+    return status;
+}
+
 enum kth_status spool_fallback_enqueue(struct kth_client *client, struct bulk_call *bulk)
 {
     struct error err;
@@ -66,7 +78,7 @@ enum kth_status spool_fallback_enqueue(struct kth_client *client, struct bulk_ca
     uint64_t called_ms = spool_call_ms();
     enum kth_status spooled = KTH_OK;
     if (now_ms < try_ms || must_follow(spool_fallback, bulk)) {
-        spooled = spool_jobs(spool_fallback->folder, bulk, called_ms, &err);
+        spooled = spool(client, bulk, called_ms, &err);
         if (spooled == KTH_ERR_UNKNOWN) return client_fail(client, spooled, "%s", err.text);
         if (!has_status(bulk, KTH_ERR_UNKNOWN)) return KTH_OK;
     }
@@ -78,11 +90,8 @@ enum kth_status spool_fallback_enqueue(struct kth_client *client, struct bulk_ca
     enum kth_status status = bulk_call_run(client, bulk);
     atomic_store(&spool_fallback->try_ms, is_unreachable(status) ? os_now_ms() + TRY_MS : 0);
     if (status != KTH_OK && !is_unreachable(status) && !is_full(status)) return status;
-    spooled = spool_jobs(spool_fallback->folder, bulk, called_ms, &err);
+    spooled = spool(client, bulk, called_ms, &err);
     if (spooled == KTH_ERR_UNKNOWN) return client_fail(client, spooled, "%s", err.text);
-    if (client->bulk_sequence != NULL && has_status(bulk, KTH_ERR_SPOOLED)) {
-        spool_fallback->has_spooled = true;
-    }
     if (status == KTH_OK) return KTH_OK; /* Each job has its own status. */
     if (spooled == KTH_OK && !has_status(bulk, KTH_ERR_UNKNOWN)) return KTH_OK;
     /* The call must not report that nothing was done while the relay has jobs to deliver. */

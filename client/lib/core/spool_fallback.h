@@ -10,7 +10,7 @@ struct bulk_call;
 struct spool_fallback {
     bool is_set;
     int folder;
-    bool has_spooled;        /* An earlier call of the client's bulk_sequence has spooled a job. */
+    bool has_spooled;        /* The client's bulk_sequence has spooled an ordered job. */
     _Atomic uint64_t try_ms; /* When to try the cluster again. 0: the cluster is reachable. */
 };
 

@@ -47,6 +47,12 @@ class Tally:
     duplicates: dict[str, str] = field(default_factory=dict)
     spooled: int = 0
     ids: dict[str, str] = field(default_factory=dict)
+    has_spooled_ordered: bool = False
+
+    def add_spooled(self, jobs: list[NewJob[Any]]) -> None:
+        """Count jobs that were written to the spool."""
+        self.spooled += len(jobs)
+        self.has_spooled_ordered |= any(job.options.group_ordered for job in jobs)
 
 
 class Client:
@@ -217,7 +223,7 @@ class Client:
             else:
                 for group, body in _bulk_requests(run, self._trace_context()):
                     self._send_bulk(group, body, tally)
-        return Made(**vars(tally))
+        return Made(new=tally.new, exists=tally.exists, duplicates=tally.duplicates, spooled=tally.spooled, ids=tally.ids)
 
     def _send_single(self, job: NewJob[Any], tally: Tally) -> None:
         try:
@@ -235,9 +241,9 @@ class Client:
 
     def _send_bulk(self, group: list[NewJob[Any]], body: bytes, tally: Tally) -> None:
         names = file_names()
-        follows_spooled = tally.spooled > 0 and any(job.options.group_ordered for job in group)  # ordered jobs must not overtake
+        follows_spooled = tally.has_spooled_ordered and any(job.options.group_ordered for job in group)  # to keep their order
         if (follows_spooled or self._is_offline()) and self._try_spool(group, names):
-            tally.spooled += len(group)
+            tally.add_spooled(group)
             return
         try:
             response = self.transport.call("POST", "/v1/jobs", body, headers={**NDJSON, **lease_header()}, timeout=self._probe_timeout())
@@ -245,7 +251,7 @@ class Client:
                 response = self.transport.call("POST", "/v1/jobs", b"\n".join(to_json(job.body()) for job in group), headers=NDJSON)
         except (errors.Unavailable, errors.OutcomeUnknown) as error:
             if self._try_spool(group, names, error):
-                tally.spooled += len(group)
+                tally.add_spooled(group)
                 return
             if isinstance(error, errors.OutcomeUnknown):
                 error.job = group
@@ -259,7 +265,7 @@ class Client:
         is_spooled = bool(overflow) and self._try_spool(overflow, names)
         for job, rejection in rejected:
             if isinstance(rejection, errors.Full) and job.options.batch is None and is_spooled:
-                tally.spooled += 1
+                tally.add_spooled([job])
             elif isinstance(rejection, errors.Conflict) and rejection.type == "duplicate" and rejection.holder is not None:
                 _warn_if_member(job, rejection.holder)
                 tally.duplicates[job.id] = rejection.holder

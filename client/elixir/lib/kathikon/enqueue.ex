@@ -25,6 +25,10 @@ defmodule Kathikon.Enqueue do
     |> Job.chunk_lines(@group_jobs, @group_bytes)
     |> Stream.flat_map(fn group -> Enum.chunk_by(group, &single?(elem(&1, 0))) end)
     |> reduce_ok(if(client.spool, do: Map.put(summary, :spooled, 0), else: summary), &insert_group(&1, &2, call))
+    |> case do
+      {:ok, summary} -> {:ok, Map.delete(summary, :has_spooled_ordered)}
+      error -> error
+    end
   end
 
   # Returns what all requests of one call share.
@@ -109,7 +113,7 @@ defmodule Kathikon.Enqueue do
     case single?(hd(jobs)) || follow_spooled(jobs, summary, call, names) ||
            Spool.request(call.client, jobs, names, request) do
       true -> reduce_ok(jobs, summary, &count(insert(&1, call), &1, &2, jobs))
-      :spooled -> {:ok, add(summary, :spooled, length(jobs))}
+      :spooled -> {:ok, add_spooled(summary, jobs)}
       {:ok, response} -> handle_response(response, jobs, summary, call, names)
       {:error, error} -> {:error, %{error | job: jobs}}
     end
@@ -117,8 +121,14 @@ defmodule Kathikon.Enqueue do
 
   # Ordered jobs must not overtake the jobs that this call has spooled.
   defp follow_spooled(jobs, summary, call, names) do
-    if Map.get(summary, :spooled, 0) > 0 and Enum.any?(jobs, & &1.options[:group_ordered]),
-      do: Spool.store(call.client, jobs, names)
+    if summary[:has_spooled_ordered] && ordered?(jobs), do: Spool.store(call.client, jobs, names)
+  end
+
+  defp ordered?(jobs), do: Enum.any?(jobs, & &1.options[:group_ordered])
+
+  defp add_spooled(summary, jobs) do
+    summary = add(summary, :spooled, length(jobs))
+    if ordered?(jobs), do: Map.put(summary, :has_spooled_ordered, true), else: summary
   end
 
   defp handle_response(response, jobs, summary, call, names) do
@@ -134,7 +144,7 @@ defmodule Kathikon.Enqueue do
 
     case if(full != [], do: Spool.store(call.client, Enum.map(full, &elem(&1, 0)), names)) do
       nil -> reduce_ok(errors, summary, handle_error)
-      :spooled -> reduce_ok(others, add(summary, :spooled, length(full)), handle_error)
+      :spooled -> reduce_ok(others, add_spooled(summary, Enum.map(full, &elem(&1, 0))), handle_error)
       {:error, error} -> {:error, %{error | job: jobs}}
     end
   end

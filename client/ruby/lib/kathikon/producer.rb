@@ -37,10 +37,14 @@ module Kathikon
     # member adds to its own batch are sent singly.
     def enqueue_many(jobs)
       made = Made.new(0, 0, {})
+      must_follow = false # Ordered jobs must not overtake the ordered jobs that this call has spooled.
       groups(jobs).each do |pairs|
         group, lines = pairs.transpose
         singly = Transport.recorder || group.any? { |job| Kathikon.membership(job.options[:batch]).any? }
-        singly ? enqueue_singly(group, made) : enqueue_group(group, lines, made)
+        next enqueue_singly(group, made) if singly
+        spooled = enqueue_group(group, lines, made, must_follow)
+        made.add("spooled", spooled.size) if spooled.any?
+        must_follow ||= ordered?(spooled)
       rescue OutcomeUnknown => e
         e.job = group
         raise
@@ -68,29 +72,31 @@ module Kathikon
       end
     end
 
-    def enqueue_group(group, lines, made)
+    def ordered?(jobs)
+      jobs.any? { |job| job.options[:group_ordered] }
+    end
+
+    # Sends one bulk request, and returns the jobs that were spooled.
+    def enqueue_group(group, lines, made, must_follow)
       file_name = Spool.next_name
-      # Ordered jobs must not overtake the jobs that this call has spooled.
-      is_spooled = made.spooled.positive? && group.any? { |job| job.options[:group_ordered] } && spool(group, file_name)
-      response = send_or_spool(group, file_name) { |timeout| post_lines(group, lines, timeout) } unless is_spooled
-      return made.add("spooled", group.size) unless response
+      return group if must_follow && ordered?(group) && spool(group, file_name)
+      response = send_or_spool(group, file_name) { |timeout| post_lines(group, lines, timeout) }
+      return group unless response
       %w[new exists].each { |outcome| made.add(outcome, response[outcome]) }
       response["ids"]&.each { |stored| made.ids[group[stored["line"] - 1].id] = stored["id"] }
       settle(response["errors"].map { |problem| [group[problem["line"] - 1], problem] }, file_name, made)
     end
 
-    # Handles the [job, problem] pairs for the rejected lines of a request.
+    # Handles the [job, problem] pairs for the rejected lines of a request, and returns the jobs that were spooled.
     def settle(rejected, file_name, made)
       full, others = rejected.partition { |_, problem| problem["status"] == 507 }
-      if full.any? && spool(full.map(&:first), file_name)
-        made.add("spooled", full.size)
-        rejected = others
-      end
-      rejected.each do |job, problem|
+      is_spooled = full.any? && spool(full.map(&:first), file_name)
+      (is_spooled ? others : rejected).each do |job, problem|
         error = Kathikon.error_for(problem["status"], { **problem, "detail" => "job #{job.id} (#{job.worker}): #{problem["detail"]}" })
         raise error unless error.type == "duplicate" && error.holder
         warn_of_duplicate(job, made.duplicates[job.id] = error.holder)
       end
+      is_spooled ? full.map(&:first) : []
     end
 
     def warn_of_duplicate(job, holder)

@@ -80,6 +80,12 @@ defmodule SpoolTest do
     Kathikon.insert_all(jobs, client: Client.new(url: "127.0.0.1:#{port}", spool: directory))
   end
 
+  test "ordered jobs do not follow an unordered job", %{directory: directory} do
+    jobs = for n <- 1..2000, do: Job.build(MyWorker, %{}, group: "g", group_ordered: n != 1000)
+    summary = ~S({"new":999,"exists":0,"errors":[{"line":1000,"status":507}]})
+    assert {:ok, %{spooled: 2}} = insert_all_with(summary, jobs, directory)
+  end
+
   test "ordered jobs follow a spooled job of the same call", %{directory: directory} do
     jobs = for _ <- 1..2000, do: Job.build(MyWorker, %{}, group: "g", group_ordered: true)
     summary = ~S({"new":999,"exists":0,"errors":[{"line":1000,"status":507}]})

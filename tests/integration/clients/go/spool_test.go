@@ -96,6 +96,9 @@ func TestOrderedJobsFollowASpooledJobOfTheSameCall(t *testing.T) {
 	}
 	made := must(clientOf(t, kathikon.Config{URL: there.URL, Spool: t.TempDir()}).EnqueueMany(soon(t), jobs))
 	expect(t, "999 1001", made.New, made.Spooled)
+	jobs[999].GroupOrdered = false // no job has to follow an unordered one
+	made = must(clientOf(t, kathikon.Config{URL: there.URL, Spool: t.TempDir()}).EnqueueMany(soon(t), jobs))
+	expect(t, "1998 2", made.New, made.Spooled)
 }
 
 func TestAClientOfATestNodeIgnoresTheEnvironmentsSpool(t *testing.T) {

@@ -67,6 +67,13 @@ test("many jobs are few files, and those without room are written alone", async 
   assert.deepEqual([made.new, made.spooled, found.lines().length], [1, 1, 2501]);
 });
 
+test("ordered jobs do not follow an unordered job", async (t) => {
+  const found = begin(t);
+  const jobs = Array.from({length: 2000}, (_, n) => ({worker: "w", group: "g", groupOrdered: n !== 999}));
+  found.answer = {new: 999, exists: 0, errors: [{line: 1000, status: 507, detail: "full"}]};
+  assert.equal((await found.client.enqueueMany(jobs)).spooled, 2);
+});
+
 test("ordered jobs follow a spooled job of the same call", async (t) => {
   const found = begin(t);
   const jobs = Array.from({length: 2000}, (_, n) => ({worker: "w", args: {n}, group: "g", groupOrdered: true}));

@@ -80,6 +80,11 @@ class SpoolTest(unittest.TestCase):
         made = self.client.enqueue_many([NewJob("w", {"n": -1}), NewJob("w", {"n": -2})])
         self.assertEqual((made.new, made.spooled, self.lines()[-1]["args"]), (1, 1, {"n": -2}))
 
+    def test_ordered_jobs_do_not_follow_an_unordered_job(self):
+        self.answer = {"new": 999, "exists": 0, "errors": [{"line": 1000, "status": 507, "detail": "full"}]}
+        made = self.client.enqueue_many(NewJob("w", {}, Options(group="g", group_ordered=n != 999)) for n in range(2000))
+        self.assertEqual(made.spooled, 2)
+
     def test_ordered_jobs_follow_a_spooled_job_of_the_same_call(self):
         self.answer = {"new": 999, "exists": 0, "errors": [{"line": 1000, "status": 507, "detail": "full"}]}
         made = self.client.enqueue_many(NewJob("w", {"n": n}, Options(group="g", group_ordered=True)) for n in range(2000))

@@ -37,6 +37,12 @@ class SpoolTest < Minitest::Test
     assert_equal [1000, 5, 4, 1, 1], files.map { |name| File.foreach("#{@directory}/#{name}").count }
   end
 
+  def test_ordered_jobs_do_not_follow_an_unordered_job
+    jobs = Array.new(2000) { |n| Kathikon::NewJob.new("w", {}, group: "g", group_ordered: n != 999) }
+    response = { "new" => 999, "exists" => 0, "errors" => [{ "line" => 1000, "status" => 507 }] }
+    Replace.during(client.transport, :call, ->(*) { response }) { assert_equal 2, client.enqueue_many(jobs).spooled }
+  end
+
   def test_ordered_jobs_follow_a_spooled_job_of_the_same_call
     jobs = Array.new(2000) { Kathikon::NewJob.new("w", {}, group: "g", group_ordered: true) }
     response = { "new" => 999, "exists" => 0, "errors" => [{ "line" => 1000, "status" => 507 }] }
