@@ -111,6 +111,18 @@ static bool sees_inputs(const struct kth_job *view, const struct fsm_visibility 
     return visible == NULL || visible->sees(visible, queue, COMMAND_VERB_INSPECT_OR_CLAIM);
 }
 
+static void put_result(uint16_t type, const struct kth_job *view, struct buffer *out)
+{
+    size_t begin = result_begin(out, type);
+    size_t size = kth_job_encoded_size(view);
+    uint8_t *at = buffer_grow(out, size);
+    if (at != NULL) {
+        enum kth_status status = kth_job_encode(view, at, size, &size);
+        KTH_ASSERT(status == KTH_OK);
+    }
+    result_end(out, begin);
+}
+
 void view_job(const struct fsm *fsm, const struct query_job *query,
               const struct fsm_visibility *visible, struct buffer *out)
 {
@@ -128,14 +140,24 @@ void view_job(const struct fsm *fsm, const struct query_job *query,
     } else {
         view.options = (struct kth_bytes){.data = NULL};
     }
-    size_t begin = result_begin(out, QUERY_JOB);
-    size_t size = kth_job_encoded_size(&view);
-    uint8_t *at = buffer_grow(out, size);
-    if (at != NULL) {
-        enum kth_status status = kth_job_encode(&view, at, size, &size);
-        KTH_ASSERT(status == KTH_OK);
+    put_result(QUERY_JOB, &view, out);
+}
+
+void view_job_row(const struct fsm *fsm, const struct query_job_row *query,
+                  const struct fsm_visibility *visible, struct buffer *out)
+{
+    (void)visible;
+    uint32_t slot = job_table_find(&fsm->jobs, &query->id);
+    if (slot == SLOT_NONE || job_at(&fsm->jobs, slot)->state == JOB_GONE) {
+        result_encode_status(out, QUERY_JOB_ROW, KTH_ERR_NOT_FOUND, "no job has that id");
+        return;
     }
-    result_end(out, begin);
+    struct kth_job view;
+    uint8_t options[KTH_OPTIONS_MAX];
+    view_job_fill(fsm, slot, &view);
+    hide_later_options(&view, COMMAND_VERSION_LEVEL_4, options);
+    view.result = (struct kth_bytes){.data = NULL};
+    put_result(QUERY_JOB_ROW, &view, out);
 }
 
 void view_checkpoint(const struct fsm *fsm, const struct query_checkpoint *query,

@@ -166,6 +166,7 @@ static bool reject_bad_params(struct api_request *request)
     uint64_t timeout_ms =
         api_number(request, "timeout_ms", REQUEST_TIMEOUT_MS_MAX, REQUEST_TIMEOUT_MS, &fault);
     request->deadline_ms = os_now_ms() + timeout_ms;
+    request->sequence.timeout_ms = (uint32_t)timeout_ms;
     request->stale = api_flag(request, "stale", &fault);
     return api_reject_if_invalid(request, &fault);
 }

@@ -198,6 +198,12 @@ void api_call(struct api_request *request, void (*then)(struct api_request *requ
     submit(request, false);
 }
 
+void api_note_progress(struct api_request *request, const struct call *call)
+{
+    if (call->status != KTH_OK && problem_code(call->status) >= 500) return;
+    request->deadline_ms = os_now_ms() + request->sequence.timeout_ms;
+}
+
 bool api_call_parallel(struct api_request *request, struct node_call *upstream, void *owner,
                        void (*done)(struct call *call))
 {

@@ -102,6 +102,9 @@ void api_call(struct api_request *request, void (*then)(struct api_request *requ
  * result. That time is @run_ms from now, or halfway to the request's deadline if that is sooner. */
 uint64_t api_run_until(const struct api_request *request, uint64_t run_ms);
 
+/* Restarts the request's timeout if the cluster has served @call, which is one of many. */
+void api_note_progress(struct api_request *request, const struct call *call);
+
 /* Sends an additional call, @upstream, with the request's client and deadline. The call runs in
  * parallel with request->upstream. Returns false if the call could not be sent. */
 bool api_call_parallel(struct api_request *request, struct node_call *upstream, void *owner,

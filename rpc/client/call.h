@@ -28,6 +28,7 @@ struct call_order {
     uint64_t position;
     struct ring link;
     uint64_t group;     /* For a command on one existing job: the key of its ordered group. */
+    uint32_t wave;      /* For such a command: see struct planned_job. */
     struct buffer keys; /* For a bulk command: its ordered groups and unique keys. */
     struct withheld_jobs *withheld;
     bool has_dependencies;

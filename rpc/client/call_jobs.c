@@ -15,11 +15,14 @@
     "an earlier job of the same ordered group was rejected for lack of capacity; send the jobs " \
     "again in order"
 
+_Static_assert(IMPORT_COUNT_MAX <= KTH_ENQUEUE_COUNT_MAX, "is_withheld must cover an import");
+
 /* The jobs that call_jobs_withhold() has removed from a command. */
 struct withheld_jobs {
     struct buffer command; /* The original command. */
     uint16_t count;        /* The number of jobs in that command. */
     uint16_t sent_count;
+    bool is_import;
     bool is_withheld[KTH_ENQUEUE_COUNT_MAX];
 };
 
@@ -29,7 +32,7 @@ struct withheld_jobs {
 struct jobs {
     struct reader items;
     bool is_import;
-    struct slice item; /* The current job of an enqueue, as it is encoded. */
+    struct slice item; /* The current job, as it is encoded. */
     struct slice queue;
     struct slice options;
 };
@@ -57,7 +60,9 @@ static bool next_imported(struct jobs *jobs)
 {
     struct import_item item;
     struct job_export export = {.version = 0};
+    size_t at = jobs->items.offset;
     if (!import_next(&jobs->items, &item)) return false;
+    jobs->item = slice_of(jobs->items.data + at, jobs->items.offset - at);
     (void)job_export_decode(item.record, &export);
     jobs->queue = slice_of(export.job.queue.data, export.job.queue.size);
     jobs->options = slice_of(export.job.options.data, export.job.options.size);
@@ -193,18 +198,18 @@ static bool decide(struct call *call, enum kth_status status, const char *messag
     return false;
 }
 
-bool call_jobs_withhold(struct call *call, const struct buffer *blocked, enum kth_status status)
+bool call_jobs_withhold(struct call *call, const struct buffer *blocked)
 {
     const struct buffer *keys = &call->order.keys;
     if (blocked->failed ? keys->size == 0 : !call_jobs_keys_overlap(keys, blocked)) return true;
     struct buffer *to = &call->command;
     struct jobs jobs = jobs_of(to);
-    if (jobs.is_import) return decide(call, status, WHY_BLOCKED);
     struct withheld_jobs *withheld = calloc(1, sizeof *withheld);
     if (withheld == NULL) return decide(call, KTH_ERR_NOMEM, "not enough memory for the request");
     size_t items_at = to->size - reader_left(&jobs.items);
     call->order.withheld = withheld;
     withheld->command = *to;
+    withheld->is_import = jobs.is_import;
     buffer_init(to, KTH_COMMAND_BYTES_MAX);
     buffer_put(to, withheld->command.data, items_at);
     for (; jobs_next(&jobs); withheld->count++) {
@@ -214,13 +219,31 @@ bool call_jobs_withhold(struct call *call, const struct buffer *blocked, enum kt
         withheld->sent_count++;
     }
     if (to->failed) return decide(call, KTH_ERR_NOMEM, "not enough memory for the request");
+    put_u32(to->data, (uint32_t)(to->size - COMMAND_HEADER_BYTES));
+    if (jobs.is_import) { /* Even an empty import is sent, because its result has a cluster id. */
+        put_u32(to->data + items_at - sizeof(uint32_t), (uint32_t)(to->size - items_at));
+        return true;
+    }
     if (withheld->sent_count == 0) return decide(call, KTH_OK, "");
     /* A BATCH_ADD ends with a whole ENQUEUE, so it has two headers with a size. */
     size_t body_at = items_at - ITEMS_AT;
     put_u16(to->data + body_at, withheld->sent_count);
     put_u32(to->data + body_at - COMMAND_HEADER_BYTES, (uint32_t)(to->size - body_at));
-    put_u32(to->data, (uint32_t)(to->size - COMMAND_HEADER_BYTES));
     return true;
+}
+
+static bool merge_import_rows(const struct withheld_jobs *withheld, struct slice body,
+                              enum kth_status status, struct buffer *to)
+{
+    struct reader sent;
+    reader_init(&sent, body);
+    buffer_put_u64(to, read_u64(&sent));
+    for (uint16_t i = 0; i < withheld->count; i++) {
+        struct import_row row = {IMPORT_REJECTED, (uint16_t)status, slice_text(WHY_BLOCKED)};
+        if (!withheld->is_withheld[i] && !import_row_next(&sent, &row)) return false;
+        import_row_encode(to, &row);
+    }
+    return !to->failed;
 }
 
 /* Writes the result of the original command to @to, given the @body of the result of the sent
@@ -230,6 +253,7 @@ static bool merge_rows(const struct withheld_jobs *withheld, struct slice body,
 {
     struct item_results sent = {.ids.size = 0};
     struct item_result item;
+    if (withheld->is_import) return merge_import_rows(withheld, body, status, to);
     if (withheld->sent_count > 0 && !item_results_begin(body, withheld->sent_count, &sent)) {
         return false;
     }

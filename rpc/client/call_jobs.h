@@ -29,8 +29,8 @@ void call_jobs_block_groups(const struct call *call, struct buffer *blocked,
                             enum kth_status *status_out);
 
 /* Removes the jobs of the @blocked groups from the command. Returns false and sets call->status if
- * the command must not be sent. An IMPORT with such a job fails with @status. */
-bool call_jobs_withhold(struct call *call, const struct buffer *blocked, enum kth_status status);
+ * the command must not be sent. */
+bool call_jobs_withhold(struct call *call, const struct buffer *blocked);
 
 /* Puts any removed jobs back in the command, and adds a row with @status for each to the result. */
 void call_jobs_restore(struct call *call, enum kth_status status);

@@ -26,12 +26,16 @@ void call_sequence_add(struct call_sequence *sequence, struct call *call)
     call->order = (struct call_order){.sequence = sequence, .position = ++sequence->length};
 }
 
-void call_sequence_add_action(struct call_sequence *sequence, struct call *call, uint64_t group)
+void call_sequence_add_action(struct call_sequence *sequence, struct call *call, uint64_t group,
+                              uint32_t wave)
 {
     call->order.sequence = NULL;
-    if (group == 0 || !call_sequence_is_requeue(buffer_slice(&call->command))) return;
+    if ((group == 0 && wave == 0) || !call_sequence_is_requeue(buffer_slice(&call->command))) {
+        return;
+    }
     call_sequence_add(sequence, call);
     call->order.group = group;
+    call->order.wave = wave;
 }
 
 uint64_t call_sequence_group(const struct kth_job *job)
@@ -66,12 +70,18 @@ bool call_sequence_enter(struct call *call)
     return call_jobs_read_keys(call);
 }
 
+static bool is_action(const struct call_order *order)
+{
+    return order->group != 0 || order->wave != 0;
+}
+
 static bool must_wait(const struct call_order *order)
 {
     for (struct ring *at = order->link.previous; at != &order->sequence->calls; at = at->previous) {
         const struct call_order *earlier = &call_at(at)->order;
-        if (order->group != 0) {
-            if (order->group == earlier->group) return true;
+        if (is_action(order)) {
+            if (order->group != 0 && order->group == earlier->group) return true;
+            if (earlier->wave != 0 && earlier->wave < order->wave) return true;
             continue;
         }
         /* No bulk command passes a held one, so that without faults all jobs keep their order. */
@@ -86,7 +96,7 @@ enum call_admission call_sequence_admit(struct open_calls *open, struct call *ca
     struct call_order *order = &call->order;
     const struct call_sequence *sequence = order->sequence;
     if (order->is_admitted) return CALL_ADMITTED;
-    bool order_matters = order->group != 0 || order->keys.size > 0 || order->has_dependencies;
+    bool order_matters = is_action(order) || order->keys.size > 0 || order->has_dependencies;
     if (order_matters && sequence->failure != KTH_OK) {
         call->status = sequence->failure;
         (void)snprintf(call->message, sizeof call->message,
@@ -99,8 +109,7 @@ enum call_admission call_sequence_admit(struct open_calls *open, struct call *ca
     }
     order->is_admitted = true;
     if (sequence->blocked_status == KTH_OK) return CALL_ADMITTED;
-    return call_jobs_withhold(call, &sequence->blocked, sequence->blocked_status) ? CALL_ADMITTED
-                                                                                  : CALL_DECIDED;
+    return call_jobs_withhold(call, &sequence->blocked) ? CALL_ADMITTED : CALL_DECIDED;
 }
 
 static void record_outcome(struct call_sequence *sequence, const struct call *call)

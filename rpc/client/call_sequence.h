@@ -8,7 +8,7 @@
  * The order must also survive if the user sends the failed part of the request again:
  * - After a call has failed for a temporary reason, the calls whose order matters fail unsent.
  * - After an ordered job was rejected for lack of capacity, the later jobs of its group get the
- *   same rejection. The other jobs of an enqueue are still sent. An import fails as a whole.
+ *   same rejection. The other jobs are still sent.
  *
  * An operation takes time in proportion to the open calls of the sequence. Does no I/O and reads no
  * clock. The engine's lock also protects its sequences. */
@@ -38,9 +38,10 @@ void call_sequence_release(struct call_sequence *sequence); /* No call may be op
  * that its `done` callback submits again keeps its position. Needs no lock. */
 void call_sequence_add(struct call_sequence *sequence, struct call *call);
 
-/* Works like call_sequence_add() for an encoded command on one existing job. Such a command does
- * not name the job's group, so the caller passes the result of call_sequence_group(). */
-void call_sequence_add_action(struct call_sequence *sequence, struct call *call, uint64_t group);
+/* Works like call_sequence_add() for an encoded command on one existing job. The command waits
+ * for the earlier ones of the same ordered group or of a lower wave (see action_plan.h). */
+void call_sequence_add_action(struct call_sequence *sequence, struct call *call, uint64_t group,
+                              uint32_t wave);
 
 /* Returns the key of the ordered group of @job, or 0 if the job is not ordered. */
 uint64_t call_sequence_group(const struct kth_job *job);

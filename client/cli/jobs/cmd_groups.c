@@ -131,7 +131,8 @@ static enum kth_status act_on_page(struct action *action, const struct kth_job_l
     for (size_t i = 0; i < page->count; i++) {
         call_init(&action->calls[i], KTH_COMMAND_BYTES_MAX);
         encode(action, &page->jobs[i].id, &action->calls[i].command);
-        call_sequence_add_action(&sequence, &action->calls[i], call_sequence_group(&page->jobs[i]));
+        call_sequence_add_action(&sequence, &action->calls[i], call_sequence_group(&page->jobs[i]),
+                                 0);
     }
     client_run_all(action->client, action->calls, page->count,
                    client_deadline_ms(action->client, 0));

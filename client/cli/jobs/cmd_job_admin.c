@@ -4,6 +4,9 @@
 
 #include "client/cli/commands.h"
 #include "client/cli/output.h"
+#include "client/lib/core/client.h"
+#include "raft_fsm/command/command.h"
+#include "rpc/client/action_plan.h"
 
 #define DELAY_MAX_MS (10ull * 365 * 24 * 60 * 60 * 1000)
 
@@ -26,19 +29,52 @@ static const struct cli_flag retry_flags[] = {
     {"keep-attempts", .help = "keep the attempt count instead of resetting it to 0"},
     CLI_FLAGS_END};
 
+/* Sorts the jobs from argument @first on, so that dependencies come first. A job that cannot be looked up keeps
+ * its place, and its retry reports the error. */
+static void retry_plan(struct cli *cli, int first, struct action_plan *plan)
+{
+    size_t left = (size_t)(cli->argc - first);
+    plan->count = left < ACTION_PLAN_JOBS_MAX ? left : ACTION_PLAN_JOBS_MAX;
+    bool looks_up = plan->count > 1;
+    for (size_t i = 0; i < plan->count; i++) {
+        struct query_job_row query;
+        struct call call;
+        struct kth_job job;
+        plan->jobs[i] = (struct planned_job){.wave = 0};
+        if (!looks_up || !kth_id_parse(cli->argv[first + (int)i], &query.id)) continue;
+        call_init(&call, KTH_COMMAND_BYTES_MAX);
+        command_encode_query_job_row(&call.command, &query);
+        client_run_all(cli->client, &call, 1, client_deadline_ms(cli->client, 0));
+        looks_up =
+            call.status == KTH_OK && kth_job_decode(call.body.data, call.body.size, &job) == KTH_OK;
+        if (looks_up) action_plan_set(plan, i, &job);
+        call_release(&call);
+    }
+    action_plan_sort(plan);
+}
+
+static int retry_one(struct cli *cli, const char *text)
+{
+    struct kth_id id;
+    uint8_t state = 0;
+    if (!value_id("ID", text, &id)) return CLI_USAGE;
+    enum kth_status status = kth_retry(cli->client, &id, cli_given(cli, "keep-attempts"), &state);
+    return status == KTH_OK ? state_print(cli, &id, state) : cli_failed(cli, text, status);
+}
+
 static int retry_run(struct cli *cli)
 {
+    static struct action_plan plan; /* Too large for the stack. */
     int code = CLI_OK;
     if (!cli_begin(cli)) return CLI_USAGE;
-    bool keep = cli_given(cli, "keep-attempts");
-    for (int i = 0; i < cli->argc && code == CLI_OK; i++) {
-        struct kth_id id;
-        uint8_t state = 0;
-        if (!value_id("ID", cli->argv[i], &id)) return CLI_USAGE;
-        enum kth_status status = kth_retry(cli->client, &id, keep, &state);
-        code =
-            status == KTH_OK ? state_print(cli, &id, state) : cli_failed(cli, cli->argv[i], status);
+    if (!action_plan_init(&plan, true)) return cli_failed(cli, "retry", KTH_ERR_NOMEM);
+    for (int first = 0; first < cli->argc && code == CLI_OK; first += (int)plan.count) {
+        retry_plan(cli, first, &plan);
+        for (size_t i = 0; i < plan.count && code == CLI_OK; i++) {
+            code = retry_one(cli, cli->argv[first + (int)plan.jobs[i].row]);
+        }
     }
+    action_plan_release(&plan);
     return code;
 }
 

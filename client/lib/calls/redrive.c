@@ -44,7 +44,7 @@ static enum kth_status move_page(struct redrive *redrive, const struct kth_job_l
     for (size_t i = 0; i < page->count && i < PAGE_JOBS; i++) {
         if (!encode_move(redrive, &page->jobs[i], &redrive->calls[count])) continue;
         call_sequence_add_action(&sequence, &redrive->calls[count++],
-                                 call_sequence_group(&page->jobs[i]));
+                                 call_sequence_group(&page->jobs[i]), 0);
     }
     client_run_all(redrive->client, redrive->calls, count, client_deadline_ms(redrive->client, 0));
     call_sequence_release(&sequence);

@@ -69,6 +69,12 @@ struct query_checkpoint {
 };
 #define FIELDS_query_checkpoint(F) F(id, id)
 
+/* QUERY_JOB_ROW is like version 3 of QUERY_JOB, but omits the args and the result. */
+struct query_job_row {
+    struct kth_id id;
+};
+#define FIELDS_query_job_row(F) F(id, id)
+
 /* Enqueues a copy of the finished job `of`. */
 struct command_rerun {
     struct kth_id of;

@@ -411,7 +411,6 @@ void ndjson_begin(struct api_request *request, const struct ndjson_kind *kind)
     lines->line.request = request;
     lines->kind = kind;
     lines->timeout_ms = request->deadline_ms - os_now_ms();
-    request->sequence.timeout_ms = (uint32_t)lines->timeout_ms;
     buffer_init(&lines->partial, LINE_BYTES_MAX + 1);
     buffer_init(&lines->waiting, LINE_BYTES_MAX * 2);
     buffer_init(&lines->line.texts, LINE_BYTES_MAX + 2);

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "raft_fsm/base/features.h"
 #include "raft_fsm/base/limits.h"
 #include "raft_fsm/command/command.h"
 #include "raft_fsm/command/job_rules.h"
@@ -11,6 +12,7 @@
 #include "rpc/api/api_internal.h"
 #include "rpc/api/auth.h"
 #include "rpc/api/handlers/job_list.h"
+#include "rpc/client/action_plan.h"
 #include "rpc/client/os.h"
 #include "rpc/json/job_json.h"
 #include "rpc/json/json_read.h"
@@ -21,13 +23,22 @@
 #define FIRST_BODY_MAX (NEXT_MAX - CURSOR_BYTES_MAX - 64u)
 #define REASON_MAX     200u
 
+/* A retry defers a job if the scan has yet to reach one of its dependencies, and then scans again.
+ * These flags describe the current scan. They are 0 while the cluster can have older nodes. */
+#define SCAN_MAY_DEFER    1u
+#define SCAN_HAS_DEFERRED 2u
+#define SCAN_HAS_RETRIED  4u
+#define SCAN_IS_REPEAT    8u
+#define SCAN_SHIFT        56u /* The flags are the top byte of the continuation token's cutoff time. */
+
 struct filter_run;
 
 struct call_slot {
     struct node_call upstream;
     struct filter_run *run;
     struct kth_id job;
-    bool cancels; /* An unfinished job is cancelled before it is deleted. */
+    size_t dependent; /* During a lookup: the row of the job that has the dependency. */
+    bool cancels;     /* An unfinished job is cancelled before it is deleted. */
 };
 
 struct filter_run {
@@ -47,19 +58,21 @@ struct filter_run {
     /* A job that has dropped all its events does not show when it was changed, so the scan can
      * reach it again. Delays then count from the cutoff time, so that the job stops moving. */
     bool may_repeat;
+    bool is_cut; /* The run time has ended within the current page. */
+    unsigned scan;
     uint64_t until_ms;
     uint64_t done;
     uint64_t refused;
+    uint64_t refused_before; /* Before the current page. */
     enum kth_status failure; /* The error that interrupted the current page, or KTH_OK. */
     char why[REASON_MAX];    /* The message of `failure`, or the error of the first rejected job. */
     struct list list;
     uint8_t before_bytes[CURSOR_BYTES_MAX];
     size_t before_size; /* Size of the cursor that starts the current page. */
-    size_t count;       /* Jobs in the current page. */
+    size_t next_dependency;
     size_t next;
     size_t open;
-    struct kth_id jobs[KTH_PAGE_MAX];
-    uint64_t groups[KTH_PAGE_MAX]; /* See call_sequence_group(). */
+    struct action_plan plan; /* The jobs of the current page. */
     struct call_slot slots[CALL_SLOTS];
 };
 
@@ -75,6 +88,7 @@ static void run_free(void *handler_state)
     buffer_release(&run->action_fields);
     buffer_release(&run->texts);
     buffer_release(&run->list.body);
+    action_plan_release(&run->plan);
     free(run);
 }
 
@@ -101,7 +115,7 @@ static void put_next(struct filter_run *run, struct json_out *out)
     struct buffer text;
     buffer_init(&bytes, NEXT_MAX);
     buffer_init(&text, 2 * NEXT_MAX);
-    buffer_put_u64(&bytes, run->cutoff_ms);
+    buffer_put_u64(&bytes, run->cutoff_ms | (uint64_t)run->scan << SCAN_SHIFT);
     buffer_put_slice16(&bytes, slice_text(run->action->name));
     buffer_put_slice32(&bytes, buffer_slice(&run->first_body));
     buffer_put(&bytes, run->list.cursor.data, run->list.cursor.size);
@@ -131,11 +145,12 @@ static void page_fetch(struct filter_run *run)
 {
     struct slice cursor = run->list.cursor;
     run->before_size = cursor.size;
+    run->refused_before = run->refused;
     if (cursor.size > 0) memcpy(run->before_bytes, cursor.data, cursor.size);
     list_run(&run->list);
 }
 
-/* Responds early because the cluster is unavailable. The next request repeats the current page, but
+/* Responds before the current page is finished. The next request repeats the current page, but
  * does not process any job twice. A job that was already processed is either in another state now,
  * or has changed after the cutoff time. */
 static void stop_early(struct filter_run *run)
@@ -151,10 +166,18 @@ static void stop_early(struct filter_run *run)
 
 static void page_done(struct filter_run *run)
 {
-    run->count = run->next = 0;
-    if (run->failure != KTH_OK) {
+    run->plan.count = run->next = run->next_dependency = 0;
+    if (run->is_cut) run->refused = run->refused_before; /* The next request counts the others. */
+    if (run->failure != KTH_OK || run->is_cut) {
         stop_early(run);
-    } else if (run->list.ended || os_now_ms() >= run->until_ms) {
+        return;
+    }
+    if (run->list.ended && (run->scan & SCAN_HAS_DEFERRED) != 0) {
+        /* If a scan has retried nothing, the remaining dependencies will not be retried. */
+        run->scan = SCAN_IS_REPEAT | ((run->scan & SCAN_HAS_RETRIED) != 0 ? SCAN_MAY_DEFER : 0);
+        run->list.ended = false;
+    }
+    if (run->list.ended || os_now_ms() >= run->until_ms) {
         respond(run);
     } else {
         page_fetch(run);
@@ -169,7 +192,7 @@ static void record_message(struct filter_run *run, const char *message)
 /* Records a temporary error and skips the rest of the page. */
 static void record_failure(struct filter_run *run, enum kth_status status, const char *message)
 {
-    run->next = run->count;
+    run->next = run->plan.count;
     if (run->failure != KTH_OK) return;
     run->failure = status;
     record_message(run, message);
@@ -177,13 +200,11 @@ static void record_failure(struct filter_run *run, enum kth_status status, const
 
 static void slot_next(struct call_slot *slot);
 
-static void on_done(struct call *call);
-
 /* Sends the command that has been encoded into @slot. */
-static void slot_send(struct call_slot *slot)
+static void slot_send(struct call_slot *slot, void (*done)(struct call *call))
 {
     struct filter_run *run = slot->run;
-    if (api_call_parallel(run->request, &slot->upstream, slot, on_done)) {
+    if (api_call_parallel(run->request, &slot->upstream, slot, done)) {
         run->open++;
     } else {
         record_failure(run, KTH_ERR_OVERLOADED, "out of memory");
@@ -195,6 +216,14 @@ static void count(struct filter_run *run, unsigned code, const struct call *call
 {
     if (code == 200) {
         run->done++;
+        if (run->scan != 0) run->scan |= SCAN_HAS_RETRIED;
+        /* Jobs that wait for each other take a write each, so their page can exceed the run time. */
+        bool can_cut = call->order.sequence != NULL && run->next < run->plan.count &&
+                       (!run->may_repeat || call->type == COMMAND_RETRY);
+        if (can_cut && os_now_ms() >= run->until_ms) {
+            run->is_cut = true;
+            run->next = run->plan.count;
+        }
     } else if (code == 503 || code == 504) {
         record_failure(run, call->status, call->message);
     } else if (run->refused++ == 0) {
@@ -210,6 +239,7 @@ static void on_done(struct call *call)
     const struct kth_id no_id = {{0}};
     node_conn_finished(&slot->upstream);
     run->open--;
+    api_note_progress(run->request, call);
     buffer_init(&ignored, REQUEST_RESPONSE_MAX);
     unsigned code = job_action_write_result(call, &no_id, &ignored);
     buffer_release(&ignored);
@@ -217,12 +247,12 @@ static void on_done(struct call *call)
         slot->cancels = false;
         command_encode_delete(node_conn_reset(&slot->upstream),
                               &(struct command_delete){.id = slot->job});
-        slot_send(slot);
+        slot_send(slot, on_done);
     } else {
         count(run, code, call);
         slot_next(slot);
     }
-    if (run->open == 0 && run->next == run->count) page_done(run);
+    if (run->open == 0 && run->next == run->plan.count) page_done(run);
 }
 
 static void slot_next(struct call_slot *slot)
@@ -230,9 +260,9 @@ static void slot_next(struct call_slot *slot)
     struct filter_run *run = slot->run;
     struct api_request *request = run->request;
     struct field_error ignored = {.status = KTH_OK}; /* The fields were validated earlier. */
-    if (run->next == run->count) return;
-    uint64_t group = run->groups[run->next];
-    slot->job = run->jobs[run->next++];
+    if (run->next == run->plan.count) return;
+    const struct planned_job *job = &run->plan.jobs[run->next++];
+    slot->job = job->id;
     slot->cancels = run->purges;
     struct buffer *command = node_conn_reset(&slot->upstream);
     struct job_action_row row = {.request = request, .job = slot->job};
@@ -243,8 +273,8 @@ static void slot_next(struct call_slot *slot)
     } else {
         job_action_encode(run->action, buffer_slice(&run->action_fields), &row, command, &ignored);
     }
-    call_sequence_add_action(&request->sequence, &slot->upstream.call, group);
-    slot_send(slot);
+    call_sequence_add_action(&request->sequence, &slot->upstream.call, job->group, job->wave);
+    slot_send(slot, on_done);
 }
 
 /* Returns a bit mask of the job states that the action applies to. Returns 0 if the action does not
@@ -267,14 +297,72 @@ static unsigned states_of(const struct job_action *action)
     return 0;
 }
 
+static bool applies_to(const struct filter_run *run, const struct kth_job *job)
+{
+    if (run->list.jobs.by.state == 0 && (states_of(run->action) & 1u << job->state) == 0) {
+        return false;
+    }
+    return job_since_ms(job) <= run->cutoff_ms;
+}
+
 static void take_job(struct list *list, const struct kth_job *job)
 {
     struct filter_run *run = list->request->handler_state;
-    if (list->jobs.by.state == 0 && (states_of(run->action) & 1u << job->state) == 0) return;
-    if (job_since_ms(job) > run->cutoff_ms || run->count == KTH_PAGE_MAX) return;
+    size_t dependencies = run->plan.dependency_count;
+    if (!applies_to(run, job) || run->plan.count == ACTION_PLAN_JOBS_MAX) return;
     if (job->history_count == 0) run->may_repeat = true;
-    run->groups[run->count] = call_sequence_group(job);
-    run->jobs[run->count++] = job->id;
+    action_plan_set(&run->plan, run->plan.count, job);
+    /* The first scan has handled every job without dependencies. */
+    if ((run->scan & SCAN_IS_REPEAT) == 0 || run->plan.dependency_count > dependencies) {
+        run->plan.count++;
+    }
+}
+
+static void page_send(struct filter_run *run)
+{
+    if (run->next == 0 && run->failure == KTH_OK) action_plan_sort(&run->plan);
+    run->plan.dependency_count = 0;
+    for (size_t i = 0; i < CALL_SLOTS && run->next < run->plan.count; i++) {
+        slot_next(&run->slots[i]);
+    }
+    if (run->open == 0) page_done(run);
+}
+
+static void on_lookup(struct call *call);
+
+/* Queries the next dependency that is not in the current page, if any is left. */
+static void look_up_next(struct call_slot *slot)
+{
+    struct filter_run *run = slot->run;
+    while (run->failure == KTH_OK && run->next_dependency < run->plan.dependency_count) {
+        const struct planned_dependency *dependency =
+            &run->plan.dependencies[run->next_dependency++];
+        if (action_plan_find(&run->plan, &dependency->id) < run->plan.count) continue;
+        slot->dependent = dependency->dependent;
+        slot->upstream.call.order.sequence = NULL;
+        command_encode_query_job_row(node_conn_reset(&slot->upstream),
+                                     &(struct query_job_row){.id = dependency->id});
+        slot_send(slot, on_lookup);
+        return;
+    }
+}
+
+static void on_lookup(struct call *call)
+{
+    struct call_slot *slot = call->owner;
+    struct filter_run *run = slot->run;
+    struct kth_job job;
+    node_conn_finished(&slot->upstream);
+    api_note_progress(run->request, call);
+    if (call->status != KTH_OK) {
+        if (call->status != KTH_ERR_NOT_FOUND) record_failure(run, call->status, call->message);
+    } else if (kth_job_decode(call->body.data, call->body.size, &job) == KTH_OK &&
+               applies_to(run, &job) && job_filter_may_match(&run->list.jobs, &job)) {
+        run->plan.jobs[slot->dependent].is_deferred = true;
+        run->scan |= SCAN_HAS_DEFERRED;
+    }
+    look_up_next(slot);
+    if (--run->open == 0) page_send(run);
 }
 
 static void on_page(struct list *list, bool good)
@@ -286,17 +374,17 @@ static void on_page(struct list *list, bool good)
         return;
     }
     if (!good) {
-        run->count = 0;
+        run->plan.count = 0;
         record_failure(run, call->status, call->message);
     }
     if (run->dry) {
-        run->done += run->count;
-        run->next = run->count;
+        run->done += run->plan.count;
+        run->next = run->plan.count;
     }
-    for (size_t i = 0; i < CALL_SLOTS && run->next < run->count; i++) {
-        slot_next(&run->slots[i]);
+    for (size_t i = 0; i < CALL_SLOTS && (run->scan & SCAN_MAY_DEFER) != 0; i++) {
+        look_up_next(&run->slots[i]);
     }
-    if (run->open == 0) page_done(run);
+    if (run->open == 0) page_send(run);
 }
 
 /* ---- Parsing and starting ---- */
@@ -420,6 +508,8 @@ static void read_next(struct filter_run *run, struct slice text, struct field_er
     bool good = to != NULL && cursor_read_into(text, to);
     reader_init(&reader, buffer_slice(&bytes));
     run->cutoff_ms = good ? read_u64(&reader) : 0;
+    run->scan = (unsigned)(run->cutoff_ms >> SCAN_SHIFT);
+    run->cutoff_ms &= ((uint64_t)1 << SCAN_SHIFT) - 1;
     struct slice action = good ? read_slice16(&reader) : slice_of(NULL, 0);
     struct slice first_body = good ? read_slice32(&reader) : slice_of(NULL, 0);
     struct slice cursor = good ? read_slice(&reader, reader_left(&reader)) : first_body;
@@ -451,6 +541,9 @@ static void on_clock(struct api_request *request)
         return;
     }
     run->cutoff_ms = stats.wall_ms;
+    if (run->plan.dependencies != NULL && !run->dry && stats.level >= FEATURE_RETRY_WAITS) {
+        run->scan = SCAN_MAY_DEFER;
+    }
     page_fetch(run);
 }
 
@@ -475,6 +568,9 @@ static struct filter_run *run_new(struct api_request *request, const struct job_
     uint64_t run_ms = api_number(request, "run_ms", API_RUN_MS, API_RUN_MS, fault);
     run->request = request;
     run->action = action;
+    if (!action_plan_init(&run->plan, strcmp(action->name, "retry") == 0)) {
+        field_error_set(fault, KTH_ERR_NOMEM, NULL, "out of memory");
+    }
     run->until_ms = api_run_until(request, run_ms);
     buffer_init(&run->first_body, FIRST_BODY_MAX);
     buffer_init(&run->action_fields, NEXT_MAX);

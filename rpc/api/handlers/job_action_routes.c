@@ -1,7 +1,7 @@
 /* job_action_routes.c - Routes for the actions in job_actions.h. A request acts on the job in its
  * path, or on up to 1,000 jobs in its body. A bulk completion is one command. The other bulk
  * requests run a command per job, several at a time. If the commands requeue the jobs, a first pass
- * over the rows looks up the jobs, so that the jobs of an ordered group keep the order of the rows. */
+ * over the rows looks up the jobs, because their groups and dependencies decide the order. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -14,9 +14,12 @@
 #include "rpc/api/handlers/job_action_filter.h"
 #include "rpc/api/handlers/job_actions.h"
 #include "rpc/api/routes.h"
+#include "rpc/client/action_plan.h"
 #include "rpc/json/json_read.h"
 
 #define CALL_SLOTS 64u
+
+_Static_assert(JOB_ROWS_MAX <= ACTION_PLAN_JOBS_MAX, "a plan must hold every row");
 
 /* ---- Single job ---- */
 
@@ -74,13 +77,12 @@ struct call_slot {
 struct bulk_action {
     struct api_request *request;
     const struct job_action *action;
-    struct json_cursor rows;
-    struct json_cursor lookups; /* The rows that the first pass has not reached. */
+    struct slice rows[JOB_ROWS_MAX];
     size_t next_lookup;
     size_t open_lookups;
     bool lacks_groups; /* A lookup has failed, so all jobs count as one ordered group. */
-    uint64_t groups[JOB_ROWS_MAX]; /* See call_sequence_group(). */
-    size_t next;                   /* Index of the next row to send. */
+    struct action_plan plan;
+    size_t next; /* Index of the next job of the plan to send. */
     size_t count;
     size_t finished;
     bool refused; /* At least one row was rejected. */
@@ -98,6 +100,7 @@ static void bulk_action_free(void *handler_state)
     for (size_t i = 0; i < bulk->count; i++) {
         buffer_release(&bulk->results[i]);
     }
+    action_plan_release(&bulk->plan);
     free(bulk);
 }
 
@@ -120,6 +123,7 @@ static void on_slot_done(struct call *call)
     struct call_slot *slot = call->owner;
     struct bulk_action *bulk = slot->bulk;
     node_conn_finished(&slot->upstream);
+    api_note_progress(bulk->request, call);
     bulk->refused |= job_action_write_result(call, &slot->shown, &bulk->results[slot->row]) != 200;
     bulk->finished++;
     slot_next(slot);
@@ -131,17 +135,17 @@ static void slot_next(struct call_slot *slot)
 {
     struct bulk_action *bulk = slot->bulk;
     struct api_request *request = bulk->request;
-    struct slice item;
-    while (bulk->next < bulk->count && json_next_item(&bulk->rows, &item)) {
+    while (bulk->next < bulk->count) {
+        const struct planned_job *job = &bulk->plan.jobs[bulk->next++];
         struct field_error fault = {.status = KTH_OK};
-        struct job_action_row row = {.request = request, .number = ++bulk->next};
+        struct job_action_row row = {.request = request, .number = job->row + 1};
         struct buffer *command = node_conn_reset(&slot->upstream);
-        slot->row = bulk->next - 1;
+        slot->row = job->row;
         buffer_clear(&request->texts);
-        job_action_encode(bulk->action, item, &row, command, &fault);
+        job_action_encode(bulk->action, bulk->rows[slot->row], &row, command, &fault);
         slot->shown = row.shown;
         call_sequence_add_action(&request->sequence, &slot->upstream.call,
-                                 bulk->lacks_groups ? 1 : bulk->groups[slot->row]);
+                                 bulk->lacks_groups ? 1 : job->group, job->wave);
         if (fault.status == KTH_OK &&
             api_call_parallel(request, &slot->upstream, slot, on_slot_done)) {
             return;
@@ -159,6 +163,7 @@ static void slot_next(struct call_slot *slot)
 
 static void send_rows(struct bulk_action *bulk)
 {
+    action_plan_sort(&bulk->plan);
     for (size_t i = 0; i < CALL_SLOTS && bulk->next < bulk->count; i++) {
         slot_next(&bulk->slots[i]);
     }
@@ -173,9 +178,16 @@ static void on_lookup(struct call *call)
     struct bulk_action *bulk = slot->bulk;
     struct kth_job job;
     node_conn_finished(&slot->upstream);
+    if (call->type == QUERY_JOB_ROW && status_is_unsupported(call->status)) {
+        /* Before release 0.5, a leader returns a job only together with its arguments. */
+        command_encode_query_job(node_conn_reset(&slot->upstream),
+                                 &(struct query_job){.id = slot->shown});
+        if (api_call_parallel(bulk->request, &slot->upstream, slot, on_lookup)) return;
+    }
+    api_note_progress(bulk->request, call);
     if (call->status == KTH_OK &&
         kth_job_decode(call->body.data, call->body.size, &job) == KTH_OK) {
-        bulk->groups[slot->row] = call_sequence_group(&job);
+        action_plan_set(&bulk->plan, slot->row, &job);
     } else if (call->status != KTH_ERR_NOT_FOUND && call->status != KTH_ERR_REFUSED) {
         bulk->lacks_groups = true;
     }
@@ -188,17 +200,17 @@ static void on_lookup(struct call *call)
 static void look_up_next(struct call_slot *slot)
 {
     struct bulk_action *bulk = slot->bulk;
-    struct slice item;
-    while (bulk->next_lookup < bulk->count && json_next_item(&bulk->lookups, &item)) {
+    while (bulk->next_lookup < bulk->count) {
         struct field_error fault = {.status = KTH_OK};
         struct job_action_row row = {.request = bulk->request, .number = ++bulk->next_lookup};
         struct buffer *command = node_conn_reset(&slot->upstream);
         slot->row = bulk->next_lookup - 1;
         buffer_clear(&bulk->request->texts);
-        job_action_encode(bulk->action, item, &row, command, &fault);
+        job_action_encode(bulk->action, bulk->rows[slot->row], &row, command, &fault);
         if (fault.status != KTH_OK || !call_sequence_is_requeue(buffer_slice(command))) continue;
         buffer_clear(command);
-        command_encode_query_job(command, &(struct query_job){.id = row.job});
+        slot->shown = row.job;
+        command_encode_query_job_row(command, &(struct query_job_row){.id = row.job});
         if (api_call_parallel(bulk->request, &slot->upstream, slot, on_lookup)) {
             bulk->open_lookups++;
             return;
@@ -221,11 +233,17 @@ void jobs_apply_action(struct api_request *request)
         bulk->slots[i].bulk = bulk;
     }
     bulk->action = action_of(request);
-    if (!job_rows_read(request, &bulk->rows, &bulk->count)) return;
+    struct json_cursor rows;
+    if (!job_rows_read(request, &rows, &bulk->count)) return;
     for (size_t i = 0; i < bulk->count; i++) {
+        (void)json_next_item(&rows, &bulk->rows[i]);
         buffer_init(&bulk->results[i], REQUEST_RESPONSE_MAX);
     }
-    bulk->lookups = bulk->rows;
+    if (!action_plan_init(&bulk->plan, strcmp(bulk->action->name, "retry") == 0)) {
+        api_reject(request, KTH_ERR_NOMEM, NULL, NULL);
+        return;
+    }
+    bulk->plan.count = bulk->count;
     for (size_t i = 0; i < CALL_SLOTS && bulk->count > 1; i++) {
         look_up_next(&bulk->slots[i]);
     }

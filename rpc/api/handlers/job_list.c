@@ -12,15 +12,12 @@
 #include "rpc/api/routes.h"
 #include "rpc/json/job_json.h"
 
-/* Returns true if @job matches @filter. Only batch members need this check, because the cluster
- * returns them unfiltered. */
-static bool matches_filter(const struct job_filter *filter, const struct kth_job *job)
+bool job_filter_may_match(const struct job_filter *filter, const struct kth_job *job)
 {
     const struct query_search *by = &filter->by;
     const struct slice queue = slice_of(job->queue.data, job->queue.size);
     const struct slice worker = slice_of(job->worker.data, job->worker.size);
     const struct slice options = slice_of(job->options.data, job->options.size);
-    if (kth_id_is_zero(&filter->batch)) return true;
     if (by->state != 0 && job->state != by->state) return false;
     if (by->queue.size > 0 && !slice_equal(by->queue, queue)) return false;
     if (by->worker.size > 0 && !slice_equal(by->worker, worker)) return false;
@@ -59,7 +56,10 @@ static bool put_rows(struct list *list, struct slice body, struct slice *cursor_
     for (uint16_t left = read_u16(&reader); left > 0; left--) {
         struct slice record = read_slice32(&reader);
         if (kth_job_decode(record.data, record.size, &job) != KTH_OK) return false;
-        if (!matches_filter(&list->jobs, &job)) continue;
+        /* The cluster returns the members of a batch unfiltered. */
+        if (!kth_id_is_zero(&list->jobs.batch) && !job_filter_may_match(&list->jobs, &job)) {
+            continue;
+        }
         if (list->take_job != NULL) {
             list->take_job(list, &job);
             continue;

@@ -10,7 +10,7 @@ cd "$scratch" || exit 1
 pick_port
 export KATHIKON_NODES=127.0.0.1:$port KATHIKON_TIMEOUT=$((30 * factor))s PATH=$build:$PATH
 url=http://127.0.0.1:$((port + 80))
-env "$mark=1" "$kathikond" --data node --listen_client "$KATHIKON_NODES" 2>>log &
+env "$mark=1" "$kathikond" --data node --payload_max 16M --listen_client "$KATHIKON_NODES" 2>>log &
 within 10 kathikon stats >/dev/null || fail 'the node does not respond'
 count=40
 
@@ -72,3 +72,70 @@ mkdir spool
 kathikon enqueue --jsonl spooled.jsonl --spool spool >/dev/null 2>said
 expect_text said '2 more jobs were saved'
 passed 'ordered jobs follow a spooled job of the same command'
+
+{ echo '{"worker": "w", "queue": "cli"}' && ordered_jobs other 500; } >spooled.jsonl
+kathikon enqueue --jsonl spooled.jsonl --spool spool >/dev/null 2>said
+expect_text said '500 new'
+passed 'ordered jobs do not follow an unordered job into the spool'
+
+pausing_producer() {
+  ordered_jobs cli 1
+  within 10 grep -qs 'line 1:' piped && kathikon queues set cli --waiting-max 2000 >/dev/null
+  ordered_jobs cli 1
+}
+pausing_producer | kathikon enqueue --jsonl - >/dev/null 2>piped
+expect_text piped '1 new, 0 already existed, 1 rejected'
+passed 'a pause in a pipe unblocks an ordered group'
+
+# A scheduled job that moves first can become due in the new queue, and so overtake the available jobs.
+scheduled=$(ordered_jobs from 1 | kathikon enqueue --jsonl - --in 1h 2>/dev/null) || fail 'enqueue'
+ordered_jobs from $count | upload /v1/jobs >/dev/null
+keeps_order to kathikon group move from g to --yes
+moved_at() { # ID
+  curl -sSf "$url/v1/jobs/$1" | jq 'select(.queue == "to") | .history[-1].at_ms'
+}
+[ "$(moved_at "$scheduled")" -ge "$(moved_at "$(available to 'last.id' | jq -r .)")" ] || fail 'the scheduled job did not move last'
+passed 'a group move handles the scheduled jobs last'
+
+# Jobs 1 to 3 are an ordered group. Jobs 4 to 8 each depend on the previous job, in queues that a scan visits in the wrong order.
+jq -nc 'def id: "0" * 31 + tostring; range(1; 9) | {id: id, worker: "chain", queue: "zzzzyxxz"[. - 1:.]} +
+  if . < 4 then {group: "g", group_ordered: true} else {after: [. - 1 | id]} end' >chain.jsonl
+upload /v1/jobs <chain.jsonl >/dev/null
+mapfile -t backward < <(jq -rs 'reverse[].id' chain.jsonl)
+
+retry_where() { # FILTER. Prints the number of jobs that each request has retried.
+  local body="{\"where\": $1}"
+  for _ in {1..50}; do
+    post 'retry?run_ms=0' "$body" >step && jq .done step || return
+    body=$(jq -ce 'select(.more) | {next}' step) || return 0
+  done
+  return 1
+}
+
+retries_chain() { # COMMAND...
+  post cancel "$(jq -cs '{jobs: map({id}) | reverse}' chain.jsonl)" >/dev/null || fail 'cancel'
+  "$@" >/dev/null || fail "$*"
+  [ "$(curl -sSf -H 'Accept: application/x-ndjson' "$url/v1/jobs?state=scheduled&worker=chain" | grep -c '"id"')" = 5 ] ||
+    fail "a job does not wait for its dependency after: $*"
+}
+
+retries_chain post retry "$(jq -cs '{jobs: map({id})}' chain.jsonl)"
+retries_chain post retry "$(jq -cs '{jobs: map({id}) | reverse}' chain.jsonl)"
+retries_chain retry_where '{"state": "cancelled", "worker": "chain"}'
+retries_chain kathikon retry "${backward[@]}"
+passed 'a bulk retry handles dependencies first'
+
+ordered_jobs long 100 | upload /v1/jobs >/dev/null
+kathikon group cancel long g --yes >/dev/null
+[ "$(retry_where '{"state": "cancelled", "queue": "long"}' | xargs)" = '64 36' ] || fail 'the retry did not stop within its page'
+[ "$(available long 'map(.tags[0] | tonumber) == [range(100)]')" = true ] || fail 'the retry changed the order'
+passed 'a retry by filter stops within an ordered group when its run time ends'
+
+head -c 600000 /dev/urandom | base64 -w0 >noise
+ordered_jobs large 1 | jq -c --rawfile noise noise '.args = [$noise]' | upload /v1/jobs >/dev/null
+curl -sSf -H 'Accept: application/x-ndjson' "$url/v1/jobs?state=available&queue=large&whole=true" |
+  jq -c 'select(.id) | range(10; 47) as $n | .id = "1" * 30 + "\($n)" | .args += [$n] | if $n == 46 then .group = "h" | .args = [] else . end' |
+  upload '/v1/jobs?import=true' >imported
+jq -e '[.errors[].line] == [range(.new; 37)] and (.errors[-1].detail | test("an earlier job"))' imported >/dev/null ||
+  fail "the import responded with $(head -c 600 imported)"
+passed 'an import into a full cluster rejects the rest of an ordered group, but no other job'

@@ -395,6 +395,19 @@ TEST_WITH(a_claim_ignores_the_decompressed_size_below_the_feature_level, NULL, t
     assert_int_equal(claim_compressed(), 10);
 }
 
+TEST(the_row_of_a_job_needs_no_payload)
+{
+    struct slice body;
+    struct kth_job job;
+    assert_int_equal(enqueue(1, 3000), KTH_OK);
+    mem.absent_from = 0;
+    mem.absent_as = FSM_FOUND_LOST;
+    command_encode_query_job_row(fx_query(fx), &(struct query_job_row){.id = fx_id(1)});
+    assert_int_equal(fx_ask(fx, &body), KTH_OK);
+    assert_int_equal(kth_job_decode(body.data, body.size, &job), KTH_OK);
+    assert_int_equal(job.args.size, 0);
+}
+
 TEST(no_query_returns_a_job_without_its_args)
 {
     struct slice body;

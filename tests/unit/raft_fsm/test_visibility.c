@@ -108,6 +108,9 @@ static bool ask_for_one(struct buffer *to, uint16_t type, uint64_t n, struct sli
     case QUERY_BATCH: command_encode_query_batch(to, &batch); return true;
     case QUERY_JOB: command_encode_query_job(to, &job); return true;
     case QUERY_EXPORT: command_encode_query_export(to, &(struct query_export){job.id}); return true;
+    case QUERY_JOB_ROW:
+        command_encode_query_job_row(to, &(struct query_job_row){job.id});
+        return true;
     case QUERY_CHECKPOINT:
         command_encode_query_checkpoint(to, &(struct query_checkpoint){job.id});
         return true;
@@ -188,7 +191,7 @@ TEST(what_may_not_be_seen_is_answered_as_what_is_not_there)
         assert_false(slice_equal(ask(fx, &as), buffer_slice(&unknown)));
         asked++;
     }
-    assert_int_equal(asked, 18);
+    assert_int_equal(asked, 19);
     buffer_release(&unknown);
 }
 

@@ -64,6 +64,7 @@ static const struct expected {
     {QUERY_EXPORT, "y.yy", "y.yy", "y.yy"},
     {QUERY_CHECKPOINT, "y.yy", "y.yy", "y.yy"},
     {QUERY_WAIT, "yy.y", "yy.y", "yy.y"},
+    {QUERY_JOB_ROW, "y..y", "y..y", "y..y"},
     {QUERY_JOBS, "y..y", "y..y", "y..y"},
     {QUERY_QUEUES, "y..y", "y..y", "y..y"},
     {QUERY_QUEUE, "y..y", "y..y", "y..y"},

@@ -59,6 +59,11 @@ void example_split(struct buffer *to)
     command_encode_split(to, &split);
 }
 
+void example_query_job_row(struct buffer *to)
+{
+    command_encode_query_job_row(to, &(struct query_job_row){.id = example_id(0xA1)});
+}
+
 void example_query_export(struct buffer *to)
 {
     command_encode_query_export(to, &(struct query_export){.id = example_id(0xA1)});

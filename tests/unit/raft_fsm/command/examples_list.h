@@ -58,6 +58,7 @@
     X(queue_pause)          \
     X(import)               \
     X(split)                \
+    X(query_job_row)        \
     X(query_export)         \
     X(enqueue_rules)        \
     X(query_search_4)       \

@@ -101,7 +101,7 @@ static void change(uint8_t mask, uint64_t group)
 {
     const struct command_change body = {.id = {{1}}, .mask = mask, .queue = slice_text("q")};
     command_encode_change(&calls[count].command, &body);
-    call_sequence_add_action(&sequence, &calls[count], group);
+    call_sequence_add_action(&sequence, &calls[count], group, 0);
     submit(&calls[count++]);
 }
 
@@ -246,6 +246,23 @@ TEST(a_move_waits_only_for_the_moves_of_its_ordered_group)
     finish(1, KTH_ERR_TIMEOUT);
     assert_string_equal(send_all(), "");
     assert_int_equal(calls[2].status, KTH_ERR_TIMEOUT);
+}
+
+TEST(a_retry_waits_only_for_the_lower_waves)
+{
+    static const uint32_t waves[] = {1, 0, 2, 2, 3};
+    for (; count < sizeof waves / sizeof waves[0]; count++) {
+        command_encode_retry(&calls[count].command, &(struct command_retry){.id = {{1}}});
+        call_sequence_add_action(&sequence, &calls[count], 0, waves[count]);
+        submit(&calls[count]);
+    }
+    assert_string_equal(send_all(), "01");
+    finish(0, KTH_OK);
+    assert_string_equal(send_all(), "23");
+    finish(2, KTH_ERR_UNKNOWN);
+    finish(3, KTH_OK);
+    assert_string_equal(send_all(), "");
+    assert_int_equal(calls[4].status, KTH_ERR_TIMEOUT);
 }
 
 EACH_TEST_WITH(start, stop)
