@@ -63,8 +63,9 @@ bool disk_space_wants_snapshot(const struct replica *r)
     const struct disk_estimate *own = &r->disk_estimate;
     uint64_t reclaimable = reclaimable_bytes(r);
     if (reclaimable > 0 && r->payloads.limit.is_disk_short) return true;
-    if (own->space.payload_bytes != PLENTY && reclaimable > own->space.payload_bytes / 4)
+    if (own->space.payload_bytes != PLENTY && reclaimable > own->space.payload_bytes / 4) {
         return true;
+    }
     return own->space.state_bytes != PLENTY && own->snapshot_index == r->snapshot.index &&
            capacity_self_is_short(r) && fsm_state_bytes(r->fsm) < own->snapshot_state_bytes / 8 * 7;
 }
