@@ -86,6 +86,12 @@ static int list_run(struct cli *cli)
     enum kth_status status = given.group != NULL
                                  ? kth_group(cli->client, queue, given.group, &list)
                                  : kth_groups(cli->client, queue, given.limit, given.cursor, &list);
+    /* A page is empty if all its groups have only a token bucket. */
+    while (status == KTH_OK && list->count == 0 && list->cursor != NULL) {
+        struct kth_group_list *empty = list;
+        status = kth_groups(cli->client, queue, given.limit, empty->cursor, &list);
+        kth_group_list_free(empty);
+    }
     if (status != KTH_OK) return cli_failed(cli, queue, status);
     int code = cli->json ? list_json(list) : list_print(list);
     kth_group_list_free(list);

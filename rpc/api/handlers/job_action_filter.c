@@ -27,7 +27,7 @@
  * These flags describe the current scan. They are 0 while the cluster can have older nodes. */
 #define SCAN_MAY_DEFER    1u
 #define SCAN_HAS_DEFERRED 2u
-#define SCAN_HAS_RETRIED  4u
+#define SCAN_HAS_PROGRESS 4u
 #define SCAN_IS_REPEAT    8u
 #define SCAN_SHIFT        56u /* The flags are the top byte of the continuation token's cutoff time. */
 
@@ -173,8 +173,8 @@ static void page_done(struct filter_run *run)
         return;
     }
     if (run->list.ended && (run->scan & SCAN_HAS_DEFERRED) != 0) {
-        /* If a scan has retried nothing, the remaining dependencies will not be retried. */
-        run->scan = SCAN_IS_REPEAT | ((run->scan & SCAN_HAS_RETRIED) != 0 ? SCAN_MAY_DEFER : 0);
+        /* If a scan has made no progress, the remaining dependencies will not be retried. */
+        run->scan = SCAN_IS_REPEAT | ((run->scan & SCAN_HAS_PROGRESS) != 0 ? SCAN_MAY_DEFER : 0);
         run->list.ended = false;
     }
     if (run->list.ended || os_now_ms() >= run->until_ms) {
@@ -216,7 +216,7 @@ static void count(struct filter_run *run, unsigned code, const struct call *call
 {
     if (code == 200) {
         run->done++;
-        if (run->scan != 0) run->scan |= SCAN_HAS_RETRIED;
+        if (run->scan != 0) run->scan |= SCAN_HAS_PROGRESS;
         /* Jobs that wait for each other take a write each, so their page can exceed the run time. */
         bool can_cut = call->order.sequence != NULL && run->next < run->plan.count &&
                        (!run->may_repeat || call->type == COMMAND_RETRY);
@@ -312,10 +312,18 @@ static void take_job(struct list *list, const struct kth_job *job)
     if (!applies_to(run, job) || run->plan.count == ACTION_PLAN_JOBS_MAX) return;
     if (job->history_count == 0) run->may_repeat = true;
     action_plan_set(&run->plan, run->plan.count, job);
-    /* The first scan has handled every job without dependencies. */
-    if ((run->scan & SCAN_IS_REPEAT) == 0 || run->plan.dependency_count > dependencies) {
-        run->plan.count++;
+    struct planned_job *planned = &run->plan.jobs[run->plan.count];
+    /* The job that blocks an ordered group is cancelled last, but must be retried first. The ordered
+     * jobs that have never started therefore wait for the second scan. */
+    bool is_follower = planned->group != 0 && job->started_at_ms == 0;
+    bool is_first_scan = (run->scan & SCAN_IS_REPEAT) == 0;
+    if (is_follower && is_first_scan && (run->scan & SCAN_MAY_DEFER) != 0) {
+        planned->is_deferred = true;
+        run->scan |= SCAN_HAS_DEFERRED | SCAN_HAS_PROGRESS;
     }
+    /* The first scan has handled all other jobs. */
+    if (is_first_scan || is_follower || run->plan.dependency_count > dependencies)
+        run->plan.count++;
 }
 
 static void page_send(struct filter_run *run)

@@ -126,10 +126,12 @@ retries_chain kathikon retry "${backward[@]}"
 passed 'a bulk retry handles dependencies first'
 
 ordered_jobs long 100 | upload /v1/jobs >/dev/null
+kathikon queues set long --backoff fixed --backoff-base 1h --backoff-cap 1h >/dev/null || fail 'queues set'
+kathikon work --queue long --max-jobs 1 --exec false 2>/dev/null
 kathikon group cancel long g --yes >/dev/null
-[ "$(retry_where '{"state": "cancelled", "queue": "long"}' | xargs)" = '64 36' ] || fail 'the retry did not stop within its page'
+[ "$(retry_where '{"state": "cancelled", "queue": "long"}' | xargs)" = '1 64 35' ] || fail 'the retry did not stop within its page'
 [ "$(available long 'map(.tags[0] | tonumber) == [range(100)]')" = true ] || fail 'the retry changed the order'
-passed 'a retry by filter stops within an ordered group when its run time ends'
+passed 'a retry by filter starts with the job that blocked its group, and stops when its run time ends'
 
 head -c 600000 /dev/urandom | base64 -w0 >noise
 ordered_jobs large 1 | jq -c --rawfile noise noise '.args = [$noise]' | upload /v1/jobs >/dev/null

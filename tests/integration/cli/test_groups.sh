@@ -81,6 +81,17 @@ prints '["a",true]' '[.group, .group_ordered]' show "${ids[1]}"
 prints "$(jq "select(.id == \"$id\") | .expires_at_ms" jobs.jsonl)" .expires_at_ms show "$id"
 passed 'a load without the cluster permission keeps groups and expiry, and warns about the rest'
 
+# ---- Empty groups fill more than a page ----
+jq -nc 'range(20001) | {worker: "w", queue: "daily", group: tostring}' | kathikon enqueue --jsonl - --group-rate 1/1d >/dev/null 2>&1
+jobs_url=http://127.0.0.1:$((port + 80))/v1/jobs
+for _ in {1..20}; do
+  curl -sSf --json '{"queues": ["daily"], "count": 1000}' "$jobs_url/claim" | jq -c '{jobs: .jobs | map({id, token})}' |
+    curl -sSf --json @- "$jobs_url/complete" >/dev/null || fail 'claim and complete'
+done
+prints '["20000"]' '.groups | map(.group)' groups daily
+kathikon --yes queues purge daily --state completed >/dev/null 2>&1 || fail 'purge'
+passed 'groups that have only a token bucket do not hide the others'
+
 # ---- One group's jobs ----
 seq 600 | jq -c '{worker: "w", queue: "bulk", args: ., group: (if . % 2 == 0 then "even" else "odd" end)}' |
   kathikon enqueue --jsonl - >/dev/null 2>&1
