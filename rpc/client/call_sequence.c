@@ -30,7 +30,7 @@ void call_sequence_add_action(struct call_sequence *sequence, struct call *call,
                               uint32_t wave)
 {
     call->order.sequence = NULL;
-    if ((group == 0 && wave == 0) || !call_sequence_is_requeue(buffer_slice(&call->command))) {
+    if ((group == 0 && wave == 0) || !call_sequence_sets_order(buffer_slice(&call->command))) {
         return;
     }
     call_sequence_add(sequence, call);
@@ -44,12 +44,13 @@ uint64_t call_sequence_group(const struct kth_job *job)
                            slice_of(job->options.data, job->options.size));
 }
 
-bool call_sequence_is_requeue(struct slice command)
+bool call_sequence_sets_order(struct slice command)
 {
     struct command decoded;
     if (command_decode(command, &decoded, NULL) != KTH_OK) return false;
     if (decoded.type == COMMAND_CHANGE) return decoded.change.mask != CHANGE_PRIORITY;
-    return decoded.type == COMMAND_RETRY || decoded.type == COMMAND_RERUN;
+    return decoded.type == COMMAND_RETRY || decoded.type == COMMAND_RERUN ||
+           decoded.type == COMMAND_CANCEL;
 }
 
 static struct call *call_at(struct ring *link)

@@ -46,8 +46,9 @@ void call_sequence_add_action(struct call_sequence *sequence, struct call *call,
 /* Returns the key of the ordered group of @job, or 0 if the job is not ordered. */
 uint64_t call_sequence_group(const struct kth_job *job);
 
-/* Returns true if @command on one job can put a job at the end of its group. */
-bool call_sequence_is_requeue(struct slice command);
+/* Returns true if @command on one job can put a job at the end of its group, or at the end of the
+ * cancelled jobs, whose order a retry by filter follows. */
+bool call_sequence_sets_order(struct slice command);
 
 /* ---- For the engine ---- */
 

@@ -273,7 +273,8 @@ static void slot_next(struct call_slot *slot)
     } else {
         job_action_encode(run->action, buffer_slice(&run->action_fields), &row, command, &ignored);
     }
-    call_sequence_add_action(&request->sequence, &slot->upstream.call, job->group, job->wave);
+    uint64_t group = run->purges ? 0 : job->group; /* Deleted jobs have no order to keep. */
+    call_sequence_add_action(&request->sequence, &slot->upstream.call, group, job->wave);
     slot_send(slot, on_done);
 }
 

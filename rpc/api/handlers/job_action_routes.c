@@ -196,7 +196,7 @@ static void on_lookup(struct call *call)
     if (--bulk->open_lookups == 0) send_rows(bulk);
 }
 
-/* Queries the next job that its row requeues, if any is left. */
+/* Queries the next job whose row must keep its order, if any is left. */
 static void look_up_next(struct call_slot *slot)
 {
     struct bulk_action *bulk = slot->bulk;
@@ -207,7 +207,7 @@ static void look_up_next(struct call_slot *slot)
         slot->row = bulk->next_lookup - 1;
         buffer_clear(&bulk->request->texts);
         job_action_encode(bulk->action, bulk->rows[slot->row], &row, command, &fault);
-        if (fault.status != KTH_OK || !call_sequence_is_requeue(buffer_slice(command))) continue;
+        if (fault.status != KTH_OK || !call_sequence_sets_order(buffer_slice(command))) continue;
         buffer_clear(command);
         slot->shown = row.job;
         command_encode_query_job_row(command, &(struct query_job_row){.id = row.job});

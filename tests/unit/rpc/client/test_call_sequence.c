@@ -160,6 +160,19 @@ static void assert_jobs(size_t index, const char *jobs, bool is_batch_add)
     buffer_release(&expected);
 }
 
+TEST(a_cancel_waits_for_the_earlier_cancel_of_its_ordered_group)
+{
+    static const uint64_t groups[] = {7, 7, 8, 0, 0};
+    for (; count < sizeof groups / sizeof groups[0]; count++) {
+        command_encode_cancel(&calls[count].command, &(struct command_cancel){.id = {{1}}});
+        call_sequence_add_action(&sequence, &calls[count], groups[count], 0);
+        submit(&calls[count]);
+    }
+    assert_string_equal(send_all(), "0234");
+    finish(0, KTH_OK);
+    assert_string_equal(send_all(), "1");
+}
+
 TEST(unrelated_commands_are_pipelined)
 {
     enqueue("aA1");
