@@ -226,11 +226,13 @@ def upstream_results_are_whole(history):
 
 
 def steps_run_once(history):
+    """A step's result can stay unsaved only while the nodes have no space to write their logs."""
     saved = {}
+    exempt = {id for event, id, _ in replay(history) for start, end in history.full_disks if start <= event["at_ms"] <= end}
     for run in history.runs:
         if run.get("error") == "full":
             yield f"{run['job']} must repeat a step, because the full cluster rejected the step's result"
-        if "step" in run and saved.setdefault(run["job"], run["step"]) != run["step"]:
+        if "step" in run and run["job"] not in exempt and saved.setdefault(run["job"], run["step"]) != run["step"]:
             yield f"{run['job']} repeated a step that had been saved"
 
 

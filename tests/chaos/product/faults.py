@@ -89,10 +89,14 @@ def fill_disks(run):
                         while True:
                             os.posix_fallocate(file.fileno(), path.stat().st_size, piece)
 
+    start = run.cluster.now_ms()
     yield fill
     time.sleep(run.random.uniform(1, 5))
     for path in files:
         path.unlink()
+    user = User(run)
+    user.send([user.job()])
+    run.history.full_disks.append([start, run.cluster.now_ms()])
 
 
 FAILOVERS = [kill_leader, kill_leader, kill_follower, kill_majority, transfer_leadership, lose_responses, lose_responses]

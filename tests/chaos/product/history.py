@@ -32,6 +32,8 @@ class History:
     stored: dict = field(default_factory=dict)
     # The [start, end] of each period in which no node ran, in milliseconds.
     outages: list = field(default_factory=list)
+    # The periods in which another program may have left the nodes no disk space at all.
+    full_disks: list = field(default_factory=list)
     digests: list = field(default_factory=list)
     # Whether the cluster came near a limit, where it may remove completed jobs early.
     may_evict: bool = False

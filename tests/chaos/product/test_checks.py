@@ -71,6 +71,8 @@ CASES = [
     (checks.upstream_results_are_whole, {**upstream([["a", "A"]]), "may_evict": True}, upstream(None), upstream([]), upstream([["a", None]])),
     (checks.steps_run_once, {**after("a claimed, a failed"), "runs": [run("a", step=1), run("a", step=1), run("b")]},
      {"runs": [run("a", step=1), run("a", step=2)]}, {"runs": [run("a", error="full")]}),
+    (checks.steps_run_once, {**after("a claimed, a failed"), "runs": [run("a", step=1), run("a", step=2), run("b")], "full_disks": [[1500, 2500]]},
+     {"full_disks": [[8000, 9000]]}),
     (checks.schedules_fire_once, {"schedules": {"s": [RAN]}}, {"schedules": {"s": [RAN, {**RAN, "job": "b"}]}}),
     (checks.schedules_skip_only_overlaps, {"schedules": {"s": [RAN, {"outcome": "skipped", "at_ms": 2500}]}},
      {"events": "a enqueued, a cancelled"}, {"a": {"queue": "source"}}),
