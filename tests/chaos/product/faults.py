@@ -79,7 +79,7 @@ def kill_agent(run):
 def fill_disks(run):
     """Another program takes all free space for a while."""
     files = [run.cluster.disk(node) / "other-data" for node in run.random.choice([NODES, [run.cluster.leader()]])]
-    run.may_be_full = run.history.may_evict = True
+    run.history.may_evict = True
 
     def fill():
         for path in files:

@@ -47,7 +47,6 @@ class Run:
         # Any 15 consecutive seeds combine every limit with every migration.
         self.limit, self.migration = LIMITS[seed % 5], [None, self.dump_and_load, self.back_up_and_restore][seed % 3]
         self.history = History(may_evict=bool(self.limit.backlog))
-        self.may_be_full = False
         self.results_to_reuse = []  # The ids of earlier jobs on which new jobs may depend.
         self.loaded_events = 0  # The number of events that the current cluster had at the end of a load.
 
@@ -83,7 +82,6 @@ class Run:
         if self.migration:
             self.migrate()
         if self.limit.backlog:
-            self.may_be_full = True
             self.set_queues("pause")
             self.tell([stories.backlog], moment="a large request")
             self.set_queues("resume")
@@ -137,7 +135,6 @@ class Run:
         for user.producer in self.producers:
             user.send([user.job(size=50_000)])
         self.schedules.record()
-        self.may_be_full = False
 
     def migrate(self):
         """Moves a backlog, some of which has been started, to a new cluster."""

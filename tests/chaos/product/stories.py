@@ -30,7 +30,7 @@ def bulk_request(user):
 
 def ordered_groups(user):
     queue = user.random.choice(["work", "narrow"])
-    user.expect_order([job["id"] for count in (1, 15, 1, 8) for job in user.send_ordered(count, 2, queue)])
+    user.history.sequences.append([job["id"] for count in (1, 15, 1, 8) for job in user.send_ordered(count, 2, queue)])
 
 
 def limits(user):
@@ -79,7 +79,7 @@ def messages(user):
                 ids.append(uuid.UUID(row["MessageId"]).hex)
                 user.history.jobs[ids[-1]] = user.history.jobs.pop(row["Id"])
         if rules:
-            user.expect_order(ids)
+            user.history.sequences.append(ids)
 
 
 def batch(user):

@@ -57,14 +57,9 @@ class User:
             if outcome in ("stored", "duplicate"):
                 return
 
-    def expect_order(self, ids):
-        """Records the order of jobs that were sent. A full cluster may reject one job of a request and store the next."""
-        if not self.run.may_be_full:
-            self.history.sequences.append(ids)
-
     def send_ordered(self, count, groups, queue="work", **more):
         """Sends one bulk request with the jobs of several ordered groups, and returns the jobs."""
         jobs = [self.job(queue, group=f"{self.name}-{n % groups}", group_ordered=True, **more) for n in range(count)]
         self.send(jobs)
-        self.expect_order([job["id"] for job in jobs])
+        self.history.sequences.append([job["id"] for job in jobs])
         return jobs
