@@ -48,8 +48,9 @@ static void estimate(struct replica *r)
     /* The space that a sweep is about to free is unknown, and leaving it out would evict too much. */
     if (maintenance_sweep_is_pending(r)) return;
     if (disk->ops->free_bytes(disk, &free_bytes, &ignored) != KTH_OK) return;
-    /* The free space does not show a quota. */
-    if (tail->is_full || r->payloads.reserve.is_spent) free_bytes = 0;
+    /* Only a snapshot frees space, so eviction cannot relieve a disk that takes no writes at all. */
+    if (tail->is_full || free_bytes <= tail->end - tail->durable) return;
+    if (r->payloads.reserve.is_spent) free_bytes = 0; /* The free space does not show a quota. */
     free_bytes += r->payloads.reserve.bytes + reclaimable_bytes(r);
     uint64_t total_bytes = minus(free_bytes + stored.bytes, tail->end - tail->durable);
     r->disk_estimate.space = (struct disk_space){

@@ -54,11 +54,22 @@ TEST(one_full_disk_evicts_jobs_only_if_the_majority_needs_that_node)
 {
     start(1u << 30);
     run_jobs(10);
-    leave_free(other_than(leader), 0);
+    leave_free(other_than(leader), 6 * JOB_BYTES);
     cluster_run(cluster, 5000);
     assert_int_equal(fsm_payloads(leader_state()).bytes, 10 * JOB_BYTES);
     cluster_crash(cluster, other_than(other_than(leader)), DISK_MEM_KEEP_ALL);
     assert_within(5000, fsm_payloads(leader_state()).bytes < 10 * JOB_BYTES);
+}
+
+TEST(no_job_is_evicted_while_the_disks_have_no_space_to_free_it)
+{
+    start(1u << 30);
+    run_jobs(10);
+    for (uint64_t id = 1; id <= 3; id++) {
+        leave_free(id, 0);
+    }
+    cluster_run(cluster, 5000);
+    assert_int_equal(fsm_payloads(leader_state()).bytes, 10 * JOB_BYTES);
 }
 
 /* Leaves each follower @percent of the log's margin, and returns whether the leader then admits a job
