@@ -32,7 +32,7 @@ void apply_dead(struct fsm *fsm, const struct command *command, struct buffer *o
                 dead_scan_advance(&scan, slot);
                 continue;
             }
-            transition_retry(fsm, slot, dead->keep_attempts != 0);
+            transition_retry(fsm, slot, dead->keep_attempts != 0, false);
         } else {
             transition_remove(fsm, slot);
         }

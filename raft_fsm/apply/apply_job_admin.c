@@ -50,7 +50,8 @@ void apply_retry(struct fsm *fsm, const struct command *command, struct buffer *
             reject_duplicate_key(COMMAND_RETRY, &job_at(&fsm->jobs, rival)->id, out);
             return;
         }
-        transition_retry(fsm, slot, (command->retry.flags & RETRY_KEEP_ATTEMPTS) != 0);
+        transition_retry(fsm, slot, (command->retry.flags & RETRY_KEEP_ATTEMPTS) != 0,
+                         command->retry.is_strict);
         break;
     case KTH_JOB_EXECUTING:
         result_encode_status(out, COMMAND_RETRY, KTH_ERR_EXECUTING, "the job is executing");

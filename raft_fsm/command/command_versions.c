@@ -68,6 +68,7 @@ void command_note_version(struct command *command, uint16_t type, uint8_t versio
         break;
     case COMMAND_COMPLETE: command->complete.is_late = version == 2; break;
     case COMMAND_QUEUE_PURGE: command->queue_purge.may_be_executing = version == 2; break;
+    case COMMAND_RETRY: command->retry.is_strict = version == 2; break;
     case COMMAND_CHANGE:
         command->change.resets_attempts = version == 2;
         command->change.is_postponement = version == 3;
@@ -79,6 +80,17 @@ void command_note_version(struct command *command, uint16_t type, uint8_t versio
 #undef X
     default: break;
     }
+}
+
+bool command_set_strict(struct buffer *command, bool is_strict)
+{
+    uint8_t version = is_strict ? 2 : COMMAND_VERSION;
+    if (command->failed || command_type_peek(buffer_slice(command)) != COMMAND_RETRY ||
+        command->data[HEADER_VERSION] == version) {
+        return false;
+    }
+    command->data[HEADER_VERSION] = version;
+    return true;
 }
 
 /* Returns the offset of the header whose version selects the job options of @command, or NO_JOBS if

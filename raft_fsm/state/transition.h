@@ -88,8 +88,9 @@ void transition_expire(struct fsm *fsm, uint32_t slot);
 
 /* Moves a retryable, discarded or cancelled job to available. A finished job loses its expiry, and
  * its attempt count unless @keep_attempts is set. A finished job becomes scheduled instead if a
- * dependency is unfinished, or if a merge has held the job and its start time has not come. */
-void transition_retry(struct fsm *fsm, uint32_t slot, bool keep_attempts);
+ * dependency is unfinished, or if a merge has held the job and its start time has not come.
+ * A failed dependency is overridden unless the retry @is_strict. */
+void transition_retry(struct fsm *fsm, uint32_t slot, bool keep_attempts, bool is_strict);
 
 /* Removes the unique key from the options of the job, which must hold that key. */
 void transition_remove_key(struct fsm *fsm, uint32_t slot);

@@ -37,10 +37,11 @@ uint64_t transition_dependency_pending(const struct fsm *fsm, struct slice optio
     return pending;
 }
 
-uint64_t transition_dependency_unfinished(const struct fsm *fsm, const struct job *job)
+uint64_t transition_dependency_for_retry(const struct fsm *fsm, const struct job *job,
+                                         bool is_strict)
 {
     struct job_after after;
-    uint64_t unfinished = 0;
+    uint64_t pending = 0;
     if (!job_after_find(job_payload(job).options, &after)) return 0;
     for (uint32_t i = 0; i < after.count; i++) {
         struct kth_id id = job_after_at(&after, i);
@@ -50,9 +51,12 @@ uint64_t transition_dependency_unfinished(const struct fsm *fsm, const struct jo
         /* A newer job has only reused the id, and waiting for it could form a cycle. An import
          * keeps the enqueue time, but not the seq. */
         if (upstream->seq > job->seq && upstream->inserted_ms > job->inserted_ms) continue;
-        if (verdict_of(fsm, upstream) == VERDICT_NONE) unfinished |= (uint64_t)1 << i;
+        enum verdict verdict = verdict_of(fsm, upstream);
+        if (verdict == VERDICT_NONE || (verdict == VERDICT_FAILED && is_strict)) {
+            pending |= (uint64_t)1 << i;
+        }
     }
-    return unfinished;
+    return pending;
 }
 
 /* Updates whether the dependents of the job in slot @upstream are ready to be processed. */

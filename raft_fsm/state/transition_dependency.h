@@ -16,8 +16,9 @@
 uint64_t transition_dependency_pending(const struct fsm *fsm, struct slice options);
 
 /* Returns a bit mask of the dependencies that a retry of @job waits for: those that are unfinished,
- * or that a merge has held. */
-uint64_t transition_dependency_unfinished(const struct fsm *fsm, const struct job *job);
+ * or that a merge has held. A retry that @is_strict also includes the failed ones. */
+uint64_t transition_dependency_for_retry(const struct fsm *fsm, const struct job *job,
+                                         bool is_strict);
 
 /* Adds an edge to the dependency graph for each job that the job at @slot waits for. Returns false
  * if one of those jobs does not exist. */

@@ -51,6 +51,7 @@ static bool raise_waves(struct action_plan *plan)
         if (first->wave == 0) first->wave = 1;
         has_changed |= then->wave <= first->wave || (first->is_deferred && !then->is_deferred);
         if (then->wave <= first->wave) then->wave = first->wave + 1;
+        then->is_strict = true;
         then->is_deferred |= first->is_deferred;
     }
     return has_changed;
@@ -69,8 +70,11 @@ static int compare_jobs(const void *a, const void *b)
 
 void action_plan_sort(struct action_plan *plan)
 {
+    bool is_sorted = true;
     for (size_t i = 0; i < plan->dependency_count; i++) {
-        plan->dependencies[i].row = (uint32_t)action_plan_find(plan, &plan->dependencies[i].id);
+        struct planned_dependency *edge = &plan->dependencies[i];
+        edge->row = (uint32_t)action_plan_find(plan, &edge->id);
+        if (edge->row < plan->count && edge->row > edge->dependent) is_sorted = false;
     }
     /* The rounds are limited, because the reuse of a deleted job's id can form a cycle. */
     for (size_t round = 0; round < plan->count; round++) {
@@ -83,5 +87,5 @@ void action_plan_sort(struct action_plan *plan)
     }
     plan->count = kept;
     plan->dependency_count = 0;
-    qsort(plan->jobs, plan->count, sizeof plan->jobs[0], compare_jobs);
+    if (!is_sorted) qsort(plan->jobs, plan->count, sizeof plan->jobs[0], compare_jobs);
 }

@@ -22,11 +22,13 @@
 
 /* ---- Finishing calls ---- */
 
-/* Queues @call again in the version below the one that the cluster rejected, and remembers that
+/* Gives @call the version below the one that the cluster rejected, and remembers that
  * version for later calls. Returns false if the call has no older form. */
 static bool fall_back(struct call_engine *calls, struct call *call)
 {
-    if (call->state != CALL_SENT || !call->wants_details) return false;
+    /* Below feature level 5, a retry ignores all dependencies. */
+    if (command_set_strict(&call->command, false)) return true;
+    if (!call->wants_details) return false;
     uint8_t version = (uint8_t)(command_jobs_version(buffer_slice(&call->command)) - 1);
     if (!command_lower_version(&call->command, version)) return false;
     uint64_t now_ms = os_now_ms();
@@ -34,15 +36,17 @@ static bool fall_back(struct call_engine *calls, struct call *call)
         calls->version_max = version;
         calls->version_until_ms = now_ms + OLD_VERSION_MS;
     }
-    call->message[0] = '\0';
-    open_calls_return(&calls->open, call, 0);
     return true;
 }
 
 void call_engine_finish(struct call_engine *calls, struct call *call, enum kth_status status)
 {
     KTH_ASSERT(call->state != CALL_OVER);
-    if (status == KTH_ERR_VERSION && fall_back(calls, call)) return;
+    if (status == KTH_ERR_VERSION && call->state == CALL_SENT && fall_back(calls, call)) {
+        call->message[0] = '\0';
+        open_calls_return(&calls->open, call, 0);
+        return;
+    }
     if (call_is_open(call)) open_calls_remove(&calls->open, call);
     call->state = CALL_OVER;
     call->status = status;

@@ -68,7 +68,8 @@ uint64_t model_chain_pending(const struct model *model, struct slice options)
     return pending;
 }
 
-uint64_t model_chain_unfinished(const struct model *model, const struct model_job *job)
+uint64_t model_chain_unfinished(const struct model *model, const struct model_job *job,
+                                bool is_strict)
 {
     struct job_after after;
     uint64_t unfinished = 0;
@@ -77,7 +78,8 @@ uint64_t model_chain_unfinished(const struct model *model, const struct model_jo
         struct kth_id id = job_after_at(&after, i);
         const struct model_job *upstream = model_find_any(model, &id);
         if (upstream == NULL || upstream->view.inserted_at_ms > job->view.inserted_at_ms) continue;
-        if (verdict_of(upstream) == VERDICT_NONE) unfinished |= (uint64_t)1 << i;
+        bool counts_failure = is_strict && verdict_of(upstream) == VERDICT_FAILED;
+        if (verdict_of(upstream) == VERDICT_NONE || counts_failure) unfinished |= (uint64_t)1 << i;
     }
     return unfinished;
 }

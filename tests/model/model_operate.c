@@ -14,13 +14,13 @@ static void forget_end(struct model_job *job)
     job->view.discarded_at_ms = 0;
 }
 
-void model_retry_job(struct model *model, struct model_job *job, bool keep_attempts)
+void model_retry_job(struct model *model, struct model_job *job, bool keep_attempts, bool is_strict)
 {
     if (is_finished(job)) {
         if (!keep_attempts) job->view.attempts = 0;
         job->started = false;
         model_remove_option(model, job, JOB_OPTION_EXPIRY);
-        if (model->level >= 5) job->waits = model_chain_unfinished(model, job);
+        if (model->level >= 5) job->waits = model_chain_unfinished(model, job, is_strict);
     }
     forget_end(job);
     job->due = false;
@@ -44,7 +44,7 @@ void model_retry(struct model *model, const struct command_retry *retry, struct 
     } else if (model_key_rival(model, job) != NULL) {
         status = KTH_ERR_DUPLICATE;
     } else if (job->view.state != KTH_JOB_AVAILABLE) {
-        model_retry_job(model, job, (retry->flags & RETRY_KEEP_ATTEMPTS) != 0);
+        model_retry_job(model, job, (retry->flags & RETRY_KEEP_ATTEMPTS) != 0, retry->is_strict);
     }
     model_put_moved(model, results, COMMAND_RETRY, status, job);
 }

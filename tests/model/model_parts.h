@@ -82,7 +82,8 @@ void model_change(struct model *model, const struct command_change *change, stru
 void model_rerun(struct model *model, const struct command_rerun *rerun, struct buffer *results);
 
 /* A job that failed, or ended without success, becomes available. */
-void model_retry_job(struct model *model, struct model_job *job, bool keep_attempts);
+void model_retry_job(struct model *model, struct model_job *job, bool keep_attempts,
+                     bool is_strict);
 
 /* The first discarded job that matches and was discarded after the stamp @after; NULL: none. */
 struct model_job *model_dead_next(const struct model *model, const struct dead_filter *filter,
@@ -216,7 +217,8 @@ bool model_chain_has(const struct model *model, const struct kth_id *id);
 /* Those of them that keep a job waiting; see struct model_job. */
 uint64_t model_chain_pending(const struct model *model, struct slice options);
 /* Returns a bit mask of the dependencies that a retry of @job waits for. */
-uint64_t model_chain_unfinished(const struct model *model, const struct model_job *job);
+uint64_t model_chain_unfinished(const struct model *model, const struct model_job *job,
+                                bool is_strict);
 
 /* Goes on with at most @work jobs that waited for others; returns how many. */
 uint32_t model_chain_work(struct model *model, uint32_t work);

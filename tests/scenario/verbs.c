@@ -397,13 +397,14 @@ static void put_purge(struct world *world, struct words *words)
                                                                                  &purge);
 }
 
-/* retry JOB [keep], delete JOB */
+/* retry JOB [keep] [strict], delete JOB */
 static void put_retry(struct world *world, struct words *words)
 {
     struct command_retry retry = {.flags = 0};
     if (words_take_flag(words, "keep")) retry.flags = RETRY_KEEP_ATTEMPTS;
     retry.id = world_name(world, words_next(words, "the job"))->id;
     command_encode_retry(&world->commands, &retry);
+    if (words_take_flag(words, "strict")) (void)command_set_strict(&world->commands, true);
 }
 
 /* rerun JOB NEW */

@@ -53,12 +53,17 @@ static void retry_plan(struct cli *cli, int first, struct action_plan *plan)
     action_plan_sort(plan);
 }
 
-static int retry_one(struct cli *cli, const char *text)
+static int retry_one(struct cli *cli, const char *text, bool is_strict)
 {
+    struct call call;
     struct kth_id id;
     uint8_t state = 0;
     if (!value_id("ID", text, &id)) return CLI_USAGE;
-    enum kth_status status = kth_retry(cli->client, &id, cli_given(cli, "keep-attempts"), &state);
+    if (!client_begin_job(cli->client, &id, &call)) return cli_failed(cli, text, KTH_ERR_MISUSE);
+    uint8_t flags = cli_given(cli, "keep-attempts") ? RETRY_KEEP_ATTEMPTS : 0;
+    command_encode_retry(&call.command, &(struct command_retry){.id = id, .flags = flags});
+    (void)command_set_strict(&call.command, is_strict);
+    enum kth_status status = client_request_state(cli->client, &call, "a retry request", &state);
     return status == KTH_OK ? state_print(cli, &id, state) : cli_failed(cli, text, status);
 }
 
@@ -71,7 +76,7 @@ static int retry_run(struct cli *cli)
     for (int first = 0; first < cli->argc && code == CLI_OK; first += (int)plan.count) {
         retry_plan(cli, first, &plan);
         for (size_t i = 0; i < plan.count && code == CLI_OK; i++) {
-            code = retry_one(cli, cli->argv[first + (int)plan.jobs[i].row]);
+            code = retry_one(cli, cli->argv[first + (int)plan.jobs[i].row], plan.jobs[i].is_strict);
         }
     }
     action_plan_release(&plan);

@@ -6,14 +6,14 @@
 #include "raft_fsm/state/transition_dependency.h"
 #include "raft_fsm/state/transition_keys.h"
 
-void transition_retry(struct fsm *fsm, uint32_t slot, bool keep_attempts)
+void transition_retry(struct fsm *fsm, uint32_t slot, bool keep_attempts, bool is_strict)
 {
     const struct job *old = job_at(&fsm->jobs, slot);
     bool was_finished = job_is_finished(old);
     uint64_t waits_for = 0;
     uint64_t start_ms = 0;
     if (was_finished && fsm_has(fsm, FEATURE_RETRY_WAITS)) {
-        waits_for = transition_dependency_unfinished(fsm, old);
+        waits_for = transition_dependency_for_retry(fsm, old, is_strict);
         if (old->available_ms > fsm->core.wall_ms && job_is_held(old)) {
             start_ms = old->available_ms;
         }

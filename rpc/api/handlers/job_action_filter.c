@@ -272,6 +272,7 @@ static void slot_next(struct call_slot *slot)
         command_encode_cancel(command, &(struct command_cancel){.id = slot->job});
     } else {
         job_action_encode(run->action, buffer_slice(&run->action_fields), &row, command, &ignored);
+        (void)command_set_strict(command, job->is_strict);
     }
     uint64_t group = run->purges ? 0 : job->group; /* Deleted jobs have no order to keep. */
     call_sequence_add_action(&request->sequence, &slot->upstream.call, group, job->wave);
@@ -365,10 +366,14 @@ static void on_lookup(struct call *call)
     api_note_progress(run->request, call);
     if (call->status != KTH_OK) {
         if (call->status != KTH_ERR_NOT_FOUND) record_failure(run, call->status, call->message);
-    } else if (kth_job_decode(call->body.data, call->body.size, &job) == KTH_OK &&
-               applies_to(run, &job) && job_filter_may_match(&run->list.jobs, &job)) {
-        run->plan.jobs[slot->dependent].is_deferred = true;
-        run->scan |= SCAN_HAS_DEFERRED;
+    } else if (kth_job_decode(call->body.data, call->body.size, &job) == KTH_OK) {
+        struct planned_job *dependent = &run->plan.jobs[slot->dependent];
+        bool is_selected = applies_to(run, &job) && job_filter_may_match(&run->list.jobs, &job);
+        if (is_selected || job_since_ms(&job) > run->cutoff_ms) dependent->is_strict = true;
+        if (is_selected && (run->scan & SCAN_MAY_DEFER) != 0) {
+            dependent->is_deferred = true;
+            run->scan |= SCAN_HAS_DEFERRED;
+        }
     }
     look_up_next(slot);
     if (--run->open == 0) page_send(run);
@@ -390,7 +395,7 @@ static void on_page(struct list *list, bool good)
         run->done += run->plan.count;
         run->next = run->plan.count;
     }
-    for (size_t i = 0; i < CALL_SLOTS && (run->scan & SCAN_MAY_DEFER) != 0; i++) {
+    for (size_t i = 0; i < CALL_SLOTS && run->scan != 0; i++) {
         look_up_next(&run->slots[i]);
     }
     if (run->open == 0) page_send(run);

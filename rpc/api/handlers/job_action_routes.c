@@ -144,6 +144,7 @@ static void slot_next(struct call_slot *slot)
         buffer_clear(&request->texts);
         job_action_encode(bulk->action, bulk->rows[slot->row], &row, command, &fault);
         slot->shown = row.shown;
+        (void)command_set_strict(command, job->is_strict);
         call_sequence_add_action(&request->sequence, &slot->upstream.call,
                                  bulk->lacks_groups ? 1 : job->group, job->wave);
         if (fault.status == KTH_OK &&

@@ -125,6 +125,13 @@ retries_chain retry_where '{"state": "cancelled", "worker": "chain"}'
 retries_chain kathikon retry "${backward[@]}"
 passed 'a bulk retry handles dependencies first'
 
+charge=$(kathikon enqueue pay --queue charges --unique k) && ship=$(kathikon enqueue pay --queue ships --after "$charge")
+{ kathikon cancel "$charge" && kathikon enqueue rival --queue charges --unique k; } >/dev/null || fail 'cancel'
+post retry "{\"jobs\": [{\"id\": \"$charge\"}, {\"id\": \"$ship\"}]}" >/dev/null || fail 'retry'
+retry_where '{"state": "cancelled", "worker": "pay"}' >/dev/null || fail 'retry by filter'
+[ "$(available ships length)" = 0 ] || fail 'a job runs although its dependency was not retried'
+passed 'a bulk retry does not override a dependency that it could not retry'
+
 ordered_jobs long 100 | upload /v1/jobs >/dev/null
 kathikon queues set long --backoff fixed --backoff-base 1h --backoff-cap 1h >/dev/null || fail 'queues set'
 kathikon work --queue long --max-jobs 1 --exec false 2>/dev/null
@@ -141,3 +148,13 @@ curl -sSf -H 'Accept: application/x-ndjson' "$url/v1/jobs?state=available&queue=
 jq -e '[.errors[].line] == [range(.new; 37)] and (.errors[-1].detail | test("an earlier job"))' imported >/dev/null ||
   fail "the import responded with $(head -c 600 imported)"
 passed 'an import into a full cluster rejects the rest of an ordered group, but no other job'
+
+pick_port
+KATHIKON_NODES=127.0.0.1:$port url=http://127.0.0.1:$((port + 80))
+env "$mark=1" KTH_PRETEND_LEVEL=4 "$kathikond" --data older --listen_client "$KATHIKON_NODES" 2>>log &
+within 10 kathikon stats >/dev/null || fail 'the older node does not respond'
+head -n 3 chain.jsonl | jq -cs '.[1].after = [.[0].id] | .[]' | upload /v1/jobs >/dev/null
+ids=$(jq -cs '{jobs: .[:3] | map({id})}' chain.jsonl)
+{ post cancel "$ids" && post retry "$ids"; } >/dev/null || fail 'cancel and retry'
+[ "$(available z '{jobs: map({id})}')" = "$ids" ] || fail "the retry left $(available z 'map(.id)')"
+passed 'at feature level 4, a retry keeps the order of its rows'

@@ -66,6 +66,12 @@ void example_complete_2(struct buffer *to)
     command_encode_complete_late(to, example_items(), 1);
 }
 
+void example_retry_2(struct buffer *to)
+{
+    example_retry(to);
+    (void)command_set_strict(to, true);
+}
+
 void example_queue_purge_2(struct buffer *to)
 {
     const struct command_queue_purge purge = {

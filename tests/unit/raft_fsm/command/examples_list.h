@@ -50,6 +50,7 @@
     X(query_claimers)       \
     X(level)                \
     X(room)                 \
+    X(retry_2)              \
     X(disk_space)           \
     X(payload_max)          \
     X(delete)               \
