@@ -20,6 +20,7 @@ static bool has_delay(const struct job_spec *job)
 static enum kth_status resend(struct kth_client *client, struct pending_job *jobs, size_t count,
                               bool fixed)
 {
+    if (count == 0) return KTH_OK;
     struct job_spec *originals = calloc(count, sizeof *originals);
     if (originals == NULL) {
         return client_fail(client, KTH_ERR_NOMEM,

@@ -324,8 +324,9 @@ static void take_job(struct list *list, const struct kth_job *job)
         run->scan |= SCAN_HAS_DEFERRED | SCAN_HAS_PROGRESS;
     }
     /* The first scan has handled all other jobs. */
-    if (is_first_scan || is_follower || run->plan.dependency_count > dependencies)
+    if (is_first_scan || is_follower || run->plan.dependency_count > dependencies) {
         run->plan.count++;
+    }
 }
 
 static void page_send(struct filter_run *run)
