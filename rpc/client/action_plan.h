@@ -19,8 +19,7 @@ struct planned_job {
     /* Higher than the waves of the job's dependencies. 0 if the plan has neither a dependency nor a
      * dependent of the job. */
     uint32_t wave;
-    bool
-        is_strict; /* The request retries a dependency too, so its failure must not be overridden. */
+    bool is_strict;   /* The request also retries one of the job's dependencies. */
     bool is_deferred; /* If the caller sets this, sorting removes the job and its dependents. */
 };
 

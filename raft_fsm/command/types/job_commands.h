@@ -12,8 +12,7 @@
 struct command_retry {
     struct kth_id id;
     uint8_t flags;
-    bool
-        is_strict; /* Version 2. A failed dependency is not overridden, but acts as on an enqueue. */
+    bool is_strict; /* Version 2. The retry overrides no failed dependency. */
 };
 #define FIELDS_command_retry(F) F(id, id), F(u8, flags)
 
