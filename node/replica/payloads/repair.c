@@ -327,11 +327,11 @@ static uint64_t busy_until_ms(struct replica *r)
     return until_ms;
 }
 
-/* Sends the outstanding requests again, because a full send queue drops requests and responses. */
+/* Sends the outstanding requests again, because a reconnect or a full send queue drops frames. */
 static void batch_repeat(struct replica *r)
 {
     struct repair_batch *batch = &r->payloads.repair.batch;
-    batch->was_repeated = true;
+    batch->repeats++;
     batch->deadline_ms = r->now.mono_ms + REPAIR_TIMEOUT_MS;
     for (uint32_t i = 0; i < batch->asked.count; i++) {
         ask(r, batch->asked.at[i], batch->pending[i] & batch->missing);
@@ -365,8 +365,10 @@ void repair_check(struct replica *r)
     }
     if (!batch_waits(batch) || r->now.mono_ms < batch->deadline_ms) return;
     uint64_t busy_ms = busy_until_ms(r);
-    if (r->now.mono_ms < busy_ms) return;
-    if (busy_ms > batch->start_ms && !batch->was_repeated) {
+    /* The first repeat comes after a short silence, so that one lost frame does not stall all repairs. */
+    uint64_t early_ms = batch->repeats == 0 ? REPAIR_STALL_MS - REPAIR_TIMEOUT_MS : 0;
+    if (r->now.mono_ms + early_ms < busy_ms) return;
+    if (busy_ms > batch->start_ms && batch->repeats < 2) {
         batch_repeat(r);
     } else {
         batch_time_out(r);

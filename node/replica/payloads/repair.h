@@ -45,7 +45,7 @@ struct repair_batch {
     uint32_t pending[PEERS_MAX]; /* For each of them, the mask of the outstanding responses. */
     uint64_t start_ms;
     uint64_t deadline_ms;
-    bool was_repeated; /* The outstanding requests were sent a second time. */
+    uint32_t repeats; /* How often the outstanding requests were sent again. */
 };
 
 struct repair {
