@@ -523,8 +523,10 @@ static enum kth_status finish(struct fsm_restore *restore)
     struct ordered *spare = memory_alloc(((size_t)count + 1) * sizeof(*spare));
     const struct ordered *sorted = NULL;
     status = sort_jobs(fsm, key_seq, items, spare, &sorted);
-    if (status == KTH_OK) index_members(fsm, sorted);
-    if (status == KTH_OK) status = index_dependents(fsm, items, spare);
+    if (status == KTH_OK) {
+        index_members(fsm, sorted);
+        status = index_dependents(fsm, items, spare);
+    }
     if (status == KTH_OK) status = sort_jobs(fsm, key_order, items, spare, &sorted);
     if (status == KTH_OK) status = index_jobs(fsm, sorted);
     if (status == KTH_OK) status = group_records_index(fsm);
