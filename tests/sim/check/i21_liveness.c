@@ -22,7 +22,8 @@ static uint64_t hold_ms_max(const struct sim *sim, uint64_t leader)
 {
     const struct repair *repair = &cluster_replica(sim->cluster, leader)->payloads.repair;
     const struct repair_batch *batch = &repair->batch;
-    bool is_delayed = false;
+    /* If the faults dropped both a request and its repeat, the link looks like a stalled slow one. */
+    bool is_delayed = batch->repeats > 0 && batch->start_ms < sim->peace_ms;
     for (uint32_t i = 0; i < batch->asked.count; i++) {
         if ((batch->pending[i] & batch->missing) == 0) continue;
         is_delayed |= is_outside(sim, batch->asked.at[i]);
