@@ -197,7 +197,7 @@ follow "$guide" 'Rotate or revoke an access token'
 mv mailer.token revoked.token
 (umask 077 && secret mailer-2 token >mailer.token) || fail 'cannot read the new secret'
 quietly kathikon --token-file admin.token user revoke mailer "$(kathikon --token-file revoked.token --json whoami | jq -r .token.id)"
-quietly helm upgrade kathikon kathikon-*.tgz --values values.yaml --wait --wait-for-jobs
+quietly helm upgrade kathikon kathikon-chart-*.tgz --values values.yaml --wait --wait-for-jobs
 quietly helm rollback kathikon --wait --wait-for-jobs
 kathikon --token-file revoked.token whoami >"$scratch/out" 2>&1 && fail 'a revoked token is valid again'
 expect_text "$scratch/out" 'no user has access token'
@@ -225,14 +225,14 @@ under_load "$guide" Backups
 quietly kubectl create secret generic store-ca --from-file="$RCLONE_CA_CERT"
 echo '  caSecret: store-ca' >>values.yaml
 quietly helm package "$root/deploy/helm/kathikon" --version 99.0.0 --app-version 99.0.0
-rm kathikon-current.tgz
+mv kathikon-99.0.0.tgz kathikon-chart-current.tgz
 under_load "$runbooks" Upgrade
 [ "$(kubectl get pods kathikon-{0,1,2} --output json | jq '[.items[].spec.containers[0].image | select(endswith(":99.0.0"))] | length')" -eq 3 ] ||
   fail 'a pod still has the old image'
 expect_cluster 3
 passed 'two rolling upgrades fail no enqueue'
 
-quietly helm upgrade kathikon kathikon-*.tgz --values values.yaml --set settings.election_timeout=1
+quietly helm upgrade kathikon kathikon-chart-*.tgz --values values.yaml --set settings.election_timeout=1
 within 60 has_logged kathikon-2 kathikond KATHIKON_ELECTION_TIMEOUT || fail 'kathikon-2 does not report the invalid setting'
 enqueue || fail 'an invalid setting stopped the cluster'
 quietly helm rollback kathikon --wait --wait-for-jobs
@@ -326,7 +326,7 @@ for pod in kathikon-{0,1,2}; do
   quietly mkdir -m 700 "$(volume_of "$pod")/lost+found"
 done
 follow "$guide" 'Use your own certificate'
-quietly helm install kathikon kathikon-*.tgz --values values.yaml --wait --wait-for-jobs
+quietly helm install kathikon kathikon-chart-*.tgz --values values.yaml --wait --wait-for-jobs
 cp certs/ca.crt ca.crt
 expect_cluster 3
 passed 'a new installation with an existing certificate has the same jobs and tokens'
@@ -335,7 +335,7 @@ uninstall kathikon
 quietly kubectl delete pvc --all
 quietly kubectl delete secret kathikon-admin kathikon-user-mailer
 sed -i 's/^replicas:.*/replicas: 5/; /existingSecret: mailer-2/d' values.yaml
-quietly helm install kathikon kathikon-*.tgz --values values.yaml --wait --wait-for-jobs
+quietly helm install kathikon kathikon-chart-*.tgz --values values.yaml --wait --wait-for-jobs
 connect
 sed 's/^recover "restore .* kathikon-2/& kathikon-3 kathikon-4/' "$runbooks" >five-nodes.md
 follow five-nodes.md 'Restore a backup'
@@ -380,7 +380,7 @@ expect_cluster 5
 passed 'the jobs are recovered from the fourth pod after the first three have formed an empty cluster'
 
 uninstall kathikon
-quietly helm install plain-kathikon kathikon-*.tgz --set tls.enabled=false --wait --wait-for-jobs
+quietly helm install plain-kathikon kathikon-chart-*.tgz --set tls.enabled=false --wait --wait-for-jobs
 quietly kubectl exec plain-kathikon-1 -- kathikon cluster wait
 passed 'a cluster works without TLS'
 
@@ -389,7 +389,7 @@ name=kathikon-$(printf %036d 0) namespace=jobs-$(printf %058d 0)
 quietly kubectl create namespace "$namespace"
 quietly kubectl label namespace "$namespace" pod-security.kubernetes.io/enforce=restricted
 quietly kubectl config set-context --current --namespace "$namespace"
-quietly helm install "$name" kathikon-*.tgz --set replicas=5 --wait --wait-for-jobs \
+quietly helm install "$name" kathikon-chart-*.tgz --set replicas=5 --wait --wait-for-jobs \
   --set podSecurityContext.runAsUser=1000680000,podSecurityContext.runAsGroup=0,podSecurityContext.fsGroup=1000680000
 quietly kubectl exec "$name-4" -- kathikon cluster wait
 passed "a cluster works with the longest names, OpenShift's user ids and the restricted Pod Security level"

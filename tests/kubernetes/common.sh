@@ -68,5 +68,5 @@ quietly kubectl create -f definitions.yaml
 quietly kubectl wait --for=condition=Established --timeout=$((60 * factor))s crd --all
 
 # This is the same archive as in `make dist`, but of the working tree.
-chart=$scratch/kathikon-current.tgz
+chart=$scratch/kathikon-chart-current.tgz
 quietly tar -czf "$chart" --dereference -C "$root/deploy/helm" kathikon

@@ -27,9 +27,10 @@ for file in "$dist"/{kathikon-*.{tar.gz,whl,tgz,gem},{kathikon,container/kathiko
 done
 passed 'a release is complete, and its sums hold'
 
-tar -xzOf "$dist/helm/kathikon-${version/\~/-}.tgz" kathikon/monitoring/alerts.yaml >"$scratch/alerts" || fail 'the chart has no alert rules'
+tar -xzOf "$dist/helm/kathikon-chart-${version/\~/-}.tgz" kathikon/monitoring/alerts.yaml >"$scratch/alerts" || fail 'the chart has no alert rules'
 git show HEAD:deploy/monitoring/alerts.yaml | cmp - "$scratch/alerts" || fail "the chart's alert rules are not those of deploy/monitoring"
-tar -xzOf "$dist/helm/kathikon-${version/\~/-}.tgz" kathikon/LICENSE | cmp - LICENSE || fail 'the chart has no license'
+tar -xzOf "$dist/helm/kathikon-chart-${version/\~/-}.tgz" kathikon/LICENSE | cmp - LICENSE || fail 'the chart has no license'
+tar -tzf "$dist/helm/kathikon-chart-${version/\~/-}.tgz" kathikon/README.md >/dev/null || fail 'the chart has no README'
 passed 'the Helm chart contains its license and the files that it links to'
 
 (umask 077 && quietly deploy/install-pages "$scratch/pages") || exit 1
