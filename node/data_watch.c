@@ -1,11 +1,11 @@
 #include "node/data_watch.h"
 
 #include <stdlib.h>
-#include <systemd/sd-daemon.h>
 #include <unistd.h>
 
 #include "node/node_internal.h"
 #include "node/service/node_time.h"
+#include "node/system/notify.h"
 #include "raft_fsm/base/assert.h"
 
 #define CHECK_MS 500u
@@ -20,7 +20,7 @@ _Noreturn static void exit_after_loss(struct node *node, const struct error *err
               "the node. If only LOCK is missing, start the node. Otherwise start the node with "
               "--rejoin, or restore a backup if no other node has the data\"",
               err->text);
-    (void)sd_notifyf(0, "STATUS=%s", err->text);
+    notify("STATUS=%s", err->text);
     log_end(node->log);
     _exit(NODE_EXIT_DATA);
 }

@@ -2,11 +2,11 @@
 
 #include <signal.h>
 #include <stdlib.h>
-#include <systemd/sd-daemon.h>
 #include <unistd.h>
 
 #include "node/node_internal.h"
 #include "node/service/node_time.h"
+#include "node/system/notify.h"
 #include "node/system/process.h"
 #include "raft_fsm/base/assert.h"
 #include "raft_fsm/base/memory.h"
@@ -91,12 +91,11 @@ static void reload_audit(struct node *node)
 
 static void reload(struct node *node)
 {
-    (void)sd_notifyf(0, "RELOADING=1\nMONOTONIC_USEC=%llu",
-                     (unsigned long long)(uv_hrtime() / 1000));
+    notify("RELOADING=1\nMONOTONIC_USEC=%llu", (unsigned long long)(uv_hrtime() / 1000));
     node->on_reload();
     if (node->tls != NULL) certificate_watch_reload(node);
     if (node->service.audit != NULL) reload_audit(node);
-    (void)sd_notify(0, "READY=1");
+    notify("READY=1");
 }
 
 static void on_signal(uv_signal_t *handle, int number)
@@ -128,7 +127,7 @@ static void init(struct node *node, const struct node_options *options)
     };
     node_service_init(&node->service, options->config->node_id);
     first_admin_init(&node->first_admin, &node->service, options->config->first_admin);
-    node->calendar = memory_require(cron_calendar_new(ZONE_DIRECTORY));
+    node->calendar = memory_require(cron_calendar_new(process_zone_directory(ZONE_DIRECTORY)));
     memory_watch_init(&node->memory_watch, node->log, process_memory_max());
     history_sampler_init(&node->sampler);
     (void)signal(SIGPIPE, SIG_IGN);

@@ -1,7 +1,6 @@
 #include "node/node_internal.h"
 #include "node/service/node_time.h"
-
-#include <systemd/sd-daemon.h>
+#include "node/system/notify.h"
 
 /* Shutdown is a chain of callbacks in which each step starts the next. Read from the bottom up. */
 
@@ -130,7 +129,7 @@ void node_stop(struct node *node)
     node->phase = NODE_STOPPING;
     node->health.stopping = true;
     vitals_announce_stop(&node->vitals);
-    (void)sd_notify(0, "STOPPING=1\nSTATUS=transferring leadership and finishing pending requests");
+    notify("STOPPING=1\nSTATUS=transferring leadership and finishing pending requests");
     if (node->peers != NULL) {
         replica_set_time(node->replica, node_time());
         replica_transfer_leadership(node->replica, on_leadership_transferred, node);

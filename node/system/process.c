@@ -94,6 +94,26 @@ enum kth_status process_become_owner(const char *path, struct error *err)
     return KTH_OK;
 }
 
+static bool has_zones(const char *directory)
+{
+    char path[PATH_MAX];
+    int length = snprintf(path, sizeof(path), "%s/Europe", directory);
+    return length > 0 && (size_t)length < sizeof(path) && access(path, F_OK) == 0;
+}
+
+const char *process_zone_directory(const char *usual)
+{
+    static char beside[PATH_MAX];
+    char program[PATH_MAX / 2];
+    size_t size = sizeof(program);
+    const char *given = getenv("TZDIR"); /* NOLINT(concurrency-mt-unsafe): read only */
+    if (given != NULL && given[0] != '\0') return given;
+    if (has_zones(usual) || uv_exepath(program, &size) != 0) return usual;
+    /* NOLINTNEXTLINE(concurrency-mt-unsafe) */
+    (void)snprintf(beside, sizeof(beside), "%s/../share/kathikon/zoneinfo", dirname(program));
+    return has_zones(beside) ? beside : usual;
+}
+
 uint64_t process_fds(void)
 {
     uint64_t count = 0;

@@ -4,6 +4,17 @@
 #include <stddef.h>
 #include <string.h>
 
+#ifdef KTH_STATIC
+/* A static program cannot safely load libraries, so libpq is linked in. */
+const struct relay_pq *relay_pq_load(struct error *err)
+{
+#define X(name) .name = name,
+    static const struct relay_pq pq = {RELAY_PQ_FUNCTIONS(X)};
+#undef X
+    (void)err;
+    return &pq;
+}
+#else
 #define LIBRARY "libpq.so.5" /* The soname since PostgreSQL 8.2. */
 
 static const struct {
@@ -38,3 +49,4 @@ const struct relay_pq *relay_pq_load(struct error *err)
     }
     return &pq;
 }
+#endif

@@ -3,7 +3,11 @@
 #ifndef KTH_CLIENT_CLI_RELAY_RELAY_PQ_H
 #define KTH_CLIENT_CLI_RELAY_RELAY_PQ_H
 
+#if __has_include(<postgresql/libpq-fe.h>)
 #include <postgresql/libpq-fe.h>
+#else
+#include <libpq-fe.h>
+#endif
 
 #include "rpc/net/error.h"
 

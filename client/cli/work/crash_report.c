@@ -3,8 +3,8 @@
 #include <poll.h>
 #include <signal.h>
 #include <string.h>
-#include <sys/pidfd.h>
 #include <sys/socket.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #include "client/cli/work/watchdog.h"
@@ -72,7 +72,7 @@ static int report_for_program(struct cli *cli, const struct sessions *sessions)
 static bool wait_end(pid_t host, struct sessions *sessions)
 {
     struct pollfd polled[] = {{.fd = SOCKET, .events = POLLIN},
-                              {.fd = pidfd_open(host, 0), .events = POLLIN}};
+                              {.fd = (int)syscall(SYS_pidfd_open, host, 0), .events = POLLIN}};
     for (;;) {
         struct sessions received;
         int ready = poll(polled, 2, polled[0].fd < 0 ? (int)REPORT_TIMEOUT_MS : -1);

@@ -5,6 +5,10 @@
 #include <sys/utsname.h>
 #include <sys/vfs.h>
 
+#ifndef FUSE_SUPER_MAGIC /* Older kernel headers lack it. */
+#define FUSE_SUPER_MAGIC 0x65735546
+#endif
+
 #define KERNEL(major, minor) ((major)*1000u + (minor))
 #define NEVER                UINT32_MAX
 

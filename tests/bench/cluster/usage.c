@@ -7,8 +7,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/pidfd.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #define DESCRIPTORS_MAX 1024 /* A node with few clients uses only low descriptors. */
@@ -101,12 +101,12 @@ void usage_evict_payloads(const struct cluster *cluster, unsigned node)
 uint64_t usage_received_bytes(const struct cluster *cluster, unsigned node)
 {
     uint64_t sum = 0;
-    int process = pidfd_open(cluster->nodes[node].pid, 0);
+    int process = (int)syscall(SYS_pidfd_open, cluster->nodes[node].pid, 0);
     PROCESS_CHECK(process >= 0);
     for (int theirs = 0; theirs < DESCRIPTORS_MAX; theirs++) {
         struct tcp_info info;
         socklen_t size = sizeof(info);
-        int fd = pidfd_getfd(process, theirs, 0);
+        int fd = (int)syscall(SYS_pidfd_getfd, process, theirs, 0);
         if (fd < 0) continue;
         if (getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &size) == 0) {
             sum += info.tcpi_bytes_received;

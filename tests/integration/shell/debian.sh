@@ -30,7 +30,7 @@ system_base() {
   flock "$lock" # another test may be making it
   if [ ! -d "$base" ]; then
     mirror=$(apt-get indextargets --format '$(LABEL) $(REPO_URI)' | awk '$1 == "Debian" && $2 ~ /^https?:/ { print $2; exit }')
-    debootstrap --variant=minbase ${2:+"--include=$2"} "$1" "$scratch/$1.new" "${mirror:-http://deb.debian.org/debian}" >"$scratch/log" 2>&1 ||
+    debootstrap --variant=minbase ${2:+"--include=$2"} "$1" "$scratch/$1.new" ${mirror:+"$mirror"} >"$scratch/log" 2>&1 ||
       fail "debootstrap $1: $(tail -n 3 "$scratch/log")"
     # No service is started in it, and its apt reaches the mirror as this one does.
     printf '#!/bin/sh\nexit 101\n' >"$scratch/$1.new/usr/sbin/policy-rc.d"
