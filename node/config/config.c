@@ -2,7 +2,6 @@
 
 #include <ctype.h>
 #include <errno.h>
-#include <ini.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -69,27 +68,24 @@ struct file_reader {
     bool shared; /* KATHIKON_CONFIG named the file, so it may also contain settings of the CLI. */
     enum kth_status status; /* The first error, which stops the parsing. */
     unsigned line;
+    bool in_section;
     bool hides_items; /* On this line, list items seem to follow " ;", which starts a comment. */
     unsigned lines_of[CONFIG_KEYS]; /* The line that set each key, or 0. */
 };
 
-/* Records the first error. Returns 0, which is how an inih handler reports failure. */
-static int file_error(struct file_reader *reader, const char *text)
+/* Records an error on the current line. Returns false. */
+static bool file_error(struct file_reader *reader, const char *text)
 {
-    if (reader->status != KTH_OK) return 0;
     reader->status = error_set(reader->err, KTH_ERR_INVALID, "%.150s:%u: %s", reader->config->file,
                                reader->line, text);
-    return 0;
+    return false;
 }
 
-/* Reads a line for inih, like fgets(). Counts the lines too, because Debian's build of inih does
- * not pass line numbers to the handler. */
-static char *read_line(char *to, int size, void *stream)
+/* Reads and counts a line. Returns @to, or NULL at the end of the file and after an error. */
+static char *read_line(struct file_reader *reader, char *to, int size)
 {
-    struct file_reader *reader = stream;
     int used = 0;
     int c = EOF;
-    if (reader->status != KTH_OK) return NULL;
     while (used < size - 1 && (c = getc(reader->file)) != EOF) {
         if (c == '\0' || (c < ' ' && c != '\t' && c != '\n' && c != '\r')) {
             reader->line++;
@@ -140,12 +136,10 @@ static bool is_cli_setting(const char *name)
     return strcmp(name, "nodes") == 0 || strcmp(name, "timeout") == 0 || strcmp(name, "color") == 0;
 }
 
-static int on_setting(void *user, const char *section, const char *name, const char *value)
+static bool on_setting(struct file_reader *reader, const char *name, const char *value)
 {
-    struct file_reader *reader = user;
     char text[192];
-    if (reader->status != KTH_OK) return 0;
-    if (section[0] != '\0') {
+    if (reader->in_section) {
         return file_error(reader, "sections are not supported: remove the [section] line");
     }
     if (strstr(value, " #") != NULL || strstr(value, "\t#") != NULL) {
@@ -154,7 +148,7 @@ static int on_setting(void *user, const char *section, const char *name, const c
     }
     const struct config_key *key = strchr(name, '-') == NULL ? key_find(name, strlen(name)) : NULL;
     if (key == NULL && is_cli_setting(name)) {
-        if (reader->shared) return 1;
+        if (reader->shared) return true;
         (void)snprintf(text, sizeof(text), "%s is a setting of the kathikon CLI, not of a node",
                        name);
         return file_error(reader, text);
@@ -183,28 +177,47 @@ static int on_setting(void *user, const char *section, const char *name, const c
     return reader->status == KTH_OK;
 }
 
+/* Returns @text without the white space around it. */
+static char *trim(char *text)
+{
+    size_t size = strlen(text);
+    while (size > 0 && strchr(" \t\r\n", text[size - 1]) != NULL) {
+        text[--size] = '\0';
+    }
+    return text + strspn(text, " \t");
+}
+
+/* Parses one line of INI syntax in place. Returns false after an error. */
+static bool parse_line(struct file_reader *reader, char *line)
+{
+    if (reader->line == 1 && strncmp(line, "\xef\xbb\xbf", 3) == 0) line += 3; /* A UTF-8 BOM. */
+    for (char *at = line; *at != '\0'; at++) {
+        if ((at[0] == ' ' || at[0] == '\t') && at[1] == ';') at[1] = '\0';
+    }
+    line = trim(line);
+    if (line[0] == '\0' || line[0] == '#' || line[0] == ';') return true;
+    char *separator = strpbrk(line, line[0] == '[' ? "]" : "=:");
+    if (separator == NULL) return file_error(reader, "expected 'key = value' or a comment (# ...)");
+    *separator = '\0';
+    if (line[0] != '[') return on_setting(reader, trim(line), trim(separator + 1));
+    reader->in_section = line[1] != '\0';
+    return true;
+}
+
 static enum kth_status read_file(struct config *config, bool shared, struct error *err)
 {
     struct file_reader reader = {.config = config, .err = err, .shared = shared};
     reader.file = fopen(config->file, "re");
     if (reader.file == NULL) return error_unreadable(err, errno, config->file);
-    ini_use_stack = false;
-    ini_allow_multiline = false;
-    ini_max_line = FILE_LINE_MAX;
-    ini_initial_alloc = FILE_LINE_MAX;
-    int error_line = ini_parse_stream(read_line, &reader, on_setting, &reader);
+    char line[FILE_LINE_MAX];
+    while (read_line(&reader, line, FILE_LINE_MAX) != NULL) {
+        if (!parse_line(&reader, line)) break;
+    }
     bool failed = ferror(reader.file) != 0;
     (void)fclose(reader.file);
     if (reader.status != KTH_OK) return reader.status;
     if (failed) return error_set(err, KTH_ERR_IO, "cannot read '%.150s'", config->file);
-    if (error_line < 0) {
-        return error_set(err, KTH_ERR_NOMEM, "out of memory while reading the configuration file");
-    }
-    if (error_line > 0) {
-        reader.line = (unsigned)error_line;
-        (void)file_error(&reader, "expected 'key = value' or a comment (# ...)");
-    }
-    return reader.status;
+    return KTH_OK;
 }
 
 /* ---- Environment and command line ---- */

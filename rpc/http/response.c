@@ -85,7 +85,7 @@ static struct MHD_Response *response_new(struct exchange *exchange)
         /* Before version 1.0, libmicrohttpd sends a terminating chunk even in response to HEAD.
          * Avoid this by disabling chunked encoding, which also closes the connection after the
          * head. */
-        (void)MHD_set_response_options(response, MHD_RF_HTTP_1_0_SERVER, MHD_RO_END);
+        (void)MHD_set_response_options(response, MHD_RF_HTTP_VERSION_1_0_RESPONSE, MHD_RO_END);
         exchange->is_last = true;
         return response;
     }

@@ -7,6 +7,8 @@ import yaml
 
 METHODS = ("get", "put", "post", "patch", "delete")
 PROBLEM = "application/problem+json"
+# Ubuntu 22.04 has jsonschema 3, whose newest draft ignores unevaluatedProperties.
+Validator = getattr(jsonschema, "Draft202012Validator", jsonschema.Draft7Validator)
 
 
 def expand(root, node):
@@ -82,7 +84,7 @@ def check_body(schema, kind, raw):
         values = [json.loads(line) for line in set(raw.splitlines()) if line.strip()]
     else:
         values = [raw.decode()]
-    validator = jsonschema.Draft202012Validator(schema)
+    validator = Validator(schema)
     for value in values:
         error = jsonschema.exceptions.best_match(validator.iter_errors(value))
         assert error is None, f"{list(error.absolute_path)}: {error.message}, in {value}"

@@ -5,17 +5,24 @@
 cd "$root" || exit 1
 
 # The example runs in a directory that looks like a clone. The environment moves it off the default port.
-pick_port
-mkdir -p "$scratch/clone/build"
-ln -s "$build" "$scratch/clone/build/release"
-ln -s "$root/client" "$scratch/clone/client"
-blocks README.md "$scratch/clone"
-printf '%s\n' 'kill %1' 'wait %1' >>"$scratch/clone/run.sh"
-env -C "$scratch/clone" "$mark=1" PATH="/usr/bin:$PATH" KATHIKON_LISTEN_CLIENT="127.0.0.1:$port" KATHIKON_NODES="127.0.0.1:$port" \
-  KATHIKON_TIMEOUT="$((10 * factor))s" TMPDIR="$scratch" timeout $((60 * factor)) bash -m -e run.sh >"$scratch/out" 2>"$scratch/err" ||
-  fail "the example in README.md failed: $(tail -n 3 "$scratch/err")"
-grep -qx 'sent to ada@example.org' "$scratch/out" || fail 'the example in README.md did not print its result'
-passed 'the example'
+run_example() {
+  pick_port
+  mkdir -p "$scratch/clone/build"
+  ln -s "$build" "$scratch/clone/build/release"
+  ln -s "$root/client" "$scratch/clone/client"
+  blocks README.md "$scratch/clone"
+  printf '%s\n' 'kill %1' 'wait %1' >>"$scratch/clone/run.sh"
+  env -C "$scratch/clone" "$mark=1" PATH="/usr/bin:$PATH" KATHIKON_LISTEN_CLIENT="127.0.0.1:$port" KATHIKON_NODES="127.0.0.1:$port" \
+    KATHIKON_TIMEOUT="$((10 * factor))s" TMPDIR="$scratch" timeout $((60 * factor)) bash -m -e run.sh >"$scratch/out" 2>"$scratch/err" ||
+    fail "the example in README.md failed: $(tail -n 3 "$scratch/err")"
+  grep -qx 'sent to ada@example.org' "$scratch/out" || fail 'the example in README.md did not print its result'
+  passed 'the example'
+}
+if /usr/bin/python3 -c 'import sys; sys.exit(sys.version_info < (3, 11))'; then
+  run_example
+else
+  echo 'skipped: the example needs Python 3.11'
+fi
 
 for directory in raft_fsm rpc client node tests deploy docs; do
   grep -q "^| \[$directory\](" README.md || fail "README.md does not list $directory"

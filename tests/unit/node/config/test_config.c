@@ -119,6 +119,21 @@ TEST(three_members_take_their_peer_port_from_the_list)
     assert_int_equal(config.heartbeat, 30);
 }
 
+TEST(the_file_has_the_usual_ini_syntax)
+{
+    static const char *const files[] = {
+        "\xef\xbb\xbf data=/a;b:c=d",
+        "; one\r\n\r\n  # two\r\n\tdata\t: /a;b:c=d \r\n",
+        "grace = 1\n  data = /a;b:c=d\t; three\n[unused]\n",
+    };
+    for (size_t i = 0; i < sizeof(files) / sizeof(files[0]); i++) {
+        assert_int_equal(load(with_file(files[i]), ""), KTH_OK);
+        assert_string_equal(config.data, "/a;b:c=d");
+    }
+    refused(KTH_ERR_INVALID, with_file("data ; = /d\n"), ":1: expected 'key = value'");
+    refused(KTH_ERR_INVALID, with_file("[data = /d\n"), ":1: expected 'key = value'");
+}
+
 TEST(later_sources_win_over_earlier_ones)
 {
     const char *file = with_file("data = /file\ngrace = 1\nrequests_max = 1\nmemory_max = 100M\n");

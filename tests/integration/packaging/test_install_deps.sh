@@ -1,0 +1,78 @@
+#!/usr/bin/env bash
+# Tests deploy/install-deps on mocked distributions. The package managers and sudo only record their arguments.
+[ -n "${KTH_MOCKED:-}" ] || KTH_MOCKED=1 exec unshare --map-root-user --mount "$0"
+# shellcheck source=tests/integration/shell/common.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
+cd "$scratch" || exit 1
+
+sources=/etc/apt/sources.list.d
+mkdir bin sources
+touch os-release
+{ mount --bind os-release /etc/os-release && mount --bind sources $sources; } || fail 'cannot mock the system'
+cat >bin/mock <<'MOCK'
+#!/bin/bash
+call="${0##*/} $*"
+echo "$call" >>calls
+case $call in
+'id -u') echo 1000 ;;
+'sudo env '* | 'sudo dnf '* | 'sudo rm -v /etc/apt/sources.list.d/'*) exec "$@" ;;
+'sudo tee '*) cat ;;
+dpkg-query*) grep -qxF "${!#}" installed && echo ' installed' ;;
+rpm*) grep -qxF "${!#}" installed ;;
+apt-cache*) echo "  Candidate: $(<offered)" ;;
+apt-get*update) [ -z "$(ls sources)" ] ;;
+dnf*repolist*) sed 's/$/   A repository   disabled/' offered ;;
+*' install '*) [ ! -e offline ] && printf '%s\n' "$@" >>installed ;;
+esac
+MOCK
+chmod +x bin/mock
+for program in id sudo dpkg-query rpm apt-cache apt-get dnf; do ln -s mock bin/$program; done
+
+# system ID ID_LIKE OFFERED...: starts a system without packages. It offers that version of libraft, or those dnf repositories.
+system() {
+  printf 'ID=%s\nID_LIKE="%s"\n' "$1" "$2" >os-release
+  printf '%s\n' "${@:3}" >offered
+  : >installed
+}
+
+install_deps() {
+  : >calls
+  PATH=$scratch/bin:$PATH "$root/deploy/install-deps" "$@" >out 2>&1
+}
+
+# expect MODE WANTED UNWANTED: checks the arguments of the installation against two patterns.
+expect() {
+  install_deps "$1" || fail "$(cat os-release out)"
+  grep -qxE -- "$2" installed || fail "$2 is missing: $(cat os-release installed)"
+  ! grep -xE -- "$3" installed || fail "that is wrong for $(cat os-release)"
+  ! grep "tee $sources" calls || fail 'an apt source was added'
+}
+
+system ubuntu debian 0.11.3-1 && expect --run libuv1-dev 'libraft-dev|libcmocka-dev'
+system ubuntu debian 0.22.0-1 && expect --check libcmocka-dev 'libraft-dev|chromium'
+system debian '' 0.22.1-1 && expect --run libraft-dev libcmocka-dev
+passed 'apt installs libraft only if it has the right version'
+
+touch sources/kathikon-backports.sources
+system debian '' 0.15.0-1 && expect --run libuv1-dev libraft-dev
+touch sources/other.sources
+! install_deps --test || fail 'a failed update is ignored'
+rm sources/other.sources || fail "the user's own source was removed"
+passed 'Debian 12 needs no backports, and loses the broken source that an earlier release added'
+
+builder=codeready-builder-for-rhel-9-x86_64
+system fedora '' fedora updates && expect --test libcmocka-devel '--enablerepo.*|.*-dev'
+system rocky 'rhel centos fedora' baseos crb crb-source && expect --run --enablerepo=crb libcmocka-devel
+system rhel fedora $builder-{debug-,eus-,}rpms && expect --run --enablerepo=$builder-rpms '.*-dev'
+passed 'dnf installs the packages, with CodeReady Builder where it exists'
+
+{ install_deps --run && [ ! -s out ] && ! contains calls sudo; } || fail "a second run did something: $(cat out calls)"
+touch offline
+! install_deps --test || fail 'a failed installation is ignored'
+expect_text out 'dnf could not install these (see above): libcmocka-devel'
+passed 'only missing packages are installed, and a failure names them'
+
+system arch ''
+{ install_deps --run && [ ! -s calls ]; } || fail "an unknown system: $(cat out calls)"
+expect_text out 'install the equivalents of: build-essential'
+passed 'on other systems, the build continues after a list of packages'
