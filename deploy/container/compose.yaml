@@ -1,5 +1,5 @@
-# Three nodes on one machine, for evaluation. Build the image (see Containerfile), then run `podman-compose up` or
-# `docker compose up` in this directory. For high availability, use three machines instead.
+# Three nodes on one machine, for evaluation. For high availability, use three machines instead. This file needs an existing image
+# (see Containerfile). The compose.yaml at the top of the source tree also builds the image.
 x-node: &node
   image: kathikon
   restart: on-failure

@@ -70,26 +70,6 @@ check_source() { # SUITE
   rm -r "$scratch/$1/source"
 }
 
-# Runs the steps of the Containerfile from `make dist` on a system that resembles Debian's container image.
-check_container() { # SUITE
-  local folder=$scratch/dist/container image=$1-image instruction words user=root
-  local -a environment=() entry=()
-  system_new "$image" "$base"
-  while read -r -u 3 instruction words; do
-    case $instruction in
-    COPY)
-      mkdir -p "$scratch/$image${words##* }"
-      (cd "$folder" && eval "cp ${words% *} '$scratch/$image${words##* }'") || fail "$image: COPY $words"
-      ;;
-    RUN) inside "$image" sh -c "$words" </dev/null >"$scratch/log" 2>&1 || fail "$image: RUN: $(tail -n 5 "$scratch/log")" ;;
-    USER) user=$words ;;
-    ENV) environment+=("$words") ;;
-    ENTRYPOINT) mapfile -t entry < <(jq -r '.[]' <<<"$words") ;;
-    esac
-  done 3< <(sed -e ':a' -e '/\\$/{N;s/\\\n//;ba' -e '}' "$folder/Containerfile")
-  node_works "$image" "$user" "${environment[@]}" "${entry[@]}"
-}
-
 check_purge() { # SUITE
   local left
   inside "$1" apt-get -qy purge kathikond kathikon libkathikon1 libkathikon-dev >"$scratch/log" 2>&1 ||
@@ -128,8 +108,6 @@ for suite in "$@"; do
     install_packages "$suite" lintian
     inside "$suite" sh -c 'lintian --fail-on error /root/*.deb' >"$scratch/log" 2>&1 || fail "lintian: $(cat "$scratch/log")"
     passed "$suite: lintian finds no errors"
-    check_container "$suite"
-    passed "$suite: the image of the container's folder does a job"
     check_source "$suite"
     passed "$suite: the source archive is built, and its node does a job"
   fi

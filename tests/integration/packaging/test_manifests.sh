@@ -18,13 +18,22 @@ done < <(cat "${manifests[@]}" deploy/container/Containerfile | grep -oE 'KATHIK
 passed 'they name settings that there are'
 
 # The image is of the release that its packages were made on.
-for release in bookworm trixie; do
-  printf 'ID=debian\nVERSION_CODENAME=%s\n' "$release" >"$scratch/os-release"
-  deploy/container/fit "$scratch/os-release" >"$scratch/Containerfile" || fail "no Containerfile for $release"
-  base=$(DEBIAN=$(sed -n 's/^ARG DEBIAN=//p' "$scratch/Containerfile") && sed -n "s/^FROM //; s/\${DEBIAN}/$DEBIAN/p" "$scratch/Containerfile")
-  [ "$base" = "docker.io/library/debian:$release-slim" ] || fail "packages of $release would come into '$base'"
-done
+while read -r system release base; do
+  printf 'ID=%s\nVERSION_CODENAME=%s\n' "$system" "$release" >"$scratch/os-release"
+  deploy/container/fit "$scratch/os-release" | matches -x "ARG DEBIAN=$base" || fail "packages from $release do not get a $base image"
+done <<<$'debian bookworm bookworm\ndebian trixie trixie\nubuntu noble trixie'
 passed 'the image fits its packages'
+
+if [ -e .git ]; then
+  wrong=$(
+    git ls-files | grep -iE '[<>:"\\|?*]|[. ](/|$)|(^|/)(con|prn|aux|nul|com[0-9]|lpt[0-9])([./]|$)|.{160}'
+    git ls-tree -rt --name-only HEAD | sort -f | uniq -di
+    git ls-files --eol | grep -v 'eol=lf\|attr/-text'
+    git ls-files -s -- . ':!deploy/helm' | grep ^120000
+  )
+  [ -z "$wrong" ] || fail "a checkout on Windows or macOS would lose or change these files: $wrong"
+  passed 'the names, line endings and links of the sources survive a checkout on Windows or macOS'
+fi
 
 # The environment of each node, as a manifest gives it, is taken by --check-config.
 cat >"$scratch/environments.py" <<'PYTHON'
