@@ -93,6 +93,28 @@ struct fsm_visibility {
     struct slice user; /* The client's user name. The list of users shows only this user. */
 };
 
+/* The latest claim of one session on one queue. */
+struct fsm_claim {
+    struct kth_id session;
+    struct slice queue;
+    uint64_t claim_no;
+    uint64_t idle_ms; /* The time since the claim returned. */
+};
+
+/* What only the leader knows about claims, because those that find no job never reach the log. */
+struct fsm_claims {
+    const void *context;
+    uint32_t count;
+    struct fsm_claim (*at)(const void *context, uint32_t index);
+    /* Returns true if a claim is blocked on @queue now, so a worker has a free slot. */
+    bool (*has_waiter)(const void *context, struct slice queue);
+    bool is_complete;  /* No recent claim is missing. */
+    bool is_disk_full; /* The leader rejects claims. */
+};
+
+/* Lets the following queries use @claims to explain why jobs wait. NULL ends that. */
+void fsm_use_claims(struct fsm *fsm, const struct fsm_claims *claims);
+
 /* Runs a query (see QUERY_TABLE in command_table.h) and appends one result. Changes no state. */
 void fsm_query(const struct fsm *fsm, struct slice query, const struct fsm_visibility *visible,
                struct buffer *result);

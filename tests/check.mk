@@ -348,6 +348,8 @@ capacity: $(PROGRAMS) $(BENCH)
 	@tests/bench/report.py $(BENCH_TO)/capacity.jsonl
 bench-actions: $(PROGRAMS)
 	@$(TEST_ENV) tests/bench/bulk_actions.sh
+bench-dashboard: $(PROGRAMS)
+	@$(TEST_ENV) tests/bench/dashboard.py
 bench-holes: $(PROGRAMS) $(BENCH)
 	@$(TEST_ENV) tests/bench/holes.sh
 

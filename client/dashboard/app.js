@@ -16,7 +16,7 @@ import queue from "./queue.js";
 import queues, {add_notes, load_queues} from "./queues.js";
 import {run_bar} from "./run.js";
 import {schedule, schedules} from "./schedules.js";
-import {load_serving} from "./serving.js";
+import {add_causes} from "./serving.js";
 import users from "./users.js";
 import workers from "./workers.js";
 
@@ -74,7 +74,7 @@ function take(rows, history, text) {
   site.queues = rows;
   site.history = history;
   site.metrics = metrics;
-  site.problems = judge({now_ms: looked_ms, cluster: site.cluster, queues: rows, history, metrics, serving: site.serving}, past, began);
+  site.problems = judge({now_ms: looked_ms, cluster: site.cluster, queues: rows, history, metrics}, past, began);
   past.push({at_ms: looked_ms, metrics});
   while (looked_ms - past[0].at_ms > PAST_MS) past.shift();
 }
@@ -119,7 +119,7 @@ async function look(signal) {
     if (sees_all) site.cluster = await get(["cluster"], null, signal);
     if (page === now_page || now() - looked_ms >= SLOW_MS) {
       const [rows, history, metrics] = await Promise.all([load_queues(signal), get(["history"], null, signal), sees_all ? get_text("metrics", signal) : ""]);
-      const [queues_seen] = await Promise.all([add_notes(rows, signal), look_back(history, signal), load_serving(signal)]);
+      const [queues_seen] = await Promise.all([add_notes(rows, signal).then((noted) => add_causes(noted, signal)), look_back(history, signal)]);
       const is_first = !site.history;
       take(queues_seen, history, metrics);
       if (is_first && page === now_page) page_poll.again(); // The Now page loads its data by queue.

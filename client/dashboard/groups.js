@@ -1,10 +1,18 @@
-// The groups of a queue, and why their jobs wait.
-import {count, exact_span, get, many, note, quiet, section, short, span, table, to} from "./kit.js";
+// The largest groups of a queue, and why their jobs wait.
+import {changed_ms, count, exact_span, get, many, note, quiet, section, short, span, table, to} from "./kit.js";
 
-const SHOWN = 50;
+const SHOWN = 20;
+const GROUPS_PER_MS = 10; // Limits the scanning that this page causes, so 100,000 groups are ranked every 10 seconds.
 
-// Returns null if the user may not list groups, or if the leader is too old to know them.
-export const load_groups = (queue, group, signal) => get(["queues", queue, "groups"], {group, limit: SHOWN}, signal).catch(() => null);
+let kept = {};
+
+// Returns the largest groups, or null if the user may not list groups or the leader is too old to know them.
+export async function load_groups(queue, signal) {
+  if (kept.queue === queue && kept.at_ms > changed_ms && Date.now() - kept.at_ms < kept.page?.scanned / GROUPS_PER_MS) return kept.page;
+  const page = await get(["queues", queue, "groups", "largest"], {limit: SHOWN}, signal).catch(() => null);
+  kept = {queue, page, at_ms: Date.now()};
+  return page;
+}
 
 // Describes the rules of a job or a group.
 export const rules = (of) => [of.group_ordered && "ordered", of.group_limit && "limit " + count(of.group_limit),
@@ -13,7 +21,7 @@ export const rules = (of) => [of.group_ordered && "ordered", of.group_limit && "
 export const group_link = (queue, group) => to(group, ["jobs"], {queue, group});
 
 // Describes what a blocked group waits for.
-export const blocker = (group) => ({
+const blocker = (group) => ({
   limit: many(group.executing, "executing job"),
   order: ["job ", group.first_job && to(short(group.first_job), ["jobs", group.first_job], null, "id")],
   rate: "its rate limit, for " + span(group.ready_in_ms ?? 0),
@@ -24,9 +32,10 @@ export function groups_of(queue, page) {
   const others = page.total - page.ready - page.blocked;
   return section("Groups", note(`${many(page.total, "group")}: ${count(page.ready)} ready, ${count(page.blocked)} blocked`,
     others > 0 ? `, ${count(others)} without a waiting job.` : ".",
-    page.cursor && ` Only the oldest are listed. Run kathikon groups ${queue} to see all.`),
+    page.total > SHOWN && ` The ${SHOWN} with the most waiting jobs are listed.`,
+    !page.whole && ` The scan timed out after ${many(page.scanned, "group")}, so a larger group may be missing. Run kathikon groups ${queue} --largest.`),
   table({label: "Groups", rows: page.groups, key: (row) => row.group, columns: [
-    ["Group", (row) => group_link(queue, row.group), "wide"],
+    ["Group", (row) => group_link(queue, row.group), "names"],
     ["Blocked by", (row) => blocker(row) || quiet("nothing")],
     ["Rules", (row) => rules(row) || quiet(row.waiting ? "none" : "no waiting job"), "low"],
     ["Waiting", (row) => count(row.waiting), "n"],

@@ -3,9 +3,9 @@ import {act, ask, bar, button, count, drop, el, facts, get, go, headline, hex, l
   sign, site, span, table, to, until, when} from "./kit.js";
 import {last, parts, sum} from "./chart.js";
 import {EVENT} from "./events.js";
-import {blocker, group_link, load_groups, rules} from "./groups.js";
+import {group_link, rules} from "./groups.js";
 import {active_job_arguments, indent} from "./json.js";
-import {has_no_worker, worker_name} from "./serving.js";
+import {get_cause, worker_name} from "./serving.js";
 import {find_worker} from "./workers.js";
 
 const FOLDED_LINES = 24;
@@ -14,6 +14,15 @@ const ENDED = ["completed", "cancelled", "discarded"];
 
 export const is_held = (queue) => site.queues.some(({name, paused}) => name === queue && paused);
 
+// Shows why a job or a queue's oldest job waits. Omits the causes that the job's state already explains.
+export function cause_box({cause, message, job, until_at_ms}) {
+  if (!cause || ["scheduled", "backoff"].includes(cause)) return null;
+  const kind = ["no_worker", "unknown_task", "disk_full"].includes(cause) ? "warning" : "info";
+  return el("div", {key: "cause", class: "problem " + kind}, sign(kind),
+    el("p.words", message, cause.endsWith("_rate") && until_at_ms > now() + 1000 && ` The next job can start in ${until(until_at_ms)}.`),
+    job && to("View that job", ["jobs", job], null, "button"));
+}
+
 // Formats the number of attempts. The API counts only finished attempts, so this adds the one in progress.
 export const attempts = (job) => `${job.attempts + (job.state === "executing" ? 1 : 0)} of ${job.max_attempts}`;
 
@@ -21,16 +30,14 @@ function next(job) {
   const attempt = (number) => `attempt ${number} of ${job.max_attempts}`;
   const due = job.available_at_ms || job.scheduled_at_ms;
   const soon = "in " + until(due);
-  if (job.blocker) return ["Waiting, because its group is blocked by ", job.blocker, "."];
   switch (job.state) {
-  case "scheduled": return job.after && job.after.length ? `Scheduled to run after its ${many(job.after.length, "dependency completes", "dependencies complete")}.` :
+  case "scheduled": return job.waiting.cause === "dependency" ? `Scheduled to run after its ${many(job.after.length, "dependency completes", "dependencies complete")}.` :
     ["Scheduled to run ", soon, ", at ", when(due), "."];
-  case "available": return ["Available since ", when(job.available_at_ms), `. Waiting for a worker for ${span(now() - job.available_at_ms)}.`,
-    is_held(job.queue) && ` Queue ${job.queue} is paused.`, has_no_worker(job.queue) && ` No worker is serving queue ${job.queue}.`];
+  case "available": return ["Available since ", when(job.available_at_ms), `. Waiting for ${span(now() - job.available_at_ms)}.`];
   case "executing": return ["Executing since ", when(job.started_at_ms),
     job.by && [" on worker ", to(worker_name(job.by), ["workers"])], `. This is ${attempt(job.attempts + 1)}.`,
     job.cancel_requested && " Cancellation was requested."];
-  case "retryable": return [`Retryable. Attempt ${job.attempts + 1} of ${job.max_attempts} is due `, soon, ", at ", when(due), "."];
+  case "retryable": return [`Retryable. Attempt ${job.attempts + 1} of ${job.max_attempts} `, due > now() ? `is due ${soon}, at ` : "has been due since ", when(due), "."];
   case "completed": return ["Completed at ", when(job.completed_at_ms), job.started_at_ms && ` after ${span(job.completed_at_ms - job.started_at_ms)}`, "."];
   case "cancelled": return ["Cancelled at ", when(job.cancelled_at_ms), last(job.history)?.event === "expired" && ", because it had expired", "."];
   default: return ["Discarded at ", when(job.discarded_at_ms), ` after ${many(job.attempts, "attempt")}.`];
@@ -181,9 +188,7 @@ export default {
   async load(at, signal) {
     const job = await get(["jobs", at.path[1]], {payloads: "text"}, signal);
     if (job.state === "executing" && may("inspect", "*")) job.by = await find_worker(job.session, signal);
-    if (job.group && !ENDED.includes(job.state) && job.state !== "executing" && job.available_at_ms <= now()) {
-      job.blocker = (await load_groups(job.queue, job.group, signal))?.groups.map(blocker)[0];
-    }
+    job.waiting = ENDED.includes(job.state) || job.state === "executing" ? {} : await get_cause(["jobs", job.id, "cause"], null, signal);
     if (job.started_at_ms && job.state !== "completed") {
       Object.assign(job, await get(["jobs", job.id, "checkpoint"], {payloads: "text"}, signal).catch(() => null));
     }
@@ -192,6 +197,7 @@ export default {
   view(at, job) {
     return [
       lead_in(sign(job.state), next(job)),
+      cause_box(job.waiting),
       job.progress && el("div", {key: "progress"},
         el("progress", {max: 100, value: job.progress.percent, "aria-label": "Progress"}),
         note(`${count(job.progress.percent)}% `, job.progress.note)),

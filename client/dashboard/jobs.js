@@ -35,9 +35,13 @@ let counted = null; // The last response that included counts.
 
 const state_of = (at) => (STATES[at.query.state] ? at.query.state : "");
 
+// Shortens pasted text to the 255 bytes that a search accepts. Decoding as a stream drops a character that was cut.
+const search_text = (text) => new TextDecoder().decode(new TextEncoder().encode(text.replace(/ +/g, " ")).slice(0, 255), {stream: true});
+
 function where_of(at) {
   const where = {state: state_of(at)};
   for (const name of FILTERS) if (at.query[name]) where[name] = name.endsWith("_ms") ? Number(at.query[name]) : at.query[name];
+  if (where.text) where.text = search_text(where.text);
   return where;
 }
 

@@ -81,7 +81,7 @@ for (const name in rules) rules[name].severity = rules[name].severity || "warnin
 // Alerts that cannot be evaluated with the data of a single node.
 export const elsewhere = ["KathikonSeveralLeaders", "KathikonNoBackup", "KathikonNeverBackedUp", "KathikonBackupFailed"];
 
-// Evaluates all rules and returns the problems, most severe first. `facts` is {now_ms, cluster, queues, history, metrics, serving}.
+// Evaluates all rules and returns the problems, most severe first. `facts` is {now_ms, cluster, queues, history, metrics}.
 // `past` is [{at_ms, metrics}] for the last 15 minutes, oldest first. `began` holds the previous problems by key, and is updated in
 // place.
 // A problem has `key`, `severity`, `words` (the message) and `since_ms`, and optionally:
@@ -237,12 +237,6 @@ function failing_workers({history}) {
   });
 }
 
-function why_it_waits(queue) {
-  if (queue.executing_max > 0 && queue.counts.executing >= queue.executing_max) return `is at its concurrency limit of ${many(queue.executing_max, "job")}`;
-  if (queue.rate_left === 0) return "is at its rate limit";
-  return queue.counts.executing === 0 ? "has no executing jobs" : "has too few workers";
-}
-
 const fix_of = ({name, paused}) => (paused ? {text: "Resume " + name, queue: name} : open(name, null, ["queues", name]));
 const waits_ms = (queue, now_ms) => (queue.oldest_available_ms ? now_ms - queue.oldest_available_ms : 0);
 // Describes the waiting jobs. A due retry is also waiting, but the queue still counts it as retryable.
@@ -254,30 +248,21 @@ const SHOWN_MAX = 8;
 const fold = (problems, query, words) => (problems.length <= SHOWN_MAX ? problems : problems.slice(0, SHOWN_MAX - 1).concat({
   ...problems[SHOWN_MAX - 1], about: "", jobs: null, fix: open("Queues", query), words: `${count(problems.length - SHOWN_MAX + 1)} more queues ${words}`}));
 
-// Returns true if jobs are waiting in the queue and no worker serves it. Returns false if `serving` (see serving.js) is too
-// incomplete to be sure.
-export const is_unserved = (queue, serving) => Boolean(serving && serving.is_complete && !queue.paused &&
-  (queue.oldest_available_ms || queue.counts.available > 0) && !serving.by_queue.has(queue.name) && !serving.uncertain.has(queue.name));
+export const is_unserved = (queue) => queue.cause === "no_worker";
 
-// Returns the warning for a queue without a worker. A worker that polls rarely looks the same as one that has crashed.
-export function no_worker_text(queue, serving) {
-  const last = serving.silent.get(queue.name);
-  return last ? `Queue ${queue.name} has no active worker. ${waiting(queue)}. Worker ${last.name} last claimed from it ${span(last.idle_ms)} ago, ` +
-    "so it has stopped or polls rarely." : `No worker is serving queue ${queue.name}. ${waiting(queue)}. Start a worker for this queue.`;
+// Returns a problem for each of the queues, with the cause that the node reports. The longest wait comes first.
+const backlogs = (queues, now_ms) => queues.map((queue) => ({about: queue.name, since_ms: queue.oldest_available_ms,
+  fix: fix_of(queue), jobs: waiting_jobs(queue),
+  words: `Queue ${queue.name}: ${waiting(queue).toLowerCase()}, the oldest for ${span(waits_ms(queue, now_ms))}. ${queue.message || ""}`.trim(),
+})).sort((a, b) => a.since_ms - b.since_ms);
+
+function unserved_queues({now_ms, queues}) {
+  return fold(backlogs(queues.filter(is_unserved), now_ms), {sort: "-Longest wait"}, "have waiting jobs and no worker.");
 }
 
-function unserved_queues({queues, serving}) {
-  const found = queues.filter((queue) => is_unserved(queue, serving)).map((queue) => ({about: queue.name, since_ms: queue.oldest_available_ms,
-    fix: open("Workers"), jobs: waiting_jobs(queue), words: no_worker_text(queue, serving)})).sort((a, b) => a.since_ms - b.since_ms);
-  return fold(found, {sort: "-Longest wait"}, "have waiting jobs and no worker.");
-}
-
-function jobs_wait({now_ms, queues, serving}, {limit}) {
-  const waits = queues.filter((queue) => !queue.paused && !is_unserved(queue, serving) && waits_ms(queue, now_ms) > limit * 1000).map((queue) => ({
-    about: queue.name, since_ms: queue.oldest_available_ms, fix: fix_of(queue), jobs: waiting_jobs(queue),
-    words: `Queue ${queue.name} ${why_it_waits(queue)}. ${waiting(queue)}, the oldest for ${span(waits_ms(queue, now_ms))}.`,
-  })).sort((a, b) => a.since_ms - b.since_ms);
-  return fold(waits, {sort: "-Longest wait"}, `have jobs waiting for more than ${span(limit * 1000)}.`);
+function jobs_wait({now_ms, queues}, {limit}) {
+  const late = queues.filter((queue) => !queue.paused && !is_unserved(queue) && waits_ms(queue, now_ms) > limit * 1000);
+  return fold(backlogs(late, now_ms), {sort: "-Longest wait"}, `have jobs waiting for more than ${span(limit * 1000)}.`);
 }
 
 function queues_near_limit({metrics}, {limit}) {

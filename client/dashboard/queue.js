@@ -1,13 +1,14 @@
 // The page for one queue: its status, job counts, charts, workers and settings.
 import {ask, bar, brief, button, count, drop, el, exact_span, facts, get, go, lead_in, many, now, pause_button, quiet, read_figure,
-  section, send, sign, site, to} from "./kit.js";
+  section, send, span, to} from "./kit.js";
 import {chart, last} from "./chart.js";
 import {groups_of, load_groups} from "./groups.js";
+import {cause_box} from "./job.js";
 import {tabs} from "./jobs.js";
-import {is_unserved, no_worker_text, who_paused} from "./problems.js";
+import {is_unserved, who_paused} from "./problems.js";
 import {is_limited} from "./queues.js";
 import {start_run} from "./run.js";
-import {load_serving, worker_name} from "./serving.js";
+import {add_causes, load_workers, worker_name} from "./serving.js";
 
 // The queue settings. `none` describes the default, which the API reports as 0. The two rate limit fields are displayed as one row.
 const SETTINGS = [
@@ -79,18 +80,17 @@ function state_of(queue) {
   if (queue.waiting_max && scheduled + available + retryable >= queue.waiting_max) {
     return `Full. New jobs are rejected, because the limit is ${many(queue.waiting_max, "waiting job")}. ` + waits;
   }
-  if (queue.executing_max && queue.counts.executing >= queue.executing_max) return `At its concurrency limit of ${many(queue.executing_max, "job")}. ` + waits;
-  if (queue.rate_left === 0) return `At its rate limit of ${count(queue.rate_count)} per ${exact_span(queue.rate_period_ms)}. ` + waits;
-  return (is_limited(queue) ? "Active, with limits. " : "Active. ") + waits + (queue.oldest_available_ms && queue.counts.executing === 0 ? " No jobs are executing." : "");
+  return (is_limited(queue) ? "Active, with limits. " : "Active. ") + waits;
 }
 
 const WORKERS_SHOWN = 10;
+const RECENT_MS = 10000;
 
-function workers_of(queue) {
-  const workers = site.serving?.by_queue.get(queue.name) || [];
+function workers_of(workers) {
   if (workers.length === 0) return null;
   return section("Workers", el("ul.plain", workers.slice(0, WORKERS_SHOWN).map((worker) => el("li", {key: worker.id},
-    to(worker_name(worker), ["workers"]), worker.pid > 0 && quiet(" pid " + worker.pid))),
+    to(worker_name(worker), ["workers"]), worker.pid > 0 && quiet(" pid " + worker.pid),
+    worker.idle_ms >= RECENT_MS && quiet(` (last claim ${span(worker.idle_ms)} ago)`))),
   workers.length > WORKERS_SHOWN && el("li", {key: "more"}, quiet(`and ${count(workers.length - WORKERS_SHOWN)} more`))));
 }
 
@@ -104,15 +104,14 @@ function sqs_of({name, sqs}) {
 export default {
   title: (at) => at.path[1],
   kind: "Queue",
-  load: (at, signal) => Promise.all([get(["queues", at.path[1]], null, signal), get(["history"], {queue: at.path[1]}, signal),
-    load_groups(at.path[1], null, signal), load_serving(signal)]),
-  view(at, [queue, history, groups]) {
+  load: (at, signal) => Promise.all([get(["queues", at.path[1]], null, signal).then((queue) => add_causes([queue], signal)),
+    get(["history"], {queue: at.path[1]}, signal), load_groups(at.path[1], signal), load_workers(at.path[1], signal)]),
+  view(at, [[queue], history, groups, workers]) {
     const where = {state: "available", queue: queue.name};
     const has_jobs = Object.values(queue.counts).some((jobs) => jobs > 0);
     return [
-      lead_in(state_of(queue)),
-      is_unserved(queue, site.serving) && el("div.problem.warning", {key: "unserved"}, sign("warning"), el("p.words", no_worker_text(queue, site.serving)),
-        to("View workers", ["workers"], null, "button")),
+      lead_in(state_of(queue), queue.message && !["paused", "no_worker", "ready"].includes(queue.cause) && " " + queue.message),
+      is_unserved(queue) && cause_box(queue),
       bar(
         pause_button("queues", queue, {class: queue.paused && "main"}),
         button("Settings…", () => change(queue), {on: queue.name}),
@@ -125,7 +124,7 @@ export default {
           {name: "completed", kind: "done", values: history.completed}, {name: "failed attempts", kind: "fails", values: history.failed}]),
         chart("Longest wait", history, [{name: "now", kind: "waits", values: history.oldest_ms, fold: last}], brief)),
       groups_of(queue.name, groups),
-      workers_of(queue),
+      workers_of(workers),
       section("Settings",
         facts(SETTINGS.map((setting) => setting.name !== "rate_period_ms" && [setting.label, show(setting, queue)]))),
       sqs_of(queue),

@@ -2,7 +2,7 @@
 import {brief, changed_ms, count, el, get, get_all, get_known, lead_in, many, now, pause_button, refine, site, STATES, table, tag,
   to} from "./kit.js";
 import {is_unserved} from "./problems.js";
-import {load_serving} from "./serving.js";
+import {add_causes} from "./serving.js";
 
 const WITH_SETTINGS_MAX = 200; // With more queues than this, only the counts of the first SHOWN_MAX queues are loaded.
 const SHOWN_MAX = 1000;
@@ -47,7 +47,7 @@ export function is_limited(queue) {
 
 // The column with the queue's name, shared with the Now page.
 export const QUEUE = ["Queue", (queue) => [to(queue.name, ["queues", queue.name], null, "lead"), queue.paused && tag("paused", "held"),
-  is_limited(queue) && tag("limited"), is_unserved(queue, site.serving) && tag("no worker", "held")], "", (queue) => queue.name];
+  is_limited(queue) && tag("limited"), is_unserved(queue) && tag("no worker", "held")], "", (queue) => queue.name];
 
 const jobs = (state, kind = "n") => [STATES[state], ({name, counts}) => (counts[state] === 0 ? el("span.none", "0") :
   to(count(counts[state]), ["jobs"], {state, queue: name})), kind, ({counts}) => counts[state]];
@@ -68,7 +68,7 @@ const COLUMNS = [
 
 export default {
   title: () => "Queues",
-  load: async (at, signal) => (await Promise.all([load_queues(signal), load_serving(signal)]))[0],
+  load: async (at, signal) => add_causes(await load_queues(signal), signal),
   view(at, queues) {
     return [
       queues.length > 0 && lead_in(many(site.cluster.queues, "queue"),

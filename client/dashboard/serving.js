@@ -1,20 +1,28 @@
-// Works out which workers serve which queues, from the leader's record of claims (GET /v1/sessions/queues).
+// Loads what only the leader knows: why jobs wait, and which queues each worker has claimed from.
 import {get, get_from_leader} from "./api.js";
-import {is_led, is_unserved} from "./problems.js";
+import {is_led} from "./problems.js";
 import {may, site} from "./site.js";
 
 const PAGES_MAX = 10; // Of 1,000 rows each. In a larger cluster, the result is marked as incomplete.
-const ACTIVE_MS = 10000; // A worker that holds no jobs is considered gone after this long without a claim.
-const SILENT_MS = 600000; // Until then, the warning mentions that the worker may only be polling rarely.
-const SAME_CLAIM_MS = 1000; // Rows whose idle times differ by less than this are treated as one claim.
 const POOLED_TTL_MS = 86400000;
-const FRESH_MS = 1500; // The frame and the page share a result for this long.
 
 export const worker_name = (session) => (session.name || "#" + session.number) + (session.host ? ` (${session.host})` : "");
 
-export function has_no_worker(name) {
-  const queue = site.queues.find((one) => one.name === name);
-  return Boolean(queue) && is_unserved(queue, site.serving);
+const has_leader = () => !site.cluster || is_led(site.cluster);
+
+// Reads why jobs wait. Without a leader, this node still knows the causes that do not concern workers.
+export function get_cause(path, query, signal) {
+  const local = () => get(path, query, signal);
+  return has_leader() ? get_from_leader(path, query, signal).catch(local) : local();
+}
+
+// Returns the queues, and adds `cause` and `message` to those with due jobs.
+export async function add_causes(queues, signal) {
+  const waiting = queues.filter((queue) => queue.oldest_available_ms);
+  if (waiting.length === 0) return queues;
+  const {causes} = await get_cause(["causes"], waiting.length === 1 ? {queue: waiting[0].name} : {limit: 1000}, signal);
+  const by_name = new Map(causes.map((row) => [row.queue, row]));
+  return queues.map((queue) => ({...queue, ...queue.oldest_available_ms && by_name.get(queue.name)}));
 }
 
 async function load_rows(read, path, key, signal) {
@@ -31,54 +39,17 @@ async function load_rows(read, path, key, signal) {
 // control requests.
 export const is_pooled = ({name, host, ttl_ms}) => name === "http" && !host && ttl_ms === POOLED_TTL_MS;
 
-// Returns an object with these members. `executing` is the set of the names of queues that have executing jobs.
-//   by_session   maps a session id to the names of the queues that it has claimed from
-//   by_queue     maps a queue name to the sessions that serve it now
-//   silent       maps a queue name to {name, idle_ms}, the last worker to claim from it among those that seem to be gone
-//   uncertain    the names of queues that a busy worker without a session may be serving
-//   is_complete  false if by_queue may lack a worker for any queue
-export function match_workers(sessions, claims, executing) {
-  const by_id = new Map(sessions.rows.map((session) => [session.id, session]));
-  const [by_session, by_queue, silent, busy_claims] = [new Map(), new Map(), new Map(), new Map()];
-  const add = (map, key, value) => map.get(key)?.push(value) || map.set(key, [value]);
-  for (const {session: id, queue, idle_ms} of claims.rows) if (executing.has(queue)) add(busy_claims, id, idle_ms);
-  for (const {session: id, queue, idle_ms} of claims.rows) {
-    const session = by_id.get(id);
-    add(by_session, id, queue);
-    if (!session || (session.wish && !is_pooled(session))) continue;
-    // A worker whose slots are all full sends no claims, but still serves its queues. In a pooled session, those are only the queues
-    // that were claimed together with a queue that has executing jobs.
-    const is_busy = session.jobs > 0 && (!is_pooled(session) || busy_claims.get(id)?.some((ms) => Math.abs(ms - idle_ms) < SAME_CLAIM_MS));
-    if (is_busy || idle_ms < ACTIVE_MS) add(by_queue, queue, session);
-    else if (idle_ms < (silent.get(queue)?.idle_ms ?? SILENT_MS)) silent.set(queue, {name: worker_name(session), idle_ms});
-  }
-  // After a failover, the new leader does not know the queues of a busy worker until its next claim.
-  const busy = sessions.rows.filter((session) => session.jobs > 0);
-  const has_unknown = busy.some((session) => !session.wish && !by_session.has(session.id));
-  return {by_session, by_queue, silent, uncertain: busy.some(is_pooled) ? executing : new Set(),
-    is_complete: sessions.rows.length === 0 || (sessions.is_complete && claims.is_complete && !has_unknown)};
+// Returns {rows, is_complete}, with a row {session, queue, idle_ms} for each queue that a worker has claimed from.
+export async function load_claims(signal) {
+  const unknown = {rows: [], is_complete: false};
+  if (!site.me || !may("inspect", "*") || !has_leader()) return unknown;
+  return load_rows(get_from_leader, ["sessions", "queues"], "queues", signal).catch(() => unknown);
 }
 
-let loaded_ms = 0;
-
-function store(serving) {
-  site.serving = serving;
-  loaded_ms = Date.now();
-}
-
-// Updates site.serving. Sets it to null if the user cannot inspect all queues, or if the leader does not respond.
-export async function load_serving(signal) {
-  if (!site.me || !site.cluster || !may("inspect", "*") || Math.abs(Date.now() - loaded_ms) < FRESH_MS) return;
-  try {
-    if (!is_led(site.cluster)) return store(null);
-    const [sessions, claims] = await Promise.all([load_rows(get, ["sessions"], "sessions", signal),
-      load_rows(get_from_leader, ["sessions", "queues"], "queues", signal)]);
-    // site.queues may be out of date, so the counts are read again if they are needed.
-    const needs_counts = sessions.rows.some((session) => session.jobs > 0 && is_pooled(session));
-    const queues = needs_counts ? (await load_rows(get, ["queues"], "queues", signal)).rows : [];
-    store(match_workers(sessions, claims, new Set(queues.filter(({counts}) => counts.executing > 0).map(({name}) => name))));
-  } catch (error) {
-    if (error.name === "AbortError") throw error;
-    store(null);
-  }
+// Returns the sessions that have claimed from `queue`, each with its idle_ms.
+export async function load_workers(queue, signal) {
+  const idle = new Map((await load_claims(signal)).rows.filter((row) => row.queue === queue).map((row) => [row.session, row.idle_ms]));
+  if (idle.size === 0) return [];
+  const {rows} = await load_rows(get, ["sessions"], "sessions", signal);
+  return rows.filter(({id}) => idle.has(id)).map((session) => ({...session, idle_ms: idle.get(session.id)}));
 }

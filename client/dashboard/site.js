@@ -10,7 +10,6 @@ export const site = {
   queues: [], // Loaded by queues.js.
   history: null, // The last response of GET /v1/history.
   metrics: {}, // The last response of GET /metrics, as parsed by problems.js.
-  serving: null, // Which workers serve which queues (see serving.js), or null if that is unknown.
   has_users: true,
   problems: [], // See problems.js.
   lost_ms: 0, // When this node stopped responding, or 0 if it responds.

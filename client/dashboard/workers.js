@@ -1,7 +1,7 @@
 // The Workers page, which lists the worker processes with their queues and jobs, and lets an operator shut them down.
 import {ask, bar, button, count, el, get, lead_in, load_list, many, next_page, note, now, quiet, send, site, span, table, tag,
   to, under} from "./kit.js";
-import {is_pooled, load_serving, worker_name} from "./serving.js";
+import {is_pooled, load_claims, worker_name} from "./serving.js";
 
 // Returns the session with this id from a cache, which is refilled on a miss. Returns undefined if the session is unknown.
 const known = new Map();
@@ -42,9 +42,8 @@ function buttons(session) {
 }
 
 // Lists the worker's queues. A queue gets a link only if it exists, because a worker can wait on a queue that has never had a job.
-function queues(session) {
-  const names = site.serving?.by_session.get(session.id)?.sort();
-  if (!names) return quiet(site.serving?.is_complete ? "no claims yet" : "unknown");
+function queues({queues: names, is_unknown}) {
+  if (names.length === 0) return quiet(is_unknown ? "unknown" : "no claims yet");
   const shown = names.slice(0, QUEUES_SHOWN).map((name) => (site.queues.some((queue) => queue.name === name) ? to(name, ["queues", name]) : name));
   return [shown.map((name, i) => [i > 0 && ", ", name]), names.length > QUEUES_SHOWN && quiet(` and ${names.length - QUEUES_SHOWN} more`)];
 }
@@ -62,12 +61,21 @@ const COLUMNS = [
 export default {
   title: () => "Workers",
   for_all: true,
-  load: async (at, signal) => (await Promise.all([load_list("sessions")(at, signal), load_serving(signal)]))[0],
+  async load(at, signal) {
+    const [page, claims] = await Promise.all([load_list("sessions")(at, signal), load_claims(signal)]);
+    const names = new Map(page.sessions.map(({id}) => [id, []]));
+    for (const {session, queue} of claims.rows) names.get(session)?.push(queue);
+    for (const session of page.sessions) {
+      session.queues = names.get(session.id).sort();
+      session.is_unknown = session.queues.length === 0 && (session.jobs > 0 || !claims.is_complete);
+    }
+    return page;
+  },
   view: (at, {sessions, cursor}) => [
     sessions.length > 0 && lead_in(`${many(sessions.length, "worker is", "workers are")} executing ${many(sessions.reduce((sum, one) => sum + one.jobs, 0), "job")}.`),
     table({label: "Workers", columns: COLUMNS, rows: sessions, sort: "Worker",
       empty: "No workers are connected, so no jobs are being processed."}),
-    sessions.length > 0 && !site.serving?.is_complete && sessions.some(({id}) => !site.serving?.by_session.has(id)) &&
+    sessions.some((session) => session.is_unknown) &&
       note("The leader learns a worker's queues from its next claim. A leader that runs release 0.3.0 or older does not report queues."),
     next_page("workers", {cursor}),
   ],

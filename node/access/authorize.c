@@ -233,6 +233,7 @@ static enum kth_status on_query(struct authorization *a, uint8_t verbs, struct e
     switch (a->command->type) {
     case QUERY_JOB:
     case QUERY_JOB_ROW:
+    case QUERY_CAUSE:
     case QUERY_WAIT:
     case QUERY_CHECKPOINT:
     case QUERY_BEFORE: return on_id(a, job_as(RESOLVE_QUERY, verbs), COMMAND_HEADER_BYTES, err);

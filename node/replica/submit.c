@@ -75,14 +75,16 @@ enum kth_status replica_query(struct replica *r, const struct command *query,
     if (status != KTH_OK) return status;
     if (!command_is_query(query->type)) return KTH_ERR_INVALID;
     if (bytes.size > KTH_COMMAND_BYTES_MAX) return KTH_ERR_TOO_LARGE;
-    status = capacity_for_command(r, false, ENTRY_HEADER_BYTES);
+    /* These results depend on the leader's memory, so a log entry would not make them more exact. */
+    bool skips_log =
+        query->type == QUERY_CLAIMERS || query->type == QUERY_CAUSE || query->type == QUERY_CAUSES;
+    status = skips_log ? KTH_OK : capacity_for_command(r, false, ENTRY_HEADER_BYTES);
     if (status != KTH_OK) return status;
     if (!proposer_has_capacity(&r->proposer, bytes.size)) return KTH_ERR_OVERLOADED;
     if (!proposal_init_query(proposal, bytes)) return KTH_ERR_NOMEM;
     if (query->type == QUERY_CHANGE) {
         proposal_list_add(&r->admin.queued, proposal);
-    } else if (query->type == QUERY_CLAIMERS) {
-        /* The result comes from the leader's memory, so the query need not wait for a log entry. */
+    } else if (skips_log) {
         reads_queue(r, proposal);
     } else {
         proposer_read(&r->proposer, proposal);

@@ -1,15 +1,16 @@
 #include "raft_fsm/state/queue_limits.h"
 
-bool queue_limits_is_open(const struct fsm *fsm, uint32_t slot)
+enum cause queue_limits_cause(const struct fsm *fsm, uint32_t slot)
 {
     const struct queue *queue = queue_at(&fsm->queues, slot);
     const struct kth_queue_settings *settings = &queue->settings;
-    if (settings->paused != 0) return false;
+    if (settings->paused != 0) return CAUSE_PAUSED;
     if (settings->executing_max != 0 &&
         queue_side_at(&fsm->queues, slot)->counts[KTH_JOB_EXECUTING] >= settings->executing_max) {
-        return false;
+        return CAUSE_QUEUE_LIMIT;
     }
-    return rate_left(&queue->rate, settings, fsm->core.lease_ms) > 0;
+    return rate_left(&queue->rate, settings, fsm->core.lease_ms) > 0 ? CAUSE_NONE
+                                                                     : CAUSE_QUEUE_RATE;
 }
 
 void queue_limits_wake(struct fsm *fsm, uint32_t slot)

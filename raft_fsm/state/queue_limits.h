@@ -6,11 +6,18 @@
 #ifndef KTH_RAFT_FSM_STATE_QUEUE_LIMITS_H
 #define KTH_RAFT_FSM_STATE_QUEUE_LIMITS_H
 
+#include "raft_fsm/command/queries/cause_queries.h"
 #include "raft_fsm/state/state.h"
+
+/* Returns what closes the queue at @slot, or CAUSE_NONE if the queue is open. */
+enum cause queue_limits_cause(const struct fsm *fsm, uint32_t slot);
 
 /* Returns true if the queue at @slot is not paused and is below its concurrency and rate limits.
  * Does not check whether the queue has jobs. */
-bool queue_limits_is_open(const struct fsm *fsm, uint32_t slot);
+static inline bool queue_limits_is_open(const struct fsm *fsm, uint32_t slot)
+{
+    return queue_limits_cause(fsm, slot) == CAUSE_NONE;
+}
 
 /* Adds the queue to the list of queues whose waiting claims should be retried (see
  * fsm_take_woken()). */

@@ -121,7 +121,8 @@ struct fsm {
     void *listener_context;
     void (*observer)(void *context, const struct fsm_transition *move); /* May be NULL. */
     void *observer_context;
-    const struct fsm_store *store; /* May be NULL. */
+    const struct fsm_claims *claims; /* May be NULL. Only queries read it. */
+    const struct fsm_store *store;   /* May be NULL. */
     /* The worst result of looking up args for the response that is being encoded. */
     enum fsm_found found_worst;
     enum fsm_found *found; /* Points to found_worst, for functions with a const fsm. */

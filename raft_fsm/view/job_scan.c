@@ -11,6 +11,7 @@
 #include "raft_fsm/command/result.h"
 #include "raft_fsm/job/job_errors.h"
 #include "raft_fsm/job/job_history.h"
+#include "raft_fsm/job/job_work.h"
 #include "raft_fsm/payload/stored_args.h"
 #include "raft_fsm/view/error_kind.h"
 #include "raft_fsm/view/list_seek.h"
@@ -22,6 +23,7 @@
 /* Args on disk count this many times in a search, because the event loop waits while a page is
  * searched, and a backlog on disk can take thousands of pages. */
 #define STORED_SEARCH_WEIGHT 16u
+#define SQUEEZE_WEIGHT       4u /* Removing the layout of a text costs this many searches. */
 
 /* --- Position --- */
 
@@ -168,14 +170,57 @@ static void charge(struct job_scan *scan, uint32_t bytes)
     scan->bytes_left = bytes < scan->bytes_left ? scan->bytes_left - bytes : 0;
 }
 
+static bool is_space(uint8_t byte)
+{
+    return byte == ' ' || byte == '\n' || byte == '\r' || byte == '\t';
+}
+
+static bool is_punctuation(uint8_t byte)
+{
+    return byte == ',' || byte == ':' || byte == '[' || byte == ']' || byte == '{' || byte == '}';
+}
+
+/* Copies @text to @to without its layout. Drops whitespace next to JSON punctuation, and replaces any
+ * other run of whitespace with one space. */
+static struct slice squeeze(struct slice text, uint8_t *to)
+{
+    size_t size = 0;
+    for (size_t i = 0; i < text.size; i++) {
+        uint8_t byte = is_space(text.data[i]) ? ' ' : text.data[i];
+        uint8_t last = size == 0 ? 0 : to[size - 1];
+        if (byte == ' ' && (last == ' ' || is_punctuation(last))) continue;
+        if (last == ' ' && is_punctuation(byte)) size--;
+        to[size++] = byte;
+    }
+    return slice_of(to, size);
+}
+
+/* Returns true if @bytes contains @part in another layout, because pages indent the JSON that people
+ * copy. Each word of @part must occur unchanged, so its longest word rules out most jobs cheaply. */
+static bool contains_reformatted(struct job_scan *scan, struct slice bytes, struct slice part)
+{
+    uint8_t wanted[KTH_SEARCH_TEXT_MAX];
+    struct slice word = slice_of(part.data, 0);
+    for (size_t i = 0, start = 0; i < part.size; i++) {
+        if (is_space(part.data[i]) || is_punctuation(part.data[i])) start = i + 1;
+        if (i + 1 - start > word.size) word = slice_of(part.data + start, i + 1 - start);
+    }
+    if (word.size == part.size || !text_contains_nocase(bytes, word)) return false;
+    if (scan->squeezed == NULL) scan->squeezed = memory_alloc(KTH_ARGS_MAX);
+    charge(scan, (uint32_t)bytes.size * SQUEEZE_WEIGHT);
+    fsm_step(scan->fsm, bytes.size * SQUEEZE_WEIGHT / BYTES_PER_STEP);
+    return text_contains_nocase(squeeze(bytes, scan->squeezed), squeeze(part, wanted));
+}
+
 /* Returns true if @bytes contains @part, and charges the size of @bytes to the scan's budget. */
 static bool contains(struct job_scan *scan, struct slice bytes, struct slice part)
 {
     uint32_t cost = (uint32_t)bytes.size; /* At most KTH_ARGS_MAX. */
     charge(scan, cost);
     fsm_step(scan->fsm, cost / BYTES_PER_STEP);
-    return scan->query->broad_match ? text_contains_nocase(bytes, part)
-                                    : slice_contains(bytes, part);
+    if (!scan->query->broad_match) return slice_contains(bytes, part);
+    return bytes.size > 0 &&
+           (text_contains_nocase(bytes, part) || contains_reformatted(scan, bytes, part));
 }
 
 static uint8_t *scratch_buffer(struct job_scan *scan)
@@ -219,11 +264,30 @@ static bool is_named(struct job_scan *scan, const struct job *job, struct slice 
            contains(scan, payload.options, part);
 }
 
+/* Searches what the job's attempts have stored, except for the last error. */
+static bool output_contains(struct job_scan *scan, const struct job *job, struct slice part)
+{
+    struct reader errors;
+    struct kth_job_error error;
+    reader_init(&errors, blob_slice(job->errors));
+    for (uint32_t i = 1; i < job->error_count && job_errors_next(&errors, &error); i++) {
+        if (contains(scan, slice_of(error.reason.data, error.reason.size), part)) return true;
+    }
+    if (job->state == KTH_JOB_COMPLETED) return json_contains(scan, blob_slice(job->result), part);
+    const struct job_work work = job_work(job);
+    return json_contains(scan, work.checkpoint, part) ||
+           (work.progress.size > 1 &&
+            contains(scan, slice_of(work.progress.data + 1, work.progress.size - 1), part));
+}
+
 static bool text_matches(struct job_scan *scan, const struct job *job, struct slice part)
 {
     struct job_payload payload = scan->payload;
     struct slice meta = {NULL, 0};
-    if (scan->query->broad_match && is_named(scan, job, part)) return true;
+    if (scan->query->broad_match &&
+        (is_named(scan, job, part) || output_contains(scan, job, part))) {
+        return true;
+    }
     if (contains(scan, job_errors_last(job).reason, part)) return true;
     if (job_option_find(payload.options, JOB_OPTION_META, &meta) &&
         json_contains(scan, meta, part)) {
@@ -409,4 +473,5 @@ void job_scan_end(struct job_scan *scan, struct buffer *out)
     buffer_put_slice16(out, slice_of(cursor, scan->ended ? 0 : sizeof(cursor)));
     fsm_step(scan->fsm, STEPS_MAX - scan->steps_left);
     free(scan->unpacked);
+    free(scan->squeezed);
 }

@@ -50,6 +50,7 @@ struct job_scan {
     uint32_t steps_left;        /* How many more jobs the scan may visit. */
     uint32_t bytes_left;        /* How many more bytes the scan may search. */
     uint8_t *unpacked;          /* Scratch buffer of KTH_ARGS_MAX bytes, allocated on demand. */
+    uint8_t *squeezed;          /* Another such buffer, for text without its layout. */
 };
 
 /* Starts a scan. @query must outlive the scan. Returns KTH_ERR_INVALID for an invalid cursor, or

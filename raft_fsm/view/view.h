@@ -21,6 +21,22 @@ void view_job_fill_args(const struct fsm *fsm, uint32_t slot, struct kth_job *vi
 /* Writes the result body of QUERY_QUEUE and COMMAND_QUEUE_SET for the queue at @slot. */
 void view_queue_put(const struct fsm *fsm, uint32_t slot, struct buffer *out);
 
+/* Returns the claimable job of @queue that has waited longest, or SLOT_NONE. */
+uint32_t view_oldest_job(const struct fsm *fsm, uint32_t queue);
+
+/* A listing of the queues whose names start with `prefix`. */
+struct queue_listing {
+    uint16_t type;
+    struct query_page page;
+    struct slice prefix;
+    void (*put_row)(const struct fsm *fsm, uint32_t queue, void *context, struct buffer *out);
+    void *context;
+};
+
+/* Writes a whole result with a u16 count, a row for each visible queue, and a slice16 cursor. */
+void view_list_queues(const struct fsm *fsm, const struct queue_listing *listing,
+                      const struct fsm_visibility *visible, struct buffer *out);
+
 /* Writes the struct queue_facts of the queue at @slot. */
 void view_queue_facts_put(const struct fsm *fsm, uint32_t slot, struct buffer *out);
 

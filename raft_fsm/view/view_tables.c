@@ -10,23 +10,23 @@
 #define SESSION_CURSOR_BYTES 12u
 #define OLDEST_BUCKETS_MAX   64u
 
-/* Returns the earlier of @oldest and the time at which the first job of @list became claimable. An
- * @oldest of 0 means that there is no time yet. */
-static uint64_t older_head(const struct fsm *fsm, const struct slot_list *list, uint64_t oldest)
+/* Returns whichever became claimable first: the job @oldest, which may be SLOT_NONE, or the first job
+ * of @list. */
+static uint32_t older_head(const struct fsm *fsm, const struct slot_list *list, uint32_t oldest)
 {
     if (slot_list_empty(list)) return oldest;
     fsm_step(fsm, 1);
     uint64_t since = job_at(&fsm->jobs, list->first)->available_ms;
-    return oldest == 0 || since < oldest ? since : oldest;
+    return oldest == SLOT_NONE || since < job_at(&fsm->jobs, oldest)->available_ms ? list->first
+                                                                                   : oldest;
 }
 
-/* Returns when the queue's longest-waiting job became claimable, or 0 if no job is claimable.
- * Checks only the first grouped job and the first job of each of the OLDEST_BUCKETS_MAX lowest priorities, because
- * low-priority jobs wait the longest. */
-static uint64_t oldest_available(const struct fsm *fsm, uint32_t queue)
+/* Checks only the first grouped job and the first job of each of the OLDEST_BUCKETS_MAX lowest
+ * priorities, because low-priority jobs wait the longest. */
+uint32_t view_oldest_job(const struct fsm *fsm, uint32_t queue)
 {
     const struct queue_side *side = queue_side_at(&fsm->queues, queue);
-    uint64_t oldest = older_head(fsm, &side->groups.available, 0);
+    uint32_t oldest = older_head(fsm, &side->groups.available, SLOT_NONE);
     oldest = older_head(fsm, &side->groups.due, oldest);
     for (uint32_t i = 0; i < side->claimable.count && i < OLDEST_BUCKETS_MAX; i++) {
         oldest = older_head(fsm, &side->claimable.bucket[i].available, oldest);
@@ -38,9 +38,10 @@ static uint64_t oldest_available(const struct fsm *fsm, uint32_t queue)
 static struct queue_row queue_row_at(const struct fsm *fsm, uint32_t queue)
 {
     fsm_step(fsm, 1);
+    uint32_t oldest = view_oldest_job(fsm, queue);
     struct queue_row row = {
         .name = queue_name(&fsm->queues, queue),
-        .oldest_available_ms = oldest_available(fsm, queue),
+        .oldest_available_ms = oldest == SLOT_NONE ? 0 : job_at(&fsm->jobs, oldest)->available_ms,
     };
     for (uint32_t state = 0; state < KTH_JOB_STATE_COUNT; state++) {
         row.counts[state] = queue_side_at(&fsm->queues, queue)->counts[state];
@@ -48,8 +49,9 @@ static struct queue_row queue_row_at(const struct fsm *fsm, uint32_t queue)
     return row;
 }
 
-static void put_queue(const struct fsm *fsm, uint32_t queue, struct buffer *out)
+static void put_queue(const struct fsm *fsm, uint32_t queue, void *context, struct buffer *out)
 {
+    (void)context;
     struct queue_row row = queue_row_at(fsm, queue);
     queue_row_encode(out, &row);
 }
@@ -152,14 +154,6 @@ static void put_cursor(uint32_t slot, struct slice passed, struct slice seen, st
     buffer_put(out, seen.data, seen.size);
 }
 
-/* A listing of the queues whose names start with `prefix`. */
-struct queue_listing {
-    uint16_t type;
-    struct query_page page;
-    struct slice prefix;
-    void (*put_row)(const struct fsm *fsm, uint32_t queue, struct buffer *out);
-};
-
 static bool has_prefix(struct slice name, struct slice prefix)
 {
     return name.size >= prefix.size && slice_equal(slice_of(name.data, prefix.size), prefix);
@@ -186,8 +180,8 @@ static uint32_t first_listed(const struct fsm *fsm, const struct queue_listing *
     return exact != SLOT_NONE ? exact : next_with(fsm, prefix, place_out);
 }
 
-static void list_queues(const struct fsm *fsm, const struct queue_listing *listing,
-                        const struct fsm_visibility *visible, struct buffer *out)
+void view_list_queues(const struct fsm *fsm, const struct queue_listing *listing,
+                      const struct fsm_visibility *visible, struct buffer *out)
 {
     uint8_t verbs = (uint8_t)command_info(listing->type)->verb;
     size_t begin = result_begin(out, listing->type);
@@ -207,7 +201,7 @@ static void list_queues(const struct fsm *fsm, const struct queue_listing *listi
             hidden++;
             continue;
         }
-        listing->put_row(fsm, queue, out);
+        listing->put_row(fsm, queue, listing->context, out);
         seen = queue_name(&fsm->queues, queue);
         count++;
     }
@@ -225,11 +219,12 @@ void view_queues(const struct fsm *fsm, const struct query_page *query,
 {
     const struct queue_listing listing = {
         .type = QUERY_QUEUES, .page = *query, .put_row = put_queue};
-    list_queues(fsm, &listing, visible, out);
+    view_list_queues(fsm, &listing, visible, out);
 }
 
-static void put_rules(const struct fsm *fsm, uint32_t queue, struct buffer *out)
+static void put_rules(const struct fsm *fsm, uint32_t queue, void *context, struct buffer *out)
 {
+    (void)context;
     fsm_step(fsm, 1);
     struct queue_rules_row row = {
         .name = queue_name(&fsm->queues, queue),
@@ -249,7 +244,7 @@ void view_queue_facts(const struct fsm *fsm, const struct query_queue_facts *que
             .prefix = query->prefix,
             .put_row = put_rules,
         };
-        list_queues(fsm, &listing, visible, out);
+        view_list_queues(fsm, &listing, visible, out);
         return;
     }
     uint32_t slot = queue_table_find(&fsm->queues, query->queue);

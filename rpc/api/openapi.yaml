@@ -261,7 +261,8 @@ paths:
       description: |
         This route is intended for interactive searches. Rows are sorted by `since_at_ms`, the time of the job's last event.
 
-        `text` is matched case-insensitively against the arguments, `meta`, the last error, tags, keys and the task name. It also
+        `text` is matched case-insensitively against the arguments, `meta`, errors, result, checkpoint, progress note, tags, keys
+        and task name. Whitespace around JSON punctuation is ignored. The text also
         matches 8 or more digits of a job id. Without `queue`, the search covers all queues that you may inspect.
 
         A search stops after two seconds. In that case `whole` is false, and the response may omit matching jobs that sort earlier.
@@ -557,6 +558,24 @@ paths:
       responses:
         '200': {$ref: '#/components/responses/Executing'}
         default: {$ref: '#/components/responses/Problem'}
+  /v1/jobs/{id}/cause:
+    parameters: [{$ref: '#/components/parameters/JobId'}]
+    get:
+      operationId: showCause
+      tags: [jobs]
+      summary: Explain why a job waits
+      parameters:
+        - {$ref: '#/components/parameters/Stale'}
+        - {$ref: '#/components/parameters/Timeout'}
+      responses:
+        '200':
+          description: The cause
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Cause'}
+              example: {queue: mail, cause: paused, message: The queue is paused.}
+        default: {$ref: '#/components/responses/Problem'}
+
   /v1/jobs/{id}/checkpoint:
     parameters: [{$ref: '#/components/parameters/JobId'}]
     get:
@@ -1217,6 +1236,64 @@ paths:
               example: {groups: [], total: 0, ready: 0, blocked: 0, cursor: null}
             application/x-ndjson:
               schema: {$ref: '#/components/schemas/Group'}
+        default: {$ref: '#/components/responses/Problem'}
+
+  /v1/queues/{name}/groups/largest:
+    parameters: [{$ref: '#/components/parameters/QueueName'}]
+    get:
+      operationId: listLargestGroups
+      tags: [queues]
+      summary: List the groups with the most due jobs
+      parameters:
+        - {$ref: '#/components/parameters/Limit'}
+        - {name: run_ms, in: query, description: The time limit of the scan, schema: {type: integer, minimum: 0, maximum: 5000, default: 5000}}
+        - {$ref: '#/components/parameters/Stale'}
+        - {$ref: '#/components/parameters/Timeout'}
+      responses:
+        '200':
+          description: The largest groups, largest first
+          content:
+            application/json:
+              schema:
+                type: object
+                additionalProperties: false
+                required: [groups, total, ready, blocked, scanned, whole]
+                properties:
+                  groups: {type: array, items: {$ref: '#/components/schemas/Group'}}
+                  total: {type: integer, description: The number of groups in the queue}
+                  ready: {type: integer, description: The number of groups whose first job may start}
+                  blocked: {type: integer, description: The number of groups whose jobs wait because of a rule}
+                  scanned: {type: integer, description: 'The number of groups that were compared, starting with the oldest'}
+                  whole: {type: boolean, description: 'False if the scan timed out, so a larger group may be missing'}
+              example: {groups: [], total: 0, ready: 0, blocked: 0, scanned: 0, whole: true}
+        default: {$ref: '#/components/responses/Problem'}
+
+  /v1/causes:
+    get:
+      operationId: listCauses
+      tags: [queues]
+      summary: Explain why the oldest due job of each queue waits
+      parameters:
+        - {name: queue, in: query, description: Only this queue, example: mail, schema: {type: string}}
+        - {$ref: '#/components/parameters/Limit'}
+        - {$ref: '#/components/parameters/Cursor'}
+        - {$ref: '#/components/parameters/Stale'}
+        - {$ref: '#/components/parameters/Timeout'}
+      responses:
+        '200':
+          description: 'A page of queues, by name. With `Accept: application/x-ndjson`, all queues, one per line'
+          content:
+            application/json:
+              schema:
+                type: object
+                additionalProperties: false
+                required: [causes, cursor]
+                properties:
+                  causes: {type: array, items: {$ref: '#/components/schemas/Cause'}}
+                  cursor: {$ref: '#/components/schemas/Cursor'}
+              example: {causes: [{queue: mail, cause: paused, message: The queue is paused.}], cursor: null}
+            application/x-ndjson:
+              schema: {$ref: '#/components/schemas/Cause'}
         default: {$ref: '#/components/responses/Problem'}
 
   /v1/sessions:
@@ -2647,6 +2724,19 @@ components:
         group_rate_count: {type: integer, minimum: 1, maximum: 1000000,
           description: The group starts at most this many jobs in each `group_rate_period_ms`}
         group_rate_period_ms: {type: integer, minimum: 1, maximum: 2678400000}
+    Cause:
+      type: object
+      additionalProperties: false
+      description: |
+        Has only `queue` if nothing waits. Only the leader knows the workers' queues, so a stale read reports `ready` for a job that
+        waits for a worker. So does any read while the leader runs release 0.4.0 or older.
+      required: [queue]
+      properties:
+        queue: {type: string}
+        cause: {type: string, description: 'A name such as `queue_rate` or `no_worker`. The monitoring guide lists them, and releases may add more'}
+        message: {type: string, description: The cause as a sentence}
+        until_at_ms: {type: integer, description: When the delay ends or the rate limit allows the next start}
+        job: {$ref: '#/components/schemas/Id', description: The job that must finish first}
     Group:
       description: A group with the rules of its first job
       $ref: '#/components/schemas/GroupRules'

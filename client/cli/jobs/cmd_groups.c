@@ -9,7 +9,10 @@
 #include "client/cli/jobs/rule_flags.h"
 #include "client/cli/output.h"
 #include "client/lib/core/client.h"
+#include "client/lib/core/rules.h"
 #include "raft_fsm/base/text.h"
+#include "rpc/client/os.h"
+#include "rpc/client/values/group_ranking.h"
 #include "rpc/json/group_json.h"
 
 #define PAGE_DEFAULT 100u
@@ -17,9 +20,11 @@
 
 /* ---- Listing ---- */
 
-static int list_json(const struct kth_group_list *list)
+/* @ranking is NULL unless the list holds the largest groups. */
+static int list_json(const struct kth_group_list *list, const struct group_ranking *ranking)
 {
     output_open();
+    if (ranking != NULL) output_bool("whole", ranking->cursor_size == 0);
     output_array("groups");
     for (size_t i = 0; i < list->count; i++) {
         const struct kth_group *group = &list->groups[i];
@@ -70,19 +75,62 @@ static struct {
 
 static const struct cli_flag list_flags[] = {
     {"group", "KEY", "only the group with this key", .text = &given.group},
+    {"largest", .help = "only the groups with the most waiting jobs, largest first"},
     {"limit", "N", "page size, up to 1000 (default: 100)",
      .number = {INTO(given.limit), 1, KTH_PAGE_MAX}},
     {"cursor", "CURSOR", "continue from the cursor printed with the previous page",
      .text = &given.cursor},
     CLI_FLAGS_END};
 
+/* Scans the groups until the last page, or until the timeout has passed. */
+static enum kth_status rank(struct kth_client *client, const char *queue,
+                            struct group_ranking *ranking)
+{
+    const uint64_t until_ms = client_deadline_ms(client, 0);
+    enum kth_status status;
+    do {
+        struct call call;
+        client_query(client, &call);
+        group_ranking_encode(ranking, slice_text(queue), &call.command);
+        status = client_explain_level(client, client_request(client, &call), "groups");
+        if (status == KTH_OK && !group_ranking_add(ranking, call.body)) {
+            status = client_fail_format(client, "a list of groups");
+        }
+        call_release(&call);
+    } while (status == KTH_OK && ranking->cursor_size > 0 && os_now_ms() < until_ms);
+    return status;
+}
+
+static int list_largest(struct cli *cli, const char *queue)
+{
+    static struct group_ranking ranking;
+    static struct kth_group groups[KTH_PAGE_MAX];
+    ranking.limit = given.limit;
+    enum kth_status status = rank(cli->client, queue, &ranking);
+    if (status != KTH_OK) return cli_failed(cli, queue, status);
+    for (uint32_t i = 0; i < ranking.count; i++) {
+        groups[i] = group_of_row(ranking.top[i]->key, &ranking.top[i]->row);
+    }
+    const struct kth_group_list list = {.groups = groups, .count = ranking.count};
+    int code = cli->json ? list_json(&list, &ranking) : list_print(&list);
+    if (ranking.cursor_size > 0) {
+        cli_message("the list is incomplete, because the scan timed out after %" PRIu64
+                    " of %" PRIu32 " groups; raise --timeout",
+                    ranking.scanned, ranking.totals.groups);
+    }
+    return code;
+}
+
 static int list_run(struct cli *cli)
 {
     struct kth_group_list *list = NULL;
-    if (!cli_read(cli) || !cli_excludes(cli, "group", "cursor") || !cli_connect(cli)) {
+    if (!cli_read(cli) || !cli_excludes(cli, "group", "cursor") ||
+        !cli_excludes(cli, "largest", "group") || !cli_excludes(cli, "largest", "cursor") ||
+        !cli_connect(cli)) {
         return CLI_USAGE;
     }
     const char *queue = cli->argv[0];
+    if (cli_given(cli, "largest")) return list_largest(cli, queue);
     enum kth_status status = given.group != NULL
                                  ? kth_group(cli->client, queue, given.group, &list)
                                  : kth_groups(cli->client, queue, given.limit, given.cursor, &list);
@@ -93,7 +141,7 @@ static int list_run(struct cli *cli)
         kth_group_list_free(empty);
     }
     if (status != KTH_OK) return cli_failed(cli, queue, status);
-    int code = cli->json ? list_json(list) : list_print(list);
+    int code = cli->json ? list_json(list, NULL) : list_print(list);
     kth_group_list_free(list);
     return code;
 }

@@ -3,12 +3,11 @@
 #include <stdio.h>
 
 #include "client/cli/commands.h"
-#include "client/cli/jobs/group_wait.h"
+#include "client/cli/jobs/job_cause.h"
 #include "client/cli/jobs/job_pages.h"
 #include "client/cli/jobs/rule_flags.h"
 #include "client/cli/output.h"
 #include "raft_fsm/command/job_options.h"
-#include "rpc/json/group_json.h"
 
 #define PAGE_DEFAULT 50u
 #define PAGE_MAX     1000u
@@ -195,7 +194,7 @@ static void options_print(const struct kth_job *job)
     }
 }
 
-static void job_print(const struct kth_job *job, const struct kth_group *group,
+static void job_print(struct kth_client *client, const struct kth_job *job,
                       const struct kth_bytes *checkpoint)
 {
     char id[KTH_ID_TEXT_SIZE];
@@ -207,7 +206,7 @@ static void job_print(const struct kth_job *job, const struct kth_group *group,
     (void)printf("%-14s%s\n%-14s%s%s%s%s\n", "id", id, "state",
                  output_paint(output_state_color(job->state)), kth_job_state_text(job->state),
                  output_plain(), job->cancel_requested ? " (cancel requested)" : "");
-    if (group != NULL) group_wait_print(group, &job->id);
+    job_cause_print(client, job);
     line_bytes("queue", &job->queue);
     line_bytes("moved from", &moved_from);
     line_bytes("worker", &job->worker);
@@ -259,18 +258,15 @@ static int show_run(struct cli *cli)
     enum kth_status status = kth_get(cli->client, &id, &job);
     if (status != KTH_OK) return cli_failed(cli, cli->argv[0], status);
     struct kth_bytes *checkpoint = checkpoint_fetch(cli->client, job);
-    struct kth_group_list *found = group_wait_fetch(cli->client, job);
-    const struct kth_group *group = found == NULL ? NULL : found->groups;
     if (!cli->json) {
-        job_print(job, group, checkpoint);
+        job_print(cli->client, job, checkpoint);
     } else {
         output_open();
         job_put(job, true);
-        if (group != NULL) output_text("blocked_by", group_block_name(group->blocked_by));
+        job_cause_put(cli->client, job);
         if (checkpoint != NULL) output_bytes("checkpoint", checkpoint);
         if (!output_close()) code = CLI_REFUSED;
     }
-    kth_group_list_free(found);
     kth_checkpoint_free(checkpoint);
     kth_job_free(job);
     return code;
@@ -346,6 +342,17 @@ static const struct cli_flag jobs_flags[] = {
      .text = &given.cursor},
     CLI_FLAGS_END};
 
+/* Names the queue and the state if a filter may have been meant for all jobs. */
+static void explain_scope(struct cli *cli)
+{
+    const char *queue = given.filter.jobs.queue;
+    bool has_filter = cli_given(cli, "tag") || cli_given(cli, "worker") || cli_given(cli, "group");
+    if (cli->json || !has_filter || (queue != NULL && cli_given(cli, "state"))) return;
+    cli_message(
+        "searched only the %s jobs of the queue '%s'; choose others with --state and --queue",
+        kth_job_state_text((uint8_t)given.filter.jobs.state), queue == NULL ? "default" : queue);
+}
+
 static int jobs_run(struct cli *cli)
 {
     if (!cli_read(cli) || !cli_excludes(cli, "batch", "queue") ||
@@ -359,8 +366,10 @@ static int jobs_run(struct cli *cli)
     enum kth_status status =
         of_batch ? job_pages_fetch(cli, batch_page, &given.batch, given.limit, &found)
                  : job_pages_fetch(cli, jobs_page, &given.filter, given.limit, &found);
+    if (status == KTH_ERR_NOT_FOUND) explain_scope(cli);
     if (status != KTH_OK) return cli_failed(cli, "jobs", status);
     int code = jobs_print(cli, &found, of_batch);
+    explain_scope(cli);
     job_pages_free(&found);
     return code;
 }

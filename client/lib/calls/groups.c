@@ -52,18 +52,7 @@ static bool take_group(struct reader *reader, void *to, char **texts)
 {
     struct group_row row;
     if (!group_row_next(reader, &row) || job_group_key_error(row.key) != NULL) return false;
-    const struct job_group group = {.ordered = row.ordered,
-                                    .limit = row.limit,
-                                    .rate_count = row.rate_count,
-                                    .rate_period_ms = row.rate_period_ms};
-    *(struct kth_group *)to = (struct kth_group){
-        .rules = rules_of(text_put(texts, row.key), &group, rules_expiry(NULL)),
-        .waiting = row.waiting,
-        .executing = row.executing,
-        .blocked_by = row.block,
-        .ready_in_ms = row.ready_in_ms,
-        .first_job = row.first,
-    };
+    *(struct kth_group *)to = group_of_row(text_put(texts, row.key), &row);
     return true;
 }
 

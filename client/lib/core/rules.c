@@ -41,3 +41,19 @@ struct kth_job_rules rules_of(const char *key, const struct job_group *group,
         .expires_in_ms = expiry.in_ms,
     };
 }
+
+struct kth_group group_of_row(const char *key, const struct group_row *row)
+{
+    const struct job_group group = {.ordered = row->ordered,
+                                    .limit = row->limit,
+                                    .rate_count = row->rate_count,
+                                    .rate_period_ms = row->rate_period_ms};
+    return (struct kth_group){
+        .rules = rules_of(key, &group, rules_expiry(NULL)),
+        .waiting = row->waiting,
+        .executing = row->executing,
+        .blocked_by = row->block,
+        .ready_in_ms = row->ready_in_ms,
+        .first_job = row->first,
+    };
+}

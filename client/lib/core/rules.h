@@ -6,6 +6,7 @@
 #include <kathikon/groups.h>
 
 #include "raft_fsm/command/job_rules.h"
+#include "raft_fsm/command/queries/group_queries.h"
 
 #define RULES_NEED_LEVEL \
     "groups and expiry need feature level 4; upgrade all nodes and run 'kathikon cluster upgrade'"
@@ -19,5 +20,8 @@ struct job_expiry rules_expiry(const struct kth_job_rules *rules);
 /* Returns the rules for @group and @expiry. @key is the group's key as a C string, or NULL. */
 struct kth_job_rules rules_of(const char *key, const struct job_group *group,
                               struct job_expiry expiry);
+
+/* Returns the public form of @row, whose key is the C string @key. */
+struct kth_group group_of_row(const char *key, const struct group_row *row);
 
 #endif

@@ -14,6 +14,7 @@
 struct claimer {
     struct kth_id session;
     uint64_t hash;
+    uint64_t claim_no;
     uint64_t until_ms; /* When the last claim ended, or when it will time out. */
     uint8_t queue_size;
     uint8_t queue[KTH_QUEUE_NAME_MAX];
@@ -120,6 +121,7 @@ void claimers_record(struct claimers *claimers, const struct fsm *fsm,
         if (row == NULL) {
             claimers->complete_ms = now_ms + EVICT_IDLE_MS;
         } else {
+            row->claim_no = claim->claim_no;
             row->until_ms = now_ms + claim->wait_ms;
         }
     }
@@ -134,6 +136,15 @@ void claimers_end_wait(struct claimers *claimers, const struct command_claim *cl
         struct claimer *row = find(claimers, hash, &claim->session, claim->queues[i]);
         if (row != NULL) row->until_ms = now_ms;
     }
+}
+
+struct fsm_claim claimers_at(const struct claimers *claimers, uint32_t index, uint64_t now_ms)
+{
+    const struct claimer *row = &claimers->rows[index];
+    return (struct fsm_claim){.session = row->session,
+                              .queue = queue_of(row),
+                              .claim_no = row->claim_no,
+                              .idle_ms = idle_ms(row, now_ms)};
 }
 
 uint32_t claimers_respond(const struct claimers *claimers, const struct fsm *fsm,

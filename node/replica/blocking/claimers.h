@@ -11,7 +11,7 @@
 #include "raft_fsm/command/command.h"
 #include "raft_fsm/fsm.h"
 
-#define CLAIMERS_MAX 65536u /* Maximum number of rows. A row takes 168 bytes. */
+#define CLAIMERS_MAX 65536u /* Maximum number of rows. A row takes 176 bytes. */
 
 /* Every idle worker sends a claim at least this often. A new leader's table is therefore complete
  * after this long. */
@@ -42,6 +42,9 @@ void claimers_record(struct claimers *claimers, const struct fsm *fsm,
 /* Records that @claim stopped waiting at @now_ms, which may be before its deadline. */
 void claimers_end_wait(struct claimers *claimers, const struct command_claim *claim,
                        uint64_t now_ms);
+
+/* Returns the row at @index, which must be less than claimers->count. */
+struct fsm_claim claimers_at(const struct claimers *claimers, uint32_t index, uint64_t now_ms);
 
 /* Writes the complete result of a QUERY_CLAIMERS to @result. Returns the number of rows examined.
  * If rows are evicted between two pages, a row may be skipped. */

@@ -83,6 +83,33 @@ static void put_claimers(struct replica *r, const struct proposal *proposal, str
     }
 }
 
+static struct fsm_claim claim_at(const void *context, uint32_t index)
+{
+    const struct replica *r = context;
+    return claimers_at(&r->claimers, index, r->now.mono_ms);
+}
+
+static bool has_waiter(const void *context, struct slice queue)
+{
+    const struct replica *r = context;
+    return waiters_queue_find(&r->waiters, queue) != NULL;
+}
+
+static void put_causes(struct replica *r, const struct proposal *proposal, struct buffer *result)
+{
+    const struct fsm_claims claims = {
+        .context = r,
+        .count = r->claimers.count,
+        .at = claim_at,
+        .has_waiter = has_waiter,
+        .is_complete = r->now.mono_ms >= r->claimers.complete_ms,
+        .is_disk_full = capacity_for_command(r, false, ENTRY_HEADER_BYTES) == KTH_ERR_NOSPACE,
+    };
+    fsm_use_claims(r->fsm, replica_is_leader(r) ? &claims : NULL);
+    fsm_query(r->fsm, query_of(proposal), proposal->visible, result);
+    fsm_use_claims(r->fsm, NULL);
+}
+
 static void respond(struct replica *r, struct proposal *proposal, enum kth_status status)
 {
     struct buffer *result = &r->results;
@@ -92,6 +119,8 @@ static void respond(struct replica *r, struct proposal *proposal, enum kth_statu
     if (status == KTH_OK) {
         if (type_of(proposal) == QUERY_CLAIMERS) {
             put_claimers(r, proposal, result);
+        } else if (type_of(proposal) == QUERY_CAUSE || type_of(proposal) == QUERY_CAUSES) {
+            put_causes(r, proposal, result);
         } else {
             fsm_query(r->fsm, query_of(proposal), proposal->visible, result);
         }

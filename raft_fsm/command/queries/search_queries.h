@@ -45,8 +45,8 @@ struct query_search {
 #define KTH_FIND_ID_MIN 8u
 
 /* QUERY_FIND is the search for interactive use. Unlike in QUERY_SEARCH, the text can also match the
- * task name, an option or part of the job id. A limit of 0 returns only the number of matches. Jobs
- * are ordered by time within each priority.
+ * task name, an option, part of the job id or what an attempt has stored, in any case and layout. A
+ * limit of 0 returns only the number of matches. Jobs are ordered by time within each priority.
  *
  * The result is a u16 count, the jobs, the u32 number of matches among the scanned jobs, and a
  * slice16 cursor. Each job is a u32 size followed by a job record with truncated args. */

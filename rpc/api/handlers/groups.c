@@ -1,6 +1,10 @@
-/* groups.c - GET /v1/queues/{name}/groups, which lists a queue's groups and why each group waits. */
+/* groups.c - The routes that list a queue's groups, by age or by size. */
+#include <stdlib.h>
+
 #include "rpc/api/bulk/list.h"
 #include "rpc/api/routes.h"
+#include "rpc/client/os.h"
+#include "rpc/client/values/group_ranking.h"
 #include "rpc/json/group_json.h"
 
 static void encode_groups(struct list *list, struct buffer *to)
@@ -41,4 +45,53 @@ void groups_list(struct api_request *request)
     static const struct list_kind groups = {
         .name = "groups", .encode = encode_groups, .decode = decode_groups, .add_keys = add_totals};
     list_show(request, &groups);
+}
+
+/* ---- The largest groups ---- */
+
+#define RANKING_MS 5000u
+
+struct ranking_scan {
+    uint64_t until_ms;
+    struct group_ranking ranking;
+};
+
+static void on_ranking_page(struct api_request *request)
+{
+    struct ranking_scan *scan = request->handler_state;
+    struct group_ranking *ranking = &scan->ranking;
+    if (!group_ranking_add(ranking, request->upstream.call.body)) {
+        api_reject_bad_result(request);
+        return;
+    }
+    if (ranking->cursor_size > 0 && os_now_ms() < scan->until_ms) {
+        group_ranking_encode(ranking, request->names[0], api_command(request));
+        api_call(request, on_ranking_page);
+        return;
+    }
+    struct json_out *out = api_object(request);
+    json_add_array(out, "groups");
+    for (uint32_t i = 0; i < ranking->count; i++) {
+        group_json(out, &ranking->top[i]->row);
+    }
+    json_close_array(out);
+    group_totals_json(out, &ranking->totals);
+    json_add_u64(out, "scanned", ranking->scanned);
+    json_add_bool(out, "whole", ranking->cursor_size == 0);
+    api_respond_object(request, 200);
+}
+
+void groups_rank(struct api_request *request)
+{
+    struct field_error fault = {.status = KTH_OK};
+    struct query_page page;
+    api_page(request, &page.limit, &page.cursor, &fault);
+    uint64_t run_ms = api_number(request, "run_ms", RANKING_MS, RANKING_MS, &fault);
+    if (api_reject_if_invalid(request, &fault)) return;
+    struct ranking_scan *scan = api_state_alloc(request, sizeof *scan, free);
+    if (scan == NULL) return;
+    scan->until_ms = api_run_until(request, run_ms);
+    scan->ranking.limit = page.limit;
+    group_ranking_encode(&scan->ranking, request->names[0], api_command(request));
+    api_call(request, on_ranking_page);
 }

@@ -95,6 +95,14 @@ lists_session_queues() {
   curl -sf "http://127.0.0.1:$((${client##*:} + 80))/v1/sessions/queues" | jq -e '.queues | type == "array"' >/dev/null
 }
 
+# Node 1 explains a wait even if the leader is too old to do so.
+explains_wait() {
+  local id client=${nodes_c%%,*}
+  local api=127.0.0.1:$((${client##*:} + 80))/v1
+  id=$("$kathikon" enqueue w --queue held) && "$kathikon" queues pause held >/dev/null && "$kathikon" show "$id" >/dev/null &&
+    [ "$(curl -sf "$api/jobs/$id/cause" "$api/causes?queue=held" | jq -j '.cause // .causes[0].cause')" = pausedpaused ]
+}
+
 # Until the feature level rises, a group or an expiry is rejected and never dropped.
 rejects_rules() { # HTTP_ERROR
   local words client=${nodes_c%%,*}
@@ -170,6 +178,7 @@ done
 runs 1 "$ours"
 upgrade_says ', unchanged' # the others know no more
 expect_text "$scratch/out" 'held back by these nodes'
+within 10 explains_wait || fail 'a wait is not explained in a cluster of two releases'
 within 10 lists_session_queues || fail 'GET /v1/sessions/queues fails in a cluster of two releases'
 if [ "$known" -lt 3 ]; then
   trace_is null || fail 'a trace is stored although the other nodes do not know traces'

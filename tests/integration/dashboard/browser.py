@@ -8,9 +8,8 @@ import pathlib
 import re
 import unittest
 
-from selenium import webdriver
+from chromium import open_browser
 from selenium.common.exceptions import StaleElementReferenceException
-from selenium.webdriver.chrome.service import Service
 from selenium.webdriver.common.by import By
 from selenium.webdriver.common.keys import Keys
 from selenium.webdriver.support.wait import WebDriverWait
@@ -20,19 +19,6 @@ PICTURES = os.environ.get("KTH_PICTURES")
 WAIT_S = 60 * int(os.environ.get("KTH_TIME_FACTOR", "1"))  # Anything slower counts as a hang.
 LOOK = "return (" + pathlib.Path(__file__).with_name("look.js").read_text().rstrip(";\n") + ")"
 NAMED = {"button", "link", "textbox", "searchbox", "checkbox", "combobox", "heading", "table", "progressbar", "dialog", "image"}
-
-
-def open_browser():
-    options = webdriver.ChromeOptions()
-    for argument in ("headless=new", "disable-gpu", "disable-dev-shm-usage", "hide-scrollbars", "no-first-run", "renderer-process-limit=1",
-                     "disable-background-networking", "disable-component-update", "disable-extensions"):
-        options.add_argument("--" + argument)
-    if os.geteuid() == 0:
-        options.add_argument("--no-sandbox")
-    options.set_capability("goog:loggingPrefs", {"browser": "ALL"})
-    browser = webdriver.Chrome(service=Service("/usr/bin/chromedriver"), options=options)
-    browser.set_script_timeout(WAIT_S)
-    return browser
 
 
 def ask(node, method, path, body=None, token=None):
@@ -56,6 +42,7 @@ class BrowserTest(unittest.TestCase):
     def setUpClass(cls):
         if BrowserTest.browser is None:
             BrowserTest.browser = open_browser()
+            BrowserTest.browser.set_script_timeout(WAIT_S)
             atexit.register(BrowserTest.browser.quit)
 
     def tearDown(self):

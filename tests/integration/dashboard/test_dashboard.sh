@@ -18,6 +18,8 @@ cluster_make club 1
 cluster_make crowd 1
 cluster_make fleet 1
 cluster_make lost 3
+cluster_make tenants 3
+for node in 1 2 3; do node_start tenants "$node"; done
 for node in 1 2 3; do node_start lost "$node"; done
 cluster_start empty 1
 cluster_start busy 1
@@ -48,5 +50,8 @@ KTH_CROWD=$(http_of "${nodes_crowd:?}")
 KTH_FLEET=$(http_of "${nodes_fleet:?}")
 KTH_LOST=$(http_of "$first")
 export KTH_EMPTY KTH_BUSY KTH_SHOP KTH_CLUB KTH_CROWD KTH_FLEET KTH_LOST HOME=$scratch
+within 30 cluster_serves "${nodes_tenants:?}" || fail 'the cluster tenants does not serve'
+KTH_TENANTS=$(for node in ${nodes_tenants//,/ }; do http_of "$node" && echo; done)
+export KTH_TENANTS
 [ $# -gt 0 ] || set -- discover
 env "$mark=1" /usr/bin/python3 -B -m unittest "$@" 2>&1 || fail 'see above'

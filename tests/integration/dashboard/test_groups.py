@@ -26,7 +26,7 @@ class GroupsTest(BrowserTest):
         self.check("queue-groups")
 
         self.open(FLEET, "jobs/" + ids[3])
-        self.until_text("Waiting, because its group is blocked by job")
+        self.until_text("Group 'account-17' is ordered, and an earlier job has not finished.")
         self.open(FLEET, "jobs/" + ids[0])
         self.until_text('"charge": "r_1"')
         self.assertRegex(self.text(), r"Group\s+account-17 ordered\s+Expires")

@@ -115,10 +115,10 @@ class ProblemsTest(BrowserTest):
     def test_a_retry_that_is_due_waits_though_no_job_does(self):
         self.open(EMPTY)
         due = {**queue(waits_ms=840000), "counts": {**COUNTS, "available": 0, "retryable": 1}}
-        for paused, words in ((False, "has no executing jobs. Retries are due, the oldest for 14 min."),
-                              (True, "is paused. Retries are due, the oldest for 14 min.")):
+        for paused, words in ((False, "Queue q: retries are due, the oldest for 14 min."),
+                              (True, "Queue q is paused. Retries are due, the oldest for 14 min.")):
             facts = {"now_ms": NOW, "cluster": cluster(), "queues": [{**due, "paused": paused}], "history": history(), "text": ""}
-            self.assertEqual([text for _, text in self.browser.execute_async_script(JUDGE, facts)], ["Queue q " + words])
+            self.assertEqual([text for _, text in self.browser.execute_async_script(JUDGE, facts)], [words])
 
     def test_an_incident_begins_with_its_first_failure_and_not_with_the_page(self):
         self.open(EMPTY)

@@ -1,12 +1,7 @@
 """Which queues each worker serves, and the warning for a queue that has waiting jobs and no worker."""
 import uuid
 
-from browser import EMPTY, FLEET, BrowserTest, ask
-
-MATCH = """const [sessions, claims, executing, done] = arguments;
-Promise.all(["serving", "problems"].map((name) => import(`${location.origin}/ui/${name}.js`))).then(([{match_workers}, {is_unserved}]) =>
-  done(is_unserved({name: "q", counts: {available: 1}}, match_workers({rows: sessions, is_complete: true}, claims, new Set(executing)))))
-  .catch((error) => done(error.message));"""
+from browser import FLEET, BrowserTest, ask
 
 
 def start_worker(name, queues):
@@ -22,9 +17,10 @@ class WorkersTest(BrowserTest):
     def test_a_queue_without_a_worker_is_reported_until_a_worker_claims_from_it(self):
         start_worker("environment.rb", ["default", "low"])
         ask(FLEET, "POST", "jobs", [{"worker": "w", "queue": queue} for queue in ("default", "mailers", "mailers")])
-        warning = "No worker is serving queue mailers. 2 jobs are waiting."
+        warning = "No worker is serving the queue."
         self.open(FLEET)
         self.until(lambda: warning in self.find(".problem.warning").text)
+        self.assertIn("Queue mailers: 2 jobs are waiting", self.text())
         self.assertNotIn("queue default", self.text())
         self.check("no-worker-now")
         self.open(FLEET, "workers")
@@ -42,35 +38,6 @@ class WorkersTest(BrowserTest):
         ask(FLEET, "POST", f"sessions/{session}/quiet")
         self.until_text(warning)
 
-    def test_no_worker_is_reported_only_if_that_is_certain(self):
-        self.open(EMPTY)
-        idle, busy = ({"id": "a", "jobs": jobs, "wish": None} for jobs in (0, 1))
-        cases = (
-            ("no session", [], [], False, True),
-            ("an idle worker", [idle], [("q", 9999)], True, False),
-            ("a crashed worker", [idle], [("q", 10000)], True, True),
-            ("a busy worker", [busy], [("q", 3600000)], True, False),
-            ("a worker for another queue", [busy], [("other", 0)], True, True),
-            ("a busy worker after a failover", [busy], [], True, False),
-            ("a new or older leader", [idle], [], False, False),
-        )
-        for name, sessions, rows, is_complete, is_unserved in cases:
-            claims = {"rows": [{"session": "a", "queue": queue, "idle_ms": idle_ms} for queue, idle_ms in rows], "is_complete": is_complete}
-            self.assertEqual(self.browser.execute_async_script(MATCH, sessions, claims, []), is_unserved, name)
-
-    def test_a_pooled_session_serves_only_the_queues_of_its_current_workers(self):
-        self.open(EMPTY)
-        cases = (
-            ("another worker holds the job", None, [("q", 60000), ("other", 20000)], ["other"], True),
-            ("a busy worker with two queues", None, [("q", 60000), ("other", 60000)], ["other"], False),
-            ("a busy worker after a failover", None, [("other", 0)], ["q"], False),
-            ("a control request", "quiet", [("q", 0)], [], False),
-        )
-        for name, wish, rows, executing, is_unserved in cases:
-            session = {"id": "a", "name": "http", "host": "", "ttl_ms": 86400000, "jobs": 1, "wish": wish}
-            claims = {"rows": [{"session": "a", "queue": queue, "idle_ms": idle_ms} for queue, idle_ms in rows], "is_complete": True}
-            self.assertEqual(self.browser.execute_async_script(MATCH, [session], claims, executing), is_unserved, name)
-
     def test_a_silent_worker_without_a_session_is_reported_while_another_is_busy(self):
         for queue in ("silent", "long"):
             ask(FLEET, "POST", "jobs", [{"worker": "w", "queue": queue}] * 2)
@@ -78,7 +45,7 @@ class WorkersTest(BrowserTest):
         job = ask(FLEET, "POST", "jobs/claim", {"queues": ["silent"]})["jobs"][0]
         ask(FLEET, "POST", f"jobs/{job['id']}/complete", {"token": job["token"]})
         self.open(FLEET, "queues/silent")
-        self.until_text("Queue silent has no active worker. 1 job is waiting. Worker http last claimed from it")
+        self.until_text("No worker has claimed from the queue for")
         ask(FLEET, "POST", "jobs/claim", {"queues": ["long"], "lease_ms": 3600000})
         self.browser.get("about:blank")
         self.open(FLEET, "queues")

@@ -37,7 +37,8 @@ SETTING = (
 )
 ADD_TOKEN = ("POST", "/v1/users/ci/tokens", {"hash": "3cf2af6792d3f193a23b04f66d59a329f5e1b3aef37f6e2dd9994d94297e7859"})
 # And what else one operation wants. Those about nodes want each other, in the order of the document.
-BEFORE = {"deleteBatch": ("POST", f"/v1/batches/{BATCH}/close", None), "deleteToken": ADD_TOKEN, "login": ADD_TOKEN}
+BEFORE = {"deleteBatch": ("POST", f"/v1/batches/{BATCH}/close", None), "deleteToken": ADD_TOKEN, "login": ADD_TOKEN,
+          **dict.fromkeys(("showCause", "listCauses"), ("POST", "/v1/queues/mail/pause", None))}
 # Their answers have more than the example: what other tests made, or what is too long for one.
 KEYS = ("showHistory", "listBefore", "listSessionQueues")  # they have the same keys, and whatever figures there are
 LONGER = ("listQueues", "listSessions", "listSchedules", "listBatches", "listUsers", "listRoutes")

@@ -79,6 +79,23 @@ class WaitTest(ApiTest):
         streamed = get(place + "?limit=1", Accept="application/x-ndjson").lines
         self.assertEqual([row["group"] for row in streamed], [*rules, "free"])
 
+    def test_the_largest_groups_are_found_on_any_page_or_the_scan_is_marked_incomplete(self):
+        for groups in (range(1000), [5, 5, 7, *["late"] * 4]):
+            post("/v1/jobs/enqueue", {"jobs": [{"worker": "w", "queue": self.queue, "group": str(group)} for group in groups]})
+        for limits, keys, scanned in (("limit=4", ["late", "5", "7", "0"], 1001), ("limit=1&run_ms=0", ["5"], 1000)):
+            page = self.good(get(f"/v1/queues/{self.queue}/groups/largest?{limits}"))
+            self.assertEqual([row["group"] for row in page["groups"]], keys)
+            self.assertEqual((page["total"], page["scanned"], page["whole"]), (1001, scanned, scanned == 1001))
+
+    def test_a_job_and_its_queue_report_the_same_cause(self):
+        first, second = (self.make(group="é", group_ordered=True) for _ in range(2))
+        self.claim()
+        wanted = {"queue": self.queue, "cause": "group_order", "job": first, "message": "Group 'é' is ordered, and an earlier job has not finished."}
+        self.assertEqual(self.good(get(f"/v1/jobs/{first}/cause")), {"queue": self.queue})
+        for stale in "true", "false":
+            self.assertEqual(self.good(get(f"/v1/jobs/{second}/cause?stale={stale}")), wanted)
+            self.assertEqual(self.good(get(f"/v1/causes?queue={self.queue}&stale={stale}"))["causes"], [wanted])
+
     def test_a_metric_counts_the_groups_that_have_only_a_token_bucket(self):
         for group in "abc":
             self.make(group=group, group_rate_count=1, group_rate_period_ms=HOUR_MS)

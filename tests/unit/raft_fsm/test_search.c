@@ -169,6 +169,28 @@ TEST(people_find_jobs_from_either_end_whatever_the_case)
     expect_found(fx, search, "");
 }
 
+TEST(text_is_found_in_any_layout_but_words_stay_apart)
+{
+    struct fixture *fx = *state;
+    static const char *const cases[][2] = {
+        {"\"order\": 56", "12"},
+        {"\"order\":56", "12"},
+        {"{   \"order\": 56,\n  \"to\": [\"a b\"] }", "1"},
+        {"\"order\": 5 6", ""},
+        {"[\"ab\"]", ""},
+        {"\"city\": \"K\u00f6ln\"", "2"},
+    };
+    enqueue_args(fx, 1, slice_text("{\"order\":56,\"to\":[\"a b\"]}"), 0);
+    enqueue_args(fx, 2, slice_text("{\"order\" :\t56,\"city\":\"K\\u00f6ln\"}"), 0);
+    struct query_search query = {.limit = 1, .state = KTH_JOB_AVAILABLE};
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        query.text = slice_text(cases[i][0]);
+        expect_found(fx, query, cases[i][1]);
+    }
+    query.text = slice_text(cases[0][0]);
+    assert_int_equal(search(fx, query).count, 0); /* The search for programs stays exact. */
+}
+
 TEST(jobs_of_a_session_are_found_by_it)
 {
     struct fixture *fx = *state;

@@ -119,6 +119,10 @@ static bool ask_for_one(struct buffer *to, uint16_t type, uint64_t n, struct sli
     case QUERY_EVENTS: command_encode_query_events(to, &events); return true;
     case QUERY_SEARCH:
     case QUERY_ERRORS: command_encode_search(to, type, &search); return true;
+    case QUERY_CAUSE: command_encode_query_cause(to, &(struct query_cause){job.id}); return true;
+    case QUERY_CAUSES:
+        command_encode_query_causes(to, &(struct query_causes){.limit = 9, .queue = name});
+        return true;
     case QUERY_GROUPS:
         command_encode_query_groups(to, &(struct query_groups){.limit = 9, .queue = name});
         return true;
@@ -191,7 +195,7 @@ TEST(what_may_not_be_seen_is_answered_as_what_is_not_there)
         assert_false(slice_equal(ask(fx, &as), buffer_slice(&unknown)));
         asked++;
     }
-    assert_int_equal(asked, 19);
+    assert_int_equal(asked, 21);
     buffer_release(&unknown);
 }
 
@@ -207,8 +211,8 @@ TEST(no_list_has_a_word_of_what_may_not_be_seen)
     const struct kth_id hidden[] = {fx_id(SECRET), fx_id(10 + SECRET)};
     for (size_t i = 0; i < TYPE_COUNT; i++) {
         bool one = ask_for_one(fx_query(fx), types[i], SECRET, slice_of(NULL, 0));
-        bool lists =
-            types[i] == QUERY_DEAD || types[i] == QUERY_EVENTS || types[i] == QUERY_QUEUE_FACTS;
+        bool lists = types[i] == QUERY_DEAD || types[i] == QUERY_EVENTS ||
+                     types[i] == QUERY_QUEUE_FACTS || types[i] == QUERY_CAUSES;
         if (one && !lists) continue;
         if (!one) ask_for_all(fx_query(fx), types[i]);
         struct slice answer = ask(fx, NULL);

@@ -37,6 +37,7 @@ POST   /v1/jobs/enqueue                       -x.xxxxxxxx.-  {{"jobs": [{{"worke
 POST   /v1/jobs/claim                         -xx.xxxxxxx.-  {{"queues": ["a"]}}
 GET    /v1/jobs/{JOB}                         -.x..?x??...-
 GET    /v1/jobs/{JOB}/before                  -.x..?x??...-
+GET    /v1/jobs/{JOB}/cause                   -.xx.?xx?...-
 PATCH  /v1/jobs/{JOB}                         -xxx.xxx?x..-  {{"priority": 1}}
 DELETE /v1/jobs/{JOB}                         -xxx.xxx?x..-
 POST   /v1/jobs/{JOB}/complete                -xx.xxx?xxx.-  {{"token": "99999"}}
@@ -68,6 +69,8 @@ POST   /v1/queues/pause                       -xxx.xxxxx..-  {{"queues": ["a"]}}
 POST   /v1/queues/resume                      -xxx.xxxxx..-  {{"queues": ["a"]}}
 GET    /v1/queues/a                           -.xx.?xx?...-
 GET    /v1/queues/a/groups                    -.xx.?xx?...-
+GET    /v1/queues/a/groups/largest            -.xx.?xx?...-
+GET    /v1/causes                             -.xx..xx....-
 PATCH  /v1/queues/a                           -xxx.xxxxx..-  {{"lease_ms": 30000}}
 DELETE /v1/queues/a                           -xxx.xxxxx..-
 POST   /v1/queues/a/pause                     -xxx.xxxxx..-

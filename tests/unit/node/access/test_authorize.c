@@ -79,6 +79,8 @@ static const struct expected {
     {QUERY_MEMBERS, "y..y", "y..y", "y..y"},
     {QUERY_BEFORE, "y.yy", "y.yy", "y.yy"},
     {QUERY_SEARCH, "y..y", "y..y", "y..y"},
+    {QUERY_CAUSE, "y..y", "y..y", "y..y"},
+    {QUERY_CAUSES, "y..y", "y..y", "y..y"},
     {QUERY_GROUPS, "y..y", "y..y", "y..y"},
     {QUERY_FIND, "y..y", "y..y", "y..y"},
     {QUERY_ERRORS, "y..y", "y..y", "y..y"},

@@ -78,3 +78,24 @@ void example_result_groups(struct buffer *to)
     buffer_put_slice16(to, slice_text("next"));
     result_end(to, begin);
 }
+
+void example_query_cause(struct buffer *to)
+{
+    command_encode_query_cause(to, &(struct query_cause){.id = example_id(0xA1)});
+}
+
+void example_query_causes(struct buffer *to)
+{
+    const struct query_causes query = {
+        .limit = 50, .queue = slice_text("mail"), .cursor = slice_text("next")};
+    command_encode_query_causes(to, &query);
+}
+
+void example_result_cause(struct buffer *to)
+{
+    const struct cause_row row = {slice_text("mail"), CAUSE_GROUP_RATE, slice_text(KEY), 100, 60000,
+                                  1700000000600,      example_id(0xA1)};
+    size_t begin = result_begin(to, QUERY_CAUSE);
+    cause_row_encode(to, &row);
+    result_end(to, begin);
+}

@@ -60,6 +60,8 @@
     X(import)               \
     X(split)                \
     X(query_job_row)        \
+    X(query_cause)          \
+    X(query_causes)         \
     X(query_export)         \
     X(enqueue_rules)        \
     X(query_search_4)       \
@@ -123,6 +125,7 @@
     X(result_queue)        \
     X(result_export)       \
     X(result_import)       \
+    X(result_cause)        \
     X(result_groups)       \
     X(result_queue_facts)  \
     X(result_key)          \

@@ -87,6 +87,7 @@ static bool decode_whole(struct slice result)
         break;
     case QUERY_EXPORT: return job_export_decode(header.body, &(struct job_export){0}) == KTH_OK;
     case COMMAND_IMPORT: return import_result_read(&body);
+    case QUERY_CAUSE: return cause_row_next(&body, &(struct cause_row){0}) && reader_done(&body);
     case QUERY_GROUPS: return groups_result_read(&body);
     case QUERY_QUEUE_FACTS:
         return queue_facts_decode(header.body, &(struct queue_facts){0}) == KTH_OK;

@@ -1,0 +1,76 @@
+/* cause_queries.h - The queries that explain why jobs wait. Included by command.h.
+ *
+ * Only the leader knows which workers claim from a queue. A stale query therefore returns
+ * CAUSE_READY instead of the causes that concern workers. */
+#ifndef KTH_RAFT_FSM_COMMAND_QUERIES_CAUSE_QUERIES_H
+#define KTH_RAFT_FSM_COMMAND_QUERIES_CAUSE_QUERIES_H
+
+#include <stdbool.h>
+
+#include "raft_fsm/base/buffer.h"
+#include "raft_fsm/base/job_id.h"
+
+/* The result of QUERY_CAUSE is one struct cause_row. */
+struct query_cause {
+    struct kth_id id;
+};
+#define FIELDS_query_cause(F) F(id, id)
+
+/* QUERY_CAUSES lists queues by name, each with the cause of its longest-waiting due job. The result
+ * is a u16 count, the rows and a slice16 cursor. */
+struct query_causes {
+    uint32_t limit;     /* 1 to KTH_PAGE_MAX. */
+    struct slice queue; /* Selects this queue, unless empty. */
+    struct slice cursor;
+};
+#define FIELDS_query_causes(F) F(u32, limit), F(slice16, queue), F(slice16, cursor)
+
+/* X(NAME, number, name). The numbers are sent over the network, and readers accept unknown ones. */
+#define CAUSE_TABLE(X)                \
+    X(SCHEDULED, 1, scheduled)        \
+    X(DEPENDENCY, 2, dependency)      \
+    X(SNOOZED, 3, snoozed)            \
+    X(UNKNOWN_TASK, 4, unknown_task)  \
+    X(BACKOFF, 5, backoff)            \
+    X(EXPIRED, 6, expired)            \
+    X(PAUSED, 7, paused)              \
+    X(QUEUE_LIMIT, 8, queue_limit)    \
+    X(QUEUE_RATE, 9, queue_rate)      \
+    X(GROUP_LIMIT, 10, group_limit)   \
+    X(GROUP_RATE, 11, group_rate)     \
+    X(GROUP_ORDER, 12, group_order)   \
+    X(DISK_FULL, 13, disk_full)       \
+    X(NO_WORKER, 14, no_worker)       \
+    X(BUSY_WORKERS, 15, busy_workers) \
+    X(OTHER_QUEUES, 16, other_queues) \
+    X(PRIORITY, 17, priority)         \
+    X(GROUP_TURN, 18, group_turn)     \
+    X(READY, 19, ready)
+
+enum cause {
+    CAUSE_NONE = 0, /* The job is executing or has finished, or the queue has no due job. */
+#define X(NAME, number, name) CAUSE_##NAME = (number),
+    CAUSE_TABLE(X)
+#undef X
+};
+
+struct cause_row {
+    struct slice queue;
+    uint8_t cause;     /* enum cause */
+    struct slice name; /* The task for CAUSE_UNKNOWN_TASK, and the group for CAUSE_GROUP_*. */
+    /* The number of jobs that a limit allows. For CAUSE_GROUP_TURN, the group's due jobs. For
+     * CAUSE_UNKNOWN_TASK, 1 if the job's last error confirms the cause. */
+    uint32_t count;
+    /* The period of a rate limit. For CAUSE_NO_WORKER, the time since the last claim, or 0. */
+    uint64_t span_ms;
+    uint64_t until_ms; /* The wall time at which the cause ends, or 0 if that is unknown. */
+    struct kth_id job; /* The job that must finish first, or zero. */
+};
+#define FIELDS_cause_row(F)                                                            \
+    F(slice16, queue), F(u8, cause), F(slice16, name), F(u32, count), F(u64, span_ms), \
+        F(u64, until_ms), F(id, job)
+
+void cause_row_encode(struct buffer *to, const struct cause_row *it);
+bool cause_row_next(struct reader *from, struct cause_row *row_out);
+
+#endif

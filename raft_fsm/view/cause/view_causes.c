@@ -1,0 +1,265 @@
+/* view_causes.c - Decides why a job waits, with the same checks as a claim.
+ *
+ * Rules come before workers, because more workers would not start a job that a rule holds. */
+#include "raft_fsm/base/text.h"
+#include "raft_fsm/command/job_options.h"
+#include "raft_fsm/job/job_errors.h"
+#include "raft_fsm/job/job_history.h"
+#include "raft_fsm/state/group/group_turns.h"
+#include "raft_fsm/state/queue_limits.h"
+#include "raft_fsm/view/cause/worker_survey.h"
+#include "raft_fsm/view/view.h"
+
+/* A worker without a handler snoozes the job at once, for exactly this long. */
+#define UNKNOWN_SNOOZE_MS 10000u
+#define AT_ONCE_MS        2000u
+
+/* ---- Jobs that are not due ---- */
+
+/* Returns true if @reason is how one of the worker packages reports a task without a handler. */
+static bool reports_unknown_task(struct slice reason)
+{
+    static const char *const patterns[] = {
+        "unknown task '*", "unknown task \"*", "no handler for task *",
+        "this worker has no handler for *", "this worker has had no handler for *"};
+    for (size_t i = 0; i < sizeof patterns / sizeof *patterns; i++) {
+        if (text_matches_pattern(slice_text(patterns[i]), reason)) return true;
+    }
+    return false;
+}
+
+static enum cause scheduled_cause(const struct job *job)
+{
+    uint32_t events = job_history_count(job);
+    const struct job_event *last = events == 0 ? NULL : job_history_at(job, events - 1);
+    if (last == NULL || last->event != KTH_EVENT_SNOOZED) return CAUSE_SCHEDULED;
+    bool was_returned = job->available_ms == last->at_ms + UNKNOWN_SNOOZE_MS &&
+                        last->at_ms < job->started_ms + AT_ONCE_MS;
+    return was_returned ? CAUSE_UNKNOWN_TASK : CAUSE_SNOOZED;
+}
+
+static struct cause_row delay_of(const struct job *job)
+{
+    struct cause_row row = {.cause = CAUSE_BACKOFF, .until_ms = job->available_ms};
+    if (job->state == KTH_JOB_SCHEDULED) {
+        row.cause = (uint8_t)scheduled_cause(job);
+    } else if (reports_unknown_task(job_errors_last(job).reason)) {
+        row.cause = CAUSE_UNKNOWN_TASK;
+        row.count = 1;
+    }
+    if (row.cause == CAUSE_UNKNOWN_TASK) row.name = job_worker(job);
+    return row;
+}
+
+/* Names the first pending dependency that the client may inspect. */
+static struct cause_row dependency_of(const struct fsm *fsm, const struct job *job,
+                                      const struct fsm_visibility *visible)
+{
+    struct job_after after = {.count = 0};
+    (void)job_after_find(job_payload(job).options, &after);
+    for (uint32_t i = 0; i < after.count; i++) {
+        const struct kth_id id = job_after_at(&after, i);
+        struct slice queue;
+        if ((job->waits_for >> i & 1) == 0 || !fsm_job_queue(fsm, &id, &queue)) continue;
+        if (visible == NULL || visible->sees(visible, queue, COMMAND_VERB_INSPECT)) {
+            return (struct cause_row){.cause = CAUSE_DEPENDENCY, .job = id};
+        }
+    }
+    return (struct cause_row){.cause = CAUSE_DEPENDENCY};
+}
+
+/* ---- Jobs that are due ---- */
+
+struct due_job {
+    const struct fsm *fsm;
+    const struct job *job;
+    const struct queue *queue;
+    const struct queue_side *side;
+    uint32_t group;           /* SLOT_NONE if the job has no group. */
+    struct group_first first; /* Zeroed if the job has no group. */
+    bool is_behind;           /* The job is ordered, and not the first of its group. */
+};
+
+static struct due_job due_job_at(const struct fsm *fsm, uint32_t slot)
+{
+    const struct job *job = job_at(&fsm->jobs, slot);
+    struct due_job due = {.fsm = fsm,
+                          .job = job,
+                          .queue = queue_at(&fsm->queues, job->queue),
+                          .side = queue_side_at(&fsm->queues, job->queue),
+                          .group = SLOT_NONE};
+    if ((job->flags & JOB_FLAG_GROUP) != 0) {
+        due.group = group_turns_group_of(fsm, slot, group_rules_of(job).key);
+        due.first = group_first_of(fsm, due.group);
+        due.is_behind = !group_turns_is_in_line(fsm, slot);
+    }
+    return due;
+}
+
+/* Returns the rule that holds the job now, or CAUSE_NONE. */
+static enum cause rule_of(const struct due_job *due)
+{
+    enum cause of_queue = queue_limits_cause(due->fsm, due->job->queue);
+    bool is_blocked = due->group != SLOT_NONE && group_at(&due->fsm->groups, due->group)->turn == 0;
+    if (job_has_expired(due->job, due->fsm->core.wall_ms)) return CAUSE_EXPIRED;
+    if (of_queue == CAUSE_PAUSED || !is_blocked) return of_queue;
+    if (due->first.block == GROUP_BLOCK_HOLDER) return CAUSE_GROUP_ORDER;
+    return due->first.block == GROUP_BLOCK_LIMIT ? CAUSE_GROUP_LIMIT : CAUSE_GROUP_RATE;
+}
+
+/* Returns true if a token bucket of @count starts per @period_ms, which has @left starts, was empty
+ * within the last second and is still mostly empty. */
+static bool is_drained(uint64_t left, uint64_t count, uint64_t period_ms)
+{
+    return 2 * left < count && left * period_ms <= 1000 * count;
+}
+
+static bool is_group_drained(const struct due_job *due)
+{
+    const struct job_group *rules = &due->first.rules;
+    uint64_t now_ms = due->fsm->core.lease_ms;
+    if (rules->rate_count == 0 || due->first.start_ms == 0 || due->first.start_ms > now_ms) {
+        return false;
+    }
+    uint64_t left = 1 + (now_ms - due->first.start_ms) * 1000 / group_rate_step_us(rules);
+    return is_drained(left, rules->rate_count, rules->rate_period_ms);
+}
+
+/* Returns the rule that sets the pace although it allows a start now, or CAUSE_NONE. Under load, a
+ * limit opens for a moment before each start. */
+static enum cause pace_of(const struct due_job *due, bool has_free_worker)
+{
+    const struct kth_queue_settings *settings = &due->queue->settings;
+    uint32_t left = rate_left(&due->queue->rate, settings, due->fsm->core.lease_ms);
+    if (is_group_drained(due)) return CAUSE_GROUP_RATE;
+    if (is_drained(left, settings->rate_count, settings->rate_period_ms)) return CAUSE_QUEUE_RATE;
+    if (due->is_behind) return CAUSE_GROUP_ORDER;
+    if (!has_free_worker) return CAUSE_NONE;
+    if (due->first.rules.limit != 0) return CAUSE_GROUP_LIMIT;
+    return settings->executing_max != 0 ? CAUSE_QUEUE_LIMIT : CAUSE_NONE;
+}
+
+/* Returns what the busy workers take before the job, which could start. */
+static enum cause rival_of(const struct due_job *due)
+{
+    const struct fsm *fsm = due->fsm;
+    const struct job *next = job_at(&fsm->jobs, group_turns_next_job(fsm, due->job->queue));
+    if (due->side->counts[KTH_JOB_EXECUTING] == 0) return CAUSE_OTHER_QUEUES;
+    if (next->priority > due->job->priority) return CAUSE_PRIORITY;
+    bool takes_turns =
+        due->group != SLOT_NONE && (due->side->groups.ready > 1 || due->side->claimable.count > 0);
+    return takes_turns ? CAUSE_GROUP_TURN : CAUSE_BUSY_WORKERS;
+}
+
+/* Converts a future time on the lease clock to wall time. Returns 0 for any other time. */
+static uint64_t wall_time(const struct fsm *fsm, uint64_t lease_ms)
+{
+    if (lease_ms == UINT64_MAX || lease_ms <= fsm->core.lease_ms) return 0;
+    return fsm->core.wall_ms + (lease_ms - fsm->core.lease_ms);
+}
+
+static struct cause_row describe(const struct due_job *due, enum cause cause)
+{
+    const struct kth_queue_settings *settings = &due->queue->settings;
+    const struct job_group *rules = &due->first.rules;
+    struct cause_row row = {.cause = (uint8_t)cause, .name = rules->key};
+    switch (row.cause) {
+    case CAUSE_QUEUE_LIMIT: row.count = settings->executing_max; break;
+    case CAUSE_QUEUE_RATE:
+        row.count = settings->rate_count;
+        row.span_ms = settings->rate_period_ms;
+        row.until_ms = wall_time(due->fsm, rate_due_ms(&due->queue->rate, settings));
+        break;
+    case CAUSE_GROUP_LIMIT: row.count = rules->ordered ? 1 : rules->limit; break;
+    case CAUSE_GROUP_RATE:
+        row.count = rules->rate_count;
+        row.span_ms = rules->rate_period_ms;
+        row.until_ms = wall_time(due->fsm, due->first.start_ms);
+        break;
+    case CAUSE_GROUP_ORDER: row.job = job_at(&due->fsm->jobs, due->first.job)->id; break;
+    case CAUSE_GROUP_TURN: row.count = group_side_at(&due->fsm->groups, due->group)->waiting; break;
+    default: break;
+    }
+    return row;
+}
+
+static struct cause_row due_cause(const struct fsm *fsm, uint32_t slot,
+                                  struct worker_survey *survey)
+{
+    const struct due_job due = due_job_at(fsm, slot);
+    enum cause cause = rule_of(&due);
+    fsm_step(fsm, 1);
+    if (cause != CAUSE_NONE) return describe(&due, cause);
+    if (fsm->claims != NULL && fsm->claims->is_disk_full) return describe(&due, CAUSE_DISK_FULL);
+    const struct queue_workers workers = worker_survey_find(survey, fsm, due.job->queue);
+    if (workers.supply == SUPPLY_NONE) {
+        return (struct cause_row){.cause = CAUSE_NO_WORKER,
+                                  .span_ms = (uint64_t)workers.silent_s * 1000};
+    }
+    cause = pace_of(&due, workers.supply == SUPPLY_FREE);
+    if (cause == CAUSE_NONE) cause = workers.supply == SUPPLY_BUSY ? rival_of(&due) : CAUSE_READY;
+    return describe(&due, cause);
+}
+
+/* ---- Queries ---- */
+
+void view_cause(const struct fsm *fsm, const struct query_cause *query,
+                const struct fsm_visibility *visible, struct buffer *out)
+{
+    struct cause_row row = {.cause = CAUSE_NONE};
+    uint32_t slot = job_table_find(&fsm->jobs, &query->id);
+    const struct job *job = slot == SLOT_NONE ? NULL : job_at(&fsm->jobs, slot);
+    if (job == NULL || job->state == JOB_GONE) {
+        result_encode_status(out, QUERY_CAUSE, KTH_ERR_NOT_FOUND, "no job has that id");
+        return;
+    }
+    if (job_is_claimable(job)) {
+        struct worker_survey survey = {.by_queue = NULL};
+        row = due_cause(fsm, slot, &survey);
+        worker_survey_release(&survey);
+    } else if ((job->flags & JOB_FLAG_WAITS) != 0) {
+        row = dependency_of(fsm, job, visible);
+    } else if (job->state == KTH_JOB_SCHEDULED || job->state == KTH_JOB_RETRYABLE) {
+        row = delay_of(job);
+    }
+    row.queue = queue_name(&fsm->queues, job->queue);
+    size_t begin = result_begin(out, QUERY_CAUSE);
+    cause_row_encode(out, &row);
+    result_end(out, begin);
+}
+
+/* Writes the cause of the queue's oldest due job. If a group holds that job while other jobs have no
+ * worker at all, the missing worker matters more. */
+static void put_queue(const struct fsm *fsm, uint32_t queue, void *survey, struct buffer *out)
+{
+    struct cause_row row = {.cause = CAUSE_NONE};
+    uint32_t next = group_turns_next_job(fsm, queue);
+    uint32_t oldest = view_oldest_job(fsm, queue);
+    fsm_step(fsm, 1);
+    if (next != SLOT_NONE) row = due_cause(fsm, next, survey);
+    if (oldest != next && row.cause != CAUSE_NO_WORKER) row = due_cause(fsm, oldest, survey);
+    row.queue = queue_name(&fsm->queues, queue);
+    cause_row_encode(out, &row);
+}
+
+void view_causes(const struct fsm *fsm, const struct query_causes *query,
+                 const struct fsm_visibility *visible, struct buffer *out)
+{
+    struct worker_survey survey = {.by_queue = NULL};
+    if (query->queue.size == 0) {
+        const struct queue_listing listing = {
+            .type = QUERY_CAUSES,
+            .page = {.limit = query->limit, .cursor = query->cursor},
+            .put_row = put_queue,
+            .context = &survey};
+        view_list_queues(fsm, &listing, visible, out);
+    } else {
+        uint32_t queue = queue_table_find(&fsm->queues, query->queue);
+        size_t begin = result_begin(out, QUERY_CAUSES);
+        buffer_put_u16(out, queue == SLOT_NONE ? 0 : 1);
+        if (queue != SLOT_NONE) put_queue(fsm, queue, &survey, out);
+        buffer_put_slice16(out, slice_of(NULL, 0));
+        result_end(out, begin);
+    }
+    worker_survey_release(&survey);
+}

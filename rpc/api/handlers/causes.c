@@ -1,0 +1,68 @@
+/* causes.c - GET /v1/jobs/{id}/cause and GET /v1/causes, which explain why jobs wait.
+ *
+ * A leader of release 0.4.0 or older lacks both queries, so this node then uses its own state. */
+#include "raft_fsm/command/command.h"
+#include "rpc/api/bulk/list.h"
+#include "rpc/api/routes.h"
+#include "rpc/client/values/cause_text.h"
+
+static bool put_cause(struct json_out *out, struct reader *reader)
+{
+    struct cause_row row;
+    if (!cause_row_next(reader, &row)) return false;
+    json_open_object(out);
+    json_add_text(out, "queue", row.queue);
+    if (row.cause != CAUSE_NONE) {
+        char text[CAUSE_TEXT_SIZE];
+        json_add_text(out, "cause", slice_text(cause_name(row.cause)));
+        json_add_text(out, "message", slice_text(cause_text(&row, text)));
+    }
+    if (row.until_ms != 0) json_add_u64(out, "until_at_ms", row.until_ms);
+    if (!kth_id_is_zero(&row.job)) json_add_id(out, "job", &row.job);
+    json_close_object(out);
+    return true;
+}
+
+static void on_cause(struct api_request *request)
+{
+    struct reader reader;
+    if (status_is_unsupported(request->upstream.call.status) && !request->stale) {
+        request->stale = true;
+        job_cause(request);
+        return;
+    }
+    if (api_reject_if_call_failed(request)) return;
+    reader_init(&reader, request->upstream.call.body);
+    bool good = put_cause(api_out(request), &reader) && reader_done(&reader);
+    api_respond_if_valid(request, 200, good);
+}
+
+void job_cause(struct api_request *request)
+{
+    struct field_error fault = {.status = KTH_OK};
+    const struct query_cause query = {.id = api_id(request, 0, &fault)};
+    if (api_reject_if_invalid(request, &fault)) return;
+    command_encode_query_cause(api_command(request), &query);
+    request->handles_errors = true;
+    api_call(request, on_cause);
+}
+
+static void encode_causes(struct list *list, struct buffer *to)
+{
+    const struct query_causes query = {
+        .limit = list->limit, .queue = api_text(list->request, "queue"), .cursor = list->cursor};
+    if (list->older) list->request->stale = true;
+    command_encode_query_causes(to, &query);
+}
+
+static bool put_row(struct list *list, struct reader *reader)
+{
+    return put_cause(&list->out, reader);
+}
+
+void causes_list(struct api_request *request)
+{
+    static const struct list_kind causes = {
+        .name = "causes", .encode = encode_causes, .put_row = put_row};
+    list_show(request, &causes);
+}

@@ -1,0 +1,84 @@
+#include "rpc/client/values/cause_text.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#define SPAN_TEXT_SIZE 32u
+#define BUSY           "All workers of the queue are busy"
+
+const char *cause_name(uint8_t cause)
+{
+    switch (cause) {
+#define X(NAME, number, name) \
+    case CAUSE_##NAME: return #name;
+        CAUSE_TABLE(X)
+#undef X
+    default: return "unknown";
+    }
+}
+
+/* Formats a duration in the largest unit that needs no rounding. */
+static void format_span(uint64_t ms, char text[SPAN_TEXT_SIZE])
+{
+    static const struct {
+        uint64_t ms;
+        const char *name;
+    } units[] = {{86400000, "d"}, {3600000, "h"}, {60000, "min"}, {1000, "s"}, {1, "ms"}};
+    size_t i = 0;
+    while (ms % units[i].ms != 0) {
+        i++;
+    }
+    (void)snprintf(text, SPAN_TEXT_SIZE, "%" PRIu64 " %s", ms / units[i].ms, units[i].name);
+}
+
+#define FORMAT(...) ((void)snprintf(text, CAUSE_TEXT_SIZE, __VA_ARGS__), text)
+
+const char *cause_text(const struct cause_row *row, char text[CAUSE_TEXT_SIZE])
+{
+    const int size = (int)row->name.size;
+    const char *name = size == 0 ? "" : (const char *)row->name.data;
+    const char *jobs = row->count == 1 ? "job" : "jobs";
+    const unsigned count = row->count;
+    char span[SPAN_TEXT_SIZE];
+    format_span(row->span_ms, span);
+    switch ((enum cause)row->cause) {
+    case CAUSE_NONE: return "No job is waiting.";
+    case CAUSE_SCHEDULED: return "The job's start time has not come yet.";
+    case CAUSE_DEPENDENCY: return "A dependency has not completed yet.";
+    case CAUSE_SNOOZED: return "The job was snoozed.";
+    case CAUSE_UNKNOWN_TASK:
+        if (count > 0) return FORMAT("The worker has no handler for task '%.*s'.", size, name);
+        return FORMAT("The worker probably has no handler for task '%.*s' with these arguments, "
+                      "because it snoozed the job at once for 10 s.",
+                      size, name);
+    case CAUSE_BACKOFF: return "The last attempt failed, and the retry delay has not passed yet.";
+    case CAUSE_EXPIRED: return "The job has expired, and is about to be cancelled.";
+    case CAUSE_PAUSED: return "The queue is paused.";
+    case CAUSE_QUEUE_LIMIT:
+        return FORMAT("The queue is at its concurrency limit of %u %s.", count, jobs);
+    case CAUSE_QUEUE_RATE:
+        return FORMAT("The queue is at its rate limit of %u %s per %s.", count, jobs, span);
+    case CAUSE_GROUP_LIMIT:
+        return FORMAT("Group '%.*s' is at its concurrency limit of %u %s.", size, name, count,
+                      jobs);
+    case CAUSE_GROUP_RATE:
+        return FORMAT("Group '%.*s' is at its rate limit of %u %s per %s.", size, name, count, jobs,
+                      span);
+    case CAUSE_GROUP_ORDER:
+        return FORMAT("Group '%.*s' is ordered, and an earlier job has not finished.", size, name);
+    case CAUSE_DISK_FULL: return "Workers cannot claim jobs, because the leader's disk is full.";
+    case CAUSE_NO_WORKER:
+        if (row->span_ms == 0) return "No worker is serving the queue. Start a worker for it.";
+        return FORMAT("No worker has claimed from the queue for %s, so its workers have stopped or "
+                      "poll rarely.",
+                      span);
+    case CAUSE_BUSY_WORKERS: return BUSY ".";
+    case CAUSE_OTHER_QUEUES: return BUSY " with other queues.";
+    case CAUSE_PRIORITY: return BUSY ", and jobs with a higher priority start first.";
+    case CAUSE_GROUP_TURN:
+        return FORMAT(BUSY ", and groups take turns. Group '%.*s' has %u waiting %s.", size, name,
+                      count, jobs);
+    case CAUSE_READY: return "No rule holds the job back, so a worker can claim it.";
+    }
+    return "The leader reports a cause that this release does not know.";
+}
