@@ -105,6 +105,8 @@ static bool is_listed(const struct authority *host, const char *default_port, co
 static bool is_ours(const struct origin *origin, const struct authority *host, const char *hosts)
 {
     if (strcasecmp(host->host, "localhost") == 0) return true;
+    /* A proxy or a tunnel on the client's machine passes these on. DNS cannot rebind an address. */
+    if (strcmp(host->host, host->is_v6 ? "::1" : "127.0.0.1") == 0) return true;
     if (is_address(host, &origin->address)) return true;
     if (is_listed(host, NULL, hosts)) return true;
     return origin->tls != NULL && tls_has_name(origin->tls, host->host);

@@ -5,7 +5,7 @@
  * set: Host, Origin and Sec-Fetch-Site.
  *
  * - Host must name this node. Accepted names are the address that the client connected to,
- *   `localhost`, the names in the node's certificate, and the names that the operator has listed.
+ *   `localhost` and its addresses, the names in the node's certificate, and the listed names.
  *   Without this check, a page whose domain resolves to this node (DNS rebinding) could read
  *   everything. The port is ignored, because proxies and port forwarding change it.
  * - A request other than GET or HEAD must come from a page on the same host, from a page on a

@@ -57,6 +57,8 @@ TEST(the_node_answers_to_its_own_address_and_localhost)
     expect_host("127.0.0.1", "::ffff:127.0.0.1", NULL, 0); /* the port listens on [::] */
     expect_host("127.0.0.2", "::ffff:127.0.0.1", NULL, 421);
     expect_host("localhost", "192.0.2.1", NULL, 0);
+    expect_host("127.0.0.1:7680", "192.0.2.1", NULL, 0);
+    expect_host("[::1]", "192.0.2.1", NULL, 0);
     expect_host("LocalHost:80", "::1", NULL, 0);
     expect_host("localhost.", "127.0.0.1", NULL, 0);
 }
