@@ -5,6 +5,7 @@
 #include <time.h>
 
 #include "raft_fsm/base/text.h"
+#include "rpc/json/frameworks/envelope.h"
 #include "rpc/json/json_write.h"
 
 #define EXACT_MAX ((uint64_t)1 << 53)
@@ -155,6 +156,13 @@ int output_done(const struct cli *cli, const char *key, enum kth_status status, 
     output_text(key, name);
     output_text("outcome", done);
     return output_close() ? CLI_OK : CLI_REFUSED;
+}
+
+void output_task(const struct kth_job *job)
+{
+    output_bytes("worker", &job->worker);
+    envelope_json(output_writer(), slice_of(job->options.data, job->options.size),
+                  slice_of(job->args.data, job->args.size));
 }
 
 void output_tags(const struct kth_job *job)

@@ -41,6 +41,8 @@ struct json_out *output_writer(void);
 /* Adds an array of ids, or nothing if @count is 0. */
 void output_ids(const char *key, const struct kth_id *ids, size_t count);
 void output_tags(const struct kth_job *job); /* Adds the job's tags and metadata. */
+/* Adds the job's `worker`, and the keys of envelope_json(). */
+void output_task(const struct kth_job *job);
 
 /* Adds @bytes as a string if they are valid UTF-8, and as {"base64": ...} otherwise. Bytes that
  * contain JSON are still written as a string. Embedding the JSON directly would make the field's

@@ -8,6 +8,7 @@
 
 #include "client/cli/output.h"
 #include "raft_fsm/base/text.h"
+#include "raft_fsm/command/job_label.h"
 
 #define COLUMN_MIN  6u /* A truncated column keeps at least this width. */
 #define GAP         2u
@@ -238,6 +239,14 @@ void table_bytes(struct table *table, const struct kth_bytes *bytes, size_t widt
     char *text = output_check_alloc(malloc(width + 4));
     table_cell(table, "%s", sanitize_text(bytes, width, text));
     free(text);
+}
+
+void table_task(struct table *table, const struct kth_job *job, size_t width)
+{
+    uint8_t memory[KTH_WORKER_NAME_MAX];
+    const struct slice name = job_label(slice_of(job->options.data, job->options.size),
+                                        slice_of(job->worker.data, job->worker.size), memory);
+    table_bytes(table, &(struct kth_bytes){name.data, name.size}, width);
 }
 
 void table_id(struct table *table, const struct kth_id *id)

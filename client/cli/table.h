@@ -77,6 +77,9 @@ void table_bytes(struct table *table, const struct kth_bytes *bytes, size_t widt
 void table_id(struct table *table, const struct kth_id *id);
 void table_time(struct table *table, uint64_t ms);
 
+/* Appends a cell with the job's label (see job_label.h), or else with its `worker`. */
+void table_task(struct table *table, const struct kth_job *job, size_t width);
+
 /* Sets the color of the last cell added. */
 void table_color(struct table *table, enum output_color color);
 void table_print(struct table *table); /* Prints to stdout and frees the table's memory. */

@@ -4,11 +4,13 @@ import {act, ask, bar, button, count, drop, el, facts, get, go, headline, hex, l
 import {last, parts, sum} from "./chart.js";
 import {EVENT} from "./events.js";
 import {group_link, rules} from "./groups.js";
-import {active_job_arguments, indent} from "./json.js";
+import {indent} from "./json.js";
 import {get_cause, worker_name} from "./serving.js";
 import {find_worker} from "./workers.js";
 
 const FOLDED_LINES = 24;
+const FRAMEWORKS = {celery: "Celery", laravel: "Laravel", active_job: "Active Job"};
+const VISIBILITY_DEFAULT_S = 30;
 
 const ENDED = ["completed", "cancelled", "discarded"];
 
@@ -58,12 +60,12 @@ function payload(job, name, title) {
     el("details", el("summary", el("h2", words), quiet(many(lines, "line"))), box));
 }
 
-// Shows the job's arguments. For a Rails job, the Active Job envelope goes into a collapsed section.
+// Shows the job's arguments. A framework's envelope goes into a collapsed section.
 function args(job) {
-  const inner = active_job_arguments(job.args_text);
-  if (inner === null) return payload(job, "args", "Arguments");
-  return [payload({args_text: inner}, "args", "Arguments"), el("details", {key: "envelope"}, el("summary", "Active Job envelope"),
-    el("pre", {tabindex: "0", "aria-label": "Active Job envelope"}, indent(job.args_text)))];
+  if (job.task_args === undefined) return payload(job, "args", "Arguments");
+  const title = FRAMEWORKS[job.framework] + " envelope";
+  return [payload({args_text: job.task_args}, "args", "Arguments"), el("details", {key: "envelope"}, el("summary", title),
+    el("pre", {tabindex: "0", "aria-label": title}, indent(job.args_text ?? job.args_base64)))];
 }
 
 // Returns the section for a job that dropped all its errors or events.
@@ -163,13 +165,14 @@ function about(job) {
     job.expires_at_ms && ["Expires", when(job.expires_at_ms)],
     ["Priority", String(job.priority)],
     ["Attempts", attempts(job)],
-    ["Lease", span(job.lease_ms)],
+    job.visibility_ms === undefined ? ["Lease", span(job.lease_ms)] : ["Visibility timeout", span(job.visibility_ms)],
     ["Enqueued", when(job.inserted_at_ms)],
     job.tags.length > 0 && ["Tags", job.tags.map((tag) => to(tag, ["jobs"], {state: job.state, tag}, "tag")).flatMap((one) => [one, " "])],
     job.unique_key !== undefined && ["Unique key", job.unique_key],
     job.batch && ["Batch", to(job.batch, ["batches", job.batch], null, "id")],
     job.after && job.after.length > 0 && ["Dependencies", job.after.map(job_link)],
     job.rerun_of && ["Copy of", job_link(job.rerun_of)],
+    job.task_id && [FRAMEWORKS[job.framework] + " id", el("span.id", job.task_id)],
     ["Id", el("span.id", job.id)],
   ]);
 }
@@ -182,13 +185,21 @@ function shell(job) {
     el("pre", {tabindex: "0", "aria-label": "Commands"}, lines.join("\n")));
 }
 
+// Returns the visibility timeout of an SQS message. The consumer can override the queue's timeout for a message that it receives.
+async function visibility_ms(job, signal) {
+  if (job.state === "executing") return job.lease_ms;
+  const queue = await get(["queues", job.queue], {}, signal).catch(() => null);
+  return queue ? 1000 * (queue.sqs?.attributes?.VisibilityTimeout ?? VISIBILITY_DEFAULT_S) : undefined;
+}
+
 export default {
-  title: (at, job) => (job ? job.worker : "Job"),
+  title: (at, job) => (job ? job.task ?? job.worker : "Job"),
   kind: "Job",
   async load(at, signal) {
     const job = await get(["jobs", at.path[1]], {payloads: "text"}, signal);
     if (job.state === "executing" && may("inspect", "*")) job.by = await find_worker(job.session, signal);
     job.waiting = ENDED.includes(job.state) || job.state === "executing" ? {} : await get_cause(["jobs", job.id, "cause"], null, signal);
+    if (job.meta_text?.startsWith('{"sqs":{')) job.visibility_ms = await visibility_ms(job, signal);
     if (job.started_at_ms && job.state !== "completed") {
       Object.assign(job, await get(["jobs", job.id, "checkpoint"], {payloads: "text"}, signal).catch(() => null));
     }
@@ -198,6 +209,8 @@ export default {
     return [
       lead_in(sign(job.state), next(job)),
       cause_box(job.waiting),
+      job.state === "completed" && ["celery", "laravel"].includes(job.framework) && note(`${FRAMEWORKS[job.framework]} also deletes ` +
+        "the message of a task that has failed permanently, so this task may have failed. The application has its outcome."),
       job.progress && el("div", {key: "progress"},
         el("progress", {max: 100, value: job.progress.percent, "aria-label": "Progress"}),
         note(`${count(job.progress.percent)}% `, job.progress.note)),

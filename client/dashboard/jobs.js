@@ -126,14 +126,14 @@ function columns(where) {
   const last = (job) => job.errors[job.errors.length - 1];
   return [
     ["Job", (job) => [
-      to(job.worker, ["jobs", job.id], null, "lead"),
+      to(job.task ?? job.worker, ["jobs", job.id], null, "lead"),
       last(job) && under(headline(last(job).reason)), under(job.args_start || short(job.id))], "wide"],
     where.state ? TIMES[where.state] && [...TIMES[where.state], "n"] : ["State", (job) => state(job.state)],
     ["Queue", (job) => to(job.queue, ["queues", job.queue]), "low"],
     where.state && ["Attempts", attempts, "n low"],
     [SINCE[where.state] || STATES[where.state] || "Since", (job) => [when(job.since_at_ms), under(brief(now() - job.since_at_ms))], "n", (job) => job.since_at_ms],
     ["", (job) => el("button.unfold", {"aria-expanded": String(opened.has(job.id)),
-      "aria-label": "Arguments and errors of " + job.worker, onclick: () => open(job)})],
+      "aria-label": "Arguments and errors of " + (job.task ?? job.worker), onclick: () => open(job)})],
   ].filter((column) => column);
 }
 
@@ -166,7 +166,7 @@ export default {
       filter_line(at),
       actions(where, counted.whole ? counts[where.state] : null, jobs),
       table({
-        label: (STATES[where.state] || "All") + " jobs", columns: cols, rows: jobs, name: (job) => job.worker,
+        label: (STATES[where.state] || "All") + " jobs", columns: cols, rows: jobs, name: (job) => job.task ?? job.worker,
         sort: at.query.order === "oldest" ? by : "-" + by,
         on_sort: (sort) => refine({order: sort.startsWith("-") ? "" : "oldest", cursor: null}),
         picked: where.state && may("manage") && may_change(where.queue) && picked,

@@ -84,7 +84,7 @@ async function load_long(signal) {
 }
 
 const LONG = [
-  ["Job", (job) => [to(job.worker, ["jobs", job.id], null, "lead"),
+  ["Job", (job) => [to(job.task ?? job.worker, ["jobs", job.id], null, "lead"),
     under(job.usual_ms === undefined ? "" : `usually ${span(job.usual_ms)}`)], "wide"],
   ["Worker", (job) => (job.by ? to(worker_name(job.by), ["workers"]) : "–"), "low"],
   ["Duration", (job) => span(now() - job.started_at_ms), "n"],

@@ -1,7 +1,6 @@
 // One-line previews of a job's arguments and result, for lists. A row of a list does not contain the full payloads, so the job is
 // fetched once and only its previews are cached.
 import {get_known} from "./api.js";
-import {active_job_arguments} from "./json.js";
 
 const PREVIEW_MAX = 200; // Characters.
 const CACHED_MAX = 500; // Jobs.
@@ -10,7 +9,7 @@ const cache = new Map();
 function preview(job, name) {
   const text = job[name + "_text"];
   if (text === undefined) return job[name + "_base64"] ? "(binary data)" : "";
-  const line = (name === "args" && active_job_arguments(text)) || text;
+  const line = (name === "args" && job.task_args) || text;
   return line.length > PREVIEW_MAX ? line.slice(0, PREVIEW_MAX) + "…" : line;
 }
 
@@ -25,9 +24,9 @@ export async function load_preview(row, signal) {
   return found;
 }
 
-// Replaces args_start with the real arguments in each row that starts with an Active Job envelope. Returns the rows.
+// Replaces args_start with the real arguments in each row whose arguments are a framework's envelope. Returns the rows.
 export async function unwrap_previews(rows, signal) {
-  await Promise.all(rows.filter((row) => /^\s*\{\s*"job_class"/.test(row.args_start || "")).map(async (row) => {
+  await Promise.all(rows.filter((row) => row.task || /^\s*\{\s*"job_class"/.test(row.args_start || "")).map(async (row) => {
     const {args} = await load_preview(row, signal);
     if (args) Object.assign(row, {args_start: args});
   }));

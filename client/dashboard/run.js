@@ -100,7 +100,7 @@ function words_of([where, other]) {
     .filter((word) => word).join(", ");
 }
 
-export const sample = (jobs) => el("ul.plain", jobs.map((job) => el("li", {key: job.id}, job.worker, " ",
+export const sample = (jobs) => el("ul.plain", jobs.map((job) => el("li", {key: job.id}, job.task ?? job.worker, " ",
   quiet(job.errors.length ? headline(job.errors[job.errors.length - 1].reason) : job.args_start || short(job.id)))));
 
 // Asks for confirmation and starts a bulk action. A dry run with the same filters counts the jobs. `wheres` is one filter, or an

@@ -55,7 +55,8 @@
     X(SHARED_PAYLOADS, 5, "a payload that several jobs share")                       \
     X(PAYLOAD_EVICTION, 5, "a shortage of payload space")                            \
     X(DISK_SPACE, 5, "free disk space")                                              \
-    X(DELETED_GROUPS, 5, "the token buckets of a queue without jobs")
+    X(DELETED_GROUPS, 5, "the token buckets of a queue without jobs")                \
+    X(LABELS, 5, "the task name of an SQS message")
 
 enum feature {
 #define X(name, level, what) FEATURE_##name = level,

@@ -7,6 +7,7 @@
 #include "raft_fsm/base/memory.h"
 #include "raft_fsm/base/text.h"
 #include "raft_fsm/base/unpack.h"
+#include "raft_fsm/command/job_label.h"
 #include "raft_fsm/command/job_rules.h"
 #include "raft_fsm/command/result.h"
 #include "raft_fsm/job/job_errors.h"
@@ -353,12 +354,19 @@ static bool load_args(struct job_scan *scan, const struct job *job)
     return !scan->is_cut;
 }
 
+bool job_is_of_task(const struct fsm *fsm, const struct job *job, struct slice name)
+{
+    const struct job_payload payload = job_payload(job);
+    return slice_equal(payload.worker, name) ||
+           (fsm_has(fsm, FEATURE_LABELS) && job_has_label(payload.options, name));
+}
+
 static bool matches(struct job_scan *scan, const struct job *job)
 {
     const struct query_search *query = scan->query;
     if (!is_held_by(scan, job, &query->session)) return false;
     if (scan->batch != NULL && !is_member(scan->batch, job)) return false;
-    if (query->worker.size > 0 && !slice_equal(job_worker(job), query->worker)) return false;
+    if (query->worker.size > 0 && !job_is_of_task(scan->fsm, job, query->worker)) return false;
     if (query->tag.size > 0 && !job_option_has_tag(job_payload(job).options, query->tag)) {
         return false;
     }

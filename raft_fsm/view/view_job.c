@@ -1,5 +1,5 @@
 /* view_job.c - Queries for one job with its history, and for cluster-wide totals. */
-#include "raft_fsm/command/job_options.h"
+#include "raft_fsm/command/job_label.h"
 #include "raft_fsm/job/job_errors.h"
 #include "raft_fsm/job/job_history.h"
 #include "raft_fsm/job/job_work.h"
@@ -135,6 +135,10 @@ void view_job(const struct fsm *fsm, const struct query_job *query,
     uint8_t options[KTH_OPTIONS_MAX];
     view_job_fill(fsm, slot, &view);
     hide_later_options(&view, query->version, options);
+    const struct job *job = job_at(&fsm->jobs, slot);
+    if (job->state == KTH_JOB_EXECUTING && job_options_are_message(job_payload(job).options)) {
+        view.lease_ms = job->held_lease_ms; /* The consumer chooses the visibility timeout. */
+    }
     if (sees_inputs(&view, visible)) {
         view_job_fill_args(fsm, slot, &view);
     } else {

@@ -2839,7 +2839,7 @@ components:
         priority: {type: integer}
         attempts: {type: integer, description: The number of finished attempts}
         max_attempts: {type: integer}
-        lease_ms: {type: integer}
+        lease_ms: {type: integer, description: 'If you fetch an executing SQS message by its id, this is its visibility timeout'}
         seq: {type: integer, description: 'The job''s position in the cluster-wide enqueue order, starting at 1'}
         cancel_requested: {type: boolean}
         inserted_at_ms: {$ref: '#/components/schemas/Time'}
@@ -2871,6 +2871,7 @@ components:
               reason: {type: string}
         errors_dropped: {type: integer, description: The number of earlier errors that are no longer retained}
         moved_from: {type: string, description: The queue from which a dead-letter rule moved the job}
+        task: {type: string, description: 'The task name in an SQS message from Celery, Laravel or Active Job. The `worker` filter accepts it'}
     JobRow: {$ref: '#/components/schemas/JobFacts', unevaluatedProperties: false}
     JobFound:
       $ref: '#/components/schemas/JobFacts'
@@ -2892,6 +2893,9 @@ components:
         result: {description: The result that the worker reported}
         result_text: {type: string}
         result_base64: {type: string, contentEncoding: base64}
+        framework: {type: string, description: '`celery`, `laravel` or `active_job`, if the arguments are an envelope of that framework'}
+        task_id: {type: string, description: The id in that envelope}
+        task_args: {type: string, description: 'The arguments in that envelope, as text for people to read, truncated to 64 KiB'}
         cluster: {type: string, description: 'Only with `whole=true`. The id of this cluster, as 16 hex digits'}
         record:
           description: Only with `whole=true`. The job in the cluster's own encoding, which `import=true` reads

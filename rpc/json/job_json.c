@@ -3,6 +3,7 @@
 #include "raft_fsm/base/text.h"
 #include "raft_fsm/command/types/schedule_commands.h"
 #include "rpc/client/values/payload.h"
+#include "rpc/json/frameworks/envelope.h"
 #include "rpc/json/job_dump.h"
 #include "rpc/json/job_format.h"
 
@@ -127,6 +128,7 @@ bool job_json(struct json_out *out, const struct kth_job *job, struct job_json_f
 {
     struct job_fields fields;
     struct kth_id rerun_of;
+    struct slice args = {NULL, 0};
     bool good = true;
     job_fields_of_job(job, &fields);
     json_open_object(out);
@@ -145,8 +147,10 @@ bool job_json(struct json_out *out, const struct kth_job *job, struct job_json_f
     put_errors(out, job, form.row);
     if (!form.row) {
         good = put_args(out, &fields.spec, form.text_only, unpacked);
+        if (good) args = job->args_raw > 0 ? buffer_slice(unpacked) : slice_from(job->args);
         put_history(out, job);
     }
+    if (form.export == NULL) envelope_json(out, slice_from(job->options), args);
     if (form.found) put_found(out, job);
     if ((!form.row || form.result) && job->result.size > 0) {
         job_write_payload(out, "result", slice_from(job->result), format_for(form.text_only));

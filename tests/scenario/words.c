@@ -30,6 +30,7 @@ static char *cut_word(char *at)
             quoted = !quoted;
         } else {
             *to++ = *at;
+            if (*at == '^') to[-1] = '"';
         }
         at++;
     }

@@ -36,7 +36,7 @@ static int list_json(const struct job_pages *found)
         output_object(NULL);
         output_id("id", &job->id);
         output_bytes("queue", &job->queue);
-        output_bytes("worker", &job->worker);
+        output_task(job);
         output_number("attempts", job->attempts);
         output_number("discarded_at_ms", job->discarded_at_ms);
         output_bytes("error", &error);
@@ -56,7 +56,7 @@ static int list_print(const struct job_pages *found)
         struct kth_bytes error = strip_final_newline(last_error(job));
         table_id(&table, &job->id);
         table_bytes(&table, &job->queue, 32);
-        table_bytes(&table, &job->worker, 32);
+        table_task(&table, job, 32);
         table_time(&table, job->discarded_at_ms);
         table_bytes(&table, &error, 80);
     }

@@ -8,6 +8,7 @@
 #include "client/cli/jobs/rule_flags.h"
 #include "client/cli/output.h"
 #include "raft_fsm/command/job_options.h"
+#include "rpc/json/frameworks/envelope.h"
 
 #define PAGE_DEFAULT 50u
 #define PAGE_MAX     1000u
@@ -104,7 +105,7 @@ static void job_put(const struct kth_job *job, bool whole)
     output_id("id", &job->id);
     output_text("state", kth_job_state_text(job->state));
     output_bytes("queue", &job->queue);
-    output_bytes("worker", &job->worker);
+    output_task(job);
     output_number("priority", job->priority);
     output_number("attempts", job->attempts);
     output_number("max_attempts", job->max_attempts);
@@ -194,6 +195,17 @@ static void options_print(const struct kth_job *job)
     }
 }
 
+static void envelope_print(const struct kth_job *job)
+{
+    struct envelope envelope;
+    envelope_init(&envelope, slice_of(job->options.data, job->options.size),
+                  slice_of(job->args.data, job->args.size));
+    line_bytes("task", &(struct kth_bytes){envelope.name.data, envelope.name.size});
+    line_bytes("task id", &(struct kth_bytes){envelope.id.data, envelope.id.size});
+    line_bytes("task args", &(struct kth_bytes){envelope.args.data, envelope.args.size});
+    envelope_release(&envelope);
+}
+
 static void job_print(struct kth_client *client, const struct kth_job *job,
                       const struct kth_bytes *checkpoint)
 {
@@ -210,6 +222,7 @@ static void job_print(struct kth_client *client, const struct kth_job *job,
     line_bytes("queue", &job->queue);
     line_bytes("moved from", &moved_from);
     line_bytes("worker", &job->worker);
+    envelope_print(job);
     line_bytes("args", &job->args);
     line_bytes("result", &result);
     if (checkpoint != NULL) line_bytes("checkpoint", checkpoint);
@@ -296,7 +309,7 @@ static int jobs_print(const struct cli *cli, const struct job_pages *found, bool
     for (size_t i = 0; i < found->count; i++) {
         const struct kth_job *job = found->jobs[i];
         table_id(&table, &job->id);
-        table_bytes(&table, &job->worker, 40);
+        table_task(&table, job, 40);
         table_cell(&table, "%u", job->priority);
         table_cell(&table, "%u/%u", job->attempts, job->max_attempts);
         table_time(&table, job->inserted_at_ms);

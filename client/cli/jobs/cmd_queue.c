@@ -7,6 +7,7 @@
 #include "client/cli/commands.h"
 #include "client/cli/jobs/queue_rules.h"
 #include "client/cli/output.h"
+#include "rpc/json/queue_json.h"
 
 #define QUEUES_PAGE 1000u
 #define COUNT_MAX   UINT32_MAX
@@ -24,7 +25,7 @@ static const char *backoff_text(uint8_t backoff)
 /* Prints a queue as JSON and returns the exit code. @note records when, why and by whom the queue
  * was paused, and may be NULL. */
 static int info_json(const struct kth_queue_info *info, const struct kth_queue_note *note,
-                     const struct kth_queue_rules *rules)
+                     const struct queue_attributes *rules)
 {
     const struct kth_queue_settings *settings = &info->settings;
     output_open();
@@ -48,7 +49,7 @@ static int info_json(const struct kth_queue_info *info, const struct kth_queue_n
     output_number("cancelled_count", settings->cancelled_count);
     output_number("discarded_ms", settings->discarded_ms);
     output_number("discarded_count", settings->discarded_count);
-    if (rules != NULL) rules_output(rules);
+    if (rules != NULL) queue_json_attributes(output_writer(), rules);
     if (note != NULL && note->since_at_ms > 0) {
         output_number("paused_at_ms", note->since_at_ms);
         output_text("paused_by", note->by);
@@ -93,15 +94,10 @@ static void line_paused(const struct kth_queue_info *info, const struct kth_queu
     (void)puts("");
 }
 
-static int info_print(const struct cli *cli, const struct kth_queue_info *info,
-                      const struct kth_queue_note *note)
+static int info_text(const struct kth_queue_info *info, const struct kth_queue_note *note,
+                     const struct queue_attributes *rules)
 {
     const struct kth_queue_settings *settings = &info->settings;
-    struct kth_queue_rules rules;
-    enum kth_status status = kth_queue_rules(cli->client, info->queue.name, &rules);
-    if (status != KTH_OK) return cli_failed(cli, info->queue.name, status);
-    if (cli->command == &command_queues_set) rules_warn(&rules, settings);
-    if (cli->json) return info_json(info, note, &rules);
     (void)printf("%-16s%s\n", "queue", info->queue.name);
     line_paused(info, note);
     for (int state = 1; state < KTH_JOB_STATE_COUNT; state++) {
@@ -123,8 +119,21 @@ static int info_print(const struct cli *cli, const struct kth_queue_info *info,
     line_keep("keep completed", settings->completed_ms, settings->completed_count);
     line_keep("keep cancelled", settings->cancelled_ms, settings->cancelled_count);
     line_keep("keep discarded", settings->discarded_ms, settings->discarded_count);
-    rules_print(&rules);
+    rules_print(rules);
     return CLI_OK;
+}
+
+static int info_print(const struct cli *cli, const struct kth_queue_info *info,
+                      const struct kth_queue_note *note)
+{
+    struct queue_attributes rules = {.revision = 0};
+    struct call call;
+    enum kth_status status = queue_attributes_get(cli->client, info->queue.name, &call, &rules);
+    if (cli->command == &command_queues_set) rules_warn(&rules, &info->settings);
+    int code = status != KTH_OK ? cli_failed(cli, info->queue.name, status)
+                                : (cli->json ? info_json : info_text)(info, note, &rules);
+    call_release(&call);
+    return code;
 }
 
 static int show(struct cli *cli)

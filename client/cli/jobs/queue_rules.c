@@ -4,6 +4,9 @@
 
 #include "client/cli/output.h"
 #include "raft_fsm/base/limits.h"
+#include "rpc/json/json_read.h"
+
+#define SQS_TEXT_WIDTH 2048u
 
 struct rule_flags rule_flags;
 
@@ -38,7 +41,7 @@ int rules_set(const struct cli *cli, uint32_t mask)
     return status == KTH_OK ? CLI_OK : cli_failed(cli, queue, status);
 }
 
-void rules_warn(const struct kth_queue_rules *rules, const struct kth_queue_settings *settings)
+void rules_warn(const struct queue_attributes *rules, const struct kth_queue_settings *settings)
 {
     unsigned attempts = settings->max_attempts != 0 ? settings->max_attempts : KTH_ATTEMPTS_DEFAULT;
     if (rules->dead_letter_after < attempts) return;
@@ -47,18 +50,46 @@ void rules_warn(const struct kth_queue_rules *rules, const struct kth_queue_sett
                 attempts);
 }
 
-void rules_output(const struct kth_queue_rules *rules)
+/* Prints a JSON string without its quotes, and any other value as it is. */
+static void value_print(struct slice value, char end)
 {
-    if (rules->waiting_max != 0) output_number("waiting_max", rules->waiting_max);
-    if (rules->dead_letter_after == 0) return;
-    output_text("dead_letter_queue", rules->dead_letter_queue);
-    output_number("dead_letter_after", rules->dead_letter_after);
+    char text[SQS_TEXT_WIDTH + 4];
+    struct buffer decoded;
+    buffer_init(&decoded, QUEUE_DATA_MAX);
+    if (json_type(value) == JSON_TEXT && json_text(value, &decoded)) value = buffer_slice(&decoded);
+    const struct kth_bytes bytes = {value.data, value.size};
+    (void)printf("%s%c", sanitize_text(&bytes, SQS_TEXT_WIDTH, text), end);
+    buffer_release(&decoded);
 }
 
-void rules_print(const struct kth_queue_rules *rules)
+/* Prints the members of the object @part in the SQS API's @data, which any client may have set. */
+static void sqs_print(struct slice data, const char *part, const char *heading)
 {
+    struct json_cursor cursor;
+    struct slice key;
+    struct slice value;
+    struct error ignored;
+    if (data.size == 0 || json_check(data, JSON_DEPTH, &data, &ignored) != KTH_OK ||
+        json_type(data) != JSON_OBJECT || json_pick(data, &part, 1, &value, &ignored) != KTH_OK ||
+        value.size == 0 || json_type(value) != JSON_OBJECT) {
+        return;
+    }
+    json_members(value, &cursor);
+    for (; json_next_member(&cursor, &key, &value); heading = "") {
+        (void)printf("%-16s", heading);
+        value_print(slice_of(key.data - 1, key.size + 2), '='); /* The key with its quotes. */
+        value_print(value, '\n');
+    }
+}
+
+void rules_print(const struct queue_attributes *rules)
+{
+    const struct slice target = rules->dead_letter_queue;
     if (rules->waiting_max != 0) (void)printf("%-16s%u\n", "waiting max", rules->waiting_max);
-    if (rules->dead_letter_after == 0) return;
-    (void)printf("%-16sto %s after attempt %u\n", "dead letters", rules->dead_letter_queue,
-                 (unsigned)rules->dead_letter_after);
+    if (rules->dead_letter_after != 0) {
+        (void)printf("%-16sto %.*s after attempt %u\n", "dead letters", (int)target.size,
+                     (const char *)target.data, (unsigned)rules->dead_letter_after);
+    }
+    sqs_print(rules->data, "attributes", "SQS attributes");
+    sqs_print(rules->data, "tags", "SQS tags");
 }

@@ -4,6 +4,7 @@
 #define KTH_CLIENT_CLI_JOBS_QUEUE_RULES_H
 
 #include "client/cli/cli.h"
+#include "client/lib/calls/queue_rules.h"
 
 /* The values of RULE_FLAGS. */
 struct rule_flags {
@@ -30,10 +31,9 @@ uint32_t rules_mask(const struct cli *cli);
 int rules_set(const struct cli *cli, uint32_t mask);
 
 /* Warns if jobs would be discarded before the dead-letter rule applies. */
-void rules_warn(const struct kth_queue_rules *rules, const struct kth_queue_settings *settings);
+void rules_warn(const struct queue_attributes *rules, const struct kth_queue_settings *settings);
 
-/* Write the rules that are set, as JSON members or as lines of text. */
-void rules_output(const struct kth_queue_rules *rules);
-void rules_print(const struct kth_queue_rules *rules);
+/* Prints the rules that are set, and the SQS attributes and tags. */
+void rules_print(const struct queue_attributes *rules);
 
 #endif

@@ -5,6 +5,7 @@
 
 #include "raft_fsm/base/limits.h"
 #include "raft_fsm/command/command.h"
+#include "raft_fsm/command/job_label.h"
 #include "raft_fsm/command/job_rules.h"
 #include "raft_fsm/command/result.h"
 #include "raft_fsm/command/types/dead_commands.h"
@@ -20,7 +21,10 @@ bool job_filter_may_match(const struct job_filter *filter, const struct kth_job 
     const struct slice options = slice_of(job->options.data, job->options.size);
     if (by->state != 0 && job->state != by->state) return false;
     if (by->queue.size > 0 && !slice_equal(by->queue, queue)) return false;
-    if (by->worker.size > 0 && !slice_equal(by->worker, worker)) return false;
+    if (by->worker.size > 0 && !slice_equal(by->worker, worker) &&
+        !job_has_label(options, by->worker)) {
+        return false;
+    }
     if (by->group.size > 0 && !job_is_in_group(options, by->group)) return false;
     return by->tag.size == 0 || job_option_has_tag(options, by->tag);
 }

@@ -3,8 +3,9 @@ import os
 import unittest
 import uuid
 from pathlib import Path
+from urllib.request import Request, urlopen
 
-from raw_client import Client, SqsError, audit_lines, eventually, kathikon
+from raw_client import ENDPOINT, Client, SqsError, audit_lines, eventually, kathikon
 
 
 def setUpModule():
@@ -31,6 +32,15 @@ class Json(unittest.TestCase):
         except SqsError as error:
             return error
         return None
+
+    def test_a_producer_cannot_read_the_task_in_a_message(self):
+        body = '{"body": "", "properties": {}, "headers": {"task": "secret", "id": "secret", "argsrepr": "secret"}}'
+        job = self.sqs.SendMessage(QueueUrl=self.url, MessageBody=body)["MessageId"]
+        _, producer = self.credentials(self.name + "p", "enqueue:" + self.name)
+        kathikon("cancel", job)
+        for token in self.token, producer:
+            with urlopen(Request(f"{ENDPOINT}/v1/jobs/{job}?wait_ms=1", headers={"Authorization": "Bearer " + token})) as response:
+                self.assertEqual(b"secret" in response.read(), token == self.token)
 
     def test_a_signed_request_acts_as_its_user_and_is_audited(self):
         sent = self.sqs.SendMessage(QueueUrl=self.url, MessageBody="a")

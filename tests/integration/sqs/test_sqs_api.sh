@@ -6,7 +6,7 @@
 export AUDIT_LOG=$scratch/audit NODE_LOG=$scratch/log
 start_open_node --audit_log "$AUDIT_LOG"
 cd "$here" || exit 1
-[ $# -gt 0 ] || set -- test_actions test_keys
+[ $# -gt 0 ] || set -- test_actions test_frameworks test_keys
 python3 -m unittest "$@" || fail 'see above'
 stop_node
 passed 'the SQS API in both protocols'

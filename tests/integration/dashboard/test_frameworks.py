@@ -1,0 +1,33 @@
+"""The dashboard shows the task inside an SQS message."""
+import base64
+import json
+import urllib.request
+
+from browser import FLEET, BrowserTest
+
+TASK, TASK_ID, ARGUMENTS = "tasks.<b>mail</b>", "0b5c1d52-7a0e-4d43-9c55-3f1f6f0a9e11", "('<i>ada</i>',)"
+
+
+def sqs(action, **members):
+    request = urllib.request.Request(FLEET, json.dumps(members).encode(), {"X-Amz-Target": "AmazonSQS." + action})
+    with urllib.request.urlopen(request) as response:
+        return json.load(response)
+
+
+class FrameworksTest(BrowserTest):
+    def test_a_celery_task_is_found_by_its_id_and_shown_as_text(self):
+        url = sqs("CreateQueue", QueueName="celery", Attributes={"VisibilityTimeout": "1800"})["QueueUrl"]
+        self.addCleanup(sqs, "DeleteQueue", QueueUrl=url)
+        envelope = {"body": "", "headers": {"task": TASK, "id": TASK_ID, "argsrepr": ARGUMENTS}, "properties": {}}
+        sqs("SendMessage", QueueUrl=url, MessageBody=base64.b64encode(json.dumps(envelope).encode()).decode())
+        [message] = sqs("ReceiveMessage", QueueUrl=url)["Messages"]
+        sqs("DeleteMessage", QueueUrl=url, ReceiptHandle=message["ReceiptHandle"])
+        self.open(FLEET, "jobs?text=" + TASK_ID)
+        for words in TASK, ARGUMENTS:
+            self.until_text(words)
+        self.open(FLEET, "jobs/" + message["MessageId"].replace("-", ""))
+        self.until_text("this task may have failed")
+        self.assertIn(TASK, self.find("h1").text)
+        self.assertEqual(self.find("pre[aria-label=Arguments]").text, ARGUMENTS)
+        self.assertRegex(self.text(), r"Visibility timeout\s+30\smin")
+        self.check("celery-job")
