@@ -88,9 +88,24 @@ int head_strictness(void)
     return is_read_in_place() ? 0 : 1;
 }
 
-static size_t head_size(struct MHD_Connection *base)
+static enum MHD_Result keep_value(void *context, enum MHD_ValueKind kind, const char *name,
+                                  const char *value)
 {
-    return MHD_get_connection_info(base, MHD_CONNECTION_INFO_REQUEST_HEADER_SIZE)->header_size;
+    (void)kind;
+    (void)name;
+    if (value != NULL) *(const char **)context = value;
+    return MHD_YES;
+}
+
+static size_t head_size(struct MHD_Connection *base, const struct head *head)
+{
+    size_t size =
+        MHD_get_connection_info(base, MHD_CONNECTION_INFO_REQUEST_HEADER_SIZE)->header_size;
+    if (size <= SIZE_MAX / 2) return size;
+    /* Version 0.9.72 reports the negated size of the empty line that ends the head. */
+    const char *last = head->version;
+    (void)MHD_get_connection_values(base, MHD_HEADER_KIND, keep_value, (void *)&last);
+    return (uintptr_t)last + strlen(last) + 2 - (uintptr_t)head->method - size;
 }
 
 /* Returns true if only an overwritten CRLF lies between @line and @end. The old versions also end
@@ -104,6 +119,9 @@ static const char *find_error(struct MHD_Connection *base, const struct head *he
                               struct header_scan *scan)
 {
     if (!is_token(head->method)) return "the method contains an invalid character";
+    if (strlen(head->version) != 8 || strncmp(head->version, "HTTP/1.", 7) != 0) {
+        return "the protocol version is invalid; use HTTP/1.1";
+    }
     if (!target_is_valid(&head->target)) {
         return "the path contains a space, a control character or invalid percent-encoding";
     }
@@ -116,7 +134,7 @@ static const char *find_error(struct MHD_Connection *base, const struct head *he
     }
     (void)MHD_get_connection_values(base, MHD_HEADER_KIND, on_header, scan);
     if (scan->why == NULL && scan->next != NULL &&
-        !is_empty_line(scan->next, head->method + head_size(base))) {
+        !is_empty_line(scan->next, head->method + head_size(base, head))) {
         return "the last header line contains a zero byte, does not end with CRLF, or is folded";
     }
     return scan->why;
@@ -145,7 +163,7 @@ struct head_result head_validate(struct MHD_Connection *base, const struct head 
 {
     struct header_scan scan = {0};
     struct head_result result = {.status = 400};
-    if (head_size(base) > head->bytes_max) {
+    if (head_size(base, head) > head->bytes_max) {
         result.status = 431;
         result.why =
             "the request headers are too large; send fewer or shorter headers, including cookies";

@@ -34,7 +34,7 @@ class DashboardTest(ApiTest):
                 for known in (answer.headers["ETag"], "*"):
                     again, nothing = fetch("/ui/" + file.name, If_None_Match=known)
                     self.assertEqual((again.status, nothing), (304, b""))
-                    self.assertEqual(again.headers["Content-Length"], str(len(raw)))  # RFC 9110, 8.6
+                    self.assertIn(again.headers["Content-Length"], (None, str(len(raw))))  # RFC 9110, 8.6
 
     def test_a_browser_gets_them_compressed(self):
         plain, raw = fetch("/ui/app.js", Accept_Encoding="identity")

@@ -1,6 +1,7 @@
 /* test_head.c - Tests that ambiguous request headers are rejected and unambiguous ones accepted.
  *
  * Each rejected request is followed by a smuggled request, which the server must never see. */
+#include <microhttpd.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -17,6 +18,13 @@ static int start(void **state)
     return 0;
 }
 
+/* Returns true for RHEL 9's libmicrohttpd, which often closes the connection instead of sending its
+ * own error, and stalls after an empty line in front of a request. */
+static bool is_oldest_library(void)
+{
+    return strcmp(MHD_get_version(), "0.9.72") == 0;
+}
+
 /* @size: of @text, which may hold zero bytes. */
 static void refused(const char *text, size_t size, unsigned status, bool may_be_mute)
 {
@@ -25,7 +33,8 @@ static void refused(const char *text, size_t size, unsigned status, bool may_be_
     guest_send(guest, text, size);
     guest_say(guest, hidden);
     const struct answer *answer = guest_hear(guest);
-    if (answer->status != status && !(answer->status == 0 && may_be_mute)) {
+    if (answer->status != status &&
+        !(answer->status == 0 && (may_be_mute || is_oldest_library()))) {
         fail_msg("%u is wanted for %s: %s", status, text, answer->head);
     }
     /* What libmicrohttpd refuses by itself has no type, and before 1.0 its head twice. */
@@ -145,7 +154,7 @@ TEST(what_everybody_reads_alike_is_taken)
         "GET /now?a=1&b=2&a=3 HTTP/1.1\r\nhost: me\r\nCookie: a\r\nCookie: b\r\n\r\n",
         "GET /now HTTP/1.1\r\nHost: me\r\nX-Odd!#$%&'*+-.^_`|~1: \"; ()<>@\"\r\n\r\n",
     };
-    for (size_t i = 0; i < sizeof(good) / sizeof(good[0]); i++) {
+    for (size_t i = is_oldest_library() ? 1 : 0; i < sizeof(good) / sizeof(good[0]); i++) {
         const struct answer *answer = guest_ask(good[i]);
         if (answer->status != 200) fail_msg("%s: %s%s", good[i], answer->head, answer->body);
     }
@@ -178,7 +187,8 @@ TEST(a_head_has_a_limit)
         assert_int_equal(ask_with(HEAD_BYTES_MAX - 1, line), 200);
         assert_int_equal(ask_with(HEAD_BYTES_MAX, line), 200);
         assert_int_equal(ask_with(HEAD_BYTES_MAX + 1, line), 431);
-        assert_int_equal(ask_with(3 * HEAD_BYTES_MAX, line), 431);
+        unsigned status = ask_with(3 * HEAD_BYTES_MAX, line);
+        assert_true(status == 431 || (status == 0 && is_oldest_library()));
     }
     assert_int_equal(owner.requests, 4);
 }
