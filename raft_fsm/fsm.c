@@ -3,6 +3,7 @@
 
 #include "raft_fsm/command/command.h"
 #include "raft_fsm/state/idle_queues.h"
+#include "raft_fsm/state/message/messages.h"
 #include "raft_fsm/state/queue_limits.h"
 #include "raft_fsm/state/retention.h"
 #include "raft_fsm/state/state.h"
@@ -84,6 +85,7 @@ uint64_t fsm_due_wall_ms(const struct fsm *fsm)
     removal = earlier(removal, timer_heap_due(&fsm->ended));
     removal = earlier(removal, timer_heap_due(&fsm->gone_timers));
     uint64_t due = earlier(removal_due(fsm, removal), timer_heap_due(&fsm->due));
+    due = earlier(due, messages_due(fsm));
     due = earlier(due, transition_queue_deleted_due(fsm));
     /* Any dependents that are ready to be processed need a tick immediately. */
     return earlier(due, timer_heap_due(&fsm->dependencies.ready));

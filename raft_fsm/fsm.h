@@ -290,6 +290,17 @@ bool fsm_claim_is_settled(const struct fsm *fsm, const struct kth_id *session, u
 /* Returns how many groups of @queue have no jobs, and exist only for their token bucket. */
 uint32_t fsm_empty_groups(const struct fsm *fsm, struct slice queue);
 
+/* Returns how many expired SQS messages @queue keeps as cancelled jobs. An empty name selects all
+ * queues. */
+uint32_t fsm_expired_messages(const struct fsm *fsm, struct slice queue);
+
+/* Returns true if the job @id is an SQS message that has been received, and could be received
+ * again. */
+bool fsm_message_can_return(const struct fsm *fsm, const struct kth_id *id);
+
+/* Returns true if the job @id is a dead letter, and sets *@queue_out to its source queue. */
+bool fsm_job_moved_from(const struct fsm *fsm, const struct kth_id *id, struct slice *queue_out);
+
 /* Returns true if @session is open. */
 bool fsm_has_session(const struct fsm *fsm, const struct kth_id *session);
 

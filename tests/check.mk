@@ -145,6 +145,7 @@ $(call passed,$(LONG_SCRIPTS)): $(PAGES) $(if $(filter release,$(VARIANT)),$(B)/
 $(B)/logs/tests/integration/packaging/test_readme.sh.log: $(call texts,client/python)
 $(B)/logs/tests/integration/http/test_http_api.sh.log: docs/reference/cli.md docs/reference/http.md
 $(B)/logs/tests/integration/sqs/test_sqs_api.sh.log: $(call texts,tests/integration/sqs)
+$(B)/logs/tests/integration/sqs/test_sqs_delivery.sh.log: $(call texts,tests/integration/sqs)
 $(B)/logs/tests/integration/docs/test_reference.sh.log: $(call texts,docs)
 $(B)/logs/tests/integration/cluster/test_disk_full.log: $(B)/tests/chaos/shim.so
 $(B)/logs/tests/integration/cluster/test_failover.log: private ARGUMENTS := 5

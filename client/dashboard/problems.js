@@ -45,6 +45,7 @@ export const rules = {
   KathikonJobsWait: {for_ms: 5 * MINUTE, limit: 600, find: jobs_wait},
   KathikonQueueNearLimit: {for_ms: MINUTE, limit: 0.9, find: queues_near_limit},
   KathikonJobsDiscarded: {limit: 0, within_ms: 15 * MINUTE, find: jobs_discarded},
+  KathikonMessagesExpired: {limit: 0, find: messages_expired},
   KathikonLeasesExpire: {for_ms: 10 * MINUTE, limit: 0.1, within_ms: 10 * MINUTE, find: leases_expire},
   KathikonManyElections: {limit: 3, within_ms: 15 * MINUTE, find: (facts, {limit}, grown) => grown("term").by > limit &&
     {words: `The leader has changed ${count(grown("term").by)} times in 15 min. Check for slow disks or packet loss.`}},
@@ -285,6 +286,13 @@ function held_queues({now_ms, queues}) {
 function jobs_discarded({history}, {limit, within_ms}) {
   const failed = history.discarded.slice(-within_ms / history.step_ms).reduce((sum, step) => sum + step, 0);
   return failed > limit && {fix: open("Errors", {state: "discarded"}), ...incident({...history, failed: history.discarded}), words: `${many(failed, "job was", "jobs were")} discarded in the last ${span(within_ms)}.`};
+}
+
+function messages_expired({metrics}, {limit}) {
+  const found = all(metrics, "queue_expired_messages").filter(({value}) => value > limit).map(({labels: {queue}, value}) => ({
+    about: queue, fix: open("Jobs", {queue, state: "cancelled"}),
+    words: `${many(value, "SQS message")} expired${queue ? ` in queue ${queue}` : ""}. Raise MessageRetentionPeriod, and retry the cancelled jobs.`}));
+  return fold(found, null, "have expired SQS messages.");
 }
 
 function leases_expire(facts, {limit}, grown) {

@@ -276,6 +276,12 @@ groups:
         annotations:
           summary: "{{ $value }} jobs in queue {{ $labels.queue }} were discarded in 15 minutes"
           description: "Run kathikon dead list to see their errors, and kathikon dead retry to run them again."
+      - alert: KathikonMessagesExpired
+        expr: max by (kathikon_cluster, queue) (kathikon_queue_expired_messages and ignoring (queue) kathikon_ready == 1) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} SQS messages in queue {{ $labels.queue }} expired before a consumer deleted them"
+          description: "Raise MessageRetentionPeriod, and retry the messages within an hour. See docs/runbooks/expired-messages.md."
       - alert: KathikonLeasesExpire
         # A node that is not ready reports an older total, which rate() would treat as a counter reset.
         expr: max by (kathikon_cluster) (rate((kathikon_leases_expired_total and kathikon_ready == 1)[10m:30s])) > 0.1

@@ -244,6 +244,30 @@ static enum kth_status on_query(struct authorization *a, uint8_t verbs, struct e
     }
 }
 
+/* Resolves the item at @offset of a late completion. The job may have left the caller's queue since
+ * the lease ended, and SQS takes a missing message as deleted. */
+static enum kth_status on_late(struct authorization *a, uint8_t verbs, size_t offset,
+                               struct error *err)
+{
+    const struct kth_id id = id_at(a, offset);
+    struct slice source;
+    enum kth_status status = on_id(a, job_as(RESOLVE_TARGET, verbs), offset, err);
+    const struct kth_id resolved = id_at(a, offset);
+    if (status != KTH_OK || kth_id_equal(&resolved, &id) ||
+        fsm_job_queue(a->fsm, &resolved, &source)) {
+        return status;
+    }
+    if (fsm_job_moved_from(a->fsm, &id, &source) &&
+        rights_allow(&a->caller->rights, verbs, source)) {
+        return put_id(a, offset, &id, err);
+    }
+    if (!fsm_message_can_return(a->fsm, &id)) return KTH_OK;
+    /* No lease has the token 0, so the item is fenced. That reveals the message's state, but only to a
+     * caller who knows its random id. */
+    put_u64(a->own.data + offset + KTH_ID_BYTES, 0);
+    return put_id(a, offset, &id, err);
+}
+
 static enum kth_status on_finished(struct authorization *a, uint8_t verbs, struct error *err)
 {
     struct command_complete items = a->command->complete;
@@ -255,7 +279,8 @@ static enum kth_status on_finished(struct authorization *a, uint8_t verbs, struc
     size_t left = items.items.size;
     while (status == KTH_OK && complete_next(&items, &item, &validity, &why)) {
         /* The id is the item's first field. */
-        status = on_id(a, job_as(RESOLVE_TARGET, verbs), end - left, err);
+        status = items.is_late ? on_late(a, verbs, end - left, err)
+                               : on_id(a, job_as(RESOLVE_TARGET, verbs), end - left, err);
         left = items.items.size;
     }
     return status;

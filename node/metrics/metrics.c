@@ -181,6 +181,22 @@ static void write_groups(const struct metrics *m, enum metric metric, struct buf
     }
 }
 
+static void write_expired_messages(const struct metrics *m, enum metric metric, struct buffer *to)
+{
+    struct reader body;
+    struct queue_row row;
+    uint32_t rest = (uint32_t)m->numbers[metric];
+    reader_init(&body, m->queues);
+    uint16_t count = read_u16(&body);
+    for (uint32_t i = 0; i < count && i < METRICS_QUEUES_MAX && queue_row_next(&body, &row); i++) {
+        if (m->expired_messages[i] == 0) continue;
+        put(to, "%s{queue=\"%.*s\"} %u\n", metric_name(metric), (int)row.name.size,
+            (const char *)row.name.data, m->expired_messages[i]);
+        rest -= m->expired_messages[i];
+    }
+    if (rest > 0) put(to, "%s{queue=\"\"} %u\n", metric_name(metric), rest);
+}
+
 /* Writes the limits on waiting jobs, or the dead-letter rules, of the queues that have one. */
 static void write_rules(const struct metrics *m, enum metric metric, struct buffer *to)
 {
@@ -260,6 +276,7 @@ static writer *const writers[METRIC_COUNT] = {
     [METRIC_QUEUE_AGE] = write_queues,
     [METRIC_QUEUE_PAUSED] = write_queues,
     [METRIC_QUEUE_GROUPS] = write_groups,
+    [METRIC_QUEUE_EXPIRED_MESSAGES] = write_expired_messages,
     [METRIC_QUEUE_EMPTY_GROUPS] = write_groups,
     [METRIC_QUEUE_WAITING_MAX] = write_rules,
     [METRIC_QUEUE_DEAD_LETTER] = write_rules,

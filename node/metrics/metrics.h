@@ -114,6 +114,8 @@
     X(QUEUE_GROUPS, "queue_groups", "gauge",                                                       \
       "Number of groups whose next job can start (ready) or is held back by a group rule "         \
       "(blocked).")                                                                                \
+    X(QUEUE_EXPIRED_MESSAGES, "queue_expired_messages", "gauge",                                   \
+      "SQS messages that have expired and are still kept as cancelled jobs.")                      \
     X(QUEUE_EMPTY_GROUPS, "queue_empty_groups", "gauge",                                           \
       "Number of groups without jobs that take memory until their rate limit has refilled.")       \
     X(QUEUE_MOVES, "queue_moves_total", "counter",                                                 \
@@ -211,6 +213,7 @@ struct metrics {
     struct slice rules;  /* The body of a page of QUERY_QUEUE_FACTS, for the same queues. */
     bool paused[METRICS_QUEUES_MAX];                 /* One flag for each row of @queues. */
     struct metric_groups groups[METRICS_QUEUES_MAX]; /* Also for each row of @queues. */
+    uint32_t expired_messages[METRICS_QUEUES_MAX];   /* Likewise. The total is in @numbers. */
 };
 
 void metrics_write(const struct metrics *metrics, struct buffer *to);

@@ -202,11 +202,15 @@ static void collect_queue_details(const struct node_health *health, struct metri
     struct queue_result queue;
     reader_init(&body, m->queues);
     uint16_t count = read_u16(&body);
+    if (count == 0) return;
+    const struct fsm *fsm = replica_state(health->service->replica);
+    m->numbers[METRIC_QUEUE_EXPIRED_MESSAGES] = fsm_expired_messages(fsm, slice_text(""));
     for (uint32_t i = 0; i < count && i < METRICS_QUEUES_MAX; i++) {
         struct buffer query;
         struct buffer answer;
         if (!queue_row_next(&body, &row)) return;
         m->groups[i] = count_groups(health, row.name);
+        m->expired_messages[i] = fsm_expired_messages(fsm, row.name);
         buffer_init(&query, 1024);
         buffer_init(&answer, KTH_RESULT_BYTES_MAX);
         command_encode_queue_name(&query, QUERY_QUEUE,

@@ -1,6 +1,7 @@
 /* apply_attributes.c - Changes a queue's attributes, and enforces its limit on waiting jobs. */
 #include "raft_fsm/apply/commands.h"
 #include "raft_fsm/base/memory.h"
+#include "raft_fsm/state/message/messages.h"
 #include "raft_fsm/state/transition_queue.h"
 #include "raft_fsm/view/view.h"
 
@@ -55,6 +56,7 @@ static void store(struct fsm *fsm, uint32_t slot, struct queue_attributes attrib
     }
     if (encoded.failed) memory_exhausted();
     transition_queue_set_attributes(fsm, slot, buffer_slice(&encoded));
+    messages_set_timer(fsm, slot);
     buffer_release(&encoded);
 }
 

@@ -5,6 +5,7 @@
 #include "raft_fsm/payload/stored_args.h"
 #include "raft_fsm/queue/weights.h"
 #include "raft_fsm/state/group/group_turns.h"
+#include "raft_fsm/state/message/messages.h"
 #include "raft_fsm/state/queue_limits.h"
 #include "raft_fsm/state/transition.h"
 #include "raft_fsm/state/transition_queue.h"
@@ -159,7 +160,7 @@ static uint32_t next_job(struct fsm *fsm, struct queue_picker *picker, uint32_t 
     uint32_t queue;
     while ((queue = picker_next(fsm, picker)) != SLOT_NONE) {
         uint32_t slot = group_turns_next_job(fsm, queue);
-        if (!job_has_expired(job_at(&fsm->jobs, slot), fsm->core.wall_ms)) return slot;
+        if (!fsm_job_has_expired(fsm, job_at(&fsm->jobs, slot))) return slot;
         if (*expiries_left == 0) {
             queue_limits_wake(fsm, queue); /* Another claim continues from here. */
             break;

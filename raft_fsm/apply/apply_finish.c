@@ -190,8 +190,12 @@ void apply_extend(struct fsm *fsm, const struct command *command, struct buffer 
     uint32_t slot;
     if (!begin_move(fsm, &move, out, &slot)) return;
     uint32_t lease_ms = extend->lease_ms;
-    if (lease_ms == 0) lease_ms = job_at(&fsm->jobs, slot)->lease_ms;
-    transition_extend(fsm, slot, lease_ms);
+    if (extend->is_visibility) {
+        transition_set_visibility(fsm, slot, lease_ms);
+    } else {
+        if (lease_ms == 0) lease_ms = job_at(&fsm->jobs, slot)->lease_ms;
+        transition_extend(fsm, slot, lease_ms);
+    }
     moved_result(fsm, COMMAND_EXTEND, slot, out);
 }
 

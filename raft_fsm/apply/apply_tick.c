@@ -6,6 +6,7 @@
 #include "raft_fsm/apply/commands.h"
 #include "raft_fsm/state/group/transition_group.h"
 #include "raft_fsm/state/idle_queues.h"
+#include "raft_fsm/state/message/messages.h"
 #include "raft_fsm/state/queue_limits.h"
 #include "raft_fsm/state/retention.h"
 #include "raft_fsm/state/transition.h"
@@ -26,7 +27,12 @@ static uint32_t expire_leases(struct fsm *fsm, uint32_t work)
 {
     uint32_t moved = 0;
     while (moved < work && timer_heap_due(&fsm->leases) <= fsm->core.lease_ms) {
-        fail_lost_job(fsm, timer_heap_first(&fsm->leases)->slot, KTH_EVENT_LEASE_EXPIRED);
+        uint32_t slot = timer_heap_first(&fsm->leases)->slot;
+        if (job_at(&fsm->jobs, slot)->end == JOB_END_RELEASE) {
+            transition_set_visibility(fsm, slot, 0);
+        } else {
+            fail_lost_job(fsm, slot, KTH_EVENT_LEASE_EXPIRED);
+        }
         moved++;
     }
     return moved;
@@ -61,14 +67,31 @@ static uint32_t make_due(struct fsm *fsm, uint32_t work)
     uint32_t moved = 0;
     while (moved < work && timer_heap_due(&fsm->due) <= fsm->core.wall_ms) {
         uint32_t slot = timer_heap_first(&fsm->due)->slot;
+        const struct job *job = job_at(&fsm->jobs, slot);
         moved++;
-        if (job_has_expired(job_at(&fsm->jobs, slot), fsm->core.wall_ms)) {
+        if (fsm_job_has_expired(fsm, job)) {
             transition_expire(fsm, slot);
             /* Dependents come before due jobs in the order of a tick. */
             moved += transition_dependency_work(fsm, work - moved);
+        } else if (job_has_expired(job, fsm->core.wall_ms)) {
+            transition_lift_expiry(fsm, slot); /* The queue now retains its messages for longer. */
         } else {
-            transition_due(fsm, slot);
+            uint32_t first = messages_first_delayed(fsm, job);
+            transition_due(fsm, first != SLOT_NONE ? first : slot);
         }
+    }
+    return moved;
+}
+
+static uint32_t expire_messages(struct fsm *fsm, uint32_t work)
+{
+    uint32_t moved = 0;
+    while (moved < work && messages_due(fsm) <= fsm->core.wall_ms) {
+        const struct queue_side *queue =
+            queue_side_at(&fsm->queues, timer_heap_first(&fsm->messages)->slot);
+        transition_expire(fsm, timer_heap_first(&queue->messages.by_age)->slot);
+        moved++;
+        moved += transition_dependency_work(fsm, work - moved);
     }
     return moved;
 }
@@ -178,6 +201,7 @@ void apply_tick(struct fsm *fsm, const struct command *command, struct buffer *o
     if (moved < work) moved += transition_dependency_work(fsm, work - moved);
     if (moved < work) moved += make_due(fsm, work - moved);
     if (moved < work) moved += refill(fsm, work - moved);
+    if (moved < work) moved += expire_messages(fsm, work - moved);
     if (moved < work) moved += drop_finished(fsm, work - moved);
     if (moved < work) moved += drop_batches(fsm, work - moved);
     if (moved < work) moved += expire_tombstones(fsm, work - moved);

@@ -56,7 +56,11 @@
     X(PAYLOAD_EVICTION, 5, "a shortage of payload space")                            \
     X(DISK_SPACE, 5, "free disk space")                                              \
     X(DELETED_GROUPS, 5, "the token buckets of a queue without jobs")                \
-    X(LABELS, 5, "the task name of an SQS message")
+    X(LABELS, 5, "the task name of an SQS message")                                  \
+    X(MESSAGE_RETENTION, 5, "the retention period of SQS messages")                  \
+    X(MESSAGE_ORDER, 5, "delayed FIFO messages")                                     \
+    X(VISIBILITY, 5, "a visibility timeout that the consumer has changed")           \
+    X(WORKER_BACKOFF, 5, "a worker's failure in a queue with the backoff of SQS")
 
 enum feature {
 #define X(name, level, what) FEATURE_##name = level,

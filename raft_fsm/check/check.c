@@ -383,6 +383,7 @@ bool fsm_check(const struct fsm *fsm, const char **why_out)
     if (why == NULL) why = check_expired_queues(fsm, &sum.hash_sum, &sum.state_bytes);
     if (why == NULL && sum.hash_sum != fsm->hash_sum) why = "the digest is wrong";
     if (why == NULL && sum.state_bytes != fsm->state_bytes) why = "the size of the state is wrong";
+    if (why == NULL) why = check_messages(fsm);
     if (why == NULL) why = check_payloads(fsm);
     if (why == NULL) return true;
     *why_out = why;

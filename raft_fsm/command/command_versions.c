@@ -68,6 +68,7 @@ void command_note_version(struct command *command, uint16_t type, uint8_t versio
         break;
     case COMMAND_COMPLETE: command->complete.is_late = version == 2; break;
     case COMMAND_QUEUE_PURGE: command->queue_purge.may_be_executing = version == 2; break;
+    case COMMAND_EXTEND: command->extend.is_visibility = version == 2; break;
     case COMMAND_RETRY: command->retry.is_strict = version == 2; break;
     case COMMAND_CHANGE:
         command->change.resets_attempts = version == 2;
@@ -91,6 +92,41 @@ bool command_set_strict(struct buffer *command, bool is_strict)
     }
     command->data[HEADER_VERSION] = version;
     return true;
+}
+
+void command_encode_visibility(struct buffer *to, const struct command_extend *extend)
+{
+    size_t begin = to->size;
+    command_encode_extend(to, extend);
+    if (!to->failed) to->data[begin + HEADER_VERSION] = 2;
+}
+
+void command_encode_queue_retention(struct buffer *to, const struct command_queue_attributes *set)
+{
+    size_t begin = to->size;
+    command_encode_queue_attributes(to, set);
+    if (!to->failed) to->data[begin + HEADER_VERSION] = 2;
+}
+
+/* A timeout of 0 fails the attempt, because releasing the job would not count the receive. */
+bool command_lower_visibility(struct buffer *command)
+{
+    struct command old;
+    if (command_type_peek(buffer_slice(command)) != COMMAND_EXTEND ||
+        command_decode(buffer_slice(command), &old, NULL) != KTH_OK || !old.extend.is_visibility) {
+        return false;
+    }
+    const struct command_fail fail = {.id = old.extend.id,
+                                      .token = old.extend.token,
+                                      .flags = FAIL_RETRY_IN,
+                                      .reason = slice_text("the visibility timeout was set to 0")};
+    buffer_clear(command);
+    if (old.extend.lease_ms > 0) {
+        command_encode_extend(command, &old.extend);
+    } else {
+        command_encode_fail(command, &fail);
+    }
+    return !command->failed;
 }
 
 /* Returns the offset of the header whose version selects the job options of @command, or NO_JOBS if

@@ -33,6 +33,34 @@ bool queue_attributes_are_empty(const struct queue_attributes *attributes)
     return queue_attributes_equal(attributes, &none);
 }
 
+/* Returns the number of at most nine digits that follows an object's key at @at, or 0. */
+static uint32_t number_after_key(struct slice json, size_t at)
+{
+    uint32_t number = 0;
+    while (at < json.size && (json.data[at] == ':' || json.data[at] <= ' ')) {
+        at++;
+    }
+    for (; at < json.size && json.data[at] >= '0' && json.data[at] <= '9'; at++) {
+        if (number >= 100000000) return 0;
+        number = number * 10 + (uint32_t)(json.data[at] - '0');
+    }
+    return number;
+}
+
+/* A search is enough, because all other values that users choose are strings. The key has no fixed
+ * position, because tools may reformat a dump. */
+uint32_t queue_attributes_retention_s(const struct queue_attributes *attributes)
+{
+    const struct slice key = slice_text("\"" QUEUE_RETENTION_KEY "\"");
+    const struct slice data = attributes->data;
+    uint32_t seconds = 0;
+    for (size_t at = 0; seconds == 0 && at + key.size < data.size; at++) {
+        if (memcmp(data.data + at, key.data, key.size) != 0) continue;
+        seconds = number_after_key(data, at + key.size);
+    }
+    return seconds;
+}
+
 void queue_attributes_copy(struct queue_attributes *to, const struct queue_attributes *from,
                            uint8_t parts)
 {

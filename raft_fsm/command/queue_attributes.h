@@ -11,6 +11,10 @@
 
 #define QUEUE_DATA_MAX 32768u
 
+/* The only JSON key of the data that the state machine reads. Its value is the retention period of
+ * the queue's messages, as a number of seconds. */
+#define QUEUE_RETENTION_KEY "retention_s"
+
 struct queue_attributes {
     /* Changes whenever the attributes change. 0 if the queue has no attributes. */
     uint64_t revision;
@@ -21,7 +25,7 @@ struct queue_attributes {
      * dead_letter_queue instead of being retried. Without a rule, both fields are 0 or empty. */
     uint16_t dead_letter_after;
     struct slice dead_letter_queue;
-    struct slice data; /* At most QUEUE_DATA_MAX bytes, which the state machine never reads. */
+    struct slice data; /* At most QUEUE_DATA_MAX bytes for the SQS API. */
 };
 #define FIELDS_queue_attributes(F)                                    \
     F(u64, revision), F(u32, waiting_max), F(u16, dead_letter_after), \
@@ -43,6 +47,9 @@ bool queue_attributes_equal(const struct queue_attributes *a, const struct queue
 
 /* Returns true if no attribute is set. */
 bool queue_attributes_are_empty(const struct queue_attributes *attributes);
+
+/* Returns the retention period in the data of @attributes, or 0 if there is none. */
+uint32_t queue_attributes_retention_s(const struct queue_attributes *attributes);
 
 /* The bits that select the attributes to change. */
 #define ATTRIBUTES_DEAD_LETTER 1u

@@ -149,7 +149,8 @@ static bool lease_is_valid(const struct job *job)
     }
     return job->session != 0 && job->claim_no != 0 && job->token != 0 && job->deadline_ms != 0 &&
            job->held_lease_ms >= KTH_LEASE_MS_MIN && job->held_lease_ms <= KTH_LEASE_MS_MAX &&
-           job->deadline_ms <= KTH_TIME_MS_MAX + KTH_LEASE_MS_MAX && job->end == JOB_END_NONE;
+           job->deadline_ms <= KTH_TIME_MS_MAX + KTH_LEASE_MS_MAX &&
+           (job->end == JOB_END_NONE || job->end == JOB_END_RELEASE);
 }
 
 /* Returns true if JOB_FLAG_KEY is consistent with the job's state and unique-key option. */

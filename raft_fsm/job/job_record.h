@@ -96,7 +96,8 @@ struct job {
     uint16_t max_attempts;
     uint8_t state; /* enum kth_job_state, JOB_GONE, or 0 for an unused slot. */
     uint8_t flags;
-    uint8_t end; /* enum job_end */
+    /* enum job_end. While executing, JOB_END_RELEASE means that the deadline releases the job. */
+    uint8_t end;
     uint8_t error_count;
 
     struct blob *payload; /* Encoded struct job_payload (see job_record.c). NULL for JOB_GONE. */

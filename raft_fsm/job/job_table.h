@@ -13,10 +13,13 @@
 struct job_side {
     struct slot_link in_state; /* Link in the list for the job's queue and state. */
     /* Link in the session's job list while executing, in the group's job list while claimable, in the dead-letter list while
-     * discarded, or in a list of payload_usage.h while completed. */
+     * discarded, in a list of payload_usage.h while completed, or in the queue's delayed messages while scheduled. */
     struct slot_link in_session;
-    uint32_t session_slot; /* The session's slot while executing. */
-    uint32_t timer_place;  /* The job's position in its timer heap. See timer_heap.h. */
+    union {                    /* SLOT_NONE if neither applies. */
+        uint32_t session_slot; /* The session's slot while executing. */
+        uint32_t age_place;    /* A waiting message's position in queue_messages.by_age. */
+    };
+    uint32_t timer_place; /* The job's position in its timer heap. See timer_heap.h. */
 };
 
 struct job_table {

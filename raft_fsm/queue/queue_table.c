@@ -21,6 +21,7 @@ void queue_table_release(struct queue_table *table, struct cow *cow)
         }
         claimable_release(&queue_side_at(table, slot)->claimable);
         claimable_release(&queue_side_at(table, slot)->groups.turns);
+        timer_heap_release(&queue_side_at(table, slot)->messages.by_age);
     }
     pages_release(&table->records);
     hash_index_release(&table->by_name);
@@ -90,6 +91,7 @@ static void fill(struct queue_table *table, uint32_t slot, struct slice name)
     slot_list_init(&side->groups.available);
     slot_list_init(&side->groups.due);
     slot_list_init(&side->groups.by_number);
+    slot_list_init(&side->messages.delayed);
     hash_index_insert(&table->by_name, key_hash_text(name), slot);
     name_order_insert(&table->names, slot, name_of, table);
 }

@@ -67,6 +67,15 @@ struct queue_groups {
     uint32_t executing_jobs;
 };
 
+/* What a queue knows about its SQS messages. See state/message/messages.h. */
+struct queue_messages {
+    struct timer_heap by_age; /* The waiting messages. Has no memory while it is empty. */
+    struct slot_list delayed; /* The FIFO messages in their initial delay, in the order sent. */
+    uint32_t retention_s;     /* A copy of queue_attributes_retention_s(). */
+    uint32_t timer_place;     /* Position in the heap of queues whose messages expire. */
+    uint32_t expired;         /* The expired messages that are kept as cancelled jobs. */
+};
+
 struct queue_side {
     /* The jobs that are not claimable, in one list per state. The list for retryable jobs holds
      * only the jobs that are still in backoff. Index 0 and the list for available jobs are
@@ -89,6 +98,7 @@ struct queue_side {
     uint32_t events;
     uint32_t tombstones; /* The number of tombstones that refer to this queue. */
     struct queue_groups groups;
+    struct queue_messages messages;
 };
 
 struct queue_table {

@@ -223,6 +223,7 @@ static bool job_fits(const struct fsm *fsm, const struct job *job)
     if (job->state == JOB_GONE && job->available_ms > fsm->core.wall_ms) return false;
     if (!stored_args_are_valid(fsm, job)) return false;
     if (job->state != KTH_JOB_EXECUTING) return true;
+    if (job->end != JOB_END_NONE && !fsm_has(fsm, FEATURE_VISIBILITY)) return false;
     uint32_t session = session_slot(fsm, job->session);
     if (session == SLOT_NONE) return false;
     return session_claim_seen(session_at(&fsm->sessions, session), job->claim_no) != CLAIM_NEW;

@@ -70,6 +70,8 @@ struct fsm *fsm_state_new(const struct fsm_options *options)
     timer_heap_init(&fsm->eviction, &fsm->queues.side, offsetof(struct queue_side, eviction_place));
     timer_heap_init(&fsm->idle, &fsm->queues.side, offsetof(struct queue_side, idle_place));
     timer_heap_init(&fsm->deleted, &fsm->queues.side, offsetof(struct queue_side, deleted_place));
+    timer_heap_init(&fsm->messages, &fsm->queues.side,
+                    offsetof(struct queue_side, messages.timer_place));
     timer_heap_init(&fsm->rates, &fsm->queues.side, offsetof(struct queue_side, rate_place));
     timer_heap_init(&fsm->calendar, &fsm->schedules.side,
                     offsetof(struct schedule_side, timer_place));
@@ -94,6 +96,7 @@ void fsm_state_free(struct fsm *fsm)
     timer_heap_release(&fsm->retention);
     timer_heap_release(&fsm->eviction);
     timer_heap_release(&fsm->idle);
+    timer_heap_release(&fsm->messages);
     timer_heap_release(&fsm->rates);
     timer_heap_release(&fsm->calendar);
     timer_heap_release(&fsm->ended);

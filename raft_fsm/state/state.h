@@ -96,6 +96,7 @@ struct fsm {
     struct timer_heap rates;        /* Lease clock: queues that have reached their rate limit. */
     struct timer_heap group_timers; /* Lease clock: groups that wait for their token bucket. */
     struct timer_heap deleted;      /* Always due: deleted queues that still have groups. */
+    struct timer_heap messages;     /* Wall clock: queues whose oldest SQS message can expire. */
     struct timer_heap calendar;     /* Wall clock: schedules, by next evaluation time. */
 
     uint64_t counts[KTH_JOB_STATE_COUNT];
@@ -103,7 +104,8 @@ struct fsm {
     /* The number of callback jobs for which unfinished batches have reserved capacity. Each
      * reservation also counts as one queue, in case the job's queue must be created. */
     uint32_t reserved;
-    uint64_t hash_sum; /* Sum of all record hashes, modulo 2^64. */
+    uint32_t messages_expired; /* The sum of queue_messages.expired. */
+    uint64_t hash_sum;         /* Sum of all record hashes, modulo 2^64. */
     /* The state size, computed from fixed costs so that it is equal on every node. */
     uint64_t state_bytes;
     struct payload_usage payloads;

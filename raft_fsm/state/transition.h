@@ -86,6 +86,13 @@ void transition_cancel(struct fsm *fsm, uint32_t slot);
 /* Like transition_cancel(), but for a job that has expired. */
 void transition_expire(struct fsm *fsm, uint32_t slot);
 
+/* Removes the expiry of a waiting job, which must have one. The job keeps its position. */
+void transition_lift_expiry(struct fsm *fsm, uint32_t slot);
+
+/* Makes an executing job visible again after @timeout_ms, or immediately for 0. That counts an
+ * attempt, but is a failure only if the job is then discarded or becomes a dead letter. */
+void transition_set_visibility(struct fsm *fsm, uint32_t slot, uint32_t timeout_ms);
+
 /* Moves a retryable, discarded or cancelled job to available. A finished job loses its expiry, and
  * its attempt count unless @keep_attempts is set. A finished job becomes scheduled instead if a
  * dependency is unfinished, or if a merge has held the job and its start time has not come.

@@ -98,6 +98,9 @@ void transition_queue_set_attributes(struct fsm *fsm, uint32_t slot, struct slic
     count_out(fsm, slot);
     struct queue *queue = pages_edit(&fsm->queues.records, slot);
     queue->attributes = blob_new_sealed(&fsm->cow, &encoded, 1);
+    const struct queue_attributes attributes = queue_attributes_of(queue);
+    queue_side_at(&fsm->queues, slot)->messages.retention_s =
+        queue_attributes_retention_s(&attributes);
     count_in(fsm, slot);
     blob_free(&fsm->cow, before);
     idle_queue_changed(fsm, slot);

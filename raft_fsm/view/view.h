@@ -7,6 +7,7 @@
 #ifndef KTH_RAFT_FSM_VIEW_VIEW_H
 #define KTH_RAFT_FSM_VIEW_VIEW_H
 
+#include "raft_fsm/base/limits.h"
 #include "raft_fsm/command/command.h"
 #include "raft_fsm/command/result.h"
 #include "raft_fsm/state/state.h"
@@ -14,6 +15,11 @@
 /* Fills @view_out with the public form of the job at @slot, except for its args. The result points
  * into the state. */
 void view_job_fill(const struct fsm *fsm, uint32_t slot, struct kth_job *view_out);
+
+/* Removes the options of @view that a client of command @version cannot decode, and gives an SQS
+ * message the expiry that its queue sets. The options may then point into @memory. */
+void view_job_fill_options(const struct fsm *fsm, uint32_t slot, uint8_t version,
+                           uint8_t memory[KTH_OPTIONS_MAX], struct kth_job *view);
 
 /* Adds the job's args to @view. If they are not in memory, fsm_query() discards the response. */
 void view_job_fill_args(const struct fsm *fsm, uint32_t slot, struct kth_job *view);

@@ -40,7 +40,9 @@ void view_export(const struct fsm *fsm, const struct query_export *query,
         .waits_for = unmet_dependencies(fsm, job),
         .checkpoint = job_work(job).checkpoint,
     };
+    uint8_t options[KTH_OPTIONS_MAX];
     view_job_fill(fsm, slot, &export.job);
+    view_job_fill_options(fsm, slot, COMMAND_VERSION_LEVEL_4, options, &export.job);
     view_job_fill_args(fsm, slot, &export.job);
     size_t begin = result_begin(out, QUERY_EXPORT);
     job_export_encode(out, &export);

@@ -1,9 +1,12 @@
 /* view_job.c - Queries for one job with its history, and for cluster-wide totals. */
+#include "raft_fsm/base/memory.h"
 #include "raft_fsm/command/job_label.h"
+#include "raft_fsm/command/job_rules.h"
 #include "raft_fsm/job/job_errors.h"
 #include "raft_fsm/job/job_history.h"
 #include "raft_fsm/job/job_work.h"
 #include "raft_fsm/payload/stored_args.h"
+#include "raft_fsm/state/message/messages.h"
 #include "raft_fsm/view/view.h"
 
 static struct kth_bytes bytes_of(struct slice slice)
@@ -59,12 +62,25 @@ void view_job_fill_args(const struct fsm *fsm, uint32_t slot, struct kth_job *vi
     view->args_raw = payload.args_raw;
 }
 
-/* Removes the options that a client of command @version cannot decode. */
-static void hide_later_options(struct kth_job *view, uint8_t version,
-                               uint8_t memory[KTH_OPTIONS_MAX])
+void view_job_fill_options(const struct fsm *fsm, uint32_t slot, uint8_t version,
+                           uint8_t memory[KTH_OPTIONS_MAX], struct kth_job *view)
 {
-    struct slice options = slice_of(view->options.data, view->options.size);
-    view->options = bytes_of(job_options_for_reader(options, version, memory));
+    const struct slice stored = slice_of(view->options.data, view->options.size);
+    uint64_t expiry_ms = message_expiry_ms(fsm, job_at(&fsm->jobs, slot));
+    if (expiry_ms == 0 || version < COMMAND_VERSION_LEVEL_4) {
+        view->options = bytes_of(job_options_for_reader(stored, version, memory));
+        return;
+    }
+    uint8_t expiry[sizeof(struct job_expiry)] = {0};
+    struct buffer options;
+    put_u64(expiry, expiry_ms < KTH_TIME_MS_MAX ? expiry_ms : KTH_TIME_MS_MAX);
+    buffer_init(&options, KTH_OPTIONS_MAX);
+    job_options_replace(&options, stored, JOB_OPTION_EXPIRY, slice_of(expiry, sizeof expiry));
+    /* All options fit at their largest sizes. */
+    if (options.failed) memory_exhausted();
+    memcpy(memory, options.data, options.size);
+    view->options = bytes_of(slice_of(memory, options.size));
+    buffer_release(&options);
 }
 
 static void put_row(struct kth_job *view, struct slice args, struct buffer *out)
@@ -85,7 +101,7 @@ void view_job_row_put(const struct fsm *fsm, uint32_t slot, uint8_t version, str
     struct kth_job view;
     uint8_t options[KTH_OPTIONS_MAX];
     view_job_fill(fsm, slot, &view);
-    hide_later_options(&view, version, options);
+    view_job_fill_options(fsm, slot, version, options, &view);
     put_row(&view, slice_of(NULL, 0), out);
 }
 
@@ -97,8 +113,8 @@ void view_job_found_put(const struct fsm *fsm, uint32_t slot, struct slice args,
     uint8_t options[KTH_OPTIONS_MAX];
     view_job_fill(fsm, slot, &view);
     /* Version 1 of QUERY_FIND was released with traces. */
-    hide_later_options(&view, version > COMMAND_VERSION ? version : COMMAND_VERSION_TRACED,
-                       options);
+    view_job_fill_options(fsm, slot, version > COMMAND_VERSION ? version : COMMAND_VERSION_TRACED,
+                          options, &view);
     view.result = (struct kth_bytes){.data = NULL};
     put_row(&view, args, out);
 }
@@ -134,11 +150,11 @@ void view_job(const struct fsm *fsm, const struct query_job *query,
     struct kth_job view;
     uint8_t options[KTH_OPTIONS_MAX];
     view_job_fill(fsm, slot, &view);
-    hide_later_options(&view, query->version, options);
     const struct job *job = job_at(&fsm->jobs, slot);
     if (job->state == KTH_JOB_EXECUTING && job_options_are_message(job_payload(job).options)) {
         view.lease_ms = job->held_lease_ms; /* The consumer chooses the visibility timeout. */
     }
+    view_job_fill_options(fsm, slot, query->version, options, &view);
     if (sees_inputs(&view, visible)) {
         view_job_fill_args(fsm, slot, &view);
     } else {
@@ -159,7 +175,7 @@ void view_job_row(const struct fsm *fsm, const struct query_job_row *query,
     struct kth_job view;
     uint8_t options[KTH_OPTIONS_MAX];
     view_job_fill(fsm, slot, &view);
-    hide_later_options(&view, COMMAND_VERSION_LEVEL_4, options);
+    view_job_fill_options(fsm, slot, COMMAND_VERSION_LEVEL_4, options, &view);
     view.result = (struct kth_bytes){.data = NULL};
     put_result(QUERY_JOB_ROW, &view, out);
 }

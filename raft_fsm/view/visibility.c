@@ -1,5 +1,6 @@
 #include "raft_fsm/view/visibility.h"
 
+#include "raft_fsm/command/job_options.h"
 #include "raft_fsm/state/transition_batch.h"
 
 /* A name that is invalid for both queues and schedules. */
@@ -27,6 +28,13 @@ bool fsm_job_queue(const struct fsm *fsm, const struct kth_id *job, struct slice
     if (slot == SLOT_NONE || job_at(&fsm->jobs, slot)->state == JOB_GONE) return false;
     *queue_out = queue_name(&fsm->queues, job_at(&fsm->jobs, slot)->queue);
     return true;
+}
+
+bool fsm_job_moved_from(const struct fsm *fsm, const struct kth_id *id, struct slice *queue_out)
+{
+    uint32_t slot = job_table_find(&fsm->jobs, id);
+    return slot != SLOT_NONE && job_option_find(job_payload(job_at(&fsm->jobs, slot)).options,
+                                                JOB_OPTION_MOVED_FROM, queue_out);
 }
 
 bool fsm_job_batch(const struct fsm *fsm, const struct kth_id *job, struct kth_id *batch_out)

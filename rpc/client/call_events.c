@@ -28,6 +28,10 @@ static bool fall_back(struct call_engine *calls, struct call *call)
 {
     /* Below feature level 5, a retry ignores all dependencies. */
     if (command_set_strict(&call->command, false)) return true;
+    if (command_lower_visibility(&call->command)) {
+        call->type = command_type_peek(buffer_slice(&call->command));
+        return true;
+    }
     if (!call->wants_details) return false;
     uint8_t version = (uint8_t)(command_jobs_version(buffer_slice(&call->command)) - 1);
     if (!command_lower_version(&call->command, version)) return false;

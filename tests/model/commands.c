@@ -113,7 +113,10 @@ static struct slice some_options(struct commands *commands)
     buffer_release(&block);
     buffer_init(&block, KTH_OPTIONS_MAX);
     if (percent(commands, 50)) job_option_put(&block, JOB_OPTION_TAGS, slice_text("\2eu\1x"));
-    if (percent(commands, 50)) job_option_put(&block, JOB_OPTION_META, slice_text("m"));
+    if (percent(commands, 70)) {
+        job_option_put(&block, JOB_OPTION_META,
+                       slice_text(percent(commands, 80) ? MODEL_MESSAGE_META : "m"));
+    }
     if (percent(commands, 60)) {
         static const char *const keys[] = {"k", "key", "another"};
         struct job_unique unique = {
@@ -400,7 +403,9 @@ static void put_leased_verb(struct commands *commands, const struct model *model
     case 3: command_encode_progress(to, &progress); break;
     case 0: command_encode_snooze(to, &snooze); break;
     case 1: command_encode_release(to, &release); break;
-    default: command_encode_extend(to, &extend); break;
+    default:
+        (percent(commands, 50) ? command_encode_extend : command_encode_visibility)(to, &extend);
+        break;
     }
 }
 
@@ -459,6 +464,7 @@ static void some_settings(struct commands *commands, struct kth_queue_settings *
         .cancelled_count = (uint32_t)below(commands, 3),
         .discarded_count = (uint32_t)below(commands, 3),
     };
+    if (percent(commands, 20)) settings->backoff_base_ms = settings->backoff_cap_ms = 1;
     if (percent(commands, 50)) return;
     settings->rate_count = (uint32_t)(1 + below(commands, 7));
     settings->rate_period_ms = 1 + below(commands, 5000);
@@ -477,6 +483,10 @@ static void put_attributes(struct commands *commands, const struct model *model,
     if (percent(commands, 70)) {
         wanted.dead_letter_after = (uint16_t)(1 + below(commands, 2));
         wanted.dead_letter_queue = some_queue(commands);
+    }
+    if (percent(commands, 60)) {
+        wanted.data =
+            slice_text(percent(commands, 50) ? "{\"retention_s\":3}" : "{\"retention_s\":40}");
     }
     queue_attributes_copy(&set.attributes, &wanted, set.parts);
     const struct model_queue *queue = model_queue_find(model, set.queue);

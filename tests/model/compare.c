@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "raft_fsm/base/assert.h"
+#include "raft_fsm/command/job_options.h"
 #include "tests/model/model_parts.h"
 
 #define JOBS_MAX 4096u /* more than a test makes */
@@ -183,8 +184,8 @@ static bool same_checkpoint(const struct fsm *fsm, const struct model_job *job,
     return same;
 }
 
-static bool same_job(const struct fsm *fsm, const struct model_job *job, struct buffer *query,
-                     struct buffer *answer)
+static bool same_job(const struct fsm *fsm, const struct model *model, const struct model_job *job,
+                     struct buffer *query, struct buffer *answer)
 {
     static uint8_t record[2u * KTH_ARGS_MAX];
     struct query_job question = {.id = job->view.id};
@@ -202,8 +203,20 @@ static bool same_job(const struct fsm *fsm, const struct model_job *job, struct 
         return false;
     }
     if (job->gone) return true;
-    KTH_ASSERT(kth_job_encoded_size(&job->view) <= sizeof record);
-    status = kth_job_encode(&job->view, record, sizeof record, &size);
+    struct kth_job shown = job->view;
+    struct buffer options;
+    uint64_t end_ms = model_retention_end_ms(model, job);
+    buffer_init(&options, KTH_OPTIONS_MAX);
+    if (job->held_lease_ms != 0 && model_is_message(job)) shown.lease_ms = job->held_lease_ms;
+    if (end_ms != 0) {
+        uint8_t expiry[16] = {0};
+        put_u64(expiry, end_ms < KTH_TIME_MS_MAX ? end_ms : KTH_TIME_MS_MAX);
+        job_options_replace(&options, slice_of(shown.options.data, shown.options.size),
+                            JOB_OPTION_EXPIRY, slice_of(expiry, sizeof expiry));
+        shown.options = (struct kth_bytes){options.data, options.size};
+    }
+    status = kth_job_encode(&shown, record, sizeof record, &size);
+    buffer_release(&options);
     KTH_ASSERT(status == KTH_OK);
     if (slice_equal(slice_of(body.data, body.size), slice_of(record, size))) {
         return same_checkpoint(fsm, job, query, answer);
@@ -539,7 +552,7 @@ bool compare_views(const struct fsm *fsm, const struct model *model)
     buffer_init(&answer, KTH_RESULT_BYTES_MAX);
     bool same = same_stats(fsm, model, &query, &answer);
     for (unsigned i = 0; i < model->job_count && same; i++) {
-        same = same_job(fsm, model->jobs[i], &query, &answer);
+        same = same_job(fsm, model, model->jobs[i], &query, &answer);
     }
     same = same && same_queues(fsm, model, &query, &answer);
     same = same && same_dead_pages(fsm, model, slice_of(NULL, 0), 2);

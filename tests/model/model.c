@@ -185,6 +185,7 @@ void model_lease_end(struct model_job *job, enum model_verb verb)
     job->view.cancel_requested = false;
     job->view.percent = 0;
     job->saves = 0;
+    job->is_hidden = false;
     job->view.note = (struct kth_bytes){.size = 0};
     job->session_no = 0;
     job->claim_no = 0;
@@ -234,7 +235,13 @@ void model_fail(struct model *model, struct model_job *job, uint8_t event, struc
         model_move(model, job, event, KTH_JOB_DISCARDED, who);
     } else {
         const struct model_queue *queue = model_queue_find(model, model_slice(job->view.queue));
-        uint64_t delay_ms = model_backoff_ms(&queue->settings, job);
+        struct kth_queue_settings rules = queue->settings;
+        if (model->level >= 5 && by_worker && queue->attributes.data.size > 0 &&
+            rules.backoff == KTH_BACKOFF_FIXED && rules.backoff_base_ms == 1 &&
+            rules.backoff_cap_ms == 1) {
+            rules = (struct kth_queue_settings){.jitter_percent = rules.jitter_percent};
+        }
+        uint64_t delay_ms = model_backoff_ms(&rules, job);
         if (by_worker && (fail->flags & FAIL_RETRY_IN) != 0) delay_ms = fail->retry_in_ms;
         job->view.available_at_ms = model->wall_ms + delay_ms;
         job->due = delay_ms == 0;

@@ -52,6 +52,7 @@ struct model_job {
     uint64_t retry_seq; /* The seq that its last retry took to wait again, or 0. */
     struct model_batch *batch; /* that it joined, be it gone by now; NULL: none */
     struct model_group *group; /* While the job is claimable, executing or the holder, else NULL. */
+    bool is_hidden;            /* The consumer has changed the visibility timeout of this lease. */
     bool holds;                /* The job is the holder of its group. */
 };
 
@@ -210,5 +211,12 @@ uint64_t model_due_schedule_ms(const struct model *model);
 
 /* As fsm_take_woken(). */
 bool model_take_woken(struct model *model, struct slice *queue_out);
+
+/* The only meta that the model takes as the mark of an SQS message. */
+#define MODEL_MESSAGE_META "{\"sqs\":{\"sender\":\"a\"}}"
+bool model_is_message(const struct model_job *job);
+
+/* Returns when its queue's retention period ends for @job, or 0 if no such period applies. */
+uint64_t model_retention_end_ms(const struct model *model, const struct model_job *job);
 
 #endif

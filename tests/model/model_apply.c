@@ -87,6 +87,7 @@ void model_add_job(struct model *model, const struct job_spec *spec, struct slic
         job->view.available_at_ms = later ? at : 0;
         later = true;
     }
+    if (model_first_delayed(model, job) != NULL) later = true;
     model_move(model, job, KTH_EVENT_ENQUEUED, later ? KTH_JOB_SCHEDULED : KTH_JOB_AVAILABLE, 0);
     model_batch_join(model, job);
 }
@@ -362,7 +363,7 @@ static bool skip_expired(struct model *model, const struct command_claim *claim,
     const struct model_queue *queue;
     while ((queue = peek_queue(model, claim)) != NULL) {
         struct model_job *job = model_claim_next(model, queue->name);
-        if (model_expiry_ms(job) > model->wall_ms) break;
+        if (!model_has_expired(model, job)) break;
         if ((*expired)++ == KTH_CLAIM_EXPIRIES_MAX) {
             model_wake(model, queue->name);
             return false;
@@ -608,7 +609,10 @@ static void apply_extend(struct model *model, const struct command_extend *exten
 {
     struct model_job *job = NULL;
     enum kth_status status = check_token(model, &extend->id, extend->token, VERB_NONE, &job);
-    if (status == KTH_OK) {
+    if (status == KTH_OK && extend->is_visibility && extend->lease_ms == 0) {
+        model_make_visible(model, job);
+    } else if (status == KTH_OK) {
+        if (extend->is_visibility) job->is_hidden = true;
         job->held_lease_ms = extend->lease_ms != 0 ? extend->lease_ms : job->view.lease_ms;
         job->deadline_ms = model->lease_ms + job->held_lease_ms;
     }
@@ -789,6 +793,7 @@ static void apply_command(struct model *model, struct slice bytes, struct buffer
         needed = 4;
     }
     if (needed > 4) needed = 4;
+    if (type == COMMAND_EXTEND || type == COMMAND_QUEUE_ATTRIBUTES) needed = 5;
     if (bytes.data[6] >= 2 && model->level < (type == COMMAND_SESSION_OPEN ? 2 : needed)) {
         result_encode_status(results, type, KTH_ERR_VERSION, NULL);
         return;

@@ -60,15 +60,16 @@ bool model_queue_is_full(const struct model *model, struct slice name)
     return waiting >= queue->attributes.waiting_max;
 }
 
-void model_set_moved_from(struct model *model, struct model_job *job, struct slice queue)
+void model_set_option(struct model *model, struct model_job *job, enum job_option set,
+                      struct slice value)
 {
     struct buffer options;
     buffer_init(&options, KTH_OPTIONS_MAX);
     for (unsigned kind = 1; kind <= JOB_OPTION_TRACE; kind++) {
-        if (kind != JOB_OPTION_MOVED_FROM) {
+        if (kind != set) {
             job_option_copy(&options, model_slice(job->view.options), (enum job_option)kind);
-        } else if (queue.size > 0) {
-            job_option_put(&options, JOB_OPTION_MOVED_FROM, queue);
+        } else if (value.size > 0) {
+            job_option_put(&options, set, value);
         }
     }
     job->view.options = model_bytes(model_copy(model, buffer_slice(&options)));
@@ -81,12 +82,13 @@ void model_dead_letter(struct model *model, struct model_job *job)
     const struct queue_attributes rule = model_queue_find(model, from)->attributes;
     if (rule.dead_letter_after == 0 || job->view.attempts < rule.dead_letter_after) return;
     if (job->batch != NULL) return;
+    if (model_group_is_ordered(job)) model_restart_retention(model, job);
     job->view.queue = model_bytes(model_queue_make(model, rule.dead_letter_queue)->name);
     job->view.available_at_ms = model->wall_ms;
     job->due = false;
     job->holds = false;
     model_remove_option(model, job, JOB_OPTION_EXPIRY);
-    model_set_moved_from(model, job, from);
+    model_set_option(model, job, JOB_OPTION_MOVED_FROM, from);
     model_move(model, job, KTH_EVENT_CHANGED, KTH_JOB_AVAILABLE, 0);
     model_queue_left(model, from);
 }

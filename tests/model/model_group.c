@@ -271,14 +271,5 @@ void model_expire(struct model *model, struct model_job *job)
 
 void model_remove_option(struct model *model, struct model_job *job, enum job_option removed)
 {
-    struct buffer options;
-    if (job->view.options.size == 0) return;
-    buffer_init(&options, KTH_OPTIONS_MAX);
-    for (unsigned kind = 1; kind <= JOB_OPTION_TRACE; kind++) {
-        if (kind == removed) continue;
-        job_option_copy(&options, model_slice(job->view.options), (enum job_option)kind);
-    }
-    KTH_ASSERT(!options.failed);
-    job->view.options = model_bytes(model_copy(model, buffer_slice(&options)));
-    buffer_release(&options);
+    if (job->view.options.size > 0) model_set_option(model, job, removed, slice_of(NULL, 0));
 }

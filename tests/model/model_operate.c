@@ -20,6 +20,7 @@ void model_retry_job(struct model *model, struct model_job *job, bool keep_attem
         if (!keep_attempts) job->view.attempts = 0;
         job->started = false;
         model_remove_option(model, job, JOB_OPTION_EXPIRY);
+        model_restart_retention(model, job);
         if (model->level >= 5) job->waits = model_chain_unfinished(model, job, is_strict);
     }
     forget_end(job);
@@ -160,7 +161,8 @@ static void change_job(struct model *model, struct model_job *job,
         job->holds = true;
     }
     if (!slice_equal(from, queue)) {
-        model_set_moved_from(model, job, slice_of(NULL, 0));
+        model_remove_option(model, job, JOB_OPTION_MOVED_FROM);
+        model_restart_retention(model, job);
         job->holds =
             job->holds && !change->resets_attempts && !model_group_is_held(model, job, queue);
     } else if (model_group_is_ordered(job) && model_claimable(job) && !is_later) {

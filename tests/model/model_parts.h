@@ -143,7 +143,8 @@ bool model_queue_is_full(const struct model *model, struct slice name);
 /* Moves @job, which has just become retryable, if its queue's rule says so. */
 void model_dead_letter(struct model *model, struct model_job *job);
 /* Records the queue that @job came from, or forgets it if @queue is empty. */
-void model_set_moved_from(struct model *model, struct model_job *job, struct slice queue);
+void model_set_option(struct model *model, struct model_job *job, enum job_option set,
+                      struct slice value);
 
 /* COMMAND_SCHEDULE_... */
 void model_schedule_apply(struct model *model, const struct command *command,
@@ -263,5 +264,16 @@ void model_remove_option(struct model *model, struct model_job *job, enum job_op
 
 /* Returns how many jobs, sessions and ids it moved. */
 uint32_t model_tick(struct model *model);
+
+/* model_message.c: SQS messages. */
+bool model_has_expired(const struct model *model, const struct model_job *job);
+void model_restart_retention(struct model *model, struct model_job *job);
+void model_make_visible(struct model *model, struct model_job *job);
+
+/* Returns the waiting message whose retention period ends first, or NULL. */
+struct model_job *model_oldest_message(const struct model *model, uint64_t *due_out);
+
+/* Returns the first delayed FIFO message that @job must not overtake, or NULL. */
+struct model_job *model_first_delayed(const struct model *model, const struct model_job *job);
 
 #endif

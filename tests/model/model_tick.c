@@ -160,9 +160,13 @@ static uint32_t lose_session(struct model *model, struct model_session *session)
 
 static void move_due(struct model *model, struct model_job *job)
 {
-    if (model_expiry_ms(job) <= model->wall_ms) {
+    if (model_has_expired(model, job)) {
         model_expire(model, job);
+    } else if (model_expiry_ms(job) <= model->wall_ms) {
+        model_remove_option(model, job, JOB_OPTION_EXPIRY);
     } else if (job->view.state == KTH_JOB_SCHEDULED) {
+        struct model_job *first = model_first_delayed(model, job);
+        if (first != NULL) job = first;
         job->view.available_at_ms = model->wall_ms;
         model_move(model, job, KTH_EVENT_DUE, KTH_JOB_AVAILABLE, 0);
     } else {
@@ -175,6 +179,10 @@ static void move_due(struct model *model, struct model_job *job)
 static uint32_t tick_once(struct model *model)
 {
     struct model_job *job = expired_lease(model);
+    if (job != NULL && job->is_hidden) {
+        model_make_visible(model, job);
+        return 1;
+    }
     if (job != NULL) {
         model_fail(model, job, KTH_EVENT_LEASE_EXPIRED, slice_text("lease expired"), NULL);
         return 1;
@@ -197,6 +205,11 @@ static uint32_t tick_once(struct model *model)
     struct model_group *group = model_group_due(model, &due);
     if (due <= model->lease_ms) {
         model_group_settle(model, group);
+        return 1;
+    }
+    job = model_oldest_message(model, &due);
+    if (due <= model->wall_ms) {
+        model_expire(model, job);
         return 1;
     }
     const struct model_queue *keeper = retention_due(model);
@@ -266,6 +279,8 @@ uint64_t model_due_wall_ms(const struct model *model)
         if (model_keep_first(model, model->queues[i].name, &at) != NULL) removal(model, &due, at);
     }
     uint64_t retired;
+    (void)model_oldest_message(model, &retired);
+    earlier(&due, retired);
     (void)next_victim(model, &retired);
     removal(model, &due, retired);
     (void)model_batch_retired(model, &retired);

@@ -1,5 +1,6 @@
 #include "attributes.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include "raft_fsm/command/result.h"
@@ -40,6 +41,12 @@ static uint8_t take_attributes(struct words *words, struct queue_attributes *to)
     const char *waiting_max = words_take(words, "waiting_max");
     const char *data = words_take(words, "data");
     const char *size = words_take(words, "data_size");
+    const char *retention = words_take(words, "retention_s");
+    if (retention != NULL) {
+        static char json[64];
+        (void)snprintf(json, sizeof json, "{\"retention_s\":%s}", retention);
+        data = json;
+    }
     if (target != NULL) to->dead_letter_queue = slice_text(target);
     if (after != NULL) to->dead_letter_after = (uint16_t)parse_number(after);
     if (waiting_max != NULL) to->waiting_max = (uint32_t)parse_number(waiting_max);

@@ -67,6 +67,7 @@ void take_options(struct words *words, struct buffer *block)
 {
     const char *tag = words_take(words, "tag");
     const char *meta = words_take(words, "meta");
+    if (words_take_flag(words, "message")) meta = "{\"sqs\":{\"sender\":\"a\"}}";
     const char *key = words_take(words, "key");
     const char *until = words_take(words, "until");
     bool replace = words_take_flag(words, "replace");
@@ -238,9 +239,10 @@ static void put_release(struct world *world, struct words *words)
 static void put_extend(struct world *world, struct words *words)
 {
     struct command_extend extend = {.lease_ms = 0};
+    bool is_visibility = words_take_flag(words, "visibility");
     take_lease(world, words, &extend.id, &extend.token);
     if (words->count > 0) extend.lease_ms = (uint32_t)parse_duration(words_next(words, ""));
-    command_encode_extend(&world->commands, &extend);
+    (is_visibility ? command_encode_visibility : command_encode_extend)(&world->commands, &extend);
 }
 
 static void put_heartbeat(struct world *world, struct words *words)

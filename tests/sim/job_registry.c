@@ -5,6 +5,7 @@
 
 #include "raft_fsm/base/assert.h"
 #include "raft_fsm/command/job_options.h"
+#include "tests/model/model.h"
 #include "tests/sim/sim.h"
 
 #define MARK_JOB     0x4au
@@ -147,6 +148,9 @@ void book_job_options(const struct book *book, struct book_job *job)
 {
     struct buffer bytes;
     buffer_init(&bytes, sizeof(job->options));
+    if (job->group == BOOK_GROUP_NONE && job->expires_in_ms % 2 == 1) {
+        job_option_put(&bytes, JOB_OPTION_META, slice_text(MODEL_MESSAGE_META));
+    }
     if (job->key != 0) {
         const char name[] = {'k', (char)('0' + job->key)};
         const struct job_unique unique = {

@@ -25,7 +25,7 @@
 #define BOOK_KEYS_MAX      6u
 #define BOOK_AFTER_MAX     3u
 #define BOOK_BATCHES_MAX   512u
-#define BOOK_OPTIONS_MAX   144u
+#define BOOK_OPTIONS_MAX   176u
 #define BOOK_BUCKETS       1024u
 
 struct fact;

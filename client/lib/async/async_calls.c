@@ -501,7 +501,7 @@ enum kth_status kth_async_extend(struct kth_async *async, const struct kth_id *i
 {
     struct operation *operation = begin_one(async, id, call);
     if (operation == NULL) return refusal(async);
-    struct command_extend extend = {*id, token, lease_ms};
+    struct command_extend extend = {.id = *id, .token = token, .lease_ms = lease_ms};
     command_encode_extend(&operation->call.command, &extend);
     return submit(operation, call);
 }

@@ -204,7 +204,7 @@ enum kth_status kth_extend(struct kth_client *client, const struct kth_id *id, u
 {
     struct call call;
     if (!client_begin_job(client, id, &call)) return KTH_ERR_MISUSE;
-    command_encode_extend(&call.command, &(struct command_extend){*id, token, lease_ms});
+    command_encode_extend(&call.command, &(struct command_extend){*id, token, lease_ms, false});
     return client_request_state(client, &call, "an extend request", NULL);
 }
 

@@ -32,6 +32,18 @@ void chunks_grow(struct chunks *chunks, uint32_t index)
     }
 }
 
+void chunks_resize_first(struct chunks *chunks, uint32_t count)
+{
+    KTH_ASSERT(chunks->chunk_count <= 1 && count <= CHUNK_ITEMS);
+    if (chunks->chunk_capacity == 0) {
+        chunks->chunk = memory_alloc_zeroed(1, sizeof(chunks->chunk[0]));
+        chunks->chunk_capacity = 1;
+    }
+    uint8_t *old = chunks->chunk_count == 0 ? NULL : chunks->chunk[0];
+    chunks->chunk[0] = memory_resize(old, (size_t)count * chunks->item_bytes);
+    chunks->chunk_count = 1;
+}
+
 void chunks_trim(struct chunks *chunks, uint32_t count)
 {
     uint32_t kept = count / CHUNK_ITEMS + (count % CHUNK_ITEMS != 0);

@@ -41,6 +41,10 @@ static inline void *chunks_at(const struct chunks *chunks, uint32_t index)
            (uint64_t)(index & (CHUNK_ITEMS - 1)) * chunks->item_bytes;
 }
 
+/* Gives an array of at most one chunk space for only @count items, up to CHUNK_ITEMS. This moves the
+ * items, and does not zero new ones. */
+void chunks_resize_first(struct chunks *chunks, uint32_t count);
+
 /* Frees the chunks that contain none of the first @count items. */
 void chunks_trim(struct chunks *chunks, uint32_t count);
 

@@ -11,7 +11,7 @@ void timer_heap_init(struct timer_heap *heap, const struct chunks *side, uint32_
 void timer_heap_release(struct timer_heap *heap)
 {
     chunks_release(&heap->timers);
-    heap->count = 0;
+    heap->count = heap->first_capacity = 0;
 }
 
 static struct timer *timer_at(const struct timer_heap *heap, uint32_t place)
@@ -77,6 +77,10 @@ static void settle(struct timer_heap *heap, uint32_t place, const struct timer *
 void timer_heap_add(struct timer_heap *heap, const struct timer *timer)
 {
     KTH_ASSERT(*place_of(heap, timer->slot) == 0);
+    if (heap->count == heap->first_capacity && heap->count < CHUNK_ITEMS) {
+        heap->first_capacity = heap->count == 0 ? 4 : heap->count * 2;
+        chunks_resize_first(&heap->timers, heap->first_capacity);
+    }
     chunks_ensure(&heap->timers, heap->count);
     heap->count++;
     sift_up(heap, heap->count - 1, timer);

@@ -22,6 +22,7 @@ struct timer {
 struct timer_heap {
     struct chunks timers;
     uint32_t count;
+    uint32_t first_capacity; /* The first chunk starts small, because each queue has a heap. */
     /* The array that maps each slot to its heap position. Each item has a uint32_t at byte
      * `offset`, which holds the position plus 1, or 0 if the slot is not in a heap. */
     const struct chunks *side;

@@ -5,6 +5,7 @@
 #include "raft_fsm/job/job_history.h"
 #include "raft_fsm/state/group/transition_group.h"
 #include "raft_fsm/state/idle_queues.h"
+#include "raft_fsm/state/message/messages.h"
 #include "raft_fsm/state/queue_limits.h"
 #include "raft_fsm/state/retention.h"
 #include "raft_fsm/state/transition.h"
@@ -67,6 +68,7 @@ static void index_add(struct fsm *fsm, uint32_t slot, const struct job *job)
         idle_queue_job_added(fsm, job->queue);
         fsm->counts[job->state]++;
         queue->counts[job->state]++;
+        if (job_may_be_message(job)) messages_add(fsm, slot, job);
         if (!job_is_claimable(job)) {
             slot_list_append(&queue->in_state[job->state], links, slot);
         } else if ((job->flags & JOB_FLAG_GROUP) != 0) {
@@ -110,6 +112,7 @@ static void index_remove(struct fsm *fsm, uint32_t slot, const struct job *job)
         bool first = queue->in_state[job->state].first == slot;
         fsm->counts[job->state]--;
         queue->counts[job->state]--;
+        if (job_may_be_message(job)) messages_remove(fsm, slot, job);
         if (!job_is_claimable(job)) {
             slot_list_remove(&queue->in_state[job->state], links, slot);
         } else if ((job->flags & JOB_FLAG_GROUP) != 0) {
@@ -181,6 +184,20 @@ void move_lift_expiry(struct fsm *fsm, struct job *job)
     if ((job->flags & JOB_FLAG_EXPIRES) == 0) return;
     move_set_option(fsm, job, JOB_OPTION_EXPIRY, slice_of(NULL, 0));
     job->flags &= (uint8_t)~JOB_FLAG_EXPIRES;
+}
+
+void move_set_call_time(struct fsm *fsm, struct job *job, uint64_t called_ms)
+{
+    uint8_t value[8];
+    put_u64(value, called_ms);
+    move_set_option(fsm, job, JOB_OPTION_CALLED_AT, slice_of(value, sizeof(value)));
+}
+
+void move_restart_retention(struct fsm *fsm, struct job *job)
+{
+    if (!fsm_has(fsm, FEATURE_MESSAGE_RETENTION) || !job_is_message(job)) return;
+    if (message_expiry_ms(fsm, job) != 0) move_lift_expiry(fsm, job);
+    if (fsm->core.wall_ms > 0) move_set_call_time(fsm, job, fsm->core.wall_ms);
 }
 
 void move_notify_observer(const struct fsm *fsm, const struct job *job, uint8_t what, uint8_t to,

@@ -57,6 +57,12 @@ static inline void move_set_flags(struct job *job, uint8_t flags)
 /* Removes the job's expiry, if it has one. Slices into the job's payload become invalid. */
 void move_lift_expiry(struct fsm *fsm, struct job *job);
 
+void move_set_call_time(struct fsm *fsm, struct job *job, uint64_t called_ms);
+
+/* Makes the retention period count from now if @job is an SQS message. Call this before the job
+ * changes its queue, so that an expiry which that queue overrides does not apply again. */
+void move_restart_retention(struct fsm *fsm, struct job *job);
+
 static inline void move_finish(struct fsm *fsm, struct job *job)
 {
     job->finished_ms = fsm->core.wall_ms;

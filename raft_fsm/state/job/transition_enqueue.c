@@ -3,6 +3,7 @@
 #include "raft_fsm/payload/stored_args.h"
 #include "raft_fsm/state/group/transition_group.h"
 #include "raft_fsm/state/job/job_move.h"
+#include "raft_fsm/state/message/messages.h"
 #include "raft_fsm/state/transition.h"
 #include "raft_fsm/state/transition_batch.h"
 #include "raft_fsm/state/transition_dependency.h"
@@ -90,6 +91,8 @@ uint32_t transition_enqueue(struct fsm *fsm, const struct job_spec *spec, uint64
         job->flags |= JOB_FLAG_WAITS;
         job->state = KTH_JOB_SCHEDULED;
         job->available_ms = job->scheduled_ms > job->inserted_ms ? job->scheduled_ms : 0;
+    } else if (spec->options.size > 0 && messages_first_delayed(fsm, job) != SLOT_NONE) {
+        job->state = KTH_JOB_SCHEDULED; /* Even without a delay, it must not overtake. */
     }
     announce(fsm, job);
     move_enter(fsm, slot, job);
@@ -118,9 +121,12 @@ void transition_enqueue_duplicate(struct fsm *fsm, const struct job_spec *spec,
 void transition_set_call_time(struct fsm *fsm, uint32_t slot, uint64_t called_ms)
 {
     struct job *job = move_edit_begin(fsm, slot);
-    uint8_t value[8];
-    put_u64(value, called_ms);
-    move_set_option(fsm, job, JOB_OPTION_CALLED_AT, slice_of(value, sizeof(value)));
+    move_set_call_time(fsm, job, called_ms);
+    if (message_is_waiting(job)) {
+        timer_heap_move(&queue_side_at(&fsm->queues, job->queue)->messages.by_age, slot,
+                        message_sent_ms(job));
+        messages_set_timer(fsm, job->queue);
+    }
     /* An expiry can count from the call time. */
     if ((job->flags & JOB_FLAG_EXPIRES) != 0) {
         timer_heap_move(&fsm->due, slot, fsm_job_due(fsm, job));

@@ -83,6 +83,19 @@ static void record_error(struct fsm *fsm, struct job *job, struct slice reason, 
     }
 }
 
+/* The SQS API gives its queues a backoff of 1 ms, which is meant for visibility timeouts. A worker
+ * that reports a failure would retry the job in a tight loop. */
+static uint64_t backoff_of(const struct fsm *fsm, const struct job *job, bool by_worker)
+{
+    const struct queue *queue = queue_at(&fsm->queues, job->queue);
+    const struct kth_queue_settings *own = &queue->settings;
+    const struct kth_queue_settings defaults = {.jitter_percent = own->jitter_percent};
+    bool is_for_sqs = own->backoff == KTH_BACKOFF_FIXED && own->backoff_base_ms == 1 &&
+                      own->backoff_cap_ms == 1 && queue_attributes_of(queue).data.size > 0;
+    bool uses_defaults = by_worker && is_for_sqs && fsm_has(fsm, FEATURE_WORKER_BACKOFF);
+    return backoff_ms(uses_defaults ? &defaults : own, &job->id, job->attempts);
+}
+
 void transition_fail(struct fsm *fsm, uint32_t slot, const struct failure *failure)
 {
     bool is_state_full = fsm->state_bytes >= fsm_state_max(fsm);
@@ -102,11 +115,7 @@ void transition_fail(struct fsm *fsm, uint32_t slot, const struct failure *failu
     fsm->core.failed++;
     if (failure->event == KTH_EVENT_LEASE_EXPIRED) fsm->core.expired++;
     if (to == KTH_JOB_RETRYABLE) {
-        uint64_t delay = failure->delay_ms;
-        if (!failure->has_delay) {
-            delay =
-                backoff_ms(&queue_at(&fsm->queues, job->queue)->settings, &job->id, job->attempts);
-        }
+        uint64_t delay = failure->has_delay ? failure->delay_ms : backoff_of(fsm, job, by_worker);
         job->available_ms = fsm->core.wall_ms + delay;
         if (delay == 0) move_set_flags(job, JOB_FLAG_DUE);
     } else {
@@ -182,6 +191,36 @@ void transition_extend(struct fsm *fsm, uint32_t slot, uint32_t lease_ms)
     job->deadline_ms = deadline;
     timer_heap_move(&fsm->leases, slot, deadline);
     move_edit_end(fsm, job);
+}
+
+static void make_visible(struct fsm *fsm, uint32_t slot)
+{
+    const struct job *old = job_at(&fsm->jobs, slot);
+    if (old->attempts + 1 >= old->max_attempts || dead_letter_is_due(fsm, old, old->attempts + 1)) {
+        const struct failure failure = {
+            .event = KTH_EVENT_FAILED,
+            .has_delay = true,
+            .reason = slice_text("the message was not deleted after its last receive"),
+        };
+        transition_fail(fsm, slot, &failure);
+        return;
+    }
+    struct job *job = move_edit_begin(fsm, slot);
+    job->attempts++;
+    move_edit_end(fsm, job);
+    transition_release(fsm, slot, JOB_END_LOST);
+}
+
+void transition_set_visibility(struct fsm *fsm, uint32_t slot, uint32_t timeout_ms)
+{
+    if (timeout_ms == 0) {
+        make_visible(fsm, slot);
+        return;
+    }
+    struct job *job = move_edit_begin(fsm, slot);
+    job->end = JOB_END_RELEASE;
+    move_edit_end(fsm, job);
+    transition_extend(fsm, slot, timeout_ms);
 }
 
 static void set_work(struct fsm *fsm, uint32_t slot, const struct job_work *work)

@@ -23,6 +23,7 @@ void transition_retry(struct fsm *fsm, uint32_t slot, bool keep_attempts, bool i
     if (was_finished) {
         if (!keep_attempts) job->attempts = 0;
         move_lift_expiry(fsm, job);
+        move_restart_retention(fsm, job);
         keys_take(fsm, slot, job, true);
     }
     bool waits = waits_for != 0 || start_ms != 0;

@@ -58,6 +58,15 @@ void transition_expire(struct fsm *fsm, uint32_t slot)
     cancel(fsm, slot, KTH_EVENT_EXPIRED);
 }
 
+void transition_lift_expiry(struct fsm *fsm, uint32_t slot)
+{
+    struct job *job = move_edit_begin(fsm, slot);
+    fsm_step(fsm, FSM_MOVE_STEPS);
+    move_lift_expiry(fsm, job);
+    timer_heap_set(&fsm->due, slot, fsm_heap_of(fsm, job) == NULL ? UINT64_MAX : job->available_ms);
+    move_edit_end(fsm, job);
+}
+
 /* Returns true if @job waits in an ordered group, and @change moves it neither to a later time
  * nor to another queue. */
 static bool keeps_place(const struct fsm *fsm, const struct job *job,
@@ -100,6 +109,10 @@ static void change_and_requeue(struct fsm *fsm, uint32_t slot, const struct job_
     uint8_t to = job->state;
     uint32_t from = job->queue;
     job->priority = change->priority;
+    /* As at Amazon, only the dead letters of a standard queue keep their age. */
+    if (from != change->queue && (!change->is_dead_letter || group_job_is_ordered(job))) {
+        move_restart_retention(fsm, job);
+    }
     set_queue(fsm, job, change);
     if (change->has_schedule && (job->flags & JOB_FLAG_WAITS) != 0) {
         job->scheduled_ms = change->schedule_ms > now ? change->schedule_ms : 0;

@@ -6,6 +6,7 @@
 #include "raft_fsm/job/job_errors.h"
 #include "raft_fsm/job/job_history.h"
 #include "raft_fsm/state/group/group_turns.h"
+#include "raft_fsm/state/message/messages.h"
 #include "raft_fsm/state/queue_limits.h"
 #include "raft_fsm/view/cause/worker_survey.h"
 #include "raft_fsm/view/view.h"
@@ -101,7 +102,7 @@ static enum cause rule_of(const struct due_job *due)
 {
     enum cause of_queue = queue_limits_cause(due->fsm, due->job->queue);
     bool is_blocked = due->group != SLOT_NONE && group_at(&due->fsm->groups, due->group)->turn == 0;
-    if (job_has_expired(due->job, due->fsm->core.wall_ms)) return CAUSE_EXPIRED;
+    if (fsm_job_has_expired(due->fsm, due->job)) return CAUSE_EXPIRED;
     if (of_queue == CAUSE_PAUSED || !is_blocked) return of_queue;
     if (due->first.block == GROUP_BLOCK_HOLDER) return CAUSE_GROUP_ORDER;
     return due->first.block == GROUP_BLOCK_LIMIT ? CAUSE_GROUP_LIMIT : CAUSE_GROUP_RATE;

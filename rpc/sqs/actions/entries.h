@@ -16,7 +16,7 @@ struct sqs_entry {
     uint64_t seq;              /* For a send to a FIFO queue. */
     uint64_t first_receive_ms; /* For a receive. */
     bool needs_history;        /* For a receive that must look up first_receive_ms. */
-    bool is_missing;           /* For a delete whose job the node did not find. */
+    bool may_be_denied;        /* For a delete that the node did not apply. */
     uint32_t visibility_s;
     struct sqs_receipt receipt;
     struct node_call upstream;

@@ -17,15 +17,18 @@ static bool is_unfinished(uint8_t state)
 /* ---- DeleteMessage ---- */
 
 /* A delete succeeds if the message is gone, whatever became of it. The node accepts a late delete,
- * except for a message that holds its place in a FIFO group. */
+ * except for a message that holds its place in a FIFO group, was discarded, or has moved beyond the
+ * user's queues and their dead-letter queues. */
 static void read_deleted(struct sqs_entry *entry, const struct item_result *item)
 {
-    if (item->status == KTH_ERR_FENCED && is_unfinished(item->state)) {
+    bool can_return = is_unfinished(item->state) || item->state == KTH_JOB_DISCARDED;
+    if (item->status == KTH_ERR_FENCED && can_return) {
+        entry->may_be_denied = true;
         sqs_fail(&entry->error, SQS_INVALID_VALUE,
                  "the receipt handle has expired, so the message was not deleted; raise the "
                  "visibility timeout, or extend it with ChangeMessageVisibility");
     } else if (item->status == KTH_ERR_NOT_FOUND) {
-        entry->is_missing = true;
+        entry->may_be_denied = true;
     } else if (item->status != KTH_OK && item->status != KTH_ERR_FENCED) {
         sqs_fail_status(&entry->error, item->status, item->text);
     }
@@ -58,13 +61,13 @@ static void on_user(struct sqs_request *request)
     sqs_reject(request);
 }
 
-/* The node also reports a job as missing if the user may not claim it. Such a delete must not
- * succeed, so the user's permissions decide. */
+/* The node also reports a job as missing or fenced if the user may not claim it. Such a delete
+ * must not succeed, so the user's permissions decide. */
 static void on_deleted(struct sqs_request *request)
 {
     if (!sqs_entries_read_items(request, read_deleted)) return;
     for (uint32_t i = 0; i < request->entry_count; i++) {
-        if (!request->entries[i].is_missing) continue;
+        if (!request->entries[i].may_be_denied) continue;
         user_encode_find(slice_text(request->identity.user), api_command(request->http));
         sqs_call(request, on_user);
         return;
@@ -92,20 +95,11 @@ void sqs_delete(struct sqs_request *request)
 
 /* ---- ChangeMessageVisibility ---- */
 
-/* A timeout of 0 fails the attempt, because releasing the job would not count the receive. */
 bool sqs_encode_visibility(const struct sqs_entry *entry, struct buffer *command)
 {
     const struct command_extend extend = {
         .id = entry->job, .token = entry->token, .lease_ms = entry->visibility_s * 1000};
-    const struct command_fail fail = {.id = entry->job,
-                                      .token = entry->token,
-                                      .flags = FAIL_RETRY_IN,
-                                      .reason = slice_text("the visibility timeout was set to 0")};
-    if (entry->visibility_s > 0) {
-        command_encode_extend(command, &extend);
-    } else {
-        command_encode_fail(command, &fail);
-    }
+    command_encode_visibility(command, &extend);
     return true;
 }
 

@@ -77,9 +77,11 @@ struct change {
     const struct sqs_value *tags;
     const struct sqs_value *removed_tags;
     bool creates;
+    bool is_optional; /* CreateQueue has found the queue, and was asked to set nothing. */
+    bool is_level_4;  /* The cluster cannot apply a retention period to waiting messages. */
 };
 
-static const struct change *change_of(const struct sqs_request *request)
+static struct change *change_of(const struct sqs_request *request)
 {
     return request->http->handler_state;
 }
@@ -95,21 +97,28 @@ static void read_queue(struct sqs_request *request);
 
 static void on_written(struct sqs_request *request)
 {
+    struct change *change = change_of(request);
+    enum kth_status status = sqs_result(request)->status;
     request->sqs->cache.generation++;
-    if (sqs_result(request)->status == KTH_ERR_CONFLICT) {
+    if (status == KTH_ERR_CONFLICT) {
         read_queue(request);
+    } else if (status == KTH_ERR_VERSION && !change->is_level_4) {
+        change->is_level_4 = true;
+        read_queue(request);
+    } else if (status == KTH_ERR_REFUSED && change->is_optional) {
+        respond_url(request);
     } else if (!sqs_reject_if_call_failed(request)) {
-        (change_of(request)->creates ? respond_url : sqs_respond_empty)(request);
+        (change->creates ? respond_url : sqs_respond_empty)(request);
     }
 }
 
 /* Gives a new queue the behavior of SQS: a message is visible again as soon as its timeout ends, and
- * can be received any number of times. Deleted and expired messages are not kept for long. */
-static void set_sqs_behavior(struct command_queue_attributes *command)
+ * can be received any number of times. Deleted and expired messages are not kept for long. The
+ * rules that an operator has set in @old stay. */
+static void set_sqs_behavior(const struct kth_queue_settings *old,
+                             struct command_queue_attributes *command)
 {
-    command->mask =
-        KTH_QUEUE_BACKOFF | KTH_QUEUE_MAX_ATTEMPTS | KTH_QUEUE_COMPLETED | KTH_QUEUE_CANCELLED;
-    command->settings = (struct kth_queue_settings){
+    const struct kth_queue_settings wanted = {
         .backoff = KTH_BACKOFF_FIXED,
         .backoff_base_ms = 1,
         .backoff_cap_ms = 1,
@@ -117,17 +126,23 @@ static void set_sqs_behavior(struct command_queue_attributes *command)
         .completed_ms = KEEP_FINISHED_MS,
         .cancelled_ms = KEEP_FINISHED_MS,
     };
+    if ((old->backoff | old->backoff_base_ms | old->backoff_cap_ms) == 0) {
+        command->mask |= KTH_QUEUE_BACKOFF;
+    }
+    if (old->max_attempts == 0) command->mask |= KTH_QUEUE_MAX_ATTEMPTS;
+    if ((old->completed_ms | old->completed_count) == 0) command->mask |= KTH_QUEUE_COMPLETED;
+    if ((old->cancelled_ms | old->cancelled_count) == 0) command->mask |= KTH_QUEUE_CANCELLED;
+    queue_settings_copy(&command->settings, &wanted, command->mask);
 }
 
-/* Returns true if the queue has no jobs, settings or attributes, which is as if it did not exist. */
+/* Returns true if the queue has neither jobs nor SQS attributes. */
 static bool is_unused(const struct queue_facts *facts)
 {
     uint64_t jobs = 0;
     for (size_t state = 0; state < KTH_JOB_STATE_COUNT; state++) {
         jobs += facts->queue.row.counts[state];
     }
-    return jobs == 0 && facts->attributes.data.size == 0 &&
-           queue_settings_are_default(&facts->queue.settings);
+    return jobs == 0 && facts->attributes.data.size == 0;
 }
 
 static void write_queue(struct sqs_request *request, const struct queue_facts *facts,
@@ -138,7 +153,12 @@ static void write_queue(struct sqs_request *request, const struct queue_facts *f
                                                .parts = ATTRIBUTES_DATA,
                                                .attributes.revision = facts->attributes.revision};
     const struct slice target = slice_text(queue->dead_letter_queue);
-    if (is_unused(facts)) set_sqs_behavior(&command);
+    const struct kth_queue_settings *old = &facts->queue.settings;
+    if (is_unused(facts) && (change_of(request)->creates || queue_settings_are_default(old))) {
+        set_sqs_behavior(old, &command);
+    }
+    /* A period that was stored at level 4 would remove messages when the level is raised. */
+    if (change_of(request)->is_level_4) queue->has_retention = false;
     /* Sending the rule takes a permission on its target, so an unchanged rule is left out. */
     if (queue->dead_letter_after != facts->attributes.dead_letter_after ||
         !slice_equal(target, facts->attributes.dead_letter_queue)) {
@@ -156,7 +176,8 @@ static void write_queue(struct sqs_request *request, const struct queue_facts *f
         sqs_fail_resources(&request->error);
         sqs_reject(request);
     } else {
-        command_encode_queue_attributes(api_command(request->http), &command);
+        (queue->has_retention ? command_encode_queue_retention : command_encode_queue_attributes)(
+            api_command(request->http), &command);
         sqs_call(request, on_written);
     }
     buffer_release(&data);
@@ -166,18 +187,20 @@ static void write_queue(struct sqs_request *request, const struct queue_facts *f
  * and tags, but keeps its settings. */
 static bool is_created(const struct change *change, const struct queue_facts *facts)
 {
-    bool is_bare = change->attributes == NULL && change->tags == NULL;
-    return change->creates && (facts->attributes.data.size > 0 || (is_bare && !is_unused(facts)));
+    return change->creates &&
+           (facts->attributes.data.size > 0 || (change->is_optional && !is_unused(facts)));
 }
 
 static void on_read(struct sqs_request *request)
 {
-    const struct change *change = change_of(request);
+    struct change *change = change_of(request);
     struct sqs_error *err = &request->error;
     struct queue_facts facts = {.attributes.revision = 0};
     struct sqs_queue queue;
     bool is_new = change->creates && sqs_result(request)->status == KTH_ERR_NOT_FOUND;
     if (!is_new && !sqs_read_facts(request, &facts)) return;
+    change->is_optional =
+        change->creates && !is_new && change->attributes == NULL && change->tags == NULL;
     (void)sqs_queue_init(&queue, request->queue, &facts.attributes, err);
     const struct sqs_queue before = queue;
     (void)merge(change, &queue, err);

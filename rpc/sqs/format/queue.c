@@ -134,6 +134,7 @@ static bool set_attribute(struct sqs_queue *queue, struct slice name, struct sli
 {
     size_t index = setting_find(name);
     if (index == SQS_REDRIVE_ALLOWED) return set_redrive_allow_policy(queue, text, err);
+    if (index == SQS_RETENTION_S) queue->has_retention = true;
     if (index < SQS_SETTING_COUNT) return set_setting(queue, index, text, err);
     if (sqs_equals(name, "RedrivePolicy")) return set_redrive_policy(queue, text, err);
     if (sqs_equals(name, "FifoQueue")) {
@@ -331,6 +332,7 @@ bool sqs_queue_init(struct sqs_queue *queue, struct slice name,
 {
     struct sqs_error invalid = {.code = SQS_OK};
     *queue = (struct sqs_queue){.name = name};
+    queue->has_retention = queue_attributes_retention_s(stored) != 0;
     for (size_t i = 0; i < SQS_SETTING_COUNT; i++) {
         queue->settings.values[i] = settings[i].otherwise;
     }
@@ -361,6 +363,9 @@ void sqs_queue_encode(const struct sqs_queue *queue, struct buffer *to)
     sqs_writer_begin(&writer, SQS_JSON, "", to);
     json_add_u64(&writer.json, "created", queue->created_s);
     json_add_u64(&writer.json, "modified", queue->modified_s);
+    if (queue->has_retention) {
+        json_add_u64(&writer.json, QUEUE_RETENTION_KEY, queue->settings.values[SQS_RETENTION_S]);
+    }
     sqs_open(&writer, slice_text("attributes"));
     for (size_t i = 0; i < SQS_SETTING_COUNT; i++) {
         put_setting(queue, i, &writer);

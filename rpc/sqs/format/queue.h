@@ -51,6 +51,8 @@ struct sqs_queue {
     struct sqs_settings settings;
     uint64_t created_s; /* Unix times. Both are 0 for a queue without stored attributes. */
     uint64_t modified_s;
+    /* A caller has set the retention period, so the cluster applies it to all waiting messages. */
+    bool has_retention;
     uint16_t dead_letter_after; /* 0 if the queue has no dead-letter rule. */
     char dead_letter_queue[KTH_QUEUE_NAME_MAX + 1];
     uint32_t tag_count;

@@ -56,6 +56,7 @@ RULES = (
     ("KathikonDiskSoonFull", "kathikon_disk_free_bytes 2000000000", "kathikon_disk_free_bytes 1999999999"),
     ("KathikonJobsWait q", {"queues": [queue(waits_ms=600000)]}, {"queues": [queue(waits_ms=600001)]}),
     ("KathikonJobsDiscarded", {}, {"history": history(discarded=1)}),
+    ("KathikonMessagesExpired q", *(f'kathikon_queue_expired_messages{{queue="q"}} {count}' for count in (0, 1))),
     ("KathikonLeasesExpire", "kathikon_leases_expired_total 30", "kathikon_leases_expired_total 31"),
     ("KathikonManyElections", "kathikon_term 3", "kathikon_term 4"),
     ("KathikonSlowDisk", BUCKET % ("0.1", 99) + BUCKET % ("0.5", 100) + BUCKET % ("+Inf", 100),

@@ -62,6 +62,8 @@ MINUTES = {
     "jobs wait in a paused queue": ("", {'queue_oldest_seconds{queue="q"}': 700, 'queue_paused{queue="q"}': 1}),
     "full queue": ("QueueNearLimit", {'jobs{queue="q",state="available"}': 95}),
     "discarded jobs": ("JobsDiscarded", {DISCARDED: "0+1x8"}),
+    "expired messages": ("MessagesExpired", {'queue_expired_messages{queue="q"}': "_x8 1"}),
+    "a new node replays expired messages": ("", {'queue_expired_messages{queue="q"}': (None, "_x8 1"), "ready": (1, "_x8 0")}),
     "expired leases": ("LeasesExpire", {"leases_expired_total": "0+90x8"}),
     "a new node copies old discarded jobs": ("", {DISCARDED: (5, "_x4 0 5 5 5")}),
     "jobs are discarded after the old ones were retried": ("JobsDiscarded", {DISCARDED: "90x5 0 1 2"}),

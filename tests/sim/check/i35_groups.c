@@ -26,7 +26,8 @@ static bool has_expired(const struct model_job *job, uint64_t wall_ms)
 {
     struct slice options = slice_of(job->view.options.data, job->view.options.size);
     uint64_t expiry_ms = job_expires_at_ms(options, job->view.inserted_at_ms);
-    return expiry_ms != 0 && expiry_ms <= wall_ms;
+    /* A message's queue can override the expiry, which I26 checks. */
+    return expiry_ms != 0 && expiry_ms <= wall_ms && !model_is_message(job);
 }
 
 /* Returns the group of @job, which is claimable or executing. */

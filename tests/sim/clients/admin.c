@@ -72,13 +72,15 @@ static bool has_attributes(const struct actor *actor)
 static void dead_letter_rule(struct actor *actor)
 {
     struct command_queue_attributes set = {.queue = any_queue(actor),
-                                           .parts = ATTRIBUTES_DEAD_LETTER,
+                                           .parts = ATTRIBUTES_DEAD_LETTER | ATTRIBUTES_DATA,
                                            .attributes.revision = QUEUE_REVISION_ANY};
     const struct slice target = any_queue(actor);
     if (!slice_equal(target, set.queue)) {
         set.attributes.dead_letter_queue = target;
         set.attributes.dead_letter_after = (uint16_t)prng_between(&actor->prng, 1, 2);
     }
+    set.attributes.data = slice_text(set.attributes.dead_letter_after == 1 ? "{\"retention_s\":1}"
+                                                                           : "{\"retention_s\":9}");
     command_encode_queue_attributes(actor_command(actor), &set);
     actor_ask(actor, COMMAND_QUEUE_ATTRIBUTES, 0);
 }

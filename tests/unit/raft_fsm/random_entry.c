@@ -149,7 +149,7 @@ static void put_lease_command(struct random_entry *entry, uint64_t which)
         command_encode_release(&entry->bytes, &release);
     } else {
         uint32_t lease_ms = (uint32_t)(chance(entry, 50) ? 0 : 1000 + random_below(entry, 9000));
-        struct command_extend extend = {id, token, lease_ms};
+        struct command_extend extend = {id, token, lease_ms, false};
         command_encode_extend(&entry->bytes, &extend);
     }
 }

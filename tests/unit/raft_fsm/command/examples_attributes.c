@@ -66,6 +66,21 @@ void example_complete_2(struct buffer *to)
     command_encode_complete_late(to, example_items(), 1);
 }
 
+void example_extend_2(struct buffer *to)
+{
+    const struct command_extend extend = {.id = example_items()->id, .token = 7, .lease_ms = 5000};
+    command_encode_visibility(to, &extend);
+}
+
+void example_queue_attributes_2(struct buffer *to)
+{
+    const struct command_queue_attributes set = {.queue = slice_text("mail"),
+                                                 .parts = ATTRIBUTES_DATA,
+                                                 .attributes.data =
+                                                     slice_text("{\"retention_s\":60}")};
+    command_encode_queue_retention(to, &set);
+}
+
 void example_retry_2(struct buffer *to)
 {
     example_retry(to);

@@ -50,6 +50,8 @@
     X(query_claimers)       \
     X(level)                \
     X(room)                 \
+    X(extend_2)             \
+    X(queue_attributes_2)   \
     X(retry_2)              \
     X(disk_space)           \
     X(payload_max)          \

@@ -1,0 +1,149 @@
+"""Tests how a queue's attributes and settings affect its messages. The node must start at feature level 4."""
+import json
+import os
+import tempfile
+import unittest
+import urllib.request
+import uuid
+
+from raw_client import ENDPOINT, Client, SqsError, eventually, kathikon
+
+sqs = Client("json")
+
+
+def show(*words):
+    return json.loads(kathikon("--json", *words))
+
+
+def post(path, body, kind="json"):
+    urllib.request.urlopen(urllib.request.Request(ENDPOINT + path, json.dumps(body).encode(), {"Content-Type": "application/" + kind})).close()
+
+
+def metrics():
+    with urllib.request.urlopen(ENDPOINT + "/metrics") as response:
+        return response.read().decode()
+
+
+def period_s(message):
+    job = show("show", message)
+    return job.get("expires_at_ms") and (job["expires_at_ms"] - job["inserted_at_ms"]) // 1000
+
+
+def events(message):
+    return [entry["event"] for entry in show("show", message)["history"]]
+
+
+class Queue:
+    def __init__(self, name=None, dead=None, **attributes):
+        self.name = name or uuid.uuid4().hex
+        if dead:
+            attributes["RedrivePolicy"] = json.dumps({"deadLetterTargetArn": f"arn:aws:sqs:r:0:{dead.name}", "maxReceiveCount": 1})
+        self.url = sqs.CreateQueue(QueueName=self.name, Attributes=attributes)["QueueUrl"]
+
+    def set(self, **attributes):
+        sqs.SetQueueAttributes(QueueUrl=self.url, Attributes=attributes)
+
+    def send(self, body="x", **members):
+        return sqs.SendMessage(QueueUrl=self.url, MessageBody=body, **members)["MessageId"]
+
+    def receive(self, **members):
+        """Returns the members that name the next message in a request."""
+        [message] = eventually(lambda: sqs.ReceiveMessage(QueueUrl=self.url, **members).get("Messages"))
+        return {"QueueUrl": self.url, "ReceiptHandle": message["ReceiptHandle"]}
+
+
+class Upgrade(unittest.TestCase):
+    def test_a_period_applies_to_old_messages_only_once_it_is_set_at_level_5(self):
+        dead = Queue(MessageRetentionPeriod="6000")
+        queue = Queue(dead=dead, MessageRetentionPeriod="7000")
+        letter, waiting = queue.send(), queue.send()
+        handle = queue.receive()
+        for seconds in (600, 0):
+            sqs.ChangeMessageVisibility(**handle, VisibilityTimeout=seconds)
+        self.assertEqual(show("show", letter)["errors"][0]["reason"], "the visibility timeout was set to 0")
+        queue.set(MessageRetentionPeriod="60")
+        kathikon("--yes", "cluster", "upgrade")
+        dead.set(VisibilityTimeout="5")
+        self.assertEqual((period_s(letter), period_s(waiting)), (None, 7000))
+        dead.set(MessageRetentionPeriod="6000")
+        queue.set(MessageRetentionPeriod="9000")
+        queue.set(VisibilityTimeout="5")
+        self.assertEqual((period_s(letter), period_s(waiting)), (6000, 9000))
+
+
+class Level5(unittest.TestCase):
+    def test_a_dump_carries_the_current_period(self):
+        queue = Queue()
+        message = queue.send().replace("-", "")
+        queue.set(MessageRetentionPeriod="9000")
+        copy = uuid.uuid4().hex
+        with tempfile.NamedTemporaryFile("w") as dump:
+            print(kathikon("cluster", "dump").replace(queue.name, "copy").replace(message, copy), file=dump, flush=True)
+            kathikon("cluster", "load", dump.name)
+        self.assertEqual(period_s(copy), 9000)
+        self.assertRegex(kathikon("cluster", "dump"), '"name":"copy".*"retention_s":9000')
+        Queue("copy").set(MessageRetentionPeriod="8000")
+        self.assertEqual(period_s(copy), 8000)
+
+    def test_expired_messages_are_reported_until_they_are_retried(self):
+        post("/v1/queues?import=true", {"name": "short", "sqs": {"retention_s": 1}}, "x-ndjson")
+        queue = Queue("short")
+        native = kathikon("enqueue", "task", "--queue", "short", "--expires-in", "1ms")
+        message = queue.send()
+        eventually(lambda: events(native)[-1] == events(message)[-1] == "expired")
+        self.assertIn('kathikon_queue_expired_messages{queue="short"} 1\n', metrics())
+        queue.set(MessageRetentionPeriod="1209600")
+        post("/v1/jobs/retry", {"where": {"state": "cancelled", "queue": "short"}})
+        self.assertNotIn("kathikon_queue_expired_messages{", metrics())
+
+    def test_a_lower_delay_keeps_a_fifo_group_in_order(self):
+        queue = Queue("delay.fifo", FifoQueue="true", ContentBasedDeduplication="true", DelaySeconds="900")
+        first = queue.send("first", MessageGroupId="g")
+        queue.set(DelaySeconds="0")
+        queue.send("second", MessageGroupId="g")
+        queue.receive()
+        self.assertEqual(events(first), ["enqueued", "due", "claimed"])
+
+    def test_backoff_is_not_a_failure(self):
+        queue = Queue(VisibilityTimeout="600")
+        message = queue.send()
+        sqs.ChangeMessageVisibility(**queue.receive(), VisibilityTimeout=1)
+        sqs.ChangeMessageVisibility(**queue.receive(), VisibilityTimeout=0)
+        self.assertEqual(events(message), ["enqueued", "claimed", "released", "claimed", "released"])
+
+    def test_creating_a_queue_sets_only_the_rules_that_are_unset(self):
+        kathikon("queues", "set", "limited", "--executing-max", "100")
+        kathikon("queues", "set", "three", "--max-attempts", "3")
+        for name, attempts in (("limited", 65535), ("three", 3)):
+            self.assertEqual(show("show", Queue(name).send())["max_attempts"], attempts)
+            self.assertIn('"backoff_base_ms":1,', kathikon("--json", "queues", "show", name))
+
+    def test_deleting_a_discarded_message_fails(self):
+        kathikon("queues", "set", "once", "--max-attempts", "1")
+        queue = Queue("once")
+        queue.send()
+        self.assertRaises(SqsError, sqs.DeleteMessage, **queue.receive(VisibilityTimeout=0))
+
+
+class Permissions(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        os.environ["KATHIKON_TOKEN"] = kathikon("user", "set", "admin", "cluster")
+        token = kathikon("user", "set", "consumer", "claim:work*")
+        cls.consumer = Client("json", kathikon("token", "--access-key", token=token), token)
+
+    def test_a_late_delete_reaches_the_dead_letter_queue_and_fails_beyond_it(self):
+        dead = Queue(dead=Queue())
+        queue = Queue("work", dead)
+        message = queue.send()
+        self.consumer.DeleteMessage(**queue.receive(VisibilityTimeout=0))
+        self.assertEqual(events(message)[-2:], ["changed", "completed"])
+        message = queue.send()
+        handle = queue.receive(VisibilityTimeout=0)
+        dead.receive(VisibilityTimeout=0)
+        self.assertRaises(SqsError, self.consumer.DeleteMessage, **handle)
+        self.assertEqual(show("show", message)["state"], "available")
+
+    def test_a_consumer_can_still_find_a_configured_queue_with_create_queue(self):
+        kathikon("queues", "set", "work-native", "--executing-max", "1")
+        self.assertTrue(self.consumer.CreateQueue(QueueName="work-native")["QueueUrl"].endswith("/work-native"))

@@ -1,0 +1,13 @@
+#!/usr/bin/env bash
+# Tests retention, delays, backoff and late deletes, on a node that is upgraded from feature level 4.
+# shellcheck source=tests/integration/sqs/common.sh
+. "$(dirname "${BASH_SOURCE[0]}")/common.sh"
+
+KTH_PRETEND_LEVEL=4 start_open_node
+kathikon queues set before --executing-max 1 >/dev/null || fail 'the node accepts no command'
+stop_node
+start_open_node
+cd "$here" || exit 1
+python3 -m unittest test_delivery.{Upgrade,Level5,Permissions} || fail 'see above'
+stop_node
+passed 'queue attributes apply to waiting messages'

@@ -1,0 +1,96 @@
+/* model_message.c - The model's SQS messages: retention, FIFO delays and visibility timeouts. */
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "raft_fsm/command/job_options.h"
+#include "tests/model/model_parts.h"
+
+bool model_is_message(const struct model_job *job)
+{
+    struct slice meta;
+    return !job->gone && job_option_find(model_slice(job->view.options), JOB_OPTION_META, &meta) &&
+           slice_equal(meta, slice_text(MODEL_MESSAGE_META));
+}
+
+uint64_t model_retention_end_ms(const struct model *model, const struct model_job *job)
+{
+    static const char key[] = "{\"retention_s\":";
+    char text[32];
+    if (model->level < 5 || !model_is_message(job)) return 0;
+    struct slice data = model_queue_find(model, model_slice(job->view.queue))->attributes.data;
+    if (data.size < sizeof key || memcmp(data.data, key, sizeof key - 1) != 0) return 0;
+    (void)snprintf(text, sizeof text, "%.*s", (int)data.size, (const char *)data.data);
+    uint64_t sent_ms = model_call_ms(model_slice(job->view.options), UINT64_MAX);
+    if (sent_ms == UINT64_MAX) sent_ms = job->view.inserted_at_ms;
+    return sent_ms + 1000 * strtoull(text + sizeof key - 1, NULL, 10);
+}
+
+bool model_has_expired(const struct model *model, const struct model_job *job)
+{
+    uint64_t end_ms = model_retention_end_ms(model, job);
+    return (end_ms != 0 ? end_ms : model_expiry_ms(job)) <= model->wall_ms;
+}
+
+struct model_job *model_oldest_message(const struct model *model, uint64_t *due_out)
+{
+    struct model_job *first = NULL;
+    const struct model_queue *first_queue = NULL;
+    *due_out = UINT64_MAX;
+    for (unsigned i = 0; i < model->job_count; i++) {
+        struct model_job *job = model->jobs[i];
+        if (job->view.state == KTH_JOB_EXECUTING || job->view.state >= KTH_JOB_COMPLETED) continue;
+        uint64_t end_ms = model_retention_end_ms(model, job);
+        if (end_ms == 0 || end_ms > *due_out) continue;
+        const struct model_queue *queue = model_queue_find(model, model_slice(job->view.queue));
+        if (first != NULL && end_ms == *due_out && queue >= first_queue) continue;
+        first = job;
+        first_queue = queue;
+        *due_out = end_ms;
+    }
+    return first;
+}
+
+void model_restart_retention(struct model *model, struct model_job *job)
+{
+    uint8_t now[8];
+    if (model->level < 5 || !model_is_message(job)) return;
+    if (model_retention_end_ms(model, job) != 0) model_remove_option(model, job, JOB_OPTION_EXPIRY);
+    put_u64(now, model->wall_ms);
+    model_set_option(model, job, JOB_OPTION_CALLED_AT, slice_of(now, sizeof now));
+}
+
+static bool is_new_in_fifo(const struct model_job *job)
+{
+    return job->view.history_count <= 1 && job->waits == 0 && model_is_message(job) &&
+           model_group_is_ordered(job);
+}
+
+struct model_job *model_first_delayed(const struct model *model, const struct model_job *job)
+{
+    struct model_job *first = NULL;
+    if (model->level < 5 || !is_new_in_fifo(job)) return NULL;
+    for (unsigned i = 0; i < model->job_count; i++) {
+        struct model_job *other = model->jobs[i];
+        if (other->view.state == KTH_JOB_SCHEDULED && is_new_in_fifo(other) &&
+            slice_equal(model_slice(other->view.queue), model_slice(job->view.queue)) &&
+            (first == NULL || other->order < first->order)) {
+            first = other;
+        }
+    }
+    return first;
+}
+
+void model_make_visible(struct model *model, struct model_job *job)
+{
+    const struct model_queue *queue = model_queue_find(model, model_slice(job->view.queue));
+    uint32_t after = job->batch == NULL ? queue->attributes.dead_letter_after : 0;
+    uint32_t receives = job->view.attempts + 1;
+    if (receives >= job->view.max_attempts || (after != 0 && receives >= after)) {
+        model_fail(model, job, KTH_EVENT_FAILED,
+                   slice_text("the message was not deleted after its last receive"),
+                   &(struct command_fail){.flags = FAIL_RETRY_IN});
+    } else {
+        job->view.attempts = receives;
+        model_release(model, job, VERB_NONE);
+    }
+}
