@@ -33,7 +33,7 @@ TEST(the_ring_is_taken_where_it_is_known_to_sync)
         {BTRFS_SUPER_MAGIC, "6.1.0-18-amd64", "btrfs", true},
         {BTRFS_SUPER_MAGIC, "10.0.1", "btrfs", true},
         {BTRFS_SUPER_MAGIC, "", "btrfs", false},
-        {FUSE_SUPER_MAGIC, "6.12.0", "fuse", false},
+        {0x65735546, "6.12.0", "fuse", false},
         {OVERLAYFS_SUPER_MAGIC, "6.12.0", "overlay", false},
         {0x12345678, "6.12.0", "0x12345678", false},
     };
