@@ -352,6 +352,8 @@ bench-actions: $(PROGRAMS)
 	@$(TEST_ENV) tests/bench/bulk_actions.sh
 bench-dashboard: $(PROGRAMS)
 	@$(TEST_ENV) tests/bench/dashboard.py
+bench-start: $(PROGRAMS)
+	@tests/bench/start.py "$$(tests/releases/build $(BUILD) 0.4.0)/sbin/kathikond" $(B)/kathikond
 bench-holes: $(PROGRAMS) $(BENCH)
 	@$(TEST_ENV) tests/bench/holes.sh
 

@@ -77,10 +77,13 @@ struct disk_ops {
                              size_t piece_count, struct error *err);
     enum kth_status (*sync)(struct disk_file *file, struct error *err); /* Like fdatasync(). */
     /* Preallocates the first @size bytes of a new file, so that a full disk or an exhausted
-     * quota is detected before the data is written. Returns KTH_OK if the file system cannot
-     * preallocate. */
+     * quota is detected before the data is written. The file grows, and the new bytes read as zeros.
+     * Returns KTH_OK and leaves the size unchanged if the file system cannot preallocate. */
     enum kth_status (*reserve)(struct disk_file *file, uint64_t size, struct error *err);
     enum kth_status (*size)(struct disk_file *file, uint64_t *size_out, struct error *err);
+    /* Returns the offset from which a file of @size bytes was never written and reads as zeros, or
+     * @size if that offset is unknown. May be NULL. */
+    uint64_t (*written_end)(struct disk_file *file, uint64_t size);
     enum kth_status (*truncate)(struct disk_file *file, uint64_t size, struct error *err);
     /* Frees the disk space of @size bytes at @offset, whose contents are undefined afterwards. The
      * file keeps its size. Returns KTH_ERR_REFUSED if the file system cannot punch holes. */

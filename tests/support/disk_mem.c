@@ -212,8 +212,20 @@ static enum kth_status op_reserve(struct disk_file *file, uint64_t size, struct 
 {
     const struct disk_mem *mem = file->mem;
     uint64_t used = disk_mem_used_bytes(mem) - file->inode->size;
-    if (used <= mem->limit_bytes && size <= mem->limit_bytes - used) return KTH_OK;
-    return error_set(err, KTH_ERR_NOSPACE, "reserve: the disk is full");
+    if (used > mem->limit_bytes || size > mem->limit_bytes - used) {
+        return error_set(err, KTH_ERR_NOSPACE, "reserve: the disk is full");
+    }
+    if (size > file->inode->size) mem_inode_resize(file->inode, (size_t)size);
+    return KTH_OK;
+}
+
+/* Reports written zeros as unwritten too, as a compressing file system does. */
+static uint64_t op_written_end(struct disk_file *file, uint64_t size)
+{
+    while (size >= 8 && get_u64(file->inode->data + size - 8) == 0) {
+        size -= 8;
+    }
+    return size;
 }
 
 static enum kth_status op_size(struct disk_file *file, uint64_t *size_out, struct error *err)
@@ -351,6 +363,7 @@ struct disk_mem *disk_mem_new(void)
         .sync = op_sync,
         .reserve = op_reserve,
         .size = op_size,
+        .written_end = op_written_end,
         .truncate = op_truncate,
         .discard = op_discard,
         .rename = op_rename,

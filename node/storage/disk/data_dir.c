@@ -252,7 +252,8 @@ static enum kth_status read_ahead(int dir_fd, const char *name, struct error *er
     if (is_payload_file(name)) return KTH_OK;
     int fd = openat(dir_fd, name, O_RDONLY | O_NONBLOCK | O_NOFOLLOW | O_CLOEXEC);
     if (fd < 0) return KTH_OK;
-    (void)posix_fadvise(fd, 0, 0, POSIX_FADV_WILLNEED);
+    off_t written = lseek(fd, 0, SEEK_HOLE);
+    if (written > 0) (void)posix_fadvise(fd, 0, written, POSIX_FADV_WILLNEED);
     (void)close(fd);
     return KTH_OK;
 }

@@ -247,6 +247,22 @@ enum kth_status file_size(struct disk_file *file, uint64_t *size_out, struct err
     return KTH_OK;
 }
 
+uint64_t file_written_end(struct disk_file *file, uint64_t size)
+{
+    for (off_t end = 0; (uint64_t)end < size;) {
+        off_t data = lseek(file->fd, end, SEEK_DATA);
+        if (data < 0 && errno == ENXIO) {
+            /* Cached pages count as data, so read-ahead would move the end at each start. */
+            (void)posix_fadvise(file->fd, 0, 0, POSIX_FADV_RANDOM);
+            return (uint64_t)end;
+        }
+        if (data < end) break;
+        end = lseek(file->fd, data, SEEK_HOLE);
+        if (end <= data) break;
+    }
+    return size;
+}
+
 enum kth_status file_truncate(struct disk_file *file, uint64_t size, struct error *err)
 {
     if (TEMP_FAILURE_RETRY(ftruncate(file->fd, (off_t)size)) == 0) return KTH_OK;

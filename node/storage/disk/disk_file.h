@@ -36,6 +36,7 @@ enum kth_status file_write(struct disk_file *file, uint64_t offset, const struct
 enum kth_status file_sync(struct disk_file *file, struct error *err);
 enum kth_status file_reserve(struct disk_file *file, uint64_t size, struct error *err);
 enum kth_status file_size(struct disk_file *file, uint64_t *size_out, struct error *err);
+uint64_t file_written_end(struct disk_file *file, uint64_t size);
 enum kth_status file_truncate(struct disk_file *file, uint64_t size, struct error *err);
 enum kth_status file_discard(struct disk_file *file, uint64_t offset, uint64_t size,
                              struct error *err);

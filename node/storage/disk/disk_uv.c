@@ -377,6 +377,7 @@ enum kth_status disk_uv_open(uv_loop_t *loop, const struct data_dir *dir, struct
         .write = file_write,
         .sync = file_sync,
         .reserve = file_reserve,
+        .written_end = file_written_end,
         .size = file_size,
         .truncate = file_truncate,
         .discard = file_discard,

@@ -68,6 +68,10 @@ bool wal_group_put(struct wal_group *group, const struct wal_segment *segment, u
     memset(to + used, 0, span - used);
     run->size += span;
     group->end = pos + span;
+    uint32_t fill_end = wal_segment_filled_end(&segment->header, wal_pos_offset(group->end));
+    if (fill_end > wal_segment_filled_end(&segment->header, wal_pos_offset(pos))) {
+        run->fill_end = fill_end;
+    }
     bool anchors = record->kind == WAL_KIND_ENTRY || record->kind == WAL_KIND_RESET;
     if (anchors) group->anchor = group->end;
     return true;
@@ -97,7 +101,7 @@ static void run_pieces(const struct wal_group *group, const struct wal_run *run,
 
 bool wal_group_to_append(const struct wal_group *group, struct disk_append *append)
 {
-    if (group->run_count != 1) return false;
+    if (group->run_count != 1 || group->runs[0].fill_end != 0) return false;
     const struct wal_run *run = &group->runs[0];
     append->file = run->writer;
     append->offset = wal_pos_offset(run->pos);
@@ -111,8 +115,10 @@ enum kth_status wal_group_write(const struct wal_group *group, struct disk *disk
         const struct wal_run *run = &group->runs[i];
         struct slice pieces[2];
         run_pieces(group, run, pieces);
-        enum kth_status status =
-            disk->ops->write(run->writer, wal_pos_offset(run->pos), pieces, 2, err);
+        uint32_t offset = wal_pos_offset(run->pos);
+        uint32_t end = offset + (uint32_t)(pieces[0].size + pieces[1].size);
+        enum kth_status status = wal_segment_zero(disk, run->writer, end, run->fill_end, err);
+        if (status == KTH_OK) status = disk->ops->write(run->writer, offset, pieces, 2, err);
         if (status != KTH_OK) return status;
     }
     for (size_t i = 0; i < group->run_count; i++) {

@@ -16,6 +16,7 @@ struct wal_run { /* Contiguous records in one segment. */
     uint64_t pos;
     size_t at; /* Offset in the group's buffer. */
     size_t size;
+    uint32_t fill_end; /* If not 0, zeros follow up to this offset. See wal_segment_filled_end(). */
     struct disk_file *writer; /* The segment's write handle. */
 };
 
@@ -45,7 +46,7 @@ bool wal_group_put(struct wal_group *group, const struct wal_segment *segment, u
 const uint8_t *wal_group_find(const struct wal_group *group, uint64_t pos);
 
 /* Describes the group as a single write in @append. Returns false unless the records are contiguous
- * in one segment. */
+ * in one segment, and need no zeros beyond their last page. */
 bool wal_group_to_append(const struct wal_group *group, struct disk_append *append);
 
 /* Writes and syncs all records. Blocks. */

@@ -25,9 +25,8 @@ struct recovery {
     bool end_found;
     struct leftover leftovers[8];
     size_t leftover_count;
-    struct buffer buffer; /* Contents of the loaded segment. */
-    const uint8_t *bytes;
-    struct wal_header header;
+    struct wal_loaded loaded;
+    const uint8_t *bytes; /* The data of loaded.bytes. */
 };
 
 /* ---- Finding the segments ---- */
@@ -81,11 +80,16 @@ static enum kth_status segments_list(struct recovery *r)
     return status != KTH_OK ? status : r->status;
 }
 
-static enum kth_status segment_load(struct recovery *r, size_t number)
+/* Makes segment @number the loaded segment, with at least its first @end bytes. */
+static enum kth_status segment_load(struct recovery *r, size_t number, uint32_t end)
 {
     uint64_t seq = r->out->segments[number].header.seq;
-    enum kth_status status = wal_segment_load(r->disk, seq, &r->buffer, &r->header, r->err);
-    r->bytes = r->buffer.data;
+    if (r->loaded.header.seq == seq) {
+        if (end <= r->loaded.bytes.size) return KTH_OK;
+        end = r->loaded.header.segment_bytes;
+    }
+    enum kth_status status = wal_segment_load(r->disk, seq, end, &r->loaded, r->err);
+    r->bytes = r->loaded.bytes.data;
     return status;
 }
 
@@ -98,18 +102,24 @@ static enum kth_status damaged(struct recovery *r, uint64_t pos, const char *why
                      STORAGE_ADVICE);
 }
 
-/* Returns true if the loaded segment has a complete, valid record at @offset. */
-static bool record_at(const struct recovery *r, uint32_t offset, struct wal_record *record_out)
+/* Reads the record at @offset of segment @number, and sets *@is_valid to whether the record is complete and valid.
+ * Reads even bytes that the file system reports as never written, so a wrong report loses no record. */
+static enum kth_status record_read(struct recovery *r, size_t number, uint32_t offset,
+                                   struct wal_record *record, bool *is_valid)
 {
-    const struct wal_header *header = &r->header;
-    struct wal_record record;
-    if (header->segment_bytes - offset < WAL_RECORD_BYTES) return false;
-    if (!wal_record_decode(r->bytes + offset, header->nonce, offset, &record)) return false;
-    if (record.payload_bytes > header->segment_bytes - offset - WAL_RECORD_BYTES) return false;
-    struct slice payload = slice_of(r->bytes + offset + WAL_RECORD_BYTES, record.payload_bytes);
-    if (wal_payload_hash(header->nonce, payload) != record.payload_hash) return false;
-    *record_out = record;
-    return true;
+    const struct wal_header *header = &r->loaded.header;
+    uint32_t payload_at = offset + WAL_RECORD_BYTES;
+    *is_valid = false;
+    if (payload_at > header->segment_bytes) return KTH_OK;
+    enum kth_status status = segment_load(r, number, payload_at);
+    if (status != KTH_OK) return status;
+    if (!wal_record_decode(r->bytes + offset, header->nonce, offset, record)) return KTH_OK;
+    if (record->payload_bytes > header->segment_bytes - payload_at) return KTH_OK;
+    status = segment_load(r, number, payload_at + record->payload_bytes);
+    if (status != KTH_OK) return status;
+    struct slice payload = slice_of(r->bytes + payload_at, record->payload_bytes);
+    *is_valid = wal_payload_hash(header->nonce, payload) == record->payload_hash;
+    return KTH_OK;
 }
 
 /* Applies a valid record to the recovered index. */
@@ -156,11 +166,11 @@ static enum kth_status apply_record(struct recovery *r, uint64_t pos,
 static enum kth_status check_after_end(struct recovery *r, uint32_t offset)
 {
     struct wal_recovered *out = r->out;
-    const struct wal_header *header = &r->header;
+    const struct wal_header *header = &r->loaded.header;
     uint32_t dirty_end = 0;
-    while (offset < header->segment_bytes) {
+    while (offset < r->loaded.bytes.size) {
         struct wal_record record;
-        bool header_valid = header->segment_bytes - offset >= WAL_RECORD_BYTES &&
+        bool header_valid = r->loaded.bytes.size - offset >= WAL_RECORD_BYTES &&
                             wal_record_decode(r->bytes + offset, header->nonce, offset, &record);
         if (header_valid && record.mark > out->end) {
             return damaged(r, out->end, "data that was safely written is no longer readable");
@@ -185,15 +195,18 @@ static enum kth_status segment_scan(struct recovery *r, size_t number)
     uint32_t offset = WAL_HEADER_BYTES;
     if (r->end_found) return check_after_end(r, offset);
     for (;;) {
-        uint64_t pos = wal_pos(r->header.seq, offset);
+        uint64_t pos = wal_pos(r->loaded.header.seq, offset);
         struct wal_record record;
-        if (!record_at(r, offset, &record)) {
+        bool is_valid;
+        enum kth_status status = record_read(r, number, offset, &record, &is_valid);
+        if (status != KTH_OK) return status;
+        if (!is_valid) {
             r->end_found = true;
             out->end = pos;
             out->active = number;
             return check_after_end(r, offset);
         }
-        enum kth_status status = apply_record(r, pos, &record);
+        status = apply_record(r, pos, &record);
         if (status != KTH_OK) return status;
         if (record.kind == WAL_KIND_END) return KTH_OK;
         offset += wal_record_span(record.payload_bytes);
@@ -204,9 +217,9 @@ static enum kth_status segments_scan(struct recovery *r)
 {
     struct wal_recovered *out = r->out;
     for (size_t i = 0; i < out->segment_count; i++) {
-        enum kth_status status = segment_load(r, i);
+        enum kth_status status = segment_load(r, i, WAL_HEADER_BYTES);
         if (status != KTH_OK) return status;
-        out->segments[i].header = r->header;
+        out->segments[i].header = r->loaded.header;
         status = segment_scan(r, i);
         if (status != KTH_OK) return status;
     }
@@ -240,7 +253,7 @@ static enum kth_status segment_make_durable(struct recovery *r, size_t number)
     }
     if (from >= to && wipe_end <= to) return KTH_OK;
 
-    enum kth_status status = segment_load(r, number);
+    enum kth_status status = segment_load(r, number, to);
     if (status == KTH_OK) {
         status = wal_segment_open(r->disk, seq, WAL_WRITER, &segment->writer, r->err);
     }
@@ -285,17 +298,13 @@ static enum kth_status replay_entries(struct recovery *r,
                                       void (*each)(void *context, const struct wal_entry *entry))
 {
     const struct wal_recovered *out = r->out;
-    uint64_t loaded_seq = 0;
     for (uint64_t at = out->index.first; at <= wal_index_last(&out->index); at++) {
         const struct wal_item *item = wal_index_find(&out->index, at);
         KTH_ASSERT(item != NULL);
-        uint64_t seq = wal_pos_seq(item->pos);
-        if (seq != loaded_seq) {
-            enum kth_status status = segment_load(r, (size_t)(seq - out->segments[0].header.seq));
-            if (status != KTH_OK) return status;
-            loaded_seq = seq;
-        }
-        size_t payload_at = wal_pos_offset(item->pos) + WAL_RECORD_BYTES;
+        size_t number = (size_t)(wal_pos_seq(item->pos) - out->segments[0].header.seq);
+        uint32_t payload_at = wal_pos_offset(item->pos) + WAL_RECORD_BYTES;
+        enum kth_status status = segment_load(r, number, payload_at + item->payload_bytes);
+        if (status != KTH_OK) return status;
         struct wal_entry entry = {
             .index = at,
             .term = item->term,
@@ -314,13 +323,13 @@ enum kth_status wal_recover(const struct wal_options *options,
     struct recovery r = {.options = options, .disk = options->disk, .out = out, .err = err};
     *out = (struct wal_recovered){.segments = NULL};
     wal_index_init(&out->index, 1);
-    buffer_init(&r.buffer, WAL_SEGMENT_BYTES_MAX);
+    buffer_init(&r.loaded.bytes, WAL_SEGMENT_BYTES_MAX);
 
     enum kth_status status = segments_list(&r);
     if (status == KTH_OK) status = segments_scan(&r);
     if (status == KTH_OK) status = make_durable(&r);
     if (status == KTH_OK) status = replay_entries(&r, each);
-    buffer_release(&r.buffer);
+    buffer_release(&r.loaded.bytes);
     if (status != KTH_OK) {
         for (size_t i = 0; i < out->segment_count; i++) {
             wal_segment_close(options->disk, &out->segments[i]);

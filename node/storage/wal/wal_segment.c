@@ -9,6 +9,9 @@
  * would delay the log's small syncs. */
 #define ZEROS_SYNC_BYTES (4u * 1024 * 1024)
 
+#define FIRST_SEGMENTS  2u /* A new log has an active segment and a spare. */
+#define FILL_STEP_BYTES (1024u * 1024)
+
 static const uint8_t zeros[ZEROS_BYTES];
 
 void wal_segment_close(struct disk *disk, struct wal_segment *segment)
@@ -55,6 +58,16 @@ enum kth_status wal_segment_zero(struct disk *disk, struct disk_file *file, uint
     return KTH_OK;
 }
 
+uint32_t wal_segment_filled_end(const struct wal_header *header, uint32_t end)
+{
+    uint32_t size = header->segment_bytes;
+    if (header->seq > FIRST_SEGMENTS) return size;
+    /* The small segments of tests are filled in several steps too. */
+    uint32_t step = size > FILL_STEP_BYTES ? FILL_STEP_BYTES : WAL_SEGMENT_BYTES_MIN / 4;
+    uint32_t filled = (end / step + 1) * step;
+    return filled < size ? filled : size;
+}
+
 /* Renames an old segment to the temporary name and opens it. The directory is synced before the
  * contents change, because otherwise a crash could leave the new header under the old name. */
 static enum kth_status file_recycle(struct disk *disk, uint64_t seq, struct disk_file **file_out,
@@ -68,10 +81,12 @@ static enum kth_status file_recycle(struct disk *disk, uint64_t seq, struct disk
     return disk->ops->open(disk, WAL_NAME_TMP, DISK_OPEN_WRITE | DISK_OPEN_LOG, file_out, err);
 }
 
-static enum kth_status file_create(struct disk *disk, uint32_t bytes, struct disk_file **file_out,
-                                   struct error *err)
+static enum kth_status file_create(struct disk *disk, const struct wal_header *header,
+                                   struct disk_file **file_out, struct error *err)
 {
+    uint32_t bytes = header->segment_bytes;
     uint64_t free_bytes = 0;
+    uint64_t reserved = 0;
     /* A full disk may have prevented the removal of an earlier temporary file, which would still
      * use the space that is needed now. */
     enum kth_status status = disk->ops->remove(disk, WAL_NAME_TMP, err);
@@ -90,8 +105,11 @@ static enum kth_status file_create(struct disk *disk, uint32_t bytes, struct dis
     status = disk->ops->open(disk, WAL_NAME_TMP, flags, file_out, err);
     /* The free space does not reflect quotas, which show up only as a failed allocation. */
     if (status == KTH_OK) status = disk->ops->reserve(*file_out, bytes, err);
+    if (status == KTH_OK) status = disk->ops->size(*file_out, &reserved, err);
     if (status != KTH_OK) return status;
-    return wal_segment_zero(disk, *file_out, 0, bytes, err);
+    /* If the file system cannot preallocate, only the zeros reserve the space. */
+    uint32_t end = reserved == bytes ? wal_segment_filled_end(header, WAL_HEADER_BYTES) : bytes;
+    return wal_segment_zero(disk, *file_out, 0, end, err);
 }
 
 enum kth_status wal_segment_create(struct disk *disk, const struct wal_header *header,
@@ -107,9 +125,8 @@ enum kth_status wal_segment_create(struct disk *disk, const struct wal_header *h
     wal_header_encode(header, block);
     const struct slice piece = slice_of(block, sizeof(block));
 
-    enum kth_status status = recycle_seq != 0
-                                 ? file_recycle(disk, recycle_seq, &file, err)
-                                 : file_create(disk, header->segment_bytes, &file, err);
+    enum kth_status status = recycle_seq != 0 ? file_recycle(disk, recycle_seq, &file, err)
+                                              : file_create(disk, header, &file, err);
     if (status != KTH_OK) goto done;
     status = disk->ops->write(file, 0, &piece, 1, err);
     if (status == KTH_OK) status = disk->ops->sync(file, err);
@@ -138,17 +155,28 @@ enum kth_status wal_segment_remove(struct disk *disk, uint64_t seq, struct error
     return disk->ops->sync_dir(disk, err);
 }
 
-static enum kth_status read_all(struct disk *disk, struct disk_file *file, uint64_t seq,
-                                struct buffer *bytes, struct error *err)
+static enum kth_status size_check(uint64_t seq, uint64_t size, struct error *err)
 {
-    uint64_t size = 0;
-    enum kth_status status = disk->ops->size(file, &size, err);
-    if (status != KTH_OK) return status;
     if (size < WAL_SEGMENT_BYTES_MIN || size > WAL_SEGMENT_BYTES_MAX) {
         return error_set(err, KTH_ERR_CORRUPT,
                          "wal-%016llx has an invalid segment size of %llu bytes; %s",
                          (unsigned long long)seq, (unsigned long long)size, STORAGE_ADVICE);
     }
+    return KTH_OK;
+}
+
+static uint64_t bytes_to_read(const struct disk *disk, struct disk_file *file, uint64_t size,
+                              uint32_t bytes_min)
+{
+    uint64_t end = disk->ops->written_end == NULL ? size : disk->ops->written_end(file, size);
+    if (end < bytes_min) end = bytes_min;
+    end = (end + WAL_PAGE_BYTES - 1) / WAL_PAGE_BYTES * WAL_PAGE_BYTES;
+    return end < size ? end : size;
+}
+
+static enum kth_status read_start(struct disk *disk, struct disk_file *file, uint64_t size,
+                                  struct buffer *bytes, struct error *err)
+{
     buffer_clear(bytes);
     uint8_t *to = buffer_grow(bytes, (size_t)size);
     if (to == NULL) {
@@ -158,7 +186,7 @@ static enum kth_status read_all(struct disk *disk, struct disk_file *file, uint6
 }
 
 /* Checks that the loaded segment's header is valid and matches the file's name and size. */
-static enum kth_status header_check(uint64_t seq, const struct buffer *bytes,
+static enum kth_status header_check(uint64_t seq, uint64_t size, const struct buffer *bytes,
                                     struct wal_header *header_out, struct error *err)
 {
     struct wal_header header = {0};
@@ -179,23 +207,30 @@ static enum kth_status header_check(uint64_t seq, const struct buffer *bytes,
                          "renamed or copied; %s",
                          (unsigned long long)seq, (unsigned long long)header.seq, STORAGE_ADVICE);
     }
-    if (header.segment_bytes != bytes->size) {
+    if (header.segment_bytes != size) {
         return error_set(
             err, KTH_ERR_CORRUPT, "wal-%016llx is %zu bytes long, but its header specifies %u; %s",
-            (unsigned long long)seq, bytes->size, header.segment_bytes, STORAGE_ADVICE);
+            (unsigned long long)seq, (size_t)size, header.segment_bytes, STORAGE_ADVICE);
     }
     *header_out = header;
     return KTH_OK;
 }
 
-enum kth_status wal_segment_load(struct disk *disk, uint64_t seq, struct buffer *bytes,
-                                 struct wal_header *header_out, struct error *err)
+enum kth_status wal_segment_load(struct disk *disk, uint64_t seq, uint32_t bytes_min,
+                                 struct wal_loaded *loaded, struct error *err)
 {
+    KTH_ASSERT(bytes_min >= WAL_HEADER_BYTES);
+    uint64_t size = 0;
     struct disk_file *file = NULL;
     enum kth_status status = wal_segment_open(disk, seq, DISK_OPEN_READ, &file, err);
     if (status != KTH_OK) return status;
-    status = read_all(disk, file, seq, bytes, err);
+    status = disk->ops->size(file, &size, err);
+    if (status == KTH_OK) status = size_check(seq, size, err);
+    if (status == KTH_OK) {
+        uint64_t wanted = bytes_to_read(disk, file, size, bytes_min);
+        status = read_start(disk, file, wanted, &loaded->bytes, err);
+    }
     disk->ops->close(file);
     if (status != KTH_OK) return status;
-    return header_check(seq, bytes, header_out, err);
+    return header_check(seq, size, &loaded->bytes, &loaded->header, err);
 }

@@ -24,8 +24,13 @@ void wal_segment_close(struct disk *disk, struct wal_segment *segment);
 enum kth_status wal_segment_open(struct disk *disk, uint64_t seq, int flags,
                                  struct disk_file **file, struct error *err);
 
+/* Returns the offset up to which a segment is filled with zeros once its records reach @end. The
+ * first two segments are filled in steps as they are used, so that a new node starts quickly. Later
+ * segments are filled when they are created. */
+uint32_t wal_segment_filled_end(const struct wal_header *header, uint32_t end);
+
 /* Durably creates an empty segment and opens it for writing. Reuses the file of segment
- * @recycle_seq, or writes a new file of zeros if @recycle_seq is 0. On error, the temporary file is
+ * @recycle_seq, or allocates a new file if @recycle_seq is 0. On error, the temporary file is
  * removed and the recycled segment may be gone. Returns KTH_ERR_NOSPACE if the disk is full. */
 enum kth_status wal_segment_create(struct disk *disk, const struct wal_header *header,
                                    uint64_t recycle_seq, struct disk_file **writer_out,
@@ -39,11 +44,15 @@ enum kth_status wal_segment_remove(struct disk *disk, uint64_t seq, struct error
 enum kth_status wal_segment_zero(struct disk *disk, struct disk_file *file, uint32_t offset,
                                  uint32_t end, struct error *err);
 
-/* Reads the whole file of segment @seq into @bytes and checks its header. The buffer is cleared
- * first and can be reused for the next segment. On success it holds header_out->segment_bytes
- * bytes. Returns KTH_ERR_CORRUPT, with recovery advice in @err, if the header or the size is
- * wrong. */
-enum kth_status wal_segment_load(struct disk *disk, uint64_t seq, struct buffer *bytes,
-                                 struct wal_header *header_out, struct error *err);
+struct wal_loaded {
+    struct wal_header header;
+    struct buffer bytes; /* From the start of the file. */
+};
+
+/* Replaces the contents of @loaded with segment @seq, and checks its header. Reads the first
+ * @bytes_min bytes, and beyond those omits the pages at the end that were never written. Returns
+ * KTH_ERR_CORRUPT, with recovery advice in @err, if the header or the size is wrong. */
+enum kth_status wal_segment_load(struct disk *disk, uint64_t seq, uint32_t bytes_min,
+                                 struct wal_loaded *loaded, struct error *err);
 
 #endif

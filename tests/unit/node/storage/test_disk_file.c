@@ -1,6 +1,7 @@
 /* test_disk_file.c - Tests reads and writes around a bad sector, with fake system calls. */
 #include <errno.h>
 #include <fcntl.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/uio.h>
@@ -87,5 +88,18 @@ TEST(a_bad_sector_fails_no_write_to_other_blocks)
     assert_int_equal(ftruncate(file.fd, sizeof(contents)), 0);
     assert_int_equal(file_write(&file, offset, &text, 1, &err), KTH_OK);
     assert_memory_equal(contents + offset, text.data, text.size);
+    (void)close(file.fd);
+}
+
+TEST(the_written_end_includes_data_after_a_hole)
+{
+    enum { MIB = 1 << 20 };
+    char path[] = "/tmp/kathikon-holes-XXXXXX";
+    struct disk_file file = {.fd = mkstemp(path)};
+    assert_int_equal(unlink(path), 0);
+    assert_int_equal(ftruncate(file.fd, 16 * MIB), 0);
+    assert_int_equal(pwrite(file.fd, "a", 1, 0), 1);
+    assert_int_equal(pwrite(file.fd, "b", 1, 8 * MIB), 1);
+    assert_in_range(file_written_end(&file, 16 * MIB), 8 * MIB + 1, 10 * MIB);
     (void)close(file.fd);
 }

@@ -55,7 +55,7 @@ LOG_TEST(what_gathers_behind_a_write_goes_out_in_one)
     (void)disk_mem_poll(rig->mem);
     uint64_t before = disk_mem_calls(rig->mem);
     for (uint64_t i = 1; i <= 100; i++) {
-        (void)rig_append(rig, i, 1, 100);
+        (void)rig_append(rig, i, 1, 50);
     }
     assert_int_equal(rig->op_durable, 0);
     assert_true(disk_mem_poll_one(rig->mem, DISK_LANE_WRITER));
