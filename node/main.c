@@ -121,7 +121,7 @@ int main(int argc, char **argv)
     /* Reads of payloads must not occupy the threads that create the next log segment. */
     /* NOLINTNEXTLINE(concurrency-mt-unsafe): no other thread has started yet */
     (void)setenv("UV_THREADPOOL_SIZE", "12", 0);
-    heap_prefault_start();
+    heap_prefault_start(node_is_small(&process.config) ? HEAP_SMALL_STEP_BYTES : HEAP_STEP_BYTES);
     const uint64_t secret[2] = {process_seed(), process_seed()};
     key_hash_set_secret(secret);
     log_init(&process.log, STDERR_FILENO, process.config.log_level);

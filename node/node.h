@@ -33,4 +33,7 @@ struct node_options {
  * one node at a time, because the node installs signal handlers. */
 enum node_exit node_run(const struct node_options *options);
 
+/* Returns true if state_max is so low that the node should use small buffers. */
+bool node_is_small(const struct config *config);
+
 #endif

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 #include <unistd.h>
 
 #include "client/cli/commands.h"
@@ -72,7 +73,7 @@ const char *config_apply_line(struct cli *cli, char *line)
     const char *value = unquoted(trimmed(equals + 1));
     key = trimmed(key);
     for (size_t i = 0; i < KEYS; i++) {
-        if (strcmp(key, keys[i].name) != 0) continue;
+        if (strcasecmp(key, keys[i].name) != 0) continue;
         if (keys[i].key == CLI_GLOBAL_NODES) {
             (void)snprintf(cli->config_nodes, sizeof(cli->config_nodes), "%s", value);
             value = cli->config_nodes;
@@ -93,7 +94,8 @@ static bool is_node_setting(const char *line)
     line += strspn(line, " \t");
     for (size_t i = 0; i < sizeof(marks) / sizeof(marks[0]); i++) {
         size_t size = strlen(marks[i]);
-        if (strncmp(line, marks[i], size) == 0 && strchr(" \t=", line[size]) != NULL) return true;
+        if (strncasecmp(line, marks[i], size) != 0) continue;
+        if (strchr(" \t=", line[size]) != NULL) return true;
     }
     return false;
 }

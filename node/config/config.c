@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 #include <unistd.h>
 
 #include "node/config/config_internal.h"
@@ -14,14 +15,15 @@
 #define ENV_PREFIX    "KATHIKON_"
 #define FILE_LINE_MAX 8192 /* Maximum line size, including the line ending. */
 
-/* Returns the key called @name, or NULL. Dashes match underscores. */
+/* Returns the key called @name, or NULL. Ignores letter case, and dashes match underscores. */
 static const struct config_key *key_find(const char *name, size_t size)
 {
     const struct config_key *keys = config_keys();
     for (size_t i = 0; i < CONFIG_KEYS; i++) {
         size_t at = 0;
         while (at < size && keys[i].name[at] != '\0' &&
-               (name[at] == keys[i].name[at] || (name[at] == '-' && keys[i].name[at] == '_'))) {
+               (tolower((unsigned char)name[at]) == keys[i].name[at] ||
+                (name[at] == '-' && keys[i].name[at] == '_'))) {
             at++;
         }
         if (at == size && keys[i].name[at] == '\0') return &keys[i];
@@ -133,7 +135,8 @@ static const char *key_nearest(struct slice name, const char *before, char text[
 
 static bool is_cli_setting(const char *name)
 {
-    return strcmp(name, "nodes") == 0 || strcmp(name, "timeout") == 0 || strcmp(name, "color") == 0;
+    return strcasecmp(name, "nodes") == 0 || strcasecmp(name, "timeout") == 0 ||
+           strcasecmp(name, "color") == 0;
 }
 
 static bool on_setting(struct file_reader *reader, const char *name, const char *value)
@@ -387,6 +390,19 @@ static enum kth_status read_options(struct config *config, int argc, char *const
     return error_set(err, KTH_ERR_MISUSE, "--json works only with --force-new-cluster");
 }
 
+/* Returns true if the current value of a TLS file comes from the file or the command line. */
+static bool has_tls_outside_environment(const struct config *config)
+{
+    static const char *const names[] = {"tls_ca", "tls_cert", "tls_key"};
+    for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
+        const struct config_source *source = &config->sources[config_key_index(names[i])];
+        char variable[32];
+        (void)snprintf(variable, sizeof(variable), ENV_PREFIX "%s", names[i]);
+        if (source->text[0] != '\0' && strcasecmp(source->where, variable) != 0) return true;
+    }
+    return false;
+}
+
 enum kth_status config_load(int argc, char *const *argv, char *const *environment,
                             struct config *config_out, struct error *err)
 {
@@ -399,14 +415,18 @@ enum kth_status config_load(int argc, char *const *argv, char *const *environmen
     if (file != NULL && access(file, F_OK) == 0) named = slice_text(file);
     (void)snprintf(config->file, sizeof(config->file), "%.*s", (int)named.size,
                    (const char *)named.data);
+    bool asks_for_tls = false;
     set_defaults(config);
     enum kth_status status = read_options(config, argc, argv, false, err);
     if (status != KTH_OK || reads_no_settings(config)) goto done;
     if (config->file[0] != '\0') {
         status = read_file(config, slice_equal(named, slice_text(config->file)), err);
     }
+    asks_for_tls = has_tls_outside_environment(config);
     if (status == KTH_OK) status = read_environment(config, environment, err);
     if (status == KTH_OK) status = read_options(config, argc, argv, true, err);
+    asks_for_tls = asks_for_tls || has_tls_outside_environment(config);
+    if (status == KTH_OK && !asks_for_tls) config_ignore_client_tls(config);
     if (status == KTH_OK) status = config_complete(config, err);
 
 done:

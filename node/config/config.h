@@ -123,6 +123,7 @@ struct config {
     uint64_t payload_max; /* Valid only if config_is_set() is true, because 0 is a valid value. */
     uint64_t grace;
     uint64_t max_inflight_batches;
+    bool ignores_client_tls; /* The environment has the TLS files of a client, which are unused. */
     struct config_source sources[CONFIG_KEYS];
 };
 

@@ -213,6 +213,26 @@ static enum kth_status check_peers(const struct config *config, struct error *er
     return KTH_OK;
 }
 
+static bool has_remote_address(const struct config *config)
+{
+    char found[ADDRESS_TEXT_MAX + 2];
+    for (uint32_t i = 0; i < config->members.count; i++) {
+        if (!is_local(config->members.at[i].address)) return true;
+    }
+    return find_remote(config->listen_client, found) || find_remote(config->listen_peer, found) ||
+           find_remote(config->listen_http, found) || find_remote(config->advertise_client, found);
+}
+
+void config_ignore_client_tls(struct config *config)
+{
+    bool needs_tls = config->tls_clients || config->http_tls || has_remote_address(config);
+    if (config->tls_ca[0] == '\0' || needs_tls) return;
+    bool has_identity = config->tls_cert[0] != '\0' || config->tls_key[0] != '\0';
+    if (has_identity && !pem_is_client_only(config->tls_cert)) return;
+    config->tls_ca[0] = config->tls_cert[0] = config->tls_key[0] = '\0';
+    config->ignores_client_tls = true;
+}
+
 static enum kth_status check_tls(const struct config *config, struct error *err)
 {
     bool ca = config->tls_ca[0] != '\0';

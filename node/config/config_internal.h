@@ -22,6 +22,10 @@ bool config_value_hides_items(const char *line);
 /* Describes the valid values of @key for errors and --help, such as "100 to 60000 (ms)". */
 void config_value_range(const struct config_key *key, char text[CONFIG_RANGE_TEXT]);
 
+/* Clears the TLS files if they are a client's, every address is on loopback, and no other setting
+ * needs TLS. Call this only if the files come from the environment, which clients read too. */
+void config_ignore_client_tls(struct config *config);
+
 /* Fills in the settings whose defaults depend on other settings, and rejects conflicting settings.
  * Unless `insecure` is set, also rejects settings that would expose an unencrypted port to other
  * machines. */
@@ -31,5 +35,8 @@ enum kth_status config_complete(struct config *config, struct error *err);
  * different problems with the same error. Returns KTH_ERR_INVALID with a message that names the
  * file, the problem and the fix. Unreadable files are skipped. */
 enum kth_status pem_check(const struct config *config, struct error *err);
+
+/* Returns true if the file @path has a certificate that only a client can use. */
+bool pem_is_client_only(const char *path);
 
 #endif

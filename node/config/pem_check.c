@@ -3,6 +3,8 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "rpc/net/tls.h"
+
 #define FILE_BYTES_MAX (64u * 1024)
 #define KEY_END        "PRIVATE KEY-----"
 #define BEGIN          "-----BEGIN "
@@ -97,4 +99,13 @@ enum kth_status pem_check(const struct config *config, struct error *err)
     enum kth_status status = kinds_check(config, &chain, &key, err);
     explicit_bzero(&key, sizeof(key));
     return status;
+}
+
+bool pem_is_client_only(const char *path)
+{
+    static struct pem chain;
+    pem_read(path, &chain);
+    bool is_client_only = tls_is_client_only(slice_of(chain.text, chain.size));
+    explicit_bzero(&chain, sizeof(chain)); /* The file may also contain the key. */
+    return is_client_only;
 }

@@ -15,15 +15,24 @@ void replica_options_init(struct replica_options *options)
         .state_bytes_max = UINT64_MAX,
         .large_state_bytes = UINT64_MAX,
         .log_keep_bytes = 64u * 1024 * 1024,
+        .log_cache_bytes = 32u * 1024 * 1024,
         .pending_bytes_max = 64u * 1024 * 1024,
         .waiters_max = 65536,
         .watchers_max = 1024u * 1024,
         .payloads = {.file_bytes = PAYLOAD_FILE_BYTES,
                      .tail_bytes = 32u * 1024 * 1024,
+                     .tail_full_factor = TAIL_FULL_FACTOR,
                      .gap_bytes_min = 64u * 1024,
                      .scrub_interval_ms = 24u * 3600 * 1000},
     };
     fsm_options_init(&options->fsm);
+}
+
+void replica_options_shrink(struct replica_options *options)
+{
+    options->log_cache_bytes /= 8;
+    options->payloads.tail_bytes /= 4;
+    options->payloads.tail_full_factor *= 4; /* A full disk must not stall the node any sooner. */
 }
 
 enum kth_status options_check(const struct replica_options *options, struct error *err)

@@ -63,7 +63,7 @@ enum kth_status replica_new(const struct replica_options *options, struct replic
     r->phase = PHASE_BOOTSTRAP;
     buffer_init(&r->results, RESULTS_MAX);
     pending_writes_init(&r->writes);
-    log_cache_init(&r->log, LOG_CACHE_BYTES, 1);
+    log_cache_init(&r->log, options->log_cache_bytes, 1);
     /* An entry must fit in one WAL segment, even if many commands accumulate during a stall. */
     uint64_t entry_bytes = options->segment_bytes / 2;
     if (entry_bytes > KTH_ENTRY_BYTES) entry_bytes = KTH_ENTRY_BYTES;

@@ -36,9 +36,10 @@ struct replica_payload_options {
     /* This node's limit on the total size of payloads. The cluster uses the smallest limit among its
      * voters. The default is 0, which keeps new args in memory. */
     uint64_t bytes_max;
-    uint64_t file_bytes;    /* Size of a payload file. It must never change for a data directory. */
-    uint32_t tail_bytes;    /* How much of the newest payloads stays in memory. Default 32 MiB. */
-    uint32_t gap_bytes_min; /* The smallest gap that the sweep frees. Default 64 KiB. */
+    uint64_t file_bytes; /* Size of a payload file. It must never change for a data directory. */
+    uint32_t tail_bytes; /* How much of the newest payloads stays in memory. Default 32 MiB. */
+    uint32_t tail_full_factor;  /* The tail may grow by this factor on a full disk. Default 4. */
+    uint32_t gap_bytes_min;     /* The smallest gap that the sweep frees. Default 64 KiB. */
     uint32_t scrub_interval_ms; /* Minimum time between the starts of two scrubs. Default a day. */
     bool holds_reserve;         /* See payloads/disk_reserve.h. Off by default. */
 };
@@ -87,6 +88,7 @@ struct replica_options {
     void (*trim_heap)(void);
     /* How much log to keep after taking a snapshot, for followers that restart. Default 64 MiB. */
     uint64_t log_keep_bytes;
+    uint32_t log_cache_bytes; /* How much of the newest log stays in memory. Default 32 MiB. */
     /* Limit on the total size of commands that are not submitted yet. Default 64 MiB. */
     uint64_t pending_bytes_max;
     uint32_t waiters_max;  /* Limit on blocked claims. Default 65,536. */
@@ -118,6 +120,9 @@ struct replica_options {
 };
 
 void replica_options_init(struct replica_options *options);
+
+/* Reduces the caches for a node with little memory, which then reads from its disk more often. */
+void replica_options_shrink(struct replica_options *options);
 
 struct replica_time {
     uint64_t mono_ms; /* Monotonic time, which never decreases. */

@@ -63,7 +63,6 @@
 #include "node/storage/term_vote.h"
 #include "node/storage/wal/wal.h"
 
-#define LOG_CACHE_BYTES           (32u * 1024 * 1024)
 #define APPLY_BYTES_PER_ITERATION (4u * 1024 * 1024)
 #define APPLY_STEPS_PER_ITERATION 32768u /* A few milliseconds; see fsm_steps(). */
 /* Stop sending entries to a peer whose send queue is larger than this. */

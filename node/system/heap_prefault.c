@@ -12,10 +12,9 @@
 
 #include "raft_fsm/base/memory.h"
 
-#define STEP_BYTES (16 * 1024 * 1024)
 #define HUGE_BYTES (2 * 1024 * 1024)
 /* malloc() uses mmap() for allocations of at least this size. */
-#define MMAP_BYTES (2 * STEP_BYTES)
+#define MMAP_BYTES (2 * HEAP_STEP_BYTES)
 
 struct piece {
     uint8_t *from;
@@ -108,17 +107,17 @@ static void on_allocation(void *memory, size_t size)
 
 /* Tunes malloc() so that buffers below the mmap threshold stay in the heap, instead of being mapped
  * and unmapped on every use. */
-static bool steps_set(void)
+static bool steps_set(int step_bytes)
 {
-    return mallopt(M_TOP_PAD, STEP_BYTES) != 0 &&            /* NOLINT(concurrency-mt-unsafe) */
-           mallopt(M_TRIM_THRESHOLD, 4 * STEP_BYTES) != 0 && /* NOLINT(concurrency-mt-unsafe) */
+    return mallopt(M_TOP_PAD, step_bytes) != 0 &&            /* NOLINT(concurrency-mt-unsafe) */
+           mallopt(M_TRIM_THRESHOLD, 4 * step_bytes) != 0 && /* NOLINT(concurrency-mt-unsafe) */
            mallopt(M_MMAP_THRESHOLD, MMAP_BYTES) != 0;       /* NOLINT(concurrency-mt-unsafe) */
 }
 
-void heap_prefault_start(void)
+void heap_prefault_start(int step_bytes)
 {
     uint8_t *end = sbrk(0);
-    if (!steps_set() || sem_init(&heap.changed, 0, 0) != 0) return;
+    if (!steps_set(step_bytes) || sem_init(&heap.changed, 0, 0) != 0) return;
     heap.ready = end;
     atomic_store(&heap.end, end);
     if (thread_start()) memory_alloc_hook = on_allocation;

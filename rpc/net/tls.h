@@ -48,6 +48,9 @@ void tls_free(struct tls *tls); /* Accepts NULL. Free all sessions first. */
  * without peers can run with such a certificate. */
 enum kth_status tls_reload(struct tls *tls, struct error *err);
 
+/* Returns true if the only key purpose of the first certificate in @pem is clientAuth. */
+bool tls_is_client_only(struct slice pem);
+
 /* Makes every reload require a certificate that can authenticate outgoing connections. */
 void tls_require_client_auth(struct tls *tls);
 

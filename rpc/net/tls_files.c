@@ -320,3 +320,24 @@ struct tls_expiry tls_expiry(const struct tls *tls)
     gnutls_free(chain);
     return expiry;
 }
+
+bool tls_is_client_only(struct slice pem)
+{
+    /* The union casts away const. GnuTLS only reads the text. */
+    union {
+        const uint8_t *from;
+        unsigned char *data;
+    } text = {.from = pem.data};
+    const gnutls_datum_t datum = {.data = text.data, .size = (unsigned)pem.size};
+    gnutls_x509_crt_t cert;
+    char purpose[64];
+    size_t size = sizeof(purpose);
+    if (gnutls_x509_crt_init(&cert) < 0) return false;
+    bool is_client_only = gnutls_x509_crt_import(cert, &datum, GNUTLS_X509_FMT_PEM) >= 0 &&
+                          gnutls_x509_crt_get_key_purpose_oid(cert, 0, purpose, &size, NULL) >= 0 &&
+                          strcmp(purpose, GNUTLS_KP_TLS_WWW_CLIENT) == 0 &&
+                          gnutls_x509_crt_get_key_purpose_oid(cert, 1, purpose, &size, NULL) ==
+                              GNUTLS_E_REQUESTED_DATA_NOT_AVAILABLE;
+    gnutls_x509_crt_deinit(cert);
+    return is_client_only;
+}

@@ -392,7 +392,7 @@ int main(int argc, char **argv)
     if (jobs == 0) jobs = PER_ENTRY;
     struct bench bench;
 
-    heap_prefault_start();        /* as kathikond does */
+    heap_prefault_start(HEAP_STEP_BYTES); /* as kathikond does */
     uint64_t before = resident(); /* first of all: memory that was freed would hide the growth */
     bench_init(&bench);
     double begin = cpu_seconds();

@@ -131,7 +131,7 @@ static void measure(uint32_t nodes, uint32_t entries)
 int main(int argc, char **argv)
 {
     uint32_t entries = argc > 1 ? (uint32_t)strtoul(argv[1], NULL, 10) : 3000;
-    heap_prefault_start(); /* as kathikond does */
+    heap_prefault_start(HEAP_STEP_BYTES); /* as kathikond does */
     measure(1, entries);
     measure(3, entries);
     measure(5, entries);

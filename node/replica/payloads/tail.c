@@ -81,7 +81,7 @@ const uint8_t *tail_find(const struct tail *tail, const struct payload_ref *ref)
 bool tail_is_behind(const struct replica *r)
 {
     const struct tail *tail = &r->payloads.tail;
-    uint64_t factor = tail->is_full ? TAIL_FULL_FACTOR : 1;
+    uint64_t factor = tail->is_full ? r->options.payloads.tail_full_factor : 1;
     return tail->end - tail->durable > factor * r->options.payloads.tail_bytes;
 }
 

@@ -10,7 +10,7 @@
 #include "node/replica/failover/disk_health.h"
 #include "node/storage/payloads/address_range.h"
 
-#define TAIL_FULL_FACTOR 4u  /* The tail may grow by this factor while the disk is full. */
+#define TAIL_FULL_FACTOR 4u  /* The default of the option tail_full_factor. */
 #define TAIL_BLOCKS      32u /* The tail's size is divided into this many blocks. */
 
 struct replica;

@@ -36,7 +36,7 @@ static void wait_until_there(uint8_t *byte)
 static void begin(void)
 {
     static bool begun;
-    if (!begun) heap_prefault_start(); /* once in a process */
+    if (!begun) heap_prefault_start(HEAP_STEP_BYTES); /* once in a process */
     begun = true;
 }
 

@@ -223,7 +223,7 @@ TEST(the_configuration_takes_its_keys_and_names_what_is_wrong)
     struct cli cli = {.argc = 0};
     assert_null(config_apply_line(&cli, (char[]){"  nodes =  a:1,b:2 \n"}));
     assert_string_equal(cli.nodes, "a:1,b:2");
-    assert_null(config_apply_line(&cli, (char[]){"timeout=5s\n"}));
+    assert_null(config_apply_line(&cli, (char[]){"TimeOut=5s\n"}));
     assert_int_equal(cli.timeout_ms, 5000);
     assert_null(config_apply_line(&cli, (char[]){"nodes = \"c:3\""}));
     assert_string_equal(cli.nodes, "c:3");

@@ -164,6 +164,43 @@ TEST(options_may_be_written_in_each_usual_way)
     assert_int_equal(config.election_timeout, 500);
 }
 
+TEST(keys_are_accepted_in_any_letter_case)
+{
+    assert_int_equal(load(with_file("DATA = /Jobs\nNode_Id = 7\n"), ""), KTH_OK);
+    assert_string_equal(config.data, "/Jobs");
+    assert_int_equal(config.node_id, 7);
+    assert_int_equal(load("--Data /d --NODE-ID 8", ""), KTH_OK);
+    assert_int_equal(config.node_id, 8);
+    refused(KTH_ERR_INVALID, with_file("data = /a\nDATA = /b\n"), "already set on line 1");
+}
+
+TEST(only_a_plain_local_node_ignores_the_ca_of_a_client)
+{
+    static const char *const others[] = {
+        "--data /d --tls_ca a",
+        "--data /d --tls_key c",
+        "--data /d --tls_clients yes",
+        "--data /d --http_tls yes",
+        "--data /d --insecure yes --listen_client 0.0.0.0:1",
+        "--data /d --insecure yes --listen_http 0.0.0.0:1",
+        "--data /d --insecure yes --listen_peer 192.0.2.1:1",
+        "--data /d --insecure yes --advertise_client 192.0.2.1:1",
+        "--data /d --insecure yes --members 1=127.0.0.1:1,2=192.0.2.1:1",
+    };
+    const char *client = "KATHIKON_TLS_CA=a";
+    assert_int_equal(load("--data /d --members 1=127.0.0.1:1,2=127.0.0.1:2", client), KTH_OK);
+    assert_true(config.ignores_client_tls);
+    assert_string_equal(config.tls_ca, "");
+    for (size_t i = 0; i < sizeof(others) / sizeof(others[0]); i++) {
+        assert_int_equal(load(others[i], client), KTH_ERR_INVALID);
+        expect_words("must be set together");
+    }
+    assert_int_equal(load(with_file("data = /d\ntls_ca = b\n"), client), KTH_ERR_INVALID);
+    assert_int_equal(load("--data /d", "KATHIKON_TLS_CA=a KATHIKON_TLS_KEY=c"), KTH_ERR_INVALID);
+    assert_int_equal(load("--data /d --tls_cert b --tls_key c", client), KTH_OK);
+    assert_string_equal(config.tls_ca, "a");
+}
+
 TEST(an_unknown_key_is_named_with_file_and_line)
 {
     char where[128];
