@@ -39,6 +39,13 @@ async function load_rows(read, path, key, signal) {
 // control requests.
 export const is_pooled = ({name, host, ttl_ms}) => name === "http" && !host && ttl_ms === POOLED_TTL_MS;
 
+// Returns the sessions with one row in place of all pooled sessions. That row lists them as its `members`.
+export function merge_pooled(sessions) {
+  const members = sessions.filter(is_pooled);
+  if (members.length === 0) return sessions;
+  return [...sessions.filter((one) => !is_pooled(one)), {...members[0], pid: 0, jobs: members.reduce((sum, one) => sum + one.jobs, 0), members}];
+}
+
 // Returns {rows, is_complete}, with a row {session, queue, idle_ms} for each queue that a worker has claimed from.
 export async function load_claims(signal) {
   const unknown = {rows: [], is_complete: false};
@@ -46,10 +53,11 @@ export async function load_claims(signal) {
   return load_rows(get_from_leader, ["sessions", "queues"], "queues", signal).catch(() => unknown);
 }
 
-// Returns the sessions that have claimed from `queue`, each with its idle_ms.
+// Returns the workers that have claimed from `queue`, each with its idle_ms.
 export async function load_workers(queue, signal) {
   const idle = new Map((await load_claims(signal)).rows.filter((row) => row.queue === queue).map((row) => [row.session, row.idle_ms]));
   if (idle.size === 0) return [];
   const {rows} = await load_rows(get, ["sessions"], "sessions", signal);
-  return rows.filter(({id}) => idle.has(id)).map((session) => ({...session, idle_ms: idle.get(session.id)}));
+  const least_idle = (row) => Math.min(...(row.members ?? [row]).map(({id}) => idle.get(id)));
+  return merge_pooled(rows.filter(({id}) => idle.has(id))).map((row) => ({...row, idle_ms: least_idle(row)}));
 }

@@ -1,7 +1,7 @@
 // The Workers page, which lists the worker processes with their queues and jobs, and lets an operator shut them down.
-import {ask, bar, button, count, el, get, lead_in, load_list, many, next_page, note, now, quiet, send, site, span, table, tag,
+import {ask, bar, button, count, el, get, lead_in, many, next_page, note, now, quiet, send, site, span, table, tag,
   to, under} from "./kit.js";
-import {is_pooled, load_claims, worker_name} from "./serving.js";
+import {is_pooled, load_claims, merge_pooled, worker_name} from "./serving.js";
 
 // Returns the session with this id from a cache, which is refilled on a miss. Returns undefined if the session is unknown.
 const known = new Map();
@@ -16,13 +16,40 @@ export async function find_worker(id, signal) {
 
 const WISHES = {quiet: "quiet", stop: "stopping"};
 const QUEUES_SHOWN = 12;
+const PAGE_ROWS = 1000;
+
+const busy_sessions = (row) => row.members?.filter((one) => one.jobs > 0) ?? [row];
+
+// Loads a page of workers. Pooled sessions share one row, so they do not count toward the page's size.
+async function load_page(cursor, signal) {
+  const sessions = [];
+  do {
+    const page = await get(["sessions"], {limit: PAGE_ROWS, cursor}, signal);
+    sessions.push(...page.sessions);
+    cursor = page.cursor;
+  } while (cursor && merge_pooled(sessions).length < PAGE_ROWS);
+  return {sessions: merge_pooled(sessions), cursor};
+}
+
+async function end_sessions(sessions) {
+  let released = 0;
+  for (const {id} of sessions) released += (await send("DELETE", ["sessions", id])).released;
+  return {released};
+}
+
+// Links to the worker's jobs, unless they belong to several sessions.
+function jobs(row) {
+  const busy = busy_sessions(row);
+  return row.jobs > 0 && busy.length === 1 ? to(count(row.jobs), ["jobs"], {state: "executing", session: busy[0].id}, "lead") : count(row.jobs);
+}
 
 function release(session) {
   ask({
     title: `Release the jobs of ${worker_name(session)}?`, button: "Release jobs", is_danger: true,
-    body: `Use this if the worker has hung or crashed. Its session is closed, and ${many(session.jobs, "job is", "jobs are")} requeued ` +
+    body: (session.members ? "This affects all SQS consumers and all workers without a session. " : "") +
+      `Use this if the worker has hung or crashed. Its session is closed, and ${many(session.jobs, "job is", "jobs are")} requeued ` +
       "immediately. If the worker is still alive, those jobs may run twice.",
-    submit: () => send("DELETE", ["sessions", session.id]),
+    submit: () => end_sessions(busy_sessions(session)),
     said: ({released}) => `${many(released, "job was", "jobs were")} requeued.`,
   });
 }
@@ -50,10 +77,10 @@ function queues({queues: names, is_unknown}) {
 
 const COLUMNS = [
   ["Worker", (session) => [el("span.lead", worker_name(session)), session.wish && !is_pooled(session) && tag(WISHES[session.wish], "held"),
-    under(is_pooled(session) ? "shared by workers without a session" : session.pid ? "pid " + session.pid : "")], "",
+    under(is_pooled(session) ? "shared by SQS consumers and workers without a session" : session.pid ? "pid " + session.pid : "")], "",
   (session) => worker_name(session) + " " + session.opened_at_ms],
   ["Queues", queues, "names"],
-  ["Jobs", (session) => (session.jobs ? to(count(session.jobs), ["jobs"], {state: "executing", session: session.id}, "lead") : "0"), "n"],
+  ["Jobs", jobs, "n"],
   ["Uptime", (session) => span(now() - session.opened_at_ms), "n low"],
   ["", buttons, "n stack"],
 ];
@@ -62,11 +89,11 @@ export default {
   title: () => "Workers",
   for_all: true,
   async load(at, signal) {
-    const [page, claims] = await Promise.all([load_list("sessions")(at, signal), load_claims(signal)]);
-    const names = new Map(page.sessions.map(({id}) => [id, []]));
-    for (const {session, queue} of claims.rows) names.get(session)?.push(queue);
+    const [page, claims] = await Promise.all([load_page(at.query.cursor, signal), load_claims(signal)]);
+    const names = new Map(claims.rows.map(({session}) => [session, []]));
+    for (const {session, queue} of claims.rows) names.get(session).push(queue);
     for (const session of page.sessions) {
-      session.queues = names.get(session.id).sort();
+      session.queues = [...new Set((session.members ?? [session]).flatMap(({id}) => names.get(id) ?? []))].sort();
       session.is_unknown = session.queues.length === 0 && (session.jobs > 0 || !claims.is_complete);
     }
     return page;

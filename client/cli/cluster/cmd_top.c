@@ -117,7 +117,7 @@ static void totals_draw(struct top *top)
     uint64_t in = rate_of(top, stats->enqueued, top->before.enqueued);
     uint64_t out = rate_of(top, stats->completed_total, top->before.completed_total);
     uint64_t failed = rate_of(top, stats->failed_total, top->before.failed_total);
-    (void)snprintf(line, sizeof(line), "kathikon  %s  %" PRIu64 " KiB  %" PRIu64 " workers",
+    (void)snprintf(line, sizeof(line), "kathikon  %s  %" PRIu64 " KiB  %" PRIu64 " sessions",
                    time_text(stats->wall_ms, at), stats->state_bytes / 1024, stats->sessions);
     line_end(top, line, COLOR_BOLD);
     (void)snprintf(line, sizeof(line),

@@ -9,6 +9,7 @@
 #include "client/cli/commands.h"
 #include "client/cli/output.h"
 #include "client/cli/shared_flags.h"
+#include "rpc/client/values/pooled_session.h"
 
 /* --- list --- */
 
@@ -41,24 +42,57 @@ static int print_json(const struct kth_session_list *list)
     return output_close() ? CLI_OK : CLI_REFUSED;
 }
 
-static int print_table(const struct kth_session_list *list)
+static bool is_pooled(const struct kth_session *session)
+{
+    return strcmp(session->name, SESSION_POOLED_NAME) == 0 && session->host[0] == '\0' &&
+           session->ttl_ms == SESSION_POOLED_TTL_MS;
+}
+
+static void add_row(struct table *table, const struct kth_session *session, const char *wish)
+{
+    table_cell(table, "%" PRIu64, session->number);
+    table_cell(table, "%s", session->name);
+    table_cell(table, "%s", session->host);
+    table_cell(table, "%" PRIu32, session->pid);
+    table_cell(table, "%" PRIu32, session->leases);
+    table_time(table, session->opened_at_ms);
+    table_cell(table, "%s", wish == NULL ? "-" : wish);
+}
+
+/* Prints the page *@list. Pooled sessions share one row and do not count toward the page's limit,
+ * so this function replaces *@list with further pages until the table is full. */
+static int print_table(const struct cli *cli, struct kth_session_list **list)
 {
     struct table table;
+    struct kth_session pool = {.leases = 0};
+    enum kth_status status = KTH_OK;
     table_init(&table, ">SESSION,NAME,HOST,>PID,>JOBS,!SINCE,WISH");
-    for (size_t i = 0; i < list->count; i++) {
-        const struct kth_session *session = &list->sessions[i];
-        const char *wish = wish_text(kth_session_wish(list, i));
-        table_cell(&table, "%" PRIu64, session->number);
-        table_cell(&table, "%s", session->name);
-        table_cell(&table, "%s", session->host);
-        table_cell(&table, "%" PRIu32, session->pid);
-        table_cell(&table, "%" PRIu32, session->leases);
-        table_time(&table, session->opened_at_ms);
-        table_cell(&table, "%s", wish == NULL ? "-" : wish);
+    while (status == KTH_OK) {
+        struct kth_session_list *last = *list;
+        uint32_t pooled_count = 0;
+        for (size_t i = 0; i < last->count; i++) {
+            const struct kth_session *session = &last->sessions[i];
+            if (is_pooled(session)) {
+                uint32_t leases = pool.leases + session->leases;
+                pool = *session;
+                pool.leases = leases;
+                pooled_count++;
+            } else {
+                add_row(&table, session, wish_text(kth_session_wish(last, i)));
+            }
+        }
+        if (last->cursor == NULL || pooled_count == 0) break;
+        *list = NULL;
+        status = kth_sessions(cli->client, pooled_count, last->cursor, list);
+        kth_session_list_free(last);
     }
+    pool.name = SESSION_POOLED_NAME;
+    pool.host = "";
+    if (pool.number != 0) add_row(&table, &pool, NULL);
     table_print(&table);
-    if (list->cursor != NULL) {
-        cli_message("more results: repeat the command with --cursor %s", list->cursor);
+    if (status != KTH_OK) return cli_failed(cli, "workers", status);
+    if ((*list)->cursor != NULL) {
+        cli_message("more results: repeat the command with --cursor %s", (*list)->cursor);
     }
     return CLI_OK;
 }
@@ -69,7 +103,7 @@ static int workers_run(struct cli *cli)
     struct kth_session_list *list = NULL;
     enum kth_status status = kth_sessions(cli->client, page.limit, page.cursor, &list);
     if (status != KTH_OK) return cli_failed(cli, "workers", status);
-    int code = cli->json ? print_json(list) : print_table(list);
+    int code = cli->json ? print_json(list) : print_table(cli, &list);
     kth_session_list_free(list);
     return code;
 }

@@ -8,6 +8,7 @@
 #include "raft_fsm/command/command.h"
 #include "rpc/client/new_id.h"
 #include "rpc/client/os.h"
+#include "rpc/client/values/pooled_session.h"
 
 #define HOUR_MS    (60u * 60 * 1000)
 #define RENEW_MS   HOUR_MS
@@ -18,9 +19,9 @@ void lease_session_encode_open(const struct lease_session *session, struct buffe
 {
     const struct command_session_open open = {
         .session = session->id,
-        .name = slice_text("http"),
+        .name = slice_text(SESSION_POOLED_NAME),
         .pid = (uint32_t)getpid(),
-        .ttl_ms = KTH_SESSION_TTL_MS_MAX,
+        .ttl_ms = SESSION_POOLED_TTL_MS,
     };
     command_encode_session_open(to, &open);
 }

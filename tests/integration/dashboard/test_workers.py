@@ -38,6 +38,18 @@ class WorkersTest(BrowserTest):
         ask(FLEET, "POST", f"sessions/{session}/quiet")
         self.until_text(warning)
 
+    def test_pooled_sessions_are_shown_as_one_worker(self):
+        ask(FLEET, "POST", "jobs", [{"worker": "w", "queue": "polled"}] * 2)
+        self.addCleanup(ask, FLEET, "POST", "queues/polled/pause")
+        for session in (uuid.uuid4().hex, uuid.uuid4().hex):
+            ask(FLEET, "PUT", "sessions/" + session, {"name": "http", "ttl_ms": 86400000})
+            ask(FLEET, "POST", "jobs/claim", {"queues": ["polled"], "session": session, "number": 1, "lease_ms": 3600000})
+        self.open(FLEET, "workers")
+        self.until_text("polled")
+        self.assertEqual(self.text().count("shared by"), 1)
+        self.open(FLEET, "queues/polled")
+        self.assertEqual(self.until(lambda: self.js("return document.querySelectorAll('ul.plain a[href*=workers]').length")), 1)
+
     def test_a_silent_worker_without_a_session_is_reported_while_another_is_busy(self):
         for queue in ("silent", "long"):
             ask(FLEET, "POST", "jobs", [{"worker": "w", "queue": queue}] * 2)
@@ -53,6 +65,6 @@ class WorkersTest(BrowserTest):
         self.assertNotIn("long no worker", self.text())
         self.open(FLEET, "workers")
         row = self.until(lambda: self.js("return Array.from(document.querySelectorAll('tr'), (row) => row.innerText).find((text) => /^http/.test(text))"))
-        self.assertIn("shared by workers without a session", row)
+        self.assertIn("shared by SQS consumers and workers without a session", row)
         self.assertNotRegex(row, "Quiet|Shut down")
         self.check("pooled-workers")
