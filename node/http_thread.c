@@ -169,7 +169,7 @@ static enum kth_status start_api(struct http_thread *http, const struct http_thr
     enum kth_status status = KTH_OK;
     if (config->http_tls) status = certificates_open(config, &http->tls, err);
     if (status != KTH_OK) return status;
-    http->sqs = sqs_new();
+    http->sqs = sqs_new(config->disks_encrypted);
     if (http->sqs == NULL) {
         return error_set(err, KTH_ERR_NOMEM, "out of memory while opening the HTTP port");
     }

@@ -22,7 +22,7 @@
 #include "rpc/net/address.h"
 #include "rpc/net/error.h"
 
-#define CONFIG_KEYS        35u
+#define CONFIG_KEYS        36u
 #define CONFIG_MEMBERS_MAX 16u
 #define CONFIG_PATH_MAX    4096u
 #define CONFIG_VALUE_MAX   4096u /* Maximum size of a value, including the NUL. */
@@ -116,6 +116,7 @@ struct config {
     char tls_key[CONFIG_PATH_MAX];
     bool tls_clients;
     bool http_tls;
+    bool disks_encrypted;
     uint64_t connections_max;
     uint64_t requests_max;
     uint64_t memory_max;

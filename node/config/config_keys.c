@@ -57,6 +57,9 @@ static const struct config_key keys[] = {
     KEY(http_hsts, CONFIG_NUMBER, "0", 0, 730,
         "The number of days for which browsers must use only HTTPS for this node's host name, on "
         "every port (HSTS). Requires http_tls. 0 disables HSTS."),
+    KEY(disks_encrypted, CONFIG_BOOL, "no", 0, 0,
+        "Declare that the disks of all nodes are encrypted, so that the SQS API accepts "
+        "SqsManagedSseEnabled=true. Kathikon itself does not encrypt stored data."),
     KEY(first_admin, CONFIG_TEXT, "", 0, 0,
         "A file with the access token for the first administrator (see kathikon token). A new "
         "cluster rejects all clients until it has created the user 'admin' with this token. "

@@ -139,14 +139,20 @@ void api_request_free(struct api_request *request)
     if (api->stopping && ring_is_empty(&api->requests)) stop_now(api);
 }
 
+void api_request_detach(struct api_request *request)
+{
+    exchange_set_data(request->exchange, NULL);
+    request->exchange = NULL;
+    request->api->detached_count++;
+}
+
 static void on_end(struct exchange *exchange)
 {
     struct api_request *request = exchange_data(exchange);
     if (request == NULL) return;
     if (request->outlives_client && request->upstream.channel != NULL &&
         request->api->detached_count < DETACHED_MAX) {
-        request->exchange = NULL;
-        request->api->detached_count++;
+        api_request_detach(request);
     } else {
         api_request_free(request);
     }

@@ -81,6 +81,10 @@ struct api_request {
     void (*free_state)(void *handler_state);
 };
 
+/* Lets a request that has responded continue, under the rules of outlives_client. The caller must
+ * limit the number of such requests. */
+void api_request_detach(struct api_request *request);
+
 /* Cancels the request's calls and frees the request; see outlives_client. */
 void api_request_free(struct api_request *request);
 

@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 #include "raft_fsm/base/assert.h"
 #include "rpc/http/connection.h"
@@ -186,6 +187,31 @@ const char *exchange_path(const struct exchange *exchange)
 const char *exchange_header(const struct exchange *exchange, const char *name)
 {
     return MHD_lookup_connection_value(exchange->connection->base, MHD_HEADER_KIND, name);
+}
+
+struct header_visitor {
+    const char *name;
+    void (*visit)(void *context, const char *value);
+    void *context;
+};
+
+static enum MHD_Result visit_header(void *context, enum MHD_ValueKind kind, const char *name,
+                                    const char *value)
+{
+    const struct header_visitor *visitor = context;
+    (void)kind;
+    if (strcasecmp(name, visitor->name) == 0) {
+        visitor->visit(visitor->context, value == NULL ? "" : value);
+    }
+    return MHD_YES;
+}
+
+void exchange_each_header(const struct exchange *exchange, const char *name,
+                          void (*visit)(void *context, const char *value), void *context)
+{
+    struct header_visitor visitor = {name, visit, context};
+    (void)MHD_get_connection_values(exchange->connection->base, MHD_HEADER_KIND, visit_header,
+                                    &visitor);
 }
 
 bool exchange_next_query_param(const struct exchange *exchange, size_t *at, struct slice *name_out,

@@ -38,6 +38,10 @@ const char *exchange_path(const struct exchange *exchange);
 /* Returns the first header called @name, ignoring case, or NULL if there is none. */
 const char *exchange_header(const struct exchange *exchange, const char *name);
 
+/* Calls @visit with the value of each header called @name, in the order of the request. */
+void exchange_each_header(const struct exchange *exchange, const char *name,
+                          void (*visit)(void *context, const char *value), void *context);
+
 /* Finds the first query parameter called @name. The decoded value may contain zero bytes. Returns
  * false if there is no such parameter. */
 bool exchange_query_param(const struct exchange *exchange, const char *name,

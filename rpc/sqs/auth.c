@@ -56,9 +56,9 @@ static void on_authenticated(struct api_request *http)
     sqs_dispatch(sqs_request_of(http));
 }
 
-static const char *header_of(const void *exchange, const char *name)
+static void header_of(const void *exchange, const char *name, sqs_header_visitor *visit, void *to)
 {
-    return exchange_header(exchange, name);
+    exchange_each_header(exchange, name, visit, to);
 }
 
 static void on_body(struct exchange *exchange, struct slice body)

@@ -45,11 +45,13 @@ static struct slice target_of(const struct exchange *exchange)
     return target;
 }
 
-/* Returns true if @path is "/" or starts with an account number, as a queue's URL does. */
+/* Returns true if @path is the root or can be a queue's URL, which starts with an account number or,
+ * as in ElasticMQ, with "queue". */
 static bool is_query_path(const char *path)
 {
-    size_t digits = path[0] == '/' ? strspn(path + 1, "0123456789") : 0;
-    return strcmp(path, "/") == 0 || (digits > 0 && path[1 + digits] == '/');
+    path += strspn(path, "/");
+    return path[0] == '\0' || path[strspn(path, "0123456789")] == '/' ||
+           sqs_starts_with(slice_text(path), "queue/");
 }
 
 static bool is_post(const struct exchange *exchange)
@@ -181,10 +183,11 @@ static void write_metrics(struct api_protocol *protocol, struct slice metrics, s
     buffer_put(to, metrics.data + before, metrics.size - before);
 }
 
-struct api_protocol *sqs_new(void)
+struct api_protocol *sqs_new(bool disks_encrypted)
 {
     struct sqs *sqs = calloc(1, sizeof *sqs);
     if (sqs == NULL) return NULL;
+    sqs->disks_encrypted = disks_encrypted;
     os_random_fill(&sqs->cache.seed, sizeof sqs->cache.seed);
     sqs->protocol = (struct api_protocol){
         .matches = matches,

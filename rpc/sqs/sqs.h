@@ -5,8 +5,9 @@
 
 #include "rpc/api/protocol.h"
 
-/* Returns the protocol for api_options, or NULL if allocation fails. */
-struct api_protocol *sqs_new(void);
+/* Returns the protocol for api_options, or NULL if allocation fails. @disks_encrypted is the node
+ * setting of that name. */
+struct api_protocol *sqs_new(bool disks_encrypted);
 
 /* Frees @protocol, which may be NULL, after the API has stopped. */
 void sqs_free(struct api_protocol *protocol);

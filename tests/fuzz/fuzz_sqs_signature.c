@@ -12,11 +12,14 @@ enum { AUTHORIZATION, DATE, PATH, OTHER, LINES };
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
-static const char *header_of(const void *context, const char *name)
+static void header_of(const void *context, const char *name, sqs_header_visitor *visit, void *to)
 {
     char *const *lines = context;
-    if (strcmp(name, "x-amz-date") == 0) return lines[DATE];
-    return strcmp(name, "absent") == 0 ? NULL : lines[OTHER];
+    if (strcmp(name, "x-amz-date") == 0) {
+        if (lines[DATE][0] != '\0') visit(to, lines[DATE]);
+    } else if (strcmp(name, "absent") != 0) {
+        visit(to, lines[OTHER]);
+    }
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

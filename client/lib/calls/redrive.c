@@ -5,8 +5,7 @@
 #include <stdlib.h>
 
 #include "client/lib/core/lists.h"
-#include "raft_fsm/command/job_options.h"
-#include "raft_fsm/command/job_rules.h"
+#include "rpc/client/values/redrive_rules.h"
 
 #define PAGE_JOBS 256u
 
@@ -18,31 +17,14 @@ struct redrive {
     struct call calls[PAGE_JOBS];
 };
 
-/* Encodes the command that moves @job into @call. Returns false if the job has no target. */
-static bool encode_move(const struct redrive *redrive, const struct kth_job *job, struct call *call)
-{
-    struct command_change change = {.id = job->id, .mask = CHANGE_QUEUE, .queue = redrive->to};
-    const struct slice options = slice_of(job->options.data, job->options.size);
-    if (change.queue.size == 0 && !job_option_find(options, JOB_OPTION_MOVED_FROM, &change.queue)) {
-        return false;
-    }
-    /* The later jobs of an ordered group would overtake a job that waits for its backoff. */
-    struct job_group group;
-    if (job->state == KTH_JOB_RETRYABLE && job_group_find(options, &group) && group.ordered) {
-        change.mask |= CHANGE_SCHEDULE;
-    }
-    call_init(call, KTH_COMMAND_BYTES_MAX);
-    command_encode_change_reset(&call->command, &change);
-    return true;
-}
-
 static enum kth_status move_page(struct redrive *redrive, const struct kth_job_list *page)
 {
     size_t count = 0;
     struct call_sequence sequence;
     call_sequence_init(&sequence, redrive->client->timeout_ms);
     for (size_t i = 0; i < page->count && i < PAGE_JOBS; i++) {
-        if (!encode_move(redrive, &page->jobs[i], &redrive->calls[count])) continue;
+        call_init(&redrive->calls[count], KTH_COMMAND_BYTES_MAX);
+        if (!redrive_encode(&page->jobs[i], redrive->to, &redrive->calls[count].command)) continue;
         call_sequence_add_action(&sequence, &redrive->calls[count++],
                                  call_sequence_group(&page->jobs[i]), 0);
     }
@@ -51,11 +33,9 @@ static enum kth_status move_page(struct redrive *redrive, const struct kth_job_l
     enum kth_status status = KTH_OK;
     for (size_t i = 0; i < count; i++) {
         struct call *call = &redrive->calls[i];
-        /* A worker may have claimed or finished the job since it was listed. */
-        bool is_taken = call->status == KTH_ERR_EXECUTING || call->status == KTH_ERR_STATE;
         if (call->status == KTH_OK) {
             redrive->moved++;
-        } else if (status == KTH_OK && !is_taken && call->status != KTH_ERR_NOT_FOUND) {
+        } else if (status == KTH_OK && !redrive_is_taken(call->status)) {
             status = client_fail(redrive->client, call->status, "%s", call->message);
         }
         call_release(call);
@@ -103,8 +83,7 @@ static enum kth_status move_state(struct redrive *redrive, uint8_t state, uint64
 enum kth_status kth_queue_redrive(struct kth_client *client, const char *queue, const char *to,
                                   uint64_t *moved_inout)
 {
-    /* Retryable jobs were claimed from the head of the queue, so they keep their place this way. */
-    static const uint8_t states[] = {KTH_JOB_RETRYABLE, KTH_JOB_AVAILABLE, KTH_JOB_SCHEDULED};
+    static const uint8_t states[] = {REDRIVE_STATES};
     struct slice source;
     struct slice target = slice_of(NULL, 0);
     struct kth_queue_info *info = NULL;

@@ -38,6 +38,7 @@ static void show(struct sqs_request *request, bool shows_tags)
         .counts = facts.queue.row.counts,
     };
     (void)sqs_queue_init(&queue, request->queue, &facts.attributes, err);
+    queue.is_encrypted = queue.is_encrypted && request->sqs->disks_encrypted;
     if (shows_tags) {
         sqs_queue_write_tags(&queue, "Tags", sqs_response(request));
     } else {
@@ -148,7 +149,6 @@ static bool is_unused(const struct queue_facts *facts)
 static void write_queue(struct sqs_request *request, const struct queue_facts *facts,
                         struct sqs_queue *queue)
 {
-    struct buffer data;
     struct command_queue_attributes command = {.queue = request->queue,
                                                .parts = ATTRIBUTES_DATA,
                                                .attributes.revision = facts->attributes.revision};
@@ -169,18 +169,7 @@ static void write_queue(struct sqs_request *request, const struct queue_facts *f
     uint64_t now_s = os_wall_ms() / 1000;
     if (queue->created_s == 0 || change_of(request)->attributes != NULL) queue->modified_s = now_s;
     if (queue->created_s == 0) queue->created_s = now_s;
-    buffer_init(&data, 2 * QUEUE_DATA_MAX);
-    sqs_queue_encode(queue, &data);
-    command.attributes.data = buffer_slice(&data);
-    if (data.failed) {
-        sqs_fail_resources(&request->error);
-        sqs_reject(request);
-    } else {
-        (queue->has_retention ? command_encode_queue_retention : command_encode_queue_attributes)(
-            api_command(request->http), &command);
-        sqs_call(request, on_written);
-    }
-    buffer_release(&data);
+    sqs_store_queue(request, queue, &command, on_written);
 }
 
 /* Returns true if CreateQueue has nothing to write. A native queue gets the requested attributes
@@ -228,15 +217,24 @@ static void read_queue(struct sqs_request *request)
 
 static void on_dead_letter_queue(struct sqs_request *request)
 {
+    struct queue_facts facts;
+    struct sqs_queue target;
     if (sqs_result(request)->status == KTH_ERR_NOT_FOUND) {
         sqs_fail(&request->error, SQS_INVALID_VALUE,
                  "the dead-letter queue in RedrivePolicy does not exist, or the user '%s' has no "
                  "permission on it; create that queue first",
                  request->identity.user);
-        sqs_reject(request);
-    } else if (!sqs_reject_if_call_failed(request)) {
-        read_queue(request);
     }
+    if (sqs_reject_if_failed(request) || !sqs_read_facts(request, &facts)) return;
+    if (sqs_queue_init(&target, facts.queue.row.name, &facts.attributes, &request->error) &&
+        !sqs_allow_policy_allows(&target.allow_policy, request->queue)) {
+        sqs_fail(&request->error, SQS_INVALID_VALUE,
+                 "the RedriveAllowPolicy of the dead-letter queue '%.*s' does not allow the queue "
+                 "'%.*s'; change that policy first",
+                 SQS_QUOTE(target.name), SQS_QUOTE(request->queue));
+    }
+    sqs_queue_release(&target);
+    if (!sqs_reject_if_failed(request)) read_queue(request);
 }
 
 /* Validates @change by merging it into an empty queue, and then starts to apply it. */
@@ -248,6 +246,12 @@ static void start_change(struct sqs_request *request, const struct change *chang
         (void)merge(change, &queue, &request->error);
     }
     sqs_queue_release(&queue);
+    if (queue.is_encrypted && !request->sqs->disks_encrypted) {
+        sqs_fail(&request->error, SQS_ATTRIBUTE_VALUE,
+                 "SqsManagedSseEnabled cannot be true, because Kathikon does not encrypt stored "
+                 "messages; encrypt the disks and set disks_encrypted = yes on every node, or set "
+                 "the attribute to false");
+    }
     if (sqs_reject_if_failed(request) || !api_state_copy(request->http, change, sizeof *change)) {
         return;
     }

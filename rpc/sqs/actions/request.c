@@ -48,6 +48,24 @@ void sqs_query_queue(struct sqs_request *request, struct slice name,
     sqs_call(request, then);
 }
 
+void sqs_store_queue(struct sqs_request *request, const struct sqs_queue *queue,
+                     struct command_queue_attributes *command,
+                     void (*then)(struct sqs_request *request))
+{
+    struct buffer data;
+    buffer_init(&data, 2 * SQS_REQUEST_BYTES_MAX);
+    sqs_queue_encode(queue, &data);
+    /* One byte too many is enough for the node to reject the command and name the limit. */
+    command->attributes.data =
+        slice_of(data.data, data.size > QUEUE_DATA_MAX ? QUEUE_DATA_MAX + 1 : data.size);
+    struct buffer *encoded = api_command(request->http);
+    (queue->has_retention ? command_encode_queue_retention
+                          : command_encode_queue_attributes)(encoded, command);
+    encoded->failed = encoded->failed || data.failed;
+    buffer_release(&data);
+    sqs_call(request, then);
+}
+
 static void reject_missing_queue(struct sqs_request *request)
 {
     sqs_fail(&request->error, SQS_NO_QUEUE,

@@ -21,6 +21,8 @@
 struct sqs {
     struct api_protocol protocol;
     struct sqs_cache cache;
+    bool disks_encrypted;
+    uint32_t mover_count;   /* The move tasks that this node runs or is starting. */
     uint32_t delayed_count; /* Requests with an unknown key that wait for their second check. */
     uint64_t responses[SQS_ACTION_COUNT][SQS_CODE_COUNT];
 };
@@ -89,6 +91,11 @@ void sqs_query_queue(struct sqs_request *request, struct slice name,
 /* Decodes the result of sqs_query_queue(). Rejects the request and returns false if the queue does
  * not exist or the call has failed. The facts are valid until the next api_command(). */
 bool sqs_read_facts(struct sqs_request *request, struct queue_facts *facts_out);
+
+/* Works like sqs_call() for @command, with the stored form of @queue as the command's data. */
+void sqs_store_queue(struct sqs_request *request, const struct sqs_queue *queue,
+                     struct command_queue_attributes *command,
+                     void (*then)(struct sqs_request *request));
 
 /* Rejects the request and returns true if request->queue cannot be the name of an SQS queue. */
 bool sqs_reject_if_no_queue_name(struct sqs_request *request);

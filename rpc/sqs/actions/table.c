@@ -1,5 +1,7 @@
 #include "rpc/sqs/actions/table.h"
 
+#include <stdio.h>
+
 #include "rpc/sqs/actions/request.h"
 
 const struct sqs_action sqs_actions[SQS_ACTION_COUNT] = {
@@ -25,13 +27,16 @@ void sqs_reject_permission(struct sqs_request *request)
     sqs_reject(request);
 }
 
-void sqs_reject_move_task(struct sqs_request *request)
+/* This is the only action of STS that is served. Terraform calls it to learn the account. */
+void sqs_get_caller_identity(struct sqs_request *request)
 {
-    sqs_fail(&request->error, SQS_UNSUPPORTED,
-             "%s is not supported; move messages out of a dead-letter queue with kathikon queues "
-             "redrive",
-             request->action->name);
-    sqs_reject(request);
+    char arn[SQS_ARN_SIZE];
+    struct sqs_writer *writer = sqs_response(request);
+    (void)snprintf(arn, sizeof arn, "arn:aws:iam::" SQS_ACCOUNT ":user/%s", request->identity.user);
+    sqs_put(writer, "Arn", slice_text(arn));
+    sqs_put(writer, "UserId", slice_text(request->identity.user));
+    sqs_put(writer, "Account", slice_text(SQS_ACCOUNT));
+    sqs_respond(request);
 }
 
 void sqs_reject_unknown(struct sqs_request *request)

@@ -40,9 +40,10 @@
     ACTION("DeleteQueue", sqs_delete_queue, SQS_ACTION_QUEUE)                            \
     ACTION("AddPermission", sqs_reject_permission, 0)                                    \
     AGAIN("RemovePermission", sqs_reject_permission, 0)                                  \
-    ACTION("StartMessageMoveTask", sqs_reject_move_task, 0)                              \
-    AGAIN("ListMessageMoveTasks", sqs_reject_move_task, 0)                               \
-    AGAIN("CancelMessageMoveTask", sqs_reject_move_task, 0)                              \
+    ACTION("StartMessageMoveTask", sqs_start_move_task, 0)                               \
+    ACTION("ListMessageMoveTasks", sqs_list_move_tasks, 0)                               \
+    ACTION("CancelMessageMoveTask", sqs_cancel_move_task, 0)                             \
+    ACTION("GetCallerIdentity", sqs_get_caller_identity, 0)                              \
     ACTION("unknown", sqs_reject_unknown, 0) /* Must be the last row. */
 
 struct sqs_request;

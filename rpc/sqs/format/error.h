@@ -32,6 +32,7 @@
     X(WRONG_SIGNATURE, 403, "SignatureDoesNotMatch", "InvalidSignatureException")                  \
     X(DENIED, 403, "AccessDenied", "AccessDeniedException")                                        \
     X(INVALID_HANDLE, 404, "ReceiptHandleIsInvalid", "ReceiptHandleIsInvalid")                     \
+    X(NO_RESOURCE, 404, "ResourceNotFoundException", "ResourceNotFoundException")                  \
     X(UNAVAILABLE, 503, "ServiceUnavailable", "ServiceUnavailable")
 
 enum sqs_code {

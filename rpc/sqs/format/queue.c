@@ -5,7 +5,8 @@
 
 #include "rpc/json/json_read.h"
 
-#define ALLOW_ALL "{\"redrivePermission\":\"allowAll\"}"
+#define ALLOW_POLICY "RedriveAllowPolicy"
+#define ENCRYPTED    "SqsManagedSseEnabled"
 
 /* A setting is a number in a range, or a choice between two words. */
 struct setting {
@@ -31,7 +32,6 @@ static const struct setting settings[SQS_SETTING_COUNT] = {
     [SQS_THROUGHPUT_PER_GROUP] = {"FifoThroughputLimit", .is_fifo_only = true,
                                   .words = {"perQueue", "perMessageGroupId"}},
     [SQS_KEY_REUSE_S] = {"KmsDataKeyReusePeriodSeconds", {60, 86400}, .otherwise = 0},
-    [SQS_REDRIVE_ALLOWED] = {"RedriveAllowPolicy", .words = {"", ALLOW_ALL}},
 };
 
 /* Returns the index of the setting @name, or SQS_SETTING_COUNT. */
@@ -84,6 +84,18 @@ static void set_dead_letter_rule(struct sqs_queue *queue, struct slice target, u
                    (int)target.size, target.size == 0 ? "" : (const char *)target.data);
 }
 
+/* Keeps @arn if it names the dead-letter queue and needs no escapes in JSON. */
+static void set_dead_letter_arn(struct sqs_queue *queue, struct slice arn)
+{
+    bool is_kept = arn.size < SQS_ARN_SIZE && queue->dead_letter_after > 0 &&
+                   sqs_equals(sqs_queue_of_arn(arn), queue->dead_letter_queue);
+    for (size_t i = 0; is_kept && i < arn.size; i++) {
+        is_kept = arn.data[i] >= ' ' && arn.data[i] != '"' && arn.data[i] != '\\';
+    }
+    memset(queue->dead_letter_arn, 0, SQS_ARN_SIZE);
+    if (is_kept) memcpy(queue->dead_letter_arn, arn.data, arn.size);
+}
+
 static bool set_redrive_policy(struct sqs_queue *queue, struct slice json, struct sqs_error *err)
 {
     struct sqs_document policy;
@@ -91,12 +103,11 @@ static bool set_redrive_policy(struct sqs_queue *queue, struct slice json, struc
     const struct sqs_range range = {1, SQS_RECEIVE_COUNT_MAX};
     bool is_json = sqs_document_read_json(json, &policy, &ignored);
     struct slice arn = sqs_text(policy.root, "deadLetterTargetArn", &ignored);
-    struct slice target = sqs_last_part(arn, ':');
+    struct slice target = sqs_queue_of_arn(arn);
     uint32_t after = sqs_number(policy.root, "maxReceiveCount", range, 0, &ignored);
     if (json.size == 0) {
         set_dead_letter_rule(queue, json, 0);
-    } else if (!is_json || after == 0 || !sqs_starts_with(arn, "arn:") ||
-               !sqs_is_queue_name(target)) {
+    } else if (!is_json || after == 0 || target.size == 0) {
         sqs_fail(err, SQS_INVALID_VALUE,
                  "RedrivePolicy must be a JSON object with a queue's ARN in deadLetterTargetArn "
                  "and a maxReceiveCount from 1 to %u",
@@ -110,30 +121,18 @@ static bool set_redrive_policy(struct sqs_queue *queue, struct slice json, struc
     } else {
         set_dead_letter_rule(queue, target, (uint16_t)after);
     }
+    set_dead_letter_arn(queue, arn);
     sqs_document_release(&policy);
     return sqs_is_ok(err);
-}
-
-static bool set_redrive_allow_policy(struct sqs_queue *queue, struct slice json,
-                                     struct sqs_error *err)
-{
-    struct sqs_document policy;
-    struct sqs_error ignored = {.code = SQS_OK};
-    bool allows_all = sqs_document_read_json(json, &policy, &ignored) &&
-                      sqs_equals(sqs_text(policy.root, "redrivePermission", &ignored), "allowAll");
-    sqs_document_release(&policy);
-    queue->settings.values[SQS_REDRIVE_ALLOWED] = allows_all;
-    return allows_all || json.size == 0 ||
-           sqs_fail(err, SQS_ATTRIBUTE_VALUE,
-                    "RedriveAllowPolicy can only be " ALLOW_ALL "; to protect a dead-letter queue, "
-                    "limit the enqueue permission on it with kathikon user set");
 }
 
 static bool set_attribute(struct sqs_queue *queue, struct slice name, struct slice text,
                           struct sqs_error *err)
 {
     size_t index = setting_find(name);
-    if (index == SQS_REDRIVE_ALLOWED) return set_redrive_allow_policy(queue, text, err);
+    if (sqs_equals(name, ALLOW_POLICY)) {
+        return sqs_allow_policy_read(text, &queue->allow_policy, err);
+    }
     if (index == SQS_RETENTION_S) queue->has_retention = true;
     if (index < SQS_SETTING_COUNT) return set_setting(queue, index, text, err);
     if (sqs_equals(name, "RedrivePolicy")) return set_redrive_policy(queue, text, err);
@@ -149,12 +148,18 @@ static bool set_attribute(struct sqs_queue *queue, struct slice name, struct sli
                                           "Policy is not supported; grant permissions with "
                                           "kathikon user set");
     }
-    if (sqs_equals(name, "KmsMasterKeyId") || sqs_equals(name, "SqsManagedSseEnabled")) {
-        return text.size == 0 || sqs_equals_nocase(text, "false") ||
+    bool is_off = text.size == 0 || sqs_equals_nocase(text, "false");
+    if (sqs_equals(name, ENCRYPTED)) {
+        queue->is_encrypted = sqs_equals_nocase(text, "true");
+        return queue->is_encrypted || is_off ||
+               sqs_fail(err, SQS_ATTRIBUTE_VALUE, ENCRYPTED " must be false or true, not '%.*s'",
+                        SQS_QUOTE(text));
+    }
+    if (sqs_equals(name, "KmsMasterKeyId")) {
+        return is_off ||
                sqs_fail(err, SQS_ATTRIBUTE_VALUE,
-                        "%.*s is not supported, because Kathikon does not encrypt stored messages; "
-                        "encrypt the nodes' disks instead",
-                        SQS_QUOTE(name));
+                        "KmsMasterKeyId is not supported, because Kathikon does not encrypt stored "
+                        "messages; encrypt the nodes' disks instead");
     }
     return sqs_fail(err, SQS_ATTRIBUTE_NAME, "'%.*s' is not a queue attribute that can be set",
                     SQS_QUOTE(name));
@@ -177,6 +182,8 @@ const char *sqs_queue_difference(const struct sqs_queue *a, const struct sqs_que
     for (uint32_t i = 0; i < b->tag_count; i++) {
         if (i == a->tag_count || !slice_equal(a->tags[i].value, b->tags[i].value)) return "tag";
     }
+    if (a->is_encrypted != b->is_encrypted) return ENCRYPTED;
+    if (!sqs_allow_policy_equal(&a->allow_policy, &b->allow_policy)) return ALLOW_POLICY;
     bool has_same_rule = a->dead_letter_after == b->dead_letter_after &&
                          strcmp(a->dead_letter_queue, b->dead_letter_queue) == 0;
     return has_same_rule ? NULL : "RedrivePolicy";
@@ -199,11 +206,12 @@ bool sqs_queue_set_tags(struct sqs_queue *queue, const struct sqs_value *first,
 {
     for (const struct sqs_value *tag = first; tag != NULL; tag = tag->next) {
         uint32_t index = tag_find(queue, tag->name);
-        if (tag->name.size == 0 || tag->name.size > SQS_TAG_KEY_MAX || !sqs_is_text(tag->name) ||
-            tag->text.size > SQS_TAG_VALUE_MAX || !sqs_is_text(tag->text)) {
+        if (tag->name.size == 0 || sqs_char_count(tag->name) > SQS_TAG_KEY_MAX ||
+            !sqs_is_text(tag->name) || sqs_char_count(tag->text) > SQS_TAG_VALUE_MAX ||
+            !sqs_is_text(tag->text)) {
             return sqs_fail(err, SQS_INVALID_VALUE,
-                            "the tag '%.*s' must have a key of 1 to %u bytes and a value of at "
-                            "most %u bytes, without control characters",
+                            "the tag '%.*s' must have a key of 1 to %u characters and a value of "
+                            "at most %u characters, without control characters",
                             SQS_QUOTE(tag->name), SQS_TAG_KEY_MAX, SQS_TAG_VALUE_MAX);
         }
         if (index == SQS_TAGS_MAX) {
@@ -289,7 +297,8 @@ bool sqs_queue_write_attributes(const struct sqs_queue *queue, const struct sqs_
     if (queue->dead_letter_after > 0) {
         (void)sqs_arn(view->region, slice_text(queue->dead_letter_queue), arn);
         (void)snprintf(policy, sizeof policy,
-                       "{\"deadLetterTargetArn\":\"%s\",\"maxReceiveCount\":%u}", arn,
+                       "{\"deadLetterTargetArn\":\"%s\",\"maxReceiveCount\":%u}",
+                       queue->dead_letter_arn[0] == '\0' ? arn : queue->dead_letter_arn,
                        (unsigned)queue->dead_letter_after);
     }
     (void)sqs_arn(view->region, queue->name, arn);
@@ -303,7 +312,8 @@ bool sqs_queue_write_attributes(const struct sqs_queue *queue, const struct sqs_
         {"LastModifiedTimestamp", NULL, queue->modified_s},
         {"FifoQueue", sqs_is_fifo(queue->name) ? "true" : "", 0},
         {"RedrivePolicy", policy, 0},
-        {"SqsManagedSseEnabled", "false", 0},
+        {ALLOW_POLICY, "", 0}, /* Written below, because it has no terminator. */
+        {ENCRYPTED, queue->is_encrypted ? "true" : "false", 0},
         {"KmsMasterKeyId", "", 0},
         {"Policy", "", 0},
     };
@@ -320,6 +330,9 @@ bool sqs_queue_write_attributes(const struct sqs_queue *queue, const struct sqs_
     }
     for (size_t i = 0; i < SQS_SETTING_COUNT; i++) {
         if (sqs_is_requested(view->names, settings[i].name)) put_setting(queue, i, writer);
+    }
+    if (sqs_is_requested(view->names, ALLOW_POLICY)) {
+        sqs_put(writer, ALLOW_POLICY, queue->allow_policy.json);
     }
     sqs_close(writer);
     return true;
@@ -347,9 +360,14 @@ bool sqs_queue_init(struct sqs_queue *queue, struct slice name,
     for (; value != NULL; value = value->next) {
         size_t index = setting_find(value->name);
         if (index < SQS_SETTING_COUNT) (void)set_setting(queue, index, value->text, &invalid);
+        if (sqs_equals(value->name, ALLOW_POLICY) || sqs_equals(value->name, ENCRYPTED)) {
+            (void)set_attribute(queue, value->name, value->text, &invalid);
+        }
     }
+    set_dead_letter_arn(queue, sqs_text(root, "dead_letter_arn", &invalid));
+    sqs_moves_decode(root, &queue->moves);
     (void)sqs_queue_set_tags(queue, sqs_map(root, "tags", SQS_TEXT, &invalid), &invalid);
-    return true;
+    return invalid.code != SQS_UNAVAILABLE || sqs_fail_resources(err);
 }
 
 void sqs_queue_release(struct sqs_queue *queue)
@@ -370,7 +388,11 @@ void sqs_queue_encode(const struct sqs_queue *queue, struct buffer *to)
     for (size_t i = 0; i < SQS_SETTING_COUNT; i++) {
         put_setting(queue, i, &writer);
     }
+    sqs_put(&writer, ALLOW_POLICY, queue->allow_policy.json);
+    if (queue->is_encrypted) sqs_put(&writer, ENCRYPTED, slice_text("true"));
     sqs_close(&writer);
+    sqs_put(&writer, "dead_letter_arn", slice_text(queue->dead_letter_arn));
+    sqs_moves_encode(&queue->moves, &writer);
     sqs_queue_write_tags(queue, "tags", &writer);
     sqs_writer_end(&writer, "");
 }

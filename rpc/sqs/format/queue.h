@@ -3,13 +3,15 @@
  *     {"created":1766747859,"modified":1766747859,"attributes":{"DelaySeconds":"0"},"tags":{}}
  *
  * Two attributes are not part of that JSON. FifoQueue follows from the queue's name, and
- * RedrivePolicy is the queue's dead-letter rule, which native clients can change too. */
+ * RedrivePolicy is the queue's dead-letter rule, which native clients can change too. The key
+ * "dead_letter_arn" only records how the client spelled the rule's target. The key "moves" holds the
+ * queue's move tasks. */
 #ifndef KTH_RPC_SQS_FORMAT_QUEUE_H
 #define KTH_RPC_SQS_FORMAT_QUEUE_H
 
 #include "raft_fsm/command/result.h"
-#include "rpc/sqs/format/document.h"
-#include "rpc/sqs/format/writer.h"
+#include "rpc/sqs/format/allow_policy.h"
+#include "rpc/sqs/format/moves.h"
 
 #define SQS_ACCOUNT           "000000000000"
 #define SQS_MESSAGE_BYTES_MAX KTH_ARGS_MAX
@@ -33,7 +35,6 @@ enum sqs_setting {
     /* The remaining settings have no effect. They are stored so that clients can read them back. */
     SQS_THROUGHPUT_PER_GROUP,
     SQS_KEY_REUSE_S,
-    SQS_REDRIVE_ALLOWED,
     SQS_SETTING_COUNT
 };
 
@@ -55,9 +56,13 @@ struct sqs_queue {
     bool has_retention;
     uint16_t dead_letter_after; /* 0 if the queue has no dead-letter rule. */
     char dead_letter_queue[KTH_QUEUE_NAME_MAX + 1];
+    char dead_letter_arn[SQS_ARN_SIZE]; /* Empty unless a RedrivePolicy named that queue. */
+    struct sqs_allow_policy allow_policy;
+    bool is_encrypted; /* SqsManagedSseEnabled */
+    struct sqs_moves moves;
     uint32_t tag_count;
     struct sqs_tag tags[SQS_TAGS_MAX];
-    struct sqs_document stored; /* Holds the stored tags. */
+    struct sqs_document stored; /* Holds the stored strings. */
 };
 
 /* Reads the queue @name from its @stored attributes, which must outlive @queue. Missing or invalid

@@ -59,6 +59,31 @@ bool sqs_signature_parse(struct slice header, struct sqs_signature *signature_ou
 
 /* ---- The time and the scope ---- */
 
+static void keep_first(void *to, const char *value)
+{
+    const char **first = to;
+    if (*first == NULL) *first = value;
+}
+
+static const char *find_header(const struct sqs_signed_request *request, const char *name)
+{
+    const char *first = NULL;
+    request->header(request->context, name, keep_first, (void *)&first);
+    return first;
+}
+
+/* Returns the value of X-Amz-Date or else of Date, or NULL. An HTTP date is converted into @text. */
+static const char *find_time(const struct sqs_signed_request *request, char text[TIME_SIZE + 1])
+{
+    struct tm parts = {.tm_year = 0};
+    const char *time = find_header(request, "x-amz-date");
+    if (time != NULL) return time;
+    time = find_header(request, "date");
+    bool is_converted = time != NULL && strptime(time, "%a, %d %b %Y %H:%M:%S", &parts) != NULL &&
+                        strftime(text, TIME_SIZE + 1, "%Y%m%dT%H%M%SZ", &parts) > 0;
+    return is_converted ? text : time;
+}
+
 static int digits_at(const char *text, size_t at, size_t count, bool *is_valid)
 {
     uint64_t number = 0;
@@ -112,13 +137,14 @@ static bool check_scope(const struct sqs_signature *signature,
     struct slice scope = signature->scope;
     struct slice date = sqs_take_until(&scope, '/');
     (void)sqs_take_until(&scope, '/');
-    if (!slice_equal(date, slice_of(time, DATE_SIZE)) || !sqs_starts_with(scope, "sqs/")) {
+    bool is_served = sqs_starts_with(scope, "sqs/") || sqs_starts_with(scope, "sts/");
+    if (!slice_equal(date, slice_of(time, DATE_SIZE)) || !is_served) {
         return sqs_fail(err, SQS_WRONG_SIGNATURE,
                         "the credential scope '%.*s' must have the date of X-Amz-Date and the "
-                        "service sqs",
+                        "service sqs or sts",
                         SQS_QUOTE(signature->scope));
     }
-    bool has_target = request->header(request->context, "x-amz-target") != NULL;
+    bool has_target = find_header(request, "x-amz-target") != NULL;
     return (is_signed(signature, "host") &&
             (!has_target || is_signed(signature, "x-amz-target"))) ||
            sqs_fail(err, SQS_WRONG_SIGNATURE,
@@ -134,9 +160,10 @@ static void put_line(struct buffer *to, struct slice text)
 }
 
 /* Appends the path with a second round of percent-encoding, as the algorithm requires. */
-static void put_path(struct buffer *to, const char *path)
+static void put_path(struct buffer *to, const char *path, bool merges_slashes)
 {
     for (; *path != '\0'; path++) {
+        if (merges_slashes && path[0] == '/' && path[1] == '/') continue;
         if (sqs_is_name(slice_of(path, 1)) || strchr("/.~", *path) != NULL) {
             buffer_put(to, path, 1);
         } else {
@@ -147,34 +174,47 @@ static void put_path(struct buffer *to, const char *path)
     }
 }
 
-/* Appends "name:value", with each run of whitespace in the value reduced to one space. */
+struct header_line {
+    struct buffer *to;
+    bool has_value;
+};
+
+/* Appends @value, with each run of whitespace reduced to one space. */
+static void put_value(void *context, const char *value)
+{
+    struct header_line *line = context;
+    if (line->has_value) buffer_put_u8(line->to, ',');
+    line->has_value = true;
+    value += strspn(value, " \t");
+    while (*value != '\0') {
+        size_t size = strcspn(value, " \t");
+        buffer_put(line->to, value, size);
+        value += size + strspn(value + size, " \t");
+        if (*value != '\0') buffer_put_u8(line->to, ' ');
+    }
+}
+
+/* Appends "name:value". The values of a repeated header are joined with commas. */
 static void put_header(struct buffer *to, struct slice name,
                        const struct sqs_signed_request *request)
 {
     char terminated[HEADER_NAME_MAX + 1] = "";
     if (name.size <= HEADER_NAME_MAX) memcpy(terminated, name.data, name.size);
-    const char *value = request->header(request->context, terminated);
     buffer_put(to, name.data, name.size);
     buffer_put_u8(to, ':');
-    value = value == NULL ? "" : value + strspn(value, " \t");
-    while (*value != '\0') {
-        size_t size = strcspn(value, " \t");
-        buffer_put(to, value, size);
-        value += size + strspn(value + size, " \t");
-        if (*value != '\0') buffer_put_u8(to, ' ');
-    }
+    request->header(request->context, terminated, put_value, &(struct header_line){.to = to});
     buffer_put_u8(to, '\n');
 }
 
 /* Replaces the contents of @text with the string that the client has signed. */
 static bool write_string_to_sign(const struct sqs_signature *signature,
                                  const struct sqs_signed_request *request, const char *time,
-                                 struct buffer *text)
+                                 bool merges_slashes, struct buffer *text)
 {
     char digits[DIGITS];
     if (!hash_sha256_hex(&request->body, 1, digits)) return false;
     put_line(text, slice_text("POST"));
-    put_path(text, request->path);
+    put_path(text, request->path, merges_slashes);
     put_line(text, slice_text("\n")); /* The query string is empty. */
     for (struct slice names = signature->signed_headers; names.size > 0 && !text->failed;) {
         put_header(text, sqs_take_until(&names, ';'), request);
@@ -211,26 +251,43 @@ bool sqs_signing_key(struct slice secret, struct slice scope,
     return is_done;
 }
 
+/* Returns SQS_OK, SQS_WRONG_SIGNATURE, or SQS_UNAVAILABLE if the digits cannot be computed. */
+static enum sqs_code check_digits(const struct sqs_signature *signature,
+                                  const uint8_t key[SQS_SIGNING_KEY_BYTES],
+                                  const struct sqs_signed_request *request, const char *time,
+                                  bool merges_slashes)
+{
+    struct buffer text;
+    uint8_t mac[SQS_SIGNING_KEY_BYTES];
+    char digits[DIGITS];
+    buffer_init(&text, CANONICAL_MAX);
+    bool is_computed =
+        buffer_reserve(&text, CANONICAL_TYPICAL) &&
+        write_string_to_sign(signature, request, time, merges_slashes, &text) &&
+        hash_hmac_sha256(slice_of(key, SQS_SIGNING_KEY_BYTES), buffer_slice(&text), mac);
+    buffer_release(&text);
+    if (!is_computed) return SQS_UNAVAILABLE;
+    hash_hex(mac, sizeof mac, digits);
+    bool is_equal =
+        signature->digits.size == DIGITS && secret_equal(signature->digits.data, digits, DIGITS);
+    return is_equal ? SQS_OK : SQS_WRONG_SIGNATURE;
+}
+
 bool sqs_signature_verify(const struct sqs_signature *signature,
                           const uint8_t key[SQS_SIGNING_KEY_BYTES],
                           const struct sqs_signed_request *request, uint64_t now_s,
                           struct sqs_error *err)
 {
-    struct buffer text;
-    uint8_t mac[SQS_SIGNING_KEY_BYTES];
-    char digits[DIGITS];
-    const char *time = request->header(request->context, "x-amz-date");
+    char converted[TIME_SIZE + 1];
+    const char *time = find_time(request, converted);
     if (!check_time(time, now_s, err) || !check_scope(signature, request, time, err)) return false;
-    buffer_init(&text, CANONICAL_MAX);
-    bool is_computed =
-        buffer_reserve(&text, CANONICAL_TYPICAL) &&
-        write_string_to_sign(signature, request, time, &text) &&
-        hash_hmac_sha256(slice_of(key, SQS_SIGNING_KEY_BYTES), buffer_slice(&text), mac);
-    buffer_release(&text);
-    if (!is_computed) return sqs_fail_resources(err);
-    hash_hex(mac, sizeof mac, digits);
-    return (signature->digits.size == DIGITS &&
-            secret_equal(signature->digits.data, digits, DIGITS)) ||
+    enum sqs_code code = check_digits(signature, key, request, time, true);
+    /* The algorithm merges repeated slashes, but a client may also sign the path as it is sent. */
+    if (code == SQS_WRONG_SIGNATURE && strstr(request->path, "//") != NULL) {
+        code = check_digits(signature, key, request, time, false);
+    }
+    if (code == SQS_UNAVAILABLE) return sqs_fail_resources(err);
+    return code == SQS_OK ||
            sqs_fail(err, SQS_WRONG_SIGNATURE,
                     "the signature does not match; the secret key must be the access token "
                     "(kth_...), and a proxy must not change the Host header or the path");

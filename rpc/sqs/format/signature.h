@@ -17,12 +17,14 @@ struct sqs_signature {
     struct slice digits;         /* The signature itself, in hex. */
 };
 
+typedef void sqs_header_visitor(void *to, const char *value);
+
 /* A POST request without a query string. */
 struct sqs_signed_request {
     const char *path;
     struct slice body;
-    /* Returns the value of the header @name, ignoring case, or NULL. */
-    const char *(*header)(const void *context, const char *name);
+    /* Calls @visit with @to and each value of the header @name, ignoring case. */
+    void (*header)(const void *context, const char *name, sqs_header_visitor *visit, void *to);
     const void *context;
 };
 
@@ -34,7 +36,7 @@ bool sqs_signature_parse(struct slice header, struct sqs_signature *signature_ou
 bool sqs_signing_key(struct slice secret, struct slice scope,
                      uint8_t key_out[SQS_SIGNING_KEY_BYTES]);
 
-/* Returns true if @signature was made for @request with @key, for the service "sqs", at a time near
+/* Returns true if @signature was made for @request with @key, for "sqs" or "sts", at a time near
  * the Unix time @now_s. The signature must cover the Host header, and X-Amz-Target if the request
  * has it. Otherwise sets @err. */
 bool sqs_signature_verify(const struct sqs_signature *signature,

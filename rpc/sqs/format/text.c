@@ -26,6 +26,15 @@ bool sqs_is_text(struct slice text)
     return true;
 }
 
+size_t sqs_char_count(struct slice text)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < text.size; i++) {
+        count += (text.data[i] & 0xc0) != 0x80;
+    }
+    return count;
+}
+
 bool sqs_is_name(struct slice text)
 {
     for (size_t i = 0; i < text.size; i++) {
@@ -47,6 +56,12 @@ bool sqs_is_queue_name(struct slice name)
 {
     size_t size = sqs_is_fifo(name) ? name.size - FIFO_SUFFIX_SIZE : name.size;
     return name.size <= SQS_NAME_MAX && sqs_is_name(slice_of(name.data, size));
+}
+
+struct slice sqs_queue_of_arn(struct slice arn)
+{
+    struct slice name = sqs_last_part(arn, ':');
+    return sqs_starts_with(arn, "arn:") && sqs_is_queue_name(name) ? name : slice_text("");
 }
 
 bool sqs_equals(struct slice text, const char *word)

@@ -13,12 +13,18 @@ size_t sqs_char_size(struct slice text);
 /* Returns true if XML 1.0 can represent all of @text. */
 bool sqs_is_text(struct slice text);
 
+/* Returns the number of characters in the UTF-8 string @text. */
+size_t sqs_char_count(struct slice text);
+
 /* Returns true if @text consists of 1 to SQS_NAME_MAX characters from [A-Za-z0-9_-]. */
 bool sqs_is_name(struct slice text);
 
 /* Returns true if @name is a name, which may end in ".fifo", of at most SQS_NAME_MAX bytes. */
 bool sqs_is_queue_name(struct slice name);
 bool sqs_is_fifo(struct slice queue_name);
+
+/* Returns the queue name in @arn, or an empty string if @arn is not the ARN of a queue. */
+struct slice sqs_queue_of_arn(struct slice arn);
 
 bool sqs_equals(struct slice text, const char *word);
 bool sqs_starts_with(struct slice text, const char *prefix);

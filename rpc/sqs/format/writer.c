@@ -176,6 +176,13 @@ void sqs_put_literal(struct sqs_writer *writer, const char *name, const char *li
     put_value(writer, slice_text(name), slice_text(literal), json_put_raw, put_xml_text);
 }
 
+void sqs_put_number(struct sqs_writer *writer, const char *name, uint64_t number)
+{
+    char digits[24];
+    (void)snprintf(digits, sizeof digits, "%" PRIu64, number);
+    sqs_put_literal(writer, name, digits);
+}
+
 void sqs_put_base64(struct sqs_writer *writer, const char *name, struct slice bytes)
 {
     put_value(writer, slice_text(name), bytes, json_put_base64, base64_write);

@@ -60,6 +60,7 @@ void sqs_put_digits(struct sqs_writer *writer, const char *name, uint64_t number
 
 /* Writes @literal, such as "true" or "12", without quotes. */
 void sqs_put_literal(struct sqs_writer *writer, const char *name, const char *literal);
+void sqs_put_number(struct sqs_writer *writer, const char *name, uint64_t number);
 void sqs_put_base64(struct sqs_writer *writer, const char *name, struct slice bytes);
 
 /* Appends a complete error response. */

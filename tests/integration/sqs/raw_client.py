@@ -19,7 +19,7 @@ FORM = "application/x-www-form-urlencoded; charset=utf-8"
 # The JSON member, and its element in the Query protocol. A map also has the element of its keys.
 MAPS = {"Attributes": ("Attribute", "Name"), "MessageAttributes": ("MessageAttribute", "Name"), "Tags": ("Tag", "Key"),
         "MessageSystemAttributes": ("MessageSystemAttribute", "Name")}
-LISTS = {"Message": "Messages", "BatchResultErrorEntry": "Failed"}
+LISTS = {"Message": "Messages", "BatchResultErrorEntry": "Failed", "ListMessageMoveTasksResultEntry": "Results"}
 
 
 class SqsError(Exception):
@@ -48,7 +48,7 @@ def flatten(action, prefix, members):
 def from_xml(element, action):
     if len(element) == 0 and not element.tag.endswith("Result"):
         return element.text or ""
-    lists = {**LISTS, action + "ResultEntry": "Successful"}
+    lists = {action + "ResultEntry": "Successful", **LISTS}
     lists.update({"ListQueues": {"QueueUrl": "QueueUrls"}, "ListDeadLetterSourceQueues": {"QueueUrl": "queueUrls"}}.get(action, {}))
     if element.tag.endswith(("Error", "ErrorEntry")):
         lists = {}
@@ -68,22 +68,22 @@ def from_xml(element, action):
 class Client:
     """Calls an action as a method, such as client.SendMessage(QueueUrl=..., MessageBody=...)."""
 
-    def __init__(self, protocol, key="dummy", secret="dummy", headers=None, service="sqs"):
-        self.protocol, self.headers = protocol, headers or {}
+    def __init__(self, protocol, key="dummy", secret="dummy", headers=None, service="sqs", endpoint=ENDPOINT):
+        self.protocol, self.headers, self.endpoint = protocol, headers or {}, endpoint
         self.signer = SigV4Auth(Credentials(key, secret), service, "eu-west-1")
 
-    def prepare(self, action, members):
+    def prepare(self, action, members, path="/"):
         if self.protocol == "json":
             headers, body = {"X-Amz-Target": "AmazonSQS." + action, "Content-Type": "application/x-amz-json-1.0"}, json.dumps(members)
         else:
             # The parameters are sorted as text, as some SDKs do, which puts the tenth entry before the second.
             headers, body = {"Content-Type": FORM}, urlencode(sorted([("Action", action), *flatten(action, "", members)]))
-        request = AWSRequest("POST", ENDPOINT + "/", {**headers, **self.headers}, body.encode())
+        request = AWSRequest("POST", self.endpoint + path, {**headers, **self.headers}, body.encode())
         self.signer.add_auth(request)
         return dict(request.headers), request.body
 
     def start(self, headers, body, method="POST", path="/"):
-        connection = http.client.HTTPConnection(urlsplit(ENDPOINT).netloc, timeout=HANG_S)
+        connection = http.client.HTTPConnection(urlsplit(self.endpoint).netloc, timeout=HANG_S)
         connection.request(method, path, body, headers)
         return connection
 

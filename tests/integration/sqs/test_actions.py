@@ -261,7 +261,6 @@ class Json(unittest.TestCase):
         self.url = dead
         [message] = self.receive(AttributeNames=["DeadLetterQueueSourceArn"], VisibilityTimeout=0)
         self.assertEqual(message["Attributes"], {"DeadLetterQueueSourceArn": f"arn:aws:sqs:eu-west-1:000000000000:{self.name}"})
-        self.assertIn("kathikon queues redrive", self.rejects("UnsupportedOperation", self.sqs.StartMessageMoveTask).message)
         kathikon("queues", "redrive", self.name + "-dead")
         self.url = source
         self.assertEqual(self.receive(AttributeNames=["All"])[0]["Attributes"]["ApproximateReceiveCount"], "1")
@@ -271,6 +270,37 @@ class Json(unittest.TestCase):
         self.rejects("InvalidParameterValue", self.sqs.SetQueueAttributes, QueueUrl=source, Attributes={"RedrivePolicy": json.dumps(policy)})
 
     # ---- Queues ----
+
+    def test_a_redrive_policy_keeps_its_arn_until_an_operator_changes_the_rule(self):
+        self.create("-dead")
+        policy = {"deadLetterTargetArn": f"arn:aws-cn:sqs:cn-north-1:123456789012:{self.name}-dead", "maxReceiveCount": 2}
+        self.sqs.TagQueue(QueueUrl=self.create(RedrivePolicy=json.dumps(policy)), Tags={"a": "b"})
+        self.assertEqual(json.loads(self.attributes("RedrivePolicy")["RedrivePolicy"]), policy)
+        kathikon("queues", "set", self.name, "--dead-letter-queue", "other", "--dead-letter-after", "3")
+        self.assertIn(':000000000000:other"', self.attributes("RedrivePolicy")["RedrivePolicy"])
+
+    def test_an_allow_policy_is_returned_as_set_and_limits_the_source_queues(self):
+        arn = "arn:aws:sqs:us-east-1:000000000000:" + self.name
+        redrive = json.dumps({"deadLetterTargetArn": arn + "-dead", "maxReceiveCount": 1})
+        dead = self.create("-dead")
+        for permission, arns, allowed in (("denyAll", None, ""), ("byQueue", [arn + "a"], "a"), ("allowAll", None, "ab")):
+            policy = json.dumps({"redrivePermission": permission, "sourceQueueArns": arns})
+            self.rejects("QueueAlreadyExists", self.create, suffix="-dead", RedriveAllowPolicy=policy)
+            self.sqs.SetQueueAttributes(QueueUrl=dead, Attributes={"RedriveAllowPolicy": policy})
+            self.create("-dead", RedriveAllowPolicy=policy.replace(" ", ""))
+            self.assertEqual(self.attributes("RedriveAllowPolicy"), {"RedriveAllowPolicy": policy})
+            for suffix in "ab":
+                if suffix in allowed:
+                    self.create(suffix, RedrivePolicy=redrive)
+                else:
+                    self.rejects("InvalidParameterValue", self.create, suffix=suffix, RedrivePolicy=redrive)
+
+    def test_encryption_is_rejected_unless_the_operator_has_declared_it(self):
+        self.assertIn("disks_encrypted", self.rejects("InvalidAttributeValue", self.create, SqsManagedSseEnabled="true").message)
+
+    def test_tags_that_are_too_large_together_are_rejected_with_the_limit(self):
+        tags = {str(number) + "\U0001f600" * 120: "\U0001f600" * 256 for number in range(50)}
+        self.assertIn("32768", self.rejects("InvalidParameterValue", self.sqs.TagQueue, QueueUrl=self.create(), Tags=tags).message)
 
     def test_creating_a_queue_again_succeeds_only_with_the_same_attributes(self):
         self.assertEqual(self.create(VisibilityTimeout="7"), f"{ENDPOINT}/000000000000/{self.name}")

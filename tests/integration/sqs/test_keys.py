@@ -1,4 +1,5 @@
 """Tests access keys, signatures, permissions and the audit log. The tests close the node to anonymous clients."""
+import http.client
 import os
 import unittest
 import uuid
@@ -104,6 +105,32 @@ class Json(unittest.TestCase):
                 self.sqs.finish(self.sqs.start(*request))
             self.assertEqual(caught.exception.code, "SignatureDoesNotMatch")
         self.sqs.finish(self.sqs.start(headers, body))
+
+    def test_the_caller_identity_names_the_user(self):
+        identity = Client(self.protocol, self.key, self.token, service="sts").GetCallerIdentity()
+        self.assertEqual(identity, {"Account": "0" * 12, "UserId": self.name, "Arn": "arn:aws:iam::000000000000:user/" + self.name})
+        self.assertEqual(self.error_of(Client(self.protocol, service="sts"), "GetCallerIdentity").code, "InvalidClientTokenId")
+
+    def test_the_date_header_can_replace_that_of_amazon(self):
+        client = Client(self.protocol, self.key, self.token, {"Date": "set by the signer"})
+        self.assertNotIn("X-Amz-Date", client.prepare("ListQueues", {})[0])
+        self.assertIsNone(self.error_of(client))
+
+    def test_a_signed_header_can_be_repeated(self):
+        headers, body = Client(self.protocol, self.key, self.token, {"Baggage": "a=1,b=2"}).prepare("ListQueues", {})
+        lines = http.client.HTTPMessage()
+        for name, value in [*{**headers, "Baggage": "a=1"}.items(), ("baggage", "b=2")]:
+            lines[name] = value
+        self.assertEqual(self.sqs.finish(self.sqs.start(lines, body), "ListQueues"), {"QueueUrls": [self.url]})
+        lines["Baggage"] = "unsigned"
+        self.assertRaisesRegex(SqsError, "SignatureDoesNotMatch", self.sqs.finish, self.sqs.start(lines, body))
+
+    def test_the_path_can_name_the_queue_in_several_styles(self):
+        for prefix, merges_slashes in (("/queue/", True), ("//000000000000//", True), ("/000000000000//", False)):
+            if not merges_slashes:
+                self.sqs.signer._normalize_url_path = str
+            request = self.sqs.prepare("SendMessage", {"MessageBody": "a"}, prefix + self.name)
+            self.assertIn("MessageId", self.sqs.finish(self.sqs.start(*request, path=prefix + self.name)))
 
     def test_a_deleted_user_is_rejected_although_its_key_is_cached(self):
         self.assertIsNone(self.error_of(self.sqs))

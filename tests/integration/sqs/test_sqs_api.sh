@@ -11,6 +11,27 @@ python3 -m unittest "$@" || fail 'see above'
 stop_node
 passed 'the SQS API in both protocols'
 
+form() { curl -s -d "$1" "$SQS_ENDPOINT/queue/a"; }
+rm -r "$scratch/node"
+for declared in yes no; do
+  start_open_node --disks_encrypted "$declared"
+  form 'Action=CreateQueue&QueueName=a&Attribute.1.Name=SqsManagedSseEnabled&Attribute.1.Value=true' >/dev/null
+  form 'Action=GetQueueAttributes&AttributeName.1=SqsManagedSseEnabled' >"$scratch/$declared"
+  form 'Action=SendMessage&MessageBody=a' >/dev/null
+  form 'Action=ReceiveMessage&VisibilityTimeout=3600' >/dev/null
+  [ "$declared" = no ] || stop_node
+done
+expect_text "$scratch/yes" '<Value>true'
+expect_text "$scratch/no" '<Value>false'
+passed 'a queue is reported as encrypted only while the operator declares it'
+
+curl -sf -o /dev/null -X PUT --json '{"name":"native","ttl_ms":3600000}' "$SQS_ENDPOINT/v1/sessions/$(printf %032d 1)"
+rows=$(kathikon workers --limit 1 | awk 'NR > 1 { printf "%s:%s ", $2, $4 }')
+[ "$rows" = 'native:0 http:2 ' ] || fail "$(kathikon workers --limit 1)"
+[ "$(kathikon --json workers | jq '.workers | length')" = 3 ] || fail 'the JSON does not list every session'
+stop_node
+passed 'consumers share one row in the list of workers, and do not fill its page'
+
 rm -r "$scratch/node"
 KTH_PRETEND_LEVEL=3 start_open_node
 curl -s -d 'Action=CreateQueue&QueueName=a' "$SQS_ENDPOINT" >"$scratch/response"

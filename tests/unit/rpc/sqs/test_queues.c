@@ -68,9 +68,9 @@ TEST(an_attribute_that_would_have_no_effect_is_rejected)
         {"q", "{'Policy':'','KmsMasterKeyId':'','SqsManagedSseEnabled':'false'}", SQS_OK},
         {"q", "{'Policy':'{}'}", SQS_ATTRIBUTE_VALUE},
         {"q", "{'KmsMasterKeyId':'key'}", SQS_ATTRIBUTE_VALUE},
-        {"q", "{'SqsManagedSseEnabled':'true'}", SQS_ATTRIBUTE_VALUE},
+        {"q", "{'SqsManagedSseEnabled':'yes'}", SQS_ATTRIBUTE_VALUE},
         {"q", "{'RedriveAllowPolicy':'{\\'redrivePermission\\': \\'allowAll\\'}'}", SQS_OK},
-        {"q", "{'RedriveAllowPolicy':'{\\'redrivePermission\\':\\'denyAll\\'}'}",
+        {"q", "{'RedriveAllowPolicy':'{\\'redrivePermission\\':\\'byQueue\\'}'}",
          SQS_ATTRIBUTE_VALUE},
         {"q", "{'QueueArn':'a'}", SQS_ATTRIBUTE_NAME},
         {"q", "{'FifoQueue':'true'}", SQS_ATTRIBUTE_NAME},
@@ -102,6 +102,8 @@ TEST(tags_are_limited_in_size_and_number)
                      SQS_INVALID_VALUE);
     assert_int_equal(apply(sqs_queue_set_tags, "q", expand("{'k':'#'}", "x", 257)),
                      SQS_INVALID_VALUE);
+    assert_int_equal(apply(sqs_queue_set_tags, "q", expand("{'#':'##'}", "\xe8\xaa\xac", 128)),
+                     SQS_OK);
     for (unsigned count = 2; count <= SQS_TAGS_MAX + 1; count++) {
         size_t size = strlen(json) - 1;
         (void)snprintf(json + size, sizeof json - size, ",\"%u\":\"\"}", count);
@@ -128,6 +130,37 @@ TEST(the_stored_form_keeps_valid_values_and_replaces_invalid_ones)
                   "'1048576','MessageRetentionPeriod':'345600'},'tags':{'a':'b'}}");
     sqs_queue_release(&queue);
     buffer_release(&text);
+}
+
+TEST(an_allow_policy_names_at_most_ten_queues)
+{
+    static const char json[] = "{'redrivePermission':'byQueue','sourceQueueArns':[#'arn:last']}";
+    struct sqs_allow_policy policy;
+    struct sqs_error err = {.code = SQS_OK};
+    assert_true(sqs_allow_policy_read(expand(json, "\"arn:a\",", 9), &policy, &err));
+    assert_true(sqs_allow_policy_allows(&policy, slice_text("last")));
+    assert_false(sqs_allow_policy_allows(&policy, slice_text("las")));
+    assert_false(sqs_allow_policy_read(expand(json, "\"arn:a\",", 10), &policy, &err));
+    assert_false(sqs_allow_policy_read(expand(json, "\"a\",", 1), &policy, &err));
+}
+
+static enum sqs_move_status status_at(enum sqs_move_status stored, uint64_t now_ms)
+{
+    struct sqs_moves moves = {.count = 0};
+    sqs_moves_add(&moves, &(struct sqs_move){.status = stored, .updated_ms = 100000});
+    bool is_active = sqs_moves_find_active(&moves, now_ms) != NULL;
+    assert_int_equal(is_active, moves.tasks[0].status <= SQS_MOVE_CANCELLING);
+    return moves.tasks[0].status;
+}
+
+TEST(a_move_task_whose_node_is_silent_ends_without_completing)
+{
+    assert_int_equal(status_at(SQS_MOVE_RUNNING, 130000), SQS_MOVE_RUNNING);
+    assert_int_equal(status_at(SQS_MOVE_RUNNING, 130001), SQS_MOVE_FAILED);
+    assert_int_equal(status_at(SQS_MOVE_RUNNING, 70000), SQS_MOVE_RUNNING);
+    assert_int_equal(status_at(SQS_MOVE_RUNNING, 69999), SQS_MOVE_FAILED);
+    assert_int_equal(status_at(SQS_MOVE_CANCELLING, 130001), SQS_MOVE_CANCELLED);
+    assert_int_equal(status_at(SQS_MOVE_COMPLETED, 130001), SQS_MOVE_COMPLETED);
 }
 
 TEST(a_cached_queue_serves_one_user_for_one_second_or_until_a_change)

@@ -39,13 +39,19 @@ static const struct sample form = {
     .now_s = SIGNED_AT_S,
 };
 
-static const char *header_of(const void *context, const char *name)
+static const char *value_of(const void *context, const char *name)
 {
     const struct sample *sample = context;
     if (strcmp(name, "host") == 0) return sample->host;
     if (strcmp(name, "x-amz-date") == 0) return sample->date;
     if (strcmp(name, "x-amz-target") == 0) return sample->target;
     return strcmp(name, "x-spaced") == 0 ? " a   b " : NULL;
+}
+
+static void header_of(const void *context, const char *name, sqs_header_visitor *visit, void *to)
+{
+    const char *value = value_of(context, name);
+    if (value != NULL) visit(to, value);
 }
 
 static enum sqs_code verify(const struct sample *sample)
@@ -86,6 +92,12 @@ TEST(a_signature_covers_the_secret_the_path_the_body_and_the_headers)
     ASSERT_CHANGED(json, host, "localhost:7680", SQS_WRONG_SIGNATURE);
     ASSERT_CHANGED(json, date, "20260131T235958Z", SQS_WRONG_SIGNATURE);
     ASSERT_CHANGED(json, target, "AmazonSQS.PurgeQueue", SQS_WRONG_SIGNATURE);
+}
+
+TEST(repeated_slashes_are_merged)
+{
+    ASSERT_CHANGED(form, path, "//000000000000///a%20b.fifo", SQS_OK);
+    ASSERT_CHANGED(form, path, "//000000000000//other", SQS_WRONG_SIGNATURE);
 }
 
 TEST(an_action_cannot_be_added_to_a_signed_request)

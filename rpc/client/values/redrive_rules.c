@@ -1,0 +1,20 @@
+#include "rpc/client/values/redrive_rules.h"
+
+#include "raft_fsm/command/job_options.h"
+#include "raft_fsm/command/job_rules.h"
+
+bool redrive_encode(const struct kth_job *job, struct slice to, struct buffer *command)
+{
+    struct command_change change = {.id = job->id, .mask = CHANGE_QUEUE, .queue = to};
+    const struct slice options = slice_of(job->options.data, job->options.size);
+    if (change.queue.size == 0 && !job_option_find(options, JOB_OPTION_MOVED_FROM, &change.queue)) {
+        return false;
+    }
+    /* The later jobs of an ordered group would overtake a job that waits for its backoff. */
+    struct job_group group;
+    if (job->state == KTH_JOB_RETRYABLE && job_group_find(options, &group) && group.ordered) {
+        change.mask |= CHANGE_SCHEDULE;
+    }
+    command_encode_change_reset(command, &change);
+    return true;
+}

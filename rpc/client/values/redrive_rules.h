@@ -1,0 +1,24 @@
+/* redrive_rules.h - In which order, and with which command, jobs leave a dead-letter queue. The
+ * library's redrive and the move tasks of the SQS API share these rules. */
+#ifndef KTH_RPC_CLIENT_VALUES_REDRIVE_RULES_H
+#define KTH_RPC_CLIENT_VALUES_REDRIVE_RULES_H
+
+#include "raft_fsm/command/command.h"
+#include "raft_fsm/command/job.h"
+
+/* The states whose jobs move, in order. Retryable jobs were claimed from the head of the queue, so
+ * they keep their place this way. */
+#define REDRIVE_STATES KTH_JOB_RETRYABLE, KTH_JOB_AVAILABLE, KTH_JOB_SCHEDULED
+
+/* Appends the command that moves @job to the queue @to, or to its source queue if @to is empty.
+ * Returns false and appends nothing if the job has no target. */
+bool redrive_encode(const struct kth_job *job, struct slice to, struct buffer *command);
+
+/* Returns true if that command's @status means that the job was claimed, finished or removed after
+ * it was listed. */
+static inline bool redrive_is_taken(enum kth_status status)
+{
+    return status == KTH_ERR_EXECUTING || status == KTH_ERR_STATE || status == KTH_ERR_NOT_FOUND;
+}
+
+#endif

@@ -1,0 +1,19 @@
+#!/usr/bin/env bash
+# Tests move tasks in a cluster of three nodes. Arguments are passed to unittest.
+# shellcheck source=tests/integration/sqs/common.sh
+. "$(dirname "${BASH_SOURCE[0]}")/common.sh"
+
+pids=()
+for n in 1 2 3; do
+  "$kathikond" --data "$scratch/$n" --segment_size 8M --node_id "$n" --listen_client "127.0.0.1:760$n" \
+    --members '1=127.0.0.1:7701 2=127.0.0.1:7702 3=127.0.0.1:7703' 2>>"$scratch/log" &
+  pids+=($!)
+done
+for n in 1 2 3; do
+  within 30 curl -sf -o /dev/null -d 'Action=CreateQueue&QueueName=ready' "http://127.0.0.1:768$n" || fail "$(tail "$scratch/log")"
+done
+cd "$here" || exit 1
+KATHIKON_NODES=127.0.0.1:7602 FIRST_PID=${pids[0]} python3 -m unittest "$@" test_moves || fail 'see above'
+kill "${pids[@]}" 2>/dev/null
+for pid in "${pids[@]}"; do wait "$pid" || fail "a node exited with $?: $(tail -n 20 "$scratch/log")"; done
+passed 'move tasks are started, listed and cancelled through different nodes'
