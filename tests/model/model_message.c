@@ -89,6 +89,13 @@ void model_make_visible(struct model *model, struct model_job *job)
         model_fail(model, job, KTH_EVENT_FAILED,
                    slice_text("the message was not deleted after its last receive"),
                    &(struct command_fail){.flags = FAIL_RETRY_IN});
+    } else if (model_group_is_ordered(job) && !job->view.cancel_requested) {
+        uint64_t who = job->session_no;
+        model_lease_end(job, VERB_NONE);
+        job->view.attempts = receives;
+        job->view.available_at_ms = model->wall_ms;
+        job->due = true;
+        model_move(model, job, KTH_EVENT_RELEASED, KTH_JOB_RETRYABLE, who);
     } else {
         job->view.attempts = receives;
         model_release(model, job, VERB_NONE);

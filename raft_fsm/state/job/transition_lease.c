@@ -2,6 +2,7 @@
 #include "raft_fsm/job/job_errors.h"
 #include "raft_fsm/job/job_work.h"
 #include "raft_fsm/queue/backoff.h"
+#include "raft_fsm/state/group/group_turns.h"
 #include "raft_fsm/state/group/transition_group.h"
 #include "raft_fsm/state/job/dead_letter.h"
 #include "raft_fsm/state/job/job_move.h"
@@ -205,10 +206,13 @@ static void make_visible(struct fsm *fsm, uint32_t slot)
         transition_fail(fsm, slot, &failure);
         return;
     }
-    struct job *job = move_edit_begin(fsm, slot);
+    /* A redrive follows the lists, where an available job would come after the rest of its group. */
+    uint8_t to = group_job_is_ordered(old) ? KTH_JOB_RETRYABLE : KTH_JOB_AVAILABLE;
+    struct job *job = end_attempt_uncounted(fsm, slot, KTH_EVENT_RELEASED, to, JOB_END_LOST);
     job->attempts++;
-    move_edit_end(fsm, job);
-    transition_release(fsm, slot, JOB_END_LOST);
+    if (job->state == to) job->available_ms = fsm->core.wall_ms;
+    if (job->state == KTH_JOB_RETRYABLE) move_set_flags(job, JOB_FLAG_DUE);
+    move_enter(fsm, slot, job);
 }
 
 void transition_set_visibility(struct fsm *fsm, uint32_t slot, uint32_t timeout_ms)
