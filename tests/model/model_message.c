@@ -2,7 +2,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "raft_fsm/command/job_options.h"
+#include "raft_fsm/command/job_rules.h"
 #include "tests/model/model_parts.h"
 
 bool model_is_message(const struct model_job *job)
@@ -62,7 +62,7 @@ void model_restart_retention(struct model *model, struct model_job *job)
 static bool is_new_in_fifo(const struct model_job *job)
 {
     return job->view.history_count <= 1 && job->waits == 0 && model_is_message(job) &&
-           model_group_is_ordered(job);
+           job_options_are_ordered(model_slice(job->view.options));
 }
 
 struct model_job *model_first_delayed(const struct model *model, const struct model_job *job)

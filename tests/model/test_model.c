@@ -201,7 +201,7 @@ static void the_state_machine_and_the_model_agree(void **state)
 
 int main(int argc, char **argv)
 {
-    static struct options fixed[] = {{1, 3000}, {2, 3000}, {3, 3000}, {20240601, 3000}};
+    static struct options fixed[] = {{1, 3000}, {2, 3000}, {17, 3000}, {20240601, 3000}};
     static struct options given;
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_prestate(the_state_machine_and_the_model_agree, &fixed[0]),

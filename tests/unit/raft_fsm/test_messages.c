@@ -66,6 +66,7 @@ static void tick_through_backlog(struct fixture *fx)
 TEST(a_backlog_is_released_saved_and_expired_in_bounded_steps)
 {
     struct fixture *fx = fixture_new(NULL);
+    /* NOLINTNEXTLINE(concurrency-mt-unsafe): the test has one thread. */
     if (getenv("KTH_LARGE_BACKLOG") != NULL) backlog = 1000 * BULK;
     fx->unchecked = true;
     set_level(fx, 4);
