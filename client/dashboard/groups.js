@@ -3,15 +3,25 @@ import {changed_ms, count, exact_span, get, many, note, quiet, section, short, s
 
 const SHOWN = 20;
 const GROUPS_PER_MS = 10; // Limits the scanning that this page causes, so 100,000 groups are ranked every 10 seconds.
+const BLOCKS_MS = 500; // The rest of the page waits this long for a scan.
 
 let kept = {};
 
-// Returns the largest groups, or null if the user may not list groups or the leader is too old to know them.
-export async function load_groups(queue, signal) {
-  if (kept.queue === queue && kept.at_ms > changed_ms && Date.now() - kept.at_ms < kept.page?.scanned / GROUPS_PER_MS) return kept.page;
-  const page = await get(["queues", queue, "groups", "largest"], {limit: SHOWN}, signal).catch(() => null);
-  kept = {queue, page, at_ms: Date.now()};
-  return page;
+async function scan(into) {
+  into.is_scanning = true;
+  into.began_ms = Date.now();
+  const page = await get(["queues", into.queue, "groups", "largest"], {limit: SHOWN}).catch(() => null);
+  Object.assign(into, {page, is_scanning: false});
+}
+
+// Returns the largest groups from the latest scan, or undefined during the first scan. Returns null if the user may not list groups,
+// or if the leader is too old to know them.
+export async function load_groups(queue) {
+  if (kept.queue !== queue) kept = {queue};
+  const mine = kept;
+  const is_fresh = mine.began_ms > changed_ms && Date.now() - mine.began_ms < mine.page?.total / GROUPS_PER_MS;
+  if (!is_fresh && !mine.is_scanning) await Promise.race([scan(mine), new Promise((resolve) => setTimeout(resolve, BLOCKS_MS))]);
+  return mine.page;
 }
 
 // Describes the rules of a job or a group.
@@ -28,6 +38,7 @@ const blocker = (group) => ({
 })[group.blocked_by];
 
 export function groups_of(queue, page) {
+  if (page === undefined) return note("Looking for the largest groups…");
   if (!page?.total) return null;
   const others = page.total - page.ready - page.blocked;
   return section("Groups", note(`${many(page.total, "group")}: ${count(page.ready)} ready, ${count(page.blocked)} blocked`,

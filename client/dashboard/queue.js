@@ -105,7 +105,7 @@ export default {
   title: (at) => at.path[1],
   kind: "Queue",
   load: (at, signal) => Promise.all([get(["queues", at.path[1]], null, signal).then((queue) => add_causes([queue], signal)),
-    get(["history"], {queue: at.path[1]}, signal), load_groups(at.path[1], signal), load_workers(at.path[1], signal)]),
+    get(["history"], {queue: at.path[1]}, signal), load_groups(at.path[1]), load_workers(at.path[1], signal)]),
   view(at, [[queue], history, groups, workers]) {
     const where = {state: "available", queue: queue.name};
     const has_jobs = Object.values(queue.counts).some((jobs) => jobs > 0);

@@ -26,7 +26,7 @@ BUILD = pathlib.Path(os.environ.get("KTH_BUILD", "build/release"))
 PAGES = {"Overview": "", "Queue": "queues/imports", "Tasks": "tasks", "Errors": "errors"}
 PERIOD_S = 20  # Twice the interval of the slowest refresh.
 SLICE_S = 0.4
-PAIRS = 5
+REPLAY_S = 6  # For each page.
 TASKS = 200
 UPLOAD = 20000
 
@@ -83,9 +83,12 @@ def loss(url, requests):
             rounds += 1
         return stored(url) - jobs, time.monotonic() - began, rounds
 
-    alone, alone_s, _ = run(lambda: time.sleep(SLICE_S))
-    beside, beside_s, rounds = run(lambda: [fetch(request) for request in requests])
-    return (beside_s - beside * alone_s / alone) / rounds / PERIOD_S
+    losses, until = [], time.monotonic() + REPLAY_S
+    while not losses or time.monotonic() < until:
+        alone, alone_s, _ = run(lambda: time.sleep(SLICE_S))
+        beside, beside_s, rounds = run(lambda: [fetch(request) for request in requests])
+        losses.append((beside_s - beside * alone_s / max(alone, 1)) / rounds / PERIOD_S)
+    return statistics.median(losses)
 
 
 def free_address():
@@ -112,7 +115,7 @@ def main():
             time.sleep(1)
             print("| Page | Node's CPU time, of one core | Producers' loss of throughput |\n|---|---|---|")
             for name, (cpu, requests) in seen.items():
-                print(f"| {name} | {cpu:.1%} | {statistics.median(loss(url, requests) for _ in range(PAIRS)):.1%} |", flush=True)
+                print(f"| {name} | {cpu:.1%} | {loss(url, requests):.1%} |", flush=True)
         finally:
             for child in reversed(children):
                 child.kill()

@@ -26,6 +26,7 @@ POST   /v1/jobs                                .xxx-  LINES {"worker": "w", "que
 PATCH  /v1/jobs/%MINE%                         xxxx-  {"queue": "fb"}
 GET    /v1/jobs/%RUNNING%?wait_ms=1            ??x?-
 GET    /v1/jobs/%RUNNING%/before               x???-
+GET    /v1/jobs/%RUNNING%/cause                x?x?-
 POST   /v1/batches                             ?xxx-  {"outer": "%BATCH%"}
 POST   /v1/batches                             ?xxx-  {"outer": "%PLAIN%"}
 POST   /v1/batches                             xxxx-  {"job": {"worker": "w", "queue": "fb"}}
