@@ -9,7 +9,7 @@
 #include "client/cli/commands.h"
 #include "client/cli/output.h"
 #include "client/cli/shared_flags.h"
-#include "rpc/client/values/pooled_session.h"
+#include "raft_fsm/command/types/pooled_session.h"
 
 /* --- list --- */
 

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "raft_fsm/base/memory.h"
+#include "raft_fsm/command/types/pooled_session.h"
 
 #define ACTIVE_MS      10000u  /* A worker without jobs is gone after this long without a claim. */
 #define SILENT_MS      600000u /* Until then, the worker may only be polling rarely. */
@@ -17,8 +18,9 @@ void fsm_use_claims(struct fsm *fsm, const struct fsm_claims *claims)
  * that session, and none of them receives its control requests. */
 static bool is_pooled(const struct session *session)
 {
-    return session->host_size == 0 && session->ttl_ms == KTH_SESSION_TTL_MS_MAX &&
-           slice_equal(slice_of(session->name, session->name_size), slice_text("http"));
+    return session->host_size == 0 && session->ttl_ms == SESSION_POOLED_TTL_MS &&
+           slice_equal(slice_of(session->name, session->name_size),
+                       slice_text(SESSION_POOLED_NAME));
 }
 
 /* Returns true if the worker that sent @claim on @queue holds a job in the session at @session. */

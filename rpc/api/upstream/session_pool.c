@@ -6,9 +6,9 @@
 #include "raft_fsm/base/assert.h"
 #include "raft_fsm/base/limits.h"
 #include "raft_fsm/command/command.h"
+#include "raft_fsm/command/types/pooled_session.h"
 #include "rpc/client/new_id.h"
 #include "rpc/client/os.h"
-#include "rpc/client/values/pooled_session.h"
 
 #define HOUR_MS    (60u * 60 * 1000)
 #define RENEW_MS   HOUR_MS

@@ -53,9 +53,9 @@ rejected 2 'KATHIKON_TOKEN' checkpoint "${ids[0]}" --save -
 KATHIKON_JOB_ID=${ids[0]} KATHIKON_TOKEN=999 rejected 1 'lease token' checkpoint "${ids[0]}" --save -
 passed 'a failed job blocks its ordered group, and the CLI says so'
 
-printf '{"worker":"w","group":"%s"}\n' a b c b c b | kathikon enqueue --jsonl - --queue flood >flood 2>>log
+printf '{"worker":"w","group":"%s"}\n' a b c b c b | kathikon enqueue --jsonl - --queue flood >flood.ids 2>>log
 prints '[true,"b",3,"c",2]' '[.whole, (.groups[] | .group, .waiting)]' groups flood --largest --limit 2
-prints '"no_worker"' .waiting.cause show "$(head -1 flood)"
+prints '"no_worker"' .waiting.cause show "$(head -1 flood.ids)"
 kathikon jobs --queue flood --tag order-4711 2>&1 | matches "searched only the available jobs of the queue 'flood'" || fail 'jobs --tag'
 kathikon queues purge flood --state available --yes >/dev/null 2>>log
 passed 'the CLI ranks groups, names a missing worker, and says what a filter has searched'

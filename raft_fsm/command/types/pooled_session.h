@@ -1,7 +1,7 @@
-/* pooled_session.h - How clients recognize the sessions that a node opens for SQS consumers and for
+/* pooled_session.h - How to recognize the sessions that a node opens for SQS consumers and for
  * HTTP claims without a session. They have this name, no host, and the longest time to live. */
-#ifndef KTH_RPC_CLIENT_VALUES_POOLED_SESSION_H
-#define KTH_RPC_CLIENT_VALUES_POOLED_SESSION_H
+#ifndef KTH_RAFT_FSM_COMMAND_TYPES_POOLED_SESSION_H
+#define KTH_RAFT_FSM_COMMAND_TYPES_POOLED_SESSION_H
 
 #include "raft_fsm/base/limits.h"
 
