@@ -23,7 +23,7 @@ export function recorded<Result>(test: (jobs: Recorded) => Promise<Result>): Pro
  * Starts a single-node cluster in a temporary directory. Until `stop()`, all clients created without a `url` use it,
  * including clients in handler modules. `stop()` also stops the workers that use the node.
  *
- * - `program`: the path of kathikond. Default: $KATHIKOND, then kathikond on the PATH.
+ * - `program`: the path of kathikond. Default: $KATHIKOND, then the kathikon-server package, then kathikond on the PATH.
  * - `settings`: extra lines for the node's configuration file.
  * - `timeoutMs`: how long to wait for startup. Default: 30,000.
  */

@@ -1,6 +1,7 @@
 // Test helpers for applications: record enqueued jobs, or start a real node. testing.d.ts is the API reference.
 import {spawn} from "node:child_process";
 import {mkdtempSync, openSync, closeSync, readFileSync, writeFileSync} from "node:fs";
+import {createRequire} from "node:module";
 import {tmpdir} from "node:os";
 import {join} from "node:path";
 import process from "node:process";
@@ -10,11 +11,23 @@ import {shared} from "./shared.js";
 
 export {recorded} from "./recorder.js";
 
+// Returns the kathikond of the application's kathikon-server package, or else the name to look for on the PATH.
+function installed() {
+  for (const from of [join(process.cwd(), "package.json"), process.argv[1]]) {
+    try {
+      return createRequire(from)("kathikon-server").path("kathikond");
+    } catch {
+      // The package is not installed there, or has no program for this system.
+    }
+  }
+  return "kathikond";
+}
+
 // Starts a single-node cluster on a free port and returns {url, stop()}. Clients created without a url use it. The node
 // and its directory are removed by stop(), or if this process is killed.
 export async function node(options = {}) {
   warnNames(options, ["program", "settings", "timeoutMs"], "node()");
-  const {program = process.env.KATHIKOND || "kathikond", settings = "", timeoutMs = 30000} = options;
+  const {program = process.env.KATHIKOND || installed(), settings = "", timeoutMs = 30000} = options;
   const folder = mkdtempSync(join(tmpdir(), "kathikon-node-"));
   const conf = join(folder, "conf");
   writeFileSync(conf, `election_timeout = 100\n${settings}\n`);

@@ -18,6 +18,7 @@ import time
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 from dataclasses import replace
+from importlib import metadata
 from pathlib import Path
 from unittest import mock
 
@@ -49,7 +50,7 @@ def node(program: str | None = None, settings: str = "", timeout: float = 30.0) 
     Inside the block, tasks and all clients created without a `url` use this node. The node and its directory are
     removed when the block ends, or if this process is killed.
 
-    program: the path of kathikond. The default is $KATHIKOND, then kathikond on the PATH.
+    program: the path of kathikond. The default is $KATHIKOND, then the kathikon-server package, then kathikond on the PATH.
     settings: extra lines for the node's configuration file.
     timeout: seconds to wait for startup before raising TimeoutError. Raises RuntimeError if the node exits first.
     """
@@ -57,7 +58,7 @@ def node(program: str | None = None, settings: str = "", timeout: float = 30.0) 
     (directory / "conf").write_text(f"election_timeout = 100\n{settings}\n")
     environment = {name: value for name, value in os.environ.items() if not name.startswith("KATHIKON_")}
     environment["PATH"] = os.environ.get("PATH", "") + ":/usr/local/sbin:/usr/sbin"
-    program = program or os.environ.get("KATHIKOND") or "kathikond"
+    program = program or os.environ.get("KATHIKOND") or _installed()
     addresses = ["--listen_client", "127.0.0.1:0", "--listen_http", "127.0.0.1:0"]
     with open(directory / "log", "wb") as log:
         process = subprocess.Popen(
@@ -84,6 +85,15 @@ def node(program: str | None = None, settings: str = "", timeout: float = 30.0) 
         default.cache_clear()
         guard.communicate()
         process.wait()
+
+
+def _installed() -> str:
+    """Return the kathikond of the kathikon-server package, which is on the PATH only in an activated environment."""
+    for package in metadata.distributions(name="kathikon-server"):
+        for file in package.files or ():
+            if file.name == "kathikond" and os.path.exists(file.locate()):
+                return str(file.locate())
+    return "kathikond"
 
 
 def _port(process: subprocess.Popen[bytes], log: Path, until: float) -> int:

@@ -15,11 +15,6 @@ export KATHIKON_NODES=127.0.0.1:$port KATHIKON_TIMEOUT=$((30 * factor))s
 programs=$root/tests/integration/clients/go
 module=$(sed -n 's/^module //p' "$root/client/go/go.mod")
 
-# quietly COMMAND...: runs the command, and shows its output only if it fails.
-quietly() {
-  "$@" >"$scratch/said" 2>&1 || fail "$*: $(tail -n 40 "$scratch/said")"
-}
-
 "$root/client/go/testing/copy-kathikontest" "$scratch/copy"
 diff -r "$scratch/copy" "$root/client/go/kathikontest" || fail 'client/go/kathikontest is out of date; run client/go/testing/copy-kathikontest'
 

@@ -12,11 +12,6 @@ pick_port
 env "$mark=1" "$kathikond" --data "$scratch/node" --listen_client "127.0.0.1:$port" 2>"$scratch/log" &
 export KATHIKON_NODES=127.0.0.1:$port KATHIKON_TIMEOUT=$((10 * factor))s
 
-# quietly COMMAND...: its words are shown if it fails.
-quietly() {
-  "$@" >"$scratch/said" 2>&1 || fail "$*: $(tail -n 20 "$scratch/said")"
-}
-
 # The tree as it is committed: what people clone.
 quietly git clone -q "file://$root" "$scratch/tree"
 

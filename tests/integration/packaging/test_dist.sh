@@ -1,24 +1,23 @@
 #!/usr/bin/env bash
 # Tests the output of `make dist`: the checksums match, the sources are complete, and all five language packages can be installed
 # and exchange jobs. deb_check.sh tests the Debian packages.
+#
+#   test_dist.sh [DIST]      Without a release, the test builds one that lacks the static programs.
 # shellcheck source=tests/integration/shell/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
 cd "$root" || exit 1
 export HOME=$scratch npm_config_cache=$scratch/npm npm_config_update_notifier=false
 version=$(sed -n 's/^#define KTH_VERSION "\(.*\)"/\1/p' client/include/kathikon/kathikon.h)
-dist=$scratch/dist
+dist=${1:-$scratch/dist}
 unset MAKEFLAGS MAKEOVERRIDES
 
-# quietly COMMAND...: its words are shown if it fails.
-quietly() {
-  "$@" >"$scratch/said" 2>&1 || fail "$*: $(tail -n 20 "$scratch/said")"
-}
-
-# Placeholders replace the Debian packages, which take a minute to build and check. deb_check.sh tests the real ones.
-mkdir "$scratch/deb"
-for package in kathikon kathikond libkathikon1 libkathikon-dev; do echo "$package" >"$scratch/deb/${package}_${version}_all.deb"; done
-deploy/container/fit >"$scratch/deb/Containerfile"
-(umask 077 && quietly deploy/dist/build "$scratch" "$version" "$build") || exit 1
+if [ $# -eq 0 ]; then
+  # Placeholders replace the Debian packages, which take a minute to build and check. deb_check.sh tests the real ones.
+  mkdir "$scratch/deb"
+  for package in kathikon kathikond libkathikon1 libkathikon-dev; do echo "$package" >"$scratch/deb/${package}_${version}_all.deb"; done
+  deploy/container/fit >"$scratch/deb/Containerfile"
+  (umask 077 && quietly deploy/dist/build "$scratch" "$version" "$build") || exit 1
+fi
 (cd "$dist" && quietly sha256sum --strict --check SHA256SUMS) || exit 1
 jq -e .panels "$dist/monitoring/grafana.json" >/dev/null || fail 'the release has no Grafana dashboard'
 [ "$(find "$dist" -type f | wc -l)" -eq $(($(wc -l <"$dist/SHA256SUMS") + 1)) ] || fail "files without a sum: $(ls -R "$dist")"
@@ -59,7 +58,7 @@ grep -q '^libpq5 ' "$scratch/parts" || fail "libpq5 is missing from: $(cat "$scr
 while read -r package source; do
   [ "$source" = "$(dpkg-query -W -f '${source:Package} ${source:Version}' "$package:$(dpkg --print-architecture)")" ] ||
     fail "the SBOM names the wrong source package for $package: $source"
-done < <(jq -r '.components[] | select(.type == "library") | .name as $package | .properties // [] | from_entries |
+done < <(jq -r '.components[] | select(.type == "library" and .name != "libraft-dev") | .name as $package | .properties // [] | from_entries |
   with_entries(.key |= ltrimstr("aquasecurity:trivy:Src")) |
   "\($package) \(.Name) \([.Epoch // empty, ([.Version, .Release // empty] | join("-"))] | join(":"))"' "$sbom")
 passed 'the SBOM names the system, the libraries with their source packages, and the libraft that is linked in'

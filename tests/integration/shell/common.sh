@@ -56,6 +56,11 @@ passed() {
   printf 'ok  %s\n' "$*"
 }
 
+# quietly COMMAND...: keeps the command's output in $scratch/said, and fails the test with that output if the command fails.
+quietly() {
+  "$@" >"$scratch/said" 2>&1 || fail "$*: $(tail -n 40 "$scratch/said")"
+}
+
 # within SECONDS COMMAND...: polls until the command succeeds. The deadline, scaled by KTH_TIME_FACTOR, only detects a hang.
 # Long waits poll less often, to leave the processor to the programs under test.
 within() {
