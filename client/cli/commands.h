@@ -55,6 +55,7 @@
     X(batch_wait)       \
     X(batch_delete)     \
     X(stats)            \
+    X(tasks)            \
     X(top)              \
     X(users)            \
     X(user_set)         \

@@ -46,6 +46,8 @@ static const char *const examples[] = {
     "groups mail --largest --limit 10",
     "group cancel mail tenant-17 --yes",
     "group move mail tenant-17 mail.slow",
+    "tasks",
+    "tasks --period 5m --queue mail",
     "cron list",
     "cron show nightly",
     "cron set nightly '0 3 * * *' --worker report.daily --zone Europe/Berlin",

@@ -262,6 +262,21 @@ void table_time(struct table *table, uint64_t ms)
     table_cell(table, "%s", time_text(ms, text));
 }
 
+void table_duration(struct table *table, bool is_known, uint64_t ms)
+{
+    if (!is_known) {
+        table_cell(table, "-");
+    } else if (ms < 1000) {
+        table_cell(table, "%ums", (unsigned)ms);
+    } else if (ms < 60000) {
+        table_cell(table, "%.1fs", (double)ms / 1000);
+    } else if (ms < 3600000) {
+        table_cell(table, "%.1fm", (double)ms / 60000);
+    } else {
+        table_cell(table, "%.1fh", (double)ms / 3600000);
+    }
+}
+
 void table_color(struct table *table, enum output_color color)
 {
     table->colors[table->count - 1] = (uint8_t)color;

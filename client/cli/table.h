@@ -80,6 +80,9 @@ void table_time(struct table *table, uint64_t ms);
 /* Appends a cell with the job's label (see job_label.h), or else with its `worker`. */
 void table_task(struct table *table, const struct kth_job *job, size_t width);
 
+/* Appends a rounded duration, such as "240ms" or "2.4s", or "-" unless @is_known. */
+void table_duration(struct table *table, bool is_known, uint64_t ms);
+
 /* Sets the color of the last cell added. */
 void table_color(struct table *table, enum output_color color);
 void table_print(struct table *table); /* Prints to stdout and frees the table's memory. */

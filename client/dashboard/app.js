@@ -17,6 +17,7 @@ import queues, {add_notes, load_queues} from "./queues.js";
 import {run_bar} from "./run.js";
 import {schedule, schedules} from "./schedules.js";
 import {add_causes} from "./serving.js";
+import {task, tasks} from "./tasks.js";
 import users from "./users.js";
 import workers from "./workers.js";
 
@@ -24,8 +25,8 @@ import workers from "./workers.js";
 //   load(at, signal)  fetches the data, every pace_ms or only once if pace_ms is 0
 //   kind              the label above the title of a detail page
 //   for_all           shows the page in the menu only to users who can inspect all queues
-const PAGES = {"": now_page, queues, jobs, errors, schedules, batches, workers, cluster, events, users};
-const ONES = {queues: queue, jobs: job, schedules: schedule, batches: batch};
+const PAGES = {"": now_page, queues, jobs, tasks, errors, schedules, batches, workers, cluster, events, users};
+const ONES = {queues: queue, jobs: job, tasks: task, schedules: schedule, batches: batch};
 
 const SLOW_MS = 10000; // How often other pages refresh the data that the Now page shows.
 const PAST_MS = 15 * 60000;
@@ -67,6 +68,17 @@ async function look_back(history, signal) {
   }
 }
 
+// Loads site.tasks, and takes the counts in history.workers from there, because the history has only the busiest tasks.
+async function load_tasks(history, signal) {
+  site.tasks = (await get(["tasks"], {period_ms: history.recent_ms}, signal)).tasks;
+  if (!may("inspect", "*")) return;
+  const rows = new Map(history.workers.map((row) => [row.worker, row]));
+  for (const {worker, current: {runs, failed}} of site.tasks) {
+    if (worker) rows.set(worker, {...rows.get(worker), worker, failed, completed: runs - failed});
+  }
+  history.workers = Array.from(rows.values());
+}
+
 function take(rows, history, text) {
   const metrics = read_metrics(text);
   looked_ms = now();
@@ -74,7 +86,7 @@ function take(rows, history, text) {
   site.queues = rows;
   site.history = history;
   site.metrics = metrics;
-  site.problems = judge({now_ms: looked_ms, cluster: site.cluster, queues: rows, history, metrics}, past, began);
+  site.problems = judge({now_ms: looked_ms, cluster: site.cluster, queues: rows, history, metrics, tasks: site.tasks}, past, began);
   past.push({at_ms: looked_ms, metrics});
   while (looked_ms - past[0].at_ms > PAST_MS) past.shift();
 }
@@ -118,8 +130,9 @@ async function look(signal) {
     const sees_all = may("inspect", "*");
     if (sees_all) site.cluster = await get(["cluster"], null, signal);
     if (page === now_page || now() - looked_ms >= SLOW_MS) {
-      const [rows, history, metrics] = await Promise.all([load_queues(signal), get(["history"], null, signal), sees_all ? get_text("metrics", signal) : ""]);
-      const [queues_seen] = await Promise.all([add_notes(rows, signal).then((noted) => add_causes(noted, signal)), look_back(history, signal)]);
+      const [rows, history, metrics] = await Promise.all([load_queues(signal), get(["history"], null, signal), sees_all ? get_text("metrics?brief=true", signal) : ""]);
+      const [queues_seen] = await Promise.all([add_notes(rows, signal).then((noted) => add_causes(noted, signal)),
+        look_back(history, signal).then(() => load_tasks(history, signal))]);
       const is_first = !site.history;
       take(queues_seen, history, metrics);
       if (is_first && page === now_page) page_poll.again(); // The Now page loads its data by queue.

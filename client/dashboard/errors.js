@@ -1,27 +1,31 @@
-// The Errors page, which groups jobs by task and last error. The grouping ignores numbers in the message, so similar errors share a
-// row.
-import {bar, button, count, el, get, many, may_change, note, refine, STATES, table, to, under, when} from "./kit.js";
+// The Errors page, which groups jobs by task and the type of their last error. With the `error` filter, the page groups the jobs of
+// one type by message.
+import {bar, button, count, el, error_text, get, many, may_change, note, refine, STATES, table, to, under, when} from "./kit.js";
 import {tabs} from "./jobs.js";
 import {start_run} from "./run.js";
 
 const LOOKS = 10; // Maximum requests per state. Each request takes up to two seconds.
+const FILTERS = {worker: "task", queue: "queue", error: "error"};
 const FAILED = ["discarded", "retryable"];
 
 const states_of = (at) => (FAILED.includes(at.query.state) ? [at.query.state] : FAILED);
 const where_of = (at, row, state) => ({state, queue: at.query.queue, worker: row.worker, error: row.error});
 
+const latest = (row) => row.reason && row.reason !== error_text(row.error) && under("Latest: ", to(row.reason, ["jobs", row.job]));
+
 function columns(at) {
+  const jobs_of = (row) => where_of(at, row, states_of(at).find((state) => row[state]));
   const verb = (name, text, row, states, props) => button(text, () => start_run(name, states.map((state) => where_of(at, row, state))),
     {class: "small", whom: `${row.worker}, ${row.reason}`, ...props});
   return [
-    ["Error", (row) => [to(row.reason || "(no message)", ["jobs"], where_of(at, row, states_of(at).find((state) => row[state])), "lead"),
-      under(row.worker)], "wide"],
-    ["Jobs", (row) => count(row.count), "n", (row) => row.count],
+    at.query.error ? ["Message", (row) => [to(error_text(row.error), ["jobs"], jobs_of(row), "lead"), latest(row)], "wide"] :
+      ["Error", (row) => [to(error_text(row.error), ["errors"], {...at.query, worker: row.worker, error: row.error}, "lead"),
+        under(row.worker), latest(row)], "wide"],
+    ["Jobs", (row) => to(count(row.count), ["jobs"], jobs_of(row)), "n", (row) => row.count],
     ...states_of(at).length > 1 ? FAILED.map((state) => [STATES[state], (row) => (row[state] ?
       to(count(row[state]), ["jobs"], where_of(at, row, state)) : "–"), "n low"]) : [],
     ["Last seen", (row) => [when(row.last_at_ms), under("first seen ", when(row.first_at_ms))], "n low"],
-    // An empty message cannot be used as a filter, so its row has no actions.
-    ["", (row) => row.error && may_change(at.query.queue) && bar(verb("retry", "Retry…", row, states_of(at)),
+    ["", (row) => may_change(at.query.queue) && bar(verb("retry", "Retry…", row, states_of(at)),
       row.discarded > 0 && verb("delete", "Delete…", row, ["discarded"], {class: "small careful low"}))],
   ];
 }
@@ -30,7 +34,7 @@ function columns(at) {
 async function add(groups, at, state, signal) {
   let cursor;
   for (let i = 0; i < LOOKS && cursor !== null; i++) {
-    const page = await get(["jobs", "errors"], {state, queue: at.query.queue, worker: at.query.worker, cursor}, signal);
+    const page = await get(["jobs", "errors"], {state, queue: at.query.queue, worker: at.query.worker, error: at.query.error, by_type: true, cursor}, signal);
     for (const row of page.errors) {
       const key = JSON.stringify([row.worker, row.error]);
       const {[state]: counted = 0, ...before} = groups.get(key) || {count: 0, first_at_ms: Infinity, last_at_ms: 0};
@@ -52,12 +56,14 @@ export default {
     return {rows: Array.from(groups.values()), is_whole: are_whole.every((one) => one)};
   },
   view(at, {rows, is_whole}) {
+    const filters = Object.keys(FILTERS).filter((name) => at.query[name]);
     const jobs = rows.reduce((all, row) => all + row.count, 0);
     return [
       tabs(null, at.query, states_of(at).length > 1 ? "" : at.query.state, "errors", ["", ...FAILED]),
-      ["worker", "queue"].filter((name) => at.query[name]).map((name) => el("p", {key: name}, `Only ${name === "worker" ? "task" : name} `, el("code", at.query[name]),
-        el("button.plain", {onclick: () => refine({[name]: ""})}, "Show all"))),
-      jobs > 0 && note(`${many(jobs, "job")}, ${many(rows.length, "error")}`, !is_whole && " (partial result: there are too many jobs to scan)", "."),
+      filters.length > 0 && el("p.words", "Only ", filters.map((name, i) => [i > 0 && ", ", FILTERS[name], " ",
+        el("code", name === "error" ? error_text(at.query.error) : at.query[name])]),
+      " ", el("button.small", {onclick: () => refine({worker: "", queue: "", error: ""})}, "Show all")),
+      jobs > 0 && note(`${many(jobs, "job")}, ${many(rows.length, at.query.error ? "message" : "error")}`, !is_whole && " (partial result: there are too many jobs to scan)", "."),
       table({label: "Errors", columns: columns(at), rows, key: (row) => row.key, sort: "-Jobs", empty: "No retryable or discarded jobs match."}),
     ];
   },

@@ -1,6 +1,6 @@
 // The Jobs page: a filtered list with actions for the selected jobs or for all matching jobs. The list does not refresh
 // automatically, because jobs change too quickly to be read.
-import {ask, brief, button, clock_text, count, el, get, headline, link, many, may, may_change, note, now, refine, say, send, short, sign, site, state,
+import {ask, brief, button, clock_text, count, duration, el, error_text, get, headline, link, many, may, may_change, note, now, refine, say, send, short, sign, site, state,
   STATES, table, to, under, until, when} from "./kit.js";
 import {attempts, job_texts} from "./job.js";
 import {unwrap_previews} from "./preview.js";
@@ -70,7 +70,7 @@ function filter_line(at) {
     input("group", "Group"),
     el("datalist", {id: "queue-names"}, site.queues.map((queue) => el("option", {value: queue.name, key: queue.name}))),
     ["error", "session"].filter((name) => at.query[name]).map((name) => el("p.only", {key: name}, name === "error" ? "Only this error: " : "Only this worker: ",
-      el("code", at.query[name]), el("button.plain", {onclick: () => refine({[name]: "", cursor: null})}, "Show all"))));
+      el("code", error_text(at.query[name])), el("button.plain", {onclick: () => refine({[name]: "", cursor: null})}, "Show all"))));
 }
 
 // Applies an action to the selected jobs. Asks for confirmation before deleting.
@@ -122,7 +122,7 @@ async function open(job) {
   site.redraw();
 }
 
-function columns(where) {
+function columns(where, at_ms) {
   const last = (job) => job.errors[job.errors.length - 1];
   return [
     ["Job", (job) => [
@@ -131,7 +131,9 @@ function columns(where) {
     where.state ? TIMES[where.state] && [...TIMES[where.state], "n"] : ["State", (job) => state(job.state)],
     ["Queue", (job) => to(job.queue, ["queues", job.queue]), "low"],
     where.state && ["Attempts", attempts, "n low"],
-    [SINCE[where.state] || STATES[where.state] || "Since", (job) => [when(job.since_at_ms), under(brief(now() - job.since_at_ms))], "n", (job) => job.since_at_ms],
+    !["scheduled", "available"].includes(where.state) &&
+      ["Duration", (job) => duration(job.state === "executing" ? Math.max(0, at_ms - job.started_at_ms) : job.run_ms), where.state === "completed" ? "n" : "n low"],
+    [SINCE[where.state] || STATES[where.state] || "Since", (job) => [when(job.since_at_ms), under(brief(now() - job.since_at_ms), " ago")], "n", (job) => job.since_at_ms],
     ["", (job) => el("button.unfold", {"aria-expanded": String(opened.has(job.id)),
       "aria-label": "Arguments and errors of " + (job.task ?? job.worker), onclick: () => open(job)})],
   ].filter((column) => column);
@@ -159,7 +161,7 @@ export default {
   view(at, {jobs, cursor, at_ms, whole}) {
     const where = where_of(at);
     const {counts} = counted;
-    const cols = columns(where);
+    const cols = columns(where, at_ms);
     const by = cols.find((column) => column[3])[0];
     return [
       tabs(counts, at.query, where.state, "jobs", ["", ...Object.keys(STATES)]),

@@ -1,7 +1,7 @@
 // Single-key shortcuts. Users can turn them off, because speech input also types letters.
 import {ask, el, facts, go} from "./kit.js";
 
-const GO = {n: "", q: "queues", j: "jobs", s: "schedules", b: "batches", w: "workers", c: "cluster", e: "errors", v: "events", u: "users"};
+const GO = {n: "", q: "queues", j: "jobs", t: "tasks", s: "schedules", b: "batches", w: "workers", c: "cluster", e: "errors", v: "events", u: "users"};
 const HELP = [
   ["/", "Search"], ["g n", "Go to Now"], ["g q", "Go to Queues. Other pages use their first letter, and Events uses v"],
   ["j  k", "Next row, previous row"], ["Enter", "Open the row"], ["x", "Select the row"], ["?", "Show this list"],

@@ -67,25 +67,20 @@ const SHOWN = 8;
 const LONG_MS = 60000;
 const QUEUES_MAX = 20;
 
-// Returns the typical duration of a task's attempts in the last hour, as the median of the per-step medians.
-async function usual_ms(worker, signal) {
-  const {took_p50_ms} = await get(["history"], {worker}, signal);
-  const known = took_p50_ms.filter((ms) => ms !== null).sort((a, b) => a - b);
-  return known[known.length >> 1];
-}
+const usual_ms = (job) => site.tasks.find((task) => task.worker === job.worker)?.usual_ms;
 
 async function load_long(signal) {
   const busy = site.queues.filter((queue) => queue.counts.executing > 0).slice(0, QUEUES_MAX);
   const pages = await Promise.all(busy.map(({name}) => get(["jobs"], {state: "executing", queue: name, limit: 3}, signal)));
   const jobs = pages.flatMap((page) => page.jobs).filter((job) => now() - job.started_at_ms > LONG_MS)
     .sort((a, b) => a.started_at_ms - b.started_at_ms).slice(0, SHOWN);
-  if (!may("inspect", "*")) return jobs; // Workers and task history require access to all queues.
-  return Promise.all(jobs.map(async (job) => ({...job, by: await find_worker(job.session, signal), usual_ms: await usual_ms(job.worker, signal)})));
+  if (!may("inspect", "*")) return jobs; // The list of workers requires access to all queues.
+  return Promise.all(jobs.map(async (job) => ({...job, by: await find_worker(job.session, signal)})));
 }
 
 const LONG = [
   ["Job", (job) => [to(job.task ?? job.worker, ["jobs", job.id], null, "lead"),
-    under(job.usual_ms === undefined ? "" : `usually ${span(job.usual_ms)}`)], "wide"],
+    under(usual_ms(job) > 0 && `usually ${span(usual_ms(job))}`)], "wide"],
   ["Worker", (job) => (job.by ? to(worker_name(job.by), ["workers"]) : "–"), "low"],
   ["Duration", (job) => span(now() - job.started_at_ms), "n"],
 ];

@@ -1,6 +1,6 @@
 // Detects problems from the node's data. The functions do no I/O. The rules mirror deploy/monitoring/alerts.yaml, and a test
 // compares the two.
-import {bytes, count, many, span} from "./words.js";
+import {bytes, count, duration, many, span} from "./words.js";
 
 const MINUTE = 60000;
 const SAME_MS = 5000; // A start time that moves by less than this between two responses is treated as unchanged.
@@ -75,6 +75,7 @@ export const rules = {
     one(metrics, "feature_level_possible") > cluster.level && {words: "All nodes support a higher feature level. Run kathikon cluster upgrade to enable it."}},
   // The remaining rules have no matching alert.
   Failing: {limit: 0.5, find: failing_workers},
+  Slow: {find: slow_tasks},
   Held: {severity: "info", find: held_queues},
 };
 for (const name in rules) rules[name].severity = rules[name].severity || "warning";
@@ -82,7 +83,7 @@ for (const name in rules) rules[name].severity = rules[name].severity || "warnin
 // Alerts that cannot be evaluated with the data of a single node.
 export const elsewhere = ["KathikonSeveralLeaders", "KathikonNoBackup", "KathikonNeverBackedUp", "KathikonBackupFailed"];
 
-// Evaluates all rules and returns the problems, most severe first. `facts` is {now_ms, cluster, queues, history, metrics}.
+// Evaluates all rules and returns the problems, most severe first. `facts` is {now_ms, cluster, queues, history, metrics, tasks}.
 // `past` is [{at_ms, metrics}] for the last 15 minutes, oldest first. `began` holds the previous problems by key, and is updated in
 // place.
 // A problem has `key`, `severity`, `words` (the message) and `since_ms`, and optionally:
@@ -246,8 +247,8 @@ const waiting_jobs = ({name, counts}) => ({state: counts.available === 0 ? "retr
 
 // Limits a list of problems to SHOWN_MAX rows. The last row then summarizes the rest.
 const SHOWN_MAX = 8;
-const fold = (problems, query, words) => (problems.length <= SHOWN_MAX ? problems : problems.slice(0, SHOWN_MAX - 1).concat({
-  ...problems[SHOWN_MAX - 1], about: "", jobs: null, fix: open("Queues", query), words: `${count(problems.length - SHOWN_MAX + 1)} more queues ${words}`}));
+const fold = (problems, query, words, page = "Queues") => (problems.length <= SHOWN_MAX ? problems : problems.slice(0, SHOWN_MAX - 1).concat({
+  ...problems[SHOWN_MAX - 1], about: "", jobs: null, fix: open(page, query), words: `${count(problems.length - SHOWN_MAX + 1)} more ${page.toLowerCase()} ${words}`}));
 
 export const is_unserved = (queue) => queue.cause === "no_worker";
 
@@ -281,6 +282,15 @@ function held_queues({now_ms, queues}) {
     since_ms: queue.pause && queue.pause.since_at_ms, words: `Queue ${queue.name} is paused${who_paused(queue)}. ` + (queue.oldest_available_ms ?
       `${waiting(queue)}, the oldest for ${span(waits_ms(queue, now_ms))}.` : "No jobs are waiting.")}));
   return fold(held, {paused: "yes"}, "are paused.");
+}
+
+export const slowdown_text = ({worker, slow_ms, usual_ms}) =>
+  `Task ${worker} has become slow: a run now takes ${duration(slow_ms)} instead of the usual ${duration(usual_ms)}.`;
+
+// The node decides which tasks are slow.
+function slow_tasks({tasks = []}) {
+  return fold(tasks.filter((task) => task.slow_ms).map((task) => ({about: task.worker, words: slowdown_text(task),
+    fix: open("task", null, ["tasks", task.worker])})), null, "have become slow.", "Tasks");
 }
 
 function jobs_discarded({history}, {limit, within_ms}) {

@@ -1,7 +1,7 @@
 // The page for one queue: its status, job counts, charts, workers and settings.
 import {ask, bar, brief, button, count, drop, el, exact_span, facts, get, go, lead_in, many, now, pause_button, quiet, read_figure,
   section, send, span, to} from "./kit.js";
-import {chart, last} from "./chart.js";
+import {duration_chart, rate_chart} from "./chart.js";
 import {groups_of, load_groups} from "./groups.js";
 import {cause_box} from "./job.js";
 import {tabs} from "./jobs.js";
@@ -120,9 +120,9 @@ export default {
         !has_jobs && button("Delete…", () => remove(queue), {on: queue.name})),
       tabs(queue.counts, {queue: queue.name}),
       history.available.length > 0 && el("div.charts", {key: "charts"},
-        chart("Throughput", history, [{name: "enqueued", kind: "waits", values: history.enqueued},
+        rate_chart("Jobs", history, [{name: "enqueued", kind: "waits", values: history.enqueued},
           {name: "completed", kind: "done", values: history.completed}, {name: "failed attempts", kind: "fails", values: history.failed}]),
-        chart("Longest wait", history, [{name: "now", kind: "waits", values: history.oldest_ms, fold: last}], brief)),
+        duration_chart("Longest wait", history, [{name: "now", kind: "waits", values: history.oldest_ms}])),
       groups_of(queue.name, groups),
       workers_of(workers),
       section("Settings",

@@ -1,6 +1,6 @@
 // Bulk actions on all jobs that match a filter. An action runs in short steps, so it can handle millions of jobs. Its progress is
 // saved in sessionStorage, so the user can continue after a reload.
-import {ask, count, el, find_members, get, headline, many, note, quiet, say, send, short, site, STATES} from "./kit.js";
+import {ask, count, el, error_text, find_members, get, headline, many, note, quiet, say, send, short, site, STATES} from "./kit.js";
 import {unwrap_previews} from "./preview.js";
 
 const SAFE_TO_DELETE = 100; // To delete more jobs than this, the user must type their number.
@@ -96,7 +96,7 @@ export function run_bar() {
 function words_of([where, other]) {
   return [STATES[where.state].toLowerCase() + (other ? " or " + STATES[other.state].toLowerCase() : ""), where.queue && "queue " + where.queue,
     where.batch && "batch " + short(where.batch), where.worker && "task " + where.worker, where.tag && "tag " + where.tag,
-    where.group && "group " + where.group, where.text && `containing “${where.text}”`, where.error]
+    where.group && "group " + where.group, where.text && `containing “${where.text}”`, where.error && error_text(where.error)]
     .filter((word) => word).join(", ");
 }
 

@@ -9,6 +9,7 @@ export const site = {
   me: null, // The response of GET /v1/whoami.
   queues: [], // Loaded by queues.js.
   history: null, // The last response of GET /v1/history.
+  tasks: [], // The rows of GET /v1/tasks for the last five minutes.
   metrics: {}, // The last response of GET /metrics, as parsed by problems.js.
   has_users: true,
   problems: [], // See problems.js.

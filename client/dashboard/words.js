@@ -13,6 +13,18 @@ export function span(ms) {
   return whole + " " + name + (rest ? " " + rest + " " + next[0] : "");
 }
 
+// Formats a number, such as "0.25", "2.4" or "1,204".
+export const rounded = (number) => (number < 10 ? String(Number(number.toPrecision(2))) : count(Math.round(number)));
+
+// Returns [name, milliseconds] of the largest unit that fits into `ms`.
+export const time_unit = (ms) => UNITS.find((unit) => ms >= unit[1]) || ["ms", 1];
+
+// Formats a measured duration, such as "240 ms" or "2.4 s", or a dash if there is none.
+export const duration = (ms) => (typeof ms === "number" ? rounded(ms / time_unit(ms)[1]) + " " + time_unit(ms)[0] : "–");
+
+// Formats a value of the `error` filter, without the level that the key of a cause starts with.
+export const error_text = (key) => key.replace(/^\d:/, "") || "(no message)";
+
 // Formats a duration that updates live. Values below a second share one label, to avoid flicker.
 export const brief = (ms) => (ms < 1000 ? "a moment" : span(ms));
 

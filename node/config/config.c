@@ -488,6 +488,7 @@ static void print_value(const struct config *config, const struct config_key *ke
     switch (key->type) {
     case CONFIG_TEXT:
     case CONFIG_HOSTS:
+    case CONFIG_QUEUES:
     case CONFIG_ADDRESS:
     case CONFIG_ADDRESSES: (void)fputs(field, to); break;
     case CONFIG_NUMBER:

@@ -22,7 +22,7 @@
 #include "rpc/net/address.h"
 #include "rpc/net/error.h"
 
-#define CONFIG_KEYS        36u
+#define CONFIG_KEYS        37u
 #define CONFIG_MEMBERS_MAX 16u
 #define CONFIG_PATH_MAX    4096u
 #define CONFIG_VALUE_MAX   4096u /* Maximum size of a value, including the NUL. */
@@ -43,6 +43,7 @@ enum config_type {
     CONFIG_ADDRESS,
     CONFIG_ADDRESSES, /* One or more addresses, stored with commas between them. */
     CONFIG_HOSTS,     /* Host names, separated by spaces or commas. */
+    CONFIG_QUEUES,    /* Queue names, or prefixes that end with "*", separated likewise. */
     CONFIG_NUMBER,
     CONFIG_MS,
     CONFIG_SIZE, /* Bytes, with an optional K, M or G suffix. */
@@ -99,6 +100,7 @@ struct config {
     char listen_http[ADDRESSES_TEXT_MAX + 1]; /* "" if there is no HTTP port. */
     bool http_is_default; /* listen_http was not set, so failing to open the port is not fatal. */
     char http_hosts[CONFIG_PATH_MAX];
+    char metrics_queues[CONFIG_PATH_MAX];
     uint64_t http_idle;
     uint64_t http_hsts; /* In days. */
     char first_admin[CONFIG_PATH_MAX];

@@ -60,6 +60,9 @@ static const struct config_key keys[] = {
     KEY(disks_encrypted, CONFIG_BOOL, "no", 0, 0,
         "Declare that the disks of all nodes are encrypted, so that the SQS API accepts "
         "SqsManagedSseEnabled=true. Kathikon itself does not encrypt stored data."),
+    KEY(metrics_queues, CONFIG_QUEUES, "", 0, 0,
+        "The queues that have their own metrics, such as mail,video.* (at most 500 queues). "
+        "Default: the first 100 queues by name."),
     KEY(first_admin, CONFIG_TEXT, "", 0, 0,
         "A file with the access token for the first administrator (see kathikon token). A new "
         "cluster rejects all clients until it has created the user 'admin' with this token. "

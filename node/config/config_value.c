@@ -5,6 +5,7 @@
 #include <strings.h>
 #include <unistd.h>
 
+#include "raft_fsm/base/text.h"
 #include "rpc/json/user_input.h"
 
 /* Parses an unsigned decimal number. Returns a pointer past the digits, or NULL if there are no
@@ -58,6 +59,9 @@ void config_value_range(const struct config_key *key, char text[CONFIG_RANGE_TEX
     case CONFIG_ADDRESS: fixed = "an address, host:port or [IPv6]:port"; break;
     case CONFIG_ADDRESSES:
         fixed = "up to 8 addresses (host:port or [IPv6]:port), separated by spaces or commas";
+        break;
+    case CONFIG_QUEUES:
+        fixed = "queue names or prefixes with a final *, separated by commas";
         break;
     case CONFIG_HOSTS: fixed = "host names, separated by spaces or commas"; break;
     case CONFIG_BOOL: fixed = "yes or no"; break;
@@ -211,10 +215,21 @@ static enum kth_status bool_set(const struct config_key *key, const char *text, 
     return reject(err, key);
 }
 
+static bool is_queue_list(const char *text)
+{
+    while (*text != '\0') {
+        size_t size = strcspn(text, ", \t");
+        struct slice name = slice_of(text, size > 0 && text[size - 1] == '*' ? size - 1 : size);
+        if (name.size > 0 && !text_is_queue_name(name)) return false;
+        text += size > 0 ? size : 1;
+    }
+    return true;
+}
+
 bool config_value_is_list(const struct config_key *key)
 {
     return key->type == CONFIG_ADDRESSES || key->type == CONFIG_HOSTS ||
-           key->type == CONFIG_MEMBERS_LIST;
+           key->type == CONFIG_QUEUES || key->type == CONFIG_MEMBERS_LIST;
 }
 
 /* Returns true if @word looks like "2=host:port" or "host:port". A time such as "12:30" does not
@@ -281,6 +296,8 @@ enum kth_status config_value_set(struct config *config, const struct config_key 
     char *field = (char *)config + key->offset;
     enum log_level level = LOG_LEVEL_INFO;
     switch (key->type) {
+    case CONFIG_QUEUES:
+        return is_queue_list(text) ? text_set(key, text, field, err) : reject(err, key);
     case CONFIG_HOSTS:
     case CONFIG_TEXT: return text_set(key, text, field, err);
     case CONFIG_ADDRESS:

@@ -6,7 +6,8 @@
 #include "raft_fsm/command/command.h"
 #include "raft_fsm/view/error_kind.h"
 
-#define DECAY_MS 300000u
+#define DECAY_MS       300000u
+#define ATTEMPT_COUNTS (1u << HISTORY_STARTED | 1u << HISTORY_COMPLETED | 1u << HISTORY_FAILED)
 
 struct history *history_new(void)
 {
@@ -22,6 +23,7 @@ void history_free(struct history *history)
     if (history == NULL) return;
     top_names_release(&history->queues);
     top_names_release(&history->workers);
+    task_table_clear(&history->tasks);
     free(history);
 }
 
@@ -41,6 +43,7 @@ struct addition {
     uint32_t waited;
     uint32_t took;
     bool has_expired;
+    bool is_new; /* See history.is_current. */
 };
 
 static struct addition addition_of(const struct fsm_transition *move)
@@ -74,9 +77,9 @@ static void count(struct series *series, const struct addition *addition)
     for (uint32_t left = addition->counts; left != 0; left &= left - 1) {
         uint32_t what = (uint32_t)__builtin_ctz(left);
         sample->counts[what]++;
-        series->totals[what]++;
+        if (addition->is_new) series->totals[what]++;
     }
-    if (addition->has_expired) series->expired++;
+    if (addition->has_expired && addition->is_new) series->expired++;
     if (addition->waited < HISTORY_BUCKETS) sample->waited[addition->waited]++;
     if (addition->took < HISTORY_BUCKETS) sample->took[addition->took]++;
 }
@@ -96,13 +99,23 @@ void history_record(struct history *history, const struct fsm_transition *move)
     if (move->event == KTH_EVENT_DUE || move->event == KTH_EVENT_CHANGED) return;
     struct top_name *queue = top_names_count(&history->queues, move->queue);
     struct top_name *worker = top_names_count(&history->workers, move->worker);
-    const struct addition addition = addition_of(move);
+    struct addition addition = addition_of(move);
+    addition.is_new = history->is_current;
+    if (move->since_ms != 0 && (addition.counts & ATTEMPT_COUNTS) != 0) {
+        task_table_record(&history->tasks, move, history->is_current);
+    }
     count(&history->all, &addition);
     if (queue != NULL && queue->series != NULL) count(queue->series, &addition);
     if (worker != NULL && worker->series != NULL) count(worker->series, &addition);
     if (!has_failed(move->event)) return;
     keep_error(queue, move);
     keep_error(worker, move);
+}
+
+void history_record_gap(struct history *history)
+{
+    task_table_clear(&history->tasks);
+    history->is_current = false;
 }
 
 /* ---- Queue scans ---- */
@@ -132,6 +145,7 @@ void history_scan_begin(struct history *history, uint64_t wall_ms, const struct 
     advance_all(&history->queues, wall_ms);
     advance_all(&history->workers, wall_ms);
     history->next.count = 0;
+    if (history->tasks.known_ms == 0) history->tasks.known_ms = wall_ms;
 }
 
 /* Inserts the queue into @top if its oldest available job has waited long enough to rank there. */
@@ -171,6 +185,7 @@ void history_scan_end(struct history *history, uint64_t wall_ms)
     top_names_promote(&history->workers);
     if (wall_ms < history->decayed_ms + DECAY_MS) return;
     history->decayed_ms = wall_ms;
+    task_table_expire(&history->tasks, wall_ms);
     top_names_decay(&history->queues);
     top_names_decay(&history->workers);
 }

@@ -4,10 +4,11 @@
  * The history counts job state transitions as the state machine applies them. It takes the time
  * from the log entries, so all nodes have about the same data. The number of waiting jobs is
  * sampled periodically. The history is not saved, so after a restart it covers only the log entries
- * that the node replayed. It uses at most 18 MiB. Loop thread only. */
+ * that the node replayed. It uses at most 18 MiB, plus the task table. Loop thread only. */
 #ifndef KTH_NODE_HISTORY_HISTORY_H
 #define KTH_NODE_HISTORY_HISTORY_H
 
+#include "node/history/task_table.h"
 #include "node/history/top_names.h"
 #include "raft_fsm/command/result.h"
 #include "raft_fsm/fsm.h"
@@ -35,6 +36,10 @@ struct history {
     struct top_names workers;
     struct history_top top;  /* Result of the last complete scan. */
     struct history_top next; /* Result of the scan in progress. */
+    struct task_table tasks;
+    /* Whether the node has caught up. Until then, transitions are not added to the totals, because
+     * Prometheus would see a replayed log as a burst of new work. */
+    bool is_current;
     uint64_t decayed_ms;
     struct series seen; /* Scratch space for the sum of the queues that a caller may see. */
 };
@@ -45,6 +50,9 @@ void history_free(struct history *history);
 
 /* Counts a job state transition. This is the callback for fsm_observe(). */
 void history_record(struct history *history, const struct fsm_transition *move);
+
+/* Records that the node has skipped transitions, because it received a snapshot. */
+void history_record_gap(struct history *history);
 
 /* These functions record one scan of the queues. Call history_scan_begin(), then
  * history_scan_queue() for each queue, then history_scan_end(). */

@@ -112,108 +112,64 @@ static void write_users(const struct metrics *m, enum metric metric, struct buff
 
 /* ---- State metrics ---- */
 
-static void put_jobs(struct buffer *to, enum metric metric, struct slice queue,
+static void put_jobs(struct buffer *to, enum metric metric, const char *queue,
                      const uint64_t *counts)
 {
     for (int state = 1; state < KTH_JOB_STATE_COUNT; state++) {
-        put(to, "%s{queue=\"%.*s\",state=\"%s\"} %llu\n", metric_name(metric), (int)queue.size,
-            (const char *)queue.data, kth_job_state_text(state), (unsigned long long)counts[state]);
+        put(to, "%s{queue=\"%s\",state=\"%s\"} %llu\n", metric_name(metric), queue,
+            kth_job_state_text(state), (unsigned long long)counts[state]);
     }
 }
 
-/* Writes the job counts per queue. All queues after the first METRICS_QUEUES_MAX are summed and
- * reported with an empty queue name, which no real queue can have. */
+/* Writes the job counts per queue. The queues that are not in m->queues are summed and reported
+ * with an empty queue name, which no real queue can have. */
 static void write_jobs(const struct metrics *m, enum metric metric, struct buffer *to)
 {
     uint64_t rest[KTH_JOB_STATE_COUNT];
-    struct reader body;
-    struct queue_row row;
     memcpy(rest, m->job_counts, sizeof(rest));
-    reader_init(&body, m->queues);
-    uint16_t count = read_u16(&body);
-    for (uint32_t i = 0; i < count && i < METRICS_QUEUES_MAX; i++) {
-        if (!queue_row_next(&body, &row)) break;
-        put_jobs(to, metric, row.name, row.counts);
+    for (uint32_t i = 0; i < m->queue_count; i++) {
+        put_jobs(to, metric, m->queues[i].name, m->queues[i].counts);
         for (int state = 1; state < KTH_JOB_STATE_COUNT; state++) {
-            rest[state] -= row.counts[state];
+            rest[state] -= m->queues[i].counts[state];
         }
     }
-    if (m->numbers[METRIC_QUEUES] > METRICS_QUEUES_MAX) put_jobs(to, metric, slice_text(""), rest);
+    if (m->numbers[METRIC_QUEUES] > m->queue_count) put_jobs(to, metric, "", rest);
 }
 
-/* Writes one value for each of the first METRICS_QUEUES_MAX queues. Depending on @metric, the value
- * is either the waiting time of the queue's oldest available job, or 1 if the queue is paused. */
+/* Writes @metric for each queue to which it applies. */
 static void write_queues(const struct metrics *m, enum metric metric, struct buffer *to)
 {
-    struct reader body;
-    struct queue_row row;
-    reader_init(&body, m->queues);
-    uint16_t count = read_u16(&body);
-    for (uint32_t i = 0; i < count && i < METRICS_QUEUES_MAX; i++) {
-        if (!queue_row_next(&body, &row)) break;
-        uint64_t since = row.oldest_available_ms;
-        put(to, "%s{queue=\"%.*s\"} ", metric_name(metric), (int)row.name.size,
-            (const char *)row.name.data);
-        if (metric == METRIC_QUEUE_PAUSED) {
-            put(to, "%d\n", m->paused[i]);
-        } else {
+    const char *name = metric_name(metric);
+    for (const struct metric_queue *q = m->queues; q < m->queues + m->queue_count; q++) {
+        if (metric == METRIC_QUEUE_AGE) {
+            uint64_t since = q->oldest_available_ms;
+            put(to, "%s{queue=\"%s\"} ", name, q->name);
             put_ms(to, since == 0 || since > m->now_ms ? 0 : (int64_t)(m->now_ms - since));
+        } else if (metric == METRIC_QUEUE_PAUSED) {
+            put(to, "%s{queue=\"%s\"} %d\n", name, q->name, q->paused);
+        } else if (metric == METRIC_QUEUE_GROUPS && q->groups.has_any) {
+            put(to, "%s{queue=\"%s\",state=\"ready\"} %u\n", name, q->name, q->groups.ready);
+            put(to, "%s{queue=\"%s\",state=\"blocked\"} %u\n", name, q->name, q->groups.blocked);
+        } else if (metric == METRIC_QUEUE_EMPTY_GROUPS && q->groups.empty > 0) {
+            put(to, "%s{queue=\"%s\"} %u\n", name, q->name, q->groups.empty);
+        } else if (metric == METRIC_QUEUE_WAITING_MAX && q->waiting_max != 0) {
+            put(to, "%s{queue=\"%s\"} %u\n", name, q->name, q->waiting_max);
+        } else if (metric == METRIC_QUEUE_DEAD_LETTER && q->dead_letter_queue[0] != '\0') {
+            put(to, "%s{queue=\"%s\",source=\"%s\"} %u\n", name, q->dead_letter_queue, q->name,
+                q->dead_letter_after);
         }
-    }
-}
-
-static void write_groups(const struct metrics *m, enum metric metric, struct buffer *to)
-{
-    struct reader body;
-    struct queue_row row;
-    reader_init(&body, m->queues);
-    uint16_t count = read_u16(&body);
-    for (uint32_t i = 0; i < count && i < METRICS_QUEUES_MAX && queue_row_next(&body, &row); i++) {
-        if (metric == METRIC_QUEUE_EMPTY_GROUPS && m->groups[i].empty > 0) {
-            put(to, "%s{queue=\"%.*s\"} %u\n", metric_name(metric), (int)row.name.size,
-                (const char *)row.name.data, m->groups[i].empty);
-        }
-        if (metric != METRIC_QUEUE_GROUPS || !m->groups[i].has_any) continue;
-        put(to, "%s{queue=\"%.*s\",state=\"ready\"} %u\n", metric_name(metric), (int)row.name.size,
-            (const char *)row.name.data, m->groups[i].ready);
-        put(to, "%s{queue=\"%.*s\",state=\"blocked\"} %u\n", metric_name(metric),
-            (int)row.name.size, (const char *)row.name.data, m->groups[i].blocked);
     }
 }
 
 static void write_expired_messages(const struct metrics *m, enum metric metric, struct buffer *to)
 {
-    struct reader body;
-    struct queue_row row;
     uint32_t rest = (uint32_t)m->numbers[metric];
-    reader_init(&body, m->queues);
-    uint16_t count = read_u16(&body);
-    for (uint32_t i = 0; i < count && i < METRICS_QUEUES_MAX && queue_row_next(&body, &row); i++) {
-        if (m->expired_messages[i] == 0) continue;
-        put(to, "%s{queue=\"%.*s\"} %u\n", metric_name(metric), (int)row.name.size,
-            (const char *)row.name.data, m->expired_messages[i]);
-        rest -= m->expired_messages[i];
+    for (const struct metric_queue *q = m->queues; q < m->queues + m->queue_count; q++) {
+        if (q->expired_messages == 0) continue;
+        put(to, "%s{queue=\"%s\"} %u\n", metric_name(metric), q->name, q->expired_messages);
+        rest -= q->expired_messages;
     }
     if (rest > 0) put(to, "%s{queue=\"\"} %u\n", metric_name(metric), rest);
-}
-
-/* Writes the limits on waiting jobs, or the dead-letter rules, of the queues that have one. */
-static void write_rules(const struct metrics *m, enum metric metric, struct buffer *to)
-{
-    struct reader body;
-    struct queue_rules_row row;
-    reader_init(&body, m->rules);
-    for (uint16_t left = read_u16(&body); left > 0 && queue_rules_row_next(&body, &row); left--) {
-        const struct slice target = row.attributes.dead_letter_queue;
-        if (metric == METRIC_QUEUE_WAITING_MAX && row.attributes.waiting_max != 0) {
-            put(to, "%s{queue=\"%.*s\"} %u\n", metric_name(metric), (int)row.name.size,
-                (const char *)row.name.data, row.attributes.waiting_max);
-        } else if (metric == METRIC_QUEUE_DEAD_LETTER && target.size > 0) {
-            put(to, "%s{queue=\"%.*s\",source=\"%.*s\"} %u\n", metric_name(metric),
-                (int)target.size, (const char *)target.data, (int)row.name.size,
-                (const char *)row.name.data, (unsigned)row.attributes.dead_letter_after);
-        }
-    }
 }
 
 /* Writes a label value, escaping quotes and backslashes. */
@@ -238,6 +194,46 @@ static void write_moves(const struct metrics *m, enum metric metric, struct buff
             put_label(to, one->name);
             put(to, "\",move=\"%s\"} %llu\n", names[i],
                 (unsigned long long)(i < HISTORY_COUNTS ? one->totals[i] : one->expired));
+        }
+    }
+}
+
+/* Starts a sample of @task, up to the end of the label's value. */
+static void put_task(struct buffer *to, enum metric metric, const char *suffix,
+                     const struct metric_task *task)
+{
+    put(to, "%s%s{worker=\"", metric_name(metric), suffix);
+    put_label(to, task->name);
+}
+
+static void put_task_times(struct buffer *to, enum metric metric, const struct metric_task *task)
+{
+    const struct metric_times *times = metric == METRIC_TASK_RUN ? &task->runs : &task->waits;
+    unsigned long long count = 0;
+    for (uint32_t i = 0; i < METRIC_TIME_LIMITS; i++) {
+        uint32_t ms = metric_time_limits_ms[i];
+        count += times->counts[i];
+        put_task(to, metric, "_bucket", task);
+        put(to, "\",le=\"%u.%03u\"} %llu\n", ms / 1000, ms % 1000, count);
+    }
+    count += times->counts[METRIC_TIME_LIMITS];
+    put_task(to, metric, "_bucket", task);
+    put(to, "\",le=\"+Inf\"} %llu\n", count);
+    put_task(to, metric, "_sum", task);
+    put(to, "\"} ");
+    put_ms(to, (int64_t)times->total_ms);
+    put_task(to, metric, "_count", task);
+    put(to, "\"} %llu\n", count);
+}
+
+static void write_tasks(const struct metrics *m, enum metric metric, struct buffer *to)
+{
+    for (uint32_t i = 0; i < m->task_count; i++) {
+        if (metric == METRIC_TASK_FAILED) {
+            put_task(to, metric, "", m->tasks[i]);
+            put(to, "\"} %llu\n", (unsigned long long)m->tasks[i]->failed);
+        } else {
+            put_task_times(to, metric, m->tasks[i]);
         }
     }
 }
@@ -275,13 +271,16 @@ static writer *const writers[METRIC_COUNT] = {
     [METRIC_JOBS] = write_jobs,
     [METRIC_QUEUE_AGE] = write_queues,
     [METRIC_QUEUE_PAUSED] = write_queues,
-    [METRIC_QUEUE_GROUPS] = write_groups,
+    [METRIC_QUEUE_GROUPS] = write_queues,
     [METRIC_QUEUE_EXPIRED_MESSAGES] = write_expired_messages,
-    [METRIC_QUEUE_EMPTY_GROUPS] = write_groups,
-    [METRIC_QUEUE_WAITING_MAX] = write_rules,
-    [METRIC_QUEUE_DEAD_LETTER] = write_rules,
+    [METRIC_QUEUE_EMPTY_GROUPS] = write_queues,
+    [METRIC_QUEUE_WAITING_MAX] = write_queues,
+    [METRIC_QUEUE_DEAD_LETTER] = write_queues,
     [METRIC_QUEUE_MOVES] = write_moves,
     [METRIC_WORKER_MOVES] = write_moves,
+    [METRIC_TASK_RUN] = write_tasks,
+    [METRIC_TASK_WAIT] = write_tasks,
+    [METRIC_TASK_FAILED] = write_tasks,
 };
 
 void metrics_write(const struct metrics *metrics, struct buffer *to)

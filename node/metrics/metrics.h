@@ -1,18 +1,20 @@
 /* metrics.h - Formats the node's metrics in the Prometheus text format.
  *
  * One table defines all metrics. Tests compare the documentation and the alert rules with that
- * table. The output size is bounded, because only the first 100 queues are reported individually.
- * The job counts of the remaining queues are summed. This module does no I/O. */
+ * table. The output size is bounded, because only a limited number of queues and tasks are reported
+ * individually. The remaining ones are summed. This module does no I/O. */
 #ifndef KTH_NODE_METRICS_METRICS_H
 #define KTH_NODE_METRICS_METRICS_H
 
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "node/metrics/task_metrics.h"
 #include "raft_fsm/base/buffer.h"
 #include "raft_fsm/command/result.h"
 
-#define METRICS_QUEUES_MAX  100u
+#define METRICS_QUEUES_MAX  500u
+#define METRICS_BYTES_MAX   (KTH_RESULT_BYTES_MAX - 1024)
 #define METRICS_MEMBERS_MAX 16u
 #define METRICS_USERS_MAX   100u
 
@@ -122,6 +124,12 @@
       "Job state transitions in the 47 busiest queues, since this node started tracking them.")    \
     X(WORKER_MOVES, "worker_moves_total", "counter",                                               \
       "Job state transitions of the 48 busiest tasks, since this node started tracking them.")     \
+    X(TASK_RUN, "task_run_seconds", "histogram",                                                   \
+      "Time from the claim of a job until its attempt completed or failed.")                       \
+    X(TASK_WAIT, "task_wait_seconds", "histogram",                                                 \
+      "Time from when a job became available until a worker claimed it.")                          \
+    X(TASK_FAILED, "task_failures_total", "counter",                                               \
+      "Attempts that failed, expired or were lost.")                                               \
     X(QUEUES, "queues", "gauge", "Number of queues.")                                              \
     X(SESSIONS, "sessions", "gauge", "Active worker sessions.")                                    \
     X(STATE_BYTES, "state_bytes", "gauge",                                                         \
@@ -180,6 +188,18 @@ struct metric_groups {
     uint32_t empty;
 };
 
+struct metric_queue {
+    char name[KTH_QUEUE_NAME_MAX + 1];
+    char dead_letter_queue[KTH_QUEUE_NAME_MAX + 1]; /* Empty if the queue has none. */
+    bool paused;
+    uint32_t dead_letter_after;
+    uint32_t waiting_max;
+    uint32_t expired_messages; /* The total of all queues is in metrics.numbers. */
+    uint64_t counts[KTH_JOB_STATE_COUNT];
+    uint64_t oldest_available_ms;
+    struct metric_groups groups;
+};
+
 struct metric_user {
     const char *name;
     uint32_t connections;
@@ -209,11 +229,10 @@ struct metrics {
     struct metric_moves queue_moves[METRICS_MOVES_MAX];
     uint32_t worker_moves_count;
     struct metric_moves worker_moves[METRICS_MOVES_MAX];
-    struct slice queues; /* Result body of QUERY_QUEUES, of any length. */
-    struct slice rules;  /* The body of a page of QUERY_QUEUE_FACTS, for the same queues. */
-    bool paused[METRICS_QUEUES_MAX];                 /* One flag for each row of @queues. */
-    struct metric_groups groups[METRICS_QUEUES_MAX]; /* Also for each row of @queues. */
-    uint32_t expired_messages[METRICS_QUEUES_MAX];   /* Likewise. The total is in @numbers. */
+    uint32_t task_count;
+    const struct metric_task *tasks[METRICS_TASKS_MAX + 1];
+    uint32_t queue_count;
+    struct metric_queue queues[METRICS_QUEUES_MAX];
 };
 
 void metrics_write(const struct metrics *metrics, struct buffer *to);

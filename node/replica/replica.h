@@ -117,6 +117,8 @@ struct replica_options {
     void (*on_vitals)(void *context, uint64_t from, struct slice vitals);
     /* Called when a job changes state (see fsm_observe()). May be NULL. */
     void (*on_move)(void *context, const struct fsm_transition *move);
+    /* Called when a received snapshot replaces the state, which skips transitions. May be NULL. */
+    void (*on_gap)(void *context);
 };
 
 void replica_options_init(struct replica_options *options);

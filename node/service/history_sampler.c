@@ -1,5 +1,6 @@
 #include "node/service/history_sampler.h"
 
+#include "node/history/task_report.h"
 #include "node/service/local_query.h"
 #include "raft_fsm/base/assert.h"
 
@@ -61,10 +62,11 @@ void history_sampler_run(struct history_sampler *sampler, const struct node_serv
 {
     bool is_scanning = sampler->cursor_size > 0;
     if (sampler->history == NULL) return;
-    if (now.mono_ms < (is_scanning ? sampler->page_ms : sampler->scan_ms)) return;
     /* Do not sample until the log has been replayed. Sampling advances the series to the current
      * time, so events that are replayed later would be counted at the wrong time. */
     if (service->replica == NULL || !replica_is_current(service->replica)) return;
+    sampler->history->is_current = true;
+    if (now.mono_ms < (is_scanning ? sampler->page_ms : sampler->scan_ms)) return;
     sampler->page_ms = now.mono_ms + PAGE_MS;
     if (!is_scanning) {
         bool begins = scan_begin(sampler, service, now.wall_ms);
@@ -90,7 +92,7 @@ void history_sampler_respond(const struct history_sampler *sampler, const struct
                              const struct fsm_visibility *visible, uint64_t wall_ms,
                              struct buffer *result)
 {
-    if (!may_see(visible, query)) {
+    if (query->type != QUERY_TASKS && !may_see(visible, query)) {
         result_encode_status(
             result, query->type, KTH_ERR_REFUSED,
             "viewing a queue's history requires the inspect permission on that queue; viewing a "
@@ -102,6 +104,10 @@ void history_sampler_respond(const struct history_sampler *sampler, const struct
         return;
     }
     size_t begin = result_begin(result, query->type);
-    history_put(sampler->history, query->type, &query->history, visible, wall_ms, result);
+    if (query->type == QUERY_TASKS) {
+        task_report_put(&sampler->history->tasks, &query->query_tasks, visible, wall_ms, result);
+    } else {
+        history_put(sampler->history, query->type, &query->history, visible, wall_ms, result);
+    }
     result_end(result, begin);
 }

@@ -1,5 +1,5 @@
-/* history_sampler.h - Samples queue sizes for the history, and serves QUERY_HISTORY and
- * QUERY_QUEUE_HISTORY.
+/* history_sampler.h - Samples queue sizes for the history, and serves QUERY_HISTORY,
+ * QUERY_QUEUE_HISTORY and QUERY_TASKS.
  *
  * Job state transitions do not reveal how many jobs are waiting, so the sampler scans all queues
  * every 10 seconds. It reads one page of the queue list per second, so that a large number of

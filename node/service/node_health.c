@@ -7,12 +7,12 @@
 #include "node/service/local_query.h"
 #include "node/service/node_stats.h"
 #include "node/service/node_time.h"
+#include "node/service/queue_metrics.h"
 #include "node/system/process.h"
 #include "node/version.h"
 #include "raft_fsm/command/command.h"
 
-#define METRICS_BYTES_MAX (4u * 1024 * 1024)
-#define CHECK_MS          1000u /* How often the readiness is checked for the log. */
+#define CHECK_MS 1000u /* How often the readiness is checked for the log. */
 
 _Static_assert(TOP_NAMES_SERIES <= METRICS_MOVES_MAX, "every series must fit in the metrics");
 
@@ -177,53 +177,6 @@ static void collect_users(struct node_health *health, struct metrics *m)
     m->numbers[METRIC_TOKEN_END] = user_metrics_first_expiry_ms(&health->tokens, fsm, m->now_ms);
 }
 
-static struct metric_groups count_groups(const struct node_health *health, struct slice queue)
-{
-    struct group_totals totals = {.groups = 0};
-    struct buffer query;
-    struct buffer answer;
-    struct reader body;
-    buffer_init(&query, 1024);
-    buffer_init(&answer, KTH_RESULT_BYTES_MAX);
-    command_encode_query_groups(&query, &(struct query_groups){.limit = 1, .queue = queue});
-    reader_init(&body, node_service_query_local(health->service, &query, &answer));
-    (void)group_totals_next(&body, &totals);
-    buffer_release(&answer);
-    buffer_release(&query);
-    return (struct metric_groups){totals.groups > 0, totals.ready, totals.blocked,
-                                  fsm_empty_groups(replica_state(health->service->replica), queue)};
-}
-
-/* Queries each queue separately, because the queue list shows neither pauses nor groups. */
-static void collect_queue_details(const struct node_health *health, struct metrics *m)
-{
-    struct reader body;
-    struct queue_row row;
-    struct queue_result queue;
-    reader_init(&body, m->queues);
-    uint16_t count = read_u16(&body);
-    if (count == 0) return;
-    const struct fsm *fsm = replica_state(health->service->replica);
-    m->numbers[METRIC_QUEUE_EXPIRED_MESSAGES] = fsm_expired_messages(fsm, slice_text(""));
-    for (uint32_t i = 0; i < count && i < METRICS_QUEUES_MAX; i++) {
-        struct buffer query;
-        struct buffer answer;
-        if (!queue_row_next(&body, &row)) return;
-        m->groups[i] = count_groups(health, row.name);
-        m->expired_messages[i] = fsm_expired_messages(fsm, row.name);
-        buffer_init(&query, 1024);
-        buffer_init(&answer, KTH_RESULT_BYTES_MAX);
-        command_encode_queue_name(&query, QUERY_QUEUE,
-                                  &(struct command_queue_name){.queue = row.name});
-        m->paused[i] =
-            queue_result_decode(node_service_query_local(health->service, &query, &answer),
-                                &queue) == KTH_OK &&
-            queue.settings.paused;
-        buffer_release(&answer);
-        buffer_release(&query);
-    }
-}
-
 static void collect_stats(struct metrics *m, struct slice body)
 {
     struct stats_result stats;
@@ -251,40 +204,29 @@ static uint32_t collect_moves(const struct top_names *names,
     return names->series_count;
 }
 
-static void write_with_state(const struct node_health *health, struct metrics *m,
-                             struct buffer *body)
+static void collect_state(const struct node_health *health, bool is_brief, struct metrics *m)
 {
+    const struct history *history = health->history;
     struct buffer query;
-    struct buffer queues;
-    struct buffer rules;
     struct buffer stats;
     buffer_init(&query, 1024);
-    buffer_init(&queues, KTH_RESULT_BYTES_MAX);
-    buffer_init(&rules, KTH_RESULT_BYTES_MAX);
     buffer_init(&stats, KTH_RESULT_BYTES_MAX);
     command_encode_query_plain(&query, QUERY_STATS);
     collect_stats(m, node_service_query_local(health->service, &query, &stats));
-    buffer_clear(&query);
-    command_encode_query_page(&query, QUERY_QUEUES,
-                              &(struct query_page){.limit = METRICS_QUEUES_MAX});
-    m->queues = node_service_query_local(health->service, &query, &queues);
-    buffer_clear(&query);
-    command_encode_query_queue_facts(&query,
-                                     &(struct query_queue_facts){.limit = METRICS_QUEUES_MAX});
-    m->rules = node_service_query_local(health->service, &query, &rules);
-    collect_queue_details(health, m);
-    if (health->history != NULL) {
-        m->queue_moves_count = collect_moves(&health->history->queues, m->queue_moves);
-        m->worker_moves_count = collect_moves(&health->history->workers, m->worker_moves);
-    }
-    metrics_write(m, body);
     buffer_release(&stats);
-    buffer_release(&queues);
-    buffer_release(&rules);
     buffer_release(&query);
+    if (!m->has_state) return;
+    queue_metrics_collect(health->service, health->metrics_queues, m);
+    if (history == NULL) return;
+    m->queue_moves_count = collect_moves(&history->queues, m->queue_moves);
+    m->worker_moves_count = collect_moves(&history->workers, m->worker_moves);
+    m->task_count = is_brief ? 0 : history->tasks.count;
+    for (uint32_t i = 0; i < m->task_count; i++) {
+        m->tasks[i] = &history->tasks.tasks[i]->totals;
+    }
 }
 
-static void write_metrics(struct node_health *health, struct buffer *body)
+static void write_metrics(struct node_health *health, bool is_brief, struct buffer *body)
 {
     struct disk_times times;
     struct error ignored;
@@ -318,11 +260,8 @@ static void write_metrics(struct node_health *health, struct buffer *body)
     m->numbers[METRIC_CPU] = usage.cpu_ms;
     m->numbers[METRIC_FDS] = process_fds();
     if (health->service->replica != NULL) collect_replica(m, health->service);
-    if (m->has_state) {
-        write_with_state(health, m, body);
-    } else {
-        metrics_write(m, body);
-    }
+    if (m->has_state) collect_state(health, is_brief, m);
+    metrics_write(m, body);
     free(m);
 }
 
@@ -363,8 +302,8 @@ void node_health_respond(struct node_health *health, const struct query_node *qu
     } else if (query->about == NODE_ABOUT_SPARE) {
         answer.good = has_spare(health, reason);
         answer.text = slice_text(reason);
-    } else if (query->about == NODE_ABOUT_METRICS) {
-        write_metrics(health, &text);
+    } else if (query->about == NODE_ABOUT_METRICS || query->about == NODE_ABOUT_BRIEF_METRICS) {
+        write_metrics(health, query->about == NODE_ABOUT_BRIEF_METRICS, &text);
         answer.text = buffer_slice(&text);
     } else if (query->about == NODE_ABOUT_TIMES) {
         answer.good = write_times(health, query, &text, &err);

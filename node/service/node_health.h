@@ -20,6 +20,7 @@ struct node_health {
     struct disk_uv *disk;
     struct schedule_planner *calendar;
     const struct history *history; /* NULL if no history is kept. */
+    const char *metrics_queues;    /* The setting of that name. */
     uint64_t start_ms;
     bool stopping;
     bool was_ready;        /* The node has been ready at least once. */

@@ -344,7 +344,7 @@ static enum kth_status query_stale(struct service *base, const struct service_ca
         caller_is_superuser(ask->caller) ? NULL : &ask->caller->visible;
     if (type == QUERY_NODE) {
         node_health_respond(service->health, &ask->command->query_node, result);
-    } else if (type == QUERY_HISTORY || type == QUERY_QUEUE_HISTORY) {
+    } else if (type == QUERY_HISTORY || type == QUERY_QUEUE_HISTORY || type == QUERY_TASKS) {
         history_sampler_respond(service->sampler, auth.command, visible, node_time().wall_ms,
                                 result);
     } else if (type == QUERY_VITALS) {

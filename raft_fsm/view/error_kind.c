@@ -118,3 +118,139 @@ size_t error_kind(struct slice reason, uint8_t to[KTH_ERROR_KIND_MAX])
     }
     return size;
 }
+
+/* ---- Types and patterns ---- */
+
+static bool is_one_of(uint8_t c, const char *set)
+{
+    while (*set != '\0' && (uint8_t)*set != c) {
+        set++;
+    }
+    return *set != '\0';
+}
+
+static bool has_at(struct slice line, size_t at, const char *text)
+{
+    struct slice wanted = slice_text(text);
+    return line.size - at >= wanted.size && memcmp(line.data + at, text, wanted.size) == 0;
+}
+
+/* Returns the end of the word, address, path or URL at @at, without any final punctuation. */
+static size_t token_end(struct slice line, size_t at)
+{
+    size_t end = at + 1;
+    bool is_path = false;
+    for (; at < line.size; at++) {
+        uint8_t c = line.data[at];
+        is_path = is_path || c == '/' || (c == ':' && has_at(line, at, "://"));
+        if (is_word(c) || c == '/') {
+            end = at + 1;
+        } else if (!is_one_of(c, is_path ? ".-+@:?&=%#~" : ".-+@")) {
+            break;
+        }
+    }
+    return end;
+}
+
+/* Returns true for names such as Http404, requests.ConnectionError and socket.gaierror. */
+static bool is_class(struct slice token)
+{
+    size_t last = 0;
+    size_t numbers = 0;
+    for (size_t i = 0; i < token.size; i++) {
+        if (token.data[i] == '.') {
+            last = i + 1;
+            numbers = 0;
+        } else if (!is_word(token.data[i])) {
+            return false;
+        }
+        if (is_digit(token.data[i])) numbers++;
+    }
+    if (token.size > 5 && has_at(token, token.size - 5, "error")) return true;
+    return token.data[last] >= 'A' && token.data[last] <= 'Z' && numbers <= 3;
+}
+
+static bool is_data(struct slice token)
+{
+    for (size_t i = 0; i < token.size; i++) {
+        if (is_digit(token.data[i]) || is_one_of(token.data[i], ".@/")) return true;
+    }
+    return false;
+}
+
+/* Returns the end of the quoted text that starts at @at, or 0 if none starts there. */
+static size_t quote_end(struct slice line, size_t at)
+{
+    if (!is_one_of(line.data[at], "\"'") || (at > 0 && is_word(line.data[at - 1]))) return 0;
+    const uint8_t *end = memchr(line.data + at + 1, line.data[at], line.size - at - 1);
+    return end == NULL ? line.size : (size_t)(end + 1 - line.data);
+}
+
+/* Appends @text to the @size bytes in @to. Returns false if it does not fit completely. */
+static bool append(uint8_t to[KTH_ERROR_KIND_MAX], size_t *size, struct slice text)
+{
+    for (size_t at = 0; at < text.size;) {
+        size_t whole = text_utf8_char_size(slice_of(text.data + at, text.size - at));
+        size_t used = whole == 0 ? 1 : whole;
+        if (*size + used > KTH_ERROR_KIND_MAX) return false;
+        memcpy(to + *size, text.data + at, used);
+        if (whole == 0 || text.data[at] < ' ') to[*size] = '?';
+        *size += used;
+        at += used;
+    }
+    return true;
+}
+
+/* Returns true where a type ends, as in "Type: text", "%Type{fields}" and "{:type, value}". */
+static bool ends_type(struct slice line, size_t at)
+{
+    bool ends_clause = at + 1 == line.size || line.data[at + 1] == ' ';
+    return at > 0 && (line.data[at] == '{' || (ends_clause && is_one_of(line.data[at], ":,;")));
+}
+
+static size_t put_key(struct slice line, bool only_type, uint8_t to[KTH_ERROR_KIND_MAX])
+{
+    size_t size = 0;
+    bool is_first = true;
+    bool fits = append(to, &size, slice_text(only_type ? "1:" : "2:"));
+    for (size_t at = 0; fits && at < line.size && !(only_type && ends_type(line, at));) {
+        size_t end = only_type ? quote_end(line, at) : 0;
+        bool folds = end != 0;
+        if (!folds && (is_word(line.data[at]) || line.data[at] == '/')) {
+            end = token_end(line, at);
+            struct slice token = slice_of(line.data + at, end - at);
+            folds = is_data(token) && !(is_first && is_class(token));
+            is_first = is_first && has_at(line, end, "::");
+        } else if (!folds) {
+            end = at + 1;
+        }
+        fits = append(to, &size, folds ? slice_text("*") : slice_of(line.data + at, end - at));
+        at = end;
+    }
+    return size;
+}
+
+size_t error_type(struct slice reason, uint8_t to[KTH_ERROR_KIND_MAX])
+{
+    struct slice line = error_line(reason);
+    if (has_at(line, 0, "** (")) { /* Elixir writes "** (Type) text". */
+        const uint8_t *end = memchr(line.data, ')', line.size);
+        if (end != NULL) line = slice_of(line.data + 4, (size_t)(end - line.data) - 4);
+    }
+    if (has_at(line, 0, "{:")) line = slice_of(line.data + 1, line.size - 1);
+    return put_key(line, true, to);
+}
+
+size_t error_pattern(struct slice reason, uint8_t to[KTH_ERROR_KIND_MAX])
+{
+    return put_key(error_line(reason), false, to);
+}
+
+bool error_matches(struct slice reason, struct slice key)
+{
+    uint8_t bytes[KTH_ERROR_KIND_MAX];
+    size_t size = has_at(key, 0, "1:")   ? error_type(reason, bytes)
+                  : has_at(key, 0, "2:") ? error_pattern(reason, bytes)
+                                         : error_kind(reason, bytes);
+    return slice_equal(slice_of(bytes, size), key);
+}

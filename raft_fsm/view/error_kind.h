@@ -1,5 +1,4 @@
-/* error_kind.h - Normalizes error messages, so that errors that differ only in numbers can be
- * grouped. */
+/* error_kind.h - Normalizes error messages, so that errors with the same cause can be grouped. */
 #ifndef KTH_RAFT_FSM_VIEW_ERROR_KIND_H
 #define KTH_RAFT_FSM_VIEW_ERROR_KIND_H
 
@@ -13,5 +12,18 @@ struct slice error_line(struct slice reason);
  * the length, at most KTH_ERROR_KIND_MAX bytes. For example, "user 4711: timeout after 30s" becomes
  * "user #: timeout after #s". */
 size_t error_kind(struct slice reason, uint8_t to[KTH_ERROR_KIND_MAX]);
+
+/* The next two functions write coarser keys, in which "*" replaces each word that looks like data,
+ * such as a number, an id, an address or a path. Each key starts with its level. It cannot equal an
+ * error_kind(), which has no digits, so one filter accepts all three. */
+
+/* Writes "1:" and the exception type, or the first clause of an error that has no type. */
+size_t error_type(struct slice reason, uint8_t to[KTH_ERROR_KIND_MAX]);
+
+/* Writes "2:" and the whole of error_line(@reason). */
+size_t error_pattern(struct slice reason, uint8_t to[KTH_ERROR_KIND_MAX]);
+
+/* Returns true if @key is the error_kind(), error_type() or error_pattern() of @reason. */
+bool error_matches(struct slice reason, struct slice key);
 
 #endif

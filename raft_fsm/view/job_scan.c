@@ -299,10 +299,7 @@ static bool text_matches(struct job_scan *scan, const struct job *job, struct sl
 
 static bool has_kind(const struct job *job, struct slice kind)
 {
-    uint8_t bytes[KTH_ERROR_KIND_MAX];
-    if (job->error_count == 0) return false;
-    size_t size = error_kind(job_errors_last(job).reason, bytes);
-    return slice_equal(slice_of(bytes, size), kind);
+    return job->error_count > 0 && error_matches(job_errors_last(job).reason, kind);
 }
 
 /* Returns the time of the job's last event. If all events were dropped, returns the job's latest

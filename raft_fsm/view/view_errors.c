@@ -20,6 +20,7 @@ struct error_group {
 };
 
 struct error_groups {
+    size_t (*key_of)(struct slice reason, uint8_t to[KTH_ERROR_KIND_MAX]);
     uint32_t count;
     uint16_t places[PLACES]; /* Hash table of group indexes plus 1. 0 marks a free entry. */
     struct error_group group[KTH_ERROR_GROUPS_MAX];
@@ -58,7 +59,7 @@ static bool add(struct error_groups *groups, const struct job *job)
 {
     uint8_t kind[KTH_ERROR_KIND_MAX];
     struct job_error error = job_errors_last(job);
-    size_t size = error_kind(error.reason, kind);
+    size_t size = groups->key_of(error.reason, kind);
     struct error_group *group = group_of(groups, job_worker(job), slice_of(kind, size));
     if (group == NULL) return false;
     struct error_row *row = &group->row;
@@ -72,23 +73,25 @@ static bool add(struct error_groups *groups, const struct job *job)
     return true;
 }
 
-void view_errors(const struct fsm *fsm, const struct query_search *query,
-                 const struct fsm_visibility *visible, struct buffer *out)
+static void put_groups(const struct fsm *fsm, uint16_t type, const struct query_search *query,
+                       struct buffer *out)
 {
-    (void)visible; /* All rows belong to the requested queue. */
     struct job_scan scan;
     enum kth_status status = job_scan_begin(&scan, fsm, query);
     if (status != KTH_OK) {
-        job_scan_reject(QUERY_ERRORS, status, out);
+        job_scan_reject(type, status, out);
         return;
     }
     struct error_groups *groups = memory_alloc_zeroed(1, sizeof(*groups));
+    groups->key_of = type == QUERY_ERRORS     ? error_kind
+                     : query->error.size == 0 ? error_type
+                                              : error_pattern;
     for (uint32_t slot; (slot = job_scan_next(&scan)) != SLOT_NONE;) {
         const struct job *job = job_at(&fsm->jobs, slot);
         if (job->error_count > 0 && !add(groups, job)) break;
         job_scan_advance(&scan);
     }
-    size_t begin = result_begin(out, QUERY_ERRORS);
+    size_t begin = result_begin(out, type);
     buffer_put_u16(out, (uint16_t)groups->count);
     for (uint32_t i = 0; i < groups->count; i++) {
         error_row_encode(out, &groups->group[i].row);
@@ -96,4 +99,18 @@ void view_errors(const struct fsm *fsm, const struct query_search *query,
     job_scan_end(&scan, out);
     result_end(out, begin);
     free(groups);
+}
+
+void view_errors(const struct fsm *fsm, const struct query_search *query,
+                 const struct fsm_visibility *visible, struct buffer *out)
+{
+    (void)visible; /* All rows belong to the requested queue. */
+    put_groups(fsm, QUERY_ERRORS, query, out);
+}
+
+void view_error_types(const struct fsm *fsm, const struct query_search *query,
+                      const struct fsm_visibility *visible, struct buffer *out)
+{
+    (void)visible; /* All rows belong to the requested queue. */
+    put_groups(fsm, QUERY_ERROR_TYPES, query, out);
 }

@@ -323,6 +323,12 @@ paths:
 
         A request works for at most two seconds. If the response has a cursor, fetch the next page and add its counts.
       parameters:
+        - name: by_type
+          in: query
+          description: |
+            Group by exception type instead, such as `1:ConnectionError`. Together with `error`, group the matching jobs by
+            message, such as `2:ConnectionError: cannot reach *`
+          schema: {type: boolean}
         - name: state
           in: query
           required: true
@@ -2158,6 +2164,35 @@ paths:
                  workers: [{worker: mail.send, enqueued: 12, started: 10, completed: 7, failed: 2, cancelled: 0, discarded: 1,
                             error: {at_ms: 1797740008014, reason: 'SMTP: 451 try again later'}}]}
         default: {$ref: '#/components/responses/Problem'}
+  /v1/tasks:
+    get:
+      operationId: listTasks
+      tags: [cluster]
+      summary: Get the runs, failures and run times of each task
+      description: |
+        A run is an attempt that has completed or failed. The figures come from this node's memory, and cover only the queues that
+        you may inspect.
+      parameters:
+        - {name: queue, in: query, description: Only the runs in this queue, schema: {type: string, maxLength: 128}}
+        - {name: worker, in: query, description: 'Only this task, with its `steps`', schema: {type: string, maxLength: 255}}
+        - name: period_ms
+          in: query
+          description: Rounded up to whole steps. A step is a minute, or an hour if the period is longer than an hour
+          schema: {type: integer, minimum: 60000, maximum: 86400000, default: 3600000}
+        - {name: stale, in: query, description: Has no effect, schema: {type: boolean}}
+        - {$ref: '#/components/parameters/Timeout'}
+      responses:
+        '200':
+          description: The tasks of the last two days, sorted by name
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Tasks'}
+              example:
+                {from_ms: 1797736440000, until_ms: 1797740008014, known_ms: 1797700000000, period_ms: 3600000, step_ms: 60000,
+                 tasks_max: 400, complete: true, steps: [],
+                 tasks: [{worker: mail.send, current: {runs: 90, failed: 2, p50_ms: 310, p99_ms: 900},
+                          previous: {runs: 0, failed: 0, p50_ms: null, p99_ms: null}, usual_ms: 300, slow_ms: null}]}
+        default: {$ref: '#/components/responses/Problem'}
   /v1/cluster:
     get:
       operationId: showCluster
@@ -2410,6 +2445,8 @@ paths:
       operationId: metrics
       tags: [node]
       summary: Get Prometheus metrics
+      parameters:
+        - {name: brief, in: query, description: Omit the `kathikon_task_` series, schema: {type: boolean}}
       responses:
         '200':
           description: Metrics in the Prometheus text format
@@ -2880,6 +2917,7 @@ components:
       properties:
         since_at_ms: {$ref: '#/components/schemas/Time',
           description: 'The time of the job''s last event, when it entered its current state'}
+        run_ms: {type: integer, description: The duration of the last attempt. Omitted if the job is running or has not run}
         args_start: {type: string, description: Up to the first 200 bytes of the arguments. Omitted if the arguments are not text}
     JobInList: {anyOf: [{$ref: '#/components/schemas/JobRow'}, {$ref: '#/components/schemas/Job'}]}
     Job:
@@ -3311,6 +3349,43 @@ components:
           additionalProperties: false
           required: [at_ms, reason]
           properties: {at_ms: {$ref: '#/components/schemas/Time'}, reason: {type: string}}
+    Runs:
+      type: object
+      additionalProperties: false
+      required: [runs, failed, p50_ms, p99_ms]
+      properties:
+        runs: {type: integer}
+        failed: {type: integer}
+        p50_ms: {type: [integer, 'null'], description: 'The median run time, or null without runs'}
+        p99_ms: {type: [integer, 'null']}
+    Tasks:
+      type: object
+      additionalProperties: false
+      required: [from_ms, until_ms, known_ms, period_ms, step_ms, tasks_max, complete, tasks, steps]
+      properties:
+        from_ms: {type: integer, description: The start of the current period}
+        until_ms: {type: integer, description: 'The current time, which is in the last step of that period'}
+        known_ms: {type: integer, description: When this node's records begin}
+        period_ms: {type: integer}
+        step_ms: {type: integer}
+        tasks_max: {type: integer, description: The number of tasks that can have their own row}
+        complete: {type: boolean, description: False if runs were left out because the node could not record their queue}
+        tasks:
+          type: array
+          items:
+            type: object
+            additionalProperties: false
+            required: [worker, current, previous, usual_ms, slow_ms]
+            properties:
+              worker: {type: string, description: 'The task name, or empty for the sum of the tasks beyond `tasks_max`'}
+              current: {$ref: '#/components/schemas/Runs'}
+              previous: {$ref: '#/components/schemas/Runs'}
+              usual_ms: {type: integer, description: 'The median run time of the last day, or 0 without runs'}
+              slow_ms: {type: [integer, 'null'], description: 'The median of the latest runs if the task has become slow, or null'}
+        steps:
+          type: array
+          description: With `worker`, each step of the previous and the current period, oldest first
+          items: {$ref: '#/components/schemas/Runs'}
     History:
       type: object
       additionalProperties: false

@@ -108,6 +108,19 @@ uint64_t job_since_ms(const struct kth_job *job)
     }
 }
 
+bool job_run_ms(const struct kth_job *job, uint64_t *ms_out)
+{
+    uint64_t end_ms = job->state == KTH_JOB_COMPLETED ? job->completed_at_ms : 0;
+    for (size_t i = 0; i < job->history_count; i++) {
+        if (job->history[i].from == KTH_JOB_EXECUTING) end_ms = job->history[i].at_ms;
+    }
+    if (job->state == KTH_JOB_EXECUTING || job->started_at_ms == 0 || end_ms < job->started_at_ms) {
+        return false;
+    }
+    *ms_out = end_ms - job->started_at_ms;
+    return true;
+}
+
 static void put_moved_from(struct json_out *out, const struct kth_job *job)
 {
     struct slice queue;
@@ -120,6 +133,8 @@ static void put_found(struct json_out *out, const struct kth_job *job)
 {
     const struct slice args = slice_from(job->args);
     json_add_u64(out, "since_at_ms", job_since_ms(job));
+    uint64_t run_ms;
+    if (job_run_ms(job, &run_ms)) json_add_u64(out, "run_ms", run_ms);
     if (args.size > 0 && text_is_utf8(args)) json_add_text(out, "args_start", args);
 }
 

@@ -10,6 +10,9 @@
 /* Returns the time at which the job entered its current state. */
 uint64_t job_since_ms(const struct kth_job *job);
 
+/* Stores the duration of the job's last attempt. Returns false if the job is running or has not run. */
+bool job_run_ms(const struct kth_job *job, uint64_t *ms_out);
+
 struct job_json_form {
     bool row;       /* Writes a short list row, which omits payloads and all errors but the last. */
     bool result;    /* Includes the result in a row. */

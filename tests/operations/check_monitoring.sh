@@ -13,6 +13,12 @@ for cli in main other; do
   for command in true false; do $cli work --queue "$cli" --max-jobs 1 --exec "$command" 2>out || fail "$(cat out)"; done
   $cli cluster backup "$cli.kth" >out || fail "$(cat out)"
 done
+# A percentile needs a run between two scrapes.
+within 60 returns 'count(count by (kathikon_cluster) (kathikon_task_run_seconds_count))' 2 || fail 'a cluster has no task metrics'
+for cli in main other; do
+  $cli enqueue send --queue "$cli" >/dev/null || fail 'cannot enqueue a job'
+  $cli work --queue "$cli" --max-jobs 1 --exec true 2>out || fail "$(cat out)"
+done
 
 # has_data EXPRESSION OTHER: succeeds if the query returns numbers, and no series of the other cluster.
 has_data() {

@@ -9,6 +9,7 @@
 #include "client/cli/output.h"
 #include "raft_fsm/command/job_options.h"
 #include "rpc/json/frameworks/envelope.h"
+#include "rpc/json/job_json.h"
 
 #define PAGE_DEFAULT 50u
 #define PAGE_MAX     1000u
@@ -304,8 +305,8 @@ static int jobs_print(const struct cli *cli, const struct job_pages *found, bool
         return output_close() ? CLI_OK : CLI_REFUSED;
     }
     struct table table;
-    table_init(&table, mixed ? "!ID,WORKER,>PRIORITY,>ATTEMPTS,INSERTED,STATE"
-                             : "!ID,WORKER,>PRIORITY,>ATTEMPTS,INSERTED");
+    table_init(&table, mixed ? "!ID,WORKER,>PRIORITY,>ATTEMPTS,INSERTED,STATE,>DURATION"
+                             : "!ID,WORKER,>PRIORITY,>ATTEMPTS,INSERTED,>DURATION");
     for (size_t i = 0; i < found->count; i++) {
         const struct kth_job *job = found->jobs[i];
         table_id(&table, &job->id);
@@ -314,6 +315,9 @@ static int jobs_print(const struct cli *cli, const struct job_pages *found, bool
         table_cell(&table, "%u/%u", job->attempts, job->max_attempts);
         table_time(&table, job->inserted_at_ms);
         if (mixed) table_cell(&table, "%s", kth_job_state_text(job->state));
+        uint64_t run_ms = 0;
+        bool has_run = job_run_ms(job, &run_ms);
+        table_duration(&table, has_run, run_ms);
     }
     table_print(&table);
     if (found->cursor != NULL) {

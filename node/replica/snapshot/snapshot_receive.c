@@ -326,6 +326,7 @@ static void store_done(struct disk_work *work)
 static void replace_state(struct replica *r)
 {
     struct snapshot_store *store = &r->incoming.store;
+    if (r->options.on_gap != NULL) r->options.on_gap(r->options.context);
     if (store->restores_later) {
         snapshot_load_start(r, store->reader);
     } else {

@@ -42,6 +42,7 @@ enum node_about {
     /* The next occurrences of `cron` in `zone`, as a JSON array of times in milliseconds. */
     NODE_ABOUT_TIMES,
     NODE_ABOUT_SPARE, /* Whether this node is ready and the cluster can lose another voter. */
+    NODE_ABOUT_BRIEF_METRICS, /* Like NODE_ABOUT_METRICS, without the kathikon_task_ series. */
 };
 #define NODE_TIMES_MAX 10u
 

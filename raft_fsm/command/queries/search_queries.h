@@ -61,7 +61,10 @@ struct query_find {
         F(slice16, search.error)
 
 /* One group of jobs in the result of QUERY_ERRORS. The result is a u16 count, the rows and a
- * slice16 cursor that is empty on the last page. */
+ * slice16 cursor that is empty on the last page.
+ *
+ * QUERY_ERROR_TYPES has the same body and result. It groups by error_type(), or by error_pattern() if the
+ * query has an `error` filter. */
 struct error_row {
     struct slice worker;
     struct slice error; /* The normalized error message that the group's jobs share. */

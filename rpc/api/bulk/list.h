@@ -75,6 +75,7 @@ struct list {
     /* If set, the list fetches groups of similar errors instead of jobs, and passes each group to
      * this callback. */
     void (*take_error)(struct list *list, const struct error_row *row);
+    bool by_type; /* Whether `take_error` receives the rows of QUERY_ERROR_TYPES. */
     void (*on_page)(struct list *list, bool good);
 };
 

@@ -25,6 +25,7 @@
     PART(cluster, "cluster.js", SCRIPT)     \
     PART(dialog, "dialog.js", SCRIPT)       \
     PART(dom, "dom.js", SCRIPT)             \
+    PART(tasks, "tasks.js", SCRIPT)         \
     PART(errors, "errors.js", SCRIPT)       \
     PART(events, "events.js", SCRIPT)       \
     PART(job, "job.js", SCRIPT)             \

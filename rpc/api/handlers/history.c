@@ -1,9 +1,10 @@
-/* history.c - GET /v1/history, which returns the time series that this node has recorded. */
+/* history.c - GET /v1/history and GET /v1/tasks, which return what this node has recorded. */
 #include <stdlib.h>
 
 #include "raft_fsm/command/command.h"
 #include "raft_fsm/command/result.h"
 #include "rpc/api/routes.h"
+#include "rpc/json/reports/task_json.h"
 
 #define SPAN_MS     3600000u
 #define SPAN_MS_MAX 172800000u /* Two days. */
@@ -172,4 +173,28 @@ void history_show(struct api_request *request)
     uint16_t type = queue.size > 0 ? QUERY_QUEUE_HISTORY : QUERY_HISTORY;
     command_encode_history(api_command(request), type, &query);
     api_call(request, on_history);
+}
+
+/* ---- Tasks ---- */
+
+static void on_tasks(struct api_request *request)
+{
+    struct json_out *out = api_object(request);
+    bool good = tasks_json(out, request->upstream.call.body);
+    json_close_object(out);
+    api_respond_if_valid(request, 200, good);
+}
+
+void tasks_list(struct api_request *request)
+{
+    struct field_error fault = {.status = KTH_OK};
+    const struct query_tasks query = {
+        .period_ms = (uint32_t)api_number(request, "period_ms", TASKS_PERIOD_MS_MAX,
+                                          TASKS_PERIOD_MS_DEFAULT, &fault),
+        .queue = api_text(request, "queue"),
+        .worker = api_text(request, "worker"),
+    };
+    if (api_reject_if_invalid(request, &fault)) return;
+    command_encode_query_tasks(api_command(request), &query);
+    api_call(request, on_tasks);
 }

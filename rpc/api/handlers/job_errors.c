@@ -137,13 +137,17 @@ void errors_list(struct api_request *request)
     struct slice cursor;
     uint32_t limit;
     if (!job_list_filter(request, &filter)) return;
+    bool by_type = api_flag(request, "by_type", &fault);
     api_page(request, &limit, &cursor, &fault);
     if (api_reject_if_invalid(request, &fault)) return;
     struct errors *errors = api_state_alloc(request, sizeof *errors, errors_free);
     if (errors == NULL) return;
     struct list *list = &errors->list;
-    *list =
-        (struct list){.request = request, .limit = 1, .take_error = take_error, .on_page = on_page};
+    *list = (struct list){.request = request,
+                          .limit = 1,
+                          .take_error = take_error,
+                          .by_type = by_type,
+                          .on_page = on_page};
     buffer_init(&list->body, REQUEST_RESPONSE_MAX);
     request->list = list;
     errors->until_ms = api_run_until(request, API_RUN_MS);

@@ -123,7 +123,7 @@ static void encode_jobs(const struct list *list, struct slice queue, struct slic
     bool searches = filter->by.since_ms + filter->by.until_ms > 0 || filter->by.text.size > 0 ||
                     filter->by.error.size > 0 || filter->by.group.size > 0;
     if (list->take_error != NULL) {
-        command_encode_search(to, QUERY_ERRORS, &find.search);
+        command_encode_search(to, list->by_type ? QUERY_ERROR_TYPES : QUERY_ERRORS, &find.search);
     } else if (needs_find_query(filter)) {
         command_encode_query_find(to, &find);
     } else if (searches) {

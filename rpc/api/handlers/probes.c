@@ -74,5 +74,8 @@ void node_ready(struct api_request *request)
 
 void node_metrics(struct api_request *request)
 {
-    send_query(request, NODE_ABOUT_METRICS, METRICS_MS);
+    struct field_error fault = {.status = KTH_OK};
+    bool brief = api_flag(request, "brief", &fault);
+    if (api_reject_if_invalid(request, &fault)) return;
+    send_query(request, brief ? NODE_ABOUT_BRIEF_METRICS : NODE_ABOUT_METRICS, METRICS_MS);
 }

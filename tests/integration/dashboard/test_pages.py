@@ -7,7 +7,7 @@ from browser import BUSY, EMPTY, LOST, BrowserTest, Keys, ask
 MARKUP = """<img src=x onerror="window.hit=1"><script>window.hit=1</script>'"&amp;"""
 NUMBER = "1970670598291982290"  # A double would round this number.
 BULK = int(os.environ.get("KTH_BULK", "5000"))
-PAGES = ("", "queues", "jobs", "errors", "schedules", "batches", "workers", "cluster", "events", "users")
+PAGES = ("", "queues", "jobs", "tasks", "errors", "schedules", "batches", "workers", "cluster", "events", "users")
 
 
 def fill():

@@ -6,7 +6,7 @@ import urllib.request
 
 from browser import CLUB, PICTURES, WAIT_S, BrowserTest, Keys, ask
 
-PAGES = ("", "queues", "queues/mail", "jobs?state=discarded", "errors", "schedules", "schedules/mail", "batches", "events", "users")
+PAGES = ("", "queues", "queues/mail", "jobs?state=discarded", "tasks", "errors", "schedules", "schedules/mail", "batches", "events", "users")
 READS = {"Refresh", "Pause updates"}  # Buttons that change nothing. BUTTONS already skips sorting and row expansion.
 BUTTONS = """return Array.from(document.querySelectorAll('main button:not(.by, .unfold), main a.button, main input[type=checkbox]'),
   (one) => one.getAttribute('aria-label') || one.innerText)"""
@@ -106,7 +106,7 @@ class UsersTest(BrowserTest):
         self.fill(lines="")
         self.until(lambda: "Access control is off" not in self.text() and "no access" in self.text())
         for page, names in self.walk(pages):
-            self.assertTrue(names or page in ("batches", "events"), page)
+            self.assertTrue(names or page in ("tasks", "batches", "events"), page)
 
         self.open(CLUB, "cluster")
         self.js("const make = URL.createObjectURL; URL.createObjectURL = (file) => (window.saved = file.size, make(file))")

@@ -118,6 +118,7 @@ static bool ask_for_one(struct buffer *to, uint16_t type, uint64_t n, struct sli
     case QUERY_DEAD: command_encode_query_dead(to, &dead); return true;
     case QUERY_EVENTS: command_encode_query_events(to, &events); return true;
     case QUERY_SEARCH:
+    case QUERY_ERROR_TYPES:
     case QUERY_ERRORS: command_encode_search(to, type, &search); return true;
     case QUERY_CAUSE: command_encode_query_cause(to, &(struct query_cause){job.id}); return true;
     case QUERY_CAUSES:
@@ -195,7 +196,7 @@ TEST(what_may_not_be_seen_is_answered_as_what_is_not_there)
         assert_false(slice_equal(ask(fx, &as), buffer_slice(&unknown)));
         asked++;
     }
-    assert_int_equal(asked, 21);
+    assert_int_equal(asked, 22);
     buffer_release(&unknown);
 }
 

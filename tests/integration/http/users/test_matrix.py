@@ -109,6 +109,7 @@ POST   /v1/login                              .............  {{"token": "%TOKEN%
 DELETE /v1/login                              .............
 GET    /v1/cluster                            -xxxxxxxx...-
 GET    /v1/history                            -.xx..xx....-
+GET    /v1/tasks                              -.xx..xx....-
 GET    /v1/history?worker=w                   -xxxxxxxx...-
 GET    /v1/history?queue=a                    -.xx.xxxx...-
 GET    /v1/cluster/backup                     -xxxxxxxxxx.-

@@ -83,12 +83,14 @@ static const struct expected {
     {QUERY_CAUSES, "y..y", "y..y", "y..y"},
     {QUERY_GROUPS, "y..y", "y..y", "y..y"},
     {QUERY_FIND, "y..y", "y..y", "y..y"},
+    {QUERY_ERROR_TYPES, "y..y", "y..y", "y..y"},
     {QUERY_ERRORS, "y..y", "y..y", "y..y"},
     {QUERY_SESSIONS, "y..y", "y..y", "y..y"},
     {QUERY_STATS, "y..y", "y..y", "y..y"},
     {QUERY_WORKERS, "y..y", "y..y", "y..y"},
     /* And these for the node (node/service/history_sampler.c). */
     {QUERY_HISTORY, "y..y", "y..y", "y..y"},
+    {QUERY_TASKS, "y..y", "y..y", "y..y"},
     {QUERY_QUEUE_HISTORY, "y..y", "y..y", "y..y"},
     {QUERY_VITALS, "yyyy", "yyyy", "yyyy"},
     {QUERY_KEY, "yyyy", "yyyy", "yyyy"}, /* node_validate() restricts it. */

@@ -275,6 +275,8 @@ static const struct {
     {"listen_client", "127.0.0.1:7 ; 127.0.0.1:8", "separate the items with commas", true},
     {"listen_client", "127.0.0.1:7;127.0.0.1:8", "127.0.0.1:7,127.0.0.1:8", false},
     {"http_hosts", "a.example ; b.example", "separate the items with commas", true},
+    {"metrics_queues", "mail;video.*", "mail,video.*", false},
+    {"metrics_queues", "mail,*.low", "prefixes with a final *", false},
     {"http_hosts", "a.example;b.example", "a.example,b.example", false},
     {"http_hosts", "a.example ; the proxy", "a.example", true},
     {"insecure", "Yes", "yes", false},

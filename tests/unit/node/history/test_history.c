@@ -263,7 +263,7 @@ TEST(a_round_of_looks_finds_those_that_wait_longest)
 #if defined(__clang__) || !defined(__OPTIMIZE__)
 #define A_MOVE_MAX 20000u
 #else
-#define A_MOVE_MAX 600u
+#define A_MOVE_MAX 1200u
 #endif
 
 static void see_some(void *context)
@@ -278,8 +278,9 @@ static void see_some(void *context)
 }
 
 /* All nodes count each move of each job: that must stay far below what the move itself takes. */
-TEST(to_count_a_move_takes_a_few_hundred_instructions)
+TEST(to_count_a_move_takes_about_a_thousand_instructions)
 {
+    ((struct history *)*state)->is_current = true;
     see_some(*state);
     uint64_t cost = instructions_of(see_some, *state, MOVES * A_MOVE_MAX + 1);
     assert_in_range(cost, 0, MOVES * A_MOVE_MAX);

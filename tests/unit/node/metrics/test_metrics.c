@@ -10,12 +10,13 @@
 #define TEXT_MAX (1024u * 1024)
 
 static char text[TEXT_MAX];
+static struct metrics metrics;
 
-static void write_text(const struct metrics *metrics)
+static void write_text(void)
 {
     struct buffer to;
     buffer_init(&to, TEXT_MAX - 1);
-    metrics_write(metrics, &to);
+    metrics_write(&metrics, &to);
     assert_false(to.failed);
     memcpy(text, to.data, to.size);
     text[to.size] = '\0';
@@ -32,9 +33,9 @@ static void expect_line(const char *line)
 static const uint32_t limits[] = {500, 2000000};
 static const uint64_t times[] = {3, 2, 1};
 
-static struct metrics some(void)
+static void fill(void)
 {
-    return (struct metrics){
+    static const struct metrics some = {
         .health = "ready",
         .version = "1.2.3",
         .numbers = {[METRIC_IS_LEADER] = 1,
@@ -50,12 +51,13 @@ static struct metrics some(void)
         .times = times,
         .time_total_us = 7000001,
     };
+    metrics = some;
 }
 
 TEST(numbers_and_labels_stand_as_prometheus_reads_them)
 {
-    struct metrics metrics = some();
-    write_text(&metrics);
+    fill();
+    write_text();
     expect_line("kathikon_build_info{version=\"1.2.3\"} 1");
     expect_line("kathikon_log_last_index 90");
     expect_line("kathikon_feature_level_possible 2");
@@ -74,54 +76,85 @@ TEST(numbers_and_labels_stand_as_prometheus_reads_them)
 TEST(a_label_may_hold_any_text)
 {
     static const uint64_t totals[HISTORY_COUNTS] = {[HISTORY_FAILED] = 17};
-    struct metrics metrics = some();
+    fill();
     metrics.has_state = true;
     metrics.worker_moves_count = 1;
     metrics.worker_moves[0] = (struct metric_moves){slice_text("a \"b\" \\ c"), totals, 0};
-    write_text(&metrics);
+    write_text();
     expect_line("kathikon_worker_moves_total{worker=\"a \\\"b\\\" \\\\ c\",move=\"failed\"} 17");
 }
 
-/* Rows for as many queues as are told one by one, of @total queues with one job each. */
-static void put_queues(struct buffer *to, uint64_t total)
+TEST(queues_that_are_not_selected_are_summed)
 {
-    uint16_t shown = (uint16_t)(total < METRICS_QUEUES_MAX ? total : METRICS_QUEUES_MAX);
-    buffer_put_u16(to, shown);
-    for (uint32_t i = 0; i < shown; i++) {
-        char name[16];
-        (void)snprintf(name, sizeof(name), "q%03u", i);
-        struct queue_row row = {.name = slice_text(name), .oldest_available_ms = 1000};
-        row.counts[KTH_JOB_AVAILABLE] = 1;
-        queue_row_encode(to, &row);
-    }
+    fill();
+    metrics.has_state = true;
+    metrics.now_ms = 3500;
+    metrics.queue_count = 2;
+    metrics.queues[0] = (struct metric_queue){.name = "a", .counts = {[KTH_JOB_AVAILABLE] = 1}};
+    metrics.queues[1] =
+        (struct metric_queue){.name = "b", .paused = true, .oldest_available_ms = 1000};
+    metrics.numbers[METRIC_QUEUES] = 5000;
+    metrics.job_counts[KTH_JOB_AVAILABLE] = 4901;
+    write_text();
+    expect_line("kathikon_jobs{queue=\"a\",state=\"available\"} 1");
+    expect_line("kathikon_queue_oldest_seconds{queue=\"b\"} 2.500");
+    expect_line("kathikon_queue_paused{queue=\"b\"} 1");
+    expect_line("kathikon_queue_paused{queue=\"a\"} 0");
+    expect_line("kathikon_jobs{queue=\"\",state=\"available\"} 4900");
+    metrics.numbers[METRIC_QUEUES] = 2;
+    write_text();
+    assert_null(strstr(text, "queue=\"\""));
 }
 
-TEST(queues_beyond_the_first_hundred_stand_together)
+TEST(a_task_has_cumulative_histograms)
 {
-    for (uint64_t total = 99; total <= 5000; total += 4901) {
-        struct buffer queues;
-        struct metrics metrics = some();
-        buffer_init(&queues, TEXT_MAX);
-        put_queues(&queues, total);
-        metrics.has_state = true;
-        metrics.now_ms = 3500;
-        metrics.queues = buffer_slice(&queues);
-        metrics.numbers[METRIC_QUEUES] = total;
-        metrics.paused[98] = true;
-        metrics.job_counts[KTH_JOB_AVAILABLE] = total;
-        write_text(&metrics);
-        expect_line("kathikon_jobs{queue=\"q000\",state=\"available\"} 1");
-        expect_line("kathikon_queue_oldest_seconds{queue=\"q098\"} 2.500");
-        expect_line("kathikon_queue_paused{queue=\"q098\"} 1");
-        expect_line("kathikon_queue_paused{queue=\"q097\"} 0");
-        if (total == 5000) expect_line("kathikon_jobs{queue=\"\",state=\"available\"} 4900");
-        size_t lines = 0;
-        for (const char *at = text; (at = strchr(at, '\n')) != NULL; at++) {
-            lines++;
-        }
-        assert_in_range(lines, 890, 1200);
-        buffer_release(&queues);
+    static struct metric_task task = {.failed = 1};
+    task.name = slice_text("a\"b");
+    fill();
+    metrics.has_state = true;
+    metrics.tasks[metrics.task_count++] = &task;
+    metric_times_add(&task.runs, 100);
+    metric_times_add(&task.runs, 101);
+    metric_times_add(&task.waits, 3600001);
+    write_text();
+    expect_line("kathikon_task_run_seconds_bucket{worker=\"a\\\"b\",le=\"0.100\"} 1");
+    expect_line("kathikon_task_run_seconds_bucket{worker=\"a\\\"b\",le=\"0.300\"} 2");
+    expect_line("kathikon_task_run_seconds_sum{worker=\"a\\\"b\"} 0.201");
+    expect_line("kathikon_task_wait_seconds_bucket{worker=\"a\\\"b\",le=\"3600.000\"} 0");
+    expect_line("kathikon_task_wait_seconds_count{worker=\"a\\\"b\"} 1");
+    expect_line("kathikon_task_failures_total{worker=\"a\\\"b\"} 1");
+}
+
+TEST(the_most_queues_and_tasks_with_the_longest_names_fit_in_a_response)
+{
+    static const uint64_t totals[HISTORY_COUNTS];
+    static char name[KTH_WORKER_NAME_MAX];
+    memset(name, '"', sizeof(name));
+    static const struct metric_task task = {.name = {(const uint8_t *)name, sizeof(name)},
+                                            .runs.counts = {UINT32_MAX},
+                                            .waits.counts = {UINT32_MAX}};
+    struct metric_queue queue = {
+        .waiting_max = 1, .expired_messages = 1, .groups = {true, 1, 1, 1}};
+    memset(queue.name, 'q', KTH_QUEUE_NAME_MAX);
+    memset(queue.dead_letter_queue, 'd', KTH_QUEUE_NAME_MAX);
+    fill();
+    metrics.has_state = true;
+    while (metrics.task_count <= METRICS_TASKS_MAX) {
+        metrics.tasks[metrics.task_count++] = &task;
     }
+    while (metrics.queue_count < METRICS_QUEUES_MAX) {
+        metrics.queues[metrics.queue_count++] = queue;
+    }
+    metrics.queue_moves_count = metrics.worker_moves_count = METRICS_MOVES_MAX;
+    for (uint32_t i = 0; i < METRICS_MOVES_MAX; i++) {
+        metrics.queue_moves[i] = metrics.worker_moves[i] =
+            (struct metric_moves){task.name, totals, 0};
+    }
+    struct buffer to;
+    buffer_init(&to, METRICS_BYTES_MAX);
+    metrics_write(&metrics, &to);
+    assert_false(to.failed);
+    buffer_release(&to);
 }
 
 static char *file_load(const char *path)
@@ -137,9 +170,9 @@ static char *file_load(const char *path)
 
 TEST(each_metric_is_written_once_and_described_and_nothing_else)
 {
-    struct metrics metrics = some();
+    fill();
     metrics.has_state = true;
-    write_text(&metrics);
+    write_text();
     char *page = file_load("docs/reference/metrics.md");
     size_t rows = 0;
     for (const char *at = page; (at = strstr(at, "\n| `")) != NULL; at++)

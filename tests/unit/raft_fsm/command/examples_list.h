@@ -42,6 +42,8 @@
     X(query_backup)         \
     X(query_node)           \
     X(query_search)         \
+    X(query_error_types)    \
+    X(query_tasks)          \
     X(query_errors)         \
     X(query_find)           \
     X(query_history)        \
@@ -119,6 +121,7 @@
     X(result_queues)       \
     X(result_sessions)     \
     X(result_workers)      \
+    X(result_tasks)        \
     X(result_claimers)     \
     X(result_opened)       \
     X(result_wish)         \

@@ -32,6 +32,31 @@ void example_query_errors(struct buffer *to)
     put_search(to, QUERY_ERRORS);
 }
 
+void example_query_error_types(struct buffer *to)
+{
+    put_search(to, QUERY_ERROR_TYPES);
+}
+
+void example_query_tasks(struct buffer *to)
+{
+    const struct query_tasks query = {3600000, slice_text("mail"), slice_text("send")};
+    command_encode_query_tasks(to, &query);
+}
+
+void example_result_tasks(struct buffer *to)
+{
+    const struct tasks_head head = {1700000040000, 1700000050000, 1600000000000, 120000,
+                                    60000,         400,           true};
+    const struct task_row row = {slice_text("send"), {20, 2, 800, 900}, {30, 3, 90, 200}, 95, 810};
+    size_t begin = result_begin(to, QUERY_TASKS);
+    tasks_head_encode(to, &head);
+    buffer_put_u16(to, 1);
+    task_row_encode(to, &row);
+    buffer_put_u16(to, 1);
+    task_runs_encode(to, &row.current);
+    result_end(to, begin);
+}
+
 void example_query_find(struct buffer *to)
 {
     struct query_find query = {.search = search};
@@ -174,6 +199,20 @@ static bool claimers_read(struct reader *body)
     return reader_done(body);
 }
 
+static bool tasks_read(struct reader *body)
+{
+    struct tasks_head head;
+    struct task_row row;
+    if (!tasks_head_next(body, &head)) return false;
+    for (uint16_t left = read_u16(body); left > 0; left--) {
+        if (!task_row_next(body, &row)) return false;
+    }
+    for (uint16_t left = read_u16(body); left > 0; left--) {
+        if (!task_runs_next(body, &row.current)) return false;
+    }
+    return reader_done(body);
+}
+
 bool figures_result_read(uint16_t type, struct slice bytes)
 {
     struct reader body;
@@ -181,6 +220,7 @@ bool figures_result_read(uint16_t type, struct slice bytes)
     struct vitals_row vitals;
     reader_init(&body, bytes);
     if (type == QUERY_CLAIMERS) return claimers_read(&body);
+    if (type == QUERY_TASKS) return tasks_read(&body);
     if (type == QUERY_HISTORY) return history_read(&body) && reader_done(&body);
     for (uint16_t left = read_u16(&body); left > 0; left--) {
         bool good =

@@ -134,6 +134,7 @@ static bool decode_whole(struct slice result)
     case QUERY_NODE: return node_result_decode(header.body, &node);
     case QUERY_CLAIMERS:
     case QUERY_ERRORS:
+    case QUERY_TASKS:
     case QUERY_HISTORY:
     case QUERY_VITALS: return figures_result_read(header.type, header.body);
     case QUERY_STATS: return stats_result_decode(header.body, &stats) == KTH_OK;

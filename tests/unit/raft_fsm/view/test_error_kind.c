@@ -64,9 +64,70 @@ TEST(a_long_one_is_cut_between_characters)
     assert_int_equal(error_kind(slice_of(reason, sizeof reason), bytes), KTH_ERROR_KIND_MAX - 1);
     assert_int_equal(error_kind(slice_of(reason, KTH_ERROR_KIND_MAX - 1), bytes),
                      KTH_ERROR_KIND_MAX - 1);
+    assert_int_equal(error_type(slice_of(reason, sizeof reason), bytes), KTH_ERROR_KIND_MAX);
     memset(reason, 'x', sizeof reason);
     assert_int_equal(error_kind(slice_of(reason, KTH_ERROR_KIND_MAX), bytes), KTH_ERROR_KIND_MAX);
     assert_int_equal(error_kind(slice_of(reason, sizeof reason), bytes), KTH_ERROR_KIND_MAX);
+}
+
+static const struct {
+    const char *reason;
+    const char *type;
+    const char *pattern;
+} causes[] = {
+    /* Python */
+    {"requests.ConnectionError: Pool(host='crm.example', port=443): no route\n  a.py:3 in f",
+     "1:requests.ConnectionError", "2:requests.ConnectionError: Pool(host='*', port=*): no route"},
+    {"socket.gaierror: [Errno -2] unknown", "1:socket.gaierror",
+     "2:socket.gaierror: [Errno -*] unknown"},
+    {"django.http.Http404", "1:django.http.Http404", "2:django.http.Http404"},
+    {"app.run.<locals>.Gone: ada+x@example.org.", "1:*.<locals>.Gone", "2:*.<locals>.Gone: *."},
+    {"KeyError: 'name'", "1:KeyError", "2:KeyError: 'name'"},
+    /* JavaScript */
+    {"Error: ENOENT: open '/tmp/ab'\n    at f (a.js:1)", "1:Error", "2:Error: ENOENT: open '*'"},
+    {"AggregateError: \n    at f (a.js:1)", "1:AggregateError", "2:AggregateError:"},
+    /* Ruby */
+    {"Aws::S3::NoSuchKey: a/b.pdf\n  a.rb:1", "1:Aws::S3::NoSuchKey", "2:Aws::S3::NoSuchKey: *"},
+    /* Elixir */
+    {"** (File.Error) cannot read \"a.csv\": gone", "1:File.Error",
+     "2:** (File.Error) cannot read \"*\": gone"},
+    {"{:http_error, 503}", "1::http_error", "2:{:http_error, *}"},
+    {"%Shop.Reply{code: 503}", "1:%Shop.Reply", "2:%Shop.Reply{code: *}"},
+    {":timeout", "1::timeout", "2::timeout"},
+    /* Go */
+    {"Post \"https://a.example/b?c=d\": EOF", "1:Post *", "2:Post \"*\": EOF"},
+    {"load user \"ada: x\": not found", "1:load user *", "2:load user \"ada: x\": not found"},
+    {"db.example:5432: can't connect", "1:*:*", "2:*:*: can't connect"},
+    {"panic: index [5]\ngoroutine 7", "1:panic", "2:panic: index [*]"},
+    /* Shell commands */
+    {"exit code 7: curl: cannot connect", "1:exit code *", "2:exit code *: curl: cannot connect"},
+    {"exit code 1: Traceback (most recent call last):\n  File\nOSError: full", "1:OSError",
+     "2:OSError: full"},
+    {"", "1:", "2:"},
+    {"** (\xff\x1b'", "1:** (??*", "2:** (?\?'"},
+};
+
+TEST(the_errors_of_each_language_have_a_type_and_a_pattern)
+{
+    for (size_t i = 0; i < sizeof(causes) / sizeof(causes[0]); i++) {
+        const struct slice reason = slice_text(causes[i].reason);
+        uint8_t key[KTH_ERROR_KIND_MAX + 1];
+        key[error_type(reason, key)] = '\0';
+        assert_string_equal((char *)key, causes[i].type);
+        key[error_pattern(reason, key)] = '\0';
+        assert_string_equal((char *)key, causes[i].pattern);
+    }
+}
+
+TEST(a_filter_matches_only_at_its_own_level)
+{
+    const struct slice reason = slice_text("KeyError: 17");
+    assert_true(error_matches(reason, slice_text("KeyError: #")));
+    assert_true(error_matches(reason, slice_text("1:KeyError")));
+    assert_true(error_matches(reason, slice_text("2:KeyError: *")));
+    assert_false(error_matches(reason, slice_text("KeyError")));
+    assert_false(error_matches(reason, slice_text("2:KeyError")));
+    assert_false(error_matches(slice_text("KeyError: a"), slice_text("2:KeyError: *")));
 }
 
 #define DASHES 500u
