@@ -239,6 +239,7 @@ void fsm_listen(struct fsm *fsm,
 struct fsm_transition {
     struct slice queue;
     struct slice worker;
+    struct slice label; /* See command/job_label.h. Empty if the job has none. */
     struct slice error; /* The error of a failed attempt, otherwise empty. */
     /* When the transition happened. This time and since_ms are on the wall clock. */
     uint64_t at_ms;

@@ -36,6 +36,7 @@ async function add(groups, at, state, signal) {
   for (let i = 0; i < LOOKS && cursor !== null; i++) {
     const page = await get(["jobs", "errors"], {state, queue: at.query.queue, worker: at.query.worker, error: at.query.error, by_type: true, cursor}, signal);
     for (const row of page.errors) {
+      row.worker = at.query.worker || row.worker; // An SQS message's worker is its queue, so actions would affect other tasks too.
       const key = JSON.stringify([row.worker, row.error]);
       const {[state]: counted = 0, ...before} = groups.get(key) || {count: 0, first_at_ms: Infinity, last_at_ms: 0};
       groups.set(key, {...before.last_at_ms > row.last_at_ms ? {...row, ...before} : {...before, ...row}, key,

@@ -67,7 +67,7 @@ const SHOWN = 8;
 const LONG_MS = 60000;
 const QUEUES_MAX = 20;
 
-const usual_ms = (job) => site.tasks.find((task) => task.worker === job.worker)?.usual_ms;
+const usual_ms = (job) => site.tasks.find((task) => task.worker === (job.task ?? job.worker))?.usual_ms;
 
 async function load_long(signal) {
   const busy = site.queues.filter((queue) => queue.counts.executing > 0).slice(0, QUEUES_MAX);

@@ -91,7 +91,8 @@ static struct task_series *series_of(struct task_table *table, struct slice work
 
 void task_table_record(struct task_table *table, const struct fsm_transition *move, bool is_new)
 {
-    struct task_series *series = table->last = series_of(table, move->worker, move->queue);
+    const struct slice name = move->label.size > 0 ? move->label : move->worker;
+    struct task_series *series = table->last = series_of(table, name, move->queue);
     if (series == NULL) return;
     if (table->known_ms == 0 || move->at_ms < table->known_ms) table->known_ms = move->at_ms;
     series->used_ms = series->task->used_ms = table->latest_ms = move->at_ms;

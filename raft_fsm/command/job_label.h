@@ -6,7 +6,8 @@
  *
  *     {"sqs":{"sender":"ada","task":"App\\Jobs\\ChargeCard", ...
  *
- * Any producer can write such a meta, so a label is as untrusted as `worker`. */
+ * Any producer can write such a meta, so a label is as untrusted as `worker`. Commands depend on
+ * these functions, so a change to their results needs a feature level. */
 #ifndef KTH_RAFT_FSM_COMMAND_JOB_LABEL_H
 #define KTH_RAFT_FSM_COMMAND_JOB_LABEL_H
 

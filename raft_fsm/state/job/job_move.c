@@ -1,7 +1,7 @@
 #include "raft_fsm/state/job/job_move.h"
 
 #include "raft_fsm/base/memory.h"
-#include "raft_fsm/command/job_options.h"
+#include "raft_fsm/command/job_label.h"
 #include "raft_fsm/job/job_history.h"
 #include "raft_fsm/state/group/transition_group.h"
 #include "raft_fsm/state/idle_queues.h"
@@ -204,9 +204,11 @@ void move_notify_observer(const struct fsm *fsm, const struct job *job, uint8_t 
                           struct slice error)
 {
     bool attempt_ends = job->state == KTH_JOB_EXECUTING && to != KTH_JOB_EXECUTING;
-    const struct fsm_transition move = {
+    const struct job_payload payload = job_payload(job);
+    uint8_t label[KTH_WORKER_NAME_MAX];
+    struct fsm_transition move = {
         .queue = queue_name(&fsm->queues, job->queue),
-        .worker = job_worker(job),
+        .worker = payload.worker,
         .error = error,
         .at_ms = fsm->core.wall_ms,
         .since_ms = what == KTH_EVENT_CLAIMED ? job->available_ms
@@ -215,6 +217,9 @@ void move_notify_observer(const struct fsm *fsm, const struct job *job, uint8_t 
         .event = what,
         .state = to,
     };
+    if (payload.options.size > 0 && fsm_has(fsm, FEATURE_LABELS)) {
+        move.label = job_label(payload.options, move.label, label);
+    }
     fsm->observer(fsm->observer_context, &move);
 }
 

@@ -3,7 +3,7 @@ import base64
 import json
 import urllib.request
 
-from browser import FLEET, BrowserTest
+from browser import FLEET, BrowserTest, ask
 
 TASK, TASK_ID, ARGUMENTS = "tasks.<b>mail</b>", "0b5c1d52-7a0e-4d43-9c55-3f1f6f0a9e11", "('<i>ada</i>',)"
 
@@ -31,3 +31,13 @@ class FrameworksTest(BrowserTest):
         self.assertEqual(self.find("pre[aria-label=Arguments]").text, ARGUMENTS)
         self.assertRegex(self.text(), r"Visibility timeout\s+30\smin")
         self.check("celery-job")
+
+    def test_the_errors_of_one_task_lead_only_to_its_jobs(self):
+        url = sqs("CreateQueue", QueueName="sqs-reports")["QueueUrl"]
+        self.addCleanup(sqs, "DeleteQueue", QueueUrl=url)
+        ask(FLEET, "PATCH", "queues/sqs-reports", {"max_attempts": 1})
+        sqs("SendMessage", QueueUrl=url, MessageBody='{"job_class": "ReportJob", "arguments": []}')
+        [job] = ask(FLEET, "POST", "jobs/claim", {"queues": ["sqs-reports"]})["jobs"]
+        ask(FLEET, "POST", f"jobs/{job['id']}/fail", {"token": job["token"], "reason": "Timeout"})
+        self.open(FLEET, "errors?worker=ReportJob")
+        self.assertIn("worker=ReportJob", self.find("table a.lead").get_attribute("href"))

@@ -58,6 +58,12 @@ class Frameworks(unittest.TestCase):
         [_, row] = kathikon("jobs", "--queue", self.name, "--worker", "App\\Jobs\\Charge").splitlines()
         self.assertEqual(row.split()[:2], [job, "App\\Jobs\\Charge"])
 
+    def test_statistics_use_the_task_name(self):
+        self.send(json.dumps({"job_class": "ReportJob", "arguments": []}))
+        [message] = self.sqs.ReceiveMessage(QueueUrl=self.url)["Messages"]
+        self.sqs.DeleteMessage(QueueUrl=self.url, ReceiptHandle=message["ReceiptHandle"])
+        self.assertEqual([task["worker"] for task in get("tasks", queue=self.name)["tasks"]], ["ReportJob"])
+
     def test_an_explicit_task_name_is_kept(self):
         job = self.send(LARAVEL, **{"kathikon.worker": "native"})
         self.assertEqual(self.search(worker="native"), [(job, None)])
