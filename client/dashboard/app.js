@@ -76,7 +76,7 @@ async function load_tasks(history, signal) {
   for (const {worker, current: {runs, failed}} of site.tasks) {
     if (worker) rows.set(worker, {...rows.get(worker), worker, failed, completed: runs - failed});
   }
-  history.workers = Array.from(rows.values());
+  Object.assign(history, {workers: Array.from(rows.values())});
 }
 
 function take(rows, history, text) {

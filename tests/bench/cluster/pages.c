@@ -14,8 +14,11 @@
 #define PAUSE_MS        20u
 
 /* What the pages ask for (client/dashboard), one after the other; a browser asks for some at the same time. */
-static const char *const now_asks[] = {"/v1/cluster?stale=true", "/metrics",
-                                       "/v1/queues?whole=true&stale=true", "/v1/history?stale=true",
+static const char *const now_asks[] = {"/v1/cluster?stale=true",
+                                       "/metrics?brief=true",
+                                       "/v1/tasks?period_ms=300000&stale=true",
+                                       "/v1/queues?whole=true&stale=true",
+                                       "/v1/history?stale=true",
                                        NULL};
 static const char *const jobs_asks[] = {"/v1/cluster?stale=true",
                                         "/v1/jobs?stale=true&limit=50&state=available", NULL};
