@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # Tests retention, delays, backoff and late deletes, on a node that is upgraded from feature level 4.
+# shellcheck disable=SC2119 # The helpers take optional arguments.
 # shellcheck source=tests/integration/sqs/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/common.sh"
 
