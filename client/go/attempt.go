@@ -197,5 +197,5 @@ func (e *engine) leaveForNewerWorker(jobs string, why error) *outcome {
 		return &outcome{"fail", nil, why}
 	}
 	e.warnEvery("requeuing "+jobs, time.Minute, why)
-	return &outcome{"snooze", fields{"delay_ms": 10_000}, why}
+	return &outcome{"snooze", fields{"delay_ms": 10_007}, why} // The node recognizes this exact delay.
 }

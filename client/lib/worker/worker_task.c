@@ -12,9 +12,8 @@
 #define PAUSE_MS     1000u /* Initial pause after kth_task_back_off(). */
 #define PAUSE_MS_MAX 60000u
 
-/* A job without a handler is snoozed for AGAIN_MS. Such jobs fail once UNKNOWN_MS have passed since
- * the worker first saw their task name. */
-#define AGAIN_MS       10000u
+/* A job without a handler is snoozed. Such jobs fail once UNKNOWN_MS have passed since the worker
+ * first saw their task name. */
 #define UNKNOWN_MS     600000u
 #define UNKNOWN_LOG_MS 60000u
 
@@ -406,7 +405,7 @@ static uint32_t unknown_snooze_ms(struct kth_worker *worker, const char *name)
         worker_log(worker, "this worker has no handler for '%s': such jobs %s", name,
                    fails ? "fail" : "are requeued with a 10 s delay");
     }
-    return fails ? 0 : AGAIN_MS;
+    return fails ? 0 : UNKNOWN_TASK_SNOOZE_MS;
 }
 
 static void wait_for_handler(struct kth_task *task)

@@ -6,7 +6,7 @@ import time
 from .logs import Throttled
 from .outcome import Outcome
 
-SNOOZE = 10.0  # such a job is snoozed for this many seconds
+SNOOZE = 10.007  # such a job is snoozed for exactly this many seconds, which the node recognizes
 SNOOZE_MAX = 600.0  # such jobs start to fail after this many seconds, which leaves time to deploy a newer worker
 
 

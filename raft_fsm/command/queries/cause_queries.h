@@ -10,6 +10,9 @@
 #include "raft_fsm/base/buffer.h"
 #include "raft_fsm/base/job_id.h"
 
+/* A snooze has no reason, so a worker without a handler marks the job with this unusual delay. */
+#define UNKNOWN_TASK_SNOOZE_MS 10007u
+
 /* The result of QUERY_CAUSE is one struct cause_row. */
 struct query_cause {
     struct kth_id id;
@@ -59,7 +62,7 @@ struct cause_row {
     uint8_t cause;     /* enum cause */
     struct slice name; /* The task for CAUSE_UNKNOWN_TASK, and the group for CAUSE_GROUP_*. */
     /* The number of jobs that a limit allows. For CAUSE_GROUP_TURN, the group's due jobs. For
-     * CAUSE_UNKNOWN_TASK, 1 if the job's last error confirms the cause. */
+     * CAUSE_SNOOZED, 1 if an older worker would have snoozed an unknown task in the same way. */
     uint32_t count;
     /* The period of a rate limit. For CAUSE_NO_WORKER, the time since the last claim, or 0. */
     uint64_t span_ms;

@@ -11,9 +11,9 @@
 #include "raft_fsm/view/cause/worker_survey.h"
 #include "raft_fsm/view/view.h"
 
-/* A worker without a handler snoozes the job at once, for exactly this long. */
-#define UNKNOWN_SNOOZE_MS 10000u
-#define AT_ONCE_MS        2000u
+/* Up to release 0.4.0, a worker without a handler snoozes the job at once, for this long. */
+#define OLDER_SNOOZE_MS 10000u
+#define AT_ONCE_MS      2000u
 
 /* ---- Jobs that are not due ---- */
 
@@ -29,24 +29,18 @@ static bool reports_unknown_task(struct slice reason)
     return false;
 }
 
-static enum cause scheduled_cause(const struct job *job)
-{
-    uint32_t events = job_history_count(job);
-    const struct job_event *last = events == 0 ? NULL : job_history_at(job, events - 1);
-    if (last == NULL || last->event != KTH_EVENT_SNOOZED) return CAUSE_SCHEDULED;
-    bool was_returned = job->available_ms == last->at_ms + UNKNOWN_SNOOZE_MS &&
-                        last->at_ms < job->started_ms + AT_ONCE_MS;
-    return was_returned ? CAUSE_UNKNOWN_TASK : CAUSE_SNOOZED;
-}
-
 static struct cause_row delay_of(const struct job *job)
 {
-    struct cause_row row = {.cause = CAUSE_BACKOFF, .until_ms = job->available_ms};
-    if (job->state == KTH_JOB_SCHEDULED) {
-        row.cause = (uint8_t)scheduled_cause(job);
-    } else if (reports_unknown_task(job_errors_last(job).reason)) {
-        row.cause = CAUSE_UNKNOWN_TASK;
-        row.count = 1;
+    struct cause_row row = {.cause = CAUSE_SCHEDULED, .until_ms = job->available_ms};
+    uint32_t events = job_history_count(job);
+    const struct job_event *last = events == 0 ? NULL : job_history_at(job, events - 1);
+    if (job->state == KTH_JOB_RETRYABLE) {
+        row.cause =
+            reports_unknown_task(job_errors_last(job).reason) ? CAUSE_UNKNOWN_TASK : CAUSE_BACKOFF;
+    } else if (last != NULL && last->event == KTH_EVENT_SNOOZED) {
+        uint64_t delay_ms = job->available_ms - last->at_ms;
+        row.cause = delay_ms == UNKNOWN_TASK_SNOOZE_MS ? CAUSE_UNKNOWN_TASK : CAUSE_SNOOZED;
+        row.count = delay_ms == OLDER_SNOOZE_MS && last->at_ms < job->started_ms + AT_ONCE_MS;
     }
     if (row.cause == CAUSE_UNKNOWN_TASK) row.name = job_worker(job);
     return row;

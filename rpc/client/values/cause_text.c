@@ -45,12 +45,13 @@ const char *cause_text(const struct cause_row *row, char text[CAUSE_TEXT_SIZE])
     case CAUSE_NONE: return "No job is waiting.";
     case CAUSE_SCHEDULED: return "The job's start time has not come yet.";
     case CAUSE_DEPENDENCY: return "A dependency has not completed yet.";
-    case CAUSE_SNOOZED: return "The job was snoozed.";
+    case CAUSE_SNOOZED:
+        if (count == 0) return "The job was snoozed.";
+        return "The job was snoozed for 10 s. Workers of release 0.4.0 or older also do that if "
+               "they do not know the task.";
     case CAUSE_UNKNOWN_TASK:
-        if (count > 0) return FORMAT("The worker has no handler for task '%.*s'.", size, name);
-        return FORMAT("The worker probably has no handler for task '%.*s' with these arguments, "
-                      "because it snoozed the job at once for 10 s.",
-                      size, name);
+        return FORMAT("The worker has no handler for task '%.*s' with these arguments.", size,
+                      name);
     case CAUSE_BACKOFF: return "The last attempt failed, and the retry delay has not passed yet.";
     case CAUSE_EXPIRED: return "The job has expired, and is about to be cancelled.";
     case CAUSE_PAUSED: return "The queue is paused.";

@@ -141,9 +141,10 @@ TEST(a_delay_is_told_apart_from_an_unknown_task)
     }
     (void)fx_fail(fx, 6, fx_claim_one(fx, WORKER, 6), "KeyError: unknown task 'a'");
     assert_int_equal(why(6).cause, CAUSE_BACKOFF);
-    (void)fx_snooze(fx, 7, fx_claim_one(fx, WORKER, 7), 10000);
+    (void)fx_snooze(fx, 7, fx_claim_one(fx, WORKER, 7), UNKNOWN_TASK_SNOOZE_MS);
     assert_int_equal(why(7).cause, CAUSE_UNKNOWN_TASK);
-    (void)fx_snooze(fx, 8, fx_claim_one(fx, WORKER, 8), 9000);
+    (void)fx_snooze(fx, 8, fx_claim_one(fx, WORKER, 8), 10000);
+    assert_int_equal(why(8).count, 1);
     assert_int_equal(why(8).cause, CAUSE_SNOOZED);
     uint64_t token = fx_claim_one(fx, WORKER, 9);
     assert_int_equal(why(9).cause, CAUSE_NONE);
@@ -151,6 +152,7 @@ TEST(a_delay_is_told_apart_from_an_unknown_task)
     fx_pass(fx, 2000);
     (void)fx_snooze(fx, 9, token, 10000);
     assert_int_equal(why(9).cause, CAUSE_SNOOZED);
+    assert_int_equal(why(9).count, 0);
 }
 
 static bool sees_default(const struct fsm_visibility *visible, struct slice name, uint8_t verbs)

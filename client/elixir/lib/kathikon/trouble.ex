@@ -7,6 +7,8 @@ defmodule Kathikon.Trouble do
   import Kathikon.Transport, only: [now: 0]
 
   @pass_on_minutes 10
+  # The node recognizes an unknown task by this exact delay.
+  @pass_on_ms 10_007
   @subjects_max 1000
 
   # - warned: when each subject was last logged
@@ -34,7 +36,7 @@ defmodule Kathikon.Trouble do
   @spec pass_on(t(), term(), String.t()) :: {Outcome.t(), t()}
   def pass_on(t, subject, why) do
     since = Map.get(t.first_seen, subject, now())
-    outcome = if now() < since + @pass_on_minutes * 60_000, do: {:snooze, %{delay_ms: 10_000}}, else: Outcome.fail(why)
+    outcome = if now() < since + @pass_on_minutes * 60_000, do: {:snooze, %{delay_ms: @pass_on_ms}}, else: Outcome.fail(why)
     {outcome, %{t | first_seen: put_bounded(t.first_seen, subject, since)}}
   end
 

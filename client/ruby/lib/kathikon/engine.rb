@@ -29,7 +29,7 @@ module Kathikon
     HEARTBEAT_MAX = 20.0 # longest interval between heartbeats
     PAUSE, PAUSE_MAX = 0.1, 5.0 # delay after a failed iteration; doubles up to the maximum
     REJECTION_LIMIT = 60.0 # a standalone worker exits after being rejected for this long
-    UNKNOWN_SNOOZE = 10.0 # snooze time for a job with an unknown task name
+    UNKNOWN_SNOOZE = 10.007 # the node recognizes an unknown task by this exact snooze time
     UNKNOWN_LIMIT = 600.0 # fail such jobs after this long; until then, a deploy may add the handler
     CLEANUP = 2.0 # final part of the grace period, after handlers are asked to stop
     EXIT_TIMEOUT = 1.0 # how long to wait for the cluster at exit

@@ -40,7 +40,7 @@ test("jobs that cannot be read go back, and come one by one", async (t) => {
   const sent = await claims(t, new SyntaxError("Unexpected token"), new SyntaxError("Unexpected token"), {jobs: []});
   const paths = sent.map(([path, {count}]) => (count ? `${path} ${count}` : path));
   assert.deepEqual(paths.slice(0, 3), ["/v1/jobs/claim 2", "/v1/jobs/release", "/v1/jobs/claim 1"]);
-  assert.deepEqual(sent[3], ["/v1/jobs/a/snooze", {token: "1", delay_ms: 10000}]);
+  assert.deepEqual(sent[3], ["/v1/jobs/a/snooze", {token: "1", delay_ms: 10007}]);
 });
 
 test("a refusal at the start ends it at once", async (t) => {
