@@ -68,13 +68,14 @@ async function look_back(history, signal) {
   }
 }
 
-// Loads site.tasks, and takes the counts in history.workers from there, because the history has only the busiest tasks.
+// Loads site.tasks, and rebuilds history.workers from it. The history has only the busiest tasks, and names an SQS message after its queue.
 async function load_tasks(history, signal) {
   site.tasks = (await get(["tasks"], {period_ms: history.recent_ms}, signal)).tasks;
   if (!may("inspect", "*")) return;
-  const rows = new Map(history.workers.map((row) => [row.worker, row]));
+  const busiest = new Map(history.workers.map((row) => [row.worker, row]));
+  const rows = new Map(site.tasks.some((one) => !one.worker) ? busiest : []); // A busy task can be beyond the limit of site.tasks.
   for (const {worker, current: {runs, failed}} of site.tasks) {
-    if (worker) rows.set(worker, {...rows.get(worker), worker, failed, completed: runs - failed});
+    if (worker) rows.set(worker, {...busiest.get(worker), worker, failed, completed: runs - failed});
   }
   Object.assign(history, {workers: Array.from(rows.values())});
 }

@@ -1,10 +1,11 @@
 // The Errors page, which groups jobs by task and the type of their last error. With the `error` filter, the page groups the jobs of
 // one type by message.
-import {bar, button, count, el, error_text, get, many, may_change, note, refine, STATES, table, to, under, when} from "./kit.js";
+import {bar, button, clock_text, count, el, error_text, get, many, may_change, note, now, refine, site, STATES, table, to, under, when} from "./kit.js";
 import {tabs} from "./jobs.js";
 import {start_run} from "./run.js";
 
 const LOOKS = 10; // Maximum requests per state. Each request takes up to two seconds.
+const REST_FACTOR = 50; // Each refresh scans all failed jobs, so the page then rests this many times as long.
 const FILTERS = {worker: "task", queue: "queue", error: "error"};
 const FAILED = ["discarded", "retryable"];
 
@@ -36,7 +37,6 @@ async function add(groups, at, state, signal) {
   for (let i = 0; i < LOOKS && cursor !== null; i++) {
     const page = await get(["jobs", "errors"], {state, queue: at.query.queue, worker: at.query.worker, error: at.query.error, by_type: true, cursor}, signal);
     for (const row of page.errors) {
-      row.worker = at.query.worker || row.worker; // An SQS message's worker is its queue, so actions would affect other tasks too.
       const key = JSON.stringify([row.worker, row.error]);
       const {[state]: counted = 0, ...before} = groups.get(key) || {count: 0, first_at_ms: Infinity, last_at_ms: 0};
       groups.set(key, {...before.last_at_ms > row.last_at_ms ? {...row, ...before} : {...before, ...row}, key,
@@ -50,13 +50,13 @@ async function add(groups, at, state, signal) {
 
 export default {
   title: () => "Errors",
-  pace_ms: 10000,
+  pace_ms: (took_ms) => Math.min(Math.max(10000, REST_FACTOR * took_ms), 600000),
   async load(at, signal) {
     const groups = new Map();
     const are_whole = await Promise.all(states_of(at).map((state) => add(groups, at, state, signal)));
-    return {rows: Array.from(groups.values()), is_whole: are_whole.every((one) => one)};
+    return {rows: Array.from(groups.values()), is_whole: are_whole.every((one) => one), at_ms: now()};
   },
-  view(at, {rows, is_whole}) {
+  view(at, {rows, is_whole, at_ms}) {
     const filters = Object.keys(FILTERS).filter((name) => at.query[name]);
     const jobs = rows.reduce((all, row) => all + row.count, 0);
     return [
@@ -64,8 +64,9 @@ export default {
       filters.length > 0 && el("p.words", "Only ", filters.map((name, i) => [i > 0 && ", ", FILTERS[name], " ",
         el("code", name === "error" ? error_text(at.query.error) : at.query[name])]),
       " ", el("button.small", {onclick: () => refine({worker: "", queue: "", error: ""})}, "Show all")),
-      jobs > 0 && note(`${many(jobs, "job")}, ${many(rows.length, at.query.error ? "message" : "error")}`, !is_whole && " (partial result: there are too many jobs to scan)", "."),
+      (jobs > 0 || !is_whole) && note(`${many(jobs, "job")}, ${many(rows.length, at.query.error ? "message" : "error")}`, !is_whole && " (partial result: there are too many jobs to scan)", "."),
       table({label: "Errors", columns: columns(at), rows, key: (row) => row.key, sort: "-Jobs", empty: "No retryable or discarded jobs match."}),
+      el("div.pages", {key: "loaded"}, note("Loaded at ", clock_text(at_ms), "."), el("button", {onclick: site.again}, "Refresh")),
     ];
   },
 };

@@ -42,14 +42,14 @@ export function groups_of(queue, page) {
   if (!page?.total) return null;
   const others = page.total - page.ready - page.blocked;
   return section("Groups", note(`${many(page.total, "group")}: ${count(page.ready)} ready, ${count(page.blocked)} blocked`,
-    others > 0 ? `, ${count(others)} without a waiting job.` : ".",
-    page.total > SHOWN && ` The ${SHOWN} with the most waiting jobs are listed.`,
+    others > 0 ? `, ${count(others)} without a due job.` : ".",
+    page.total > SHOWN && ` The ${SHOWN} with the most due jobs are listed.`,
     !page.whole && ` The scan timed out after ${many(page.scanned, "group")}, so a larger group may be missing. Run kathikon groups ${queue} --largest.`),
   table({label: "Groups", rows: page.groups, key: (row) => row.group, columns: [
     ["Group", (row) => group_link(queue, row.group), "names"],
     ["Blocked by", (row) => blocker(row) || quiet("nothing")],
-    ["Rules", (row) => rules(row) || quiet(row.waiting ? "none" : "no waiting job"), "low"],
-    ["Waiting", (row) => count(row.waiting), "n"],
+    ["Rules", (row) => rules(row) || quiet(row.waiting ? "none" : "no due job"), "low"],
+    ["Due", (row) => count(row.waiting), "n"],
     ["Executing", (row) => count(row.executing), "n low"],
   ]}));
 }

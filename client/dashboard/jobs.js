@@ -41,7 +41,7 @@ const search_text = (text) => new TextDecoder().decode(new TextEncoder().encode(
 function where_of(at) {
   const where = {state: state_of(at)};
   for (const name of FILTERS) if (at.query[name]) where[name] = name.endsWith("_ms") ? Number(at.query[name]) : at.query[name];
-  if (where.text) where.text = search_text(where.text);
+  if (where.text) Object.assign(where, {text: search_text(where.text), deep: true});
   return where;
 }
 
@@ -98,7 +98,7 @@ function actions(where, total, rows) {
   const whom = some ? count(picked.size) + " selected" : total === null ? "all matching jobs" : (total === 1 ? "" : "all ") + many(total, "job");
   return el("div.buttons", {key: "actions"},
     verbs.map(([verb, label, extra]) => button(label.replace("*", whom) + (some && verb !== "delete" ? "" : "…"),
-      () => (some ? do_picked(verb, extra, rows) : start_run(verb, {...where, any_case: Boolean(where.text)}, extra)),
+      () => (some ? do_picked(verb, extra, rows) : start_run(verb, where, extra)),
       {key: verb, class: verb === "delete" && "careful"})),
     some && el("button.plain", {key: "none", onclick: () => {
       picked.clear();

@@ -15,7 +15,7 @@ setInterval(() => {
 }, BEAT_MS);
 
 // Calls task(signal) every pace_ms until stop() is called. again() calls the task immediately. If pace_ms is 0, the task is repeated
-// only until it succeeds.
+// only until it succeeds. pace_ms can also be a function of the time that the last call took.
 export function poll(task, pace_ms = PACE_MS) {
   let timer = 0;
   let asked = null; // The AbortController of the pending call.
@@ -28,16 +28,18 @@ export function poll(task, pace_ms = PACE_MS) {
     if (is_over || document.hidden) return;
     if (asked) asked.abort();
     const mine = new AbortController();
+    const began_ms = Date.now();
     asked = mine;
-    const then = (good) => mine === asked && !is_over && rest(good);
+    const then = (good) => mine === asked && !is_over && rest(good, Date.now() - began_ms);
     task(mine.signal).then(() => then(true), () => then(false));
   }
-  function rest(good) {
+  function rest(good, took_ms) {
     asked = null;
     failures = good ? 0 : failures + 1;
     if (good) done_ms = Date.now();
     if (good && pace_ms === 0) return;
-    timer = setTimeout(turn, Math.min((pace_ms || PACE_MS) * 2 ** failures, PACE_MS_MAX));
+    const rest_ms = typeof pace_ms === "function" ? pace_ms(took_ms) : pace_ms || PACE_MS;
+    timer = setTimeout(turn, good ? rest_ms : Math.min(rest_ms * 2 ** failures, PACE_MS_MAX));
   }
   function on_seen() {
     if (document.hidden || (pace_ms === 0 && Date.now() - done_ms < OLD_MS)) return;

@@ -131,7 +131,7 @@ export async function start_run(verb, wheres, extra = {}, warning = "") {
   async function show_some(redraw) {
     first = [];
     const pages = await Promise.all(filters.map((where) => (where.batch ? find_members(where, SHOWN) :
-      get(["jobs", "search"], {...where, any_case: undefined, limit: SHOWN}))));
+      get(["jobs", "search"], {...where, limit: SHOWN}))));
     first = await unwrap_previews(pages.flatMap((page) => page.jobs).slice(0, SHOWN));
     redraw();
   }

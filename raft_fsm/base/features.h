@@ -60,7 +60,9 @@
     X(MESSAGE_RETENTION, 5, "the retention period of SQS messages")                  \
     X(MESSAGE_ORDER, 5, "delayed FIFO messages")                                     \
     X(VISIBILITY, 5, "a visibility timeout that the consumer has changed")           \
-    X(WORKER_BACKOFF, 5, "a worker's failure in a queue with the backoff of SQS")
+    X(WORKER_BACKOFF, 5, "a worker's failure in a queue with the backoff of SQS")    \
+    X(DEEP_SEARCH, 5, "a deep search")                                               \
+    X(ERROR_TYPES, 5, "the groups of QUERY_ERROR_TYPES")
 
 enum feature {
 #define X(name, level, what) FEATURE_##name = level,

@@ -10,6 +10,7 @@
 #define KTH_RAFT_FSM_COMMAND_FIELDS_H
 
 #include "raft_fsm/command/job.h"
+#include "raft_fsm/command/queries/search_queries.h"
 #include "raft_fsm/command/types/queue_commands.h"
 
 /* Pass one of these macros to a FIELDS_...() list to encode or decode each field. The macros use
@@ -133,6 +134,20 @@ SLICE_FIELD(32)
  * version decides whether the field is present, so command_decode() reads the field. */
 void put_field_group_filter(struct buffer *to, const struct slice *field);
 #define get_field_group_filter(from, field) (void)(field)
+
+/* The flags of QUERY_FIND share a u8. Release 0.4.0 rejects `deep` with KTH_ERR_FORMAT. */
+static inline void put_field_find_flags(struct buffer *to, const struct query_search *field)
+{
+    buffer_put_u8(to, (uint8_t)((field->newest ? 1 : 0) | (field->deep ? 2 : 0)));
+}
+
+static inline void get_field_find_flags(struct reader *from, struct query_search *field)
+{
+    uint8_t value = read_u8(from);
+    if (value > 3) from->failed = true;
+    field->newest = (value & 1) != 0;
+    field->deep = (value & 2) != 0;
+}
 
 /* Queue settings are encoded as listed in KTH_QUEUE_FIELDS. */
 #define put_field_settings queue_settings_encode

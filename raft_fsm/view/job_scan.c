@@ -25,6 +25,9 @@
  * searched, and a backlog on disk can take thousands of pages. */
 #define STORED_SEARCH_WEIGHT 16u
 #define SQUEEZE_WEIGHT       4u /* Removing the layout of a text costs this many searches. */
+/* Normalizing an error costs as much as searching it ERROR_WEIGHT times, plus ERROR_KEY_BYTES. */
+#define ERROR_WEIGHT    4u
+#define ERROR_KEY_BYTES 512u
 
 /* --- Position --- */
 
@@ -220,8 +223,8 @@ static bool contains(struct job_scan *scan, struct slice bytes, struct slice par
     charge(scan, cost);
     fsm_step(scan->fsm, cost / BYTES_PER_STEP);
     if (!scan->query->broad_match) return slice_contains(bytes, part);
-    return bytes.size > 0 &&
-           (text_contains_nocase(bytes, part) || contains_reformatted(scan, bytes, part));
+    if (text_contains_nocase(bytes, part)) return true;
+    return scan->query->deep && bytes.size > 0 && contains_reformatted(scan, bytes, part);
 }
 
 static uint8_t *scratch_buffer(struct job_scan *scan)
@@ -285,10 +288,8 @@ static bool text_matches(struct job_scan *scan, const struct job *job, struct sl
 {
     struct job_payload payload = scan->payload;
     struct slice meta = {NULL, 0};
-    if (scan->query->broad_match &&
-        (is_named(scan, job, part) || output_contains(scan, job, part))) {
-        return true;
-    }
+    if (scan->query->broad_match && is_named(scan, job, part)) return true;
+    if (scan->query->deep && output_contains(scan, job, part)) return true;
     if (contains(scan, job_errors_last(job).reason, part)) return true;
     if (job_option_find(payload.options, JOB_OPTION_META, &meta) &&
         json_contains(scan, meta, part)) {
@@ -297,9 +298,18 @@ static bool text_matches(struct job_scan *scan, const struct job *job, struct sl
     return args_contain(scan, &payload, part);
 }
 
-static bool has_kind(const struct job *job, struct slice kind)
+struct job_error job_scan_error(struct job_scan *scan, const struct job *job)
 {
-    return job->error_count > 0 && error_matches(job_errors_last(job).reason, kind);
+    const struct job_error error = job_errors_last(job);
+    uint32_t cost = ERROR_KEY_BYTES + (uint32_t)error.reason.size * ERROR_WEIGHT;
+    charge(scan, cost);
+    fsm_step(scan->fsm, cost / BYTES_PER_STEP);
+    return error;
+}
+
+static bool has_kind(struct job_scan *scan, const struct job *job, struct slice kind)
+{
+    return job->error_count > 0 && error_matches(job_scan_error(scan, job).reason, kind);
 }
 
 /* Returns the time of the job's last event. If all events were dropped, returns the job's latest
@@ -371,7 +381,7 @@ static bool matches(struct job_scan *scan, const struct job *job)
         return false;
     }
     if (!in_time(query, job)) return false;
-    if (query->error.size > 0 && !has_kind(job, query->error)) return false;
+    if (query->error.size > 0 && !has_kind(scan, job, query->error)) return false;
     if ((query->text.size > 0 || scan->shows_args) && !load_args(scan, job)) return false;
     return query->text.size == 0 || text_matches(scan, job, query->text);
 }

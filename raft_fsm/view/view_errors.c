@@ -4,7 +4,7 @@
 #include "raft_fsm/base/containers/key_hash.h"
 #include "raft_fsm/base/memory.h"
 #include "raft_fsm/base/text.h"
-#include "raft_fsm/job/job_errors.h"
+#include "raft_fsm/command/job_label.h"
 #include "raft_fsm/view/error_kind.h"
 #include "raft_fsm/view/job_scan.h"
 #include "raft_fsm/view/view.h"
@@ -16,11 +16,13 @@
 struct error_group {
     struct error_row row;
     uint64_t hash;
-    uint8_t kind[KTH_ERROR_KIND_MAX]; /* Storage for row.error. */
+    uint8_t kind[KTH_ERROR_KIND_MAX];    /* Storage for row.error. */
+    uint8_t worker[KTH_WORKER_NAME_MAX]; /* Storage for row.worker. */
 };
 
 struct error_groups {
     size_t (*key_of)(struct slice reason, uint8_t to[KTH_ERROR_KIND_MAX]);
+    bool by_type;
     uint32_t count;
     uint16_t places[PLACES]; /* Hash table of group indexes plus 1. 0 marks a free entry. */
     struct error_group group[KTH_ERROR_GROUPS_MAX];
@@ -46,8 +48,9 @@ static struct error_group *group_of(struct error_groups *groups, struct slice wo
     groups->places[place] = (uint16_t)groups->count;
     group->hash = hash;
     if (kind.size > 0) memcpy(group->kind, kind.data, kind.size);
+    memcpy(group->worker, worker.data, worker.size);
     group->row = (struct error_row){
-        .worker = worker,
+        .worker = slice_of(group->worker, worker.size),
         .error = slice_of(group->kind, kind.size),
         .first_ms = UINT64_MAX,
     };
@@ -55,12 +58,15 @@ static struct error_group *group_of(struct error_groups *groups, struct slice wo
 }
 
 /* Counts the job's last error in its group. Returns false at the group limit. */
-static bool add(struct error_groups *groups, const struct job *job)
+static bool add(struct error_groups *groups, const struct job *job, struct job_error error)
 {
     uint8_t kind[KTH_ERROR_KIND_MAX];
-    struct job_error error = job_errors_last(job);
+    uint8_t label[KTH_WORKER_NAME_MAX];
+    const struct job_payload payload = job_payload(job);
+    const struct slice task =
+        groups->by_type ? job_label(payload.options, payload.worker, label) : payload.worker;
     size_t size = groups->key_of(error.reason, kind);
-    struct error_group *group = group_of(groups, job_worker(job), slice_of(kind, size));
+    struct error_group *group = group_of(groups, task, slice_of(kind, size));
     if (group == NULL) return false;
     struct error_row *row = &group->row;
     row->count++;
@@ -83,12 +89,13 @@ static void put_groups(const struct fsm *fsm, uint16_t type, const struct query_
         return;
     }
     struct error_groups *groups = memory_alloc_zeroed(1, sizeof(*groups));
-    groups->key_of = type == QUERY_ERRORS     ? error_kind
+    groups->by_type = type == QUERY_ERROR_TYPES && fsm_has(fsm, FEATURE_ERROR_TYPES);
+    groups->key_of = !groups->by_type         ? error_kind
                      : query->error.size == 0 ? error_type
                                               : error_pattern;
     for (uint32_t slot; (slot = job_scan_next(&scan)) != SLOT_NONE;) {
         const struct job *job = job_at(&fsm->jobs, slot);
-        if (job->error_count > 0 && !add(groups, job)) break;
+        if (job->error_count > 0 && !add(groups, job, job_scan_error(&scan, job))) break;
         job_scan_advance(&scan);
     }
     size_t begin = result_begin(out, type);

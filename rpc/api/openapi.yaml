@@ -95,6 +95,7 @@ paths:
         - {name: tag, in: query, description: Only jobs with this tag, schema: {type: string}}
         - {name: group, in: query, description: Only jobs of this group, schema: {type: string}}
         - {name: session, in: query, description: Only jobs that this session is running, schema: {$ref: '#/components/schemas/Id'}}
+        - {$ref: '#/components/parameters/Deep'}
         - {name: any_case, in: query, description: 'Matches `text` case-insensitively, as `/v1/jobs/search` does', schema: {type: boolean}}
         - {name: batch, in: query, description: Only members of this batch, schema: {$ref: '#/components/schemas/Id'}}
         - {$ref: '#/components/parameters/Text'}
@@ -261,8 +262,7 @@ paths:
       description: |
         This route is intended for interactive searches. Rows are sorted by `since_at_ms`, the time of the job's last event.
 
-        `text` is matched case-insensitively against the arguments, `meta`, errors, result, checkpoint, progress note, tags, keys
-        and task name. Whitespace around JSON punctuation is ignored. The text also
+        `text` is matched case-insensitively against the arguments, `meta`, the last error, tags, keys and the task name. It also
         matches 8 or more digits of a job id. Without `queue`, the search covers all queues that you may inspect.
 
         A search stops after two seconds. In that case `whole` is false, and the response may omit matching jobs that sort earlier.
@@ -277,6 +277,7 @@ paths:
         - {$ref: '#/components/parameters/Error'}
         - {$ref: '#/components/parameters/Since'}
         - {$ref: '#/components/parameters/Until'}
+        - {$ref: '#/components/parameters/Deep'}
         - {name: order, in: query, schema: {type: string, enum: [newest, oldest], default: newest}}
         - name: counts
           in: query
@@ -327,7 +328,8 @@ paths:
           in: query
           description: |
             Group by exception type instead, such as `1:ConnectionError`. Together with `error`, group the matching jobs by
-            message, such as `2:ConnectionError: cannot reach *`
+            message, such as `2:ConnectionError: cannot reach *`. The task of an SQS message is then its framework's task name.
+            Has no effect below feature level 5
           schema: {type: boolean}
         - name: state
           in: query
@@ -2510,6 +2512,13 @@ components:
       in: query
       description: Only jobs whose last error matches this `error` value from `GET /v1/jobs/errors`
       schema: {type: string, maxLength: 200}
+    Deep:
+      name: deep
+      in: query
+      description: |
+        Matches `text` as the dashboard does. That implies `any_case`. From feature level 5, it also covers the result, the
+        checkpoint, the progress note and earlier errors, and ignores whitespace around JSON punctuation
+      schema: {type: boolean}
     Since:
       name: since_ms
       in: query
@@ -3032,6 +3041,7 @@ components:
         since_ms: {$ref: '#/components/schemas/Time', description: Only jobs whose last event was at or after this time}
         until_ms: {$ref: '#/components/schemas/Time', description: Only jobs whose last event was before this time}
         session: {$ref: '#/components/schemas/Id', description: Only jobs that this session is running}
+        deep: {type: boolean, default: false, description: 'Matches `text` as `GET /v1/jobs/search?deep=true` does'}
         any_case: {type: boolean, default: false, description: 'Matches `text` case-insensitively, as `GET /v1/jobs/search` does'}
     Dry: {type: boolean, default: false, description: Count the matching jobs without changing them}
     Next:

@@ -75,7 +75,7 @@ static struct {
 
 static const struct cli_flag list_flags[] = {
     {"group", "KEY", "only the group with this key", .text = &given.group},
-    {"largest", .help = "only the groups with the most waiting jobs, largest first"},
+    {"largest", .help = "only the groups with the most due jobs, largest first"},
     {"limit", "N", "page size, up to 1000 (default: 100)",
      .number = {INTO(given.limit), 1, KTH_PAGE_MAX}},
     {"cursor", "CURSOR", "continue from the cursor printed with the previous page",

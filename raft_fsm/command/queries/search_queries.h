@@ -31,8 +31,9 @@ struct query_search {
     struct slice group; /* Filters by group key, unless empty. See GROUP_FILTER_TABLE. */
     uint8_t version;    /* See TRACED_TABLE. */
     /* The remaining members are used only by QUERY_FIND. */
-    bool newest;           /* Return the newest jobs first. */
-    bool broad_match;      /* Ignore case, and search more fields for `text`. */
+    bool newest;      /* Return the newest jobs first. */
+    bool broad_match; /* Ignore case, and search more fields for `text`. */
+    bool deep;        /* Also search what attempts have stored, and ignore the layout of JSON. */
     struct kth_id session; /* Filters by the session that holds the job, unless zero. */
 };
 #define FIELDS_query_search(F)                                                               \
@@ -45,7 +46,7 @@ struct query_search {
 #define KTH_FIND_ID_MIN 8u
 
 /* QUERY_FIND is the search for interactive use. Unlike in QUERY_SEARCH, the text can also match the
- * task name, an option, part of the job id or what an attempt has stored, in any case and layout. A
+ * task name, an option or part of the job id, and the match is case-insensitive. A
  * limit of 0 returns only the number of matches. Jobs are ordered by time within each priority.
  *
  * The result is a u16 count, the jobs, the u32 number of matches among the scanned jobs, and a
@@ -55,7 +56,7 @@ struct query_find {
 };
 #define FIELDS_query_find(F)                                                        \
     F(group_filter, search.group), F(u32, search.limit), F(u8, search.state),       \
-        F(flag, search.newest), F(u64, search.since_ms), F(u64, search.until_ms),   \
+        F(find_flags, search), F(u64, search.since_ms), F(u64, search.until_ms),    \
         F(id, search.session), F(slice16, search.queue), F(slice16, search.cursor), \
         F(slice16, search.worker), F(slice16, search.tag), F(slice16, search.text), \
         F(slice16, search.error)

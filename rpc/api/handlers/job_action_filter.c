@@ -419,12 +419,13 @@ static void read_where(struct filter_run *run, struct slice where, struct field_
         SESSION,
         CASE,
         GROUP,
+        DEEP,
         KEYS
     };
     _Static_assert(KEYS <= FIELDS_MAX, "struct fields must hold every key");
-    static const char *const keys[KEYS] = {"state",    "queue",   "worker",   "tag",
-                                           "batch",    "text",    "error",    "since_ms",
-                                           "until_ms", "session", "any_case", "group"};
+    static const char *const keys[KEYS] = {"state",    "queue", "worker",   "tag",      "batch",
+                                           "text",     "error", "since_ms", "until_ms", "session",
+                                           "any_case", "group", "deep"};
     static const char *const states[] = {"scheduled", "available", "executing", "retryable",
                                          "completed", "cancelled", "discarded", NULL};
     struct fields fields;
@@ -439,6 +440,7 @@ static void read_where(struct filter_run *run, struct slice where, struct field_
                .tag = field_text(&fields, TAG, KTH_TAG_MAX),
                .group = field_text(&fields, GROUP, KTH_GROUP_KEY_MAX),
                .text = field_text(&fields, TEXT, KTH_SEARCH_TEXT_MAX),
+               .deep = field_bool(&fields, DEEP, false),
                .error = field_text(&fields, ERROR, KTH_ERROR_KIND_MAX),
                .since_ms = field_number(&fields, SINCE, 0, KTH_TIME_MS_MAX, 0),
                .until_ms = field_number(&fields, UNTIL, 0, KTH_TIME_MS_MAX, 0),

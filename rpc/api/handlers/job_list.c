@@ -46,7 +46,7 @@ static bool take_errors(struct list *list, struct slice body, struct slice *curs
 static bool needs_find_query(const struct job_filter *filter)
 {
     return kth_id_is_zero(&filter->batch) &&
-           (filter->any_case || !kth_id_is_zero(&filter->by.session));
+           (filter->any_case || filter->by.deep || !kth_id_is_zero(&filter->by.session));
 }
 
 /* Processes a page of jobs or errors, and returns the next cursor in @cursor_out. Returns false if
@@ -112,6 +112,8 @@ static void encode_jobs(const struct list *list, struct slice queue, struct slic
     find.search.limit = list->limit;
     find.search.queue = queue;
     find.search.cursor = cursor;
+    /* An older leader implies a feature level at which `deep` and `by_type` have no effect. */
+    find.search.deep = filter->by.deep && !list->older;
     const struct query_jobs jobs = {
         .queue = queue,
         .state = filter->by.state,
@@ -123,7 +125,8 @@ static void encode_jobs(const struct list *list, struct slice queue, struct slic
     bool searches = filter->by.since_ms + filter->by.until_ms > 0 || filter->by.text.size > 0 ||
                     filter->by.error.size > 0 || filter->by.group.size > 0;
     if (list->take_error != NULL) {
-        command_encode_search(to, list->by_type ? QUERY_ERROR_TYPES : QUERY_ERRORS, &find.search);
+        command_encode_search(to, list->by_type && !list->older ? QUERY_ERROR_TYPES : QUERY_ERRORS,
+                              &find.search);
     } else if (needs_find_query(filter)) {
         command_encode_query_find(to, &find);
     } else if (searches) {
@@ -300,7 +303,7 @@ bool job_list_set(struct list *list, const struct job_filter *filter)
 void job_filter_check(const struct job_filter *filter, struct field_error *fault)
 {
     bool searches = filter->by.text.size + filter->by.error.size > 0 || filter->any_case ||
-                    !kth_id_is_zero(&filter->by.session);
+                    filter->by.deep || !kth_id_is_zero(&filter->by.session);
     if (kth_id_is_zero(&filter->batch)) return;
     if (searches || filter->by.since_ms > 0 || filter->by.until_ms > 0) {
         field_error_set(fault, KTH_ERR_INVALID, "batch",
@@ -320,6 +323,7 @@ void job_filter_read(const struct api_request *request, struct job_filter *filte
                .tag = api_text(request, "tag"),
                .group = api_text(request, "group"),
                .text = api_text(request, "text"),
+               .deep = api_flag(request, "deep", fault),
                .error = api_text(request, "error")},
         .any_case = api_flag(request, "any_case", fault),
     };

@@ -103,6 +103,14 @@ explains_wait() {
     [ "$(curl -sf "$api/jobs/$id/cause" "$api/causes?queue=held" | jq -j '.cause // .causes[0].cause')" = pausedpaused ]
 }
 
+# The searches of node 1's dashboard work even if the leader does not know their options.
+searches() {
+  local path client=${nodes_c%%,*}
+  for path in 'jobs?deep' 'jobs/search?deep' 'jobs/errors?by_type'; do
+    curl -sf "127.0.0.1:$((${client##*:} + 80))/v1/$path=true&queue=held&state=available&text=w" >/dev/null || return
+  done
+}
+
 # Until the feature level rises, a group or an expiry is rejected and never dropped.
 rejects_rules() { # HTTP_ERROR
   local words client=${nodes_c%%,*}
@@ -179,6 +187,7 @@ runs 1 "$ours"
 upgrade_says ', unchanged' # the others know no more
 expect_text "$scratch/out" 'held back by these nodes'
 within 10 explains_wait || fail 'a wait is not explained in a cluster of two releases'
+[ "$known" -lt 3 ] || within 10 searches || fail 'a search fails in a cluster of two releases'
 within 10 lists_session_queues || fail 'GET /v1/sessions/queues fails in a cluster of two releases'
 if [ "$known" -lt 3 ]; then
   trace_is null || fail 'a trace is stored although the other nodes do not know traces'

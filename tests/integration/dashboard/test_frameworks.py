@@ -18,6 +18,7 @@ class FrameworksTest(BrowserTest):
     def test_a_celery_task_is_found_by_its_id_and_shown_as_text(self):
         url = sqs("CreateQueue", QueueName="celery", Attributes={"VisibilityTimeout": "1800"})["QueueUrl"]
         self.addCleanup(sqs, "DeleteQueue", QueueUrl=url)
+        self.addCleanup(self.browser.get, "about:blank")
         envelope = {"body": "", "headers": {"task": TASK, "id": TASK_ID, "argsrepr": ARGUMENTS}, "properties": {}}
         sqs("SendMessage", QueueUrl=url, MessageBody=base64.b64encode(json.dumps(envelope).encode()).decode())
         [message] = sqs("ReceiveMessage", QueueUrl=url)["Messages"]
@@ -35,9 +36,18 @@ class FrameworksTest(BrowserTest):
     def test_the_errors_of_one_task_lead_only_to_its_jobs(self):
         url = sqs("CreateQueue", QueueName="sqs-reports")["QueueUrl"]
         self.addCleanup(sqs, "DeleteQueue", QueueUrl=url)
+        self.addCleanup(self.browser.get, "about:blank")
         ask(FLEET, "PATCH", "queues/sqs-reports", {"max_attempts": 1})
-        sqs("SendMessage", QueueUrl=url, MessageBody='{"job_class": "ReportJob", "arguments": []}')
-        [job] = ask(FLEET, "POST", "jobs/claim", {"queues": ["sqs-reports"]})["jobs"]
-        ask(FLEET, "POST", f"jobs/{job['id']}/fail", {"token": job["token"], "reason": "Timeout"})
-        self.open(FLEET, "errors?worker=ReportJob")
-        self.assertIn("worker=ReportJob", self.find("table a.lead").get_attribute("href"))
+        for body in ['{"job_class": "ReportJob", "arguments": []}'] * 20 + ["plain"]:
+            sqs("SendMessage", QueueUrl=url, MessageBody=body)
+        for job in ask(FLEET, "POST", "jobs/claim", {"queues": ["sqs-reports"], "count": 21})["jobs"]:
+            ask(FLEET, "POST", f"jobs/{job['id']}/fail", {"token": job["token"], "reason": "Timeout"})
+        self.open(FLEET, "errors?queue=sqs-reports")
+        self.until_text("21 jobs, 2 errors.")
+        for row, jobs in [(1, "20 jobs")]:
+            self.find(f"tbody tr:nth-child({row}) button").click()
+            self.until(lambda jobs=jobs: self.find("dialog .much").text == jobs)
+            self.browser.refresh()
+        self.open(FLEET)
+        self.until_text("Task ReportJob is failing")
+        self.assertNotIn("Task sqs-reports", self.text())

@@ -41,5 +41,5 @@ class GroupsTest(BrowserTest):
         [job] = ask(FLEET, "POST", "jobs/claim", {"queues": ["single"]})["jobs"]
         self.addCleanup(ask, FLEET, "POST", f"jobs/{job['id']}/complete", {"token": job["token"]})
         self.open(FLEET, "queues/single")
-        self.until_text("1 group: 0 ready, 0 blocked, 1 without a waiting job.")
-        self.assertIn("no waiting job", self.js(ROWS)[0])
+        self.until_text("1 group: 0 ready, 0 blocked, 1 without a due job.")
+        self.assertIn("no due job", self.js(ROWS)[0])

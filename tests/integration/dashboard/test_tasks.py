@@ -162,6 +162,14 @@ class TasksTest(BrowserTest):
         self.find("dialog button[type=submit]").click()
         self.until_text("9 jobs, 1 message.")
 
+    def test_the_errors_page_rests_after_a_long_scan(self):
+        self.open(NODE, "errors")
+        self.js("""const [real_fetch, real_timer] = [fetch, setTimeout];
+            window.fetch = (url, options) => new Promise((go) => real_timer(go, url.includes("errors") ? 700 : 0)).then(() => real_fetch(url, options));
+            window.setTimeout = (call, ms) => (window.longest_ms = Math.max(window.longest_ms || 0, ms), real_timer(call, ms));""")
+        self.button("Refresh").click()
+        self.until(lambda: self.js("return window.longest_ms > 30000"))
+
     def test_the_operator_chooses_the_queues_that_have_metrics(self):
         ask(NODE, "POST", "jobs", [{"worker": "idle", "queue": queue} for queue in (*NAMES, "team.1", "team.2")])
         self.until(lambda: "team.2" in metrics(1))

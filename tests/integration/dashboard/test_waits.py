@@ -61,7 +61,7 @@ class WaitsTest(BrowserTest):
 
     def test_the_flooding_tenant_is_the_first_group_of_its_queue(self):
         self.open(self.node, "queues/imports")
-        self.until_text("121 groups: 0 ready, 121 blocked. The 20 with the most waiting jobs are listed.")
+        self.until_text("121 groups: 0 ready, 121 blocked. The 20 with the most due jobs are listed.")
         self.assertRegex(self.find("[aria-label=Groups] tbody tr").text, f"(?s)^{FLOODER}.*5,000")
         self.until_text("is at its rate limit of 1 job per 1 h.")
         self.assertNotIn("timed out", self.text())

@@ -19,7 +19,7 @@ class WorkersTest(BrowserTest):
         ask(FLEET, "POST", "jobs", [{"worker": "w", "queue": queue} for queue in ("default", "mailers", "mailers")])
         warning = "No worker is serving the queue."
         self.open(FLEET)
-        self.until(lambda: warning in self.find(".problem.warning").text)
+        self.until(lambda: self.js("return [...document.querySelectorAll('.problem.warning')].some((one) => one.innerText.includes(arguments[0]))", warning))
         self.assertIn("Queue mailers: 2 jobs are waiting", self.text())
         self.assertNotIn("queue default", self.text())
         self.check("no-worker-now")

@@ -85,6 +85,16 @@ class SearchTest(ApiTest):
         self.assertEqual(self.good(post("/v1/jobs/cancel", {"where": {**where, "any_case": True}}))["done"], 1)
         self.assertEqual(self.show(mine)["state"], "cancelled")
 
+    def test_only_a_deep_search_matches_results(self):
+        job = self.make()
+        self.good(post(f"/v1/jobs/{job}/complete", {"token": self.claim()[0]["token"], "result": {"to": "Ada"}}))
+        where = {"state": "completed", "queue": self.queue, "text": "ada"}
+        self.assertEqual(self.search(text="ada")[0], [])
+        self.assertEqual(self.search(text="ada", deep="true")[0], [job])
+        for flag, jobs in ("any_case", 0), ("deep", 1):
+            self.assertEqual(len(self.find(**where, **{flag: "true"})), jobs)
+            self.assertEqual(self.good(post("/v1/jobs/delete", {"where": {**where, flag: True}}))["done"], jobs)
+
     def test_a_worker_leads_to_its_jobs(self):
         jobs = [self.make() for _ in range(3)]
         first, *_ = self.claim()

@@ -169,7 +169,13 @@ TEST(people_find_jobs_from_either_end_whatever_the_case)
     expect_found(fx, search, "");
 }
 
-TEST(text_is_found_in_any_layout_but_words_stay_apart)
+static void raise_level(struct fixture *fx, uint32_t level)
+{
+    command_encode_level(fx_next(fx), &(struct command_level){.level = level});
+    assert_int_equal(fx_apply(fx), KTH_OK);
+}
+
+TEST(a_deep_search_finds_text_in_any_layout_but_words_stay_apart)
 {
     struct fixture *fx = *state;
     static const char *const cases[][2] = {
@@ -182,13 +188,17 @@ TEST(text_is_found_in_any_layout_but_words_stay_apart)
     };
     enqueue_args(fx, 1, slice_text("{\"order\":56,\"to\":[\"a b\"]}"), 0);
     enqueue_args(fx, 2, slice_text("{\"order\" :\t56,\"city\":\"K\\u00f6ln\"}"), 0);
-    struct query_search query = {.limit = 1, .state = KTH_JOB_AVAILABLE};
+    struct query_search query = {
+        .limit = 1, .state = KTH_JOB_AVAILABLE, .text = slice_text(cases[0][0]), .deep = true};
+    expect_found(fx, query, "");
+    raise_level(fx, FEATURE_DEEP_SEARCH);
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
         query.text = slice_text(cases[i][0]);
         expect_found(fx, query, cases[i][1]);
     }
     query.text = slice_text(cases[0][0]);
-    assert_int_equal(search(fx, query).count, 0); /* The search for programs stays exact. */
+    query.deep = false;
+    expect_found(fx, query, "");
 }
 
 TEST(jobs_of_a_session_are_found_by_it)
@@ -343,6 +353,45 @@ TEST(a_page_has_two_hundred_errors_and_the_next_one_goes_on)
         assert_int_equal(cursor.size > 0, wanted > 1);
         query.cursor = slice_of(cursor.bytes, cursor.size);
     }
+}
+
+static struct error_row first_type(struct fixture *fx)
+{
+    const struct query_search query = {
+        .limit = 1, .state = KTH_JOB_DISCARDED, .queue = slice_text("default")};
+    struct slice bytes;
+    struct reader body;
+    struct error_row row;
+    command_encode_search(fx_query(fx), QUERY_ERROR_TYPES, &query);
+    assert_int_equal(fx_ask(fx, &bytes), KTH_OK);
+    reader_init(&body, bytes);
+    assert_int_equal(read_u16(&body), 1);
+    assert_true(error_row_next(&body, &row));
+    return row;
+}
+
+TEST(errors_have_types_only_once_every_leader_can_filter_by_them)
+{
+    struct fixture *fx = *state;
+    (void)fx_open(fx, SESSION);
+    fail_job(fx, 1, "mail", "Timeout: after 30s");
+    assert_true(slice_equal(first_type(fx).error, slice_text("Timeout: after #s")));
+    raise_level(fx, FEATURE_ERROR_TYPES);
+    assert_true(slice_equal(first_type(fx).error, slice_text("1:Timeout")));
+}
+
+TEST(long_errors_use_up_the_budget_of_a_page)
+{
+    struct fixture *fx = *state;
+    const struct query_search other = {.state = KTH_JOB_DISCARDED, .error = slice_text("other")};
+    char reason[KTH_REASON_MAX] = "";
+    memset(reason, 'x', sizeof reason - 1);
+    (void)fx_open(fx, SESSION);
+    for (uint64_t n = 1; n <= 600; n++) {
+        fail_job(fx, n, "mail", reason);
+    }
+    assert_in_range(first_type(fx).count, 400, 599);
+    assert_int_equal(search(fx, other).pages, 2);
 }
 
 struct seen {
