@@ -122,6 +122,26 @@ static bool already_matches(const struct fsm *fsm, const struct job *job,
     return job->scheduled_ms == to->schedule_ms && job->available_ms == to->schedule_ms;
 }
 
+/* Returns the queue that a dead letter came from, or an empty name for any other job. */
+static struct slice source_of(const struct job *job)
+{
+    struct slice name = slice_text("");
+    (void)job_option_find(job_payload(job).options, JOB_OPTION_MOVED_FROM, &name);
+    return name;
+}
+
+/* Returns true if a redrive of the job in @slot would overtake the first job of its group. A first
+ * job from another source does not count, because the redrive may never move that job. */
+static bool overtakes(const struct fsm *fsm, uint32_t slot)
+{
+    const struct job *job = job_at(&fsm->jobs, slot);
+    if (!group_job_is_ordered(job)) return false;
+    uint32_t group = group_table_find(&fsm->groups, job->queue, group_rules_of(job).key);
+    uint32_t first = group == SLOT_NONE ? SLOT_NONE : group_first_of(fsm, group).job;
+    return first != SLOT_NONE && first != slot &&
+           slice_equal(source_of(job_at(&fsm->jobs, first)), source_of(job));
+}
+
 void apply_change(struct fsm *fsm, const struct command *command, struct buffer *out)
 {
     const struct command_change *change = &command->change;
@@ -141,6 +161,14 @@ void apply_change(struct fsm *fsm, const struct command *command, struct buffer 
                              "the job is not claimable, or is not the first of its ordered group");
         return;
     }
+    /* A resent command finds the job in its new queue. */
+    bool is_redriven =
+        change->is_strict && !slice_equal(change->queue, queue_name(&fsm->queues, job->queue));
+    if (is_redriven && overtakes(fsm, slot)) {
+        result_encode_status(out, COMMAND_CHANGE, KTH_ERR_STATE,
+                             "an earlier job of the ordered group must move first");
+        return;
+    }
     struct job_change to = {
         .queue = job->queue,
         .priority = (change->mask & CHANGE_PRIORITY) != 0 ? change->priority : job->priority,
@@ -149,6 +177,10 @@ void apply_change(struct fsm *fsm, const struct command *command, struct buffer 
         .resets_attempts = change->resets_attempts,
         .holds_group = change->is_postponement,
     };
+    if (is_redriven && (job->flags & JOB_FLAG_HOLDS) != 0) {
+        to.has_schedule = true;
+        to.schedule_ms = 0;
+    }
     if ((change->mask & CHANGE_QUEUE) != 0 && !target_queue(fsm, change->queue, &to.queue, out)) {
         return;
     }

@@ -71,7 +71,8 @@ void command_note_version(struct command *command, uint16_t type, uint8_t versio
     case COMMAND_EXTEND: command->extend.is_visibility = version == 2; break;
     case COMMAND_RETRY: command->retry.is_strict = version == 2; break;
     case COMMAND_CHANGE:
-        command->change.resets_attempts = version == 2;
+        command->change.resets_attempts = version == 2 || version == 4;
+        command->change.is_strict = version == 4;
         command->change.is_postponement = version == 3;
         break;
     case QUERY_SCHEDULE: command->schedule_name.is_whole = version == 2; break;
@@ -108,23 +109,38 @@ void command_encode_queue_retention(struct buffer *to, const struct command_queu
     if (!to->failed) to->data[begin + HEADER_VERSION] = 2;
 }
 
-/* A timeout of 0 fails the attempt, because releasing the job would not count the receive. */
-bool command_lower_visibility(struct buffer *command)
+void command_encode_strict_change(struct buffer *to, const struct command_change *change)
 {
-    struct command old;
-    if (command_type_peek(buffer_slice(command)) != COMMAND_EXTEND ||
-        command_decode(buffer_slice(command), &old, NULL) != KTH_OK || !old.extend.is_visibility) {
-        return false;
-    }
-    const struct command_fail fail = {.id = old.extend.id,
-                                      .token = old.extend.token,
+    size_t begin = to->size;
+    command_encode_change(to, change);
+    if (!to->failed) to->data[begin + HEADER_VERSION] = 4;
+}
+
+/* A timeout of 0 fails the attempt, because releasing the job would not count the receive. */
+static void put_older_visibility(struct buffer *to, const struct command_extend *extend)
+{
+    const struct command_fail fail = {.id = extend->id,
+                                      .token = extend->token,
                                       .flags = FAIL_RETRY_IN,
                                       .reason = slice_text("the visibility timeout was set to 0")};
-    buffer_clear(command);
-    if (old.extend.lease_ms > 0) {
-        command_encode_extend(command, &old.extend);
+    if (extend->lease_ms > 0) {
+        command_encode_extend(to, extend);
     } else {
-        command_encode_fail(command, &fail);
+        command_encode_fail(to, &fail);
+    }
+}
+
+bool command_lower_to_level_4(struct buffer *command)
+{
+    struct command old;
+    if (command_decode(buffer_slice(command), &old, NULL) != KTH_OK) return false;
+    if (old.type == COMMAND_EXTEND && old.extend.is_visibility) {
+        buffer_clear(command);
+        put_older_visibility(command, &old.extend);
+    } else if (old.type == COMMAND_CHANGE && old.change.is_strict) {
+        command->data[HEADER_VERSION] = 2;
+    } else {
+        return command_set_strict(command, false);
     }
     return !command->failed;
 }

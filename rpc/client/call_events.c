@@ -26,9 +26,7 @@
  * version for later calls. Returns false if the call has no older form. */
 static bool fall_back(struct call_engine *calls, struct call *call)
 {
-    /* Below feature level 5, a retry ignores all dependencies. */
-    if (command_set_strict(&call->command, false)) return true;
-    if (command_lower_visibility(&call->command)) {
+    if (command_lower_to_level_4(&call->command)) {
         call->type = command_type_peek(buffer_slice(&call->command));
         return true;
     }

@@ -577,7 +577,10 @@ static void put_operate(struct commands *commands, struct buffer *to)
     case 0: command_encode_delete(to, &delete); break;
     case 1:
     case 2: command_encode_retry(to, &retry); break;
-    case 3: command_encode_change_reset(to, &change); break;
+    case 3:
+        (change.priority % 2 == 0 ? command_encode_strict_change
+                                  : command_encode_change_reset)(to, &change);
+        break;
     case 4: command_encode_postponement(to, &change); break;
     default: command_encode_change(to, &change); break;
     }

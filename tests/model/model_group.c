@@ -55,6 +55,24 @@ bool model_is_in_line(const struct model *model, const struct model_job *job)
     return model_claimable(job) && (!rules_of(job).ordered || first_job(model, job->group) == job);
 }
 
+bool model_overtakes(const struct model *model, const struct model_job *job)
+{
+    if (!job_options_are_ordered(model_slice(job->view.options))) return false;
+    for (unsigned i = 0; i < model->job_count; i++) {
+        const struct model_job *other = model->jobs[i];
+        struct slice sources[2] = {slice_text(""), slice_text("")};
+        if (other == job || other->group == NULL || first_job(model, other->group) != other ||
+            !slice_equal(model_slice(other->view.queue), model_slice(job->view.queue)) ||
+            !slice_equal(rules_of(other).key, rules_of(job).key)) {
+            continue;
+        }
+        (void)job_option_find(model_slice(job->view.options), JOB_OPTION_MOVED_FROM, &sources[0]);
+        (void)job_option_find(model_slice(other->view.options), JOB_OPTION_MOVED_FROM, &sources[1]);
+        return slice_equal(sources[0], sources[1]);
+    }
+    return false;
+}
+
 static uint64_t step_us(const struct job_group *rules)
 {
     uint64_t period_us = (uint64_t)rules->rate_period_ms * 1000;

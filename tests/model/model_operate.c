@@ -188,6 +188,12 @@ void model_change(struct model *model, const struct command_change *change, stru
         status = KTH_ERR_EXECUTING;
     } else if (is_finished(job) || (change->is_postponement && !model_is_in_line(model, job))) {
         status = KTH_ERR_STATE;
+    } else if (change->is_strict && !slice_equal(change->queue, model_slice(job->view.queue))) {
+        struct command_change now = *change;
+        now.mask |= CHANGE_SCHEDULE;
+        now.schedule_at_ms = 0;
+        if (model_overtakes(model, job)) status = KTH_ERR_STATE;
+        if (status == KTH_OK) change_job(model, job, job->holds ? &now : change);
     } else {
         change_job(model, job, change);
     }

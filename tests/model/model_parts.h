@@ -238,6 +238,8 @@ void model_group_moved(struct model *model, struct model_job *job);
 void model_group_settle(struct model *model, struct model_group *group);
 /* Returns true if @job is claimable and, if it is ordered, the first of its group. */
 bool model_is_in_line(const struct model *model, const struct model_job *job);
+/* Returns true if a strict change of @job must wait for the first job of its group. */
+bool model_overtakes(const struct model *model, const struct model_job *job);
 /* Returns true if @job is ordered and counts for its group. */
 bool model_group_is_ordered(const struct model_job *job);
 /* Returns true if the group with the key of @job, which counts for its group, is held in @queue. */

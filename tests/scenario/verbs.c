@@ -464,6 +464,10 @@ static void put_change(struct world *world, struct words *words)
         command_encode_postponement(&world->commands, &change);
         return;
     }
+    if (words_take_flag(words, "strict")) {
+        command_encode_strict_change(&world->commands, &change);
+        return;
+    }
     bool resets = words_take_flag(words, "reset");
     (resets ? command_encode_change_reset : command_encode_change)(&world->commands, &change);
 }

@@ -21,7 +21,8 @@ static int report(const struct cli *cli, const char *queue, uint64_t moved)
     }
     kth_queue_info_free(info);
     if (left > 0) {
-        cli_message("jobs that are executing or arrived during the redrive were not moved%s",
+        cli_message("jobs that are executing or arrived during the redrive were not moved, nor "
+                    "were the later jobs of their ordered groups%s",
                     target == NULL ? "; to move jobs that have no source queue, use --to" : "");
     }
     if (cli->json) {

@@ -14,6 +14,7 @@ struct redrive {
     struct slice queue;
     struct slice to; /* Empty to return each job to its source. */
     uint64_t moved;
+    bool needs_pass; /* A job had to wait for the first job of its group. */
     struct call calls[PAGE_JOBS];
 };
 
@@ -38,6 +39,7 @@ static enum kth_status move_page(struct redrive *redrive, const struct kth_job_l
         } else if (status == KTH_OK && !redrive_is_taken(call->status)) {
             status = client_fail(redrive->client, call->status, "%s", call->message);
         }
+        if (call->status == KTH_ERR_STATE) redrive->needs_pass = true;
         call_release(call);
     }
     return status;
@@ -80,10 +82,28 @@ static enum kth_status move_state(struct redrive *redrive, uint8_t state, uint64
     return status;
 }
 
+/* Moves at most as many jobs of each state as @queue has counted. */
+static enum kth_status move_all(struct redrive *redrive, struct kth_queue_info *queue)
+{
+    static const uint8_t states[] = {REDRIVE_STATES};
+    uint64_t *left = queue->queue.counts;
+    uint64_t before_pass;
+    do {
+        before_pass = redrive->moved;
+        redrive->needs_pass = false;
+        for (size_t i = 0; i < sizeof states; i++) {
+            uint64_t before = redrive->moved;
+            enum kth_status status = move_state(redrive, states[i], left[states[i]]);
+            if (status != KTH_OK) return status;
+            left[states[i]] -= redrive->moved - before;
+        }
+    } while (redrive->needs_pass && redrive->moved > before_pass);
+    return KTH_OK;
+}
+
 enum kth_status kth_queue_redrive(struct kth_client *client, const char *queue, const char *to,
                                   uint64_t *moved_inout)
 {
-    static const uint8_t states[] = {REDRIVE_STATES};
     struct slice source;
     struct slice target = slice_of(NULL, 0);
     struct kth_queue_info *info = NULL;
@@ -102,9 +122,7 @@ enum kth_status kth_queue_redrive(struct kth_client *client, const char *queue, 
     redrive->queue = source;
     redrive->to = target;
     status = kth_queue(client, queue, &info);
-    for (size_t i = 0; status == KTH_OK && i < sizeof states; i++) {
-        status = move_state(redrive, states[i], info->queue.counts[states[i]]);
-    }
+    if (status == KTH_OK) status = move_all(redrive, info);
     *moved_inout += redrive->moved;
     kth_queue_info_free(info);
     free(redrive);

@@ -35,11 +35,14 @@ struct command_change {
     uint16_t priority;
     uint64_t schedule_at_ms; /* 0 or a past time makes the job claimable immediately. */
     struct slice queue;
-    bool resets_attempts; /* Version 2. */
+    bool resets_attempts; /* Versions 2 and 4. */
     /* Version 3, with which the leader postpones a job without undoing a user's concurrent change.
      * The job must be claimable. An ordered job must be the first of its group, and becomes the
      * group's holder, as if it had been claimed and snoozed. */
     bool is_postponement;
+    /* Version 4, with which a redrive keeps the order of a group. The change is rejected if the
+     * group's first job is another job with the same source queue. A holder becomes claimable. */
+    bool is_strict;
 };
 #define FIELDS_command_change(F) \
     F(id, id), F(u8, mask), F(u16, priority), F(u64, schedule_at_ms), F(slice16, queue)

@@ -206,7 +206,7 @@ static void make_visible(struct fsm *fsm, uint32_t slot)
         transition_fail(fsm, slot, &failure);
         return;
     }
-    /* A redrive follows the lists, where an available job would come after the rest of its group. */
+    /* An available job would be listed after the rest of its group, which costs a redrive a pass. */
     uint8_t to = group_job_is_ordered(old) ? KTH_JOB_RETRYABLE : KTH_JOB_AVAILABLE;
     struct job *job = end_attempt_uncounted(fsm, slot, KTH_EVENT_RELEASED, to, JOB_END_LOST);
     job->attempts++;

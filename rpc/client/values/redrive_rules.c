@@ -10,11 +10,9 @@ bool redrive_encode(const struct kth_job *job, struct slice to, struct buffer *c
     if (change.queue.size == 0 && !job_option_find(options, JOB_OPTION_MOVED_FROM, &change.queue)) {
         return false;
     }
+    bool is_ordered = job_options_are_ordered(options);
     /* The later jobs of an ordered group would overtake a job that waits for its backoff. */
-    struct job_group group;
-    if (job->state == KTH_JOB_RETRYABLE && job_group_find(options, &group) && group.ordered) {
-        change.mask |= CHANGE_SCHEDULE;
-    }
-    command_encode_change_reset(command, &change);
+    if (is_ordered && job->state == KTH_JOB_RETRYABLE) change.mask |= CHANGE_SCHEDULE;
+    (is_ordered ? command_encode_strict_change : command_encode_change_reset)(command, &change);
     return true;
 }

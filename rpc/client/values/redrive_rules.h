@@ -15,7 +15,8 @@
 bool redrive_encode(const struct kth_job *job, struct slice to, struct buffer *command);
 
 /* Returns true if that command's @status means that the job was claimed, finished or removed after
- * it was listed. */
+ * it was listed. KTH_ERR_STATE can also mean that an earlier job of the ordered group must move first.
+ * That job may come later in the lists, so a redrive then needs another pass. */
 static inline bool redrive_is_taken(enum kth_status status)
 {
     return status == KTH_ERR_EXECUTING || status == KTH_ERR_STATE || status == KTH_ERR_NOT_FOUND;

@@ -26,11 +26,14 @@ struct mover {
     uint64_t total;
     bool has_ended; /* The record that is being stored is the last one. */
 
-    /* The current round. */
     uint64_t round_end_ms;
-    uint8_t state;          /* The state of the listed messages. */
-    bool lacks_source;      /* The first listed message has no queue to return to. */
-    bool pauses;            /* The next round starts only at round_end_ms. */
+    bool pauses; /* The next round starts only at round_end_ms. */
+
+    /* The current pass over the queue's lists, and its current page. */
+    size_t state;           /* The index in `states` of the next page. */
+    struct buffer cursor;   /* The position of the next page in that state. */
+    uint64_t moved_before;  /* The value of `moved` when the pass started. */
+    bool lacks_source;      /* The page ends at a message that has no queue to return to. */
     struct buffer commands; /* One for each listed message. */
     struct reader unsent;
 };
@@ -41,7 +44,7 @@ static struct mover *mover_of(const struct sqs_request *request)
 }
 
 /* Returns the number of in-flight messages that the task waits for. In a FIFO queue, the rest of a
- * group would otherwise overtake such a message. */
+ * group cannot move before such a message. */
 static uint64_t count_awaited(const struct queue_row *queue)
 {
     return sqs_is_fifo(queue->name) ? queue->counts[KTH_JOB_EXECUTING] : 0;
@@ -76,8 +79,12 @@ static void fail(struct sqs_request *request)
 
 /* ---- Moving the listed messages ---- */
 
-static void skip_unsent(struct mover *mover)
+static void start_pass(struct mover *mover)
 {
+    mover->state = 0;
+    mover->moved_before = mover->moved;
+    mover->lacks_source = false;
+    buffer_clear(&mover->cursor);
     reader_init(&mover->unsent, slice_text(""));
 }
 
@@ -90,11 +97,7 @@ static void on_moved(struct sqs_request *request)
         return;
     }
     mover->moved += status == KTH_OK;
-    mover->pauses = mover->rate > 0 && mover->moved < mover->total;
-    if ((status != KTH_OK && sqs_is_fifo(request->queue)) || mover->moved == mover->total ||
-        os_now_ms() >= mover->round_end_ms) {
-        skip_unsent(mover);
-    }
+    if (status == KTH_OK) mover->pauses = mover->rate > 0 && mover->moved < mover->total;
     move_next(request);
 }
 
@@ -105,7 +108,8 @@ static void move_next(struct sqs_request *request)
     uint64_t now_ms = os_now_ms();
     if (request->http->api->stopping) {
         read_record(request);
-    } else if (command_split(&mover->unsent, &command) == KTH_OK) {
+    } else if (now_ms < mover->round_end_ms && mover->moved < mover->total &&
+               command_split(&mover->unsent, &command) == KTH_OK) {
         buffer_put(api_command(request->http), command.data, command.size);
         sqs_call(request, on_moved);
     } else {
@@ -141,19 +145,13 @@ static void on_stored(struct sqs_request *request)
     }
 }
 
-/* Skips the listed messages if others must move first. The counts in @queue are newer than the list,
- * so they include any message that the list has missed because it was in flight. */
-static void check_order(struct mover *mover, const struct queue_row *queue)
+/* Starts another pass after the last page, and while the task waits for a message in flight. */
+static void plan_round(struct mover *mover, const struct queue_row *queue)
 {
-    size_t first = 0;
-    while (first < sizeof states - 1 && queue->counts[states[first]] == 0) {
-        first++;
-    }
-    mover->pauses = count_awaited(queue) > 0;
-    if (mover->pauses || (states[first] != mover->state && sqs_is_fifo(queue->name))) {
-        skip_unsent(mover);
-    }
-    mover->state = states[first];
+    bool is_over =
+        mover->state == sizeof states && reader_left(&mover->unsent) == 0 && !mover->lacks_source;
+    mover->pauses = count_awaited(queue) > 0 || (is_over && mover->moved == mover->moved_before);
+    if (mover->pauses || is_over) start_pass(mover);
 }
 
 static void update(struct mover *mover, const struct queue_row *queue, struct sqs_move *task)
@@ -168,7 +166,7 @@ static void update(struct mover *mover, const struct queue_row *queue, struct sq
         task->status = SQS_MOVE_CANCELLED;
     } else if (is_done && sqs_is_ok(err)) {
         task->status = SQS_MOVE_COMPLETED;
-    } else if (mover->lacks_source) {
+    } else if (mover->lacks_source && reader_left(&mover->unsent) == 0) {
         sqs_fail(err, SQS_INVALID_VALUE, "CouldNotDetermineMessageSource"); /* Amazon's text. */
     } else if (mover->request->http->api->stopping) {
         sqs_fail(err, SQS_UNAVAILABLE, "the task's node was shut down; start another task");
@@ -196,7 +194,7 @@ static void on_record(struct sqs_request *request)
     bool is_read = sqs_queue_init(&queue, request->queue, &facts.attributes, &request->error);
     struct sqs_move *task = sqs_moves_find_active(&queue.moves, os_wall_ms());
     if (is_read && task != NULL && sqs_equals(task->handle, mover->handle)) {
-        check_order(mover, &facts.queue.row);
+        plan_round(mover, &facts.queue.row);
         update(mover, &facts.queue.row, task);
         sqs_store_moves(request, &queue, &facts, on_stored);
     } else {
@@ -229,12 +227,14 @@ static void on_listed(struct sqs_request *request)
             fail(request);
             return;
         }
-        if (!redrive_encode(&job, slice_text(mover->to), &mover->commands)) {
-            mover->lacks_source = mover->commands.size == 0;
-            break;
-        }
+        mover->lacks_source =
+            mover->lacks_source || !redrive_encode(&job, slice_text(mover->to), &mover->commands);
     }
-    if (mover->commands.failed) sqs_fail_resources(&request->error);
+    const struct slice cursor = read_slice16(&page);
+    buffer_clear(&mover->cursor);
+    buffer_put(&mover->cursor, cursor.data, cursor.size);
+    if (cursor.size == 0) mover->state++;
+    if (mover->commands.failed || mover->cursor.failed) sqs_fail_resources(&request->error);
     reader_init(&mover->unsent, buffer_slice(&mover->commands));
     read_record(request);
 }
@@ -243,10 +243,15 @@ static void start_round(uv_timer_t *timer)
 {
     const struct mover *mover = timer->data;
     struct sqs_request *request = mover->request;
-    const struct query_jobs query = {.queue = request->queue,
-                                     .state = mover->state,
-                                     .limit = mover->rate > 0 ? mover->rate : SQS_MOVE_RATE_MAX};
     request->http->deadline_ms = os_now_ms() + SQS_REQUEST_MS;
+    if (reader_left(&mover->unsent) > 0 || mover->lacks_source || mover->state == sizeof states) {
+        read_record(request);
+        return;
+    }
+    const struct query_jobs query = {.queue = request->queue,
+                                     .state = states[mover->state],
+                                     .cursor = buffer_slice(&mover->cursor),
+                                     .limit = mover->rate > 0 ? mover->rate : SQS_MOVE_RATE_MAX};
     command_encode_query_jobs(api_command(request->http), &query);
     sqs_call(request, on_listed);
 }
@@ -263,6 +268,7 @@ static void mover_free(void *state)
     struct mover *mover = state;
     mover->request->sqs->mover_count--;
     buffer_release(&mover->commands);
+    buffer_release(&mover->cursor);
     uv_close((uv_handle_t *)&mover->timer, on_closed);
 }
 
@@ -284,10 +290,12 @@ bool sqs_mover_init(struct sqs_request *request, struct slice to, uint32_t rate)
     struct mover *mover = api_state_alloc(request->http, sizeof *mover, mover_free);
     if (mover == NULL) return false;
     request->sqs->mover_count++;
-    *mover = (struct mover){.request = request, .rate = rate, .state = states[0]};
+    *mover = (struct mover){.request = request, .rate = rate};
     (void)uv_timer_init(request->http->api->options.loop, &mover->timer);
     mover->timer.data = mover;
     buffer_init(&mover->commands, KTH_COMMAND_BYTES_MAX);
+    buffer_init(&mover->cursor, UINT16_MAX);
+    start_pass(mover);
     new_id(&id);
     (void)sqs_uuid(&id, uuid);
     (void)snprintf(mover->handle, sizeof mover->handle, "%s:%.*s", uuid, SQS_QUOTE(request->queue));

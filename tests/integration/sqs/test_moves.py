@@ -36,6 +36,12 @@ def drain(queue):
     return bodies
 
 
+def post(path, **body):
+    request = urllib.request.Request(f"{TWO.endpoint}/v1/{path}", json.dumps(body).encode(), {"Content-Type": "application/json"})
+    with urllib.request.urlopen(request) as response:
+        return json.load(response)
+
+
 class Fixture(unittest.TestCase):
     def setUp(self):
         self.dead, self.target = create(), create()
@@ -80,6 +86,25 @@ class Moves(Fixture):
         self.unblock()
         self.assertEqual((self.outcome(), drain(self.target), drain(self.dead)), (("COMPLETED", 4, 4), "abcd", "e"))
         self.assertEqual(TWO.ListQueueTags(QueueUrl=self.dead), {"Tags": {"a": "b"}})
+
+    def test_a_first_message_that_a_native_worker_has_held_moves_first(self):
+        def redrive():
+            return json.loads(kathikon("--json", "queues", "redrive", self.dead, "--to", self.target))["moved"]
+
+        def move_task():
+            self.start(MaxNumberOfMessagesPerSecond=2)
+            return self.outcome()[1]
+
+        for verb, members in ("release", {}), ("snooze", {"delay_ms": 3600000}):
+            for move in redrive, move_task:
+                with self.subTest(verb=verb, move=move.__name__):
+                    self.dead, self.target = create(".fifo"), create(".fifo")
+                    send(self.dead, "abc")
+                    [job] = post("jobs/claim", queues=[self.dead], lease_ms=3600000)["jobs"]
+                    if move is redrive:
+                        self.assertEqual(redrive(), 0)
+                    post(f"jobs/{job['id']}/{verb}", token=job["token"], **members)
+                    self.assertEqual((move(), drain(self.target)), (3, "abc"))
 
     def test_the_rate_limits_the_messages_of_each_round(self):
         send(self.dead, "abc")

@@ -108,6 +108,13 @@ void example_change_3(struct buffer *to)
     command_encode_postponement(to, &change);
 }
 
+void example_change_4(struct buffer *to)
+{
+    const struct command_change change = {
+        .id = example_id(0xA1), .mask = CHANGE_QUEUE, .queue = slice_text("mail")};
+    command_encode_strict_change(to, &change);
+}
+
 void example_result_claim_3(struct buffer *to)
 {
     const struct claimed_job job = {

@@ -79,6 +79,7 @@
     X(queue_purge_2)        \
     X(change_2)             \
     X(change_3)             \
+    X(change_4)             \
     X(query_pause)          \
     X(queue_delete)         \
     X(queue_purge)          \
