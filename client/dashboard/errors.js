@@ -35,7 +35,7 @@ function columns(at) {
 async function add(groups, at, state, signal) {
   let cursor;
   for (let i = 0; i < LOOKS && cursor !== null; i++) {
-    const page = await get(["jobs", "errors"], {state, queue: at.query.queue, worker: at.query.worker, error: at.query.error, by_type: true, cursor}, signal);
+    const page = await get(["jobs", "errors"], {state, queue: at.query.queue, task: at.query.worker, error: at.query.error, by_type: true, cursor}, signal);
     for (const row of page.errors) {
       const key = JSON.stringify([row.worker, row.error]);
       const {[state]: counted = 0, ...before} = groups.get(key) || {count: 0, first_at_ms: Infinity, last_at_ms: 0};

@@ -165,7 +165,7 @@ function about(job) {
     job.expires_at_ms && ["Expires", when(job.expires_at_ms)],
     ["Priority", String(job.priority)],
     ["Attempts", attempts(job)],
-    job.visibility_ms === undefined ? ["Lease", span(job.lease_ms)] : ["Visibility timeout", span(job.visibility_ms)],
+    job.visibility_ms === undefined ? ["Lease", span(job.lease_ms)] : ["Visibility timeout", span(job.visibility_ms) + " (queue default)"],
     ["Enqueued", when(job.inserted_at_ms)],
     job.tags.length > 0 && ["Tags", job.tags.map((tag) => to(tag, ["jobs"], {state: job.state, tag}, "tag")).flatMap((one) => [one, " "])],
     job.unique_key !== undefined && ["Unique key", job.unique_key],
@@ -185,9 +185,8 @@ function shell(job) {
     el("pre", {tabindex: "0", "aria-label": "Commands"}, lines.join("\n")));
 }
 
-// Returns the visibility timeout of an SQS message. The consumer can override the queue's timeout for a message that it receives.
+// Returns the visibility timeout of an SQS message's queue. The consumer can override that timeout for a message that it receives.
 async function visibility_ms(job, signal) {
-  if (job.state === "executing") return job.lease_ms;
   const queue = await get(["queues", job.queue], {}, signal).catch(() => null);
   return queue ? 1000 * (queue.sqs?.attributes?.VisibilityTimeout ?? VISIBILITY_DEFAULT_S) : undefined;
 }

@@ -152,7 +152,7 @@ export default {
   pace_ms: 0,
   async load(at, signal) {
     const where = where_of(at);
-    const page = await get(["jobs", "search"], {...where, order: at.query.order, cursor: at.query.cursor, limit: PAGE,
+    const page = await get(["jobs", "search"], {...where, worker: undefined, task: where.worker, order: at.query.order, cursor: at.query.cursor, limit: PAGE,
       counts: shown !== JSON.stringify(where) || !at.query.cursor || undefined}, signal);
     await unwrap_previews(page.jobs, signal);
     show(where, page);

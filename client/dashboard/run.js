@@ -95,7 +95,7 @@ export function run_bar() {
 
 function words_of([where, other]) {
   return [STATES[where.state].toLowerCase() + (other ? " or " + STATES[other.state].toLowerCase() : ""), where.queue && "queue " + where.queue,
-    where.batch && "batch " + short(where.batch), where.worker && "task " + where.worker, where.tag && "tag " + where.tag,
+    where.batch && "batch " + short(where.batch), where.task && "task " + where.task, where.tag && "tag " + where.tag,
     where.group && "group " + where.group, where.text && `containing “${where.text}”`, where.error && error_text(where.error)]
     .filter((word) => word).join(", ");
 }
@@ -112,7 +112,7 @@ export async function start_run(verb, wheres, extra = {}, warning = "") {
   let trouble = "";
   let is_over = false;
   const {title} = VERBS[verb];
-  const filters = [wheres].flat().map((where) => Object.fromEntries(Object.entries(where).filter((pair) => pair[1])));
+  const filters = [wheres].flat().map(({worker: task, ...where}) => Object.fromEntries(Object.entries({task, ...where}).filter((pair) => pair[1])));
   const typed = () => verb === "delete" && total > SAFE_TO_DELETE;
 
   async function add_up(redraw) {

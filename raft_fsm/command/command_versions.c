@@ -130,6 +130,33 @@ static void put_older_visibility(struct buffer *to, const struct command_extend 
     }
 }
 
+void command_match_labels(struct buffer *search)
+{
+    if (search->failed) return;
+    if (search->data[HEADER_VERSION] < COMMAND_VERSION_GROUP_FILTER) {
+        size_t size = search->size - COMMAND_HEADER_BYTES;
+        buffer_put_u16(search, 0);
+        if (search->failed) return;
+        uint8_t *body = search->data + COMMAND_HEADER_BYTES;
+        memmove(body + 2, body, size);
+        put_u16(body, 0); /* The empty group filter. */
+        command_end(search, 0);
+    }
+    search->data[HEADER_VERSION] = COMMAND_VERSION_LABEL_FILTER;
+}
+
+/* Undoes command_match_labels(). The search then selects no job that it did not select before. */
+static void ignore_labels(struct buffer *search)
+{
+    uint8_t *body = search->data + COMMAND_HEADER_BYTES;
+    search->data[HEADER_VERSION] = COMMAND_VERSION_GROUP_FILTER;
+    if (get_u16(body) > 0) return;
+    search->size -= 2;
+    memmove(body, body + 2, search->size - COMMAND_HEADER_BYTES);
+    command_end(search, 0);
+    search->data[HEADER_VERSION] = version_up_to(search->data, COMMAND_VERSION_LEVEL_4);
+}
+
 bool command_lower_to_level_4(struct buffer *command)
 {
     struct command old;
@@ -139,6 +166,8 @@ bool command_lower_to_level_4(struct buffer *command)
         put_older_visibility(command, &old.extend);
     } else if (old.type == COMMAND_CHANGE && old.change.is_strict) {
         command->data[HEADER_VERSION] = 2;
+    } else if (command->data[HEADER_VERSION] == COMMAND_VERSION_LABEL_FILTER) {
+        ignore_labels(command);
     } else {
         return command_set_strict(command, false);
     }
@@ -226,7 +255,7 @@ bool command_lower_version(struct buffer *command, uint8_t version)
 {
     uint8_t current = command_jobs_version(buffer_slice(command));
     if (version < COMMAND_VERSION || current <= version ||
-        current == COMMAND_VERSION_GROUP_FILTER) {
+        current >= COMMAND_VERSION_GROUP_FILTER) {
         return false;
     }
     size_t at = jobs_header_at(buffer_slice(command));

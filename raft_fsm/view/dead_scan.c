@@ -2,7 +2,6 @@
 
 #include "raft_fsm/command/job_rules.h"
 #include "raft_fsm/job/job_errors.h"
-#include "raft_fsm/view/job_scan.h"
 #include "raft_fsm/view/list_seek.h"
 #include "raft_fsm/view/visibility.h"
 
@@ -92,7 +91,7 @@ static bool matches(struct dead_scan *scan, const struct job *job)
     if (!visibility_has_queue(scan->visible, scan->fsm, job->queue)) return false;
     if (job->finished_ms < filter->from_ms) return false;
     if (filter->to_ms != 0 && job->finished_ms >= filter->to_ms) return false;
-    if (filter->worker.size > 0 && !job_is_of_task(scan->fsm, job, filter->worker)) return false;
+    if (filter->worker.size > 0 && !slice_equal(job_worker(job), filter->worker)) return false;
     if (filter->group.size > 0 && !job_is_in_group(job_payload(job).options, filter->group)) {
         return false;
     }

@@ -361,11 +361,11 @@ static bool load_args(struct job_scan *scan, const struct job *job)
     return !scan->is_cut;
 }
 
-bool job_is_of_task(const struct fsm *fsm, const struct job *job, struct slice name)
+static bool is_of_task(const struct query_search *query, const struct job *job)
 {
     const struct job_payload payload = job_payload(job);
-    return slice_equal(payload.worker, name) ||
-           (fsm_has(fsm, FEATURE_LABELS) && job_has_label(payload.options, name));
+    return slice_equal(payload.worker, query->worker) ||
+           (query->matches_label && job_has_label(payload.options, query->worker));
 }
 
 static bool matches(struct job_scan *scan, const struct job *job)
@@ -373,7 +373,7 @@ static bool matches(struct job_scan *scan, const struct job *job)
     const struct query_search *query = scan->query;
     if (!is_held_by(scan, job, &query->session)) return false;
     if (scan->batch != NULL && !is_member(scan->batch, job)) return false;
-    if (query->worker.size > 0 && !job_is_of_task(scan->fsm, job, query->worker)) return false;
+    if (query->worker.size > 0 && !is_of_task(query, job)) return false;
     if (query->tag.size > 0 && !job_option_has_tag(job_payload(job).options, query->tag)) {
         return false;
     }

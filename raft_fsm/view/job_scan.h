@@ -87,7 +87,4 @@ void job_scan_end(struct job_scan *scan, struct buffer *out);
 /* Writes the error result for a query of @type whose scan could not start. */
 void job_scan_reject(uint16_t type, enum kth_status status, struct buffer *out);
 
-/* Returns true if @name is the job's `worker` or its label. Commands use this filter too. */
-bool job_is_of_task(const struct fsm *fsm, const struct job *job, struct slice name);
-
 #endif

@@ -1,6 +1,5 @@
 /* view_job.c - Queries for one job with its history, and for cluster-wide totals. */
 #include "raft_fsm/base/memory.h"
-#include "raft_fsm/command/job_label.h"
 #include "raft_fsm/command/job_rules.h"
 #include "raft_fsm/job/job_errors.h"
 #include "raft_fsm/job/job_history.h"
@@ -150,10 +149,6 @@ void view_job(const struct fsm *fsm, const struct query_job *query,
     struct kth_job view;
     uint8_t options[KTH_OPTIONS_MAX];
     view_job_fill(fsm, slot, &view);
-    const struct job *job = job_at(&fsm->jobs, slot);
-    if (job->state == KTH_JOB_EXECUTING && job_options_are_message(job_payload(job).options)) {
-        view.lease_ms = job->held_lease_ms; /* The consumer chooses the visibility timeout. */
-    }
     view_job_fill_options(fsm, slot, query->version, options, &view);
     if (sees_inputs(&view, visible)) {
         view_job_fill_args(fsm, slot, &view);

@@ -92,6 +92,7 @@ paths:
           schema: {$ref: '#/components/schemas/State'}
         - {name: queue, in: query, example: mail, schema: {type: string}}
         - {name: worker, in: query, description: Only jobs with this task name, schema: {type: string}}
+        - {name: task, in: query, description: Only jobs whose `task` or `worker` is this name, schema: {type: string}}
         - {name: tag, in: query, description: Only jobs with this tag, schema: {type: string}}
         - {name: group, in: query, description: Only jobs of this group, schema: {type: string}}
         - {name: session, in: query, description: Only jobs that this session is running, schema: {$ref: '#/components/schemas/Id'}}
@@ -270,6 +271,7 @@ paths:
         - {name: state, in: query, description: Only jobs in this state, schema: {$ref: '#/components/schemas/State'}}
         - {name: queue, in: query, example: mail, schema: {type: string}}
         - {name: worker, in: query, description: Only jobs with this task name, schema: {type: string}}
+        - {name: task, in: query, description: Only jobs whose `task` or `worker` is this name, schema: {type: string}}
         - {name: tag, in: query, description: Only jobs with this tag, schema: {type: string}}
         - {name: group, in: query, description: Only jobs of this group, schema: {type: string}}
         - {name: session, in: query, description: Only jobs that this session is running, schema: {$ref: '#/components/schemas/Id'}}
@@ -338,6 +340,7 @@ paths:
           schema: {$ref: '#/components/schemas/State'}
         - {name: queue, in: query, example: mail, schema: {type: string}}
         - {name: worker, in: query, description: Only jobs with this task name, schema: {type: string}}
+        - {name: task, in: query, description: Only jobs whose `task` or `worker` is this name, schema: {type: string}}
         - {name: tag, in: query, description: Only jobs with this tag, schema: {type: string}}
         - {name: group, in: query, description: Only jobs of this group, schema: {type: string}}
         - {$ref: '#/components/parameters/Text'}
@@ -2885,7 +2888,7 @@ components:
         priority: {type: integer}
         attempts: {type: integer, description: The number of finished attempts}
         max_attempts: {type: integer}
-        lease_ms: {type: integer, description: 'If you fetch an executing SQS message by its id, this is its visibility timeout'}
+        lease_ms: {type: integer}
         seq: {type: integer, description: 'The job''s position in the cluster-wide enqueue order, starting at 1'}
         cancel_requested: {type: boolean}
         inserted_at_ms: {$ref: '#/components/schemas/Time'}
@@ -2917,7 +2920,7 @@ components:
               reason: {type: string}
         errors_dropped: {type: integer, description: The number of earlier errors that are no longer retained}
         moved_from: {type: string, description: The queue from which a dead-letter rule moved the job}
-        task: {type: string, description: 'The task name in an SQS message from Celery, Laravel or Active Job. The `worker` filter accepts it'}
+        task: {type: string, description: 'The task name in an SQS message from Celery, Laravel or Active Job'}
     JobRow: {$ref: '#/components/schemas/JobFacts', unevaluatedProperties: false}
     JobFound:
       $ref: '#/components/schemas/JobFacts'
@@ -3031,6 +3034,7 @@ components:
         state: {$ref: '#/components/schemas/State'}
         queue: {type: string}
         worker: {type: string}
+        task: {type: string, description: Only jobs whose `task` or `worker` is this name}
         tag: {type: string}
         group: {type: string, minLength: 1}
         batch: {$ref: '#/components/schemas/Id',

@@ -7,6 +7,7 @@
 #include "client/cli/jobs/job_pages.h"
 #include "client/cli/jobs/rule_flags.h"
 #include "client/cli/output.h"
+#include "client/lib/core/client.h"
 #include "raft_fsm/command/job_options.h"
 #include "rpc/json/frameworks/envelope.h"
 #include "rpc/json/job_json.h"
@@ -329,7 +330,8 @@ static int jobs_print(const struct cli *cli, const struct job_pages *found, bool
 static enum kth_status jobs_page(struct kth_client *client, const void *filter, uint32_t limit,
                                  const char *cursor, struct kth_job_list **list_out)
 {
-    return kth_group_jobs(client, filter, limit, cursor, list_out);
+    return client_job_list(client, *(const struct job_list_filter *)filter, limit, cursor,
+                           list_out);
 }
 
 static enum kth_status batch_page(struct kth_client *client, const void *batch, uint32_t limit,
@@ -350,6 +352,8 @@ static const struct cli_flag jobs_flags[] = {
     {"state", "STATE", "job state to list (default: available)", CLI_STATES,
      .state = &given.filter.jobs.state},
     {"worker", "NAME", "only jobs with this task name", .text = &given.filter.jobs.worker},
+    {"task", "NAME", "like --worker, but also finds the tasks in SQS messages",
+     .text = &given.filter.jobs.worker},
     {"tag", "TAG", "only jobs with this tag", .text = &given.filter.jobs.tag},
     {"group", "KEY", "only jobs of this group", .text = &given.filter.group},
     {"batch", "ID", "list the jobs of this batch, in all queues and states", .id = &given.batch},
@@ -363,7 +367,8 @@ static const struct cli_flag jobs_flags[] = {
 static void explain_scope(struct cli *cli)
 {
     const char *queue = given.filter.jobs.queue;
-    bool has_filter = cli_given(cli, "tag") || cli_given(cli, "worker") || cli_given(cli, "group");
+    bool has_filter =
+        cli_given(cli, "tag") || given.filter.jobs.worker != NULL || cli_given(cli, "group");
     if (cli->json || !has_filter || (queue != NULL && cli_given(cli, "state"))) return;
     cli_message(
         "searched only the %s jobs of the queue '%s'; choose others with --state and --queue",
@@ -375,14 +380,16 @@ static int jobs_run(struct cli *cli)
     if (!cli_read(cli) || !cli_excludes(cli, "batch", "queue") ||
         !cli_excludes(cli, "batch", "state") || !cli_excludes(cli, "batch", "worker") ||
         !cli_excludes(cli, "batch", "tag") || !cli_excludes(cli, "batch", "group") ||
+        !cli_excludes(cli, "batch", "task") || !cli_excludes(cli, "worker", "task") ||
         !cli_connect(cli)) {
         return CLI_USAGE;
     }
     struct job_pages found = {.cursor = given.cursor};
+    const struct job_list_filter filter = {&given.filter, cli_given(cli, "task")};
     bool of_batch = cli_given(cli, "batch");
     enum kth_status status =
         of_batch ? job_pages_fetch(cli, batch_page, &given.batch, given.limit, &found)
-                 : job_pages_fetch(cli, jobs_page, &given.filter, given.limit, &found);
+                 : job_pages_fetch(cli, jobs_page, &filter, given.limit, &found);
     if (status == KTH_ERR_NOT_FOUND) explain_scope(cli);
     if (status != KTH_OK) return cli_failed(cli, "jobs", status);
     int code = jobs_print(cli, &found, of_batch);

@@ -127,8 +127,9 @@ enum kth_status kth_find(struct kth_client *client, const struct kth_job_filter 
     return kth_group_jobs(client, filter == NULL ? NULL : &any_group, limit, cursor, list_out);
 }
 
-/* Encodes @query, as a search if it selects a @group. Every release supports the plain query. */
-static void encode_list(struct buffer *to, const struct query_jobs *query, struct slice group)
+/* Encodes @query, as a search if it selects a @group or a label. Every release supports the plain query. */
+static void encode_list(struct buffer *to, const struct query_jobs *query, struct slice group,
+                        bool matches_label)
 {
     const struct query_search search = {.limit = query->limit,
                                         .state = query->state,
@@ -137,8 +138,9 @@ static void encode_list(struct buffer *to, const struct query_jobs *query, struc
                                         .worker = query->worker,
                                         .tag = query->tag,
                                         .group = group};
-    if (group.size > 0) {
+    if (group.size > 0 || matches_label) {
         command_encode_search(to, QUERY_SEARCH, &search);
+        if (matches_label) command_match_labels(to);
     } else {
         command_encode_query_jobs(to, query);
     }
@@ -147,6 +149,14 @@ static void encode_list(struct buffer *to, const struct query_jobs *query, struc
 enum kth_status kth_group_jobs(struct kth_client *client, const struct kth_group_filter *filter,
                                uint32_t limit, const char *cursor, struct kth_job_list **list_out)
 {
+    return client_job_list(client, (struct job_list_filter){filter, false}, limit, cursor,
+                           list_out);
+}
+
+enum kth_status client_job_list(struct kth_client *client, struct job_list_filter by,
+                                uint32_t limit, const char *cursor, struct kth_job_list **list_out)
+{
+    const struct kth_group_filter *filter = by.jobs;
     uint8_t cursor_bytes[CURSOR_BYTES_MAX];
     struct query_jobs query = {.limit = limit};
     struct slice group = {NULL, 0};
@@ -171,7 +181,7 @@ enum kth_status kth_group_jobs(struct kth_client *client, const struct kth_group
     if (status == KTH_OK) status = client_group_filter(client, filter->group, &group);
     if (status != KTH_OK) return status;
     client_query(client, &call);
-    encode_list(&call.command, &query, group);
+    encode_list(&call.command, &query, group, by.matches_label);
     status = client_request(client, &call);
     if (group.size > 0) status = client_explain_level(client, status, "groups");
     return list_take(client, status, &call, &list_jobs, list_out);

@@ -261,4 +261,12 @@ enum kth_status client_job_decode(struct kth_client *client, struct slice body, 
 /* Returns @reason truncated at a character boundary to the length that the cluster stores. */
 struct slice client_reason(const char *reason);
 
+/* Works like kth_group_jobs(). With `matches_label`, the task name also matches an SQS message's label. */
+struct job_list_filter {
+    const struct kth_group_filter *jobs;
+    bool matches_label;
+};
+enum kth_status client_job_list(struct kth_client *client, struct job_list_filter by,
+                                uint32_t limit, const char *cursor, struct kth_job_list **list_out);
+
 #endif

@@ -420,19 +420,20 @@ static void read_where(struct filter_run *run, struct slice where, struct field_
         CASE,
         GROUP,
         DEEP,
+        TASK,
         KEYS
     };
     _Static_assert(KEYS <= FIELDS_MAX, "struct fields must hold every key");
     static const char *const keys[KEYS] = {"state",    "queue", "worker",   "tag",      "batch",
                                            "text",     "error", "since_ms", "until_ms", "session",
-                                           "any_case", "group", "deep"};
+                                           "any_case", "group", "deep",     "task"};
     static const char *const states[] = {"scheduled", "available", "executing", "retryable",
                                          "completed", "cancelled", "discarded", NULL};
     struct fields fields;
     fields_init(&fields, where, keys, KEYS, &run->texts);
     if (!field_is_given(&fields, BATCH)) field_need(&fields, STATE);
     const bool any = !field_is_given(&fields, STATE);
-    const struct job_filter filter = {
+    struct job_filter filter = {
         .batch = field_id(&fields, BATCH),
         .by = {.state = any ? 0 : (uint8_t)(1 + field_word(&fields, STATE, states, 0)),
                .queue = field_text(&fields, QUEUE, KTH_QUEUE_NAME_MAX),
@@ -451,6 +452,7 @@ static void read_where(struct filter_run *run, struct slice where, struct field_
         filter.by.group.size == 0) { /* It would match all jobs. */
         field_error_set(&fields.fault, KTH_ERR_INVALID, "group", "group: must not be empty");
     }
+    job_filter_set_task(&filter, field_text(&fields, TASK, KTH_WORKER_NAME_MAX), &fields.fault);
     job_filter_check(&filter, &fields.fault);
     run->purges =
         strcmp(run->action->name, "delete") == 0 && !any && filter.by.state <= KTH_JOB_RETRYABLE;

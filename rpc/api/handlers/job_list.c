@@ -22,7 +22,7 @@ bool job_filter_may_match(const struct job_filter *filter, const struct kth_job 
     if (by->state != 0 && job->state != by->state) return false;
     if (by->queue.size > 0 && !slice_equal(by->queue, queue)) return false;
     if (by->worker.size > 0 && !slice_equal(by->worker, worker) &&
-        !job_has_label(options, by->worker)) {
+        !(by->matches_label && job_has_label(options, by->worker))) {
         return false;
     }
     if (by->group.size > 0 && !job_is_in_group(options, by->group)) return false;
@@ -123,7 +123,8 @@ static void encode_jobs(const struct list *list, struct slice queue, struct slic
         .tag = filter->by.tag,
     };
     bool searches = filter->by.since_ms + filter->by.until_ms > 0 || filter->by.text.size > 0 ||
-                    filter->by.error.size > 0 || filter->by.group.size > 0;
+                    filter->by.error.size > 0 || filter->by.group.size > 0 ||
+                    filter->by.matches_label;
     if (list->take_error != NULL) {
         command_encode_search(to, list->by_type && !list->older ? QUERY_ERROR_TYPES : QUERY_ERRORS,
                               &find.search);
@@ -134,6 +135,7 @@ static void encode_jobs(const struct list *list, struct slice queue, struct slic
     } else {
         command_encode_query_jobs(to, &jobs);
     }
+    if (filter->by.matches_label) command_match_labels(to);
 }
 
 /* Returns true if the request can be served from the dead-letter list, which holds the discarded
@@ -142,7 +144,7 @@ static bool uses_dead_list(const struct list *list)
 {
     const struct query_search *by = &list->jobs.by;
     return by->queue.size + by->tag.size + by->text.size + by->error.size == 0 &&
-           by->state == KTH_JOB_DISCARDED && list->take_error == NULL &&
+           by->state == KTH_JOB_DISCARDED && list->take_error == NULL && !by->matches_label &&
            !needs_find_query(&list->jobs);
 }
 
@@ -311,6 +313,16 @@ void job_filter_check(const struct job_filter *filter, struct field_error *fault
     }
 }
 
+void job_filter_set_task(struct job_filter *filter, struct slice task, struct field_error *fault)
+{
+    if (task.size == 0) return;
+    if (filter->by.worker.size > 0) {
+        field_error_set(fault, KTH_ERR_INVALID, "task", "task: cannot be combined with worker");
+    }
+    filter->by.worker = task;
+    filter->by.matches_label = true;
+}
+
 void job_filter_read(const struct api_request *request, struct job_filter *filter_out,
                      struct field_error *fault)
 {
@@ -327,6 +339,7 @@ void job_filter_read(const struct api_request *request, struct job_filter *filte
                .error = api_text(request, "error")},
         .any_case = api_flag(request, "any_case", fault),
     };
+    job_filter_set_task(filter_out, api_text(request, "task"), fault);
     struct slice session = api_text(request, "session");
     if (session.size > 0 && !id_read(session, &filter_out->by.session)) {
         field_error_set(fault, KTH_ERR_INVALID, "session",

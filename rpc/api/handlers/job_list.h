@@ -23,4 +23,7 @@ bool job_filter_may_match(const struct job_filter *filter, const struct kth_job 
  * invalid for this filter. */
 bool job_list_set(struct list *list, const struct job_filter *filter);
 
+/* Adds the `task` filter, unless it is empty. Sets @fault if @filter also has a `worker`. */
+void job_filter_set_task(struct job_filter *filter, struct slice task, struct field_error *fault);
+
 #endif

@@ -230,7 +230,9 @@ static void query_list(struct search *search)
             query.search.since_ms = mark_ms;
         }
     }
-    command_encode_query_find(api_command(search->request), &query);
+    struct buffer *command = api_command(search->request);
+    command_encode_query_find(command, &query);
+    if (query.search.matches_label) command_match_labels(command);
     send_query(search, on_found);
 }
 

@@ -52,11 +52,20 @@ class Frameworks(unittest.TestCase):
     def test_filters_accept_the_task_name_and_the_released_name(self):
         job = self.send(LARAVEL)
         self.send(celery())
-        for key in "worker", "text":
+        for key in "task", "text":
             self.assertEqual(self.search(**{key: "App\\Jobs\\Charge"}), [(job, "App\\Jobs\\Charge")])
         self.assertEqual(len(self.search(worker=self.name)), 2)
-        [_, row] = kathikon("jobs", "--queue", self.name, "--worker", "App\\Jobs\\Charge").splitlines()
+        [_, row] = kathikon("jobs", "--queue", self.name, "--task", "App\\Jobs\\Charge").splitlines()
         self.assertEqual(row.split()[:2], [job, "App\\Jobs\\Charge"])
+
+    def test_only_the_task_filter_selects_messages_by_their_task_name(self):
+        message = self.send(celery())
+        native = kathikon("enqueue", "tasks.mail", "--queue", self.name)
+        self.assertEqual(self.search(worker="tasks.mail"), [(native, None)])
+        for key, left in ("worker", [(message, "tasks.mail")]), ("task", []):
+            body = json.dumps({"where": {"state": "available", "queue": self.name, key: "tasks.mail"}}).encode()
+            urllib.request.urlopen(urllib.request.Request(ENDPOINT + "/v1/jobs/delete", body, {"Content-Type": "application/json"})).close()
+            self.assertEqual(self.search(), left)
 
     def test_statistics_use_the_task_name(self):
         self.send(json.dumps({"job_class": "ReportJob", "arguments": []}))
@@ -71,10 +80,10 @@ class Frameworks(unittest.TestCase):
     def test_arguments_cannot_control_the_terminal(self):
         self.assertIn("task args     \\x1b[2J\\n\\u202e\n", kathikon("show", self.send(celery(argsrepr="\x1b[2J\n\u202e"))))
 
-    def test_a_received_message_shows_its_visibility_timeout(self):
+    def test_a_received_message_keeps_its_released_lease(self):
         job = self.send("a")
         self.sqs.ReceiveMessage(QueueUrl=self.url, VisibilityTimeout=900)
-        self.assertEqual(get("jobs/" + job)["lease_ms"], 900000)
+        self.assertEqual(get("jobs/" + job)["lease_ms"], 30000)
 
     def test_the_cli_shows_the_attributes_and_tags_of_a_queue(self):
         self.assertRegex(kathikon("queues", "show", self.name), r"(?s)SQS attributes .*VisibilityTimeout=1800\n.*SQS tags +team=mail")

@@ -40,7 +40,7 @@ within 60 has_run_all || fail "Celery has not run all tasks: $(tail -n 20 celery
 within 60 has_deleted_all || fail "Celery has not deleted all messages: $(kathikon queues)"
 [ "$(wc -l <'done')" -eq 22 ] || fail "a task ran twice: $(sort 'done' | uniq -d)"
 kill "$worker"
-id=$(curl -s -H "Authorization: Bearer $KATHIKON_TOKEN" "$SQS_ENDPOINT/v1/jobs/search?worker=plain&text=later" | jq -r '.jobs[].id')
+id=$(curl -s -H "Authorization: Bearer $KATHIKON_TOKEN" "$SQS_ENDPOINT/v1/jobs/search?task=plain&text=later" | jq -r '.jobs[].id')
 kathikon show "$id" >shown
 expect_text shown "task args     ['later']"
 passed 'Celery, with a countdown and a retry'

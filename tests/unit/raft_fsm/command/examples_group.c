@@ -41,6 +41,12 @@ void example_query_find_4(struct buffer *to)
     command_encode_query_find(to, &(struct query_find){.search = filtered_search()});
 }
 
+void example_query_find_5(struct buffer *to)
+{
+    example_query_find_4(to);
+    command_match_labels(to);
+}
+
 void example_dead_4(struct buffer *to)
 {
     const struct command_dead dead = {

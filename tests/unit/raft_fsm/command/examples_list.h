@@ -70,6 +70,7 @@
     X(enqueue_rules)        \
     X(query_search_4)       \
     X(query_find_4)         \
+    X(query_find_5)         \
     X(dead_4)               \
     X(query_groups)         \
     X(queue_attributes)     \

@@ -209,7 +209,7 @@ TEST(a_later_version_and_a_damaged_header_are_told_apart)
     buffer_init(&bytes, BUFFER_MAX);
     for (unsigned i = 0; i < command_example_count; i++) {
         encode(&command_examples[i], &bytes);
-        bytes.data[6] = COMMAND_VERSION_GROUP_FILTER + 1;
+        bytes.data[6] = COMMAND_VERSION_LABEL_FILTER + 1;
         assert_int_equal(decode_copy(buffer_slice(&bytes), NULL), KTH_ERR_VERSION);
         bytes.data[6] = 0;
         assert_int_equal(decode_copy(buffer_slice(&bytes), NULL), KTH_ERR_FORMAT);
