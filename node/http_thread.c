@@ -227,8 +227,9 @@ uint16_t http_thread_port(const struct http_thread *http)
     return http->port;
 }
 
-void http_thread_set_cluster(struct http_thread *http, uint64_t cluster_id)
+void http_thread_set_cluster(struct http_thread *http, uint64_t cluster_id, int64_t clock_error_ms)
 {
+    sqs_set_clock_error(http->sqs, clock_error_ms);
     atomic_store_explicit(&http->cluster_id, cluster_id, memory_order_relaxed);
 }
 

@@ -37,8 +37,9 @@ enum kth_status http_thread_open(const struct http_thread_options *options,
                                  struct http_thread **web_out, struct error *err);
 uint16_t http_thread_port(const struct http_thread *http);
 
-/* Sets the cluster id that responses carry. Cheap enough to call in every event-loop iteration. */
-void http_thread_set_cluster(struct http_thread *http, uint64_t cluster_id);
+/* Sets the cluster id that responses carry, and the value of replica_clock_error_ms().
+ * Cheap enough to call in every event-loop iteration. */
+void http_thread_set_cluster(struct http_thread *http, uint64_t cluster_id, int64_t clock_error_ms);
 
 /* Tells the HTTP thread to reload its certificates. */
 void http_thread_reload(struct http_thread *http);

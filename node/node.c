@@ -55,7 +55,10 @@ static void on_prepare(uv_prepare_t *prepare)
     replica_run(node->replica);
     if (node->replica == NULL) return;
     const struct service *service = &node->service.service;
-    if (node->http != NULL) http_thread_set_cluster(node->http, service->ops->cluster_id(service));
+    if (node->http != NULL) {
+        http_thread_set_cluster(node->http, service->ops->cluster_id(service),
+                                replica_clock_error_ms(node->replica));
+    }
     /* Send to the followers first, so that they write the entries in parallel with this node.
      * Responses to clients are sent during the write. */
     if (node->peers != NULL) peers_flush(node->peers);

@@ -295,9 +295,15 @@ uint32_t fsm_empty_groups(const struct fsm *fsm, struct slice queue);
  * queues. */
 uint32_t fsm_expired_messages(const struct fsm *fsm, struct slice queue);
 
+struct fsm_message {
+    uint64_t token;           /* The lease token of the latest receive. */
+    struct slice first_queue; /* The queue that the message was sent to, or empty if unknown. */
+};
+
 /* Returns true if the job @id is an SQS message that has been received, and could be received
  * again. */
-bool fsm_message_can_return(const struct fsm *fsm, const struct kth_id *id);
+bool fsm_message_can_return(const struct fsm *fsm, const struct kth_id *id,
+                            struct fsm_message *message_out);
 
 /* Returns true if the job @id is a dead letter, and sets *@queue_out to its source queue. */
 bool fsm_job_moved_from(const struct fsm *fsm, const struct kth_id *id, struct slice *queue_out);

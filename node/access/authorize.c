@@ -261,9 +261,13 @@ static enum kth_status on_late(struct authorization *a, uint8_t verbs, size_t of
         rights_allow(&a->caller->rights, verbs, source)) {
         return put_id(a, offset, &id, err);
     }
-    if (!fsm_message_can_return(a->fsm, &id)) return KTH_OK;
-    /* No lease has the token 0, so the item is fenced. That reveals the message's state, but only to a
-     * caller who knows its random id. */
+    /* The delete must fail, which reveals the message. Only its own consumers may learn of it. */
+    struct fsm_message message;
+    if (!fsm_message_can_return(a->fsm, &id, &message)) return KTH_OK;
+    bool is_consumer = get_u64(a->bytes.data + offset + KTH_ID_BYTES) == message.token ||
+                       rights_allow(&a->caller->rights, verbs, message.first_queue);
+    if (!is_consumer) return KTH_OK;
+    /* No lease has the token 0, so the item is fenced. */
     put_u64(a->own.data + offset + KTH_ID_BYTES, 0);
     return put_id(a, offset, &id, err);
 }

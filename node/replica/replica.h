@@ -428,4 +428,7 @@ void replica_free(struct replica *replica);
  * still in flight. */
 void replica_crash(struct replica *replica);
 
+/* Returns how far the local wall clock is ahead of the time in time/majority_clock.h. */
+int64_t replica_clock_error_ms(const struct replica *replica);
+
 #endif

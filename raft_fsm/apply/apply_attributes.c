@@ -40,7 +40,9 @@ static enum kth_status check_capacity(const struct fsm *fsm, uint32_t slot,
         slot == SLOT_NONE ? queue_check_capacity(fsm, HEADROOM_NONE, why_out) : KTH_OK;
     /* The rule and the limit are small, and an operator needs them most when the state is full. */
     if (status != KTH_OK || after->data.size <= before->data.size) return status;
-    *why_out = state_size_error(fsm, after->data.size - before->data.size, HEADROOM_NONE);
+    /* A full cluster must also accept a longer retention period and the record of a move task. */
+    *why_out = state_size_error(fsm, after->data.size - before->data.size,
+                                slot == SLOT_NONE ? HEADROOM_NONE : HEADROOM_JOBS);
     return *why_out == NULL ? KTH_OK : KTH_ERR_MEMORY;
 }
 

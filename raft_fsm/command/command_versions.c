@@ -102,7 +102,7 @@ void command_encode_visibility(struct buffer *to, const struct command_extend *e
     if (!to->failed) to->data[begin + HEADER_VERSION] = 2;
 }
 
-void command_encode_queue_retention(struct buffer *to, const struct command_queue_attributes *set)
+void command_encode_queue_data_2(struct buffer *to, const struct command_queue_attributes *set)
 {
     size_t begin = to->size;
     command_encode_queue_attributes(to, set);

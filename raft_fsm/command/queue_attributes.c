@@ -61,6 +61,13 @@ uint32_t queue_attributes_retention_s(const struct queue_attributes *attributes)
     return seconds;
 }
 
+bool queue_has_sqs_backoff(const struct kth_queue_settings *settings,
+                           const struct queue_attributes *attributes)
+{
+    return settings->backoff == KTH_BACKOFF_FIXED && settings->backoff_base_ms == 1 &&
+           settings->backoff_cap_ms == 1 && attributes->data.size > 0;
+}
+
 void queue_attributes_copy(struct queue_attributes *to, const struct queue_attributes *from,
                            uint8_t parts)
 {

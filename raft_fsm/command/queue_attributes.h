@@ -51,6 +51,10 @@ bool queue_attributes_are_empty(const struct queue_attributes *attributes);
 /* Returns the retention period in the data of @attributes, or 0 if there is none. */
 uint32_t queue_attributes_retention_s(const struct queue_attributes *attributes);
 
+/* Returns true if a queue has the backoff of 1 ms that the SQS API sets for visibility timeouts. */
+bool queue_has_sqs_backoff(const struct kth_queue_settings *settings,
+                           const struct queue_attributes *attributes);
+
 /* The bits that select the attributes to change. */
 #define ATTRIBUTES_DEAD_LETTER 1u
 #define ATTRIBUTES_WAITING_MAX 2u

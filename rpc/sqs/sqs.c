@@ -1,6 +1,7 @@
 #include "rpc/sqs/sqs.h"
 
 #include <inttypes.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -199,6 +200,12 @@ struct api_protocol *sqs_new(bool disks_encrypted)
         .write_metrics = write_metrics,
     };
     return &sqs->protocol;
+}
+
+void sqs_set_clock_error(struct api_protocol *protocol, int64_t error_ms)
+{
+    atomic_store_explicit(&((struct sqs *)protocol)->clock_error_ms, error_ms,
+                          memory_order_relaxed);
 }
 
 void sqs_free(struct api_protocol *protocol)

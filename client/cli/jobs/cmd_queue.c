@@ -115,6 +115,10 @@ static int info_text(const struct kth_queue_info *info, const struct kth_queue_n
     (void)printf("%-16s%s\n", "backoff", backoff_text(settings->backoff));
     line_number("backoff base", settings->backoff_base_ms, " ms");
     line_number("backoff cap", settings->backoff_cap_ms, " ms");
+    if (queue_has_sqs_backoff(settings, rules)) {
+        (void)printf("%-16s%s\n", "worker backoff",
+                     "default, if a native worker fails a job (from feature level 5)");
+    }
     (void)printf("%-16s%u %%\n", "jitter", settings->jitter_percent);
     line_keep("keep completed", settings->completed_ms, settings->completed_count);
     line_keep("keep cancelled", settings->cancelled_ms, settings->cancelled_count);

@@ -61,6 +61,11 @@ uint64_t replica_wall_ms(const struct replica *r)
                                  r->now.mono_ms);
 }
 
+int64_t replica_clock_error_ms(const struct replica *replica)
+{
+    return (int64_t)(replica->now.wall_ms - replica_wall_ms(replica));
+}
+
 /* ---- Learning about this node's membership ---- */
 
 /* Marks this node as removed if the sender has committed a newer configuration that omits this

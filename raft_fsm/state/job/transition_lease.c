@@ -91,9 +91,9 @@ static uint64_t backoff_of(const struct fsm *fsm, const struct job *job, bool by
     const struct queue *queue = queue_at(&fsm->queues, job->queue);
     const struct kth_queue_settings *own = &queue->settings;
     const struct kth_queue_settings defaults = {.jitter_percent = own->jitter_percent};
-    bool is_for_sqs = own->backoff == KTH_BACKOFF_FIXED && own->backoff_base_ms == 1 &&
-                      own->backoff_cap_ms == 1 && queue_attributes_of(queue).data.size > 0;
-    bool uses_defaults = by_worker && is_for_sqs && fsm_has(fsm, FEATURE_WORKER_BACKOFF);
+    const struct queue_attributes attributes = queue_attributes_of(queue);
+    bool uses_defaults = by_worker && queue_has_sqs_backoff(own, &attributes) &&
+                         fsm_has(fsm, FEATURE_WORKER_BACKOFF);
     return backoff_ms(uses_defaults ? &defaults : own, &job->id, job->attempts);
 }
 

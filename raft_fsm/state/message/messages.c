@@ -115,11 +115,19 @@ uint32_t fsm_expired_messages(const struct fsm *fsm, struct slice queue)
     return slot == SLOT_NONE ? 0 : messages_of(fsm, slot)->expired;
 }
 
-bool fsm_message_can_return(const struct fsm *fsm, const struct kth_id *id)
+bool fsm_message_can_return(const struct fsm *fsm, const struct kth_id *id,
+                            struct fsm_message *message_out)
 {
     uint32_t slot = job_table_find(&fsm->jobs, id);
     if (slot == SLOT_NONE) return false;
     const struct job *job = job_at(&fsm->jobs, slot);
-    return job->token != 0 && job->state != KTH_JOB_COMPLETED && job->state != KTH_JOB_CANCELLED &&
-           job_is_message(job);
+    if (job->token == 0 || job->state == KTH_JOB_COMPLETED || job->state == KTH_JOB_CANCELLED ||
+        !job_is_message(job)) {
+        return false;
+    }
+    /* The task name of a message is its first queue, unless an attribute has set the name. */
+    const struct job_payload payload = job_payload(job);
+    bool is_named = slice_contains(payload.options, slice_text("\"kathikon.worker\""));
+    *message_out = (struct fsm_message){job->token, is_named ? slice_text("") : payload.worker};
+    return true;
 }

@@ -1,6 +1,5 @@
 /* move_tasks.c - The actions that start, list and cancel move tasks. They work only on the records in
  * the source queue (format/moves.h), so any node can serve them. mover.h moves the messages. */
-#include "rpc/client/os.h"
 #include "rpc/sqs/actions/mover.h"
 
 static struct slice text_of(struct sqs_request *request, const char *name)
@@ -44,7 +43,7 @@ static void use_source(struct sqs_request *request,
     struct source source;
     if (!read_facts(request, "source", &source.facts)) return;
     (void)sqs_queue_init(&source.queue, request->queue, &source.facts.attributes, &request->error);
-    source.active = sqs_moves_find_active(&source.queue.moves, os_wall_ms());
+    source.active = sqs_moves_find_active(&source.queue.moves, sqs_wall_ms(request));
     if (!sqs_reject_if_failed(request)) use(request, &source);
     sqs_queue_release(&source.queue);
 }
@@ -57,6 +56,8 @@ static void on_added(struct sqs_request *request)
 {
     if (sqs_result(request)->status == KTH_ERR_CONFLICT) {
         sqs_query_queue(request, request->queue, on_source_to_start);
+    } else if (sqs_result(request)->status == KTH_ERR_VERSION) {
+        sqs_reject_level_4(request, "move tasks");
     } else if (!sqs_reject_if_call_failed(request)) {
         sqs_mover_start(request);
     }

@@ -159,7 +159,7 @@ static void update(struct mover *mover, const struct queue_row *queue, struct sq
     struct sqs_error *err = &mover->request->error;
     mover->total = task->total;
     task->moved = mover->moved;
-    task->updated_ms = os_wall_ms();
+    task->updated_ms = sqs_wall_ms(mover->request);
     /* The total keeps a message that fails again at once from circling forever. */
     bool is_done = task->moved >= task->total || count_left(queue) == 0;
     if (task->status == SQS_MOVE_CANCELLING) {
@@ -192,7 +192,7 @@ static void on_record(struct sqs_request *request)
         return;
     }
     bool is_read = sqs_queue_init(&queue, request->queue, &facts.attributes, &request->error);
-    struct sqs_move *task = sqs_moves_find_active(&queue.moves, os_wall_ms());
+    struct sqs_move *task = sqs_moves_find_active(&queue.moves, sqs_wall_ms(request));
     if (is_read && task != NULL && sqs_equals(task->handle, mover->handle)) {
         plan_round(mover, &facts.queue.row);
         update(mover, &facts.queue.row, task);
@@ -306,7 +306,7 @@ bool sqs_mover_init(struct sqs_request *request, struct slice to, uint32_t rate)
 
 struct sqs_move sqs_mover_record(const struct sqs_request *request, const struct queue_facts *facts)
 {
-    uint64_t now_ms = os_wall_ms();
+    uint64_t now_ms = sqs_wall_ms(request);
     return (struct sqs_move){.handle = slice_text(mover_of(request)->handle),
                              .status = SQS_MOVE_RUNNING,
                              .rate = mover_of(request)->rate,

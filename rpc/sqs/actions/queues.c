@@ -79,7 +79,7 @@ struct change {
     const struct sqs_value *removed_tags;
     bool creates;
     bool is_optional; /* CreateQueue has found the queue, and was asked to set nothing. */
-    bool is_level_4;  /* The cluster cannot apply a retention period to waiting messages. */
+    bool is_level_4;  /* The cluster has rejected the stored form of level 5. */
 };
 
 static struct change *change_of(const struct sqs_request *request)
@@ -106,6 +106,8 @@ static void on_written(struct sqs_request *request)
     } else if (status == KTH_ERR_VERSION && !change->is_level_4) {
         change->is_level_4 = true;
         read_queue(request);
+    } else if (status == KTH_ERR_VERSION) {
+        sqs_reject_level_4(request, "SqsManagedSseEnabled and a limited RedriveAllowPolicy");
     } else if (status == KTH_ERR_REFUSED && change->is_optional) {
         respond_url(request);
     } else if (!sqs_reject_if_call_failed(request)) {
@@ -157,8 +159,7 @@ static void write_queue(struct sqs_request *request, const struct queue_facts *f
     if (is_unused(facts) && (change_of(request)->creates || queue_settings_are_default(old))) {
         set_sqs_behavior(old, &command);
     }
-    /* A period that was stored at level 4 would remove messages when the level is raised. */
-    if (change_of(request)->is_level_4) queue->has_retention = false;
+    if (change_of(request)->is_level_4) sqs_queue_lower(queue);
     /* Sending the rule takes a permission on its target, so an unchanged rule is left out. */
     if (queue->dead_letter_after != facts->attributes.dead_letter_after ||
         !slice_equal(target, facts->attributes.dead_letter_queue)) {

@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "rpc/client/new_id.h"
+#include "rpc/client/os.h"
 
 #define DEFAULT_REGION "us-east-1"
 #define REGION_MAX     32u
@@ -26,6 +27,11 @@ static void on_result(struct api_request *http)
 {
     struct sqs_request *request = sqs_request_of(http);
     request->then(request);
+}
+
+uint64_t sqs_wall_ms(const struct sqs_request *request)
+{
+    return os_wall_ms() - (uint64_t)request->sqs->clock_error_ms;
 }
 
 void sqs_call(struct sqs_request *request, void (*then)(struct sqs_request *request))
@@ -59,11 +65,18 @@ void sqs_store_queue(struct sqs_request *request, const struct sqs_queue *queue,
     command->attributes.data =
         slice_of(data.data, data.size > QUEUE_DATA_MAX ? QUEUE_DATA_MAX + 1 : data.size);
     struct buffer *encoded = api_command(request->http);
-    (queue->has_retention ? command_encode_queue_retention
-                          : command_encode_queue_attributes)(encoded, command);
+    (sqs_queue_needs_level_5(queue) ? command_encode_queue_data_2
+                                    : command_encode_queue_attributes)(encoded, command);
     encoded->failed = encoded->failed || data.failed;
     buffer_release(&data);
     sqs_call(request, then);
+}
+
+void sqs_reject_level_4(struct sqs_request *request, const char *what)
+{
+    sqs_fail(&request->error, SQS_UNSUPPORTED,
+             "%s need feature level 5; upgrade all nodes, then run kathikon cluster upgrade", what);
+    sqs_reject(request);
 }
 
 static void reject_missing_queue(struct sqs_request *request)

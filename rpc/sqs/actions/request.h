@@ -22,7 +22,8 @@ struct sqs {
     struct api_protocol protocol;
     struct sqs_cache cache;
     bool disks_encrypted;
-    uint32_t mover_count;   /* The move tasks that this node runs or is starting. */
+    _Atomic int64_t clock_error_ms; /* See sqs_set_clock_error(). */
+    uint32_t mover_count;           /* The move tasks that this node runs or is starting. */
     uint32_t delayed_count; /* Requests with an unknown key that wait for their second check. */
     uint64_t responses[SQS_ACTION_COUNT][SQS_CODE_COUNT];
 };
@@ -70,6 +71,9 @@ struct slice sqs_header(const struct sqs_request *request, const char *name);
 /* Returns the region for ARNs, which is the region of the request's signature. */
 struct slice sqs_region(const struct sqs_request *request);
 
+/* Returns the Unix time that the cluster agrees on, even if this node's clock is wrong. */
+uint64_t sqs_wall_ms(const struct sqs_request *request);
+
 /* ---- Calling the node ---- */
 
 /* Sends the command from api_command(), and calls @then with the result, even if that is an error.
@@ -96,6 +100,9 @@ bool sqs_read_facts(struct sqs_request *request, struct queue_facts *facts_out);
 void sqs_store_queue(struct sqs_request *request, const struct sqs_queue *queue,
                      struct command_queue_attributes *command,
                      void (*then)(struct sqs_request *request));
+
+/* Rejects a request whose sqs_store_queue() has failed with KTH_ERR_VERSION. @what is a plural. */
+void sqs_reject_level_4(struct sqs_request *request, const char *what);
 
 /* Rejects the request and returns true if request->queue cannot be the name of an SQS queue. */
 bool sqs_reject_if_no_queue_name(struct sqs_request *request);

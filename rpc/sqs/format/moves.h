@@ -27,7 +27,7 @@ struct sqs_move {
     uint64_t rate;            /* Messages per second, or 0 for no limit. */
     uint64_t moved;
     uint64_t total;
-    uint64_t started_ms; /* Unix times, from the clock of the task's node. */
+    uint64_t started_ms; /* Unix times, from sqs_wall_ms(). */
     uint64_t updated_ms;
 };
 

@@ -1,6 +1,7 @@
 """The dashboard shows the task inside an SQS message."""
 import base64
 import json
+import urllib.parse
 import urllib.request
 
 from browser import FLEET, BrowserTest, ask
@@ -32,6 +33,10 @@ class FrameworksTest(BrowserTest):
         self.assertEqual(self.find("pre[aria-label=Arguments]").text, ARGUMENTS)
         self.assertRegex(self.text(), r"Visibility timeout\s+30\smin")
         self.check("celery-job")
+        self.open(FLEET, "jobs?" + urllib.parse.urlencode({"worker": TASK}))
+        self.until_text(ARGUMENTS)
+        self.open(FLEET, "queues/celery")
+        self.until_text("the default if a native worker fails a job")
 
     def test_the_errors_of_one_task_lead_only_to_its_jobs(self):
         url = sqs("CreateQueue", QueueName="sqs-reports")["QueueUrl"]

@@ -36,8 +36,9 @@ def events(message):
 class Queue:
     def __init__(self, name=None, dead=None, **attributes):
         self.name = name or uuid.uuid4().hex
+        self.arn = "arn:aws:sqs:r:0:" + self.name
         if dead:
-            attributes["RedrivePolicy"] = json.dumps({"deadLetterTargetArn": f"arn:aws:sqs:r:0:{dead.name}", "maxReceiveCount": 1})
+            attributes["RedrivePolicy"] = json.dumps({"deadLetterTargetArn": dead.arn, "maxReceiveCount": 1})
         self.url = sqs.CreateQueue(QueueName=self.name, Attributes=attributes)["QueueUrl"]
 
     def set(self, **attributes):
@@ -50,6 +51,20 @@ class Queue:
         """Returns the members that name the next message in a request."""
         [message] = eventually(lambda: sqs.ReceiveMessage(QueueUrl=self.url, **members).get("Messages"))
         return {"QueueUrl": self.url, "ReceiptHandle": message["ReceiptHandle"]}
+
+
+class Level4(unittest.TestCase):
+    def test_nothing_is_stored_that_an_older_node_would_drop(self):
+        queue = Queue(RedriveAllowPolicy='{ "redrivePermission": "allowAll" }')
+        for attribute in {"RedriveAllowPolicy": '{"redrivePermission":"denyAll"}'}, {"SqsManagedSseEnabled": "true"}:
+            self.assertRaisesRegex(SqsError, "feature level 5", queue.set, **attribute)
+        self.assertRaisesRegex(SqsError, "feature level 5", sqs.StartMessageMoveTask, SourceArn=queue.arn)
+        self.assertEqual(show("queues", "show", queue.name)["sqs"]["attributes"]["RedriveAllowPolicy"], '{"redrivePermission":"allowAll"}')
+
+    def test_a_redrive_moves_ordered_jobs(self):
+        jobs = [kathikon("enqueue", "task", "--queue", "ordered", "--group", "g", "--group-ordered") for _ in range(3)]
+        kathikon("queues", "redrive", "ordered", "--to", "redriven")
+        self.assertEqual([job["id"] for job in show("jobs", "--queue", "redriven")["jobs"]], jobs)
 
 
 class Upgrade(unittest.TestCase):
@@ -143,6 +158,24 @@ class Permissions(unittest.TestCase):
         dead.receive(VisibilityTimeout=0)
         self.assertRaises(SqsError, self.consumer.DeleteMessage, **handle)
         self.assertEqual(show("show", message)["state"], "available")
+
+    def test_a_delete_fails_after_a_redrive_to_another_team(self):
+        queue = Queue("work-named")
+        queue.send(MessageAttributes={"kathikon.worker": {"DataType": "String", "StringValue": "task"}})
+        handle = queue.receive(VisibilityTimeout=0)
+        kathikon("queues", "redrive", queue.name, "--to", "other")
+        self.assertRaises(SqsError, self.consumer.DeleteMessage, **handle)
+
+    def test_a_message_of_another_team_looks_deleted(self):
+        own, other = Queue("work-visited"), Queue()
+        other.send(MessageAttributes={"kathikon.worker": {"DataType": "String", "StringValue": "work"}})
+        other.send()
+        kathikon("queues", "redrive", other.name, "--to", own.name)
+        handles = [own.receive(VisibilityTimeout=0) for _ in range(2)]
+        kathikon("queues", "redrive", own.name, "--to", other.name)
+        for handle in handles:
+            other.receive()
+            self.consumer.DeleteMessage(**handle)
 
     def test_a_consumer_can_still_find_a_configured_queue_with_create_queue(self):
         kathikon("queues", "set", "work-native", "--executing-max", "1")

@@ -86,5 +86,5 @@ class Frameworks(unittest.TestCase):
         self.assertEqual(get("jobs/" + job)["lease_ms"], 30000)
 
     def test_the_cli_shows_the_attributes_and_tags_of_a_queue(self):
-        self.assertRegex(kathikon("queues", "show", self.name), r"(?s)SQS attributes .*VisibilityTimeout=1800\n.*SQS tags +team=mail")
+        self.assertRegex(kathikon("queues", "show", self.name), r"(?s)worker backoff +default.*SQS attributes .*VisibilityTimeout=1800\n.*SQS tags +team=mail")
         self.assertEqual(json.loads(kathikon("--json", "queues", "show", self.name))["sqs"], get("queues/" + self.name)["sqs"])

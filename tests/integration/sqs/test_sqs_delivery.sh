@@ -7,8 +7,8 @@
 KTH_PRETEND_LEVEL=4 start_open_node
 kathikon queues set before --executing-max 1 >/dev/null || fail 'the node accepts no command'
 stop_node
-start_open_node
+start_open_node --disks_encrypted yes
 cd "$here" || exit 1
-python3 -m unittest test_delivery.{Upgrade,Level5,Permissions} || fail 'see above'
+python3 -m unittest test_delivery.{Level4,Upgrade,Level5,Permissions} || fail 'see above'
 stop_node
 passed 'queue attributes apply to waiting messages'

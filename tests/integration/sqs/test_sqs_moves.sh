@@ -1,11 +1,15 @@
 #!/usr/bin/env bash
-# Tests move tasks in a cluster of three nodes. Arguments are passed to unittest.
+# Tests move tasks in a cluster of three nodes, of which the first has a wrong clock. Arguments are passed to unittest.
 # shellcheck source=tests/integration/sqs/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/common.sh"
 
 pids=()
 for n in 1 2 3; do
-  "$kathikond" --data "$scratch/$n" --segment_size 8M --node_id "$n" --listen_client "127.0.0.1:760$n" \
+  clock=()
+  if [ "$n" = 1 ] && [ "${build##*/}" = release ]; then # The sanitizers intercept the clock themselves.
+    clock=(LD_PRELOAD="$(echo /usr/lib/*/faketime/libfaketimeMT.so.1)" FAKETIME=+5m FAKETIME_DONT_FAKE_MONOTONIC=1 NO_FAKE_STAT=1)
+  fi
+  env "${clock[@]}" "$kathikond" --data "$scratch/$n" --segment_size 8M --node_id "$n" --listen_client "127.0.0.1:760$n" \
     --members '1=127.0.0.1:7701 2=127.0.0.1:7702 3=127.0.0.1:7703' 2>>"$scratch/log" &
   pids+=($!)
 done

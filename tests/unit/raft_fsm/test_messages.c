@@ -49,7 +49,7 @@ static void set_data(struct fixture *fx, const char *json)
         .queue = slice_text("default"),
         .parts = ATTRIBUTES_DATA,
         .attributes = {.revision = QUEUE_REVISION_ANY, .data = slice_text(json)}};
-    command_encode_queue_retention(fx_next(fx), &set);
+    command_encode_queue_data_2(fx_next(fx), &set);
     apply_within(fx, 10);
 }
 

@@ -78,7 +78,7 @@ void example_queue_attributes_2(struct buffer *to)
                                                  .parts = ATTRIBUTES_DATA,
                                                  .attributes.data =
                                                      slice_text("{\"retention_s\":60}")};
-    command_encode_queue_retention(to, &set);
+    command_encode_queue_data_2(to, &set);
 }
 
 void example_retry_2(struct buffer *to)
