@@ -145,7 +145,7 @@ void command_match_labels(struct buffer *search)
     search->data[HEADER_VERSION] = COMMAND_VERSION_LABEL_FILTER;
 }
 
-/* Undoes command_match_labels(). The search then selects no job that it did not select before. */
+/* Undoes command_match_labels(). */
 static void ignore_labels(struct buffer *search)
 {
     uint8_t *body = search->data + COMMAND_HEADER_BYTES;

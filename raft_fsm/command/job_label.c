@@ -44,8 +44,8 @@ struct slice job_label(struct slice options, struct slice otherwise,
     return otherwise;
 }
 
-bool job_has_label(struct slice options, struct slice name)
+bool job_has_task(struct slice options, struct slice worker, struct slice name)
 {
     uint8_t memory[KTH_WORKER_NAME_MAX];
-    return slice_equal(job_label(options, slice_of(NULL, 0), memory), name);
+    return slice_equal(job_label(options, worker, memory), name);
 }

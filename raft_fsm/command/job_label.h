@@ -26,7 +26,7 @@ bool job_options_are_message(struct slice options);
 struct slice job_label(struct slice options, struct slice otherwise,
                        uint8_t memory[KTH_WORKER_NAME_MAX]);
 
-/* Returns true if the job's label is @name, which must not be empty. */
-bool job_has_label(struct slice options, struct slice name);
+/* Returns true if @name is the job's label, or its @worker if the job has no label. */
+bool job_has_task(struct slice options, struct slice worker, struct slice name);
 
 #endif

@@ -364,8 +364,8 @@ static bool load_args(struct job_scan *scan, const struct job *job)
 static bool is_of_task(const struct query_search *query, const struct job *job)
 {
     const struct job_payload payload = job_payload(job);
-    return slice_equal(payload.worker, query->worker) ||
-           (query->matches_label && job_has_label(payload.options, query->worker));
+    return query->matches_label ? job_has_task(payload.options, payload.worker, query->worker)
+                                : slice_equal(payload.worker, query->worker);
 }
 
 static bool matches(struct job_scan *scan, const struct job *job)

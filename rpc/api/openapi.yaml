@@ -92,7 +92,7 @@ paths:
           schema: {$ref: '#/components/schemas/State'}
         - {name: queue, in: query, example: mail, schema: {type: string}}
         - {name: worker, in: query, description: Only jobs with this task name, schema: {type: string}}
-        - {name: task, in: query, description: Only jobs whose `task` or `worker` is this name, schema: {type: string}}
+        - {name: task, in: query, description: Only jobs with this `task`. A job without one matches by its `worker`, schema: {type: string}}
         - {name: tag, in: query, description: Only jobs with this tag, schema: {type: string}}
         - {name: group, in: query, description: Only jobs of this group, schema: {type: string}}
         - {name: session, in: query, description: Only jobs that this session is running, schema: {$ref: '#/components/schemas/Id'}}
@@ -271,7 +271,7 @@ paths:
         - {name: state, in: query, description: Only jobs in this state, schema: {$ref: '#/components/schemas/State'}}
         - {name: queue, in: query, example: mail, schema: {type: string}}
         - {name: worker, in: query, description: Only jobs with this task name, schema: {type: string}}
-        - {name: task, in: query, description: Only jobs whose `task` or `worker` is this name, schema: {type: string}}
+        - {name: task, in: query, description: Only jobs with this `task`. A job without one matches by its `worker`, schema: {type: string}}
         - {name: tag, in: query, description: Only jobs with this tag, schema: {type: string}}
         - {name: group, in: query, description: Only jobs of this group, schema: {type: string}}
         - {name: session, in: query, description: Only jobs that this session is running, schema: {$ref: '#/components/schemas/Id'}}
@@ -340,7 +340,7 @@ paths:
           schema: {$ref: '#/components/schemas/State'}
         - {name: queue, in: query, example: mail, schema: {type: string}}
         - {name: worker, in: query, description: Only jobs with this task name, schema: {type: string}}
-        - {name: task, in: query, description: Only jobs whose `task` or `worker` is this name, schema: {type: string}}
+        - {name: task, in: query, description: Only jobs with this `task`. A job without one matches by its `worker`, schema: {type: string}}
         - {name: tag, in: query, description: Only jobs with this tag, schema: {type: string}}
         - {name: group, in: query, description: Only jobs of this group, schema: {type: string}}
         - {$ref: '#/components/parameters/Text'}
@@ -3034,7 +3034,7 @@ components:
         state: {$ref: '#/components/schemas/State'}
         queue: {type: string}
         worker: {type: string}
-        task: {type: string, description: Only jobs whose `task` or `worker` is this name}
+        task: {type: string, description: Only jobs with this `task`. A job without one matches by its `worker`}
         tag: {type: string}
         group: {type: string, minLength: 1}
         batch: {$ref: '#/components/schemas/Id',

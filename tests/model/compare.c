@@ -207,7 +207,6 @@ static bool same_job(const struct fsm *fsm, const struct model *model, const str
     struct buffer options;
     uint64_t end_ms = model_retention_end_ms(model, job);
     buffer_init(&options, KTH_OPTIONS_MAX);
-    if (job->held_lease_ms != 0 && model_is_message(job)) shown.lease_ms = job->held_lease_ms;
     if (end_ms != 0) {
         uint8_t expiry[16] = {0};
         put_u64(expiry, end_ms < KTH_TIME_MS_MAX ? end_ms : KTH_TIME_MS_MAX);

@@ -352,7 +352,7 @@ static const struct cli_flag jobs_flags[] = {
     {"state", "STATE", "job state to list (default: available)", CLI_STATES,
      .state = &given.filter.jobs.state},
     {"worker", "NAME", "only jobs with this task name", .text = &given.filter.jobs.worker},
-    {"task", "NAME", "like --worker, but also finds the tasks in SQS messages",
+    {"task", "NAME", "like --worker, but uses the task names in SQS messages",
      .text = &given.filter.jobs.worker},
     {"tag", "TAG", "only jobs with this tag", .text = &given.filter.jobs.tag},
     {"group", "KEY", "only jobs of this group", .text = &given.filter.group},

@@ -261,7 +261,7 @@ enum kth_status client_job_decode(struct kth_client *client, struct slice body, 
 /* Returns @reason truncated at a character boundary to the length that the cluster stores. */
 struct slice client_reason(const char *reason);
 
-/* Works like kth_group_jobs(). With `matches_label`, the task name also matches an SQS message's label. */
+/* Works like kth_group_jobs(). With `matches_label`, an SQS message's label replaces its task name. */
 struct job_list_filter {
     const struct kth_group_filter *jobs;
     bool matches_label;

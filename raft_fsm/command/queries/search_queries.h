@@ -29,7 +29,7 @@ struct query_search {
     struct slice text;  /* A substring of the args, the metadata or the last error. */
     struct slice error; /* Filters by the job's last error, normalized as in view/error_kind.h. */
     struct slice group; /* Filters by group key, unless empty. See GROUP_FILTER_TABLE. */
-    bool matches_label; /* `worker` also matches a job's label; see job_label.h. */
+    bool matches_label; /* Compare `worker` with a job's label, if it has one (job_label.h). */
     uint8_t version;    /* See TRACED_TABLE. */
     /* The remaining members are used only by QUERY_FIND. */
     bool newest;      /* Return the newest jobs first. */

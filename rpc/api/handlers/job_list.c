@@ -21,10 +21,9 @@ bool job_filter_may_match(const struct job_filter *filter, const struct kth_job 
     const struct slice options = slice_of(job->options.data, job->options.size);
     if (by->state != 0 && job->state != by->state) return false;
     if (by->queue.size > 0 && !slice_equal(by->queue, queue)) return false;
-    if (by->worker.size > 0 && !slice_equal(by->worker, worker) &&
-        !(by->matches_label && job_has_label(options, by->worker))) {
-        return false;
-    }
+    bool is_of_task = by->matches_label ? job_has_task(options, worker, by->worker)
+                                        : slice_equal(by->worker, worker);
+    if (by->worker.size > 0 && !is_of_task) return false;
     if (by->group.size > 0 && !job_is_in_group(options, by->group)) return false;
     return by->tag.size == 0 || job_option_has_tag(options, by->tag);
 }
@@ -60,10 +59,9 @@ static bool put_rows(struct list *list, struct slice body, struct slice *cursor_
     for (uint16_t left = read_u16(&reader); left > 0; left--) {
         struct slice record = read_slice32(&reader);
         if (kth_job_decode(record.data, record.size, &job) != KTH_OK) return false;
-        /* The cluster returns the members of a batch unfiltered. */
-        if (!kth_id_is_zero(&list->jobs.batch) && !job_filter_may_match(&list->jobs, &job)) {
-            continue;
-        }
+        /* The cluster returns the members of a batch unfiltered, and an older leader ignores labels. */
+        bool needs_check = !kth_id_is_zero(&list->jobs.batch) || list->jobs.by.matches_label;
+        if (needs_check && !job_filter_may_match(&list->jobs, &job)) continue;
         if (list->take_job != NULL) {
             list->take_job(list, &job);
             continue;

@@ -106,7 +106,8 @@ static void on_written(struct sqs_request *request)
     } else if (status == KTH_ERR_VERSION && !change->is_level_4) {
         change->is_level_4 = true;
         read_queue(request);
-    } else if (status == KTH_ERR_VERSION) {
+    } else if (status == KTH_ERR_VERSION &&
+               command_min_level(buffer_slice(&sqs_result(request)->command)) > 4) {
         sqs_reject_level_4(request, "SqsManagedSseEnabled and a limited RedriveAllowPolicy");
     } else if (status == KTH_ERR_REFUSED && change->is_optional) {
         respond_url(request);

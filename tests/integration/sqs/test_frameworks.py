@@ -55,12 +55,14 @@ class Frameworks(unittest.TestCase):
         for key in "task", "text":
             self.assertEqual(self.search(**{key: "App\\Jobs\\Charge"}), [(job, "App\\Jobs\\Charge")])
         self.assertEqual(len(self.search(worker=self.name)), 2)
+        self.assertEqual(self.search(task=self.name), [])
         [_, row] = kathikon("jobs", "--queue", self.name, "--task", "App\\Jobs\\Charge").splitlines()
         self.assertEqual(row.split()[:2], [job, "App\\Jobs\\Charge"])
 
     def test_only_the_task_filter_selects_messages_by_their_task_name(self):
         message = self.send(celery())
-        native = kathikon("enqueue", "tasks.mail", "--queue", self.name)
+        native = kathikon("enqueue", "tasks.mail", "--queue", self.name, "--group", "g")
+        self.assertEqual([job["id"] for job in get("jobs", state="available", queue=self.name, task="tasks.mail", group="g")["jobs"]], [native])
         self.assertEqual(self.search(worker="tasks.mail"), [(native, None)])
         for key, left in ("worker", [(message, "tasks.mail")]), ("task", []):
             body = json.dumps({"where": {"state": "available", "queue": self.name, key: "tasks.mail"}}).encode()

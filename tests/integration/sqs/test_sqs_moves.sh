@@ -16,6 +16,8 @@ done
 for n in 1 2 3; do
   within 30 curl -sf -o /dev/null -d 'Action=CreateQueue&QueueName=ready' "http://127.0.0.1:768$n" || fail "$(tail "$scratch/log")"
 done
+knows_clocks() { [ "$(curl -s http://127.0.0.1:7681/metrics | grep -c '^kathikon_member_clock_ahead_seconds{member="[23]"')" = 2 ]; }
+within 30 knows_clocks || fail 'node 1 has not heard from both other nodes'
 cd "$here" || exit 1
 KATHIKON_NODES=127.0.0.1:7602 FIRST_PID=${pids[0]} python3 -m unittest "$@" test_moves || fail 'see above'
 kill "${pids[@]}" 2>/dev/null

@@ -43,8 +43,12 @@ void example_query_find_4(struct buffer *to)
 
 void example_query_find_5(struct buffer *to)
 {
-    example_query_find_4(to);
-    command_match_labels(to);
+    struct buffer search;
+    buffer_init(&search, KTH_COMMAND_BYTES_MAX);
+    example_query_find_4(&search);
+    command_match_labels(&search);
+    buffer_put(to, search.data, search.size);
+    buffer_release(&search);
 }
 
 void example_dead_4(struct buffer *to)
