@@ -133,6 +133,8 @@ void plan_draw(struct plan *plan, uint64_t seed)
     plan->upgrade_ms = between(&prng, 1000, 10000);
     plan->replica.state_bytes_max = KTH_STATE_MAX_MIN * between(&prng, 1, 8);
     if (seed % 3 == 0) plan->replica.large_state_bytes = 0;
+    /* As on a small node, one entry can exceed the cache. Half of these seeds have payloads. */
+    if (seed % 20 == 2 || seed % 20 == 3) plan->replica.log_cache_bytes = 1024;
     plan->allowed[prng_percent(&prng, 50) ? SIM_WALL : SIM_HOURS] = false;
     if (prng_percent(&prng, 25)) plan->guests = between(&prng, 2, GUESTS_MAX);
     plan->split = prng_percent(&prng, 25);
@@ -151,8 +153,8 @@ void plan_draw_payloads(struct plan *plan)
     prng_init(&prng, plan->seed ^ 0x70u);
     plan->payloads = plan->seed % 4 == 3;
     if (!plan->payloads) return;
-    replica->payloads =
-        (struct replica_payload_options){.bytes_max = 1u << 30, .file_bytes = 65536};
+    replica->payloads.bytes_max = 1u << 30;
+    replica->payloads.file_bytes = 65536;
     replica->payloads.tail_bytes = spread(&prng, 4, 64) * 1024;
     replica->payloads.gap_bytes_min = spread(&prng, 512, 8192);
     replica->payloads.scrub_interval_ms = between(&prng, 2000, 10000);

@@ -331,10 +331,11 @@ TEST(a_quota_is_a_full_disk)
     cluster_kill(&cluster, 0);
     cluster_start(&cluster, 0);
     (void)cluster_wait_leader(&cluster, 20000);
-    /* The shortage may have removed completed jobs early, so only the waiting jobs are counted. */
+    /* The shortage may have removed completed jobs early, so those are not counted. */
     struct kth_stats stats = {0};
     assert_int_equal(kth_stats(client, &stats), KTH_OK);
     assert_int_equal(stats.counts[KTH_JOB_AVAILABLE], kept - 10);
+    assert_int_equal(stats.counts[KTH_JOB_EXECUTING], 0); /* No completion was lost. */
     for (unsigned left = kept - 10; left > 0; left -= left < 50 ? left : 50) {
         complete_some(client, left < 50 ? left : 50);
     }
