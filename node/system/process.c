@@ -107,7 +107,7 @@ const char *process_zone_directory(const char *usual)
     char program[PATH_MAX / 2];
     size_t size = sizeof(program);
     const char *given = getenv("TZDIR"); /* NOLINT(concurrency-mt-unsafe): read only */
-    if (given != NULL && given[0] != '\0') return given;
+    if (given != NULL && has_zones(given)) return given;
     if (has_zones(usual) || uv_exepath(program, &size) != 0) return usual;
     /* NOLINTNEXTLINE(concurrency-mt-unsafe) */
     (void)snprintf(beside, sizeof(beside), "%s/../share/kathikon/zoneinfo", dirname(program));

@@ -51,8 +51,8 @@ struct process_usage process_usage(void);
  * open. */
 uint64_t process_fds(void);
 
-/* Returns the directory of the time zone files: $TZDIR, or @usual if it has zones, or else the copy
- * that a release archive has in share/kathikon/zoneinfo. Not thread-safe. */
+/* Returns the first directory that has time zone files: $TZDIR, @usual, or the copy that a release
+ * archive has in share/kathikon/zoneinfo. Returns @usual if none has. Not thread-safe. */
 const char *process_zone_directory(const char *usual);
 
 #endif
