@@ -10,6 +10,7 @@
 #include "node/system/process.h"
 #include "raft_fsm/base/assert.h"
 #include "raft_fsm/base/memory.h"
+#include "rpc/net/interrupt.h"
 
 #define HELLO_AGAIN_MS 30000u
 
@@ -103,7 +104,9 @@ static void reload(struct node *node)
 
 static void on_signal(uv_signal_t *handle, int number)
 {
+    static _Atomic uint64_t interrupted_ms;
     struct node *node = handle->data;
+    if (interrupt_is_copy(&interrupted_ms, number, node_time().mono_ms)) return;
     if (number == SIGHUP) {
         reload(node);
         return;
@@ -112,6 +115,7 @@ static void on_signal(uv_signal_t *handle, int number)
         node_log(node, LOG_LEVEL_ERROR, "event=stopped_at_once",
                  "received a second signal to stop, so the node exits without finishing pending "
                  "requests");
+        log_end(node->log);
         _exit(NODE_EXIT_FATAL);
     }
     log_write(node->log, LOG_LEVEL_INFO, "node", "event=stop signal=%d grace_ms=%llu", number,

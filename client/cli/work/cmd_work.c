@@ -20,6 +20,8 @@
 #include "client/cli/work/child.h"
 #include "client/cli/work/crash_report.h"
 #include "client/lib/worker/worker_internal.h"
+#include "rpc/client/os.h"
+#include "rpc/net/interrupt.h"
 
 #define SLOTS_MAX         256u
 #define QUEUES_MAX        64u
@@ -70,6 +72,8 @@ static void on_alarm(int number)
 
 static void on_stop(int number)
 {
+    static _Atomic uint64_t interrupted_ms;
+    if (interrupt_is_copy(&interrupted_ms, number, os_now_ms())) return;
     if (stops == 0) {
         stops = 1;
         kth_worker_stop(worker);

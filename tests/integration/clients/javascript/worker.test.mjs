@@ -237,6 +237,22 @@ test("a second signal ends it now", async () => {
   await wait.cancel();
 });
 
+test("a Ctrl-C that npm forwards does not count as a second signal", () => {
+  const script = `import {Worker} from "kathikon/worker";
+    const worker = new Worker({queues: ["interrupted"]}).handle("w", () => 1);
+    worker._shutDown = (isRepeated) => process.stdout.write(isRepeated + " ");
+    worker.run();
+    setImmediate(() => {
+      for (const now of [1000, 1010, 2000]) {
+        performance.now = () => now;
+        process.emit("SIGINT", "SIGINT");
+      }
+      process.exit();
+    });`;
+  const {stdout} = spawnSync(process.execPath, ["--input-type=module", "-e", script], {timeout: 60000 * factor});
+  assert.equal(String(stdout), "false true ");
+});
+
 test("a worker that cannot start exits with an error", () => {
   const noHelpers = 'process.execPath = "/none"; threads.Worker = class { constructor() { throw new Error("no threads"); } }; syncBuiltinESMExports();';
   const imports = 'import {syncBuiltinESMExports} from "node:module"; import threads from "node:worker_threads"; import {Worker} from "kathikon/worker";';
