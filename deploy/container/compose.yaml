@@ -10,6 +10,7 @@ x-node: &node
     KATHIKON_MEMBERS: 1=node1:7700 2=node2:7700 3=node3:7700
     KATHIKON_LISTEN_CLIENT: 0.0.0.0:7600
     KATHIKON_LISTEN_HTTP: 0.0.0.0:7680
+    KATHIKON_HTTP_HOSTS: host.docker.internal,host.containers.internal
     # Keep this below half of mem_limit, because installing a snapshot briefly doubles the memory for jobs.
     KATHIKON_STATE_MAX: 384M
     KATHIKON_INSECURE: "yes"

@@ -1,7 +1,9 @@
 #!/usr/bin/python3
-"""Packs the node and the CLI of an unpacked static archive as the wheel and the npm packages named kathikon-server.
+"""Packs the node and the CLI of the unpacked static archives as the wheels and the npm package named kathikon-server.
 
-    deploy/static/packages.py DIRECTORY x86_64|aarch64 VERSION TO
+    deploy/static/packages.py VERSION TO DIRECTORY...      Each directory's name ends in -x86_64 or -aarch64.
+
+The npm package has all architectures. With a package for each, a project that installs them from files could not run `npm ci`.
 """
 import base64
 import gzip
@@ -36,13 +38,9 @@ server by itself. `share/kathikon/licenses/NOTICE` describes the licenses and so
 INDEX = """\
 // Returns the path of "kathikond" or "kathikon".
 exports.path = (program) => {
-  const name = `kathikon-server-${process.platform}-${process.arch}`;
-  try {
-    return require.resolve(`${name}/bin/${program}`);
-  } catch {
-    throw new Error(`${name} is not installed. kathikon-server needs Linux on x64 or arm64, and its optional dependencies. ` +
-      "On other systems, run the node in a container.");
-  }
+  const file = `${__dirname}/${process.platform}-${process.arch}/bin/${program}`;
+  if (require("fs").existsSync(file)) return file;
+  throw new Error("kathikon-server needs Linux on x64 or arm64. On other systems, run the node in a container.");
 };
 """
 # With exec, signals reach the program. A launcher that stayed as its parent would leave it running after SIGKILL.
@@ -98,19 +96,17 @@ def npm(files: Files, to: Path, **manifest: object) -> None:
                 archive.addfile(info, io.BytesIO(data))
 
 
-def main(directory: str, machine: str, version: str, to: str) -> None:
-    paths = sorted(path for pattern in CONTENTS for path in Path(directory).glob(pattern) if path.is_file())
-    files = {str(path.relative_to(directory)): (path.read_bytes(), path.stat().st_mode & 0o777) for path in paths}
-    wheel(files, machine, version.replace("~dev", ".dev0"), Path(to))
-
-    version = version.replace("~", "-")
-    npm(files, Path(to), name=f"kathikon-server-linux-{NPM_CPUS[machine]}", version=version, license=LICENSES,
-        os=["linux"], cpu=[NPM_CPUS[machine]], preferUnplugged=True)
-    launchers = {program: text(LAUNCHER % program, 0o755) for program in PROGRAMS}
-    npm({"LICENSE": files["LICENSE"], "index.js": text(INDEX), **launchers}, Path(to),
-        name="kathikon-server", version=version, license="Apache-2.0",
-        bin={"kathikon-server": "kathikond", **{program: program for program in PROGRAMS}},
-        optionalDependencies={f"kathikon-server-linux-{cpu}": version for cpu in NPM_CPUS.values()})
+def main(version: str, to: str, *directories: str) -> None:
+    members = {"index.js": text(INDEX), **{program: text(LAUNCHER % program, 0o755) for program in PROGRAMS}}
+    for directory in directories:
+        machine = directory.rpartition("-")[2]
+        paths = sorted(path for pattern in CONTENTS for path in Path(directory).glob(pattern) if path.is_file())
+        files = {str(path.relative_to(directory)): (path.read_bytes(), path.stat().st_mode & 0o777) for path in paths}
+        wheel(files, machine, version.replace("~dev", ".dev0"), Path(to))
+        members["LICENSE"] = files.pop("LICENSE")
+        members |= {f"linux-{NPM_CPUS[machine]}/{path}": file for path, file in files.items()}
+    npm(members, Path(to), name="kathikon-server", version=version.replace("~", "-"), license=LICENSES, preferUnplugged=True,
+        bin={"kathikon-server": "kathikond", **{program: program for program in PROGRAMS}})
 
 
 if __name__ == "__main__":

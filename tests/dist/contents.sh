@@ -26,13 +26,13 @@ for machine in x86_64 aarch64; do
   expect_text $licenses/NOTICE Relinking
   passed "$machine: the programs are static and hardened, and come with licenses, exact sources and an SBOM"
 
-  # Installers choose these packages by machine, so test_server_packages.sh can install only one of each pair.
+  # test_server_packages.sh runs only the programs for this machine.
   quietly /usr/bin/python3 -m pip install --no-index --find-links "$dist/static" --pre --only-binary :all: \
     --platform musllinux_1_1_$machine --target wheel-$machine kathikon-server
   cpu=${machine/x86_64/x64}
-  tar -xzf "$dist/static/kathikon-server-linux-${cpu/aarch64/arm64}"-*.tgz
+  tar -xzf "$dist"/static/kathikon-server-*.tgz
   for path in bin/kathikon{,d} share/kathikon/{licenses,zoneinfo}; do
-    for package in wheel-$machine package; do quietly diff -r "$machine/$path" "$package/$path"; done
+    for package in wheel-$machine "package/linux-${cpu/aarch64/arm64}"; do quietly diff -r "$machine/$path" "$package/$path"; done
   done
   passed "$machine: the wheel and the npm package have the programs, licenses and time zones of the archive"
 done

@@ -39,7 +39,8 @@ export async function node(options = {}) {
   closeSync(log);
   let ended = "";
   child.on("exit", () => (ended = "kathikond exited"));
-  child.on("error", (error) => (ended = error.message));
+  const advice = ". Install the kathikon-server package, or set KATHIKOND to the path of kathikond";
+  child.on("error", (error) => (ended = error.message + (error.code === "ENOENT" ? advice : "")));
   // This guard kills the node when its stdin closes, which happens however this process exits.
   const script = 'cat >/dev/null; [ -z "$0" ] || kill -KILL "$0" 2>/dev/null; rm -rf -- "$1"';
   const guard = spawn("/bin/sh", ["-c", script, String(child.pid || ""), folder], {stdio: ["pipe", "ignore", "ignore"], detached: true});
@@ -66,7 +67,7 @@ export async function node(options = {}) {
     }
     if (ended || performance.now() > until) {
       await stop();
-      throw new Error(`${ended || "timed out waiting for kathikond to start"}: ${output.trim().split("\n").pop()}`);
+      throw new Error([ended || "timed out waiting for kathikond to start", output.trim().split("\n").pop()].filter(Boolean).join(": "));
     }
     await new Promise((resolve) => setTimeout(resolve, 10));
   }

@@ -61,10 +61,14 @@ def node(program: str | None = None, settings: str = "", timeout: float = 30.0) 
     program = program or os.environ.get("KATHIKOND") or _installed()
     addresses = ["--listen_client", "127.0.0.1:0", "--listen_http", "127.0.0.1:0"]
     with open(directory / "log", "wb") as log:
-        process = subprocess.Popen(
-            [program, "--config", directory / "conf", "--data", directory / "data", *addresses],
-            stdin=subprocess.DEVNULL, stderr=log, env=environment,
-        )
+        try:
+            process = subprocess.Popen(
+                [program, "--config", directory / "conf", "--data", directory / "data", *addresses],
+                stdin=subprocess.DEVNULL, stderr=log, env=environment,
+            )
+        except FileNotFoundError as error:
+            error.add_note("Install the kathikon-server package, or set KATHIKOND to the path of kathikond.")
+            raise
     # This guard kills the node when its stdin closes, which happens however this process exits.
     guard = subprocess.Popen(
         ["/bin/sh", "-c", 'cat >/dev/null; kill -KILL "$0" 2>/dev/null; rm -rf -- "$1"', str(process.pid), directory],
@@ -90,9 +94,10 @@ def node(program: str | None = None, settings: str = "", timeout: float = 30.0) 
 def _installed() -> str:
     """Return the kathikond of the kathikon-server package, which is on the PATH only in an activated environment."""
     for package in metadata.distributions(name="kathikon-server"):
-        for file in package.files or ():
-            if file.name == "kathikond" and os.path.exists(file.locate()):
-                return str(file.locate())
+        # With `pip install --target`, the recorded path is wrong, and the program is in bin.
+        for file in ("bin/kathikond", *(str(file) for file in package.files or () if file.name == "kathikond")):
+            if os.path.exists(path := str(package.locate_file(file))):
+                return path
     return "kathikond"
 
 

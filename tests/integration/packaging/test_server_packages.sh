@@ -13,10 +13,11 @@ unset KATHIKOND
 script() { printf '#!/bin/sh\n%s\n' "$2" | install -D /dev/stdin "$1"; } # FILE COMMAND
 
 if [ $# -eq 0 ]; then
-  for program in kathikond kathikon; do script tree/bin/$program "exec '$build/$program' \"\$@\""; done
-  cp "$root/LICENSE" tree
+  tree=tree-$(uname -m)
+  for program in kathikond kathikon; do script "$tree/bin/$program" "exec '$build/$program' \"\$@\""; done
+  cp "$root/LICENSE" "$tree"
   mkdir static
-  quietly "$root/deploy/static/packages.py" tree "$(uname -m)" 1.2.3~dev static
+  quietly "$root/deploy/static/packages.py" 1.2.3~dev static "$tree"
 fi
 script other/kathikond 'echo the other node >&2'
 PATH=$scratch/other:$PATH
@@ -53,9 +54,21 @@ quietly unless_hung venv/bin/python job.py
 KATHIKOND=other/kathikond uses_other_node venv/bin/python job.py
 passed 'Python prefers KATHIKOND, then the wheel in an environment that is not activated, and then the PATH'
 
+quietly /usr/bin/python3 -m pip install --no-index --find-links "$packages" --target target kathikon-server
+PYTHONPATH=$PYTHONPATH:target quietly unless_hung /usr/bin/python3 job.py
+passed 'Python finds a wheel that was installed with --target'
+
+for command in '/usr/bin/python3 job.py' 'node job.mjs'; do
+  # shellcheck disable=SC2086 # The words are separate arguments.
+  KATHIKOND=absent unless_hung $command >out 2>&1
+  expect_text out 'Install the kathikon-server package'
+done
+passed 'both helpers say how to get a missing node'
+
 echo '{}' >package.json
 uses_other_node node job.mjs
-quietly npm install --no-audit --no-fund "$packages"/kathikon-server-{[0-9]*,"linux-$(node -p process.arch)"-*}.tgz
+quietly npm install --no-audit --no-fund --save-dev "$packages"/kathikon-server-*.tgz
+quietly npm ci --no-audit --no-fund
 quietly unless_hung env -C / node "$scratch/job.mjs"
 KATHIKOND=other/kathikond uses_other_node node job.mjs
 passed 'JavaScript prefers KATHIKOND, then the npm package, and then the PATH'
@@ -69,7 +82,7 @@ quietly unless_hung venv/bin/kathikon work --exec 'echo 42' --max-jobs 1
 [[ $(readlink "/proc/$node/exe") == */kathikond ]] || fail 'the launcher is still running, so SIGKILL would not reach the node'
 passed "the packages' commands run a job"
 
-rm -r node_modules/kathikon-server-linux-*
+rm -r node_modules/kathikon-server/linux-*
 ! npx --no kathikon-server 2>out || fail 'the launcher succeeded without its programs'
 expect_text out 'needs Linux on x64 or arm64'
-passed 'the launcher explains a missing platform package'
+passed 'the launcher explains that it has no programs for this system'
