@@ -27,7 +27,8 @@ struct mover {
     bool has_ended; /* The record that is being stored is the last one. */
 
     uint64_t round_end_ms;
-    bool pauses; /* The next round starts only at round_end_ms. */
+    struct slice found; /* The last destination that this round has looked up, in `commands`. */
+    bool pauses;        /* The next round starts only at round_end_ms. */
 
     /* The current pass over the queue's lists, and its current page. */
     size_t state;           /* The index in `states` of the next page. */
@@ -101,17 +102,49 @@ static void on_moved(struct sqs_request *request)
     move_next(request);
 }
 
+static void send_next(struct sqs_request *request);
+
+static void on_destination(struct sqs_request *request)
+{
+    enum kth_status status = sqs_result(request)->status;
+    if (status == KTH_ERR_NOT_FOUND) {
+        sqs_fail(&request->error, SQS_NO_RESOURCE,
+                 "the queue '%.*s' does not exist, or the user '%s' has no permission on it",
+                 SQS_QUOTE(mover_of(request)->found), request->identity.user);
+        read_record(request);
+    } else {
+        (status == KTH_OK ? send_next : fail)(request);
+    }
+}
+
+/* Looks up the destination first, because a move would create a deleted queue without its settings. */
+static void send_next(struct sqs_request *request)
+{
+    struct mover *mover = mover_of(request);
+    struct reader rest = mover->unsent;
+    struct slice bytes;
+    struct command command;
+    if (command_split(&rest, &bytes) != KTH_OK || command_decode(bytes, &command, NULL) != KTH_OK) {
+        fail(request);
+    } else if (!slice_equal(command.change.queue, mover->found)) {
+        mover->found = command.change.queue;
+        sqs_query_queue(request, mover->found, on_destination);
+    } else {
+        mover->unsent = rest;
+        buffer_put(api_command(request->http), bytes.data, bytes.size);
+        sqs_call(request, on_moved);
+    }
+}
+
 static void move_next(struct sqs_request *request)
 {
     struct mover *mover = mover_of(request);
-    struct slice command;
     uint64_t now_ms = os_now_ms();
     if (request->http->api->stopping) {
         read_record(request);
     } else if (now_ms < mover->round_end_ms && mover->moved < mover->total &&
-               command_split(&mover->unsent, &command) == KTH_OK) {
-        buffer_put(api_command(request->http), command.data, command.size);
-        sqs_call(request, on_moved);
+               reader_left(&mover->unsent) > 0) {
+        send_next(request);
     } else {
         bool pauses = mover->pauses && now_ms < mover->round_end_ms;
         (void)uv_timer_start(&mover->timer, start_round, pauses ? mover->round_end_ms - now_ms : 0,
@@ -140,6 +173,7 @@ static void on_stored(struct sqs_request *request)
     } else if (mover_of(request)->has_ended) {
         api_request_free(request->http);
     } else {
+        mover_of(request)->found = slice_text("");
         mover_of(request)->round_end_ms = os_now_ms() + ROUND_MS;
         move_next(request);
     }

@@ -106,6 +106,13 @@ class Moves(Fixture):
                     post(f"jobs/{job['id']}/{verb}", token=job["token"], **members)
                     self.assertEqual((move(), drain(self.target)), (3, "abc"))
 
+    def test_a_task_fails_instead_of_creating_a_deleted_queue(self):
+        self.start_blocked()
+        TWO.DeleteQueue(QueueUrl=self.target)
+        self.unblock()
+        self.assertEqual((self.outcome(), drain(self.dead)), (("FAILED", 0, 4), "abcd"))
+        self.assertIn(f"'{self.target}' does not exist", self.tasks()[0]["FailureReason"])
+
     def test_the_rate_limits_the_messages_of_each_round(self):
         send(self.dead, "abc")
         self.start(MaxNumberOfMessagesPerSecond=2)
