@@ -44,9 +44,8 @@ bool value_duration(const char *option, const char *text, uint64_t low_ms, uint6
         return true;
     }
     if (option == NULL) return false;
-    cli_message(
-        "%s: '%s' is not a duration from %llums to %llums (examples: 250ms, 30s, 5m, 2h, 1d)",
-        option, text, (unsigned long long)low_ms, (unsigned long long)high_ms);
+    cli_message("%s: '%s' is not a duration from %llums to %llums (units: ms, s, m, h, d)", option,
+                text, (unsigned long long)low_ms, (unsigned long long)high_ms);
     return false;
 }
 

@@ -30,6 +30,7 @@ const ONES = {queues: queue, jobs: job, tasks: task, schedules: schedule, batche
 
 const SLOW_MS = 10000; // How often other pages refresh the data that the Now page shows.
 const PAST_MS = 15 * 60000;
+const FULL_HOUR_MS = 59 * 60000; // A shorter history has nothing older.
 const TWO_DAYS_MS = 48 * 60 * 60000;
 const FAILING_MAX = 5;
 
@@ -62,7 +63,7 @@ async function look_back(history, signal) {
     const hour = {...await figures(), known_ms: history.from_ms};
     const kept = history.workers.concat(history.queues).find((one) => one.worker === row.worker && one.queue === row.queue);
     kept.past = hour;
-    if (!incident(hour).is_older) continue;
+    if (!incident(hour).is_older || now() - history.from_ms < FULL_HOUR_MS) continue;
     const whole = await get(["history"], {span_ms: TWO_DAYS_MS}, signal);
     kept.past = {...await figures(TWO_DAYS_MS), known_ms: whole.from_ms};
   }

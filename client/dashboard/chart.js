@@ -2,6 +2,7 @@
 import {duration, el, now, rounded, table, time_unit, when} from "./kit.js";
 
 const POINTS = 60;
+const RATE_MS_MIN = 5000;
 
 export const sum = (values) => values.reduce((all, value) => all + value, 0);
 
@@ -22,6 +23,8 @@ function path(values, most) {
   const point = (i) => `${(100 * i / Math.max(1, values.length - 1)).toFixed(1)} ${(30 - 29 * values[i] / (most || 1)).toFixed(1)}`;
   return values.map((value, i) => (value === null ? "" : i > 0 && values[i - 1] !== null ? "L" + point(i) : `M${point(i)}h0`)).join("");
 }
+
+const isolated = (values) => values.map((value, i) => ((values[i - 1] ?? values[i + 1] ?? null) === null ? value : null));
 
 // Draws a sparkline. It has no labels, because the number above it gives the value.
 export function spark(values, kind) {
@@ -56,8 +59,9 @@ function chart(title, times, lines, top, show) {
     el("figcaption", el("h2", title), lines.map((line) => el("span", {class: "legend " + line.kind, key: line.name},
       line.name, " ", el("b", text(line.values.findLast((value) => value !== null)))))),
     el("div.plot", el("p.axis.scale", [show(top), show(top / 2), "0"].map((label) => el("span", label))),
-      drawing("lines", el("path.grid", {d: "M0 1H100M0 15.5H100M0 30H100"}), lines.map((line) => el("path", {class: line.kind, d: path(line.values, top)}))),
-      el("p.axis", when(times[0]), el("span.low", when((times[0] + last(times)) / 2)), when(last(times)))),
+      drawing("lines", el("path.grid", {d: "M0 1H100M0 15.5H100M0 30H100"}), lines.map((line) => [el("path", {class: line.kind, d: path(line.values, top)}),
+        el("path", {class: "dots " + line.kind, d: path(isolated(line.values), top)})])),
+      el("p.axis", when(times[0]), times.length > 1 && [el("span.low", when((times[0] + last(times)) / 2)), when(last(times))])),
     el("details", el("summary", "Show as a table"), table({label: title, rows: times.map((_, i) => i).reverse(), key: (i) => i,
       columns: [["From", (i) => when(times[i])], ...lines.map((line) => [line.name, (i) => text(line.values[i]), "n"])]})));
 }
@@ -65,13 +69,13 @@ function chart(title, times, lines, top, show) {
 const step_times = ({from_ms, step_ms}, lines) => lines[0].values.map((_, i) => from_ms + i * step_ms);
 const first = (values) => values[0];
 
-// Draws counts as rates per second, or per minute if they are low. Skips a point for which less than half a step was recorded.
+// Draws counts as rates per second, or per minute if they are low. Skips a point for which less than RATE_MS_MIN was recorded.
 export function rate_chart(title, range, lines) {
   const {step_ms, known_ms = 0, until_ms = now()} = range;
   const times = step_times(range, lines);
   const spans = points(times.map((at_ms) => Math.max(0, Math.min(at_ms + step_ms, until_ms) - Math.max(at_ms, known_ms))), sum);
   const per = (unit_ms) => lines.map((line) => ({...line,
-    values: points(line.values, sum).map((value, i) => (spans[i] < step_ms / 2 ? null : value * unit_ms / spans[i]))}));
+    values: points(line.values, sum).map((value, i) => (spans[i] < RATE_MS_MIN ? null : value * unit_ms / spans[i]))}));
   const [unit, rates] = peak(per(1000)) >= 2 ? ["second", per(1000)] : ["minute", per(60000)];
   return chart(`${title} per ${unit}`, points(times, first), rates, axis_top(peak(rates) || 2), rounded);
 }

@@ -9,7 +9,7 @@ const REST_FACTOR = 50; // Each refresh scans all failed jobs, so the page then 
 const FILTERS = {worker: "task", queue: "queue", error: "error"};
 const FAILED = ["discarded", "retryable"];
 
-const states_of = (at) => (FAILED.includes(at.query.state) ? [at.query.state] : FAILED);
+const states_of = (at) => (STATES[at.query.state] ? [at.query.state] : FAILED);
 const where_of = (at, row, state) => ({state, queue: at.query.queue, worker: row.worker, error: row.error});
 
 const latest = (row) => row.reason && row.reason !== error_text(row.error) && under("Latest: ", to(row.reason, ["jobs", row.job]));
@@ -26,7 +26,7 @@ function columns(at) {
     ...states_of(at).length > 1 ? FAILED.map((state) => [STATES[state], (row) => (row[state] ?
       to(count(row[state]), ["jobs"], where_of(at, row, state)) : "–"), "n low"]) : [],
     ["Last seen", (row) => [when(row.last_at_ms), under("first seen ", when(row.first_at_ms))], "n low"],
-    ["", (row) => may_change(at.query.queue) && bar(verb("retry", "Retry…", row, states_of(at)),
+    ["", (row) => may_change(at.query.queue) && FAILED.includes(states_of(at)[0]) && bar(verb("retry", "Retry…", row, states_of(at)),
       row.discarded > 0 && verb("delete", "Delete…", row, ["discarded"], {class: "small careful low"}))],
   ];
 }
@@ -60,12 +60,14 @@ export default {
     const filters = Object.keys(FILTERS).filter((name) => at.query[name]);
     const jobs = rows.reduce((all, row) => all + row.count, 0);
     return [
-      tabs(null, at.query, states_of(at).length > 1 ? "" : at.query.state, "errors", ["", ...FAILED]),
+      tabs(null, at.query, states_of(at).length > 1 ? "" : at.query.state, "errors", [...new Set(["", ...FAILED, ...states_of(at)])]),
       filters.length > 0 && el("p.words", "Only ", filters.map((name, i) => [i > 0 && ", ", FILTERS[name], " ",
         el("code", name === "error" ? error_text(at.query.error) : at.query[name])]),
       " ", el("button.small", {onclick: () => refine({worker: "", queue: "", error: ""})}, "Show all")),
       (jobs > 0 || !is_whole) && note(`${many(jobs, "job")}, ${many(rows.length, at.query.error ? "message" : "error")}`, !is_whole && " (partial result: there are too many jobs to scan)", "."),
-      table({label: "Errors", columns: columns(at), rows, key: (row) => row.key, sort: "-Jobs", empty: "No retryable or discarded jobs match."}),
+      table({label: "Errors", columns: columns(at), rows, key: (row) => row.key, sort: "-Jobs", empty: `No ${states_of(at).slice().reverse().join(" or ")} jobs match.`}),
+      note("See also the errors of ", to("dead letters and other available jobs", ["errors"], {...at.query, state: "available"}), ", or of ",
+        to("jobs that completed after a retry", ["errors"], {...at.query, state: "completed"}), "."),
       el("div.pages", {key: "loaded"}, note("Loaded at ", clock_text(at_ms), "."), el("button", {onclick: site.again}, "Refresh")),
     ];
   },

@@ -44,6 +44,7 @@ export function groups_of(queue, page) {
   return section("Groups", note(`${many(page.total, "group")}: ${count(page.ready)} ready, ${count(page.blocked)} blocked`,
     others > 0 ? `, ${count(others)} without a due job.` : ".",
     page.total > SHOWN && ` The ${SHOWN} with the most due jobs are listed.`,
+    " Jobs without a group are not counted.",
     !page.whole && ` The scan timed out after ${many(page.scanned, "group")}, so a larger group may be missing. Run kathikon groups ${queue} --largest.`),
   table({label: "Groups", rows: page.groups, key: (row) => row.group, columns: [
     ["Group", (row) => group_link(queue, row.group), "names"],

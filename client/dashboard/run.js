@@ -113,6 +113,7 @@ export async function start_run(verb, wheres, extra = {}, warning = "") {
   let is_over = false;
   const {title} = VERBS[verb];
   const filters = [wheres].flat().map(({worker: task, ...where}) => Object.fromEntries(Object.entries({task, ...where}).filter((pair) => pair[1])));
+  const only_counted = verb === "delete" && !filters[0].batch; // A filter by batch cannot have a time.
   const typed = () => verb === "delete" && total > SAFE_TO_DELETE;
 
   async function add_up(redraw) {
@@ -121,6 +122,7 @@ export async function start_run(verb, wheres, extra = {}, warning = "") {
       while (body && !is_over) {
         const step = await send("POST", ["jobs", verb], body);
         total += step.done;
+        if (only_counted && step.until_ms) where.until_ms = Math.min(where.until_ms ?? Infinity, step.until_ms);
         body = step.more ? {next: step.next} : null;
         redraw();
       }
@@ -151,7 +153,7 @@ export async function start_run(verb, wheres, extra = {}, warning = "") {
         note(words_of(filters)),
         sample(first),
         warning && el("p", warning),
-        note("Jobs that enter this state after you confirm are not affected."),
+        note(`Jobs that enter this state after ${only_counted ? "this count" : "you confirm"} are not affected.`),
         typed() && el("p", `This cannot be undone. Type ${total} to confirm.`),
       ];
     },

@@ -12,7 +12,7 @@ const has_leader = () => !site.cluster || is_led(site.cluster);
 
 // Reads why jobs wait. Without a leader, this node still knows the causes that do not concern workers.
 export function get_cause(path, query, signal) {
-  const local = () => get(path, query, signal);
+  const local = () => get(path, query, signal).then((row) => (row.cause === "ready" ? {} : row));
   return has_leader() ? get_from_leader(path, query, signal).catch(local) : local();
 }
 

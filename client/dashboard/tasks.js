@@ -6,7 +6,8 @@ import {slowdown_text} from "./problems.js";
 const PERIODS = {300000: "5 minutes", 3600000: "1 hour", 86400000: "1 day"};
 
 const failure_share = ({runs, failed}) => failed / runs || 0;
-const failure_rate = (period) => (period.runs > 0 ? rounded(100 * failure_share(period)) + "%" : "–");
+const percent = (share) => (share >= 0.995 && share < 1 ? ">99" : rounded(100 * share)) + "%";
+const failure_rate = (period) => (period.runs > 0 ? percent(failure_share(period)) : "–");
 const growth = ({current, previous}) => (current.runs > 0 && previous.p50_ms > 0 ? Math.round(100 * current.p50_ms / previous.p50_ms - 100) : null);
 const change = (task) => (growth(task) === null ? "–" : ["−", "", "+"][Math.sign(growth(task)) + 1] + count(Math.abs(growth(task))) + "%");
 
@@ -71,7 +72,8 @@ export const task = {
     const fact = (name, show) => [name, [show(row.current), row.previous.runs > 0 && under(`${show(row.previous)} in the previous ${span(data.period_ms)}`)]];
     return [
       lead_in(row?.slow_ms ? [sign("warning"), slowdown_text(row)] : row?.current.runs ? `A run usually takes ${duration(row.usual_ms)}.` :
-        "No runs of this task are recorded for this period."),
+        row ? "No run of this task has finished in this period. Its jobs may still be executing." :
+          `No runs of this task are recorded. If there are more than ${data.tasks_max} tasks, its runs may be among “Other tasks”.`),
       bar(to("View jobs", ["jobs"], where, "button"), to("View errors", ["errors"], where, "button")),
       row && [periods(at, data), charts(data), facts([fact("Runs", ({runs}) => count(runs)), fact("Failed", failure_rate),
         fact("Run time, p50", ({p50_ms}) => duration(p50_ms)), fact("Run time, p99", ({p99_ms}) => duration(p99_ms))])],

@@ -61,6 +61,7 @@ void run_sum_add(struct run_sum *sum, const struct run_sample *sample)
 
 void run_sum_remove(struct run_sum *sum, const struct run_sum *part)
 {
+    sum->failed -= part->failed < sum->failed ? part->failed : sum->failed;
     for (uint32_t i = 0; i < RUN_BUCKETS; i++) {
         uint64_t count = part->counts[i] < sum->counts[i] ? part->counts[i] : sum->counts[i];
         sum->counts[i] -= count;

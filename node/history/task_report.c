@@ -66,6 +66,8 @@ static void judge(const struct selection *selection, struct task_row *row)
     row->usual_ms = run_sum_percentile(&usual, 50);
     run_sum_remove(&usual, &latest);
     if (row->worker.size == 0 || latest.runs < SLOW_RUNS_MIN || usual.runs < SLOW_RUNS_MIN) return;
+    /* A task that has stopped failing early has recovered, although its runs are now longer. */
+    if (2 * usual.failed > usual.runs && 2 * latest.failed < latest.runs) return;
     uint32_t latest_ms = run_sum_percentile(&latest, 50);
     uint32_t usual_ms = run_sum_percentile(&usual, 50);
     if (latest_ms < SLOW_FACTOR * usual_ms || latest_ms < usual_ms + SLOW_MS_MIN) return;

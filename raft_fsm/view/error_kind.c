@@ -121,6 +121,8 @@ size_t error_kind(struct slice reason, uint8_t to[KTH_ERROR_KIND_MAX])
 
 /* ---- Types and patterns ---- */
 
+#define ESCAPE 0x1bu
+
 static bool is_one_of(uint8_t c, const char *set)
 {
     while (*set != '\0' && (uint8_t)*set != c) {
@@ -135,14 +137,26 @@ static bool has_at(struct slice line, size_t at, const char *text)
     return line.size - at >= wanted.size && memcmp(line.data + at, text, wanted.size) == 0;
 }
 
+/* Returns true for the first byte of a UTF-8 character from U+0800 on. That range has the scripts
+ * without spaces between words, so each character counts as a word. */
+static bool is_wide(uint8_t c)
+{
+    return c >= 0xe0;
+}
+
 /* Returns the end of the word, address, path or URL at @at, without any final punctuation. */
 static size_t token_end(struct slice line, size_t at)
 {
     size_t end = at + 1;
     bool is_path = false;
+    if (is_wide(line.data[at])) {
+        size_t size = text_utf8_char_size(slice_of(line.data + at, line.size - at));
+        return size == 0 ? end : at + size;
+    }
     for (; at < line.size; at++) {
         uint8_t c = line.data[at];
         is_path = is_path || c == '/' || (c == ':' && has_at(line, at, "://"));
+        if (is_wide(c) && !is_path) break;
         if (is_word(c) || c == '/') {
             end = at + 1;
         } else if (!is_one_of(c, is_path ? ".-+@:?&=%#~" : ".-+@")) {
@@ -170,12 +184,36 @@ static bool is_class(struct slice token)
     return token.data[last] >= 'A' && token.data[last] <= 'Z' && numbers <= 3;
 }
 
+/* Returns true for numbers, ids, addresses and paths, but not for "i/o" or "text/html". */
 static bool is_data(struct slice token)
 {
+    size_t slashes = 0;
     for (size_t i = 0; i < token.size; i++) {
-        if (is_digit(token.data[i]) || is_one_of(token.data[i], ".@/")) return true;
+        if (is_digit(token.data[i]) || is_one_of(token.data[i], ".@")) return true;
+        if (token.data[i] == '/') slashes++;
+    }
+    return slashes > 1 || token.data[0] == '/';
+}
+
+/* Returns true if @token is a short number that names a cause, as in "HTTP 503" or "exit code 1". */
+static bool is_status(struct slice previous, struct slice token)
+{
+    static const char *const words[] = {"status", "code", "http", "signal"};
+    if (token.size > 3 || digits(token, 0) != token.size) return false;
+    for (size_t i = 0; i < sizeof words / sizeof *words; i++) {
+        if (text_contains_nocase(previous, slice_text(words[i]))) return true;
     }
     return false;
+}
+
+/* Returns the end of the ANSI color sequence whose ESCAPE is at @at, or 0 if it is not one. */
+static size_t color_end(struct slice line, size_t at)
+{
+    size_t end = at + 1;
+    while (end < line.size && is_one_of(line.data[end], "[;0123456789")) {
+        end++;
+    }
+    return has_at(line, end, "m") ? end + 1 : 0;
 }
 
 /* Returns the end of the quoted text that starts at @at, or 0 if none starts there. */
@@ -212,14 +250,21 @@ static size_t put_key(struct slice line, bool only_type, uint8_t to[KTH_ERROR_KI
 {
     size_t size = 0;
     bool is_first = true;
+    struct slice previous = slice_of(line.data, 0);
     bool fits = append(to, &size, slice_text(only_type ? "1:" : "2:"));
     for (size_t at = 0; fits && at < line.size && !(only_type && ends_type(line, at));) {
         size_t end = only_type ? quote_end(line, at) : 0;
         bool folds = end != 0;
+        if (line.data[at] == ESCAPE && color_end(line, at) != 0) {
+            at = color_end(line, at);
+            continue;
+        }
         if (!folds && (is_word(line.data[at]) || line.data[at] == '/')) {
             end = token_end(line, at);
             struct slice token = slice_of(line.data + at, end - at);
-            folds = is_data(token) && !(is_first && is_class(token));
+            folds = is_data(token) && !(is_first && is_class(token)) &&
+                    (only_type || !is_status(previous, token));
+            previous = token;
             is_first = is_first && has_at(line, end, "::");
         } else if (!folds) {
             end = at + 1;

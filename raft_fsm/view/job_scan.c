@@ -298,18 +298,19 @@ static bool text_matches(struct job_scan *scan, const struct job *job, struct sl
     return args_contain(scan, &payload, part);
 }
 
-struct job_error job_scan_error(struct job_scan *scan, const struct job *job)
+void job_scan_charge_error(struct job_scan *scan, struct slice reason)
 {
-    const struct job_error error = job_errors_last(job);
-    uint32_t cost = ERROR_KEY_BYTES + (uint32_t)error.reason.size * ERROR_WEIGHT;
+    uint32_t cost = ERROR_KEY_BYTES + (uint32_t)reason.size * ERROR_WEIGHT;
     charge(scan, cost);
     fsm_step(scan->fsm, cost / BYTES_PER_STEP);
-    return error;
 }
 
 static bool has_kind(struct job_scan *scan, const struct job *job, struct slice kind)
 {
-    return job->error_count > 0 && error_matches(job_scan_error(scan, job).reason, kind);
+    if (job->error_count == 0) return false;
+    const struct slice reason = job_errors_last(job).reason;
+    job_scan_charge_error(scan, reason);
+    return error_matches(reason, kind);
 }
 
 /* Returns the time of the job's last event. If all events were dropped, returns the job's latest

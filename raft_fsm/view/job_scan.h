@@ -13,7 +13,6 @@
 #define KTH_RAFT_FSM_VIEW_JOB_SCAN_H
 
 #include "raft_fsm/command/command.h"
-#include "raft_fsm/job/job_errors.h"
 #include "raft_fsm/state/state.h"
 
 #define JOB_CURSOR_BYTES 29u
@@ -72,8 +71,8 @@ void job_scan_advance_unanchored(struct job_scan *scan);
 /* Returns up to @size bytes of the current job's decompressed args, valid until the next call. */
 struct slice job_scan_args(struct job_scan *scan, size_t size);
 
-/* Returns the last error of @job, and charges the cost of normalizing it to the scan's budget. */
-struct job_error job_scan_error(struct job_scan *scan, const struct job *job);
+/* Charges the cost of normalizing @reason to the scan's budget. */
+void job_scan_charge_error(struct job_scan *scan, struct slice reason);
 
 /* These functions set the scan's position from a cursor and encode the position as a cursor. Scans
  * over several queues or states use them (see member_scan.h). An empty @cursor means the start.

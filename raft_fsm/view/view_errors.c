@@ -5,6 +5,7 @@
 #include "raft_fsm/base/memory.h"
 #include "raft_fsm/base/text.h"
 #include "raft_fsm/command/job_label.h"
+#include "raft_fsm/job/job_errors.h"
 #include "raft_fsm/view/error_kind.h"
 #include "raft_fsm/view/job_scan.h"
 #include "raft_fsm/view/view.h"
@@ -57,20 +58,37 @@ static struct error_group *group_of(struct error_groups *groups, struct slice wo
     return group;
 }
 
-/* Counts the job's last error in its group. Returns false at the group limit. */
-static bool add(struct error_groups *groups, const struct job *job, struct job_error error)
+/* Moves row->first_ms back to the job's first attempt with the row's error. */
+static void add_earlier_attempts(struct error_row *row, struct job_scan *scan,
+                                 const struct job *job)
 {
+    struct reader errors;
+    struct kth_job_error error;
+    reader_init(&errors, blob_slice(job->errors));
+    while (job_errors_next(&errors, &error) && error.at_ms < row->first_ms) {
+        const struct slice reason = slice_of(error.reason.data, error.reason.size);
+        job_scan_charge_error(scan, reason);
+        if (error_matches(reason, row->error)) row->first_ms = error.at_ms;
+    }
+}
+
+/* Counts the job's last error in its group. Returns false at the group limit. */
+static bool add(struct error_groups *groups, struct job_scan *scan, const struct job *job)
+{
+    const struct job_error error = job_errors_last(job);
     uint8_t kind[KTH_ERROR_KIND_MAX];
     uint8_t label[KTH_WORKER_NAME_MAX];
     const struct job_payload payload = job_payload(job);
     const struct slice task =
         groups->by_type ? job_label(payload.options, payload.worker, label) : payload.worker;
+    job_scan_charge_error(scan, error.reason);
     size_t size = groups->key_of(error.reason, kind);
     struct error_group *group = group_of(groups, task, slice_of(kind, size));
     if (group == NULL) return false;
     struct error_row *row = &group->row;
     row->count++;
     if (error.at_ms < row->first_ms) row->first_ms = error.at_ms;
+    if (groups->by_type) add_earlier_attempts(row, scan, job);
     if (error.at_ms < row->last_ms) return true;
     row->last_ms = error.at_ms;
     row->job = job->id;
@@ -95,7 +113,7 @@ static void put_groups(const struct fsm *fsm, uint16_t type, const struct query_
                                               : error_pattern;
     for (uint32_t slot; (slot = job_scan_next(&scan)) != SLOT_NONE;) {
         const struct job *job = job_at(&fsm->jobs, slot);
-        if (job->error_count > 0 && !add(groups, job, job_scan_error(&scan, job))) break;
+        if (job->error_count > 0 && !add(groups, &scan, job)) break;
         job_scan_advance(&scan);
     }
     size_t begin = result_begin(out, type);

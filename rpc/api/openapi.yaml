@@ -331,7 +331,7 @@ paths:
           description: |
             Group by exception type instead, such as `1:ConnectionError`. Together with `error`, group the matching jobs by
             message, such as `2:ConnectionError: cannot reach *`. The task of an SQS message is then its framework's task name.
-            Has no effect below feature level 5
+            `first_at_ms` then includes earlier attempts. Has no effect below feature level 5
           schema: {type: boolean}
         - name: state
           in: query
@@ -2182,7 +2182,8 @@ paths:
         - {name: worker, in: query, description: 'Only this task, with its `steps`', schema: {type: string, maxLength: 255}}
         - name: period_ms
           in: query
-          description: Rounded up to whole steps. A step is a minute, or an hour if the period is longer than an hour
+          description: |
+            Rounded up to steps, of which the last is still in progress. A step is a minute, or an hour if the period is longer than an hour
           schema: {type: integer, minimum: 60000, maximum: 86400000, default: 3600000}
         - {name: stale, in: query, description: Has no effect, schema: {type: boolean}}
         - {$ref: '#/components/parameters/Timeout'}
@@ -3063,6 +3064,7 @@ components:
         done: {type: integer}
         refused: {type: integer}
         detail: {type: string, description: The error message of the first rejected job}
+        until_ms: {type: integer, description: 'Only for a dry run. As `where.until_ms`, this excludes the jobs that change after the count'}
         more: {type: boolean, description: 'Whether jobs remain. To continue, send `next` to any node'}
         next: {type: string}
 

@@ -24,7 +24,7 @@ from chromium import open_browser  # noqa: E402
 
 BUILD = pathlib.Path(os.environ.get("KTH_BUILD", "build/release"))
 PAGES = {"Overview": "", "Queue": "queues/imports", "Tasks": "tasks", "Errors": "errors"}
-PERIOD_S = 20  # Twice the interval of the slowest refresh.
+PERIOD_S = 60  # Covers the rest of the Errors page after a scan of two million jobs.
 SLICE_S = 0.4
 REPLAY_S = 6  # For each page.
 TASKS = 200
@@ -68,6 +68,7 @@ def watch(browser, url, pid):
     """Returns the share of a core that the node used while the page was open, and the page's requests."""
     before = cpu_s(pid)
     browser.get(url)
+    browser.execute_script("performance.setResourceTimingBufferSize(10000)")
     time.sleep(PERIOD_S)
     requests = browser.execute_script("return performance.getEntriesByType('resource').filter((one) => one.initiatorType === 'fetch').map((one) => one.name)")
     browser.get("about:blank")

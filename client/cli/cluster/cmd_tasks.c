@@ -17,6 +17,10 @@ static void add_row(struct table *table, const struct task_row *row, uint32_t ta
     table_cell(table, "%" PRIu64, now->runs);
     if (now->runs == 0) {
         table_cell(table, "-");
+    } else if (now->failed > 0 && 1000 * now->failed < now->runs) {
+        table_cell(table, "<0.1%%");
+    } else if (now->failed < now->runs && 1000 * now->failed > 999 * now->runs) {
+        table_cell(table, ">99.9%%");
     } else {
         table_cell(table, "%.1f%%", 100 * (double)now->failed / (double)now->runs);
     }
@@ -49,8 +53,9 @@ static bool print_tasks(struct slice body)
         add_row(&table, &row, head.tasks_max);
     }
     table_print(&table);
+    char text[TIME_TEXT_SIZE];
+    cli_message("the period begins at %s", time_text(head.from_ms, text));
     if (head.known_ms + head.period_ms > head.from_ms) {
-        char text[TIME_TEXT_SIZE];
         cli_message("this node's records begin at %s", time_text(head.known_ms, text));
     }
     if (!head.is_complete) {
@@ -99,5 +104,6 @@ const struct cli_command command_tasks = {
     "tasks", "",
     "show the runs, failures and run times of each task\n"
     "CHANGE compares the median run time (P50) with the previous period. SLOWDOWN appears if the\n"
-    "latest runs took at least three times as long as usual.\n",
+    "latest runs took at least three times as long as usual. The figures come from one node, so\n"
+    "they can lag behind the leader.\n",
     flags, tasks_run};

@@ -62,7 +62,8 @@ struct cause_row {
     uint8_t cause;     /* enum cause */
     struct slice name; /* The task for CAUSE_UNKNOWN_TASK, and the group for CAUSE_GROUP_*. */
     /* The number of jobs that a limit allows. For CAUSE_GROUP_TURN, the group's due jobs. For
-     * CAUSE_SNOOZED, 1 if an older worker would have snoozed an unknown task in the same way. */
+     * CAUSE_SNOOZED, 1 if an older worker would have snoozed an unknown task in the same way. For
+     * CAUSE_DEPENDENCY, 1 if that job has failed. For CAUSE_NO_WORKER, 1 for a dead letter. */
     uint32_t count;
     /* The period of a rate limit. For CAUSE_NO_WORKER, the time since the last claim, or 0. */
     uint64_t span_ms;

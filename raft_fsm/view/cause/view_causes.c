@@ -57,7 +57,10 @@ static struct cause_row dependency_of(const struct fsm *fsm, const struct job *j
         struct slice queue;
         if ((job->waits_for >> i & 1) == 0 || !fsm_job_queue(fsm, &id, &queue)) continue;
         if (visible == NULL || visible->sees(visible, queue, COMMAND_VERB_INSPECT)) {
-            return (struct cause_row){.cause = CAUSE_DEPENDENCY, .job = id};
+            uint32_t slot = job_table_find(&fsm->jobs, &id);
+            bool has_failed =
+                slot != SLOT_NONE && job_at(&fsm->jobs, slot)->state > KTH_JOB_COMPLETED;
+            return (struct cause_row){.cause = CAUSE_DEPENDENCY, .count = has_failed, .job = id};
         }
     }
     return (struct cause_row){.cause = CAUSE_DEPENDENCY};
@@ -188,7 +191,9 @@ static struct cause_row due_cause(const struct fsm *fsm, uint32_t slot,
     if (fsm->claims != NULL && fsm->claims->is_disk_full) return describe(&due, CAUSE_DISK_FULL);
     const struct queue_workers workers = worker_survey_find(survey, fsm, due.job->queue);
     if (workers.supply == SUPPLY_NONE) {
+        struct slice source;
         return (struct cause_row){.cause = CAUSE_NO_WORKER,
+                                  .count = fsm_job_moved_from(fsm, &due.job->id, &source),
                                   .span_ms = (uint64_t)workers.silent_s * 1000};
     }
     cause = pace_of(&due, workers.supply == SUPPLY_FREE);

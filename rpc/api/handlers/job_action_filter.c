@@ -134,6 +134,7 @@ static void respond(struct filter_run *run)
     json_add_u64(out, "done", run->done);
     json_add_u64(out, "refused", run->refused);
     if (run->why[0] != '\0') json_add_text(out, "detail", slice_text(run->why));
+    if (run->dry) json_add_u64(out, "until_ms", run->cutoff_ms + 1);
     json_add_bool(out, "more", more);
     if (more) put_next(run, out);
     api_respond_object(run->request, 200);

@@ -44,7 +44,9 @@ const char *cause_text(const struct cause_row *row, char text[CAUSE_TEXT_SIZE])
     switch ((enum cause)row->cause) {
     case CAUSE_NONE: return "No job is waiting.";
     case CAUSE_SCHEDULED: return "The job's start time has not come yet.";
-    case CAUSE_DEPENDENCY: return "A dependency has not completed yet.";
+    case CAUSE_DEPENDENCY:
+        if (count > 0) return "A dependency was discarded or cancelled, and must be retried.";
+        return "A dependency has not completed yet.";
     case CAUSE_SNOOZED:
         if (count == 0) return "The job was snoozed.";
         return "The job was snoozed for 10 s. Workers of release 0.4.0 or older also do that if "
@@ -69,6 +71,10 @@ const char *cause_text(const struct cause_row *row, char text[CAUSE_TEXT_SIZE])
         return FORMAT("Group '%.*s' is ordered, and an earlier job has not finished.", size, name);
     case CAUSE_DISK_FULL: return "Workers cannot claim jobs, because the leader's disk is full.";
     case CAUSE_NO_WORKER:
+        if (count > 0) {
+            return "No worker is serving this dead-letter queue. To retry its jobs, run kathikon "
+                   "queues redrive.";
+        }
         if (row->span_ms == 0) return "No worker is serving the queue. Start a worker for it.";
         return FORMAT("No worker has claimed from the queue for %s, so its workers have stopped or "
                       "poll rarely.",

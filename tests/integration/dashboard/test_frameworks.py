@@ -49,7 +49,7 @@ class FrameworksTest(BrowserTest):
             ask(FLEET, "POST", f"jobs/{job['id']}/fail", {"token": job["token"], "reason": "Timeout"})
         self.open(FLEET, "errors?queue=sqs-reports")
         self.until_text("21 jobs, 2 errors.")
-        for row, jobs in [(1, "20 jobs")]:
+        for row, jobs in (1, "20 jobs"), (2, "1 job"):
             self.find(f"tbody tr:nth-child({row}) button").click()
             self.until(lambda jobs=jobs: self.find("dialog .much").text == jobs)
             self.browser.refresh()

@@ -95,6 +95,18 @@ class SearchTest(ApiTest):
             self.assertEqual(len(self.find(**where, **{flag: "true"})), jobs)
             self.assertEqual(self.good(post("/v1/jobs/delete", {"where": {**where, flag: True}}))["done"], jobs)
 
+    def test_an_error_type_is_first_seen_at_its_first_attempt(self):
+        job = self.make(max_attempts=3)
+        for reason in "Other: a", "Boom: b", "Boom: c":
+            token = self.claim(wait_ms=30000)[0]["token"]
+            self.good(post(f"/v1/jobs/{job}/fail", {"token": token, "reason": reason, "retry_in_ms": 2}))
+        [row] = self.find("/errors", by_type="true")
+        self.assertEqual(row["first_at_ms"], self.show(job)["errors"][1]["at_ms"])
+
+    def test_a_failed_dependency_is_reported_as_such(self):
+        job = self.make(after=[self.fail_job("w", "Boom")], if_failed="wait")
+        self.assertIn("must be retried", self.good(get(f"/v1/jobs/{job}/cause"))["message"])
+
     def test_a_worker_leads_to_its_jobs(self):
         jobs = [self.make() for _ in range(3)]
         first, *_ = self.claim()

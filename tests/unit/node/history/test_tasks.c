@@ -145,6 +145,16 @@ TEST(a_slowdown_is_reported_until_the_task_recovers)
     assert_int_equal(row_of("a", HOUR).slow_ms, 0);
 }
 
+TEST(recovering_from_fast_failures_is_not_a_slowdown)
+{
+    for (uint32_t i = 0; i < 200; i++) {
+        record("mail", "a", KTH_EVENT_FAILED, 20);
+    }
+    now_ms += 5 * MINUTE;
+    run("a", 20, 500);
+    assert_int_equal(row_of("a", HOUR).slow_ms, 0);
+}
+
 TEST(small_changes_and_ordinary_variation_are_not_slowdowns)
 {
     run("doubled", 100, 300);

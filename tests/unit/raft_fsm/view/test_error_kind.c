@@ -91,8 +91,8 @@ static const struct {
     /* Elixir */
     {"** (File.Error) cannot read \"a.csv\": gone", "1:File.Error",
      "2:** (File.Error) cannot read \"*\": gone"},
-    {"{:http_error, 503}", "1::http_error", "2:{:http_error, *}"},
-    {"%Shop.Reply{code: 503}", "1:%Shop.Reply", "2:%Shop.Reply{code: *}"},
+    {"{:http_error, 503}", "1::http_error", "2:{:http_error, 503}"},
+    {"%Shop.Reply{code: 503}", "1:%Shop.Reply", "2:%Shop.Reply{code: 503}"},
     {":timeout", "1::timeout", "2::timeout"},
     /* Go */
     {"Post \"https://a.example/b?c=d\": EOF", "1:Post *", "2:Post \"*\": EOF"},
@@ -100,9 +100,13 @@ static const struct {
     {"db.example:5432: can't connect", "1:*:*", "2:*:*: can't connect"},
     {"panic: index [5]\ngoroutine 7", "1:panic", "2:panic: index [*]"},
     /* Shell commands */
-    {"exit code 7: curl: cannot connect", "1:exit code *", "2:exit code *: curl: cannot connect"},
+    {"exit code 7: curl: cannot connect", "1:exit code *", "2:exit code 7: curl: cannot connect"},
     {"exit code 1: Traceback (most recent call last):\n  File\nOSError: full", "1:OSError",
      "2:OSError: full"},
+    {"\x1b[1;31mError\x1b[0m: i/o timeout", "1:Error", "2:Error: i/o timeout"},
+    /* Other text */
+    {"E: 用户123不存在 /tmp/文件", "1:E", "2:E: 用户*不存在 *"},
+    {"HTTP 503 for user 17, code 4711", "1:HTTP * for user *", "2:HTTP 503 for user *, code *"},
     {"", "1:", "2:"},
     {"** (\xff\x1b'", "1:** (??*", "2:** (?\?'"},
 };
