@@ -3,3 +3,8 @@
 s|^ *//.*$||
 s|\([;,{]\) // .*|\1|
 s|^ *||
+s|^/\* .* \*/$||
+# Shortens arrow functions, the operators that no message contains, and assignments before any string.
+s/(\([a-z_][a-z_]*\)) => /\1=>/g
+s/ \(=>\|===\|!==\|&&\|||\) /\1/g
+s|^\([^"'`/]*\) = |\1=|

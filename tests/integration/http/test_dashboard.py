@@ -2,7 +2,7 @@
 import gzip
 import http.client
 import pathlib
-import re
+import subprocess
 
 from api import ADDRESS, HANG_S, ApiTest
 
@@ -26,7 +26,7 @@ class DashboardTest(ApiTest):
         for file in files:
             with self.subTest(file.name):
                 answer, raw = fetch("/" if file.name == "index.html" else "/ui/" + file.name)
-                self.assertEqual((answer.status, raw), (200, re.sub(rb"(?m)^ *//.*$|^ +|(?<=[;,{]) // .*$", b"", file.read_bytes())))
+                self.assertEqual((answer.status, raw), (200, subprocess.check_output(["sed", "-f", FOLDER / "strip.sed", file])))
                 self.assertEqual(answer.headers.get_content_type(), TYPES[file.suffix])
                 self.assertIn("default-src 'none'; script-src 'self';", answer.headers["Content-Security-Policy"])
                 self.assertIn("require-trusted-types-for 'script'", answer.headers["Content-Security-Policy"])
