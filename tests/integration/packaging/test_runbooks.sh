@@ -11,6 +11,7 @@ for file in docs/runbooks/*.md; do
   [ "$name" != README ] || continue
   grep -q "($name.md)" docs/runbooks/README.md || fail "the list of runbooks has no $name"
   [ "$name" != kubernetes ] || continue # tests/kubernetes/check_runbooks.sh runs that page.
+  [ "$name" != expired-messages ] || continue # sqs/test_delivery.py sends that page's requests.
   grep -q "^page runbooks/$name" tests/integration/machine/follow_runbooks || fail "nobody tries $name.md"
 done
 passed 'all runbooks are listed, and tried'

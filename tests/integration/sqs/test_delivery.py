@@ -1,6 +1,8 @@
 """Tests how a queue's attributes and settings affect its messages. The node must start at feature level 4."""
 import json
 import os
+import pathlib
+import re
 import tempfile
 import unittest
 import urllib.request
@@ -107,8 +109,11 @@ class Level5(unittest.TestCase):
         message = queue.send()
         eventually(lambda: events(native)[-1] == events(message)[-1] == "expired")
         self.assertIn('kathikon_queue_expired_messages{queue="short"} 1\n', metrics())
-        queue.set(MessageRetentionPeriod="1209600")
-        post("/v1/jobs/retry", {"where": {"state": "cancelled", "queue": "short"}})
+        runbook = (pathlib.Path(__file__).parents[3] / "docs/runbooks/expired-messages.md").read_text()
+        queue.set(**dict(re.findall(r"--attributes (\w+)=(\d+)", runbook)))
+        [(body, path)] = re.findall(r"`({.*})` to `POST (.*?)`", runbook)
+        post(path, json.loads(body.replace("NAME", "short")))
+        self.assertGreaterEqual(period_s(message), 14 * 86400)
         self.assertNotIn("kathikon_queue_expired_messages{", metrics())
 
     def test_a_lower_delay_keeps_a_fifo_group_in_order(self):
