@@ -206,7 +206,7 @@ plants() {
 scripts() {
   local all timed
   all=$(files -size -500k | each grep -lE -m1 '^#!.*\b(ba)?sh\b' | while IFS= read -r script; do
-    head -1 "$script" | grep -q '^#!' && printf '%s\n' "$script"
+    head -1 "$script" | grep -qE '^#!.*\b(ba)?sh\b' && printf '%s\n' "$script"
   done)
   timed=$(grep -v '^tests/lint/' <<<"$all" | each grep -nHE '\bread( -[a-su-z]+)* -[a-su-z]*t *[^ 0]' | grep -v ':[0-9]*: *#')
   [ -z "$timed" ] || printf '%s\n  read -t with a timeout may hang; use sleep and then read -t 0\n' "$timed"
