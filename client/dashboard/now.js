@@ -51,7 +51,7 @@ function figures({counts, sessions}, queues, history) {
   return el("section.figures", {"aria-label": "Jobs"},
     figure("Available", history.available.concat(counts.available), last, first < Infinity ? "oldest has waited " + brief(now() - first) :
       "no jobs are waiting", "available", "waits"),
-    figure("Executing", history.executing.concat(counts.executing), last, sessions === 0 ? "no workers connected" : sessions && many(sessions, "worker session"),
+    figure("Executing", history.executing.concat(counts.executing), last, sessions === 0 ? "no workers connected" : sessions && many(sessions, "worker") + " connected",
       "executing", "runs"),
     history.completed && [figure("Completed per minute", history.completed, sum, many(counts.completed, "completed job") + " retained", "completed", "done"),
       figure("Failures per minute", history.failed, sum, `${count(counts.retryable)} retryable, ${count(counts.discarded)} discarded`, "discarded", "fails")]);
