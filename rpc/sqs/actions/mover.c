@@ -12,6 +12,9 @@
 #define MOVERS_MAX 100u
 #define ROUND_MS   1000u
 #define HOURS_MAX  36u /* As at Amazon. */
+/* DeleteQueue purges until its queue is empty. Without this rest between rounds, the deletion of a
+ * destination would continue until it had removed the task's whole backlog. */
+#define REST_MS 500u
 
 static const uint8_t states[] = {REDRIVE_STATES};
 
@@ -146,9 +149,11 @@ static void move_next(struct sqs_request *request)
                reader_left(&mover->unsent) > 0) {
         send_next(request);
     } else {
-        bool pauses = mover->pauses && now_ms < mover->round_end_ms;
-        (void)uv_timer_start(&mover->timer, start_round, pauses ? mover->round_end_ms - now_ms : 0,
-                             0);
+        uint64_t rest_ms = mover->found.size > 0 && mover->moved < mover->total ? REST_MS : 0;
+        if (mover->pauses && now_ms + rest_ms < mover->round_end_ms) {
+            rest_ms = mover->round_end_ms - now_ms;
+        }
+        (void)uv_timer_start(&mover->timer, start_round, rest_ms, 0);
     }
 }
 

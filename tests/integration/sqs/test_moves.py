@@ -113,6 +113,15 @@ class Moves(Fixture):
         self.assertEqual((self.outcome(), drain(self.dead)), (("FAILED", 0, 4), "abcd"))
         self.assertIn(f"'{self.target}' does not exist", self.tasks()[0]["FailureReason"])
 
+    def test_deleting_the_destination_does_not_purge_the_whole_backlog(self):
+        for _ in range(500):
+            send(self.dead, "abcdefghij")
+        self.start()
+        eventually(lambda: TWO.ReceiveMessage(QueueUrl=self.target).get("Messages"))
+        TWO.DeleteQueue(QueueUrl=self.target)
+        self.assertIn("Messages", TWO.ReceiveMessage(QueueUrl=self.dead))
+        self.outcome()
+
     def test_the_rate_limits_the_messages_of_each_round(self):
         send(self.dead, "abc")
         self.start(MaxNumberOfMessagesPerSecond=2)
