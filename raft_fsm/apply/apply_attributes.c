@@ -42,7 +42,7 @@ static enum kth_status check_capacity(const struct fsm *fsm, uint32_t slot,
     if (status != KTH_OK || after->data.size <= before->data.size) return status;
     /* A full cluster must also accept a longer retention period and the record of a move task. */
     *why_out = state_size_error(fsm, after->data.size - before->data.size,
-                                slot == SLOT_NONE ? HEADROOM_NONE : HEADROOM_JOBS);
+                                slot == SLOT_NONE ? HEADROOM_NONE : HEADROOM_DATA);
     return *why_out == NULL ? KTH_OK : KTH_ERR_MEMORY;
 }
 

@@ -161,8 +161,9 @@ static inline uint64_t fsm_payload_bytes(const struct fsm *fsm)
 
 /* How far a command may exceed a size limit, in sixteenths of the limit. Running jobs get headroom,
  * because only finishing them frees space. Histories and errors can take the first two sixteenths,
- * and jobs that enqueue more jobs must leave space for checkpoints. */
-enum headroom { HEADROOM_NONE = 0, HEADROOM_JOBS = 3, HEADROOM_CHECKPOINTS = 4 };
+ * and jobs that enqueue more jobs must leave space for checkpoints. A queue's data gets the most,
+ * because each dead letter also adds the name of its source queue. */
+enum headroom { HEADROOM_NONE = 0, HEADROOM_JOBS = 3, HEADROOM_CHECKPOINTS = 4, HEADROOM_DATA = 8 };
 
 static inline uint64_t fsm_limit_with(const struct fsm *fsm, uint64_t limit, enum headroom headroom)
 {
