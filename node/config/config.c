@@ -212,7 +212,7 @@ static enum kth_status read_file(struct config *config, bool shared, struct erro
     struct file_reader reader = {.config = config, .err = err, .shared = shared};
     reader.file = fopen(config->file, "re");
     if (reader.file == NULL) return error_unreadable(err, errno, config->file);
-    char line[FILE_LINE_MAX];
+    char line[FILE_LINE_MAX] = "";
     while (read_line(&reader, line, FILE_LINE_MAX) != NULL) {
         if (!parse_line(&reader, line)) break;
     }

@@ -230,8 +230,8 @@ struct metrics {
     uint32_t worker_moves_count;
     struct metric_moves worker_moves[METRICS_MOVES_MAX];
     uint32_t task_count;
-    const struct metric_task *tasks[METRICS_TASKS_MAX + 1];
     uint32_t queue_count;
+    const struct metric_task *tasks[METRICS_TASKS_MAX + 1];
     struct metric_queue queues[METRICS_QUEUES_MAX];
 };
 
