@@ -208,6 +208,14 @@ static uint32_t session_slot(const struct fsm *fsm, uint64_t number)
     return session_at(&fsm->sessions, low)->number == number ? low : SLOT_NONE;
 }
 
+static bool lease_fits(const struct fsm *fsm, const struct job *job)
+{
+    if (job->end != JOB_END_NONE && !fsm_has(fsm, FEATURE_VISIBILITY)) return false;
+    uint32_t session = session_slot(fsm, job->session);
+    if (session == SLOT_NONE) return false;
+    return session_claim_seen(session_at(&fsm->sessions, session), job->claim_no) != CLAIM_NEW;
+}
+
 /* Returns true if the job's references, counters and times are consistent with the state. */
 static bool job_fits(const struct fsm *fsm, const struct job *job)
 {
@@ -222,11 +230,7 @@ static bool job_fits(const struct fsm *fsm, const struct job *job)
     if (job_is_claimable(job) && job->available_ms > fsm->core.wall_ms) return false;
     if (job->state == JOB_GONE && job->available_ms > fsm->core.wall_ms) return false;
     if (!stored_args_are_valid(fsm, job)) return false;
-    if (job->state != KTH_JOB_EXECUTING) return true;
-    if (job->end != JOB_END_NONE && !fsm_has(fsm, FEATURE_VISIBILITY)) return false;
-    uint32_t session = session_slot(fsm, job->session);
-    if (session == SLOT_NONE) return false;
-    return session_claim_seen(session_at(&fsm->sessions, session), job->claim_no) != CLAIM_NEW;
+    return job->state != KTH_JOB_EXECUTING || lease_fits(fsm, job);
 }
 
 static enum kth_status restore_job(struct fsm_restore *restore, struct slice fields)

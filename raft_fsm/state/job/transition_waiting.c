@@ -102,6 +102,14 @@ static void set_queue(const struct fsm *fsm, struct job *job, const struct job_c
     job->queue = change->queue;
 }
 
+/* As at Amazon, only the dead letters of a standard queue keep their age. */
+static void restart_age_if_moved(struct fsm *fsm, struct job *job, const struct job_change *change)
+{
+    if (job->queue != change->queue && (!change->is_dead_letter || group_job_is_ordered(job))) {
+        move_restart_retention(fsm, job);
+    }
+}
+
 static void change_and_requeue(struct fsm *fsm, uint32_t slot, const struct job_change *change)
 {
     uint64_t now = fsm->core.wall_ms;
@@ -109,10 +117,7 @@ static void change_and_requeue(struct fsm *fsm, uint32_t slot, const struct job_
     uint8_t to = job->state;
     uint32_t from = job->queue;
     job->priority = change->priority;
-    /* As at Amazon, only the dead letters of a standard queue keep their age. */
-    if (from != change->queue && (!change->is_dead_letter || group_job_is_ordered(job))) {
-        move_restart_retention(fsm, job);
-    }
+    restart_age_if_moved(fsm, job, change);
     set_queue(fsm, job, change);
     if (change->has_schedule && (job->flags & JOB_FLAG_WAITS) != 0) {
         job->scheduled_ms = change->schedule_ms > now ? change->schedule_ms : 0;
