@@ -36,7 +36,10 @@ defmodule Kathikon.Trouble do
   @spec pass_on(t(), term(), String.t()) :: {Outcome.t(), t()}
   def pass_on(t, subject, why) do
     since = Map.get(t.first_seen, subject, now())
-    outcome = if now() < since + @pass_on_minutes * 60_000, do: {:snooze, %{delay_ms: @pass_on_ms}}, else: Outcome.fail(why)
+
+    outcome =
+      if now() < since + @pass_on_minutes * 60_000, do: {:snooze, %{delay_ms: @pass_on_ms}}, else: Outcome.fail(why)
+
     {outcome, %{t | first_seen: put_bounded(t.first_seen, subject, since)}}
   end
 
