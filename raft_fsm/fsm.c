@@ -173,12 +173,6 @@ bool fsm_has_claimable(const struct fsm *fsm, struct slice queue)
     return queue_limits_is_open(fsm, slot);
 }
 
-bool fsm_queue_is_open(const struct fsm *fsm, struct slice queue)
-{
-    uint32_t slot = queue_table_find(&fsm->queues, queue);
-    return slot == SLOT_NONE || queue_limits_is_open(fsm, slot);
-}
-
 bool fsm_claim_is_settled(const struct fsm *fsm, const struct kth_id *session, uint64_t claim_no)
 {
     uint32_t slot = session_table_find(&fsm->sessions, session);

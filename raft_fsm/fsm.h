@@ -280,8 +280,14 @@ bool fsm_take_woken(struct fsm *fsm, struct slice *queue_out);
 /* Returns true if a claim on @queue would get a job now, unless that job has expired. */
 bool fsm_has_claimable(const struct fsm *fsm, struct slice queue);
 
-/* Returns true if @queue is not paused and is below its concurrency and rate limits. */
-bool fsm_queue_is_open(const struct fsm *fsm, struct slice queue);
+/* Returns how many jobs of @queue could be claimed now. The result may be too low if the queue has
+ * groups or due retries. */
+uint32_t fsm_claimable_estimate(const struct fsm *fsm, struct slice queue);
+
+/* Calls @on_job with the queue of each job that can probably start once @command is applied, until
+ * @on_job returns false. This is only a hint for the leader. */
+void fsm_forecast(const struct fsm *fsm, const struct command *command,
+                  bool (*on_job)(void *context, struct slice queue), void *context);
 
 /* Returns true if the leader should not hold claim @claim_no to wait for jobs, because waiting
  * cannot change the result. Either the claim is a repeat that has already received jobs, or the

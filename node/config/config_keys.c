@@ -112,7 +112,7 @@ static const struct config_key keys[] = {
         "half of the file system."),
     KEY(grace, CONFIG_MS, "5000", 0, 600000,
         "How long a graceful shutdown waits for pending requests."),
-    KEY(max_inflight_batches, CONFIG_NUMBER, "4", 1, 64,
+    KEY(max_inflight_batches, CONFIG_NUMBER, "32", 1, 64,
         "The maximum number of Raft log entries that the leader writes and replicates at the same "
         "time. Despite its name, this setting does not affect batches of jobs."),
 };

@@ -8,7 +8,7 @@ void replica_options_init(struct replica_options *options)
     *options = (struct replica_options){
         .election_timeout_ms = 1000,
         .heartbeat_ms = 100,
-        .unapplied_entries_max = 4,
+        .unapplied_entries_max = 32,
         .inflight_entries_max = 4096,
         .segment_bytes = WAL_SEGMENT_BYTES,
         .snapshot_bytes_min = 64u * 1024 * 1024,

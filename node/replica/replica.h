@@ -69,9 +69,7 @@ struct replica_options {
     uint32_t heartbeat_ms; /* Default 100. */
     uint64_t seed;         /* Seeds the election jitter and the cluster id. */
     /* Maximum number of log entries that the leader has submitted but not yet applied. The default
-     * is 4. Lowering the limit to 1 does not improve performance. The proposer does not delay
-     * commands to fill an entry. A delay would reduce the cost per job at half load, but would also
-     * lower peak throughput. */
+     * is 32. If a few small entries reached the limit, later commands would miss the next sync. */
     uint32_t unapplied_entries_max;
     /* Maximum number of unacknowledged entries per follower. Default 4096. */
     uint32_t inflight_entries_max;

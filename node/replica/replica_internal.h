@@ -162,7 +162,8 @@ struct replica {
     struct proposer proposer;
     struct waiters waiters;
     struct claimers claimers;
-    uint64_t enqueue_number; /* Sequence number of the latest enqueue command. */
+    struct expected_jobs expected[EXPECTED_QUEUES]; /* By the hash of the queue's name. */
+    uint64_t command_number; /* Sequence number of the latest command other than a claim. */
     struct clocks clocks;
     struct lease_clock lease_clock;
     struct budget apply_steps;

@@ -61,9 +61,8 @@ enum kth_status replica_submit(struct replica *r, const struct command *command,
     proposal_init(proposal);
     if (type == COMMAND_CLAIM) return claims_submit(r, command, proposal);
     proposer_append(&r->proposer, command->bytes, proposal);
-    if (!makes_jobs) return KTH_OK;
-    proposer_mark_growth(&r->proposer, fsm_growth(r->fsm, command));
-    claims_on_enqueue(r, command_new_jobs(command));
+    if (makes_jobs) proposer_mark_growth(&r->proposer, fsm_growth(r->fsm, command));
+    claims_on_command(r, command);
     return KTH_OK;
 }
 

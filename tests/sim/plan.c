@@ -59,7 +59,8 @@ static void draw_replica(struct plan *plan, struct prng *prng)
     replica_options_init(replica);
     replica->election_timeout_ms = prng_percent(prng, 70) ? 300 : 1000;
     replica->heartbeat_ms = replica->election_timeout_ms / 6;
-    replica->unapplied_entries_max = between(prng, 1, 8);
+    uint32_t unapplied_max = between(prng, 1, 8);
+    replica->unapplied_entries_max = unapplied_max <= 6 ? unapplied_max : 32;
     replica->inflight_entries_max = prng_percent(prng, 50) ? 64 : 4096;
     replica->segment_bytes = 64u * 1024 * between(prng, 1, 3);
     replica->snapshot_bytes_min = spread(prng, 8, 256) * 1024;

@@ -1,8 +1,8 @@
 /* claims.c - Blocking claims (long polling).
  *
  * A claim that finds no job is not written to the log. It waits in memory and is proposed when a
- * job becomes claimable. If a job is enqueued to a queue with waiters, a claim is appended right
- * after the enqueue, so one commit both stores and delivers the job. */
+ * job becomes claimable. If a command is expected to make a job claimable, a claim is appended
+ * without waiting for that command's commit, so one commit both unblocks and delivers the job. */
 #include <stdlib.h>
 
 #include "node/replica/replica_internal.h"
@@ -10,6 +10,10 @@
 #include "raft_fsm/command/result.h"
 
 #define BURST_MAX 1024u
+
+/* While no claim waits, only this many jobs of a command are remembered for the claims that may
+ * arrive before its commit. The limit keeps bulk requests cheap. */
+#define EXPECTED_PER_COMMAND 8u
 
 /* Values of proposal.own.state. In state CLAIM_WAITS, own.copy points to the struct waiter. */
 enum { CLAIM_NONE = 0, CLAIM_WAITS = PROPOSAL_CLAIM_WAITS };
@@ -48,16 +52,36 @@ static bool is_settled(const struct replica *r, const struct command_claim *clai
     return fsm_claim_is_settled(r->fsm, &claim->session, claim->claim_no);
 }
 
-/* Returns true if the claim would get a job without overtaking an earlier waiter, or if the state
- * machine already has the claim's result. */
-static bool is_worth_proposing(const struct replica *r, const struct command_claim *claim)
+/* Returns the record for @queue, which replaces the record of any other queue in its slot. */
+static struct expected_jobs *expected_in(struct replica *r, struct slice queue)
+{
+    uint64_t hash = waiters_name_hash(&r->waiters, queue);
+    struct expected_jobs *expected = &r->expected[hash % EXPECTED_QUEUES];
+    if (expected->queue_hash != hash) *expected = (struct expected_jobs){.queue_hash = hash};
+    if (expected->entry <= proposer_finished(&r->proposer)) expected->count = 0;
+    return expected;
+}
+
+/* Assigns up to @count_max expected jobs of @queue to a claim. Returns false if there are none. */
+static bool take_expected(struct replica *r, struct slice queue, uint32_t count_max)
+{
+    struct expected_jobs *expected = expected_in(r, queue);
+    if (expected->count == 0) return false;
+    expected->count -= count_max < expected->count ? count_max : expected->count;
+    return true;
+}
+
+/* Returns true if @claim would probably get a job without overtaking an earlier waiter. */
+static bool find_job(struct replica *r, const struct command_claim *claim)
 {
     for (uint16_t i = 0; i < claim->queue_count; i++) {
-        if (!fsm_has_claimable(r->fsm, claim->queues[i])) continue;
-        const struct waiter_queue *waiting = waiters_queue_find(&r->waiters, claim->queues[i]);
-        if (waiting == NULL || waiters_queue_first(waiting) == NULL) return true;
+        struct slice queue = claim->queues[i];
+        const struct waiter_queue *waiting = waiters_queue_find(&r->waiters, queue);
+        if (waiting != NULL && waiters_queue_first(waiting) != NULL) continue;
+        if (take_expected(r, queue, claim->count_max)) return true;
+        if (fsm_has_claimable(r->fsm, queue)) return true;
     }
-    return is_settled(r, claim);
+    return false;
 }
 
 static void propose(struct replica *r, struct waiter *waiter, struct waiter_queue *woken_by)
@@ -71,7 +95,7 @@ enum kth_status claims_submit(struct replica *r, const struct command *command,
 {
     const struct command_claim *claim = &command->claim;
     claimers_record(&r->claimers, r->fsm, claim, r->now.mono_ms);
-    bool now = is_worth_proposing(r, claim);
+    bool now = find_job(r, claim) || is_settled(r, claim);
     if (now && claim->wait_ms == 0) {
         proposer_append(&r->proposer, command->bytes, proposal);
         return KTH_OK;
@@ -97,35 +121,37 @@ enum kth_status claims_submit(struct replica *r, const struct command *command,
     return KTH_OK;
 }
 
-/* Proposes a waiting claim, if one is needed, for a job that is being enqueued to @queue. */
-static void propose_for_job(struct replica *r, struct slice queue)
+struct forecast_context {
+    struct replica *replica;
+    uint32_t jobs;
+};
+
+/* Proposes a waiting claim for a job that is about to become claimable in @queue, or else remembers
+ * the job for the next claim. Returns false if the command's other jobs do not matter. */
+static bool on_expected_job(void *context, struct slice queue)
 {
-    struct waiter_queue *waiting = waiters_queue_find(&r->waiters, queue);
-    if (waiting == NULL || !fsm_queue_is_open(r->fsm, queue)) return;
-    if (waiting->enqueue != r->enqueue_number) {
-        waiting->enqueue = r->enqueue_number;
-        waiting->spare_claims = 0;
+    struct forecast_context *forecast = context;
+    struct replica *r = forecast->replica;
+    struct expected_jobs *expected = expected_in(r, queue);
+    const struct waiter_queue *waiting = waiters_queue_find(&r->waiters, queue);
+    struct waiter *waiter = waiting == NULL ? NULL : waiters_queue_first(waiting);
+    if (expected->command == r->command_number && expected->spare > 0) {
+        expected->spare--;
+    } else if (waiter != NULL && proposer_has_capacity(&r->proposer, waiter->command.size)) {
+        expected->command = r->command_number;
+        expected->spare = waiter->claim.count_max > 0 ? waiter->claim.count_max - 1 : 0;
+        propose(r, waiter, NULL);
+    } else {
+        expected->entry = proposer_pending(&r->proposer);
+        expected->count++;
     }
-    if (waiting->spare_claims > 0) {
-        waiting->spare_claims--; /* The claim that was already proposed can take this job too. */
-        return;
-    }
-    struct waiter *waiter = waiters_queue_first(waiting);
-    if (waiter == NULL || !proposer_has_capacity(&r->proposer, waiter->command.size)) return;
-    waiting->spare_claims = waiter->claim.count_max > 0 ? waiter->claim.count_max - 1 : 0;
-    propose(r, waiter, NULL);
+    return ++forecast->jobs < EXPECTED_PER_COMMAND || waiters_first_idle(&r->waiters) != NULL;
 }
 
-void claims_on_enqueue(struct replica *r, struct command_enqueue jobs)
+void claims_on_command(struct replica *r, const struct command *command)
 {
-    if (waiters_first_idle(&r->waiters) == NULL) return;
-    r->enqueue_number++;
-    struct job_spec spec;
-    enum kth_status status;
-    while (enqueue_next(&jobs, &spec, NULL, &status, NULL)) {
-        bool at_once = spec.schedule_at_ms == 0 && spec.schedule_in_ms == 0;
-        if (status == KTH_OK && at_once) propose_for_job(r, spec.queue);
-    }
+    r->command_number++;
+    fsm_forecast(r->fsm, command, on_expected_job, &(struct forecast_context){.replica = r});
 }
 
 static bool is_empty(struct slice result)
@@ -156,17 +182,19 @@ bool claims_on_result(struct replica *r, struct proposal *proposal, struct slice
     return true;
 }
 
-/* Proposes waiting claims for @queue, which has claimable jobs. The first round proposes one claim,
- * and each further round proposes twice as many while jobs remain. Returns true if the queue needs
- * another round. */
+/* Proposes waiting claims for @queue, which has claimable jobs. Each round proposes enough claims
+ * for the estimated jobs. Because the estimate can be too low, a round also has a minimum, which
+ * doubles while jobs remain. Returns true if the queue needs another round. */
 static bool wake(struct replica *r, struct waiter_queue *queue)
 {
     if (queue->outstanding > 0) return true; /* Wait for the results of the previous round. */
     struct slice name = slice_of(queue->name, queue->name_size);
     if (!fsm_has_claimable(r->fsm, name)) return false;
-    for (uint32_t i = 0; i < queue->burst; i++) {
+    int64_t jobs = fsm_claimable_estimate(r->fsm, name);
+    for (uint32_t i = 0; i < queue->burst || (jobs > 0 && i < BURST_MAX); i++) {
         struct waiter *waiter = waiters_queue_first(queue);
         if (waiter == NULL || !proposer_has_capacity(&r->proposer, waiter->command.size)) break;
+        jobs -= waiter->claim.count_max;
         propose(r, waiter, queue);
     }
     if (queue->burst < BURST_MAX) queue->burst *= 2;

@@ -80,7 +80,7 @@ static struct waiter_queue *queue_find(const struct waiters *waiters, struct sli
     return queue;
 }
 
-static uint64_t name_hash(const struct waiters *waiters, struct slice name)
+uint64_t waiters_name_hash(const struct waiters *waiters, struct slice name)
 {
     return XXH3_64bits_withSeed(name.data, name.size, waiters->hash_seed);
 }
@@ -88,7 +88,7 @@ static uint64_t name_hash(const struct waiters *waiters, struct slice name)
 struct waiter_queue *waiters_queue_find(const struct waiters *waiters, struct slice name)
 {
     if (waiters->queue_count == 0) return NULL;
-    return queue_find(waiters, name, name_hash(waiters, name));
+    return queue_find(waiters, name, waiters_name_hash(waiters, name));
 }
 
 struct waiter *waiters_queue_first(const struct waiter_queue *queue)
@@ -100,7 +100,7 @@ struct waiter *waiters_queue_first(const struct waiter_queue *queue)
 static struct waiter_queue *queue_get(struct waiters *waiters, struct slice name)
 {
     KTH_ASSERT(name.size <= KTH_QUEUE_NAME_MAX);
-    uint64_t hash = name_hash(waiters, name);
+    uint64_t hash = waiters_name_hash(waiters, name);
     struct waiter_queue *queue = queue_find(waiters, name, hash);
     if (queue != NULL) return queue;
     if (waiters->queue_count >= waiters->bucket_count) buckets_grow(waiters);

@@ -49,13 +49,9 @@ struct waiter_queue {
     struct waiter_queue *bucket_next;
     TAILQ_HEAD(wait_list, waiter_link) wait_list; /* Idle waiters, in order of arrival. */
     uint32_t outstanding; /* Claims in flight that were proposed because this queue was woken. */
-    uint32_t burst;       /* Number of claims to propose in the next round. */
+    uint32_t burst;       /* Minimum number of claims to propose in the next round. */
     bool hot;             /* The queue is in the list of woken queues. */
     STAILQ_ENTRY(waiter_queue) hots;
-    /* Sequence number of the last enqueue command that added jobs to this queue. */
-    uint64_t enqueue;
-    /* How many more jobs of that enqueue command the last proposed claim can take. */
-    uint64_t spare_claims;
     uint64_t hash;
     uint8_t name_size;
     uint8_t name[KTH_QUEUE_NAME_MAX];
@@ -119,6 +115,9 @@ void waiters_recheck_after(struct waiters *waiters, struct waiter *waiter, uint6
 struct waiter *waiters_take_recheck(struct waiters *waiters, uint64_t entry_number);
 
 /* ---- Wait lists ---- */
+
+/* Returns the seeded hash of the queue name @name. */
+uint64_t waiters_name_hash(const struct waiters *waiters, struct slice name);
 
 /* Returns the wait list of queue @name, or NULL if there is none. The pointer is valid until a
  * waiter is removed, proposed or made idle. */

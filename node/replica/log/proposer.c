@@ -155,7 +155,8 @@ void proposer_read(struct proposer *proposer, struct proposal *proposal)
 
 bool proposer_is_ready(const struct proposer *proposer)
 {
-    return !TAILQ_EMPTY(&proposer->waiting) && proposer->inflight_count < proposer->inflight_max;
+    return !TAILQ_EMPTY(&proposer->waiting) && proposer->inflight_count < proposer->inflight_max &&
+           proposer->inflight_bytes < PROPOSER_INFLIGHT_BYTES;
 }
 
 uint64_t proposer_commands(const struct proposer *proposer)
@@ -189,7 +190,7 @@ struct entry *proposer_take_ready(struct proposer *proposer, uint64_t wall_ms, u
         uint8_t *smaller = realloc(bytes, *size_out);
         if (smaller != NULL) bytes = smaller;
     }
-    proposer->bytes_last = *size_out;
+    proposer->bytes_last = entry->size = *size_out;
     *bytes_out = bytes;
     return entry;
 }
@@ -201,6 +202,7 @@ void proposer_submitted(struct proposer *proposer, struct entry *entry, uint64_t
     entry->term = term;
     TAILQ_INSERT_TAIL(&proposer->inflight, entry, place);
     proposer->inflight_count++;
+    proposer->inflight_bytes += entry->size;
 }
 
 bool proposer_is_idle(const struct proposer *proposer)
@@ -238,6 +240,7 @@ static struct entry *inflight_take(struct proposer *proposer)
     proposer->inflight_count--;
     struct entry *entry = entry_take(&proposer->inflight);
     KTH_ASSERT(entry != NULL);
+    proposer->inflight_bytes -= entry->size;
     clear_marks(proposer, entry);
     return entry;
 }

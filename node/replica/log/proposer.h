@@ -5,7 +5,7 @@
  * it reaches a limit on its size, its number of commands, or the work needed to apply it. The
  * work is limited because an entry is applied without interruption.
  *
- * At most inflight_max entries are in flight, and new commands accumulate in the meantime.
+ * The entries in flight are limited in number and size, and new commands accumulate in the meantime.
  * Entries therefore grow under load, while a single command is submitted without delay. Commands
  * are copied directly into the entry's buffer, and their proposals are linked in the same order.
  * A command without a proposal, such as a tick or a canceled request, is still applied.
@@ -25,6 +25,9 @@
 #include "node/replica/log/proposal_list.h"
 #include "raft_fsm/base/buffer.h"
 
+/* No entry is submitted while this much is in flight. It is half of a peer's send queue. */
+#define PROPOSER_INFLIGHT_BYTES (16u * 1024 * 1024)
+
 struct entry {
     TAILQ_ENTRY(entry) place;
     struct buffer bytes; /* Header and commands. Empty once submitted. */
@@ -38,6 +41,7 @@ struct entry {
     uint64_t growth;                /* Estimated growth of the state, in bytes. */
     uint64_t index;                 /* Log index, set on submission. */
     uint64_t term;
+    size_t size; /* The size of `bytes` at submission. */
 };
 
 TAILQ_HEAD(entry_list, entry);
@@ -50,6 +54,7 @@ struct proposer {
     struct entry_list spare;
     uint32_t inflight_count;
     uint32_t inflight_max;
+    uint64_t inflight_bytes;
     uint64_t entry_bytes;
     uint64_t waiting_bytes;
     uint64_t waiting_bytes_max;

@@ -99,7 +99,7 @@ TEST(data_alone_is_a_cluster_of_one_with_defaults)
     assert_int_equal(config.requests_max, 1024);
     assert_int_equal(config.memory_max, 1024 * 1024 * 1024);
     assert_int_equal(config.grace, 5000);
-    assert_int_equal(config.max_inflight_batches, 4);
+    assert_int_equal(config.max_inflight_batches, 32);
 }
 
 TEST(three_members_take_their_peer_port_from_the_list)

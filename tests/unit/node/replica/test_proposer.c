@@ -50,6 +50,20 @@ static struct entry_header submit_front(uint64_t index, uint64_t term)
     return header;
 }
 
+TEST(large_entries_reach_the_size_limit_before_the_limit_on_their_number)
+{
+    uint64_t index = 0;
+    proposer.inflight_max = 32;
+    proposer_append(&proposer, slice_of(command, KTH_ENTRY_BYTES), NULL);
+    while (proposer_is_ready(&proposer)) {
+        submit_front(++index, 1);
+        proposer_append(&proposer, slice_of(command, KTH_ENTRY_BYTES), NULL);
+    }
+    assert_int_equal(index, 16);
+    proposer_recycle(&proposer, proposer_take(&proposer, 1, 1));
+    assert_true(proposer_is_ready(&proposer));
+}
+
 TEST(commands_gather_in_one_entry_with_both_clocks)
 {
     assert_true(proposer_is_idle(&proposer));
