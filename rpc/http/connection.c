@@ -146,6 +146,10 @@ static struct http_connection *connection_new(struct http *http, struct MHD_Conn
     connection->fd = fd;
     socklen_t size = sizeof(connection->address);
     (void)getsockname(fd, (struct sockaddr *)&connection->address, &size);
+    struct sockaddr_storage peer = {.ss_family = AF_UNSPEC};
+    size = sizeof(peer);
+    (void)getpeername(fd, (struct sockaddr *)&peer, &size);
+    (void)address_show((const struct sockaddr *)&peer, connection->peer);
     connection->has_begun = true;
     connection->rate.since_ms = uv_now(http->options.loop);
     buffer_init(&connection->target, http->options.limits.head_bytes + 1u);

@@ -247,10 +247,7 @@ struct origin exchange_origin(const struct exchange *exchange)
 
 const char *exchange_client(const struct exchange *exchange, char text[ADDRESS_SHOW_MAX])
 {
-    struct sockaddr_storage peer = {.ss_family = AF_UNSPEC};
-    socklen_t size = sizeof(peer);
-    (void)getpeername(exchange->connection->fd, (struct sockaddr *)&peer, &size);
-    return address_show((const struct sockaddr *)&peer, text);
+    return memcpy(text, exchange->connection->peer, ADDRESS_SHOW_MAX);
 }
 
 const struct sockaddr *exchange_address(const struct exchange *exchange)
@@ -271,29 +268,33 @@ static struct gnutls_session_int *tls_session_of(const struct exchange *exchange
 
 void exchange_verify_certificate(struct exchange *exchange)
 {
+    struct http_connection *connection = exchange->connection;
     if (!exchange_is_encrypted(exchange)) return;
-    exchange->connection->certificate = tls_verify_client(tls_session_of(exchange));
-    if (exchange_client_is_trusted(exchange)) exchange->connection->was_trusted = true;
+    tls_verify_client(connection->http->options.tls, connection->keys, tls_session_of(exchange),
+                      &connection->client);
+    if (exchange_client_is_trusted(exchange)) connection->was_trusted = true;
 }
 
 bool exchange_check_expiry(struct exchange *exchange)
 {
     if (!exchange->connection->was_trusted || exchange_client_is_trusted(exchange)) return true;
     exchange_reject(exchange, 503,
-                    "the client certificate of this connection has expired; retry on a new "
-                    "connection with the renewed certificate");
+                    "the client certificate of this connection has expired or is no longer "
+                    "trusted; retry on a new connection with the renewed certificate");
     return false;
 }
 
 bool exchange_client_is_trusted(const struct exchange *exchange)
 {
-    return exchange->connection->certificate == TLS_CERTIFICATE_VALID;
+    return exchange->connection->client.certificate == TLS_CERTIFICATE_VALID;
 }
 
 bool exchange_client_user(const struct exchange *exchange, char name_out[TLS_USER_SIZE])
 {
-    return exchange_client_is_trusted(exchange) &&
-           tls_client_user(tls_session_of(exchange), name_out);
+    const char *user = exchange->connection->client.user;
+    if (user[0] == '\0') return false;
+    memcpy(name_out, user, TLS_USER_SIZE);
+    return true;
 }
 
 void exchange_read_body(struct exchange *exchange, size_t bytes_max,

@@ -66,7 +66,7 @@ bool exchange_is_encrypted(const struct exchange *exchange);
 /* Returns true if the client presented a certificate signed by the cluster's CA. */
 bool exchange_client_is_trusted(const struct exchange *exchange);
 
-/* Returns false if the client's certificate has expired since an earlier request on the connection.
+/* Returns false if the client's certificate was valid for an earlier request, but no longer is.
  * The server then responds with 503 and closes the connection, so that the client retries with its
  * renewed certificate. Call this for requests that depend on the certificate. */
 bool exchange_check_expiry(struct exchange *exchange);

@@ -52,13 +52,14 @@ struct http_connection {
     struct exchange *exchange; /* NULL if the connection is idle. */
     int fd;
     struct sockaddr_storage address; /* Local address; AF_UNSPEC if unavailable. */
+    char peer[ADDRESS_SHOW_MAX];     /* The client's address. */
     struct tls_keys *keys;           /* NULL for plain HTTP. */
     struct tls_source source;        /* Where TLS reads its bytes from. */
     bool in_handshake;               /* Suspended until more TLS handshake data arrives. */
     struct buffer target;            /* Raw request target, zero-terminated. */
     const char *target_address;      /* The target's address in libmicrohttpd's buffer. */
     /* The client's certificate, as verified for the latest request. */
-    enum tls_certificate certificate;
+    struct tls_client client;
     bool was_trusted; /* The certificate was valid for at least one request. */
     bool has_begun;   /* A request head is arriving, or the first one is still expected. */
     /* The server is closing the connection before the client has sent the whole request. */

@@ -98,7 +98,7 @@ static struct MHD_Response *response_new(struct exchange *exchange)
  * present a renewed certificate only on a new connection. */
 static bool needs_new_certificate(const struct exchange *exchange)
 {
-    return exchange->connection->certificate == TLS_CERTIFICATE_INVALID &&
+    return exchange->connection->client.certificate == TLS_CERTIFICATE_INVALID &&
            exchange->response.status >= 400;
 }
 

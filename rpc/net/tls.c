@@ -233,27 +233,6 @@ static enum kth_status fail_session(struct tls_session *session, int code, struc
     return tls_error(err, KTH_ERR_REFUSED, "TLS", code);
 }
 
-/* Verifies an optional client certificate. Returns 0 if the certificate is valid or absent, and a
- * GnuTLS error otherwise. */
-static int check_client(gnutls_session_t gnutls, bool *shown_out)
-{
-    unsigned char purpose[] = GNUTLS_KP_TLS_WWW_CLIENT;
-    gnutls_typed_vdata_st wanted = {.type = GNUTLS_DT_KEY_PURPOSE_OID, .data = purpose};
-    unsigned count = 0;
-    unsigned status = 0;
-    *shown_out = gnutls_certificate_get_peers(gnutls, &count) != NULL && count > 0;
-    if (!*shown_out) return 0;
-    int code = gnutls_certificate_verify_peers(gnutls, &wanted, 1, &status);
-    return code == 0 && status != 0 ? GNUTLS_E_CERTIFICATE_ERROR : code;
-}
-
-enum tls_certificate tls_verify_client(struct gnutls_session_int *gnutls)
-{
-    bool shown = false;
-    if (check_client(gnutls, &shown) != 0) return TLS_CERTIFICATE_INVALID;
-    return shown ? TLS_CERTIFICATE_VALID : TLS_CERTIFICATE_NONE;
-}
-
 static bool is_fatal(int code)
 {
     return code < 0 && gnutls_error_is_fatal(code) != 0;
@@ -267,7 +246,7 @@ static enum kth_status run_handshake(struct tls_session *session, struct error *
         code = gnutls_handshake(session->gnutls);
     } while (code < 0 && code != GNUTLS_E_AGAIN && !is_fatal(code));
     /* A required certificate was already verified during the handshake. */
-    if (code == 0 && session->wanted_count == 0) code = check_client(session->gnutls, &shown);
+    if (code == 0 && session->wanted_count == 0) code = tls_check_client(session->gnutls, &shown);
     if (is_fatal(code)) return fail_session(session, code, err);
     session->ready = code == 0;
     return KTH_OK;

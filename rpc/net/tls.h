@@ -41,11 +41,11 @@ struct tls;
 enum kth_status tls_new(const struct tls_files *files, struct tls **tls_out, struct error *err);
 void tls_free(struct tls *tls); /* Accepts NULL. Free all sessions first. */
 
-/* Reloads the same files for use by new sessions. Nothing changes on error. This function rejects
- * an expired certificate. tls_new() accepts an expired certificate, because the clock may still be
- * wrong just after boot. If the files have a `name`, this function also rejects a certificate that
- * cannot authenticate outgoing connections, unless no earlier certificate could either. A node
- * without peers can run with such a certificate. */
+/* Reloads the same files for new sessions and tls_verify_client(). Nothing changes on error.
+ * This function rejects an expired certificate. tls_new() accepts an expired certificate, because
+ * the clock may still be wrong just after boot. If the files have a `name`, this function also
+ * rejects a certificate that cannot authenticate outgoing connections, unless no earlier certificate
+ * could either. A node without peers can run with such a certificate. */
 enum kth_status tls_reload(struct tls *tls, struct error *err);
 
 /* Returns true if the only key purpose of the first certificate in @pem is clientAuth. */
@@ -173,10 +173,19 @@ enum tls_certificate {
     TLS_CERTIFICATE_INVALID, /* Any other certificate, including an expired one. */
 };
 
-/* Verifies the certificate that the peer of @gnutls presented, at the current time. */
-enum tls_certificate tls_verify_client(struct gnutls_session_int *gnutls);
+/* What is known about the client of one session. A zeroed struct is not verified yet. */
+struct tls_client {
+    enum tls_certificate certificate;
+    char user[TLS_USER_SIZE]; /* See tls_peer_user(). Empty unless the certificate is valid. */
+    uint64_t load_count;      /* Identifies the CA file that was used. */
+    int64_t from_s;           /* The result holds from this Unix time through until_s. */
+    int64_t until_s;
+};
 
-/* Works like tls_peer_user(), for a GnuTLS session. */
-bool tls_client_user(struct gnutls_session_int *gnutls, char name_out[TLS_USER_SIZE]);
+/* Updates @client for the current time and the current CA of @tls. @keys are those of the session
+ * @gnutls. Verifying costs about a millisecond, so the last result is kept until a certificate
+ * expires or the files are reloaded, but for at most a minute. */
+void tls_verify_client(const struct tls *tls, const struct tls_keys *keys,
+                       struct gnutls_session_int *gnutls, struct tls_client *client);
 
 #endif

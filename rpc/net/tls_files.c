@@ -164,6 +164,7 @@ static enum kth_status keys_read(struct tls *tls, struct error *err)
     }
     tls_keys_release(tls->keys);
     tls->keys = keys;
+    tls->load_count++;
     return KTH_OK;
 }
 

@@ -1,4 +1,4 @@
-/* tls_internal.h - The state that tls.c (sessions) and tls_files.c (certificates) share. */
+/* tls_internal.h - The state that tls.c, tls_files.c and tls_user.c share. */
 #ifndef KTH_RPC_NET_TLS_INTERNAL_H
 #define KTH_RPC_NET_TLS_INTERNAL_H
 
@@ -23,6 +23,7 @@ struct tls_stamp {
 struct tls {
     gnutls_priority_t priorities;
     struct tls_keys *keys;
+    uint64_t load_count; /* How often the files were loaded successfully. */
     char *ca;
     char *cert; /* NULL if there is no certificate. */
     char *key;
@@ -32,6 +33,13 @@ struct tls {
     struct error rejection;       /* Why that attempt failed. Its status is KTH_OK if it did not. */
     pthread_mutex_t lock;         /* Held by tls_client_session_new(). */
 };
+
+/* Verifies an optional client certificate. Returns 0 if the certificate is valid or absent, and a
+ * GnuTLS error otherwise. */
+int tls_check_client(gnutls_session_t gnutls, bool *shown_out);
+
+/* Works like tls_peer_user(), for a GnuTLS session. */
+bool tls_client_user(gnutls_session_t gnutls, char name_out[TLS_USER_SIZE]);
 
 static inline enum kth_status tls_error(struct error *err, enum kth_status status, const char *what,
                                         int code)

@@ -34,20 +34,32 @@ static struct tls *load(const char *folder, const char *name)
 void papers_make(struct papers *papers)
 {
     static const char script[] = "deploy/tls/make-certs";
-    char folder[] = "/tmp/kathikon-http-XXXXXX";
+    char *folder = papers->folder;
+    (void)snprintf(folder, sizeof papers->folder, "/tmp/kathikon-http-XXXXXX");
     assert_non_null(mkdtemp(folder));
     run(script, folder, "ca");
     run(script, folder, "node 1 queue.example.org other.example.org 127.0.0.1 192.0.2.9");
     run(script, folder, "client mailer");
+    run("DAYS=9000 deploy/tls/make-certs", folder, "client lasting");
+    papers->lasting = load(folder, "lasting");
     papers->node = load(folder, "node-1");
     papers->client = load(folder, "mailer");
     papers->anybody = load(folder, "");
-    run("rm -r", folder, "");
+}
+
+void papers_replace_ca(struct papers *papers)
+{
+    struct error err;
+    run("cd", papers->folder, "&& rm ca.crt ca.key");
+    run("deploy/tls/make-certs", papers->folder, "ca");
+    assert_int_equal(tls_reload(papers->node, &err), KTH_OK);
 }
 
 void papers_free(struct papers *papers)
 {
+    run("rm -r", papers->folder, "");
     tls_free(papers->node);
     tls_free(papers->client);
+    tls_free(papers->lasting);
     tls_free(papers->anybody);
 }

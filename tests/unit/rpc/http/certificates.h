@@ -9,9 +9,13 @@ struct papers {
     struct tls *node;    /* for queue.example.org, other.example.org, 127.0.0.1 and 192.0.2.9 */
     struct tls *client;  /* with a certificate */
     struct tls *anybody; /* without one */
+    struct tls *lasting; /* with a certificate that expires after its CA */
+    char folder[32];
 };
 
 void papers_make(struct papers *papers);
+/* Makes the node trust only a new CA. */
+void papers_replace_ca(struct papers *papers);
 void papers_free(struct papers *papers);
 
 #endif

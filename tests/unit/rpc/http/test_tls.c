@@ -11,6 +11,24 @@
 #define LONG 300000u
 
 static struct papers papers;
+static time_t fixed_s; /* If not 0, the wall clock stands still at this time. */
+static unsigned gnutls_clock_reads;
+
+time_t replaced_time(time_t *now_out) __asm__("time");
+time_t replaced_time(time_t *now_out)
+{
+    struct timespec now = {.tv_sec = fixed_s};
+    if (fixed_s == 0) (void)clock_gettime(CLOCK_REALTIME, &now);
+    if (now_out != NULL) *now_out = now.tv_sec;
+    return now.tv_sec;
+}
+
+/* After the handshake, GnuTLS reads this clock only to verify a certificate. */
+static time_t counted_time(time_t *now_out)
+{
+    gnutls_clock_reads++;
+    return replaced_time(now_out);
+}
 
 static int make_papers(void **state)
 {
@@ -29,7 +47,8 @@ static int free_papers(void **state)
 static int start(void **state)
 {
     (void)state;
-    gnutls_global_set_time_function(time);
+    fixed_s = 0;
+    gnutls_global_set_time_function(counted_time);
     owner_start(NULL, papers.node);
     return 0;
 }
@@ -87,11 +106,63 @@ TEST(a_client_is_known_by_its_certificate)
     expect(guest_hear(guest), 200, "encrypted");
 }
 
-static time_t in_ten_years(time_t *now_out)
+static void expect_client(struct guest *guest, const char *kind)
 {
-    time_t now = time(NULL) + (time_t)10 * 365 * 86400;
-    if (now_out != NULL) *now_out = now;
-    return now;
+    guest_say(guest, "GET /who" HEAD "\r\n");
+    expect(guest_hear(guest), 200, kind);
+}
+
+TEST(a_certificate_is_verified_once_a_minute)
+{
+    struct guest *guest = guest_open_tls(papers.client);
+    fixed_s = replaced_time(NULL);
+    expect_client(guest, "known");
+    gnutls_clock_reads = 0;
+    fixed_s += 60;
+    expect_client(guest, "known");
+    assert_int_equal(gnutls_clock_reads, 0);
+    fixed_s++;
+    expect_client(guest, "known");
+    assert_int_not_equal(gnutls_clock_reads, 0);
+}
+
+static void expect_trust_until(struct tls *client, uint64_t until_ms)
+{
+    struct guest *guest = guest_open_tls(client);
+    fixed_s = (time_t)(until_ms / 1000) - 1;
+    expect_client(guest, "known");
+    fixed_s += 2;
+    expect_client(guest, "encrypted");
+}
+
+TEST(a_verified_certificate_expires_on_time)
+{
+    expect_trust_until(papers.client, tls_expiry(papers.client).cert.until_ms);
+}
+
+TEST(a_verified_certificate_expires_with_its_ca)
+{
+    expect_trust_until(papers.lasting, tls_expiry(papers.lasting).ca.until_ms);
+}
+
+TEST(a_reloaded_ca_applies_to_open_connections)
+{
+    static struct papers own;
+    struct error err;
+    papers_make(&own);
+    owner_stop();
+    owner_start(NULL, own.node);
+    struct guest *guest = guest_open_tls(own.client);
+    expect_client(guest, "known");
+    assert_int_equal(tls_reload(own.node, &err), KTH_OK);
+    expect_client(guest, "known");
+    papers_replace_ca(&own);
+    guest_say(guest, "GET /certified" HEAD "\r\n");
+    assert_int_equal(guest_hear(guest)->status, 503);
+    guest_hear_end(guest);
+    owner_stop();
+    owner_start(NULL, papers.node);
+    papers_free(&own);
 }
 
 TEST(a_connection_whose_certificate_has_expired_is_closed_after_an_error)
@@ -100,7 +171,7 @@ TEST(a_connection_whose_certificate_has_expired_is_closed_after_an_error)
     struct guest *unused = guest_open_tls(papers.client);
     guest_say(used, "GET /who" HEAD "\r\n");
     expect(guest_hear(used), 200, "known");
-    gnutls_global_set_time_function(in_ten_years);
+    fixed_s = replaced_time(NULL) + (time_t)10 * 365 * 86400;
 
     guest_say(used, "GET /who" HEAD "\r\n");
     expect(guest_hear(used), 200, "encrypted");
