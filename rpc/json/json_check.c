@@ -29,6 +29,18 @@ static uint8_t next_byte(struct check *check)
     return check->at < check->end ? *check->at : 0;
 }
 
+/* Returns the position after the ASCII characters at @at that need no escape. */
+static const uint8_t *skip_plain(const uint8_t *at, const uint8_t *end)
+{
+    while (end - at >= 8 && json_word_is_plain(get_u64(at))) {
+        at += 8;
+    }
+    while (at < end && json_is_plain(*at)) {
+        at++;
+    }
+    return at;
+}
+
 static bool string_take(struct check *check)
 {
     const uint8_t *end = check->end;
@@ -42,7 +54,7 @@ static bool string_take(struct check *check)
         } else if (c < 0x20u) {
             return wrong(check, "unescaped control character in a string");
         } else if (c < 0x80u) {
-            check->at++;
+            check->at = skip_plain(check->at + 1, end);
         } else {
             size_t size = text_utf8_char_size(slice_of(check->at, (size_t)(end - check->at)));
             if (size == 0) return wrong(check, "invalid UTF-8");

@@ -285,12 +285,43 @@ bool json_whole(struct slice value, uint64_t *number_out)
     return json_u64(is_whole ? slice_of(value.data, size - 1) : value, number_out);
 }
 
+/* Returns the value of the base64 digit @c, or UINT32_MAX if @c is not a digit. */
 static uint32_t digit_of(uint8_t c)
 {
-    if (c >= 'A' && c <= 'Z') return c - (uint32_t)'A';
-    if (c >= 'a' && c <= 'z') return c - (uint32_t)'a' + 26;
-    if (json_is_digit(c)) return c - (uint32_t)'0' + 52;
-    return c == '+' ? 62 : c == '/' ? 63 : 64;
+    static const uint8_t plus_one[256] = {
+        ['A'] = 1,  ['B'] = 2,  ['C'] = 3,  ['D'] = 4,  ['E'] = 5,  ['F'] = 6,  ['G'] = 7,
+        ['H'] = 8,  ['I'] = 9,  ['J'] = 10, ['K'] = 11, ['L'] = 12, ['M'] = 13, ['N'] = 14,
+        ['O'] = 15, ['P'] = 16, ['Q'] = 17, ['R'] = 18, ['S'] = 19, ['T'] = 20, ['U'] = 21,
+        ['V'] = 22, ['W'] = 23, ['X'] = 24, ['Y'] = 25, ['Z'] = 26, ['a'] = 27, ['b'] = 28,
+        ['c'] = 29, ['d'] = 30, ['e'] = 31, ['f'] = 32, ['g'] = 33, ['h'] = 34, ['i'] = 35,
+        ['j'] = 36, ['k'] = 37, ['l'] = 38, ['m'] = 39, ['n'] = 40, ['o'] = 41, ['p'] = 42,
+        ['q'] = 43, ['r'] = 44, ['s'] = 45, ['t'] = 46, ['u'] = 47, ['v'] = 48, ['w'] = 49,
+        ['x'] = 50, ['y'] = 51, ['z'] = 52, ['0'] = 53, ['1'] = 54, ['2'] = 55, ['3'] = 56,
+        ['4'] = 57, ['5'] = 58, ['6'] = 59, ['7'] = 60, ['8'] = 61, ['9'] = 62, ['+'] = 63,
+        ['/'] = 64,
+    };
+    return plus_one[c] - 1u;
+}
+
+/* Decodes groups of four digits, up to the first group with any other character. Returns the position
+ * of that group. */
+static const uint8_t *read_plain_groups(const uint8_t *at, const uint8_t *end, struct buffer *to)
+{
+    uint8_t bytes[3 * 256];
+    size_t size = 0;
+    for (; end - at >= 4; at += 4) {
+        uint32_t bits =
+            digit_of(at[0]) << 18 | digit_of(at[1]) << 12 | digit_of(at[2]) << 6 | digit_of(at[3]);
+        if (bits >> 24 != 0) break;
+        bytes[size++] = (uint8_t)(bits >> 16);
+        bytes[size++] = (uint8_t)(bits >> 8);
+        bytes[size++] = (uint8_t)bits;
+        if (size < sizeof bytes) continue;
+        buffer_put(to, bytes, size);
+        size = 0;
+    }
+    if (size > 0) buffer_put(to, bytes, size);
+    return at;
 }
 
 static bool read_base64(const uint8_t *at, const uint8_t *end, struct buffer *to)
@@ -305,7 +336,7 @@ static bool read_base64(const uint8_t *at, const uint8_t *end, struct buffer *to
         if (c[0] == '=' && digits >= 2) {
             pads++;
             digit = 0;
-        } else if (digit == 64 || pads > 0) {
+        } else if (digit == UINT32_MAX || pads > 0) {
             return false;
         }
         bits = bits << 6 | digit;
@@ -313,6 +344,7 @@ static bool read_base64(const uint8_t *at, const uint8_t *end, struct buffer *to
         uint8_t bytes[3] = {(uint8_t)(bits >> 16), (uint8_t)(bits >> 8), (uint8_t)bits};
         buffer_put(to, bytes, 3 - pads);
         digits = 0;
+        if (pads == 0) at = read_plain_groups(at, end, to);
     }
     return digits == 0 && !to->failed;
 }

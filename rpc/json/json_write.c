@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "raft_fsm/base/text.h"
+#include "rpc/json/json_chars.h"
 
 #define U64_DIGITS 20u
 
@@ -68,7 +69,21 @@ void json_put_key(struct json_out *out, const char *key)
 
 static bool is_ordinary(uint8_t c)
 {
-    return c >= 0x20u && c < 0x80u && c != '"' && c != '\\' && c != '<' && c != '>';
+    return json_is_plain(c) && c != '<' && c != '>';
+}
+
+/* Returns the offset of the first character from @at on that is not ordinary. */
+static size_t skip_ordinary(struct slice text, size_t at)
+{
+    for (; text.size - at >= 8; at += 8) {
+        uint64_t word = get_u64(text.data + at);
+        if (!json_word_is_plain(word)) break;
+        if (json_word_has(word, '<') || json_word_has(word, '>')) break;
+    }
+    while (at < text.size && is_ordinary(text.data[at])) {
+        at++;
+    }
+    return at;
 }
 
 /* Returns the replacement for the first character of @text, or NULL if it needs none. Sets
@@ -104,7 +119,7 @@ void json_put_text(struct json_out *out, struct slice utf8)
     buffer_put_u8(out->to, '"');
     while (at < utf8.size) {
         if (is_ordinary(utf8.data[at])) {
-            at++;
+            at = skip_ordinary(utf8, at + 1);
             continue;
         }
         char room[8];
@@ -165,20 +180,30 @@ void json_put_raw(struct json_out *out, struct slice json)
     buffer_put(out->to, json.data, json.size);
 }
 
+static inline void put_base64_group(const uint8_t from[3], uint8_t to[4])
+{
+    static const uint8_t digits[] =
+        "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
+    uint32_t bits = (uint32_t)from[0] << 16 | (uint32_t)from[1] << 8 | from[2];
+    to[0] = digits[bits >> 18];
+    to[1] = digits[(bits >> 12) & 63];
+    to[2] = digits[(bits >> 6) & 63];
+    to[3] = digits[bits & 63];
+}
+
 void base64_write(struct buffer *to, struct slice bytes)
 {
-    static const char digits[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-    for (size_t i = 0; i < bytes.size; i += 3) {
-        size_t left = bytes.size - i;
-        uint32_t bits = (uint32_t)bytes.data[i] << 16;
-        if (left > 1) bits |= (uint32_t)bytes.data[i + 1] << 8;
-        if (left > 2) bits |= bytes.data[i + 2];
-        char four[4] = {digits[bits >> 18], digits[(bits >> 12) & 63], digits[(bits >> 6) & 63],
-                        digits[bits & 63]};
-        if (left <= 1) four[2] = '=';
-        if (left <= 2) four[3] = '=';
-        buffer_put(to, four, 4);
+    size_t rest = bytes.size % 3;
+    uint8_t *at = buffer_grow(to, (bytes.size + 2) / 3 * 4);
+    if (at == NULL) return;
+    for (size_t i = 0; i < bytes.size - rest; i += 3, at += 4) {
+        put_base64_group(bytes.data + i, at);
     }
+    if (rest == 0) return;
+    uint8_t last[3] = {0};
+    memcpy(last, bytes.data + bytes.size - rest, rest);
+    put_base64_group(last, at);
+    memset(at + 1 + rest, '=', 3 - rest);
 }
 
 void json_put_base64(struct json_out *out, struct slice bytes)

@@ -89,3 +89,62 @@ TEST(test_bytes_come_back)
     buffer_release(&to);
     buffer_release(&back);
 }
+
+/* Long strings are scanned eight bytes at a time, and short strings byte by byte. */
+TEST(every_byte_is_checked_and_escaped_the_same_at_every_position)
+{
+    struct buffer to;
+    struct json_out out;
+    struct slice value;
+    struct error err;
+    buffer_init(&to, 100);
+    for (unsigned i = 0; i < 256 * 24; i++) {
+        uint8_t c = (uint8_t)i;
+        uint8_t text[26];
+        memset(text, 'x', sizeof text);
+        text[0] = text[25] = '"';
+        text[1 + i / 256] = c;
+        bool is_valid = json_check(slice_of(text, 26), JSON_DEPTH, &value, &err) == KTH_OK;
+        assert_int_equal(is_valid, c >= ' ' && c < 0x80 && c != '"' && c != '\\');
+
+        buffer_clear(&to);
+        json_out_init(&out, &to);
+        json_put_text(&out, slice_of(&c, 1));
+        size_t alone = to.size;
+        json_out_init(&out, &to);
+        json_put_text(&out, slice_of(text + 1, 24));
+        assert_int_equal(to.size, 2 * alone + 23);
+        assert_memory_equal(to.data + alone + 1 + i / 256, to.data + 1, alone - 2);
+    }
+    buffer_release(&to);
+}
+
+TEST(base64_of_every_length_is_read_back_and_rejects_every_other_character)
+{
+    uint8_t bytes[1600];
+    struct buffer text;
+    struct buffer back;
+    buffer_init(&text, 4000);
+    buffer_init(&back, 4000);
+    for (size_t size = 1; size <= sizeof bytes; size++) {
+        bytes[size - 1] = (uint8_t)(size * 37);
+        buffer_clear(&text);
+        buffer_clear(&back);
+        base64_write(&text, slice_of(bytes, size));
+        assert_true(base64_read(buffer_slice(&text), &back));
+        assert_int_equal(back.size, size);
+        assert_memory_equal(back.data, bytes, size);
+    }
+    for (size_t at = 1000; at < 1004; at++) {
+        unsigned accepted = 0;
+        for (unsigned c = 0; c < 256; c++) {
+            text.data[at] = (uint8_t)c;
+            buffer_clear(&back);
+            accepted += base64_read(buffer_slice(&text), &back);
+        }
+        assert_int_equal(accepted, 64);
+        text.data[at] = 'A';
+    }
+    buffer_release(&text);
+    buffer_release(&back);
+}
