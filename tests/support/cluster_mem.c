@@ -913,6 +913,7 @@ void cluster_options_init(struct cluster_options *options, uint32_t node_count, 
     *options = (struct cluster_options){
         .node_count = node_count, .seed = seed, .delay_ms_max = 8, .disk_ms_max = 8};
     replica_options_init(&options->replica);
+    options->replica.unapplied_entries_max = 4; /* A few commands fill the pipeline. */
     options->replica.election_timeout_ms = 300;
     options->replica.heartbeat_ms = 50;
     options->replica.inflight_entries_max = 64;

@@ -222,9 +222,7 @@ bool proposer_has_commands(const struct proposer *proposer)
 
 uint64_t proposer_pending(const struct proposer *proposer)
 {
-    const struct entry *newest = TAILQ_LAST(&proposer->waiting, entry_list);
-    if (newest == NULL) newest = TAILQ_LAST(&proposer->inflight, entry_list);
-    return newest == NULL ? 0 : newest->number;
+    return proposer_is_idle(proposer) ? 0 : proposer->number_last;
 }
 
 uint64_t proposer_finished(const struct proposer *proposer)
@@ -234,12 +232,11 @@ uint64_t proposer_finished(const struct proposer *proposer)
     return next != NULL ? next->number - 1 : proposer->number_last;
 }
 
-static struct entry *inflight_take(struct proposer *proposer)
+static struct entry *inflight_take(struct proposer *proposer, struct entry *entry)
 {
     KTH_ASSERT(proposer->inflight_count > 0);
     proposer->inflight_count--;
-    struct entry *entry = entry_take(&proposer->inflight);
-    KTH_ASSERT(entry != NULL);
+    TAILQ_REMOVE(&proposer->inflight, entry, place);
     proposer->inflight_bytes -= entry->size;
     clear_marks(proposer, entry);
     return entry;
@@ -255,7 +252,12 @@ struct entry *proposer_take(struct proposer *proposer, uint64_t index, uint64_t 
 {
     struct entry *front = TAILQ_FIRST(&proposer->inflight);
     if (front != NULL && front->index == index && front->term == term) {
-        return inflight_take(proposer);
+        return inflight_take(proposer, front);
+    }
+    /* libraft can reject the newest entry while earlier entries are still in flight. */
+    struct entry *newest = TAILQ_LAST(&proposer->inflight, entry_list);
+    if (newest != NULL && newest->index == index && newest->term == term) {
+        return inflight_take(proposer, newest);
     }
     for (struct entry *entry = TAILQ_FIRST(&proposer->orphans); entry != NULL;
          entry = TAILQ_NEXT(entry, place)) {
@@ -281,7 +283,7 @@ struct entry *proposer_take_lost(struct proposer *proposer, uint64_t term)
 struct entry *proposer_take_below(struct proposer *proposer, uint64_t index)
 {
     struct entry *front = TAILQ_FIRST(&proposer->inflight);
-    if (front != NULL && front->index <= index) return inflight_take(proposer);
+    if (front != NULL && front->index <= index) return inflight_take(proposer, front);
     for (struct entry *entry = TAILQ_FIRST(&proposer->orphans); entry != NULL;
          entry = TAILQ_NEXT(entry, place)) {
         if (entry->index <= index) return orphan_take(proposer, entry);
@@ -299,7 +301,7 @@ struct entry *proposer_take_waiting(struct proposer *proposer)
 void proposer_orphan(struct proposer *proposer)
 {
     while (!TAILQ_EMPTY(&proposer->inflight)) {
-        struct entry *entry = inflight_take(proposer);
+        struct entry *entry = inflight_take(proposer, TAILQ_FIRST(&proposer->inflight));
         TAILQ_INSERT_TAIL(&proposer->orphans, entry, place);
     }
 }

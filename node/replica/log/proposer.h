@@ -115,7 +115,7 @@ bool proposer_is_idle(const struct proposer *proposer);
 /* Returns true if any command is waiting or in flight. Reads do not count. */
 bool proposer_has_commands(const struct proposer *proposer);
 
-/* Returns the sequence number of the newest waiting or in-flight entry, or 0 if there is none. */
+/* Returns the sequence number of the newest entry, or 0 if none is waiting or in flight. */
 uint64_t proposer_pending(const struct proposer *proposer);
 
 /* Returns the sequence number up to which all entries were applied, dropped or orphaned. */

@@ -16,6 +16,7 @@ static int setup(void **state)
     (void)state;
     struct cluster_options settings;
     cluster_options_init(&settings, 3, 7);
+    settings.replica.unapplied_entries_max = 32;
     cluster_begin(&settings);
     done_session(1);
     buffer_init(&options, 1024);

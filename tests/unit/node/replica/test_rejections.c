@@ -67,6 +67,20 @@ TEST(a_claim_behind_an_entry_that_the_core_refuses_waits_no_longer_than_it_may)
     core_refuses(false);
 }
 
+TEST(libraft_may_reject_an_entry_while_an_earlier_one_is_in_flight)
+{
+    struct ask accepted;
+    struct ask rejected;
+    ask_enqueue(&accepted, cluster, leader, 1, "jobs");
+    core_refuses(true);
+    ask_enqueue(&rejected, cluster, leader, 2, "jobs");
+    assert_int_equal(rejected.status, KTH_ERR_NOT_LEADER);
+    core_refuses(false);
+    assert_true(ask_wait(&accepted, 500));
+    assert_int_equal(accepted.status, KTH_OK);
+    assert_int_equal(done_enqueue(2, "jobs").item, KTH_OK);
+}
+
 /* ---- The leader refuses ---- */
 
 TEST(what_is_new_with_a_later_level_does_not_enter_the_log)
