@@ -31,14 +31,12 @@ void sqs_cache_put_key(struct sqs_cache *cache, const struct sqs_signature *sign
                                 .identity = *identity};
 }
 
-const struct sqs_settings *sqs_cache_find_queue(const struct sqs_cache *cache,
-                                                const struct sqs_queue_lookup *lookup,
-                                                uint64_t now_ms)
+const struct sqs_cached_queue *sqs_cache_find_queue(const struct sqs_cache *cache,
+                                                    const struct sqs_queue_lookup *lookup)
 {
     XXH128_hash_t hash = hash_pair(cache, lookup->queue, lookup->user);
     const struct sqs_cached_queue *entry = &cache->queues[hash.low64 % SQS_CACHED_QUEUES];
-    bool is_current = entry->generation == cache->generation && now_ms < entry->until_ms;
-    return is_same(entry->hash, hash) && is_current ? &entry->settings : NULL;
+    return is_same(entry->hash, hash) && entry->generation == cache->generation ? entry : NULL;
 }
 
 void sqs_cache_put_queue(struct sqs_cache *cache, const struct sqs_queue_lookup *lookup,

@@ -52,16 +52,16 @@ struct sqs_queue_lookup {
     uint64_t generation; /* The cache's generation when the lookup started. */
 };
 
-/* The `find` functions return NULL if there is no current entry. */
+/* Returns NULL if there is no current entry. */
 const struct sqs_identity *sqs_cache_find_key(const struct sqs_cache *cache,
                                               const struct sqs_signature *signature,
                                               uint64_t now_ms);
 void sqs_cache_put_key(struct sqs_cache *cache, const struct sqs_signature *signature,
                        const struct sqs_identity *identity, uint64_t now_ms);
 
-const struct sqs_settings *sqs_cache_find_queue(const struct sqs_cache *cache,
-                                                const struct sqs_queue_lookup *lookup,
-                                                uint64_t now_ms);
+/* Returns the entry even if it has expired, or NULL if there is none of the current generation. */
+const struct sqs_cached_queue *sqs_cache_find_queue(const struct sqs_cache *cache,
+                                                    const struct sqs_queue_lookup *lookup);
 void sqs_cache_put_queue(struct sqs_cache *cache, const struct sqs_queue_lookup *lookup,
                          const struct sqs_settings *settings, uint64_t now_ms);
 

@@ -13,6 +13,21 @@ passed 'the SQS API in both protocols'
 
 form() { curl -s -d "$1" "$SQS_ENDPOINT/queue/a"; }
 rm -r "$scratch/node"
+start_open_node
+last_index() { curl -s "$SQS_ENDPOINT/metrics" | sed -n 's/^kathikon_log_last_index //p'; }
+send_fifo() { form "Action=SendMessage&QueueUrl=a.fifo&MessageBody=a&MessageGroupId=a&MessageDeduplicationId=$1" >"$scratch/sent"; }
+form 'Action=CreateQueue&QueueName=a.fifo&Attribute.1.Name=FifoQueue&Attribute.1.Value=true' >/dev/null
+send_fifo 1
+sleep 1.1 # The cached settings expire.
+before=$(last_index)
+send_fifo 2
+expect_text "$scratch/sent" '<SequenceNumber>'
+commits=$(($(last_index) - before))
+[ "$commits" = 1 ] || fail "the send took $commits commits"
+stop_node
+passed 'a FIFO send after a quiet second takes one commit'
+
+rm -r "$scratch/node"
 for declared in yes no; do
   start_open_node --disks_encrypted "$declared"
   form 'Action=CreateQueue&QueueName=a&Attribute.1.Name=SqsManagedSseEnabled&Attribute.1.Value=true' >/dev/null

@@ -321,6 +321,7 @@ TEST(only_the_public_probes_of_a_node_need_no_permission_for_all_queues)
         bool is_public = about == NODE_ABOUT_READY || about == NODE_ABOUT_SPARE;
         sample.command.query_node.about = about;
         assert_int_equal(ask("inspect:a", &sample, NULL), is_public ? 'y' : '.');
+        assert_int_equal(ask("enqueue:a", &sample, NULL), about == NODE_ABOUT_READY ? 'y' : '.');
     }
     sample_release(&sample);
 }

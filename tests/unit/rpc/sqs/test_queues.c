@@ -170,13 +170,13 @@ TEST(a_cached_queue_serves_one_user_for_one_second_or_until_a_change)
     const struct sqs_queue_lookup ada = {.user = slice_text("ada"), .queue = slice_text("q")};
     const struct sqs_queue_lookup bob = {.user = slice_text("bob"), .queue = slice_text("q")};
     sqs_cache_put_queue(&cache, &ada, &settings, 1);
-    assert_memory_equal(sqs_cache_find_queue(&cache, &ada, 1000), &settings, sizeof settings);
-    assert_null(sqs_cache_find_queue(&cache, &ada, 1001));
-    assert_null(sqs_cache_find_queue(&cache, &bob, 1));
+    assert_memory_equal(&sqs_cache_find_queue(&cache, &ada)->settings, &settings, sizeof settings);
+    assert_int_equal(sqs_cache_find_queue(&cache, &ada)->until_ms, 1001);
+    assert_null(sqs_cache_find_queue(&cache, &bob));
     cache.generation++;
-    assert_null(sqs_cache_find_queue(&cache, &ada, 1));
+    assert_null(sqs_cache_find_queue(&cache, &ada));
     sqs_cache_put_queue(&cache, &ada, &settings, 1); /* This query started before the change. */
-    assert_null(sqs_cache_find_queue(&cache, &ada, 1));
+    assert_null(sqs_cache_find_queue(&cache, &ada));
 }
 
 TEST(a_cached_key_serves_one_scope_for_one_second)
