@@ -3,7 +3,8 @@
 import {setImmediate} from "node:timers/promises"; // unlike the global function, a test's fake timers leave this one alone
 
 const flightsMax = 2;
-const stalledMs = 50; // the longest time for which the requests in flight hold up a call
+// A call waits at most 1 ms for each request in flight, so a stalled cluster gets new connections ever more slowly.
+const holdMsMax = 50;
 const rowsMax = 256;
 const splitMin = 64; // a burst of this many calls takes two requests, so that this process and the node work at the same time
 const lengthMax = 1 << 20; // in UTF-16 code units, so at most 3 MiB; a node accepts 4 MiB
@@ -52,7 +53,7 @@ export class Coalescer {
   _schedule() {
     if (this.isScheduled || this.waiting.length === 0) return;
     if (this.flights >= flightsMax) {
-      this.timer = this.timer || setTimeout(() => this._dispatch(Infinity), stalledMs);
+      this.timer = this.timer || setTimeout(() => this._dispatch(Infinity), Math.min(this.flights, holdMsMax));
       return;
     }
     this.isScheduled = true;

@@ -128,7 +128,8 @@ export class Endpoint {
 
   // Performs one HTTP exchange. `ms` is the receive timeout and `uploadMs` the time until an upload's response.
   // `watch(leave)` starts to watch the node for silence, and returns a function that stops watching.
-  _exchange(request, {ms, uploadMs, watch}, signal) {
+  // With `isBackground`, waiting for the response does not keep the process alive.
+  _exchange(request, {ms, uploadMs, watch, isBackground}, signal) {
     if (signal && signal.aborted) return {error: signal.reason};
     const text = encodeRequest(this.node, request);
     const connection = this.idle.pop() || this._connect();
@@ -164,6 +165,7 @@ export class Endpoint {
           resolve(error ? this._failureOf(error, isReused, flags) : this._replyOf(request, response, connection));
         },
       });
+      if (isBackground) for (const handle of [timer, connection.socket]) handle.unref();
     });
   }
 

@@ -5,6 +5,7 @@ import {AsyncResource} from "node:async_hooks";
 import {hostname} from "node:os";
 import process from "node:process";
 import {setImmediate} from "node:timers/promises";
+import {Claims} from "./claims.js";
 import {now} from "./clock.js";
 import {KathikonError, NotFound, Stopped, isTransient, upgradeAdvice} from "./errors.js";
 import {newId} from "./job.js";
@@ -20,12 +21,14 @@ import {shared} from "./shared.js";
 
 const waitMs = 2000; // a claim's long-poll time, kept short so that a lost claim costs little
 const busyWaitMs = 1000; // the long-poll time after receiving jobs, in case their leases are short
+const extraWaitMs = 500; // the long-poll time while other claims are open, because a node limits its long polls
 // When a claim response is this late, it may be lost. The worker then sends a heartbeat, which lists any jobs that the
 // claim leased and renews their leases.
 const overdueMs = 300;
 const hungMs = 2000; // a claim's timeout per node, in addition to its long-poll time
 const untrackedBeatMs = 600; // heartbeat interval while a claim response may have been lost
 const beatMs = 20000; // maximum heartbeat interval
+const reopenMs = 100; // the delay before an expired session is replaced
 const pauseMsMax = 5000;
 const warnIntervalMs = 5000; // minimum interval between identical warnings
 const rejectedMs = 60000; // a standalone worker exits after the cluster has rejected it for this long
@@ -49,18 +52,18 @@ export class Engine {
   // log(text, level): receives log messages.
   constructor({client, name, concurrency, prefetch = 0, embedded, does, ended, wish, log}) {
     Object.assign(this, {client, name, concurrency, embedded, does, ended, wish, log});
-    this.free = concurrency; // slots that are neither busy nor reserved for the pending claim
+    this.busy = 0; // slots in use
     this.held = new Map(); // by lease token: Lease
-    this.untracked = new Map(); // by lease token: when the cluster first listed a job that is not running here
+    this.untracked = new Map(); // by lease token: {since, lastClaim} when the cluster first listed a job that is not running here
     this.unknown = new Map(); // by task name: when the unknown task was first seen
     this.warnedAt = new Map(); // by warning: when it was last logged
     this.waiters = []; // callbacks waiting for a state change
     this.session = null;
-    this.number = 1;
-    this.pending = null; // the claim that has no response yet: {count, prefetch}
+    this.claims = new Claims(prefetch > 0);
+    this.rejectedAt = -Infinity; // since when the cluster has rejected all claims, or null; a rejection at startup is fatal
+    this.rejection = null; // the error that ends run()
     this.singleClaims = 0; // remaining claims that request only one job
     this.waitMs = busyWaitMs;
-    this.overdue = false; // the claim response is late
     this.quiet = false;
     this.stopping = false; // the worker is shutting down
     this.over = false;
@@ -103,126 +106,153 @@ export class Engine {
   // Claims jobs until the engine ends. Errors are logged and retried. Only a rejection by the cluster is thrown.
   async run(queues) {
     await this.keeper.ready;
-    let began = false;
-    let rejectedAt = 0;
-    for (let pause = 100; !this.over; ) {
+    await this._repeat(() => this._dispatch(queues), () => !this.rejection);
+    if (this.rejection) throw this.rejection;
+  }
+
+  // Calls `step` for as long as `isWanted()` holds, and backs off after errors.
+  async _repeat(step, isWanted) {
+    const isDone = () => this.over || !isWanted();
+    for (let pause = 100; !isDone(); ) {
       try {
-        await this._claim(queues);
-        [pause, began, rejectedAt] = [100, true, 0];
+        await step();
+        pause = 100;
         continue;
       } catch (error) {
-        if (this.over) return;
+        if (isDone()) return;
         if (isSessionGone(error)) this._lose();
         else if (error instanceof KathikonError && !isTransient(error)) {
-          rejectedAt = rejectedAt || now();
-          if (!this.embedded && (!began || now() > rejectedAt + rejectedMs)) throw error;
-          this.warn("the cluster rejected this worker", error, rejectedMs, "error");
+          this._noteRejection(error);
           pause = pauseMsMax;
         } else this.warn("cannot claim jobs", error);
       }
-      await this.until(() => this.over, pause);
+      await this.until(isDone, pause);
       pause = Math.min(2 * pause, pauseMsMax);
     }
+  }
+
+  _noteRejection(error) {
+    this.rejectedAt = this.rejectedAt || now();
+    if (!this.embedded && now() > this.rejectedAt + rejectedMs) this.rejection = error;
+    else this.warn("the cluster rejected this worker", error, rejectedMs, "error");
+    this.wake();
   }
 
   async _openSession() {
     const id = newId();
     const who = {name: cut(this.name, 64), host: cut(hostname(), 64), pid: process.pid};
     const {number} = await this.client.transport.call("PUT", `/v1/sessions/${id}`, who);
-    this._endClaim();
-    Object.assign(this, {session: {id, number, who}, number: 1});
+    this.session = {id, number, who};
     this.keeper.tell({session: this.session});
     this.keeper.tell({everyMs: this.everyMs});
   }
 
+  // The slots that are neither busy nor reserved for a claim.
+  get free() {
+    return this.concurrency - this.busy - this.claims.reserved;
+  }
+
+  // The most jobs that the cluster would lease to a new claim.
+  get room() {
+    return Math.min(claimMax, leasesMax - this.held.size - this.claims.reserved);
+  }
+
   _canClaim() {
-    // A quiet worker only fetches the jobs of a lost response. An interrupted claim with `prefetch` probably had some.
-    if (this.quiet) return this.pending !== null && (this.untracked.size > 0 || this.pending.prefetch > 0);
-    const heldMax = Math.min(2 * (this.concurrency + this.prefetch.target), leasesMax); // includes unconfirmed outcomes
-    return this.pending !== null || ((this.free > 0 || this.prefetch.needsRefill) && this.held.size < heldMax);
+    if (this.quiet || this.over || !this.session || !this.claims.canBegin) return false;
+    const heldMax = 2 * (this.concurrency + this.prefetch.target); // includes unconfirmed outcomes
+    return (this.free > 0 || this.prefetch.needsRefill) && this.held.size < heldMax && this.room > 0;
   }
 
-  // Returns a new claim, and reserves a slot for each of its jobs that is not prefetched.
-  _beginClaim() {
-    this.singleClaims = Math.max(0, this.singleClaims - 1);
-    const room = this.singleClaims > 0 ? 1 : Math.min(claimMax, leasesMax - this.held.size);
-    const count = Math.min(this.free, room);
-    this.free -= count;
-    return {count, prefetch: Math.min(this.prefetch.wanted, room - count)};
-  }
-
-  // Frees the slots of the pending claim.
-  _endClaim() {
-    if (this.pending) this.free += this.pending.count;
-    this.pending = null;
-  }
-
-  // Sends one claim. A retry reuses the sequence number, count and slots, so jobs from a lost response are redelivered.
-  async _claim(queues) {
+  // Waits until claims are due, and starts them in the background.
+  async _dispatch(queues) {
     if (!this.session) await this._openSession();
-    await this.until(() => this.over || !this.session || this._canClaim());
+    await this.until(() => this.over || this.rejection || !this.session || this.claims.needsRecovery || this._canClaim());
+    if (!this.session) await this.until(() => this.over, reopenMs);
+    if (this.claims.needsRecovery) await this._recoverUndecodable();
     if (this.held.size > 0) await setImmediate(); // jobs that finish in this iteration of the event loop share the claim
-    if (this.over || !this.session || !this._canClaim()) return;
-    const claim = (this.pending = this.pending || this._beginClaim());
+    while (this._canClaim()) {
+      this.singleClaims = Math.max(0, this.singleClaims - 1);
+      const room = this.singleClaims > 0 ? 1 : this.room;
+      const free = Math.min(this.free, room);
+      const claim = this.claims.begin(free, Math.min(this.prefetch.wanted, room - free));
+      this._repeat(() => this._claim(queues, claim), () => this.claims.open.includes(claim) && !claim.undecodable);
+    }
+  }
+
+  // Sends a claim once. A retry reuses the sequence number, count and slots, so jobs from a lost response are redelivered.
+  async _claim(queues, claim) {
     const response = await this._requestJobs(queues, claim);
-    if (!response) return;
+    this.wake();
+    if (!response || !this.claims.open.includes(claim)) return;
     const {jobs, bytes} = response;
-    this.number += 1;
+    this.rejectedAt = null;
     this.waitMs = jobs.length > 0 ? busyWaitMs : waitMs;
     this.prefetch.noteClaim(claim, jobs.length, bytes);
-    this._endClaim();
+    this.claims.finish(claim, jobs.length);
     const leases = jobs.map((job) => this._hold(job));
-    const starting = this.quiet && claim.prefetch > 0 ? 0 : claim.count;
+    const starting = this.quiet ? 0 : claim.count;
     for (const held of leases.slice(0, starting)) this._job(held);
     for (const held of leases.slice(starting)) this.prefetch.add(held);
     if (this.quiet) this.prefetch.releaseAll();
     this._startPrefetched();
   }
 
-  // Returns the claimed jobs and their size as {jobs, bytes}, or null if the claim must be sent again.
-  async _requestJobs(queues, {count, prefetch}) {
+  // Returns the claimed jobs and their size as {jobs, bytes}, or null if there is no usable response.
+  async _requestJobs(queues, claim) {
     const {transport} = this.client;
-    const body = {queues, count, prefetch: prefetch || undefined, session: this.session.id, number: this.number};
-    const times = {waitMs: this.quiet || count === 0 ? 0 : this.waitMs, timeoutMs: transport.settings.nodes.length > 1 ? 2 * hungMs : hungMs};
-    this.claims = new AbortController();
-    const {signal} = this.claims;
-    const overdue = setTimeout(() => this.keeper.tell({beat: (this.overdue = true)}), times.waitMs + overdueMs);
+    const {number, count, prefetch} = claim;
+    const body = {queues, count, prefetch: prefetch || undefined, session: this.session.id, number};
+    const pollMs = claim.isExtra ? extraWaitMs : this.waitMs;
+    const times = {waitMs: this.quiet || count === 0 ? 0 : pollMs, timeoutMs: transport.settings.nodes.length > 1 ? 2 * hungMs : hungMs};
+    Object.assign(claim, {request: new AbortController(), isOverdue: false});
+    const {signal} = claim.request;
+    const overdue = setTimeout(() => this.keeper.tell({beat: (claim.isOverdue = true)}), times.waitMs + overdueMs);
     let bytes = 1;
     try {
       const {jobs} = await transport.call("POST", "/v1/jobs/claim", body, {...times, signal, inspect: (content, size) => void (bytes = size)});
       return {jobs, bytes};
     } catch (error) {
       if (signal.aborted) return null;
-      if (!(error instanceof KathikonError)) return {jobs: await this._recoverUndecodable(error), bytes};
+      if (!(error instanceof KathikonError)) {
+        claim.undecodable = error;
+        return null;
+      }
       if (prefetch === 0 || error.status !== 400) throw error;
       // Prefetching starts only after a successful claim, so the cluster accepts the rest of this request.
       this.warn("prefetching is off, because the cluster does not support it", upgradeAdvice);
       this.prefetch.turnOff();
-      this._endClaim();
-      return null;
+      claim.prefetch = 0;
+      return count > 0 ? null : {jobs: [], bytes};
     } finally {
       clearTimeout(overdue);
-      this.overdue = false;
     }
   }
 
-  // Recovers from a claim response that cannot be decoded. Finds the claimed jobs with a heartbeat, releases them, and
+  // Aborts the requests of these claims. A claim that stays open is sent again immediately.
+  _interrupt(claims = this.claims.open) {
+    for (const {request} of claims) request.abort(new Stopped("quiet"));
+  }
+
+  // Recovers from claim responses that cannot be decoded. Finds the claimed jobs with a heartbeat, releases them, and
   // then claims one job at a time to isolate the bad job. That job is treated like one with an unknown task name.
-  async _recoverUndecodable(error) {
+  async _recoverUndecodable() {
+    const {claims} = this;
+    const error = claims.open[0].undecodable;
     const {jobs} = await this.client.transport.call("POST", `/v1/sessions/${this.session.id}/heartbeat`, {});
     const untracked = jobs.filter(({token}) => !this.held.has(token));
     this.warn(`cannot decode ${untracked.length} claimed jobs`, error, 0, "error");
-    const outcome = this.pending.count + this.pending.prefetch === 1 ? this._leaveToOthers("", `been unable to decode jobs (${error.message})`) : ["release", {}];
+    const isIsolated = claims.open.every(({count, prefetch}) => count + prefetch === 1);
+    const outcome = isIsolated ? this._leaveToOthers("", `been unable to decode jobs (${error.message})`) : ["release", {}];
     await Promise.all(untracked.map(({id, token}) => this.reporter.report(id, token, outcome)));
     this.singleClaims = 2 * untracked.length + 1;
-    return [];
+    for (const claim of claims.open) claims.finish(claim, 0);
   }
 
   // Stops claiming jobs and releases the unstarted ones. Running jobs continue.
   stopClaiming() {
+    if (!this.quiet) this._interrupt();
     this.quiet = true;
     this.prefetch.releaseAll();
-    if (this.claims) this.claims.abort(new Stopped("quiet"));
     this.wake();
   }
 
@@ -236,6 +266,8 @@ export class Engine {
   _lose() {
     this.warn("the worker's session expired", "its jobs have lost their leases", 0);
     this.session = null;
+    this._interrupt();
+    this.claims = new Claims(this.prefetch.limit > 0);
     this.keeper.tell({session: null});
     for (const held of this.held.values()) held.stop("lost");
     this.wake();
@@ -277,11 +309,12 @@ export class Engine {
     for (const token of this.untracked.keys()) if (!theirs.has(token) || this.held.has(token)) this.untracked.delete(token);
     for (const [token, {id}] of theirs) {
       if (this.held.has(token)) continue;
-      // The claim response may have been lost. Resending the overdue claim now redelivers the job.
-      if (!this.untracked.has(token)) {
-        this.untracked.set(token, sent);
-        if (this.overdue) this.claims.abort(new Stopped("lost"));
-      } else if (sent > this.untracked.get(token) + 2 * (waitMs + hungMs)) {
+      // A claim response may have been lost. Resending the overdue claims now redelivers the job.
+      const seen = this.untracked.get(token);
+      if (!seen) {
+        this.untracked.set(token, {since: sent, lastClaim: this.claims.last});
+        this._interrupt(this.claims.open.filter(({isOverdue}) => isOverdue));
+      } else if (sent > seen.since + 2 * (waitMs + hungMs) && !this.claims.hasOpenUpTo(seen.lastClaim)) {
         this.warn(`job ${id}`, "the cluster assigned it to this worker, but it is not running here", 0, "error");
         this.reporter.report(id, token, ["fail", {reason: "the worker lost track of the job"}]);
       }
@@ -324,7 +357,7 @@ export class Engine {
   // Runs a job in a free slot, and reports its outcome.
   async _job(held) {
     const {id, token, claimed} = held;
-    this.free -= 1;
+    this.busy += 1;
     const job = held.toAttempt();
     let end;
     try {
@@ -348,7 +381,7 @@ export class Engine {
 
   _freeSlot(held) {
     held.ended = true;
-    this.free += 1;
+    this.busy -= 1;
     this.wake();
   }
 
@@ -416,7 +449,7 @@ export class Engine {
   async end(closeTimeoutMs) {
     this.over = true;
     this.wake();
-    if (this.claims) this.claims.abort(new Stopped("quiet"));
+    this._interrupt();
     if (this.session) {
       const path = `/v1/sessions/${this.session.id}`;
       await this.client.transport.call("DELETE", path, undefined, {timeoutMs: closeTimeoutMs}).catch((error) =>

@@ -9,6 +9,7 @@ import {OutcomeUnknown, Unavailable, fromResponse} from "./errors.js";
 import {checkRequestLine} from "./http1.js";
 import {textOf} from "./json.js";
 import {mayHaveSeveralAddresses} from "./lookup.js";
+import {Nearest} from "./nearest.js";
 import {RetryPolicy} from "./retry_policy.js";
 import {Scouts} from "./scouts.js";
 import {authHeader} from "./settings.js";
@@ -40,14 +41,16 @@ function clusterOf({headers}) {
 export class Transport {
   constructor(settings) {
     this.settings = settings;
-    this.first = Math.floor(Math.random() * settings.nodes.length); // the node to try first; changes only on failure
+    this.first = Math.floor(Math.random() * settings.nodes.length); // the node to try first
     this.nodes = null; // the addresses from which the endpoints were created
     this.endpoints = [];
     this.scouts = null;
+    this.nearest = null;
     this.cluster = undefined; // the id of the cluster that last accepted a request
   }
 
   close() {
+    if (this.nearest) this.nearest.close();
     for (const endpoint of this.endpoints) endpoint.close();
   }
 
@@ -60,7 +63,7 @@ export class Transport {
   async call(method, path, body, options = {}) {
     const {timeoutMs = this.settings.timeoutMs, waitMs = 0, signal, inspect, effect = {isPossible: false}} = options;
     checkRequestLine(method, path);
-    const {endpoints, scouts} = this._route();
+    const {endpoints, scouts, nearest} = this._route();
     const start = performance.now();
     const tries = new RetryPolicy(endpoints.length, start + waitMs + timeoutMs, start + waitMs);
     const first = this.first % endpoints.length;
@@ -79,8 +82,9 @@ export class Transport {
       let failure = reply.error;
       if (reply.status >= 300) failure = fromResponse(reply.status, problemOf(reply));
       else if (reply.status) {
-        this.first = at;
+        if (tries.failed > 0) this.first = at;
         this.cluster = clusterOf(reply) || this.cluster;
+        if (nearest) nearest.noteSuccess(at, performance.now());
         const content = contentOf(reply);
         const problem = inspect && inspect(content, reply.body.length);
         if (!problem) return content;
@@ -97,7 +101,7 @@ export class Transport {
       if (lastError === null || !reply.silent) lastError = failure; // prefer an earlier error to a timeout
       if (reply.better) hasMoved = true;
       const next = reply.better ? endpoints.indexOf(reply.better) : (at + 1) % endpoints.length;
-      if (this.first % endpoints.length === at) this.first = next; // the next call starts there, even if this one times out
+      this._move(at, next); // the next call starts there, even if this one times out
       at = next;
       const pause = tries.pauseMs(performance.now(), retryAfterMsOf(reply));
       if (pause === null) {
@@ -110,17 +114,23 @@ export class Transport {
     }
   }
 
-  // Returns {endpoints, scouts} for the current addresses, which change when a test starts or stops its node.
+  // Returns {endpoints, scouts, nearest} for the current addresses, which change when a test starts or stops its node.
   _route() {
     const {nodes, tls} = this.settings;
     if (nodes !== this.nodes) {
       for (const endpoint of this.endpoints) endpoint.closeIdle();
       const endpoints = nodes.map((node) => new Endpoint(node, tls, () => this.cluster !== undefined));
       const scouts = nodes.length > 1 ? new Scouts(endpoints, () => this._clusterHeader()) : null;
+      const nearest = scouts && new Nearest(endpoints, () => this._clusterHeader(), (from, to) => this._move(from, to));
       if (this.nodes) this.cluster = undefined;
-      Object.assign(this, {nodes, endpoints, scouts});
+      Object.assign(this, {nodes, endpoints, scouts, nearest});
     }
     return this;
+  }
+
+  // Makes later calls start at another node, unless the client has already left the node `from`.
+  _move(from, to) {
+    if (this.first % this.endpoints.length === from) this.first = to;
   }
 
   _clusterHeader() {

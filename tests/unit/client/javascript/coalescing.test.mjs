@@ -1,4 +1,5 @@
 // Tests that concurrent enqueues share requests, and that each caller keeps its own outcome.
+/* global globalThis */
 import assert from "node:assert/strict";
 import fs from "node:fs";
 import {tmpdir} from "node:os";
@@ -6,6 +7,7 @@ import {join} from "node:path";
 import {test} from "node:test";
 import {Full, Invalid, OutcomeUnknown, newJob} from "kathikon";
 import {clientOf, fakeNode, never, until} from "./fake_node.mjs";
+import {Coalescer} from "./node_modules/kathikon/lib/coalescer.js";
 
 const bulk = "/v1/jobs/enqueue";
 const stored = ({id}) => ({id, state: "available", outcome: "new"});
@@ -115,4 +117,10 @@ test("hanging requests do not hold up later calls", async (t) => {
     await until(() => node.requests.length === count);
   }
   assert.equal((await client.enqueue("w")).outcome, "new");
+});
+
+test("a call waits 1 ms for each request in flight, up to 50 ms", (t) => {
+  const timers = t.mock.method(globalThis, "setTimeout", () => 1);
+  for (const flights of [2, 7, 200]) Object.assign(new Coalescer(), {flights}).send("{}");
+  assert.deepEqual(timers.mock.calls.map((call) => call.arguments[1]), [2, 7, 50]);
 });

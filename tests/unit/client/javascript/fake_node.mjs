@@ -49,7 +49,7 @@ export async function fakeNode(t, respond = () => [200, {}]) {
 
 function orderedClientOf(t, nodes, options) {
   const client = new Client({url: nodes.map(({url}) => url).join(), timeoutMs: hangMs, ...options});
-  client.transport.first = 0;
+  Object.assign(client.transport._route(), {first: 0, nearest: null});
   t.after(() => client.close());
   return client;
 }

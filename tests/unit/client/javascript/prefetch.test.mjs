@@ -43,7 +43,7 @@ const idsWith = ({outcomes}, wanted) => outcomes.filter(([, verb]) => verb === w
 async function beginStuck(t) {
   const run = await begin(t, {concurrency: 2, prefetch: 20}, (job, {started, gate}) => (started.length > 200 ? gate : undefined));
   const {engine} = run.worker;
-  await until(() => run.started.length === 202 && engine.prefetch.leases.length >= 10 && !engine.pending);
+  await until(() => run.started.length === 202 && engine.prefetch.leases.length >= 10 && engine.claims.open.length === 0);
   return Object.assign(run, {unstarted: engine.prefetch.leases.map(({id}) => id)});
 }
 
@@ -77,7 +77,7 @@ test("a shutdown fetches and releases the jobs of a prefetching claim that it in
   await until(() => sent === 1);
   const {claimed, worker} = run;
   worker.engine.stopClaiming();
-  await until(() => run.claimed > claimed && worker.engine.held.size === 0 && !worker.engine.pending);
+  await until(() => run.claimed > claimed && worker.engine.held.size === 0 && worker.engine.claims.open.length === 0);
   const fetched = Array.from({length: run.claimed - claimed}, (nothing, i) => String(claimed + i + 1));
   assert.deepEqual([idsWith(run, "release").filter((id) => id > claimed), run.claims.at(-1).number, sent], [fetched, 9, 2]);
 });

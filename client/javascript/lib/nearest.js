@@ -1,0 +1,58 @@
+// Latency-based node selection. While a client is in use, it times its nodes in the background, and moves to a node that
+// is twice as near. Clients that are equally far from all nodes stay spread over them.
+import {Endpoint} from "./endpoint.js";
+
+const firstMs = 1000; // a program that uses its client for less time sends no probes
+const everyMs = 60000;
+const nearMs = 0.5; // no node can be noticeably nearer than this
+const probes = 3; // per node; the first one also connects
+const probeMs = 2000; // timeout of one probe
+
+export class Nearest {
+  // headers(): returns the headers for a probe.
+  // move(from, to): receives the indexes of the current endpoint and of a nearer one.
+  constructor(endpoints, headers, move) {
+    Object.assign(this, {endpoints, headers, move, dueAt: null, survey: null});
+  }
+
+  // Starts a survey if one is due. `at` is the index of the endpoint that has just served a request.
+  noteSuccess(at, now) {
+    if (this.dueAt === null) this.dueAt = now + firstMs;
+    if (now < this.dueAt) return;
+    this.dueAt = now + everyMs;
+    this.survey = new AbortController();
+    this._survey(at, this.survey.signal).catch(() => undefined); // the client keeps its node
+  }
+
+  close() {
+    if (this.survey) this.survey.abort();
+  }
+
+  async _survey(at, signal) {
+    const current = this.endpoints[at];
+    const own = await this._time(current, signal);
+    if (own < nearMs || own === Infinity) return;
+    const times = [];
+    for (const endpoint of this.endpoints) times.push(endpoint === current ? own : await this._time(endpoint, signal));
+    const best = Math.min(...times);
+    // This process may have been busy during the first measurement.
+    if (2 * best < own && 2 * best < (await this._time(current, signal))) this.move(at, times.indexOf(best));
+  }
+
+  // Returns a node's shortest response time on a separate connection, or Infinity if the node is not ready.
+  async _time({node, certificates, knowsCluster}, signal) {
+    const endpoint = new Endpoint(node, certificates, knowsCluster);
+    let best = Infinity;
+    try {
+      for (let i = 0; i < probes; i++) {
+        const start = performance.now();
+        const {status} = await endpoint.send({method: "GET", target: "/readyz", headers: this.headers()}, {ms: probeMs, isBackground: true}, signal);
+        if (status !== 200) return Infinity;
+        best = Math.min(best, performance.now() - start);
+      }
+      return best;
+    } finally {
+      endpoint.close();
+    }
+  }
+}
