@@ -16,6 +16,7 @@ from .transport import JSON, Delivery, Transport
 
 FLIGHTS_MAX = 2  # requests in flight
 SLOW = 0.05  # an older request does not count toward FLIGHTS_MAX, so this is also the longest wait for a turn
+HOLD = 0.001  # the wait for each request in flight, so a stalled cluster gets new connections ever more slowly
 ROWS_MAX = 256
 BYTES_MAX = 1 << 20
 UNSUPPORTED_PAUSE = 60.0  # how long jobs are sent alone after a node of release 0.3 has rejected the bulk route
@@ -110,7 +111,7 @@ class Coalescer:
     async def _lead(self, transport: Transport, pool: Pool, group: Group) -> None:
         first, is_handed_over = group.rows[0], False
         try:
-            if group not in self._flights and not await first.signal.wait(SLOW):
+            if group not in self._flights and not await first.signal.wait(min(HOLD * len(self._flights), SLOW)):
                 with self._lock:
                     self._start(group)
             if len(group.rows) == 1:

@@ -21,6 +21,7 @@ from typing import Any
 from . import errors
 from .attempt import Attempt
 from .beside import WatchdogLink
+from .claims import Claim, Claims
 from .held import ClaimedJob
 from .job import new_id
 from .logs import Throttled, log
@@ -37,6 +38,7 @@ from .slots import Slots
 from .transport import JSON, Transport
 
 CLAIM_WAIT = 1.5  # a claim's long-poll time. The response may take as long again, so a hung node delays a claim by 3 s
+EXTRA_WAIT = 0.5  # the long-poll time while other claims are open, because a node limits its long polls
 REQUEST_TIMEOUT = 4.0  # timeout for all other requests
 HEARTBEAT_MAX = 20.0  # maximum heartbeat interval
 REJECTED_MAX = 60.0  # a standalone worker exits after the cluster has rejected it for this long
@@ -82,12 +84,11 @@ class Engine:
         self._held_max = min(HELD_FACTOR * (concurrency + prefetch), SESSION_JOBS_MAX)
         self._session: str | None = None
         self._session_number = 0  # the session's number, or 0; a new number means a new session
-        self._claim_number = self._claim_count = 0  # the pending claim's sequence number and job count
-        self._claim_extra = 0  # how many more jobs the pending claim prefetches
+        self._prefetches = prefetch > 0
+        self._claims = Claims(self._prefetches)
         self._single_claims = 0  # remaining claims that request only one job
-        self._waiting: asyncio.Future[Any] | None = None
         # Jobs that a heartbeat listed but that the worker does not hold. Maps each lease token to the sequence number
-        # of the claim that may still deliver the job.
+        # of the last claim that may still deliver the job.
         self._untracked: dict[str, int] = {}
         self._heartbeat_at = 0.0  # when the last successful heartbeat was sent
         self._served = False
@@ -146,7 +147,7 @@ class Engine:
     async def _work(self) -> None:
         rule = "by weight" if any("=" in queue for queue in self._queues) else "in strict order"
         log.info("serving queues %s with concurrency %d%s", ", ".join(self._queues), self._concurrency, f", {rule}" if self._queues[1:] else "")
-        for step in (self._claim, self._read_watchdog):
+        for step in (self._dispatch, self._read_watchdog):
             self._spawn(self._forever(step))
         while not self._stopping:
             await self._wait_for_change()
@@ -207,8 +208,7 @@ class Engine:
         self._quiet = True
         self._slots.release_unstarted()
         self._changed.set()
-        if self._waiting:
-            self._waiting.cancel()
+        self._resend_claims()
 
     def _spawn(self, work: Coroutine[Any, Any, Any]) -> asyncio.Future[Any]:
         task = asyncio.ensure_future(work)
@@ -218,12 +218,13 @@ class Engine:
 
     # ---- Error handling ----
 
-    async def _forever(self, step: Callable[[], Awaitable[None]]) -> None:
-        """Call the function repeatedly. Errors cause a backoff and never end the loop."""
+    async def _forever(self, step: Callable[[], Awaitable[bool | None]]) -> None:
+        """Call the function until it returns True. Errors cause a backoff and never end the loop."""
         pause = PAUSE
         while True:
             try:
-                await step()
+                if await step():
+                    return
                 pause = PAUSE
                 continue
             except errors.Error as error:
@@ -261,43 +262,68 @@ class Engine:
 
     # ---- Claiming jobs ----
 
-    async def _claim(self) -> None:
-        """Send one claim. A retry reuses the sequence number and count, so jobs from a lost response are redelivered."""
+    async def _dispatch(self) -> None:
+        """Start a claim in the background if one is due, and otherwise wait for a change."""
         if not self._session_number:
             self._session = self._session or new_id()
             self._session_number = (await self._request("PUT", f"/v1/sessions/{self._session}", self._identity))["number"]
-            self._claim_number, self._claim_count, self._heartbeat_at = 1, 0, time.monotonic()
+            self._heartbeat_at = time.monotonic()
             self._sync_watchdog()
-        if not self._claim_count:
-            self._slots.fill()
-            room = min(self._held_max - len(self._held), CLAIM_JOBS_MAX)
-            free = min(self._slots.free(), room)
-            if self._quiet or free <= 0 or not self._watchdog_ready:
-                return await self._wait_for_change()
-            self._single_claims = max(0, self._single_claims - 1)
-            self._claim_count = 1 if self._single_claims else free
-            self._claim_extra = 0 if self._single_claims else min(self._slots.prefetch.extra(), room - free)
-        fields = {"queues": self._queues, "count": self._claim_count, "session": self._session, "number": self._claim_number}
-        if self._claim_extra:
-            fields["prefetch"] = self._claim_extra
-        self._waiting = self._spawn(self._request("POST", "/v1/jobs/claim", fields, CLAIM_WAIT, 0.0 if self._quiet else CLAIM_WAIT))
-        await asyncio.wait([self._waiting])
-        waiting, self._waiting = self._waiting, None
-        if waiting.cancelled():  # the next call resends the claim immediately
+        claims = self._claims
+        if error := claims.error_to_recover():
+            return await self._recover_undecodable(claims, error)
+        self._slots.fill()
+        room = min(self._held_max - len(self._held) - claims.reserved, CLAIM_JOBS_MAX)
+        free = min(self._slots.free() - claims.reserved, room)
+        if self._quiet or free <= 0 or not self._watchdog_ready or not claims.can_begin():
+            await self._wait_for_change()
+            if not self._session_number:
+                await asyncio.sleep(PAUSE)
             return
+        self._single_claims = max(0, self._single_claims - 1)
+        self._send(claims.begin(1, 0) if self._single_claims else claims.begin(free, min(self._slots.prefetch.extra(), room - free)))
+
+    def _send(self, claim: Claim) -> None:
+        claim.sender = self._spawn(self._forever(partial(self._claim, claim)))
+
+    def _interrupt_claims(self) -> list[Claim]:
+        """Abort the claims that wait for a response, and return them."""
+        return [claim for claim in self._claims.open if claim.sender and claim.sender.cancel()]
+
+    def _resend_claims(self) -> None:
+        for claim in self._interrupt_claims():
+            self._send(claim)
+
+    async def _claim(self, claim: Claim) -> bool:
+        """Send a claim once, and return whether it needs no retry.
+
+        A retry reuses the sequence number and count, so jobs from a lost response are redelivered.
+        """
+        if claim not in self._claims.open:
+            return True
+        fields = {"queues": self._queues, "count": claim.count, "session": self._session, "number": claim.number}
+        if claim.prefetch:
+            fields["prefetch"] = claim.prefetch
+        wait = 0.0 if self._quiet else EXTRA_WAIT if claim.is_extra else CLAIM_WAIT
         try:
-            jobs = waiting.result()["jobs"]
+            jobs = (await self._request("POST", "/v1/jobs/claim", fields, CLAIM_WAIT, wait))["jobs"]
         except errors.Error as error:
-            if error.status != 400 or not self._claim_extra:
+            if error.status != 400 or not claim.prefetch:
                 raise
-            self._claim_extra = 0  # the cluster may be too old to prefetch, so the next call resends the claim without it
-            return self._slots.prefetch.on_rejected()
+            claim.prefetch = 0  # the cluster may be too old to prefetch
+            self._slots.prefetch.on_rejected()
+            return False
         except Exception as error:  # the decoder can raise any exception
-            return await self._recover_undecodable(error)
-        is_full = len(jobs) == self._claim_count + self._claim_extra
-        self._claim_number, self._claim_count = self._claim_number + 1, 0
+            claim.undecodable = error
+        self._changed.set()
+        if claim.undecodable is None and claim in self._claims.open:
+            self._accept(claim, jobs)
+        return True
+
+    def _accept(self, claim: Claim, jobs: list[dict[str, Any]]) -> None:
+        self._claims.finish(claim, len(jobs))
         self._served, self._rejected_at = True, None
-        self._slots.prefetch.on_claimed(self._claim_extra, is_full)
+        self._slots.prefetch.on_claimed(claim.prefetch, len(jobs) == claim.count + claim.prefetch)
         new = [self._take(job) for job in jobs]
         if any(held.lease / 3 < self._heartbeat_interval for held in new):
             self._sync_watchdog()  # do this before a handler starts, because the handler may never release the GIL
@@ -312,8 +338,8 @@ class Engine:
         held.attempt.is_worker_stopping = self._is_stopping
         return held
 
-    async def _recover_undecodable(self, error: Exception) -> None:
-        """Recover from a claim response that cannot be decoded.
+    async def _recover_undecodable(self, claims: Claims, error: Exception) -> None:
+        """Recover from claim responses that cannot be decoded.
 
         Find the claimed jobs with a heartbeat, release them, and then claim one job at a time to isolate the bad job.
         That job is requeued like a job with an unknown task name.
@@ -322,12 +348,13 @@ class Engine:
         untracked = [job for job in found["jobs"] if job["token"] not in self._held]
         log.error("cannot decode %d claimed jobs: %s", len(untracked), error)
         self._slots.report_error(error)
+        is_isolated = all(claim.count + claim.prefetch == 1 for claim in claims.open)
         for job in untracked:
-            is_isolated = self._claim_count + self._claim_extra == 1
             outcome = self._slots.unsupported.outcome(f"its worker cannot read it: {headline(error)}") if is_isolated else ("release", {})
             await self._reporter.send(job["id"], job["token"], *outcome)
         self._single_claims = 2 * len(untracked) + 1
-        self._claim_number, self._claim_count = self._claim_number + 1, 0
+        for claim in list(claims.open):
+            claims.finish(claim, 0)
 
     # ---- Reporting ----
 
@@ -419,21 +446,20 @@ class Engine:
                     held.attempt.stop("cancelled")
             elif held.since < at:
                 held.lose("the lease expired")
-        untracked = {token: self._untracked.get(token, 0) for token in theirs.keys() - self._held.keys()}
-        for token, claim in untracked.items():
-            if claim == 0:  # the claim response may still be in flight
-                untracked[token] = self._claim_number
-                if self._waiting:
-                    self._waiting.cancel()
-            elif claim < self._claim_number or not self._claim_count:
+        untracked = {token: self._untracked.get(token, self._claims.last) for token in theirs.keys() - self._held.keys()}
+        if untracked.keys() - self._untracked.keys():  # a claim response may have been lost
+            self._resend_claims()
+        for token, last_claim in untracked.items():
+            if token in self._untracked and not self._claims.has_open_up_to(last_claim):
                 log.error("job %s: the cluster assigned it to this worker, but it is not running here", theirs[token]["id"])
                 self._spawn(self._reporter.send(theirs[token]["id"], token, "fail", {"reason": "the worker lost track of the job"}))
         self._untracked = untracked
 
     def _lose_session(self) -> None:
         self._session, self._session_number, self._untracked = None, 0, {}
-        if self._waiting:
-            self._waiting.cancel()
+        self._interrupt_claims()
+        self._claims = Claims(self._prefetches)
+        self._changed.set()
         for held in self._held.values():
             held.lose("the worker's session expired")
         self._slots.release_unstarted()

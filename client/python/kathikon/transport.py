@@ -20,6 +20,7 @@ from urllib.parse import urlencode
 from . import errors
 from .http1 import Request, Response, Stale, Unanswered, Unreached, WrongPort, now
 from .logs import log
+from .nearest import Nearest
 from .pool import Blocking, Pool, Streams
 from .process_local import ProcessLocal
 from .resolver import confirm_rejection, may_have_several_addresses
@@ -154,6 +155,7 @@ class _Connections:
         self.blocking = Blocking(settings, sleep)
         self.loops: dict[asyncio.AbstractEventLoop, Streams] = {}
         self.probes = Probes(partial(_responds, self.blocking))
+        self.nearest = Nearest()
 
     def disown(self) -> None:
         """Close a child's copies of the blocking connections. Closing an async stream would remove it from the parent's loop."""
@@ -174,7 +176,7 @@ class Transport:
         self._local = ProcessLocal(partial(_Connections, settings, sleep), _Connections.disown)
         self._clock = clock
         self._rand = rand
-        self._first = random.randrange(len(settings.nodes))  # the node to try first; changes only on failure
+        self._first = random.randrange(len(settings.nodes))  # the node to try first
         _transports.add(self)
 
     @property
@@ -263,8 +265,7 @@ class Transport:
                 failure = errors.Unavailable(f"{nodes[at]}: {error}")
             else:
                 if response.status < 300:
-                    self._first = (at + 1) % len(nodes) if response.is_unserved() else at
-                    self.settings.cluster.id = response.headers.get("kathikon-cluster", self.settings.cluster.id)
+                    self._note_success(response, len(nodes), at, policy.failed > 0)
                     return response.content()
                 failure = rejection(response)
                 if failure.type == "cluster" and response.status == 421:
@@ -281,8 +282,7 @@ class Transport:
                 last_error = failure
             has_moved |= watch is not None and watch.responsive is not None
             failed, at = at, (at + 1) % len(nodes) if watch is None or watch.responsive is None else watch.responsive
-            if self._first == failed:  # the next call resumes there, even if this call runs out of time
-                self._first = at
+            self._move(failed, at)  # the next call resumes there, even if this call runs out of time
             pause = policy.pause(self._clock(), retry_after)
             if pause is None:
                 if policy.failed >= len(nodes):  # the later nodes got little time, so the next call starts with one of them
@@ -292,6 +292,20 @@ class Transport:
                 raise errors.Unavailable(f"request timed out; last error: {last_error}", "unavailable") from None
             if pause:
                 await pool.pause(pause)
+
+    def _note_success(self, response: Response, nodes: int, at: int, has_failed_over: bool) -> None:
+        self.settings.cluster.id = response.headers.get("kathikon-cluster", self.settings.cluster.id)
+        if response.is_unserved():
+            self._first = (at + 1) % nodes
+        elif has_failed_over:
+            self._first = at
+        elif nodes > 1:
+            self._local.get().nearest.on_success(self.settings, at, self._move)
+
+    def _move(self, old: int, new: int) -> None:
+        """Make later calls start at another node, unless the client has already left the old one."""
+        if self._first == old:
+            self._first = new
 
     def _adopt(self, foreign: dict[Node, str]) -> bool:
         """Switch to another cluster if all nodes belong to it, as after a restore. Return whether that is the case."""

@@ -185,6 +185,7 @@ class Case(unittest.TestCase):
             self.addCleanup(node.stop)
         transport = Transport(Settings(tuple(node.node for node in nodes), timeout, secret=Secret(token)))
         transport._first = 0
+        transport._local.get().nearest._due_at = float("inf")  # a survey would use up the scripted responses
         self.addCleanup(transport.close)
         return transport
 

@@ -1,0 +1,61 @@
+"""A session's open claims, which have no response yet. docs/reference/writing-a-client.md explains the rules."""
+from __future__ import annotations
+
+import asyncio
+import math
+from dataclasses import dataclass
+from typing import Any
+
+OPEN_MAX = 4
+NUMBERS_KEPT = 64  # the cluster remembers this many claim numbers of a session
+
+
+@dataclass(eq=False)
+class Claim:
+    number: int
+    count: int
+    prefetch: int
+    is_extra: bool  # other claims were open when this claim began
+    sender: asyncio.Future[Any] | None = None
+    undecodable: Exception | None = None  # the decoder's error
+
+
+class Claims:
+    """Decides when another claim may start, and how many slots it reserves. It does no I/O.
+
+    A worker that prefetches sends one claim at a time.
+    """
+
+    def __init__(self, prefetches: bool) -> None:
+        self.open: list[Claim] = []  # oldest first
+        self.reserved = 0  # slots
+        self.last = 0  # the highest number so far
+        self._most = 1 if prefetches else OPEN_MAX
+        self._limit = 1  # of open claims; it grows while claims return jobs
+        self._is_backlog = False  # the latest response filled its claim
+
+    def can_begin(self) -> bool:
+        has_room = len(self.open) < self._limit and not self.has_open_up_to(self.last + 1 - NUMBERS_KEPT)
+        return has_room and not any(claim.undecodable for claim in self.open)
+
+    def error_to_recover(self) -> Exception | None:
+        """Return an error if only undecodable claims are open. Until then, a heartbeat cannot tell their jobs from others."""
+        return self.open[0].undecodable if self.open and all(claim.undecodable for claim in self.open) else None
+
+    def has_open_up_to(self, number: int) -> bool:
+        return bool(self.open) and self.open[0].number <= number
+
+    def begin(self, free: int, prefetch: int) -> Claim:
+        """Return a new claim. Without a backlog, it leaves some of the `free` slots to the claims that may follow."""
+        count = free if self._is_backlog else math.ceil(free / (self._limit - len(self.open)))
+        self.last += 1
+        self.reserved += count
+        self.open.append(Claim(self.last, count, prefetch, bool(self.open)))
+        return self.open[-1]
+
+    def finish(self, claim: Claim, jobs: int) -> None:
+        """Close a claim that returned this many jobs."""
+        self.open.remove(claim)
+        self.reserved -= claim.count
+        self._limit = min(self._limit + 1, self._most) if jobs else 1
+        self._is_backlog = jobs >= claim.count

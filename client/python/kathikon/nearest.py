@@ -1,0 +1,61 @@
+"""Latency-based node selection. Durations are in seconds.
+
+While a client is in use, it times its nodes in the background, and moves to a node that is twice as near. Clients that
+are equally far from all nodes stay spread over them.
+"""
+from __future__ import annotations
+
+import math
+import threading
+import time
+from collections.abc import Callable
+from contextlib import closing, suppress
+
+from .http1 import Request, now
+from .pool import Blocking
+from .settings import Node, Settings
+
+FIRST = 1.0  # a program that uses its client for less time sends no probes
+EVERY = 60.0
+NEAR = 0.0005  # no node can be noticeably nearer than this
+PROBES = 3  # per node; the first one also connects
+PROBE_TIMEOUT = 2.0
+
+
+class Nearest:
+    """Schedules the surveys of one transport in one process."""
+
+    def __init__(self) -> None:
+        self._due_at: float | None = None
+
+    def on_success(self, settings: Settings, at: int, move: Callable[[int, int], None]) -> None:
+        """Start a survey if one is due. `move` receives `at`, the index of the current node, and the index of a nearer one."""
+        moment = time.monotonic()
+        if self._due_at is None:
+            self._due_at = moment + FIRST
+        elif moment >= self._due_at:
+            self._due_at = moment + EVERY
+            with suppress(RuntimeError):  # the interpreter is exiting, or has no thread to spare
+                threading.Thread(target=_survey, args=(settings, list(settings.nodes), at, move), name="kathikon survey", daemon=True).start()
+
+
+def _survey(settings: Settings, nodes: list[Node], at: int, move: Callable[[int, int], None]) -> None:
+    own = _time(settings, nodes[at])
+    if not NEAR <= own < math.inf:
+        return
+    best, index = min((own if index == at else _time(settings, node), index) for index, node in enumerate(nodes))
+    if 2 * best < own and 2 * best < _time(settings, nodes[at]):  # this process may have been busy during the first measurement
+        move(at, index)
+
+
+def _time(settings: Settings, node: Node) -> float:
+    """Return a node's shortest response time on a separate connection, or infinity if the node is not ready."""
+    best = math.inf
+    with closing(Blocking(settings)) as pool, suppress(Exception):
+        for _ in range(PROBES):
+            start = time.perf_counter()
+            if now(pool.send(node, Request("GET", "/readyz", settings.cluster.headers(), b"", PROBE_TIMEOUT))).status != 200:
+                return math.inf
+            best = min(best, time.perf_counter() - start)
+        return best
+    return math.inf
