@@ -1,25 +1,26 @@
 # frozen_string_literal: true
 
 require_relative "endpoint"
+require_relative "nearest"
 require_relative "tls"
 
 module Kathikon
   # What a client knows about its cluster: the connections to the nodes, the node to try first, and
   # the cluster's id. A client shares this with its workers.
   class Cluster
-    attr_reader :endpoints
+    attr_reader :endpoints, :nearest
     # `first` is the Endpoint to try first. `id` is nil until a node has sent its Kathikon-Cluster header.
     attr_accessor :first, :id
 
     def initialize(nodes, tls_paths)
       tls = TLSFiles.new(tls_paths)
       @endpoints = nodes.uniq.map { |node| Endpoint.new(node, tls, self) }
-      @first = @endpoints.sample
+      @first, @nearest = @endpoints.sample, Nearest.new(self, tls)
     end
 
     def after(endpoint) = @endpoints[(@endpoints.index(endpoint) + 1) % @endpoints.size]
 
-    # Records that `endpoint` has failed, and returns the Endpoint to try next. Later calls start
+    # Leaves a failed or distant `endpoint`, and returns the Endpoint to try next. Later calls start
     # there too, even if the failed call has no time left.
     def leave(endpoint, alternative = nil)
       following = alternative || after(endpoint)

@@ -8,7 +8,9 @@ module Kathikon
   # next caller that may send takes all waiting jobs along. All durations are in seconds.
   class Coalescer
     IN_FLIGHT = 2 # requests
-    WAIT_MAX = 0.05 # after this long a caller sends anyway, so a hung request delays no other job
+    # A caller waits at most HOLD for each request in flight, and WAIT_MAX in total. So a hung request delays
+    # no other job, and a stalled cluster gets new connections ever more slowly.
+    HOLD, WAIT_MAX = 0.001, 0.05
     ROWS_MAX, BYTES_MAX = 256, 1 << 20 # per request
     ROW_BYTES = 1 << 16 # a larger job is sent alone
     OLD_NODE_PAUSE = 60.0 # how long to send jobs alone after a node of release 0.3 or older rejected the route
@@ -56,10 +58,10 @@ module Kathikon
       @waiting, @sending, @process = [], {}, Kathikon.process_key unless @process == Kathikon.process_key # a fork has none of its parent's callers
       @waiting << call
       until call.state == :done
-        waited = Kathikon.now - call.since
-        return take(call) if call.state == :waiting && (@sending.size < IN_FLIGHT || waited >= WAIT_MAX)
+        waited, hold = Kathikon.now - call.since, [HOLD * @sending.size, WAIT_MAX].min
+        return take(call) if call.state == :waiting && (@sending.size < IN_FLIGHT || waited >= hold)
         return if waited >= WAIT_MAX + (2 * timeout) # the sender is stuck, for example in an abandoned fiber
-        call.changed.wait(@lock, WAIT_MAX + (call.state == :waiting ? 0 : 2 * timeout) - waited)
+        call.changed.wait(@lock, (call.state == :waiting ? hold : WAIT_MAX + (2 * timeout)) - waited)
       end
     end
 

@@ -40,6 +40,13 @@ module Kathikon
       end
     end
 
+    # Returns whether the node passes a health check.
+    def passes?(path, headers = {})
+      exchange(nil, serialize("GET", path, headers, nil), TryTimer.new(PROBE_TIMEOUT)).status == 200
+    rescue Unreached, Unanswered
+      false
+    end
+
     def several_addresses? = @resolver.several?
 
     # Steers later requests away from the address that responded last, if the host has other addresses.
@@ -132,9 +139,7 @@ module Kathikon
     end
 
     def send_probe
-      @heard_at = Kathikon.now if exchange(nil, serialize("GET", "/healthz", {}, nil), TryTimer.new(PROBE_TIMEOUT)).status == 200
-    rescue Unreached, Unanswered
-      nil # the node stays silent
+      @heard_at = Kathikon.now if passes?("/healthz")
     end
 
     def serialize(method, target, headers, body)

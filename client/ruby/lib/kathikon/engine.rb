@@ -6,6 +6,7 @@ require "openssl"
 require_relative "attempt"
 require_relative "child"
 require_relative "claim_queues"
+require_relative "claims"
 require_relative "prefetch"
 require_relative "reporter"
 require_relative "slots"
@@ -25,6 +26,7 @@ module Kathikon
     # A claim's long-poll time. The response may take as long again, so a hung node delays a claim
     # by 3 s.
     CLAIM_WAIT = 1.5
+    EXTRA_WAIT = 0.5 # the long-poll time while other claims are open, because a node limits its long polls
     REQUEST_TIMEOUT = 4.0 # timeout for all other requests
     HEARTBEAT_MAX = 20.0 # longest interval between heartbeats
     PAUSE, PAUSE_MAX = 0.1, 5.0 # delay after a failed iteration; doubles up to the maximum
@@ -59,8 +61,8 @@ module Kathikon
       @transport, @watchdog = Transport.new(settings, @secret), WatchdogProcess.new(settings)
       @identity = { name: Endings.cut(worker.name, 64), host: Endings.cut(Socket.gethostname, 64), pid: Process.pid }
       @queues = ClaimQueues.new(worker.queues, worker.optional_queues, equal_weights: worker.equal_weights)
-      @lock = Monitor.new
-      @changed, @claimable = @lock.new_cond, @lock.new_cond # only the claimer waits for `claimable`, which each job signals
+      @lock, @claims = Monitor.new, Claims.new(Claims.most(worker))
+      @changed, @claimable = @lock.new_cond, @lock.new_cond # only the claimers wait for `claimable`, which each job signals
       @held, @untracked, @unknown, @warnings, @groups, @hung = {}, {}, {}, Warnings.new, [], []
       @single_claims, @heartbeat_at, @every, @shutdown_probe = 0, 0.0, HEARTBEAT_MAX, -> { @stopping }
       @handlers, @limits = {}, {} # the threads and deadlines of the running handlers that have a time limit, by lease token
@@ -75,10 +77,9 @@ module Kathikon
 
     def run
       log(:info, ["serving queues #{@queues.to_a.join(", ")} with concurrency #{@worker.concurrency}", *@queues.rule].join(", "))
-      steps = [:claim, :listen, :flush_progress, :release_stale, *[:send_outcomes] * Reporter::SENDERS]
+      steps = [:open_session, :listen, :flush_progress, :release_stale, *[:claim] * Claims.most(@worker), *[:send_outcomes] * Reporter::SENDERS]
       # The threads inherit this mask, which also defers a Cut that arrives before they begin to run.
       loops = Thread.handle_interrupt(Cut => :never) { steps.map { |step| Thread.new { forever(step) } } }
-      @claimer = loops.first
       wait { @stopping }
       quiet
       drain
@@ -102,7 +103,7 @@ module Kathikon
     def quiet
       change { @quiet = true }
       release_prefetched
-      interrupt_claim
+      interrupt_claims
     end
 
     # Registers the child with the watchdog while the block runs, so that the child is killed if the
@@ -121,7 +122,7 @@ module Kathikon
     def log(...) = Kathikon.log(...)
     def change = @lock.synchronize { yield.tap { [@changed, @claimable].each(&:broadcast) } }
     def send_outcomes = @reporter.send_outcomes
-    def interrupt_claim = @claimer&.raise(Cut)
+    def interrupt_claims = @lock.synchronize { @claims.open.each { |claim| claim.thread.raise(Cut) } }
     def request(method, path, body = nil, timeout: REQUEST_TIMEOUT, wait: 0.0) = @transport.call(method, path, body, timeout: timeout, wait: wait)
 
     def notify_error(error, attempt = nil) = Thread.new { @worker.notify_error(error, attempt) } # the callback may be slow
@@ -181,7 +182,7 @@ module Kathikon
       elsif error.type == "watchdog"
         stop_with(error)
       elsif error.is_a?(NotFound) || error.type == "session"
-        lose_session
+        lose_session if @lock.synchronize { @claims.own } # otherwise the error is about an earlier session
       elsif Kathikon.transient?(error)
         @warnings.log(:cluster, 5, "no response from the cluster: #{error.message}")
       else
@@ -209,70 +210,81 @@ module Kathikon
     # Sends one claim and starts the jobs that it returns. A retried claim keeps its sequence number
     # and count, so the cluster resends the jobs from a lost response.
     def claim
-      open_session unless @opened
-      session = @session
-      return unless session && (@requested ||= claim_size)
+      claim = @lock.synchronize { next_claim || (@claimable.wait && nil) } or return
+      return recover_undecodable(claim) if claim.undecodable
       begin
-        body = { queues: @queues.with_weights, session: session, number: @number, **@requested }
-        jobs = Thread.handle_interrupt(Cut => :on_blocking) { post_claim(body) }
+        queues = @queues.with_weights
+        jobs = Thread.handle_interrupt(Cut => :on_blocking) { post_claim(claim, queues, claim.prefetch) }
         attempts = jobs.map { |job| Attempt.new(job, @worker.client) }
       rescue Cut # the loop resends the claim immediately
         return
       rescue Refused # drop the optional queues that the user may not claim from, then retry
-        return @queues.optional? && @queues.skip_forbidden(request("GET", "/v1/whoami")) ? nil : raise
+        @queues.skip_forbidden(request("GET", "/v1/whoami")) if @queues.optional?
+        return queues == @queues.with_weights ? raise : nil
       rescue StandardError => e # decoding can raise any kind of error
-        return e.is_a?(Error) ? raise : recover_undecodable(e)
+        return e.is_a?(Error) ? raise : change { claim.undecodable = e }
       end
-      attempts.drop(@requested[:count]).each { |attempt| attempt.prefetched = true }
-      @prefetch.claimed(attempts.size >= @requested.values.sum)
-      @number, @requested, @served, @refused_at = @number + 1, nil, true, nil
-      begin_work(attempts) if attempts.any?
+      @lock.synchronize { begin_work(claim, attempts) if @claims.finish(claim, attempts.size) }
     end
 
     # Returns the claimed jobs. A cluster that cannot prefetch rejects the claim without using its number.
-    def post_claim(fields)
-      request("POST", "/v1/jobs/claim", fields, timeout: CLAIM_WAIT, wait: @quiet ? 0.0 : CLAIM_WAIT)["jobs"]
+    def post_claim(claim, queues, prefetch)
+      body = { queues: queues, session: claim.session, number: claim.number, count: claim.slots, prefetch: prefetch.nonzero? }.compact
+      wait = claim.extra ? EXTRA_WAIT : CLAIM_WAIT
+      request("POST", "/v1/jobs/claim", body, timeout: CLAIM_WAIT, wait: @quiet ? 0.0 : wait)["jobs"]
     rescue Invalid => e
-      raise unless e.status == 400 && fields[:prefetch]
-      post_claim(fields.except(:prefetch)).tap { @prefetch.turn_off }
+      raise unless e.status == 400 && prefetch.positive?
+      post_claim(claim, queues, 0).tap { @prefetch.turn_off }
     end
 
+    # Opens a session, and returns once it has expired.
     def open_session
-      @session ||= NewJob.new_id
-      @opened = request("PUT", "/v1/sessions/#{@session}", @identity)["number"]
-      @number, @requested, @heartbeat_at = 1, nil, Kathikon.now
-      update_watchdog
-    end
-
-    # Returns the `count` and `prefetch` fields of the next claim. If the worker cannot claim now, waits
-    # for a state change and returns nil. A slot is free only when no earlier job waits for one, so the
-    # first `count` jobs always start at once.
-    def claim_size
-      @lock.synchronize do
-        room = [CLAIM_MAX, @held_max - @held.size].min
-        count = [@slots.free, room].min
-        return @claimable.wait && nil if @quiet || count <= 0 || !@watchdog_ready
-        @single_claims = [0, @single_claims - 1].max
-        return { count: 1 } if @single_claims.positive?
-        { count: count, prefetch: [@prefetch.count, room - count].min.nonzero? }.compact
+      session = @session ||= NewJob.new_id
+      number = request("PUT", "/v1/sessions/#{session}", @identity)["number"]
+      change do
+        @session, @opened, @heartbeat_at = session, number, Kathikon.now
+        update_watchdog
       end
+      wait { !@opened }
+      sleep(PAUSE)
     end
 
-    # Recovers from a claim response that could not be decoded. Finds the claimed jobs with a
+    # Returns the claim that this thread should deal with now, or nil. A slot is free only when no earlier
+    # job waits for one, so the jobs for a claim's slots always start at once. The caller holds the lock.
+    def next_claim
+      own = @claims.own
+      return (own if !own.undecodable || @claims.recovers?(own)) if own
+      room = [CLAIM_MAX, @held_max - @held.size - @claims.reserved].min
+      free = [@slots.free - @claims.reserved, room].min
+      return if @quiet || free <= 0 || !@opened || !@watchdog_ready || !@claims.can_start?
+      @single_claims = [0, @single_claims - 1].max
+      claim = @single_claims.positive? ? @claims.start(@session, 1, 0) : @claims.start(@session, free, [@prefetch.count, room - free].min)
+      @claimable.signal if claim.slots < free
+      claim
+    end
+
+    # Recovers from claim responses that could not be decoded. Finds the claimed jobs with a
     # heartbeat, releases them, and then claims one job at a time to isolate the bad job. That job
     # is left to another worker, like a job with an unknown task name.
-    def recover_undecodable(error)
-      found = request("POST", "/v1/sessions/#{@session}/heartbeat")["jobs"]
+    def recover_undecodable(first)
+      claims, error = @lock.synchronize { @claims.open.select { |claim| claim.session == first.session } }, first.undecodable
+      found = request("POST", "/v1/sessions/#{first.session}/heartbeat")["jobs"]
       untracked = @lock.synchronize { found.reject { |job| @held.key?(job["token"]) } }
       log(:error, "cannot decode #{untracked.size} claimed jobs: #{error.message}")
       notify_error(error)
-      ending = @requested == { count: 1 } ? unknown_task("?", "its worker cannot read it: #{error.class}") : ["release", {}]
+      ending = claims.all? { |claim| claim.wanted == 1 } ? unknown_task("?", "its worker cannot read it: #{error.class}") : ["release", {}]
       untracked.each { |job| @reporter.report(job["id"], job["token"], *ending) }
-      @single_claims, @number, @requested = (2 * untracked.size) + 1, @number + 1, nil
+      @single_claims = (2 * untracked.size) + 1
+      change { claims.each { |claim| @claims.finish(claim, 0) } }
     end
 
-    def begin_work(attempts)
-      @lock.synchronize { attempts.each { |attempt| @held[attempt.token] = attempt } }
+    # The caller holds the lock, so that no other claim takes the slots of these jobs.
+    def begin_work(claim, attempts)
+      @served, @refused_at = true, nil
+      @claimable.broadcast if @claims.open.any?(&:undecodable)
+      @prefetch.claimed(attempts.size >= claim.wanted)
+      attempts.drop(claim.slots).each { |attempt| attempt.prefetched = true }
+      attempts.each { |attempt| @held[attempt.token] = attempt }
       # Update the watchdog before any handler starts, because a handler may never release the
       # global VM lock.
       retune_heartbeats if attempts.any? { |attempt| attempt.lease / 3 < @every }
@@ -316,7 +328,7 @@ module Kathikon
 
     def forget(attempts)
       @lock.synchronize do
-        @claimable.signal if @held.size >= @held_max
+        @claimable.signal if @held.size + @claims.reserved >= @held_max
         attempts.each { |attempt| @held.delete(attempt.token) }
         @changed.broadcast if @stopping
       end
@@ -434,14 +446,18 @@ module Kathikon
       @heartbeat_at, theirs, ours = at, jobs.to_h { |job| [job["token"], job] }, @lock.synchronize { @held.dup }
       ours.each { |token, attempt| attempt.stop("cancelled") if theirs.dig(token, "cancel_requested") }
       lose("the lease expired") { |attempt| !theirs.key?(attempt.token) && attempt.since < at }
-      untracked = theirs.except(*ours.keys)
-      interrupt_claim if (untracked.keys - @untracked.keys).any? # the claim's response may have been lost, so resend the claim
+      @lock.synchronize { note_untracked(theirs.except(*@held.keys, *ours.keys)) }
+    end
+
+    # Fails the jobs that no open claim can deliver anymore. The caller holds the lock.
+    def note_untracked(untracked)
+      interrupt_claims if (untracked.keys - @untracked.keys).any? # a response may have been lost, so resend the claims
       untracked.each do |token, job|
-        next unless @untracked[token] && (@untracked[token] < @number || !@requested)
+        next if !@untracked[token] || @claims.open_up_to?(@untracked[token])
         log(:error, "job #{job["id"]}: the cluster assigned it to this worker, but it is not running here")
         Thread.new { @reporter.report(job["id"], token, *Endings.failed("the worker lost track of the job")) }
       end
-      @untracked = untracked.to_h { |token, _| [token, @untracked[token] || @number] }
+      @untracked = untracked.to_h { |token, _| [token, @untracked[token] || @claims.last] }
     end
 
     # Stops the handlers of the jobs that the block selects, because other workers may now hold
@@ -454,10 +470,12 @@ module Kathikon
     end
 
     def lose_session
-      change { @session = @opened = nil }
-      @untracked = {}
-      interrupt_claim
-      lose("the worker's session expired") { true }
+      lost = change do
+        interrupt_claims
+        @session, @opened, @untracked, @claims = nil, nil, {}, Claims.new(Claims.most(@worker))
+        @held.dup
+      end
+      lose("the worker's session expired") { |attempt| lost.key?(attempt.token) }
     end
 
     def apply_control(control)

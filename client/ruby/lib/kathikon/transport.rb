@@ -76,6 +76,7 @@ module Kathikon
         foreign.delete(endpoint)
         begin
           response = endpoint.send_request(method, *encode(method, path, content, query, headers, held, try_timeout), timer)
+          cluster.first = endpoint if response.status < 300 && failed.positive?
           return accept(response, cluster, endpoint, maybe_done) if response.status < 300
           error, retry_after = error_for(response), response.retry_after
           foreign[endpoint] = endpoint.rejected_by(response) if error.type == "cluster"
@@ -109,7 +110,7 @@ module Kathikon
       unanswered = response.status == 207 ? content.fetch("jobs", []).select { |row| RETRIED.include?(row["status"]) } : []
       unanswered.each { |row| row["status"] = 504 } if maybe_done
       endpoint.leave_address if unanswered.any?
-      unanswered.any? ? cluster.leave(endpoint) : cluster.first = endpoint
+      unanswered.any? ? cluster.leave(endpoint) : cluster.nearest.note_success
       content
     end
 

@@ -10,7 +10,7 @@ require_relative "replace"
 class CoalescerTest < Minitest::Test
   NEW = { "id" => "alone", "state" => "available", "outcome" => "new" }.freeze
 
-  def run = Replace.constant(Kathikon::Coalescer, :WAIT_MAX, 3600) { super }
+  def run = Replace.constant(Kathikon::Coalescer, :WAIT_MAX, 3600) { Replace.constant(Kathikon::Coalescer, :HOLD, 3600) { super } }
   def client = @client ||= Kathikon::Client.new("http://127.0.0.1:1", timeout: 3600, spool: @spool)
   def setup = (@gate, @shared, @alone = Thread::Queue.new, [], [])
 
@@ -92,6 +92,6 @@ class CoalescerTest < Minitest::Test
   end
 
   def test_a_caller_does_not_wait_for_hung_requests
-    Replace.constant(Kathikon::Coalescer, :WAIT_MAX, 0.01) { together(%w[a], nil) { |callers| assert_equal "new", callers.first.value.outcome } }
+    Replace.constant(Kathikon::Coalescer, :HOLD, 0.001) { together(%w[a], nil) { |callers| assert_equal "new", callers.first.value.outcome } }
   end
 end

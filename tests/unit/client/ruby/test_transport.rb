@@ -101,7 +101,10 @@ class TransportTest < Minitest::Test
 
   # Returns a client that tries the nodes in the given order.
   def client(*nodes, timeout: HANG, **more)
-    Kathikon::Client.new(nodes.join(","), timeout: timeout, **more).tap { |made| cluster(made).first = cluster(made).endpoints.first }
+    Kathikon::Client.new(nodes.join(","), timeout: timeout, **more).tap do |made|
+      cluster(made).first = cluster(made).endpoints.first
+      cluster(made).nearest.define_singleton_method(:note_success) { nil } # a survey would use up the scripted responses
+    end
   end
 
   # Stops the client's clock until the nodes have received `count` requests, so that no call times out before then.

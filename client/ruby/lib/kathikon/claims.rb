@@ -1,0 +1,51 @@
+# frozen_string_literal: true
+
+module Kathikon
+  # A session's open claims, which have no response yet. This class decides when another claim may start,
+  # and how many slots it reserves. It does no I/O, and the engine's lock guards it.
+  # docs/reference/writing-a-client.md explains the rules.
+  class Claims
+    OPEN_MAX = 4
+    NUMBERS_KEPT = 64 # the cluster remembers this many claim numbers of a session
+
+    # `extra` is true if other claims were open when this claim began. `undecodable` is the decoder's error.
+    Claim = Struct.new(:session, :number, :slots, :prefetch, :extra, :thread, :undecodable) do
+      def wanted = slots + prefetch
+    end
+
+    # Returns the most claims that a worker keeps open. A worker that prefetches sends one claim at a time.
+    def self.most(worker) = worker.prefetch.positive? ? 1 : worker.concurrency.clamp(1, OPEN_MAX)
+
+    attr_reader :open, :last, :reserved # the claims, oldest first; the highest number so far; their slots
+
+    def initialize(most)
+      @most, @open, @last, @reserved = most, [], 0, 0
+      @limit, @backlog = 1, false # the limit on open claims grows while claims return jobs
+    end
+
+    def can_start? = @open.size < @limit && !open_up_to?(@last + 1 - NUMBERS_KEPT) && @open.none?(&:undecodable)
+    def open_up_to?(number) = @open.any? && @open.first.number <= number
+
+    # Returns the calling thread's claim, or nil.
+    def own = @open.find { |claim| claim.thread.equal?(Thread.current) }
+
+    # Returns whether the claim's thread should recover the jobs of all open claims. A heartbeat cannot
+    # tell the jobs of an undecodable claim from those of a claim that is still in flight.
+    def recovers?(claim) = @open.first.equal?(claim) && @open.all?(&:undecodable)
+
+    # Returns a new claim. Without a backlog, it leaves some of the `free` slots to the claims that may follow.
+    def start(session, free, prefetch)
+      slots = @backlog ? free : free.fdiv(@limit - @open.size).ceil
+      @reserved += slots
+      @open.push(Claim.new(session, @last += 1, slots, prefetch, @open.any?, Thread.current)).last
+    end
+
+    # Closes a claim that returned this many jobs. Returns false if the claim belongs to an earlier session.
+    def finish(claim, jobs)
+      return false unless @open.delete(claim)
+      @reserved -= claim.slots
+      @limit, @backlog = jobs.positive? ? [@limit + 1, @most].min : 1, jobs >= claim.slots
+      true
+    end
+  end
+end
