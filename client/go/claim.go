@@ -10,27 +10,38 @@ import (
 	"time"
 )
 
-// claimJobs sends one claim and starts the jobs that it returns. A retried claim keeps its sequence
+// claimLoop sends one claim after another. The engine runs a loop for each claim that can be open.
+func (e *engine) claimLoop() {
+	pending := &claim{}
+	e.forever(func() error {
+		ctx, cancel := context.WithCancel(e.lifetime)
+		defer cancel()
+		var message request
+		if pending, message = e.nextClaim(pending, cancel); ctx.Err() != nil {
+			return nil
+		}
+		return e.claimJobs(ctx, pending, message)
+	})
+}
+
+// claimJobs sends a claim once and starts the jobs that it returns. A retried claim keeps its sequence
 // number and counts, so the cluster resends the jobs from a lost response.
-func (e *engine) claimJobs() error {
-	ctx, cancel := context.WithCancel(e.lifetime)
-	defer cancel()
-	claim, count, extra := e.nextClaim(cancel)
-	response := struct{ Jobs []jobRecord }{make([]jobRecord, 0, count+extra)}
-	err := e.client.call(ctx, claim, &response)
+func (e *engine) claimJobs(ctx context.Context, one *claim, message request) error {
+	wanted := one.count + one.prefetch
+	response := struct{ Jobs []jobRecord }{make([]jobRecord, 0, wanted)}
+	err := e.client.call(ctx, message, &response)
 	if ctx.Err() != nil {
 		return nil // retry immediately, unless the worker has stopped
 	}
-	isUndecodable := errors.Is(err, errUndecodable)
-	if err != nil && !isUndecodable {
-		return e.claimFailed(err, extra)
+	if err != nil && !errors.Is(err, errUndecodable) {
+		return e.claimFailed(one, err)
 	}
 	// If the response is undecodable, release its jobs after the next heartbeat and claim them one
 	// at a time to isolate the bad job. If the claim was for a single job, that job is the bad one.
 	var ending *outcome
-	if isUndecodable && count+extra == 1 {
+	if err != nil && wanted == 1 {
 		ending = e.leaveForNewerWorker("jobs that cannot be read", fmt.Errorf("its worker cannot read it: %w", err))
-	} else if isUndecodable {
+	} else if err != nil {
 		ending = &outcome{"release", nil, err}
 	}
 	isUnsupported := false
@@ -38,14 +49,17 @@ func (e *engine) claimJobs() error {
 	if len(response.Jobs) > maxInFlight {
 		defer e.bulkRoutes["complete"].pause()()
 	}
-	e.set(func() {
-		if isUndecodable {
-			e.undecodable, e.singleClaims = ending, 2*clamp(clamp(e.Concurrency, 1, maxClaimJobs)+extra, 1, maxClaimJobs)
+	e.makeRoom(func() {
+		if e.starting++; !one.isOpen {
+			return
 		}
-		e.claim, e.requested, e.missed = e.claim+1, 0, 0
+		if ending != nil && (e.undecodable == nil || wanted > 1) {
+			e.undecodable, e.singleClaims = ending, 2*clamp(clamp(e.Concurrency, 1, maxClaimJobs)+one.prefetch, 1, maxClaimJobs)
+		}
+		e.claims.finish(one, len(response.Jobs))
 		delete(e.since, "refused")
-		isUnsupported = e.prefetch.noteClaim(len(response.Jobs) == count+extra, e.Concurrency)
-		e.accept(response.Jobs, count, &starting)
+		isUnsupported = e.prefetch.noteClaim(len(response.Jobs) == wanted, e.Concurrency)
+		e.accept(response.Jobs, one.count, &starting)
 	})
 	if isUnsupported {
 		e.log.Warn("kathikon: prefetching is off, because the cluster does not support it; " + upgradeAdvice)
@@ -54,54 +68,64 @@ func (e *engine) claimJobs() error {
 	// refills all their slots.
 	starting.Wait()
 	runtime.Gosched()
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.starting--
 	return nil
 }
 
 // canClaim reports whether the worker has room for a new claim. The caller must hold the lock.
 func (e *engine) canClaim() bool {
-	hasRoom := (len(e.held)-e.prefetch.target)/2 < e.Concurrency && len(e.held) < maxSessionJobs
-	return e.busy < e.Concurrency && hasRoom && e.undecodable == nil && !e.quiet
+	hasRoom := (len(e.held)-e.prefetch.target)/2 < e.Concurrency && len(e.held)+e.claims.reserved < maxSessionJobs
+	isReady := e.session != "" && e.undecodable == nil && !e.quiet && e.starting == 0
+	return e.busy+e.claims.reserved < e.Concurrency && hasRoom && isReady && e.claims.canBegin()
 }
 
-// nextClaim waits until a claim is due. It returns the request, the number of jobs to start at once,
-// and the number of jobs to prefetch.
-func (e *engine) nextClaim(cancel context.CancelFunc) (claim request, count, extra int) {
+// nextClaim returns the given claim if it is still open, and otherwise waits for a new one. It also
+// returns the claim's request, unless the engine has stopped.
+func (e *engine) nextClaim(one *claim, cancel context.CancelFunc) (*claim, request) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.until(noTimeout, func() bool { return e.session != "" && (e.requested > 0 || e.canClaim()) })
-	if e.requested == 0 {
-		room := clamp(maxSessionJobs-len(e.held), 1, maxClaimJobs)
-		e.requested = clamp(e.Concurrency-e.busy, 1, room)
-		e.extra = clamp(e.prefetch.target, 0, room-e.requested)
+	if e.until(noTimeout, func() bool { return one.isOpen || e.canClaim() }); e.lifetime.Err() != nil {
+		return one, request{}
+	}
+	if !one.isOpen {
+		room := clamp(maxSessionJobs-len(e.held)-e.claims.reserved, 1, maxClaimJobs)
 		if e.singleClaims > 0 {
-			e.requested, e.extra, e.singleClaims = 1, 0, e.singleClaims-1
+			room, e.singleClaims = 1, e.singleClaims-1
+		}
+		free := clamp(e.Concurrency-e.busy-e.claims.reserved, 1, room)
+		if one = e.claims.begin(free, clamp(e.prefetch.target, 0, room-free)); e.canClaim() {
+			e.changed.Broadcast()
 		}
 	}
 	wait := claimWait
 	if e.quiet {
 		wait = 0
+	} else if one.isExtra {
+		wait = extraClaimWait
 	}
-	e.cancelClaim = cancel
-	body := fields{"queues": e.queues(), "count": e.requested, "session": e.session, "number": e.claim, "wait_ms": wait.Milliseconds()}
-	if e.extra > 0 {
-		body["prefetch"] = e.extra
+	one.cancel = cancel
+	body := fields{"queues": e.queues(), "count": one.count, "session": e.session, "number": one.number, "wait_ms": wait.Milliseconds()}
+	if one.prefetch > 0 {
+		body["prefetch"] = one.prefetch
 	}
-	timeout := shortest(claimWait*time.Duration(1+e.missed), 10*time.Second) // all nodes may be slow
-	return request{method: http.MethodPost, path: "/v1/jobs/claim", body: body, wait: wait, timeout: timeout, once: true}, e.requested, e.extra
+	timeout := shortest(claimWait*time.Duration(1+one.missed), 10*time.Second) // all nodes may be slow
+	return one, request{method: http.MethodPost, path: "/v1/jobs/claim", body: body, wait: wait, timeout: timeout, once: true}
 }
 
 // claimFailed returns the error of a claim, or nil if the claim should be retried without a backoff.
-func (e *engine) claimFailed(err error, extra int) error {
-	e.missed++
+func (e *engine) claimFailed(one *claim, err error) error {
+	one.missed++
 	if isTransient(err) {
-		if e.missed < len(e.client.nodes) { // another node has not been tried yet
+		if one.missed < len(e.client.nodes) { // another node has not been tried yet
 			return nil
 		}
 		return err
 	}
 	// An old cluster rejects the key "prefetch". The claim had no effect, so send it without the key.
-	mayBeOld := extra > 0 && errors.Is(err, ErrInvalid)
-	e.set(func() { e.extra, e.prefetch.wasRejected = 0, mayBeOld })
+	mayBeOld := one.prefetch > 0 && errors.Is(err, ErrInvalid)
+	e.set(func() { one.prefetch, e.prefetch.wasRejected = 0, mayBeOld })
 	if mayBeOld {
 		return nil
 	}

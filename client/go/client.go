@@ -28,7 +28,8 @@ import (
 type Client struct {
 	config    Config
 	nodes     []*node
-	nodeIndex atomic.Int32 // index of the node to use; changes only when that node fails
+	nodeIndex atomic.Int32 // index of the node to use
+	surveyAt  atomic.Int64 // the uptime at which to look for a nearer node; 0 before the first response
 	cluster   clusterID
 	enqueues  *coalescer
 	http      http.Client

@@ -10,7 +10,7 @@ import (
 
 const (
 	maxInFlight    = 2                     // requests that a coalescer sends at once; further rows wait
-	slowRequest    = 50 * time.Millisecond // after this long, a request no longer makes rows wait
+	maxHold        = 50 * time.Millisecond // the longest time for which a row waits
 	maxSharedRows  = 256
 	maxSharedBytes = 1 << 20
 	maxRowBytes    = 128 << 10   // a larger row gains nothing from sharing a request
@@ -18,7 +18,8 @@ const (
 )
 
 // coalescer combines concurrent calls into requests to a bulk route. A call waits only while other
-// requests are in flight, so a lone caller is never delayed.
+// requests are in flight, so a lone caller is never delayed. A call waits at most 1 ms for each of
+// those requests, so a stalled cluster gets new connections ever more slowly.
 //
 // A shared request is tried once. If it gives a caller no definite result, that caller retries with
 // its own request. So each caller keeps its own deadline, cancellation and error.
@@ -30,6 +31,7 @@ type coalescer struct {
 	inFlight int
 	pauses   int
 	waiting  []*row
+	hold     *time.Timer // ends the wait of those rows; nil if no row waits
 	offUntil time.Time
 }
 
@@ -44,6 +46,7 @@ type row struct {
 	receipt   receipt
 	err       error
 	isFinal   bool // otherwise the caller must send its own request
+	isLone    bool // the caller's own request already counts as in flight
 	maybeDone bool
 }
 
@@ -62,17 +65,22 @@ func (s *coalescer) call(ctx context.Context, single request, body []byte, respo
 		s.mu.Unlock()
 		return c.call(ctx, single, response)
 	} else if s.inFlight < maxInFlight && s.pauses == 0 {
-		defer s.occupy()()
+		s.inFlight++
+		defer s.countDown(&s.inFlight)
 		s.mu.Unlock()
 		return c.call(ctx, single, response)
 	}
 	own := &row{body: body, done: make(chan struct{}), err: errWaiting}
 	s.waiting = append(s.waiting, own)
+	s.dispatch()
 	s.mu.Unlock()
 	select {
 	case <-own.done:
 	case <-ctx.Done():
 		return gaveUp(ctx.Err(), !s.withdraw(own), ctx.Err())
+	}
+	if own.isLone {
+		defer s.countDown(&s.inFlight)
 	}
 	needsLease := single.lease != "" && errors.Is(own.err, ErrFull) // a shared request carries no lease
 	if own.isFinal && !needsLease {
@@ -96,42 +104,57 @@ func (s *coalescer) withdraw(own *row) bool {
 			return true
 		}
 	}
-	return false
+	if own.isLone {
+		s.inFlight--
+	}
+	return own.isLone
 }
 
-// occupy counts a request as in flight until the returned function is called or the request turns
-// out to be slow. The caller must hold the lock.
-func (s *coalescer) occupy() (vacate func()) {
-	s.inFlight++
-	return s.countDown(&s.inFlight)
-}
-
-// pause makes all rows wait until the returned function is called, but for no longer than a slow
-// request would. A caller uses it when many rows are about to arrive.
+// pause makes all rows wait until the returned function is called, but for no longer than maxHold.
+// A caller uses it when many rows are about to arrive.
 func (s *coalescer) pause() (resume func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.pauses++
-	return s.countDown(&s.pauses)
-}
-
-// countDown decrements the counter and sends the waiting rows, either when the returned function is
-// called or after slowRequest.
-func (s *coalescer) countDown(counter *int) (now func()) {
-	proceed := func() {
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		*counter--
-		for len(s.waiting) > 0 && s.inFlight < maxInFlight && s.pauses == 0 {
-			s.sendWaiting()
-		}
-	}
-	slow := time.AfterFunc(slowRequest, proceed)
+	proceed := func() { s.countDown(&s.pauses) }
+	late := time.AfterFunc(maxHold, proceed)
 	return func() {
-		if slow.Stop() {
+		if late.Stop() {
 			proceed()
 		}
 	}
+}
+
+// countDown decrements the counter, and sends the rows that need not wait anymore.
+func (s *coalescer) countDown(counter *int) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	*counter--
+	s.dispatch()
+}
+
+// dispatch sends waiting rows if there is room, and limits the wait of the others. The caller must
+// hold the lock.
+func (s *coalescer) dispatch() {
+	for len(s.waiting) > 0 && s.inFlight < maxInFlight && s.pauses == 0 {
+		s.sendWaiting()
+	}
+	if len(s.waiting) == 0 && s.hold != nil {
+		s.hold.Stop()
+		s.hold = nil
+	} else if len(s.waiting) > 0 && s.hold == nil && s.pauses == 0 {
+		s.hold = time.AfterFunc(shortest(time.Duration(s.inFlight)*time.Millisecond, maxHold), s.flush)
+	}
+}
+
+// flush sends all waiting rows.
+func (s *coalescer) flush() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for len(s.waiting) > 0 {
+		s.sendWaiting()
+	}
+	s.dispatch()
 }
 
 // sendWaiting starts a request for the rows that have waited longest. The caller must hold the lock.
@@ -142,17 +165,17 @@ func (s *coalescer) sendWaiting() {
 	}
 	rows := s.waiting[:count]
 	s.waiting = append([]*row(nil), s.waiting[count:]...)
-	if count == 1 {
+	if s.inFlight++; count == 1 {
+		rows[0].isLone = true
 		close(rows[0].done) // a lone row uses the single route
 		return
 	}
-	vacate := s.occupy()
 	go func() {
 		s.send(rows, size)
 		for _, one := range rows {
 			close(one.done)
 		}
-		vacate()
+		s.countDown(&s.inFlight)
 	}()
 }
 

@@ -14,6 +14,7 @@ const (
 	minBackoff           = 100 * time.Millisecond // first delay after a failed request; doubles
 	maxBackoff           = 5 * time.Second
 	claimWait            = 1500 * time.Millisecond // long-poll time of a claim, and its response timeout
+	extraClaimWait       = 500 * time.Millisecond  // long-poll time while other claims are open; a node limits its long polls
 	bestEffortTimeout    = time.Second             // timeout for best-effort requests
 	noTimeout            = time.Duration(1 << 62)
 )
@@ -31,23 +32,20 @@ type engine struct {
 	log            Logger
 	watchdog       watchdog
 	bulkRoutes     map[string]*coalescer // by the verb of an outcome
-	missed         int                   // consecutive claims without a response
 
 	mu           sync.Mutex
 	changed      *sync.Cond
 	session      string // empty if no session is open
 	number       int    // the cluster's number for the session; changes if it was recreated
-	claim        int    // sequence number of the pending claim
-	requested    int    // number of jobs that the pending claim requests
-	extra        int    // number of jobs that the pending claim prefetches
+	claims       claims
+	starting     int // responses whose jobs have not all begun to run
 	prefetch     prefetcher
-	singleClaims int // number of upcoming claims that request only one job
-	cancelClaim  context.CancelFunc
+	singleClaims int                 // number of upcoming claims that request only one job
 	held         map[string]*Running // by lease token
 	busy         int                 // slots in use
 	hung         int                 // handlers still running after their time limit
 	// Jobs that a heartbeat listed but that are not in held. Maps each lease token to the sequence
-	// number of the claim that may still deliver the job.
+	// number of the last claim that may still deliver the job.
 	untracked       map[string]int
 	undecodable     *outcome             // outcome to report for claimed jobs that could not be decoded
 	since           map[string]time.Time // timestamps by kind of problem or unknown task name
@@ -71,7 +69,7 @@ type watchdogState struct {
 }
 
 func newEngine(ctx context.Context, w *Worker) *engine {
-	e := &engine{Worker: w, cancelClaim: func() {}, held: map[string]*Running{}, untracked: map[string]int{}}
+	e := &engine{Worker: w, claims: newClaims(w), held: map[string]*Running{}, untracked: map[string]int{}}
 	e.since = map[string]time.Time{"refused": time.Unix(0, 0)} // a rejection before the first successful claim is fatal
 	e.lifetime, e.cancelLifetime = context.WithCancel(detached{ctx})
 	e.shutdown, e.log = make(chan struct{}), guardLogger(w.Log)
@@ -98,7 +96,7 @@ func (e *engine) set(change func()) {
 func (e *engine) makeRoom(change func()) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if change(); e.stopping || e.requested == 0 && e.canClaim() {
+	if change(); e.stopping || e.canClaim() {
 		e.changed.Broadcast()
 	}
 }
@@ -134,13 +132,15 @@ func (e *engine) run() error {
 		}
 	}
 	e.logQueues()
-	go e.forever(e.claimJobs)
+	for i := e.claims.most; i > 0; i-- {
+		go e.claimLoop()
+	}
 	go e.forever(e.heartbeat)
 	e.mu.Lock()
 	e.until(noTimeout, func() bool { return e.stopping })
 	e.quiet = true
 	close(e.shutdown)
-	e.cancelClaim()
+	e.claims.interrupt()
 	e.releasePrefetched()
 	e.log.Info("kathikon: shutting down", "jobs", len(e.held))
 	idle := func() bool { return len(e.held) == 0 || e.forced }
@@ -246,7 +246,7 @@ func (e *engine) open(id string) error {
 	e.set(func() {
 		e.lastControlPoll = time.Now()
 		if e.session == "" {
-			e.session, e.number, e.claim, e.requested, e.lastHeartbeat = id, response.Number, 1, 0, e.lastControlPoll
+			e.session, e.number, e.lastHeartbeat = id, response.Number, e.lastControlPoll
 			e.watchdog.update(func(state *watchdogState) { state.Session, state.Cluster = id, e.client.cluster.get() })
 		} else if e.number != response.Number {
 			e.loseSession()
@@ -254,7 +254,7 @@ func (e *engine) open(id string) error {
 		if response.Wish != "" && response.Wish != e.control {
 			e.log.Info("kathikon: received a control request", "wish", response.Wish)
 			e.control, e.quiet, e.stopping = response.Wish, true, e.stopping || response.Wish == "stop"
-			e.cancelClaim()
+			e.claims.interrupt()
 			e.releasePrefetched()
 		}
 	})
@@ -264,9 +264,12 @@ func (e *engine) open(id string) error {
 // loseSession forgets the session and stops its jobs, which other workers may now hold. The caller
 // must hold the lock.
 func (e *engine) loseSession() {
+	if e.session == "" { // another request has already noticed the loss
+		return
+	}
 	e.log.Warn("kathikon: the worker's session expired", "lost", len(e.held))
 	e.session, e.untracked = "", map[string]int{}
-	e.cancelClaim()
+	e.claims.abandon()
 	for _, one := range e.held {
 		one.abandon("lost")
 	}
@@ -287,7 +290,9 @@ func (e *engine) heartbeat() error {
 			one.stop("lost")
 		}
 	}
-	session, isDue, pollsControl := e.session, time.Since(e.lastHeartbeat) >= interval || e.undecodable != nil, time.Since(e.lastControlPoll) >= maxHeartbeatInterval
+	// A heartbeat cannot tell the jobs of an undecodable response from those of an open claim.
+	recovers := e.undecodable != nil && len(e.claims.open) == 0
+	session, isDue, pollsControl := e.session, time.Since(e.lastHeartbeat) >= interval || recovers, time.Since(e.lastControlPoll) >= maxHeartbeatInterval
 	e.mu.Unlock()
 	if session == "" || pollsControl {
 		return e.open(or(session, newID()))
@@ -301,30 +306,32 @@ func (e *engine) heartbeat() error {
 	e.set(func() {
 		if err == nil && e.session == session {
 			e.lastHeartbeat = sent
-			e.reconcile(response.Jobs)
+			e.reconcile(response.Jobs, recovers)
 		}
 	})
 	return err
 }
 
 // reconcile compares the jobs in a heartbeat response with the jobs that the worker holds.
-// Responses to claims and heartbeats can arrive in either order. The caller must hold the lock.
-func (e *engine) reconcile(theirs []Info) {
+// Responses to claims and heartbeats can arrive in either order. With recovers, all unknown jobs come
+// from undecodable responses. The caller must hold the lock.
+func (e *engine) reconcile(theirs []Info, recovers bool) {
 	known, untracked := map[string]bool{}, map[string]int{}
 	for _, one := range theirs {
 		known[one.Token] = true
-		claim, isOld := e.untracked[one.Token]
+		lastClaim, isOld := e.untracked[one.Token]
 		ending := or(e.undecodable, &outcome{"fail", nil, errors.New("the worker lost track of the job")})
 		if held := e.held[one.Token]; held != nil {
 			if one.CancelRequested {
 				held.stop("cancelled")
 			}
 			continue
-		} else if e.undecodable == nil && (!isOld || claim == e.claim && e.requested > 0) {
-			if !isOld { // the claim's response may have been lost, so resend the claim now
-				e.cancelClaim()
+		} else if !recovers && (!isOld || e.undecodable != nil || e.claims.hasOpenUpTo(lastClaim)) {
+			if !isOld { // a response may have been lost, so resend the claims now
+				e.claims.interrupt()
+				lastClaim = e.claims.last
 			}
-			untracked[one.Token] = e.claim
+			untracked[one.Token] = lastClaim
 			continue
 		}
 		e.log.Error("kathikon: the cluster assigned a job to this worker, but it is not running here", "job", one.ID, "error", ending.cause)
@@ -335,5 +342,7 @@ func (e *engine) reconcile(theirs []Info) {
 			one.abandon("lost")
 		}
 	}
-	e.untracked, e.undecodable = untracked, nil
+	if e.untracked = untracked; recovers {
+		e.undecodable = nil
+	}
 }

@@ -103,6 +103,7 @@ func (c *Client) call(ctx context.Context, r request, response any) (err error) 
 		hasMoved = hasMoved || errors.Is(err, errSilent)
 		var apiErr *Error
 		if err == nil {
+			c.noteSuccess()
 			return decode(text, response)
 		} else if errors.As(err, &apiErr) && !apiErr.isRetryable() {
 			return err

@@ -1,0 +1,86 @@
+package kathikon
+
+import "context"
+
+const (
+	maxOpenClaims    = 4
+	claimNumbersKept = 64 // the cluster remembers this many claim numbers of a session
+)
+
+// claim is a request for jobs that has no usable response yet.
+type claim struct {
+	number, count, prefetch int
+	isExtra                 bool // other claims were open when this claim began
+	isOpen                  bool
+	missed                  int // tries without a response
+	cancel                  context.CancelFunc
+}
+
+// claims holds a session's open claims. It decides when another claim may start, and how many slots
+// that claim reserves. docs/reference/writing-a-client.md explains the rules. The engine's lock
+// guards all fields.
+type claims struct {
+	most      int      // open claims at any time
+	open      []*claim // oldest first
+	last      int      // the highest number so far
+	reserved  int      // slots
+	limit     int      // open claims now; it grows while claims return jobs
+	isBacklog bool     // the latest response filled its claim
+}
+
+// newClaims returns the state for a new session. A worker that prefetches sends one claim at a time.
+func newClaims(w *Worker) claims {
+	if w.Prefetch > 0 {
+		return claims{most: 1, limit: 1}
+	}
+	return claims{most: clamp(w.Concurrency, 1, maxOpenClaims), limit: 1}
+}
+
+func (s *claims) canBegin() bool {
+	return len(s.open) < s.limit && !s.hasOpenUpTo(s.last+1-claimNumbersKept)
+}
+
+func (s *claims) hasOpenUpTo(number int) bool { return len(s.open) > 0 && s.open[0].number <= number }
+
+// begin returns a new claim. Without a backlog, it leaves some of the free slots to the claims that
+// may follow.
+func (s *claims) begin(free, prefetch int) *claim {
+	s.last++
+	one := &claim{number: s.last, count: free, prefetch: prefetch, isExtra: len(s.open) > 0, isOpen: true}
+	if shares := s.limit - len(s.open); !s.isBacklog {
+		one.count = (free + shares - 1) / shares
+	}
+	s.open, s.reserved = append(s.open, one), s.reserved+one.count
+	return one
+}
+
+// finish closes a claim that returned this many jobs.
+func (s *claims) finish(done *claim, jobs int) {
+	others := s.open[:0]
+	for _, one := range s.open {
+		if one != done {
+			others = append(others, one)
+		}
+	}
+	done.isOpen = false
+	s.open, s.reserved, s.isBacklog = others, s.reserved-done.count, jobs >= done.count
+	if s.limit = clamp(s.limit+1, 1, s.most); jobs == 0 {
+		s.limit = 1
+	}
+}
+
+// interrupt aborts the requests of the open claims, which are then sent again immediately.
+func (s *claims) interrupt() {
+	for _, one := range s.open {
+		one.cancel()
+	}
+}
+
+// abandon closes all claims, because their session has ended.
+func (s *claims) abandon() {
+	s.interrupt()
+	for _, one := range s.open {
+		one.isOpen = false
+	}
+	*s = claims{most: s.most, limit: 1}
+}

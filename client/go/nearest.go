@@ -1,0 +1,83 @@
+package kathikon
+
+import (
+	"context"
+	"net/http"
+	"time"
+)
+
+// While a client is in use, it times its nodes in the background, and moves to a node that is twice
+// as near. Clients that are equally far from all nodes stay spread over them.
+const (
+	firstSurvey    = time.Second // a program that uses its client for less time sends no probes
+	surveyInterval = time.Minute
+	nearEnough     = 500 * time.Microsecond // no node can be noticeably nearer than this
+	probesPerNode  = 3                      // the first one also connects
+	notReady       = time.Hour              // the response time of a node that fails a probe
+)
+
+// noteSuccess starts a survey if one is due.
+func (c *Client) noteSuccess() {
+	if len(c.nodes) == 1 || c.config.HTTP != nil {
+		return
+	}
+	now, due := uptime(), c.surveyAt.Load()
+	if due == 0 {
+		c.surveyAt.CompareAndSwap(0, int64(now+firstSurvey))
+	} else if int64(now) >= due && c.surveyAt.CompareAndSwap(due, int64(now+surveyInterval)) {
+		go c.survey(c.nodeIndex.Load())
+	}
+}
+
+func (c *Client) survey(at int32) {
+	own := c.timeNode(c.nodes[at])
+	if own < nearEnough || own == notReady {
+		return
+	}
+	nearest, best := at, own
+	for i, other := range c.nodes {
+		if int32(i) == at {
+			continue
+		} else if took := c.timeNode(other); took < best {
+			nearest, best = int32(i), took
+		}
+	}
+	// This process may have been busy during the first measurement.
+	if 2*best < own && 2*best < c.timeNode(c.nodes[at]) {
+		c.nodeIndex.CompareAndSwap(at, nearest)
+	}
+}
+
+// timeNode returns a node's shortest response time on a separate connection, or notReady.
+func (c *Client) timeNode(to *node) time.Duration {
+	separate := c.http.Transport.(*http.Transport).Clone()
+	defer separate.CloseIdleConnections()
+	best := notReady
+	for i := 0; i < probesPerNode; i++ {
+		start := time.Now()
+		if !c.isReady(separate, to) {
+			return notReady
+		}
+		best = shortest(best, time.Since(start))
+	}
+	return best
+}
+
+func (c *Client) isReady(through *http.Transport, to *node) bool {
+	ctx, cancel := context.WithTimeout(context.Background(), checkTimeout)
+	defer cancel()
+	probe, err := http.NewRequestWithContext(ctx, http.MethodGet, to.url+"/readyz", nil)
+	if err != nil {
+		return false
+	}
+	if cluster := c.cluster.get(); cluster != "" {
+		probe.Header.Set(clusterHeader, cluster)
+	}
+	response, err := through.RoundTrip(probe)
+	if err != nil {
+		return false
+	}
+	defer response.Body.Close()
+	_, err = readBody(response)
+	return err == nil && response.StatusCode == http.StatusOK
+}
