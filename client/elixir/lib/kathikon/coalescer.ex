@@ -10,7 +10,8 @@ defmodule Kathikon.Coalescer do
   @requests_max 2
   @rows_max 256
   @bytes_max 1_048_576
-  # The longest time that a job waits behind slow requests.
+  # A job waits 1 ms for each request in flight, up to this time. So a stalled cluster gets new
+  # connections ever more slowly.
   @wait_ms 50
   # How long jobs are sent singly after a node has rejected the bulk route, which release 0.4 added.
   @no_bulk_ms 60_000
@@ -58,7 +59,7 @@ defmodule Kathikon.Coalescer do
 
     if length(lane.requests) < @requests_max,
       do: {:noreply, flush(lanes, client, lane)},
-      else: {:noreply, Map.put(lanes, client, %{lane | timer: lane.timer || start_timer(client)})}
+      else: {:noreply, Map.put(lanes, client, %{lane | timer: lane.timer || start_timer(client, lane)})}
   end
 
   @impl true
@@ -70,19 +71,19 @@ defmodule Kathikon.Coalescer do
   @impl true
   def handle_info({{:down, client}, request, :process, _, _}, lanes), do: {:noreply, finish(lanes, client, request)}
 
-  # The slow requests no longer count toward the limit.
   def handle_info({:timeout, timer, client}, lanes) do
     case lanes do
-      %{^client => %{timer: ^timer} = lane} -> {:noreply, flush(lanes, client, %{lane | requests: []})}
+      %{^client => %{timer: ^timer} = lane} -> {:noreply, flush(lanes, client, lane)}
       _ -> {:noreply, lanes}
     end
   end
 
-  defp start_timer(client), do: :erlang.start_timer(@wait_ms, self(), client)
+  defp start_timer(client, lane), do: :erlang.start_timer(min(length(lane.requests), @wait_ms), self(), client)
 
   defp finish(lanes, client, request) do
     lane = Map.get(lanes, client, @idle)
-    if request in lane.requests, do: flush(lanes, client, %{lane | requests: lane.requests -- [request]}), else: lanes
+    lane = %{lane | requests: lane.requests -- [request]}
+    if length(lane.requests) < @requests_max, do: flush(lanes, client, lane), else: Map.put(lanes, client, lane)
   end
 
   # Sends all waiting jobs, except those whose callers have been killed.

@@ -6,13 +6,16 @@ defmodule Kathikon.Engine do
   # requests run in separate, linked processes.
   use GenServer
   require Logger
-  alias Kathikon.{Attempt, Error, Job, Outcome, Prefetch, Reporter, Sandbox, Shutdown, Transport, Trouble, Watchdog}
+  alias Kathikon.{Attempt, Claims, Error, Job, Outcome, Prefetch, Reporter}
+  alias Kathikon.{Sandbox, Shutdown, Transport, Trouble, Watchdog}
   import Transport, only: [now: 0]
 
   # Long-poll times for claims, kept short so that a lost claim is noticed quickly. The shorter time
   # applies after a claim that returned jobs, because more jobs with short leases may follow.
   @wait_ms 2000
   @busy_wait_ms 1000
+  # The long-poll time while other claims are open, because a node limits its long polls.
+  @extra_wait_ms 500
   # When a claim response is @overdue_ms late, it may be lost. The worker then sends a heartbeat,
   # which lists any jobs that the claim leased and renews their leases.
   # The claim times out when it is @hung_ms late.
@@ -36,7 +39,6 @@ defmodule Kathikon.Engine do
   # Fields that need explanation:
   #
   # - session_number: the cluster's number for the session, or nil until the session is open
-  # - count: the number of jobs that the pending claim requests
   # - single_claims: counts down the claims that request only one job
   # - lasts: keep running even if the cluster rejects the worker
   # - exit_reason: set when the worker should exit
@@ -44,14 +46,14 @@ defmodule Kathikon.Engine do
   # - held: the jobs that the worker holds, by lease token
   # - running: the number of slots in use
   # - step_due: a :step message is pending
-  # - untracked: jobs that heartbeats list but `held` lacks, as lease token => time first seen
+  # - untracked: jobs that heartbeats list but `held` lacks, as lease token => {time first seen, last claim then}
   # - route: the addresses that requests go to, or nil while tests must not reach the cluster
   # - parent: the supervisor
   # - stopping: an atomic flag that tells handlers that this worker is shutting down
   defstruct [:client, :who, :workers, :queues, :concurrency, :around, :grace_ms, :lasts, :session, :session_number] ++
               [:route, :stopping, :parent, :heartbeat_timer, :exit_reason, :prefetch, reporter: %Reporter{}] ++
-              [number: 1, count: 0, single_claims: 0, running: 0, step_due: false, wait_ms: @busy_wait_ms] ++
-              [pause_ms: @pause_ms, refused_at: :first, pauses: false, overdue: false, quiet: false] ++
+              [claims: %Claims{}, single_claims: 0, running: 0, step_due: false, wait_ms: @busy_wait_ms] ++
+              [pause_ms: @pause_ms, refused_at: :first, pauses: false, quiet: false] ++
               [tasks: %{}, held: %{}, untracked: %{}, trouble: %Trouble{}]
 
   def start_link(options), do: GenServer.start_link(__MODULE__, [parent: self()] ++ options)
@@ -124,8 +126,10 @@ defmodule Kathikon.Engine do
   def handle_info(:again, s), do: next(%{s | pauses: false})
   def handle_info(:heartbeat, s), do: next(heartbeat(s))
   def handle_info(:control, s), do: next(if s.session_number, do: open(s), else: s)
-  def handle_info({:overdue, pid}, %{tasks: %{claim: pid}} = s), do: next(heartbeat(%{s | overdue: true}))
   def handle_info({:trouble, about, error}, s), do: {:noreply, warn(s, about, error)}
+
+  def handle_info({:overdue, number, pid}, s) when :erlang.map_get({:claim, number}, s.tasks) == pid,
+    do: next(heartbeat(put_in(s.claims.open[number].overdue, true)))
 
   def handle_info({:progress, token, progress}, %{held: held} = s) when is_map_key(held, token),
     do: next(send_progress(put_in(s.held[token].progress, progress), token))
@@ -144,16 +148,18 @@ defmodule Kathikon.Engine do
   # ---- Claims ----
 
   defp maybe_claim(%{pauses: false, exit_reason: nil, tasks: tasks} = s)
-       when s.route != nil and not is_map_key(tasks, :claim) and not is_map_key(tasks, :undecodable) do
-    free = Enum.min([s.concurrency - s.running, @claim_max, @held_max - map_size(s.held)])
+       when s.route != nil and not is_map_key(tasks, :undecodable) do
+    reserved = Claims.reserved(s.claims)
+    free = min(min(s.concurrency - s.running, @held_max - map_size(s.held)) - reserved, @claim_max)
+    unsent = for {number, %{undecodable: nil}} <- s.claims.open, not is_map_key(tasks, {:claim, number}), do: number
     # Finished jobs stay held until their outcomes are stored.
     has_capacity = free > 0 and map_size(s.held) < 2 * (s.concurrency + s.prefetch.count)
 
     cond do
       s.session_number == nil -> if s.quiet or is_map_key(tasks, :open), do: s, else: open(s)
-      # Resend the pending claim, because a lost response may have contained jobs. That is likely if it prefetches.
-      s.count > 0 and (not s.quiet or s.untracked != %{} or s.prefetch.count > 0) -> claim(s)
-      s.count == 0 and not s.quiet and has_capacity -> claim(size_claim(s, free))
+      unsent != [] -> maybe_claim(Enum.reduce(unsent, s, &claim/2))
+      why = Claims.error_to_recover(s.claims) -> recover(s, why)
+      not s.quiet and has_capacity and Claims.can_begin?(s.claims) -> maybe_claim(size_claim(s, free))
       true -> s
     end
   end
@@ -171,40 +177,50 @@ defmodule Kathikon.Engine do
   end
 
   defp size_claim(%{single_claims: left} = s, _) when left > 1,
-    do: %{s | count: 1, single_claims: left - 1, prefetch: Prefetch.limit(s.prefetch, 0)}
+    do: %{s | claims: Claims.begin(s.claims, 1), single_claims: left - 1, prefetch: Prefetch.limit(s.prefetch, 0)}
 
   defp size_claim(s, free) do
     most = min(@claim_max, @held_max - map_size(s.held)) - free
-    %{s | count: free, single_claims: 0, prefetch: Prefetch.limit(s.prefetch, most)}
+    %{s | claims: Claims.begin(s.claims, free), single_claims: 0, prefetch: Prefetch.limit(s.prefetch, most)}
   end
 
   # Sends a claim. A retried claim keeps its sequence number and count, so the cluster resends the
   # jobs from a lost response. The worker keeps slots free for those jobs.
-  defp claim(s) do
-    wait_ms = if s.quiet, do: 0, else: s.wait_ms
+  defp claim(number, s) do
+    %{count: count, extra: extra} = s.claims.open[number]
+    wait_ms = if s.quiet, do: 0, else: if(extra, do: @extra_wait_ms, else: s.wait_ms)
     hung_ms = if tl(s.client.nodes) == [], do: @hung_ms, else: 2 * @hung_ms
-    body = %{queues: s.queues, count: s.count, session: s.session, number: s.number}
+    body = %{queues: s.queues, count: count, session: s.session, number: number}
     body = if s.prefetch.count > 0, do: Map.put(body, :prefetch, s.prefetch.count), else: body
-    s = request(%{s | overdue: false}, :claim, "POST", "/v1/jobs/claim", body, wait: wait_ms, timeout: hung_ms)
-    Process.send_after(self(), {:overdue, s.tasks.claim}, wait_ms + @overdue_ms)
-    s
+    s = request(s, {:claim, number}, "POST", "/v1/jobs/claim", body, wait: wait_ms, timeout: hung_ms)
+    Process.send_after(self(), {:overdue, number, s.tasks[{:claim, number}]}, wait_ms + @overdue_ms)
+    put_in(s.claims.open[number].overdue, false)
   end
 
-  # Abandons the request in flight. The claim is resent with the same sequence number.
-  defp drop_claim(s) do
-    {pid, tasks} = Map.pop(s.tasks, :claim)
-    if pid, do: Process.exit(pid, :kill)
+  # Abandons the requests of the selected claims, which are resent with the same sequence numbers.
+  defp drop_claims(s, which \\ & &1) do
+    {dropped, tasks} = Map.split(s.tasks, for({number, claim} <- s.claims.open, which.(claim), do: {:claim, number}))
+    for {_, pid} <- dropped, do: Process.exit(pid, :kill)
     %{s | tasks: tasks}
   end
 
-  defp claim_done(s), do: %{s | number: s.number + 1, count: 0, pause_ms: @pause_ms, refused_at: nil}
+  defp claim_done(s, number, jobs),
+    do: %{s | claims: Claims.finish(s.claims, number, jobs, s.prefetch.limit > 0), pause_ms: @pause_ms, refused_at: nil}
+
+  # Recovers from claim responses that could not be decoded. Finds their jobs with a heartbeat, releases
+  # them, and then claims one job at a time to isolate the bad job, which another worker may be able to read.
+  defp recover(s, why) do
+    {client, path} = {s.client, "/v1/sessions/#{s.session}/heartbeat"}
+    which = fn -> with {:ok, %{"jobs" => jobs}} <- Transport.call(client, "POST", path, %{}), do: {why, jobs} end
+    s |> warn("cannot decode claimed jobs", why, 0, :error) |> start(:undecodable, which)
+  end
 
   defp done(:open, {:ok, %{"number" => number, "wish" => control}}, s) do
     # The watchdog needs the cluster's id, which the first response has just supplied.
     if s.session_number == nil and not s.quiet, do: Watchdog.on_crash(s.client, s.session, :fail)
 
     cond do
-      s.session_number == nil -> schedule_heartbeat(%{s | session_number: number, number: 1, count: 0}, @heartbeat_ms)
+      s.session_number == nil -> schedule_heartbeat(%{s | session_number: number}, @heartbeat_ms)
       s.session_number != number -> lose_session(s)
       control == "stop" -> %{s | exit_reason: :normal}
       control == "quiet" -> go_quiet(s)
@@ -212,30 +228,27 @@ defmodule Kathikon.Engine do
     end
   end
 
-  defp done(:claim, {:ok, %{"jobs" => jobs}}, s) do
-    {ordinary, prefetched} = jobs |> Enum.map(& &1["token"]) |> Enum.split(s.count)
-    take = if s.quiet and s.prefetch.count > 0, do: &release/2, else: &run/2
-    s = %{s | prefetch: Prefetch.claimed(s.prefetch, prefetched, length(ordinary) == s.count)}
-    s = Enum.reduce(jobs, %{claim_done(s) | wait_ms: if(jobs == [], do: @wait_ms, else: @busy_wait_ms)}, &hold/2)
-    Enum.reduce(ordinary, schedule_heartbeat(s, every_ms(s)), take)
+  defp done({:claim, number}, {:ok, %{"jobs" => jobs}}, s) do
+    %{count: count} = s.claims.open[number]
+    {ordinary, prefetched} = jobs |> Enum.map(& &1["token"]) |> Enum.split(count)
+    s = claim_done(s, number, length(jobs))
+    s = %{s | prefetch: Prefetch.claimed(s.prefetch, prefetched, length(ordinary) == count)}
+    s = Enum.reduce(jobs, %{s | wait_ms: if(jobs == [], do: @wait_ms, else: @busy_wait_ms)}, &hold/2)
+    Enum.reduce(ordinary, schedule_heartbeat(s, every_ms(s)), if(s.quiet, do: &release/2, else: &run/2))
   end
 
-  defp done(:claim, {:error, %{status: 400}}, s) when s.prefetch.count > 0,
+  defp done({:claim, _}, {:error, %{status: 400}}, s) when s.prefetch.count > 0,
     do: %{s | prefetch: Prefetch.rejected(s.prefetch)}
 
-  # The claim response could not be decoded. Find the claimed jobs with a heartbeat, release them,
-  # and then claim one job at a time to isolate the bad job, which another worker may be able to read.
-  defp done(:claim, {:error, %{reason: :unreadable, message: why}}, s) do
-    {client, path} = {s.client, "/v1/sessions/#{s.session}/heartbeat"}
-    which = fn -> with {:ok, %{"jobs" => jobs}} <- Transport.call(client, "POST", path, %{}), do: {why, jobs} end
-    s |> warn("cannot decode claimed jobs", why, 0, :error) |> start(:undecodable, which)
-  end
+  defp done({:claim, number}, {:error, %{reason: :unreadable, message: why}}, s),
+    do: put_in(s.claims.open[number].undecodable, why)
 
   defp done(:undecodable, {why, jobs}, s) when is_list(jobs) do
     untracked = Enum.reject(jobs, &is_map_key(s.held, &1["token"]))
-    isolated = s.count + s.prefetch.count == 1
+    isolated = Enum.all?(s.claims.open, fn {_, claim} -> claim.count + s.prefetch.count == 1 end)
+    s = Enum.reduce(Map.keys(s.claims.open), s, &claim_done(&2, &1, 0))
 
-    Enum.reduce(untracked, %{claim_done(s) | single_claims: 2 * length(untracked) + 1}, fn %{"id" => id} = job, s ->
+    Enum.reduce(untracked, %{s | single_claims: 2 * length(untracked) + 1}, fn %{"id" => id} = job, s ->
       if isolated,
         do: pass_on(s, {:job, id}, id, job["token"], "its worker cannot read it: #{why}"),
         else: report(s, id, job["token"], {:release, %{}})
@@ -298,6 +311,8 @@ defmodule Kathikon.Engine do
     end
   end
 
+  defp pause(%{pauses: true} = s, _), do: s
+
   defp pause(s, ms) do
     Process.send_after(self(), :again, ms)
     %{s | pauses: true, pause_ms: min(2 * ms, @pause_ms_max)}
@@ -308,13 +323,13 @@ defmodule Kathikon.Engine do
 
   defp reset_session(s) do
     # Ignore pending claims and heartbeats from the lost session.
-    tasks = Map.filter(s.tasks, fn {tag, _} -> is_tuple(tag) and elem(tag, 0) != :heartbeat end)
-    s = %{s | tasks: tasks, session: Job.new_id(), session_number: nil, untracked: %{}}
+    tasks = Map.filter(drop_claims(s).tasks, fn {tag, _} -> is_tuple(tag) and elem(tag, 0) != :heartbeat end)
+    s = %{s | tasks: tasks, session: Job.new_id(), session_number: nil, untracked: %{}, claims: %Claims{}}
     Enum.reduce(Map.keys(s.held), s, &stop(&1, &2, :lost))
   end
 
   # Stops claiming jobs. Running jobs continue.
-  defp go_quiet(s), do: if(s.quiet, do: s, else: %{drop_claim(s) | quiet: true})
+  defp go_quiet(s), do: if(s.quiet, do: s, else: %{drop_claims(s) | quiet: true})
 
   # ---- Heartbeats ----
 
@@ -354,12 +369,13 @@ defmodule Kathikon.Engine do
   # Handles a job that the cluster lists but the worker does not hold. The claim response may have
   # been lost, so an overdue claim is resent. If the job still does not arrive, it fails.
   defp untracked({token, %{"id" => id}}, s, sent) do
+    {since, last_claim} = seen = Map.get(s.untracked, token, {sent, s.claims.last})
+
     cond do
       not is_map_key(s.untracked, token) ->
-        s = put_in(s.untracked[token], sent)
-        if s.overdue, do: drop_claim(s), else: s
+        drop_claims(put_in(s.untracked[token], seen), & &1.overdue)
 
-      sent > s.untracked[token] + 2 * (@wait_ms + @hung_ms) ->
+      sent > since + 2 * (@wait_ms + @hung_ms) and not Claims.open_up_to?(s.claims, last_claim) ->
         why = "the worker lost track of the job"
         s |> warn("job #{id}", why, 0, :error) |> report(id, token, Outcome.fail(why))
 

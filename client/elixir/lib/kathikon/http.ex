@@ -33,7 +33,7 @@ defmodule Kathikon.HTTP do
     lines = for {name, value} <- headers, do: [name, ": ", value, "\r\n"]
     text = ["#{method} ", target, " HTTP/1.1\r\n", lines, "\r\n", body]
     # Any web server can answer a health check, so its connection must not carry an access token later.
-    destination = {node, node.tls && client.tls, target == "/healthz"}
+    destination = {node, node.tls && client.tls, target in ["/healthz", "/readyz"]}
     call = %{client: client, node: node, destination: destination, target: target, text: text}
     idle_ms = if upload?(body) or match?([_], client.nodes), do: @fresh_ms, else: @idle_ms
     send_request(Map.merge(call, %{auth: auth, ms: ms, silence: silence, idle_ms: idle_ms}))

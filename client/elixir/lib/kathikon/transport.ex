@@ -4,7 +4,7 @@ defmodule Kathikon.Transport do
   # request is idempotent. The cluster recognizes a repeated creation by its id, a repeated claim by
   # its sequence number, and a repeated outcome by its lease token.
   require Logger
-  alias Kathikon.{Client, Connector, Error, HTTP, JSON, Nodes, Recorder, Sandbox, Silence}
+  alias Kathikon.{Client, Connector, Error, HTTP, JSON, Nearest, Nodes, Recorder, Sandbox, Silence}
 
   # The delay after every node has failed, which doubles up to the maximum.
   @pause_ms 50
@@ -128,8 +128,14 @@ defmodule Kathikon.Transport do
   end
 
   defp handle_result({:ok, status, type, headers, body}, %{client: %{nodes: nodes}} = call, node) do
-    Nodes.put({:first, nodes}, if(HTTP.unserved?(status, body), do: following(nodes, node), else: node))
     if cluster = headers["kathikon-cluster"], do: Nodes.put({:cluster, nodes}, cluster)
+
+    cond do
+      HTTP.unserved?(status, body) -> Nodes.put({:first, nodes}, following(nodes, node))
+      call.failed > 0 -> Nodes.put({:first, nodes}, node)
+      true -> Nearest.note_success(call.client, node, now())
+    end
+
     {decode(type, body), call.maybe_done}
   end
 

@@ -59,6 +59,8 @@ defmodule TransportTest do
   defp client(addresses) do
     client = Client.new(url: Enum.join(addresses, ","), timeout: 3600)
     Nodes.put({:first, client.nodes}, hd(client.nodes))
+    # A survey would use up the scripted responses.
+    Nodes.put({:survey, client.nodes}, :never)
     for key <- [:cluster, :no_bulk], do: Nodes.delete({key, client.nodes})
     for node <- client.nodes, do: Nodes.delete({:addresses, node})
     client

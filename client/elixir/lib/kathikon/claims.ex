@@ -1,0 +1,52 @@
+defmodule Kathikon.Claims do
+  @moduledoc false
+  # A session's open claims, which have no response yet. This module decides when another claim may
+  # start, and how many slots it reserves. It does no I/O. docs/reference/writing-a-client.md explains
+  # the rules.
+
+  @open_max 4
+  # The cluster remembers this many claim numbers of a session.
+  @numbers_kept 64
+
+  # - open: the claims by number
+  # - last: the highest number so far
+  # - limit: the limit on open claims, which grows while claims return jobs
+  # - backlog: the latest response filled its claim
+  defstruct open: %{}, last: 0, limit: 1, backlog: false
+  @type t() :: %__MODULE__{open: %{pos_integer() => claim()}}
+  # `extra` is true if other claims were open when the claim began. `undecodable` is the decoder's error.
+  @type claim() :: %{count: pos_integer(), extra: boolean(), overdue: boolean(), undecodable: String.t() | nil}
+
+  @spec reserved(t()) :: non_neg_integer()
+  def reserved(c), do: Enum.sum(for {_, claim} <- c.open, do: claim.count)
+
+  @spec can_begin?(t()) :: boolean()
+  def can_begin?(c),
+    do: map_size(c.open) < c.limit and not open_up_to?(c, c.last + 1 - @numbers_kept) and errors(c) == []
+
+  @spec open_up_to?(t(), integer()) :: boolean()
+  def open_up_to?(c, last), do: Enum.any?(c.open, fn {number, _} -> number <= last end)
+
+  # Returns an error if only undecodable claims are open. Until then, a heartbeat cannot tell their
+  # jobs from those of other claims.
+  @spec error_to_recover(t()) :: String.t() | nil
+  def error_to_recover(c), do: if(length(errors(c)) == map_size(c.open), do: List.first(errors(c)))
+
+  defp errors(c), do: for({_, %{undecodable: why}} <- c.open, why, do: why)
+
+  # Adds a claim. Without a backlog, it leaves some of the `free` slots to the claims that may follow.
+  @spec begin(t(), pos_integer()) :: t()
+  def begin(c, free) do
+    count = if c.backlog, do: free, else: ceil(free / (c.limit - map_size(c.open)))
+    claim = %{count: count, extra: c.open != %{}, overdue: false, undecodable: nil}
+    %{c | last: c.last + 1, open: Map.put(c.open, c.last + 1, claim)}
+  end
+
+  # Closes a claim that returned this many jobs. A worker that prefetches sends one claim at a time.
+  @spec finish(t(), pos_integer(), non_neg_integer(), boolean()) :: t()
+  def finish(c, number, jobs, prefetches) do
+    {claim, open} = Map.pop!(c.open, number)
+    limit = if jobs == 0 or prefetches, do: 1, else: min(c.limit + 1, @open_max)
+    %{c | open: open, limit: limit, backlog: jobs >= claim.count}
+  end
+end

@@ -1,0 +1,55 @@
+defmodule Kathikon.Nearest do
+  @moduledoc false
+  # Latency-based node selection. While a client is in use, it times its nodes in the background, and
+  # moves to a node that is twice as near. Clients that are equally far from all nodes stay spread
+  # over them.
+  alias Kathikon.{Client, HTTP, Nodes}
+
+  # A program that uses its client for less time sends no probes.
+  @first_ms 1000
+  @every_ms 60_000
+  # No node can be noticeably nearer than this.
+  @near_us 500
+  # The probes for each node. The first one also connects.
+  @probes 3
+  @probe_timeout_ms 2000
+
+  # Starts a survey if one is due. `node` has just served a request.
+  @spec note_success(Client.t(), map(), integer()) :: term()
+  def note_success(%{nodes: [_]}, _, _), do: nil
+
+  def note_success(%{nodes: nodes} = client, node, now) do
+    case Nodes.get({:survey, nodes}) do
+      nil -> Nodes.put({:survey, nodes}, now + @first_ms)
+      due when now >= due -> Nodes.put({:survey, nodes}, now + @every_ms) && spawn(fn -> survey(client, node) end)
+      _ -> nil
+    end
+  end
+
+  defp survey(%{nodes: nodes} = client, current) do
+    with own when own != nil and own >= @near_us <- time(client, current),
+         times = for(node <- Nodes.others(nodes, current), us = time(client, node), do: {us, node}),
+         [{best, nearest} | _] when 2 * best < own <- Enum.sort(times),
+         # This VM may have been busy during the first measurement.
+         true <- 2 * best < (time(client, current) || own),
+         ^current <- Nodes.get({:first, nodes}),
+         do: Nodes.put({:first, nodes}, nearest)
+  end
+
+  # Returns a node's shortest response time in microseconds, or nil if the node is not ready.
+  defp time(client, node) do
+    headers = if cluster = Nodes.get({:cluster, client.nodes}), do: [{"Kathikon-Cluster", cluster}], else: []
+
+    Enum.reduce_while(1..@probes, nil, fn number, best ->
+      headers = if number == @probes, do: [{"Connection", "close"} | headers], else: headers
+
+      case :timer.tc(fn -> HTTP.request(client, node, ["GET", "/readyz", headers, ""], [], @probe_timeout_ms) end) do
+        {us, {:ok, 200, _, _, _}} -> {:cont, min(us, best || us)}
+        _ -> {:halt, nil}
+      end
+    end)
+  rescue
+    # The client's own requests report an error such as an unreadable certificate.
+    Kathikon.Error -> nil
+  end
+end
