@@ -113,20 +113,22 @@ void kth_held_list_free(struct kth_held_list *list)
 
 /* ---- Claim ---- */
 
-struct claim {
-    struct command_claim command;
-    /* End of this request's long poll. kth_claim() splits a long wait into several requests. */
-    uint64_t wait_until_ms;
-};
-
 /* Encodes the claim with its remaining wait time before each attempt. */
 static bool prepare(struct call *call, uint64_t now_ms)
 {
-    struct claim *claim = call->context;
+    struct client_claim *claim = call->context;
     claim->command.wait_ms = call_wait_left_ms(claim->wait_until_ms, now_ms);
     buffer_clear(&call->command);
     command_encode_claim(&call->command, &claim->command);
     return !call->command.failed;
+}
+
+void client_claim_init_call(struct client_claim *claim, struct call *call)
+{
+    call_init(call, KTH_COMMAND_BYTES_MAX);
+    call->prepare = prepare;
+    call->wants_details = true;
+    call->context = claim;
 }
 
 static enum kth_status reject(enum kth_status status, const char *why, const char **why_out)
@@ -186,16 +188,13 @@ enum kth_status client_claim_read(const struct kth_claim_options *options,
 
 /* Sends one claim on an open session that this thread has acquired. */
 static enum kth_status run_claim(struct kth_client *client, struct client_session *session,
-                                 struct claim *claim, uint64_t deadline_ms,
+                                 struct client_claim *claim, uint64_t deadline_ms,
                                  struct kth_claimed_list **list_out)
 {
     struct call call;
     claim->command.session = session->id;
     claim->command.claim_no = session->claim_no;
-    call_init(&call, KTH_COMMAND_BYTES_MAX);
-    call.prepare = prepare;
-    call.wants_details = true;
-    call.context = claim;
+    client_claim_init_call(claim, &call);
     enum kth_status status = client_run(client, &call, deadline_ms);
     if (status == KTH_OK) {
         status = client_decode_status(client, list_read(call.body, &list_claimed, list_out),
@@ -213,7 +212,7 @@ enum kth_status kth_claim(struct kth_client *client, const struct kth_claim_opti
                           struct kth_claimed_list **list_out)
 {
     struct kth_claim_options defaults;
-    struct claim claim = {.wait_until_ms = 0};
+    struct client_claim claim = {.wait_until_ms = 0};
     const char *why = NULL;
     if (!client_begin(client)) return KTH_ERR_MISUSE;
     if (list_out == NULL) return client_fail(client, KTH_ERR_MISUSE, "list_out is NULL");

@@ -25,9 +25,8 @@
 #define CLIENT_SESSIONS_MAX 64u
 
 /* A worker session. It gets a random id and is opened by the first claim. If the outcome of the
- * open-session request is unknown, the request is retried with the same id. A session has at most
- * one claim in flight, because the claim sequence number advances only after a response. Concurrent
- * claims therefore use separate sessions. */
+ * open-session request is unknown, the request is retried with the same id. Only the thread that has
+ * acquired a session claims with it, so concurrent calls of kth_claim() use separate sessions. */
 struct client_session {
     struct kth_id id; /* Zero: no session. */
     bool busy;        /* A thread has acquired the session. */
@@ -201,6 +200,15 @@ void client_session_forget(struct kth_client *client, struct client_session *ses
  * id by now. Skips a session with a claim in flight, because that claim will get the same error. */
 void client_session_ended(struct kth_client *client, struct client_session *session,
                           const struct kth_id *id);
+
+struct client_claim {
+    struct command_claim command;
+    /* End of this request's long poll. kth_claim() splits a long wait into several requests. */
+    uint64_t wait_until_ms;
+};
+
+/* Initializes @call to send @claim, which must outlive the call. */
+void client_claim_init_call(struct client_claim *claim, struct call *call);
 
 /* Validates @options and fills in @command, except for its session and claim number. The queue
  * names are borrowed. On error, sets *@why_out to a static message. */

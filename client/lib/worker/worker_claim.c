@@ -1,13 +1,16 @@
 /* worker_claim.c - The worker's claim loop, which claims one job for each free handler slot. */
 #include <stdlib.h>
 
+#include "client/lib/core/lists.h"
 #include "client/lib/worker/worker_internal.h"
 #include "rpc/client/os.h"
 
 /* Long-poll time of one claim. The worker notices a stop request within this time. */
-#define WAIT_MS 1000u
+#define WAIT_MS       1000u
+#define EXTRA_WAIT_MS 500u /* The long-poll time while other claims are open. */
 
-/* Returns how many jobs the worker may claim now. The caller holds the lock. */
+/* Returns how many jobs the worker may claim now, including those of its open claims. The caller
+ * holds the lock. */
 static uint32_t claimable_count(const struct kth_worker *worker)
 {
     const struct worker_limits *end = &worker->end;
@@ -67,9 +70,9 @@ static bool is_finished(const struct kth_worker *worker)
     return idle_until_ms >= since_ms + end->idle_ms;
 }
 
-/* Waits for free slots and returns their number. Returns 0 if the worker should stop, and sets
+/* Waits for a free slot. Returns false if the worker should stop, and sets
  * *@stuck_out if hung handlers are the reason. */
-static uint32_t wait_free(struct kth_worker *worker, bool *stuck_out)
+static bool wait_free(struct kth_worker *worker, bool *stuck_out)
 {
     uint32_t count = 0;
     bool stuck = false;
@@ -82,7 +85,7 @@ static uint32_t wait_free(struct kth_worker *worker, bool *stuck_out)
     }
     (void)pthread_mutex_unlock(&worker->lock);
     *stuck_out = stuck;
-    return count;
+    return count > 0;
 }
 
 /* Assigns a claimed job to a free task and wakes a handler thread. The caller holds the lock. */
@@ -120,8 +123,7 @@ static void begin_task(struct kth_worker *worker, struct worker_jobs *jobs, size
     (void)pthread_cond_signal(&worker->ready);
 }
 
-/* Starts a job, or releases it if no slot is free. A retried claim returns all jobs of the lost
- * response, which can be more jobs than there are free slots now. */
+/* Starts a job, or releases it if the worker has stopped claiming or no slot is free. */
 static void begin_or_release(struct kth_worker *worker, struct worker_jobs *jobs, size_t index,
                              uint64_t sent_at_ms)
 {
@@ -181,13 +183,14 @@ static bool is_rejection(enum kth_status status)
 }
 
 /* Waits after a rejected claim and returns true if the worker should retry. If an earlier claim
- * succeeded (@served), the worker retries for WORKER_GIVE_UP_MS, because its access token may be
+ * succeeded, the worker retries for WORKER_GIVE_UP_MS, because its access token may be
  * rotated or its permission restored. */
-static bool wait_after_rejection(struct kth_worker *worker, bool served, uint64_t *rejected_at_ms)
+static bool wait_after_rejection(struct kth_worker *worker)
 {
+    struct worker_claimer *claimer = &worker->claimer;
     uint64_t now_ms = os_now_ms();
-    if (*rejected_at_ms == 0) *rejected_at_ms = now_ms;
-    if (!served || now_ms >= *rejected_at_ms + WORKER_GIVE_UP_MS) return false;
+    if (claimer->rejected_at_ms == 0) claimer->rejected_at_ms = now_ms;
+    if (!claimer->served || now_ms >= claimer->rejected_at_ms + WORKER_GIVE_UP_MS) return false;
     worker_log_throttled(worker, "claim", kth_client_error(worker->client));
     uint64_t until_ms = now_ms + WORKER_REJECTED_RETRY_MS;
     while (os_now_ms() < until_ms && !worker_is_stopping(worker)) {
@@ -196,51 +199,173 @@ static bool wait_after_rejection(struct kth_worker *worker, bool served, uint64_
     return true;
 }
 
+/* ---- Claims in flight ---- */
+
+/* Returns the session of all claims. */
+static struct client_session *session_of(const struct kth_worker *worker)
+{
+    return &worker->client->sessions[0];
+}
+
+static uint32_t wait_ms_of(const struct kth_worker *worker, const struct open_claim *claim)
+{
+    uint32_t wait_ms = claim->is_extra ? EXTRA_WAIT_MS : WAIT_MS;
+    uint64_t idle_ms = worker->end.idle_ms;
+    return idle_ms != 0 && idle_ms < wait_ms ? (uint32_t)idle_ms : wait_ms;
+}
+
+/* Sends a new @claim, or retries it with the same number and count. The caller holds the lock. */
+static void send_claim(struct kth_worker *worker, const struct open_claim *claim)
+{
+    struct worker_claimer *claimer = &worker->claimer;
+    struct client_claim *request = &claimer->requests[claim - claimer->open.of];
+    struct call *call = &claimer->calls[claim - claimer->open.of];
+    uint32_t wait_ms = wait_ms_of(worker, claim);
+    request->command = claimer->command;
+    request->command.claim_no = claim->number;
+    request->command.count_max = claim->count;
+    request->wait_until_ms = os_now_ms() + wait_ms;
+    client_claim_init_call(request, call);
+    call->deadline_ms = client_deadline_ms(worker->client, wait_ms);
+    claimer->in_flight++;
+    shared_engine_submit(&worker->client->engine, &claimer->waiter, call);
+}
+
+void worker_claim_more(struct kth_worker *worker)
+{
+    struct open_claims *open = &worker->claimer.open;
+    if (!worker->claimer.may_send || worker_is_stopping(worker)) return;
+    uint64_t now_ms = os_now_ms();
+    /* Let the current round end if a keepalive is due, because the next round sends it. */
+    if (!client_session_is_fresh(session_of(worker), worker->client->session_ttl_ms, now_ms)) {
+        return;
+    }
+    for (uint32_t count = claimable_count(worker); count > open->reserved;) {
+        const struct open_claim *claim = open_claims_begin(open, count - open->reserved, now_ms);
+        if (claim == NULL) return;
+        send_claim(worker, claim);
+    }
+}
+
+/* Starts the jobs that a finished @call returned for @claim, and returns the call's status. */
+static enum kth_status receive(struct kth_worker *worker, const struct open_claim *claim,
+                               const struct call *call, size_t *jobs_out)
+{
+    struct kth_client *client = worker->client;
+    struct kth_claimed_list *list = NULL;
+    if (call->status != KTH_OK) return client_fail(client, call->status, "%s", call->message);
+    enum kth_status status = list_read(call->body, &list_claimed, &list);
+    if (status != KTH_OK) {
+        return client_decode_status(client, status, list_claimed.what, list_claimed.allocation);
+    }
+    shared_engine_lock(&client->engine);
+    claimed_set_add(&session_of(worker)->claimed_jobs, list, os_now_ms());
+    shared_engine_unlock(&client->engine);
+    worker->claimer.served = true;
+    worker->claimer.rejected_at_ms = 0;
+    *jobs_out = list->count;
+    update_idle(worker, list, claim->begun_at_ms, wait_ms_of(worker, claim));
+    take_jobs(worker, list, claim->begun_at_ms);
+    return KTH_OK;
+}
+
+/* Runs a round of claims, which lasts until no claim is in flight. Returns the last failure. After a
+ * failure no new claim starts, and the next round retries the failed claims. */
+static enum kth_status run_round(struct kth_worker *worker)
+{
+    struct worker_claimer *claimer = &worker->claimer;
+    enum kth_status failure = KTH_OK;
+    (void)pthread_mutex_lock(&worker->lock);
+    if (!kth_id_equal(&claimer->command.session, &session_of(worker)->id)) {
+        claimer->command.session = session_of(worker)->id;
+        claimer->open = (struct open_claims){.count = 0};
+    }
+    for (size_t i = 0; i < OPEN_CLAIMS_MAX; i++) {
+        if (claimer->open.of[i].number != 0) send_claim(worker, &claimer->open.of[i]);
+    }
+    claimer->may_send = true;
+    worker_claim_more(worker);
+    while (claimer->in_flight > 0) {
+        size_t jobs = 0;
+        (void)pthread_mutex_unlock(&worker->lock);
+        struct call *call = shared_engine_take(&worker->client->engine, &claimer->waiter);
+        struct open_claim *claim = &claimer->open.of[call - claimer->calls];
+        enum kth_status status = receive(worker, claim, call, &jobs);
+        call_release(call);
+        (void)pthread_mutex_lock(&worker->lock);
+        if (status == KTH_OK) {
+            open_claims_finish(&claimer->open, claim, jobs);
+        } else {
+            failure = status;
+            claimer->may_send = false;
+        }
+        if (--claimer->in_flight == 0) break;
+        free_hung_slots(worker);
+        worker_claim_more(worker);
+    }
+    claimer->may_send = false;
+    (void)pthread_mutex_unlock(&worker->lock);
+    return failure;
+}
+
+/* Runs a round while holding the session, so that no heartbeat takes the jobs of a claim in flight
+ * for orphans. */
+static enum kth_status claim_with_session(struct kth_worker *worker)
+{
+    struct kth_client *client = worker->client;
+    struct client_session *session = session_of(worker);
+    if (!client_begin(client)) return KTH_ERR_MISUSE;
+    shared_engine_lock(&client->engine);
+    bool is_taken = session->busy;
+    session->busy = true;
+    shared_engine_unlock(&client->engine);
+    if (is_taken) { /* A heartbeat is opening the session or releasing orphans. */
+        worker_pause(worker, WORKER_RETRY_MS);
+        return KTH_OK;
+    }
+    enum kth_status status =
+        client_session_open(client, session, client_deadline_ms(client, WAIT_MS));
+    if (status == KTH_OK) status = run_round(worker);
+    if (status == KTH_ERR_SESSION) client_session_forget(client, session);
+    client_session_release(client, session);
+    return status;
+}
+
+static enum kth_status claim_until_stopped(struct kth_worker *worker)
+{
+    bool stuck = false;
+    while (wait_free(worker, &stuck)) {
+        enum kth_status status = claim_with_session(worker);
+        if (status == KTH_OK) continue;
+        update_idle(worker, NULL, 0, 0);
+        if (status == KTH_ERR_SESSION) {
+            worker_update_leases(worker, os_now_ms(), NULL);
+        } else if (!is_rejection(status)) {
+            worker_log_throttled(worker, "claim", kth_client_error(worker->client));
+            worker_pause(worker, WORKER_RETRY_MS);
+        } else if (!wait_after_rejection(worker)) {
+            return worker_fail(worker, status, "%s", kth_client_error(worker->client));
+        }
+    }
+    if (!stuck) return KTH_OK;
+    return worker_fail(worker, KTH_ERR_TIMEOUT,
+                       "the worker stopped, because all handlers have exceeded their time "
+                       "limit and have not returned; restart the process");
+}
+
 enum kth_status worker_claim(struct kth_worker *worker)
 {
     struct kth_claim_options options;
-    uint64_t sent_at_ms = 0; /* Leases from this claim cannot start earlier than this. */
-    /* When the cluster began to reject every claim. 0: claims are not being rejected. */
-    uint64_t rejected_at_ms = 0;
-    bool served = false;
-    bool stuck = false;
+    const char *why = NULL;
     kth_claim_options_init(&options);
     options.queues = worker->queues;
     options.queue_count = worker->queue_count;
     if (worker->weighted) options.weights = worker->weights;
     options.lease_ms = worker->lease_ms;
-    options.wait_ms = WAIT_MS;
-    if (worker->end.idle_ms != 0 && worker->end.idle_ms < WAIT_MS) {
-        options.wait_ms = (uint32_t)worker->end.idle_ms;
-    }
-    for (;;) {
-        struct kth_claimed_list *list = NULL;
-        options.count_max = wait_free(worker, &stuck);
-        if (stuck) {
-            return worker_fail(worker, KTH_ERR_TIMEOUT,
-                               "the worker stopped, because all handlers have exceeded their time "
-                               "limit and have not returned; restart the process");
-        }
-        if (options.count_max == 0) return KTH_OK;
-        /* Keep the send time of the first attempt when retrying a claim, because the leases may
-         * have started with that attempt. */
-        if (sent_at_ms == 0) sent_at_ms = os_now_ms();
-        enum kth_status status = kth_claim(worker->client, &options, &list);
-        update_idle(worker, list, sent_at_ms, options.wait_ms);
-        if (status == KTH_OK) {
-            take_jobs(worker, list, sent_at_ms);
-        } else if (status == KTH_ERR_SESSION) {
-            worker_update_leases(worker, os_now_ms(), NULL);
-        } else if (is_rejection(status)) {
-            if (wait_after_rejection(worker, served, &rejected_at_ms)) continue;
-            return worker_fail(worker, status, "%s", kth_client_error(worker->client));
-        } else {
-            worker_log_throttled(worker, "claim", kth_client_error(worker->client));
-            worker_pause(worker, WORKER_RETRY_MS);
-            continue;
-        }
-        sent_at_ms = 0;
-        rejected_at_ms = 0;
-        served = true;
-    }
+    enum kth_status status = client_claim_read(&options, &worker->claimer.command, &why);
+    if (status != KTH_OK) return worker_fail(worker, status, "%s", why);
+    waiter_init(&worker->claimer.waiter);
+    status = claim_until_stopped(worker);
+    waiter_release(&worker->claimer.waiter);
+    return status;
 }

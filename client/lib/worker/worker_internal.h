@@ -1,7 +1,7 @@
 /* worker_internal.h - State and functions shared by the parts of the worker.
  *
  * - worker.c creates, starts and shuts down the worker.
- * - worker_claim.c claims jobs.
+ * - worker_claim.c claims jobs, and open_claims.c decides how many claims overlap.
  * - worker_task.c runs handlers and reports their outcomes.
  * - worker_heartbeat.c renews leases, releases jobs and follows control requests.
  * - worker_watchdog.c starts the watchdog process.
@@ -23,6 +23,7 @@
 #include <sys/types.h>
 
 #include "client/lib/core/client.h"
+#include "client/lib/worker/open_claims.h"
 #include "raft_fsm/base/limits.h"
 #include "rpc/net/ring.h"
 
@@ -113,11 +114,11 @@ struct worker_thread {
 /* Jobs that the worker must release, kept until the cluster acknowledges each release. Heartbeats
  * renew all of the session's leases, so a forgotten lease would never expire. The worker does not
  * claim while this list is nonempty, so the list holds at most one job per task plus the jobs of
- * one claim. */
+ * the open claims. */
 struct worker_releases {
     size_t count;
     bool fresh; /* A job was added since the last attempt to send. */
-    struct kth_held leases[WORKER_TASKS_MAX + KTH_CLAIM_COUNT_MAX];
+    struct kth_held leases[WORKER_TASKS_MAX + OPEN_CLAIMS_MAX * KTH_CLAIM_COUNT_MAX];
 };
 
 /* Backoff state of a worker that cannot run jobs. See kth_task_back_off(). */
@@ -162,8 +163,24 @@ struct worker_watchdog {
     struct kth_id sent_ids[CLIENT_SESSIONS_MAX];
 };
 
+/* The state of the claim loop. Any thread may send a claim, but only the loop's thread receives the
+ * responses. */
+struct worker_claimer {
+    struct command_claim command; /* What all claims share, including the session's id. */
+    struct waiter waiter;
+    bool served;             /* A claim has succeeded. */
+    uint64_t rejected_at_ms; /* When the cluster began to reject every claim, or 0. */
+    bool may_send;           /* The loop holds the session. Locked, like the next two fields. */
+    uint32_t in_flight;
+    struct open_claims open;
+    /* The requests of the open claims, in the same positions. */
+    struct client_claim requests[OPEN_CLAIMS_MAX];
+    struct call calls[OPEN_CLAIMS_MAX];
+};
+
 struct kth_worker {
     struct kth_client *client;
+    struct worker_claimer claimer;
     struct worker_watchdog watchdog;
     struct fork_guard fork_guard; /* The process that runs the worker's threads. */
     pthread_mutex_t lock;
@@ -232,6 +249,10 @@ bool worker_add_thread(struct kth_worker *worker);
 /* Runs the claim loop. Returns KTH_OK when the worker should stop, or an error if it cannot
  * continue. */
 enum kth_status worker_claim(struct kth_worker *worker);
+
+/* Sends claims for the free slots while the claim loop waits for a response. The caller holds the
+ * lock. */
+void worker_claim_more(struct kth_worker *worker);
 
 /* Stops claiming, but lets running jobs continue without starting the grace period. Thread-safe. */
 void worker_quiet(struct kth_worker *worker);

@@ -169,6 +169,7 @@ static void free_slot(struct kth_task *task)
     if (task->state == TASK_RUNNING) {
         task->state = TASK_ENDED;
         worker->busy--;
+        worker_claim_more(worker);
         (void)pthread_cond_broadcast(&worker->changed);
     }
     (void)pthread_mutex_unlock(&worker->lock);

@@ -37,6 +37,7 @@ struct node {
     bool hold;      /* the first completion gets none either, until the next claim has come */
     bool holds;
     uint32_t claims_to_fail; /* The first claims get an error. */
+    uint64_t silent_claim;   /* This claim gets no response, and each other claim one job. */
     uint32_t lost_jobs;      /* The first claims get no job, although one is ready. */
     uint64_t delay_ms;       /* The delay of the last snooze or failure. */
     uint8_t fail_flags;
@@ -57,6 +58,11 @@ struct node {
 static void give(struct node *node, const struct command *command, struct fake_reply *reply)
 {
     uint32_t count = command->claim.count_max;
+    if (node->silent_claim != 0) count = 1;
+    if (command->claim.claim_no == node->silent_claim) {
+        reply->action = FAKE_SILENCE;
+        return;
+    }
     if (count > node->jobs - node->given) count = node->jobs - node->given;
     if (node->lost_jobs > 0) {
         node->lost_jobs--;
@@ -734,3 +740,10 @@ TEST(wrong_options_are_told)
 }
 
 EACH_TEST_WITH(setup, teardown)
+
+TEST(a_free_slot_does_not_wait_for_an_earlier_claim)
+{
+    bench.node.silent_claim = 2;
+    begin(10, 2);
+    run_until(quick, &bench.node.completed, 10);
+}
