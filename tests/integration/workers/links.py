@@ -9,6 +9,7 @@ from collections import Counter
 from proxy import HOSTS, IN_PLACE, Proxy, refusal
 
 REFUSALS = {"no leader": refusal(503, "urn:kathikon:unavailable", "no leader"), "full": IN_PLACE["memory"]}
+FAR_SECONDS = 0.4  # the response time of a distant node's readiness check
 PIECES = 20  # of a slow upload
 SMALL_BYTES = 4096  # A smaller body is delayed as a whole, because its pieces would fall below the minimum upload rate.
 
@@ -53,6 +54,8 @@ class Link:
     async def _respond(self, client, head, body):
         """Returns the response, or None to close the connection."""
         self.seen["health checks"] += head.startswith(b"GET /healthz")
+        if head.startswith(b"GET /readyz") and self.fault == "far":
+            await asyncio.sleep(FAR_SECONDS)
         if body:
             self.requests.append((self, asyncio.current_task()))
         is_congested = not body and not all(upload.at_eof() for upload in self.uploads)

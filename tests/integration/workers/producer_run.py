@@ -143,6 +143,13 @@ class ProducerRun:
 
         expect(await within(PATIENCE, has_seen), f"the links saw fewer than {count} {what}")
 
+    async def step_leaves_faults(self):
+        async def has_left():
+            await self.step_enqueue()
+            return not self.requests[0][0].fault
+
+        expect(await within(2 * PATIENCE, has_left), "the client stays with a faulty link")  # long enough for a second survey
+
     async def step_avoided_faults(self):
         expect(not any(link.fault for link, _ in self.requests), "the request went to a faulty link")
 

@@ -2,11 +2,15 @@
 
 An HTTP rule looks like {"on": "/claim", "do": "cut", "times": 1}. It names the paths, the action, and either a count
 ("times") or a duration in seconds ("for"), starting at the first matching request. A rule marked "later" is inactive until
-misbehave() is called, and a rule with "if" applies only to requests whose body contains that text.
+misbehave() is called, and a rule with "if" applies only to requests whose body contains that text. A rule with "after"
+skips that many matching requests.
 
 Besides the responses in IN_PLACE, the actions are "cut", "hang" and "garble", which damage the response, "delay", which lets
 completions pile up in the worker, and "reject rows", which delays a completion and rejects two rows if it has at least three.
-"needs a second" rejects a request whose timeout_ms is below 1000, as a slow cluster would.
+"needs a second" rejects a request whose timeout_ms is below 1000, as a slow cluster would. "withhold" loses every
+response to one claim until the worker has used all claim numbers that the cluster's window allows. "late" delays a response.
+
+With `trickle`, each claim gets at most one job, as if jobs arrived one by one. A worker then keeps several claims in flight.
 
 The client protocol has one rule: {"cut": 3} truncates every third response.
 """
@@ -16,6 +20,8 @@ import json
 import math
 import re
 import time
+
+from claims import ClaimAudit
 
 
 def answer(status, kind, text):
@@ -54,14 +60,16 @@ def with_body(head, content):
 
 
 class Proxy:
-    def __init__(self, http_port, client_port, rules, raw):
+    def __init__(self, http_port, client_port, rules, raw, trickle):
         self.http_port, self.client_port = http_port, client_port
         self.host = str(next(HOSTS))
         self.rules = [dict(rule) for rule in rules]
-        self.raw = raw
+        self.raw, self.trickle = raw, trickle
         self.answers = 0
         self.in_place = 0  # requests that the proxy has answered itself
         self.seen = set()  # "bulk completion", "rejected rows" and "prefetched jobs", once they have passed through the proxy
+        self.audit = ClaimAudit(self.seen)
+        self.withheld = None  # the number of a claim
         self.rejected = set()  # the ids of rejected rows; a row is rejected only once
         self.has_completed = False
         self.early_leases = set()  # the tokens of the jobs that were claimed before the first completion
@@ -95,6 +103,9 @@ class Proxy:
         for rule in self.rules:
             if rule["on"] not in path or rule.get("later") or rule.get("if", "").encode() not in body:
                 continue
+            if rule.get("after", 0) > 0:
+                rule["after"] -= 1
+                continue
             now = time.monotonic()
             if now < rule.setdefault("until", now + rule.get("for", math.inf)) and rule.get("times", 1) > 0:
                 if "times" in rule:
@@ -121,6 +132,8 @@ class Proxy:
             head, body = with_body(head, {"jobs": rows[:1] + rows[3:]})
         else:
             rejected = []
+        if self.trickle and "count" in request:
+            head, body = with_body(head, {**request, "count": 1})
         if do in ("delay", "reject rows"):
             await asyncio.sleep(DELAY_S)
         self.has_completed |= path.endswith(b"/complete")
@@ -145,6 +158,9 @@ class Proxy:
             while True:
                 head, body = await self.message(reader)
                 do = self._rule(head.split()[1].decode(), body)
+                claim = self.audit.on_request(head.split()[1].decode().partition("?")[0], body)
+                if do == "withhold":
+                    self.withheld = claim["number"]
                 if do == "needs a second" and re.search(rb"timeout_ms=\d{1,3}\b", head):
                     do = "502"
                 if do in IN_PLACE:
@@ -154,6 +170,13 @@ class Proxy:
                 node = node or await asyncio.open_connection("127.0.0.1", self.http_port)
                 head = re.sub(rb"(?im)^host: *[\d.]+", b"Host: 127.0.0.1", head)  # The node accepts only its own address.
                 head, body = await self._forward(node, head, body, do)
+                if claim and claim["number"] == self.withheld and "full window" not in self.seen:
+                    while "full window" not in self.seen:
+                        await asyncio.sleep(DELAY_S)
+                    await asyncio.sleep(3 * DELAY_S)  # time for a faulty worker to leave the window
+                    return
+                if do == "late":
+                    await asyncio.sleep(10 * DELAY_S)
                 if do == "cut":
                     writer.write(head + body[: len(body) // 2])
                     return
@@ -162,6 +185,8 @@ class Proxy:
                     return
                 if do == "garble" and b'"jobs":[{' in body:
                     body = b"\xff" * len(body)
+                if claim and head.startswith(b"HTTP/1.1 200"):
+                    self.audit.on_response(claim, body)
                 writer.write(head + body)
         except (asyncio.IncompleteReadError, OSError):
             pass  # one of the two has gone

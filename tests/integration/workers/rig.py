@@ -270,9 +270,9 @@ class Run:
         async def is_good():
             nonlocal fault
             fault = await self.fault_of_jobs(self.jobs) or await self.fault_of_batch()
-            return not fault
+            return not fault or proxy.audit.fault
 
-        async with Proxy(self.node.http, self.node.port, self.row.get("http", []), self.row.get("raw")) as proxy:
+        async with Proxy(self.node.http, self.node.port, self.row.get("http", []), self.row.get("raw"), self.row.get("trickle")) as proxy:
             await self.prepare()
             worker = self.start(proxy)
             try:
@@ -281,7 +281,7 @@ class Run:
                 for step in self.row.get("then", []):
                     await self.step(step, worker, proxy)
                 await within(PATIENCE, is_good)
-                return fault or await self.fault_of_rest(proxy, worker)
+                return proxy.audit.fault or fault or await self.fault_of_rest(proxy, worker)
             finally:
                 with contextlib.suppress(ProcessLookupError):
                     os.killpg(worker.pid, signal.SIGKILL)
@@ -335,6 +335,20 @@ class BacklogRun(Run):
 
             if not await within(PATIENCE, has_prefetched):
                 raise AssertionError("the worker does not prefetch")
+        elif step == "rules are spent":
+
+            async def are_spent():
+                return not any(rule.get("times") for rule in proxy.rules)
+
+            if not await within(PATIENCE, are_spent):
+                raise AssertionError("the worker sends too few requests")
+        elif step == "one claim waits":
+
+            async def polls_alone():
+                return proxy.audit.lone_polls >= 2
+
+            if not await within(PATIENCE, polls_alone):
+                raise AssertionError("the idle worker keeps several claims open")
         elif step == "kill leader":
             self.first_leader.process.kill()
         else:

@@ -1,0 +1,48 @@
+"""Checks the claims and outcomes that pass through a proxy against the rules for several claims in flight."""
+import json
+import re
+from collections import defaultdict
+
+OPEN_MAX = 4
+WINDOW = 64  # the claim numbers that a cluster remembers
+
+
+class ClaimAudit:
+    """`fault` describes a broken rule. The set `seen` gets "overlapping claims" and "full window"."""
+
+    def __init__(self, seen):
+        self.seen, self.fault = seen, ""
+        self.counts = {}  # by (session, number)
+        self.open = defaultdict(set)  # by session: the numbers of the claims that have no response yet
+        self.verbs = {}  # by lease token
+        self.lone_polls = 0  # consecutive empty responses to a claim that was the only open one
+
+    def on_request(self, path, body):
+        """Returns the request's content if it is a claim."""
+        if outcome := re.fullmatch(r"/v1/jobs/(?:\w+/)?(complete|fail|release|snooze)", path):
+            content = json.loads(body)
+            for row in content.get("jobs", [content]):
+                # A heartbeat can list a job that is just being completed, so a later outcome is harmless.
+                if (first := self.verbs.setdefault(row["token"], outcome[1])) != "complete" and outcome[1] == "complete":
+                    self.fault = f"the worker ran a job for which it had sent {first!r}"
+        if path != "/v1/jobs/claim":
+            return None
+        claim = json.loads(body)
+        key, numbers = (claim["session"], claim["number"]), self.open[claim["session"]]
+        if key not in self.counts:
+            numbers.add(claim["number"])
+        if self.counts.setdefault(key, claim["count"]) != claim["count"]:
+            self.fault = f"claim {claim['number']} changed its count"
+        span = max(numbers, default=0) - min(numbers, default=0) + 1
+        if len(numbers) > OPEN_MAX or span > WINDOW:
+            self.fault = f"the claims {sorted(numbers)} are open together"
+        if len(numbers) > 1:
+            self.seen.add("overlapping claims")
+        if span >= WINDOW:
+            self.seen.add("full window")
+        return claim
+
+    def on_response(self, claim, body):
+        numbers = self.open[claim["session"]]
+        numbers.discard(claim["number"])
+        self.lone_polls = self.lone_polls + 1 if b'"jobs":[]' in body and not numbers else 0
