@@ -91,6 +91,7 @@ struct fsm_visibility {
      * possible name. */
     bool (*sees)(const struct fsm_visibility *visible, struct slice name, uint8_t verbs);
     struct slice user; /* The client's user name. The list of users shows only this user. */
+    bool is_producer;  /* The client may enqueue to some queue. */
 };
 
 /* The latest claim of one session on one queue. */

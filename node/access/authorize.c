@@ -462,11 +462,37 @@ static enum kth_status check_permissions(struct authorization *a, struct error *
     return status == KTH_OK ? on_query(a, verbs, err) : status;
 }
 
-enum kth_status authorize(struct authorization *a, struct error *err)
+static enum kth_status authorize_plain(struct authorization *a, struct error *err)
 {
     enum kth_status status = check_permissions(a, err);
     if (status == KTH_OK) status = decode_rewritten(a, err);
     if (status != KTH_OK || !namespaces_are_needed(a)) return status;
     status = namespaces_assign(a, err);
     return status == KTH_OK ? decode_rewritten(a, err) : status;
+}
+
+/* Authorizes and rewrites the previewed command, exactly as if the caller had sent it. */
+static enum kth_status authorize_preview(struct authorization *a, struct error *err)
+{
+    struct command command;
+    if (a->fsm == NULL) return KTH_OK; /* The query will fail because the node is starting. */
+    preview_decode(&a->command->query_preview, &command);
+    struct authorization inner = {
+        .caller = a->caller, .fsm = a->fsm, .command = &command, .bytes = command.bytes};
+    enum kth_status status = authorize_plain(&inner, err);
+    if (status == KTH_OK && inner.own.size > 0) {
+        buffer_init(&a->own, KTH_COMMAND_BYTES_MAX);
+        command_encode_query_preview(&a->own, &(struct query_preview){inner.bytes});
+        a->bytes = buffer_slice(&a->own);
+        status = a->own.failed
+                     ? error_set(err, KTH_ERR_NOMEM, "out of memory while authorizing the command")
+                     : decode_rewritten(a, err);
+    }
+    buffer_release(&inner.own);
+    return status;
+}
+
+enum kth_status authorize(struct authorization *a, struct error *err)
+{
+    return a->command->type == QUERY_PREVIEW ? authorize_preview(a, err) : authorize_plain(a, err);
 }

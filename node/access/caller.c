@@ -27,6 +27,7 @@ static enum kth_status caller_new(struct slice name, struct slice list, struct c
     if (list.size > 0) memcpy(caller->list, list.data, list.size);
     caller->rights = rights_of(slice_of(caller->list, list.size));
     caller->visible = (struct fsm_visibility){.sees = sees, .user = caller_name(caller)};
+    caller->visible.is_producer = (caller->rights.somewhere & COMMAND_VERB_ENQUEUE) != 0;
     ring_init(&caller->link);
     *caller_out = caller;
     return KTH_OK;

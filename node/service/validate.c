@@ -107,6 +107,11 @@ enum kth_status node_validate(struct service *base, const struct caller *caller,
                          "only the node's own HTTP port can look up an access key, on a connection "
                          "that does nothing else");
     }
+    struct command previewed;
+    if (command->type == QUERY_PREVIEW) {
+        preview_decode(&command->query_preview, &previewed);
+        command = &previewed;
+    }
     switch (command->type) {
     case COMMAND_LEVEL: return check_level(service, command->level.level, err);
     case COMMAND_USER_SET: return check_user(caller, &command->user_set, err);

@@ -9,7 +9,6 @@
 #include <xxhash.h>
 
 #include "raft_fsm/apply/commands.h"
-#include "raft_fsm/command/job_compare.h"
 #include "raft_fsm/state/generated_ids.h"
 #include "raft_fsm/state/transition.h"
 #include "raft_fsm/state/transition_keys.h"
@@ -29,15 +28,6 @@ static void put_set_result(const struct fsm *fsm, uint16_t type, uint32_t slot, 
     result_end(out, begin);
 }
 
-static bool is_same(const struct schedule *schedule, const struct command_schedule_set *set,
-                    uint64_t level)
-{
-    return schedule->missed == set->missed && schedule->overlap == set->overlap &&
-           slice_equal(schedule_cron(schedule), set->cron) &&
-           slice_equal(schedule_zone(schedule), set->zone) &&
-           job_compare_templates(schedule_job(schedule), set->job, level);
-}
-
 void apply_schedule_set(struct fsm *fsm, const struct command *command, struct buffer *out)
 {
     const struct command_schedule_set *set = &command->schedule_set;
@@ -46,7 +36,7 @@ void apply_schedule_set(struct fsm *fsm, const struct command *command, struct b
         return;
     }
     uint32_t slot = schedule_table_find(&fsm->schedules, set->name);
-    if (slot != SLOT_NONE && is_same(schedule_at(&fsm->schedules, slot), set, fsm->core.level)) {
+    if (slot != SLOT_NONE && schedule_is_same(fsm, slot, set)) {
         put_set_result(fsm, command->type, slot, SCHEDULE_SAME, out);
         return;
     }

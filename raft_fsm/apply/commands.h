@@ -15,9 +15,6 @@
 COMMAND_TABLE(X)
 #undef X
 
-/* The error message for a command that needs a higher feature level. */
-#define WHY_LEVEL "this request needs a higher feature level; run 'kathikon cluster upgrade'"
-
 /* The outcome of enqueueing one job. */
 struct outcome {
     enum kth_status status;

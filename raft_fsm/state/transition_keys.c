@@ -46,9 +46,9 @@ static uint32_t unless_expired(const struct fsm *fsm, uint32_t slot,
     return age_ms < unique->span_ms ? slot : SLOT_NONE;
 }
 
-/* Returns the oldest job in @queue that holds @key in any namespace, or SLOT_NONE. A queue can have
- * several holders if they were enqueued below feature level 4, or were moved there. */
-static uint32_t holder_in_queue(const struct fsm *fsm, struct slice key, struct slice queue)
+uint32_t keys_search(const struct fsm *fsm, struct slice key,
+                     bool (*accepts)(const void *context, struct slice queue, struct slice space),
+                     const void *context)
 {
     struct hash_probe probe;
     struct job_unique unique;
@@ -57,13 +57,19 @@ static uint32_t holder_in_queue(const struct fsm *fsm, struct slice key, struct 
     for (; slot != SLOT_NONE; slot = hash_index_next(&fsm->jobs.by_key, &probe)) {
         const struct job *job = job_at(&fsm->jobs, slot);
         bool holds = unique_of(job, &unique) && slice_equal(unique.key, key) &&
-                     slice_equal(queue_name(&fsm->queues, job->queue), queue) &&
+                     accepts(context, queue_name(&fsm->queues, job->queue), unique.space) &&
                      unless_expired(fsm, slot, &unique) != SLOT_NONE;
         if (holds && (oldest == SLOT_NONE || job->seq < job_at(&fsm->jobs, oldest)->seq)) {
             oldest = slot;
         }
     }
     return oldest;
+}
+
+static bool is_in_queue(const void *context, struct slice queue, struct slice space)
+{
+    (void)space;
+    return slice_equal(queue, *(const struct slice *)context);
 }
 
 uint32_t keys_holder(const struct fsm *fsm, const struct job_unique *wanted, struct slice queue)
@@ -76,7 +82,7 @@ uint32_t keys_holder(const struct fsm *fsm, const struct job_unique *wanted, str
         slot = unless_expired(fsm, slot, &unique);
     }
     if (slot != SLOT_NONE || !fsm_has(fsm, FEATURE_SAME_QUEUE_KEYS)) return slot;
-    return holder_in_queue(fsm, wanted->key, queue);
+    return keys_search(fsm, wanted->key, is_in_queue, &queue);
 }
 
 uint32_t keys_retry_blocker(const struct fsm *fsm, const struct job *job)

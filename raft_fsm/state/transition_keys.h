@@ -20,6 +20,13 @@
  * of the job that wants the key, counts in any namespace. */
 uint32_t keys_holder(const struct fsm *fsm, const struct job_unique *wanted, struct slice queue);
 
+/* Returns the oldest holder of @key whose queue and namespace @accepts returns true for, or
+ * SLOT_NONE. Even one queue can have several holders, if they were enqueued below feature level 4
+ * or were moved there. */
+uint32_t keys_search(const struct fsm *fsm, struct slice key,
+                     bool (*accepts)(const void *context, struct slice queue, struct slice space),
+                     const void *context);
+
 /* Releases the unique key of a job that is being replaced, even if the job's `until` rule would
  * keep the key longer. */
 void keys_revoke(struct fsm *fsm, uint32_t slot);

@@ -1,5 +1,7 @@
 #include "raft_fsm/state/transition_schedule.h"
 
+#include "raft_fsm/command/job_compare.h"
+
 static void enter(struct fsm *fsm, uint32_t slot, const struct schedule *schedule)
 {
     fsm->hash_sum += schedule_hash(schedule);
@@ -41,6 +43,15 @@ void transition_schedule_restore(struct fsm *fsm, const struct schedule *schedul
 {
     uint32_t slot = schedule_table_add(&fsm->schedules, schedule);
     enter(fsm, slot, schedule);
+}
+
+bool schedule_is_same(const struct fsm *fsm, uint32_t slot, const struct command_schedule_set *set)
+{
+    const struct schedule *schedule = schedule_at(&fsm->schedules, slot);
+    return schedule->missed == set->missed && schedule->overlap == set->overlap &&
+           slice_equal(schedule_cron(schedule), set->cron) &&
+           slice_equal(schedule_zone(schedule), set->zone) &&
+           job_compare_templates(schedule_job(schedule), set->job, fsm->core.level);
 }
 
 void transition_schedule_change(struct fsm *fsm, uint32_t slot,

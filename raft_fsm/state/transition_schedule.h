@@ -12,6 +12,9 @@ uint32_t transition_schedule_add(struct fsm *fsm, const struct command_schedule_
 /* Adds a restored record and takes ownership of its blob. */
 void transition_schedule_restore(struct fsm *fsm, const struct schedule *schedule);
 
+/* Returns true if @set would not change the schedule at @slot. */
+bool schedule_is_same(const struct fsm *fsm, uint32_t slot, const struct command_schedule_set *set);
+
 /* Replaces the schedule's cron expression, time zone, job template and policies, and assigns a new
  * revision. If the cron expression or the time zone changed, the leader must compute the next
  * occurrence again. */

@@ -24,6 +24,10 @@ void view_job_fill_options(const struct fsm *fsm, uint32_t slot, uint8_t version
 /* Adds the job's args to @view. If they are not in memory, fsm_query() discards the response. */
 void view_job_fill_args(const struct fsm *fsm, uint32_t slot, struct kth_job *view);
 
+/* Writes the result of a QUERY_JOB, with the result type @type. */
+void view_job_as(uint16_t type, const struct fsm *fsm, const struct query_job *query,
+                 const struct fsm_visibility *visible, struct buffer *out);
+
 /* Writes the result body of QUERY_QUEUE and COMMAND_QUEUE_SET for the queue at @slot. */
 void view_queue_put(const struct fsm *fsm, uint32_t slot, struct buffer *out);
 

@@ -130,10 +130,7 @@ void view_wait(const struct fsm *fsm, const struct query_wait *query,
                const struct fsm_visibility *visible, struct buffer *out)
 {
     struct query_job job = {.id = query->id, .version = query->version};
-    size_t begin = out->size;
-    view_job(fsm, &job, visible, out);
-    /* Change the result's type from QUERY_JOB to QUERY_WAIT. */
-    if (!out->failed) put_u16(out->data + begin + 4, QUERY_WAIT);
+    view_job_as(QUERY_WAIT, fsm, &job, visible, out);
 }
 
 static bool job_runs(const struct fsm *fsm, const struct kth_id *id)

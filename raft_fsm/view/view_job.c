@@ -138,12 +138,12 @@ static void put_result(uint16_t type, const struct kth_job *view, struct buffer 
     result_end(out, begin);
 }
 
-void view_job(const struct fsm *fsm, const struct query_job *query,
-              const struct fsm_visibility *visible, struct buffer *out)
+void view_job_as(uint16_t type, const struct fsm *fsm, const struct query_job *query,
+                 const struct fsm_visibility *visible, struct buffer *out)
 {
     uint32_t slot = job_table_find(&fsm->jobs, &query->id);
     if (slot == SLOT_NONE || job_at(&fsm->jobs, slot)->state == JOB_GONE) {
-        result_encode_status(out, QUERY_JOB, KTH_ERR_NOT_FOUND, "no job has that id");
+        result_encode_status(out, type, KTH_ERR_NOT_FOUND, "no job has that id");
         return;
     }
     struct kth_job view;
@@ -155,7 +155,13 @@ void view_job(const struct fsm *fsm, const struct query_job *query,
     } else {
         view.options = (struct kth_bytes){.data = NULL};
     }
-    put_result(QUERY_JOB, &view, out);
+    put_result(type, &view, out);
+}
+
+void view_job(const struct fsm *fsm, const struct query_job *query,
+              const struct fsm_visibility *visible, struct buffer *out)
+{
+    view_job_as(QUERY_JOB, fsm, query, visible, out);
 }
 
 void view_job_row(const struct fsm *fsm, const struct query_job_row *query,

@@ -569,6 +569,35 @@ paths:
       responses:
         '200': {$ref: '#/components/responses/Executing'}
         default: {$ref: '#/components/responses/Problem'}
+  /v1/unique:
+    get:
+      operationId: findUniqueJob
+      tags: [jobs]
+      summary: Get the job that holds a unique key
+      description: |
+        Requires any permission on the job's queue. A user who may only enqueue does not get the job's arguments and options.
+
+        Teams can hold the same key independently. Without `queue`, a user with an `enqueue` permission finds only jobs that were
+        enqueued within that permission. If several jobs match, a user who may enqueue to all queues gets the holder in the shared
+        namespace. Otherwise the response has the oldest job.
+      parameters:
+        - {name: key, in: query, required: true, description: The exact unique key, example: album-7, schema: {type: string}}
+        - {name: queue, in: query, description: Only a job in this queue, schema: {type: string}}
+        - {$ref: '#/components/parameters/Payloads'}
+        - {$ref: '#/components/parameters/Stale'}
+        - {$ref: '#/components/parameters/Timeout'}
+      responses:
+        '200':
+          description: The job, or `null` if the key is free
+          content:
+            application/json:
+              schema:
+                type: object
+                additionalProperties: false
+                required: [job]
+                properties: {job: {anyOf: [{$ref: '#/components/schemas/Job'}, {type: 'null'}]}}
+              example: {job: null}
+        default: {$ref: '#/components/responses/Problem'}
   /v1/jobs/{id}/cause:
     parameters: [{$ref: '#/components/parameters/JobId'}]
     get:
@@ -1589,6 +1618,62 @@ paths:
           content:
             application/json: {schema: {$ref: '#/components/schemas/MadeLines'}}
         default: {$ref: '#/components/responses/Problem'}
+  /v1/declare:
+    post:
+      operationId: declare
+      tags: [schedules]
+      summary: Apply an application's queue settings and schedules
+      description: |
+        Updates the queues, sets the schedules, and then deletes all other schedules under `prefix`. Paused queues and schedules stay
+        paused. Each queue and schedule requires the same permissions as its own route, even in a dry run.
+
+        The node checks all values and permissions first, so an invalid request changes nothing. An outage or a full cluster can
+        interrupt the changes, and the error then has `done: maybe`. Send the same request again to finish.
+      parameters: [{$ref: '#/components/parameters/Timeout'}]
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              properties:
+                prefix: {type: string, pattern: '[._:/-]$', description: Starts the name of each schedule. Required with `schedules`}
+                schedules:
+                  description: The schedules by name, without the prefix. Required with `prefix`
+                  type: object
+                  maxProperties: 1000
+                  additionalProperties:
+                    {$ref: '#/components/schemas/ScheduleRule', required: [job],
+                     properties: {job: {$ref: '#/components/schemas/LaterJob'}}, unevaluatedProperties: false}
+                queues:
+                  description: |
+                    The settings by queue name. Omitted settings are unchanged, and `null` restores a default. `paused` is rejected,
+                    and so is 0 for any setting except `jitter_percent`
+                  type: object
+                  maxProperties: 1000
+                  additionalProperties: {$ref: '#/components/schemas/QueueSettings', unevaluatedProperties: false}
+                dry: {type: boolean, default: false, description: Return the changes without applying them}
+            example: {prefix: shop., schedules: {report: {cron: 0 6 * * *, job: {worker: report}}}, queues: {mail: {max_attempts: 3}}, dry: true}
+      responses:
+        '200':
+          description: The queues and schedules that differed from the declaration
+          content:
+            application/json:
+              schema:
+                type: object
+                additionalProperties: false
+                required: [changes]
+                properties:
+                  changes:
+                    type: array
+                    items:
+                      type: object
+                      additionalProperties: false
+                      required: [kind, name, action]
+                      properties: {kind: {enum: [queue, schedule]}, name: {type: string}, action: {enum: [created, changed, deleted]}}
+              example: {changes: [{kind: queue, name: mail, action: changed}, {kind: schedule, name: shop.report, action: created}]}
+        default: {$ref: '#/components/responses/Problem'}
   /v1/schedules/{name}:
     parameters: [{$ref: '#/components/parameters/ScheduleName'}]
     get:
@@ -1621,19 +1706,9 @@ paths:
         content:
           application/json:
             schema:
-              type: object
-              additionalProperties: false
-              required: [cron]
+              $ref: '#/components/schemas/ScheduleRule'
+              unevaluatedProperties: false
               properties:
-                cron: {type: string, description: 'A cron expression: minute, hour, day of month, month, day of week'}
-                zone: {type: string, description: 'A time zone, such as `Europe/Berlin`. Default: UTC'}
-                missed:
-                  description: |
-                    How to handle occurrences that were missed by more than a minute. `skip` creates no job, `once` creates a job
-                    for the latest occurrence, and `all` creates a job for each of the latest 100
-                  enum: [skip, once, all]
-                  default: once
-                skip_overlap: {type: boolean, default: false, description: Skip an occurrence if the previous job has not finished}
                 job: {$ref: '#/components/schemas/LaterJob', description: Required unless `dry` is true}
                 dry: {type: boolean, default: false}
             example: {cron: 30 2 * * *, zone: Europe/Berlin, job: {worker: report, queue: reports, args: {of: today}}}
@@ -3287,6 +3362,19 @@ components:
                 enum: [ran, missed, 'skipped: the last one runs', 'refused: a limit', run by hand, 'deferred: no zone file']
               missed: {type: integer, description: The number of earlier occurrences that were missed}
               job: {$ref: '#/components/schemas/Id'}
+    ScheduleRule:
+      type: object
+      required: [cron]
+      properties:
+        cron: {type: string, description: 'A cron expression: minute, hour, day of month, month, day of week'}
+        zone: {type: string, description: 'A time zone, such as `Europe/Berlin`. Default: UTC'}
+        missed:
+          description: |
+            How to handle occurrences that were missed by more than a minute. `skip` creates no job, `once` creates a job
+            for the latest occurrence, and `all` creates a job for each of the latest 100
+          enum: [skip, once, all]
+          default: once
+        skip_overlap: {type: boolean, default: false, description: Skip an occurrence if the previous job has not finished}
     ScheduleSet:
       type: object
       additionalProperties: false

@@ -104,7 +104,8 @@ void problem_put(const struct problem *problem, struct json_out *out)
     if (problem->field != NULL) put_text(out, "field", slice_text(problem->field));
     put_id(out, "id", problem->job);
     put_id(out, "holder", problem->holder);
-    put_text(out, "done", slice_text(row->done == DONE_NO ? "no" : "maybe"));
+    put_text(out, "done",
+             slice_text(row->done == DONE_NO && !problem->is_partial ? "no" : "maybe"));
 }
 
 void problem_write(const struct problem *problem, struct buffer *to)

@@ -28,6 +28,8 @@
 #define API_RUN_MS 2000u
 
 #define API_MEMORY_FULL "this node has reached its memory limit for HTTP responses; retry later"
+#define API_LEADER_BEFORE_0_5 \
+    "this request needs release 0.5 or later on the leader; upgrade all nodes"
 
 struct api;
 struct route;

@@ -1,5 +1,4 @@
-/* jobs.c - GET /v1/jobs/{id}, which returns a job and can wait for it to finish, and the GET
- * of a job's checkpoint. */
+/* jobs.c - Routes that return one job, by its id or its unique key, or a job's checkpoint. */
 #include "raft_fsm/base/limits.h"
 #include "raft_fsm/command/command.h"
 #include "raft_fsm/command/result.h"
@@ -7,15 +6,19 @@
 #include "rpc/json/job_json.h"
 #include "rpc/json/payload_json.h"
 
-static void on_job(struct api_request *request)
+static bool put_job(const struct api_request *request, struct json_out *out)
 {
     struct kth_job job;
     const struct slice body = request->upstream.call.body;
     const struct job_json_form form = {.text_only = api_wants_text(request)};
+    return kth_job_decode(body.data, body.size, &job) == KTH_OK &&
+           job_json(out, &job, form, request->unpacked);
+}
+
+static void on_job(struct api_request *request)
+{
     if (api_reject_if_memory_full(request)) return;
-    bool good = kth_job_decode(body.data, body.size, &job) == KTH_OK &&
-                job_json(api_out(request), &job, form, request->unpacked);
-    api_respond_if_valid(request, 200, good);
+    api_respond_if_valid(request, 200, put_job(request, api_out(request)));
 }
 
 static void encode_wait(struct api_request *request, uint32_t wait_ms, struct buffer *to)
@@ -37,6 +40,35 @@ void job_show(struct api_request *request)
     }
     command_encode_query_job(api_command(request), &(struct query_job){.id = id});
     api_call(request, on_job);
+}
+
+static void on_holder(struct api_request *request)
+{
+    enum kth_status status = request->upstream.call.status;
+    if (status == KTH_ERR_FORMAT) {
+        api_reject(request, KTH_ERR_VERSION, NULL, API_LEADER_BEFORE_0_5);
+    } else if (status == KTH_ERR_NOT_FOUND) { /* An older node responds to the route with 404. */
+        json_put_key(api_object(request), "job");
+        json_put_null(&request->out);
+        api_respond_object(request, 200);
+    } else if (!api_reject_if_call_failed(request) && !api_reject_if_memory_full(request)) {
+        json_put_key(api_object(request), "job");
+        bool good = put_job(request, &request->out);
+        json_close_object(&request->out);
+        api_respond_if_valid(request, 200, good);
+    }
+}
+
+void job_find_unique(struct api_request *request)
+{
+    struct field_error fault = {.status = KTH_OK};
+    const struct query_holder query = {.key = api_text(request, "key"),
+                                       .queue = api_text(request, "queue")};
+    api_payloads(request, &fault);
+    if (api_reject_if_invalid(request, &fault)) return;
+    command_encode_query_holder(api_command(request), &query);
+    request->handles_errors = true;
+    api_call(request, on_holder);
 }
 
 static void on_checkpoint(struct api_request *request)

@@ -111,6 +111,15 @@ searches() {
   done
 }
 
+# Node 1 names the release that the leader, node 2, needs for a declaration or a lookup by unique key.
+names_needed_release() {
+  local client=${nodes_c%%,*}
+  local api=127.0.0.1:$((${client##*:} + 80))/v1
+  "$kathikon" cluster transfer 2 >/dev/null 2>&1
+  curl -s "$api/unique?key=k" | matches 'needs release 0.5' &&
+    curl -s --json '{"queues":{"q":{"max_attempts":3}},"dry":true}' "$api/declare" | matches 'needs release 0.5'
+}
+
 # Until the feature level rises, a group or an expiry is rejected and never dropped.
 rejects_rules() { # HTTP_ERROR
   local words client=${nodes_c%%,*}
@@ -198,6 +207,7 @@ leads_and_sends 1 3 "$before"
 everything old "$release/lib"
 agree
 leads_and_sends 2 1 "$ours"
+[ "$known" -ge 5 ] || within 10 names_needed_release || fail 'an older leader causes an unclear error'
 everything new "$(dirname "$build")/release" # which has our libkathikon.so.1
 agree
 runs 3 "$ours"

@@ -408,6 +408,24 @@ TEST(the_row_of_a_job_needs_no_payload)
     assert_int_equal(job.args.size, 0);
 }
 
+TEST(the_holder_of_a_key_is_reported_if_its_args_are_lost)
+{
+    const struct job_unique unique = {.key = slice_text("k"), .until = KTH_UNIQUE_DONE};
+    struct job_spec spec = fx_spec(1);
+    struct buffer encoded;
+    struct slice body;
+    buffer_init(&encoded, 64);
+    job_unique_put(&encoded, &unique);
+    spec.args = args_of(1, 3000);
+    spec.options = buffer_slice(&encoded);
+    assert_int_equal(fx_enqueue_spec(fx, &spec), KTH_OK);
+    buffer_release(&encoded);
+    mem.absent_from = 0;
+    mem.absent_as = FSM_FOUND_LOST;
+    command_encode_query_holder(fx_query(fx), &(struct query_holder){.key = unique.key});
+    assert_int_equal(fx_ask(fx, &body), KTH_ERR_CORRUPT);
+}
+
 TEST(no_query_returns_a_job_without_its_args)
 {
     struct slice body;

@@ -66,8 +66,13 @@ static void fill(struct fixture *fx, uint64_t n, const char *queue)
     const struct command_fail fail = {
         .id = dead, .token = claimed.job[0].token, .flags = FAIL_PERMANENT};
     assert_int_equal(fx_fail_with(fx, &fail), KTH_OK);
+    struct buffer options;
+    buffer_init(&options, 64);
+    job_unique_put(&options, &(struct job_unique){.key = spec.queue, .until = KTH_UNIQUE_DONE});
     spec.id = fx_id(n);
+    spec.options = buffer_slice(&options);
     assert_int_equal(fx_enqueue_spec(fx, &spec), KTH_OK);
+    buffer_release(&options);
     const struct command_batch_open batch = {.id = fx_id(n), .job = buffer_slice(&job)};
     command_encode_batch_open(fx_next(fx), &batch);
     assert_int_equal(fx_apply(fx), KTH_OK);
@@ -88,6 +93,15 @@ static int setup(void **state)
     fill(fx, SECRET, "secret");
     *state = fx;
     return 0;
+}
+
+static void preview_deletion(struct buffer *to, struct slice name)
+{
+    struct buffer command;
+    buffer_init(&command, 64);
+    command_encode_schedule_name(&command, COMMAND_SCHEDULE_DELETE, name);
+    command_encode_query_preview(to, &(struct query_preview){buffer_slice(&command)});
+    buffer_release(&command);
 }
 
 /* Asks for job, batch, queue or schedule @n, @name; false: for nothing of the kind. */
@@ -132,6 +146,10 @@ static bool ask_for_one(struct buffer *to, uint16_t type, uint64_t n, struct sli
                                          &(struct query_queue_facts){.queue = name, .limit = 9});
         return true;
     case QUERY_FIND: command_encode_query_find(to, &find); return true;
+    case QUERY_PREVIEW: preview_deletion(to, name); return true;
+    case QUERY_HOLDER:
+        command_encode_query_holder(to, &(struct query_holder){.key = name});
+        return true;
     case QUERY_BEFORE:
     case QUERY_MEMBERS: command_encode_batch_members(to, type, &members); return true;
     case QUERY_PAUSE:
@@ -196,7 +214,7 @@ TEST(what_may_not_be_seen_is_answered_as_what_is_not_there)
         assert_false(slice_equal(ask(fx, &as), buffer_slice(&unknown)));
         asked++;
     }
-    assert_int_equal(asked, 22);
+    assert_int_equal(asked, 24);
     buffer_release(&unknown);
 }
 

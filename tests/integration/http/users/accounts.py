@@ -29,9 +29,9 @@ def good(answer):
 class People:
     """Makes users, as the first of them."""
 
-    def __init__(self):
+    def __init__(self, name="admin"):
         self.admin = None
-        self.admin = self.make("admin", "cluster")
+        self.admin = self.make(name, "cluster")
 
     def make(self, name, *rights):
         """Creates a user with these permissions, and returns the access token."""

@@ -90,6 +90,8 @@ POST   /v1/schedules/a/pause                  -xxx.xxxxx..-
 POST   /v1/schedules/a/resume                 -xxx.xxxxx..-
 POST   /v1/schedules/a/run                    -xxx.xxxxx..-
 DELETE /v1/schedules/gone                     -xxxxxxxxx??-
+POST   /v1/declare                            -xxx.xxxxx..-  {{"queues": {{"a": {{"lease_ms": 30000}}}}, "dry": true}}
+GET    /v1/unique?key=k                       -...........-
 GET    /v1/batches                            -.xx..xx....-
 POST   /v1/batches                            -x.xxx.xxxx.-
 GET    /v1/batches/{BATCH}                    -.xx.?xx?...-

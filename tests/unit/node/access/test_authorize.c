@@ -56,6 +56,7 @@ static const struct expected {
     {COMMAND_USER_DELETE, "....", "....", "...."},
     {QUERY_BACKUP, "....", "....", "...."},
     {QUERY_CHANGE, "....", "....", "...."},
+    {QUERY_PREVIEW, "...y", "....", "...y"},
     {QUERY_NODE, "....", "....", "y..y"},
     {QUERY_CLUSTER, "yyyy", "yyyy", "yyyy"},
     {QUERY_USERS, "yyyy", "yyyy", "yyyy"},
@@ -65,6 +66,7 @@ static const struct expected {
     {QUERY_CHECKPOINT, "y.yy", "y.yy", "y.yy"},
     {QUERY_WAIT, "yy.y", "yy.y", "yy.y"},
     {QUERY_JOB_ROW, "y..y", "y..y", "y..y"},
+    {QUERY_HOLDER, "yyyy", "yyyy", "yyyy"},
     {QUERY_JOBS, "y..y", "y..y", "y..y"},
     {QUERY_QUEUES, "y..y", "y..y", "y..y"},
     {QUERY_QUEUE, "y..y", "y..y", "y..y"},
@@ -205,6 +207,11 @@ static void sample_make(struct sample *sample, uint16_t type)
     }
     if (type == COMMAND_BATCH_OPEN) {
         open_batch(sample, job_for(sample, "a"));
+        return;
+    }
+    if (type == QUERY_PREVIEW) {
+        command_encode_schedule_name(&sample->job, COMMAND_SCHEDULE_DELETE, slice_text("a"));
+        ENCODE(sample, query_preview, &(struct query_preview){buffer_slice(&sample->job)});
         return;
     }
     char golden[64];
@@ -537,27 +544,17 @@ static const struct {
 };
 
 /* Texts for people, and by which rows are chosen; and what is for those who may do everything. */
-static const char *const texts[] = {"reason",
-                                    "attributes.data",
-                                    "prefix",
-                                    "access_key",
-                                    "group",
-                                    "note",
-                                    "worker",
-                                    "filter.worker",
-                                    "error",
-                                    "filter.error",
-                                    "cursor",
-                                    "cron",
-                                    "zone",
-                                    "tag",
-                                    "text",
-                                    "search.worker",
-                                    "by",
-                                    "search.tag",
-                                    "search.text",
-                                    "search.error",
-                                    "search.cursor",
+static const char *const texts[] = {"reason",        "attributes.data",
+                                    "prefix",        "access_key",
+                                    "key",           "group",
+                                    "note",          "worker",
+                                    "filter.worker", "error",
+                                    "filter.error",  "cursor",
+                                    "cron",          "zone",
+                                    "tag",           "text",
+                                    "search.worker", "by",
+                                    "search.tag",    "search.text",
+                                    "search.error",  "search.cursor",
                                     "data"};
 static const char *const of_cluster[] = {"user_delete", "query_change", "import"};
 
@@ -571,6 +568,7 @@ static bool is_one_of(const char *const *list, size_t count, const char *word)
 
 static bool has_a_right(const char *body, const char *field)
 {
+    if (strcmp(body, "query_preview") == 0) return true; /* Its command is authorized as usual. */
     for (size_t i = 0; i < sizeof(known) / sizeof(*known); i++) {
         if (strcmp(known[i].body, body) == 0 && strcmp(known[i].field, field) == 0) return true;
     }

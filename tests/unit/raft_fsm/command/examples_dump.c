@@ -64,6 +64,21 @@ void example_query_job_row(struct buffer *to)
     command_encode_query_job_row(to, &(struct query_job_row){.id = example_id(0xA1)});
 }
 
+void example_query_preview(struct buffer *to)
+{
+    struct buffer command;
+    buffer_init(&command, 64);
+    command_encode_schedule_name(&command, COMMAND_SCHEDULE_DELETE, slice_text("nightly"));
+    command_encode_query_preview(to, &(struct query_preview){buffer_slice(&command)});
+    buffer_release(&command);
+}
+
+void example_query_holder(struct buffer *to)
+{
+    const struct query_holder query = {.key = slice_text("album-7"), .queue = slice_text("mail")};
+    command_encode_query_holder(to, &query);
+}
+
 void example_query_export(struct buffer *to)
 {
     command_encode_query_export(to, &(struct query_export){.id = example_id(0xA1)});

@@ -66,6 +66,8 @@
     X(query_job_row)        \
     X(query_cause)          \
     X(query_causes)         \
+    X(query_preview)        \
+    X(query_holder)         \
     X(query_export)         \
     X(enqueue_rules)        \
     X(query_search_4)       \

@@ -1,0 +1,29 @@
+/* preview_queries.h - The queries that predict the outcome of a write. Included by command.h. */
+#ifndef KTH_RAFT_FSM_COMMAND_QUERIES_PREVIEW_QUERIES_H
+#define KTH_RAFT_FSM_COMMAND_QUERIES_PREVIEW_QUERIES_H
+
+#include "raft_fsm/base/bytes.h"
+
+struct command;
+
+/* QUERY_PREVIEW is a dry run of a QUEUE_SET, QUEUE_ATTRIBUTES, SCHEDULE_SET or SCHEDULE_DELETE. The
+ * node validates and authorizes the command as usual, but does not check the cluster's capacity.
+ * The result is a u8 enum preview_effect. */
+struct query_preview {
+    struct slice command;
+};
+#define FIELDS_query_preview(F) F(slice32, command)
+
+enum preview_effect { PREVIEW_SAME, PREVIEW_CREATED, PREVIEW_CHANGED, PREVIEW_DELETED };
+
+/* Decodes the command of @query, which must already have been validated. */
+void preview_decode(const struct query_preview *query, struct command *command_out);
+
+/* QUERY_HOLDER returns the job that holds a unique key, in the form of version 3 of QUERY_JOB. */
+struct query_holder {
+    struct slice key;
+    struct slice queue; /* Empty for all of the client's queues. */
+};
+#define FIELDS_query_holder(F) F(slice16, key), F(slice16, queue)
+
+#endif

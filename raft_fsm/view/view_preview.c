@@ -1,0 +1,109 @@
+/* view_preview.c - Predicts what a command would change, and finds the holder of a unique key. */
+#include "raft_fsm/view/view.h"
+#include "raft_fsm/payload/stored_args.h"
+#include "raft_fsm/state/transition_keys.h"
+#include "raft_fsm/state/transition_schedule.h"
+#include "raft_fsm/view/visibility.h"
+
+static bool may(const struct fsm_visibility *visible, uint8_t verbs, struct slice name)
+{
+    return visible == NULL || visible->sees(visible, name, verbs);
+}
+
+static enum preview_effect queue_effect(const struct fsm *fsm, const struct command *command,
+                                        const struct fsm_visibility *visible)
+{
+    const struct command_queue_set *plain = &command->queue_set;
+    const struct command_queue_attributes set =
+        command->type == COMMAND_QUEUE_ATTRIBUTES
+            ? command->queue_attributes
+            : (struct command_queue_attributes){
+                  .queue = plain->queue, .mask = plain->mask, .settings = plain->settings};
+    uint32_t slot = queue_table_find(&fsm->queues, set.queue);
+    if (slot == SLOT_NONE || !visibility_has_queue(visible, fsm, slot)) return PREVIEW_CREATED;
+    const struct queue *queue = queue_at(&fsm->queues, slot);
+    const struct queue_attributes before = queue_attributes_of(queue);
+    struct queue_attributes after = before;
+    queue_attributes_copy(&after, &set.attributes, set.parts);
+    uint32_t different = 0;
+#define X(width, name, group) \
+    different |= (uint32_t)(set.settings.name != queue->settings.name) * (group);
+    KTH_QUEUE_FIELDS(X)
+#undef X
+    bool is_same = (different & set.mask) == 0 && queue_attributes_equal(&before, &after);
+    return is_same ? PREVIEW_SAME : PREVIEW_CHANGED;
+}
+
+static uint32_t find_schedule(const struct fsm *fsm, struct slice name,
+                              const struct fsm_visibility *visible)
+{
+    if (!visibility_has_schedule(visible, name)) return SLOT_NONE;
+    return schedule_table_find(&fsm->schedules, name);
+}
+
+static enum preview_effect effect_of(const struct fsm *fsm, const struct command *command,
+                                     const struct fsm_visibility *visible)
+{
+    if (command->type == COMMAND_SCHEDULE_DELETE) {
+        bool exists = find_schedule(fsm, command->schedule_name.name, visible) != SLOT_NONE;
+        return exists ? PREVIEW_DELETED : PREVIEW_SAME;
+    }
+    if (command->type != COMMAND_SCHEDULE_SET) return queue_effect(fsm, command, visible);
+    uint32_t slot = find_schedule(fsm, command->schedule_set.name, visible);
+    if (slot == SLOT_NONE) return PREVIEW_CREATED;
+    return schedule_is_same(fsm, slot, &command->schedule_set) ? PREVIEW_SAME : PREVIEW_CHANGED;
+}
+
+void view_preview(const struct fsm *fsm, const struct query_preview *query,
+                  const struct fsm_visibility *visible, struct buffer *out)
+{
+    struct command command;
+    preview_decode(query, &command);
+    bool has_job = command.type == COMMAND_SCHEDULE_SET;
+    if (command_min_level(has_job ? command.schedule_set.job : query->command) > fsm->core.level) {
+        result_encode_status(out, QUERY_PREVIEW, KTH_ERR_VERSION, WHY_LEVEL);
+        return;
+    }
+    size_t begin = result_begin(out, QUERY_PREVIEW);
+    buffer_put_u8(out, (uint8_t)effect_of(fsm, &command, visible));
+    result_end(out, begin);
+}
+
+struct holder_search {
+    struct slice queue;
+    const struct fsm_visibility *visible;
+};
+
+/* A producer may be allowed to inspect other teams' queues, but must not mistake their keys for its
+ * own. The namespace identifies a job that has since moved, for example to a dead-letter queue. */
+static bool is_wanted(const void *context, struct slice queue, struct slice space)
+{
+    const struct holder_search *search = context;
+    const struct fsm_visibility *visible = search->visible;
+    if (search->queue.size > 0) return slice_equal(queue, search->queue);
+    if (!may(visible, COMMAND_VERB_SOME, queue)) return false;
+    return may(visible, COMMAND_VERB_ENQUEUE, queue) || may(visible, COMMAND_VERB_ENQUEUE, space) ||
+           !visible->is_producer;
+}
+
+void view_holder(const struct fsm *fsm, const struct query_holder *query,
+                 const struct fsm_visibility *visible, struct buffer *out)
+{
+    const struct holder_search search = {.queue = query->queue, .visible = visible};
+    uint32_t slot = SLOT_NONE;
+    /* A client that may enqueue to all queues has its own keys in the shared namespace. */
+    if (query->queue.size == 0 && may(visible, COMMAND_VERB_ENQUEUE, query->queue)) {
+        slot = keys_holder(fsm, &(struct job_unique){.key = query->key}, query->queue);
+    }
+    if (slot == SLOT_NONE) slot = keys_search(fsm, query->key, is_wanted, &search);
+    if (slot == SLOT_NONE) {
+        result_encode_status(out, QUERY_HOLDER, KTH_ERR_NOT_FOUND, "no job holds that unique key");
+        return;
+    }
+    const struct query_job job = {.id = job_at(&fsm->jobs, slot)->id,
+                                  .version = COMMAND_VERSION_LEVEL_4};
+    size_t begin = out->size;
+    view_job_as(QUERY_HOLDER, fsm, &job, visible, out);
+    /* fsm_query() could not report lost args, because it does not know the job. */
+    if (stored_args_are_lacking(fsm)) stored_args_reject(fsm, QUERY_HOLDER, &job.id, begin, out);
+}

@@ -1,0 +1,40 @@
+"""Tests that declarations and lookups of unique keys keep teams apart."""
+from accounts import People, bearer, good
+from api import ApiTest, post, send
+
+
+class TeamsTest(ApiTest):
+    def setUp(self):
+        self.people = People("teams")
+
+    def user(self, name, *rights):
+        return bearer(self.people.make(name, *rights))
+
+    def test_each_team_finds_its_own_holder(self):
+        def find(user, rest=""):
+            return good(send("GET", "/v1/unique?key=teams" + rest, None, user))["job"] or {"id": None}
+
+        def enqueue(user, queue):
+            return good(post("/v1/jobs", {"worker": "w", "queue": queue, "unique_key": "teams", "args": "secret"}, user))["id"]
+
+        red, blue = self.user("red", "enqueue:red.*"), self.user("blue", "enqueue:blue.*", "inspect:*")
+        users = [red, blue, self.user("watch", "inspect:blue.*"), bearer(self.people.admin)]
+        first = enqueue(red, "red.a")
+        self.assertEqual([find(user)["id"] for user in users], [first, None, None, first])
+        self.assertEqual([find(user, "&queue=red.a")["id"] for user in users], [first, first, None, first])
+        second, third = enqueue(blue, "blue.a"), enqueue(users[3], "green")
+        self.assertEqual([find(user)["id"] for user in users], [first, second, second, third])
+        self.assertEqual([find(user).get("args") for user in (red, blue)], [None, "secret"])
+
+    def test_a_missing_permission_changes_nothing(self):
+        def schedule(queue):
+            return {"cron": "30 4 29 2 *", "job": {"worker": "w", "queue": queue, "unique_key": "gets a namespace"}}
+
+        team = self.user("gold", "manage:gold.*", "enqueue:gold.*", "inspect:*")
+        good(self.people.send("PUT", "/v1/schedules/silver.a", schedule("silver")))
+        own = {"prefix": "gold.", "schedules": {"a": schedule("gold.a")}, "queues": {"gold.a": {"max_attempts": 3}}}
+        for foreign in ({"schedules": {"a": schedule("silver")}}, {"prefix": "silver.", "schedules": {}}, {"queues": {"silver": {"max_attempts": 3}}},
+                        {"queues": {"gold.a": {"dead_letter_queue": "silver", "dead_letter_after": 1}}}):
+            self.assertIn("silver", self.refused(post("/v1/declare", {**own, **foreign}, team), 403, "refused", done="no"))
+        self.assertEqual([one["action"] for one in good(post("/v1/declare", own, team))["changes"]], ["created"] * 2)
+        self.assertEqual(good(post("/v1/declare", own, team))["changes"], [])
