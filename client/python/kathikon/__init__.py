@@ -2,6 +2,7 @@
 from .attempt import Attempt, current, step, step_async
 from .batch import Batch
 from .client import Client
+from .declaration import Change, Cron, QueueSettings
 from .errors import (
     Conflict,
     Discard,
@@ -20,6 +21,7 @@ from .errors import (
 )
 from .job import Job, Made, NewJob, Options
 from .results import Outcome, Results
+from .selection import WAITING, BulkResult, Selection
 from .spool import Spool
 from .task import Task, task
 from .worker import Worker, stop_workers
@@ -29,5 +31,6 @@ __version__ = "0.5.0.dev0"
 __all__ = [
     "Attempt", "Batch", "Client", "Conflict", "Discard", "Error", "Full", "Invalid", "Job", "JobFailed", "Made", "NewJob", "NotFound",
     "Options", "Outcome", "OutcomeUnknown", "Refused", "Results", "ResultsGone", "Retry", "Snooze", "Spool", "Stopped", "Task", "Unavailable", "Worker",
+    "BulkResult", "Change", "Cron", "QueueSettings", "Selection", "WAITING",
     "current", "step", "step_async", "stop_workers", "task",
 ]

@@ -18,8 +18,10 @@ from . import errors, trace
 from .attempt import lease_header, membership
 from .batch import Batch
 from .coalescer import Coalescer
+from .declaration import Cron, schedule_body
 from .http1 import now
 from .job import FINISHED, Job, Made, NewJob, new_id
+from .management import Management
 from .pool import Pool
 from .results import payload
 from .settings import seconds, settings
@@ -55,7 +57,7 @@ class Tally:
         self.has_spooled_ordered |= any(job.options.group_ordered for job in jobs)
 
 
-class Client:
+class Client(Management):
     """A client for a Kathikon cluster. It is thread-safe, and a forked process can keep using it.
 
     Arguments that are omitted come from the environment variables in parentheses.
@@ -339,8 +341,8 @@ class Client:
         `missed` is the policy for missed runs: "skip", "once" or "all". With `skip_overlap`, a run is skipped while the
         previous job is unfinished.
         """
-        wanted = {"cron": cron, "zone": zone, "missed": missed, "skip_overlap": skip_overlap}
-        self.request("PUT", f"/v1/schedules/{quote(name, '')}", {**{k: v for k, v in wanted.items() if v}, "job": job.later()})
+        wanted = Cron(cron, job, zone=zone, missed=missed, skip_overlap=skip_overlap)
+        self.request("PUT", f"/v1/schedules/{quote(name, '')}", schedule_body(wanted))
 
     def batch(self, then: NewJob[Any] | None = None, *, when: str | None = None, if_failed: str | None = None,
               note: str | None = None, key: str | None = None, need: int | None = None, duplicates: str = "warn",

@@ -65,6 +65,12 @@ class Link:
             await asyncio.Future()
         if body and self.fault in REFUSALS:
             return REFUSALS[self.fault]
+        if self.fault == "lacks the route" and b" /v1/" in head:
+            return refusal(404, "urn:kathikon:not_found", "no such route")
+        if self.fault == "short runs" and body:
+            head = head.replace(b"?", b"?run_ms=0&", 1)
+        if head.startswith(b"GET /v1/jobs?"):
+            self.seen[f"page {re.findall(rb'(?:state|cursor)=[a-z0-9]+', head)}"] += 1
         response = await self._forward(head, body)
         self.uploads.discard(client)
         self.seen["rejections"] += response.startswith(b"HTTP/1.1 421")

@@ -69,7 +69,7 @@ class ProducerRun:
             await process.wait()
 
         with open(self.folder / "log", "ab") as log:
-            process = await asyncio.create_subprocess_exec(*command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=log,
+            process = await asyncio.create_subprocess_exec(*command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=log, limit=1 << 24,
                                                            env=environment(ERL_FLAGS=ERLANG_FLAGS, **variables), start_new_session=True)
         self.cleanup.push_async_callback(stop)
         return process

@@ -15,6 +15,7 @@ import tempfile
 import time
 from pathlib import Path
 
+from management_run import ManagementRun
 from nodes import AT_ONCE, BUILD, FACTOR, HERE, PATIENCE, ROOT, Node, environment, free_port, reserve_port, three_nodes, within
 from producer_run import ProducerRun
 from proxy import Proxy
@@ -434,7 +435,7 @@ async def judge(node, runtime, row, folder, gate):
     async with contextlib.nullcontext() if row.get("waits") else gate:
         began = time.monotonic()
         if "steps" in row:
-            run = ProducerRun(node, runtime, row, folder, producer_command(runtime, folder))
+            run = (ManagementRun if any(step[0] == "call" for step in row["steps"]) else ProducerRun)(node, runtime, row, folder, producer_command(runtime, folder))
         else:
             run = (BacklogRun if "backlog" in row else FullRun if "full" in row else Run)(node, runtime, row, folder)
         try:
@@ -445,7 +446,7 @@ async def judge(node, runtime, row, folder, gate):
 
 
 def chosen_rows(names):
-    rows = [row for file in ("producer_rows.json", "rows.json") for row in json.loads((HERE / file).read_text())]
+    rows = [row for file in ("producer_rows.json", "management_rows.json", "rows.json") for row in json.loads((HERE / file).read_text())]
     unknown = set(names) - {row["name"] for row in rows}
     if unknown:
         sys.exit(f"no such row: {', '.join(sorted(unknown))}; there are: {', '.join(row['name'] for row in rows)}")

@@ -1,5 +1,5 @@
 """Input for the type checker. Each comment marks an error that the checker must report."""
-from kathikon import Client, Job, task
+from kathikon import WAITING, Client, Cron, Job, task
 
 
 @task("mail.send", queue="mail")
@@ -27,3 +27,8 @@ send_mail.enqueue()  # type: ignore[call-arg]
 send_mail.enqueue("ada@example.org", templates="bye")  # type: ignore[call-arg]
 number: int = send_mail.enqueue("ada@example.org").result()  # type: ignore[assignment]
 load_user.job("seven")  # type: ignore[arg-type]
+
+changed: str = Client().declare("shop.", schedules={"a": Cron("@daily", load_user.job(7))}, queues={"mail": {"rate": (100, 60), "lease": None}})[0].name
+cancelled: int = Client().jobs(queue="mail", states=WAITING).cancel_all().done
+Client().declare(queues={"mail": {"max_attempts": "3"}})  # type: ignore[typeddict-item]
+Client().jobs(tag=None)  # type: ignore[arg-type]

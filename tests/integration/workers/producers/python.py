@@ -15,7 +15,7 @@ import os
 import socket
 from datetime import datetime, timezone
 
-from kathikon import Client, Invalid, NewJob, OutcomeUnknown
+from kathikon import Client, Cron, Invalid, NewJob, OutcomeUnknown
 
 resolve = socket.getaddrinfo
 
@@ -50,9 +50,25 @@ def outcome(do, jobs):
         return "unknown"
 
 
+def manage(call, arguments):
+    selections = {"list": list, "first": lambda jobs: next(iter(jobs))}
+    if "schedules" in arguments:
+        arguments["schedules"] = {name: Cron(job=NewJob("t", {}), **rule) for name, rule in arguments["schedules"].items()}
+    try:
+        if hasattr(client, call):
+            return getattr(client, call)(**arguments)
+        jobs = client.jobs(**arguments)
+        return selections[call](jobs) if call in selections else getattr(jobs, call)()
+    except Invalid as error:
+        return f"invalid: {error}"
+
+
 socket.getaddrinfo = getaddrinfo
 client, loop = Client(), asyncio.new_event_loop() if "asyncio" in sys.argv else None
 for command in map(json.loads, sys.stdin):
+    if "call" in command:
+        print(json.dumps(manage(command["call"], command["with"]), default=lambda value: getattr(value, "__dict__", None) or list(value)), flush=True)
+        continue
     if command["do"] == "fork" and (child := ctypes.PyDLL(None).fork()):
         os.waitpid(child, 0)
         continue

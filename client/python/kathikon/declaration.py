@@ -1,0 +1,83 @@
+"""The schedules and queue settings that `Client.declare()` applies."""
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import KW_ONLY, dataclass
+from datetime import timedelta
+from typing import Any, Literal, TypedDict
+
+from .job import NewJob
+from .settings import milliseconds
+
+# The API's names of the settings that it spells differently.
+API_NAMES = {
+    "lease": "lease_ms", "backoff_base": "backoff_base_ms", "backoff_cap": "backoff_cap_ms",
+    "keep_completed": "completed_count", "keep_cancelled": "cancelled_count", "keep_discarded": "discarded_count",
+    "keep_completed_for": "completed_ms", "keep_cancelled_for": "cancelled_ms", "keep_discarded_for": "discarded_ms",
+}
+
+
+@dataclass(frozen=True)
+class Cron:
+    """A recurring job. The fields are the arguments of `Client.schedule()`."""
+
+    cron: str
+    job: NewJob[Any]
+    _: KW_ONLY
+    zone: str = ""
+    missed: str = ""
+    skip_overlap: bool = False
+
+
+class QueueSettings(TypedDict, total=False):
+    """The settings of a queue. An omitted setting is unchanged, and None restores the default.
+
+    Durations are seconds or timedeltas. `rate` is (count, period). `keep_completed` limits the number of retained jobs,
+    and `keep_completed_for` limits their age.
+    """
+
+    max_attempts: int | None
+    lease: float | timedelta | None
+    backoff: Literal["quadratic", "exponential", "fixed"] | None
+    backoff_base: float | timedelta | None
+    backoff_cap: float | timedelta | None
+    jitter_percent: int | None
+    executing_max: int | None
+    waiting_max: int | None
+    rate: tuple[int, float | timedelta] | None
+    dead_letter_queue: str | None
+    dead_letter_after: int | None
+    keep_completed: int | None
+    keep_cancelled: int | None
+    keep_discarded: int | None
+    keep_completed_for: float | timedelta | None
+    keep_cancelled_for: float | timedelta | None
+    keep_discarded_for: float | timedelta | None
+
+
+@dataclass(frozen=True)
+class Change:
+    """A queue or schedule that differed from its declaration."""
+
+    action: Literal["created", "changed", "deleted"]
+    kind: Literal["queue", "schedule"]
+    name: str
+
+
+def schedule_body(schedule: Cron) -> dict[str, Any]:
+    return {**{name: value for name, value in vars(schedule).items() if value}, "job": schedule.job.later()}
+
+
+def queue_body(settings: Mapping[str, Any]) -> dict[str, Any]:
+    body: dict[str, Any] = {}
+    for name, value in settings.items():
+        key = API_NAMES.get(name, name)
+        if name not in QueueSettings.__annotations__:
+            raise TypeError(f"{name} is not a queue setting; the settings are {', '.join(QueueSettings.__annotations__)}")
+        if name != "rate":
+            body[key] = milliseconds(value, name) if key.endswith("_ms") and value is not None else value
+        elif value is None or isinstance(value, (tuple, list)) and len(value) == 2:
+            body.update(rate_count=value and value[0], rate_period_ms=value and milliseconds(value[1], name))
+        else:
+            raise TypeError(f"rate takes a count and a period in seconds, such as (100, 60), not {value!r}")
+    return body
