@@ -3,9 +3,11 @@ import {Buffer} from "node:buffer";
 import process from "node:process";
 import {leaseHeader, membership, openBatch, reportDuplicate} from "./batch.js";
 import {Coalescer} from "./coalescer.js";
+import {scheduleBody} from "./declaration.js";
 import {Conflict, Full, Invalid, JobFailed, NotFound, OutcomeUnknown, TimeoutError, Unavailable, fromResponse} from "./errors.js";
-import {Job, parseEnqueueArgs, laterBody, newBody, newId, withId} from "./job.js";
+import {Job, parseEnqueueArgs, newBody, newId, withId} from "./job.js";
 import {textOf} from "./json.js";
+import {Management} from "./management.js";
 import {warnNames} from "./options.js";
 import {environmentOf, settings} from "./settings.js";
 import {shared} from "./shared.js";
@@ -59,9 +61,10 @@ const rejectsTraces = (text) => /^trace: no such key/.test(text);
 
 const jobPath = (id, verb = "") => `/v1/jobs/${encodeURIComponent(id)}${verb}`;
 
-export class Client {
+export class Client extends Management {
   // Takes {url, timeoutMs, token, tokenFile, tls: {ca, cert, key}, spool}. Omitted options come from the environment.
   constructor(options = {}) {
+    super();
     this.transport = new Transport(settings(options));
     const folder = options.spool || environmentOf(process.env).KATHIKON_SPOOL;
     this.spool = folder ? new Spool(folder) : null;
@@ -281,7 +284,7 @@ export class Client {
   async schedule(name, cron, job, options = {}) {
     warnNames(options, ["zone", "missed", "skipOverlap", "signal"], "schedule");
     const {zone, missed, skipOverlap, signal} = options;
-    const body = {cron, zone, missed, skip_overlap: skipOverlap, job: laterBody(job)};
+    const body = scheduleBody({cron, job, zone, missed, skipOverlap});
     await this.request("PUT", `/v1/schedules/${encodeURIComponent(name)}`, body, undefined, {signal});
   }
 

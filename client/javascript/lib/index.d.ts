@@ -227,6 +227,28 @@ export class Client<Jobs extends Record<keyof Jobs, JobType> = AnyJobs> {
     options?: CallOptions & {then?: NewJob<Jobs>; when?: "ended" | "succeeded" | "failed"; ifFailed?: "end" | "wait"; note?: string} & BatchOptions,
     fill?: (batch: Batch<Jobs>) => unknown,
   ): Promise<Batch<Jobs>>;
+  /**
+   * Applies queue settings and schedules, and resolves to the changes. Call this once per deployment. Pauses are kept,
+   * and invalid input changes nothing. With `dryRun`, the changes are only returned.
+   */
+  declare(declaration: Declaration<Jobs>, options?: CallOptions & {dryRun?: boolean}): Promise<Change[]>;
+  /** Selects the jobs that match all the given filters. Throws TypeError if a filter is undefined, null or empty. */
+  jobs(filter?: CallOptions & {queue?: string; task?: string; tag?: string; group?: string; batch?: string; states?: readonly State[]}): Selection;
+  /** Resolves to the full record of the job that holds a unique key, or null. `queue` limits the search. */
+  find(options: CallOptions & {unique: string; queue?: string}): Promise<JobRecord | null>;
+  /** Resolves to a queue's counts and settings. An unused queue has zero counts and no settings. */
+  queue(name: string, options?: CallOptions): Promise<QueueRecord>;
+  queues(options?: CallOptions): AsyncIterable<QueueRecord>;
+  /** Stops workers from claiming a queue's jobs. Operators see the `reason`. */
+  pauseQueue(name: string, options?: CallOptions & {reason?: string}): Promise<void>;
+  resumeQueue(name: string, options?: CallOptions): Promise<void>;
+  schedules(options?: CallOptions): AsyncIterable<ScheduleRecord>;
+  /** Skips a schedule's runs until it is resumed. `name` includes the prefix. */
+  pauseSchedule(name: string, options?: CallOptions): Promise<void>;
+  resumeSchedule(name: string, options?: CallOptions): Promise<void>;
+  /** Deletes a schedule. Does nothing if the schedule does not exist. */
+  deleteSchedule(name: string, options?: CallOptions): Promise<void>;
+  workers(options?: CallOptions): Promise<WorkerRecord[]>;
   /** Calls any API route with the client's usual timeout, retries and errors, and resolves to the decoded response. */
   request(
     method: string,
@@ -235,6 +257,78 @@ export class Client<Jobs extends Record<keyof Jobs, JobType> = AnyJobs> {
     query?: Record<string, string | number | boolean>,
     options?: CallOptions,
   ): Promise<any>;
+}
+
+export interface Declaration<Jobs extends Record<keyof Jobs, JobType> = AnyJobs> {
+  /** Starts the name of each schedule, as in "shop.". All other schedules with this prefix are deleted. */
+  prefix?: string;
+  schedules?: Record<string, {cron: string; job: NewJob<Jobs>; zone?: string; missed?: "skip" | "once" | "all"; skipOverlap?: boolean}>;
+  queues?: Record<string, QueueSettings>;
+}
+
+/** The settings of a queue. An omitted setting is unchanged, and null restores the default. */
+export interface QueueSettings {
+  maxAttempts?: number | null;
+  leaseMs?: number | null;
+  backoff?: "quadratic" | "exponential" | "fixed" | null;
+  backoffBaseMs?: number | null;
+  backoffCapMs?: number | null;
+  jitterPercent?: number | null;
+  executingMax?: number | null;
+  waitingMax?: number | null;
+  rate?: {count: number; periodMs: number} | null;
+  deadLetterQueue?: string | null;
+  deadLetterAfter?: number | null;
+  /** How many completed jobs are retained. */
+  keepCompleted?: number | null;
+  keepCancelled?: number | null;
+  keepDiscarded?: number | null;
+  /** How long completed jobs are retained. */
+  keepCompletedForMs?: number | null;
+  keepCancelledForMs?: number | null;
+  keepDiscardedForMs?: number | null;
+}
+
+/** A queue or schedule that differed from its declaration. */
+export interface Change {
+  action: "created" | "changed" | "deleted";
+  kind: "queue" | "schedule";
+  name: string;
+}
+
+export type State = "scheduled" | "retryable" | "available" | "executing" | "completed" | "discarded" | "cancelled";
+/** The states of the jobs that wait to run. */
+export const WAITING: readonly State[];
+
+/** A record in the format of the HTTP API, which specifies the other keys. */
+type ApiRecord<Known> = Known & Record<string, any>;
+export type JobRecord = ApiRecord<{id: string; worker: string; queue: string; state: State; attempts: number; tags: string[]}>;
+export type QueueRecord = ApiRecord<{name: string; paused: boolean; counts: Record<State, number>}>;
+export type ScheduleRecord = ApiRecord<{name: string; cron: string; zone: string; paused: boolean; due_at_ms: number | null}>;
+export type WorkerRecord = ApiRecord<{id: string; name: string; host: string; pid: number; jobs: number; queues: string[]}>;
+
+/**
+ * The jobs that match some filters. `for await` yields their records without arguments and results, one page at a time.
+ * The bulk actions reject with TypeError if there is no filter.
+ */
+export interface Selection extends AsyncIterable<JobRecord> {
+  /** Yields the full records, which is slower. */
+  full(): AsyncIterable<JobRecord>;
+  /** Resolves to the number of jobs. The cluster scans them, so prefer `Client.queue()` for a whole queue. */
+  count(): Promise<number>;
+  /** Cancels the waiting jobs, and asks the running jobs to stop. */
+  cancelAll(): Promise<BulkResult>;
+  /** Retries the discarded jobs, or the jobs in the selected states. */
+  retryAll(): Promise<BulkResult>;
+  /** Deletes the finished jobs, or the jobs in the selected states. */
+  deleteAll(): Promise<BulkResult>;
+}
+
+/** The numbers of jobs that a bulk action changed and could not change. `reason` explains the first failure. */
+export interface BulkResult {
+  done: number;
+  refused: number;
+  reason?: string;
 }
 
 export interface BatchOptions {

@@ -1,6 +1,7 @@
 export {Batch} from "./batch.js";
 export {Client} from "./client.js";
 export {Job, defineJob, newJob} from "./job.js";
+export {WAITING} from "./selection.js";
 export {Spool} from "./spool.js";
 export {
   Conflict,

@@ -11,7 +11,8 @@ import {Transport} from "./transport.js";
 // Requests that can be recorded because the client needs nothing from their responses that only a cluster knows.
 const recordable = [
   /^POST \/v1\/batches(\/[^/]+\/(close|cancel))?$/,
-  /^PUT \/v1\/schedules\/[^/]+$/,
+  /^(PUT|DELETE) \/v1\/schedules\/[^/]+$/,
+  /^POST \/v1\/(declare|jobs\/(cancel|retry|delete)|(queues|schedules)\/[^/]+\/(pause|resume))$/,
   /^(POST \/v1\/jobs\/[^/]+\/(cancel|retry)|DELETE \/v1\/jobs\/[^/]+)$/,
 ];
 
@@ -102,7 +103,8 @@ class Recorded extends Array {
   }
   // Records a request and returns the response that a node would give.
   answer(method, path, body) {
-    if (!recordable.some((known) => known.test(`${method} ${path}`))) throw new Error(`${method} ${path} needs a real response, which recorded() cannot provide; use node()`);
+    const isWrite = recordable.some((known) => known.test(`${method} ${path}`)) && !(body && body.where && body.dry);
+    if (!isWrite) throw new Error(`${method} ${path} needs a real response, which recorded() cannot provide; use node()`);
     this.calls.push({method, path, body});
     const [, id, verb] = /^\/v1\/batches\/([^/]+)\/(\w+)$/.exec(path) || [];
     if (this.batches.has(id)) Object.assign(this.batches.get(id), {isClosed: true}, verb === "cancel" && {isCancelled: true});

@@ -1,5 +1,5 @@
 // Input for the type checker. Each comment marks an error that the checker must report.
-import {Client, Job, defineJob, newJob} from "kathikon";
+import {Client, Job, WAITING, defineJob, newJob} from "kathikon";
 import {Worker} from "kathikon/worker";
 
 interface Jobs {
@@ -51,3 +51,10 @@ new Worker<Jobs>({client}).handle("user.load", async () => 7);
 await client.enqueue(resize, {file: "a.png"});
 // @ts-expect-error: another result than the job was defined with
 worker.handle(resize, ({path}) => path);
+
+await client.declare({prefix: "shop.", schedules: {a: {cron: "@daily", job: {worker: "mail.send"}}}, queues: {mail: {leaseMs: null}}}, {dryRun: true});
+for await (const {id} of client.jobs({queue: "mail", states: WAITING})) await client.cancel(id);
+// @ts-expect-error: a queue cannot be declared as paused
+await client.declare({queues: {mail: {paused: true}}});
+// @ts-expect-error: an unknown state
+client.jobs({states: ["failed"]});

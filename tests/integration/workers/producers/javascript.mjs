@@ -26,8 +26,39 @@ async function outcome(client, command) {
   }
 }
 
+const camel = (name) => name.replace(/_(.)/g, (_, letter) => letter.toUpperCase());
+const mapEntries = (object, change) => object && Object.fromEntries(Object.entries(object).map(change));
+
+function settingOf([name, value]) {
+  if (name === "rate") return [name, value && {count: value[0], periodMs: value[1] * 1000}];
+  return /^lease|^backoff_|_for$/.test(name) ? [`${camel(name)}Ms`, value && value * 1000] : [camel(name), value];
+}
+
+async function manage(client, call, {name, ...given}) {
+  if (call === "declare") {
+    const schedules = mapEntries(given.schedules, ([key, rule]) => [key, {...mapEntries(rule, optionOf), job: newJob("t")}]);
+    const queues = mapEntries(given.queues, ([key, settings]) => [key, mapEntries(settings, settingOf)]);
+    return client.declare({prefix: given.prefix, schedules, queues}, {dryRun: given.dry_run});
+  }
+  let found = await (client[call] ? client[call](...(name === undefined ? [] : [name]), given) : client.jobs(given));
+  if (!client[call] && found[call]) found = await found[call]();
+  if (!found || !found[Symbol.asyncIterator]) return found === undefined ? null : found;
+  const rows = [];
+  for await (const row of found) {
+    if (call === "first") return row;
+    rows.push(row);
+  }
+  return rows;
+}
+
+async function respond(client, command) {
+  if (!command.call) return outcome(client, command);
+  const describe = (error) => (error instanceof Invalid || error instanceof TypeError ? `invalid: ${error.message}` : String(error));
+  return JSON.stringify(await manage(client, camel(command.call), command.with).catch(describe));
+}
+
 async function main() {
   const client = new Client();
-  for await (const line of createInterface({input: process.stdin})) console.log(await outcome(client, JSON.parse(line)));
+  for await (const line of createInterface({input: process.stdin})) console.log(await respond(client, JSON.parse(line)));
 }
 main();

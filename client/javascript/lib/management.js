@@ -1,0 +1,76 @@
+// The client's methods that declare, inspect and manage queues, schedules and sets of jobs. index.d.ts is the API reference.
+import {declarationBody} from "./declaration.js";
+import {Invalid, NotFound} from "./errors.js";
+import {checkNames} from "./options.js";
+import {Selection, allStates, nonempty, rows} from "./selection.js";
+
+const pathOf = (kind, name, verb = "") => `/v1/${kind}/${encodeURIComponent(nonempty("name", name))}${verb}`;
+
+function ignoreNotFound(error) {
+  if (!(error instanceof NotFound)) throw error;
+}
+
+function explainOldNode(error) {
+  ignoreNotFound(error);
+  throw new Invalid("this call needs release 0.5 or later; upgrade all nodes", {type: "version", status: 404});
+}
+
+// The base class of Client, which provides request().
+export class Management {
+  async declare(declaration, options = {}) {
+    const all = {...declaration, ...options};
+    return (await this.request("POST", "/v1/declare", declarationBody(all), undefined, all).catch(explainOldNode)).changes || [];
+  }
+
+  jobs(filter = {}) {
+    return new Selection(this, filter);
+  }
+
+  async find(options) {
+    const query = {key: nonempty("unique", options.unique), queue: options.queue || ""};
+    checkNames(options, ["unique", "queue", "signal"], "find");
+    return (await this.request("GET", "/v1/unique", undefined, query, options).catch(explainOldNode)).job;
+  }
+
+  async queue(name, options) {
+    const found = await this.request("GET", pathOf("queues", name), undefined, undefined, options).catch(ignoreNotFound);
+    return found || {name, counts: Object.fromEntries(allStates.map((state) => [state, 0])), paused: false};
+  }
+
+  queues(options) {
+    return rows(this, "/v1/queues", {whole: true}, options);
+  }
+
+  async pauseQueue(name, options = {}) {
+    checkNames(options, ["reason", "signal"], "pauseQueue");
+    await this.request("POST", pathOf("queues", name, "/pause"), {reason: options.reason}, undefined, options);
+  }
+
+  async resumeQueue(name, options) {
+    await this.request("POST", pathOf("queues", name, "/resume"), undefined, undefined, options);
+  }
+
+  schedules(options) {
+    return rows(this, "/v1/schedules", {}, options);
+  }
+
+  async pauseSchedule(name, options) {
+    await this.request("POST", pathOf("schedules", name, "/pause"), undefined, undefined, options);
+  }
+
+  async resumeSchedule(name, options) {
+    await this.request("POST", pathOf("schedules", name, "/resume"), undefined, undefined, options);
+  }
+
+  async deleteSchedule(name, options) {
+    await this.request("DELETE", pathOf("schedules", name), undefined, undefined, options).catch(ignoreNotFound);
+  }
+
+  async workers(options) {
+    const byId = new Map();
+    for await (const worker of rows(this, "/v1/sessions", {}, options)) byId.set(worker.id, {...worker, queues: []});
+    for await (const {session, queue} of rows(this, "/v1/sessions/queues", {}, options)) if (byId.has(session)) byId.get(session).queues.push(queue);
+    for (const {queues} of byId.values()) queues.sort();
+    return [...byId.values()];
+  }
+}

@@ -1,0 +1,91 @@
+// Lists, counts and changes the jobs that match a filter. index.d.ts is the API reference.
+import {NotFound} from "./errors.js";
+import {checkNames} from "./options.js";
+
+export const WAITING = Object.freeze(["scheduled", "retryable", "available"]);
+const final = ["completed", "discarded", "cancelled"];
+export const allStates = [...WAITING, "executing", ...final]; // in the order in which jobs advance, so that a scan follows them
+
+// Yields the rows of a list, one page at a time.
+export async function* rows(client, path, query, options) {
+  for (let at = {}; at;) {
+    const page = await client.request("GET", path, undefined, {limit: 1000, ...query, ...at}, options);
+    yield* page[path.split("/").pop()];
+    at = page.cursor && {cursor: page.cursor};
+  }
+}
+
+export function nonempty(name, value) {
+  if (typeof value !== "string" || !value) throw new TypeError(`${name} must be a non-empty string, not ${JSON.stringify(value)}`);
+  return value;
+}
+
+export class Selection {
+  // Rejects even an undefined filter, because a missing value must not select all jobs.
+  constructor(client, filter) {
+    checkNames(filter, ["queue", "task", "tag", "group", "batch", "states", "signal"], "jobs");
+    const {states, signal, ...where} = filter;
+    if ("states" in filter && !(Array.isArray(states) && states.length > 0 && states.every((state) => allStates.includes(state)))) {
+      throw new TypeError(`states must be an array with some of ${allStates.join(", ")}`);
+    }
+    Object.defineProperty(this, "client", {value: client});
+    this.options = {signal};
+    this.states = states && allStates.filter((state) => states.includes(state));
+    this.where = Object.fromEntries(Object.entries(where).map(([name, value]) => [name === "task" ? "worker" : name, nonempty(name, value)]));
+  }
+
+  [Symbol.asyncIterator]() {
+    return this._list({});
+  }
+
+  full() {
+    return this._list({whole: true});
+  }
+
+  async count() {
+    return (await this._run("cancel", allStates, {dry: true})).done;
+  }
+
+  cancelAll() {
+    return this._run("cancel", [...WAITING, "executing"], {request: true});
+  }
+
+  retryAll() {
+    return this._run("retry", ["discarded"], {});
+  }
+
+  deleteAll() {
+    return this._run("delete", final, {});
+  }
+
+  async* _list(query) {
+    try {
+      for (const state of this.states || allStates) yield* rows(this.client, "/v1/jobs", {...this.where, ...query, state}, this.options);
+    } catch (error) {
+      this._throwUnlessUnused(error);
+    }
+  }
+
+  async _run(action, defaultStates, fields) {
+    if (!fields.dry && !this.states && Object.keys(this.where).length === 0) throw new TypeError(`${action}All() needs a filter, such as jobs({queue})`);
+    const total = {done: 0, refused: 0};
+    try {
+      for (const state of this.states || defaultStates) {
+        for (let body = {where: {...this.where, state}, ...fields}; body;) {
+          const {done = 0, refused = 0, detail, more, next} = await this.client.request("POST", `/v1/jobs/${action}`, body, undefined, this.options);
+          if (refused > 0 && total.refused === 0) total.reason = detail;
+          total.done += done;
+          total.refused += refused;
+          body = more && {next};
+        }
+      }
+    } catch (error) {
+      this._throwUnlessUnused(error);
+    }
+    return total;
+  }
+
+  _throwUnlessUnused(error) {
+    if (!(error instanceof NotFound && this.where.queue)) throw error;
+  }
+}

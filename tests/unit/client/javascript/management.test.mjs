@@ -1,0 +1,21 @@
+// Tests the parts of the management calls that the conformance rows cannot express.
+import assert from "node:assert/strict";
+import test from "node:test";
+import {Client} from "kathikon";
+import {recorded} from "kathikon/testing";
+
+test("changes are recorded, but a count needs a node", () => recorded(async (jobs) => {
+  const client = new Client();
+  assert.deepEqual(await client.declare({queues: {mail: {maxAttempts: 3}}}), []);
+  assert.deepEqual(await client.jobs({tag: "a"}).retryAll(), {done: 0, refused: 0});
+  await assert.rejects(client.jobs().count(), /real response/);
+  assert.deepEqual(jobs.calls.map(({path}) => path), ["/v1/declare", "/v1/jobs/retry"]);
+}));
+
+test("values that JSON would drop are rejected", () => recorded(async () => {
+  const client = new Client();
+  assert.throws(() => client.jobs({queue: "mail", tag: undefined}), /tag must be/);
+  await assert.rejects(client.declare({prefix: "a.", schedules: new Map([["b", {}]])}), /plain object/);
+  await assert.rejects(client.declare({queues: {mail: {executingMax: NaN}}}), /executingMax/);
+  await assert.rejects(client.declare({}, {dry: true}), /not a declare option/);
+}));
