@@ -1,6 +1,7 @@
 # frozen_string_literal: true
 
 require_relative "batch"
+require_relative "management"
 require_relative "producer"
 
 module Kathikon
@@ -21,6 +22,8 @@ module Kathikon
   # - `spool`: a directory that `kathikon relay --spool` serves (KATHIKON_SPOOL). If the cluster is
   #   unreachable or full, new jobs are written there. Batch members are never spooled.
   class Client
+    include Management
+
     OPTIONS = %i[url timeout token token_file tls_ca tls_cert tls_key spool environment].freeze
     ENDED = %w[completed cancelled discarded succeeded failed].freeze # final states of jobs and batches
     WAIT = 5.0 # long-poll time in seconds; a hung node delays a call by at most this plus 4 s

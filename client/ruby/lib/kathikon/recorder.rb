@@ -76,7 +76,8 @@ module Kathikon
 
       # Records a request and returns a fake response. Internal to the client.
       def call(method, path, body, key = nil)
-        raise "#{method} #{path} needs a real response; use Kathikon::Testing.node" if method == "GET" || path == "/v1/jobs/claim"
+        is_read = method == "GET" || ([path, body] in ["/v1/jobs/cancel", { dry: true }])
+        raise "#{method} #{path} needs a real response; use Kathikon::Testing.node" if is_read || path == "/v1/jobs/claim"
         body = JSON.parse(Kathikon.to_json(body))
         return { "id" => push(RecordedJob.new(body, {}, self)).last.id, "state" => "available", "outcome" => "new" } if path == "/v1/jobs"
         calls << [method, path, body]

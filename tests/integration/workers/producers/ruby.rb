@@ -28,6 +28,21 @@ rescue Kathikon::OutcomeUnknown
   "unknown"
 end
 
+def manage(call:, with:)
+  client = Kathikon.client
+  with[:schedules]&.each_value { |rule| rule[:job] = Kathikon::NewJob.new("t") }
+  return plain(client.jobs(**with).public_send(call.sub("list", "each"))) unless client.respond_to?(call)
+  found = client.public_send(call, *with.slice(:name, :prefix).values, **with.except(:name, :prefix))
+  plain(found) unless call.start_with?("pause", "resume", "delete")
+rescue Kathikon::Invalid, ArgumentError => e
+  "invalid: #{e.message}"
+end
+
+def plain(value)
+  return value.to_h if value.is_a?(Struct) || value.is_a?(Hash)
+  value.is_a?(Enumerable) ? value.map { |item| plain(item) } : value
+end
+
 # Forks as uWSGI does, which only resets Ruby's threads.
 def fork_in_c
   require "fiddle"
@@ -42,5 +57,6 @@ end
 $stdout.sync = true
 $stdin.each_line do |line|
   command = JSON.parse(line, symbolize_names: true)
+  next puts(JSON.generate(manage(**command))) if command[:call]
   command[:do] == "fork" ? fork_in_c { puts outcome(command) } : puts(outcome(command))
 end

@@ -1,0 +1,98 @@
+# frozen_string_literal: true
+
+require_relative "errors"
+require_relative "results"
+require_relative "settings"
+
+module Kathikon
+  # The states of the jobs that wait to run.
+  WAITING = %w[scheduled retryable available].freeze
+
+  # The numbers of jobs that a bulk action changed and could not change. `reason` explains the first failure.
+  BulkResult = Struct.new(:done, :refused, :reason)
+
+  # The jobs that match the filters of Client#jobs. The bulk actions return a BulkResult, and raise
+  # ArgumentError if there is no filter.
+  class Selection
+    include Enumerable
+
+    FINAL = %w[completed discarded cancelled].freeze
+    STATES = [*WAITING, "executing", *FINAL].freeze # in the order in which jobs advance, so that a scan follows them
+
+    # Yields the rows of a list, one page at a time. Internal to the package.
+    def self.rows(client, path, **query, &block)
+      return enum_for(:rows, client, path, **query) unless block
+      while query
+        page = client.request("GET", path, query: { limit: Results::PAGE, **query })
+        page.fetch(File.basename(path)).each(&block)
+        query = page["cursor"] && { **query, cursor: page["cursor"] }
+      end
+    end
+
+    def initialize(client, **filters)
+      Settings.check_options(filters, %i[queue task tag group batch states], "filter")
+      @client = client
+      @states = states_of(filters[:states]) if filters.key?(:states)
+      @where = filters.except(:states).to_h { |name, value| [name == :task ? :worker : name, text_of(name, value)] }
+    end
+
+    # Yields each job's record without its arguments and result.
+    def each(&block) = block ? list({}, &block) : enum_for(:each)
+
+    # Yields the full records, as Client#get returns them. This is slower than `each`.
+    def full(&block) = block ? list({ whole: true }, &block) : enum_for(:full)
+
+    # Returns the number of jobs. The cluster scans them, so prefer Client#queue for a whole queue.
+    def count(*item) = block_given? || !item.empty? ? super : run(:cancel, STATES, dry: true).done
+
+    # Cancels the waiting jobs, and asks the running jobs to stop.
+    def cancel_all = run(:cancel, [*WAITING, "executing"], request: true)
+
+    # Retries the discarded jobs, or the jobs in the selected states.
+    def retry_all = run(:retry, ["discarded"])
+
+    # Deletes the finished jobs, or the jobs in the selected states.
+    def delete_all = run(:delete, FINAL)
+
+    # Works like Client#request, but treats an unused queue as empty. Internal to the package.
+    def request(...)
+      @client.request(...)
+    rescue NotFound
+      @where[:queue] ? { "jobs" => [] } : raise
+    end
+
+    private
+
+    def states_of(given)
+      states = Array(given).map(&:to_s)
+      return STATES & states if states.any? && (states - STATES).empty?
+      raise ArgumentError, "states: expected some of #{STATES.join(", ")}, not #{given.inspect}"
+    end
+
+    # Rejects nil, because a missing value must not select all jobs.
+    def text_of(name, value)
+      value = value.task_name if value.respond_to?(:task_name)
+      return value.to_s if (value in String | Symbol | Integer | Class) && !value.to_s.empty?
+      raise ArgumentError, "#{name}: expected a non-empty String, not #{value.inspect}"
+    end
+
+    def list(query, &block)
+      (@states || STATES).each { |state| Selection.rows(self, "/v1/jobs", **@where, **query, state: state, &block) }
+      self
+    end
+
+    def run(action, default_states, **fields)
+      raise ArgumentError, "#{action}_all needs a filter, such as jobs(queue: ...)" unless fields[:dry] || @states || @where.any?
+      (@states || default_states).each_with_object(BulkResult.new(0, 0)) do |state, total|
+        body = { where: { **@where, state: state }, **fields }
+        while body
+          part = request("POST", "/v1/jobs/#{action}", body)
+          total.done += part["done"].to_i
+          total.refused += part["refused"].to_i
+          total.reason ||= part["detail"] if total.refused.positive?
+          body = part["more"] && { next: part["next"] }
+        end
+      end
+    end
+  end
+end

@@ -1,0 +1,28 @@
+# frozen_string_literal: true
+
+require "kathikon"
+require "kathikon/testing"
+require "minitest/autorun"
+
+# Tests the parts of the management calls that the conformance rows cannot express.
+class ManagementTest < Minitest::Test
+  # A task whose name differs from its class.
+  class Report
+    include Kathikon::Task
+    task "report.managed"
+  end
+
+  def test_changes_are_recorded_but_a_count_needs_a_node
+    Kathikon::Testing.recorded do |jobs|
+      assert_empty Kathikon.client.declare(queues: { mail: { backoff: :fixed } })
+      assert_equal 0, Kathikon.client.jobs(task: Report, queue: :mail, states: :retryable).retry_all.done
+      assert_match(/real response/, assert_raises(RuntimeError) { Kathikon.client.jobs.count }.message)
+      assert_equal({ "worker" => "report.managed", "queue" => "mail", "state" => "retryable" }, jobs.calls.last.last["where"])
+    end
+  end
+
+  def test_a_duration_is_not_taken_for_a_count
+    duration = Class.new { def is_a?(_) = true }.new # as ActiveSupport::Duration claims to be an Integer
+    Kathikon::Testing.recorded { assert_raises(TypeError) { Kathikon.client.declare(queues: { mail: { keep_completed: duration } }) } }
+  end
+end
