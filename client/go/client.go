@@ -12,7 +12,6 @@ package kathikon
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -168,11 +167,8 @@ func (c *Client) Retry(ctx context.Context, id string) error {
 
 // Delete removes a finished job. Deleting a job that does not exist is not an error.
 func (c *Client) Delete(ctx context.Context, id string) error {
-	err := c.Request(ctx, http.MethodDelete, jobPath(id, ""), nil, nil)
-	if errors.Is(err, ErrNotFound) {
-		return nil // an earlier try of this request may have deleted the job
-	}
-	return err
+	// An earlier try of this request may have deleted the job.
+	return ignoreNotFound(c.Request(ctx, http.MethodDelete, jobPath(id, ""), nil, nil))
 }
 
 // Schedule describes a recurring job that the cluster enqueues on a cron schedule.

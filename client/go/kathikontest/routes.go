@@ -17,6 +17,7 @@ type object = map[string]any
 
 var (
 	plainCall  = regexp.MustCompile(`^(PUT /v1/schedules/[^/]+|POST /v1/jobs/[^/]+/(cancel|retry)|DELETE /v1/jobs/[^/]+)$`)
+	manageCall = regexp.MustCompile(`^(POST /v1/(declare|jobs/(cancel|retry|delete)|(queues|schedules)/.+/(pause|resume))|DELETE /v1/schedules/.+)$`)
 	endBatch   = regexp.MustCompile(`^POST /v1/batches/([^/]+)/(close|cancel)$`)
 	listBefore = regexp.MustCompile(`^GET /v1/jobs/([^/]+)/before$`)
 )
@@ -41,7 +42,7 @@ func (r *Recorder) respond(request *http.Request) (object, error) {
 	call := request.Method + " " + request.URL.Path
 	if match := listBefore.FindStringSubmatch(call); match != nil {
 		return r.before(match[1]), nil
-	} else if id := request.URL.Query().Get("batch"); call == "GET /v1/jobs" && id != "" {
+	} else if id := request.URL.Query().Get("batch"); call == "GET /v1/jobs" && id != "" && !request.URL.Query().Has("state") {
 		return object{"jobs": records(r.members(id), true)}, nil
 	}
 	r.mu.Lock()
@@ -56,11 +57,17 @@ func (r *Recorder) respond(request *http.Request) (object, error) {
 		if found := r.batches[match[1]]; found != nil && found.state != "cancelled" {
 			found.state = map[string]string{"close": "closed", "cancel": "cancelled"}[match[2]]
 		}
+	case manageCall.MatchString(call) && !isCount(request):
 	case !plainCall.MatchString(call):
 		return nil, fmt.Errorf("%s needs a real response, which Recorded cannot provide; use Node", call)
 	}
 	r.calls = append(r.calls, call)
 	return object{}, nil
+}
+
+func isCount(request *http.Request) bool {
+	var body struct{ Dry bool }
+	return request.URL.Path == "/v1/jobs/cancel" && request.Body != nil && json.NewDecoder(request.Body).Decode(&body) == nil && body.Dry
 }
 
 func firstAttempt() kathikon.Info { return kathikon.Info{Queue: "default", Attempt: 1, MaxAttempts: 1} }

@@ -9,6 +9,8 @@ import (
 	"log"
 	"net"
 	"os"
+	"reflect"
+	"strings"
 	"time"
 
 	kathikon "kathikon.example/kathikon.git/client/go"
@@ -65,6 +67,120 @@ func enqueue(client *kathikon.Client, do string, given []job) (any, error) {
 	return made.Outcome, err
 }
 
+// arguments holds the arguments of all management calls.
+type arguments struct {
+	Name, Reason, Unique, Prefix   string
+	Queue, Task, Tag, Group, Batch json.RawMessage
+	States                         []string
+	Schedules                      map[string]kathikon.Schedule
+	Queues                         map[string]map[string]any
+	DryRun                         bool `json:"dry_run"`
+}
+
+func text(raw json.RawMessage) (value string) {
+	_ = json.Unmarshal(raw, &value)
+	return value
+}
+
+func (a arguments) selection(jobs kathikon.Selection) kathikon.Selection {
+	type S = kathikon.Selection
+	for raw, filter := range map[*json.RawMessage]func(S, string) S{&a.Queue: S.Queue, &a.Task: S.Task, &a.Tag: S.Tag, &a.Group: S.Group, &a.Batch: S.Batch} {
+		if *raw != nil {
+			jobs = filter(jobs, text(*raw))
+		}
+	}
+	if a.States != nil {
+		return jobs.States(a.States...)
+	}
+	return jobs
+}
+
+func settingsOf(given map[string]any) (settings kathikon.QueueSettings) {
+	for key, value := range given {
+		field := reflect.ValueOf(&settings).Elem().FieldByNameFunc(func(name string) bool { return strings.EqualFold(name, strings.ReplaceAll(key, "_", "")) })
+		switch value := value.(type) {
+		case string:
+			field.SetString(value)
+		case []any:
+			settings.Rate = kathikon.Rate{Count: int(value[0].(float64)), Period: duration(value[1].(float64))}
+		case float64:
+			if field.SetInt(int64(value)); field.Kind() == reflect.Int64 {
+				field.SetInt(int64(duration(value)))
+			}
+		case nil:
+			if key == "rate" {
+				settings.Rate.Count = kathikon.Reset
+			} else if field.CanInt() {
+				field.SetInt(kathikon.Reset)
+			}
+		}
+	}
+	return settings
+}
+
+func (a arguments) declaration() kathikon.Declaration {
+	queues := map[string]kathikon.QueueSettings{}
+	for name, given := range a.Queues {
+		queues[name] = settingsOf(given)
+	}
+	for name, schedule := range a.Schedules {
+		schedule.Job = kathikon.NewTask[any, any]("t").Job(nil)
+		a.Schedules[name] = schedule
+	}
+	return kathikon.Declaration{Prefix: a.Prefix, Schedules: a.Schedules, Queues: queues, DryRun: a.DryRun}
+}
+
+func collect[Row any](each func(context.Context, func(*Row) error) error) (rows []*Row, err error) {
+	err = each(context.Background(), func(row *Row) error { rows = append(rows, row); return nil })
+	return rows, err
+}
+
+func manage(client *kathikon.Client, call string, a arguments) (result any, err error) {
+	ctx, jobs := context.Background(), a.selection(client.Jobs())
+	switch call {
+	case "declare":
+		return client.Declare(ctx, a.declaration())
+	case "find":
+		return client.Find(ctx, a.Unique, text(a.Queue))
+	case "queue":
+		return client.Queue(ctx, a.Name)
+	case "queues":
+		return collect(client.Queues)
+	case "schedules":
+		return collect(client.Schedules)
+	case "workers":
+		return client.Workers(ctx)
+	case "list":
+		return collect(jobs.Each)
+	case "full":
+		return collect(jobs.Full().Each)
+	case "first":
+		_ = jobs.Each(ctx, func(job *kathikon.Info) error { result = job; return errors.New("stop") })
+		return result, nil
+	case "count":
+		return jobs.Count(ctx)
+	case "cancel_all":
+		return jobs.CancelAll(ctx)
+	case "retry_all":
+		return jobs.RetryAll(ctx)
+	case "delete_all":
+		return jobs.DeleteAll(ctx)
+	case "pause_queue":
+		return nil, client.PauseQueue(ctx, a.Name, a.Reason)
+	}
+	return nil, map[string]func(context.Context, string) error{"resume_queue": client.ResumeQueue, "pause_schedule": client.PauseSchedule,
+		"resume_schedule": client.ResumeSchedule, "delete_schedule": client.DeleteSchedule}[call](ctx, a.Name)
+}
+
+func printResult(result any, err error) {
+	if errors.Is(err, kathikon.ErrInvalid) {
+		result = "invalid: " + err.Error()
+	} else if err != nil {
+		result = err.Error()
+	}
+	_ = json.NewEncoder(os.Stdout).Encode(result)
+}
+
 func main() {
 	net.DefaultResolver = &net.Resolver{PreferGo: true, Dial: func(context.Context, string, string) (net.Conn, error) {
 		return net.Dial("udp", "127.0.0.1:"+os.Getenv("DNS_PORT"))
@@ -77,9 +193,15 @@ func main() {
 		var command struct {
 			Do   string
 			Jobs []job
+			Call string
+			With arguments
 		}
 		if err = input.Decode(&command); err != nil {
 			log.Fatal(err)
+		}
+		if command.Call != "" {
+			printResult(manage(client, command.Call, command.With))
+			continue
 		}
 		switch outcome, err := enqueue(client, command.Do, command.Jobs); {
 		case errors.Is(err, kathikon.ErrInvalid):

@@ -1,0 +1,176 @@
+package kathikon
+
+import (
+	"context"
+	"net/http"
+	"net/url"
+	"strings"
+)
+
+// jobStates has the order in which jobs advance, so that a scan follows them.
+var jobStates = []string{"scheduled", "retryable", "available", "executing", "completed", "discarded", "cancelled"}
+
+var waitingStates, unfinishedStates, finalStates = jobStates[:3], jobStates[:4], jobStates[4:]
+
+// Selection is the set of jobs that match some filters. Each filter returns a new Selection:
+//
+//	result, err := client.Jobs().Queue("mail").Tag("user-7").CancelAll(ctx)
+//
+// An empty filter causes [ErrInvalid], and so does a bulk action without a filter.
+type Selection struct {
+	client *Client
+	where  map[string]string
+	states []string
+	isFull bool
+	err    error
+}
+
+// BulkResult summarizes a bulk action.
+type BulkResult struct {
+	_       struct{}
+	Done    int    // jobs that were changed
+	Refused int    // jobs that could not be changed
+	Reason  string // why the first of those jobs could not be changed
+}
+
+// Jobs selects all jobs.
+func (c *Client) Jobs() Selection { return Selection{client: c} }
+
+// Queue selects the jobs in a queue.
+func (s Selection) Queue(name string) Selection { return s.with("queue", name) }
+
+// Task selects the jobs with a task name.
+func (s Selection) Task(name string) Selection { return s.with("worker", name) }
+
+// Tag selects the jobs with a tag.
+func (s Selection) Tag(tag string) Selection { return s.with("tag", tag) }
+
+// Group selects the jobs of a group.
+func (s Selection) Group(key string) Selection { return s.with("group", key) }
+
+// Batch selects the members of a batch.
+func (s Selection) Batch(id string) Selection { return s.with("batch", id) }
+
+// Waiting selects the scheduled, retryable and available jobs.
+func (s Selection) Waiting() Selection { return s.States(waitingStates...) }
+
+// States selects the jobs that are in any of the states.
+func (s Selection) States(states ...string) Selection {
+	left := map[string]bool{}
+	for _, state := range states {
+		left[state] = true
+	}
+	s.states = nil
+	for _, state := range jobStates {
+		if left[state] {
+			s.states = append(s.states, state)
+			delete(left, state)
+		}
+	}
+	if len(states) == 0 || len(left) > 0 {
+		s.err = invalid("states", "expected some of %s, not %q", strings.Join(jobStates, ", "), states)
+	}
+	return s
+}
+
+// Full makes [Selection.Each] include each job's arguments and result, which is slower.
+func (s Selection) Full() Selection {
+	s.isFull = true
+	return s
+}
+
+func (s Selection) with(name, value string) Selection {
+	if value == "" || s.where[name] != "" {
+		s.err = invalid(name, "this filter needs exactly one non-empty value")
+	}
+	where := map[string]string{name: value}
+	for key, earlier := range s.where {
+		where[key] = earlier
+	}
+	s.where = where
+	return s
+}
+
+// eachState calls visit with the filter for each selected state, or else for each default state.
+func (s Selection) eachState(states []string, visit func(where map[string]string) error) error {
+	if s.states != nil {
+		states = s.states
+	}
+	err := s.err
+	for i := 0; i < len(states) && err == nil; i++ {
+		err = visit(s.with("state", states[i]).where)
+	}
+	return err
+}
+
+// request works like [Client.Request], but treats an unused queue as empty.
+func (s Selection) request(ctx context.Context, method, path string, body, response any) error {
+	err := s.client.Request(ctx, method, path, body, response)
+	if s.where["queue"] != "" {
+		return ignoreNotFound(err)
+	}
+	return err
+}
+
+// Each calls visit for each job, one page at a time. It stops at the first error and returns it.
+func (s Selection) Each(ctx context.Context, visit func(*Info) error) error {
+	return s.eachState(jobStates, func(where map[string]string) error {
+		query := url.Values{}
+		for name, value := range where {
+			query.Set(name, value)
+		}
+		if s.isFull {
+			query.Set("whole", "true")
+		}
+		return eachRow(ctx, s.request, "/v1/jobs", query, func(record *jobRecord) error {
+			job := record.info()
+			return visit(&job)
+		})
+	})
+}
+
+// Count returns the number of jobs. The cluster scans them, so prefer [Client.Queue] for a whole queue.
+func (s Selection) Count(ctx context.Context) (int, error) {
+	total, err := s.run(ctx, "cancel", jobStates, fields{"dry": true})
+	return total.Done, err
+}
+
+// CancelAll cancels the waiting jobs, and asks the running jobs to stop.
+func (s Selection) CancelAll(ctx context.Context) (BulkResult, error) {
+	return s.run(ctx, "cancel", unfinishedStates, fields{"request": true})
+}
+
+// RetryAll retries the discarded jobs, or the jobs in the selected states.
+func (s Selection) RetryAll(ctx context.Context) (BulkResult, error) {
+	return s.run(ctx, "retry", []string{"discarded"}, fields{})
+}
+
+// DeleteAll deletes the finished jobs, or the jobs in the selected states.
+func (s Selection) DeleteAll(ctx context.Context) (BulkResult, error) {
+	return s.run(ctx, "delete", finalStates, fields{})
+}
+
+func (s Selection) run(ctx context.Context, action string, states []string, first fields) (total BulkResult, err error) {
+	if s.err == nil && s.where == nil && s.states == nil && first["dry"] == nil {
+		return total, invalid("where", "a bulk %s needs a filter, such as Jobs().Queue(name)", action)
+	}
+	err = s.eachState(states, func(where map[string]string) error {
+		first["where"] = where
+		for body := first; ; {
+			var part struct {
+				Done, Refused int
+				Detail, Next  string
+			}
+			failure := s.request(ctx, http.MethodPost, "/v1/jobs/"+action, body, &part)
+			total.Done += part.Done
+			if part.Refused > 0 {
+				total.Refused, total.Reason = total.Refused+part.Refused, or(total.Reason, part.Detail)
+			}
+			if failure != nil || part.Next == "" {
+				return failure
+			}
+			body = fields{"next": part.Next}
+		}
+	})
+	return total, err
+}

@@ -1,0 +1,27 @@
+// Tests the parts of the management calls that the conformance rows cannot express.
+package kathikon_test
+
+import (
+	"context"
+	"errors"
+	"testing"
+
+	kathikon "kathikon.example/kathikon.git/client/go"
+	"kathikon.example/kathikon.git/client/go/testing/kathikontest"
+)
+
+func TestASelectionIsReusableAndItsChangesAreRecorded(t *testing.T) {
+	client, recorder := kathikontest.Recorded(t)
+	mail := client.Jobs().Queue("mail")
+	for _, tag := range []string{"a", "b"} {
+		if _, err := mail.Tag(tag).RetryAll(context.Background()); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if _, err := mail.Tag("a").Tag("b").RetryAll(context.Background()); !errors.Is(err, kathikon.ErrInvalid) {
+		t.Errorf("a second tag gives %v", err)
+	}
+	if _, err := mail.Count(context.Background()); err == nil || len(recorder.Calls()) != 2 {
+		t.Errorf("a count gives %v, and the calls are %v", err, recorder.Calls())
+	}
+}
