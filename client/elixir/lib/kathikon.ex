@@ -269,7 +269,7 @@ defmodule Kathikon do
   Calls any route of the HTTP API and returns the decoded response. Retries and errors are the
   same as for other functions. Pass query parameters in the `:query` option.
 
-      Kathikon.request("POST", "/v1/queues/mail/pause")
+      Kathikon.request("GET", "/v1/cluster")
   """
   @spec request(String.t(), String.t(), term(), keyword()) :: {:ok, term()} | error()
   def request(method, path, body \\ nil, opts \\ []), do: call(opts, method, path, body)

@@ -52,6 +52,15 @@ defmodule Kathikon.Error do
     }
   end
 
+  @doc false
+  # Explains the response of a node that lacks a route of release 0.5.
+  def explain_old_node({:error, %{reason: :not_found} = error}) do
+    message = "this call needs release 0.5 or later; upgrade all nodes"
+    {:error, %{error | reason: :invalid, type: "version", message: message}}
+  end
+
+  def explain_old_node(response), do: response
+
   # A node before release 0.4 does not know the keys of groups and expiry.
   defp with_advice(message),
     do: if(message =~ ~r/\b(group|expires_)\w*: no such key/, do: upgrade_advice(message), else: message)

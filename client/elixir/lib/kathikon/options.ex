@@ -50,6 +50,18 @@ defmodule Kathikon.Options do
     if valid?.(value), do: value, else: raise(ArgumentError, "#{name}: expected #{expected}, got: #{inspect(value)}")
   end
 
+  # Returns a name as a string. Raises ArgumentError if it is nil or empty.
+  @spec text!(term(), atom()) :: String.t()
+  def text!(value, name) do
+    valid? = &(&1 not in [nil, "", :""] and (is_binary(&1) or is_atom(&1) or is_integer(&1)))
+    to_string(check!(value, name, "a non-empty string", valid?))
+  end
+
+  # Returns the client for a call. Raises ArgumentError unless the call's other options are in `known`.
+  @spec client!(keyword(), [atom()]) :: Kathikon.Client.t()
+  def client!(options, known),
+    do: validate!(options, [:client | known], "an option of this function")[:client] || Kathikon.Client.default()
+
   # Converts an option from seconds to milliseconds. Raises ArgumentError unless it is a number.
   @spec ms!(term(), atom()) :: integer()
   def ms!(seconds, name), do: round(check!(seconds, name, "a number of seconds", &is_number/1) * 1000)

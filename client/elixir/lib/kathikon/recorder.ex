@@ -55,6 +55,9 @@ defmodule Kathikon.Recorder do
     {:ok, Map.take(state(recorder).batches[batch["id"]], ["id", "state", "job_id"])}
   end
 
+  def respond(_, "POST", "/v1/jobs/cancel", %{dry: true}),
+    do: raise("counting jobs needs a real response; use Kathikon.Testing.node/1")
+
   def respond(recorder, method, path, body) do
     %{batches: batches, checkpoints: checkpoints} = state(recorder)
 

@@ -38,16 +38,18 @@ defmodule Kathikon.Results do
     end)
   end
 
-  defp pages(client, path, query) do
+  # Streams the pages of a list. If `if_missing` is a page, it replaces a "not found" error.
+  def pages(client, path, query, if_missing \\ nil) do
     Stream.unfold(%{limit: 1000}, fn at ->
-      page = at && get(client, path, Map.merge(query, at))
+      page = at && get(client, path, Map.merge(query, at), if_missing)
       page && {page, page["cursor"] && %{limit: 1000, cursor: page["cursor"]}}
     end)
   end
 
-  defp get(client, path, query) do
+  defp get(client, path, query, if_missing \\ nil) do
     case Transport.call(client, "GET", path, nil, query: Map.to_list(query)) do
       {:ok, found} -> found
+      {:error, %{reason: :not_found}} when if_missing != nil -> if_missing
       {:error, error} -> raise error
     end
   end

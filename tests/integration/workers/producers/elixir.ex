@@ -9,15 +9,53 @@ defmodule Producer do
     :inet_db.set_lookup([:dns])
 
     for line <- IO.stream(:stdio, :line) do
-      {:ok, %{"do" => action, "jobs" => jobs}} = Kathikon.JSON.decode(line)
-      jobs = for job <- jobs, do: Kathikon.Job.build(job["task"], job["args"], Enum.map(job["options"], &option/1))
-
-      case if(action == "bulk", do: Kathikon.insert_all(jobs), else: Kathikon.insert(hd(jobs))) do
-        {:ok, made} -> IO.puts(Map.get(made, :outcome, :stored))
-        {:error, error} -> IO.puts(error.reason)
-      end
+      {:ok, command} = Kathikon.JSON.decode(line)
+      respond(command)
     end
   end
+
+  defp respond(%{"call" => call, "with" => given}) do
+    {name, opts} = given |> Enum.map(&argument/1) |> Keyword.pop(:name)
+    IO.puts(Kathikon.JSON.encode!(plain(manage(String.to_atom(call), name, opts))))
+  rescue
+    error in ArgumentError -> IO.puts(Kathikon.JSON.encode!("invalid: #{error.message}"))
+  end
+
+  defp respond(%{"do" => action, "jobs" => jobs}) do
+    jobs = for job <- jobs, do: Kathikon.Job.build(job["task"], job["args"], Enum.map(job["options"], &option/1))
+
+    case if(action == "bulk", do: Kathikon.insert_all(jobs), else: Kathikon.insert(hd(jobs))) do
+      {:ok, made} -> IO.puts(Map.get(made, :outcome, :stored))
+      {:error, error} -> IO.puts(error.reason)
+    end
+  end
+
+  defp manage(:first, _, opts), do: Enum.at(Kathikon.Jobs.stream(opts), 0)
+  defp manage(call, _, opts) when call in [:list, :full], do: Kathikon.Jobs.stream([{:full, call == :full} | opts])
+  defp manage(call, _, opts) when call in ~w(declare queues schedules workers)a, do: apply(Kathikon.Admin, call, [opts])
+  defp manage(call, nil, opts), do: apply(Kathikon.Jobs, call, [opts])
+  defp manage(call, name, opts), do: apply(Kathikon.Admin, call, [name, opts])
+
+  defp argument({"schedules", all}),
+    do:
+      {:schedules,
+       for({name, rule} <- all, do: {name, [{:job, Kathikon.Job.build("t", %{})} | Enum.map(rule, &option/1)]})}
+
+  defp argument({"queues", all}),
+    do: {:queues, for({name, settings} <- all, do: {name, Enum.map(settings, &argument/1)})}
+
+  defp argument({"rate", [count, seconds]}), do: {:rate, {count, seconds}}
+  defp argument({"states", states}), do: {:states, Enum.map(states, &String.to_atom/1)}
+  defp argument({"task", name}), do: {:worker, name}
+  defp argument(other), do: option(other)
+
+  defp plain(:ok), do: nil
+  defp plain({:ok, value}), do: plain(value)
+  defp plain({:error, error}), do: "#{error.reason}: #{error.message}"
+  defp plain({action, kind, name}), do: %{action: action, kind: kind, name: name}
+  defp plain(%Kathikon.Job{} = job), do: Map.take(job, [:id, :state, :args])
+  defp plain(rows) when is_list(rows) or is_function(rows) or is_struct(rows, Stream), do: Enum.map(rows, &plain/1)
+  defp plain(value), do: value
 
   defp log_to_stderr do
     Enum.each(:logger.get_handler_ids(), &:logger.remove_handler/1)

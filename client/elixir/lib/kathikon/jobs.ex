@@ -1,0 +1,122 @@
+defmodule Kathikon.Jobs do
+  @moduledoc """
+  Lists, counts and changes the jobs that match some filters.
+
+      {:ok, %{done: count}} = Kathikon.Jobs.cancel_all(queue: :mail, tag: "user-7")
+
+  The filters are `:queue`, `:worker` (a module or a task name), `:tag`, `:group`, `:batch` and
+  `:states` (a list of atoms). A `nil` or empty filter raises `ArgumentError`, and so does a bulk
+  action without a filter. Every function accepts the `:client` option.
+  """
+  alias Kathikon.{Error, Job, Options, Results}
+
+  @typedoc "The numbers of jobs that were changed and could not be changed. `reason` explains the first failure."
+  @type bulk_result() :: %{done: non_neg_integer(), refused: non_neg_integer(), reason: String.t() | nil}
+
+  @filters [:queue, :worker, :tag, :group, :batch, :states]
+  @waiting [:scheduled, :retryable, :available]
+  @final [:completed, :discarded, :cancelled]
+  # The order in which jobs advance, so that a scan follows them.
+  @states @waiting ++ [:executing | @final]
+
+  @doc "Returns all job states."
+  @spec states() :: [atom()]
+  def states, do: @states
+
+  @doc "Returns the states of the jobs that wait to run."
+  @spec waiting() :: [atom()]
+  def waiting, do: @waiting
+
+  @doc "Returns the job that holds the key in the `:unique` option, or `nil`. `:queue` limits the search."
+  @spec find(keyword()) :: {:ok, Job.t() | nil} | Kathikon.error()
+  def find(opts) do
+    client = Options.client!(opts, [:unique, :queue])
+    query = [key: Options.text!(opts[:unique], :unique), queue: "#{opts[:queue]}"]
+    response = Kathikon.request("GET", "/v1/unique", nil, client: client, query: query)
+    with {:ok, %{"job" => job}} <- Error.explain_old_node(response), do: {:ok, job && Job.from_response(job)}
+  end
+
+  @doc """
+  Streams the jobs, one page at a time, and raises `Kathikon.Error` if a request fails. The jobs have
+  their arguments and results only with `full: true`, which is slower.
+  """
+  @spec stream(keyword()) :: Enumerable.t()
+  def stream(opts \\ []) do
+    client = Options.client!(opts, [:full | @filters])
+    if_missing = if opts[:queue], do: %{"jobs" => []}
+
+    opts
+    |> conditions(@states)
+    |> Stream.flat_map(&Results.pages(client, "/v1/jobs", Map.put(&1, :whole, opts[:full] == true), if_missing))
+    |> Stream.flat_map(& &1["jobs"])
+    |> Stream.map(&Job.from_response/1)
+  end
+
+  @doc "Returns the number of jobs. The cluster scans them, so prefer `Kathikon.Admin.queue/2` for a whole queue."
+  @spec count(keyword()) :: {:ok, non_neg_integer()} | Kathikon.error()
+  def count(opts \\ []), do: with({:ok, total} <- run(opts, :cancel, @states, %{dry: true}), do: {:ok, total.done})
+
+  @doc "Cancels the waiting jobs, and asks the running jobs to stop."
+  @spec cancel_all(keyword()) :: {:ok, bulk_result()} | Kathikon.error()
+  def cancel_all(opts), do: run(opts, :cancel, @waiting ++ [:executing], %{request: true})
+
+  @doc "Retries the discarded jobs, or the jobs in the given `:states`."
+  @spec retry_all(keyword()) :: {:ok, bulk_result()} | Kathikon.error()
+  def retry_all(opts), do: run(opts, :retry, [:discarded], %{})
+
+  @doc "Deletes the finished jobs, or the jobs in the given `:states`."
+  @spec delete_all(keyword()) :: {:ok, bulk_result()} | Kathikon.error()
+  def delete_all(opts), do: run(opts, :delete, @final, %{})
+
+  # Returns the API's filter for each selected state.
+  defp conditions(opts, default_states) do
+    given = Options.check!(Keyword.take(opts, @filters), :filters, "each filter once", &(&1 == Keyword.new(&1)))
+    {states, filters} = Keyword.pop(given, :states, default_states)
+
+    Options.check!(
+      states,
+      :states,
+      "some of #{inspect(@states)}",
+      &(match?([_ | _], &1) and Enum.uniq(&1) -- @states == [])
+    )
+
+    where = Map.new(filters, &condition/1)
+    for state <- @states, state in states, do: Map.put(where, :state, state)
+  end
+
+  defp condition({:worker, worker}) when is_atom(worker) and worker != nil, do: {:worker, Job.name(worker)}
+  defp condition({name, value}), do: {name, Options.text!(value, name)}
+
+  defp run(opts, action, default_states, fields) do
+    client = Options.client!(opts, @filters)
+
+    if Keyword.take(opts, @filters) == [] and not is_map_key(fields, :dry),
+      do: raise(ArgumentError, "#{action}_all needs a filter, such as :queue")
+
+    bodies = for where <- conditions(opts, default_states), do: Map.put(fields, :where, where)
+
+    send_each(bodies, &Kathikon.request("POST", "/v1/jobs/#{action}", &1, client: client), %{
+      done: 0,
+      refused: 0,
+      reason: nil
+    })
+  end
+
+  defp send_each([], _, total), do: {:ok, total}
+
+  defp send_each([body | bodies], post, total) do
+    case post.(body) do
+      {:ok, part} ->
+        refused = total.refused + (part["refused"] || 0)
+        reason = if refused > 0, do: total.reason || part["detail"]
+        bodies = if part["more"], do: [%{next: part["next"]} | bodies], else: bodies
+        send_each(bodies, post, %{done: total.done + (part["done"] || 0), refused: refused, reason: reason})
+
+      {:error, %{reason: :not_found}} when is_map_key(body.where, :queue) ->
+        {:ok, total}
+
+      {:error, _} = error ->
+        error
+    end
+  end
+end
