@@ -77,6 +77,7 @@
     X(cluster_backup)   \
     X(cluster_dump)     \
     X(cluster_load)     \
+    X(sandbox)          \
     X(chaos)            \
     X(bench)            \
     X(completion)
