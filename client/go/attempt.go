@@ -85,6 +85,30 @@ func (e *engine) outcome(r *Running) *outcome {
 // is intended for tests. The worker keeps the job's checkpoint in memory, by the job's id, until an
 // attempt succeeds.
 func (w *Worker) Try(ctx context.Context, job Info) (any, error) {
+	result, err := w.tryUnreported(ctx, job)
+	if err == nil {
+		w.tried.Delete(job.ID)
+	}
+	return result, err
+}
+
+// TryTwice is like Try, but runs the job again after it succeeds, as if the worker had died before it
+// reported the result. The second attempt has the same id and checkpoint. Use TryTwice to test that a
+// handler is idempotent.
+func (w *Worker) TryTwice(ctx context.Context, job Info) (any, error) {
+	job.ID, job.Attempt = or(job.ID, newID()), or(job.Attempt, 1)
+	if job.MaxAttempts <= job.Attempt {
+		job.MaxAttempts = job.Attempt + 1
+	}
+	if result, err := w.tryUnreported(ctx, job); err != nil {
+		return result, err
+	}
+	job.Attempt++
+	return w.Try(ctx, job)
+}
+
+// tryUnreported runs one attempt, and keeps the job's checkpoint even if the attempt succeeds.
+func (w *Worker) tryUnreported(ctx context.Context, job Info) (any, error) {
 	r := newRunning(ctx, job, nil)
 	if w.client != nil && w.client.config.HTTP != nil { // Try never reads from a real cluster
 		r.client = w.client
@@ -93,11 +117,7 @@ func (w *Worker) Try(ctx context.Context, job Info) (any, error) {
 		store, _ := w.tried.LoadOrStore(job.ID, &memoryStore{})
 		r.checkpoint.store = store.(*memoryStore)
 	}
-	result, err := w.do(r)
-	if err == nil {
-		w.tried.Delete(job.ID)
-	}
-	return result, err
+	return w.do(r)
 }
 
 // do calls the handler through Around, inside the job's trace span.

@@ -1,6 +1,7 @@
 // Records what clients would send, and runs the recorded jobs without a cluster. testing.d.ts is the API reference.
 import {Checkpoint} from "./checkpoint.js";
 import {Client} from "./client.js";
+import {OutcomeUnknown, Unavailable} from "./errors.js";
 import {Job, newBody, newId, parseEnqueueArgs, withId} from "./job.js";
 import {warnNames} from "./options.js";
 import {ofResult, runnable} from "./outcome.js";
@@ -21,8 +22,8 @@ const asReceived = (job) => ({...job, args: JSON.parse(JSON.stringify(newBody(jo
 
 // One call of Recorded.run().
 class Run {
-  constructor(jobs, worker, callbacks) {
-    Object.assign(this, {jobs, worker, callbacks, next: 0});
+  constructor(jobs, worker, {callbacks, twice}) {
+    Object.assign(this, {jobs, worker, callbacks, attempts: twice ? 2 : 1, next: 0});
     this.outcomes = new Map(); // by the id of a finished job or batch
   }
 
@@ -31,7 +32,7 @@ class Run {
     while (this.callbacks && (await this._finishBatch()));
   }
 
-  async _job(job, page = this._dependencies(job)) {
+  async _job(job, page = this._dependencies(job), number = 1) {
     const known = this.worker.handlers.get(job.worker);
     if (!known) throw new Error(`the worker has no handler for the recorded task ${job.worker}`);
     const exported = known.handler instanceof URL ? (await import(/* webpackIgnore: true */ known.handler.href)).default : known.handler;
@@ -39,9 +40,11 @@ class Run {
     const {checkpoints} = this.jobs;
     const {signal} = new AbortController();
     const checkpoint = new Checkpoint({read: () => checkpoints.get(job.id) || {}, write: (fields) => checkpoints.set(job.id, fields)}, signal);
+    const isReported = number === this.attempts;
+    const {args} = isReported ? job : asReceived(job); // the next attempt must not see the handler's changes
     const attempt = {
       id: job.id, worker: job.worker, queue: job.queue || "default", tags: job.tags || [], meta: job.meta, batch: job.batch,
-      args: job.args, group: job.group, attempt: 1, maxAttempts: 1, stopping: false, signal,
+      args, group: job.group, attempt: number, maxAttempts: this.attempts, stopping: false, signal,
       step: (name, does) => checkpoint.step(name, does),
       loadCheckpoint: () => checkpoint.load(),
       saveCheckpoint: (value) => checkpoint.save(value),
@@ -50,7 +53,8 @@ class Run {
     };
     const outcome = {id: job.id, worker: job.worker};
     try {
-      const [, {result}] = ofResult(await handler(job.args, attempt), () => undefined);
+      const [, {result}] = ofResult(await handler(args, attempt), () => undefined);
+      if (!isReported) return this._job(job, page, number + 1);
       checkpoints.delete(job.id);
       this.outcomes.set(job.id, {...outcome, state: "completed", result, error: undefined});
     } catch (error) {
@@ -93,13 +97,33 @@ class Recorded extends Array {
   constructor(...all) {
     super(...all);
     Object.defineProperties(this, {calls: {value: []}, batches: {value: new Map()}, checkpoints: {value: new Map()}});
+    Object.defineProperties(this, {failures: {value: []}, deduplicates: {value: false, writable: true}});
   }
   get callbacks() {
     return [...this.batches.values()].map(({callback}) => callback).filter(Boolean);
   }
   take(job) {
-    this.push(asReceived(job));
+    if (!(this.deduplicates && this.some(({id}) => id === job.id))) this.push(asReceived(job));
     return job;
+  }
+  failNext(kind) {
+    if (kind !== Unavailable && kind !== OutcomeUnknown) throw new TypeError("failNext() needs the class Unavailable or OutcomeUnknown");
+    this.failures.push(kind);
+    this._deduplicate();
+  }
+  // Drops the repeated jobs, now and later.
+  _deduplicate() {
+    this.deduplicates = true;
+    for (const job of this.splice(0)) this.take(job);
+  }
+  // Records a job or an array of jobs, and returns how many are new. Throws the next error from failNext().
+  _enqueue(given) {
+    const [jobs, before, text] = [[given].flat(), this.length, "the test made this enqueue fail"];
+    const failure = jobs.length > 0 && this.failures.shift();
+    if (failure === Unavailable) throw new Unavailable(text, {type: "unavailable"});
+    for (const job of jobs) this.take(job);
+    if (failure) throw Object.assign(new OutcomeUnknown(text, {type: "unknown"}), {job: given});
+    return this.length - before;
   }
   // Records a request and returns the response that a node would give.
   answer(method, path, body) {
@@ -115,8 +139,9 @@ class Recorded extends Array {
   }
   // Runs the recorded jobs inline with the worker's handlers, including any jobs that they enqueue. Errors propagate.
   async run(worker, options = {}) {
-    warnNames(options, ["callbacks"], "run()");
-    await new Run(this, worker, options.callbacks).all();
+    warnNames(options, ["callbacks", "twice"], "run()");
+    if (options.twice) this._deduplicate();
+    await new Run(this, worker, options).all();
   }
 }
 
@@ -127,12 +152,14 @@ export async function recorded(test) {
   const {batch: openBatch} = Client.prototype;
   const replacements = [
     [Client.prototype, "enqueue", async function (...given) {
-      return new Job(this, {id: jobs.take(parseEnqueueArgs(...given).job).id, state: "available", outcome: "new"});
+      const {job} = parseEnqueueArgs(...given);
+      return new Job(this, {id: job.id, state: "available", outcome: jobs._enqueue(job) ? "new" : "exists"});
     }],
     [Client.prototype, "enqueueMany", async (many) => {
-      const before = jobs.length;
-      for await (const job of many) jobs.take(withId(job));
-      return {new: jobs.length - before, exists: 0, spooled: 0, duplicates: new Map()};
+      const all = [];
+      for await (const job of many) all.push(asReceived(withId(job)));
+      const count = jobs._enqueue(all);
+      return {new: count, exists: all.length - count, spooled: 0, duplicates: new Map()};
     }],
     // The request has the callback job in the API's form, so the job is taken from the options instead.
     [Client.prototype, "batch", async function (options = {}, fill) {

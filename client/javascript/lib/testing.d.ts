@@ -1,4 +1,4 @@
-import {Options} from "./index.js";
+import {Options, OutcomeUnknown, Unavailable} from "./index.js";
 import {Worker} from "./worker.js";
 
 /** The recorded jobs, in enqueue order and as a worker would receive them. */
@@ -9,8 +9,16 @@ export interface Recorded extends Array<Options & {worker: string; args: any; id
    *
    * With `callbacks`, also runs the callback job of each closed batch, and `job.before()` returns the members' results.
    * A member that throws Discard then counts as a failed member instead of rejecting the call.
+   *
+   * With `twice`, each job that succeeds runs again, as if its worker had died before it reported the result. Attempt 2
+   * has the same id and checkpoint. Use it to test that handlers are idempotent.
    */
-  run(worker: Worker<any>, options?: {callbacks?: boolean}): Promise<void>;
+  run(worker: Worker<any>, options?: {callbacks?: boolean; twice?: boolean}): Promise<void>;
+  /**
+   * Makes one more enqueue fail. With Unavailable, the enqueue records nothing. With OutcomeUnknown, it records its jobs
+   * first. After this call or a run with `twice`, the list keeps only one job for each id, as a cluster does.
+   */
+  failNext(error: typeof Unavailable | typeof OutcomeUnknown): void;
   /** The callback jobs of the recorded batches. */
   readonly callbacks: Array<Options & {worker: string; args: any; id: string}>;
   /** All other write requests: batches, schedules, and job cancellations, retries and deletions. */
@@ -18,6 +26,27 @@ export interface Recorded extends Array<Options & {worker: string; args: any; id
 }
 /** Records all clients' requests instead of sending them while `test` runs. A call that needs a real response rejects. */
 export function recorded<Result>(test: (jobs: Recorded) => Promise<Result>): Promise<Result>;
+
+/** The nodes of a temporary cluster, numbered 1 to 3. Each method resolves once there is a leader again, unless a majority is down. */
+export interface Nodes {
+  /** The addresses of all nodes. */
+  readonly url: string;
+  /** Returns the leader's number, or null if a majority is down. */
+  leader(): Promise<number | null>;
+  /** Kills the leader with SIGKILL. */
+  killLeader(): Promise<void>;
+  /** Kills one node or all nodes with SIGKILL. */
+  kill(node?: number): Promise<void>;
+  /** Shuts down one node or all nodes gracefully. */
+  stop(node?: number): Promise<void>;
+  /** Restarts one node, or all nodes that are down, with their data. */
+  start(node?: number): Promise<void>;
+}
+/**
+ * Like `node()`, but runs three nodes until `test` ends. It runs `kathikon sandbox` from the directory of kathikond, or
+ * from the PATH.
+ */
+export function cluster<Result>(test: (nodes: Nodes) => Promise<Result>, options?: {settings?: string}): Promise<Result>;
 
 /**
  * Starts a single-node cluster in a temporary directory. Until `stop()`, all clients created without a `url` use it,

@@ -1,4 +1,4 @@
-// Test helpers for applications: record enqueued jobs, or start a real node. testing.d.ts is the API reference.
+// Test helpers for applications: record enqueued jobs, or start real nodes. testing.d.ts is the API reference.
 import {spawn} from "node:child_process";
 import {mkdtempSync, openSync, closeSync, readFileSync, writeFileSync} from "node:fs";
 import {createRequire} from "node:module";
@@ -6,6 +6,7 @@ import {tmpdir} from "node:os";
 import {join} from "node:path";
 import process from "node:process";
 import {warnNames} from "./options.js";
+import {withSandbox} from "./sandbox.js";
 import {parseUrl} from "./settings.js";
 import {shared} from "./shared.js";
 
@@ -45,14 +46,9 @@ export async function node(options = {}) {
   const script = 'cat >/dev/null; [ -z "$0" ] || kill -KILL "$0" 2>/dev/null; rm -rf -- "$1"';
   const guard = spawn("/bin/sh", ["-c", script, String(child.pid || ""), folder], {stdio: ["pipe", "ignore", "ignore"], detached: true});
   const removed = new Promise((resolve) => guard.on("exit", resolve));
-  const before = shared.testNodes;
-  let mine;
-  const restore = () => shared.testNodes === mine && (shared.testNodes = before);
+  let restore;
   const stop = async () => {
-    // A worker that was left running would otherwise continue with the cluster that the environment names.
-    const workers = [...shared.workers].filter(({client}) => client.transport.settings.nodes === mine);
-    await Promise.all(workers.map((worker) => worker._shutDown(true)));
-    restore();
+    if (restore) await restore();
     guard.stdin.end();
     await removed;
   };
@@ -62,7 +58,7 @@ export async function node(options = {}) {
     const port = / event=ready .*http_port=(\d+)/.exec(output);
     if (port && output.includes("event=leader_ready")) {
       const url = `http://127.0.0.1:${port[1]}`;
-      shared.testNodes = mine = parseUrl(url);
+      restore = redirect(url);
       return {url, stop};
     }
     if (ended || performance.now() > until) {
@@ -71,4 +67,31 @@ export async function node(options = {}) {
     }
     await new Promise((resolve) => setTimeout(resolve, 10));
   }
+}
+
+// Calls `test(nodes)` while a three-node cluster runs. Clients created without a url use it.
+export async function cluster(test, options = {}) {
+  if (typeof test !== "function") throw new TypeError("cluster() needs a function, as in cluster(async (nodes) => {...})");
+  warnNames(options, ["settings"], "cluster()");
+  return withSandbox(process.env.KATHIKOND || installed(), options.settings || "", async (nodes) => {
+    const restore = redirect(nodes.url);
+    try {
+      return await test(nodes);
+    } finally {
+      await restore();
+    }
+  });
+}
+
+// Makes the clients without a url use these nodes, and returns the function that undoes this.
+function redirect(url) {
+  const [before, mine] = [shared.testNodes, parseUrl(url)];
+  shared.testNodes = mine;
+  const restore = () => shared.testNodes === mine && (shared.testNodes = before);
+  return async () => {
+    // A worker that was left running would otherwise continue with the cluster that the environment names.
+    const workers = [...shared.workers].filter(({client}) => client.transport.settings.nodes === mine);
+    await Promise.all(workers.map((worker) => worker._shutDown(true)));
+    restore();
+  };
 }

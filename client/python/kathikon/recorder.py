@@ -13,7 +13,7 @@ from .attempt import Attempt, running
 from .batch import Batch
 from .checkpoint import MemoryStore
 from .client import Client
-from .errors import Discard
+from .errors import Discard, OutcomeUnknown, Unavailable
 from .job import Job, Made, NewJob, new_id
 from .outcome import call, of_result
 from .pool import Pool
@@ -42,6 +42,9 @@ class Recorded(list[NewJob[Any]]):
         self._batches: dict[str, RecordedBatch] = {}
         self._finished: dict[str, dict[str, Any]] = {}  # the records of the jobs that have run, by id
         self._stores: dict[str, MemoryStore] = {}  # the checkpoints of unfinished jobs, by id
+        self._failures: list[type[Exception]] = []  # the errors of the next enqueues
+        self._deduplicates = False
+        self._attempts = 1  # how often the current run() runs each job
 
     @property
     def callbacks(self) -> list[NewJob[Any]]:
@@ -49,15 +52,33 @@ class Recorded(list[NewJob[Any]]):
         return [batch.callback for batch in self._batches.values() if batch.callback is not None]
 
     def take(self, job: NewJob[Any]) -> None:
-        self.append(_as_received(job))
+        if not (self._deduplicates and any(other.id == job.id for other in self)):
+            self.append(_as_received(job))
 
-    def run(self, *, callbacks: bool = False) -> None:
+    def fail_next(self, error: type[Unavailable | OutcomeUnknown]) -> None:
+        """Make one more enqueue raise `error`. With Unavailable, the enqueue records nothing. With OutcomeUnknown, it
+        records its jobs first.
+
+        After this call or `run(twice=True)`, the list keeps only one job for each id, as a cluster does.
+        """
+        if error not in (Unavailable, OutcomeUnknown):
+            raise ValueError(f"fail_next() needs the class Unavailable or OutcomeUnknown, not {error!r}")
+        self._failures.append(error)
+        self._deduplicate()
+
+    def run(self, *, callbacks: bool = False, twice: bool = False) -> None:
         """Run the recorded jobs inline, including any jobs that they enqueue. Exceptions propagate to the caller.
         A job that raises keeps its checkpoint, so the next call resumes the job.
 
         With `callbacks`, each closed batch then finishes, and its callback job runs with the members' results. A member
         that raises Discard counts as discarded instead of failing the test.
+
+        With `twice`, each job that succeeds runs again, as if its worker had died before it reported the result. Attempt 2
+        has the same id and checkpoint. Use it to test that handlers are idempotent.
         """
+        self._attempts = 2 if twice else 1
+        if twice:
+            self._deduplicate()
         with self._recording():
             done = 0
             while True:
@@ -67,18 +88,36 @@ class Recorded(list[NewJob[Any]]):
                 if done == len(self) and not (callbacks and self._finish_next_batch()):
                     return
 
+    def _deduplicate(self) -> None:
+        """Drop the repeated jobs, now and later."""
+        first: dict[str, NewJob[Any]] = {}
+        for job in self:
+            first.setdefault(job.id, job)
+        self[:], self._deduplicates = first.values(), True
+
+    def _enqueue(self, given: NewJob[Any] | list[NewJob[Any]]) -> Made:
+        """Record the jobs of one enqueue, and raise the next error from `fail_next()`."""
+        jobs, before = given if isinstance(given, list) else [given], len(self)
+        failure = self._failures.pop(0) if jobs and self._failures else None
+        if failure is Unavailable:
+            raise Unavailable("the test made this enqueue fail", "unavailable")
+        for job in jobs:
+            self.take(job)
+        if failure is OutcomeUnknown:
+            error = OutcomeUnknown("the test made this enqueue fail", "unknown")
+            error.job = given
+            raise error
+        new = len(self) - before
+        return Made(new, len(jobs) - new, {})
+
     @contextmanager
     def _recording(self) -> Iterator[None]:
         """Redirect all clients and spools to this recorder."""
         async def enqueue(client: Client, pool: Pool, job: NewJob[Any]) -> Job[Any]:
-            self.take(job)
-            return Job(job.id, "available", "new", client)
+            return Job(job.id, "available", "new" if self._enqueue(job).new else "exists", client)
 
         def enqueue_many(sender: object, jobs: Iterable[NewJob[Any]], names: object = None) -> Made:
-            before = len(self)
-            for job in jobs:
-                self.take(job)
-            return Made(len(self) - before, 0, {})
+            return self._enqueue([_as_received(job) for job in jobs])
 
         async def ask(transport: Transport, pool: Pool, method: str, path: str, body: Any = None, **more: Any) -> Any:
             return self._respond(method, path, body)
@@ -110,29 +149,35 @@ class Recorded(list[NewJob[Any]]):
                 self._batches[id].state = "failed"
         return {}
 
-    def _run(self, job: NewJob[Any], upstream: dict[str, Any], may_discard: bool = False) -> None:
+    def _run(self, job: NewJob[Any], upstream: dict[str, Any], may_discard: bool = False, number: int = 1) -> None:
         """Run a job whose `before()` returns the page `upstream`, and keep the job's outcome."""
         async def pages(on_loop: bool, cursor: Any) -> dict[str, Any]:
             return {**upstream, "cursor": None}
 
-        facts = {"id": job.id, "worker": job.worker, "queue": job.options.queue or "default", "attempt": 1, "max_attempts": 1,
-                 "tags": list(job.options.tags or ()), "args": job.args, "meta": job.options.meta, "batch": job.options.batch,
+        is_reported = number == self._attempts
+        args = job.args if is_reported else _as_received(job).args  # the next attempt must not see the handler's changes
+        facts = {"id": job.id, "worker": job.worker, "queue": job.options.queue or "default", "attempt": number, "max_attempts": self._attempts,
+                 "tags": list(job.options.tags or ()), "args": args, "meta": job.options.meta, "batch": job.options.batch,
                  "group": job.options.body().get("group")}
         attempt = Attempt(facts, lambda percent, note: None, pages)
         store = self._stores.setdefault(job.id, MemoryStore())
         attempt.open_store = lambda attempt: store
         token = running.set(attempt)
         try:
-            value = call(tasks[job.worker], job.args, asyncio.run)
-            self._finished[job.id] = {**facts, "state": "completed", "errors": [], **of_result(value, attempt)[1]}
-            del self._stores[job.id]
+            value = call(tasks[job.worker], args, asyncio.run)
+            if is_reported:
+                self._finished[job.id] = {**facts, "state": "completed", "errors": [], **of_result(value, attempt)[1]}
+                del self._stores[job.id]
         except Discard as error:
             if not may_discard:
                 raise
             self._finished[job.id] = {**facts, "state": "discarded", "errors": [{"reason": str(error) or "Discard"}]}
+            return
         finally:
             running.reset(token)
             attempt._open_checkpoint().assume_committed()
+        if not is_reported:
+            self._run(job, upstream, may_discard, number + 1)
 
     def _dependencies(self, job: NewJob[Any]) -> dict[str, Any]:
         ids = job.options.body().get("after", [])

@@ -1,4 +1,4 @@
-"""Test helpers for applications: record enqueued jobs, or start a real node.
+"""Test helpers for applications: record enqueued jobs, or start real nodes.
 
     with recorded() as jobs:            # needs no server
         sign_up("ada@example.org")
@@ -12,6 +12,7 @@ from __future__ import annotations
 
 import os
 import re
+import shutil
 import subprocess
 import tempfile
 import time
@@ -24,11 +25,12 @@ from unittest import mock
 
 from .client import default, test_nodes
 from .recorder import Recorded
+from .sandbox import Nodes
 from .secret import Secret
 from .settings import Cluster, parse_url
 from .transport import all_transports
 
-__all__ = ["Recorded", "node", "recorded"]
+__all__ = ["Nodes", "Recorded", "cluster", "node", "recorded"]
 
 
 @contextmanager
@@ -41,6 +43,26 @@ def recorded() -> Iterator[Recorded]:
     jobs = Recorded()
     with jobs._recording():
         yield jobs
+
+
+@contextmanager
+def cluster(settings: str = "") -> Iterator[Nodes]:
+    """Like `node()`, but start three nodes and yield them as `Nodes`, which you can kill and restart.
+
+    This runs `kathikon sandbox` from the directory of kathikond, or from the PATH.
+    """
+    beside = os.path.join(os.path.dirname(os.environ.get("KATHIKOND") or _installed()), "kathikon")
+    program = shutil.which(beside) or shutil.which("kathikon")
+    if program is None:
+        raise FileNotFoundError("cannot find the program kathikon; install the kathikon-server package, or put the CLI on the PATH")
+    command = [program, "sandbox", "--json", "--settings", settings]
+    with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=0) as process:
+        try:
+            nodes = Nodes(process)
+            with _redirected(nodes.url):
+                yield nodes
+        finally:
+            process.terminate()  # a forked process may keep the pipe open
 
 
 @contextmanager
@@ -77,16 +99,9 @@ def node(program: str | None = None, settings: str = "", timeout: float = 30.0) 
     )
     try:
         url = f"http://127.0.0.1:{_port(process, directory / 'log', time.monotonic() + timeout)}"
-        test_nodes.append(parse_url(url))
-        with mock.patch.dict(os.environ, KATHIKON_URL=url), ExitStack() as patches:
-            for transport in all_transports():
-                if not transport.settings.named:
-                    there = replace(transport.settings, nodes=parse_url(url), secret=Secret(), cluster=Cluster())
-                    patches.enter_context(mock.patch.object(transport, "settings", there))
-            default.cache_clear()
+        with _redirected(url):
             yield url
     finally:
-        default.cache_clear()
         guard.communicate()
         process.wait()
 
@@ -112,3 +127,17 @@ def _port(process: subprocess.Popen[bytes], log: Path, until: float) -> int:
         if time.monotonic() >= until:
             raise TimeoutError("timed out waiting for kathikond to start")
         time.sleep(0.01)
+
+
+@contextmanager
+def _redirected(url: str) -> Iterator[None]:
+    """Make tasks, and all clients created without a `url`, use these nodes."""
+    test_nodes.append(parse_url(url))
+    with mock.patch.dict(os.environ, KATHIKON_URL=url), ExitStack() as patches:
+        for transport in all_transports():
+            if not transport.settings.named:
+                there = replace(transport.settings, nodes=parse_url(url), secret=Secret(), cluster=Cluster())
+                patches.enter_context(mock.patch.object(transport, "settings", there))
+        default.cache_clear()
+        patches.callback(default.cache_clear)
+        yield

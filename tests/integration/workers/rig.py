@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Runs rows.json with a worker of each runtime, and producer_rows.json with a producer of each package. See README.md."""
+"""Runs rows.json with a worker of each runtime, and the other rows with each package. See README.md."""
 import argparse
 import asyncio
 import contextlib
@@ -19,6 +19,7 @@ from management_run import ManagementRun
 from nodes import AT_ONCE, BUILD, FACTOR, HERE, PATIENCE, ROOT, Node, environment, free_port, reserve_port, three_nodes, within
 from producer_run import ProducerRun
 from proxy import Proxy
+from tester_run import TesterRun
 
 HOW = {  # what runs a runtime's file
     ".py": [os.environ.get("KTH_PYTHON") or "/usr/bin/python3", "-B"],
@@ -37,6 +38,7 @@ HOUR = 3600  # seconds: a grace time or backoff that no row outlasts
 YEAR_MS = 365 * 24 * HOUR * 1000
 RUNTIMES = {path.stem: path for path in sorted((HERE / "runtimes").iterdir()) if path.suffix in HOW}
 PRODUCERS = {path.stem: path for path in (HERE / "producers").iterdir() if path.suffix in HOW}
+TESTERS = {path.stem: path for path in (HERE / "testers").iterdir() if path.suffix in HOW}
 # The arguments that select another kind of I/O in a producer. Only Debian's Python has the libraries for green threads.
 VARIANTS = {"python": ["asyncio"] if os.environ.get("KTH_PYTHON") else ["asyncio", "eventlet", "gevent"]}
 
@@ -412,7 +414,7 @@ def compile_go(path, program):
 
 def compile_elixir(path, program):
     """The package and the handlers or the producer; the program is a script that starts them."""
-    build, module = program.parent / "elixir.build", "Producer" if path in PRODUCERS.values() else "Handlers"
+    build, module = program.parent / "elixir.build", {"producers": "Producer", "testers": "Tester"}.get(path.parent.name, "Handlers")
     env = environment(MIX_BUILD_PATH=build, MIX_HOME=build, ERL_LIBS=build / "lib")
     subprocess.run(["mix", "compile"], check=True, cwd=ROOT / "client/elixir", env=env, stdout=subprocess.DEVNULL)
     subprocess.run(["elixirc", "-o", build / "lib/kathikon/ebin", path], check=True, env=env)
@@ -436,6 +438,9 @@ async def judge(node, runtime, row, folder, gate):
         began = time.monotonic()
         if "steps" in row:
             run = (ManagementRun if any(step[0] == "call" for step in row["steps"]) else ProducerRun)(node, runtime, row, folder, producer_command(runtime, folder))
+        elif "helper" in row:
+            path = TESTERS[runtime]
+            run = TesterRun(runtime, row, folder, [*HOW[path.suffix], path if HOW[path.suffix] else folder / f"{runtime}-tester"])
         else:
             run = (BacklogRun if "backlog" in row else FullRun if "full" in row else Run)(node, runtime, row, folder)
         try:
@@ -446,7 +451,7 @@ async def judge(node, runtime, row, folder, gate):
 
 
 def chosen_rows(names):
-    rows = [row for file in ("producer_rows.json", "management_rows.json", "rows.json") for row in json.loads((HERE / file).read_text())]
+    rows = [row for file in ("producer_rows.json", "management_rows.json", "tester_rows.json", "rows.json") for row in json.loads((HERE / file).read_text())]
     unknown = set(names) - {row["name"] for row in rows}
     if unknown:
         sys.exit(f"no such row: {', '.join(sorted(unknown))}; there are: {', '.join(row['name'] for row in rows)}")
@@ -460,6 +465,8 @@ def concerns(runtime, row):
         return False
     if "steps" in row:
         return runtime in PRODUCERS
+    if "helper" in row:
+        return runtime in TESTERS
     return "http" not in row if runtime in ON_CLIENT_PORT else "raw" not in row
 
 
@@ -474,10 +481,12 @@ async def main():
     folder = Path(tempfile.mkdtemp(prefix="kathikon-workers-"))
     for name in chosen.runtime or RUNTIMES:
         if compiles := {".c": compile_c, ".ex": compile_elixir, ".go": compile_go}.get(RUNTIMES[name].suffix):
-            if any("steps" not in row for row in rows):
+            if any("steps" not in row and "helper" not in row for row in rows):
                 compiles(RUNTIMES[name], folder / name)
             if any("steps" in row and concerns(name, row) for row in rows):
                 compiles(PRODUCERS[name], folder / f"{name}-producer")
+            if any("helper" in row and concerns(name, row) for row in rows):
+                compiles(TESTERS[name], folder / f"{name}-tester")
     node = Node(chosen.port or free_port(), folder)
     bad = 0
     try:

@@ -2,13 +2,15 @@ defmodule Kathikon.Recorder do
   @moduledoc false
   # An in-memory substitute for the cluster, behind Kathikon.Testing. It answers the requests that
   # create jobs and batches, and can run the jobs in dependency order.
-  alias Kathikon.{Attempt, Context, Job, JSON, Outcome}
+  alias Kathikon.{Attempt, Context, Error, Job, JSON, Outcome}
 
   # - jobs: the inserted jobs, newest first
   # - batches: the request body of each batch by id, with its "state" and its "callback" job
   # - ran: the jobs that have run or were cancelled, by id
   # - checkpoints: the checkpoint of each job, by the path of its route
-  defstruct jobs: [], batches: %{}, ran: %{}, checkpoints: %{}
+  # - failures: the error reasons of the next inserts
+  # - deduplicates: whether a job is dropped if its id was recorded before
+  defstruct jobs: [], batches: %{}, ran: %{}, checkpoints: %{}, failures: [], deduplicates: false
 
   # Calls the function with a new recorder, which receives all requests of this process and its tasks.
   @spec record((pid() -> result)) :: result when result: term()
@@ -33,18 +35,25 @@ defmodule Kathikon.Recorder do
   def callbacks(recorder),
     do: for({_, %{"callback" => %Job{} = job, "state" => "closed"}} <- state(recorder).batches, do: job)
 
+  @spec deduplicate(pid()) :: :ok
+  def deduplicate(recorder), do: update(recorder, &add_jobs(%{&1 | deduplicates: true}, []))
+
+  @spec fail_next(pid(), :unavailable | :unknown) :: :ok
+  def fail_next(recorder, reason) do
+    deduplicate(recorder)
+    update(recorder, &%{&1 | failures: &1.failures ++ [reason]})
+  end
+
   defp state(recorder), do: Agent.get(recorder, & &1, :infinity)
   defp update(recorder, function), do: Agent.update(recorder, function, :infinity)
 
   # ---- Requests ----
 
-  @spec respond(pid(), String.t(), String.t(), term()) :: {:ok, map()}
+  @spec respond(pid(), String.t(), String.t(), term()) :: {:ok, map()} | {:error, Error.t()}
   def respond(recorder, "POST", "/v1/jobs", body) do
     lines = with {_, text} <- body, do: String.split(text, "\n"), else: (_ -> [JSON.encode!(body)])
     jobs = Enum.map(lines, &Job.from_request(decode(&1)))
-    update(recorder, &%{&1 | jobs: Enum.reverse(jobs, &1.jobs)})
-    first = %{"id" => hd(jobs).id, "state" => "#{hd(jobs).state}", "outcome" => "new"}
-    {:ok, Map.merge(first, %{"new" => length(jobs), "exists" => 0, "errors" => []})}
+    Agent.get_and_update(recorder, &insert(&1, jobs), :infinity)
   end
 
   def respond(recorder, "POST", "/v1/batches", body) do
@@ -83,6 +92,22 @@ defmodule Kathikon.Recorder do
         {:ok, %{}}
     end
   end
+
+  # Returns the response and the new state.
+  defp insert(%{failures: [reason | later]} = s, jobs) do
+    error = %{Error.new(reason, "the test made this insert fail") | type: "#{reason}"}
+    {{:error, error}, add_jobs(%{s | failures: later}, if(reason == :unknown, do: jobs, else: []))}
+  end
+
+  defp insert(before, jobs) do
+    s = add_jobs(before, jobs)
+    new = length(s.jobs) - length(before.jobs)
+    first = %{"id" => hd(jobs).id, "state" => "#{hd(jobs).state}", "outcome" => if(new > 0, do: "new", else: "exists")}
+    {{:ok, Map.merge(first, %{"new" => new, "exists" => length(jobs) - new, "errors" => []})}, s}
+  end
+
+  defp add_jobs(%{deduplicates: false} = s, jobs), do: %{s | jobs: Enum.reverse(jobs, s.jobs)}
+  defp add_jobs(s, jobs), do: %{s | jobs: s.jobs |> Enum.reverse(jobs) |> Enum.uniq_by(& &1.id) |> Enum.reverse()}
 
   defp decode(text), do: with({:ok, value} <- JSON.decode(text), do: value)
 
@@ -179,7 +204,16 @@ defmodule Kathikon.Recorder do
           {%{job | state: :scheduled}, true}
       end
 
-    if may_repeat and settings.runs > 1, do: run(job, upstream, %{settings | runs: settings.runs - 1}), else: job
+    cond do
+      job.state == :completed and settings.twice ->
+        run(%{job | result: nil, max_attempts: max(job.max_attempts, attempt + 1)}, upstream, %{settings | twice: false})
+
+      may_repeat and settings.runs > 1 ->
+        run(job, upstream, %{settings | runs: settings.runs - 1})
+
+      true ->
+        job
+    end
   end
 
   # The agent represents the attempt, whose steps are forgotten when the agent stops.

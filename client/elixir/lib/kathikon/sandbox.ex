@@ -19,10 +19,10 @@ defmodule Kathikon.Sandbox do
     _, _ -> false
   end
 
-  # Registers a test node, which runs for as long as the port is open.
-  @spec add_node(map(), port()) :: :ok
-  def add_node(node, port) do
-    :global.trans({@nodes, self()}, fn -> :persistent_term.put(@nodes, [{node, port} | test_nodes()]) end, [node()])
+  # Registers the nodes of a test cluster, which runs for as long as the port is open.
+  @spec add_nodes([map()], port()) :: :ok
+  def add_nodes(nodes, port) do
+    :global.trans({@nodes, self()}, fn -> :persistent_term.put(@nodes, [{nodes, port} | test_nodes()]) end, [node()])
   end
 
   defp test_nodes, do: :persistent_term.get(@nodes, [])
@@ -32,10 +32,10 @@ defmodule Kathikon.Sandbox do
   @spec route(Client.t()) :: {:ok, Client.t()} | {:error, Error.t()}
   def route(client) do
     started = test_nodes()
-    running = for {node, port} <- started, Port.info(port, :id), do: node
+    running = for {nodes, port} <- started, Port.info(port, :id), do: nodes
 
     cond do
-      client.turns and running != [] -> {:ok, %{client | nodes: [hd(running)], secret: nil, spool: nil}}
+      client.turns and running != [] -> {:ok, %{client | nodes: hd(running), secret: nil, spool: nil}}
       client.turns and started != [] -> {:error, Error.new(:unavailable, "the test node has stopped")}
       not active?() -> {:ok, client}
       client.explicit -> {:ok, %{client | spool: nil}}

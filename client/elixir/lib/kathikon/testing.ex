@@ -1,13 +1,14 @@
 defmodule Kathikon.Testing do
   @moduledoc """
-  Test helpers that record inserted jobs, run them, or start a real node.
+  Test helpers that record inserted jobs, run them, or start real nodes.
 
-  Under `mix test`, clients and workers reach only the nodes that `node/1` starts, and those that
+  Under `mix test`, clients and workers reach only the nodes that this module starts, and those that
   you name with `url:` in `Kathikon.Client.new/1` or `config :kathikon`. Other calls return an
   error, other workers stay idle, and the spool is off. To test against the cluster that the
   environment names, set `config :kathikon, test_cluster: true`.
   """
   alias Kathikon.{Client, Error, Job, Options, Recorder, Sandbox, Settings}
+  alias Kathikon.Testing.Nodes
 
   @doc """
   Calls the function and returns the jobs that it inserted, with their arguments as a worker would
@@ -51,17 +52,44 @@ defmodule Kathikon.Testing do
     * `:limit` - raises an exception after this many jobs. Defaults to 1,000.
     * `:runs` - runs a job up to this many times if it returns an error or snoozes. The job keeps its
       checkpoint, so finished steps are skipped. Defaults to 1.
+    * `:twice` - runs each job again after it succeeds, as if its worker had died before it reported the
+      result. The next attempt has the same id and checkpoint. Use it to test that handlers are idempotent.
   """
   @spec drain((() -> any()), keyword()) :: [Job.t()]
   def drain(function, options \\ []) do
-    Options.validate!(options, [:around, :limit, :runs], "an option of drain/2")
+    Options.validate!(options, [:around, :limit, :runs, :twice], "an option of drain/2")
     limit = Options.check!(options[:limit] || 1000, :limit, "a number of jobs", &is_integer/1)
     runs = Options.check!(options[:runs] || 1, :runs, "a positive number", &(is_integer(&1) and &1 > 0))
+    twice = Options.check!(options[:twice] || false, :twice, "true or false", &is_boolean/1)
 
     Recorder.record(fn recorder ->
+      if twice, do: Recorder.deduplicate(recorder)
       function.()
-      Recorder.drain(recorder, %{around: Settings.around!(options[:around]), limit: limit, runs: runs})
+      Recorder.drain(recorder, %{around: Settings.around!(options[:around]), limit: limit, runs: runs, twice: twice})
     end)
+  end
+
+  @doc """
+  Makes one more insert inside `recorded/2` or `drain/2` return an error with this reason. With
+  `:unavailable`, the insert records nothing. With `:unknown`, it records its jobs first. From then on,
+  only one job is recorded for each id, as in a cluster.
+  """
+  @spec fail_next(:unavailable | :unknown) :: :ok
+  def fail_next(reason) when reason in [:unavailable, :unknown],
+    do: Recorder.fail_next(Recorder.current() || raise("call fail_next/1 inside recorded/2 or drain/2"), reason)
+
+  @doc """
+  Starts a three-node cluster, and calls the function with its `Kathikon.Testing.Nodes`, which you can
+  kill and restart. Meanwhile, every client without an explicit `:url` uses this cluster. The cluster
+  is removed afterward, even if the VM is killed.
+
+  This runs `kathikon sandbox` from the directory of `$KATHIKOND`, or from the `PATH`. The option
+  `:settings` has extra lines for each node's configuration file.
+  """
+  @spec cluster((Nodes.t() -> result), keyword()) :: result when result: term()
+  def cluster(function, options \\ []) do
+    Options.validate!(options, [:settings], "an option of cluster/2")
+    Nodes.open(options[:settings] || "", function)
   end
 
   # The script kills the node when its stdin closes, which happens when the port's owner or the VM
@@ -97,7 +125,7 @@ defmodule Kathikon.Testing do
     File.write!("#{directory}/conf", "election_timeout = 100\n#{options[:settings]}\n")
     port = Port.open({:spawn_executable, "/bin/sh"}, args: ["-c", @script, program, directory])
     url = ready("#{directory}/log", port, 3000)
-    Sandbox.add_node(hd(Client.new(url: url).nodes), port)
+    Sandbox.add_nodes(Client.new(url: url).nodes, port)
     url
   end
 

@@ -1,5 +1,5 @@
 // Package kathikontest helps test programs that use kathikon. It can record enqueued jobs without a
-// cluster, or start a real node.
+// cluster, or start real nodes.
 //
 // Import it from the directory testing/kathikontest. The copy in the directory kathikontest compiles
 // only in programs that import the module by its short path, "kathikon".
@@ -23,6 +23,9 @@ type Recorder struct {
 	calls    []string
 	finished map[string]kathikon.Info // the jobs that have run, by id
 	batches  map[string]*batch        // by id
+	ids      map[string]bool          // the ids of the jobs, or nil while duplicates are recorded
+	failures []*kathikon.Error        // the errors of the next enqueues
+	isTwice  bool
 }
 
 // batch is a recorded batch, with the fields of the request that opened it.
@@ -59,7 +62,14 @@ func (r *Recorder) Jobs() []kathikon.Info {
 func (r *Recorder) Enqueued() []kathikon.NewJob {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return append([]kathikon.NewJob(nil), r.enqueued...)
+	var jobs []kathikon.NewJob
+	seen := map[string]bool{}
+	for _, job := range r.enqueued {
+		if r.ids == nil || r.ids[job.ID] && !seen[job.ID] { // Observe also sees failed and repeated enqueues
+			jobs, seen[job.ID] = append(jobs, job), true
+		}
+	}
+	return jobs
 }
 
 // Observe records a job for [Recorder.Enqueued]. It is exported only so that the client can call
@@ -153,12 +163,12 @@ func (r *Recorder) RunBatch(ctx context.Context, worker *kathikon.Worker, batchI
 	if state := r.summary(opened).State; opened.When != "" && opened.When != "ended" && opened.When != state {
 		return nil, fmt.Errorf("batch %s has %s, so its callback job would not run", batchID, state)
 	}
-	return worker.Try(ctx, *callback)
+	return r.try(ctx, worker, *callback)
 }
 
 // run runs one job and stores its outcome for the jobs that depend on it.
 func (r *Recorder) run(ctx context.Context, worker *kathikon.Worker, job kathikon.Info) error {
-	result, err := worker.Try(ctx, job)
+	result, err := r.try(ctx, worker, job)
 	job.State, job.Attempts = "completed", 1
 	if kathikon.IsSnooze(err) {
 		job.State, job.Attempts = "scheduled", 0

@@ -2,6 +2,7 @@ package kathikontest
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -23,6 +24,9 @@ var (
 // RoundTrip implements [http.RoundTripper] by recording the request and faking a node's response.
 func (r *Recorder) RoundTrip(request *http.Request) (*http.Response, error) {
 	body, err := r.respond(request)
+	if _, isInjected := err.(*kathikon.Error); isInjected {
+		return nil, err // the client would retry an error response
+	}
 	response := httptest.NewRecorder()
 	response.Header().Set("Content-Type", "application/json")
 	if err != nil {
@@ -77,15 +81,22 @@ func idFor(key string) string {
 
 // addJobs records the jobs in a request body. The caller must hold the lock.
 func (r *Recorder) addJobs(body io.Reader) (object, error) {
-	count, lastID := 0, ""
-	for lines := json.NewDecoder(body); lines.More(); count++ {
+	var failure error
+	if len(r.failures) > 0 {
+		failure, r.failures = r.failures[0], r.failures[1:]
+	}
+	if errors.Is(failure, kathikon.ErrUnavailable) {
+		return nil, failure
+	}
+	counts, lastID, outcome := map[string]int{}, "", ""
+	for lines := json.NewDecoder(body); lines.More(); counts[outcome]++ {
 		job := firstAttempt()
 		if err := lines.Decode(&job); err != nil {
 			return nil, err
 		}
-		r.jobs, lastID = append(r.jobs, job), job.ID
+		lastID, outcome = job.ID, r.add(job)
 	}
-	return object{"id": lastID, "state": "available", "outcome": "new", "new": count}, nil
+	return object{"id": lastID, "state": "available", "outcome": outcome, "new": counts["new"], "exists": counts["exists"]}, failure
 }
 
 // openBatch records a batch, or finds the one with the same id. The caller must hold the lock.

@@ -21,7 +21,7 @@ module Kathikon
 
     # Implements Client#enqueue.
     def enqueue(job)
-      return Job.new(Transport.recorder.record(job).id, "available", "new", @client) if Transport.recorder
+      return Job.new(job.id, "available", Transport.recorder.record(job), @client) if Transport.recorder
       response = send_or_spool([job], @spool && Spool.next_name) { |timeout| post_one(job, timeout) }
       response ? Job.new(*response.values_at("id", "state", "outcome"), @client) : Job.new(job.id, "", "spooled", @client)
     rescue Conflict => e
@@ -40,6 +40,7 @@ module Kathikon
       must_follow = false # Ordered jobs must not overtake the ordered jobs that this call has spooled.
       groups(jobs).each do |pairs|
         group, lines = pairs.transpose
+        Transport.recorder&.inject_failure(group)
         singly = Transport.recorder || group.any? { |job| Kathikon.membership(job.options[:batch]).any? }
         next enqueue_singly(group, made, &on_stored) if singly
         spooled = enqueue_group(group, lines, made, must_follow, &on_stored)

@@ -17,9 +17,13 @@ module Kathikon
       end
 
       # Runs the job's handler and returns its result. The handler's exception propagates.
-      def perform
-        task = Task.find(self) or raise Unknown, "unknown task #{worker.inspect}; load the file that defines it"
-        ending = run { Endings.of_result(task.do(self)).then { |own| execution&.conclude || own } }
+      #
+      # With `twice`, a job that succeeds runs again, as if its worker had died before it reported the
+      # result. Attempt 2 has the same id and checkpoint. Use it to test that a handler is idempotent.
+      def perform(twice: false)
+        @attempt = 1
+        run_unreported if twice
+        ending = run_handler
         @state, @error = "completed", nil
         @store.write(nil)
         @result = ending.last[:result]
@@ -36,7 +40,23 @@ module Kathikon
       # Returns the job as the HTTP API lists it.
       def row = { "id" => id, "worker" => worker, "state" => state, "result" => result, "errors" => [error && { "reason" => error }].compact }
 
+      # Returns the job's record, which lists no earlier attempts. Internal to the Active Job adapter.
+      def record = {}
+
       private
+
+      def run_handler
+        task = Task.find(self) or raise Unknown, "unknown task #{worker.inspect}; load the file that defines it"
+        run { Endings.of_result(task.do(self)).then { |own| execution&.conclude || own } }
+      end
+
+      # Runs the first of two attempts. The second does not see what the handler changed in its arguments.
+      def run_unreported
+        client.deduplicate
+        @max_attempts, original = [max_attempts, 2].max, Marshal.load(Marshal.dump(args))
+        run_handler
+        @attempt, @checkpoint, @args = 2, nil, original
+      end
 
       def checkpoint_store = @store
     end
@@ -46,11 +66,23 @@ module Kathikon
     # such as batches, schedules and cancellations, as [method, path, body].
     class Recorded < Array
       RecordedBatch = Struct.new(:state, :body, :callback)
+      FAILURES = { Unavailable => "unavailable", OutcomeUnknown => "unknown" }.freeze
+      private_constant :FAILURES
 
       def calls = @calls ||= []
 
-      # Runs the recorded jobs, including jobs that their handlers enqueue.
-      def run = each(&:perform)
+      # Runs the recorded jobs, including jobs that their handlers enqueue. For `twice`, see RecordedJob#perform.
+      def run(twice: false) = each { |job| job.perform(twice: twice) }
+
+      # Makes one more enqueue raise `error`. With Unavailable, the enqueue records nothing. With
+      # OutcomeUnknown, it records its jobs first.
+      #
+      # After this call or a run with `twice`, the list keeps only one job for each id, as a cluster does.
+      def fail_next(error)
+        raise ArgumentError, "expected Kathikon::Unavailable or Kathikon::OutcomeUnknown, not #{error.inspect}" unless FAILURES.key?(error)
+        failures << error
+        deduplicate
+      end
 
       # Returns the callback jobs of the recorded batches.
       def callbacks = batches.values.filter_map(&:callback)
@@ -59,7 +91,7 @@ module Kathikon
       # its callback job, if the `when` option allows. A member's exception counts as its failure.
       # If a member snoozes, its batch stays unfinished until the next call. Returns the callback
       # jobs that ran.
-      def run_callbacks = finish(batches.keys)
+      def run_callbacks(twice: false) = finish(batches.keys, twice)
 
       # Returns the upstream Results of a recorded job, for `Kathikon.current.before`. Internal to the package.
       def before(id, partial: false)
@@ -71,15 +103,31 @@ module Kathikon
         Results.new(partial) { page }
       end
 
-      # Records a NewJob and returns the RecordedJob. Internal to the client.
-      def record(job) = push(RecordedJob.new(job.body, job.options, self)).last
+      # Records a NewJob and returns the enqueue's outcome. Internal to the client.
+      def record(job)
+        inject_failure([job])
+        add(job.body, job.options)
+      end
+
+      # Raises the next error from `fail_next`, if any, for an enqueue of these NewJobs. Internal to the client.
+      def inject_failure(jobs)
+        error = failures.shift or return
+        jobs.each { |job| add(job.body, job.options) } if error == OutcomeUnknown
+        raise error.new("the test made this enqueue fail", type: FAILURES[error])
+      end
+
+      # Drops the repeated jobs, now and later. Internal to the package.
+      def deduplicate
+        uniq! { |job| job.id || job } unless @deduplicates
+        @deduplicates = true
+      end
 
       # Records a request and returns a fake response. Internal to the client.
       def call(method, path, body, key = nil)
         is_read = method == "GET" || ([path, body] in ["/v1/jobs/cancel", { dry: true }])
         raise "#{method} #{path} needs a real response; use Kathikon::Testing.node" if is_read || path == "/v1/jobs/claim"
         body = JSON.parse(Kathikon.to_json(body))
-        return { "id" => push(RecordedJob.new(body, {}, self)).last.id, "state" => "available", "outcome" => "new" } if path == "/v1/jobs"
+        return { "id" => body["id"], "state" => "available", "outcome" => add(body, {}) } if path == "/v1/jobs"
         calls << [method, path, body]
         return open_batch(body["id"] || NewJob.id_of(key), body) if path == "/v1/batches"
         id, verb = path.match(%r{\A/v1/batches/(\h+)/(close|cancel)\z})&.captures
@@ -89,9 +137,17 @@ module Kathikon
 
       private
 
+      def failures = @failures ||= []
       def batches = @batches ||= {}
       def nested(id) = batches.select { |_, inner| inner.body["outer"] == id }
       def members(id) = [*self, *callbacks.reject { |job| job.state == "available" }].select { |job| job.batch == id }
+
+      def add(body, options)
+        job = RecordedJob.new(body, options, self)
+        return "exists" if @deduplicates && job.id && any? { |other| other.id == job.id }
+        push(job)
+        "new"
+      end
 
       def open_batch(id, body)
         callback = body["job"] && RecordedJob.new({ **body["job"], "id" => NewJob.new_id, "batch" => body["outer"] }, {}, self)
@@ -101,21 +157,22 @@ module Kathikon
 
       # Finishes the given batches and the nested batches that their members open. Returns the
       # callback jobs that ran.
-      def finish(ids)
+      def finish(ids, twice)
         ids.reverse.flat_map do |id|
           batch, known = batches[id], batches.keys
           next [] unless batch.state == "closed"
-          run_members(id)
-          ran = finish(nested(id).keys - known)
+          run_members(id, twice)
+          ran = finish(nested(id).keys - known, twice)
           next ran if waiting?(id)
           batch.state = outcome_of(id)
-          batch.callback && [nil, "ended", batch.state].include?(batch.body["when"]) ? ran << batch.callback.tap(&:perform) : ran
+          next ran unless batch.callback && [nil, "ended", batch.state].include?(batch.body["when"])
+          ran << batch.callback.tap { |job| job.perform(twice: twice) }
         end
       end
 
-      def run_members(id)
+      def run_members(id, twice)
         each do |job|
-          job.perform if job.batch == id && %w[available scheduled].include?(job.state)
+          job.perform(twice: twice) if job.batch == id && %w[available scheduled].include?(job.state)
         rescue StandardError
           nil # the job has recorded its error
         end

@@ -2,13 +2,14 @@
 
 require "tmpdir"
 require_relative "recorder"
+require_relative "sandbox"
 
 module Kathikon
-  # Test helpers that record enqueued jobs or start a real node.
+  # Test helpers that record enqueued jobs or start real nodes.
   module Testing
     module_function
 
-    # Makes every request outside `recorded` and `node` raise Invalid, so that a test cannot reach
+    # Makes every request outside these helpers raise Invalid, so that a test cannot reach
     # the cluster that the environment names. Clients with an explicit `url` are not affected.
     def isolate = Transport.isolated = true
 
@@ -30,7 +31,6 @@ module Kathikon
     # - `settings`: extra lines for the node's configuration file.
     # - `timeout`: the seconds to wait for the node to become ready.
     def node(program: ENV.fetch("KATHIKOND", "kathikond"), settings: "", timeout: 30)
-      outer, variables = Transport.override, %w[KATHIKON_URL KATHIKON_SPOOL].to_h { |name| [name, ENV[name]] }
       directory = Dir.mktmpdir("kathikon-node-")
       File.write("#{directory}/conf", "election_timeout = 100\n#{settings}\n")
       environment = { **ENV.keys.grep(/\AKATHIKON_/).to_h { |name| [name, nil] }, "PATH" => "#{ENV["PATH"]}:/usr/local/sbin:/usr/sbin" }
@@ -40,15 +40,25 @@ module Kathikon
       end_it = 'cat >/dev/null; kill -KILL "$0" 2>/dev/null; rm -rf -- "$1"'
       guard = IO.popen(["/bin/sh", "-c", end_it, process.pid.to_s, directory, { pgroup: true }], "w")
       url = "http://127.0.0.1:#{port(process, "#{directory}/log", Kathikon.now + timeout)}"
+      redirect(url) { yield url }
+    ensure
+      guard ? guard.close : FileUtils.rm_r(directory)
+      process&.join
+    end
+
+    # Like `node`, but starts three nodes and yields them as Nodes, which you can kill and restart. It
+    # runs `kathikon sandbox` from the directory of $KATHIKOND, or from the PATH.
+    def cluster(settings: "") = Nodes.open(settings) { |nodes| redirect(nodes.url) { yield nodes } }
+
+    def redirect(url)
+      outer, variables = Transport.override, %w[KATHIKON_URL KATHIKON_SPOOL].to_h { |name| [name, ENV[name]] }
       ENV.update("KATHIKON_URL" => url, "KATHIKON_SPOOL" => nil)
       # The node would reject an access token that belongs to another cluster.
       Transport.override = Settings.new(environment: ENV.to_h.reject { |name, _| name.include?("TOKEN") })
-      yield url
+      yield
     ensure
       Transport.override = outer
       ENV.update(variables)
-      guard ? guard.close : FileUtils.rm_r(directory)
-      process&.join
     end
 
     def port(process, log, limit)
@@ -59,6 +69,6 @@ module Kathikon
       end
       port
     end
-    private_class_method :port
+    private_class_method :port, :redirect
   end
 end

@@ -288,6 +288,13 @@ class RailsStepsTest < Minitest::Test
     Kathikon::Testing.recorded { |jobs| assert_equal [2, 1], BlockJob.perform_later && [jobs.run.size, jobs.last.result] }
   end
 
+  def test_the_recorder_runs_an_active_job_twice
+    runs = []
+    BlockJob.block = proc { runs.push([executions, Kathikon.step("book") { executions }]).size }
+    Kathikon::Testing.recorded { |jobs| BlockJob.perform_later && jobs.run(twice: true) }
+    assert_equal [[1, 1], [2, 1]], runs
+  end
+
   def test_a_bulk_enqueue_that_failed_can_be_repeated_with_or_without_its_stored_jobs
     %w[all rest].each do |queue|
       jobs = Array.new(5) { BlockJob.new.tap { |job| job.queue_name = queue } }

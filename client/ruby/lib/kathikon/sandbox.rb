@@ -1,0 +1,58 @@
+# frozen_string_literal: true
+
+require "json"
+
+module Kathikon
+  module Testing
+    # The nodes of a temporary cluster, which `kathikon sandbox` runs. They are numbered from 1 to 3,
+    # and `url` lists their addresses. Each method returns once the cluster has a leader again, unless
+    # a majority is down, and raises RuntimeError on failure.
+    class Nodes
+      attr_reader :url
+
+      # Yields the nodes of a new cluster. Internal to Testing.cluster.
+      def self.open(settings)
+        beside = ENV.fetch("KATHIKOND", "").sub(%r{[^/]*\z}, "kathikon")
+        IO.popen([File.file?(beside) ? beside : "kathikon", "sandbox", "--json", "--settings", settings], "r+") do |pipe|
+          yield new(pipe)
+        ensure
+          Process.kill("TERM", pipe.pid) # a forked process may keep the pipe open
+        end
+      end
+
+      def initialize(pipe)
+        @pipe, @lock = pipe, Mutex.new
+        @url = response["url"]
+      end
+
+      # Returns the leader's number, or nil if a majority is down.
+      def leader = request("status")["leader"]
+
+      # Kills the leader with SIGKILL.
+      def kill_leader = kill(:leader)
+
+      # Kills one node or all nodes with SIGKILL.
+      def kill(node = :all) = tap { request("kill #{node}") }
+
+      # Shuts down one node or all nodes gracefully.
+      def stop(node = :all) = tap { request("stop #{node}") }
+
+      # Restarts one node, or all nodes that are down, with their data.
+      def start(node = :all) = tap { request("start #{node}") }
+
+      private
+
+      def request(command)
+        @lock.synchronize do
+          @pipe.puts(command)
+          response
+        end
+      end
+
+      def response
+        status = JSON.parse(@pipe.gets || '{"error": "the command has exited"}')
+        status["error"] ? raise("kathikon sandbox: #{status["error"]}") : status
+      end
+    end
+  end
+end
