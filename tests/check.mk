@@ -337,6 +337,14 @@ bench: $(PROGRAMS) $(BENCH) $(B)/tests/chaos/shim.so
 	@tests/integration/sqs/isolate env $(CLUSTER_BENCH) $(BENCH_SECONDS) sqs > $(BENCH_TO)/sqs.jsonl
 	@tests/bench/report.py --plots $(BENCH_TO) $(BENCH_TO)/*.jsonl
 	@tests/bench/report.py $(BENCH_TO)/*.jsonl | tee $(BENCH_TO)/tables.md
+	+@$(MAKE) bench-latency
+
+# Runs only the part of `make bench` that counts syncs and round trips, and measures the CPU time of HTTP requests.
+bench-latency: $(PROGRAMS) $(B)/tests/chaos/shim.so
+	@mkdir -p $(BENCH_TO)
+	@for b in serial_steps http_cost; do \
+	  $(TEST_ENV) tests/bench/latency/$$b.py > $(BENCH_TO)/$$b.md && cat $(BENCH_TO)/$$b.md || exit 1; \
+	done
 
 # Runs only the phases of `make bench` that measure large jobs on disk, in about four minutes.
 bench-payloads: $(PROGRAMS) $(BENCH)
