@@ -29,6 +29,7 @@ type Client struct {
 	nodes     []*node
 	nodeIndex atomic.Int32 // index of the node to use
 	surveyAt  atomic.Int64 // the uptime at which to look for a nearer node; 0 before the first response
+	surveys   atomic.Int64
 	cluster   clusterID
 	enqueues  *coalescer
 	http      http.Client

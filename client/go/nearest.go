@@ -9,8 +9,8 @@ import (
 // While a client is in use, it times its nodes in the background, and moves to a node that is twice
 // as near. Clients that are equally far from all nodes stay spread over them.
 const (
-	firstSurvey    = time.Second // a program that uses its client for less time sends no probes
-	surveyInterval = time.Minute
+	firstSurvey    = time.Second            // a program that uses its client for less time sends no probes
+	surveyInterval = time.Minute            // the interval quadruples up to this time, because a survey can fail while a program starts
 	nearEnough     = 500 * time.Microsecond // no node can be noticeably nearer than this
 	probesPerNode  = 3                      // the first one also connects
 	notReady       = time.Hour              // the response time of a node that fails a probe
@@ -25,6 +25,7 @@ func (c *Client) noteSuccess() {
 	if due == 0 {
 		c.surveyAt.CompareAndSwap(0, int64(now+firstSurvey))
 	} else if int64(now) >= due && c.surveyAt.CompareAndSwap(due, int64(now+surveyInterval)) {
+		c.surveyAt.Store(int64(now + shortest(firstSurvey<<(2*clamp(c.surveys.Add(1), 1, 3)), surveyInterval)))
 		go c.survey(c.nodeIndex.Load())
 	}
 }

@@ -3,7 +3,7 @@
 import {Endpoint} from "./endpoint.js";
 
 const firstMs = 1000; // a program that uses its client for less time sends no probes
-const everyMs = 60000;
+const everyMs = 60000; // the interval quadruples up to this time, because a survey can fail while a program starts
 const nearMs = 0.5; // no node can be noticeably nearer than this
 const probes = 3; // per node; the first one also connects
 const probeMs = 2000; // timeout of one probe
@@ -12,20 +12,22 @@ export class Nearest {
   // headers(): returns the headers for a probe.
   // move(from, to): receives the indexes of the current endpoint and of a nearer one.
   constructor(endpoints, headers, move) {
-    Object.assign(this, {endpoints, headers, move, dueAt: null, survey: null});
+    Object.assign(this, {endpoints, headers, move, dueAt: null, intervalMs: firstMs, survey: null});
   }
 
   // Starts a survey if one is due. `at` is the index of the endpoint that has just served a request.
   noteSuccess(at, now) {
     if (this.dueAt === null) this.dueAt = now + firstMs;
     if (now < this.dueAt) return;
-    this.dueAt = now + everyMs;
-    this.survey = new AbortController();
+    this.intervalMs = Math.min(4 * this.intervalMs, everyMs);
+    this.dueAt = now + this.intervalMs;
+    this.survey = this.survey || new AbortController();
     this._survey(at, this.survey.signal).catch(() => undefined); // the client keeps its node
   }
 
   close() {
     if (this.survey) this.survey.abort();
+    this.survey = null;
   }
 
   async _survey(at, signal) {

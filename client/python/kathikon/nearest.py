@@ -16,7 +16,7 @@ from .pool import Blocking
 from .settings import Node, Settings
 
 FIRST = 1.0  # a program that uses its client for less time sends no probes
-EVERY = 60.0
+EVERY = 60.0  # the interval quadruples up to this time, because a survey can fail while a program starts
 NEAR = 0.0005  # no node can be noticeably nearer than this
 PROBES = 3  # per node; the first one also connects
 PROBE_TIMEOUT = 2.0
@@ -27,6 +27,7 @@ class Nearest:
 
     def __init__(self) -> None:
         self._due_at: float | None = None
+        self._interval = FIRST
 
     def on_success(self, settings: Settings, at: int, move: Callable[[int, int], None]) -> None:
         """Start a survey if one is due. `move` receives `at`, the index of the current node, and the index of a nearer one."""
@@ -34,7 +35,8 @@ class Nearest:
         if self._due_at is None:
             self._due_at = moment + FIRST
         elif moment >= self._due_at:
-            self._due_at = moment + EVERY
+            self._interval = min(4 * self._interval, EVERY)
+            self._due_at = moment + self._interval
             with suppress(RuntimeError):  # the interpreter is exiting, or has no thread to spare
                 threading.Thread(target=_survey, args=(settings, list(settings.nodes), at, move), name="kathikon survey", daemon=True).start()
 

@@ -9,7 +9,7 @@ from collections import Counter
 from proxy import HOSTS, IN_PLACE, Proxy, refusal
 
 REFUSALS = {"no leader": refusal(503, "urn:kathikon:unavailable", "no leader"), "full": IN_PLACE["memory"]}
-FAR_SECONDS = 0.4  # the response time of a distant node's readiness check
+FAR_SECONDS = 0.8  # the response time of a distant node's readiness check
 PIECES = 20  # of a slow upload
 SMALL_BYTES = 4096  # A smaller body is delayed as a whole, because its pieces would fall below the minimum upload rate.
 

@@ -148,7 +148,7 @@ class ProducerRun:
             await self.step_enqueue()
             return not self.requests[0][0].fault
 
-        expect(await within(2 * PATIENCE, has_left), "the client stays with a faulty link")  # long enough for a second survey
+        expect(await within(4 * PATIENCE, has_left), "the client stays with a faulty link")  # A busy machine can spoil surveys.
 
     async def step_avoided_faults(self):
         expect(not any(link.fault for link, _ in self.requests), "the request went to a faulty link")

@@ -7,6 +7,7 @@ defmodule Kathikon.Nearest do
 
   # A program that uses its client for less time sends no probes.
   @first_ms 1000
+  # The interval quadruples up to this time, because a survey can fail while a program starts.
   @every_ms 60_000
   # No node can be noticeably nearer than this.
   @near_us 500
@@ -19,10 +20,12 @@ defmodule Kathikon.Nearest do
   def note_success(%{nodes: [_]}, _, _), do: nil
 
   def note_success(%{nodes: nodes} = client, node, now) do
-    case Nodes.get({:survey, nodes}) do
-      nil -> Nodes.put({:survey, nodes}, now + @first_ms)
-      due when now >= due -> Nodes.put({:survey, nodes}, now + @every_ms) && spawn(fn -> survey(client, node) end)
-      _ -> nil
+    {due, ms} = Nodes.get({:survey, nodes}) || tap({now + @first_ms, @first_ms}, &Nodes.put({:survey, nodes}, &1))
+
+    if now >= due do
+      ms = min(4 * ms, @every_ms)
+      Nodes.put({:survey, nodes}, {now + ms, ms})
+      spawn(fn -> survey(client, node) end)
     end
   end
 

@@ -10,7 +10,7 @@ defmodule Kathikon.Nodes do
   # - {:confirmed, node}: the rejections whose address a later lookup returned
   # - {:failed, node}: the IP addresses of the node's host name that have failed, newest first
   # - {:probe, node}: present while a health check of the node is in flight
-  # - {:survey, nodes}: the monotonic time in ms at which to look for a nearer node
+  # - {:survey, nodes}: the monotonic time in ms at which to look for a nearer node, and the interval
   # - {:no_bulk, nodes}: the monotonic time in ms until which enqueues are not coalesced
 
   # Creates the table, which lives as long as the calling process.

@@ -8,18 +8,19 @@ module Kathikon
   # them. All durations are in seconds.
   class Nearest
     FIRST = 1.0 # a program that uses its client for less time sends no probes
-    EVERY = 60.0
+    EVERY = 60.0 # the interval quadruples up to this time, because a survey can fail while a program starts
     NEAR = 0.0005 # no node can be noticeably nearer than this
     PROBES = 3 # per node; the first one also connects
 
     def initialize(cluster, tls)
-      @cluster, @tls, @due_at = cluster, tls, nil
+      @cluster, @tls, @due_at, @interval = cluster, tls, nil, FIRST
     end
 
     # Starts a survey if one is due.
     def note_success
       return if @cluster.endpoints.one? || Kathikon.now < (@due_at ||= Kathikon.now + FIRST)
-      @due_at = Kathikon.now + EVERY
+      @interval = [4 * @interval, EVERY].min
+      @due_at = Kathikon.now + @interval
       Thread.new { survey(@cluster.first) }
     rescue ThreadError
       nil # the process is exiting or has too many threads

@@ -60,7 +60,7 @@ defmodule TransportTest do
     client = Client.new(url: Enum.join(addresses, ","), timeout: 3600)
     Nodes.put({:first, client.nodes}, hd(client.nodes))
     # A survey would use up the scripted responses.
-    Nodes.put({:survey, client.nodes}, :never)
+    Nodes.put({:survey, client.nodes}, {Transport.now() + 3_600_000, 0})
     for key <- [:cluster, :no_bulk], do: Nodes.delete({key, client.nodes})
     for node <- client.nodes, do: Nodes.delete({:addresses, node})
     client

@@ -89,7 +89,7 @@ async function tlsPort(t) {
 
 function clientOf(t, nodes, timeoutMs = hangMs) {
   const client = new Client({url: nodes.map((node) => node.url).join(), timeoutMs});
-  client.transport.first = 0;
+  Object.assign(client.transport._route(), {first: 0, nearest: null});
   client.transport._route().scouts = null; // on a busy machine, a health check would move a request away from a healthy node
   t.after(() => client.close());
   return client;
@@ -138,7 +138,7 @@ test("each request says who asks, and nothing else does", async (t) => {
 test("a token goes to no port that speaks TLS", async (t) => {
   const [port, node] = [await tlsPort(t), await madeUpNode(t)];
   const client = new Client({url: `${port.url},${node.url}`, token: "kth_s3cret"});
-  client.transport.first = 0;
+  Object.assign(client.transport._route(), {first: 0, nearest: null});
   t.after(() => client.close());
   await client.enqueue("w");
   assert.match(port.seen(), /^GET \/v1 HTTP/);

@@ -20,9 +20,9 @@ test("a client moves only to a ready node that is twice as near", async (t) => {
   assert.deepEqual([await choice(10, 4, 2), await choice(10, null, 4), await choice(10, 6), await choice(0.4, 0.1), await choice(null, 1)], [2, 2, 0, 0, 0]);
 });
 
-test("surveys start after a second of use, and then once a minute", (t) => {
+test("surveys start after a second of use, and slow down to once a minute", (t) => {
   const nearest = new Nearest();
   const survey = t.mock.method(nearest, "_survey", async () => undefined);
-  for (const now of [0, 999, 1000, 60999, 61000]) nearest.noteSuccess(now, now);
-  assert.deepEqual(survey.mock.calls.map((call) => call.arguments[0]), [1000, 61000]);
+  for (const now of Array.from({length: 300}, (nothing, i) => 500 * i)) nearest.noteSuccess(now, now);
+  assert.deepEqual(survey.mock.calls.map((call) => call.arguments[0]), [1000, 5000, 21000, 81000, 141000]);
 });
