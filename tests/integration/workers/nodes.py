@@ -88,6 +88,20 @@ def reserve_port():
 
 
 @contextlib.asynccontextmanager
+async def one_node(folder, *settings):
+    """Starts a cluster of one node, and yields the node."""
+    with reserve_port() as client, reserve_port() as http_:
+        node = Node(client.getsockname()[1], folder, *settings, http_port=http_.getsockname()[1])
+        try:
+            if not await within(PATIENCE, node.is_ready):
+                raise AssertionError("the node does not start")
+            yield node
+        finally:
+            node.process.kill()
+            node.process.wait()
+
+
+@contextlib.asynccontextmanager
 async def three_nodes(folder):
     """Starts a cluster, and yields its nodes in the order of their ids."""
     reservations = [reserve_port() for _ in range(9)]

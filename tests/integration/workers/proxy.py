@@ -9,6 +9,7 @@ Besides the responses in IN_PLACE, the actions are "cut", "hang" and "garble", w
 completions pile up in the worker, and "reject rows", which delays a completion and rejects two rows if it has at least three.
 "needs a second" rejects a request whose timeout_ms is below 1000, as a slow cluster would. "withhold" loses every
 response to one claim until the worker has used all claim numbers that the cluster's window allows. "late" delays a response.
+"silent" neither forwards a request nor responds to it.
 
 With `trickle`, each claim gets at most one job, as if jobs arrived one by one. A worker then keeps several claims in flight.
 
@@ -67,7 +68,7 @@ class Proxy:
         self.raw, self.trickle = raw, trickle
         self.answers = 0
         self.in_place = 0  # requests that the proxy has answered itself
-        self.seen = set()  # "bulk completion", "rejected rows" and "prefetched jobs", once they have passed through the proxy
+        self.seen = set()  # "bulk completion", "rejected rows", "lease header" and "prefetched jobs", once they have passed through the proxy
         self.audit = ClaimAudit(self.seen)
         self.withheld = None  # the number of a claim
         self.rejected = set()  # the ids of rejected rows; a row is rejected only once
@@ -163,6 +164,12 @@ class Proxy:
                     self.withheld = claim["number"]
                 if do == "needs a second" and re.search(rb"timeout_ms=\d{1,3}\b", head):
                     do = "502"
+                if b"kathikon-lease:" in head.lower():
+                    self.seen.add("lease header")
+                if do == "silent":
+                    self.in_place += 1
+                    await reader.read(1)
+                    return
                 if do in IN_PLACE:
                     self.in_place += 1
                     writer.write(IN_PLACE[do])
