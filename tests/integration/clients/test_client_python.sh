@@ -17,30 +17,26 @@ types() {
   mypy --strict --cache-dir="$scratch/mypy" "$root/tests/integration/clients/types/typed.py"
 }
 
-# Runs the web applications of the Django guide, always with Debian's Python and frameworks.
+# Runs the FastAPI application of the Django guide, always with Debian's Python and FastAPI.
 recipes() {
   mkdir "$scratch/recipes" && cd "$scratch/recipes" || return 1
   blocks "$root/docs/guides/django.md" .
   use_node shop
-  pick_port
-  /usr/bin/python3 -B django_shop.py serve "$port" &
-  /usr/bin/python3 -B django_shop.py work &
-  sends_order -d email=ada@example.org "127.0.0.1:$port/orders/" || return 1
   unless_hung /usr/bin/python3 -B -c 'from fastapi.testclient import TestClient
-from fastapi_shop import app, client
+from fastapi_shop import app
+from kathikon import Client
 with TestClient(app) as web:
-    job = web.post("/orders", json={"email": "ada@example.org"}).json()["job"]
-    assert client.result(job) == "confirmed to ada@example.org"
-    assert web.get(f"/jobs/{job}").json() == {"state": "completed"}'
+    job = web.post("/orders", params={"email": "ada@example.org"}).json()["job"]
+    assert Client().result(job) == "confirmed to ada@example.org"'
 }
 
-# Runs a Django project with the worker command and the test of the Django guide.
+# Runs a Django project with the examples of the Django guide.
 django() {
   local worker
   "$interpreter" -B "$root/tests/integration/clients/python/django_steps.py" || return 1
   cp -r "$root/tests/integration/clients/python/django_project" "$scratch" && cd "$scratch/django_project" || return 1
   blocks "$root/docs/guides/django.md" .
-  mv worker.py shop/management/commands && mv tests.py shop || return 1
+  mv worker.py shop/management/commands && mv checkout.py resend.py tests.py shop || return 1
   use_node django
   unless_hung "$interpreter" -B manage.py test shop && unless_hung "$interpreter" -B manage.py migrate --run-syncdb || return 1
   "$interpreter" -B manage.py worker --concurrency 1 >emails &

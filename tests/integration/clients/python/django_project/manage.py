@@ -1,4 +1,4 @@
-"""A Django project that uses the worker command and the test of docs/guides/django.md. test_client_python.sh adds both."""
+"""A Django project that uses the examples of docs/guides/django.md. test_client_python.sh adds them."""
 import os
 import sys
 

@@ -4,6 +4,7 @@ from django.db import models
 class Order(models.Model):
     email = models.EmailField()
     cents = models.IntegerField()
+    enqueued = models.BooleanField(default=False)
 
 
 class Payment(models.Model):
