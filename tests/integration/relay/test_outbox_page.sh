@@ -98,7 +98,7 @@ alert || fail 'an alert, and nothing is wrong'
 sql "INSERT INTO kathikon_outbox (worker, options) VALUES ('order.ship', '{\"tag\": 1}')"
 "$kathikon" relay --from '' --exit-when-idle 100ms 2>/dev/null
 alert && fail 'no alert for a refused row'
-block sql 5 | psql || fail 'the recipe for refused rows'
+block sql 3 | psql || fail 'the recipe for refused rows'
 rows 1 || fail 'the refused row is not back'
 sql "UPDATE kathikon_outbox SET created_at = now() - interval '2 minutes'"
 alert && fail 'no alert for a row that waits'
@@ -108,8 +108,8 @@ passed 'refused rows and alerts'
 
 # ---- Work that counts once: each worker dies after its commit, and the job runs again ----
 
-block sql 3 | psql || fail 'the table of what was done'
-block sql 4 >"$scratch/book.sql"
+block sql 4 | psql || fail 'the table of what was done'
+block sql 5 >"$scratch/book.sql"
 "$kathikon" queues set book --backoff exponential --backoff-base 10ms --backoff-cap 10ms >/dev/null || fail 'queues set'
 sql "SELECT kathikon_enqueue('book', queue => 'book') FROM generate_series(1, 5)" >/dev/null
 "$kathikon" relay --from '' --exit-when-idle 100ms 2>/dev/null
