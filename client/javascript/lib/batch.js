@@ -1,25 +1,25 @@
 // Batches: groups of jobs with an optional callback job. index.d.ts is the API reference.
 import process from "node:process";
+import {attemptOn, checkClient} from "./clusters.js";
 import {Conflict, TimeoutError} from "./errors.js";
 import {Job, hasOwnId, idOfKey, laterBody, newId, parseEnqueueArgs, withId} from "./job.js";
 import {checkFunctions, warnNames} from "./options.js";
 import {members, paged} from "./results.js";
-import {shared} from "./shared.js";
 import {numberOf} from "./typed.js";
 
 const cancelledNeed = 4294967295; // the `need` of a cancelled batch
 const optionNames = ["then", "when", "ifFailed", "note", "need", "key", "outer", "duplicates", "signal"];
 
 // Returns the fields that let a running job add to its own batch after the batch is closed, or null for other callers.
-export function membership(batch) {
-  const attempt = shared.attempts.getStore();
-  return batch && attempt && !attempt.ended && attempt.batch === batch ? {member: attempt.id, member_token: attempt.token} : null;
+export function membership(client, batch) {
+  const attempt = batch && attemptOn(client);
+  return attempt && attempt.batch === batch ? {member: attempt.id, member_token: attempt.token} : null;
 }
 
 // Returns the header that lets a running job add work to a full cluster, or null for other callers.
-export function leaseHeader() {
-  const attempt = shared.attempts.getStore();
-  return attempt && !attempt.ended ? {"Kathikon-Lease": `${attempt.id}:${attempt.token}`} : null;
+export function leaseHeader(client) {
+  const attempt = attemptOn(client);
+  return attempt ? {"Kathikon-Lease": `${attempt.id}:${attempt.token}`} : null;
 }
 
 // Warns or throws because a job did not join its batch: the job `holder` already has its unique key.
@@ -37,10 +37,10 @@ export async function openBatch(client, options, fill) {
   if (!["warn", "error"].includes(duplicates)) throw new TypeError(`duplicates must be "warn" or "error", not ${JSON.stringify(duplicates)}`);
   const isKeyed = key !== undefined;
   const id = isKeyed ? idOfKey(key) : newId(); // the id that the node would derive from an Idempotency-Key
-  const body = {id, when, if_failed: ifFailed, note, job: then && laterBody(then)};
+  const body = {id, when, if_failed: ifFailed, note, job: then && laterBody(checkClient(then, client))};
   if (need !== undefined) body.need = numberOf(need, "need");
-  if (outer) Object.assign(body, {outer}, membership(outer));
-  const stored = await client.transport.call("POST", "/v1/batches", body, {headers: leaseHeader(), signal});
+  if (outer) Object.assign(body, {outer}, membership(client, outer));
+  const stored = await client.transport.call("POST", "/v1/batches", body, {headers: leaseHeader(client), signal});
   if (isKeyed && stored.need === cancelledNeed) {
     throw new Conflict(`batch ${stored.id} with the key ${JSON.stringify(key)} was cancelled; use another key to start over`, {type: "state", status: 409});
   }

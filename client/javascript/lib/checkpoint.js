@@ -21,16 +21,16 @@ export function clusterStore(transport, lease) {
   let number = 0; // rises with each save, so that a delayed request cannot undo a later save
   // A save is retried like an outcome: until the cluster responds, or the worker gives up the job.
   const write = async (fields) => {
-    const {engine} = lease;
+    const {pool} = lease;
     const body = {token: lease.token, number: (number += 1), ...fields};
     for (let pause = 100; ; pause = Math.min(2 * pause, pauseMsMax)) {
       try {
         return await transport.call("PUT", path, body);
       } catch (error) {
-        if (engine.over || lease.ended || error instanceof Full || !(isTransient(error) || error instanceof Refused)) return explain(error);
-        engine.warn(`job ${lease.id}: cannot save the checkpoint yet`, error);
+        if (pool.over || lease.ended || error instanceof Full || !(isTransient(error) || error instanceof Refused)) return explain(error);
+        pool.warn(`job ${lease.id}: cannot save the checkpoint yet`, error);
       }
-      await engine.until(() => engine.over, pause);
+      await pool.until(() => pool.over, pause);
     }
   };
   return {read: () => transport.call("GET", path).catch(explain), write};

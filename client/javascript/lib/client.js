@@ -2,6 +2,7 @@
 import {Buffer} from "node:buffer";
 import process from "node:process";
 import {leaseHeader, membership, openBatch, reportDuplicate} from "./batch.js";
+import {checkClient} from "./clusters.js";
 import {Coalescer} from "./coalescer.js";
 import {scheduleBody} from "./declaration.js";
 import {Conflict, Full, Invalid, JobFailed, NotFound, OutcomeUnknown, TimeoutError, Unavailable, fromResponse} from "./errors.js";
@@ -28,15 +29,15 @@ const uncoalescedMs = 60000; // how long to send each job alone after a node old
 // Yields the jobs and lines of each bulk request. Callers need the jobs to resend or spool them, and cannot read the
 // input again if it is a generator. A job for the running job's own batch is yielded alone and without a line, because
 // bulk requests cannot carry a lease token before release 0.5.
-async function* bulkRequests(jobs) {
+async function* bulkRequests(client, jobs) {
   let group = [];
   let lines = [];
   let size = 0;
   for await (const one of jobs) {
-    const job = withId(one);
+    const job = checkClient(withId(one), client);
     const line = textOf(newBody(job));
     const bytes = Buffer.byteLength(line) + 1;
-    const isAlone = membership(job.batch) !== null;
+    const isAlone = membership(client, job.batch) !== null;
     if (group.length > 0 && (isAlone || group.length === bulkJobs || size + bytes > bulkBytes)) {
       yield {group, lines};
       [group, lines, size] = [[], [], 0];
@@ -66,9 +67,12 @@ export class Client extends Management {
   constructor(options = {}) {
     super();
     this.transport = new Transport(settings(options));
-    const folder = options.spool || environmentOf(process.env).KATHIKON_SPOOL;
+    const environment = environmentOf(process.env);
+    const folder = options.spool || environment.KATHIKON_SPOOL;
     this.spool = folder ? new Spool(folder) : null;
     this.isSpoolGiven = Boolean(options.spool);
+    this.hasOwnUrl = Boolean(options.url) && options.url !== environment.KATHIKON_URL;
+    this.isNamedByTask = false; // set by defineJob()
     this.awayUntil = 0; // spool without trying the cluster until this time; 0 while the cluster responds
     this.tracesFrom = 0; // omit trace contexts until this time
     this.coalescer = new Coalescer(this.transport, "/v1/jobs/enqueue");
@@ -88,10 +92,10 @@ export class Client extends Management {
   // Enqueues a job, given (task name, args, options) or a job from newJob(). Resolves once a majority of nodes have it.
   async enqueue(worker, args, options) {
     const {job, signal, duplicates} = parseEnqueueArgs(worker, args, options);
-    const body = Object.assign(newBody(job), membership(job.batch));
+    const body = Object.assign(newBody(checkClient(job, this)), membership(this, job.batch));
     try {
       const send = (timeoutMs) => this._traced((trace) => this._sendJob(textOf(trace ? {...body, ...trace} : body), signal, timeoutMs));
-      const reply = await (this.spool ? this._storeOrSpool([job], fileNames(), send) : send());
+      const reply = await (this._canSpool() ? this._storeOrSpool([job], fileNames(), send) : send());
       return new Job(this, reply || {id: job.id, outcome: "spooled"});
     } catch (error) {
       if (error instanceof OutcomeUnknown) error.job = job;
@@ -104,7 +108,7 @@ export class Client extends Management {
   // Sends a job's JSON text and returns the node's response. Concurrent calls share a request, unless a call has its
   // own timeout.
   async _sendJob(text, signal, timeoutMs) {
-    const headers = leaseHeader();
+    const headers = leaseHeader(this);
     const alone = (effect) => this.transport.call("POST", "/v1/jobs", text, {headers, signal, timeoutMs, effect});
     if (timeoutMs !== undefined || (this.coalescesFrom > 0 && performance.now() < this.coalescesFrom)) return alone();
     const {row, error, effect} = await this.coalescer.send(text, alone, signal);
@@ -123,7 +127,7 @@ export class Client extends Management {
     const {signal} = options;
     const made = {new: 0, exists: 0, spooled: 0, duplicates: new Map()};
     const call = {made, signal, duplicates, hasSpooledOrdered: false};
-    for await (const {group, lines} of bulkRequests(jobs)) {
+    for await (const {group, lines} of bulkRequests(this, jobs)) {
       try {
         await (lines ? this._enqueueLines(group, lines, call) : this._enqueueAlone(group[0], call));
       } catch (error) {
@@ -148,7 +152,7 @@ export class Client extends Management {
       if (jobs.some((job) => job.groupOrdered)) call.hasSpooledOrdered = true;
     };
     const nextName = fileNames(); // delays count from this request, because a slow generator may have started hours ago
-    const headers = {"Content-Type": "application/x-ndjson", ...leaseHeader()};
+    const headers = {"Content-Type": "application/x-ndjson", ...leaseHeader(this)};
     const textOfAll = (trace) => (trace ? lines.map((line) => `${line.slice(0, -1)},${JSON.stringify(trace).slice(1)}`) : lines).join("\n");
     // Ordered jobs must not overtake the jobs that this call has spooled.
     const isSpooled = call.hasSpooledOrdered && group.some((job) => job.groupOrdered) && (await this._trySpool(group, nextName));
@@ -183,20 +187,24 @@ export class Client extends Management {
       this.awayUntil = 0;
       return reply;
     } catch (error) {
-      const canSpool = error instanceof Unavailable || error instanceof OutcomeUnknown;
-      if (!this.spool || !canSpool) throw error;
+      if (!this._canSpool() || !(error instanceof Unavailable || error instanceof OutcomeUnknown)) throw error;
       this.awayUntil = error instanceof Full ? 0 : performance.now() + probeMs;
       if (await this._trySpool(jobs, nextName)) return null;
       throw error;
     }
   }
 
+  // Returns whether the client has a spool for its cluster. The environment's spool leads to the environment's cluster,
+  // which must not get the jobs for a test's node or for a task's own cluster.
+  _canSpool() {
+    if (!this.spool || this.isSpoolGiven) return Boolean(this.spool);
+    return this.transport.settings.nodes !== shared.testNodes && !(this.isNamedByTask && this.hasOwnUrl);
+  }
+
   // Writes jobs to the spool and returns whether that succeeded. Batch members are not spooled, because the batch could
   // finish before they are relayed.
   async _trySpool(jobs, nextName) {
-    if (!this.spool || jobs.some((job) => job.batch)) return false;
-    // The environment's spool leads to a real cluster, which a client of a test's node must not reach.
-    if (!this.isSpoolGiven && this.transport.settings.nodes === shared.testNodes) return false;
+    if (!this._canSpool() || jobs.some((job) => job.batch)) return false;
     try {
       await this.spool.write(jobs, nextName);
       return true;
@@ -284,7 +292,7 @@ export class Client extends Management {
   async schedule(name, cron, job, options = {}) {
     warnNames(options, ["zone", "missed", "skipOverlap", "signal"], "schedule");
     const {zone, missed, skipOverlap, signal} = options;
-    const body = scheduleBody({cron, job, zone, missed, skipOverlap});
+    const body = scheduleBody(this, {cron, job, zone, missed, skipOverlap});
     await this.request("PUT", `/v1/schedules/${encodeURIComponent(name)}`, body, undefined, {signal});
   }
 

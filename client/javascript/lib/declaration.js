@@ -1,4 +1,5 @@
 // Encodes the schedules and queue settings that Client.declare() applies.
+import {checkClient} from "./clusters.js";
 import {laterBody} from "./job.js";
 import {checkNames} from "./options.js";
 import {numberOf} from "./typed.js";
@@ -22,10 +23,10 @@ function queueBody({rate, ...settings}) {
   };
 }
 
-export function scheduleBody(schedule) {
+export function scheduleBody(client, schedule) {
   checkNames(schedule, ["cron", "job", "zone", "missed", "skipOverlap"], "schedule");
   const {cron, job, zone, missed, skipOverlap} = schedule;
-  return {cron, zone, missed, skip_overlap: skipOverlap, job: laterBody(job)};
+  return {cron, zone, missed, skip_overlap: skipOverlap, job: laterBody(checkClient(job, client))};
 }
 
 // Rejects values such as a Map or a Promise, which would look empty and so delete every schedule.
@@ -35,8 +36,9 @@ function encodeEach(name, byName, encode) {
   return Object.fromEntries(Object.entries(byName).map(([key, value]) => [key, encode(value)]));
 }
 
-export function declarationBody(declaration) {
+export function declarationBody(client, declaration) {
   checkNames(declaration, ["prefix", "schedules", "queues", "dryRun", "signal"], "declare");
   const {prefix, schedules, queues, dryRun} = declaration;
-  return {prefix, schedules: encodeEach("schedules", schedules, scheduleBody), queues: encodeEach("queues", queues, queueBody), dry: dryRun};
+  const encoded = encodeEach("schedules", schedules, (schedule) => scheduleBody(client, schedule));
+  return {prefix, schedules: encoded, queues: encodeEach("queues", queues, queueBody), dry: dryRun};
 }

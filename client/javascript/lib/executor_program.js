@@ -90,12 +90,17 @@ Promise.all(["async_hooks", "fs", "module", "url", "worker_threads"].map((name) 
     (await import(pathToFileURL(load.resolve("tsx/esm/api").replace(/\.cjs$/, ".mjs")))).register();
   }
 
-  async function run({module, args, job, token, isLimited, testNodes}) {
-    const attempt = {id: job.id, token, batch: job.batch, ended: false};
+  // Waits for buffered output, which would be lost when the worker ends this thread or process.
+  async function flush() {
+    for (const stream of [process.stdout, process.stderr]) if (stream.writableLength > 0) await new Promise((resolve) => stream.write("", resolve));
+  }
+
+  async function run({module, args, job, token, cluster, isLimited, isLast, testNodes}) {
+    const attempt = {id: job.id, token, cluster, batch: job.batch, ended: false};
     shared.testNodes = testNodes;
     const {signal} = new AbortController(); // never aborted, because the worker terminates the handler instead
     const given = {...job, args, signal, progress, before, ...checkpointOf(attempt), get stopping() { return Atomics.load(stopping, 0) !== 0; }};
-    let value;
+    let value, failure;
     try {
       if (parentPort && !prepared) prepared = registerTsx(module).catch(() => undefined); // JavaScript loads without tsx
       await prepared;
@@ -109,10 +114,11 @@ Promise.all(["async_hooks", "fs", "module", "url", "worker_threads"].map((name) 
       if (isLimited) notify({started: true});
       value = await shared.attempts.run(attempt, handler, args, given);
     } catch (error) {
-      return notify({error: describe(error)});
-    } finally {
-      attempt.ended = true;
+      failure = describe(error);
     }
+    attempt.ended = true;
+    if (isLast) await flush();
+    if (failure) return notify({error: failure});
     try {
       return notify({value});
     } catch (error) {

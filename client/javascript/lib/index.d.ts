@@ -73,12 +73,17 @@ export class DefinedJob<Args = any, Result = any> {
   readonly options: Options;
   /** Exists only for type checking. */
   readonly types?: {args: Args; result: Result};
+  /** Enqueues a job like `Client.enqueue()`, with the task's client or else with a client for the environment's cluster. */
+  enqueue(args: Args, options?: Options & CallOptions): Promise<Job<Result>>;
 }
 /**
  * Defines a task: `const sendMail = defineJob<{to: string}, string>("mail.send", {queue: "mail"})`. Throws TypeError
  * for an unknown option.
+ *
+ * With `client`, the task belongs to that client's cluster. Workers serve its queue there, and a client with other
+ * addresses rejects its jobs with Invalid. If `client` has a `url` other than KATHIKON_URL, it ignores KATHIKON_SPOOL.
  */
-export function defineJob<Args = any, Result = any>(name: string, options?: Options): DefinedJob<Args, Result>;
+export function defineJob<Args = any, Result = any>(name: string, options?: Options & {client?: Client<any>}): DefinedJob<Args, Result>;
 
 type Names<Jobs> = keyof Jobs & string;
 /** A job that has not been sent yet. `worker` is the task name. */

@@ -1,8 +1,9 @@
 export {Batch} from "./batch.js";
 export {Client} from "./client.js";
-export {Job, defineJob, newJob} from "./job.js";
+export {Job, newJob} from "./job.js";
 export {WAITING} from "./selection.js";
 export {Spool} from "./spool.js";
+export {defineJob} from "./task.js";
 export {
   Conflict,
   Discard,

@@ -81,12 +81,11 @@ export class DefinedJob {
   }
 }
 
-export function defineJob(name, options = {}) {
-  laterBody({worker: name, ...options}); // validates the options early
-  return new DefinedJob(name, {...options});
-}
+// The key of a task's client in its options and jobs. A symbol survives the copying of a job, but stays out of its JSON.
+export const taskClient = Symbol.for("kathikon.client");
 
-const whole = (job) => (job.worker instanceof DefinedJob ? {...job.worker.options, ...job, worker: job.worker.name} : job);
+// Returns the job with its task's name and options.
+export const whole = (job) => (job.worker instanceof DefinedJob ? {...job.worker.options, ...job, worker: job.worker.name} : job);
 
 // Returns a job's body without an id, as a schedule or a batch's callback job needs. Throws on an unknown option.
 export function laterBody(given, body = {}) {

@@ -1,7 +1,7 @@
 // Strict JSON encoding. It rejects values that JSON.stringify would silently change, such as a Date or NaN.
 
 // Returns whether the value is a plain object, even from another realm such as a Jest sandbox.
-function isPlain(value) {
+export function isPlain(value) {
   if (typeof value !== "object") return false;
   const kind = Object.getPrototypeOf(value);
   return kind === null || (Object.getPrototypeOf(kind) === null && Object.hasOwn(kind, "isPrototypeOf"));

@@ -18,14 +18,13 @@ const takesValue = /^--(openssl-config|tls-cipher-list|tls-keylog|dns-result-ord
 
 const networkOptions = (all) => all.filter((one, i) => networkOption.test(one) || takesValue.test(all[i - 1]));
 
-// Starts the watchdog and restarts it if it exits. `said` receives its messages. `hello` returns the messages that
-// bring a new watchdog up to date. If no process can be started, the watchdog runs in a thread. `ready` rejects if that
-// fails too.
+// Starts the watchdog of the pools, and restarts it if it exits. A message to or from a pool has the pool's index in
+// `pool`. If no process can be started, the watchdog runs in a thread. `ready` rejects if that fails too.
 export class Keeper {
-  constructor(transport, {said, hello, log}) {
-    Object.assign(this, {transport, said, hello, log, over: false, inThread: false, groups: new Set()});
-    const {nodes, secret} = transport.settings;
-    this.settings = {nodes, secret};
+  constructor(pools, log) {
+    Object.assign(this, {pools, log, over: false, inThread: false, groups: new Set()});
+    this.transports = [...new Set(pools.map(({client}) => client.transport))];
+    this.settings = this.transports.map(({settings: {nodes, secret}}) => ({nodes, secret}));
     this.send = () => undefined;
     this.ready = new Promise((resolve, reject) => Object.assign(this, {isReady: resolve, cannotStart: reject}));
     this._start();
@@ -82,11 +81,10 @@ export class Keeper {
       if (fields.ready) {
         ready = true;
         clearTimeout(late);
-        this.send({settings: this.settings, ...this._route()});
-        for (const each of [...this.hello(), ...[...this.groups].map((group) => ({group}))]) this.send(each);
+        this._sendState();
         this.isReady();
-      } else if (fields.ask) this.send({heard: true, ...this._route()});
-      else this.said(fields);
+      } else if (fields.ask) this.send({heard: true, ...this._routes()});
+      else this.pools[fields.pool].onWatchdogMessage(fields);
     });
     one.on("exit", (code, signal) => ended(signal || `exit code ${code}`));
     one.on("error", (error) => {
@@ -97,16 +95,24 @@ export class Keeper {
     if (one.channel && one.channel.unref) one.channel.unref();
   }
 
-  // Returns the time, and the connection settings that can change: the cluster's id, the hosts' last known addresses, and
-  // the contents of the TLS files.
-  _route() {
-    const {cluster, settings: {nodes, tls}} = this.transport;
-    const addresses = nodes.map(({host}) => [host, lastKnown(host)]);
-    return {time: now(), route: {cluster, addresses, tls: tls ? tls.current() : {}}};
+  // Brings a new watchdog up to date.
+  _sendState() {
+    const clientOfPool = this.pools.map(({client}) => this.transports.indexOf(client.transport));
+    this.send({settings: this.settings, clientOfPool, ...this._routes()});
+    for (const [pool, one] of this.pools.entries()) for (const fields of one.watchdogState()) this.send({pool, ...fields});
+    for (const group of this.groups) this.send({group});
+  }
+
+  // Returns the time, and each client's connection settings that can change: the cluster's id, the hosts' last known
+  // addresses, and the contents of the TLS files.
+  _routes() {
+    const routes = this.transports.map(({cluster, settings: {nodes, tls}}) =>
+      ({cluster, addresses: nodes.map(({host}) => [host, lastKnown(host)]), tls: tls ? tls.current() : {}}));
+    return {time: now(), routes};
   }
 
   tell(fields) {
-    if (fields.session) this.send(this._route());
+    if (fields.session) this.send(this._routes());
     if (fields.group) this.groups.add(fields.group);
     if (fields.noGroup) this.groups.delete(fields.noGroup);
     this.send(fields);

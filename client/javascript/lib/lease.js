@@ -1,6 +1,7 @@
 // A claimed job, which the worker holds from the claim until the cluster has confirmed its outcome.
 import {Checkpoint, clusterStore} from "./checkpoint.js";
 import {now} from "./clock.js";
+import {clusterOf} from "./clusters.js";
 import {Stopped} from "./errors.js";
 import {cut} from "./reason.js";
 import {before, paged} from "./results.js";
@@ -28,7 +29,7 @@ const getters = {
   stopping: {
     enumerable: true,
     get() {
-      return this[leaseKey].engine.stopping;
+      return this[leaseKey].pool.stopping;
     },
   },
 };
@@ -36,10 +37,10 @@ const getters = {
 export const leaseOf = (attempt) => attempt[leaseKey];
 
 export class Lease {
-  // `claimed` is the job in the claim's response. `engine` provides `client`, `stopping` and warn().
-  constructor(claimed, engine) {
+  // `claimed` is the job in the claim's response. `pool` provides `client`, `stopping` and warn().
+  constructor(claimed, pool) {
     this.claimed = claimed;
-    this.engine = engine;
+    this.pool = pool;
     this.id = claimed.id;
     this.token = claimed.token;
     this.batch = claimed.batch;
@@ -68,9 +69,13 @@ export class Lease {
     return this.controller.signal;
   }
 
+  get cluster() {
+    return clusterOf(this.pool.client);
+  }
+
   get checkpoint() {
-    const warn = (error) => this.engine.warn(`job ${this.id}: the cluster is too full to save a step, so a retry may repeat the step`, error, 0);
-    this.saved = this.saved || new Checkpoint(clusterStore(this.engine.client.transport, this), this.signal, warn);
+    const warn = (error) => this.pool.warn(`job ${this.id}: the cluster is too full to save a step, so a retry may repeat the step`, error, 0);
+    this.saved = this.saved || new Checkpoint(clusterStore(this.pool.client.transport, this), this.signal, warn);
     return this.saved;
   }
 
@@ -99,7 +104,7 @@ export class Lease {
       group: claimed.group,
       args: args === undefined || args === null || args === "" ? {} : args,
       meta: payload(claimed, "meta"),
-      before: (options) => paged(before(this.engine.client.transport, this.id, this.signal), options),
+      before: (options) => paged(before(this.pool.client.transport, this.id, this.signal), options),
       progress: async (percent, note = "") => this._progress(percent, note),
       step: (name, does, options) => this.checkpoint.step(name, does, this._awaitsCommit(`step "${String(name)}"`, options, true)),
       loadCheckpoint: () => this.checkpoint.load(),
@@ -123,14 +128,14 @@ export class Lease {
     if (!hasSucceeded) return;
     this.isInTransaction = false;
     // An error must not fail a job whose work is committed.
-    const warn = (error) => this.engine.warn(`job ${this.id}: its progress was committed but not saved, so a retry may repeat its work`, error, 0);
+    const warn = (error) => this.pool.warn(`job ${this.id}: its progress was committed but not saved, so a retry may repeat its work`, error, 0);
     if (this.saved) await this.saved.commit().catch(warn);
   }
 
   // Throws Stopped if the worker has given up the attempt, so that its transaction does not commit.
   throwIfAbandoned() {
     if (this.limit && now() >= this.limit.at) throw this.stop("time limit"); // a blocked event loop delays the timer
-    if (this.isAbandoned || this.engine.over) throw this.stop("lost");
+    if (this.isAbandoned || this.pool.over) throw this.stop("lost");
   }
 
   // Returns whether a save must wait for the transaction hook's commit.
@@ -140,7 +145,7 @@ export class Lease {
     if (this.isInTransaction && external === undefined && !warnedTasks.has(task)) {
       warnedTasks.add(task);
       const effect = waitsByDefault ? "so its work runs again after a rollback" : "but the checkpoint survives a rollback";
-      this.engine.log(`kathikon: task ${task}: ${what} is in a transaction, ${effect}. ` +
+      this.pool.log(`kathikon: task ${task}: ${what} is in a transaction, ${effect}. ` +
         "Pass {external: true} if a rollback does not undo its work, or {external: false} if it does", "warning");
     }
     return this.isInTransaction && (waitsByDefault ? !external : external === false);
@@ -165,8 +170,8 @@ export class Lease {
   async sendProgress() {
     const body = {token: this.token, ...this.pendingProgress};
     this.pendingProgress = null;
-    await this.engine.client.transport.call("POST", `/v1/jobs/${this.id}/progress`, body, {timeoutMs: progressTimeoutMs}).catch((error) =>
-      this.engine.warn(`job ${this.id}: progress was not stored`, error),
+    await this.pool.client.transport.call("POST", `/v1/jobs/${this.id}/progress`, body, {timeoutMs: progressTimeoutMs}).catch((error) =>
+      this.pool.warn(`job ${this.id}: progress was not stored`, error),
     );
   }
 }

@@ -19,7 +19,7 @@ function explainOldNode(error) {
 export class Management {
   async declare(declaration, options = {}) {
     const all = {...declaration, ...options};
-    return (await this.request("POST", "/v1/declare", declarationBody(all), undefined, all).catch(explainOldNode)).changes || [];
+    return (await this.request("POST", "/v1/declare", declarationBody(this, all), undefined, all).catch(explainOldNode)).changes || [];
   }
 
   jobs(filter = {}) {

@@ -31,7 +31,7 @@ function errorOf({cause, errors, ...fields}) {
 class Executor {
   // With asProcess, starts a process in a new session and registers the session with the watchdog.
   constructor(module, asProcess, {tell, onLateError}) {
-    Object.assign(this, {module, asProcess, tell, alive: true, task: null});
+    Object.assign(this, {module, asProcess, tell, alive: true, task: null, jobs: 0});
     if (asProcess) {
       this.runner = spawn(process.execPath, [...optionsOfNode(), "-e", executorProgram], {
         detached: true, stdio: ["ignore", "inherit", "inherit", "ipc"], serialization: "advanced", env: {...process.env, [mark]: "1"},
@@ -68,10 +68,10 @@ class Executor {
 
   // Resolves to {value}, or to {dropped} with an explanation if the return value cannot be sent. Rejects if the handler
   // throws or its thread or process exits. pages(cursor) fetches upstream results.
-  run(args, {id, worker, queue, attempt, maxAttempts, tags, batch, group, meta, signal, progress}, {pages, stopping}) {
+  run(args, {id, worker, queue, attempt, maxAttempts, tags, batch, group, meta, signal, progress}, {pages, stopping, isLast}) {
     const {runner} = this;
     const job = {id, worker, queue, attempt, maxAttempts, tags, batch, group, meta};
-    const {token, checkpoint, restartLimit} = shared.attempts.getStore();
+    const {token, cluster, checkpoint, restartLimit} = shared.attempts.getStore();
     const services = {pages};
     for (const name of checkpointMethods) services[name] = (...given) => checkpoint[name](...given);
     return new Promise((resolve, reject) => {
@@ -97,7 +97,7 @@ class Executor {
       signal.addEventListener("abort", stop);
       this.announce(stopping);
       if (signal.aborted) stop();
-      else this._send({module: this.module, args, job, token, isLimited: Boolean(restartLimit), testNodes: shared.testNodes});
+      else this._send({module: this.module, args, job, token, cluster, isLimited: Boolean(restartLimit), isLast, testNodes: shared.testNodes});
     });
   }
 
@@ -127,8 +127,8 @@ class Executor {
 export class Executors {
   // tell(fields): sends a message to the watchdog.
   // onLateError(id, error): receives an error that a job's code threw after the job had finished.
-  constructor(callbacks) {
-    Object.assign(this, {callbacks, idle: [], busy: new Set(), stopping: new Int32Array(new SharedArrayBuffer(4))});
+  constructor(callbacks, maxJobsPerThread = Infinity) {
+    Object.assign(this, {callbacks, maxJobsPerThread, idle: [], busy: new Set(), stopping: new Int32Array(new SharedArrayBuffer(4))});
   }
 
   async run(url, wantsProcess, args, job, pages) {
@@ -138,11 +138,13 @@ export class Executors {
     const start = () => shared.attempts.run(undefined, () => new Executor(url.href, asProcess, this.callbacks));
     const executor = at < 0 ? start() : this.idle.splice(at, 1)[0];
     this.busy.add(executor);
+    executor.jobs += 1;
+    const isLast = asProcess || executor.jobs >= this.maxJobsPerThread;
     try {
-      return await executor.run(args, job, {pages, stopping: this.stopping});
+      return await executor.run(args, job, {pages, stopping: this.stopping, isLast});
     } finally {
       this.busy.delete(executor);
-      if (asProcess) executor.end();
+      if (isLast) executor.end();
       this.idle = this.idle.filter((one) => one.alive);
       if (executor.alive) this.idle.push(executor);
     }

@@ -1,10 +1,11 @@
 // Records what clients would send, and runs the recorded jobs without a cluster. testing.d.ts is the API reference.
 import {Checkpoint} from "./checkpoint.js";
 import {Client} from "./client.js";
+import {checkClient, checkSpool} from "./clusters.js";
 import {OutcomeUnknown, Unavailable} from "./errors.js";
 import {Job, newBody, newId, parseEnqueueArgs, withId} from "./job.js";
 import {warnNames} from "./options.js";
-import {ofResult, runnable} from "./outcome.js";
+import {ofError, ofResult, runnable} from "./outcome.js";
 import {paged} from "./results.js";
 import {Spool} from "./spool.js";
 import {Transport} from "./transport.js";
@@ -58,6 +59,7 @@ class Run {
       checkpoints.delete(job.id);
       this.outcomes.set(job.id, {...outcome, state: "completed", result, error: undefined});
     } catch (error) {
+      if (known.onDiscard && ofError(error, signal, known.discardOn)[1].permanent) await known.onDiscard(attempt, error);
       if (!(this.callbacks && job.batch && error && error.name === "Discard")) throw error;
       this.outcomes.set(job.id, {...outcome, state: "discarded", result: undefined, error: error.message});
     }
@@ -152,12 +154,12 @@ export async function recorded(test) {
   const {batch: openBatch} = Client.prototype;
   const replacements = [
     [Client.prototype, "enqueue", async function (...given) {
-      const {job} = parseEnqueueArgs(...given);
+      const job = checkClient(parseEnqueueArgs(...given).job, this);
       return new Job(this, {id: job.id, state: "available", outcome: jobs._enqueue(job) ? "new" : "exists"});
     }],
-    [Client.prototype, "enqueueMany", async (many) => {
+    [Client.prototype, "enqueueMany", async function (many) {
       const all = [];
-      for await (const job of many) all.push(asReceived(withId(job)));
+      for await (const job of many) all.push(asReceived(checkClient(withId(job), this)));
       const count = jobs._enqueue(all);
       return {new: count, exists: all.length - count, spooled: 0, duplicates: new Map()};
     }],
@@ -168,7 +170,9 @@ export async function recorded(test) {
       if (options.then) jobs.batches.get(batch.id).callback = asReceived(withId({...options.then, ...fields}));
       return batch;
     }],
-    [Spool.prototype, "enqueue", async (...given) => jobs.take(parseEnqueueArgs(...given).job).id],
+    [Spool.prototype, "enqueue", async function (...given) {
+      return jobs.take(checkSpool(parseEnqueueArgs(...given).job, this)).id;
+    }],
     [Transport.prototype, "call", async (method, path, body) => jobs.answer(method, path, body)],
   ];
   const originals = replacements.map(([owner, name]) => [owner, name, owner[name]]);

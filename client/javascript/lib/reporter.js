@@ -7,32 +7,32 @@ import {afterRejection} from "./outcome.js";
 const pauseMsMax = 5000;
 
 export class Reporter {
-  // `engine` provides `over`, until() and warn().
-  constructor(transport, engine) {
-    Object.assign(this, {transport, engine});
+  // `pool` provides `over`, until() and warn().
+  constructor(transport, pool) {
+    Object.assign(this, {transport, pool});
     this.coalescers = {complete: new Coalescer(transport, "/v1/jobs/complete"), release: new Coalescer(transport, "/v1/jobs/release")};
   }
 
-  // Reports an outcome, retrying until a node responds. Returns the stored outcome, or null if none was stored. An
-  // invalid outcome is replaced once by a simpler one.
+  // Reports an outcome, retrying until a node responds. Returns the stored outcome and the job's new state as
+  // {outcome, state}, or null if nothing was stored. An invalid outcome is replaced once by a simpler one.
   async report(id, token, outcome) {
-    const {engine} = this;
+    const {pool} = this;
     let refused = false;
-    for (let pause = 100; !engine.over; pause = Math.min(2 * pause, pauseMsMax)) {
+    for (let pause = 100; !pool.over; pause = Math.min(2 * pause, pauseMsMax)) {
       try {
-        await this._send(id, token, outcome);
-        return outcome;
+        const {state} = await this._send(id, token, outcome);
+        return {outcome, state};
       } catch (error) {
         if (error instanceof Invalid && !refused) {
-          engine.warn(`job ${id}: the cluster rejected the outcome`, error, 0);
+          pool.warn(`job ${id}: the cluster rejected the outcome`, error, 0);
           refused = true;
           outcome = afterRejection(outcome, error.message);
           continue;
         }
-        engine.warn(`job ${id}: cannot report the outcome`, error);
+        pool.warn(`job ${id}: cannot report the outcome`, error);
         if (!isTransient(error) && !(error instanceof Refused)) return null;
       }
-      await engine.until(() => engine.over, pause);
+      await pool.until(() => pool.over, pause);
     }
     return null;
   }

@@ -31,7 +31,7 @@ export class Selection {
     Object.defineProperty(this, "client", {value: client});
     this.options = {signal};
     this.states = states && allStates.filter((state) => states.includes(state));
-    this.where = Object.fromEntries(Object.entries(where).map(([name, value]) => [name === "task" ? "worker" : name, nonempty(name, value)]));
+    this.where = Object.fromEntries(Object.entries(where).map(([name, value]) => [name, nonempty(name, value)]));
   }
 
   [Symbol.asyncIterator]() {

@@ -3,6 +3,7 @@ import {Buffer} from "node:buffer";
 import {randomBytes} from "node:crypto";
 import fs from "node:fs";
 import path from "node:path";
+import {checkSpool} from "./clusters.js";
 import {Invalid, OutcomeUnknown} from "./errors.js";
 import {newBody, parseEnqueueArgs} from "./job.js";
 import {textOf} from "./json.js";
@@ -75,7 +76,7 @@ export class Spool {
 
   // Writes a job to the spool and resolves to its id once it is on disk.
   async enqueue(worker, args, options) {
-    const {job} = parseEnqueueArgs(worker, args, options);
+    const job = checkSpool(parseEnqueueArgs(worker, args, options).job, this);
     if (job.batch) throw new Invalid("batch: batch members cannot be spooled, because the batch may finish before they are relayed", {field: "batch"});
     await this.write([job]).catch((error) => {
       throw error instanceof OutcomeUnknown ? Object.assign(error, {job}) : error;

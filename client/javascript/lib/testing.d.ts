@@ -6,6 +6,7 @@ export interface Recorded extends Array<Options & {worker: string; args: any; id
   /**
    * Runs the recorded jobs inline with the worker's handlers, including any jobs that they enqueue. A handler's error
    * rejects the call. A job that has not completed keeps its checkpoint, so the next call skips its finished steps.
+   * Discard, or an error in `discardOn`, first calls the handler's `onDiscard`.
    *
    * With `callbacks`, also runs the callback job of each closed batch, and `job.before()` returns the members' results.
    * A member that throws Discard then counts as a failed member instead of rejecting the call.

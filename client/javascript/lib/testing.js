@@ -90,7 +90,7 @@ function redirect(url) {
   const restore = () => shared.testNodes === mine && (shared.testNodes = before);
   return async () => {
     // A worker that was left running would otherwise continue with the cluster that the environment names.
-    const workers = [...shared.workers].filter(({client}) => client.transport.settings.nodes === mine);
+    const workers = [...shared.workers].filter(({engine}) => engine.pools.some(({client}) => client.transport.settings.nodes === mine));
     await Promise.all(workers.map((worker) => worker._shutDown(true)));
     restore();
   };

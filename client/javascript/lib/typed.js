@@ -39,6 +39,13 @@ export function numberOf(value, name, {endless = false} = {}) {
   throw new TypeError(`${name} is ${typeof value === "string" ? JSON.stringify(value) : String(value)}; expected a number, such as 60000`);
 }
 
+// Returns a number rounded down, and throws RangeError if that is less than `least`.
+export function countOf(value, name, least, options) {
+  const count = Math.floor(numberOf(value, name, options));
+  if (count < least) throw new RangeError(`${name} must be at least ${least}, not ${value}`);
+  return count;
+}
+
 function decoded(bytes) {
   const mark = bytes.length % 2 === 0 ? bytes.toString("latin1", 0, 2) : "";
   if (mark === "\xff\xfe") return bytes.toString("utf16le");

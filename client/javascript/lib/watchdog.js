@@ -9,26 +9,21 @@ import {setImmediate} from "node:timers";
 import {parentPort} from "node:worker_threads";
 import {ForwardedCertificates} from "./certificates.js";
 import {now} from "./clock.js";
-import {Conflict, NotFound} from "./errors.js";
 import {seed} from "./lookup.js";
 import {isSuspended, killSession} from "./subprocesses.js";
 import {Transport} from "./transport.js";
+import {WatchedSession} from "./watched_session.js";
 
 const port = parentPort || process;
 const parent = process.ppid;
 const blockedMs = 5000; // warn when the event loop has been blocked for this long
 const hangsMs = 600000; // fail all jobs when it stays blocked for this long
-const controlPollMs = 20000; // interval between polls for control requests
 const pingMs = 1000; // interval between pings to the worker's event loop
-const lateMs = 1000; // the watchdog fails a job this long after its time limit
-const crashReportMs = 30000;
-const limits = new Map(); // by lease token: {id, at}
 const leaders = new Set(); // handler processes, each of which leads a Unix session
-let transport, workerCluster, session, last;
+let clients = []; // for each of the worker's clients: {transport, workerCluster}
+let pools = []; // for each of the worker's pools: WatchedSession
+let last = {reason: "the worker's process ended"}; // the cause of a crash
 let clockOffsetMs = -Infinity; // how far the worker's clock is ahead; each message gives a lower bound
-let everyMs = controlPollMs;
-let beatAt = 0;
-let controlPollAt = 0;
 let pingAt = 0;
 let pingSentAt = 0; // when the ping that awaits a reply was sent, or 0
 let warned = false;
@@ -39,61 +34,22 @@ const heard = () => ([pingSentAt, warned, pingAt] = [0, false, now() + pingMs]);
 // After a warning, restarts the blocked-loop timer, which then counts toward hangsMs.
 const warn = () => ([pingSentAt, warned] = [now(), true]);
 const notify = (fields) => (parentPort ? parentPort.postMessage(fields) : process.connected && process.send(fields, () => undefined));
-const hasEnded = (error) => error instanceof NotFound || error instanceof Conflict;
-const report = (method, path, body) => transport.call(method, path, body, {timeoutMs: crashReportMs});
+const openSessions = () => pools.filter(({session}) => session);
 
-// Fails or releases a job, unless its lease has already ended.
-async function finish(outcome, id, body) {
-  try {
-    await report("POST", `/v1/jobs/${id}/${outcome}`, body);
-  } catch (error) {
-    if (!hasEnded(error)) throw error;
-  }
+function configure({settings, clientOfPool}) {
+  clients = settings.map((one) => ({transport: new Transport({...one, tls: new ForwardedCertificates()})}));
+  pools = clientOfPool.map((at, pool) => new WatchedSession(clients[at].transport, (fields) => notify({...fields, pool}), workerNow));
 }
-const fail = (id, token, reason) => finish("fail", id, {token, reason});
 
-// Takes the cluster's id, the hosts' known addresses and the TLS files from the worker.
-function useRoute({cluster, addresses, tls}) {
-  if (cluster !== workerCluster) transport.cluster = workerCluster = cluster;
+// Takes the cluster's id, the hosts' known addresses and the TLS files from one of the worker's clients.
+function useRoute(client, {cluster, addresses, tls}) {
+  if (cluster !== client.workerCluster) client.transport.cluster = client.workerCluster = cluster;
   for (const [host, known] of addresses) seed(host, known);
-  transport.settings.tls.replace(tls);
-}
-
-// Sends a request about the session and returns the response. On failure, notifies the worker and returns null.
-async function ask(method, path, body) {
-  const sent = workerNow();
-  const {id} = session;
-  const shares = Math.min(transport.settings.nodes.length, 2); // one of several nodes gets only half of a call's time
-  try {
-    return {sent, ...(await transport.call(method, `/v1/sessions/${id}${path}`, body, {timeoutMs: Math.max(everyMs, 1000) * shares}))};
-  } catch (error) {
-    notify(hasEnded(error) ? {over: id} : {trouble: error.message, sent});
-    return null;
-  }
-}
-
-async function beat() {
-  beatAt = Infinity;
-  const began = now();
-  const {id} = session;
-  const reply = await ask("POST", "/heartbeat", {});
-  if (reply) notify({...reply, id});
-  beatAt = (reply ? now() : began) + everyMs; // a heartbeat that timed out has already used up one interval
-  return reply ? reply.jobs : [];
-}
-
-// Polls for control requests, which also keeps the session alive. A changed session number means that the session
-// expired.
-async function pollControl() {
-  controlPollAt = now() + controlPollMs;
-  const {id, number, who} = session;
-  const reply = await ask("PUT", "", who);
-  if (reply && reply.number !== number) notify({over: id});
-  else if (reply && reply.wish) notify({wish: reply.wish});
+  client.transport.settings.tls.replace(tls);
 }
 
 // Pings the worker's event loop. Warns once if the loop is blocked, and fails all jobs if it stays blocked.
-async function watchLoop() {
+function watchLoop() {
   if (!pingSentAt && now() >= pingAt) {
     pingSentAt = now();
     notify({ask: true});
@@ -102,14 +58,19 @@ async function watchLoop() {
   if (held < (warned ? hangsMs : blockedMs)) return;
   const hangs = warned;
   warn();
-  const jobs = await beat();
-  if (hangs) await Promise.all(jobs.map(({id, token}) => fail(id, token, "the worker hangs")));
-  else if (jobs.length > 0) {
-    fs.writeSync(2, "kathikon: a handler has blocked the event loop for " + Math.round(held / 1000) + " s; move it to a handler module\n");
-  }
+  let isLogged = false;
+  const check = async (watched) => {
+    const jobs = await watched.beat();
+    if (hangs) for (const {id, token} of jobs) watched.fail(id, token, "the worker hangs");
+    else if (jobs.length > 0 && !isLogged) {
+      isLogged = true;
+      fs.writeSync(2, "kathikon: a handler has blocked the event loop for " + Math.round(held / 1000) + " s; move it to a handler module\n");
+    }
+  };
+  for (const watched of openSessions()) check(watched).catch((error) => watched.notify({trouble: error.message}));
 }
 
-// Reports the worker's crash. If one job caused it, fails that job and releases the others.
+// Reports the worker's crash to all of its clusters in parallel.
 async function end() {
   if (ending) return;
   ending = true;
@@ -117,15 +78,7 @@ async function end() {
   fs.closeSync(2);
   fs.openSync(devNull, "w"); // reuses file descriptor 2
   for (const leader of leaders) killSession(leader);
-  if (session) {
-    const path = "/v1/sessions/" + session.id;
-    const {jobs} = await report("POST", `${path}/heartbeat`, {});
-    await Promise.all(jobs.map(({id, token}) => {
-      if (last && last.job && id !== last.job) return finish("release", id, {token});
-      return fail(id, token, last ? last.reason : "the worker's process ended");
-    }));
-    await report("DELETE", path, {});
-  }
+  await Promise.allSettled(openSessions().map((watched) => watched.reportCrash(last)));
   process.exit();
 }
 const gone = () => end().catch(() => process.exit(1));
@@ -134,27 +87,18 @@ function tick() {
   // A fork of the worker may hold the IPC channel open. The event loop first reads the worker's last messages.
   const isOrphan = !parentPort && process.ppid !== parent;
   if (isOrphan) setImmediate(gone);
-  if (isOrphan || ending || !session) return;
+  if (isOrphan || ending || openSessions().length === 0) return;
   if (!parentPort && pingSentAt && now() > pingSentAt + pingMs && isSuspended(parent)) return; // let its leases expire
-  for (const [token, {id, at}] of limits) {
-    if (workerNow() < at + lateMs) continue;
-    limits.delete(token);
-    fail(id, token, "time limit").catch((error) => notify({trouble: error.message}));
-  }
-  watchLoop().catch((error) => notify({trouble: error.message}));
-  if (now() >= controlPollAt) pollControl();
-  if (now() >= beatAt) beat();
+  watchLoop();
+  for (const watched of openSessions()) watched.tick();
 }
 
 port.on("message", (fields) => {
-  if (fields.settings) transport = new Transport({...fields.settings, tls: new ForwardedCertificates()});
+  if (fields.settings) configure(fields);
   if (fields.time) clockOffsetMs = Math.max(clockOffsetMs, fields.time - now());
-  if (fields.route) useRoute(fields.route);
-  if ("session" in fields) [session, controlPollAt] = [fields.session, now() + controlPollMs];
-  if (fields.everyMs) [everyMs, beatAt] = [fields.everyMs, Math.min(beatAt, now() + fields.everyMs)];
-  if (fields.beat) beatAt = Math.min(beatAt, now());
-  if (fields.limit) limits.set(fields.limit.token, fields.limit);
-  if (fields.ended) limits.delete(fields.ended);
+  // A restarted watchdog can get messages before its settings. The worker then sends its whole state again.
+  if (fields.routes) clients.forEach((client, at) => useRoute(client, fields.routes[at]));
+  if (pools[fields.pool]) pools[fields.pool].receive(fields);
   if (fields.group) leaders.add(fields.group);
   if (fields.noGroup) leaders.delete(fields.noGroup);
   if (fields.last) last = fields.last;

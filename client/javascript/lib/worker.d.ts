@@ -54,18 +54,25 @@ export interface Attempt {
 export type Handler<Type extends JobType = JobType> = (args: Type["args"], job: Attempt) => Type["result"] | Promise<Type["result"]>;
 
 export interface WorkerOptions<Jobs extends Record<keyof Jobs, JobType>> {
+  /** The client for the tasks that name none. Default: `new Client()`. */
   client?: Client<Jobs>;
   /**
    * The queues to serve, in strict order. With weights, `["mail=5", "default=1"]` claims five jobs from mail for each job
    * from default. Default: each task's queue from defineJob(), or `default` for a task that has none, with equal weights.
    */
   queues?: string[];
-  /** The maximum number of jobs that run at once. Default: 4. */
-  concurrency?: number;
+  /**
+   * The maximum number of jobs that run at once for each client. Default: 4. With `{mail: 10, video: 2}`, each named queue
+   * has its own slots, and the other queues share 4.
+   */
+  concurrency?: number | Record<string, number>;
+  /** A file for probes. The worker creates it once it can claim jobs, touches it every 2 seconds, and removes it when it stops. */
+  healthFile?: string;
+  /** Replace a handler module's thread after this many jobs, to free leaked memory. Default: no limit. */
+  maxJobsPerThread?: number;
   /**
    * The maximum number of extra jobs to claim before a slot is free. The worker prefetches only while there is a backlog
-   * and handlers are quick. If the worker is killed, each prefetched job loses an attempt. It needs feature level 4.
-   * Default: 0.
+   * and handlers are quick. If the worker is killed, each prefetched job loses an attempt. Default: 0.
    */
   prefetch?: number;
   /**
@@ -99,6 +106,11 @@ export interface HandlerOptions {
    * of the failed attempt's number.
    */
   backoffMs?: number[] | ((attempt: number) => number);
+  /**
+   * Called on the worker's event loop after an attempt's failure has discarded the job, outside `around` and `transaction`.
+   * The lease has ended, and `job.signal` may be aborted. A graceful shutdown waits for the returned promise.
+   */
+  onDiscard?: (job: Attempt, error: Error) => unknown;
   /** Run a handler module in a separate process. When the job ends, every process in its Unix session is killed. */
   process?: boolean;
 }
@@ -121,7 +133,7 @@ export class Worker<Jobs extends Record<keyof Jobs, JobType> = AnyJobs> {
   /**
    * Processes jobs until SIGTERM, SIGINT, SIGHUP or stop(), then shuts down gracefully. A signal stops all of the
    * program's workers, and the process exits by the end of the longest grace period. Rejects if the worker cannot start
-   * or the cluster rejects it.
+   * or a cluster rejects it.
    */
   run(): Promise<void>;
   /**

@@ -4,24 +4,24 @@ import process from "node:process";
 import {Client} from "./client.js";
 import {Engine} from "./engine.js";
 import {guardProcess} from "./guard.js";
+import {HealthFile} from "./health_file.js";
 import {mark} from "./keeper.js";
-import {DefinedJob} from "./job.js";
+import {DefinedJob, taskClient} from "./job.js";
 import {checkFunctions, warnIgnored, warnNames} from "./options.js";
 import {leaseOf} from "./lease.js";
 import {ofError, ofResult, runnable} from "./outcome.js";
+import {concurrencyOf, defaultConcurrency, describePools, planPools} from "./plan.js";
 import {reasonOf} from "./reason.js";
 import {before} from "./results.js";
 import {safely} from "./safely.js";
 import {shared} from "./shared.js";
 import {withSignals} from "./shutdown.js";
 import {traced} from "./trace.js";
-import {numberOf} from "./typed.js";
+import {countOf, numberOf} from "./typed.js";
 
-const cleanupMs = 2000; // the last part of the grace period, in which aborted handlers can clean up
-const closeTimeoutMs = 1000; // timeout for closing the session
 const deliberate = ["Retry", "Snooze", "Discard"]; // deliberate control flow, which does not emit "failed"
-const workerOptions = ["client", "queues", "concurrency", "prefetch", "graceMs", "around", "transaction", "name", "log"];
-const handlerOptions = ["timeLimitMs", "discardOn", "backoffMs", "process"];
+const workerOptions = ["client", "queues", "concurrency", "prefetch", "graceMs", "around", "transaction", "name", "log", "healthFile", "maxJobsPerThread"];
+const handlerOptions = ["timeLimitMs", "discardOn", "backoffMs", "process", "onDiscard"];
 
 const asError = (thrown) => thrown || new Error(String(thrown));
 
@@ -54,14 +54,15 @@ export class Worker extends EventEmitter {
   constructor(options = {}) {
     super();
     warnNames(options, workerOptions, "worker");
-    const {client, queues, concurrency = 4, prefetch = 0, graceMs = 8000, around, transaction, name, log} = options;
+    const {client, queues, concurrency = defaultConcurrency, prefetch = 0, graceMs = 8000, around, transaction, name, log} = options;
+    const {healthFile, maxJobsPerThread = Infinity} = options;
     checkFunctions({around, transaction, log});
     if (queues !== undefined && !Array.isArray(queues)) throw new TypeError("queues must be an array of names, not a single string");
-    this.concurrency = Math.floor(numberOf(concurrency, "concurrency"));
-    if (this.concurrency < 1) throw new RangeError(`concurrency must be at least 1, not ${concurrency}`);
-    this.prefetch = Math.floor(numberOf(prefetch, "prefetch"));
-    if (this.prefetch < 0) throw new RangeError(`prefetch must be at least 0, not ${prefetch}`);
-    Object.assign(this, {queues, graceMs: numberOf(graceMs, "graceMs", {endless: true}), around, transaction});
+    if (healthFile && typeof healthFile !== "string") throw new TypeError(`healthFile must be a string, not a value of type ${typeof healthFile}`);
+    this.concurrency = concurrencyOf(concurrency, queues);
+    this.prefetch = countOf(prefetch, "prefetch", 0);
+    this.maxJobsPerThread = countOf(maxJobsPerThread, "maxJobsPerThread", 1, {endless: true});
+    Object.assign(this, {queues, healthFile, graceMs: numberOf(graceMs, "graceMs", {endless: true}), around, transaction});
     this.log = (text, ...about) =>
       safely(() => (log || logProblems)(text, ...about), (error) => console.error(`${text}\nkathikon: log() failed: ${reasonOf(error)}`));
     this.client = client || new Client();
@@ -77,13 +78,19 @@ export class Worker extends EventEmitter {
   // A module runs in a separate thread, or with {process: true} in a separate process.
   handle(job, handler, given = {}) {
     warnNames(given, handlerOptions, "handler");
-    const {timeLimitMs = Infinity, discardOn = [], backoffMs, process: asProcess = false} = given;
+    const {timeLimitMs = Infinity, discardOn = [], backoffMs, onDiscard, process: asProcess = false} = given;
+    checkFunctions({onDiscard});
     const {name, options} = job instanceof DefinedJob ? job : {name: job, options: {}};
     if (typeof handler !== "function" && !(handler instanceof URL)) throw new TypeError(`${name}: the handler must be a function or the URL of a module`);
     if (asProcess && !(handler instanceof URL)) throw new TypeError(`${name}: {process: true} requires a module, such as new URL("./handler.js", import.meta.url)`);
     const limit = numberOf(timeLimitMs, "timeLimitMs", {endless: true});
+    const client = options[taskClient] || this.client;
+    if (this.handlers.has(name) && this.handlers.get(name).client !== client) {
+      throw new TypeError(`${name} already has a handler with another client; give the two tasks different names`);
+    }
     this.handlers.set(name, {
-      handler, timeLimitMs: limit, discardOn: classesOf(name, discardOn), backoffMs: backoffOf(name, backoffMs), asProcess, queue: options.queue || "default",
+      handler, timeLimitMs: limit, discardOn: classesOf(name, discardOn), backoffMs: backoffOf(name, backoffMs), onDiscard, asProcess,
+      client, queue: options.queue || "default",
     });
     return this;
   }
@@ -145,23 +152,16 @@ export class Worker extends EventEmitter {
     if (this.engine) this.engine.stopClaiming();
   }
 
-  // Returns the configured queues, or else the tasks' queues with equal weights. Logs which rule applies to several queues.
-  _chooseQueues() {
-    const names = this.queues || [...new Set([...this.handlers.values()].map(({queue}) => queue))];
-    if (names.length < 2) return names;
-    const queues = this.queues || names.map((name) => `${name}=1`);
-    const list = queues.join(", ");
-    this.log(`kathikon: serving queues ${list} ${list.includes("=") ? "by weight" : "in strict order"}`, "info");
-    return queues;
-  }
-
   async _work(embedded) {
     if (process.env[mark]) process.exit(); // see keeper.js
     if (this.handlers.size === 0) throw new Error("no handlers are registered; call handle() first");
-    const {client, name, concurrency, prefetch} = this;
-    const queues = this._chooseQueues();
-    const engine = new Engine({
-      client, name, concurrency, prefetch, embedded,
+    const {name, prefetch, maxJobsPerThread} = this;
+    const plans = planPools(this, [...this.handlers.values()]);
+    const health = this.healthFile && new HealthFile(this.healthFile, this.log);
+    for (const text of describePools(plans)) this.log(text, "info");
+    const engine = new Engine(plans, {
+      name, prefetch, maxJobsPerThread, embedded,
+      opened: () => health && health.start(),
       log: (text, level, error) => (level === "error" ? this._error(error, text) : this.log(text, level)),
       does: (job) => this._handlerFor(job),
       ended: (job, end) => this._ended(job, end),
@@ -169,29 +169,19 @@ export class Worker extends EventEmitter {
     });
     this.engine = engine;
     if (this.isQuiet) engine.stopClaiming();
+    if (this.isStopping) engine.announceShutdown();
     shared.workers.add(this);
     guardProcess();
     const alive = setInterval(() => undefined, 1 << 30); // keeps the process alive while the worker is idle
     try {
-      await Promise.race([engine.run(queues), engine.until(() => this.isStopping)]);
+      await engine.run();
     } finally {
-      await this._finish(engine);
+      await engine.end(this.graceMs, () => this.forced);
+      if (health) health.stop();
       clearInterval(alive);
       shared.workers.delete(this);
       [this.engine, this.isStopping, this.forced, this.wish] = [null, false, false, null]; // the worker can be started again
     }
-  }
-
-  async _finish(engine) {
-    const done = () => engine.held.size === 0 || this.forced;
-    const cleanup = Math.min(cleanupMs, this.graceMs / 2);
-    engine.announceShutdown();
-    this.log(`kathikon: shutting down; running jobs: ${engine.held.size}`, "info");
-    await engine.until(done, this.graceMs - cleanup);
-    for (const held of engine.held.values()) held.stop("shutdown");
-    await engine.until(done, cleanup);
-    if (engine.held.size > 0) this.log(`kathikon: requeuing unfinished jobs: ${engine.held.size}`, "info");
-    await engine.end(closeTimeoutMs);
   }
 
   _applyControl(wish) {
@@ -209,7 +199,7 @@ export class Worker extends EventEmitter {
     if (!known) return undefined;
     const onError = (error) => this._error(error, `kathikon: tracing failed: ${reasonOf(error)}`);
     const run = (args, job, trace) => traced(job, trace, () => this._attempt(known, args, job), onError);
-    return {run, timeLimitMs: known.timeLimitMs, backoffMs: known.backoffMs, isModule: known.handler instanceof URL};
+    return {run, timeLimitMs: known.timeLimitMs, backoffMs: known.backoffMs, onDiscard: known.onDiscard, isModule: known.handler instanceof URL};
   }
 
   // Runs one attempt and returns {outcome, value, error}. Never rejects.
@@ -219,7 +209,7 @@ export class Worker extends EventEmitter {
     const onDropped = (why) => this.log(`kathikon: job ${job.id} (${job.worker}) completes without a result: ${why}`, "warning");
     const call = async () => {
       if (!isModule) return {value: await runnable(handler)(args, job)};
-      return this.engine.executors.run(handler, asProcess, args, job, before(this.client.transport, job.id, job.signal));
+      return this.engine.executors.run(handler, asProcess, args, job, before(leaseOf(job).pool.client.transport, job.id, job.signal));
     };
     const does = async () => {
       try {

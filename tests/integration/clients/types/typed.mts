@@ -58,3 +58,12 @@ for await (const {id} of client.jobs({queue: "mail", states: WAITING})) await cl
 await client.declare({queues: {mail: {paused: true}}});
 // @ts-expect-error: an unknown state
 client.jobs({states: ["failed"]});
+
+const charge = defineJob<{cents: number}, string>("charge", {queue: "billing", client});
+const receipt: string = await (await charge.enqueue({cents: 5}, {delayMs: 5})).result();
+new Worker({concurrency: {billing: 2}, healthFile: "healthy", maxJobsPerThread: 100})
+  .handle(charge, () => receipt, {onDiscard: async ({id}, error) => console.log(id, error.message)});
+// @ts-expect-error: the task has other arguments
+await charge.enqueue({euros: 5});
+// @ts-expect-error: only a task can name a client
+await charge.enqueue({cents: 5}, {client});

@@ -5,10 +5,11 @@ import {existsSync, writeFileSync} from "node:fs";
 import process from "node:process";
 import {setTimeout as sleep} from "node:timers/promises";
 import {fileURLToPath} from "node:url";
-import {isMainThread} from "node:worker_threads";
+import {isMainThread, threadId} from "node:worker_threads";
 
 const {QUEUE, STARTED, GRACE, LONG, EMBEDDED, CONCURRENCY, PREFETCH, IN_PROCESS, FAIL_AT} = process.env;
 const {QUEUES, TRACKER, ERROR_HOOK, SLOW_IMPORTS, EXTERNAL, OUTLIVE} = process.env;
+const {QUEUE_CONCURRENCY, SECOND_URL, HOOK_RAISES, HEALTH_FILE, JOBS_PER_PROCESS} = process.env;
 const CENTURY_MS = 100 * 365 * 24 * 3600 * 1000;
 const started = (pid) => writeFileSync(STARTED, String(pid));
 
@@ -57,11 +58,17 @@ async function late(args, job) {
   while (!(OUTLIVE ? ended.worker : job.signal.aborted)) await sleep(50);
 }
 
+function onDiscard(job, error) {
+  console.log(`final failure: ${job.worker} ${error.message}`);
+  if (HOOK_RAISES) throw new Error("broken hook");
+}
+
 if (SLOW_IMPORTS && process.send) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, LONG * 1000 + 1000);
 
-// Runs in a process of its own.
+// Runs in a separate process or thread.
 export default async function program(args, job) {
-  if (job.worker === "steps") return steps(args, job);
+  if (job.worker === "pid") return threadId || process.pid; // this package reuses threads instead of processes
+  if (job.worker.endsWith("steps")) return steps(args, job);
   if (job.worker.startsWith("step-")) return unsavable(args, job);
   if (job.worker === "quick") return "ok";
   const child = spawn("sleep", ["600"], {stdio: "ignore"});
@@ -86,9 +93,20 @@ async function main() {
     return result;
   };
   const queues = QUEUES ? {queues: QUEUES === "listed" ? [QUEUE, `${QUEUE}-2`] : undefined, log: console.log} : {queues: [QUEUE]};
-  const worker = new Worker({...queues, concurrency: Number(CONCURRENCY), prefetch: PREFETCH, graceMs: GRACE * 1000, around, transaction})
+  const slots = QUEUE_CONCURRENCY && QUEUE_CONCURRENCY.split(",");
+  const concurrency = slots ? {[QUEUE]: slots[0], [`${QUEUE}-2`]: slots[1]} : CONCURRENCY;
+  const elsewhere = {queue: `${QUEUE}-2`, client: SECOND_URL && new Client({url: SECOND_URL})};
+  const second = defineJob("second", elsewhere);
+  const settings = {concurrency, prefetch: PREFETCH, graceMs: GRACE * 1000, healthFile: HEALTH_FILE, maxJobsPerThread: JOBS_PER_PROCESS};
+  const worker = new Worker({...queues, ...settings, around, transaction})
     .handle(defineJob("ok", {queue: QUEUE}), () => "ok")
-    .handle(defineJob("second", {queue: `${QUEUE}-2`}), () => "ok")
+    .handle(second, () => "ok")
+    .handle(defineJob("second-steps", elsewhere), IN_PROCESS ? new URL(import.meta.url) : steps, {process: Boolean(IN_PROCESS)})
+    .handle("cross", async () => (await second.enqueue()).id)
+    .handle("doomed", () => raise(new Error("boom")), {onDiscard})
+    .handle("doomed-now", () => raise(new Discard("boom")), {onDiscard})
+    .handle("doomed-late", wait, {timeLimitMs: 1000, onDiscard})
+    .handle("pid", new URL(import.meta.url))
     .handle("odd", () => {
       throw new Discard("no picture: caf\ud83d");
     })

@@ -42,9 +42,9 @@ const idsWith = ({outcomes}, wanted) => outcomes.filter(([, verb]) => verb === w
 // Starts a prefetching worker whose handlers hang after 200 jobs until `run.go()`, and waits until it has unstarted jobs.
 async function beginStuck(t) {
   const run = await begin(t, {concurrency: 2, prefetch: 20}, (job, {started, gate}) => (started.length > 200 ? gate : undefined));
-  const {engine} = run.worker;
-  await until(() => run.started.length === 202 && engine.prefetch.leases.length >= 10 && engine.claims.open.length === 0);
-  return Object.assign(run, {unstarted: engine.prefetch.leases.map(({id}) => id)});
+  const [pool] = run.worker.engine.pools;
+  await until(() => run.started.length === 202 && pool.prefetch.leases.length >= 10 && pool.claims.open.length === 0);
+  return Object.assign(run, {unstarted: pool.prefetch.leases.map(({id}) => id)});
 }
 
 test("completions share a request, and a rejected row goes through the single route", async (t) => {
@@ -76,8 +76,9 @@ test("a shutdown fetches and releases the jobs of a prefetching claim that it in
   const run = await begin(t, {concurrency: 1, prefetch: 20}, () => undefined, (request) => isInterrupted(request) && (sent += 1) === 1 && never);
   await until(() => sent === 1);
   const {claimed, worker} = run;
-  worker.engine.stopClaiming();
-  await until(() => run.claimed > claimed && worker.engine.held.size === 0 && worker.engine.claims.open.length === 0);
+  const [pool] = worker.engine.pools;
+  pool.stopClaiming();
+  await until(() => run.claimed > claimed && pool.held.size === 0 && pool.claims.open.length === 0);
   const fetched = Array.from({length: run.claimed - claimed}, (nothing, i) => String(claimed + i + 1));
   assert.deepEqual([idsWith(run, "release").filter((id) => id > claimed), run.claims.at(-1).number, sent], [fetched, 9, 2]);
 });
@@ -96,10 +97,10 @@ test("jobs that have waited too long are released, by the timer or instead of st
 
 test("a prefetched job that was cancelled or lost does not start", async (t) => {
   const run = await beginStuck(t);
-  const {engine} = run.worker;
+  const [pool] = run.worker.engine.pools;
   const [cancelled, lost, next] = run.unstarted;
-  const listed = [...engine.held.keys()].filter((token) => token !== lost).map((token) => ({token, cancel_requested: token === cancelled}));
-  engine._onWatchdogMessage({id: engine.session.id, jobs: listed, sent: Number.MAX_SAFE_INTEGER});
+  const listed = [...pool.held.keys()].filter((token) => token !== lost).map((token) => ({token, cancel_requested: token === cancelled}));
+  pool.onWatchdogMessage({id: pool.session.id, jobs: listed, sent: Number.MAX_SAFE_INTEGER});
   run.go();
   await until(() => run.started.includes(next) && idsWith(run, "fail").length > 0);
   assert.ok(!run.started.includes(cancelled) && !run.started.includes(lost));

@@ -22,7 +22,7 @@ const [ours, theirs] = ["00000000000000aa", "00000000000000bb"];
 
 // Starts a watchdog that sends heartbeats for the client, and returns the messages that it sends to the worker. With
 // `resolver`, the source text of a function, the watchdog runs in a thread that calls this function instead of DNS.
-function watchdogOf(t, {transport}, resolver) {
+function watchdogOf(t, client, resolver) {
   class WithResolver extends Keeper {
     _startProcess() {
       const thread = new Thread(`require("node:dns").lookup = ${resolver};${watchdogProgram}`, {eval: true});
@@ -31,8 +31,8 @@ function watchdogOf(t, {transport}, resolver) {
     }
   }
   const messages = [];
-  const hello = () => [{session: {id: "s", number: 1, who: {}}, everyMs: 100}];
-  const keeper = new (resolver ? WithResolver : Keeper)(transport, {said: (fields) => messages.push(fields), hello, log: () => undefined});
+  const watchdogState = () => [{session: {id: "s", number: 1, who: {}}, everyMs: 100}];
+  const keeper = new (resolver ? WithResolver : Keeper)([{client, watchdogState, onWatchdogMessage: (fields) => messages.push(fields)}], () => undefined);
   t.after(() => keeper.end());
   return messages;
 }
@@ -134,12 +134,12 @@ test("the watchdog closes a session that it had not yet heard of when the worker
     const {_listen: listen} = Keeper.prototype;
     let watchdog;
     Keeper.prototype._listen = function (child) { listen.call(this, (watchdog = child)); };
-    const keeper = new Keeper(new Client({url: "${node.url}"}).transport, {said() {}, hello: () => [], log() {}});
+    const keeper = new Keeper([{client: new Client({url: "${node.url}"}), watchdogState: () => [], onWatchdogMessage() {}}], () => {});
     await keeper.ready;
     writeSync(1, String(watchdog.pid));
     watchdog.kill("SIGSTOP");
     await new Promise((resolve) => setTimeout(resolve, 300)); // the watchdog's timer becomes due
-    watchdog.send({session: {id: "s", number: 1, who: {}}}, () => process.kill(process.pid, "SIGKILL"));`;
+    watchdog.send({pool: 0, session: {id: "s", number: 1, who: {}}}, () => process.kill(process.pid, "SIGKILL"));`;
   const options = {cwd: new URL(".", import.meta.url), stdio: ["ignore", "pipe", "ignore"], timeout: hangMs};
   const pid = Number(spawnSync(process.execPath, ["--input-type=module", "-e", script], options).stdout);
   assert.ok(pid > 0);

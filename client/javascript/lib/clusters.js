@@ -1,0 +1,36 @@
+// Keeps the jobs and leases of different clusters apart.
+import {resolve} from "node:path";
+import {Invalid} from "./errors.js";
+import {taskClient, whole} from "./job.js";
+import {shared} from "./shared.js";
+
+const overlap = (ours, theirs) => ours.some(({host, port}) => theirs.some((node) => node.host === host && node.port === port));
+
+// Returns what a client knows about its cluster, in a form that can be sent to a handler's thread or process.
+export const clusterOf = ({transport, isNamedByTask}) => ({id: transport.cluster, nodes: transport.settings.nodes, isNamedByTask});
+
+// One cluster can have many addresses, and a client learns the cluster's id only from its first response. Until then, other
+// addresses count as another cluster only if a task names one of the clients.
+function isSame(one, other) {
+  if (overlap(one.nodes, other.nodes)) return true;
+  return one.id && other.id ? one.id === other.id : !one.isNamedByTask && !other.isNamedByTask;
+}
+
+// Returns the caller's running attempt if its job came from the client's cluster, and otherwise null.
+export function attemptOn(client) {
+  const attempt = shared.attempts.getStore();
+  if (!attempt || attempt.ended) return null;
+  return !attempt.cluster || isSame(attempt.cluster, clusterOf(client)) ? attempt : null; // an older copy of this package sets no cluster
+}
+
+function checkDestination(given, isRight) {
+  const {worker, [taskClient]: client} = whole(given);
+  if (!client || isRight(client)) return given;
+  throw new Invalid(`task ${worker} names another client, so no worker would find its job here; use the task's client`, {field: "client"});
+}
+
+// Returns the job. Throws Invalid if its task names a client that shares no address with this client.
+export const checkClient = (job, {transport}) => checkDestination(job, (own) => overlap(own.transport.settings.nodes, transport.settings.nodes));
+
+// Returns the job. Throws Invalid if its task names a client that does not use this spool.
+export const checkSpool = (job, {folder}) => checkDestination(job, (own) => own._canSpool() && resolve(own.spool.folder) === resolve(folder));

@@ -1,0 +1,470 @@
+// A worker's pool: one client, its queues, its slots and a session. A pool keeps a table of claimed jobs and runs on the
+// application's event loop. Each heartbeat response lists the jobs that the cluster has leased to the session. The pool
+// compares that list with its table to find jobs that are missing from either.
+import {AsyncResource} from "node:async_hooks";
+import {hostname} from "node:os";
+import process from "node:process";
+import {setImmediate} from "node:timers/promises";
+import {Claims} from "./claims.js";
+import {now} from "./clock.js";
+import {KathikonError, NotFound, Stopped, isTransient, upgradeAdvice} from "./errors.js";
+import {newId} from "./job.js";
+import {Lease} from "./lease.js";
+import {delayed, ofStop, withoutRetry} from "./outcome.js";
+import {Prefetch} from "./prefetch.js";
+import {cut, reasonOf} from "./reason.js";
+import {Reporter} from "./reporter.js";
+import {safely} from "./safely.js";
+import {shared} from "./shared.js";
+
+const waitMs = 2000; // a claim's long-poll time, kept short so that a lost claim costs little
+const busyWaitMs = 1000; // the long-poll time after receiving jobs, in case their leases are short
+const extraWaitMs = 500; // the long-poll time while other claims are open, because a node limits its long polls
+// When a claim response is this late, it may be lost. The worker then sends a heartbeat, which lists any jobs that the
+// claim leased and renews their leases.
+const overdueMs = 300;
+const hungMs = 2000; // a claim's timeout per node, in addition to its long-poll time
+const untrackedBeatMs = 600; // heartbeat interval while a claim response may have been lost
+const beatMs = 20000; // maximum heartbeat interval
+const reopenMs = 100; // the delay before an expired session is replaced
+const closeTimeoutMs = 1000; // timeout for closing the session
+const pauseMsMax = 5000;
+const warnIntervalMs = 5000; // minimum interval between identical warnings
+const rejectedMs = 60000; // a standalone worker exits after the cluster has rejected it for this long
+const unknownMs = 600000; // jobs with an unknown task name are snoozed, not failed, for this long
+const unknownDelayMs = 10007; // the node recognizes an unknown task by this exact delay
+const startupMs = 60000; // a thread or process has at least this long to load a handler module that has a time limit
+const namesMax = 1000; // maximum number of remembered task names and warnings
+const maxMs = 2 ** 31 - 1; // Node.js turns a longer timer into 1 ms
+const claimMax = 1000; // the cluster's limit on the jobs in one claim
+const leasesMax = 4096; // the cluster's limit on the jobs that one session holds
+
+const isSessionGone = (error) => error instanceof NotFound || error.type === "session";
+const textOf = (error) => (typeof error === "string" ? error : error instanceof KathikonError ? error.message : reasonOf(error));
+
+// Calls the application's code as part of an attempt. The call has its own scope, so that a store that it enters with
+// enterWith() cannot reach the next job.
+const runAs = (held, ...call) => new AsyncResource("kathikon.job").runInAsyncScope(() => shared.attempts.run(held, ...call));
+
+export class Pool {
+  // prefetch: the maximum number of claimed jobs that wait for a slot.
+  // embedded: keep running even if the cluster rejects the worker.
+  // does(name): returns {run(args, job, trace), timeLimitMs, backoffMs, onDiscard, isModule}, or undefined for an unknown task.
+  // ended(job, end): receives the {outcome, error, value} that run() resolved to.
+  // wish(text): receives control requests.
+  // log(text, level): receives log messages.
+  // opened(): is called whenever a session has opened.
+  // tell(fields): sends a message to the watchdog.
+  constructor({client, queues, name, concurrency, prefetch = 0, embedded, does, ended, wish, log, opened, tell}) {
+    Object.assign(this, {client, queues, name, concurrency, embedded, does, ended, wish, log, opened, tell});
+    this.busy = 0; // slots in use
+    this.held = new Map(); // by lease token: Lease
+    this.untracked = new Map(); // by lease token: {since, lastClaim} when the cluster first listed a job that is not running here
+    this.unknown = new Map(); // by task name: when the unknown task was first seen
+    this.warnedAt = new Map(); // by warning: when it was last logged
+    this.waiters = []; // callbacks waiting for a state change
+    this.session = null;
+    this.opening = new AbortController(); // an unreachable cluster must not keep the process alive after the pool has ended
+    this.claims = new Claims(prefetch > 0);
+    this.rejectedAt = -Infinity; // since when the cluster has rejected all claims, or null; a rejection at startup is fatal
+    this.rejection = null; // the error that ends run()
+    this.singleClaims = 0; // remaining claims that request only one job
+    this.waitMs = busyWaitMs;
+    this.quiet = false;
+    this.stopping = false; // the worker is shutting down
+    this.over = false;
+    this.everyMs = beatMs;
+    this.reporter = new Reporter(client.transport, this);
+    this.prefetch = new Prefetch({limit: prefetch, concurrency, release: (held) => this._giveBack(held)});
+  }
+
+  // ---- Waiting and warnings ----
+
+  // Resolves once the condition holds or `ms` have passed.
+  async until(condition, ms) {
+    let late = false;
+    const timer = ms === undefined ? null : setTimeout(() => this.wake((late = true)), Math.min(ms, maxMs));
+    while (!condition() && !late) await new Promise((resolve) => this.waiters.push(resolve));
+    clearTimeout(timer);
+  }
+
+  wake() {
+    if (this.waiters.length > 0) for (const resolve of this.waiters.splice(0)) resolve();
+  }
+
+  // Logs a problem, at most once per `everyMs` for each subject.
+  warn(about, error, everyMs = warnIntervalMs, level = "warning") {
+    if (now() < (this.warnedAt.get(about) || -Infinity) + everyMs) return;
+    if (this.warnedAt.size >= namesMax) this.warnedAt.clear();
+    this.warnedAt.set(about, now());
+    this.log(`kathikon: ${about}: ${textOf(error)}`, level, error);
+  }
+
+  logLateError(id, error) {
+    this.warn(`job ${id} caused an unhandled error after its attempt had ended`, error, 0, "error");
+  }
+
+  // ---- Claims ----
+
+  // Claims jobs until the pool ends. Errors are logged and retried. Only a rejection by the cluster is thrown.
+  async run() {
+    await this._repeat(() => this._dispatch(), () => !this.rejection);
+    if (this.rejection) throw this.rejection;
+  }
+
+  // Calls `step` for as long as `isWanted()` holds, and backs off after errors.
+  async _repeat(step, isWanted) {
+    const isDone = () => this.over || !isWanted();
+    for (let pause = 100; !isDone(); ) {
+      try {
+        await step();
+        pause = 100;
+        continue;
+      } catch (error) {
+        if (isDone()) return;
+        if (isSessionGone(error)) this._lose();
+        else if (error instanceof KathikonError && !isTransient(error)) {
+          this._noteRejection(error);
+          pause = pauseMsMax;
+        } else this.warn("cannot claim jobs", error);
+      }
+      await this.until(isDone, pause);
+      pause = Math.min(2 * pause, pauseMsMax);
+    }
+  }
+
+  _noteRejection(error) {
+    this.rejectedAt = this.rejectedAt || now();
+    if (!this.embedded && now() > this.rejectedAt + rejectedMs) this.rejection = error;
+    else this.warn("the cluster rejected this worker", error, rejectedMs, "error");
+    this.wake();
+  }
+
+  async _openSession() {
+    const id = newId();
+    const who = {name: cut(this.name, 64), host: cut(hostname(), 64), pid: process.pid};
+    const {number} = await this.client.transport.call("PUT", `/v1/sessions/${id}`, who, {signal: this.opening.signal});
+    this.session = {id, number, who};
+    this.tell({session: this.session});
+    this.tell({everyMs: this.everyMs});
+    if (!this.over) this.opened();
+  }
+
+  // The slots that are neither busy nor reserved for a claim.
+  get free() {
+    return this.concurrency - this.busy - this.claims.reserved;
+  }
+
+  // The most jobs that the cluster would lease to a new claim.
+  get room() {
+    return Math.min(claimMax, leasesMax - this.held.size - this.claims.reserved);
+  }
+
+  _canClaim() {
+    if (this.quiet || this.over || !this.session || !this.claims.canBegin) return false;
+    const heldMax = 2 * (this.concurrency + this.prefetch.target); // includes unconfirmed outcomes
+    return (this.free > 0 || this.prefetch.needsRefill) && this.held.size < heldMax && this.room > 0;
+  }
+
+  // Waits until claims are due, and starts them in the background.
+  async _dispatch() {
+    if (!this.session) await this._openSession();
+    await this.until(() => this.over || this.rejection || !this.session || this.claims.needsRecovery || this._canClaim());
+    if (!this.session) await this.until(() => this.over, reopenMs);
+    if (this.claims.needsRecovery) await this._recoverUndecodable();
+    if (this.held.size > 0) await setImmediate(); // jobs that finish in this iteration of the event loop share the claim
+    while (this._canClaim()) {
+      this.singleClaims = Math.max(0, this.singleClaims - 1);
+      const room = this.singleClaims > 0 ? 1 : this.room;
+      const free = Math.min(this.free, room);
+      const claim = this.claims.begin(free, Math.min(this.prefetch.wanted, room - free));
+      this._repeat(() => this._claim(claim), () => this.claims.open.includes(claim) && !claim.undecodable);
+    }
+  }
+
+  // Sends a claim once. A retry reuses the sequence number, count and slots, so jobs from a lost response are redelivered.
+  async _claim(claim) {
+    const response = await this._requestJobs(claim);
+    this.wake();
+    if (!response || !this.claims.open.includes(claim)) return;
+    const {jobs, bytes} = response;
+    this.rejectedAt = null;
+    this.waitMs = jobs.length > 0 ? busyWaitMs : waitMs;
+    this.prefetch.noteClaim(claim, jobs.length, bytes);
+    this.claims.finish(claim, jobs.length);
+    const leases = jobs.map((job) => this._hold(job));
+    const starting = this.quiet ? 0 : claim.count;
+    for (const held of leases.slice(0, starting)) this._job(held);
+    for (const held of leases.slice(starting)) this.prefetch.add(held);
+    if (this.quiet) this.prefetch.releaseAll();
+    this._startPrefetched();
+  }
+
+  // Returns the claimed jobs and their size as {jobs, bytes}, or null if there is no usable response.
+  async _requestJobs(claim) {
+    const {transport} = this.client;
+    const {number, count, prefetch} = claim;
+    const body = {queues: this.queues, count, prefetch: prefetch || undefined, session: this.session.id, number};
+    const pollMs = claim.isExtra ? extraWaitMs : this.waitMs;
+    const times = {waitMs: this.quiet || count === 0 ? 0 : pollMs, timeoutMs: transport.settings.nodes.length > 1 ? 2 * hungMs : hungMs};
+    Object.assign(claim, {request: new AbortController(), isOverdue: false});
+    const {signal} = claim.request;
+    const overdue = setTimeout(() => this.tell({beat: (claim.isOverdue = true)}), times.waitMs + overdueMs);
+    let bytes = 1;
+    try {
+      const {jobs} = await transport.call("POST", "/v1/jobs/claim", body, {...times, signal, inspect: (content, size) => void (bytes = size)});
+      return {jobs, bytes};
+    } catch (error) {
+      if (signal.aborted) return null;
+      if (!(error instanceof KathikonError)) {
+        claim.undecodable = error;
+        return null;
+      }
+      if (prefetch === 0 || error.status !== 400) throw error;
+      // Prefetching starts only after a successful claim, so the cluster accepts the rest of this request.
+      this.warn("prefetching is off, because the cluster does not support it", upgradeAdvice);
+      this.prefetch.turnOff();
+      claim.prefetch = 0;
+      return count > 0 ? null : {jobs: [], bytes};
+    } finally {
+      clearTimeout(overdue);
+    }
+  }
+
+  // Aborts the requests of these claims. A claim that stays open is sent again immediately.
+  _interrupt(claims = this.claims.open) {
+    for (const {request} of claims) request.abort(new Stopped("quiet"));
+  }
+
+  // Recovers from claim responses that cannot be decoded. Finds the claimed jobs with a heartbeat, releases them, and
+  // then claims one job at a time to isolate the bad job. That job is treated like one with an unknown task name.
+  async _recoverUndecodable() {
+    const {claims} = this;
+    const error = claims.open[0].undecodable;
+    const {jobs} = await this.client.transport.call("POST", `/v1/sessions/${this.session.id}/heartbeat`, {});
+    const untracked = jobs.filter(({token}) => !this.held.has(token));
+    this.warn(`cannot decode ${untracked.length} claimed jobs`, error, 0, "error");
+    const isIsolated = claims.open.every(({count, prefetch}) => count + prefetch === 1);
+    const outcome = isIsolated ? this._leaveToOthers("", `been unable to decode jobs (${error.message})`) : ["release", {}];
+    await Promise.all(untracked.map(({id, token}) => this.reporter.report(id, token, outcome)));
+    this.singleClaims = 2 * untracked.length + 1;
+    for (const claim of claims.open) claims.finish(claim, 0);
+  }
+
+  // Stops claiming jobs and releases the unstarted ones. Running jobs continue.
+  stopClaiming() {
+    if (!this.quiet) this._interrupt();
+    this.quiet = true;
+    this.prefetch.releaseAll();
+    this.wake();
+  }
+
+  _lose() {
+    this.warn("the worker's session expired", "its jobs have lost their leases", 0);
+    this.session = null;
+    this._interrupt();
+    this.claims = new Claims(this.prefetch.limit > 0);
+    this.tell({session: null});
+    for (const held of this.held.values()) held.stop("lost");
+    this.wake();
+  }
+
+  // ---- The watchdog ----
+
+  // Returns the messages that bring a new watchdog up to date.
+  watchdogState() {
+    const limits = [...this.held.values()].filter(({limit}) => limit).map(({limit}) => ({limit}));
+    return [...(this.session ? [{session: this.session}] : []), {everyMs: this.everyMs}, ...limits];
+  }
+
+  onWatchdogMessage({jobs, id, sent, over, wish, trouble}) {
+    if (this.over) return;
+    if (trouble) {
+      this.warn("heartbeat failed", trouble);
+      // Abort jobs whose lease expired with no successful heartbeat. Compare with `sent` rather than the clock, because
+      // after a blocked event loop a successful heartbeat may be queued behind this message.
+      for (const held of this.held.values()) if (sent > held.until) held.stop("lost");
+    }
+    if (over && this.session && over === this.session.id) this._lose();
+    if (wish) this.wish(wish);
+    if (jobs && this.session && id === this.session.id) this._reconcile(new Map(jobs.map((job) => [job.token, job])), sent);
+  }
+
+  _reconcile(theirs, sent) {
+    for (const [token, held] of this.held) {
+      const job = theirs.get(token);
+      if (job) held.until = sent + held.leaseMs;
+      if (job && job.cancel_requested) held.stop("cancelled");
+      if (!job && held.since < sent && !held.ended) held.stop("lost");
+    }
+    for (const token of this.untracked.keys()) if (!theirs.has(token) || this.held.has(token)) this.untracked.delete(token);
+    for (const [token, {id}] of theirs) {
+      if (this.held.has(token)) continue;
+      // A claim response may have been lost. Resending the overdue claims now redelivers the job.
+      const seen = this.untracked.get(token);
+      if (!seen) {
+        this.untracked.set(token, {since: sent, lastClaim: this.claims.last});
+        this._interrupt(this.claims.open.filter(({isOverdue}) => isOverdue));
+      } else if (sent > seen.since + 2 * (waitMs + hungMs) && !this.claims.hasOpenUpTo(seen.lastClaim)) {
+        this.warn(`job ${id}`, "the cluster assigned it to this worker, but it is not running here", 0, "error");
+        this.reporter.report(id, token, ["fail", {reason: "the worker lost track of the job"}]);
+      }
+    }
+    this._updateHeartbeat();
+    this.wake();
+  }
+
+  // Updates the heartbeat interval to a third of the shortest lease.
+  _updateHeartbeat() {
+    const shortest = Math.min(beatMs, ...[...this.held.values()].map(({leaseMs}) => leaseMs / 3), this.untracked.size > 0 ? untrackedBeatMs : beatMs);
+    if (shortest !== this.everyMs) this.tell({everyMs: (this.everyMs = shortest)});
+  }
+
+  // ---- Jobs ----
+
+  _hold(claimed) {
+    const held = new Lease(claimed, this);
+    this.held.set(held.token, held);
+    if (held.leaseMs / 3 < this.everyMs) this.tell({everyMs: (this.everyMs = held.leaseMs / 3)});
+    return held;
+  }
+
+  _startPrefetched() {
+    for (let held; this.free > 0 && (held = this.prefetch.take()); ) {
+      if (held.stopped) this._giveBack(held);
+      else this._job(held);
+    }
+  }
+
+  // Ends the lease of a prefetched job that has not started.
+  async _giveBack(held) {
+    held.ended = true;
+    const outcome = ofStop(held.stopped ? held.stopped.message : "shutdown");
+    if (outcome) await this.reporter.report(held.id, held.token, outcome);
+    this.held.delete(held.token);
+    this.wake();
+  }
+
+  // Runs a job in a free slot, and reports its outcome.
+  async _job(held) {
+    const {id, token, claimed} = held;
+    this.busy += 1;
+    const job = held.toAttempt();
+    const known = this.does(claimed.worker);
+    let end;
+    try {
+      end = await (known ? this._run(known, held, job) : {outcome: this._unknown(claimed), unknown: true});
+    } catch (error) {
+      end = {outcome: ["fail", {reason: reasonOf(error)}], error};
+    }
+    if (held.saved && held.saved.hasUnsavableStep) end.outcome = withoutRetry(end.outcome);
+    const completes = end.outcome && end.outcome[0] === "complete"; // "completed" is emitted only after the result is stored
+    this._freeSlot(held);
+    if (!completes && !end.unknown) this.ended(job, end);
+    this._startPrefetched();
+    if (end.outcome && !completes && held.saved) await held.saved.idle(); // the outcome ends the lease that a save needs
+    if (end.outcome && held.pendingProgress) await held.sendProgress();
+    const stored = end.outcome && (await this.reporter.report(id, token, end.outcome));
+    if (completes) this.ended(job, {outcome: stored && stored.outcome, value: end.value, tookMs: end.tookMs});
+    if (known && known.onDiscard) await this._notifyIfDiscarded(known.onDiscard, held, job, end, stored);
+    this.held.delete(token);
+    this.wake();
+  }
+
+  // Calls the final-failure hook if this attempt's failure has discarded the job. The job stays in the table meanwhile,
+  // so that a shutdown waits for the hook, and hooks that hang cannot pile up.
+  async _notifyIfDiscarded(onDiscard, held, job, {error, isLate}, stored) {
+    if (!stored && isLate) {
+      // The watchdog may have failed the job while the event loop was blocked. Repeating its report returns the state.
+      stored = await this.reporter.report(held.id, held.token, ofStop("time limit"));
+      error = new Stopped("time limit");
+    }
+    if (!stored || stored.state !== "discarded" || stored.outcome[0] !== "fail") return;
+    try {
+      await runAs(held, onDiscard, job, error || new Error(stored.outcome[1].reason));
+    } catch (failure) {
+      this.warn(`job ${held.id}: onDiscard failed`, failure, 0, "error");
+    }
+  }
+
+  _freeSlot(held) {
+    held.ended = true;
+    this.busy -= 1;
+    this.wake();
+  }
+
+  // Runs the handler and resolves to {outcome, error, value, tookMs, isLate}. Resolves at the time limit, or when guard.js
+  // calls held.fail(), even if the handler continues.
+  _run({run, timeLimitMs, backoffMs, isModule}, held, job) {
+    const began = now();
+    return new Promise((resolve) => {
+      let timer;
+      let isOver = false;
+      const finish = ({outcome, error, value}) => {
+        if (isOver) return;
+        isOver = true;
+        clearTimeout(timer);
+        if (held.limit) this.tell({ended: held.token});
+        const tookMs = now() - began;
+        const isLate = held.limit !== null && now() > held.limit.at;
+        this.prefetch.noteHandler(tookMs);
+        resolve({outcome: backoffMs ? delayed(outcome, () => this._backoff(backoffMs, held)) : outcome, error, value, tookMs, isLate});
+      };
+      held.fail = (error) => {
+        if (isOver) return this.logLateError(job.id, error);
+        finish({outcome: ["fail", {reason: reasonOf(error)}], error});
+        return held.stop("lost");
+      };
+      if (timeLimitMs !== Infinity) {
+        const limit = (ms) => {
+          if (isOver) return;
+          clearTimeout(timer);
+          held.limit = {id: job.id, token: held.token, at: now() + ms};
+          this.tell({limit: held.limit}); // the watchdog enforces the time limit if the event loop is blocked
+          timer = setTimeout(() => finish({outcome: ofStop("time limit"), error: held.stop("time limit")}), Math.min(ms, maxMs));
+        };
+        held.restartLimit = () => limit(timeLimitMs);
+        limit(Math.max(timeLimitMs, isModule ? startupMs : 0));
+      }
+      runAs(held, run, job.args, job, held.claimed.trace).then(finish, held.fail);
+    });
+  }
+
+  // Returns the delay that the handler's backoffMs option chooses, or undefined if the function fails.
+  _backoff(backoffMs, held) {
+    const failed = (error) => this.warn(`job ${held.id}: backoffMs failed, so the queue's backoff applies`, error, 0, "error");
+    return safely(() => shared.attempts.run(held, backoffMs, held.claimed.attempt), failed);
+  }
+
+  _unknown({id, worker}) {
+    this.warn(`no handler for task ${worker}`, `requeuing job ${id}`, rejectedMs);
+    return this._leaveToOthers(worker, `had no handler for ${worker}`);
+  }
+
+  // Returns the outcome for a job that this worker cannot run. During a deploy a newer worker may be able to, so the
+  // job is snoozed at first. `task` is empty if the job could not be decoded.
+  _leaveToOthers(task, problem) {
+    const since = this.unknown.get(task) || now();
+    if (this.unknown.size >= namesMax) this.unknown.clear();
+    this.unknown.set(task, since);
+    if (now() < since + unknownMs) return ["snooze", {delay_ms: unknownDelayMs}];
+    return ["fail", {reason: `this worker has ${problem} for ${unknownMs / 60000} minutes`}];
+  }
+
+  // ---- Shutdown ----
+
+  // Closes the session, which requeues any remaining jobs without using an attempt.
+  async end() {
+    this.over = true;
+    this.opening.abort();
+    this.wake();
+    this._interrupt();
+    if (this.session) {
+      const path = `/v1/sessions/${this.session.id}`;
+      await this.client.transport.call("DELETE", path, undefined, {timeoutMs: closeTimeoutMs}).catch((error) =>
+        this.warn("cannot close the session; its jobs will be requeued when their leases expire", error, 0),
+      );
+    }
+    this.tell({session: null});
+  }
+}

@@ -1,0 +1,21 @@
+// Task definitions, which can name their client. index.d.ts is the API reference.
+import {Client} from "./client.js";
+import {DefinedJob, laterBody, taskClient} from "./job.js";
+
+let defaultClient; // created on first use, because a program can load its environment after it has defined its tasks
+
+class Task extends DefinedJob {
+  async enqueue(args, options) {
+    const client = this.options[taskClient] || defaultClient || (defaultClient = new Client());
+    return client.enqueue(this, args, options);
+  }
+}
+
+export function defineJob(name, given) {
+  const {client, ...options} = given || {};
+  laterBody({worker: name, ...options}); // validates the options early
+  if (client === undefined) return new Task(name, options);
+  if (!client || !client.transport) throw new TypeError(`${name}: client must be a Client, such as new Client({url})`);
+  client.isNamedByTask = true;
+  return new Task(name, {...options, [taskClient]: client});
+}

@@ -1,0 +1,98 @@
+// The watchdog's work for one pool: heartbeats, polls for control requests, time limits and the crash report.
+import {now} from "./clock.js";
+import {Conflict, NotFound} from "./errors.js";
+
+const controlPollMs = 20000; // interval between polls for control requests
+const lateMs = 1000; // the watchdog fails a job this long after its time limit
+const crashReportMs = 30000;
+
+const hasEnded = (error) => error instanceof NotFound || error instanceof Conflict;
+
+export class WatchedSession {
+  // notify(fields): sends a message to the pool.
+  // workerNow(): returns the time on the worker's clock.
+  constructor(transport, notify, workerNow) {
+    Object.assign(this, {transport, notify, workerNow, session: null, everyMs: controlPollMs, beatAt: 0, controlPollAt: 0});
+    this.limits = new Map(); // by lease token: {id, at}
+  }
+
+  // Applies a message from the pool.
+  receive({session, everyMs, beat, limit, ended}) {
+    if (session !== undefined) Object.assign(this, {session, controlPollAt: now() + controlPollMs});
+    if (everyMs) Object.assign(this, {everyMs, beatAt: Math.min(this.beatAt, now() + everyMs)});
+    if (beat) this.beatAt = Math.min(this.beatAt, now());
+    if (limit) this.limits.set(limit.token, limit);
+    if (ended) this.limits.delete(ended);
+  }
+
+  // Starts the requests that are due, without waiting for them.
+  tick() {
+    for (const [token, {id, at}] of this.limits) {
+      if (this.workerNow() < at + lateMs) continue;
+      this.limits.delete(token);
+      this.fail(id, token, "time limit");
+    }
+    if (now() >= this.controlPollAt) this._pollControl();
+    if (now() >= this.beatAt) this.beat();
+  }
+
+  // Renews the session's leases, and returns its jobs.
+  async beat() {
+    this.beatAt = Infinity;
+    const began = now();
+    const {id} = this.session;
+    const reply = await this._ask("POST", "/heartbeat", {});
+    if (reply) this.notify({...reply, id});
+    this.beatAt = (reply ? now() : began) + this.everyMs; // a heartbeat that timed out has already used up one interval
+    return reply ? reply.jobs : [];
+  }
+
+  // Fails a job in the background.
+  fail(id, token, reason) {
+    this._finish("fail", id, {token, reason}).catch((error) => this.notify({trouble: error.message}));
+  }
+
+  // Fails the session's jobs and closes the session. If one job caused the crash, releases the others instead.
+  async reportCrash({job, reason}) {
+    const path = `/v1/sessions/${this.session.id}`;
+    const {jobs} = await this._report("POST", `${path}/heartbeat`, {});
+    await Promise.all(jobs.map(({id, token}) => (job && id !== job ? this._finish("release", id, {token}) : this._finish("fail", id, {token, reason}))));
+    await this._report("DELETE", path, {});
+  }
+
+  _report(method, path, body) {
+    return this.transport.call(method, path, body, {timeoutMs: crashReportMs});
+  }
+
+  // Fails or releases a job, unless its lease has already ended.
+  async _finish(outcome, id, body) {
+    try {
+      await this._report("POST", `/v1/jobs/${id}/${outcome}`, body);
+    } catch (error) {
+      if (!hasEnded(error)) throw error;
+    }
+  }
+
+  // Sends a request about the session and returns the response. On failure, notifies the pool and returns null.
+  async _ask(method, path, body) {
+    const sent = this.workerNow();
+    const {transport, everyMs, session: {id}} = this;
+    const shares = Math.min(transport.settings.nodes.length, 2); // one of several nodes gets only half of a call's time
+    try {
+      return {sent, ...(await transport.call(method, `/v1/sessions/${id}${path}`, body, {timeoutMs: Math.max(everyMs, 1000) * shares}))};
+    } catch (error) {
+      this.notify(hasEnded(error) ? {over: id} : {trouble: error.message, sent});
+      return null;
+    }
+  }
+
+  // Polls for control requests, which also keeps the session alive. A changed session number means that the session
+  // expired.
+  async _pollControl() {
+    this.controlPollAt = now() + controlPollMs;
+    const {id, number, who} = this.session;
+    const reply = await this._ask("PUT", "", who);
+    if (reply && reply.number !== number) this.notify({over: id});
+    else if (reply && reply.wish) this.notify({wish: reply.wish});
+  }
+}

@@ -1,0 +1,95 @@
+// Tests how tasks and queues are assigned to clusters and pools.
+import assert from "node:assert/strict";
+import fs from "node:fs";
+import {tmpdir} from "node:os";
+import process from "node:process";
+import {test} from "node:test";
+import {Client, Full, Spool, defineJob, newJob} from "kathikon";
+import {recorded} from "kathikon/testing";
+import {Worker} from "kathikon/worker";
+import {clientOf, fakeNode} from "./fake_node.mjs";
+import {Lease} from "./node_modules/kathikon/lib/lease.js";
+import {concurrencyOf, planPools} from "./node_modules/kathikon/lib/plan.js";
+import {shared} from "./node_modules/kathikon/lib/shared.js";
+
+const misdirected = {name: "Invalid", message: /task charge names another client/};
+
+// Returns the pools as text, for tasks given as "client/queue".
+function poolsOf(tasks, concurrency, queues) {
+  const worker = {client: "own", queues, concurrency: concurrencyOf(concurrency, queues)};
+  const pools = planPools(worker, tasks.map((task) => task.split("/")).map(([client, queue]) => ({client, queue})));
+  return pools.map((pool) => `${pool.client} ${pool.queues} ${pool.concurrency}`);
+}
+
+test("each named queue has a pool, and the other queues share one", () => {
+  assert.deepEqual(poolsOf(["own/a", "own/b", "own/c"], {b: 9, d: "2"}), ["own a=1,c=1 4", "own b 9", "own d 2"]);
+  assert.deepEqual(poolsOf(["own/a"], {b: 9}, ["c=3", "b=2", "a"]), ["own c=3,a 4", "own b=2 9"]);
+});
+
+test("a queue is served on the clusters whose tasks use it", () => {
+  assert.deepEqual(poolsOf(["x/a", "x/a", "y/a", "y/b"], 7), ["x a 7", "y a=1,b=1 7"]);
+  assert.deepEqual(poolsOf(["x/a", "y/b"], 7, ["a", "c"]), ["x a 7", "own c 7"]);
+});
+
+test("invalid options are rejected", () => {
+  for (const mail of [0, "many", undefined]) assert.throws(() => new Worker({concurrency: {mail}}), /concurrency\.mail/);
+  for (const concurrency of [null, [2], new Map(), {"": 1}, {"mail=2": 1}]) assert.throws(() => new Worker({concurrency}), /concurrency/);
+  assert.throws(() => new Worker({queues: ["a"], concurrency: {mail: 1}}), /mail, which is not in queues/);
+  assert.throws(() => poolsOf(Array.from({length: 65}, (nothing, i) => `${i}/a`), 1), /65 pools, and the limit is 64/);
+  assert.throws(() => defineJob("charge", {client: "billing"}), /must be a Client/);
+  assert.throws(() => new Worker().handle("charge", String).handle(defineJob("charge", {client: new Client()}), String), /another client/);
+});
+
+test("another cluster's client rejects a task's jobs, also while requests are recorded", async (t) => {
+  const [home, billing] = [await fakeNode(t), await fakeNode(t)];
+  const client = clientOf(t, [home]);
+  const charge = defineJob("charge", {client: clientOf(t, [billing])});
+  const batch = await client.batch();
+  const misdirect = async () => {
+    for (const job of [{worker: charge}, {...newJob(charge)}]) {
+      await assert.rejects(client.enqueue(job), misdirected);
+      await assert.rejects(client.enqueueMany([job]), misdirected);
+      await assert.rejects(batch.enqueue(job), misdirected);
+      await assert.rejects(client.batch({then: job}), misdirected);
+      await assert.rejects(client.schedule("daily", "@daily", job), misdirected);
+      await assert.rejects(client.declare({prefix: "a.", schedules: {daily: {cron: "@daily", job}}}), misdirected);
+    }
+  };
+  await misdirect();
+  await recorded(misdirect);
+  await charge.enqueue({});
+  await clientOf(t, [billing]).enqueue(charge);
+  assert.deepEqual([home.requests.length, billing.requests.length], [1, 2]);
+  assert.equal(JSON.stringify(newJob(charge, {}, {id: "1"})), '{"worker":"charge","args":{},"id":"1"}');
+});
+
+test("a task's jobs enter only the spool of its cluster", async (t) => {
+  const spool = (process.env.KATHIKON_SPOOL = fs.mkdtempSync(`${tmpdir()}/kathikon-spool-`));
+  t.after(() => {
+    delete process.env.KATHIKON_SPOOL;
+    fs.rmSync(spool, {recursive: true});
+  });
+  const write = t.mock.method(Spool.prototype, "write", async () => undefined);
+  const full = await fakeNode(t, () => [507, {}]);
+  const [without, withSpool] = [{}, {spool}].map((options) => defineJob("charge", {client: clientOf(t, [full], options)}));
+  await assert.rejects(without.enqueue({}), Full);
+  await assert.rejects(new Spool(spool).enqueue(without), misdirected);
+  await withSpool.enqueue({});
+  await new Spool(spool).enqueue(withSpool);
+  assert.equal(write.mock.callCount(), 2);
+});
+
+test("a running job's lease goes only to its own cluster, at any of its addresses", async (t) => {
+  const nodeOf = (digit) => fakeNode(t, () => [200, {}, {"Kathikon-Cluster": digit.repeat(16)}]);
+  const nodes = await Promise.all(["a", "a", "b"].map(nodeOf));
+  const clients = nodes.map((node) => clientOf(t, [node]));
+  defineJob("charge", {client: clients[2]});
+  await shared.attempts.run(new Lease({id: "j", token: "7", batch: "b"}, {client: clients[0]}), async () => {
+    for (const client of clients) {
+      await client.enqueue("w", {}, {batch: "b"}); // the client does not know its cluster's id yet
+      await client.batch({outer: "b"});
+    }
+  });
+  const sent = nodes.map(({requests}) => requests.flatMap(({headers, body}) => [headers["kathikon-lease"], body.member]).filter(Boolean).join());
+  assert.deepEqual(sent, ["j:7,j,j:7,j", "j:7,j,j:7,j", ""]);
+});
