@@ -15,13 +15,21 @@ module Kathikon
   # Runs Active Job jobs in a Kathikon worker, and lets clients accept them in place of NewJobs.
   module ActiveJobs
     ANY = Task::HandlerOptions.new(owner: name, discard_on: [Final])
-    Task.others = ->(attempt) { ANY if attempt.args.is_a?(Hash) && attempt.args.key?("job_class") }
+    ANY.on_discard = ->(attempt, error) { attempt.args["job_class"].to_s.safe_constantize.try(:kathikon_on_discard)&.call(attempt, error) }
+    Task.others = lambda do |attempt|
+      next unless attempt.args.is_a?(Hash) && attempt.args.key?("job_class")
+      limit = attempt.args[Payload::TIME_LIMIT]
+      limit.is_a?(Numeric) ? ANY.dup.tap { |task| task.time_limit = limit } : ANY
+    end
     NewJob.converter = lambda do |job, repeatable:, **options|
       next unless job.is_a?(ActiveJob::Base)
       Payload.new_job(job, repeatable: repeatable, **options).tap { |new| job.provider_job_id = new.id unless repeatable }
     end
 
     def self.handle(_data) = Execution.new(Kathikon.current).run
+
+    # Returns the Client that a job class names, or nil.
+    def self.client_of(job_class) = Task.named_client(job_class.kathikon_client, job_class)
 
     # Remembers the batch whose block enqueued a job, because Rails may call the adapter only later,
     # when a transaction commits.
@@ -49,7 +57,11 @@ module Kathikon
         ActiveJob::Enqueuing.instance_method(:raw_enqueue).bind_call(self)
       end
     end
-    ActiveSupport.on_load(:active_job) { prepend IntendedBatch, ImmediateRetry }
+
+    ActiveSupport.on_load(:active_job) do
+      prepend IntendedBatch, ImmediateRetry
+      class_attribute :kathikon_client, :kathikon_on_discard, instance_accessor: false # as `client` and `on_discard` of a Task
+    end
   end
 end
 
@@ -57,8 +69,8 @@ module ActiveJob
   module QueueAdapters
     # The Active Job adapter. Enable it with `config.active_job.queue_adapter = :kathikon`.
     #
-    # A job's `provider_job_id` is its id in the cluster. A job that is enqueued inside the block of
-    # Client#batch joins that batch.
+    # A job's `provider_job_id` is its id in the cluster, or the id of the job that holds its unique key.
+    # A job that is enqueued inside the block of Client#batch joins that batch.
     class KathikonAdapter
       BASE_PRIORITY = Kathikon::ActiveJobs::Payload::BASE_PRIORITY
       USUAL = BASE_PRIORITY # the name in release 0.3.0
@@ -107,7 +119,7 @@ module ActiveJob
 
       private
 
-      def destination = Kathikon::Batch.current || Kathikon.client
+      def destination(new) = Kathikon::Batch.current || new.client || Kathikon.client
       def keep_unconfirmed(job, new, pinned) = job.instance_variable_set(UNCONFIRMED, Sent.new(Kathikon::Batch.current, new, pinned)).job
       def unconfirmed(job) = job.instance_variable_get(UNCONFIRMED)&.then { |sent| sent if sent.batch == Kathikon::Batch.current }
       def forget_unconfirmed(job) = job.instance_variable_defined?(UNCONFIRMED) && job.remove_instance_variable(UNCONFIRMED)
@@ -130,7 +142,7 @@ module ActiveJob
 
       # Enqueues one NewJob, and returns its id in the cluster.
       def send_one(new)
-        destination.enqueue(new).id
+        destination(new).enqueue(new).id
       rescue Kathikon::Conflict => e
         # When a batch with a key is filled again, `wait` gives a later time than it did at first.
         new.options[:at] && e.type == "conflict" && Kathikon::Batch.current&.key ? new.id : raise
@@ -140,7 +152,9 @@ module ActiveJob
 
       def send_together(pairs)
         ids = {}
-        destination.enqueue_many(pairs.map(&:last)) { |new, id| ids[new.id] = id }
+        pairs.map(&:last).group_by { |new| destination(new) }.each do |target, jobs|
+          ids.update(target.enqueue_many(jobs) { |new, id| ids[new.id] = id }.duplicates)
+        end
       ensure
         pairs.each { |job, new| mark_enqueued(job, ids[new.id]) if ids[new.id] }
       end

@@ -16,13 +16,19 @@ module Kathikon
 
   # Returns the request fields that let the running job add to `batch`, even if that batch is closed.
   # Returns an empty Hash unless the running job is a member of the batch.
-  def self.membership(batch)
-    attempt = current
-    attempt&.token && batch.is_a?(String) && batch.delete("-") == attempt.batch ? { member: attempt.id, member_token: attempt.token } : {}
+  def self.membership(batch, client = nil)
+    attempt = batch.is_a?(String) && leased_from(client)
+    attempt && batch.delete("-") == attempt.batch ? { member: attempt.id, member_token: attempt.token } : {}
   end
 
   # Returns the header that lets the running job add work to a full cluster, or an empty Hash outside a handler.
-  def self.lease_header = current&.token ? { "Kathikon-Lease" => "#{current.id}:#{current.token}" } : {}
+  def self.lease_header(client = nil) = leased_from(client) ? { "Kathikon-Lease" => "#{current.id}:#{current.token}" } : {}
+
+  # Returns the running job, unless its lease is from another cluster than that of `client`. Internal to the package.
+  def self.leased_from(client)
+    return unless current&.token
+    current if !client || !current.client || current.client.transport.settings.cluster.same?(client.transport.settings.cluster)
+  end
 
   # One attempt at a job, as its handler sees it. Get it with `Kathikon.current`.
   #
@@ -36,7 +42,7 @@ module Kathikon
 
     attr_reader :id, :worker, :queue, :attempt, :max_attempts, :tags, :batch, :token, :args, :meta, :stop_reason, :group
     attr_reader :lease, :since, :latest_progress, :trace # internal to the engine
-    attr_accessor :sent_progress, :prefetched, :finished, :abandoned # internal to the engine
+    attr_accessor :sent_progress, :prefetched, :finished, :abandoned, :failure # internal to the engine
     attr_reader :claimed, :client # internal to the Active Job adapter
     attr_accessor :execution # internal to the Active Job adapter
     attr_writer :on_progress, :shutdown_probe # internal to the engine

@@ -128,8 +128,8 @@ module Kathikon
     def create(options)
       outer = options[:outer].is_a?(Batch) ? options[:outer].id : options[:outer]
       body = { id: (NewJob.new_id unless @key), **options.slice(:when, :if_failed, :note, :need), outer: outer,
-               job: options[:then] && NewJob.template(options[:then]), **Kathikon.membership(outer) }
-      call("POST", "/v1/batches", body.compact, headers: { "Idempotency-Key" => (header_key if @key), **Kathikon.lease_header }.compact)
+               job: options[:then] && NewJob.template(options[:then], @client), **Kathikon.membership(outer, @client) }
+      call("POST", "/v1/batches", body.compact, headers: { "Idempotency-Key" => (header_key if @key), **Kathikon.lease_header(@client) }.compact)
     end
 
     def header_key

@@ -25,10 +25,10 @@ module Kathikon
 
     # Skips the optional queues that `user` (the response from /v1/whoami) may not claim from.
     # Returns whether any queue was skipped. If no queue would remain, it skips none, so that the
-    # worker fails with the cluster's error.
-    def skip_forbidden(user)
+    # worker fails with the cluster's error, unless `all` is true.
+    def skip_forbidden(user, all: false)
       forbidden = @optional.reject { |queue| user["rights"].any? { |right| allows_claim?(right, queue) } }
-      return false if forbidden.empty? || forbidden == to_a
+      return false if forbidden.empty? || (forbidden == to_a && !all)
       skip(forbidden, "user '#{user["name"]}' has no claim permission; grant it and restart the worker")
       true
     end

@@ -2,7 +2,7 @@
 
 module Kathikon
   # A session's open claims, which have no response yet. This class decides when another claim may start,
-  # and how many slots it reserves. It does no I/O, and the engine's lock guards it.
+  # and how many slots it reserves. It does no I/O, and the pool's lock guards it.
   # docs/reference/writing-a-client.md explains the rules.
   class Claims
     OPEN_MAX = 4
@@ -13,8 +13,8 @@ module Kathikon
       def wanted = slots + prefetch
     end
 
-    # Returns the most claims that a worker keeps open. A worker that prefetches sends one claim at a time.
-    def self.most(worker) = worker.prefetch.positive? ? 1 : worker.concurrency.clamp(1, OPEN_MAX)
+    # Returns the most claims that a pool keeps open. A pool that prefetches sends one claim at a time.
+    def self.most(concurrency, prefetch) = prefetch.positive? ? 1 : concurrency.clamp(1, OPEN_MAX)
 
     attr_reader :open, :last, :reserved # the claims, oldest first; the highest number so far; their slots
 

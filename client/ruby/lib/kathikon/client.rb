@@ -96,7 +96,7 @@ module Kathikon
     # - `missed`: how to handle runs missed during an outage: "skip", "once" (default) or "all".
     # - `skip_overlap`: if true, skips a run while the previous job is unfinished.
     def schedule(name, cron, job, **options)
-      @transport.call("PUT", path(:schedules, name), { cron: cron, **options, job: NewJob.template(job) })
+      @transport.call("PUT", path(:schedules, name), { cron: cron, **options, job: NewJob.template(job, self) })
     end
 
     # Opens a batch and returns it. With a block, the batch is closed when the block returns, or

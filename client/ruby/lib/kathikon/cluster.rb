@@ -11,12 +11,19 @@ module Kathikon
     attr_reader :endpoints, :nearest
     # `first` is the Endpoint to try first. `id` is nil until a node has sent its Kathikon-Cluster header.
     attr_accessor :first, :id
+    attr_accessor :named_by_task # true if a task names this cluster's client
 
     def initialize(nodes, tls_paths)
       tls = TLSFiles.new(tls_paths)
       @endpoints = nodes.uniq.map { |node| Endpoint.new(node, tls, self) }
       @first, @nearest = @endpoints.sample, Nearest.new(self, tls)
     end
+
+    def shares_node?(other) = equal?(other) || @endpoints.map(&:node).intersect?(other.endpoints.map(&:node))
+
+    # Returns whether two clients reach the same cluster. Until both know their cluster's id, different
+    # addresses count as aliases, unless a task names one of the clients.
+    def same?(other) = shares_node?(other) || (@id && other.id ? @id == other.id : !@named_by_task && !other.named_by_task)
 
     def after(endpoint) = @endpoints[(@endpoints.index(endpoint) + 1) % @endpoints.size]
 

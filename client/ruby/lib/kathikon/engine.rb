@@ -1,47 +1,14 @@
 # frozen_string_literal: true
 
-require "monitor"
-# Load OpenSSL now, because autoloading it could happen while a claim is being interrupted.
-require "openssl"
-require_relative "attempt"
-require_relative "child"
-require_relative "claim_queues"
-require_relative "claims"
-require_relative "prefetch"
-require_relative "reporter"
-require_relative "slots"
-require_relative "task"
-require_relative "warnings"
+require_relative "health_file"
+require_relative "pool"
 require_relative "watchdog_process"
 
 module Kathikon
-  # The core of a worker. It claims jobs, runs them and reports their outcomes. One lock guards the
-  # table of jobs that the worker holds. Each heartbeat response lists the jobs that the cluster has
-  # leased to this worker. The engine compares that list with its table to find jobs that are
-  # missing from either.
-  #
-  # `forever` and `work_on` are the top frames of their threads, so they rescue every exception. All
-  # durations are in seconds.
+  # One run of a worker. It starts and stops the worker's pools together, and owns what they share: the
+  # watchdog process and the health file. All durations are in seconds.
   class Engine
-    # A claim's long-poll time. The response may take as long again, so a hung node delays a claim
-    # by 3 s.
-    CLAIM_WAIT = 1.5
-    EXTRA_WAIT = 0.5 # the long-poll time while other claims are open, because a node limits its long polls
-    REQUEST_TIMEOUT = 4.0 # timeout for all other requests
-    HEARTBEAT_MAX = 20.0 # longest interval between heartbeats
     PAUSE, PAUSE_MAX = 0.1, 5.0 # delay after a failed iteration; doubles up to the maximum
-    REJECTION_LIMIT = 60.0 # a standalone worker exits after being rejected for this long
-    UNKNOWN_SNOOZE = 10.007 # the node recognizes an unknown task by this exact snooze time
-    UNKNOWN_LIMIT = 600.0 # fail such jobs after this long; until then, a deploy may add the handler
-    CLEANUP = 2.0 # final part of the grace period, after handlers are asked to stop
-    EXIT_TIMEOUT = 1.0 # how long to wait for the cluster at exit
-    TICK = 0.5 # interval of progress updates, and the time that handlers get in a forced shutdown
-    CLAIM_MAX, LEASES_MAX = 1000, 4096 # the cluster's limits on the jobs of one claim and of one session
-    HELD_FACTOR = 4 # a worker holds at most this many times its concurrency and prefetch limit, counting unconfirmed outcomes
-
-    THREAD_ENDED = Endings.failed("the handler's thread was killed or called Thread.exit").freeze
-
-    class Cut < Exception; end # interrupts a claim that is long-polling
 
     @registry, @registry_lock = {}, Mutex.new # maps each engine that has not ended to its process id
 
@@ -52,435 +19,75 @@ module Kathikon
     end
 
     attr_reader :error # the error that made the worker stop, if any
+    attr_reader :worker, :embedded, :watchdog, :pools
 
-    # An `embedded` worker runs inside a larger program, so it keeps running even if the cluster
-    # rejects it.
+    # An `embedded` worker runs inside a larger program, so it keeps running even if a cluster rejects it.
     def initialize(worker, embedded)
-      @worker, @embedded, settings = worker, embedded, worker.client.transport.settings
-      @secret = settings.secret.kept
-      @transport, @watchdog = Transport.new(settings, @secret), WatchdogProcess.new(settings)
-      @identity = { name: Endings.cut(worker.name, 64), host: Endings.cut(Socket.gethostname, 64), pid: Process.pid }
-      @queues = ClaimQueues.new(worker.queues, worker.optional_queues, equal_weights: worker.equal_weights)
-      @lock, @claims = Monitor.new, Claims.new(Claims.most(worker))
-      @changed, @claimable = @lock.new_cond, @lock.new_cond # only the claimers wait for `claimable`, which each job signals
-      @held, @untracked, @unknown, @warnings, @groups, @hung = {}, {}, {}, Warnings.new, [], []
-      @single_claims, @heartbeat_at, @every, @shutdown_probe = 0, 0.0, HEARTBEAT_MAX, -> { @stopping }
-      @handlers, @limits = {}, {} # the threads and deadlines of the running handlers that have a time limit, by lease token
-      @slots = Slots.new(worker.concurrency, -> { @lock.synchronize { @claimable.signal } }) { |attempt| work_on(attempt) }
-      @prefetch = Prefetch.new(worker.prefetch, worker.concurrency)
-      @held_max = [HELD_FACTOR * (worker.concurrency + worker.prefetch), LEASES_MAX].min
-      @reporter = Reporter.new(@transport, @warnings) { |attempts| forget(attempts) }
+      @worker, @embedded, @finished = worker, embedded, Thread::Queue.new
+      @health = worker.health_file && HealthFile.new(worker.health_file)
+      @watchdog = WatchdogProcess.new(worker.plans.map { |plan| plan.client.transport.settings })
+      warnings = Hash.new { |all, client| all[client] = Warnings.new }
+      @pools = worker.plans.each_with_index.map { |plan, index| Pool.new(self, plan, index, warnings[plan.client]) }
       Engine.register(self)
     end
 
-    # ---- Startup and shutdown ----
-
     def run
-      log(:info, ["serving queues #{@queues.to_a.join(", ")} with concurrency #{@worker.concurrency}", *@queues.rule].join(", "))
-      steps = [:open_session, :listen, :flush_progress, :release_stale, *[:claim] * Claims.most(@worker), *[:send_outcomes] * Reporter::SENDERS]
-      # The threads inherit this mask, which also defers a Cut that arrives before they begin to run.
-      loops = Thread.handle_interrupt(Cut => :never) { steps.map { |step| Thread.new { forever(step) } } }
-      wait { @stopping }
-      quiet
-      drain
-      @lock.synchronize { @held.each_value { |attempt| attempt.abandoned = true } }
-      left = change { @held.size.tap { @ended = @held.clear } }
-      [@slots, @reporter].each(&:close)
-      kill_handlers unless @embedded
-      loops.each(&:kill).each { |step| step.join(EXIT_TIMEOUT) }
-      close_session
-      log(:info, "stopped; #{left} jobs requeued")
+      listener = Thread.new { forever(method(:stop_with)) { listen } }
+      threads = @pools.map { |pool| Thread.new { pool.run } }
+      threads.each { |thread| report_health until thread.join(@health && HealthFile::INTERVAL) }
+      listener.kill.join(Pool::EXIT_TIMEOUT)
+      @watchdog.close(at_once: @pools.none?(&:session_open?))
+      Kathikon.log(:info, "stopped; #{threads.sum(&:value)} jobs requeued")
     ensure
+      @health&.remove
       Engine.unregister(self)
-      change { @finished = true }
+      @finished.close
     end
 
     # Waits until `run` has returned.
-    def join = wait { @finished }
+    def join = @finished.pop
 
-    def stop(at_once: false) = change { @stopping, @at_once = true, @at_once || at_once }
+    def stop(at_once: false) = @pools.each { |pool| pool.stop(at_once) }
+    def quiet = @pools.each(&:quiet)
 
-    def quiet
-      change { @quiet = true }
-      release_prefetched
-      interrupt_claims
+    def stop_with(error)
+      @error ||= error
+      Kathikon.log(:error, "shutting down: #{error.message}") if @embedded # otherwise Worker#run raises the error
+      stop
     end
-
-    # Registers the child with the watchdog while the block runs, so that the child is killed if the
-    # worker crashes.
-    def with_process(child)
-      change { @groups += [child.pid] }
-      update_watchdog
-      yield
-    ensure
-      change { @groups -= [child.pid] }
-      update_watchdog
-    end
-
-    private
-
-    def log(...) = Kathikon.log(...)
-    def change = @lock.synchronize { yield.tap { [@changed, @claimable].each(&:broadcast) } }
-    def send_outcomes = @reporter.send_outcomes
-    def interrupt_claims = @lock.synchronize { @claims.open.each { |claim| claim.thread.raise(Cut) } }
-    def request(method, path, body = nil, timeout: REQUEST_TIMEOUT, wait: 0.0) = @transport.call(method, path, body, timeout: timeout, wait: wait)
 
     def notify_error(error, attempt = nil) = Thread.new { @worker.notify_error(error, attempt) } # the callback may be slow
 
-    def wait(seconds = Float::INFINITY)
-      limit = Kathikon.now + seconds
-      @lock.synchronize { @changed.wait([limit - Kathikon.now, 3600].min) until yield || Kathikon.now >= limit }
-    end
-
-    def drain
-      log(:info, "shutting down; #{@held.size} running jobs have #{@worker.grace} s to finish") if @held.any?
-      cleanup = [CLEANUP, @worker.grace / 2].min
-      wait(@worker.grace - cleanup) { @held.empty? || @at_once }
-      @lock.synchronize { @held.values }.each { |attempt| attempt.stop("shutdown") }
-      wait(cleanup) { @held.empty? || @at_once }
-      wait(TICK) { @held.empty? } if @at_once
-    end
-
-    # Kills the handlers that outlasted the grace period, as Ruby does at exit. Their `ensure` blocks
-    # then run before another worker gets their jobs.
-    def kill_handlers
-      threads, limit = (@slots.threads + @lock.synchronize { @handlers.values + @hung }).each(&:kill), Kathikon.now + TICK
-      sleep(0.01) while threads.any?(&:alive?) && Kathikon.now < limit
-    end
-
-    def close_session
-      request("DELETE", "/v1/sessions/#{@session}", timeout: EXIT_TIMEOUT) if @opened
-      @opened = nil
-    rescue Error => e
-      log(:warn, "cannot close the session; the watchdog will keep trying for a minute: #{e.message}")
-    ensure
-      update_watchdog
-      @watchdog.close(at_once: @opened.nil?)
-      @transport.close
-    end
-
-    # ---- Error handling ----
-
-    # Calls the named method in an endless loop. It backs off after errors, so a failure neither
-    # ends the loop nor makes it spin.
-    def forever(step)
+    # Calls the block in an endless loop. It backs off after any exception, so a failure neither ends the
+    # loop nor makes it spin. `on_error` receives each Kathikon::Error, and returns :refused for the longest pause.
+    def forever(on_error)
       pause = PAUSE
       loop do
-        send(step)
+        yield
         pause = PAUSE
       rescue Exception => e
-        pause = PAUSE_MAX if handle_error(e) == :refused
+        pause = PAUSE_MAX if (e.is_a?(Error) ? on_error.call(e) : report_bug(e)) == :refused
         sleep(pause)
         pause = [2 * pause, PAUSE_MAX].min
       end
     end
 
-    def handle_error(error)
-      if !error.is_a?(Error)
-        log(:error, "internal error in the worker; continuing: #{Endings.reason_of(error)}")
-        notify_error(error)
-      elsif error.type == "watchdog"
-        stop_with(error)
-      elsif error.is_a?(NotFound) || error.type == "session"
-        lose_session if @lock.synchronize { @claims.own } # otherwise the error is about an earlier session
-      elsif Kathikon.transient?(error)
-        @warnings.log(:cluster, 5, "no response from the cluster: #{error.message}")
-      else
-        handle_rejection(error)
-        :refused
-      end
-    end
+    private
 
-    # Handles a rejection by the cluster. At startup this is fatal for a standalone worker. Later it
-    # may be temporary, for example during token rotation.
-    def handle_rejection(error)
-      @refused_at ||= Kathikon.now
-      return stop_with(error) if !@embedded && (!@served || Kathikon.now >= @refused_at + REJECTION_LIMIT)
-      notify_error(error) if @warnings.log(:refused, 60, "the cluster rejected this worker: #{error.message}")
-    end
+    def report_health = (@health.touch if @healthy ||= @pools.any?(&:session_open?))
 
-    def stop_with(error)
-      @error ||= error
-      log(:error, "shutting down: #{error.message}") if @embedded # otherwise Worker#run raises the error
-      stop
-    end
-
-    # ---- Claiming jobs ----
-
-    # Sends one claim and starts the jobs that it returns. A retried claim keeps its sequence number
-    # and count, so the cluster resends the jobs from a lost response.
-    def claim
-      claim = @lock.synchronize { next_claim || (@claimable.wait && nil) } or return
-      return recover_undecodable(claim) if claim.undecodable
-      begin
-        queues = @queues.with_weights
-        jobs = Thread.handle_interrupt(Cut => :on_blocking) { post_claim(claim, queues, claim.prefetch) }
-        attempts = jobs.map { |job| Attempt.new(job, @worker.client) }
-      rescue Cut # the loop resends the claim immediately
-        return
-      rescue Refused # drop the optional queues that the user may not claim from, then retry
-        @queues.skip_forbidden(request("GET", "/v1/whoami")) if @queues.optional?
-        return queues == @queues.with_weights ? raise : nil
-      rescue StandardError => e # decoding can raise any kind of error
-        return e.is_a?(Error) ? raise : change { claim.undecodable = e }
-      end
-      @lock.synchronize { begin_work(claim, attempts) if @claims.finish(claim, attempts.size) }
-    end
-
-    # Returns the claimed jobs. A cluster that cannot prefetch rejects the claim without using its number.
-    def post_claim(claim, queues, prefetch)
-      body = { queues: queues, session: claim.session, number: claim.number, count: claim.slots, prefetch: prefetch.nonzero? }.compact
-      wait = claim.extra ? EXTRA_WAIT : CLAIM_WAIT
-      request("POST", "/v1/jobs/claim", body, timeout: CLAIM_WAIT, wait: @quiet ? 0.0 : wait)["jobs"]
-    rescue Invalid => e
-      raise unless e.status == 400 && prefetch.positive?
-      post_claim(claim, queues, 0).tap { @prefetch.turn_off }
-    end
-
-    # Opens a session, and returns once it has expired.
-    def open_session
-      session = @session ||= NewJob.new_id
-      number = request("PUT", "/v1/sessions/#{session}", @identity)["number"]
-      change do
-        @session, @opened, @heartbeat_at = session, number, Kathikon.now
-        update_watchdog
-      end
-      wait { !@opened }
-      sleep(PAUSE)
-    end
-
-    # Returns the claim that this thread should deal with now, or nil. A slot is free only when no earlier
-    # job waits for one, so the jobs for a claim's slots always start at once. The caller holds the lock.
-    def next_claim
-      own = @claims.own
-      return (own if !own.undecodable || @claims.recovers?(own)) if own
-      room = [CLAIM_MAX, @held_max - @held.size - @claims.reserved].min
-      free = [@slots.free - @claims.reserved, room].min
-      return if @quiet || free <= 0 || !@opened || !@watchdog_ready || !@claims.can_start?
-      @single_claims = [0, @single_claims - 1].max
-      claim = @single_claims.positive? ? @claims.start(@session, 1, 0) : @claims.start(@session, free, [@prefetch.count, room - free].min)
-      @claimable.signal if claim.slots < free
-      claim
-    end
-
-    # Recovers from claim responses that could not be decoded. Finds the claimed jobs with a
-    # heartbeat, releases them, and then claims one job at a time to isolate the bad job. That job
-    # is left to another worker, like a job with an unknown task name.
-    def recover_undecodable(first)
-      claims, error = @lock.synchronize { @claims.open.select { |claim| claim.session == first.session } }, first.undecodable
-      found = request("POST", "/v1/sessions/#{first.session}/heartbeat")["jobs"]
-      untracked = @lock.synchronize { found.reject { |job| @held.key?(job["token"]) } }
-      log(:error, "cannot decode #{untracked.size} claimed jobs: #{error.message}")
+    def report_bug(error)
+      Kathikon.log(:error, "internal error in the worker; continuing: #{Endings.reason_of(error)}")
       notify_error(error)
-      ending = claims.all? { |claim| claim.wanted == 1 } ? unknown_task("?", "its worker cannot read it: #{error.class}") : ["release", {}]
-      untracked.each { |job| @reporter.report(job["id"], job["token"], *ending) }
-      @single_claims = (2 * untracked.size) + 1
-      change { claims.each { |claim| @claims.finish(claim, 0) } }
     end
 
-    # The caller holds the lock, so that no other claim takes the slots of these jobs.
-    def begin_work(claim, attempts)
-      @served, @refused_at = true, nil
-      @claimable.broadcast if @claims.open.any?(&:undecodable)
-      @prefetch.claimed(attempts.size >= claim.wanted)
-      attempts.drop(claim.slots).each { |attempt| attempt.prefetched = true }
-      attempts.each { |attempt| @held[attempt.token] = attempt }
-      # Update the watchdog before any handler starts, because a handler may never release the
-      # global VM lock.
-      retune_heartbeats if attempts.any? { |attempt| attempt.lease / 3 < @every }
-      @slots.add(attempts)
-    end
-
-    # Releases the prefetched jobs if the handlers have turned slow. This also starts the jobs for which
-    # no thread could be created earlier.
-    def release_stale
-      sleep(@worker.prefetch.positive? ? Prefetch::WAIT_MAX / 2 : TICK)
-      release_prefetched { |attempt| Prefetch.stale?(attempt) }
-    end
-
-    # Releases the prefetched jobs that the block selects, or all of them.
-    def release_prefetched
-      @slots.remove { |attempt| attempt.prefetched && (!block_given? || yield(attempt)) }.each { |attempt| finish(attempt, unstarted(attempt)) }
-      @lock.synchronize { @claimable.signal } if @slots.free.positive?
-    end
-
-    # ---- Running a job ----
-
-    # Runs a claimed job in one of the slots, and passes its outcome on.
-    def work_on(attempt)
-      ending = THREAD_ENDED
-      ending = @quiet || attempt.stop_reason || Prefetch.stale?(attempt) ? unstarted(attempt) : ending_of(attempt)
-    ensure
-      finish(attempt, ending.equal?(THREAD_ENDED) && !@ended ? with_backoff(Task.find(attempt), attempt, ending) : ending)
-    end
-
-    # Returns the outcome for a job whose handler must not start.
-    def unstarted(attempt)
-      @prefetch.reset
-      Endings.of_stop(attempt.stop_reason || "shutdown")
-    end
-
-    # The worker holds the job, and heartbeats renew its lease, until the cluster has confirmed the outcome.
-    def finish(attempt, ending)
-      attempt.finished = true
-      ending.nil? || @ended ? forget([attempt]) : @reporter.add(attempt, *ending)
-    end
-
-    def forget(attempts)
-      @lock.synchronize do
-        @claimable.signal if @held.size + @claims.reserved >= @held_max
-        attempts.each { |attempt| @held.delete(attempt.token) }
-        @changed.broadcast if @stopping
-      end
-    end
-
-    def ending_of(attempt)
-      task = Task.find(attempt) or return unknown_task(attempt.worker)
-      attempt.shutdown_probe, began = @shutdown_probe, Kathikon.now
-      ending = task.time_limit ? perform_within_limit(task, attempt) : @worker.perform(task, attempt, self)
-      @prefetch.handler_took(Kathikon.now - began)
-      ending&.first == "unknown" ? unknown_task(attempt.worker, ending.last[:reason]) : with_backoff(task, attempt, ending)
-    rescue Exception => e
-      with_backoff(task, attempt, Endings.failed(Endings.reason_of(e)))
-    end
-
-    # Runs the handler in a separate thread, so that the slot can go on if the handler hangs. The watchdog
-    # enforces the limit if the handler never releases the global VM lock.
-    def perform_within_limit(task, attempt)
-      ending = THREAD_ENDED
-      @lock.synchronize { @limits[attempt.token] = Kathikon.now + task.time_limit }
-      update_watchdog
-      work = Thread.new do
-        ending = @worker.perform(task, attempt, self)
-      rescue Exception => e # Ruby would pass a SystemExit on to the main thread
-        ending = Endings.failed(Endings.reason_of(e))
-      end
-      @lock.synchronize { @handlers[attempt.token] = work }
-      work.join(task.time_limit) ? ending : time_out(task, attempt, work)
-    ensure
-      @lock.synchronize { [@handlers, @limits].each { |table| table.delete(attempt.token) } } unless @ended
-    end
-
-    # Returns the outcome for a handler that has reached its time limit.
-    def time_out(task, attempt, work)
-      attempt.stop("time limit")
-      notify_error(Error.new("time limit", type: "time_limit"), attempt)
-      track_hung(work) unless task.process && work.join(Child::STOP_TIME + TICK) # the process exits before the retry starts
-      Endings.of_stop("time limit")
-    end
-
-    # Tracks a handler that is still running after its time limit. Its slot is reused, but too many
-    # such handlers stop the worker.
-    def track_hung(work)
-      count = @lock.synchronize { (@hung = @hung.select(&:alive?) << work).size }
-      stop_with(Error.new("#{count} handlers are still running after their time limit")) if count > @worker.concurrency
-    end
-
-    # Returns the attempt's outcome (`ending`) with the task's backoff added, unless the handler
-    # chose a delay or discarded the job.
-    def with_backoff(task, attempt, ending)
-      backoff, number = task&.backoff, attempt.attempt
-      return ending unless backoff && ending&.first == "fail" && ending.last.keys == [:reason]
-      after = backoff.respond_to?(:call) ? backoff.call(number) : backoff[[number, backoff.size].min - 1]
-      Endings.failed(ending.last[:reason], retry_in_ms: Settings.delay_ms(after, "backoff"))
-    rescue Exception => e
-      log(:error, "task #{attempt.worker}: invalid backoff; using the queue's backoff instead: #{Endings.message_of(e)}")
-      ending
-    end
-
-    # Returns the outcome for a job that has no handler, or whose arguments have the given `problem`.
-    # During a deploy, new jobs can arrive before the workers that handle them, so such jobs are
-    # snoozed at first.
-    def unknown_task(name, problem = nil)
-      @unknown.clear if @unknown.size >= 1000
-      why = "task #{name.inspect}: #{problem}" if problem
-      why ||= "unknown task #{name.inspect}#{Task.names.keys.sort.join(", ").sub(/\A(?=.)/, "; this worker has: ")}"
-      return Endings.failed(why) if Kathikon.now >= (@unknown[[name, problem]] ||= Kathikon.now) + UNKNOWN_LIMIT
-      @warnings.log(name, 60, "#{why}. Requeuing its jobs for another worker")
-      ["snooze", { delay_ms: (UNKNOWN_SNOOZE * 1000).round }]
-    end
-
-    def flush_progress
-      sleep(TICK)
-      @lock.synchronize { @held.values }.each { |attempt| @reporter.send_progress(attempt) }
-    end
-
-    # ---- Leases ----
-
-    # Handles one message from the watchdog. The worker replies to every message, so that the
-    # watchdog can detect a blocked worker.
+    # Handles one message from the watchdog. A control request to any session applies to all pools.
     def listen
       message = @watchdog.listen
-      retune_heartbeats
-      change { @watchdog_ready = true } unless @watchdog_ready
-      if message["jobs"]
-        reconcile(message["at"], message["jobs"])
-        apply_control(message["wish"])
-      elsif message["trouble"]
-        @warnings.log(:cluster, 5, "heartbeat failed: #{message["trouble"]}")
-        lose("no node responded before the lease expired", presumed: true) do |attempt|
-          Kathikon.now >= [attempt.since, @heartbeat_at].max + attempt.lease
-        end
-      elsif @session && message["over"] == @session
-        lose_session
-      end
-    end
-
-    # Sets the heartbeat interval to a third of the shortest lease.
-    def retune_heartbeats
-      @lock.synchronize { @every = [HEARTBEAT_MAX, *@held.each_value.map { |attempt| attempt.lease / 3 }].min }
-      update_watchdog
-    end
-
-    # Sends the full state to the watchdog, so that no message depends on an earlier one.
-    def update_watchdog
-      @lock.synchronize do
-        @watchdog.update({ session: (@session if @opened), number: @opened, who: @identity, headers: @secret.headers, every: @every,
-                           ends: @stopping && @held.empty?, groups: @groups, limits: @limits.to_a, cluster: @transport.settings.cluster.id })
-      end
-    end
-
-    # Compares the jobs in a heartbeat response with the jobs that the worker holds. Responses to
-    # claims and heartbeats can arrive in either order.
-    def reconcile(at, jobs)
-      @heartbeat_at, theirs, ours = at, jobs.to_h { |job| [job["token"], job] }, @lock.synchronize { @held.dup }
-      ours.each { |token, attempt| attempt.stop("cancelled") if theirs.dig(token, "cancel_requested") }
-      lose("the lease expired") { |attempt| !theirs.key?(attempt.token) && attempt.since < at }
-      @lock.synchronize { note_untracked(theirs.except(*@held.keys, *ours.keys)) }
-    end
-
-    # Fails the jobs that no open claim can deliver anymore. The caller holds the lock.
-    def note_untracked(untracked)
-      interrupt_claims if (untracked.keys - @untracked.keys).any? # a response may have been lost, so resend the claims
-      untracked.each do |token, job|
-        next if !@untracked[token] || @claims.open_up_to?(@untracked[token])
-        log(:error, "job #{job["id"]}: the cluster assigned it to this worker, but it is not running here")
-        Thread.new { @reporter.report(job["id"], token, *Endings.failed("the worker lost track of the job")) }
-      end
-      @untracked = untracked.to_h { |token, _| [token, @untracked[token] || @claims.last] }
-    end
-
-    # Stops the handlers of the jobs that the block selects, because other workers may now hold
-    # those jobs.
-    def lose(why, presumed: false, &which)
-      @lock.synchronize { @held.values }.select(&which).reject(&:finished).each do |attempt|
-        log(:warn, "job #{attempt.id} (#{attempt.worker}) lost its lease and will be retried: #{why}") unless attempt.stop_reason == "lost"
-        attempt.stop("lost", presumed: presumed)
-      end
-    end
-
-    def lose_session
-      lost = change do
-        interrupt_claims
-        @session, @opened, @untracked, @claims = nil, nil, {}, Claims.new(Claims.most(@worker))
-        @held.dup
-      end
-      lose("the worker's session expired") { |attempt| lost.key?(attempt.token) }
-    end
-
-    def apply_control(control)
-      return if control.nil? || control == @control
-      log(:info, "received a control request: #{@control = control}")
+      @pools[message["pool"]].receive(message)
+      control = message["wish"]
+      return if control.nil? || [control, "stop"].include?(@control)
+      Kathikon.log(:info, "received a control request: #{@control = control}")
       control == "stop" ? stop : quiet
     end
   end

@@ -40,6 +40,7 @@ module Kathikon
     NAMES = OPTIONS.keys.freeze
 
     attr_reader :worker, :args, :options, :id
+    attr_reader :client # the Client that the job's task names, or nil
 
     def initialize(worker, args = {}, **options)
       Settings.check_options(options, NAMES, "job", "Pass the job's arguments in braces")
@@ -60,7 +61,7 @@ module Kathikon
       end
 
       # Returns the request body for a schedule's job or a callback job.
-      def template(job) = from(job, repeatable: true).later
+      def template(job, client = nil) = from(job, repeatable: true).tap { |new| new.check_client(client) if client }.later
 
       # Returns the ids for the `after` option.
       def ids_of(jobs)
@@ -100,8 +101,18 @@ module Kathikon
     # Returns a copy with the given options merged in. The copy keeps the id unless you pass `key`
     # or `id`.
     def with(**options)
-      copy = NewJob.new(@worker, @args, **@options, id: options[:key] ? nil : @id, **options)
+      copy = NewJob.new(@worker, @args, **@options, id: options[:key] ? nil : @id, **options).bind(@client)
       copy.tap { copy.random_id = @random_id if copy.id == @id && !options[:id] }
+    end
+
+    # Ties the job to its task's client, and returns the job. Internal to the package.
+    def bind(client) = tap { @client = client }
+
+    # Raises Invalid if `sender` would store the job where no worker looks for it. Internal to the package.
+    def check_client(sender)
+      return if @client.nil? || @client.transport.settings.cluster.shares_node?(sender.transport.settings.cluster)
+      own, other = [@client, sender].map { |client| client.transport.settings.nodes.join(",") }
+      raise Invalid.new("task #{@worker} belongs to the cluster at #{own}, not #{other}; use the client that the task names", field: "client")
     end
 
     # Returns whether the job was given neither a key nor an id. Internal to the package.

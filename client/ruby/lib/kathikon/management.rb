@@ -27,7 +27,7 @@ module Kathikon
     # with that prefix are deleted. An omitted queue setting is unchanged, and nil restores the default.
     def declare(prefix = nil, schedules: nil, queues: {}, dry_run: false)
       body = { prefix: prefix, dry: dry_run, queues: queues.transform_values { |settings| queue_body(settings) },
-               schedules: schedules&.transform_values { |schedule| { **schedule, job: NewJob.template(schedule.fetch(:job)) } } }
+               schedules: schedules&.transform_values { |schedule| { **schedule, job: NewJob.template(schedule.fetch(:job), self) } } }
       request_new_route("POST", "/v1/declare", body).fetch("changes", []).map { |one| Change.new(*one.values_at("action", "kind", "name")) }
     end
 

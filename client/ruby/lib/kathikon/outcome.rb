@@ -48,6 +48,9 @@ module Kathikon
       ["complete", { dropped: message_of(e) }]
     end
 
+    # Returns whether this outcome makes the cluster discard the job.
+    def final?(attempt, verb, fields) = verb == "fail" && !fields[:confirm_cancel] && (fields[:permanent] || attempt.attempt >= attempt.max_attempts)
+
     def intentional?(error) = error.is_a?(Failed) ? error.meant : CONTROL_FLOW.any? { |kind| error.is_a?(kind) }
 
     def of_error(error, attempt, discard_on)

@@ -21,6 +21,7 @@ module Kathikon
 
     # Implements Client#enqueue.
     def enqueue(job)
+      job.check_client(@client)
       return Job.new(job.id, "available", Transport.recorder.record(job), @client) if Transport.recorder
       response = send_or_spool([job], @spool && Spool.next_name) { |timeout| post_one(job, timeout) }
       response ? Job.new(*response.values_at("id", "state", "outcome"), @client) : Job.new(job.id, "", "spooled", @client)
@@ -40,8 +41,9 @@ module Kathikon
       must_follow = false # Ordered jobs must not overtake the ordered jobs that this call has spooled.
       groups(jobs).each do |pairs|
         group, lines = pairs.transpose
+        group.each { |job| job.check_client(@client) }
         Transport.recorder&.inject_failure(group)
-        singly = Transport.recorder || group.any? { |job| Kathikon.membership(job.options[:batch]).any? }
+        singly = Transport.recorder || group.any? { |job| Kathikon.membership(job.options[:batch], @client).any? }
         next enqueue_singly(group, made, &on_stored) if singly
         spooled = enqueue_group(group, lines, made, must_follow, &on_stored)
         spooled.each { |job| yield job, job.id } if on_stored
@@ -105,6 +107,9 @@ module Kathikon
     end
 
     def warn_of_duplicate(job, holder)
+      if holder == Kathikon.current&.id
+        Warnings.once(%(a #{job.worker} job was not enqueued, because the running job holds its unique key; consider unique_until: "start"))
+      end
       batch = job.options[:batch] or return
       Kathikon.log(:warn, "batch #{batch} does not wait for a #{job.worker} job, because job #{holder} already holds its unique key")
     end
@@ -112,16 +117,17 @@ module Kathikon
     # ---- Requests ----
 
     def post_one(job, timeout, context = trace)
-      text = Kathikon.to_json({ **job.body, **context, **Kathikon.membership(job.options[:batch]) })
+      text = Kathikon.to_json({ **job.body, **context, **Kathikon.membership(job.options[:batch], @client) })
       @coalescer.enqueue(text, timeout)
     rescue Full # a shared request carries no lease
-      Kathikon.lease_header.any? ? @transport.call("POST", "/v1/jobs", text, headers: Kathikon.lease_header, timeout: timeout) : raise
+      lease = Kathikon.lease_header(@client)
+      lease.any? ? @transport.call("POST", "/v1/jobs", text, headers: lease, timeout: timeout) : raise
     rescue Invalid => e
       context.any? && rejects_traces?(e.message) ? post_one(job, timeout, {}) : raise
     end
 
     def post_lines(group, lines, timeout)
-      headers = { "Content-Type" => "application/x-ndjson", **Kathikon.lease_header }
+      headers = { "Content-Type" => "application/x-ndjson", **Kathikon.lease_header(@client) }
       post = ->(all) { @transport.call("POST", "/v1/jobs", all.join("\n"), headers: headers, timeout: timeout) }
       response = post.call(lines)
       return response unless response["errors"].any? { |problem| rejects_traces?(problem["detail"]) }
@@ -150,7 +156,7 @@ module Kathikon
 
     # A batch could finish before a spooled member is relayed. The jobs of a test must not reach the
     # relay, which forwards them to the real cluster.
-    def spoolable?(jobs) = @spool && !@transport.overridden? && jobs.none? { |job| job.options[:batch] }
+    def spoolable?(jobs) = @spool && !@transport.overridden? && jobs.all? { |job| !job.options[:batch] && @spool.delivers?(job) }
 
     # Writes the jobs to the spool if possible, and returns whether it did.
     def spool(jobs, file_name)

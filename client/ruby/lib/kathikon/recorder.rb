@@ -32,6 +32,7 @@ module Kathikon
         raise
       rescue StandardError => e
         @state, @error = "discarded", Endings.reason_of(e)
+        Task.find(self)&.discarded(self, e, &:call)
         raise
       ensure
         @checkpoint = nil # the next attempt may use the same step names

@@ -25,6 +25,12 @@ module Kathikon
       @pending << Report.new(attempt, verb, fields.key?(:dropped) ? fields.except(:dropped) : fields)
     end
 
+    # Logs and sends an attempt's outcome in the calling thread. Returns the job's new state, or nil.
+    def send_now(attempt, verb, fields)
+      log_outcome(attempt, verb, fields)
+      send_single(attempt, verb, fields)
+    end
+
     # Stops retrying, because the worker is closing its session.
     def close = @closed = true
 
@@ -106,10 +112,15 @@ module Kathikon
       deliver(report)
     end
 
+    def send_single(attempt, verb, fields)
+      send_progress(attempt)
+      response = report(attempt.id, attempt.token, verb, fields)
+      response["state"] if response.is_a?(Hash)
+    end
+
     def deliver(one)
-      send_progress(one.attempt)
-      reported = report(one.attempt.id, one.attempt.token, one.verb, one.fields.except(:change))
-      change(one.attempt.id, one.fields[:change]) if one.fields[:change] && reported.is_a?(Hash) && reported["state"] == "scheduled"
+      state = send_single(one.attempt, one.verb, one.fields.except(:change))
+      change(one.attempt.id, one.fields[:change]) if one.fields[:change] && state == "scheduled"
     ensure
       @on_reported.call([one.attempt])
     end
@@ -143,7 +154,7 @@ module Kathikon
       text = format("job %s (%s) %s after %.2f s", attempt.id, attempt.worker, what, Kathikon.now - attempt.since)
       @warnings.log([:result, attempt.worker], 3600, "#{text}, but its result was dropped: #{fields[:dropped]}") if fields[:dropped]
       return Kathikon.log(:info, text) unless failed
-      fate = fields[:permanent] || attempt.attempt >= attempt.max_attempts ? "was discarded" : "will be retried"
+      fate = Endings.final?(attempt, verb, fields) ? "was discarded" : "will be retried"
       lines = fields[:reason].lines(chomp: true)
       Kathikon.log(:warn, "#{text} and #{fate}: #{(lines.first(2) | lines.grep(/\Acaused by /)).join("\n")}")
     end

@@ -33,7 +33,7 @@ module Kathikon
       Settings.check_options(filters, %i[queue task tag group batch states], "filter")
       @client = client
       @states = states_of(filters[:states]) if filters.key?(:states)
-      @where = filters.except(:states).to_h { |name, value| [name == :task ? :worker : name, text_of(name, value)] }
+      @where = filters.except(:states).to_h { |name, value| [name, text_of(name, value)] }
     end
 
     # Yields each job's record without its arguments and result.

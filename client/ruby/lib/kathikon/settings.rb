@@ -17,6 +17,8 @@ module Kathikon
 
     # `named` is true if the URL came from an argument instead of the environment.
     attr_reader :nodes, :timeout, :tls, :secret, :named, :spool, :cluster
+    # The spool, unless the client has an explicit URL but takes its spool from the environment.
+    attr_reader :own_spool
 
     def initialize(url: nil, timeout: nil, token: nil, token_file: nil, tls_ca: nil, tls_cert: nil, tls_key: nil, spool: nil, environment: ENV)
       variables = environment.to_h.select { |name, _| name.start_with?("KATHIKON_") }.transform_values { |text| Secret.plain(text) }
@@ -24,6 +26,7 @@ module Kathikon
       @tls = { authority: tls_ca || variables["KATHIKON_TLS_CA"], certificate: tls_cert || variables["KATHIKON_TLS_CERT"],
                key: tls_key || variables["KATHIKON_TLS_KEY"] }
       @named, @spool = !url.nil?, spool || variables["KATHIKON_SPOOL"]
+      @own_spool = @spool if spool || !@named
       url ||= variables["KATHIKON_URL"]
       @nodes = url ? nodes_of(url, CLIENT_PORT + HTTP_PORT_OFFSET) : from_client_ports(variables["KATHIKON_NODES"] || "127.0.0.1")
       @timeout = timeout ? Settings.seconds(timeout, "timeout") : duration(variables["KATHIKON_TIMEOUT"])

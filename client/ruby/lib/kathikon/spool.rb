@@ -39,12 +39,16 @@ module Kathikon
     # and OutcomeUnknown if the job was written but may not survive a power failure.
     def enqueue(job, args = {}, **options)
       job = NewJob.from(job, args, **options)
+      raise Invalid.new("task #{job.worker} names a client whose spool is not #{@directory}", field: "client") unless delivers?(job)
       write([job], Spool.next_name)
       job.id
     rescue OutcomeUnknown => e
       e.job = job
       raise
     end
+
+    # Returns false if this spool's relay may serve another cluster than the job's. Internal to the client.
+    def delivers?(job) = job.client.nil? || job.client.transport.settings.own_spool&.then { |own| File.identical?(File.expand_path(own), @directory) }
 
     # Writes the jobs of one request to one file, atomically. Like the cluster, it stores the valid jobs
     # and then raises Invalid for the first other job. Internal to the client.

@@ -1,6 +1,7 @@
 # frozen_string_literal: true
 
 require_relative "client"
+require_relative "forks"
 
 module Kathikon
   # Include this module to define a task, which is a kind of job. Workers call `perform` with the
@@ -16,7 +17,16 @@ module Kathikon
     # The options for running a task, which are local to this worker. `owner` is the class name
     # instead of the class, because the class may be reloaded.
     HandlerOptions = Struct.new(:owner, :queue, :time_limit, :discard_on, :process, :backoff, keyword_init: true) do
+      attr_accessor :client, :on_discard # not members, because a released Struct cannot grow
+
       def do(attempt) = Object.const_get(owner).handle(attempt.args)
+
+      # Yields a Proc that calls the `on_discard` hook, and logs any exception.
+      def discarded(attempt, error)
+        yield proc { Forks.boundary { on_discard.call(attempt, error) } } if on_discard
+      rescue Exception => e
+        Kathikon.log(:error, "job #{attempt.id} (#{attempt.worker}): on_discard raised #{Endings.reason_of(e)}")
+      end
 
       # Normalizes the options and returns self. Logs a warning that starts with `where` for each
       # invalid option.
@@ -40,6 +50,13 @@ module Kathikon
 
       def included(owner) = owner.extend(Definition)
       def find(attempt) = names[attempt.worker] || others&.call(attempt)
+
+      # Validates and returns the client that a task names, or nil. Internal to the package.
+      def named_client(client, where)
+        return if client.nil?
+        raise ArgumentError, "#{where}: the client must be a Kathikon::Client, not a #{client.class}" unless client.is_a?(Client)
+        client.tap { client.transport.settings.cluster.named_by_task = true }
+      end
     end
 
     # The class methods of a task.
@@ -61,19 +78,23 @@ module Kathikon
       # - `backoff`: the seconds to wait before each retry. Pass an Array such as `[10, 60, 600]`,
       #   whose last value repeats, or a lambda that takes the attempt number. The default is the
       #   queue's backoff.
+      # - `on_discard`: a hook, as `->(job, error) { ... }`, that the worker calls after the job's final failure.
+      # - `client`: the Client of the cluster that stores the task's jobs. The default is `Kathikon.client`.
       #
       # All other options are those of NewJob, and become defaults for the task's jobs.
-      def task(task_name, time_limit: nil, discard_on: [], process: false, backoff: nil, **defaults)
+      def task(task_name, time_limit: nil, discard_on: [], process: false, backoff: nil, on_discard: nil, client: nil, **defaults)
         raise ArgumentError, "task #{task_name}: the class has no name; assign it to a constant before you call task" unless name
         known = Task.names[task_name.to_s]&.owner || name
         raise ArgumentError, "task #{task_name}: the name is already used by #{known}" unless known == name
-        Settings.check_options(defaults, [*NewJob::NAMES, :time_limit, :discard_on, :process, :backoff], "task")
+        Settings.check_options(defaults, [*NewJob::NAMES, :time_limit, :discard_on, :process, :backoff, :on_discard, :client], "task")
+        raise ArgumentError, "task #{task_name}: on_discard must be a lambda or respond to call" if on_discard && !on_discard.respond_to?(:call)
         sample = NewJob.new(task_name, {}, **defaults)
         Warnings.if_invalid("task #{task_name}") { sample.body } # a worker does not need the defaults, and `set` can override them
         options = HandlerOptions.new(owner: name, queue: defaults[:queue] || "default", time_limit: time_limit,
                                      discard_on: Array(discard_on), process: process, backoff: backoff)
+        options.client, options.on_discard = Task.named_client(client, "task #{task_name}"), on_discard
         Task.names[task_name.to_s] = options.validate("task #{task_name}")
-        @task_name, @defaults = task_name, defaults
+        @task_name, @defaults, @kathikon_task_client = task_name, defaults, client
       end
 
       # Returns a copy of the task with different job options: `SendMail.set(delay:
@@ -81,11 +102,11 @@ module Kathikon
       def set(**options) = dup.tap { |same| same.instance_variable_set(:@defaults, { **defaults, **options }) }
 
       # Returns a NewJob with its id assigned, without sending it.
-      def job(**args) = NewJob.new(task_name, args, **defaults)
+      def job(**args) = NewJob.new(task_name, args, **defaults).bind(@kathikon_task_client)
 
-      # Enqueues a job through `Kathikon.client`. Returns a Job once a majority of nodes have
+      # Enqueues a job through the task's client. Returns a Job once a majority of nodes have
       # written it to disk.
-      def enqueue(**args) = Kathikon.client.enqueue(job(**args))
+      def enqueue(**args) = (@kathikon_task_client || Kathikon.client).enqueue(job(**args))
 
       # Calls `perform` with a job's arguments and returns the result. The arguments may be empty,
       # for example if the CLI enqueued the job without arguments.

@@ -27,10 +27,9 @@ module Kathikon
     # watchdog starts.
     SOURCES = add_source(File.expand_path("keeper.rb", __dir__), {}).to_a.freeze
 
-    def initialize(settings)
-      files = settings.tls.values.map { |file| file && File.expand_path(file) }
-      url = settings.nodes.map { |node| "http#{"s" if node.tls}://#{node}" }.join(",")
-      @given = [Process.pid, CONTROL_INTERVAL, { url: url, tls_ca: files[0], tls_cert: files[1], tls_key: files[2] }]
+    # `pools` has the Settings of each pool.
+    def initialize(pools)
+      @given, @lock, @unsent = [Process.pid, CONTROL_INTERVAL, pools.map { |settings| connection_of(settings) }], Mutex.new, {}
     end
 
     # Returns the watchdog's next message. Raises an Error of type "watchdog" if the process cannot
@@ -47,22 +46,19 @@ module Kathikon
       raise Error.new("the watchdog process (#{RbConfig.ruby}) exited #{STARTS_MAX} times at startup; see its output above", type: "watchdog")
     end
 
-    # Sends the worker's state without blocking. If the pipe is full, only the newest unsent state
+    # Sends a pool's state without blocking. If the pipe is full, only each pool's newest unsent state
     # is kept.
-    def update(fields)
-      @next = "#{JSON.generate(fields)}\n"
-      while @to
-        @out, @next = @next, +"" if @out.empty?
-        written = @out.empty? ? nil : @to.write_nonblock(@out, exception: false)
-        return unless written.is_a?(Integer)
-        @out = @out.byteslice(written..)
+    def update(index, state)
+      @lock.synchronize do
+        @unsent[index] = "#{JSON.generate([index, state])}\n"
+        flush(@to) if @to
       end
     rescue SystemCallError, IOError
       nil # `listen` detects a dead watchdog
     end
 
     # Closes the pipes and kills the watchdog. With `at_once: false`, the watchdog stays alive to
-    # close the session itself. The kill is safe because a process id is not reused until the
+    # close the sessions itself. The kill is safe because a process id is not reused until the
     # process is reaped.
     def close(at_once: true)
       return unless @process
@@ -77,12 +73,27 @@ module Kathikon
 
     private
 
+    def connection_of(settings)
+      files = settings.tls.values.map { |file| file && File.expand_path(file) }
+      url = settings.nodes.map { |node| "http#{"s" if node.tls}://#{node}" }.join(",")
+      { url: url, tls_ca: files[0], tls_cert: files[1], tls_key: files[2] }
+    end
+
+    def flush(pipe)
+      until @out.empty? && @unsent.empty?
+        @out = @unsent.shift.last if @out.empty?
+        written = pipe.write_nonblock(@out, exception: false)
+        return unless written.is_a?(Integer)
+        @out = @out.byteslice(written..)
+      end
+    end
+
     def start
       (theirs, to), (@from, theirs_to) = IO.pipe, IO.pipe
       @process = spawn({ "RUBYOPT" => nil, "RUBYLIB" => nil }, RbConfig.ruby, "--disable-gems", "-e", START, in: theirs, out: theirs_to)
       [theirs, theirs_to].each(&:close)
       to.puts(JSON.generate([SOURCES, @given]))
-      @out, @to = +"", to
+      @lock.synchronize { @out, @to = +"", to }
     rescue Errno::EPIPE
       to.close # `listen` detects that the process has exited
     rescue SystemCallError => e

@@ -4,6 +4,7 @@ require_relative "../kathikon"
 require_relative "child"
 require_relative "engine"
 require_relative "forks"
+require_relative "pool_plan"
 require_relative "signals"
 require_relative "tracing"
 
@@ -15,7 +16,8 @@ module Kathikon
   #   The default is the tasks' queues.
   # - `equal_weights`: gives each queue without a weight the weight 1. The default is true without `queues`.
   # - `optional_queues`: additional queues, which are skipped if the user may not claim from them.
-  # - `concurrency`: the maximum number of jobs running at once. The default is 4.
+  # - `concurrency`: the maximum number of jobs running at once on each cluster. The default is 4. With
+  #   `{ mail: 10, video: 2 }`, each named queue has its own limit, and the other queues share the default.
   # - `prefetch`: the maximum number of extra jobs to claim while handlers are fast. The default is 0.
   #   If the worker crashes, each prefetched job loses an attempt.
   # - `grace`: the seconds that running jobs have to finish at shutdown. The default is 8.
@@ -25,8 +27,10 @@ module Kathikon
   #   the worker itself. It is not called for Retry, Snooze or Discard. The default logs the error,
   #   and reports it to Sentry if the application has loaded Sentry.
   # - `name`: the name shown to operators. The default is the program's name.
+  # - `health_file`: the path of a file that the worker creates once it can claim, keeps touching, and
+  #   removes when it stops.
   class Worker
-    OPTIONS = %i[client queues optional_queues equal_weights concurrency prefetch grace around on_error name].freeze
+    OPTIONS = %i[client queues optional_queues equal_weights concurrency prefetch grace around on_error name health_file].freeze
     NOT_RUN = Endings.failed("the around callback did not run the job").freeze
     private_constant :NOT_RUN
 
@@ -34,20 +38,23 @@ module Kathikon
     # grace period, and waits for them.
     def self.stop_all = Engine.running.each(&:stop).each(&:join)
 
-    attr_reader :client, :queues, :optional_queues, :equal_weights, :concurrency, :prefetch, :grace, :name
+    attr_reader :client, :queues, :optional_queues, :equal_weights, :concurrency, :prefetch, :grace, :name, :health_file
+    attr_reader :plans # internal to the engine
 
-    def initialize(client: Kathikon.client, queues: nil, concurrency: 4, grace: 8.0, around: nil, on_error: nil, name: $PROGRAM_NAME,
-                   optional_queues: [], equal_weights: !queues, prefetch: 0, **unknown)
+    def initialize(client: Kathikon.client, queues: nil, concurrency: PoolPlan::CONCURRENCY, grace: 8.0, around: nil, on_error: nil,
+                   name: $PROGRAM_NAME, optional_queues: [], equal_weights: !queues, prefetch: 0, health_file: nil, **unknown)
       Settings.check_options(unknown, OPTIONS, "worker")
-      raise ArgumentError, "concurrency must be at least 1, not #{concurrency.inspect}" unless concurrency.is_a?(Integer) && concurrency.positive?
       raise ArgumentError, "prefetch must be 0 or more jobs, not #{prefetch.inspect}" unless prefetch.is_a?(Integer) && prefetch >= 0
       raise ArgumentError, "around must be a lambda or respond to call, not #{around.inspect}" if around && !around.respond_to?(:call)
       on_error = Warnings.once("ignoring on_error, which must be a lambda or respond to call") unless on_error.nil? || on_error.respond_to?(:call)
       @client, @concurrency, @prefetch, @grace, @name = client, concurrency, prefetch, Settings.seconds(grace, "grace"), File.basename(name)
       @around, @on_error = around || ->(_, &work) { work.call }, on_error || method(:track)
       @may_roll_back = around && !(defined?(ActiveJobs::RailsWorker) && ActiveJobs::RailsWorker.default_hook?(around))
-      @queues, @optional_queues, @equal_weights = Array(queues || Task.names.values.map(&:queue).uniq), optional_queues, equal_weights
+      @optional_queues, @equal_weights, @health_file = optional_queues, equal_weights, health_file
+      @queues = Array(queues || (Task.names.values.map(&:queue) + PoolPlan.named_queues(concurrency)).uniq(&:to_s))
       raise ArgumentError, "no tasks are defined; load the files that define them first" if @queues.empty? && optional_queues.empty?
+      routes = Task.names.values.map { |task| [task.queue, task.client] }
+      @plans = PoolPlan.all(self, defined?(RailsQueues) ? routes + RailsQueues.routes : routes)
     end
 
     # Runs the worker as a standalone program, and shuts down gracefully on SIGTERM, SIGINT, SIGHUP
@@ -96,10 +103,11 @@ module Kathikon
     def quiet = @engine&.quiet
 
     # Runs the handler in the job's thread and returns the outcome to report. Internal to the engine.
-    def perform(task, attempt, engine)
+    def perform(task, attempt, pool)
       Tracing.span(attempt) do |record|
-        ending, error = call_handler(task, attempt, engine)
+        ending, error = call_handler(task, attempt, pool)
         next ending unless error
+        attempt.failure ||= error
         notify_error(error, attempt) unless Endings.intentional?(error)
         Endings.of_error(error, attempt, task.discard_on).tap { |outcome| record.call(error) if outcome&.first == "fail" }
       end
@@ -110,6 +118,12 @@ module Kathikon
       @on_error.call(error, attempt)
     rescue Exception => e
       Kathikon.log(:error, "on_error raised an exception: #{Endings.message_of(e)}")
+    end
+
+    # Calls a task's `on_discard` hook. It needs the Rails reloader, but no other `around` hook, because that
+    # may open a transaction. Internal to the engine.
+    def notify_discard(task, attempt, error)
+      task.discarded(attempt, error) { |hook| @may_roll_back ? hook.call : @around.call(attempt, &hook) }
     end
 
     private
@@ -123,10 +137,10 @@ module Kathikon
 
     # Returns the handler's outcome and the exception that overrides it, if any. The handler's
     # exception fails the job even if `around` rescues it.
-    def call_handler(task, attempt, engine)
+    def call_handler(task, attempt, pool)
       ending, raised = NOT_RUN, nil
       work = proc do # not a lambda, because Active Record passes a transaction argument
-        ending = task.process ? in_process(task, attempt, engine) : Endings.of_result(Forks.boundary { task.do(attempt) })
+        ending = task.process ? in_process(task, attempt, pool) : Endings.of_result(Forks.boundary { task.do(attempt) })
         attempt.check if @may_roll_back && roll_back?(attempt)
         ending
       rescue Exception => e
@@ -147,13 +161,13 @@ module Kathikon
     # the lease is only presumed lost, so such an attempt is given up only if a transaction can undo its work.
     def roll_back?(attempt) = attempt.abandoned || (attempt.stop_reason == "lost" && Commit.connections(attempt).any?)
 
-    def in_process(task, attempt, engine)
+    def in_process(task, attempt, pool)
       child = Child.new(attempt) do
         [Endings.of_result(Forks.boundary { task.do(attempt) }), false]
       rescue Exception => e
         [Endings.of_error(e, attempt, task.discard_on), Endings.intentional?(e), attempt.stop_reason == "lost"]
       end
-      ending, meant, lost = engine.with_process(child) { child.run }
+      ending, meant, lost = pool.with_process(child) { child.run }
       attempt.stop("lost") if lost # the child learns of this first if it saves a checkpoint
       attempt.forget_checkpoint
       ending, meant = Endings.of_stop(attempt.stop_reason), true if attempt.stop_reason && ending&.first != "complete"

@@ -4,7 +4,7 @@ require "fiddle"
 require "kathikon/worker"
 
 # On a busy machine, an `ensure` block may need more than the usual half second.
-Kathikon::Engine.const_set(:TICK, Kathikon::Engine.send(:remove_const, :TICK) * Integer(ENV.fetch("KTH_TIME_FACTOR", "1")))
+Kathikon::Pool.const_set(:TICK, Kathikon::Pool.send(:remove_const, :TICK) * Integer(ENV.fetch("KTH_TIME_FACTOR", "1")))
 
 # A task that is stuck in an uninterruptible library call, or that sleeps while it holds a lock.
 class Stuck

@@ -122,8 +122,8 @@ class RailsTest < Minitest::Test
   end
 
   def test_kathikon_options_may_be_a_class_method_and_are_checked
-    job = Class.new(ApplicationJob) { def self.kathikon_options = { unique: "once" } }.new
-    assert_match(/kathikon_options option: unique/, assert_raises(ArgumentError) { job.enqueue }.message)
+    job = Class.new(ApplicationJob) { def self.kathikon_options = { key: "once" } }.new
+    assert_match(/kathikon_options option: key/, assert_raises(ArgumentError) { job.enqueue }.message)
   end
 
   def test_a_retry_keeps_the_locale_even_if_the_job_changes

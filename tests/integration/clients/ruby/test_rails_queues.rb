@@ -46,12 +46,12 @@ class RailsQueuesTest < Minitest::Test
     (log[/serving queues (.*) with concurrency \d+/, 1] or flunk(log)).split(", ")
   end
 
-  def start_worker_as(*rights)
+  def start_worker_as(*rights, flags: [])
     token = "kth_#{"7" * 64}"
     client.request("PUT", "/v1/users/shop", { rights: rights })
     hash = Digest::SHA256.hexdigest(Digest::SHA256.hexdigest("#{token}6b617468696b6f6e")) # as openapi.yaml describes
     client.request("POST", "/v1/users/shop/tokens", { hash: hash })
-    start_worker(env: { "KATHIKON_TOKEN" => token })
+    start_worker(*flags, env: { "KATHIKON_TOKEN" => token })
   end
 
   def test_a_job_without_queue_as_runs_and_deliver_later_sends_the_email
@@ -112,6 +112,13 @@ class RailsQueuesTest < Minitest::Test
     start_worker_as("claim:money", "enqueue,claim:reports.*", "enqueue:default")
     enqueue("NamedJob.perform_later", "BlockJob.perform_later").each { |id| result_of(id) }
     assert_equal 1, log.scan(%(not serving "default": user 'shop' has no claim permission)).size, log
+  end
+
+  def test_a_pool_whose_discovered_queues_are_all_forbidden_does_not_stop_the_worker
+    application({ named: "queue_as :money" })
+    start_worker_as("claim:money", flags: %w[--concurrency money=2])
+    sleep 0.02 until log.include?(%(not serving "default")) || !@worker.alive?
+    result_of(enqueue("NamedJob.perform_later").first)
   end
 
   def test_a_forbidden_queue_that_a_class_names_is_an_error

@@ -40,6 +40,9 @@ class BlockJob < ActiveJob::Base
   end
 end
 
+# A job class to which a test gives another client.
+class BillingJob < BlockJob; end
+
 # Tests what an Active Job keeps across transactions, retries and continuations.
 class RailsStepsTest < Minitest::Test
   TIMEOUT = 30 * Integer(ENV.fetch("KTH_TIME_FACTOR", 1))
@@ -55,7 +58,7 @@ class RailsStepsTest < Minitest::Test
   def working(**options, &block) = Kathikon::Worker.new(queues: %w[default moved], **options).start(&block)
 
   def setup
-    BlockJob.kathikon_options = nil
+    BlockJob.kathikon_options = BlockJob.kathikon_on_discard = BillingJob.kathikon_client = nil
     Invoice.delete_all
     client.request("PATCH", "/v1/queues/default", { backoff: "fixed", backoff_base_ms: 1 })
   end
@@ -282,6 +285,60 @@ class RailsStepsTest < Minitest::Test
   def test_retry_on_moves_the_same_job = assert(stays_when_moved?(client))
   def test_a_new_job_takes_over_if_the_worker_may_not_move_jobs = refute(stays_when_moved?(client_rejecting(/PATCH/, 403)))
   def test_a_new_job_takes_over_if_the_cluster_has_no_checkpoints = refute(stays_when_moved?(client_rejecting(/checkpoint/, 404), steps: false))
+
+  def test_a_duplicate_gets_the_id_of_the_job_that_holds_its_key
+    BlockJob.kathikon_options = { unique: "bulk" }
+    *many, single = jobs = Array.new(3) { BlockJob.new.tap { |job| job.queue_name = "unique" } }
+    BlockJob.queue_adapter.enqueue_all(many)
+    single.enqueue
+    assert_equal [client.find(unique: "bulk")["id"]] * 3, jobs.map(&:provider_job_id)
+    assert many.all?(&:successfully_enqueued?)
+  end
+
+  def test_a_unique_job_keeps_its_key_in_retries_and_continuations_and_does_not_block_its_successor
+    holds, BlockJob.kathikon_options = [], { unique: "kept" }
+    run_job(1) do
+      holds << (Kathikon.client.find(unique: "kept")&.fetch("id") == provider_job_id)
+      case executions
+      when 1 then raise IOError
+      when 2 then raise BlockJob::Moved
+      when 3 then (self.cursor = 1) && retry_job
+      when 4 then (self.arguments = [2]) && retry_job
+      end
+    end
+    assert_equal [true, true, true, true, false], holds
+  end
+
+  def test_a_polling_job_passes_on_a_key_that_it_holds_until_its_start
+    BlockJob.kathikon_options, BlockJob.block = { unique: "poll", unique_until: :start }, proc { retry_job(wait: 1.hour) }
+    successor = Kathikon::Results.successor(working { record(BlockJob.perform_later) })
+    assert_equal successor, BlockJob.perform_later.provider_job_id
+  end
+
+  def test_a_time_limit_reaches_the_successor_and_the_hook_sees_only_the_final_failure
+    seen, BlockJob.kathikon_options = [], { time_limit: TIMEOUT / 60.0, max_attempts: 2 }
+    BlockJob.kathikon_on_discard = ->(job, error) { seen << [job.attempt, error.message, Invoice.connection.transaction_open?] }
+    assert_raises(Kathikon::JobFailed) do
+      run_job(around: TRANSACTION) do
+        next retry_job if executions == 1
+        raise "unhandled" if executions == 2
+        sleep 0.01 until Kathikon.current.stop_reason
+      end
+    end
+    assert_equal [[2, "time limit", false]], seen
+  end
+
+  def test_a_class_can_name_its_client
+    main, BlockJob.block = Kathikon::Client.new(ENV.fetch("KATHIKON_URL")), proc { executions == 1 ? retry_job : self.class.name }
+    Kathikon::Testing.node do # the default client now uses a second cluster
+      BillingJob.kathikon_client = main
+      BlockJob.queue_adapter.enqueue_all(jobs = [BlockJob.new, BillingJob.new])
+      jobs << BillingJob.perform_later
+      results = working { jobs.zip([client, main, main]).map { |job, owner| owner.result(job.provider_job_id, timeout: TIMEOUT) } }
+      assert_equal %w[BlockJob BillingJob BillingJob], results
+      assert_raises(Kathikon::Invalid) { client.batch { BillingJob.perform_later } }
+    end
+  end
 
   def test_the_recorder_keeps_the_steps_across_a_retry
     BlockJob.block = proc { Kathikon.step("book") { executions }.tap { raise IOError if executions == 1 } }

@@ -53,6 +53,9 @@ module Tasks
       raise "the handler was not stopped"
     end
   end
+  DISCARDS, HOOK_MAY_END = Thread::Queue.new, Thread::Queue.new
+  hook = ->(job, error) { (DISCARDS << [Kathikon.client.get(job.id)["state"], error.message]) && HOOK_MAY_END.pop }
+  task(:Dies, "dies", process: true, max_attempts: 2, backoff: [0], on_discard: hook) { exit!(3) }
   task(:Hang, "hang", time_limit: 0.1) { sleep }
   task(:Alone, "alone", process: true) do |dies: false|
     Kathikon.current.progress(7, "alone")
@@ -330,6 +333,18 @@ class WorkerTest < Minitest::Test
     end
   end
 
+  def test_a_final_failure_hook_that_hangs_costs_only_its_slot
+    with_log do
+      Kathikon::Worker.new(queues: ["dies"], concurrency: 2).start do
+        Tasks::Dies.set(queue: "dies").enqueue
+        assert_equal ["discarded", "its process ended: exit code 3"], Tasks::DISCARDS.pop
+        assert_equal 2, Tasks::Add.set(queue: "dies").enqueue(a: 1).result
+        Tasks::HOOK_MAY_END.close
+      end
+    end
+    assert_empty Tasks::DISCARDS
+  end
+
   def with_log
     Kathikon.logger = Logger.new(said = StringIO.new)
     yield said
@@ -342,7 +357,7 @@ class WorkerTest < Minitest::Test
       Kathikon::Worker.new(queues: ["ruby"]).start do |worker|
         often, rare = [LEASE, 3600].map { |lease| Tasks::Wait.set(lease: lease, max_attempts: 1).enqueue } # the first brings heartbeats
         [often, rare].each { |job| until_it { client.get(job.id)["progress"] } }
-        held = worker.instance_variable_get(:@engine).instance_variable_get(:@held)
+        held = worker.instance_variable_get(:@engine).pools.first.instance_variable_get(:@held)
         attempt = held.delete(held.key(held.values.find { |each| each.id == rare.id }))
         assert_match(/the worker lost track of the job/, assert_raises(Kathikon::JobFailed) { rare.result }.message)
         often.cancel
@@ -354,7 +369,7 @@ class WorkerTest < Minitest::Test
   def test_prefetching_turns_itself_off_if_the_cluster_rejects_it
     with_log do |said|
       worker, rejected = Kathikon::Worker.new(queues: ["old"], concurrency: 1, prefetch: 10).start, 0
-      transport = worker.instance_variable_get(:@engine).instance_variable_get(:@transport)
+      transport = worker.instance_variable_get(:@engine).pools.first.instance_variable_get(:@transport)
       transport.define_singleton_method(:call) do |method, path, body = nil, **options|
         body.is_a?(Hash) && body[:prefetch] && (rejected += 1) ? raise(Kathikon.error_for(400, {})) : super(method, path, body, **options)
       end

@@ -9,6 +9,8 @@ $LOAD_PATH.unshift("#{PACKAGE}/lib")
 if $PROGRAM_NAME == __FILE__ && !ENV["EMBEDDED"]
   options = ["--concurrency", ENV.fetch("CONCURRENCY"), "--prefetch", ENV.fetch("PREFETCH", "0"), "--grace", GRACE]
   options.push("--queue", QUEUE, "--queue", "#{QUEUE}-2") if ENV["QUEUES"] == "listed"
+  options.push("--concurrency", format("#{QUEUE}=%s,#{QUEUE}-2=%s", *ENV["QUEUE_CONCURRENCY"].split(","))) if ENV["QUEUE_CONCURRENCY"]
+  options.push("--health-file", ENV["HEALTH_FILE"]) if ENV["HEALTH_FILE"]
   exec(RbConfig.ruby, "-I#{PACKAGE}/lib", "#{PACKAGE}/exe/kathikon-ruby", *options, __FILE__)
 end
 
@@ -57,7 +59,9 @@ def handle(name, **options, &handler)
 end
 
 handle("ok") { "ok" }
-handle("second", queue: "#{QUEUE}-2") { "ok" } if ENV["QUEUES"]
+second = { queue: "#{QUEUE}-2", client: ENV["SECOND_URL"] && Kathikon::Client.new(ENV["SECOND_URL"]) }
+handle("second", **second) { "ok" } if ENV["QUEUES"]
+handle("cross") { DoSecond.enqueue.id }
 handle("odd") { raise Kathikon::Discard, "no picture: caf\xE9" }
 handle("hang", time_limit: 1) { sleep }
 handle("hog") do # no other thread runs meanwhile
@@ -75,6 +79,13 @@ wait = lambda do
   end
 end
 handle("wait", &wait)
+on_discard = lambda do |job, error|
+  warn "final failure: #{job.worker} #{error.message}"
+  raise "broken hook" if ENV["HOOK_RAISES"]
+end
+handle("doomed", on_discard:) { raise "boom" }
+handle("doomed-now", on_discard:) { raise Kathikon::Discard, "boom" }
+handle("doomed-late", on_discard:, time_limit: 1, &wait)
 handle("around") { nil } # its time goes by in what is around it
 handle("bad-hook") { nil } # The hook around this handler fails.
 handle("bad-backoff", backoff: ->(_) { abort "broken backoff" }) { raise "card declined" }
@@ -111,10 +122,12 @@ handle("checkpoint") do
   sleep 0.05 until Kathikon.current.stopping?
   puts "checkpoint saved"
 end
-handle("steps", process: ENV.key?("IN_PROCESS")) do
+steps = lambda do
   job = Kathikon.current
   job.save_checkpoint("sum #{%w[a b c].sum { |name| job.step(name) { job.attempt } }}")
 end
+handle("steps", process: ENV.key?("IN_PROCESS"), &steps)
+handle("second-steps", process: ENV.key?("IN_PROCESS"), **second, &steps) if ENV["QUEUES"]
 handle("step-not-json", process: ENV.key?("IN_PROCESS")) { Kathikon.step("charge") { Time.now } }
 handle("step-too-large", process: ENV.key?("IN_PROCESS")) { Kathikon.step("charge") { "x" * 40_000 } }
 handle("step-late") do
@@ -170,7 +183,7 @@ if $PROGRAM_NAME == __FILE__ # a program with a worker in it: after SIGTERM it s
     hook_ended = true
   end
   on_error = ->(_, job) { warn "tracked: #{job.args}" } if ENV["ERROR_HOOK"]
-  Kathikon::Worker.new(concurrency: 2, grace: GRACE.to_f, around:, on_error:).start do
+  Kathikon::Worker.new(concurrency: 2, grace: GRACE.to_f, around:, on_error:, health_file: ENV["HEALTH_FILE"]).start do
     sleep 0.1 until told
     sleep 1
   end

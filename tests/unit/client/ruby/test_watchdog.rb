@@ -22,7 +22,7 @@ class WatchdogTest < Minitest::Test
 
   def setup
     Kathikon::Transport.recorder = @cluster = Cluster.new
-    @watchdog = Kathikon::Watchdog.new(Process.ppid, 20.0, { url: "http://nowhere" })
+    @watchdog = Kathikon::WatchedSession.new(Process.ppid, 20.0, { url: "http://127.0.0.1:1" }) { |message| @message = message }
   end
 
   def teardown = Kathikon::Transport.recorder = nil
@@ -30,14 +30,14 @@ class WatchdogTest < Minitest::Test
   # The worker has said this, and has been held up since then for so long.
   def after(held_up, **words)
     worker = { session: "5", number: 1, every: 1.0, ends: false, groups: [], limits: [], **words }
-    @watchdog.send(:receive, "#{JSON.generate(worker)}\n")
+    @watchdog.send(:receive, worker.transform_keys(&:to_s))
     @watchdog.instance_variable_set(:@awaiting_since, held_up && (Kathikon.now - held_up))
   end
 
   def test_it_hands_on_what_the_cluster_says
     after(nil)
-    out, = capture_io { @watchdog.send(:heartbeat) }
-    assert_equal JOBS, JSON.parse(out)["jobs"]
+    @watchdog.send(:heartbeat)
+    assert_equal JOBS, @message[:jobs]
     assert_equal [%w[POST heartbeat]], @cluster.said
   end
 
@@ -45,11 +45,11 @@ class WatchdogTest < Minitest::Test
     script = <<~RUBY
       require "\#{ARGV[0]}/lib/kathikon/watchdog_process"
       File.rename("\#{ARGV[0]}/lib", "\#{ARGV[0]}/removed")
-      print Kathikon::WatchdogProcess.new(Kathikon::Settings.new(url: "http://127.0.0.1:1")).listen.keys
+      print Kathikon::WatchdogProcess.new([Kathikon::Settings.new(url: "http://127.0.0.1:1")]).listen.keys
     RUBY
     Dir.mktmpdir do |directory|
       FileUtils.cp_r(File.expand_path("../../../../client/ruby/lib", __dir__), directory)
-      assert_equal '["ready"]', IO.popen([RbConfig.ruby, "-e", script, directory], &:read)
+      assert_equal '["pool", "ready"]', IO.popen([RbConfig.ruby, "-e", script, directory], &:read)
     end
   end
 

@@ -55,7 +55,8 @@ module Kathikon
 
       # Returns the outcome for a job that has enqueued itself, or nil. The worker calls this method after
       # the `around` hook, so that the job's progress is not stored before the hook's transaction commits.
-      def conclude = @next_run&.store
+      # After a time limit, the cluster retries the job instead.
+      def conclude = (@next_run&.store unless @attempt.failure)
 
       # Handles a request from Rails to run this job again at `timestamp`. `error` is the exception
       # that Rails is handling, if any.
@@ -128,7 +129,7 @@ module Kathikon
 
       # Returns the job as its next run will receive it. Some Rails versions store the worker's locale instead of the job's.
       def serialize(job, has_failed)
-        JSON.parse(Kathikon.to_json(Payload.serialize(job))).merge(@data.slice("locale"))
+        JSON.parse(Kathikon.to_json(Payload.serialize(job))).merge(@data.slice("locale", Payload::TIME_LIMIT, Payload::NEXT_UNIQUE))
       rescue TypeError, ActiveJob::SerializationError
         raise unless has_failed
         @data.merge(Payload::COUNTERS.to_h { |name| [name, job.public_send(name)] }) # the changes cannot be stored, so the retry goes without them

@@ -27,7 +27,8 @@ module Kathikon
       # `before` and `after` are the serialized job at the start of this run and for the next run.
       # `options` has the job's `kathikon_options` if its arguments have changed, and is otherwise nil.
       def initialize(attempt, before, after, timestamp, resumes:, options:)
-        @options = options
+        @options = options&.except(:time_limit, :unique, :unique_until, :replace)
+        after = Payload.with_options(after, options) if options
         @attempt, @data, @at, @resumes = attempt, after, timestamp && Time.at(timestamp.to_f), resumes
         @move = (Payload.placement(after).to_a - Payload.placement(before).to_a).to_h
       end
@@ -73,12 +74,16 @@ module Kathikon
       # Enqueues the job that continues this one, and returns its id.
       def enqueue_successor(checkpoint)
         data = checkpoint.nil? ? @data : { **@data, INHERITED => checkpoint }
-        successor = NewJob.new(@attempt.worker, data, **successor_options, **@move, at: @at, key: "#{@attempt.id} again")
-        Kathikon.client.enqueue(successor).id
+        successor = NewJob.new(@attempt.worker, data, **successor_options, **uniqueness, **@move, at: @at, key: "#{@attempt.id} again")
+        client = @attempt.client if @attempt.token && !Kathikon.leased_from(Kathikon.client) # the successor stays in the job's cluster
+        (client || Kathikon.client).enqueue(successor.bind(client)).id
       rescue Conflict => e
         raise unless e.type == "conflict"
         successor.id # an earlier attempt enqueued the successor before its worker died
       end
+
+      # A successor that resumes unfinished work has no unique key, because it must not be dropped as a duplicate.
+      def uniqueness = @data[Payload::NEXT_UNIQUE] && !@resumes ? { unique: @data[Payload::NEXT_UNIQUE], unique_until: "start" } : {}
 
       def successor_options = @options ? inherited_options.reject { |name, _| name.start_with?("group") }.merge(@options) : inherited_options
 

@@ -10,7 +10,11 @@ module Kathikon
       PER_RUN = %w[job_id provider_job_id enqueued_at scheduled_at].to_h { |name| [name, nil] }.freeze
       COUNTERS = %w[executions exception_executions].freeze
       # What `kathikon_options` may set. Rails sets the other options, or they describe a single enqueue.
-      CLASS_OPTIONS = %i[group group_limit group_ordered group_rate expires_in expires_at max_attempts lease tags meta].freeze
+      CLASS_OPTIONS = %i[group group_limit group_ordered group_rate expires_in expires_at max_attempts lease tags meta
+                         unique unique_until replace time_limit].freeze
+      # These fields carry `kathikon_options` to the worker, because the method can depend on the producer's context.
+      # A job passes its unique key on to a successor only if the job has freed the key by starting.
+      TIME_LIMIT, NEXT_UNIQUE = "_kathikon_time_limit", "_kathikon_next_unique"
 
       # The serializer for BigDecimal arguments. Before 7.1, Rails leaves them to the adapter.
       module Decimal
@@ -24,9 +28,17 @@ module Kathikon
         # schedules and idempotency keys require.
         def new_job(job, at: job.scheduled_at, repeatable: false, **options)
           data = repeatable ? serialize(job).merge(PER_RUN) : serialize(job)
-          options = { **class_options(job, options), **options }
+          own = class_options(job, options)
+          data, options = with_options(data, own.merge(options.slice(*own.keys))), { **own.except(:time_limit), **options }
           options = { id: job.job_id, **options } unless repeatable || options[:key] || job.provider_job_id
-          NewJob.new(job.class.name, data, **placement(data), at: at && Time.at(at.to_f), **options)
+          NewJob.new(job.class.name, data, **placement(data), at: at && Time.at(at.to_f), **options).bind(ActiveJobs.client_of(job.class))
+        end
+
+        # Returns a serialized job with the fields for the given `kathikon_options`.
+        def with_options(data, options)
+          limit = Settings.seconds(options[:time_limit], "time_limit") unless [nil, Float::INFINITY].include?(options[:time_limit])
+          fields = { TIME_LIMIT => limit, NEXT_UNIQUE => (options[:unique] if options[:unique_until].to_s == "start") }
+          data.except(*fields.keys).merge(fields.compact)
         end
 
         # Returns the cluster's queue and priority for a serialized job.

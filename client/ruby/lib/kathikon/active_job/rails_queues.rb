@@ -13,14 +13,25 @@ module Kathikon
       def declared = ActiveJob::Base.descendants.map(&:queue_name).grep(String)
 
       # Returns the default queue, the queues of the mailers, and the results of `queue_as` blocks.
-      def inferred
-        FRAMEWORK_JOBS.each(&:safe_constantize)
-        mailers = defined?(ActionMailer::Base) ? [ActionMailer::Base, *ActionMailer::Base.descendants].select(&:name) : []
-        jobs = ActiveJob::Base.descendants.reject { |job| job.queue_name.is_a?(String) || delivers_mail?(job, mailers) }
-        [of_job(ActiveJob::Base), *jobs.map { |job| of_job(job) }, *mailers.map { |mailer| of_mailer(mailer) }].compact.uniq
+      def inferred = inferred_by_class.filter_map(&:first).uniq
+
+      # Returns the [queue, client] pairs of the job classes, as PoolPlan takes them. Returns none if
+      # the application uses only one client.
+      def routes
+        jobs = ActiveJob::Base.descendants
+        return [] unless jobs.any?(&:kathikon_client) || Task.names.each_value.any?(&:client)
+        pairs = jobs.map { |job| [job.queue_name, job] } + inferred_by_class
+        pairs.filter_map { |queue, job| [queue, ActiveJobs.client_of(job)] if queue.is_a?(String) }
       end
 
       private
+
+      def inferred_by_class
+        FRAMEWORK_JOBS.each(&:safe_constantize)
+        mailers = defined?(ActionMailer::Base) ? [ActionMailer::Base, *ActionMailer::Base.descendants].select(&:name) : []
+        jobs = ActiveJob::Base.descendants.reject { |job| job.queue_name.is_a?(String) || delivers_mail?(job, mailers) }
+        [ActiveJob::Base, *jobs].map { |job| [of_job(job), job] } + mailers.map { |mailer| [of_mailer(mailer), mailer.delivery_job] }
+      end
 
       def delivers_mail?(job, mailers) = mailers.any? { |mailer| mailer.delivery_job <= job }
 
@@ -44,8 +55,7 @@ module Kathikon
       end
 
       def unknown(owner, error)
-        Kathikon.log(:warn, "cannot determine the queue of #{owner}: #{error.message[/.*/]}. To serve it, list all queues with --queue")
-        nil
+        Warnings.once("cannot determine the queue of #{owner}: #{error.message[/.*/]}. To serve it, list all queues with --queue")
       end
     end
   end

@@ -1,6 +1,6 @@
 # frozen_string_literal: true
 
-require_relative "../claim_queues"
+require_relative "../pool_plan"
 require_relative "rails_queues"
 
 module Kathikon
@@ -12,7 +12,7 @@ module Kathikon
         # `queues`, the worker serves the queues that the application uses.
         def options(queues: nil, **others)
           ::Rails.application.eager_load!
-          { **(queues ? { queues: queues } : discover_queues), around: method(:wrap), on_error: method(:report), **others }
+          { **(queues ? { queues: queues } : discover_queues(others[:concurrency])), around: method(:wrap), on_error: method(:report), **others }
         end
 
         def default_hook?(around) = around == method(:wrap)
@@ -21,8 +21,8 @@ module Kathikon
 
         # A declared queue that no claim could name becomes optional, so that the worker skips it with
         # a warning and still runs the other jobs.
-        def discover_queues
-          declared = [*Task.names.values.map(&:queue), *RailsQueues.declared].map(&:to_s).uniq
+        def discover_queues(concurrency)
+          declared = [*Task.names.values.map(&:queue), *RailsQueues.declared, *PoolPlan.named_queues(concurrency)].map(&:to_s).uniq
           required = declared.grep(ClaimQueues::NAME).first(ClaimQueues::COUNT_MAX)
           { queues: required, optional_queues: declared | RailsQueues.inferred, equal_weights: true }
         end
