@@ -115,7 +115,8 @@ FIRST_PROGRAMS := $(addprefix $(B)/tests/integration/,cluster/test_failover libr
 # The tests of `make check-long`. Any other script in tests/integration belongs to `make check`.
 LONG_SCRIPTS := $(call scripts,relay_killed spool_killed workers client_python client_javascript clients_failover client_elixir client_go \
   client_packages client_ruby dashboard relay outbox_page http_proxy syscall_filters runbooks demo demo_shutdown deploy dist manifests \
-  released_runbooks sqs_clients sqs_failover sqs_proxies setup setup_directory install_deps libraft server_packages static_names notify)
+  released_runbooks sqs_clients sqs_failover sqs_proxies setup setup_directory install_deps libraft server_packages static_names notify \
+  migrating)
 ALL_SCRIPTS  := $(filter-out $(call scripts,compatibility upgrade package_compatibility),$(sort $(wildcard tests/integration/*/test_*.sh)))
 ifneq ($(VARIANT),release) # Most long tests cover scripts, pages and other programs, which sanitizers cannot check.
   ALL_SCRIPTS := $(filter-out $(LONG_SCRIPTS) $(call scripts,readme seeds),$(ALL_SCRIPTS)) \

@@ -44,6 +44,7 @@ run_tests() (
   tests/integration/workers/test_workers.sh --runtime "$1" || status=1
   [ "$1" = javascript ] || return $status
   tests/integration/clients/javascript/toolchains.sh || status=1
+  tests/integration/clients/javascript/nestjs.sh || status=1
   export KTH_JAVASCRIPT DENO_NO_UPDATE_CHECK=1 DO_NOT_TRACK=1
   for KTH_JAVASCRIPT in bun 'deno run -A'; do
     echo "== $KTH_JAVASCRIPT: $("${KTH_JAVASCRIPT%% *}" --version | head -n 1)"

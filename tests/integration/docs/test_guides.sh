@@ -79,7 +79,7 @@ run_page() { # PAGE NAME
   fi
 }
 
-# Another test runs the files of this page, because they need web frameworks.
+# Another test runs the files of this page, because they need web frameworks or Redis.
 check_tested_elsewhere() { # PAGE TEST
   local file
   contains "$2" "$1" || fail "$2 does not read $1"
@@ -92,11 +92,13 @@ check_tested_elsewhere() { # PAGE TEST
 [ $# -gt 0 ] || set -- docs/getting-started.md docs/concepts.md docs/languages.md docs/c.md docs/guides/*.md
 for page; do
   name=$(basename "$page" .md)
-  # The tests in tests/integration/relay, tests/integration/clients/ruby and tests/integration/sqs run these pages.
-  case $name in outbox | spool | rails | sqs) continue ;; esac
+  # The tests in tests/integration/relay, tests/integration/clients and tests/integration/sqs run these pages.
+  case $name in outbox | spool | rails | nestjs | sqs) continue ;; esac
   check_block_kinds "$page" || fail "$page has an untested block"
   if [ "$name" = django ]; then
     check_tested_elsewhere "$page" tests/integration/clients/test_client_python.sh
+  elif [ "$name" = migrating ]; then
+    check_tested_elsewhere "$page" tests/integration/docs/test_migrating.sh
   else
     mkdir "$scratch/$name"
     (cd "$scratch/$name" && run_page "$page" "$name") >"$scratch/log" 2>&1 || fail "$page: $(cat "$scratch/log")"

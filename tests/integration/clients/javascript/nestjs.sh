@@ -1,0 +1,58 @@
+#!/usr/bin/env bash
+# Runs the examples of docs/guides/nestjs.md in a CommonJS project with NestJS 11 and Jest 29. The script installs these from npm, so
+# CI does not run it.
+# shellcheck source=tests/integration/clients/parts.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../parts.sh"
+export PATH=$scratch/app/node_modules/.bin:$PATH
+
+mkdir "$scratch/app" && cd "$scratch/app" || exit 1
+echo '{"private": true, "jest": {"transform": {"^.+[.](t|j)s$": "ts-jest"}, "testRegex": "spec[.]ts$"}}' >package.json
+echo '{"compilerOptions": {"module": "commonjs", "target": "es2022", "strict": true, "experimentalDecorators": true,
+  "emitDecoratorMetadata": true, "skipLibCheck": true, "outDir": "dist"}}' >tsconfig.json
+npm install --no-audit --no-fund @nestjs/{common,core,testing}@11 reflect-metadata rxjs {jest,ts-jest,@types/jest}@29 typescript@5 \
+  @types/node >"$scratch/said" 2>&1 || fail "cannot install the packages: $(cat "$scratch/said")"
+cp -r "$root/client/javascript" node_modules/kathikon
+blocks "$root/docs/guides/nestjs.md" .
+
+cat >mailer.ts <<'TYPESCRIPT'
+import {once} from "node:events";
+import {setTimeout} from "node:timers/promises";
+import {Injectable} from "@nestjs/common";
+
+// Sends SIGTERM during a job, and continues the job only after the shutdown has begun.
+@Injectable()
+export class Mailer {
+  async send(to: string) {
+    process.kill(process.pid, "SIGTERM");
+    await once(process, "SIGTERM");
+    await setTimeout(100);
+    console.log(`sent to ${to}`);
+  }
+
+  onApplicationShutdown() { console.log("closed"); }
+}
+TYPESCRIPT
+cat >main.ts <<'TYPESCRIPT'
+import {NestFactory} from "@nestjs/core";
+import {Client} from "kathikon";
+import {JobsModule} from "./jobs";
+
+NestFactory.createApplicationContext(JobsModule, {logger: ["error"]}).then((app) =>
+  app.enableShutdownHooks().get(Client).enqueue("mail.send", {to: "ada@example.org"}, {id: process.argv[2]}));
+TYPESCRIPT
+
+with_jest() {
+  unless_hung jest --cacheDirectory "$scratch/jest" --testTimeout $((30000 * factor))
+}
+
+# After its hooks, NestJS exits by raising the signal again.
+graceful_shutdown() {
+  local id=0123456789abcdef0123456789abcdef
+  tsc || return 1
+  unless_hung node dist/main.js "$id" >printed
+  [ $? = 143 ] && printf 'sent to ada@example.org\nclosed\n' | diff - printed &&
+    "$kathikon" show "$id" --json | jq -e '.state == "completed" and .errors == []'
+}
+
+use_node node
+run_parts with_jest graceful_shutdown
