@@ -8,29 +8,24 @@ import os
 import sys
 import threading
 
-from . import django, logs
+from . import django, flags, logs
 from .client import Client
 from .errors import Error
-from .worker import GRACE, Worker
+from .worker import Worker
 
 
 def main() -> int:
     parser = argparse.ArgumentParser(prog="python3 -m kathikon", description="Run a worker for the tasks defined in the given modules.")
     parser.add_argument("modules", nargs="+", metavar="MODULE", help="the import name of a module that defines tasks")
     parser.add_argument("--url", help="node HTTP addresses, such as http://queue1:7680,http://queue2:7680 (default: KATHIKON_URL)")
-    parser.add_argument("--queue", action="append", metavar="NAME[=WEIGHT]", help="a queue to serve; repeatable (default: the tasks' queues)")
-    parser.add_argument("--concurrency", type=int, default=4, metavar="N", help="maximum number of concurrent jobs (default: 4)")
-    parser.add_argument("--prefetch", type=int, default=0, metavar="N", help="maximum number of extra jobs to claim (default: 0)")
-    parser.add_argument("--grace", type=float, default=GRACE, metavar="SECONDS", help="time for jobs to finish after SIGTERM (default: 8)")
+    flags.add_to(parser)
     chosen = parser.parse_args()
     logging.basicConfig(level=logging.INFO, format=logs.FORMAT)
     django.set_up()
     for module in chosen.modules:
         importlib.import_module(module)
     try:
-        name = " ".join(chosen.modules)
-        Worker(Client(chosen.url), chosen.queue, concurrency=chosen.concurrency, prefetch=chosen.prefetch, grace=chosen.grace, name=name,
-               around=django.for_each_job).run()
+        Worker(Client(chosen.url), name=" ".join(chosen.modules), around=django.for_each_job, **flags.worker_options(vars(chosen))).run()
     except (Error, ValueError) as error:
         print(f"kathikon: {error}", file=sys.stderr)
         return 1

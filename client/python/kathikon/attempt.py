@@ -12,7 +12,9 @@ from .checkpoint import Checkpoint, MemoryStore, Store
 from .errors import Stopped
 from .http1 import now
 from .results import Pages, Results
+from .routing import Origin
 from .transactions import HookTransaction, Transaction, of_django
+from .transport import Transport
 
 FIELDS = "id", "worker", "queue", "attempt", "max_attempts", "tags", "batch", "group", "args", "meta"
 
@@ -34,6 +36,8 @@ class Attempt:
 
     _is_abandoned = False  # whether the worker has given up the attempt, so that its transaction must not commit
     _is_error_logged = False  # whether the log already has the failure's traceback
+    _error: BaseException | None = None  # the handler's exception, on its way to the final-failure hook
+    _origin = Origin()
     _on_started: Callable[[], None] | None = None  # restarts the time limit once a child process has loaded the handler
 
     def __init__(self, job: Mapping[str, Any], on_progress: Callable[[int, str], None] = lambda *_: None, pages: Pages = _no_pages, *,
@@ -208,20 +212,24 @@ async def _uninterrupted(function: Callable[..., Any], *arguments: Any) -> Any:
 running: ContextVar[Attempt] = ContextVar("kathikon.attempt")
 
 
-def membership(batch: str | None) -> dict[str, str]:
+def _lease(transport: Transport) -> tuple[Attempt, str] | None:
+    """Return the running job and its lease token, if the job came from the transport's cluster."""
+    attempt = running.get(None)
+    return (attempt, attempt._token) if attempt and attempt._token is not None and attempt._origin.includes(transport) else None
+
+
+def membership(transport: Transport, batch: str | None) -> dict[str, str]:
     """Return the request fields that let the running job add to its own batch, even if that batch is closed. Return no
     fields for any other batch.
     """
-    attempt = running.get(None)
-    if batch is None or attempt is None or attempt.batch != batch or attempt._token is None:
-        return {}
-    return {"member": attempt.id, "member_token": attempt._token}
+    lease = None if batch is None else _lease(transport)
+    return {"member": lease[0].id, "member_token": lease[1]} if lease and lease[0].batch == batch else {}
 
 
-def lease_header() -> dict[str, str]:
+def lease_header(transport: Transport) -> dict[str, str]:
     """Return the header that lets the running job add work to a full cluster. Return no header outside a handler."""
-    attempt = running.get(None)
-    return {} if attempt is None or attempt._token is None else {"Kathikon-Lease": f"{attempt.id}:{attempt._token}"}
+    lease = _lease(transport)
+    return {"Kathikon-Lease": f"{lease[0].id}:{lease[1]}"} if lease else {}
 
 
 def current() -> Attempt:

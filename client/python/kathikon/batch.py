@@ -39,9 +39,9 @@ class Batch:
         if duplicates not in ("warn", "error"):
             raise ValueError(f'duplicates must be "warn" or "error", not {duplicates!r}')
         # This id is the one that a node derives from an Idempotency-Key. Unlike a header, it allows any text as the key.
-        wanted = {"id": new_id() if key is None else id_of_key(key), **fields, **membership(fields["outer"])}
+        wanted = {"id": new_id() if key is None else id_of_key(key), **fields, **membership(client.transport, fields["outer"])}
         body = {name: value for name, value in wanted.items() if value is not None}
-        opened = client.transport.call("POST", "/v1/batches", body, headers=lease_header())
+        opened = client.transport.call("POST", "/v1/batches", body, headers=lease_header(client.transport))
         self.id: str = opened["id"]
         self.job_id: str | None = opened.get("job_id")
         if key is not None and opened["need"] == CANCELLED:

@@ -22,11 +22,11 @@ WATCHDOG_MARKER = "KATHIKON_KEEPER"
 
 
 class WatchdogLink:
-    """Manages the watchdog. Use it only from the engine's event loop."""
+    """Manages the watchdog, given the settings of each pool. Use it only from the engine's event loop."""
 
-    def __init__(self, settings: Settings) -> None:
-        self._settings = settings
-        self._tls_files = [file and os.path.abspath(file) for file in settings.files] if settings.tls else None
+    def __init__(self, *pools: Settings) -> None:
+        self._pools = pools
+        self._tls_files = [[file and os.path.abspath(file) for file in pool.files] if pool.tls else None for pool in pools]
         self._process: subprocess.Popen[bytes] | None = None
         self._in_thread = False  # no process can be started, so the watchdog runs in a thread
         self._to: asyncio.WriteTransport | None = None
@@ -73,14 +73,15 @@ class WatchdogLink:
         ours_from, theirs_to = os.pipe()
 
         def run() -> None:
-            Keeper(theirs, theirs_to, 0, self._settings.nodes, self._settings.tls, CONTROL_POLL).run()
+            Keeper(theirs, theirs_to, 0, [(pool.nodes, pool.tls) for pool in self._pools], CONTROL_POLL).run()
             os.close(theirs)
             os.close(theirs_to)
         threading.Thread(target=run, name="kathikon keeper", daemon=True).start()
         return await self._connect(open(ours, "wb", 0), open(ours_from, "rb", 0))
 
     async def _start_process(self) -> dict[str, Any]:
-        text = program(os.getpid(), [[node.host, node.port, node.tls] for node in self._settings.nodes], self._tls_files, CONTROL_POLL)
+        nodes = [[[node.host, node.port, node.tls] for node in pool.nodes] for pool in self._pools]
+        text = program(os.getpid(), list(zip(nodes, self._tls_files)), CONTROL_POLL)
         self._process = subprocess.Popen(
             [sys.executable, "-I", "-S", "-c", COMMAND], bufsize=0, stdin=subprocess.PIPE, stdout=subprocess.PIPE,
             start_new_session=True, env={**os.environ, WATCHDOG_MARKER: "1"},

@@ -19,6 +19,7 @@ from . import django, errors, logs, signals
 from .attempt import Attempt, running
 from .outcome import Outcome, is_deliberate, of_call, of_error
 from .processes import STOPPING, send
+from .routing import Origin
 from .task import tasks
 
 
@@ -50,6 +51,7 @@ class Runner:
         attempt.pages = partial(self._pages, attempt)
         attempt.is_worker_stopping = lambda: STOPPING in self._read_notices()
         attempt.open_store = partial(WorkerStore, self)
+        attempt._origin = Origin(*wanted["origin"])
         self._latest = attempt
         running.set(attempt)
         discard_on: tuple[type[Exception], ...] = ()

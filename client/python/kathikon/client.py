@@ -24,6 +24,7 @@ from .job import FINISHED, Job, Made, NewJob, new_id
 from .management import Management
 from .pool import Pool
 from .results import payload
+from .routing import checked, task_clients
 from .settings import seconds, settings
 from .spool import Spool, file_names
 from .transport import JSON, Transport, to_json
@@ -69,7 +70,8 @@ class Client(Management):
     token, token_file: the access token, or a file that contains it (KATHIKON_TOKEN, then KATHIKON_TOKEN_FILE).
     tls_ca, tls_cert, tls_key: paths of PEM files (KATHIKON_TLS_CA, KATHIKON_TLS_CERT, KATHIKON_TLS_KEY).
     spool: a directory served by `kathikon relay --spool` (KATHIKON_SPOOL). If the cluster is unreachable or full, the
-    client writes new jobs there instead of raising an error. Batch members are never spooled.
+    client writes new jobs there instead of raising an error. Batch members are never spooled. If a task names a client
+    that has a `url`, that client ignores KATHIKON_SPOOL, whose relay delivers to the default cluster.
 
     Raises Invalid if an address, access token or file is unusable.
     """
@@ -116,11 +118,11 @@ class Client(Management):
         Unavailable if the job was not stored, OutcomeUnknown if it may have been stored, and Invalid or Refused if the
         cluster rejected it.
         """
-        return now(self._enqueue(self.transport.blocking, job))
+        return now(self._enqueue(self.transport.blocking, checked(self.transport, job)))
 
     async def enqueue_async(self, job: NewJob[R]) -> Job[R]:
         """Async version of `enqueue()`. If the call is cancelled, the job may still have been stored."""
-        return await self._enqueue(await self.transport.streams(), job)
+        return await self._enqueue(await self.transport.streams(), checked(self.transport, job))
 
     async def _enqueue(self, pool: Pool, job: NewJob[R]) -> Job[R]:
         names = file_names()
@@ -156,20 +158,25 @@ class Client(Management):
         self._offline_until = time.monotonic() + 2 * PROBE_INTERVAL
         return PROBE_INTERVAL
 
+    def _usable_spool(self) -> Spool | None:
+        """Return the spool, unless it comes from the environment and may lead to another cluster."""
+        used = self.transport.settings
+        is_elsewhere = used.nodes in test_nodes or (used.named and self in list(task_clients.values()))
+        return None if is_elsewhere and not self._is_spool_given else self._spool
+
     def _try_spool(self, given: NewJob[Any] | list[NewJob[Any]], names: Iterator[str], error: errors.Error | None = None) -> bool:
         """Write jobs to the spool and return whether that succeeded. Raises OutcomeUnknown if they may be relayed.
 
         Batch members are not spooled, because the batch could finish before they are relayed.
         """
         jobs = given if isinstance(given, list) else [given]
-        if self._spool is None or any(job.options.batch is not None for job in jobs):
-            return False
-        if not self._is_spool_given and self.transport.settings.nodes in test_nodes:  # that spool leads to a real cluster
+        spool = self._usable_spool()
+        if spool is None or any(job.options.batch is not None or not spool._delivers(job) for job in jobs):
             return False
         if error is not None:
             self._offline_until = 0.0 if isinstance(error, errors.Full) else time.monotonic() + PROBE_INTERVAL  # a full cluster is still reachable
         try:
-            self._spool.write(jobs, names)
+            spool.write(jobs, names)
         except errors.OutcomeUnknown as unknown:
             unknown.job = given
             raise
@@ -180,7 +187,7 @@ class Client(Management):
 
     async def _store(self, pool: Pool, job: NewJob[Any]) -> Any:
         context, timeout = self._trace_context(), self._probe_timeout()
-        body = {**job.body(), **membership(job.options.batch)}
+        body = {**job.body(), **membership(self.transport, job.options.batch)}
         if context is not None:
             try:
                 return await self._post_job(pool, {**body, "trace": context}, timeout)
@@ -195,9 +202,9 @@ class Client(Management):
             try:
                 return await pool.coalescer.enqueue(self.transport, pool, to_json(body))
             except errors.Full:
-                if not lease_header():
+                if not lease_header(self.transport):
                     raise
-        return await self.transport.ask(pool, "POST", "/v1/jobs", to_json(body), headers={**JSON, **lease_header()}, timeout=timeout)
+        return await self.transport.ask(pool, "POST", "/v1/jobs", to_json(body), headers={**JSON, **lease_header(self.transport)}, timeout=timeout)
 
     def _trace_context(self) -> str | None:
         """Return the trace context for new jobs. Return None for a minute after a node of release 0.2 or older has
@@ -218,7 +225,8 @@ class Client(Management):
         that names the rejected job, and sends no more requests.
         """
         tally = Tally()
-        for needs_lease, run in itertools.groupby(jobs, lambda job: bool(membership(job.options.batch))):
+        jobs = (checked(self.transport, job) for job in jobs)
+        for needs_lease, run in itertools.groupby(jobs, lambda job: bool(membership(self.transport, job.options.batch))):
             if needs_lease:  # before release 0.5, a bulk request cannot carry the running member's lease token
                 for job in run:
                     self._send_single(job, tally)
@@ -248,7 +256,8 @@ class Client(Management):
             tally.add_spooled(group)
             return
         try:
-            response = self.transport.call("POST", "/v1/jobs", body, headers={**NDJSON, **lease_header()}, timeout=self._probe_timeout())
+            headers = {**NDJSON, **lease_header(self.transport)}
+            response = self.transport.call("POST", "/v1/jobs", body, headers=headers, timeout=self._probe_timeout())
             if any(self._rejects_traces(problem["detail"]) for problem in response["errors"]):
                 response = self.transport.call("POST", "/v1/jobs", b"\n".join(to_json(job.body()) for job in group), headers=NDJSON)
         except (errors.Unavailable, errors.OutcomeUnknown) as error:
@@ -341,7 +350,7 @@ class Client(Management):
         `missed` is the policy for missed runs: "skip", "once" or "all". With `skip_overlap`, a run is skipped while the
         previous job is unfinished.
         """
-        wanted = Cron(cron, job, zone=zone, missed=missed, skip_overlap=skip_overlap)
+        wanted = Cron(cron, checked(self.transport, job), zone=zone, missed=missed, skip_overlap=skip_overlap)
         self.request("PUT", f"/v1/schedules/{quote(name, '')}", schedule_body(wanted))
 
     def batch(self, then: NewJob[Any] | None = None, *, when: str | None = None, if_failed: str | None = None,
@@ -368,7 +377,7 @@ class Client(Management):
         outer: the id of a batch that this batch is a member of, such as `current().batch`.
         """
         fields = {"when": when, "if_failed": if_failed, "note": note, "need": need, "outer": outer}
-        return Batch(self, {**fields, "job": None if then is None else then.later()}, key, duplicates)
+        return Batch(self, {**fields, "job": None if then is None else checked(self.transport, then).later()}, key, duplicates)
 
     def request(self, method: str, path: str, body: Any = None, query: Mapping[str, Any] | None = None) -> Any:
         """Call any API route with the client's usual timeout, retries and errors, and return the decoded response.

@@ -1,4 +1,4 @@
-"""The engine's record of a claimed job."""
+"""A pool's record of a claimed job."""
 from __future__ import annotations
 
 import asyncio
@@ -45,6 +45,7 @@ class ClaimedJob:
         self.is_running = True
         self.work: Work | None = None  # set while the handler runs
         self.timer: asyncio.TimerHandle | None = None  # for the time limit
+        self.error: BaseException | None = None  # set if the attempt failed and its task has a final-failure hook
 
     def lose(self, why: str) -> None:
         """Ask the handler to stop, because the lease is lost and another worker may have the job."""

@@ -1,8 +1,8 @@
 """The watchdog process. It renews leases even while a handler holds the GIL, and reports a crashed or hung worker.
 
-The two processes exchange JSON lines. Each line from the worker holds its full state: {"session", "number", "who",
-"headers", "cluster", "every", "ends", "groups", "limits"}. The worker replies to every line from the watchdog, so a
-missing reply means that the worker is blocked. Durations are in seconds.
+The two processes exchange JSON lines, each about one of the worker's pools. A line from the worker holds the pool's full
+state: {"pool", "session", "number", "who", "headers", "cluster", "every", "ends", "groups", "limits"}. The worker replies
+to every line from the watchdog, so a missing reply means that the worker is blocked. Durations are in seconds.
 """
 from __future__ import annotations
 
@@ -12,7 +12,9 @@ import os
 import selectors
 import signal
 import sys
+import threading
 import time
+from collections import deque
 from typing import Any
 
 from . import errors
@@ -44,16 +46,13 @@ class Keeper:
     poll interval for control requests.
     """
 
-    def __init__(self, read: int, write: int, parent: int, nodes: tuple[Node, ...], tls: TlsFiles | None, ask: float) -> None:
+    def __init__(self, read: int, write: int, parent: int, pools: list[tuple[tuple[Node, ...], TlsFiles | None]], ask: float) -> None:
         self.read, self.write, self.parent, self.ask = read, write, parent, ask
-        self.secret = Forwarded()
-        self.transport = Transport(Settings(nodes, tls=tls, secret=self.secret))
-        self.worker: dict[str, Any] = {}
+        self.pools = [PoolKeeper(self, index, *pool) for index, pool in enumerate(pools)]
+        self.lock = threading.Lock()  # guards `out`
         self.out = b""
-        self.awaiting_since: float | None = None  # when the message that awaits a reply was sent
-        self.warned = False
-        self.sent_at = self.polled_at = 0.0
-        self.wish: str | None = None  # the session's latest control request
+        self.groups: list[int] = []  # the leaders of the handler processes
+        self.warned = self.has_worker_exited = False
 
     def run(self) -> None:
         if self.parent:
@@ -61,25 +60,85 @@ class Keeper:
             for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
                 signal.signal(number, signal.SIG_IGN)
         os.set_blocking(self.write, False)
-        self.send(ready=True)
+        for pool in self.pools:
+            pool.start()
+        self.listen()
+        for leader in self.groups:
+            end_session(leader)
+        self.has_worker_exited = True
+        for pool in self.pools:
+            pool.bell.set()
+        for pool in self.pools:
+            pool.join()
+
+    def listen(self) -> None:
+        """Pass the worker's messages to their pools until the worker exits."""
         buffer = b""
         with selectors.DefaultSelector() as pipe:
             pipe.register(self.read, selectors.EVENT_READ)
             while not self.parent or os.getppid() == self.parent:  # do not rely on EOF: a fork may hold the pipe open
-                if pipe.select(0.01 if self.out else min(POLL_INTERVAL, max(0.0, self.due() - time.monotonic()))):
+                if not all(pool.is_alive() for pool in self.pools):
+                    sys.exit(1)  # the worker starts a new watchdog
+                if pipe.select(POLL_INTERVAL):
                     data = os.read(self.read, 1 << 16)
                     if not data:
                         break
                     *lines, buffer = (buffer + data).split(b"\n")
-                    if lines:
-                        self.receive(json.loads(lines[-1]))
-                self.flush()
-                if time.monotonic() < self.due():
-                    continue
-                if self.is_stopped():
-                    time.sleep(POLL_INTERVAL)  # the heartbeat stays overdue, so select() does not wait
-                else:
-                    self.heartbeat()
+                    for state in map(json.loads, lines):
+                        self.groups, self.warned = state["groups"], False
+                        self.pools[state["pool"]].inbox.append(state)
+                        self.pools[state["pool"]].bell.set()
+
+    def flush(self, line: bytes = b"") -> None:
+        """Append a line to the output, and write as much as the pipe accepts."""
+        with self.lock:
+            self.out += line
+            try:
+                while self.out:
+                    self.out = self.out[os.write(self.write, self.out):]
+            except BlockingIOError:
+                pass
+            except BrokenPipeError:
+                self.out = b""
+
+    def is_stopped(self) -> bool:
+        """Return whether SIGSTOP or a debugger has suspended the worker. Its leases should then be left to expire."""
+        try:
+            with open(f"/proc/{self.parent}/stat", "rb") as stat:
+                return stat.read().rpartition(b")")[2].split()[0] in (b"T", b"t")
+        except OSError:
+            return False
+
+
+class PoolKeeper(threading.Thread):
+    """Keeps one pool's session alive. Each pool has a thread, so that an unreachable cluster delays no other cluster."""
+
+    def __init__(self, keeper: Keeper, index: int, nodes: tuple[Node, ...], tls: TlsFiles | None) -> None:
+        super().__init__(name="kathikon keeper", daemon=True)
+        self.keeper, self.index = keeper, index
+        self.inbox: deque[dict[str, Any]] = deque(maxlen=1)
+        self.bell = threading.Event()
+        self.secret = Forwarded()
+        self.transport = Transport(Settings(nodes, tls=tls, secret=self.secret))
+        self.worker: dict[str, Any] = {}
+        self.awaiting_since: float | None = None  # when the message that awaits a reply was sent
+        self.sent_at = self.polled_at = 0.0
+        self.wish: str | None = None  # the session's latest control request
+
+    def run(self) -> None:
+        self.send(ready=True)
+        while not self.keeper.has_worker_exited or self.inbox:
+            self.bell.wait(0.01 if self.keeper.out else min(self.keeper.ask, self.due() - time.monotonic()))
+            self.bell.clear()
+            if self.inbox:
+                self.receive(self.inbox.pop())
+            self.keeper.flush()
+            if time.monotonic() < self.due() or self.keeper.has_worker_exited:
+                continue
+            if self.keeper.is_stopped():
+                time.sleep(POLL_INTERVAL)  # the heartbeat stays overdue, so the loop does not wait
+            else:
+                self.heartbeat()
         self.report_exit()
         self.transport.close()
 
@@ -90,33 +149,15 @@ class Keeper:
         if worker["cluster"] != self.worker.get("cluster"):
             self.transport.settings.cluster.id = worker["cluster"]
         self.secret.latest = worker["headers"]
-        self.worker, self.awaiting_since, self.warned = worker, None, False
+        self.worker, self.awaiting_since = worker, None
 
     def send(self, **fields: Any) -> None:
         if self.awaiting_since is None:
             self.awaiting_since = time.monotonic()
-            self.out += json.dumps(fields).encode() + b"\n"
-            self.flush()
-
-    def flush(self) -> None:
-        try:
-            while self.out:
-                self.out = self.out[os.write(self.write, self.out):]
-        except BlockingIOError:
-            pass
-        except BrokenPipeError:
-            self.out = b""
+            self.keeper.flush(json.dumps({"pool": self.index, **fields}).encode() + b"\n")
 
     def due(self) -> float:
-        return self.sent_at + min(float(self.worker["every"]), self.ask) if self.worker.get("session") else float("inf")
-
-    def is_stopped(self) -> bool:
-        """Return whether SIGSTOP or a debugger has suspended the worker. Its leases should then be left to expire."""
-        try:
-            with open(f"/proc/{self.parent}/stat", "rb") as stat:
-                return stat.read().rpartition(b")")[2].split()[0] in (b"T", b"t")
-        except OSError:
-            return False
+        return self.sent_at + min(float(self.worker["every"]), self.keeper.ask) if self.worker.get("session") else float("inf")
 
     # ---- Requests to the cluster ----
 
@@ -125,7 +166,7 @@ class Keeper:
         session = self.worker["session"]
         try:
             # After a stop request, a poll could reopen the session that the worker has just closed.
-            if now >= self.polled_at + self.ask and self.wish != "stop":
+            if now >= self.polled_at + self.keeper.ask and self.wish != "stop":
                 content = self.call("PUT", f"/v1/sessions/{session}", self.worker["who"])
                 self.polled_at, self.wish = now, content.get("wish")
                 if content["number"] != self.worker["number"]:
@@ -142,8 +183,8 @@ class Keeper:
 
     def handle_blocked(self, blocked_for: float, jobs: list[dict[str, Any]]) -> None:
         """Enforce time limits for a blocked worker, and warn or fail its jobs if it stays blocked."""
-        if blocked_for >= BLOCKED_WARN and not self.warned:
-            self.warned = True
+        if blocked_for >= BLOCKED_WARN and not self.keeper.warned:
+            self.keeper.warned = True
             print(f"kathikon: a handler has blocked the worker for {blocked_for:.0f} s; consider process=True", file=sys.stderr, flush=True)
         late = {token for token, at in self.worker["limits"] if time.monotonic() >= at + 1}
         self.fail([job for job in jobs if job["token"] in late], "time limit")
@@ -151,8 +192,6 @@ class Keeper:
             self.fail(jobs, "the worker hangs")
 
     def report_exit(self) -> None:
-        for leader in self.worker.get("groups", []):
-            end_session(leader)
         until = time.monotonic() + CRASH_REPORT_TIMEOUT
         while self.worker.get("session") and time.monotonic() < until:
             try:
@@ -177,13 +216,13 @@ class Keeper:
         return self.transport.call(method, path, body, timeout=seconds * shares)
 
 
-def main(parent: int, nodes: list[list[Any]], files: list[str | None] | None, ask: float) -> None:
+def main(parent: int, pools: list[tuple[list[list[Any]], list[str | None] | None]], ask: float) -> None:
     """Run the watchdog as a process whose standard input and output lead to the worker."""
     try:
-        tls = TlsFiles(*files) if files else None
+        clusters = [(tuple(Node(*node) for node in nodes), TlsFiles(*files) if files else None) for nodes, files in pools]
     except errors.Invalid as error:
         sys.exit(f"kathikon: {error}")
-    Keeper(0, 1, parent, tuple(Node(*node) for node in nodes), tls, ask).run()
+    Keeper(0, 1, parent, clusters, ask).run()
 
 
 def process_groups(session: int) -> set[int]:

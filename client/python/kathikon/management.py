@@ -8,7 +8,9 @@ from urllib.parse import quote
 
 from .declaration import Change, Cron, QueueSettings, queue_body, schedule_body
 from .errors import Invalid, NotFound
+from .routing import checked
 from .selection import ANY, STATES, Selection, nonempty, rows
+from .transport import Transport
 
 
 def _path(kind: str, name: str, verb: str = "") -> str:
@@ -19,6 +21,7 @@ class Management:
     """A part of `Client`. Records are dictionaries in the format of the HTTP API."""
 
     request: Callable[..., Any]
+    transport: Transport
 
     def declare(self, prefix: str | None = None, *, schedules: Mapping[str, Cron] | None = None,
                 queues: Mapping[str, QueueSettings] | None = None, dry_run: bool = False) -> list[Change]:
@@ -27,6 +30,8 @@ class Management:
         Each schedule's name gets the `prefix`, such as "shop.". All other schedules with that prefix are deleted. Pauses
         are kept, and invalid input changes nothing. With `dry_run`, the changes are only returned.
         """
+        for schedule in (schedules or {}).values():
+            checked(self.transport, schedule.job)
         body = {"prefix": prefix, "dry": dry_run, "queues": {name: queue_body(settings) for name, settings in (queues or {}).items()},
                 "schedules": None if schedules is None else {name: schedule_body(schedule) for name, schedule in schedules.items()}}
         return [Change(one["action"], one["kind"], one["name"]) for one in self._since_0_5("POST", "/v1/declare", body).get("changes", ())]

@@ -30,6 +30,13 @@ class Work:
         self.outcome: Outcome | None = None
         self.seconds = 0.0
 
+    def interrupt(self) -> None:
+        """Raise Stopped in the thread that runs this work, once that thread next executes Python code."""
+        with suppress(ImportError, AttributeError):  # only CPython has this function
+            ctypes = importlib.import_module("ctypes")
+            if (thread := self.thread) is not None:
+                ctypes.pythonapi.PyThreadState_SetAsyncExc(ctypes.c_ulong(thread), ctypes.py_object(Stopped))
+
 
 class Threads:
     """A thread pool that grows on demand. Threads are reused, so thread-local state survives between jobs. Context
@@ -61,13 +68,6 @@ class Threads:
             self._waiting.append(work)
             self._wake_one()
         return work
-
-    def interrupt(self, work: Work) -> None:
-        """Raise Stopped in the thread that runs this work, once that thread next executes Python code."""
-        with suppress(ImportError, AttributeError):  # only CPython has this function
-            ctypes = importlib.import_module("ctypes")
-            if (thread := work.thread) is not None:
-                ctypes.pythonapi.PyThreadState_SetAsyncExc(ctypes.c_ulong(thread), ctypes.py_object(Stopped))
 
     def close(self) -> None:
         """Stop each thread once it is idle."""
@@ -146,7 +146,7 @@ class Coroutines:
                 threading.Thread(target=self._serve, args=(own,), name="kathikon loop", daemon=True).start()
                 self._loop = own
             loop = self._loop
-        attempt = running.get()
+        attempt = running.get(None)  # None for a final-failure hook
         raised: list[BaseException] = []  # emptied before raising, so that the traceback does not refer to its own exception
 
         def cancel(handler: asyncio.Task[Any]) -> None:
@@ -157,7 +157,8 @@ class Coroutines:
             """Put the handler's exception in `raised`, because a task that raises SystemExit stops its event loop."""
             handler = asyncio.current_task()
             assert handler is not None
-            attempt.when_stopped(partial(cancel, handler))
+            if attempt is not None:
+                attempt.when_stopped(partial(cancel, handler))
             try:
                 return await django.isolated(work)
             except BaseException as error:
@@ -169,7 +170,7 @@ class Coroutines:
         value = asyncio.run_coroutine_threadsafe(run(), loop).result()
         if not raised:
             return value
-        if isinstance(raised[0], asyncio.CancelledError) and attempt.stop_reason is not None:
+        if isinstance(raised[0], asyncio.CancelledError) and attempt is not None and attempt.stop_reason is not None:
             raised[0] = Stopped(attempt.stop_reason)
         raise raised.pop()
 

@@ -9,6 +9,7 @@ import signal
 import socket
 import subprocess
 import sys
+import threading
 import time
 from collections.abc import Callable
 from contextlib import suppress
@@ -26,14 +27,18 @@ if TYPE_CHECKING:
 
 POLL_INTERVAL = 0.1  # seconds between checks that a child process is alive and that its job should continue
 STOP_TIME = 1.0  # seconds for a stopped handler's `finally` blocks, before its process is killed
-EXIT_TIME = 0.5  # seconds for the idle processes' exit handlers at shutdown
+EXIT_TIME = 0.5  # seconds for an idle process's exit handlers
 STOPPING = "stopping"  # the notice that the worker is shutting down; any other notice is a stop reason
 
 
 class Processes:
-    """A pool of reusable child processes for tasks with process=True. Calls `changed` whenever `leaders` changes."""
+    """A pool of reusable child processes for tasks with process=True. Calls `changed` whenever `leaders` changes.
 
-    def __init__(self, changed: Callable[[], object]) -> None:
+    A process is replaced after `jobs_max` jobs.
+    """
+
+    def __init__(self, changed: Callable[[], object], jobs_max: int | None) -> None:
+        self._jobs_max = jobs_max or math.inf
         self.leaders: set[int] = set()
         self._changed = changed
         self._idle: list[Child] = []
@@ -44,10 +49,16 @@ class Processes:
         try:
             return child.run(task, attempt)
         finally:
-            if child.is_alive() and attempt.stop_reason is None:
+            child.jobs += 1
+            if not child.is_alive() or attempt.stop_reason is not None:
+                self._end(child)
+            elif child.jobs < self._jobs_max:
                 self._idle.append(child)
             else:
-                self._end(child)
+                try:  # exit handlers must not count toward the job's time limit
+                    threading.Thread(target=self._retire, args=([child],), name="kathikon recycler", daemon=True).start()
+                except RuntimeError:
+                    self._end(child)
 
     def _take(self) -> Child:
         while True:
@@ -70,6 +81,11 @@ class Processes:
     def close(self) -> None:
         """Let the idle processes exit, and then kill all processes that remain."""
         idle, self._idle = self._idle, []
+        self._retire(idle)
+        for leader in list(self.leaders):
+            end_session(leader)
+
+    def _retire(self, idle: list[Child]) -> None:
         for child in idle:
             child.ask_to_exit()
         until = time.monotonic() + EXIT_TIME
@@ -77,8 +93,6 @@ class Processes:
             time.sleep(0.01)
         for child in idle:
             self._end(child)
-        for leader in list(self.leaders):
-            end_session(leader)
 
 
 class Child:
@@ -89,6 +103,7 @@ class Child:
     """
 
     def __init__(self) -> None:
+        self.jobs = 0
         self._buffer = b""
         self._knows_of_shutdown = False
         self._kill_at = math.inf
@@ -111,7 +126,8 @@ class Child:
     def run(self, task: Task[Any, Any, Any], attempt: Attempt) -> Outcome:
         root = logging.getLogger()
         try:
-            send(self._pipe, {"module": task.function.__module__, "job": attempt.facts(), "log_level": root.level if root.handlers else None})
+            send(self._pipe, {"module": task.function.__module__, "job": attempt.facts(), "origin": attempt._origin,
+                              "log_level": root.level if root.handlers else None})
             while message := self._next(attempt):
                 if "progress" in message:
                     attempt.progress(*message["progress"])

@@ -5,6 +5,7 @@ import asyncio
 import json
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
+from contextvars import copy_context
 from dataclasses import dataclass, replace
 from typing import Any
 from unittest import mock
@@ -17,6 +18,7 @@ from .errors import Discard, OutcomeUnknown, Unavailable
 from .job import Job, Made, NewJob, new_id
 from .outcome import call, of_result
 from .pool import Pool
+from .routing import checked
 from .spool import Spool
 from .task import tasks
 from .transport import Transport, to_json
@@ -68,7 +70,8 @@ class Recorded(list[NewJob[Any]]):
 
     def run(self, *, callbacks: bool = False, twice: bool = False) -> None:
         """Run the recorded jobs inline, including any jobs that they enqueue. Exceptions propagate to the caller.
-        A job that raises keeps its checkpoint, so the next call resumes the job.
+        A job that raises keeps its checkpoint, so the next call resumes the job. Discard and the exceptions in
+        `discard_on` first call the task's `on_discard`.
 
         With `callbacks`, each closed batch then finishes, and its callback job runs with the members' results. A member
         that raises Discard counts as discarded instead of failing the test.
@@ -117,7 +120,7 @@ class Recorded(list[NewJob[Any]]):
             return Job(job.id, "available", "new" if self._enqueue(job).new else "exists", client)
 
         def enqueue_many(sender: object, jobs: Iterable[NewJob[Any]], names: object = None) -> Made:
-            return self._enqueue([_as_received(job) for job in jobs])
+            return self._enqueue([_as_received(checked(sender.transport, job) if isinstance(sender, Client) else job) for job in jobs])
 
         async def ask(transport: Transport, pool: Pool, method: str, path: str, body: Any = None, **more: Any) -> Any:
             return self._respond(method, path, body)
@@ -162,14 +165,17 @@ class Recorded(list[NewJob[Any]]):
         attempt = Attempt(facts, lambda percent, note: None, pages)
         store = self._stores.setdefault(job.id, MemoryStore())
         attempt.open_store = lambda attempt: store
+        task, outside = tasks[job.worker], copy_context()
         token = running.set(attempt)
         try:
-            value = call(tasks[job.worker], args, asyncio.run)
+            value = call(task, args, asyncio.run)
             if is_reported:
                 self._finished[job.id] = {**facts, "state": "completed", "errors": [], **of_result(value, attempt)[1]}
                 del self._stores[job.id]
-        except Discard as error:
-            if not may_discard:
+        except Exception as error:
+            if isinstance(error, (Discard, *task.manner.discard_on)):
+                outside.run(task._call_on_discard, attempt, error, asyncio.run)
+            if not (may_discard and isinstance(error, Discard)):
                 raise
             self._finished[job.id] = {**facts, "state": "discarded", "errors": [{"reason": str(error) or "Discard"}]}
             return

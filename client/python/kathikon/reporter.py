@@ -25,13 +25,14 @@ class Report(NamedTuple):
 
 
 class Reporter:
-    """Sends outcomes, and calls `on_reported` with the lease token once an outcome needs no more retries.
+    """Sends outcomes, and calls `on_reported` once an outcome needs no more retries. It receives the lease token, and
+    whether the cluster has discarded the job.
 
     Use it only from the engine's event loop. `post` sends a request, and `spawn` starts a task.
     """
 
     def __init__(self, post: Callable[[str, Any], Awaitable[Any]], spawn: Callable[[Coroutine[Any, Any, Any]], object],
-                 on_reported: Callable[[str], None]) -> None:
+                 on_reported: Callable[[str, bool], None]) -> None:
         self._post, self._spawn, self._on_reported = post, spawn, on_reported
         self._waiting: dict[str, deque[Report]] = {"complete": deque(), "release": deque()}
         self._senders = dict.fromkeys(self._waiting, 0)
@@ -49,21 +50,24 @@ class Reporter:
 
     async def send(self, id: str, token: str, verb: str, fields: dict[str, Any]) -> None:
         """Report one outcome, retrying until a node responds. An invalid outcome is replaced once with a simpler one."""
+        is_discarded = False
         try:
             try:
-                await self._post_one(id, token, verb, fields)
+                is_discarded = await self._post_one(id, token, verb, fields)
             except errors.Invalid as error:
                 log.warning("job %s: the cluster rejected the outcome: %s", id, error)
-                await self._post_one(id, token, *after_rejection((verb, fields), str(error)))
+                is_discarded = await self._post_one(id, token, *after_rejection((verb, fields), str(error)))
         except errors.Error as error:
             log.warning("job %s: the outcome was not recorded: %s", id, error)
         finally:
-            self._on_reported(token)
+            self._on_reported(token, is_discarded)
 
-    async def _post_one(self, id: str, token: str, verb: str, fields: dict[str, Any]) -> None:
+    async def _post_one(self, id: str, token: str, verb: str, fields: dict[str, Any]) -> bool:
+        """Return whether the job is now discarded."""
         if "reason" in fields:
             fields = {**fields, "reason": cut(fields["reason"], REASON_BYTES)}
-        await self._post_patiently(f"job {id}", f"/v1/jobs/{id}/{verb}", {"token": token, **fields})
+        moved = await self._post_patiently(f"job {id}", f"/v1/jobs/{id}/{verb}", {"token": token, **fields})
+        return bool(moved.get("state") == "discarded")
 
     async def _post_patiently(self, subject: str, path: str, body: Any) -> Any:
         pause = PAUSE
@@ -83,7 +87,7 @@ class Reporter:
             while reports := _take(self._waiting[verb]):
                 for report, is_confirmed in zip(reports, await self._post_bulk(verb, reports)):
                     if is_confirmed:
-                        self._on_reported(report.token)
+                        self._on_reported(report.token, False)
                     else:
                         self._spawn(self.send(report.id, report.token, verb, report.fields))
         finally:

@@ -51,7 +51,7 @@ class Selection:
             raise Invalid(f"states: expected a list with some of {', '.join(STATES)}, not {states!r}", field="states")
         self._request = request
         self._states = [state for state in STATES if states is not ANY and state in states]
-        self._where = {"worker" if name == "task" else name: nonempty(name, value) for name, value in filters.items() if value is not ANY}
+        self._where = {name: nonempty(name, value) for name, value in filters.items() if value is not ANY}
         self._if_unused = suppress(NotFound) if "queue" in self._where else suppress()
 
     def __iter__(self) -> Iterator[dict[str, Any]]:

@@ -77,6 +77,20 @@ class Slots:
             held = self._unstarted.popleft()
             self._on_outcome(held, of_stop(held.attempt.stop_reason or "shutdown"))
 
+    def free_after(self, hook: Callable[[], None] | None, then: Callable[[], None]) -> None:
+        """Run the final-failure hook, if any, in the slot that a job with an `error` has kept. Then free the slot."""
+        def free(work: Work | None = None) -> None:
+            self._busy -= 1
+            then()
+
+        if hook is None:
+            return free()
+        try:
+            self.threads.run(hook, free)
+        except RuntimeError:
+            log.exception("cannot start a thread for on_discard")
+            free()
+
     def report_error(self, error: BaseException, attempt: Attempt | None = None) -> None:
         with suppress(RuntimeError):  # no thread can be started
             self.threads.run(partial(self._on_error, error, attempt), lambda work: None)
@@ -123,12 +137,13 @@ class Slots:
 
     def _handler_ended(self, held: ClaimedJob, task: Task[..., object, object], work: Work) -> None:
         self.prefetch.on_handled(work.seconds)
+        error, held.attempt._error = held.attempt._error, None
         if held.work is None:  # the job has already failed at its time limit
             self._hung -= not task.manner.process
             return
         if held.timer is not None:
             held.timer.cancel()
-        self._conclude(held, task, work.outcome)
+        self._conclude(held, task, work.outcome, error)
 
     def _time_out(self, held: ClaimedJob, task: Task[..., object, object]) -> None:
         """Fail a job that has reached its time limit, and ask its handler to stop. Another thread takes over the slot."""
@@ -140,17 +155,20 @@ class Slots:
             self._on_hung(errors.Error(f"{self._hung} handlers are still running after their time limit"))
         self._conclude(held, task, outcome)
 
-    def _conclude(self, held: ClaimedJob, task: Task[..., object, object], outcome: Outcome | None) -> None:
+    def _conclude(self, held: ClaimedJob, task: Task[..., object, object], outcome: Outcome | None, error: BaseException | None = None) -> None:
         held.work = held.attempt._on_started = None
         if outcome is not None and outcome[0] == UNSUPPORTED:
             outcome = self.unsupported.outcome(outcome[1]["reason"])
+        if outcome is not None and outcome[0] == "fail" and task.manner.on_discard is not None:
+            held.error = Failed(outcome) if error is None else error
         if outcome is not None and outcome[0] == "fail" and task.manner.backoff is not None:  # application code may block
             self._in_thread(held, partial(task.with_backoff, held.attempt.attempt, outcome), lambda work: self._finish(held, work.outcome))
         else:
             self._finish(held, outcome)
 
     def _finish(self, held: ClaimedJob, outcome: Outcome | None) -> None:
-        self._busy -= 1
+        if held.error is None:  # otherwise free_after() follows
+            self._busy -= 1
         if outcome is not None:
             held.log_end(*outcome)
         self._on_outcome(held, outcome)

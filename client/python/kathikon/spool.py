@@ -12,6 +12,7 @@ from typing import Any
 from .errors import Invalid, OutcomeUnknown
 from .job import NewJob
 from .process_local import ProcessLocal
+from .routing import task_clients
 from .transport import to_json
 from .validation import find_problem
 
@@ -79,6 +80,8 @@ class Spool:
         names = names or file_names()
         if any(job.options.batch is not None for job in jobs):
             raise Invalid("batch: batch members cannot be spooled, because the batch may finish before they are relayed", field="batch")
+        if stray := next((job for job in jobs if not self._delivers(job)), None):
+            raise Invalid(f"task {stray.worker} names a client whose spool is not {self.folder}; use that client", field="spool")
         disk = os.statvfs(self.folder)
         if disk.f_bavail < disk.f_blocks // FREE_SHARE or disk.f_favail < disk.f_files // FREE_SHARE:
             raise OSError(f"the file system of {self.folder} has less than 10% free")
@@ -98,6 +101,11 @@ class Spool:
                                "unknown") from error
         if rejections:  # the cluster also stores the valid jobs of a request
             raise rejections[0]
+
+    def _delivers(self, job: NewJob[Any]) -> bool:
+        """Return whether the spool's relay delivers to the cluster of the job's task."""
+        own = task_clients[job.worker]._usable_spool() if job.worker in task_clients else self
+        return own is self or (own is not None and os.path.realpath(own.folder) == os.path.realpath(self.folder))
 
     def _publish(self, name: str, text: bytes) -> None:
         hidden = os.path.join(self.folder, f".{name}")

@@ -9,10 +9,12 @@ from dataclasses import dataclass, fields
 from datetime import timedelta
 from typing import Any, Generic, ParamSpec, Protocol, TypeVar, overload
 
-from .client import default
+from .attempt import Attempt
+from .client import Client, default
 from .job import Job, NewJob, Options, changed
 from .logs import log, warn_once
 from .outcome import Outcome
+from .routing import task_clients
 from .settings import delay_ms, seconds
 
 if sys.version_info >= (3, 14):
@@ -39,6 +41,7 @@ class HandlerOptions:
     discard_on: tuple[type[Exception], ...] = ()
     process: bool = False
     backoff: Backoff | None = None
+    on_discard: Callable[[Attempt, BaseException], object] | None = None
 
 
 class Task(Generic[P, C, R]):
@@ -59,6 +62,10 @@ class Task(Generic[P, C, R]):
     def __call__(self, *args: P.args, **kwargs: P.kwargs) -> C:
         return self.function(*args, **kwargs)
 
+    @property
+    def _client(self) -> Client:
+        return task_clients.get(self.name) or default()
+
     def options(self, **options: Any) -> Task[P, C, R]:
         """Return a copy of the task with the given job options changed. See `Options`."""
         return Task(self.name, self.function, changed(self.defaults, options), self.manner)
@@ -74,12 +81,12 @@ class Task(Generic[P, C, R]):
         return NewJob(self.name, named, self.defaults)
 
     def enqueue(self, *args: P.args, **kwargs: P.kwargs) -> Job[R]:
-        """Enqueue a job with the default client, which is configured from the environment. See `Client.enqueue()`."""
-        return default().enqueue(self.job(*args, **kwargs))
+        """Enqueue a job with the task's client. See `Client.enqueue()`."""
+        return self._client.enqueue(self.job(*args, **kwargs))
 
     async def enqueue_async(self, *args: P.args, **kwargs: P.kwargs) -> Job[R]:
         """Async version of `enqueue()`."""
-        return await default().enqueue_async(self.job(*args, **kwargs))
+        return await self._client.enqueue_async(self.job(*args, **kwargs))
 
     def _accepts(self, args: dict[str, Any]) -> bool:
         """Return whether a job's arguments match the handler's parameters."""
@@ -88,6 +95,11 @@ class Task(Generic[P, C, R]):
         except TypeError:
             return False
         return True
+
+    def _call_on_discard(self, attempt: Attempt, error: BaseException, wait: Callable[[Coroutine[Any, Any, Any]], Any]) -> None:
+        """Run the final-failure hook, if any. `wait` runs the coroutine of an async hook."""
+        if self.manner.on_discard is not None and inspect.iscoroutine(value := self.manner.on_discard(attempt, error)):
+            wait(value)
 
     def with_backoff(self, attempt: int, outcome: Outcome | None) -> Outcome | None:
         """Return the outcome with the task's retry delay added, unless the handler chose a delay."""
@@ -134,6 +146,8 @@ def task(
     discard_on: tuple[type[Exception], ...] = (),
     process: bool = False,
     backoff: Backoff | None = None,
+    on_discard: Callable[[Attempt, BaseException], object] | None = None,
+    client: Client | None = None,
     **options: Any,
 ) -> Decorator:
     """Register a function as a task: `@task("mail.send", queue="mail", max_attempts=5)`.
@@ -145,6 +159,8 @@ def task(
     process: run the handler in a separate process. Use this for handlers that are CPU-bound or may crash.
     backoff: retry delays, replacing the queue's backoff. Pass a list such as `[10, 60, 600]`, whose last delay repeats,
     or a function of the failed attempt's number.
+    on_discard: called in the worker with the job and its error, once the cluster has discarded the job. It may be async.
+    client: the Client of the task's cluster, for producers and workers. The default is configured from the environment.
 
     All other arguments are default `Options` for the task's jobs. Raises ValueError if another function already uses
     the name.
@@ -158,8 +174,12 @@ def task(
             raise ValueError("backoff must contain at least one delay")
     if isinstance(discard_on, type):
         raise TypeError(f"discard_on takes a tuple of exception classes, such as (KeyError,), not {discard_on!r}")
-    manner = HandlerOptions(limit, tuple(kind for kind in discard_on if _check_class(name, kind)), process, backoff)
-    defaults = changed(Options(), options, [option.name for option in fields(HandlerOptions)])
+    if on_discard is not None and not callable(on_discard):
+        raise TypeError(f"on_discard must be a function that takes a job and an error, not {on_discard!r}")
+    if client is not None and not isinstance(client, Client):
+        raise TypeError(f"client must be a Client, not a value of type {type(client).__name__}")
+    manner = HandlerOptions(limit, tuple(kind for kind in discard_on if _check_class(name, kind)), process, backoff, on_discard)
+    defaults = changed(Options(), options, ["client", *(option.name for option in fields(HandlerOptions))])
     try:
         defaults.body()
     except (AttributeError, TypeError, ValueError) as error:  # a worker does not need the defaults, and a producer can override them
@@ -171,6 +191,9 @@ def task(
         if known is not None and known.place != place:
             raise ValueError(f"task {name}: the name is already used by {known.place}")
         tasks[name] = Task(name, function, defaults, manner)
+        task_clients.pop(name, None)
+        if client is not None:
+            task_clients[name] = client
         return tasks[name]
 
     return decorate

@@ -69,7 +69,7 @@ def cluster(settings: str = "") -> Iterator[Nodes]:
 def node(program: str | None = None, settings: str = "", timeout: float = 30.0) -> Iterator[str]:
     """Start a single-node cluster on a free port and yield its URL.
 
-    Inside the block, tasks and all clients created without a `url` use this node. The node and its directory are
+    Inside the block, the default client and all others without a `url` use this node. The node and its directory are
     removed when the block ends, or if this process is killed.
 
     program: the path of kathikond. The default is $KATHIKOND, then the kathikon-server package, then kathikond on the PATH.

@@ -6,21 +6,24 @@ import inspect
 import os
 import socket
 import sys
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, ContextDecorator, contextmanager, nullcontext
 from datetime import timedelta
+from functools import partial
 from types import TracebackType
 from typing import Any
 
-from . import results, signals
+from . import django, results, signals
 from .attempt import Attempt, running
 from .beside import WATCHDOG_MARKER
-from .checkpoint import ClusterStore, Store
+from .checkpoint import ClusterStore
 from .client import Client, default
 from .engine import Engine, engines
 from .errors import Error
+from .health import HealthFile
 from .logs import log, warn_once
 from .outcome import Failed, Outcome, is_deliberate, of_call, of_error
+from .plan import CONCURRENCY, PoolPlan, check_count, plan_pools
 from .settings import seconds
 from .task import Task, tasks
 from .trace import span
@@ -36,10 +39,11 @@ class Worker:
     block ends and installs no signal handlers. With `async with Worker():`, async handlers run on the application's
     event loop.
 
-    client: the Client to use. The default is configured from the environment.
+    client: the Client for the tasks that name none. The default is configured from the environment.
     queues: the queues to serve, in strict order. With weights, `["mail=5", "default=1"]` claims five jobs from mail for
     each job from default. The default is the tasks' queues, with equal weights.
-    concurrency: the maximum number of jobs that run at once.
+    concurrency: the maximum number of jobs that run at once for each client. With `{"mail": 10, "video": 2}`, each named
+    queue has its own limit, and the other queues share the default.
     prefetch: the maximum number of extra jobs to claim while handlers are quick. A crash costs each of them an attempt.
     grace: how long running jobs have to finish at shutdown, in seconds or as a timedelta.
     around: returns a context manager to enter for each job, for example to manage connections.
@@ -48,6 +52,8 @@ class Worker:
     on_error: called with each exception and its job, except for Retry, Snooze and Discard. The job is None for an error
     in the worker itself. Without this hook, exceptions are logged at ERROR, where error trackers collect them.
     name: the worker name that operators see. The default is the program's file name.
+    health_file: a file that exists while the worker runs, once it has reached a cluster. It is touched every few seconds.
+    max_jobs_per_process: replace a handler process (process=True) after this many jobs. The default is no limit.
     """
 
     _is_disabled = False  # testing.recorded() sets this, so that an embedded worker does not run real jobs
@@ -57,13 +63,15 @@ class Worker:
         client: Client | None = None,
         queues: Sequence[str] | None = None,
         *,
-        concurrency: int = 4,
+        concurrency: int | Mapping[str, int] = CONCURRENCY,
         prefetch: int = 0,
         grace: float | timedelta = GRACE,
         around: Callable[[Attempt], AbstractContextManager[Any]] | None = None,
         transaction: Callable[[Attempt], AbstractContextManager[Any]] | None = None,
         on_error: Callable[[BaseException, Attempt | None], object] | None = None,
         name: str | None = None,
+        health_file: str | os.PathLike[str] | None = None,
+        max_jobs_per_process: int | None = None,
     ) -> None:
         if os.environ.get(WATCHDOG_MARKER):
             os._exit(0)
@@ -75,22 +83,23 @@ class Worker:
         for option, hook in ("around", around), ("transaction", transaction):
             if hook and (not callable(hook) or isinstance(hook, ContextDecorator)):
                 raise TypeError(f"{option} must be a function that the worker can call with a job, not {hook!r}")
-        for option, number, least in ("concurrency", concurrency, 1), ("prefetch", prefetch, 0):
-            if not isinstance(number, int):
-                raise TypeError(f"{option} must be an integer, not {number!r}")
-            if number < least:
-                raise ValueError(f"{option} must be at least {least}, not {number}")
+        check_count("prefetch", prefetch, 0)
+        if max_jobs_per_process is not None:
+            check_count("max_jobs_per_process", max_jobs_per_process)
         if isinstance(queues, str):
             raise TypeError("queues must be a list of names, not a single string")
         self.client = client or default()
         self.queues = list(queues or dict.fromkeys(task.defaults.queue or "default" for task in tasks.values()))
         self._discovered = [] if queues else list(self.queues)
+        self.concurrency = concurrency
+        self._plan()  # reports an invalid concurrency now
         if not self.queues:
             raise ValueError("no tasks are defined; import the modules that define them first")
         for task in tasks.values():
             if task.manner.process and task.function.__module__ == "__main__":
                 raise ValueError(f"task {task.name}: process=True requires an importable module, not __main__")
-        self.concurrency = concurrency
+        self.health_file = health_file
+        self.max_jobs_per_process = max_jobs_per_process
         self.prefetch = prefetch
         self.grace = seconds(grace, "grace")
         self.around = around
@@ -153,11 +162,13 @@ class Worker:
 
     # ---- Startup ----
 
+    def _plan(self) -> list[PoolPlan]:
+        return plan_pools(self.client, self.queues, self.queues == self._discovered, self.concurrency)
+
     def _engine_with(self, embedded: bool, loop: asyncio.AbstractEventLoop | None = None) -> Engine:
-        settings = self.client.transport.settings
-        take_turns = len(self.queues) > 1 and self.queues == self._discovered
-        queues = [f"{queue}=1" for queue in self.queues] if take_turns else self.queues
-        return Engine(settings, self.name, queues, self.concurrency, self.prefetch, self.grace, embedded, loop, self._do, self._report_error)
+        health = None if self.health_file is None else HealthFile(self.health_file)
+        return Engine(self._plan(), name=self.name, prefetch=self.prefetch, grace=self.grace, embedded=embedded, health=health, loop=loop,
+                      jobs_per_process=self.max_jobs_per_process, do=self._do, on_error=self._report_error, on_discard=self._on_discard)
 
     def _start(self, engine: Engine) -> None:
         self._engine = engine
@@ -167,10 +178,11 @@ class Worker:
 
     # ---- Running a handler, in its thread ----
 
-    def _do(self, attempt: Attempt) -> Outcome | None:
+    def _do(self, pool: PoolPlan, attempt: Attempt) -> Outcome | None:
         task = tasks[attempt.worker]
-        attempt.pages = results.before(self.client.transport, attempt.id)
-        attempt.open_store = self._open_store
+        attempt.pages = results.before(pool.client.transport, attempt.id)
+        attempt.open_store = partial(ClusterStore, transport=pool.client.transport)
+        attempt._origin = pool.origin
         running.set(attempt)
         error: BaseException | None = None
         with span(attempt) as failed:
@@ -182,11 +194,18 @@ class Worker:
             if error is not None and not is_deliberate(error):
                 failed(error)
                 self._report_error(error, attempt)
+        if task.manner.on_discard is not None:
+            attempt._error = error
         del error  # its traceback refers to this frame, and that cycle would keep the handler's local variables alive
         return outcome
 
-    def _open_store(self, attempt: Attempt) -> Store:
-        return ClusterStore(attempt, self.client.transport)
+    def _on_discard(self, attempt: Attempt, error: BaseException) -> None:
+        assert self._engine is not None
+        try:
+            with django.for_each_job(attempt):
+                tasks[attempt.worker]._call_on_discard(attempt, error, self._engine.coroutines.wait)
+        except BaseException:
+            log.exception("job %s (%s): on_discard raised an exception", attempt.id, attempt.worker)
 
     def _handle(self, task: Task[Any, Any, Any], attempt: Attempt) -> tuple[Outcome | None, BaseException | None]:
         """Return the job's outcome and exception. The handler's exception counts even if the transaction suppresses it."""

@@ -103,8 +103,8 @@ class GuardTest(Case):
         url = os.environ["KATHIKON_URL"].replace("127.0.0.1", "[::ffff:127.0.0.1]")  # this works even if loopback has no ::1
         with Client(url) as client, mock.patch("kathikon.beside.CONTROL_POLL", 0.1), Worker(client, ["unruly"]) as worker:
             self.assertEqual(client.enqueue(tasks.add.job(1, 2)).result(DEADLINE), 3)
-            client.request("POST", f"/v1/sessions/{worker._engine._session}/quiet")
-            self.wait_until(lambda: worker._engine._quiet)
+            client.request("POST", f"/v1/sessions/{worker._engine.pools[0]._session}/quiet")
+            self.wait_until(lambda: worker._engine.pools[0]._quiet)
 
 
 class ShutdownTest(Case):

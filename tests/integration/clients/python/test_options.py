@@ -1,18 +1,22 @@
 """Tests middleware around handlers, and workers with an incomplete setup, against a real node."""
 import asyncio
 import os
+import queue
 import signal
 import subprocess
 import sys
 import tempfile
+import threading
 import time
 import unittest
 from contextlib import contextmanager
+from dataclasses import replace
 from pathlib import Path
 from unittest import mock
 
 import jobs_of_tests as jobs
-from kathikon import Client, JobFailed, NewJob, NotFound, Worker
+from kathikon import Client, JobFailed, NewJob, NotFound, Worker, task
+from kathikon.task import tasks
 from kathikon.testing import node
 
 early = Client()  # as at the top of an application's module
@@ -127,6 +131,40 @@ class TlsTest(unittest.TestCase):
                 self.assertEqual(asyncio.run(program()), (jobs.OVER_LEASE, 1))
 
 
+class FinalFailureTest(Case):
+    def setUp(self):
+        super().setUp()
+        self.enterContext(mock.patch.dict(tasks))
+        self.seen = queue.Queue()
+
+    def test_an_async_hook_runs_to_its_end_after_a_time_limit(self):
+        async def hook(job, error):
+            await asyncio.sleep(0.05)
+            self.seen.put((str(error), self.client.get(job.id)["state"]))
+
+        task("overdue", queue="overdue", max_attempts=1, time_limit=0.01, on_discard=hook)(lambda: asyncio.sleep(3600)).enqueue()
+        with self.assertLogs("kathikon"), Worker(self.client, ["overdue"]):
+            self.assertEqual(self.seen.get(timeout=PATIENCE), ("time limit", "discarded"))
+
+    def test_a_hook_keeps_the_slot_of_a_crashed_job_and_the_shutdown_waits_for_it(self):
+        go = threading.Event()
+
+        def hook(job, error):
+            self.seen.put(str(error))
+            go.wait()
+
+        self.enterContext(mock.patch.object(jobs.end, "manner", replace(jobs.end.manner, on_discard=hook)))
+        jobs.end.options(queue="crashes", max_attempts=1).enqueue(signal.SIGKILL)
+        with self.assertLogs("kathikon"), Worker(self.client, ["crashes"], concurrency=2, grace=PATIENCE) as worker:
+            self.assertIn("its process ended", self.seen.get(timeout=PATIENCE))
+            jobs.ping.options(queue="crashes").enqueue().result(PATIENCE)
+            self.assertEqual(worker._engine.pools[0].slots.free(), 1)
+            worker.stop()
+            self.assertFalse(worker._engine.over.wait(0.2))
+            go.set()
+        self.assertEqual(worker._engine.pools[0].slots.free(), 2)
+
+
 class KeeperTest(Case):
     def test_where_no_second_process_can_be_had_leases_are_renewed_all_the_same(self):
         with mock.patch.object(sys, "executable", "/bin/false"), self.assertLogs("kathikon", "WARNING") as logged:
@@ -138,17 +176,17 @@ class KeeperTest(Case):
     def test_another_keeper_begins_when_one_was_killed(self):
         with self.assertLogs("kathikon", "WARNING") as logged, Worker(self.client, ["python"]) as worker:
             job = jobs.nap.enqueue(1.5 * jobs.LEASE)
-            engine = worker._engine
-            while not engine._held or engine._heartbeat_at < min(held.since for held in engine._held.values()):
+            pool = worker._engine.pools[0]
+            while not pool.held or pool._heartbeat_at < min(held.since for held in pool.held.values()):
                 time.sleep(0.01)  # until it has renewed the lease once
-            engine._watchdog._process.kill()
+            worker._engine.watchdog._process.kill()
             self.assertEqual(job.result(PATIENCE), 1.5 * jobs.LEASE)
         self.assertRegex("\n".join(logged.output), "the watchdog process exited; restarting it")
 
-    @mock.patch("kathikon.engine.HEARTBEAT_MAX", 0.3)
+    @mock.patch("kathikon.worker_pool.HEARTBEAT_MAX", 0.3)
     def test_a_job_that_the_worker_has_forgotten_fails(self):
         with self.assertLogs("kathikon", "ERROR"), Worker(self.client, ["python"]) as worker:
-            worker._engine._slots.add = lambda jobs: worker._engine._held.clear()
+            worker._engine.pools[0].slots.add = lambda jobs: worker._engine.pools[0].held.clear()
             self.assertEqual(self.reason(jobs.ping.options(max_attempts=1, lease=jobs.LEASE).enqueue()), "the worker lost track of the job")
 
 

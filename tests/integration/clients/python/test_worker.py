@@ -195,7 +195,7 @@ class SteeredTest(unittest.TestCase):
         client = Client()
         with Worker(client, ["steered"], name="steered") as worker:
             self.assertTrue(within(10, lambda: self.session(client) is not None))
-            for wish, is_seen in (("quiet", lambda: worker._engine._quiet), ("stop", worker._engine.over.is_set)):
+            for wish, is_seen in (("quiet", lambda: worker._engine.pools[0]._quiet), ("stop", worker._engine.over.is_set)):
                 client.request("POST", f"/v1/sessions/{self.session(client)}/{wish}")
                 self.assertTrue(within(10, is_seen))
             self.assertTrue(within(10, lambda: self.session(client) is None))

@@ -16,8 +16,13 @@ CENTURY = 100 * 365 * 24 * 3600
 if __name__ == "__main__" and "EMBEDDED" not in os.environ:
     os.environ["PYTHONPATH"] += f":{Path(__file__).parent}"
     queues = ["--queue", QUEUE, "--queue", f"{QUEUE}-2"] if os.environ.get("QUEUES") == "listed" else []
-    os.execv(sys.executable, [sys.executable, "-B", "-m", "kathikon", "python", "--concurrency", os.environ["CONCURRENCY"], "--grace", GRACE,
-                              "--prefetch", os.environ.get("PREFETCH", "0"), *queues])
+    concurrency = os.environ["CONCURRENCY"]
+    if "QUEUE_CONCURRENCY" in os.environ:
+        concurrency = "{0}={1},{0}-2={2}".format(QUEUE, *os.environ["QUEUE_CONCURRENCY"].split(","))
+    flags = [f"--{flag}={os.environ[name]}" for name, flag in (("HEALTH_FILE", "health-file"), ("JOBS_PER_PROCESS", "max-jobs-per-process"))
+             if name in os.environ]
+    os.execv(sys.executable, [sys.executable, "-B", "-m", "kathikon", "python", "--concurrency", concurrency, "--grace", GRACE,
+                              "--prefetch", os.environ.get("PREFETCH", "0"), *queues, *flags])
 
 from kathikon import Client, Discard, Retry, Snooze, Worker, current, task  # noqa: E402
 
@@ -87,6 +92,17 @@ def wait():
     while True:
         current().check()
         time.sleep(0.05)
+
+
+def final_failure(job, error):
+    os.write(1, f"final failure: {job.worker} {error}\n".encode())
+    if "HOOK_RAISES" in os.environ:
+        sys.exit("broken hook")
+
+
+failing("doomed", RuntimeError("boom"), on_discard=final_failure)
+failing("doomed-now", Discard("boom"), on_discard=final_failure)
+task("doomed-late", queue=QUEUE, time_limit=1, on_discard=final_failure)(wait.function)
 
 
 @task("bad-hook", queue=QUEUE)
@@ -227,7 +243,10 @@ def error_hook(error, job):
 if "TRACKER" in os.environ:
     logging.getLogger().addHandler(Tracker(logging.ERROR))
 if "QUEUES" in os.environ:
-    task("second", queue=f"{QUEUE}-2")(lambda: None)
+    elsewhere = {"queue": f"{QUEUE}-2", "client": Client(os.environ["SECOND_URL"]) if "SECOND_URL" in os.environ else None}
+    second = task("second", **elsewhere)(lambda: None)
+    task("second-steps", **elsewhere)(lambda: steps())
+    task("cross", queue=QUEUE)(lambda: second.enqueue().id)
 if "SLOW_IMPORTS" in os.environ and sys.argv[0] == "-c":
     time.sleep(LONG + 1)
 
@@ -252,6 +271,10 @@ if __name__ != "__main__":  # a process of its own has to find them by the name 
     @task("quick", queue=QUEUE, process=True, time_limit=LONG)
     def quick():
         return "ok"
+
+    @task("pid", queue=QUEUE, process=True)
+    def pid():
+        return os.getpid()
 
     @task("limited", queue=QUEUE, process=True, time_limit=LONG)
     def limited():

@@ -32,7 +32,7 @@ async def main():
     link = beside.WatchdogLink(settings.settings(sys.argv[2], environment={}))
     for _ in range(2):
         while "jobs" not in (message := await link.receive()):
-            link.send({"session": "s", "headers": {}, "cluster": None, "every": 0.1, "limits": []})
+            link.send({"pool": 0, "groups": [], "session": "s", "headers": {}, "cluster": None, "every": 0.1, "limits": []})
         print(len(message["jobs"]), "jobs from a", "thread" if link._in_thread else "process")
         link._process.kill()
     link.close()
@@ -69,18 +69,18 @@ class KeeperTest(unittest.TestCase):
         self.addCleanup(self.node.stop)
         theirs, self.to = os.pipe()
         self.heard, theirs_out = os.pipe()
-        keeper = self.keeper = Keeper(theirs, theirs_out, 0, (self.node.node,), None, 20.0)
+        keeper = self.keeper = Keeper(theirs, theirs_out, 0, [((self.node.node,), None)], 20.0)
         self.thread = threading.Thread(target=keeper.run)
         self.thread.start()
         self.addCleanup(lambda: [os.close(pipe) for pipe in (theirs, self.heard, theirs_out)])
-        self.assertEqual(self.hear(), {"ready": True})
+        self.assertEqual(self.hear(), {"pool": 0, "ready": True})
 
     def hear(self):
         return json.loads(os.read(self.heard, 1 << 16))
 
     def tell(self, **more):
         words = {"session": "s", "number": 1, "who": {}, "headers": {}, "cluster": None, "every": 0.02, "ends": False, "groups": [], "limits": []}
-        os.write(self.to, json.dumps({**words, **more}).encode() + b"\n")
+        os.write(self.to, json.dumps({"pool": 0, **words, **more}).encode() + b"\n")
 
     def end(self):
         os.close(self.to)
@@ -127,7 +127,7 @@ class KeeperTest(unittest.TestCase):
         self.tell(headers={"Authorization": "Bearer kth_s3cret"}, cluster="aa")
         self.assertEqual(self.hear()["jobs"], JOBS)
         self.assertEqual([self.node.headers[0][name] for name in ("authorization", "kathikon-cluster")], ["Bearer kth_s3cret", "aa"])
-        self.assertEqual(self.keeper.transport.settings.cluster.id, "aa")  # the DNS fallback needs the id
+        self.assertEqual(self.keeper.pools[0].transport.settings.cluster.id, "aa")  # the DNS fallback needs the id
 
     def test_for_one_that_is_held_up_it_minds_time_limits(self):
         self.tell(limits=[["22", time.monotonic() - 2]])

@@ -1,0 +1,39 @@
+"""A worker's command-line flags, for `python3 -m kathikon` and for an application's own command."""
+from __future__ import annotations
+
+from argparse import ArgumentParser, ArgumentTypeError
+from collections.abc import Mapping
+from typing import Any
+
+from .plan import CONCURRENCY
+from .worker import GRACE
+
+
+def add_to(parser: ArgumentParser) -> None:
+    """Add the worker's flags to a parser."""
+    add = parser.add_argument
+    add("--queue", action="append", dest="queues", metavar="NAME[=WEIGHT]", help="a queue to serve; repeatable (default: the tasks' queues)")
+    add("--concurrency", type=_concurrency, default=CONCURRENCY, metavar="N|QUEUE=N,...",
+        help="maximum number of concurrent jobs, in total or per queue (default: 4)")
+    add("--prefetch", type=int, default=0, metavar="N", help="maximum number of extra jobs to claim (default: 0)")
+    add("--grace", type=float, default=GRACE, metavar="SECONDS", help="time for jobs to finish after SIGTERM (default: 8)")
+    add("--health-file", metavar="PATH", help="a file that the worker touches regularly, for health probes")
+    add("--max-jobs-per-process", type=int, metavar="N", help="replace a handler process after N jobs (default: never)")
+
+
+def worker_options(parsed: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the keyword arguments for `Worker`, given the parsed flags."""
+    return {name: parsed[name] for name in ("queues", "concurrency", "prefetch", "grace", "health_file", "max_jobs_per_process")}
+
+
+def _concurrency(text: str) -> int | dict[str, int]:
+    try:
+        if "=" not in text:
+            return int(text)
+        pairs = [part.split("=") for part in text.split(",")]
+        limits = {name.strip(): int(number) for name, number in pairs}
+    except ValueError:
+        raise ArgumentTypeError(f"expected a number, or limits such as mail=10,video=2, not {text!r}") from None
+    if len(limits) < len(pairs):
+        raise ArgumentTypeError(f"{text!r} names a queue twice")
+    return limits
