@@ -36,7 +36,7 @@ class Attempt:
 
     _is_abandoned = False  # whether the worker has given up the attempt, so that its transaction must not commit
     _is_error_logged = False  # whether the log already has the failure's traceback
-    _error: BaseException | None = None  # the handler's exception, on its way to the final-failure hook
+    _error: BaseException | None = None  # the handler's exception, kept for the final-failure hook
     _origin = Origin()
     _on_started: Callable[[], None] | None = None  # restarts the time limit once a child process has loaded the handler
 
