@@ -7,11 +7,12 @@ import (
 	"time"
 )
 
-// job runs a claimed job and reports its outcome. It frees the job's slot before it reports.
+// job runs a claimed job and reports its outcome. It frees the job's slot before it reports, unless
+// the OnDiscard hook may need the slot.
 func (e *engine) job(r *Running, isLate bool) {
 	ending := &outcome{verb: "release"} // used if the job arrived after the worker stopped claiming
 	r.started = time.Now()
-	if one, isKnown := e.handlers[r.Task]; !isKnown {
+	if one, isKnown := forTask(e.handlers, r.Task, e.client); !isKnown {
 		ending = e.leaveForNewerWorker("jobs for another worker: "+r.Task, fmt.Errorf("no handler for task %s", r.Task))
 	} else if !isLate {
 		ending = e.attempt(r, one.manner.TimeLimit)
@@ -27,18 +28,29 @@ func (e *engine) job(r *Running, isLate bool) {
 			ending.fields = e.backoff(r, one.manner)
 		}
 	}
+	if ending.verb == "fail" && len(e.discardHooks) > 0 {
+		defer e.freeSlot(r)
+	} else {
+		e.freeSlot(r)
+	}
+	e.finish(r, ending)
+}
+
+func (e *engine) freeSlot(r *Running) {
 	e.makeRoom(func() {
 		e.busy--
 		e.prefetch.noteHandler(time.Since(r.started))
 		e.startPrefetched()
 	})
-	e.finish(r, ending)
 }
 
-// finish reports a job's outcome. The worker holds the job until the cluster has responded.
+// finish reports a job's outcome. The worker holds the job until the cluster has responded and any
+// OnDiscard hook has returned.
 func (e *engine) finish(r *Running, ending *outcome) {
 	defer r.cancel()
-	e.report(r, ending)
+	if e.report(r, ending) == "discarded" && ending.verb == "fail" {
+		e.notifyDiscard(e.lifetime, r.Info, e.client, ending.cause)
+	}
 	e.makeRoom(func() { delete(e.held, r.Token) })
 }
 
@@ -110,9 +122,7 @@ func (w *Worker) TryTwice(ctx context.Context, job Info) (any, error) {
 // tryUnreported runs one attempt, and keeps the job's checkpoint even if the attempt succeeds.
 func (w *Worker) tryUnreported(ctx context.Context, job Info) (any, error) {
 	r := newRunning(ctx, job, nil)
-	if w.client != nil && w.client.config.HTTP != nil { // Try never reads from a real cluster
-		r.client = w.client
-	}
+	r.client = w.testClient()
 	if job.ID != "" {
 		store, _ := w.tried.LoadOrStore(job.ID, &memoryStore{})
 		r.checkpoint.store = store.(*memoryStore)
@@ -120,9 +130,18 @@ func (w *Worker) tryUnreported(ctx context.Context, job Info) (any, error) {
 	return w.do(r)
 }
 
+// testClient returns the worker's client if it has a fake transport, or nil. Try never reads from a
+// real cluster.
+func (w *Worker) testClient() *Client {
+	if w.client != nil && w.client.config.HTTP != nil {
+		return w.client
+	}
+	return nil
+}
+
 // do calls the handler through Around, inside the job's trace span.
 func (w *Worker) do(r *Running) (result any, err error) {
-	one, isKnown := w.handlers[r.Task]
+	one, isKnown := forTask(w.handlers, r.Task, w.client)
 	if !isKnown {
 		return nil, fmt.Errorf("no handler for task %s", r.Task)
 	}
@@ -196,12 +215,11 @@ func (e *engine) backoff(r *Running, manner Manner) (delay fields) {
 // trackHung counts a handler that is still running after its time limit. A goroutine cannot be
 // killed, so the worker stops when too many handlers hang.
 func (e *engine) trackHung(done <-chan *outcome) {
-	e.set(func() {
-		if e.hung++; e.hung > e.Concurrency {
-			e.stopping, e.err = true, fmt.Errorf("kathikon: %d handlers are still running after their time limit", e.hung)
-		}
-	})
-	go func() { <-done; e.set(func() { e.hung-- }) }()
+	c := e.coordinator
+	if hung := c.hung.Add(1); hung > c.slots {
+		c.stop(fmt.Errorf("kathikon: %d handlers are still running after their time limit", hung))
+	}
+	go func() { <-done; c.hung.Add(-1) }()
 }
 
 // undecodableArgs is the error for arguments that do not match the task's type.

@@ -90,6 +90,9 @@ func (c *Client) openBatch(ctx context.Context, batch NewBatch) (*Batch, error) 
 	if err := batch.validate(); err != nil {
 		return made, err
 	}
+	if err := c.checkCluster(batch.Then); err != nil {
+		return made, err
+	}
 	if batch.Then != nil {
 		then := *batch.Then
 		then.ID = "" // the cluster assigns the callback job's id
@@ -100,12 +103,12 @@ func (c *Client) openBatch(ctx context.Context, batch NewBatch) (*Batch, error) 
 		Member string `json:"member,omitempty"`
 		Token  string `json:"member_token,omitempty"`
 	}{NewBatch: batch}
-	body.Member, body.Token = membership(ctx, batch.Outer)
+	body.Member, body.Token = c.membership(ctx, batch.Outer)
 	response := struct {
 		*Batch
 		Need int64
 	}{Batch: made}
-	err := c.call(ctx, request{method: http.MethodPost, path: "/v1/batches", body: body, key: batch.Key, lease: leaseHeader(ctx)}, &response)
+	err := c.call(ctx, request{method: http.MethodPost, path: "/v1/batches", body: body, key: batch.Key, lease: c.leaseHeader(ctx)}, &response)
 	if err != nil || batch.Key == "" {
 		return made, err
 	}
@@ -203,8 +206,8 @@ func (b *Batch) withKey(job NewJob) NewJob {
 
 // membership returns the id and lease token of the running job if that job is a member of the
 // batch. They allow the job to add members after the batch was closed.
-func membership(ctx context.Context, batchID string) (id, token string) {
-	if job, ok := ctx.Value(runningKey{}).(*Running); ok && batchID != "" && job.Batch == batchID && job.Token != "" {
+func (c *Client) membership(ctx context.Context, batchID string) (id, token string) {
+	if job := c.runningJob(ctx); job != nil && batchID != "" && job.Batch == batchID {
 		return job.ID, job.Token
 	}
 	return "", ""
@@ -212,8 +215,8 @@ func membership(ctx context.Context, batchID string) (id, token string) {
 
 // leaseHeader returns the header value that lets the running job add work to a full cluster, or ""
 // outside a handler.
-func leaseHeader(ctx context.Context) string {
-	if job, ok := ctx.Value(runningKey{}).(*Running); ok && job.Token != "" {
+func (c *Client) leaseHeader(ctx context.Context) string {
+	if job := c.runningJob(ctx); job != nil {
 		return job.ID + ":" + job.Token
 	}
 	return ""

@@ -78,7 +78,7 @@ func (e *engine) claimJobs(ctx context.Context, one *claim, message request) err
 func (e *engine) canClaim() bool {
 	hasRoom := (len(e.held)-e.prefetch.target)/2 < e.Concurrency && len(e.held)+e.claims.reserved < maxSessionJobs
 	isReady := e.session != "" && e.undecodable == nil && !e.quiet && e.starting == 0
-	return e.busy+e.claims.reserved < e.Concurrency && hasRoom && isReady && e.claims.canBegin()
+	return hasRoom && isReady && e.claims.canBegin(e.Concurrency-e.busy-e.claims.reserved)
 }
 
 // nextClaim returns the given claim if it is still open, and otherwise waits for a new one. It also
@@ -106,7 +106,7 @@ func (e *engine) nextClaim(one *claim, cancel context.CancelFunc) (*claim, reque
 		wait = extraClaimWait
 	}
 	one.cancel = cancel
-	body := fields{"queues": e.queues(), "count": one.count, "session": e.session, "number": one.number, "wait_ms": wait.Milliseconds()}
+	body := fields{"queues": e.Queues, "count": one.count, "session": e.session, "number": one.number, "wait_ms": wait.Milliseconds()}
 	if one.prefetch > 0 {
 		body["prefetch"] = one.prefetch
 	}

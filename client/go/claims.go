@@ -5,6 +5,7 @@ import "context"
 const (
 	maxOpenClaims    = 4
 	claimNumbersKept = 64 // the cluster remembers this many claim numbers of a session
+	fewSlots         = 16 // claims of this total size gain little from being combined
 )
 
 // claim is a request for jobs that has no usable response yet.
@@ -36,8 +37,11 @@ func newClaims(w *Worker) claims {
 	return claims{most: clamp(w.Concurrency, 1, maxOpenClaims), limit: 1}
 }
 
-func (s *claims) canBegin() bool {
-	return len(s.open) < s.limit && !s.hasOpenUpTo(s.last+1-claimNumbersKept)
+// canBegin reports whether a claim for the free slots may start. With a backlog, a few slots wait for
+// larger claims, because they would otherwise need their own requests from then on.
+func (s *claims) canBegin(free int) bool {
+	isFragment := s.isBacklog && s.reserved > fewSlots && free < s.reserved
+	return free > 0 && !isFragment && len(s.open) < s.limit && !s.hasOpenUpTo(s.last+1-claimNumbersKept)
 }
 
 func (s *claims) hasOpenUpTo(number int) bool { return len(s.open) > 0 && s.open[0].number <= number }

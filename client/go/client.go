@@ -35,7 +35,9 @@ type Client struct {
 	http      http.Client
 	token     atomic.Value // last valid access token, in case the token file is briefly empty
 	log       Logger
-	spool     *Spool // nil if none is configured
+	spool     *Spool      // nil if none is configured
+	ownsSpool bool        // false if the spool is from the environment, but the addresses are not
+	isBound   atomic.Bool // a BoundTask uses this client
 	outage    outage
 	filling   sync.Map // maps an id to the *Batch whose fill function is running
 }
@@ -45,12 +47,12 @@ var hasWarnedOfSpool atomic.Bool
 // NewClient returns a client without connecting. Empty fields of config are read from the
 // environment. An invalid setting returns [ErrInvalid].
 func NewClient(config Config) (*Client, error) {
-	isSpoolGiven := config.Spool != ""
+	isSpoolGiven, isURLGiven := config.Spool != "", config.URL != ""
 	config, err := config.withEnvironment()
 	if err != nil {
 		return nil, err
 	}
-	c := &Client{config: config, log: guardLogger(config.Log)}
+	c := &Client{config: config, log: guardLogger(config.Log), ownsSpool: isSpoolGiven || !isURLGiven}
 	for _, address := range strings.Split(config.URL, ",") {
 		c.nodes = append(c.nodes, &node{url: address})
 	}
@@ -183,6 +185,9 @@ type Schedule struct {
 
 // Schedule creates the named schedule, or updates it if it exists.
 func (c *Client) Schedule(ctx context.Context, name string, schedule Schedule) error {
+	if err := c.checkCluster(&schedule.Job); err != nil {
+		return err
+	}
 	schedule.Job.ID = "" // the cluster assigns an id to each run
 	return c.Request(ctx, http.MethodPut, "/v1/schedules/"+url.PathEscape(name), schedule, nil)
 }

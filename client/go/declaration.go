@@ -86,6 +86,9 @@ func (c *Client) Declare(ctx context.Context, declaration Declaration) ([]Change
 		queues[name] = settings.body()
 	}
 	for name, schedule := range declaration.Schedules {
+		if err := c.checkCluster(&schedule.Job); err != nil {
+			return nil, err
+		}
 		schedule.Job.ID = "" // the cluster assigns an id to each run
 		schedules[name] = schedule
 	}

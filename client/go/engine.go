@@ -19,19 +19,20 @@ const (
 	noTimeout            = time.Duration(1 << 62)
 )
 
-// engine is the state of a running worker, including the table of jobs that it holds. Each
+// engine is the state of a running pool, including the table of jobs that it holds. Each
 // heartbeat response lists the jobs that the cluster has leased to this worker. The engine compares
 // that list with its table to find jobs that are missing from either. mu guards all fields below
 // it.
 type engine struct {
 	*Worker
-	embedded       bool            // keep running even if the cluster rejects the worker
+	coordinator    *coordinator
+	index          int             // of the pool
 	lifetime       context.Context // cancelled only at the end of the shutdown
 	cancelLifetime context.CancelFunc
 	shutdown       chan struct{} // closed at the start of the shutdown
 	log            Logger
-	watchdog       watchdog
 	bulkRoutes     map[string]*coalescer // by the verb of an outcome
+	control        string                // the latest control request; only the heartbeat loop uses it
 
 	mu           sync.Mutex
 	changed      *sync.Cond
@@ -43,7 +44,6 @@ type engine struct {
 	singleClaims int                 // number of upcoming claims that request only one job
 	held         map[string]*Running // by lease token
 	busy         int                 // slots in use
-	hung         int                 // handlers still running after their time limit
 	// Jobs that a heartbeat listed but that are not in held. Maps each lease token to the sequence
 	// number of the last claim that may still deliver the job.
 	untracked       map[string]int
@@ -51,25 +51,14 @@ type engine struct {
 	since           map[string]time.Time // timestamps by kind of problem or unknown task name
 	lastHeartbeat   time.Time            // when the last successful heartbeat was sent
 	lastControlPoll time.Time            // when the worker last polled for a control request
-	control         string
-	quiet           bool // claim no more jobs, but let running jobs continue
+	quiet           bool                 // claim no more jobs, but let running jobs continue
 	stopping        bool
 	forced          bool // skip the grace period
 	err             error
 }
 
-// watchdogState is what the watchdog process needs to clean up after a crash. Each update sends the
-// full state as one line of JSON.
-type watchdogState struct {
-	Config   Config
-	Session  string
-	Cluster  string       // id of the session's cluster
-	Groups   map[int]bool // process groups started by handlers
-	Graceful bool         // the worker shut down gracefully
-}
-
-func newEngine(ctx context.Context, w *Worker) *engine {
-	e := &engine{Worker: w, claims: newClaims(w), held: map[string]*Running{}, untracked: map[string]int{}}
+func newEngine(ctx context.Context, w *Worker, c *coordinator, index int) *engine {
+	e := &engine{Worker: w, coordinator: c, index: index, claims: newClaims(w), held: map[string]*Running{}, untracked: map[string]int{}}
 	e.since = map[string]time.Time{"refused": time.Unix(0, 0)} // a rejection before the first successful claim is fatal
 	e.lifetime, e.cancelLifetime = context.WithCancel(detached{ctx})
 	e.shutdown, e.log = make(chan struct{}), guardLogger(w.Log)
@@ -79,7 +68,6 @@ func newEngine(ctx context.Context, w *Worker) *engine {
 		"complete": {client: w.client, path: "/v1/jobs/complete"},
 		"release":  {client: w.client, path: "/v1/jobs/release"},
 	}
-	e.register()
 	return e
 }
 
@@ -112,25 +100,14 @@ func (e *engine) until(limit time.Duration, condition func() bool) {
 	}
 }
 
-func (e *engine) stop(err error) {
-	e.set(func() {
-		if e.stopping = true; err != nil {
-			e.err = err
-		}
-	})
+// goQuiet stops claiming jobs. The caller must hold the lock.
+func (e *engine) goQuiet() {
+	e.quiet = true
+	e.claims.interrupt()
+	e.releasePrefetched()
 }
 
 func (e *engine) run() error {
-	defer e.unregister()
-	if err := e.validate(); err != nil {
-		return err
-	}
-	e.watchdog.update(func(state *watchdogState) { state.Groups = map[int]bool{} })
-	if e.client.config.HTTP == nil { // tests with a fake transport need no watchdog
-		if err := e.watchdog.start(e.lifetime, e.client.config); err != nil {
-			e.log.Warn("kathikon: cannot start the watchdog process; if the worker is killed, its jobs will wait until their leases expire", "error", err)
-		}
-	}
 	e.logQueues()
 	for i := e.claims.most; i > 0; i-- {
 		go e.claimLoop()
@@ -138,10 +115,8 @@ func (e *engine) run() error {
 	go e.forever(e.heartbeat)
 	e.mu.Lock()
 	e.until(noTimeout, func() bool { return e.stopping })
-	e.quiet = true
+	e.goQuiet()
 	close(e.shutdown)
-	e.claims.interrupt()
-	e.releasePrefetched()
 	e.log.Info("kathikon: shutting down", "jobs", len(e.held))
 	idle := func() bool { return len(e.held) == 0 || e.forced }
 	cleanup := shortest(2*time.Second, e.Grace/2) // time for cancelled handlers to clean up
@@ -165,7 +140,7 @@ func (e *engine) run() error {
 			e.log.Warn("kathikon: cannot close the session; its jobs will be requeued when their leases expire", "error", closeErr)
 		}
 	}
-	e.watchdog.update(func(state *watchdogState) { state.Graceful = true })
+	e.coordinator.watchdog.update(func(state *watchdogState) { delete(state.Sessions, e.index) })
 	e.log.Info("kathikon: stopped", "released", left)
 	return err
 }
@@ -191,8 +166,8 @@ func (e *engine) forever(step func() error) {
 		case isTransient(err):
 			e.warnEvery("no response from the cluster", 5*time.Second, err)
 		default: // rejected; after startup this may be temporary, for example during token rotation
-			if !e.embedded && time.Since(e.firstSeen("refused")) > time.Minute {
-				e.stop(err)
+			if !e.coordinator.embedded && time.Since(e.firstSeen("refused")) > time.Minute {
+				e.coordinator.stop(err)
 			} else if e.warnEvery("the cluster rejected this worker", time.Minute, err) {
 				e.notifyError(err, nil)
 			}
@@ -226,7 +201,7 @@ func (e *engine) warnEvery(what string, interval time.Duration, err error) bool 
 	}
 	e.mu.Unlock()
 	if isDue { // without the lock, so that a slow logger cannot delay heartbeats
-		e.log.Warn("kathikon: "+what, "error", err)
+		e.log.Warn("kathikon: "+what, "error", err, "cluster", e.client.config.URL)
 	}
 	return isDue
 }
@@ -247,17 +222,18 @@ func (e *engine) open(id string) error {
 		e.lastControlPoll = time.Now()
 		if e.session == "" {
 			e.session, e.number, e.lastHeartbeat = id, response.Number, e.lastControlPoll
-			e.watchdog.update(func(state *watchdogState) { state.Session, state.Cluster = id, e.client.cluster.get() })
+			e.coordinator.noteSession(e, id)
 		} else if e.number != response.Number {
 			e.loseSession()
 		}
-		if response.Wish != "" && response.Wish != e.control {
-			e.log.Info("kathikon: received a control request", "wish", response.Wish)
-			e.control, e.quiet, e.stopping = response.Wish, true, e.stopping || response.Wish == "stop"
-			e.claims.interrupt()
-			e.releasePrefetched()
-		}
 	})
+	if response.Wish != "" && response.Wish != e.control {
+		e.log.Info("kathikon: received a control request", "wish", response.Wish)
+		e.coordinator.setAll((*engine).goQuiet)
+		if e.control = response.Wish; e.control == "stop" {
+			e.coordinator.stop(nil)
+		}
+	}
 	return nil
 }
 

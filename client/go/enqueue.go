@@ -21,12 +21,15 @@ type jobObserver interface{ Observe(NewJob) }
 
 // prepare assigns the job's id and encodes the job. The batch is nil unless the job is a member.
 func (c *Client) prepare(ctx context.Context, job NewJob, batch *Batch) (encodedJob, error) {
+	if err := c.checkCluster(&job); err != nil {
+		return encodedJob{}, err
+	}
 	job = batch.withKey(job).withID()
 	if job.Trace == "" {
 		job.Trace = c.traceContext(ctx)
 	}
 	extra := fields{}
-	if id, token := membership(ctx, job.Batch); id != "" {
+	if id, token := c.membership(ctx, job.Batch); id != "" {
 		extra["member"], extra["member_token"] = id, token
 	}
 	body, err := job.encodeWith(extra)
@@ -103,7 +106,7 @@ func (c *Client) enqueueMany(ctx context.Context, jobs []NewJob, given *Batch) (
 			return upload.made, err
 		}
 		// Before release 0.5, a bulk request cannot carry a member's lease token.
-		if member, _ := membership(ctx, job.Batch); member != "" || batch != nil && batch.isFilled {
+		if member, _ := c.membership(ctx, job.Batch); member != "" || batch != nil && batch.isFilled {
 			err = upload.sendSingly(ctx, encoded, batch)
 		} else {
 			err = upload.add(ctx, encoded, batch)

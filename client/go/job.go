@@ -76,7 +76,8 @@ type NewJob struct {
 	Task string // task name, which selects the handler
 	Args any    // any value that encodes as JSON
 	Options
-	randomID string // equals ID if the package chose that id at random
+	randomID string  // equals ID if the package chose that id at random
+	client   *Client // nil unless the job is from a BoundTask
 }
 
 // withID returns the job with an id. The id for a Key matches the id that a node derives from an
@@ -256,19 +257,30 @@ type Manner struct {
 // The handler's context is cancelled when the handler should stop. Pass the context to [Current] to
 // get the running job.
 func (t Task[A, R]) Handle(worker *Worker, do func(context.Context, A) (R, error), manner ...Manner) {
+	worker.handlers[taskKey{t.Name, nil}] = t.handler(do, manner)
+}
+
+func (t Task[A, R]) handler(do func(context.Context, A) (R, error), manner []Manner) handler {
 	one := handler{queue: or(t.Options.Queue, "default"), do: func(ctx context.Context, text json.RawMessage) (any, error) {
-		var args A
-		if len(text) > 0 && string(text) != `""` { // `kathikon enqueue report` sends no arguments
-			if err := json.Unmarshal(text, &args); err != nil {
-				return nil, undecodableArgs{fmt.Errorf("invalid arguments for task %s: %w", t.Name, err)}
-			}
+		args, err := t.decodeArgs(text)
+		if err != nil {
+			return nil, err
 		}
 		return do(ctx, args)
 	}}
 	if len(manner) > 0 {
 		one.manner = manner[0]
 	}
-	worker.handlers[t.Name] = one
+	return one
+}
+
+func (t Task[A, R]) decodeArgs(text json.RawMessage) (args A, err error) {
+	if len(text) > 0 && string(text) != `""` { // `kathikon enqueue report` sends no arguments
+		if err = json.Unmarshal(text, &args); err != nil {
+			err = undecodableArgs{fmt.Errorf("invalid arguments for task %s: %w", t.Name, err)}
+		}
+	}
+	return args, err
 }
 
 func newID() string {

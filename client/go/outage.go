@@ -46,7 +46,7 @@ func (o *outage) record(hasResponded bool) {
 // sendOrSpool calls send with the request that enqueues the jobs. If the cluster is unreachable or
 // full, it writes the jobs to the spool instead, if there is one.
 func (c *Client) sendOrSpool(ctx context.Context, call *fileNames, jobs []encodedJob, body any, send func(request) error) (isSpooled bool, err error) {
-	r := request{method: http.MethodPost, path: "/v1/jobs", body: body, lease: leaseHeader(ctx)}
+	r := request{method: http.MethodPost, path: "/v1/jobs", body: body, lease: c.leaseHeader(ctx)}
 	if !c.canSpool(jobs) || ctx.Err() != nil {
 		return false, send(r)
 	}
@@ -79,10 +79,10 @@ func (c *Client) trySpool(call *fileNames, jobs []encodedJob) (isSpooled bool, e
 	return failure == nil, nil
 }
 
-// canSpool reports whether the client has a spool and none of the jobs is a batch member.
+// canSpool reports whether the client has a spool for the jobs and none of them is a batch member.
 func (c *Client) canSpool(jobs []encodedJob) bool {
 	for _, job := range jobs {
-		if job.Batch != "" {
+		if job.Batch != "" || c.spoolFor(&job.NewJob) == nil {
 			return false
 		}
 	}

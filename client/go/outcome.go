@@ -125,13 +125,14 @@ func (v *outcome) body(leaseToken string) fields {
 }
 
 // report sends a job's outcome and retries until a node responds. If the cluster rejects the
-// outcome as invalid, report sends a simplified outcome instead.
-func (e *engine) report(r *Running, ending *outcome) {
-	wasRejected := false
+// outcome as invalid, report sends a simplified outcome instead. It returns the job's new state, or ""
+// if the outcome was not recorded.
+func (e *engine) report(r *Running, ending *outcome) string {
+	wasRejected, stored := false, receipt{}
 	for pause := minBackoff; e.lifetime.Err() == nil; pause = shortest(2*pause, maxBackoff) {
-		switch err := e.send(r, ending); {
+		switch err := e.send(r, ending, &stored); {
 		case err == nil:
-			return
+			return stored.State
 		case errors.Is(err, ErrInvalid) && !wasRejected:
 			e.log.Warn("kathikon: the cluster rejected the outcome; reporting it again without its result, delay or reason", "job", r.ID, "error", err)
 			ending, wasRejected = ending.simplified(err), true
@@ -140,21 +141,22 @@ func (e *engine) report(r *Running, ending *outcome) {
 			sleep(e.lifetime, pause)
 		default:
 			e.log.Warn("kathikon: the outcome was not recorded", "job", r.ID, "error", err)
-			return
+			return ""
 		}
 	}
+	return ""
 }
 
 // send sends a job's outcome. Completions and releases share a request with those of other jobs.
-func (e *engine) send(r *Running, ending *outcome) error {
+func (e *engine) send(r *Running, ending *outcome, stored *receipt) error {
 	single := request{method: http.MethodPost, path: jobPath(r.ID, "/"+ending.verb), body: ending.body(r.Token)}
 	route := e.bulkRoutes[ending.verb]
 	if route == nil {
-		return e.client.call(e.lifetime, single, nil)
+		return e.client.call(e.lifetime, single, stored)
 	}
 	row := `{"id":"` + r.ID + `","token":"` + r.Token + `"` // neither needs escaping
 	if result, hasResult := ending.fields["result"].(json.RawMessage); hasResult {
 		row += `,"result":` + string(result)
 	}
-	return route.call(e.lifetime, single, []byte(row+"}"), &receipt{})
+	return route.call(e.lifetime, single, []byte(row+"}"), stored)
 }

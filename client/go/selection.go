@@ -40,7 +40,7 @@ func (c *Client) Jobs() Selection { return Selection{client: c} }
 func (s Selection) Queue(name string) Selection { return s.with("queue", name) }
 
 // Task selects the jobs with a task name.
-func (s Selection) Task(name string) Selection { return s.with("worker", name) }
+func (s Selection) Task(name string) Selection { return s.with("task", name) }
 
 // Tag selects the jobs with a tag.
 func (s Selection) Tag(tag string) Selection { return s.with("tag", tag) }

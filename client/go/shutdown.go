@@ -8,16 +8,9 @@ import (
 	"syscall"
 )
 
-// engines holds the running workers of this process, so that a signal can shut them down together.
-// It maps each *engine to a channel that is closed when that engine has finished.
-var engines sync.Map
-
-func (e *engine) register() { engines.Store(e, make(chan struct{})) }
-
-func (e *engine) unregister() {
-	finished, _ := engines.LoadAndDelete(e)
-	close(finished.(chan struct{}))
-}
+// runningWorkers has each *coordinator of this process as a key, so that a signal can shut the workers
+// down together.
+var runningWorkers sync.Map
 
 // stopOnSignals makes each shutdown signal stop all workers of this process. It returns a flag that
 // is set by the first signal, and a function that stops catching the signals.
@@ -32,9 +25,8 @@ func stopOnSignals() (*atomic.Bool, func()) {
 		for one := range signals {
 			// Closing a terminal can send SIGHUP more than once.
 			skipsGrace := isSignalled.Swap(true) && one != syscall.SIGHUP
-			engines.Range(func(key, _ any) bool {
-				e := key.(*engine)
-				e.set(func() { e.stopping, e.forced = true, e.forced || skipsGrace })
+			runningWorkers.Range(func(key, _ any) bool {
+				key.(*coordinator).setAll(func(e *engine) { e.stopping, e.forced = true, e.forced || skipsGrace })
 				return true
 			})
 		}
@@ -42,13 +34,14 @@ func stopOnSignals() (*atomic.Bool, func()) {
 	return isSignalled, func() { signal.Stop(signals); close(signals) }
 }
 
-// waitForEngines blocks until the workers that are running now have finished. It also stops any
+// waitForWorkers blocks until the workers that are running now have finished. It also stops any
 // worker that started after the signal.
-func waitForEngines() {
+func waitForWorkers() {
 	var running []chan struct{}
-	engines.Range(func(e, finished any) bool {
-		e.(*engine).stop(nil)
-		running = append(running, finished.(chan struct{}))
+	runningWorkers.Range(func(key, _ any) bool {
+		c := key.(*coordinator)
+		c.stop(nil)
+		running = append(running, c.finished)
 		return true
 	})
 	for _, finished := range running {

@@ -32,8 +32,12 @@ func NewSpool(directory string) (*Spool, error) {
 
 // Enqueue writes a job to the spool and returns its id once it is on disk. It returns [ErrInvalid]
 // for an invalid job or a batch member, and [ErrUnavailable] if the write fails or the disk is more than 90% full.
-// After [ErrOutcomeUnknown], enqueue the Job field of the [Error] again.
+// After [ErrOutcomeUnknown], enqueue the Job field of the [Error] again. The job of a [BoundTask] is
+// accepted only by the spool of the task's client.
 func (s *Spool) Enqueue(job NewJob) (string, error) {
+	if job.client != nil && *or(job.client.spoolFor(&job), &Spool{}) != *s {
+		return "", invalid("Spool", "task %s has its own client, whose Config.Spool must be %s", job.Task, s.directory)
+	}
 	call, job := startCall(), job.withID()
 	line, err := job.MarshalJSON()
 	if err != nil {

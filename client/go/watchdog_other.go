@@ -8,5 +8,5 @@ import "context"
 // only after their leases expire.
 type watchdog struct{}
 
-func (*watchdog) start(context.Context, Config) error { return nil }
-func (*watchdog) update(func(*watchdogState))         {}
+func (*watchdog) start(context.Context) error { return nil }
+func (*watchdog) update(func(*watchdogState)) {}

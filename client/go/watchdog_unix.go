@@ -30,7 +30,7 @@ func init() {
 }
 
 // runWatchdog reads state updates until the worker process exits. After a crash, it kills the
-// handlers' process groups, fails the worker's jobs and closes the session. If no node is
+// handlers' process groups, fails the worker's jobs and closes its sessions. If no node is
 // reachable, the jobs are retried after their leases expire.
 func runWatchdog() {
 	var state watchdogState
@@ -46,14 +46,26 @@ func runWatchdog() {
 	for group := range state.Groups {
 		_ = syscall.Kill(-group, syscall.SIGKILL) // the group may already have exited
 	}
-	state.Config.Timeout = 30 * time.Second
 	os.Unsetenv("KATHIKON_SPOOL") // the watchdog enqueues nothing, so an unusable spool must not stop it
-	client, err := NewClient(state.Config)
-	if err != nil || state.Session == "" {
+	var reports sync.WaitGroup
+	for _, session := range state.Sessions {
+		reports.Add(1)
+		go func(session watchedSession) { // an unreachable cluster must not delay the others
+			defer reports.Done()
+			session.reportCrash()
+		}(session)
+	}
+	reports.Wait()
+}
+
+func (s watchedSession) reportCrash() {
+	s.Config.Timeout = 30 * time.Second
+	client, err := NewClient(s.Config)
+	if err != nil {
 		return
 	}
-	client.cluster.confirm(state.Cluster)
-	ctx, path, held := context.Background(), "/v1/sessions/"+state.Session, page{}
+	client.cluster.confirm(s.Cluster)
+	ctx, path, held := context.Background(), "/v1/sessions/"+s.ID, page{}
 	_ = client.Request(ctx, "POST", path+"/heartbeat", nil, &held)
 	for _, one := range held.Jobs {
 		died := fields{"token": one.Token, "reason": "the worker's process ended"}
@@ -69,7 +81,7 @@ type watchdog struct {
 }
 
 // start launches the watchdog process, and relaunches it 5 s after it dies.
-func (k *watchdog) start(lifetime context.Context, config Config) error {
+func (k *watchdog) start(lifetime context.Context) error {
 	self := "/proc/self/exe" // works even if a deploy has replaced the file
 	if runtime.GOOS != "linux" {
 		self, _ = os.Executable()
@@ -85,12 +97,12 @@ func (k *watchdog) start(lifetime context.Context, config Config) error {
 	if err = one.Start(); err != nil {
 		return err
 	}
-	k.update(func(state *watchdogState) { k.pipe, state.Config = ours, config })
+	k.update(func(*watchdogState) { k.pipe = ours })
 	go func() {
 		_ = one.Wait()
 		ours.Close()
 		if sleep(lifetime, 5*time.Second) {
-			_ = k.start(lifetime, config)
+			_ = k.start(lifetime)
 		}
 	}()
 	return nil
@@ -125,8 +137,8 @@ func (r *Running) Run(program *exec.Cmd) error {
 	group := program.Process.Pid
 	kill := func() { _ = syscall.Kill(-group, syscall.SIGKILL) }
 	if r.engine != nil {
-		r.engine.watchdog.update(func(state *watchdogState) { state.Groups[group] = true })
-		defer r.engine.watchdog.update(func(state *watchdogState) { delete(state.Groups, group) })
+		r.engine.coordinator.watchdog.update(func(state *watchdogState) { state.Groups[group] = true })
+		defer r.engine.coordinator.watchdog.update(func(state *watchdogState) { delete(state.Groups, group) })
 	}
 	over, end := context.WithCancel(r.ctx)
 	defer end()

@@ -3,13 +3,8 @@ package kathikon
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"os"
 	"path/filepath"
-	"regexp"
-	"sort"
-	"strconv"
-	"strings"
 	"sync"
 	"time"
 )
@@ -38,9 +33,17 @@ type WorkerConfig struct {
 // [Worker.Main].
 type Worker struct {
 	WorkerConfig
-	client   *Client
-	handlers map[string]handler
-	tried    *sync.Map // maps the id of each job that Try has not completed to its *memoryStore
+	// QueueConcurrency gives each named queue its own limit on running jobs. The worker's other queues
+	// share Concurrency.
+	QueueConcurrency map[string]int
+	// HealthFile is the path of a file for probes. The worker creates the file once it can claim jobs,
+	// touches it every few seconds, and removes it when it stops.
+	HealthFile string
+
+	client       *Client
+	handlers     map[taskKey]handler
+	discardHooks map[taskKey]discardHook
+	tried        *sync.Map // maps the id of each job that Try has not completed to its *memoryStore
 }
 
 type handler struct {
@@ -49,7 +52,7 @@ type handler struct {
 	manner Manner
 }
 
-// NewWorker returns a worker without starting it.
+// NewWorker returns a worker without starting it. The client may be nil if every task is a [BoundTask].
 func NewWorker(client *Client, config WorkerConfig) *Worker {
 	if config.Concurrency <= 0 {
 		config.Concurrency = 4
@@ -59,77 +62,23 @@ func NewWorker(client *Client, config WorkerConfig) *Worker {
 	}
 	config.Grace = or(config.Grace, 8*time.Second)
 	config.Name = or(config.Name, filepath.Base(os.Args[0]))
-	return &Worker{config, client, map[string]handler{}, &sync.Map{}}
-}
-
-// queues returns the configured queues, or else the tasks' queues with equal weights.
-func (w *Worker) queues() []string {
-	found, seen := w.Queues, map[string]bool{}
-	for _, one := range w.handlers {
-		if len(w.Queues) == 0 && !seen[one.queue] {
-			seen[one.queue] = true
-			found = append(found, one.queue)
-		}
-	}
-	if len(w.Queues) == 0 && len(found) > 1 {
-		sort.Strings(found)
-		for i := range found {
-			found[i] += "=1"
-		}
-	}
-	return found
-}
-
-// logQueues logs how the worker chooses between its queues, if it has several.
-func (e *engine) logQueues() {
-	queues, rule := e.queues(), "in strict order"
-	list := strings.Join(queues, ",")
-	if strings.Contains(list, "=") {
-		rule = "by weight"
-	}
-	if len(queues) > 1 {
-		e.log.Info("kathikon: serving queues "+rule, "queues", list)
-	}
-}
-
-var queueName = regexp.MustCompile(`^[A-Za-z0-9._:/-]{1,128}$`)
-
-// validate returns an error if the worker could never claim a job.
-func (w *Worker) validate() error {
-	if len(w.handlers) == 0 {
-		return errors.New("kathikon: no handlers are registered; call Handle first")
-	}
-	if w.Prefetch < 0 {
-		return invalid("Prefetch", "expected 0 or more jobs, not %d", w.Prefetch)
-	}
-	queues := w.queues()
-	if len(queues) > maxClaimQueues {
-		return invalid("Queues", "the worker has %d queues, but the limit is %d; split them between several workers", len(queues), maxClaimQueues)
-	}
-	for _, queue := range queues {
-		name, text, hasWeight := strings.Cut(queue, "=")
-		if !queueName.MatchString(name) {
-			return invalid("Queues", "%q is not a queue name; use 1 to 128 letters, digits and characters from ._:/-", name)
-		}
-		if weight, err := strconv.Atoi(text); hasWeight && (err != nil || weight < 0 || weight > maxQueueWeight) {
-			return invalid("Queues", "the weight in %q must be an integer up to %d", queue, maxQueueWeight)
-		}
-	}
-	return nil
+	return &Worker{WorkerConfig: config, client: client, handlers: map[taskKey]handler{}, discardHooks: map[taskKey]discardHook{}, tried: &sync.Map{}}
 }
 
 // Run processes jobs until the context is done, an operator stops the worker, or [Worker.Main]
 // receives a signal in the same process. Use Run to embed a worker in a larger program. At shutdown,
 // running jobs have the grace period to finish and are then requeued. Run returns an error only if
-// the worker has no handlers, if its queues or Prefetch are invalid, or if more than Concurrency
-// handlers are still running after their time limit.
+// the worker has no handlers, if a setting is invalid, or if more handlers than it has slots are still
+// running after their time limit.
 func (w *Worker) Run(ctx context.Context) error {
-	e := newEngine(ctx, w)
-	e.embedded = true
+	c, err := newCoordinator(ctx, w, true)
+	if err != nil {
+		return err
+	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	go func() { <-ctx.Done(); e.stop(nil) }()
-	return e.run()
+	go func() { <-ctx.Done(); c.stop(nil) }()
+	return c.run()
 }
 
 // Main runs the worker as a standalone program. It shuts down gracefully on SIGTERM, SIGINT, SIGHUP
@@ -138,15 +87,17 @@ func (w *Worker) Run(ctx context.Context) error {
 // worker, or on any error that [Worker.Run] would return, the process exits with code 1. Once Main
 // has returned, the signals have their previous effect again.
 func (w *Worker) Main() {
-	e := newEngine(context.Background(), w)
+	c, err := newCoordinator(context.Background(), w, false)
 	isSignalled, restoreSignals := stopOnSignals()
 	defer restoreSignals()
-	err := e.run()
+	if err == nil {
+		err = c.run()
+	}
 	if isSignalled.Load() {
-		waitForEngines()
+		waitForWorkers()
 	}
 	if err != nil {
-		e.log.Error("kathikon: the worker failed", "error", err)
+		guardLogger(w.Log).Error("kathikon: the worker failed", "error", err)
 		os.Exit(1)
 	}
 }

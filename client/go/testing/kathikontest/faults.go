@@ -54,8 +54,13 @@ func (r *Recorder) try(ctx context.Context, worker *kathikon.Worker, job kathiko
 	r.mu.Lock()
 	isTwice := r.isTwice
 	r.mu.Unlock()
+	try := worker.Try
 	if isTwice {
-		return worker.TryTwice(ctx, job)
+		try = worker.TryTwice
 	}
-	return worker.Try(ctx, job)
+	result, err := try(ctx, job)
+	if err != nil && !kathikon.IsSnooze(err) {
+		worker.TryDiscard(ctx, job, err)
+	}
+	return result, err
 }

@@ -102,6 +102,28 @@ func step(result any) func(context.Context, none) (any, error) {
 	}
 }
 
+func finalFailure(ctx context.Context, _ none, cause error) error {
+	if fmt.Println("final failure:", kathikon.Current(ctx).Task, cause); os.Getenv("HOOK_RAISES") != "" {
+		panic("broken hook")
+	}
+	return nil
+}
+
+// handleSecond registers the tasks that use the second queue, which may be in another cluster.
+func handleSecond(worker *kathikon.Worker, client *kathikon.Client, queue string) {
+	if url := os.Getenv("SECOND_URL"); url != "" {
+		var err error
+		if client, err = kathikon.NewClient(kathikon.Config{URL: url}); err != nil {
+			panic(err)
+		}
+	}
+	second := kathikon.NewTask[none, any]("second", kathikon.Options{Queue: queue}).On(client)
+	second.Handle(worker, returns("ok", nil))
+	kathikon.NewTask[none, any]("second-steps", second.Task.Options).On(client).Handle(worker, steps)
+	kathikon.NewTask[none, any]("cross", kathikon.Options{Queue: os.Getenv("QUEUE")}).Handle(worker,
+		func(ctx context.Context, _ none) (any, error) { return second.Enqueue(ctx, none{}) })
+}
+
 func main() {
 	client, err := kathikon.NewClient(kathikon.Config{})
 	if err != nil {
@@ -112,11 +134,17 @@ func main() {
 		worker.Prefetch = number("PREFETCH")
 	}
 	if mode, second := os.Getenv("QUEUES"), os.Getenv("QUEUE")+"-2"; mode != "" {
-		kathikon.NewTask[none, any]("second", kathikon.Options{Queue: second}).Handle(worker, returns("ok", nil))
+		handleSecond(worker, client, second)
 		if mode == "listed" {
 			worker.Queues = []string{os.Getenv("QUEUE"), second}
 		}
 	}
+	if limits := os.Getenv("QUEUE_CONCURRENCY"); limits != "" {
+		var first, second int
+		fmt.Sscanf(limits, "%d,%d", &first, &second)
+		worker.QueueConcurrency = map[string]int{os.Getenv("QUEUE"): first, os.Getenv("QUEUE") + "-2": second}
+	}
+	worker.HealthFile = os.Getenv("HEALTH_FILE")
 	if os.Getenv("TRACKER") != "" {
 		worker.Log = tracker{worker.Log}
 	}
@@ -144,6 +172,12 @@ func main() {
 		}
 	})
 	handle("wait", ends)
+	handle("doomed", returns(nil, errors.New("boom")))
+	handle("doomed-now", returns(nil, kathikon.Discard(errors.New("boom"))))
+	handle("doomed-late", ends, kathikon.Manner{TimeLimit: time.Second})
+	for _, name := range []string{"doomed", "doomed-now", "doomed-late"} {
+		kathikon.NewTask[none, any](name).OnDiscard(worker, finalFailure)
+	}
 	handle("bad-hook", returns(nil, nil))
 	handle("bad-backoff", returns(nil, errors.New("card declined")),
 		kathikon.Manner{Backoff: func(int) time.Duration { panic("broken backoff") }})

@@ -1,0 +1,129 @@
+package kathikon
+
+import (
+	"errors"
+	"regexp"
+	"sort"
+	"strconv"
+	"strings"
+)
+
+const maxPools = 64
+
+// pools validates the worker and divides it into pools. A pool is a copy of the worker with one
+// client, the queues that share its slots, and the number of those slots.
+func (w *Worker) pools() (pools []*Worker, err error) {
+	queues := w.queues()
+	if err = w.validate(queues); err != nil {
+		return nil, err
+	}
+	shared := map[*Client]*Worker{}
+	for _, queue := range queues {
+		name, _, _ := strings.Cut(queue, "=")
+		slots, isSeparate := w.QueueConcurrency[name]
+		for client := range w.clientsOf(name) {
+			if client == nil {
+				return nil, invalid("client", "the worker needs a client for the queue %s", name)
+			}
+			pool := shared[client]
+			if pool == nil || isSeparate {
+				own := *w
+				own.client, own.Queues, own.Concurrency = client, nil, or(slots, w.Concurrency)
+				pool, pools = &own, append(pools, &own)
+			}
+			if pool.Queues = append(pool.Queues, queue); !isSeparate {
+				shared[client] = pool
+			}
+		}
+	}
+	if len(pools) > maxPools {
+		return nil, invalid("QueueConcurrency", "the queues and clients need %d pools, but the limit is %d; use several workers", len(pools), maxPools)
+	}
+	for _, pool := range pools {
+		if len(pool.Queues) > maxClaimQueues {
+			return nil, invalid("Queues", "the worker has %d queues, but the limit is %d; split them between several workers", len(pool.Queues), maxClaimQueues)
+		}
+		if len(w.Queues) == 0 && len(pool.Queues) > 1 && !hasWeights(pool.Queues) {
+			for i := range pool.Queues {
+				pool.Queues[i] += "=1"
+			}
+		}
+	}
+	return pools, nil
+}
+
+func hasWeights(queues []string) bool { return strings.Contains(strings.Join(queues, ""), "=") }
+
+// queues returns the configured queues, or else the queues of the tasks and of QueueConcurrency.
+func (w *Worker) queues() (found []string) {
+	if len(w.Queues) > 0 {
+		return w.Queues
+	}
+	names := map[string]bool{}
+	for _, one := range w.handlers {
+		names[one.queue] = true
+	}
+	for name := range w.QueueConcurrency {
+		names[name] = true
+	}
+	for name := range names {
+		found = append(found, name)
+	}
+	sort.Strings(found)
+	return found
+}
+
+// clientsOf returns the clients of the tasks that use a queue, or else the worker's own client.
+func (w *Worker) clientsOf(queue string) map[*Client]bool {
+	clients := map[*Client]bool{}
+	for key, one := range w.handlers {
+		if one.queue == queue {
+			clients[or(key.client, w.client)] = true
+		}
+	}
+	if len(clients) == 0 {
+		clients[w.client] = true
+	}
+	return clients
+}
+
+var queueName = regexp.MustCompile(`^[A-Za-z0-9._:/-]{1,128}$`)
+
+// validate returns an error if the worker cannot serve the queues with its settings.
+func (w *Worker) validate(queues []string) error {
+	if len(w.handlers) == 0 {
+		return errors.New("kathikon: no handlers are registered; call Handle first")
+	}
+	if w.Prefetch < 0 {
+		return invalid("Prefetch", "expected 0 or more jobs, not %d", w.Prefetch)
+	}
+	listed := map[string]int{}
+	for _, queue := range queues {
+		name, text, hasWeight := strings.Cut(queue, "=")
+		if listed[name]++; !queueName.MatchString(name) {
+			return invalid("Queues", "%q is not a queue name; use 1 to 128 letters, digits and characters from ._:/-", name)
+		}
+		if weight, err := strconv.Atoi(text); hasWeight && (err != nil || weight < 0 || weight > maxQueueWeight) {
+			return invalid("Queues", "the weight in %q must be an integer up to %d", queue, maxQueueWeight)
+		}
+	}
+	for name, slots := range w.QueueConcurrency {
+		if slots < 1 {
+			return invalid("QueueConcurrency", "expected 1 or more jobs for the queue %q, not %d", name, slots)
+		} else if listed[name] != 1 {
+			return invalid("QueueConcurrency", "the queue %q must appear once in Queues", name)
+		}
+	}
+	return nil
+}
+
+// logQueues logs how the pool chooses between its queues, if it has several.
+func (e *engine) logQueues() {
+	rule := "in strict order"
+	if hasWeights(e.Queues) {
+		rule = "by weight"
+	}
+	if len(e.Queues) > 1 {
+		e.log.Info("kathikon: serving queues "+rule, "queues", strings.Join(e.Queues, ","))
+	}
+}
