@@ -8,8 +8,8 @@ defmodule Kathikon do
   client's timeout expires. A failed call returns `{:error, %Kathikon.Error{}}`. To use a cluster
   other than the configured one, pass the option `client: Kathikon.Client.new(...)`.
   """
-  alias Kathikon.{Batch, Checkpoint, Client, Engine, Enqueue, Error, Job, JSON, Options}
-  alias Kathikon.{Results, Settings, Shutdown, Subprocess, Transport}
+  alias Kathikon.{Batch, Checkpoint, Client, Coordinator, Enqueue, Error, Job, JSON, Options}
+  alias Kathikon.{Results, Routing, Settings, Shutdown, Subprocess, Transport}
 
   @type id() :: String.t() | Job.t()
   @type error() :: {:error, Error.t()}
@@ -70,7 +70,7 @@ defmodule Kathikon do
   arguments. See `insert/3`. A built job takes only the options `:batch` and `:client`.
   """
   @spec insert(module() | String.t() | Job.t(), map() | keyword()) :: {:ok, Job.t()} | error()
-  def insert(%Job{} = job, opts), do: Enqueue.one(join(job, opts[:batch]), client(opts, [:batch]))
+  def insert(%Job{} = job, opts), do: Enqueue.one(join(job, opts[:batch]), given_client(opts, [:batch]))
   def insert(worker, args), do: insert(worker, args, [])
 
   @doc false
@@ -89,30 +89,31 @@ defmodule Kathikon do
   requests are sent, and the error names the rejected job.
   """
   @spec insert_all(Enumerable.t(), keyword()) :: {:ok, summary()} | error()
-  def insert_all(jobs, opts \\ []), do: Enqueue.all(Stream.map(jobs, &join(&1, opts[:batch])), client(opts, [:batch]))
+  def insert_all(jobs, opts \\ []),
+    do: Enqueue.all(Stream.map(jobs, &join(&1, opts[:batch])), given_client(opts, [:batch]))
 
   defp join(job, batch), do: if(batch, do: put_in(job.options[:batch], batch), else: job)
 
   @doc "Returns the full record of a job, or an error with the reason `:not_found`."
   @spec fetch(id(), keyword()) :: {:ok, Job.t()} | error()
   def fetch(job, opts \\ []),
-    do: with({:ok, fields} <- call(opts, "GET", path(job)), do: {:ok, Job.from_response(fields)})
+    do: with({:ok, fields} <- call(routed(opts, job), "GET", path(job)), do: {:ok, Job.from_response(fields)})
 
   @doc """
   Cancels a job, or asks its worker to stop it if it is running. Returns an error with the reason
   `:conflict` if the job has already finished.
   """
   @spec cancel(id(), keyword()) :: :ok | error()
-  def cancel(job, opts \\ []), do: done(call(opts, "POST", path(job) <> "/cancel", %{request: true}))
+  def cancel(job, opts \\ []), do: done(call(routed(opts, job), "POST", path(job) <> "/cancel", %{request: true}))
 
   @doc "Makes a failed or cancelled job available to run again immediately."
   @spec retry(id(), keyword()) :: :ok | error()
-  def retry(job, opts \\ []), do: done(call(opts, "POST", path(job) <> "/retry"))
+  def retry(job, opts \\ []), do: done(call(routed(opts, job), "POST", path(job) <> "/retry"))
 
   @doc "Deletes a finished job. Returns `:ok` even if the job does not exist."
   @spec delete(id(), keyword()) :: :ok | error()
   def delete(job, opts \\ []),
-    do: with({:error, %{reason: :not_found}} <- done(call(opts, "DELETE", path(job))), do: :ok)
+    do: with({:error, %{reason: :not_found}} <- done(call(routed(opts, job), "DELETE", path(job))), do: :ok)
 
   defp done(result), do: with({:ok, _} <- result, do: :ok)
   defp path(%{id: id}), do: path(id)
@@ -127,7 +128,7 @@ defmodule Kathikon do
   """
   @spec result(id(), keyword()) :: {:ok, term()} | error()
   def result(job, opts \\ []) do
-    with {:ok, fields, ended} <- wait_until_finished(path(job), opts, match?(%{outcome: :spooled}, job)) do
+    with {:ok, fields, ended} <- wait_until_finished(path(job), routed(opts, job), match?(%{outcome: :spooled}, job)) do
       job = Job.from_response(fields)
 
       cond do
@@ -242,7 +243,9 @@ defmodule Kathikon do
   @spec before(Job.t(), keyword()) :: Enumerable.t()
   def before(job, opts \\ [])
   def before(%Job{lease: %{upstream: jobs}}, _), do: Enum.map(jobs, &Results.outcome/1)
-  def before(%Job{id: id}, opts), do: Results.before(client(opts, [:partial]), id, opts[:partial] == true)
+
+  def before(%Job{} = job, opts),
+    do: Results.before(client(routed(opts, job), [:partial]), job.id, opts[:partial] == true)
 
   @doc """
   Creates or updates the named schedule, which enqueues `job` at the times given by a cron
@@ -260,7 +263,7 @@ defmodule Kathikon do
   @spec schedule(String.t(), String.t(), Job.t(), keyword()) :: :ok | error()
   def schedule(name, cron, job, opts \\ []) do
     own = [:zone, :missed, :skip_overlap]
-    client = client(opts, own)
+    client = Routing.for_insert!(job.worker, given_client(opts, own))
     body = opts |> Keyword.take(own) |> Map.new() |> Map.merge(%{cron: cron, job: Job.later_body(job)})
     done(Transport.call(client, "PUT", "/v1/schedules/" <> URI.encode_www_form(name), body))
   end
@@ -280,8 +283,18 @@ defmodule Kathikon do
   end
 
   # Returns the client for a call, after checking that the call's other options are in `known`.
-  defp client(opts, known),
-    do: Options.warn_unknown(opts, known ++ [:client], "an option of this function")[:client] || Client.default()
+  defp client(opts, known), do: given_client(opts, known) || Client.default()
+
+  defp given_client(opts, known),
+    do: Options.warn_unknown(opts, known ++ [:client], "an option of this function")[:client]
+
+  # Returns the options with the client of an existing job's cluster, unless they name a client.
+  defp routed(opts, %Job{} = job) do
+    client = opts[:client] || Routing.of_job(job)
+    if client, do: put_in(opts || [], [:client], client), else: opts
+  end
+
+  defp routed(opts, _), do: opts
 
   # ---- Workers ----
 
@@ -357,7 +370,8 @@ defmodule Kathikon do
     * `:workers` - the modules whose jobs to run. Required.
     * `:queues` - the queues to claim from, with optional weights such as `[mail: 5, default: 1]`.
       A list without weights is served in strict order. Defaults to the modules' queues, with equal weights.
-    * `:concurrency` - the maximum number of jobs running at once. Defaults to 10.
+    * `:concurrency` - the maximum number of jobs running at once for each client. Defaults to 10. A list
+      such as `[mail: 20, video: 2]` gives each named queue its own limit, and the other queues share 10.
     * `:prefetch` - the maximum number of extra jobs to claim while handlers are very fast. Defaults
       to 0. If the worker crashes, each prefetched job loses an attempt.
     * `:grace` - the seconds that running jobs have to finish at shutdown. Defaults to 8. The
@@ -365,7 +379,9 @@ defmodule Kathikon do
     * `:around` - a hook that wraps each job, in the job's process. It receives the job and a
       function that runs the handler, and returns what `perform/1` would return.
     * `:name` - the name shown to operators. Defaults to `"elixir"`.
-    * `:client` - the `Kathikon.Client` to use. Defaults to the configured cluster.
+    * `:client` - the `Kathikon.Client` for modules without a `:client`. Defaults to the configured cluster.
+    * `:health_file` - the path of a file for probes. The worker creates the file once it can claim
+      jobs, touches it every few seconds, and removes it when it stops.
   """
   @spec child_spec(keyword()) :: Supervisor.child_spec()
   def child_spec(options), do: spec(Settings.new!(options))
@@ -374,7 +390,7 @@ defmodule Kathikon do
     # The worker is :transient so that it is not restarted after an operator stops it.
     %{
       id: {Kathikon, settings[:who].name},
-      start: {Engine, :start_link, [settings]},
+      start: {Coordinator, :start_link, [settings]},
       restart: :transient,
       shutdown: settings[:grace_ms] + 5000
     }
@@ -388,7 +404,7 @@ defmodule Kathikon do
   @spec run(keyword()) :: :ok
   def run(options) do
     spec = %{spec(Keyword.put(Settings.new!(options), :lasts, false)) | restart: :temporary, id: make_ref()}
-    {:ok, engine} = Supervisor.start_child(Kathikon.Supervisor, spec)
+    {:ok, worker} = Supervisor.start_child(Kathikon.Supervisor, spec)
     # Leave SIGHUP ignored if it was ignored at startup, as with nohup. SIGHUP is the lowest bit of
     # the SigIgn mask.
     with {:ok, status} <- File.read("/proc/self/status"), true <- status =~ ~r/^SigIgn:.*[13579bdf]$/m do
@@ -397,7 +413,7 @@ defmodule Kathikon do
       _ -> {:ok, _} = System.trap_signal(:sighup, fn -> System.stop() end)
     end
 
-    monitor = Process.monitor(engine)
+    monitor = Process.monitor(worker)
 
     receive do
       {:DOWN, ^monitor, _, _, {:shutdown, %Error{} = error}} -> raise error

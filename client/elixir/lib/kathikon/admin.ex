@@ -5,7 +5,7 @@ defmodule Kathikon.Admin do
   Records are maps in the format of the HTTP API. Streams raise `Kathikon.Error` if a request
   fails. Every function accepts the `:client` option.
   """
-  alias Kathikon.{Error, Job, Jobs, Options, Results}
+  alias Kathikon.{Error, Job, Jobs, Options, Results, Routing}
 
   @type name() :: String.t() | atom()
   @type change() :: {:created | :changed | :deleted, :queue | :schedule, String.t()}
@@ -34,7 +34,7 @@ defmodule Kathikon.Admin do
   @spec declare(keyword()) :: {:ok, [change()]} | Kathikon.error()
   def declare(opts) do
     client = Options.client!(opts, [:prefix, :schedules, :queues, :dry_run])
-    schedules = opts[:schedules] && by_name(opts[:schedules], &schedule_body/1)
+    schedules = opts[:schedules] && by_name(opts[:schedules], &schedule_body(Map.new(&1), client))
     queues = by_name(opts[:queues] || [], &queue_body/1)
     body = %{prefix: opts[:prefix], dry: opts[:dry_run], schedules: schedules, queues: queues}
 
@@ -48,7 +48,10 @@ defmodule Kathikon.Admin do
     end)
   end
 
-  defp schedule_body(schedule), do: schedule |> Map.new() |> Map.update!(:job, &Job.later_body/1)
+  defp schedule_body(schedule, client) do
+    Routing.for_insert!(schedule.job.worker, client)
+    %{schedule | job: Job.later_body(schedule.job)}
+  end
 
   defp queue_body(settings) do
     settings = Options.validate!(Enum.to_list(settings), @settings, "a queue setting")

@@ -5,7 +5,7 @@ defmodule Kathikon.Attempt do
   # error messages, telemetry handlers and the logger. So the attempt always produces an outcome,
   # whether that code raises, exits, is killed or hangs.
   require Logger
-  alias Kathikon.{Checkpoint, Context, Job, Options, Outcome, Reason, Trace}
+  alias Kathikon.{Checkpoint, Context, DiscardHook, Job, Options, Outcome, Reason, Trace}
 
   @compile {:no_warn_undefined, :telemetry}
   # The time that a handler has to clean up after it is asked to stop.
@@ -22,9 +22,11 @@ defmodule Kathikon.Attempt do
   @spec stop(pid(), stop_reason()) :: term()
   def stop(attempt, why), do: send(attempt, {:stop, why})
 
-  # Runs the job. Returns its outcome, or nil if the worker has lost the job, and the handler's run
-  # time in microseconds. An exit signal to the calling process kills the handler.
-  @spec run(module(), Job.t(), Kathikon.around(), String.t() | nil) :: {Outcome.t() | nil, non_neg_integer()}
+  # Runs the job. Returns its outcome (nil if the worker has lost the job), the handler's run time in
+  # microseconds, and the hook to call if the cluster discards the job. An exit signal to the calling
+  # process kills the handler.
+  @spec run(module(), Job.t(), Kathikon.around(), String.t() | nil) ::
+          {Outcome.t() | nil, non_neg_integer(), DiscardHook.t() | nil}
   def run(module, job, around, trace) do
     Process.flag(:trap_exit, true)
     if limit = module.__time_limit__(), do: Process.send_after(self(), {:stop, :time_limit}, Options.delay_ms(limit))
@@ -34,7 +36,10 @@ defmodule Kathikon.Attempt do
     s = s |> Map.merge(%{ending: nil, stop: nil, metadata: [], took: nil}) |> await(handler)
     # A stopped handler may leave a save behind, which the cluster would reject after the outcome.
     if not match?({:stop, _}, s.ending), do: Checkpoint.await_saves(@callback_ms)
-    {conclude(s), System.convert_time_unit(s.took || System.monotonic_time() - s.began, :native, :microsecond)}
+    outcome = conclude(s)
+    ending = if s.stop, do: {:killed, s.stop}, else: s.ending
+    hook = if match?({:fail, _}, outcome), do: DiscardHook.new(module, job, ending)
+    {outcome, System.convert_time_unit(s.took || System.monotonic_time() - s.began, :native, :microsecond), hook}
   end
 
   # Calls the handler inside the hook, in the calling process.

@@ -3,12 +3,12 @@ defmodule Kathikon.Batch do
   # Opens, fills and closes batches. While a batch is being filled, this struct is bound in the
   # context, where inserts find it by the batch's id.
   require Logger
-  alias Kathikon.{Client, Context, Error, Job, Options, Transport}
+  alias Kathikon.{Client, Context, Error, Job, Options, Routing, Transport}
 
   # - positions: an ETS table that counts the members that get their key from the batch, and maps
   #   their random ids to their new ids; nil if the batch has no key
   # - filled: an earlier attempt has closed the batch, so nothing is sent
-  defstruct [:id, :positions, :duplicates, filled: false]
+  defstruct [:id, :client, :positions, :duplicates, filled: false]
 
   @options [:then, :when, :if_failed, :note, :need, :key, :outer, :duplicates, :client]
   # The value of `need` in a cancelled batch.
@@ -19,9 +19,10 @@ defmodule Kathikon.Batch do
     options = options |> Options.warn_unknown(@options, "a batch option") |> Enum.reject(&(elem(&1, 1) == nil))
     duplicates = Options.check!(options[:duplicates] || :warn, :duplicates, ":warn or :error", &(&1 in [:warn, :error]))
     client = options[:client] || Client.default()
+    if options[:then], do: Routing.for_insert!(options[:then].worker, client)
 
     with {:ok, batch, key} <- open(client, options) do
-      batch = %{batch | positions: key && :ets.new(__MODULE__, [:public])}
+      batch = %{batch | client: client, positions: key && :ets.new(__MODULE__, [:public])}
 
       try do
         Context.bind({:batch, batch.id}, %{batch | duplicates: duplicates}, fn -> fill.(batch.id) end)
@@ -48,9 +49,9 @@ defmodule Kathikon.Batch do
     if outer && outer.filled do
       {:ok, %{batch | filled: true}, key}
     else
-      body = Map.merge(body, membership(options[:outer]))
+      body = Map.merge(body, membership(client, options[:outer]))
 
-      case Transport.call(client, "POST", "/v1/batches", body, headers: lease_header()) do
+      case Transport.call(client, "POST", "/v1/batches", body, headers: lease_header(client)) do
         {:ok, %{"need" => @cancelled, "id" => id}} ->
           {:error, Error.new(:conflict, "batch #{id} was cancelled; use another key to run its jobs again")}
 
@@ -78,6 +79,14 @@ defmodule Kathikon.Batch do
   defp next_key(_), do: nil
 
   # ---- Members ----
+
+  # Returns the client for a new job. Raises ArgumentError if its task belongs to
+  # another cluster than the `given` client or its batch.
+  @spec client!(Job.t(), Client.t() | nil) :: Client.t()
+  def client!(job, given) do
+    if batch = filling(job.options[:batch]), do: Routing.for_insert!(job.worker, batch.client)
+    Routing.for_insert!(job.worker, given)
+  end
 
   # Returns the job with a key that depends on its position, if its batch has a key and the job has
   # neither a key nor an explicit id. The new id also replaces the random id where later members name
@@ -110,21 +119,26 @@ defmodule Kathikon.Batch do
 
   # Returns the request fields that let the running job add to its own batch, even if that is closed.
   # Returns no fields for any other batch.
-  @spec membership(String.t() | nil) :: map()
-  def membership(batch) do
-    case batch && Context.get(:job) do
+  @spec membership(Client.t(), String.t() | nil) :: map()
+  def membership(client, batch) do
+    case batch && running_job(client) do
       %Job{id: id, lease: %{batch: ^batch, token: token}} -> %{member: id, member_token: token}
       _ -> %{}
     end
   end
 
   # Returns the header that lets the running job add work to a full cluster, or none outside a handler.
-  @spec lease_header() :: [{String.t(), String.t()}]
-  def lease_header do
-    case Context.get(:job) do
+  @spec lease_header(Client.t()) :: [{String.t(), String.t()}]
+  def lease_header(client) do
+    case running_job(client) do
       %Job{id: id, lease: %{token: token}} -> [{"Kathikon-Lease", "#{id}:#{token}"}]
       _ -> []
     end
+  end
+
+  # Returns the running job, unless it is from another cluster.
+  defp running_job(client) do
+    with %Job{lease: %{client: origin}} = job <- Context.get(:job), do: Routing.same_cluster?(origin, client) && job
   end
 
   # Warns or raises if the job was meant for a batch, but another job holds its unique key.

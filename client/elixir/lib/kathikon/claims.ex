@@ -7,6 +7,8 @@ defmodule Kathikon.Claims do
   @open_max 4
   # The cluster remembers this many claim numbers of a session.
   @numbers_kept 64
+  # Claims of this total size gain little from being combined.
+  @few_slots 16
 
   # - open: the claims by number
   # - last: the highest number so far
@@ -20,9 +22,13 @@ defmodule Kathikon.Claims do
   @spec reserved(t()) :: non_neg_integer()
   def reserved(c), do: Enum.sum(for {_, claim} <- c.open, do: claim.count)
 
-  @spec can_begin?(t()) :: boolean()
-  def can_begin?(c),
-    do: map_size(c.open) < c.limit and not open_up_to?(c, c.last + 1 - @numbers_kept) and errors(c) == []
+  # With a backlog, a few `free` slots wait for larger claims, because they would otherwise need their
+  # own requests from then on.
+  @spec can_begin?(t(), pos_integer()) :: boolean()
+  def can_begin?(c, free) do
+    fragment = c.backlog and reserved(c) > max(@few_slots, free)
+    map_size(c.open) < c.limit and not fragment and not open_up_to?(c, c.last + 1 - @numbers_kept) and errors(c) == []
+  end
 
   @spec open_up_to?(t(), integer()) :: boolean()
   def open_up_to?(c, last), do: Enum.any?(c.open, fn {number, _} -> number <= last end)

@@ -4,13 +4,13 @@ defmodule Kathikon.Client do
 
   Most applications do not need this module, because `config :kathikon` and the environment
   provide the settings. To use a second cluster, pass `client: Kathikon.Client.new(url: ...)` to
-  each call.
+  each call, or give a `Kathikon.Worker` module the `:client` option.
   """
   import Kathikon.Error, only: [new: 2]
   alias Kathikon.{Options, Sandbox, Spool}
 
   @derive {Inspect, only: [:nodes, :timeout]}
-  defstruct [:nodes, :timeout, :secret, :tls, :turns, :spool, :explicit]
+  defstruct [:nodes, :timeout, :secret, :tls, :turns, :spool, :explicit, :owns_spool, :bound]
   @typedoc "A client, which `new/1` returns. Its fields are internal."
   @type t() :: %Kathikon.Client{}
 
@@ -45,6 +45,7 @@ defmodule Kathikon.Client do
   def new(options \\ []) do
     options = Options.validate!(options, @settings, "a client option")
     turns = options[:url] == nil
+    owns_spool = turns or options[:spool] != nil
     options = Keyword.merge(Application.get_all_env(:kathikon), options)
     files = Map.new([:tls_ca, :tls_cert, :tls_key], &{&1, options[&1] || variable(&1)})
     for {key, file} <- files, file && !File.regular?(file), do: raise(new(:invalid, "#{key}: file #{file} not found"))
@@ -61,6 +62,7 @@ defmodule Kathikon.Client do
       tls: files,
       turns: turns,
       spool: spool,
+      owns_spool: owns_spool,
       explicit: options[:url] != nil
     }
 

@@ -1,12 +1,12 @@
 defmodule Kathikon.Engine do
   @moduledoc false
-  # The GenServer behind a worker. It keeps a table of the jobs that the worker holds. Each
+  # The GenServer behind one pool of a worker. It keeps a table of the jobs that it holds. Each
   # heartbeat response lists the jobs that the cluster has leased to this worker. The engine
   # compares that list with its table to find jobs that are missing from either. Attempts and
   # requests run in separate, linked processes.
   use GenServer
   require Logger
-  alias Kathikon.{Attempt, Claims, Error, Job, Outcome, Prefetch, Reporter}
+  alias Kathikon.{Attempt, Claims, DiscardHook, Error, Job, Outcome, Prefetch, Reporter}
   alias Kathikon.{Sandbox, Shutdown, Transport, Trouble, Watchdog}
   import Transport, only: [now: 0]
 
@@ -48,7 +48,7 @@ defmodule Kathikon.Engine do
   # - step_due: a :step message is pending
   # - untracked: jobs that heartbeats list but `held` lacks, as lease token => {time first seen, last claim then}
   # - route: the addresses that requests go to, or nil while tests must not reach the cluster
-  # - parent: the supervisor
+  # - parent: the worker's coordinator
   # - stopping: an atomic flag that tells handlers that this worker is shutting down
   defstruct [:client, :who, :workers, :queues, :concurrency, :around, :grace_ms, :lasts, :session, :session_number] ++
               [:route, :stopping, :parent, :heartbeat_timer, :exit_reason, :prefetch, reporter: %Reporter{}] ++
@@ -108,7 +108,7 @@ defmodule Kathikon.Engine do
   def handle_info({:EXIT, pid, reason}, s) do
     case Enum.find(s.tasks, fn {_, task} -> task == pid end) do
       nil -> {:noreply, s}
-      {{:job, _} = tag, _} -> handle_info({:done, tag, pid, {Outcome.fail("its process was killed"), nil}}, s)
+      {{:job, _} = tag, _} -> handle_info({:done, tag, pid, {Outcome.fail("its process was killed"), nil, nil}}, s)
       {tag, _} -> handle_info({:done, tag, pid, {:error, Error.new(:unavailable, Exception.format_exit(reason))}}, s)
     end
   end
@@ -123,6 +123,7 @@ defmodule Kathikon.Engine do
   end
 
   def handle_info(:step, s), do: {:noreply, step(%{s | step_due: false})}
+  def handle_info(:quiet, s), do: next(go_quiet(s))
   def handle_info(:again, s), do: next(%{s | pauses: false})
   def handle_info(:heartbeat, s), do: next(heartbeat(s))
   def handle_info(:control, s), do: next(if s.session_number, do: open(s), else: s)
@@ -159,7 +160,7 @@ defmodule Kathikon.Engine do
       s.session_number == nil -> if s.quiet or is_map_key(tasks, :open), do: s, else: open(s)
       unsent != [] -> maybe_claim(Enum.reduce(unsent, s, &claim/2))
       why = Claims.error_to_recover(s.claims) -> recover(s, why)
-      not s.quiet and has_capacity and Claims.can_begin?(s.claims) -> maybe_claim(size_claim(s, free))
+      not s.quiet and has_capacity and Claims.can_begin?(s.claims, free) -> maybe_claim(size_claim(s, free))
       true -> s
     end
   end
@@ -218,12 +219,13 @@ defmodule Kathikon.Engine do
   defp done(:open, {:ok, %{"number" => number, "wish" => control}}, s) do
     # The watchdog needs the cluster's id, which the first response has just supplied.
     if s.session_number == nil and not s.quiet, do: Watchdog.on_crash(s.client, s.session, :fail)
+    send(s.parent, :opened)
+    if control == "quiet", do: send(s.parent, :quiet)
 
     cond do
       s.session_number == nil -> schedule_heartbeat(%{s | session_number: number}, @heartbeat_ms)
       s.session_number != number -> lose_session(s)
       control == "stop" -> %{s | exit_reason: :normal}
-      control == "quiet" -> go_quiet(s)
       true -> s
     end
   end
@@ -264,7 +266,7 @@ defmodule Kathikon.Engine do
   end
 
   # The slot is free, but the worker holds the job until a node has received the outcome.
-  defp done({:job, token}, {outcome, microseconds}, s) do
+  defp done({:job, token}, {outcome, microseconds, nil}, s) do
     %{job: job, progress: progress} = held = s.held[token]
     s = %{s | running: s.running - 1, prefetch: Prefetch.handler_took(s.prefetch, microseconds)}
 
@@ -274,6 +276,17 @@ defmodule Kathikon.Engine do
       true -> report(s, job.id, token, outcome)
     end
   end
+
+  # The job keeps its slot for the hook, and stays held so that a shutdown waits for the hook.
+  defp done({:job, token}, {outcome, _, hook}, s) do
+    {%{job: job, progress: progress}, client, engine} = {s.held[token], s.client, self()}
+
+    start(put_in(s.held[token].progress, nil), {:discard, token}, fn ->
+      if Outcome.report(outcome, client, engine, job.id, token, progress) == "discarded", do: DiscardHook.run(hook, job)
+    end)
+  end
+
+  defp done({:discard, token}, _, s), do: done({:job, token}, {nil, nil, nil}, s)
 
   defp done({:reports, number}, result, s) do
     {stored, unconfirmed, reporter} = Reporter.finished(s.reporter, number, result)
@@ -469,8 +482,12 @@ defmodule Kathikon.Engine do
 
   # ---- Shutdown ----
 
+  # A killed worker gets no grace period, and the watchdog reports its jobs.
   @impl true
-  def terminate(_, s) do
+  def terminate(:killed, _), do: Process.exit(self(), :kill)
+
+  def terminate(reason, s) do
+    send(s.parent, {:stopping, reason})
     began = if Shutdown.announced?(), do: Shutdown.begin_grace(), else: Shutdown.grace_began()
     drain(s, began || now())
   end
@@ -505,6 +522,7 @@ defmodule Kathikon.Engine do
     else
       receive do
         :tick -> until(s, time, gives_up)
+        {:EXIT, parent, :killed} when parent == s.parent -> terminate(:killed, s)
         {:EXIT, parent, reason} when parent == s.parent -> until(%{s | exit_reason: reason}, time, gives_up)
         message -> message |> handle_info(s) |> Tuple.to_list() |> List.last() |> step() |> until(time, gives_up)
       after

@@ -8,30 +8,31 @@ defmodule Kathikon.Enqueue do
   @group_bytes 4_194_304
   @outcomes %{"new" => :new, "exists" => :exists}
 
-  @spec one(Job.t(), Client.t()) :: {:ok, Job.t()} | {:error, Error.t()}
-  def one(job, client) do
+  @spec one(Job.t(), Client.t() | nil) :: {:ok, Job.t()} | {:error, Error.t()}
+  def one(job, given) do
+    client = Batch.client!(job, given)
     job = Batch.with_key(job)
     with {:ok, job} <- insert(job, start_call(client)), do: {:ok, %{job | inserted_at: DateTime.utc_now()}}
   end
 
-  @spec all(Enumerable.t(), Client.t()) :: {:ok, Kathikon.summary()} | {:error, Error.t()}
-  def all(jobs, client) do
-    call = start_call(client)
+  @spec all(Enumerable.t(), Client.t() | nil) :: {:ok, Kathikon.summary()} | {:error, Error.t()}
+  def all(jobs, given) do
+    {client, trace} = {given || Client.default(), Trace.current()}
     summary = %{new: 0, exists: 0, duplicates: %{}}
 
     jobs
     |> Stream.map(&Batch.with_key/1)
-    |> Stream.map(&{&1, JSON.encode!(body(&1, call.trace), "job")})
+    |> Stream.map(&{&1, JSON.encode!(body(&1, trace), "job")})
     |> Job.chunk_lines(@group_jobs, @group_bytes)
-    |> Stream.flat_map(fn group -> Enum.chunk_by(group, &single?(elem(&1, 0))) end)
-    |> reduce_ok(if(client.spool, do: Map.put(summary, :spooled, 0), else: summary), &insert_group(&1, &2, call))
+    |> Stream.flat_map(&requests(&1, given))
+    |> reduce_ok(if(client.spool, do: Map.put(summary, :spooled, 0), else: summary), &insert_group/2)
     |> case do
       {:ok, summary} -> {:ok, Map.delete(summary, :has_spooled_ordered)}
       error -> error
     end
   end
 
-  # Returns what all requests of one call share.
+  # Returns what a call's requests to one cluster share.
   defp start_call(client) do
     has_spool =
       client.spool && !Recorder.current() && match?({:ok, %{spool: spool}} when spool != nil, Sandbox.route(client))
@@ -77,8 +78,8 @@ defmodule Kathikon.Enqueue do
   defp rejected(job, error), do: {:error, %{error | job: job}}
 
   defp post(client, job, trace) do
-    body = Map.merge(body(job, trace), Batch.membership(job.options[:batch]))
-    request = &Coalescer.enqueue(client, &1, Batch.lease_header())
+    body = Map.merge(body(job, trace), Batch.membership(client, job.options[:batch]))
+    request = &Coalescer.enqueue(client, &1, Batch.lease_header(client))
 
     with {:error, error} = rejection <- request.(JSON.encode!(body, "job")) do
       case remedy(job, error) do
@@ -101,16 +102,29 @@ defmodule Kathikon.Enqueue do
 
   # ---- Bulk requests ----
 
-  # Before release 0.5, a bulk request cannot carry the lease token of a member that adds to its own batch.
-  defp single?(job), do: Batch.filled?(job) or Batch.membership(job.options[:batch]) != %{}
+  # Splits {job, encoded job} pairs into groups that can share a request, and returns each with its call.
+  defp requests(pairs, given) do
+    kind = fn {job, _} -> {job.worker, job.options[:batch]} end
+    clients = pairs |> Enum.uniq_by(kind) |> Map.new(&{kind.(&1), Batch.client!(elem(&1, 0), given)})
 
-  defp insert_group(group, summary, call) do
+    # The jobs of one cluster keep their order.
+    for {_, same_cluster} <- Enum.group_by(pairs, &clients[kind.(&1)].nodes),
+        [first | _] = same_client <- Enum.chunk_by(same_cluster, &%{clients[kind.(&1)] | bound: nil}),
+        call = start_call(clients[kind.(first)]),
+        group <- Enum.chunk_by(same_client, &single?(elem(&1, 0), call.client)),
+        do: {group, call}
+  end
+
+  # Before release 0.5, a bulk request cannot carry the lease token of a member that adds to its own batch.
+  defp single?(job, client), do: Batch.filled?(job) or Batch.membership(client, job.options[:batch]) != %{}
+
+  defp insert_group({group, call}, summary) do
     {jobs, lines} = Enum.unzip(group)
     names = spool_names(call)
-    options = [headers: Batch.lease_header()]
+    options = [headers: Batch.lease_header(call.client)]
     request = &Transport.call(&1, "POST", "/v1/jobs", {"application/x-ndjson", Enum.join(lines, "\n")}, options)
 
-    case single?(hd(jobs)) || follow_spooled(jobs, summary, call, names) ||
+    case single?(hd(jobs), call.client) || follow_spooled(jobs, summary, call, names) ||
            Spool.request(call.client, jobs, names, request) do
       true -> reduce_ok(jobs, summary, &count(insert(&1, call), &1, &2, jobs))
       :spooled -> {:ok, add_spooled(summary, jobs)}
@@ -160,7 +174,7 @@ defmodule Kathikon.Enqueue do
 
   defp count({:error, error}, job, _, _), do: {:error, %{error | message: "#{Job.label(job)}: #{error.message}"}}
 
-  defp add(summary, name, count), do: Map.update!(summary, name, &(&1 + count))
+  defp add(summary, name, count), do: Map.update(summary, name, count, &(&1 + count))
 
   defp put_id(summary, id, id), do: summary
   defp put_id(summary, sent, stored), do: Map.update(summary, :ids, %{sent => stored}, &Map.put(&1, sent, stored))

@@ -118,15 +118,19 @@ defmodule Kathikon.Job do
   """
   @spec build(module(), map(), keyword()) :: t()
   def build(worker, args, opts \\ []) do
-    own = if is_atom(worker) and has_options?(worker), do: worker.__job__(), else: []
+    own = if has_options?(worker), do: worker.__job__(), else: []
     options = own |> Keyword.merge(opts) |> Options.validate!(@options, "a job option")
     Enum.reduce(options, %__MODULE__{id: new_id(), worker: worker, args: args}, &option/2)
   end
 
+  @doc false
   # Returns whether the module defines job options. Searching for a missing module is slow, so the
   # result of the search is cached. A missing module is not an error, because it may belong to
   # another application.
-  defp has_options?(worker) do
+  @spec has_options?(term()) :: boolean()
+  def has_options?(worker) when not is_atom(worker), do: false
+
+  def has_options?(worker) do
     with false <- function_exported?(worker, :__job__, 0), true <- :persistent_term.get({__MODULE__, worker}, true) do
       exists = Code.ensure_loaded?(worker)
       :persistent_term.put({__MODULE__, worker}, exists)

@@ -6,9 +6,10 @@ defmodule Kathikon.Jobs do
 
   The filters are `:queue`, `:worker` (a module or a task name), `:tag`, `:group`, `:batch` and
   `:states` (a list of atoms). A `nil` or empty filter raises `ArgumentError`, and so does a bulk
-  action without a filter. Every function accepts the `:client` option.
+  action without a filter. Every function accepts the `:client` option, which defaults to the client of
+  the `:worker` module.
   """
-  alias Kathikon.{Error, Job, Options, Results}
+  alias Kathikon.{Error, Job, Options, Results, Routing}
 
   @typedoc "The numbers of jobs that were changed and could not be changed. `reason` explains the first failure."
   @type bulk_result() :: %{done: non_neg_integer(), refused: non_neg_integer(), reason: String.t() | nil}
@@ -42,7 +43,7 @@ defmodule Kathikon.Jobs do
   """
   @spec stream(keyword()) :: Enumerable.t()
   def stream(opts \\ []) do
-    client = Options.client!(opts, [:full | @filters])
+    client = client!(opts, [:full | @filters])
     if_missing = if opts[:queue], do: %{"jobs" => []}
 
     opts
@@ -68,6 +69,8 @@ defmodule Kathikon.Jobs do
   @spec delete_all(keyword()) :: {:ok, bulk_result()} | Kathikon.error()
   def delete_all(opts), do: run(opts, :delete, @final, %{})
 
+  defp client!(opts, known), do: Options.client!(opts ++ [client: Routing.of_task(opts[:worker])], known)
+
   # Returns the API's filter for each selected state.
   defp conditions(opts, default_states) do
     given = Options.check!(Keyword.take(opts, @filters), :filters, "each filter once", &(&1 == Keyword.new(&1)))
@@ -84,11 +87,12 @@ defmodule Kathikon.Jobs do
     for state <- @states, state in states, do: Map.put(where, :state, state)
   end
 
-  defp condition({:worker, worker}) when is_atom(worker) and worker != nil, do: {:worker, Job.name(worker)}
+  defp condition({:worker, worker}) when is_atom(worker) and worker != nil, do: {:task, Job.name(worker)}
+  defp condition({:worker, name}), do: {:task, Options.text!(name, :worker)}
   defp condition({name, value}), do: {name, Options.text!(value, name)}
 
   defp run(opts, action, default_states, fields) do
-    client = Options.client!(opts, @filters)
+    client = client!(opts, @filters)
 
     if Keyword.take(opts, @filters) == [] and not is_map_key(fields, :dry),
       do: raise(ArgumentError, "#{action}_all needs a filter, such as :queue")

@@ -10,6 +10,10 @@ defmodule Kathikon.Outcome do
   @reason_bytes 4096
   @result_bytes 65_536
 
+  # The units of Oban's periods, in singular and plural.
+  @units [second: 1, minute: 60, hour: 3600, day: 86_400, week: 604_800]
+  @seconds Map.new(@units ++ for({unit, seconds} <- @units, do: {:"#{unit}s", seconds}))
+
   # Such a job is not retried, because the handler may already have done a part of its work.
   @lazy_result "perform/1 returned a Stream or a Task, so its work may not be done; call Stream.run/1 or Task.await/2 first"
 
@@ -28,7 +32,10 @@ defmodule Kathikon.Outcome do
   def of_return({:error, reason, seconds}, _) when is_number(seconds),
     do: fail(reason, %{retry_in_ms: Options.delay_ms(seconds)})
 
-  def of_return({:sleep, seconds}, _) when is_number(seconds),
+  def of_return({:snooze, {count, unit}}, job) when is_number(count) and is_map_key(@seconds, unit),
+    do: of_return({:snooze, count * @seconds[unit]}, job)
+
+  def of_return({verb, seconds}, _) when verb in [:sleep, :snooze] and is_number(seconds),
     do: {:snooze, %{delay_ms: max(1, Options.delay_ms(seconds))}}
 
   def of_return(:discard, _), do: fail("discarded", %{permanent: true})
@@ -62,8 +69,9 @@ defmodule Kathikon.Outcome do
   def resend?(error), do: error.reason in @resent
 
   # Sends the last progress update, if any, and then the outcome. Retries until a node responds, and
-  # sends each error to the engine as a :trouble message.
-  @spec report(t(), Client.t(), pid(), String.t(), String.t(), map() | nil) :: :ok
+  # sends each error to the engine as a :trouble message. Returns the job's new state, or nil if the
+  # outcome was not stored.
+  @spec report(t(), Client.t(), pid(), String.t(), String.t(), map() | nil) :: String.t() | nil
   def report(outcome, client, engine, id, token, progress) do
     post = &Transport.call(client, "POST", "/v1/jobs/#{id}/#{&1}", Map.put(&2, :token, token), &3)
     if progress, do: post.(:progress, progress, timeout: 2000)
@@ -76,15 +84,18 @@ defmodule Kathikon.Outcome do
 
     case result do
       {:error, %{reason: :invalid, message: why}} ->
-        if simpler = simplify(outcome, why), do: deliver(simpler, post, engine, pause_ms), else: :ok
+        if simpler = simplify(outcome, why), do: deliver(simpler, post, engine, pause_ms)
 
       {:error, %{reason: reason}} when reason in @resent ->
         Process.sleep(pause_ms)
         deliver(outcome, post, engine, min(2 * pause_ms, 5000))
 
-      # The outcome was stored, or the worker has lost the job.
+      {:ok, %{"state" => state}} ->
+        state
+
+      # The worker has lost the job.
       _ ->
-        :ok
+        nil
     end
   end
 

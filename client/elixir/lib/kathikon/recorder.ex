@@ -2,7 +2,7 @@ defmodule Kathikon.Recorder do
   @moduledoc false
   # An in-memory substitute for the cluster, behind Kathikon.Testing. It answers the requests that
   # create jobs and batches, and can run the jobs in dependency order.
-  alias Kathikon.{Attempt, Context, Error, Job, JSON, Outcome}
+  alias Kathikon.{Attempt, Context, DiscardHook, Error, Job, JSON, Outcome}
 
   # - jobs: the inserted jobs, newest first
   # - batches: the request body of each batch by id, with its "state" and its "callback" job
@@ -188,9 +188,11 @@ defmodule Kathikon.Recorder do
   defp run(%{worker: module} = job, upstream, settings) do
     if not Job.worker_module?(module), do: raise("cannot run #{Job.label(job)}: no module handles this task")
     attempt = job.attempts + 1
+    result = perform(job, upstream, settings.around)
+    hook = DiscardHook.new(module, job, {:stop, %{result: result}})
 
     {job, may_repeat} =
-      case perform(job, upstream, settings.around) do
+      case Outcome.of_return(result, job) do
         {:complete, fields} ->
           {%{job | state: :completed, attempts: attempt, result: decode(JSON.encode!(fields[:result]))}, false}
 
@@ -212,6 +214,7 @@ defmodule Kathikon.Recorder do
         run(job, upstream, %{settings | runs: settings.runs - 1})
 
       true ->
+        if hook && job.state == :discarded, do: hook.()
         job
     end
   end
@@ -222,7 +225,7 @@ defmodule Kathikon.Recorder do
     lease = %{batch: job.options[:batch], upstream: upstream, attempt: attempt, recorder: current()}
 
     try do
-      Outcome.of_return(Attempt.perform(job.worker, %{job | state: :executing, lease: lease}, around), job)
+      Attempt.perform(job.worker, %{job | state: :executing, lease: lease}, around)
     after
       Process.unlink(attempt)
       Agent.stop(attempt)

@@ -1,12 +1,12 @@
 defmodule Kathikon.Settings do
   @moduledoc false
-  # Validates a worker's options at startup, and converts them to the engine's settings.
+  # Validates a worker's options at startup, and converts them to the coordinator's settings.
   require Logger
   import Kathikon.Options, only: [check!: 4]
-  alias Kathikon.{Client, Job, JSON, Options}
+  alias Kathikon.{HealthFile, Job, JSON, Options, WorkerPools}
 
-  @defaults [name: "elixir", concurrency: 10, prefetch: 0, grace: 8, lasts: true]
-  @options [:workers, :queues, :client, :around] ++ Keyword.keys(@defaults)
+  @defaults [name: "elixir", prefetch: 0, grace: 8, lasts: true]
+  @options [:workers, :queues, :client, :around, :concurrency, :health_file] ++ Keyword.keys(@defaults)
   # Longer waits exceed the range of a supervisor's shutdown timeout.
   @grace_seconds_max 4_000_000
 
@@ -15,16 +15,14 @@ defmodule Kathikon.Settings do
     options = Keyword.merge(@defaults, Options.validate!(options, @options, "a worker option"))
     workers = options[:workers] || raise(ArgumentError, "the :workers option is required")
     Enum.each(check!(workers, :workers, "a list of modules", &Enumerable.impl_for/1), &check_module!/1)
-    queues = options[:queues] || discover_queues(workers)
     {:ok, host} = :inet.gethostname()
     [name, host] = Enum.map([options[:name], host], &JSON.valid("#{&1}", 64))
 
     [
-      client: check!(options[:client] || Client.new(), :client, "a Kathikon.Client", &is_struct(&1, Client)),
+      pools: WorkerPools.plan!(options),
+      health_file: if(options[:health_file], do: HealthFile.check!(options[:health_file])),
       who: %{name: name, host: host, pid: String.to_integer(System.pid())},
       workers: Map.new(workers, &{Job.name(&1), &1}),
-      queues: queues |> check!(:queues, "a list of queues", &Enumerable.impl_for/1) |> Enum.map(&queue/1),
-      concurrency: check!(options[:concurrency], :concurrency, "a number of jobs", &(is_integer(&1) and &1 >= 0)),
       prefetch: check!(options[:prefetch], :prefetch, "a number of jobs", &(is_integer(&1) and &1 >= 0)),
       around: around!(options[:around]),
       grace_ms: grace_ms(options[:grace]),
@@ -34,11 +32,6 @@ defmodule Kathikon.Settings do
 
   @spec around!(term()) :: Kathikon.around()
   def around!(hook), do: check!(hook, :around, "a function with 2 arguments", &(&1 == nil or is_function(&1, 2)))
-
-  defp discover_queues(workers) do
-    names = for module <- workers, uniq: true, do: "#{Keyword.get(module.__job__(), :queue, :default)}"
-    if length(names) > 1, do: Enum.map(names, &{&1, 1}), else: names
-  end
 
   # Logs how a worker chooses between its queues, if it has several.
   @spec log_queues([String.t()]) :: :ok
@@ -56,15 +49,15 @@ defmodule Kathikon.Settings do
     round(clamped * 1000)
   end
 
-  defp queue({name, weight}), do: "#{name}=#{weight}"
-  defp queue(name), do: "#{name}"
-
   defp check_module!(module) do
     if not Job.worker_module?(module) do
       raise ArgumentError, "#{inspect(module)} is not a worker module; add `use Kathikon.Worker`"
     end
 
-    Options.warn_unknown(module.__job__(), [:time_limit | Job.option_names()], "an option for #{inspect(module)}")
+    known = [:time_limit, :client, :on_discard | Job.option_names()]
+    Options.warn_unknown(module.__job__(), known, "an option for #{inspect(module)}")
+    hook? = &(&1 == nil or is_function(&1, 2))
+    check!(module.__option__(:on_discard), "on_discard of #{inspect(module)}", "a function with 2 arguments", hook?)
     valid? = &(&1 in [nil, false] or (is_number(&1) and &1 >= 0))
     check!(module.__time_limit__(), "time_limit of #{inspect(module)}", "a number of seconds", valid?)
   end

@@ -6,7 +6,7 @@ defmodule Kathikon.Spool do
   avoid waiting for a distant cluster, write every job to the spool with `insert/2`.
   """
   require Logger
-  alias Kathikon.{Client, Error, Job, JSON, Recorder, Sandbox, Transport, Validation}
+  alias Kathikon.{Client, Error, Job, JSON, Recorder, Routing, Sandbox, Transport, Validation}
 
   # The relay's limits for one file.
   @file_jobs 1000
@@ -24,13 +24,19 @@ defmodule Kathikon.Spool do
   Writes a job to the spool in `directory`, and returns `{:ok, job}` once the job is on disk.
 
   The error reason is `:invalid` for an invalid job or a batch member, `:unavailable` if the job was not
-  written, and `:unknown` if the job was written but may not survive a power failure.
+  written, and `:unknown` if the job was written but may not survive a power failure. If the job's module
+  has a `:client`, `directory` must be that client's spool.
   """
   @spec insert(Job.t(), Path.t()) :: {:ok, Job.t()} | {:error, Error.t()}
   def insert(%Job{} = job, directory) do
+    own = Routing.of_task(job.worker)
+
     cond do
       Recorder.current() || Sandbox.active?() ->
         Kathikon.insert(job)
+
+      own && (own.spool && Path.expand(own.spool)) != Path.expand(directory) ->
+        {:error, Error.new(:invalid, "#{Job.label(job)} has its own client, whose :spool must be #{directory}")}
 
       job.options[:batch] ->
         {:error,

@@ -40,7 +40,8 @@ defmodule Kathikon.Testing do
   that could not run, because a dependency did not finish, come last.
 
   By default each job runs once, regardless of its delay, expiry, group and unique key. A job that
-  returns an error is discarded, and an exception in a handler reaches the caller.
+  returns an error is discarded, which calls its `:on_discard` hook. An exception in a handler or hook
+  reaches the caller.
 
       iex> [job] = Kathikon.Testing.drain(fn -> Kathikon.insert(MyWorker, %{to: "ada"}) end)
       iex> {job.state, job.result}

@@ -3,8 +3,14 @@ defmodule Kathikon.Worker do
   The behaviour for a module that handles one kind of job.
 
   The options to `use Kathikon.Worker` are defaults for all the module's jobs. They are the
-  options of `Kathikon.insert/3` plus `:time_limit`, which fails an attempt after that many
-  seconds.
+  options of `Kathikon.insert/3` plus these:
+
+    * `:time_limit` - fails an attempt after this many seconds.
+    * `:client` - a function such as `&Shop.billing/0`, which returns the `Kathikon.Client` of the
+      cluster for the module's jobs. Inserts, workers, and calls that take such a job use that client.
+    * `:on_discard` - a function such as `&__MODULE__.give_up/2`, which the worker calls after a job's
+      final failure. It receives the job and the error: an exception, the reason that `perform/1`
+      returned, an exit reason, or `:time_limit`.
 
   `perform/1` receives a `Kathikon.Job` and returns one of:
 
@@ -15,13 +21,21 @@ defmodule Kathikon.Worker do
       starts with `:error`. The job is retried after the backoff.
     * `{:error, reason, seconds}` - fails the attempt and retries after that delay.
     * `{:sleep, seconds}` - runs the job again later without using an attempt.
+    * `{:snooze, period}` - does the same. As in Oban, the period is a number of seconds, or a tuple
+      such as `{5, :minutes}` with a unit from `:second` to `:weeks`.
     * `:discard` or `{:discard, reason}` - fails the job permanently, as does any other value.
 
   Programs in other languages use task names such as `mail.send`. To handle those jobs, give the
   module the same name: `defmodule :"mail.send"`.
   """
 
-  @type result() :: :ok | :discard | {:ok | :error | :discard, term()} | {:error, term(), number()} | {:sleep, number()}
+  @type result() ::
+          :ok
+          | :discard
+          | {:ok | :error | :discard, term()}
+          | {:error, term(), number()}
+          | {:sleep, number()}
+          | {:snooze, number() | {number(), atom()}}
 
   @callback perform(Kathikon.Job.t()) :: result()
 
@@ -37,9 +51,11 @@ defmodule Kathikon.Worker do
       @behaviour Kathikon.Worker
       @kathikon_options unquote(options)
       @doc false
-      def __job__, do: Keyword.delete(@kathikon_options, :time_limit)
+      def __job__, do: Keyword.drop(@kathikon_options, [:time_limit, :client, :on_discard])
       @doc false
       def __time_limit__, do: @kathikon_options[:time_limit]
+      @doc false
+      def __option__(name), do: @kathikon_options[name]
     end
   end
 end

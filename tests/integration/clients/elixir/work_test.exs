@@ -121,6 +121,15 @@ defmodule WorkTest do
     end
   end
 
+  test "a snooze takes Oban's periods" do
+    assert %{attempts: 0} = state(ask(fn _ -> {:snooze, 3600} end), :scheduled)
+    assert %{errors: [%{reason: "perform/1 returned" <> _}]} = state(ask(fn _ -> {:snooze, {1, :eon}} end), :discarded)
+    periods = [7, {1, :second}, {5, :minutes}, {1, :hour}, {2, :days}, {1, :week}]
+
+    for {period, seconds} <- Enum.zip(periods, [7, 1, 300, 3600, 172_800, 604_800]),
+        do: assert(Kathikon.Outcome.of_return({:snooze, period}, nil) == {:snooze, %{delay_ms: 1000 * seconds}})
+  end
+
   test "what a handler raises, throws or is killed by is the job's error" do
     for {function, reason} <- [
           {fn _ -> raise "no paper" end, ~r/\A\*\* \(RuntimeError\) no paper\n.*work_test.exs:\d+/s},

@@ -1,14 +1,15 @@
 # The conformance handlers for the Elixir package, with one module per task.
-limits = %{hang: 1, limited: String.to_integer(System.fetch_env!("LONG"))}
+limits = %{hang: 1, "doomed-late": 1, limited: String.to_integer(System.fetch_env!("LONG"))}
 
 names =
   ~w(ok odd hang hog slow wait program limited crash bad-hook bad-backoff bad-error exit tidy snooze-past snooze-far
            retry-past retry-far not-json too-large fill grow fan-out checkpoint steps caused
-           step-not-json step-too-large step-late)a
+           step-not-json step-too-large step-late cross doomed doomed-now doomed-late)a
 
 for name <- names do
   defmodule name do
-    use Kathikon.Worker, time_limit: limits[name]
+    hook = if "#{name}" =~ "doomed", do: &Handlers.final_failure/2
+    use Kathikon.Worker, time_limit: limits[name], on_discard: hook
     @impl true
     def perform(job), do: Handlers.perform(__MODULE__, job)
 
@@ -83,9 +84,14 @@ defmodule Handlers do
     receive do: ({:EXIT, _, _} -> Kathikon.step(job, "late", fn -> 1 end))
   end
 
+  def perform(:"second-steps", job), do: perform(:steps, job)
   def perform(name, _job), do: perform(name)
 
-  def perform(:ok), do: {:ok, "ok"}
+  def perform(name) when name in [:ok, :first, :second], do: {:ok, "ok"}
+  def perform(:cross), do: with({:ok, _} <- Kathikon.insert(:second, %{}), do: :ok)
+  def perform(:doomed), do: raise("boom")
+  def perform(:"doomed-now"), do: {:discard, "boom"}
+  def perform(:"doomed-late"), do: perform(:wait)
   def perform(:odd), do: {:discard, "no picture: caf" <> <<0xE9>>}
   def perform(:hang), do: Process.sleep(:infinity)
   # nothing that is written in Elixir can hold the interpreter
@@ -118,6 +124,13 @@ defmodule Handlers do
     IO.puts("handler cleanup")
   end
 
+  def final_failure(job, error) do
+    IO.puts("final failure: #{job.worker} #{if is_exception(error), do: error.message, else: error}")
+    if System.get_env("HOOK_RAISES"), do: raise("broken hook")
+  end
+
+  def second_client, do: Kathikon.Client.new(url: System.fetch_env!("SECOND_URL"))
+
   defp around(%{worker: :"bad-hook"}, _perform), do: throw("broken hook")
   defp around(_job, perform), do: perform.()
 
@@ -140,7 +153,8 @@ defmodule Handlers do
     options = [
       workers: @names,
       queues: [System.fetch_env!("QUEUE")],
-      concurrency: concurrency,
+      concurrency: queue_concurrency(System.fetch_env!("QUEUE")) || concurrency,
+      health_file: System.get_env("HEALTH_FILE"),
       prefetch: String.to_integer(System.get_env("PREFETCH", "0")),
       grace: grace,
       around: &around/2
@@ -152,19 +166,26 @@ defmodule Handlers do
     if System.get_env("EMBEDDED"), do: embedded(options), else: Kathikon.run(options)
   end
 
+  defp queue_concurrency(first) do
+    if limits = System.get_env("QUEUE_CONCURRENCY"),
+      do: Enum.zip([first, "#{first}-2"], Enum.map(String.split(limits, ","), &String.to_integer/1))
+  end
+
   defp queue_options(nil, _), do: []
 
   # A module's queue is fixed when the module is compiled, so these modules are compiled at startup.
   defp queue_options(mode, first) do
-    for {name, queue} <- [first: first, second: "#{first}-2"] do
+    second = [queue: "#{first}-2", client: System.get_env("SECOND_URL") && (&Handlers.second_client/0)]
+
+    for {name, options} <- [first: [queue: first], second: second, "second-steps": second] do
       defmodule name do
-        use Kathikon.Worker, queue: queue
+        use Kathikon.Worker, options
         @impl true
-        def perform(_), do: :ok
+        def perform(job), do: Handlers.perform(__MODULE__, job)
       end
     end
 
-    [workers: @names ++ [:first, :second], queues: if(mode == "listed", do: [first, "#{first}-2"])]
+    [workers: @names ++ [:first, :second, :"second-steps"], queues: if(mode == "listed", do: [first, "#{first}-2"])]
   end
 
   # a program with a worker in it: after SIGTERM it still has a request to answer

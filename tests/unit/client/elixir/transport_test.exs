@@ -156,7 +156,7 @@ defmodule TransportTest do
     Attempt.stop(attempt.pid, :shutdown)
     refute Task.yield(attempt, 500)
     respond(save, 200, %{})
-    assert {{:release, _}, _} = Task.await(attempt, :infinity)
+    assert {{:release, _}, _, nil} = Task.await(attempt, :infinity)
   end
 
   test "a request stays with a slow node that answers health checks" do

@@ -1,0 +1,121 @@
+defmodule Charge do
+  use Kathikon.Worker, queue: :charges, client: &__MODULE__.billing/0
+  def billing, do: Kathikon.Client.new(url: System.fetch_env!("RELAY_URL"))
+
+  @impl true
+  def perform(%{args: %{"n" => n}}), do: {:ok, n}
+  def perform(job), do: {:ok, Enum.map(Kathikon.before(job), & &1.result)}
+end
+
+defmodule Doomed do
+  use Kathikon.Worker, queue: :doomed, on_discard: &__MODULE__.give_up/2
+
+  @impl true
+  def perform(%{args: %{"hang" => _}}), do: notify(:running) && Process.sleep(:infinity)
+  def perform(_), do: {:error, :declined}
+
+  def notify(message), do: send(:persistent_term.get(Doomed), message)
+
+  def give_up(job, error) do
+    notify({:gave_up, self(), job.attempts, error})
+    if job.args["wait"], do: receive(do: (function -> function.()))
+  end
+end
+
+defmodule PoolsTest do
+  # Tests the parts of pools, routing and the final-failure hook that the conformance rows cannot express.
+  use ExUnit.Case, async: false
+  alias Kathikon.{Admin, Client, Job, Jobs, Routing, Spool, Testing, WorkerPools}
+
+  setup do
+    :persistent_term.put(Doomed, self())
+  end
+
+  defp pools(options) do
+    Enum.sort(for pool <- WorkerPools.plan!(options), do: {pool[:queues], pool[:concurrency], !!pool[:client].bound})
+  end
+
+  test "each named queue and each client gets a pool, and the other queues keep their rule" do
+    assert pools(workers: [Charge]) == [{["charges"], 10, true}]
+
+    assert pools(workers: [Charge, Doomed, MyWorker], concurrency: [video: 2]) ==
+             [{["charges"], 10, true}, {["doomed=1", "examples=1"], 10, false}, {["video"], 2, false}]
+
+    assert [{["b", "a"], 10, false}, _] = pools(workers: [Charge], queues: [:b, :video, :a], concurrency: %{video: 2})
+  end
+
+  test "invalid pools and health files are rejected" do
+    for {options, message} <- [
+          {[concurrency: [mail: 0]], "a positive number"},
+          {[concurrency: [mail: 1, mail: 2]], "each queue once"},
+          {[concurrency: [mail: 1], queues: [:video]], "a queue that is in :queues"},
+          {[concurrency: Map.new(1..64, &{"#{&1}", 1})], "at most 64 pools"},
+          {[health_file: System.tmp_dir!()], "a regular file"},
+          {[health_file: Path.join([System.tmp_dir!(), Job.new_id(), "health"])], "a writable directory"}
+        ] do
+      assert assert_raise(ArgumentError, fn -> Kathikon.child_spec([workers: [Doomed]] ++ options) end).message =~
+               message
+    end
+  end
+
+  test "calls with a job use the client of its module" do
+    start_supervised!({Kathikon, workers: [Charge]})
+    [first, local] = jobs = [Job.build(Charge, %{n: 7}), Job.build(MyWorker, %{}, queue: :unserved)]
+    assert {:ok, %{new: 2}} = Kathikon.insert_all(jobs)
+    {:ok, second} = Kathikon.insert(Charge, %{}, after: [first])
+    assert Kathikon.result(second) == {:ok, [7]}
+    assert Jobs.count(worker: Charge) == {:ok, 2}
+    assert {:error, %{reason: :not_found}} = Kathikon.fetch(first.id)
+    assert Kathikon.cancel(local.id) == :ok
+  end
+
+  test "a job reaches no other cluster than that of its module" do
+    {job, other} = {Job.build(Charge, %{}), [client: Client.new()]}
+
+    for call <- [
+          fn -> Kathikon.insert(job, other) end,
+          fn -> Kathikon.insert_all([job], other) end,
+          fn -> Kathikon.schedule("daily", "0 6 * * *", job, other) end,
+          fn -> Kathikon.batch([then: job], & &1) end,
+          fn -> Kathikon.batch([], &Kathikon.insert(job, batch: &1)) end,
+          fn -> Admin.declare(prefix: "a.", schedules: [daily: [cron: "0 6 * * *", job: job]]) end
+        ] do
+      assert_raise ArgumentError, ~r/task Charge belongs to the cluster at/, call
+    end
+
+    spool = System.fetch_env!("RELAY_SPOOL")
+    Application.put_env(:kathikon, :spool, spool)
+    on_exit(fn -> Application.delete_env(:kathikon, :spool) end)
+    assert {Charge.billing().spool, Routing.of_task(Charge).spool} == {spool, nil}
+    assert {:error, %{reason: :invalid}} = Spool.insert(job, spool)
+  end
+
+  test "drain calls the hook once, after the last run" do
+    Testing.drain(fn -> Kathikon.insert(Doomed, %{}) end, runs: 3)
+    assert_received {:gave_up, _, 3, :declined}
+    refute_received {:gave_up, _, _, _}
+  end
+
+  test "a killed hook frees its slot, and a shutdown waits for a running hook" do
+    Logs.subscribe()
+    worker = start_supervised!({Kathikon, workers: [Doomed], concurrency: 1, grace: 3600})
+    for _ <- 1..2, do: {:ok, _} = Kathikon.insert(Doomed, %{wait: true}, max_attempts: 1)
+    assert_receive {:gave_up, killed, 1, :declined}
+    Process.exit(killed, :kill)
+    Logs.await("on_discard failed for job")
+    assert_receive {:gave_up, hook, 1, :declined}
+    shutdown = Task.async(fn -> GenServer.stop(worker) end)
+    assert Task.yield(shutdown, 200) == nil
+    send(hook, fn -> Doomed.notify(:finished) end)
+    Task.await(shutdown, :infinity)
+    assert_received :finished
+  end
+
+  test "the jobs of a killed worker fail without a grace period" do
+    worker = start_supervised!({Kathikon, workers: [Doomed], grace: 3600}, restart: :temporary)
+    {:ok, job} = Kathikon.insert(Doomed, %{hang: true}, max_attempts: 1, lease: 3600)
+    assert_receive :running
+    Process.exit(worker, :kill)
+    assert {:error, %{job: %{errors: [%{reason: "the worker's process ended"}]}}} = Kathikon.result(job)
+  end
+end
