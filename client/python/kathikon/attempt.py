@@ -42,6 +42,7 @@ class Attempt:
 
     def __init__(self, job: Mapping[str, Any], on_progress: Callable[[int, str], None] = lambda *_: None, pages: Pages = _no_pages, *,
                  say: Callable[[int, str], None] | None = None) -> None:
+        self._claim = job
         self.id: str = job["id"]
         self.worker: str = job["worker"]
         self.queue: str = job["queue"]

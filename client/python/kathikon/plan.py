@@ -41,7 +41,7 @@ def plan_pools(own: Client, queues: list[str], is_discovered: bool, concurrency:
             entries.append((name, name))
     pools: dict[tuple[Client, str], list[str]] = {}  # the name is empty for a client's shared pool
     for name, entry in entries:
-        users = [task_clients.get(task.name, own) for task in tasks.values() if (task.defaults.queue or "default") == name]
+        users = [task_clients.get(task.name, own) for task in tasks.values() if name in task._queues]
         for client in dict.fromkeys(users or [own]):
             pools.setdefault((client, name if name in limits else ""), []).append(entry)
     if len(pools) > POOLS_MAX:

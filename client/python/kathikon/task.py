@@ -52,6 +52,7 @@ class Task(Generic[P, C, R]):
         self.function = function
         self.defaults = options
         self.manner = manner
+        self._other_queues: Sequence[str] = ()
         self.place = f"{function.__module__}.{function.__qualname__}"
         self._signature = _signature(function)
         for parameter in self._signature.parameters.values():
@@ -65,6 +66,11 @@ class Task(Generic[P, C, R]):
     @property
     def _client(self) -> Client:
         return task_clients.get(self.name) or default()
+
+    @property
+    def _queues(self) -> list[str]:
+        """The queues that a worker discovers from this task."""
+        return [self.defaults.queue or "default", *self._other_queues]
 
     def options(self, **options: Any) -> Task[P, C, R]:
         """Return a copy of the task with the given job options changed. See `Options`."""

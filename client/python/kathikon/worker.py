@@ -89,7 +89,7 @@ class Worker:
         if isinstance(queues, str):
             raise TypeError("queues must be a list of names, not a single string")
         self.client = client or default()
-        self.queues = list(queues or dict.fromkeys(task.defaults.queue or "default" for task in tasks.values()))
+        self.queues = list(queues or dict.fromkeys(queue for task in tasks.values() for queue in task._queues))
         self._discovered = [] if queues else list(self.queues)
         self.concurrency = concurrency
         self._plan()  # reports an invalid concurrency now

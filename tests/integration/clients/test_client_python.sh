@@ -45,6 +45,14 @@ django() {
   [ "$(sed -n 's/^To: //p' emails | xargs)" = 'ada@example.org flaky@example.org' ]
 }
 
+# Tests the backend for django.tasks with the guide's tasks_settings.py. It needs Django 6, so only `make check-newest` runs this part.
+django_tasks() {
+  cp -r "$root/tests/integration/clients/python/django_tasks" "$scratch" && cd "$scratch/django_tasks" || return 1
+  blocks "$root/docs/guides/django.md" .
+  use_node tasks
+  DJANGO_SETTINGS_MODULE=settings "$interpreter" -B -m unittest backend_tests
+}
+
 # serves_own_responses COMMAND...: sends concurrent requests to a server that listens on $port.
 serves_own_responses() {
   local server count
