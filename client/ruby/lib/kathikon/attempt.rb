@@ -40,7 +40,7 @@ module Kathikon
     CHECKPOINT_LOCK = Mutex.new # guards the creation of an attempt's Checkpoint
     private_constant :CHECKPOINT_LOCK
 
-    attr_reader :id, :worker, :queue, :attempt, :max_attempts, :tags, :batch, :token, :args, :meta, :stop_reason, :group
+    attr_reader :id, :worker, :queue, :attempt, :max_attempts, :tags, :batch, :token, :args, :stop_reason, :group
     attr_reader :lease, :since, :latest_progress, :trace # internal to the engine
     attr_accessor :sent_progress, :prefetched, :finished, :abandoned, :failure # internal to the engine
     attr_reader :claimed, :client # internal to the Active Job adapter
@@ -50,11 +50,13 @@ module Kathikon
     def initialize(job, client = nil)
       @id, @worker, @queue, @attempt, @max_attempts, @tags, @batch, @token =
         job.values_at("id", "worker", "queue", "attempt", "max_attempts", "tags", "batch", "token")
-      @args, @meta = Kathikon.payload(job, "args"), Kathikon.payload(job, "meta")
+      @args = Kathikon.payload(job, "args")
       @lease, @since = job["lease_ms"].to_i / 1000.0, Kathikon.now
       @claimed, @client, @trace, @group, @expires_at_ms = job, client, job["trace"], job["group"], job["expires_at_ms"]
       @enqueued_at_ms = job["inserted_at_ms"] || Process.clock_gettime(Process::CLOCK_REALTIME, :millisecond)
     end
+
+    def meta = @meta ||= Kathikon.payload(@claimed, "meta")
 
     # Returns the Time at which the job was enqueued. Internal to the Active Job adapter.
     def enqueued_at = Time.at(@enqueued_at_ms / 1000r)

@@ -28,6 +28,7 @@ module Kathikon
     RESULT_BYTES = 65_536 # largest result that the cluster accepts
     CAUSES_MAX = 5 # causes in a failure reason
     CAUSE_BYTES = 512 # longest description of one cause
+    NO_RESULT = ["complete", {}.freeze].freeze
     CONTROL_FLOW = [Retry, Snooze, Discard, Unknown, Stopped].freeze # control flow, not errors
     # An enumerator cannot fail its job, because `each_slice` with a block also returns one after it has done the work.
     LAZY_RESULT = "it is an enumerator, which the worker does not run; if it holds the job's work, call `each` or `force` in the handler"
@@ -39,7 +40,7 @@ module Kathikon
     # Returns the outcome for a handler's result. The work has succeeded, so a result that cannot be
     # stored is left out, and `dropped` says why. The engine logs that field instead of sending it.
     def of_result(value)
-      return ["complete", {}] if nil.equal?(value)
+      return NO_RESULT if nil.equal?(value)
       return ["complete", { dropped: LAZY_RESULT }] if Enumerator === value
       text = Kathikon.to_json([value]) # the report also nests the result one level deep
       size = text.bytesize - 2

@@ -49,7 +49,7 @@ module Kathikon
     # One IPv4 and one IPv6 address count as one, because they usually belong to the same machine.
     def several?
       known = @numeric || @known
-      known.nil? || known.uniq(&:to_sockaddr).size > known.uniq(&:afamily).size
+      known.nil? || (known.size > 1 && known.uniq(&:to_sockaddr).size > known.uniq(&:afamily).size)
     end
 
     private

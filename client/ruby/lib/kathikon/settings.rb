@@ -53,9 +53,10 @@ module Kathikon
     def self.delay_ms(value, name) = milliseconds(value.is_a?(Numeric) && !value.to_f.nan? ? value.to_f.clamp(0, SECONDS_MAX) : value, name)
 
     # Raises ArgumentError if `options` has a key that is not among the `known` ones.
-    def self.check_options(options, known, owner, advice = "The options are #{known.join(", ")}")
+    def self.check_options(options, known, owner, advice = nil)
       unknown = options.keys - known
       return if unknown.empty?
+      advice ||= "The options are #{known.join(", ")}"
       nearest = DidYouMean::SpellChecker.new(dictionary: known).correct(unknown.first).first if defined?(DidYouMean::SpellChecker)
       raise ArgumentError, "unknown #{owner} option: #{unknown.join(", ")}. #{"Did you mean #{nearest}? " if nearest}#{advice}"
     end

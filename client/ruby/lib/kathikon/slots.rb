@@ -9,6 +9,8 @@ module Kathikon
   # Each job starts without thread-local state, as it would in a new thread. A thread in which a job
   # has left such state is not reused.
   class Slots
+    NO_STORAGE = {}.freeze
+
     # The block runs a job. `on_free` is called before and after a job if a slot is then free.
     def initialize(size, on_free, &work)
       @size, @on_free, @work, @lock, @wakeup = size, on_free, work, Mutex.new, ConditionVariable.new
@@ -85,13 +87,16 @@ module Kathikon
     end
 
     def run(job)
-      @on_free.call if free.positive? # the other slots must not wait for this job to finish
+      announce_free # the other slots must not wait for this job to finish
       @work.call(job)
     ensure
       restore_inherited_state
       @lock.synchronize { @running -= 1 }
-      @on_free.call if free.positive?
+      announce_free
     end
+
+    # The first test spares the lock during a backlog. The thread that takes the last waiting job announces the slot.
+    def announce_free = (@on_free.call if @waiting.empty? && free.positive?)
 
     # The process id changes if an `around` hook has forked.
     def reusable?
@@ -107,6 +112,6 @@ module Kathikon
       (storage.keys | @storage.keys).each { |key| Fiber[key] = @storage[key] } unless storage == @storage
     end
 
-    def fiber_storage = (Fiber.current.storage if Fiber.respond_to?(:[])) || {} # Ruby 3.1 has none
+    def fiber_storage = (Fiber.current.storage if Fiber.respond_to?(:[])) || NO_STORAGE # Ruby 3.1 has none
   end
 end
