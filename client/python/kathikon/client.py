@@ -125,7 +125,7 @@ class Client(Management):
         return await self._enqueue(await self.transport.streams(), checked(self.transport, job))
 
     async def _enqueue(self, pool: Pool, job: NewJob[R]) -> Job[R]:
-        names = file_names()
+        names = file_names() if self._spool else iter(())
         if self._is_offline() and await pool.offload(self._try_spool, job, names):
             return Job(job.id, "", "spooled", self)
         try:

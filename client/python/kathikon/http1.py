@@ -66,7 +66,7 @@ class Response(NamedTuple):
         return self.kind() == ("application/json" if self.status < 300 else "application/problem+json")
 
     def content(self) -> Any:
-        return json.loads(self.body) if self.kind().endswith("json") else self.body.decode("utf-8", "replace")
+        return json.loads(self.body.decode("utf-8", "surrogatepass")) if self.kind().endswith("json") else self.body.decode("utf-8", "replace")
 
     def is_unserved(self) -> bool:
         """Return whether the status is 503 or 504, for the whole request or for a row of a bulk request."""
@@ -88,7 +88,7 @@ def now(work: Coroutine[Any, Any, R]) -> R:
 async def exchange(stream: Stream, node: Node, request: Request) -> Response:
     """Send a request and return its response. Raises OSError or ValueError if there is no complete response."""
     headers = {"Host": str(node), "Accept-Encoding": "identity", "Content-Length": str(len(request.body)), **request.headers}
-    lines = [f"{request.method} {request.target} HTTP/1.1", *(f"{name}: {value}" for name, value in headers.items())]
+    lines = [f"{request.method} {request.target} HTTP/1.1", *[f"{name}: {value}" for name, value in headers.items()]]
     stream.write("\r\n".join([*lines, "\r\n"]).encode("latin-1") + request.body)
     upload_until = time.monotonic() + request.upload
     await watched(stream.flush, max(request.seconds, request.upload), request.watch)  # buffers may still hold most of the request

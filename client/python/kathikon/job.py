@@ -3,7 +3,7 @@ from __future__ import annotations
 
 import difflib
 import hashlib
-import uuid
+import os
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, fields, replace
 from datetime import datetime, timedelta
@@ -23,7 +23,14 @@ class GeneratedId(str):
 
 
 def new_id() -> str:
-    return uuid.uuid4().hex
+    return _as_uuid(os.urandom(16), 4)
+
+
+def _as_uuid(data: bytes, version: int) -> str:
+    octets = bytearray(data)
+    octets[6] = octets[6] & 0x0F | version << 4
+    octets[8] = octets[8] & 0x3F | 0x80
+    return octets.hex()
 
 
 def id_of_key(key: str) -> str:
@@ -31,10 +38,7 @@ def id_of_key(key: str) -> str:
     data = key.encode()
     if not 0 < len(data) <= 255:
         raise ValueError(f"key must be 1 to 255 bytes long, not {len(data)}")
-    digest = bytearray(hashlib.sha256(data).digest()[:16])
-    digest[6] = digest[6] & 0x0F | 0x80
-    digest[8] = digest[8] & 0x3F | 0x80
-    return digest.hex()
+    return _as_uuid(hashlib.sha256(data).digest()[:16], 8)
 
 
 def at_ms(moment: datetime, name: str = "at") -> int:

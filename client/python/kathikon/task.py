@@ -59,6 +59,8 @@ class Task(Generic[P, C, R]):
             if parameter.kind in (parameter.POSITIONAL_ONLY, parameter.VAR_POSITIONAL):
                 raise TypeError(f"task {name}: job arguments are passed by name, so the parameter {parameter} is not supported")
         functools.update_wrapper(self, function)
+        parameters = self._signature.parameters
+        self._plain_names = tuple(parameters) if all(one.kind is one.POSITIONAL_OR_KEYWORD for one in parameters.values()) else None
 
     def __call__(self, *args: P.args, **kwargs: P.kwargs) -> C:
         return self.function(*args, **kwargs)
@@ -78,6 +80,9 @@ class Task(Generic[P, C, R]):
 
     def job(self, *args: P.args, **kwargs: P.kwargs) -> NewJob[R]:
         """Return a NewJob with these arguments, without enqueuing it."""
+        names = self._plain_names
+        if names is not None and len(args) <= len(names) and tuple(kwargs) == names[len(args):]:  # avoids the slow bind()
+            return NewJob(self.name, dict(zip(names, args), **kwargs), self.defaults)
         named: dict[str, Any] = {}
         for name, value in self._signature.bind(*args, **kwargs).arguments.items():
             if self._signature.parameters[name].kind is inspect.Parameter.VAR_KEYWORD:

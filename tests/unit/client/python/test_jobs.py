@@ -41,6 +41,13 @@ class JobTest(unittest.TestCase):
         with self.assertRaises(TypeError):
             self.task.job()
 
+    def test_plain_parameters_keep_their_order_and_are_checked(self):
+        pair = kathikon.task("pair")(lambda a, b: None)
+        for job in pair.job(1, 2), pair.job(1, b=2), pair.job(b=2, a=1):
+            self.assertEqual(list(job.args.items()), [("a", 1), ("b", 2)])
+        for args, named in ((1,), {}), ((1, 2, 3), {}), ((1,), {"a": 2}):
+            self.assertRaises(TypeError, pair.job, *args, **named)
+
     def test_a_task_is_still_a_function(self):
         self.assertEqual(self.task("ada"), "hello to ada{}")
         self.assertEqual(self.task.__name__, "send_mail")
