@@ -59,6 +59,7 @@ async function respond(client, command) {
 
 async function main() {
   const client = new Client();
-  for await (const line of createInterface({input: process.stdin})) console.log(await respond(client, JSON.parse(line)));
+  // On Bun, console.log() truncates a line that does not fit in the pipe.
+  for await (const line of createInterface({input: process.stdin})) process.stdout.write(`${await respond(client, JSON.parse(line))}\n`);
 }
 main();
