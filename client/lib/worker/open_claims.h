@@ -24,8 +24,8 @@ struct open_claims {
     uint64_t last; /* The highest number so far. */
     uint32_t count;
     uint32_t reserved; /* The slots of all claims. */
-    uint32_t
-        extra_max;   /* Claims allowed beside the first one. It grows while claims return jobs. */
+    /* The claims that are allowed beside the first one. It grows while claims return jobs. */
+    uint32_t extra_max;
     bool is_backlog; /* The latest response filled its claim. */
 };
 
