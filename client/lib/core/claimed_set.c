@@ -5,8 +5,8 @@
 #include "raft_fsm/base/bytes.h"
 
 #define CAPACITY_MIN 16u
-/* Stored in a job's at_ms to mark that the heartbeat response lists the job. */
-#define HELD UINT64_MAX
+/* A bit in a job's at_ms that marks that the heartbeat response lists the job. */
+#define HELD (UINT64_C(1) << 63)
 
 /* Hashes a lease. The last 8 bytes of a job id are already random or hashed, and the splitmix64
  * finalizer spreads the lease token over all bits. */
@@ -48,10 +48,10 @@ static bool reserve(struct claimed_set *set, size_t count)
 
 void claimed_set_add(struct claimed_set *set, const struct kth_claimed_list *list, uint64_t now_ms)
 {
-    if (list->count == 0 || set->incomplete) return;
     if (!reserve(set, set->count + list->count)) {
         claimed_set_release(set);
         set->incomplete = true;
+        set->dropped_ms = now_ms;
         return;
     }
     for (size_t i = 0; i < list->count; i++) {
@@ -60,14 +60,32 @@ void claimed_set_add(struct claimed_set *set, const struct kth_claimed_list *lis
     }
 }
 
-/* Rebuilds the set after an overflow by adding every lease in @held. Returns the number of
- * leases. */
-static size_t take_all(struct claimed_set *set, const struct kth_held_list *held)
+/* Forgets the unmarked jobs that were claimed before @sent_ms. The other jobs keep their time, because
+ * another thread may still reconcile an older heartbeat. */
+static void forget_ended(struct claimed_set *set, uint64_t sent_ms)
 {
-    set->incomplete = !reserve(set, held->count);
+    size_t kept = 0;
+    for (size_t i = 0; i < set->count; i++) {
+        struct claimed_set_job job = set->jobs[i];
+        if (job.at_ms < sent_ms) continue;
+        job.at_ms &= ~HELD;
+        set->jobs[kept++] = job;
+    }
+    set->count = kept;
+}
+
+/* Rebuilds the set after an overflow by adding every lease in @held, unless the heartbeat is too old
+ * to list all dropped jobs. Returns the number of leases. */
+static size_t take_all(struct claimed_set *set, const struct kth_held_list *held, uint64_t sent_ms)
+{
+    if (sent_ms <= set->dropped_ms) return held->count;
+    forget_ended(set, sent_ms);
+    set->incomplete = !reserve(set, set->count + held->count);
+    if (set->incomplete) set->dropped_ms = sent_ms;
     for (size_t i = 0; i < held->count && !set->incomplete; i++) {
         const struct kth_held *lease = &held->leases[i];
-        set->jobs[set->count++] = (struct claimed_set_job){hash_of(&lease->id, lease->token), 0};
+        set->jobs[set->count++] =
+            (struct claimed_set_job){hash_of(&lease->id, lease->token), sent_ms};
     }
     return held->count;
 }
@@ -75,8 +93,7 @@ static size_t take_all(struct claimed_set *set, const struct kth_held_list *held
 size_t claimed_set_reconcile(struct claimed_set *set, struct kth_held_list *held, uint64_t sent_ms)
 {
     size_t known = 0;
-    size_t kept = 0;
-    if (set->incomplete) return take_all(set, held);
+    if (set->incomplete) return take_all(set, held, sent_ms);
     if (set->count > 0) qsort(set->jobs, set->count, sizeof *set->jobs, compare);
     for (size_t i = 0; i < held->count; i++) {
         struct kth_held lease = held->leases[i];
@@ -86,16 +103,10 @@ size_t claimed_set_reconcile(struct claimed_set *set, struct kth_held_list *held
             job = bsearch(&wanted, set->jobs, set->count, sizeof wanted, compare);
         }
         if (job == NULL) continue;
-        job->at_ms = HELD;
+        job->at_ms |= HELD;
         held->leases[i] = held->leases[known];
         held->leases[known++] = lease;
     }
-    for (size_t i = 0; i < set->count; i++) {
-        struct claimed_set_job job = set->jobs[i];
-        if (job.at_ms < sent_ms) continue;
-        if (job.at_ms == HELD) job.at_ms = 0;
-        set->jobs[kept++] = job;
-    }
-    set->count = kept;
+    forget_ended(set, sent_ms);
     return known;
 }

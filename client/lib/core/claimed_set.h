@@ -28,6 +28,7 @@ struct claimed_set {
     size_t capacity;
     /* Some claimed jobs are missing, because the set overflowed or memory ran out. */
     bool incomplete;
+    uint64_t dropped_ms; /* No missing job was claimed after this time. */
 };
 
 void claimed_set_release(struct claimed_set *set);

@@ -68,3 +68,38 @@ TEST(too_many_jobs_make_all_known)
     assert_int_equal(find(&given, 30, (const uint64_t[]){1, 5, 0}), 1); /* sure again */
     claimed_set_release(&given);
 }
+
+/* Overflows the set at @overflow_ms. A heartbeat is sent at 20, and misses a job that is claimed at 25. */
+static void expect_late_job_known(uint64_t overflow_ms)
+{
+    struct claimed_set given = {0};
+    if (overflow_ms > 25) add(&given, 1, 1, 25);
+    for (uint64_t i = 0; i <= CLAIMED_SET_MAX; i++) {
+        add(&given, 100 + i, 100 + i, overflow_ms);
+    }
+    if (overflow_ms < 25) add(&given, 1, 1, 25);
+    assert_int_equal(find(&given, 20, (const uint64_t[]){0}), 0);
+    assert_int_equal(find(&given, 40, (const uint64_t[]){1, 0}), 1);
+    assert_int_equal(find(&given, 50, (const uint64_t[]){1, 2, 0}), 1);
+    claimed_set_release(&given);
+}
+
+TEST(a_job_that_is_claimed_during_the_heartbeat_after_an_overflow_is_not_an_orphan)
+{
+    expect_late_job_known(10);
+}
+
+TEST(an_overflow_during_a_heartbeat_creates_no_orphan)
+{
+    expect_late_job_known(30);
+}
+
+TEST(an_older_heartbeat_that_is_reconciled_last_creates_no_orphan)
+{
+    struct claimed_set given = {0};
+    add(&given, 1, 1, 25);
+    assert_int_equal(find(&given, 30, (const uint64_t[]){1, 0}), 1);
+    assert_int_equal(find(&given, 20, (const uint64_t[]){0}), 0);
+    assert_int_equal(find(&given, 40, (const uint64_t[]){1, 0}), 1);
+    claimed_set_release(&given);
+}
