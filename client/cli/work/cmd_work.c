@@ -4,6 +4,7 @@
  * starts the command and passes it the job's arguments. The handler signals the command when the
  * lease is lost, a cancellation is requested, or the grace period ends. */
 #include <errno.h>
+#include <fcntl.h>
 #include <signal.h>
 #include <stdatomic.h>
 #include <stdio.h>
@@ -60,6 +61,7 @@ struct work {
 
 static struct kth_worker *_Atomic worker; /* NULL once the worker has stopped. */
 static unsigned ending_s;
+static const char *health_path;
 static volatile sig_atomic_t stops;
 
 /* Enforces the shutdown deadline. The commands die with this process, and the cluster gives their
@@ -67,6 +69,7 @@ static volatile sig_atomic_t stops;
 static void on_alarm(int number)
 {
     (void)number;
+    if (health_path != NULL) (void)unlink(health_path);
     _exit(CLI_OK);
 }
 
@@ -260,11 +263,39 @@ static void on_message(void *data, const char *message)
     funlockfile(stderr);
 }
 
+/* Creates the health file or updates its time. Truncating fails for anything but a regular file. */
+static bool health_touch(void)
+{
+    static unsigned failures;
+    int fd = open(health_path, O_WRONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK, 0644);
+    bool is_touched = fd >= 0 && ftruncate(fd, 0) == 0;
+    if (!is_touched && failures++ == 0) {
+        char why[64];
+        cli_message("cannot write %s: %s", health_path, strerror_r(errno, why, sizeof why));
+    }
+    if (fd >= 0) (void)close(fd);
+    return is_touched;
+}
+
+/* Maintains the health file in a separate thread, because the worker's threads block in an outage. */
+static void *health_run(void *can_claim)
+{
+    for (unsigned polls = 0; worker != NULL; (void)usleep(POLL_MS * 1000)) {
+        if (*(atomic_bool *)can_claim && polls++ % 10 == 0) (void)health_touch();
+    }
+    (void)unlink(health_path);
+    return NULL;
+}
+
 static int work_run(struct work *work)
 {
     struct kth_worker_options options;
     struct kth_worker *mine = NULL;
     const char *why = "";
+    pthread_t health;
+    bool has_health = false;
+    if (health_path != NULL && !health_touch()) return CLI_REFUSED;
+    if (health_path != NULL) (void)unlink(health_path);
     if (!cli_export_user_token()) return CLI_REFUSED;
     if (!cli_connect(work->cli)) return CLI_USAGE; /* Validates the connection settings. */
     kth_client_close(work->cli->client, 0);
@@ -287,6 +318,9 @@ static int work_run(struct work *work)
         kth_worker_end_after(mine, work->jobs_max, work->idle_ms);
         status = kth_worker_handle_others(mine, run_job, work, 0);
         worker = mine;
+        if (health_path != NULL) {
+            has_health = pthread_create(&health, NULL, health_run, &mine->claimer.served) == 0;
+        }
         install_signal_handlers(work);
         if (status == KTH_OK) status = kth_worker_run(mine);
         why = kth_worker_error(mine);
@@ -294,6 +328,7 @@ static int work_run(struct work *work)
     bool good = status == KTH_OK || status == KTH_ERR_BUSY;
     if (!good) cli_message("claim: %s", why);
     worker = NULL;
+    if (has_health) (void)pthread_join(health, NULL);
     kth_worker_close(mine);
     return good ? CLI_OK : CLI_REFUSED;
 }
@@ -346,6 +381,7 @@ static const struct cli_flag flags[] = {
     {"grace", "DURATION", "how long running jobs may continue at shutdown (default: 6s)",
      .ms = {INTO(given.grace_ms), 0, 86400000}},
     {"signal-early", .help = "send commands SIGTERM at the start of the grace period, not its end"},
+    {"health-file", "PATH", "touch this file every second, for probes", .text = &health_path},
     CLI_FLAGS_END};
 
 static int work_command(struct cli *cli)

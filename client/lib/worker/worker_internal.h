@@ -168,7 +168,7 @@ struct worker_watchdog {
 struct worker_claimer {
     struct command_claim command; /* What all claims share, including the session's id. */
     struct waiter waiter;
-    bool served;             /* A claim has succeeded. */
+    atomic_bool served;      /* A claim has succeeded. */
     uint64_t rejected_at_ms; /* When the cluster began to reject every claim, or 0. */
     bool may_send;           /* The loop holds the session. Locked, like the next two fields. */
     uint32_t in_flight;

@@ -162,3 +162,21 @@ within 10 test -e "$scratch/saved" || fail 'the command is not signalled at the 
 wait "$worker" || fail "the worker exited with $?"
 [ "$("$kathikon" --json show "$id" | jq -r '"\(.state) \(.attempts)"')" = 'available 0' ] || fail 'the interrupted job is not requeued'
 passed 'with --signal-early, a command gets the whole grace period to stop'
+
+# ---- --health-file ----
+health=$scratch/health
+! "$kathikon" work --exec true --exit-when-idle 1ms --health-file "$scratch" 2>"$scratch/why" || fail 'a directory is accepted'
+grep -q 'cannot write' "$scratch/why" || fail "the error is: $(cat "$scratch/why")"
+touch -d @0 "$scratch/epoch" "$health"
+env "$mark=1" "$kathikon" work --queue early --grace 1h --health-file "$health" \
+  --exec "touch '$scratch/busy'; while [ -e '$scratch/busy' ]; do sleep 0.1; done" 2>/dev/null &
+worker=$!
+within 10 test -e "$scratch/busy" || fail 'the command does not start'
+within 10 test "$health" -nt "$scratch/epoch" || fail 'the health file is not created'
+kill -TERM "$worker"
+touch -d @0 "$health"
+within 10 test "$health" -nt "$scratch/epoch" || fail 'the health file is not touched during the grace period'
+rm "$scratch/busy"
+wait "$worker" || fail "the worker exited with $?"
+[ ! -e "$health" ] || fail 'the health file outlives the worker'
+passed 'the health file is touched until the worker exits'
