@@ -93,6 +93,7 @@ static void release_orphans(struct kth_client *client, struct beat *beat, uint64
         known = claimed_set_reconcile(&session->claimed_jobs, beat->list, beat->sent_ms);
     }
     bool mine = !session->busy && known < beat->list->count;
+    session->may_have_orphans = session->busy && known < beat->list->count;
     if (mine) session->busy = true;
     shared_engine_unlock(&client->engine);
     if (!mine) return;

@@ -42,6 +42,8 @@ struct client_session {
     uint64_t claim_no;
     bool in_doubt; /* The outcome of the last claim or open-session request is unknown. */
     struct claimed_set claimed_jobs;
+    /* A heartbeat found unknown leases, but could not release them because a claim was in flight. */
+    _Atomic bool may_have_orphans;
 };
 
 #define FORK_GUARD_ERROR "the handle was used before fork(); the child must open its own handle"

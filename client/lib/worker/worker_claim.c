@@ -235,6 +235,7 @@ void worker_claim_more(struct kth_worker *worker)
 {
     struct open_claims *open = &worker->claimer.open;
     if (!worker->claimer.may_send || worker_is_stopping(worker)) return;
+    if (session_of(worker)->may_have_orphans) return; /* See release_orphans(). */
     uint64_t now_ms = os_now_ms();
     /* Let the current round end if a keepalive is due, because the next round sends it. */
     if (!client_session_is_fresh(session_of(worker), worker->client->session_ttl_ms, now_ms)) {
@@ -331,10 +332,27 @@ static enum kth_status claim_with_session(struct kth_worker *worker)
     return status;
 }
 
+/* Repeats a heartbeat that could not release its orphans. A worker with a free slot always has a claim
+ * in flight, so the heartbeat thread alone would renew those leases forever. */
+static void release_orphans(struct kth_worker *worker)
+{
+    struct kth_held_list *held = NULL;
+    shared_engine_lock(&worker->client->engine);
+    bool is_due = atomic_exchange(&session_of(worker)->may_have_orphans, false);
+    shared_engine_unlock(&worker->client->engine);
+    /* The retry of a failed claim may still return the jobs. */
+    if (!is_due || worker->claimer.open.count > 0) return;
+    if (kth_heartbeat(worker->client, &held) == KTH_ERR_SESSION) {
+        worker_update_leases(worker, os_now_ms(), NULL);
+    }
+    kth_held_list_free(held);
+}
+
 static enum kth_status claim_until_stopped(struct kth_worker *worker)
 {
     bool stuck = false;
     while (wait_free(worker, &stuck)) {
+        release_orphans(worker);
         enum kth_status status = claim_with_session(worker);
         if (status == KTH_OK) continue;
         update_idle(worker, NULL, 0, 0);

@@ -739,11 +739,23 @@ TEST(wrong_options_are_told)
     kth_worker_close(worker); /* one that never ran */
 }
 
-EACH_TEST_WITH(setup, teardown)
-
 TEST(a_free_slot_does_not_wait_for_an_earlier_claim)
 {
     bench.node.silent_claim = 2;
     begin(10, 2);
     run_until(quick, &bench.node.completed, 10);
 }
+
+TEST(a_lease_that_no_claim_returned_is_released_while_the_worker_keeps_claiming)
+{
+    bench.node.lease_ms = 3000;
+    kth_id_new(&bench.node.ids[bench.node.given++]); /* A delayed copy of a claim took this job. */
+    begin(2, 2);
+    start(stuck, 0);
+    wait_for(&bench.node.released, 1);
+    let_go();
+    wait_for(&bench.node.completed, 1);
+    stop(KTH_OK);
+}
+
+EACH_TEST_WITH(setup, teardown)
