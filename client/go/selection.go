@@ -137,7 +137,19 @@ func (s Selection) Count(ctx context.Context) (int, error) {
 
 // CancelAll cancels the waiting jobs, and asks the running jobs to stop.
 func (s Selection) CancelAll(ctx context.Context) (BulkResult, error) {
-	return s.run(ctx, "cancel", unfinishedStates, fields{"request": true})
+	total, err := s.run(ctx, "cancel", unfinishedStates, fields{"request": true})
+	if s.states == nil {
+		s.states = unfinishedStates
+	}
+	for i, state := range s.states {
+		if state == "executing" && i > 0 && err == nil {
+			// A running job that failed or snoozed meanwhile is back in a state that was already scanned.
+			var again BulkResult
+			again, err = s.States(s.states[:i]...).CancelAll(ctx)
+			total.Done += again.Done
+		}
+	}
+	return total, err
 }
 
 // RetryAll retries the discarded jobs, or the jobs in the selected states.

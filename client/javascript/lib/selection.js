@@ -43,19 +43,24 @@ export class Selection {
   }
 
   async count() {
-    return (await this._run("cancel", allStates, {dry: true})).done;
+    return (await this._run("cancel", this.states || allStates, {dry: true})).done;
   }
 
-  cancelAll() {
-    return this._run("cancel", [...WAITING, "executing"], {request: true});
+  async cancelAll() {
+    const states = this.states || [...WAITING, "executing"];
+    const first = await this._run("cancel", states, {request: true});
+    if (!states.includes("executing")) return first;
+    // A running job that failed or snoozed meanwhile is back in a state that was already scanned.
+    const again = await this._run("cancel", states.slice(0, states.indexOf("executing")), {request: true});
+    return {...first, done: first.done + again.done};
   }
 
   retryAll() {
-    return this._run("retry", ["discarded"], {});
+    return this._run("retry", this.states || ["discarded"], {});
   }
 
   deleteAll() {
-    return this._run("delete", final, {});
+    return this._run("delete", this.states || final, {});
   }
 
   async* _list(query) {
@@ -66,11 +71,11 @@ export class Selection {
     }
   }
 
-  async _run(action, defaultStates, fields) {
+  async _run(action, states, fields) {
     if (!fields.dry && !this.states && Object.keys(this.where).length === 0) throw new TypeError(`${action}All() needs a filter, such as jobs({queue})`);
     const total = {done: 0, refused: 0};
     try {
-      for (const state of this.states || defaultStates) {
+      for (const state of states) {
         for (let body = {where: {...this.where, state}, ...fields}; body;) {
           const {done = 0, refused = 0, detail, more, next} = await this.client.request("POST", `/v1/jobs/${action}`, body, undefined, this.options);
           if (refused > 0 && total.refused === 0) total.reason = detail;

@@ -67,31 +67,35 @@ class Selection:
 
     def count(self) -> int:
         """Return the number of jobs. The cluster scans them, so prefer `Client.queue()` for a whole queue."""
-        return self._run("cancel", STATES, dry=True).done
+        return self._run("cancel", self._states or STATES, dry=True).done
 
     def cancel_all(self) -> BulkResult:
         """Cancel the waiting jobs, and ask the running jobs to stop."""
-        return self._run("cancel", (*WAITING, "executing"), request=True)
+        states = self._states or (*WAITING, "executing")
+        first = self._run("cancel", states, request=True)
+        # A running job that failed or snoozed meanwhile is back in a state that was already scanned.
+        again = self._run("cancel", states[:states.index("executing")] if "executing" in states else (), request=True)
+        return BulkResult(first.done + again.done, first.refused, first.reason)
 
     def retry_all(self) -> BulkResult:
         """Retry the discarded jobs, or the jobs in the selected states."""
-        return self._run("retry", ["discarded"])
+        return self._run("retry", self._states or ["discarded"])
 
     def delete_all(self) -> BulkResult:
         """Delete the finished jobs, or the jobs in the selected states."""
-        return self._run("delete", FINAL)
+        return self._run("delete", self._states or FINAL)
 
     def _list(self, **query: Any) -> Iterator[dict[str, Any]]:
         with self._if_unused:
             for state in self._states or STATES:
                 yield from rows(self._request, "/v1/jobs", state=state, **self._where, **query)
 
-    def _run(self, action: str, default_states: Collection[str], **fields: bool) -> BulkResult:
+    def _run(self, action: str, states: Collection[str], **fields: bool) -> BulkResult:
         if not (self._where or self._states or "dry" in fields):
             raise Invalid(f"{action}_all() needs a filter, such as jobs(queue=...)")
         done, refused, reason = 0, 0, None
         with self._if_unused:
-            for state in self._states or default_states:
+            for state in states:
                 body: dict[str, Any] = {"where": {**self._where, "state": state}, **fields}
                 while body:
                     part = self._request("POST", f"/v1/jobs/{action}", body)

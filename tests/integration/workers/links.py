@@ -22,6 +22,7 @@ class Link:
         self.host = str(next(HOSTS))
         self.fault = None
         self.seen = Counter()
+        self.before = {}  # by a text in a request's body: a coroutine function to await once, before forwarding the request
         self.connections = set()  # a task for each connection
         self.forgotten = set()
         self.uploads = set()  # the readers of the slow uploads, which block health checks
@@ -71,6 +72,8 @@ class Link:
             head = head.replace(b"?", b"?run_ms=0&", 1)
         if head.startswith(b"GET /v1/jobs?"):
             self.seen[f"page {re.findall(rb'(?:state|cursor)=[a-z0-9]+', head)}"] += 1
+        for text in [text for text in self.before if text in body]:
+            await self.before.pop(text)()
         response = await self._forward(head, body)
         self.uploads.discard(client)
         self.seen["rejections"] += response.startswith(b"HTTP/1.1 421")

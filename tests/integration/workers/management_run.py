@@ -55,3 +55,8 @@ class ManagementRun(ProducerRun):
     async def step_discard(self):
         [job] = (await self.clusters["ours"].call("POST", "/v1/jobs/claim", {"queues": [self.queue]}))["jobs"]
         await self.step_node("POST", f"/v1/jobs/{job['id']}/fail", {"token": job["token"], "reason": "no", "permanent": True})
+
+    async def step_fail_before(self, text):
+        [job] = (await self.clusters["ours"].call("POST", "/v1/jobs/claim", {"queues": [self.queue]}))["jobs"]
+        failure = {"token": job["token"], "reason": "no"}
+        self.links[0].before[text.encode()] = lambda: self.step_node("POST", f"/v1/jobs/{job['id']}/fail", failure)

@@ -59,7 +59,22 @@ defmodule Kathikon.Jobs do
 
   @doc "Cancels the waiting jobs, and asks the running jobs to stop."
   @spec cancel_all(keyword()) :: {:ok, bulk_result()} | Kathikon.error()
-  def cancel_all(opts), do: run(opts, :cancel, @waiting ++ [:executing], %{request: true})
+  def cancel_all(opts) do
+    unfinished = @waiting ++ [:executing]
+
+    with {:ok, first} <- run(opts, :cancel, unfinished, %{request: true}),
+         {:ok, again} <- cancel_requeued(opts, Keyword.get(opts, :states, unfinished)),
+         do: {:ok, %{first | done: first.done + again.done}}
+  end
+
+  # A running job that failed or snoozed meanwhile is back in a state that was already scanned.
+  defp cancel_requeued(opts, states) do
+    waiting = Enum.filter(@waiting, &(&1 in states))
+
+    if :executing in states and waiting != [],
+      do: cancel_all(Keyword.put(opts, :states, waiting)),
+      else: {:ok, %{done: 0}}
+  end
 
   @doc "Retries the discarded jobs, or the jobs in the given `:states`."
   @spec retry_all(keyword()) :: {:ok, bulk_result()} | Kathikon.error()

@@ -43,16 +43,22 @@ module Kathikon
     def full(&block) = block ? list({ whole: true }, &block) : enum_for(:full)
 
     # Returns the number of jobs. The cluster scans them, so prefer Client#queue for a whole queue.
-    def count(*item) = block_given? || !item.empty? ? super : run(:cancel, STATES, dry: true).done
+    def count(*item) = block_given? || !item.empty? ? super : run(:cancel, @states || STATES, dry: true).done
 
     # Cancels the waiting jobs, and asks the running jobs to stop.
-    def cancel_all = run(:cancel, [*WAITING, "executing"], request: true)
+    def cancel_all
+      states = @states || [*WAITING, "executing"]
+      total = run(:cancel, states, request: true)
+      # A running job that failed or snoozed meanwhile is back in a state that was already scanned.
+      total.done += run(:cancel, states & WAITING, request: true).done if states.include?("executing")
+      total
+    end
 
     # Retries the discarded jobs, or the jobs in the selected states.
-    def retry_all = run(:retry, ["discarded"])
+    def retry_all = run(:retry, @states || ["discarded"])
 
     # Deletes the finished jobs, or the jobs in the selected states.
-    def delete_all = run(:delete, FINAL)
+    def delete_all = run(:delete, @states || FINAL)
 
     # Works like Client#request, but treats an unused queue as empty. Internal to the package.
     def request(...)
@@ -81,9 +87,9 @@ module Kathikon
       self
     end
 
-    def run(action, default_states, **fields)
+    def run(action, states, **fields)
       raise ArgumentError, "#{action}_all needs a filter, such as jobs(queue: ...)" unless fields[:dry] || @states || @where.any?
-      (@states || default_states).each_with_object(BulkResult.new(0, 0)) do |state, total|
+      states.each_with_object(BulkResult.new(0, 0)) do |state, total|
         body = { where: { **@where, state: state }, **fields }
         while body
           part = request("POST", "/v1/jobs/#{action}", body)
