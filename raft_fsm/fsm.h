@@ -281,8 +281,8 @@ bool fsm_take_woken(struct fsm *fsm, struct slice *queue_out);
 /* Returns true if a claim on @queue would get a job now, unless that job has expired. */
 bool fsm_has_claimable(const struct fsm *fsm, struct slice queue);
 
-/* Returns how many jobs of @queue could be claimed now. The result may be too low if the queue has
- * groups or due retries. */
+/* Returns how many jobs of @queue could be claimed now. This is only a hint for the leader, and a
+ * large result may be too low. */
 uint32_t fsm_claimable_estimate(const struct fsm *fsm, struct slice queue);
 
 /* Calls @on_job with the queue of each job that can probably start once @command is applied, until

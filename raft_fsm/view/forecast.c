@@ -8,6 +8,8 @@
 #include "raft_fsm/state/transition_batch.h"
 #include "raft_fsm/state/transition_dependency.h"
 
+#define ESTIMATE_STEPS_MAX 128u /* An estimate visits at most this many jobs and groups. */
+
 struct forecast {
     const struct fsm *fsm;
     bool (*on_job)(void *context, struct slice queue);
@@ -156,14 +158,44 @@ void fsm_forecast(const struct fsm *fsm, const struct command *command,
     }
 }
 
+/* Returns how many claimable jobs of @side have no group, up to ESTIMATE_STEPS_MAX. */
+static uint32_t count_ungrouped(const struct fsm *fsm, const struct queue_side *side)
+{
+    uint32_t jobs = 0;
+    for (uint32_t i = 0; i < 2 * side->claimable.count && jobs < ESTIMATE_STEPS_MAX; i++) {
+        const struct bucket *bucket = &side->claimable.bucket[i / 2];
+        uint32_t slot = i % 2 == 0 ? bucket->available.first : bucket->due.first;
+        for (; slot != SLOT_NONE && jobs < ESTIMATE_STEPS_MAX; jobs++) {
+            slot = slot_list_next(job_state_links(&fsm->jobs), slot);
+        }
+    }
+    return jobs;
+}
+
+/* Returns how many jobs the ready groups of @side can start. If that is at least
+ * ESTIMATE_STEPS_MAX, the result may be too low. */
+static uint32_t count_grouped(const struct fsm *fsm, const struct queue_side *side)
+{
+    uint32_t jobs = side->groups.ready;
+    for (uint32_t i = 0; i < side->groups.turns.count && jobs < ESTIMATE_STEPS_MAX; i++) {
+        uint32_t slot = side->groups.turns.bucket[i].available.first;
+        for (; slot != SLOT_NONE; slot = slot_list_next(group_turn_links(&fsm->groups), slot)) {
+            jobs += group_starts_left(fsm, slot) - 1;
+        }
+    }
+    return jobs;
+}
+
 uint32_t fsm_claimable_estimate(const struct fsm *fsm, struct slice queue)
 {
     uint32_t slot = queue_table_find(&fsm->queues, queue);
     if (slot == SLOT_NONE || !queue_limits_is_open(fsm, slot)) return 0;
     const struct queue *record = queue_at(&fsm->queues, slot);
     const struct queue_side *side = queue_side_at(&fsm->queues, slot);
-    /* The rules of a group may hold back all of its jobs but the first. */
-    uint32_t jobs = side->groups.waiting > 0 ? side->groups.ready : side->counts[KTH_JOB_AVAILABLE];
+    uint32_t jobs = side->counts[KTH_JOB_AVAILABLE];
+    if (side->groups.waiting > 0 || jobs < ESTIMATE_STEPS_MAX) {
+        jobs = count_ungrouped(fsm, side) + count_grouped(fsm, side);
+    }
     uint32_t starts = rate_left(&record->rate, &record->settings, fsm->core.lease_ms);
     if (starts < jobs) jobs = starts;
     if (record->settings.executing_max == 0) return jobs;

@@ -60,6 +60,22 @@ struct group_first group_first_of(const struct fsm *fsm, uint32_t slot)
     return first;
 }
 
+uint32_t group_starts_left(const struct fsm *fsm, uint32_t slot)
+{
+    const struct group_side *side = group_side_at(&fsm->groups, slot);
+    const struct job_group rules = group_rules_of(job_at(&fsm->jobs, first_job_of(side)));
+    uint64_t starts = rules.ordered ? 1 : side->waiting;
+    if (rules.limit != 0 && starts > rules.limit - side->executing) {
+        starts = rules.limit - side->executing;
+    }
+    if (rules.rate_count == 0) return (uint32_t)starts;
+    uint64_t now_us = fsm->core.lease_ms * 1000;
+    uint64_t full_us = group_at(&fsm->groups, slot)->full_us;
+    uint64_t used = full_us > now_us ? (full_us - now_us - 1) / group_rate_step_us(&rules) + 1 : 0;
+    uint64_t tokens = used < rules.rate_count ? rules.rate_count - used : 1;
+    return (uint32_t)(tokens < starts ? tokens : starts);
+}
+
 uint64_t group_due_ms(const struct fsm *fsm, uint32_t slot, const struct group_first *first)
 {
     if (group_side_has_jobs(group_side_at(&fsm->groups, slot))) return first->start_ms;

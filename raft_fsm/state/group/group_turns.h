@@ -26,6 +26,10 @@ struct group_first {
 
 struct group_first group_first_of(const struct fsm *fsm, uint32_t slot);
 
+/* Returns how many jobs the ready group in @slot can start now, if they all have the rules of its
+ * first job. The result is at least 1. */
+uint32_t group_starts_left(const struct fsm *fsm, uint32_t slot);
+
 /* Returns the lease-clock time at which a tick must settle a group that is not ready, or UINT64_MAX
  * for never. Either the group's first job, @first, may start then, or the group can be removed. */
 uint64_t group_due_ms(const struct fsm *fsm, uint32_t slot, const struct group_first *first);

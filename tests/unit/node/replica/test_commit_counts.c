@@ -263,4 +263,39 @@ TEST(resuming_a_limited_queue_proposes_one_claim_for_each_slot)
     assert_served(10, 2);
 }
 
+/* Resumes a queue with one full group and three other jobs, and expects exactly @count claims. */
+static void resume_group(struct job_group rules, uint32_t count)
+{
+    rules.key = slice_text("a");
+    job_group_put(&options, &rules);
+    fill_paused_queue();
+    buffer_clear(&options);
+    for (uint32_t job = 101; job <= 103; job++) {
+        enqueue(job, "jobs");
+    }
+    set_queue((struct kth_queue_settings){.paused = 0});
+    assert_int_equal(proposed(), count);
+    assert_served(count, 2);
+}
+
+TEST(resuming_one_group_serves_all_waiting_workers_after_two_commits)
+{
+    resume_group((struct job_group){.limit = 0}, WORKERS);
+}
+
+TEST(resuming_an_ordered_group_proposes_one_claim_for_it)
+{
+    resume_group((struct job_group){.ordered = true}, 1 + 3);
+}
+
+TEST(resuming_a_limited_group_proposes_one_claim_for_each_slot)
+{
+    resume_group((struct job_group){.limit = 10}, 10 + 3);
+}
+
+TEST(resuming_a_rate_limited_group_proposes_one_claim_for_each_start)
+{
+    resume_group((struct job_group){.rate_count = 7, .rate_period_ms = 60000}, 7 + 3);
+}
+
 EACH_TEST_WITH(setup, teardown)
