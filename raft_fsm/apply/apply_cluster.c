@@ -19,19 +19,6 @@ void apply_level(struct fsm *fsm, const struct command *command, struct buffer *
     result_end(out, begin);
 }
 
-uint64_t fsm_state_max(const struct fsm *fsm)
-{
-    return fsm->core.state_max_bytes != 0 ? fsm->core.state_max_bytes
-                                          : fsm->options.state_bytes_max;
-}
-
-const char *state_size_error(const struct fsm *fsm, uint64_t cost, enum headroom headroom)
-{
-    uint64_t most = fsm_limit_with(fsm, fsm_state_max(fsm), headroom);
-    bool fits = fsm->state_bytes < most && cost <= most - fsm->state_bytes;
-    return fits ? NULL : "the state size limit (state_max) has been reached";
-}
-
 void apply_room(struct fsm *fsm, const struct command *command, struct buffer *out)
 {
     if (!fsm_has(fsm, FEATURE_STATE_MAX)) { /* Release 0.1.0 does not support this command. */

@@ -6,17 +6,6 @@
 
 static const char no_queue[] = "no queue has that name";
 
-enum kth_status queue_check_capacity(const struct fsm *fsm, enum headroom headroom,
-                                     const char **why_out)
-{
-    if (queue_table_count(&fsm->queues) + fsm->reserved >= KTH_QUEUES_MAX) {
-        *why_out = "the limit of 1000000 queues has been reached; delete unused queues";
-        return KTH_ERR_QUEUES;
-    }
-    *why_out = state_size_error(fsm, QUEUE_COST, headroom);
-    return *why_out == NULL ? KTH_OK : KTH_ERR_MEMORY;
-}
-
 /* Finds or creates a queue and returns its slot. If a limit is reached, writes an error result and
  * returns SLOT_NONE. */
 static uint32_t find_or_create(struct fsm *fsm, uint16_t type, struct slice name,

@@ -40,21 +40,15 @@ void apply_schedule_set(struct fsm *fsm, const struct command *command, struct b
         put_set_result(fsm, command->type, slot, SCHEDULE_SAME, out);
         return;
     }
-    uint64_t cost = schedule_cost_of(set->cron.size + set->zone.size + set->job.size);
-    const char *why = state_size_error(fsm, cost, HEADROOM_NONE);
-    if (why != NULL) {
-        result_encode_status(out, command->type, KTH_ERR_MEMORY, why);
+    const char *why = NULL;
+    enum kth_status status = schedule_check_capacity(fsm, set, slot == SLOT_NONE, &why);
+    if (status != KTH_OK) {
+        result_encode_status(out, command->type, status, why);
         return;
     }
     if (slot != SLOT_NONE) {
         transition_schedule_change(fsm, slot, set);
         put_set_result(fsm, command->type, slot, SCHEDULE_CHANGED, out);
-        return;
-    }
-    if (fsm->schedules.records.used >= KTH_SCHEDULES_MAX) {
-        result_encode_status(
-            out, command->type, KTH_ERR_SCHEDULES,
-            "the limit of 10000 schedules has been reached; delete unused schedules");
         return;
     }
     slot = transition_schedule_add(fsm, set);

@@ -40,11 +40,6 @@ struct producer {
 struct outcome enqueue_job(struct fsm *fsm, const struct job_spec *spec, uint64_t content_hash,
                            struct producer by);
 
-/* Returns an error message if @cost more bytes would exceed the state size limit, otherwise NULL.
- * Commands that create records call this function. Commands such as complete and fail do not, so
- * workers can finish jobs even when the state is full. */
-const char *state_size_error(const struct fsm *fsm, uint64_t cost, enum headroom headroom);
-
 /* Returns the headroom for the new jobs of a client that presents @lease. The leased job need not
  * belong to a batch. */
 enum headroom lease_headroom(const struct fsm *fsm, const struct batch_member_lease *lease);
@@ -63,10 +58,6 @@ uint32_t batch_of_member_lease(const struct fsm *fsm,
  * is closed. */
 enum kth_status batch_admits(const struct fsm *fsm, const struct kth_id *id, uint32_t inside,
                              const char **why_out);
-
-/* Returns KTH_OK if another queue can be created, or an error with a message in *@why_out. */
-enum kth_status queue_check_capacity(const struct fsm *fsm, enum headroom headroom,
-                                     const char **why_out);
 
 /* Gives the queue at @slot the settings of @from that @mask selects. */
 void queue_change_settings(struct fsm *fsm, uint32_t slot, const struct kth_queue_settings *from,

@@ -157,3 +157,16 @@ uint64_t fsm_job_due(const struct fsm *fsm, const struct job *job)
     uint64_t expiry_ms = job_expiry_ms(job);
     return has_no_due_time(job) || expiry_ms < job->available_ms ? expiry_ms : job->available_ms;
 }
+
+uint64_t fsm_state_max(const struct fsm *fsm)
+{
+    return fsm->core.state_max_bytes != 0 ? fsm->core.state_max_bytes
+                                          : fsm->options.state_bytes_max;
+}
+
+const char *state_size_error(const struct fsm *fsm, uint64_t cost, enum headroom headroom)
+{
+    uint64_t most = fsm_limit_with(fsm, fsm_state_max(fsm), headroom);
+    bool fits = fsm->state_bytes < most && cost <= most - fsm->state_bytes;
+    return fits ? NULL : "the state size limit (state_max) has been reached";
+}

@@ -172,6 +172,11 @@ static inline uint64_t fsm_limit_with(const struct fsm *fsm, uint64_t limit, enu
     return extra > UINT64_MAX - limit ? UINT64_MAX : limit + extra;
 }
 
+/* Returns an error message if @cost more bytes would exceed the state size limit, otherwise NULL.
+ * Commands that create records call this function. Commands such as complete and fail do not, so
+ * workers can finish jobs even when the state is full. */
+const char *state_size_error(const struct fsm *fsm, uint64_t cost, enum headroom headroom);
+
 /* Returns true if the state exceeds its limit by an eighth, so that no job's history or errors may
  * grow. Claims and failures are never rejected, and could otherwise triple the size of each job. */
 static inline bool fsm_is_overfull(const struct fsm *fsm)

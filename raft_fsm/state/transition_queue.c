@@ -16,6 +16,17 @@ static void count_out(struct fsm *fsm, uint32_t slot)
     fsm->state_bytes -= queue_cost(queue_at(&fsm->queues, slot));
 }
 
+enum kth_status queue_check_capacity(const struct fsm *fsm, enum headroom headroom,
+                                     const char **why_out)
+{
+    if (queue_table_count(&fsm->queues) + fsm->reserved >= KTH_QUEUES_MAX) {
+        *why_out = "the limit of 1000000 queues has been reached; delete unused queues";
+        return KTH_ERR_QUEUES;
+    }
+    *why_out = state_size_error(fsm, QUEUE_COST, headroom);
+    return *why_out == NULL ? KTH_OK : KTH_ERR_MEMORY;
+}
+
 uint32_t transition_queue_add(struct fsm *fsm, struct slice name)
 {
     uint32_t slot = queue_table_find_any(&fsm->queues, name);

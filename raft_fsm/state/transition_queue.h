@@ -5,6 +5,10 @@
 #include "raft_fsm/command/types/queue_commands.h"
 #include "raft_fsm/state/state.h"
 
+/* Returns KTH_OK if another queue can be created, or an error with a message in *@why_out. */
+enum kth_status queue_check_capacity(const struct fsm *fsm, enum headroom headroom,
+                                     const char **why_out);
+
 /* Creates a queue and returns its slot. No live queue may have the same name. */
 uint32_t transition_queue_add(struct fsm *fsm, struct slice name);
 

@@ -45,6 +45,18 @@ void transition_schedule_restore(struct fsm *fsm, const struct schedule *schedul
     enter(fsm, slot, schedule);
 }
 
+enum kth_status schedule_check_capacity(const struct fsm *fsm,
+                                        const struct command_schedule_set *set, bool is_new,
+                                        const char **why_out)
+{
+    uint64_t cost = schedule_cost_of(set->cron.size + set->zone.size + set->job.size);
+    *why_out = state_size_error(fsm, cost, HEADROOM_NONE);
+    if (*why_out != NULL) return KTH_ERR_MEMORY;
+    if (!is_new || fsm->schedules.records.used < KTH_SCHEDULES_MAX) return KTH_OK;
+    *why_out = "the limit of 10000 schedules has been reached; delete unused schedules";
+    return KTH_ERR_SCHEDULES;
+}
+
 bool schedule_is_same(const struct fsm *fsm, uint32_t slot, const struct command_schedule_set *set)
 {
     const struct schedule *schedule = schedule_at(&fsm->schedules, slot);

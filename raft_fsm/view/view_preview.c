@@ -2,6 +2,7 @@
 #include "raft_fsm/view/view.h"
 #include "raft_fsm/payload/stored_args.h"
 #include "raft_fsm/state/transition_keys.h"
+#include "raft_fsm/state/transition_queue.h"
 #include "raft_fsm/state/transition_schedule.h"
 #include "raft_fsm/view/visibility.h"
 
@@ -60,12 +61,23 @@ void view_preview(const struct fsm *fsm, const struct query_preview *query,
     struct command command;
     preview_decode(query, &command);
     bool has_job = command.type == COMMAND_SCHEDULE_SET;
+    enum preview_effect effect = effect_of(fsm, &command, visible);
+    enum kth_status status = KTH_OK;
+    const char *why = WHY_LEVEL;
     if (command_min_level(has_job ? command.schedule_set.job : query->command) > fsm->core.level) {
-        result_encode_status(out, QUERY_PREVIEW, KTH_ERR_VERSION, WHY_LEVEL);
+        status = KTH_ERR_VERSION;
+    } else if (has_job && effect != PREVIEW_SAME) {
+        status =
+            schedule_check_capacity(fsm, &command.schedule_set, effect == PREVIEW_CREATED, &why);
+    } else if (effect == PREVIEW_CREATED) {
+        status = queue_check_capacity(fsm, HEADROOM_NONE, &why);
+    }
+    if (status != KTH_OK) {
+        result_encode_status(out, QUERY_PREVIEW, status, why);
         return;
     }
     size_t begin = result_begin(out, QUERY_PREVIEW);
-    buffer_put_u8(out, (uint8_t)effect_of(fsm, &command, visible));
+    buffer_put_u8(out, (uint8_t)effect);
     result_end(out, begin);
 }
 

@@ -1627,8 +1627,9 @@ paths:
         Updates the queues, sets the schedules, and then deletes all other schedules under `prefix`. Paused queues and schedules stay
         paused. Each queue and schedule requires the same permissions as its own route, even in a dry run.
 
-        The node checks all values and permissions first, so an invalid request changes nothing. An outage or a full cluster can
-        interrupt the changes, and the error then has `done: maybe`. Send the same request again to finish.
+        The node first checks the values, permissions and limits of each change, so an invalid request changes nothing. An outage, a
+        full disk or a limit that is reached meanwhile can interrupt the changes, and the error then has `done: maybe`. Send the same
+        request again to finish.
       parameters: [{$ref: '#/components/parameters/Timeout'}]
       requestBody:
         required: true

@@ -7,7 +7,7 @@
 struct command;
 
 /* QUERY_PREVIEW is a dry run of a QUEUE_SET, QUEUE_ATTRIBUTES, SCHEDULE_SET or SCHEDULE_DELETE. The
- * node validates and authorizes the command as usual, but does not check the cluster's capacity.
+ * node validates and authorizes the command as usual, and checks all limits except disk space.
  * The result is a u8 enum preview_effect. */
 struct query_preview {
     struct slice command;

@@ -8,6 +8,8 @@ from api import FOREVER_MS, HOUR_MS, LINES, ApiTest, send
 ADDRESS = os.environ["KTH_HTTP_SMALL"]
 OVERFULL_BYTES = 18 * 2**20  # an eighth above the node's state_max
 SCHEDULED = 2500
+RARELY = {"cron": "30 4 29 2 *", "job": {"worker": "report"}}
+DECLARED = {"prefix": "full.", "schedules": {"a": RARELY}}
 
 
 def post(target, body, headers=None):
@@ -36,9 +38,24 @@ class FullMemoryTest(ApiTest):
                 return
         self.fail(f"the state has only {state_bytes()} bytes")
 
+    def setUp(self):
+        super().setUp()
+        if state_bytes() < OVERFULL_BYTES // 2:  # The tests share the full node.
+            self.good(post("/v1/declare", DECLARED))
+            self.assertTrue(try_store(SCHEDULED, queue="later", schedule_in_ms=HOUR_MS))
+            self.overfill()
+
+    def test_a_declaration_that_does_not_fit_changes_nothing(self):
+        fits = {**DECLARED, "queues": {"later": {"max_attempts": 3}}}
+        for more in ({"schedules": {"b": RARELY}}, {"schedules": {"a": {**RARELY, "cron": "@yearly"}}},
+                     {"queues": {**fits["queues"], "new": {"max_attempts": 3}}}):
+            for dry in (True, False):
+                problem = post("/v1/declare", {**fits, **more, "dry": dry}).json
+                self.assertEqual(problem.get("done"), "no")
+                self.assertIn("state_max", problem["detail"])
+        self.assertEqual(self.good(post("/v1/declare", fits))["changes"], [{"kind": "queue", "name": "later", "action": "changed"}])
+
     def test_postponing_all_scheduled_jobs_ends(self):
-        self.assertTrue(try_store(SCHEDULED, queue="later", schedule_in_ms=HOUR_MS))
-        self.overfill()
         body = {"where": {"state": "scheduled", "queue": "later"}, "schedule_in_ms": 2 * HOUR_MS}
         for _ in range(20):
             answer = self.good(post("/v1/jobs/change?run_ms=0", body))
