@@ -2,6 +2,7 @@
 #include "node/storage/repair_hints.h"
 
 #include "node/storage/small_file.h"
+#include "node/storage/vote_reserve.h"
 #include "raft_fsm/base/assert.h"
 
 #define OFFSET_COUNTER   (SMALL_FILE_FIELDS + 0u)
@@ -48,8 +49,14 @@ static enum kth_status copy_write(const struct term_vote *term_vote, const char 
     put_u64(file.bytes + OFFSET_TERM, term_vote->term);
     put_u64(file.bytes + OFFSET_VOTED_FOR, term_vote->voted_for);
     small_file_seal(&file);
-    return exists ? small_file_overwrite(term_vote->disk, name, &file, err)
-                  : small_file_replace(term_vote->disk, name, &file, err);
+    struct disk *disk = term_vote->disk;
+    if (!exists) return small_file_replace(disk, name, &file, err);
+    enum kth_status status = small_file_overwrite(disk, name, &file, err);
+    while (status == KTH_ERR_NOSPACE && vote_reserve_spend(disk)) {
+        status = small_file_overwrite(disk, name, &file, err);
+        if (status == KTH_OK) vote_reserve_fill(disk);
+    }
+    return status;
 }
 
 static bool same(const struct term_vote *a, const struct term_vote *b)

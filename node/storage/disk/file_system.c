@@ -41,7 +41,8 @@ static const struct {
 
 struct file_system file_system_known(uint32_t magic, const char *release)
 {
-    struct file_system info = {.hides_quotas = magic == BTRFS_SUPER_MAGIC};
+    bool is_btrfs = magic == BTRFS_SUPER_MAGIC;
+    struct file_system info = {.hides_quotas = is_btrfs, .inlines_small_files = is_btrfs};
     unsigned major = 0;
     unsigned minor = 0;
     /* NOLINTNEXTLINE(cert-err34-c): the kernel's version string is trusted. */

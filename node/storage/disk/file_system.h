@@ -15,6 +15,8 @@ struct file_system {
     bool syncs_writes;
     /* True if the free space ignores quotas, and an exhausted quota also blocks overwrites. */
     bool hides_quotas;
+    /* True if overwriting a small file needs free space. See vote_reserve.h. */
+    bool inlines_small_files;
 };
 
 /* Returns the properties of the file system that holds @dir_fd. */

@@ -377,4 +377,26 @@ TEST(a_quota_is_a_full_disk_for_the_log_alone)
     disks_end(&cluster);
 }
 
+/* Three restarts need more writes than the reserve has pieces, so the node must also restore it. */
+TEST(a_node_restarts_and_votes_on_a_full_btrfs)
+{
+    struct cluster cluster;
+    char data[PROCESS_PATH_MAX];
+    if (!start_with_quota(&cluster, LOG_CONF, "none")) return;
+    struct kth_client *client = cluster_client(&cluster, 10000);
+    cluster_data(&cluster, 0, data);
+    for (unsigned i = 0; i < 3; i++) {
+        enqueue_within(client, 5000);
+    }
+    for (unsigned i = 0; i < 3; i++) {
+        cluster_kill(&cluster, 0);
+        disk_fill(data);
+        cluster_start(&cluster, 0);
+        (void)cluster_wait_leader(&cluster, 20000);
+        complete_some(client, 1);
+    }
+    kth_client_close(client, 0);
+    disks_end(&cluster);
+}
+
 ALL_TESTS_WITH(namespace_enter, NULL)
