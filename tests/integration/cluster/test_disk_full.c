@@ -317,6 +317,10 @@ TEST(a_quota_is_a_full_disk)
     if (!start_with_quota(&cluster, CONF "payload_max = 1G\n", "72M")) return;
     struct kth_client *client = cluster_client(&cluster, 10000);
     cluster_data(&cluster, 0, data);
+    /* Earlier jobs would keep their arguments in memory, and need no reserve. */
+    char log[PROCESS_PATH_MAX];
+    cluster_log(&cluster, 0, log);
+    PROCESS_WAIT(20000, file_contains(log, "event=payload_max"), "payloads are not enabled");
     unsigned kept = 0;
     for (; kept < 300; kept++) {
         enqueue_within(client, 5000);
