@@ -56,7 +56,7 @@ func (e *engine) claimJobs(ctx context.Context, one *claim, message request) err
 		if ending != nil && (e.undecodable == nil || wanted > 1) {
 			e.undecodable, e.singleClaims = ending, 2*clamp(clamp(e.Concurrency, 1, maxClaimJobs)+one.prefetch, 1, maxClaimJobs)
 		}
-		e.claims.finish(one, len(response.Jobs))
+		e.claims.finish(one, len(response.Jobs), e.Concurrency > fewSlots && e.prefetch.meanTime < shortJob)
 		delete(e.since, "refused")
 		isUnsupported = e.prefetch.noteClaim(len(response.Jobs) == wanted, e.Concurrency)
 		e.accept(response.Jobs, one.count, &starting)
@@ -78,7 +78,7 @@ func (e *engine) claimJobs(ctx context.Context, one *claim, message request) err
 func (e *engine) canClaim() bool {
 	hasRoom := (len(e.held)-e.prefetch.target)/2 < e.Concurrency && len(e.held)+e.claims.reserved < maxSessionJobs
 	isReady := e.session != "" && e.undecodable == nil && !e.quiet && e.starting == 0
-	return hasRoom && isReady && e.claims.canBegin(e.Concurrency-e.busy-e.claims.reserved)
+	return e.busy+e.claims.reserved < e.Concurrency && hasRoom && isReady && e.claims.canBegin()
 }
 
 // nextClaim returns the given claim if it is still open, and otherwise waits for a new one. It also

@@ -1,11 +1,16 @@
 package kathikon
 
-import "context"
+import (
+	"context"
+	"time"
+)
 
 const (
 	maxOpenClaims    = 4
 	claimNumbersKept = 64 // the cluster remembers this many claim numbers of a session
-	fewSlots         = 16 // claims of this total size gain little from being combined
+	// With more slots and shorter jobs than this, overlapping claims would only add requests for a backlog.
+	fewSlots = 16
+	shortJob = 2 * time.Millisecond
 )
 
 // claim is a request for jobs that has no usable response yet.
@@ -37,11 +42,8 @@ func newClaims(w *Worker) claims {
 	return claims{most: clamp(w.Concurrency, 1, maxOpenClaims), limit: 1}
 }
 
-// canBegin reports whether a claim for the free slots may start. With a backlog, a few slots wait for
-// larger claims, because they would otherwise need their own requests from then on.
-func (s *claims) canBegin(free int) bool {
-	isFragment := s.isBacklog && s.reserved > fewSlots && free < s.reserved
-	return free > 0 && !isFragment && len(s.open) < s.limit && !s.hasOpenUpTo(s.last+1-claimNumbersKept)
+func (s *claims) canBegin() bool {
+	return len(s.open) < s.limit && !s.hasOpenUpTo(s.last+1-claimNumbersKept)
 }
 
 func (s *claims) hasOpenUpTo(number int) bool { return len(s.open) > 0 && s.open[0].number <= number }
@@ -58,8 +60,9 @@ func (s *claims) begin(free, prefetch int) *claim {
 	return one
 }
 
-// finish closes a claim that returned this many jobs.
-func (s *claims) finish(done *claim, jobs int) {
+// finish closes a claim that returned this many jobs. With hasManyShortJobs, a backlog gets one claim at
+// a time.
+func (s *claims) finish(done *claim, jobs int, hasManyShortJobs bool) {
 	others := s.open[:0]
 	for _, one := range s.open {
 		if one != done {
@@ -68,7 +71,7 @@ func (s *claims) finish(done *claim, jobs int) {
 	}
 	done.isOpen = false
 	s.open, s.reserved, s.isBacklog = others, s.reserved-done.count, jobs >= done.count
-	if s.limit = clamp(s.limit+1, 1, s.most); jobs == 0 {
+	if s.limit = clamp(s.limit+1, 1, s.most); jobs == 0 || s.isBacklog && hasManyShortJobs {
 		s.limit = 1
 	}
 }

@@ -7,8 +7,9 @@ defmodule Kathikon.Claims do
   @open_max 4
   # The cluster remembers this many claim numbers of a session.
   @numbers_kept 64
-  # Claims of this total size gain little from being combined.
+  # With more slots and shorter jobs than this, overlapping claims would only add requests for a backlog.
   @few_slots 16
+  @short_us 2000
 
   # - open: the claims by number
   # - last: the highest number so far
@@ -22,13 +23,9 @@ defmodule Kathikon.Claims do
   @spec reserved(t()) :: non_neg_integer()
   def reserved(c), do: Enum.sum(for {_, claim} <- c.open, do: claim.count)
 
-  # With a backlog, a few `free` slots wait for larger claims, because they would otherwise need their
-  # own requests from then on.
-  @spec can_begin?(t(), pos_integer()) :: boolean()
-  def can_begin?(c, free) do
-    fragment = c.backlog and reserved(c) > max(@few_slots, free)
-    map_size(c.open) < c.limit and not fragment and not open_up_to?(c, c.last + 1 - @numbers_kept) and errors(c) == []
-  end
+  @spec can_begin?(t()) :: boolean()
+  def can_begin?(c),
+    do: map_size(c.open) < c.limit and not open_up_to?(c, c.last + 1 - @numbers_kept) and errors(c) == []
 
   @spec open_up_to?(t(), integer()) :: boolean()
   def open_up_to?(c, last), do: Enum.any?(c.open, fn {number, _} -> number <= last end)
@@ -49,10 +46,12 @@ defmodule Kathikon.Claims do
   end
 
   # Closes a claim that returned this many jobs. A worker that prefetches sends one claim at a time.
-  @spec finish(t(), pos_integer(), non_neg_integer(), boolean()) :: t()
-  def finish(c, number, jobs, prefetches) do
+  @spec finish(t(), pos_integer(), non_neg_integer(), Kathikon.Prefetch.t()) :: t()
+  def finish(c, number, jobs, prefetch) do
     {claim, open} = Map.pop!(c.open, number)
-    limit = if jobs == 0 or prefetches, do: 1, else: min(c.limit + 1, @open_max)
-    %{c | open: open, limit: limit, backlog: jobs >= claim.count}
+    backlog = jobs >= claim.count
+    many_short_jobs = backlog and prefetch.concurrency > @few_slots and (prefetch.mean_us || 0) < @short_us
+    limit = if jobs == 0 or prefetch.limit > 0 or many_short_jobs, do: 1, else: min(c.limit + 1, @open_max)
+    %{c | open: open, limit: limit, backlog: backlog}
   end
 end

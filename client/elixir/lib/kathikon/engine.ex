@@ -160,7 +160,7 @@ defmodule Kathikon.Engine do
       s.session_number == nil -> if s.quiet or is_map_key(tasks, :open), do: s, else: open(s)
       unsent != [] -> maybe_claim(Enum.reduce(unsent, s, &claim/2))
       why = Claims.error_to_recover(s.claims) -> recover(s, why)
-      not s.quiet and has_capacity and Claims.can_begin?(s.claims, free) -> maybe_claim(size_claim(s, free))
+      not s.quiet and has_capacity and Claims.can_begin?(s.claims) -> maybe_claim(size_claim(s, free))
       true -> s
     end
   end
@@ -206,7 +206,7 @@ defmodule Kathikon.Engine do
   end
 
   defp claim_done(s, number, jobs),
-    do: %{s | claims: Claims.finish(s.claims, number, jobs, s.prefetch.limit > 0), pause_ms: @pause_ms, refused_at: nil}
+    do: %{s | claims: Claims.finish(s.claims, number, jobs, s.prefetch), pause_ms: @pause_ms, refused_at: nil}
 
   # Recovers from claim responses that could not be decoded. Finds their jobs with a heartbeat, releases
   # them, and then claims one job at a time to isolate the bad job, which another worker may be able to read.

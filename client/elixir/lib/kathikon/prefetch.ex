@@ -27,7 +27,7 @@ defmodule Kathikon.Prefetch do
   def limit(p, most), do: %{p | count: min(p.count, most)}
 
   @spec handler_took(t(), non_neg_integer() | nil) :: t()
-  def handler_took(p, us) when p.limit == 0 or us == nil, do: p
+  def handler_took(p, nil), do: p
   def handler_took(%{mean_us: nil} = p, us), do: %{p | mean_us: us}
   def handler_took(p, us), do: %{p | mean_us: p.mean_us + (us - p.mean_us) / 8}
 

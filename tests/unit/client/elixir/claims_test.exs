@@ -1,12 +1,16 @@
 defmodule ClaimsTest do
   use ExUnit.Case, async: true
-  alias Kathikon.Claims
+  alias Kathikon.{Claims, Prefetch}
 
-  test "with a backlog, a few free slots wait for a large claim, but not for a small one" do
-    filled = %Claims{} |> Claims.begin(100) |> Claims.finish(1, 100, false)
-    refute Claims.can_begin?(Claims.begin(filled, 90), 10)
-    assert Claims.can_begin?(Claims.begin(filled, 50), 50)
-    assert Claims.can_begin?(Claims.begin(filled, 9), 1)
-    assert Claims.can_begin?(%{Claims.begin(filled, 90) | backlog: false}, 10)
+  defp overlaps?(slots, jobs, handler_us) do
+    prefetch = Prefetch.handler_took(Prefetch.new(0, slots), handler_us)
+    %Claims{} |> Claims.begin(slots) |> Claims.finish(1, jobs, prefetch) |> Claims.begin(1) |> Claims.can_begin?()
+  end
+
+  test "claims overlap, unless many slots serve a backlog of short jobs" do
+    refute overlaps?(100, 100, 50)
+    assert overlaps?(100, 100, 20_000)
+    assert overlaps?(100, 3, 50)
+    assert overlaps?(10, 10, 50)
   end
 end
