@@ -215,14 +215,24 @@ def held(lines):
         of("mixed-peak", "srv_us_per_job"), of("mixed-peak", "srv_us_per_job", peer="nats-3")), "<=", 0.25, ""
 
 
+def quantity(value, unit):
+    return f"{value:.2f}" if unit == "" else f"{value:,.0f} {unit}"
+
+
+def print_results(targets):
+    title("Measurement", "Result")
+    for words, ours, _, _, unit in targets:
+        if ours is not None:
+            row(words, quantity(ours, unit))
+
+
 def print_targets(targets):
     title("Measurement", "Result", "Target", "Met")
     for words, ours, which, bar, unit in targets:
         if ours is None or bar is None:
             continue
         good = ours >= bar if which == ">=" else ours <= bar
-        shown = [f"{value:.2f}" if unit == "" else f"{value:,.0f} {unit}" for value in (ours, bar)]
-        row(words, shown[0], f"{which} {shown[1]}", "yes" if good else "**no**")
+        row(words, quantity(ours, unit), f"{which} {quantity(bar, unit)}", "yes" if good else "**no**")
 
 
 def print_phases(lines):
@@ -379,8 +389,9 @@ def print_headline(headers, lines):
     enqueued, processed = (figure(rate(lines, OURS, phase)) for phase in ("enq-conc64", "mixed-peak"))
     print(textwrap.fill(
         f"On {headers[0]['cores']} cores shared by three nodes and their clients, Kathikon accepts **{enqueued} jobs per second** from "
-        f"64 connections, and runs **{processed} jobs per second** end to end. Replacing a crashed leader takes about "
-        f"{median(lines[OURS, 'failover-crash'], 'value'):.0f} ms.", 120))
+        f"64 connections, and runs **{processed} jobs per second** end to end. A failover takes about "
+        f"{median(lines[OURS, 'failover-crash'], 'value'):.0f} ms if the leader's process crashes, and "
+        f"{median(lines[OURS, 'failover-silent'], 'value') / 1000:.1f} s if its machine goes silent.", 120))
 
 
 def print_throughput(headers, lines):
@@ -431,9 +442,9 @@ def publish(root, headers, lines):
     if (OURS, "enq-large") in lines:
         write_between(page, "large", print_large, lines)
     if ("kathikon-1", "backlog-memory") in lines:
-        write_between(page, "payloads", print_targets, payload_targets(lines))
+        write_between(page, "payloads", print_results, payload_targets(lines))
     if (OURS, "capacity-jobs") in lines:
-        write_between(page, "capacity", print_targets, capacity_targets(lines))
+        write_between(page, "capacity", print_results, capacity_targets(lines))
     if (OURS, "enq-sync") not in lines:
         return
     write_between(os.path.join(root, "README.md"), "headline", print_headline, headers, lines)

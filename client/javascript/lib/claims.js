@@ -1,5 +1,5 @@
 // A session's open claims, which have no response yet. This class decides when another claim may start, and how many
-// slots it reserves. It does no I/O. docs/reference/writing-a-client.md explains the rules.
+// slots it reserves. It does no I/O. client/README.md explains the rules.
 
 const openMax = 4;
 const numbersKept = 64; // the cluster remembers this many claim numbers of a session

@@ -1,7 +1,7 @@
 /* open_claims.h - A session's open claims, which have no response yet.
  *
  * The table decides when another claim may start, and how many slots that claim reserves.
- * docs/reference/writing-a-client.md explains the rules. A zeroed table is empty. The table does no
+ * client/README.md explains the rules. A zeroed table is empty. The table does no
  * I/O and is not thread-safe. */
 #ifndef KTH_CLIENT_LIB_WORKER_OPEN_CLAIMS_H
 #define KTH_CLIENT_LIB_WORKER_OPEN_CLAIMS_H

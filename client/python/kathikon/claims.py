@@ -1,4 +1,4 @@
-"""A session's open claims, which have no response yet. docs/reference/writing-a-client.md explains the rules."""
+"""A session's open claims, which have no response yet. client/README.md explains the rules."""
 from __future__ import annotations
 
 import asyncio

@@ -63,4 +63,5 @@ def print_headline(lines):
         f"With empty handlers and a concurrency of 100 (Ruby: 25), one worker process runs this many jobs per second: "
         f"{result('javascript-work-100')} in JavaScript, {result('ruby-work-25')} in Ruby and {result('python-work-100')} in Python. "
         f"With prefetching, JavaScript reaches {result('javascript-prefetch-100')} and Ruby {result('ruby-prefetch-25')}. "
-        "Kathikon syncs every job to disk on three nodes, while the other queues use one Redis server that persists nothing.", 120))
+        "Kathikon syncs every job to disk on a majority of its three nodes, "
+        "while the other queues use one Redis server that persists nothing.", 120))

@@ -1,7 +1,7 @@
 defmodule Kathikon.Claims do
   @moduledoc false
   # A session's open claims, which have no response yet. This module decides when another claim may
-  # start, and how many slots it reserves. It does no I/O. docs/reference/writing-a-client.md explains
+  # start, and how many slots it reserves. It does no I/O. client/README.md explains
   # the rules.
 
   @open_max 4

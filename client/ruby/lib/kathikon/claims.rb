@@ -3,7 +3,7 @@
 module Kathikon
   # A session's open claims, which have no response yet. This class decides when another claim may start,
   # and how many slots it reserves. It does no I/O, and the pool's lock guards it.
-  # docs/reference/writing-a-client.md explains the rules.
+  # client/README.md explains the rules.
   class Claims
     OPEN_MAX = 4
     NUMBERS_KEPT = 64 # the cluster remembers this many claim numbers of a session
