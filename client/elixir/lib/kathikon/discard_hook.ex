@@ -10,7 +10,9 @@ defmodule Kathikon.DiscardHook do
   # `ending` tells how the handler ended, as in Kathikon.Attempt.
   @spec new(module(), Job.t(), tuple()) :: t() | nil
   def new(module, job, ending) do
-    if hook = module.__option__(:on_discard),
+    hook = module.__option__(:on_discard)
+
+    if is_function(hook, 2),
       do: fn -> hook.(%{job | state: :discarded, attempts: job.attempts + 1, lease: nil}, error(ending)) end
   end
 

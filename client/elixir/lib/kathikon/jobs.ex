@@ -84,7 +84,7 @@ defmodule Kathikon.Jobs do
   @spec delete_all(keyword()) :: {:ok, bulk_result()} | Kathikon.error()
   def delete_all(opts), do: run(opts, :delete, @final, %{})
 
-  defp client!(opts, known), do: Options.client!(opts ++ [client: Routing.of_task(opts[:worker])], known)
+  defp client!(opts, known), do: Options.client!(opts ++ [client: Routing.of_task!(opts[:worker])], known)
 
   # Returns the API's filter for each selected state.
   defp conditions(opts, default_states) do

@@ -1,16 +1,23 @@
 defmodule Kathikon.Routing do
   @moduledoc false
   # Chooses a job's cluster. A worker module with the :client option is bound to that client's cluster.
-  import Kathikon.Options, only: [check!: 4]
-  alias Kathikon.{Client, HTTP, Job, Nodes}
+  alias Kathikon.{Client, HTTP, Job, Nodes, Options}
 
-  # Returns the client that a task names, or nil.
+  # Returns the client that a task names, or nil. An invalid option only warns, because the workers of
+  # release 0.3.0 ignored it.
   @spec of_task(term()) :: Client.t() | nil
-  def of_task(worker) do
-    if function = Job.has_options?(worker) && worker.__option__(:client) do
-      name = "client of #{Job.name(worker)}"
-      client = check!(function, name, "a function such as &Shop.billing/0", &is_function(&1, 0)).()
-      bind(check!(client, name, "the function to return a Kathikon.Client", &is_struct(&1, Client)))
+  def of_task(worker), do: with({:error, why} <- resolve(worker), do: Options.warn("ignoring " <> why))
+
+  # Like of_task/1, but raises ArgumentError for an invalid option.
+  @spec of_task!(term()) :: Client.t() | nil
+  def of_task!(worker), do: with({:error, why} <- resolve(worker), do: raise(ArgumentError, why))
+
+  defp resolve(worker) do
+    if option = Job.has_options?(worker) && worker.__option__(:client) do
+      case is_function(option, 0) && option.() do
+        %Client{} = client -> bind(client)
+        _ -> {:error, "client of #{Job.name(worker)}: expected a function that returns a Kathikon.Client"}
+      end
     end
   end
 
@@ -26,7 +33,7 @@ defmodule Kathikon.Routing do
   # other addresses than the task's client, because no worker would look for the jobs there.
   @spec for_insert!(term(), Client.t() | nil) :: Client.t()
   def for_insert!(worker, given) do
-    case of_task(worker) do
+    case of_task!(worker) do
       own when own == nil or given == nil ->
         own || given || Client.default()
 

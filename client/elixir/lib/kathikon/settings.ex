@@ -56,8 +56,11 @@ defmodule Kathikon.Settings do
 
     known = [:time_limit, :client, :on_discard | Job.option_names()]
     Options.warn_unknown(module.__job__(), known, "an option for #{inspect(module)}")
-    hook? = &(&1 == nil or is_function(&1, 2))
-    check!(module.__option__(:on_discard), "on_discard of #{inspect(module)}", "a function with 2 arguments", hook?)
+    hook = module.__option__(:on_discard)
+
+    if hook && not is_function(hook, 2),
+      do: Options.warn("ignoring on_discard of #{inspect(module)}: expected a function with 2 arguments")
+
     valid? = &(&1 in [nil, false] or (is_number(&1) and &1 >= 0))
     check!(module.__time_limit__(), "time_limit of #{inspect(module)}", "a number of seconds", valid?)
   end

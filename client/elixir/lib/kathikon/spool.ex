@@ -29,7 +29,7 @@ defmodule Kathikon.Spool do
   """
   @spec insert(Job.t(), Path.t()) :: {:ok, Job.t()} | {:error, Error.t()}
   def insert(%Job{} = job, directory) do
-    own = Routing.of_task(job.worker)
+    own = Routing.of_task!(job.worker)
 
     cond do
       Recorder.current() || Sandbox.active?() ->

@@ -22,6 +22,20 @@ defmodule Doomed do
   end
 end
 
+defmodule Misconfigured do
+  use Kathikon.Worker, queue: :misconfigured, client: :billing, on_discard: :log
+
+  @impl true
+  def perform(_), do: :discard
+end
+
+defmodule WrongClient do
+  use Kathikon.Worker, queue: :misconfigured, client: &Map.new/0
+
+  @impl true
+  def perform(_), do: :discard
+end
+
 defmodule PoolsTest do
   # Tests the parts of pools, routing and the final-failure hook that the conformance rows cannot express.
   use ExUnit.Case, async: false
@@ -55,6 +69,20 @@ defmodule PoolsTest do
         ] do
       assert assert_raise(ArgumentError, fn -> Kathikon.child_spec([workers: [Doomed]] ++ options) end).message =~
                message
+    end
+  end
+
+  test "a worker ignores an invalid client or hook of a module, but an insert needs a valid client" do
+    Logs.subscribe()
+    start_supervised!({Kathikon, workers: [Misconfigured, WrongClient]})
+    Logs.await("ignoring on_discard of Misconfigured")
+    assert Kathikon.DiscardHook.new(Misconfigured, %Job{}, {:killed, :time_limit}) == nil
+
+    for module <- [Misconfigured, WrongClient] do
+      Logs.await("ignoring client of #{inspect(module)}")
+      {:ok, job} = Kathikon.insert(inspect(module), %{}, queue: :misconfigured)
+      assert {:error, %{job: %{state: :discarded}}} = Kathikon.result(%{job | worker: module})
+      assert_raise ArgumentError, ~r/returns a Kathikon.Client/, fn -> Kathikon.insert(module, %{}) end
     end
   end
 
