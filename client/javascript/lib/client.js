@@ -72,7 +72,6 @@ export class Client extends Management {
     this.spool = folder ? new Spool(folder) : null;
     this.isSpoolGiven = Boolean(options.spool);
     this.hasOwnUrl = Boolean(options.url) && options.url !== environment.KATHIKON_URL;
-    this.isNamedByTask = false; // set by defineJob()
     this.awayUntil = 0; // spool without trying the cluster until this time; 0 while the cluster responds
     this.tracesFrom = 0; // omit trace contexts until this time
     this.coalescer = new Coalescer(this.transport, "/v1/jobs/enqueue");
@@ -198,7 +197,8 @@ export class Client extends Management {
   // which must not get the jobs for a test's node or for a task's own cluster.
   _canSpool() {
     if (!this.spool || this.isSpoolGiven) return Boolean(this.spool);
-    return this.transport.settings.nodes !== shared.testNodes && !(this.isNamedByTask && this.hasOwnUrl);
+    const {nodes, isNamedByTask} = this.transport.settings;
+    return nodes !== shared.testNodes && !(isNamedByTask && this.hasOwnUrl);
   }
 
   // Writes jobs to the spool and returns whether that succeeded. Batch members are not spooled, because the batch could

@@ -7,7 +7,7 @@ import {shared} from "./shared.js";
 const overlap = (ours, theirs) => ours.some(({host, port}) => theirs.some((node) => node.host === host && node.port === port));
 
 // Returns what a client knows about its cluster, in a form that can be sent to a handler's thread or process.
-export const clusterOf = ({transport, isNamedByTask}) => ({id: transport.cluster, nodes: transport.settings.nodes, isNamedByTask});
+export const clusterOf = ({transport: {cluster, settings: {nodes, isNamedByTask}}}) => ({id: cluster, nodes, isNamedByTask});
 
 // One cluster can have many addresses, and a client learns the cluster's id only from its first response. Until then, other
 // addresses count as another cluster only if a task names one of the clients.

@@ -95,9 +95,9 @@ Promise.all(["async_hooks", "fs", "module", "url", "worker_threads"].map((name) 
     for (const stream of [process.stdout, process.stderr]) if (stream.writableLength > 0) await new Promise((resolve) => stream.write("", resolve));
   }
 
-  async function run({module, args, job, token, cluster, isLimited, isLast, testNodes}) {
+  async function run({module, args, job, token, cluster, isLimited, isLast, testNodes, testAddresses}) {
     const attempt = {id: job.id, token, cluster, batch: job.batch, ended: false};
-    shared.testNodes = testNodes;
+    Object.assign(shared, {testNodes, testAddresses});
     const {signal} = new AbortController(); // never aborted, because the worker terminates the handler instead
     const given = {...job, args, signal, progress, before, ...checkpointOf(attempt), get stopping() { return Atomics.load(stopping, 0) !== 0; }};
     let value, failure;

@@ -72,6 +72,7 @@ class Executor {
     const {runner} = this;
     const job = {id, worker, queue, attempt, maxAttempts, tags, batch, group, meta};
     const {token, cluster, checkpoint, restartLimit} = shared.attempts.getStore();
+    const {testNodes, testAddresses} = shared;
     const services = {pages};
     for (const name of checkpointMethods) services[name] = (...given) => checkpoint[name](...given);
     return new Promise((resolve, reject) => {
@@ -97,7 +98,7 @@ class Executor {
       signal.addEventListener("abort", stop);
       this.announce(stopping);
       if (signal.aborted) stop();
-      else this._send({module: this.module, args, job, token, cluster, isLimited: Boolean(restartLimit), isLast, testNodes: shared.testNodes});
+      else this._send({module: this.module, args, job, token, cluster, isLimited: Boolean(restartLimit), isLast, testNodes, testAddresses});
     });
   }
 

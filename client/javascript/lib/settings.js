@@ -5,7 +5,7 @@ import {Invalid} from "./errors.js";
 import {warnNames} from "./options.js";
 import {authorization, secretOf} from "./secret.js";
 import {shared} from "./shared.js";
-import {numberOf, plain} from "./typed.js";
+import {addressOf, numberOf, plain} from "./typed.js";
 
 const clientPort = 7600;
 export const httpPortOffset = 80; // the default HTTP port is the client port plus this offset
@@ -71,7 +71,9 @@ export function settings(options = {}, variables = process.env) {
   const nodes = given ? parseUrl(given) : parseNative(environment.KATHIKON_NODES || "127.0.0.1", Boolean(files.ca));
   const text = environment.KATHIKON_TIMEOUT;
   const usual = text ? parseDuration(text, "KATHIKON_TIMEOUT") : usualTimeoutMs;
-  const isTested = () => !url && Boolean(shared.testNodes);
+  // defineJob() sets isNamedByTask. Such a client keeps the URL of a test node, so that a test can use several clusters.
+  const isTestNode = (node) => (shared.testAddresses || []).includes(addressOf(node));
+  const isTested = () => Boolean(shared.testNodes) && (!url || (found.isNamedByTask && !nodes.some(isTestNode)));
   const found = {
     get nodes() {
       return isTested() ? shared.testNodes : nodes;

@@ -16,6 +16,6 @@ export function defineJob(name, given) {
   laterBody({worker: name, ...options}); // validates the options early
   if (client === undefined) return new Task(name, options);
   if (!client || !client.transport) throw new TypeError(`${name}: client must be a Client, such as new Client({url})`);
-  client.isNamedByTask = true;
+  client.transport.settings.isNamedByTask = true;
   return new Task(name, {...options, [taskClient]: client});
 }

@@ -50,7 +50,7 @@ export interface Nodes {
 export function cluster<Result>(test: (nodes: Nodes) => Promise<Result>, options?: {settings?: string}): Promise<Result>;
 
 /**
- * Starts a single-node cluster in a temporary directory. Until `stop()`, all clients created without a `url` use it,
+ * Starts a single-node cluster in a temporary directory. Until `stop()`, tasks and all clients without a `url` use it,
  * including clients in handler modules. `stop()` also stops the workers that use the node.
  *
  * - `program`: the path of kathikond. Default: $KATHIKOND, then the kathikon-server package, then kathikond on the PATH.

@@ -9,6 +9,7 @@ import {warnNames} from "./options.js";
 import {withSandbox} from "./sandbox.js";
 import {parseUrl} from "./settings.js";
 import {shared} from "./shared.js";
+import {addressOf} from "./typed.js";
 
 export {recorded} from "./recorder.js";
 
@@ -24,7 +25,7 @@ function installed() {
   return "kathikond";
 }
 
-// Starts a single-node cluster on a free port and returns {url, stop()}. Clients created without a url use it. The node
+// Starts a single-node cluster on a free port and returns {url, stop()}. Tasks and clients without a url use it. The node
 // and its directory are removed by stop(), or if this process is killed.
 export async function node(options = {}) {
   warnNames(options, ["program", "settings", "timeoutMs"], "node()");
@@ -69,7 +70,7 @@ export async function node(options = {}) {
   }
 }
 
-// Calls `test(nodes)` while a three-node cluster runs. Clients created without a url use it.
+// Calls `test(nodes)` while a three-node cluster runs. Tasks and clients without a url use it.
 export async function cluster(test, options = {}) {
   if (typeof test !== "function") throw new TypeError("cluster() needs a function, as in cluster(async (nodes) => {...})");
   warnNames(options, ["settings"], "cluster()");
@@ -83,10 +84,11 @@ export async function cluster(test, options = {}) {
   });
 }
 
-// Makes the clients without a url use these nodes, and returns the function that undoes this.
+// Makes tasks and the clients without a url use these nodes, and returns the function that undoes this.
 function redirect(url) {
   const [before, mine] = [shared.testNodes, parseUrl(url)];
   shared.testNodes = mine;
+  shared.testAddresses = [...(shared.testAddresses || []), ...mine.map(addressOf)];
   const restore = () => shared.testNodes === mine && (shared.testNodes = before);
   return async () => {
     // A worker that was left running would otherwise continue with the cluster that the environment names.

@@ -57,6 +57,7 @@ class Engine:
         self.has_connected = asyncio.Event()  # a pool has opened a session
         self.changed = asyncio.Event()
         self._grace, self._health = grace, health
+        self._hung_max = sum(plan.concurrency for plan in plans)
         self._tasks: set[asyncio.Future[Any]] = set()  # the event loop holds only weak references to tasks
         self._stopping = self._forced = False
         self._control: str | None = None
@@ -188,6 +189,11 @@ class Engine:
         if self.is_embedded:  # otherwise run() raises the error
             log.error("shutting down: %s", error)
         self._stop()
+
+    def check_hung(self) -> None:
+        """Shut down if more handlers have outlasted their time limit than the worker has slots."""
+        if (hung := sum(pool.slots.hung for pool in self.pools)) > self._hung_max:
+            self.fail(errors.Error(f"{hung} handlers are still running after their time limit"))
 
     def apply_control(self, wish: str | None) -> None:
         """Apply a control request (quiet or stop)."""

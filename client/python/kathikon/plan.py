@@ -46,5 +46,6 @@ def plan_pools(own: Client, queues: list[str], is_discovered: bool, concurrency:
             pools.setdefault((client, name if name in limits else ""), []).append(entry)
     if len(pools) > POOLS_MAX:
         raise ValueError(f"the worker needs {len(pools)} pools, and the limit is {POOLS_MAX}; use fewer clients or per-queue limits")
-    return [PoolPlan(client, origin(client.transport), [f"{queue}=1" for queue in served] if is_discovered and served[1:] else served,
+    # An f-string would give the name of an enum member instead of its value.
+    return [PoolPlan(client, origin(client.transport), [queue + "=1" for queue in served] if is_discovered and served[1:] else served,
                      limits.get(name, shared)) for (client, name), served in pools.items()]

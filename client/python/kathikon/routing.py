@@ -1,17 +1,43 @@
 """Keeps each job and each lease in its own cluster. Two clients lead to the same cluster if they share a node address."""
 from __future__ import annotations
 
+import os
 from collections.abc import Sequence
+from dataclasses import replace
 from typing import TYPE_CHECKING, Any, NamedTuple
+from weakref import WeakKeyDictionary
 
 from .errors import Invalid
+from .secret import Secret
+from .settings import Cluster, Settings, parse_url
 
 if TYPE_CHECKING:
     from .client import Client
     from .job import NewJob
     from .transport import Transport
 
+TEST_URLS = "_KATHIKON_TEST_URLS"  # lists the running test clusters, innermost last; handler processes inherit it
+
 task_clients: dict[str, Client] = {}  # by task name, for the tasks that name a client
+_own_settings: WeakKeyDictionary[Transport, Settings] = WeakKeyDictionary()  # of the tasks' clients that a test has redirected
+
+
+def redirected(settings: Settings, url: str) -> Settings:
+    return replace(settings, nodes=parse_url(url), secret=Secret(), cluster=Cluster())
+
+
+def follow_test_cluster() -> None:
+    """Point the tasks' clients that have a URL to the running test cluster, or back to their own if there is none.
+
+    A client that was given a test cluster's URL keeps it, so that a test can use several clusters.
+    """
+    urls = os.environ.get(TEST_URLS, "").split()
+    for client in list(task_clients.values()) if urls else ():
+        if client.transport.settings.named:
+            _own_settings.setdefault(client.transport, client.transport.settings)
+    tested = {node for url in urls for node in parse_url(url)}
+    for transport, own in list(_own_settings.items()):
+        transport.settings = redirected(own, urls[-1]) if urls and tested.isdisjoint(own.nodes) else own
 
 
 def addresses(transport: Transport) -> list[str]:

@@ -8,7 +8,6 @@ from collections.abc import Callable
 from contextlib import suppress
 from functools import partial
 
-from . import errors
 from .attempt import Attempt
 from .held import ClaimedJob
 from .logs import log
@@ -26,12 +25,12 @@ class Slots:
     """Runs at most `concurrency` jobs at once. Prefetched jobs wait here. Use it only from the engine's event loop.
 
     `do` and `on_error` are called in pool threads. `on_outcome` is called once for each job, `on_time_limits` before
-    jobs with a time limit start, and `on_hung` if too many handlers ignore their time limit.
+    jobs with a time limit start, and `on_hung` when a handler reaches its time limit.
     """
 
     def __init__(self, loop: asyncio.AbstractEventLoop, concurrency: int, prefetch: int, *, do: Callable[[Attempt], Outcome | None],
                  on_error: Callable[[BaseException, Attempt | None], None], on_outcome: Callable[[ClaimedJob, Outcome | None], None],
-                 on_time_limits: Callable[[], None], on_hung: Callable[[errors.Error], None]) -> None:
+                 on_time_limits: Callable[[], None], on_hung: Callable[[], None]) -> None:
         self.threads = Threads(loop)
         self.prefetch = Prefetch(prefetch, concurrency)
         self.unsupported = Unsupported()
@@ -40,7 +39,7 @@ class Slots:
         self._unstarted: deque[ClaimedJob] = deque()
         self._release: asyncio.TimerHandle | None = None
         self._busy = 0
-        self._hung = 0  # handlers that are still running after their time limit
+        self.hung = 0  # handlers that are still running after their time limit
 
     def free(self) -> int:
         return self._concurrency - self._busy - len(self._unstarted)
@@ -139,7 +138,7 @@ class Slots:
         self.prefetch.on_handled(work.seconds)
         error, held.attempt._error = held.attempt._error, None
         if held.work is None:  # the job has already failed at its time limit
-            self._hung -= not task.manner.process
+            self.hung -= not task.manner.process
             return
         if held.timer is not None:
             held.timer.cancel()
@@ -150,9 +149,8 @@ class Slots:
         outcome = "fail", {"reason": "time limit"}
         held.attempt.stop("time limit")
         self.report_error(Failed(outcome), held.attempt)
-        self._hung += not task.manner.process  # a process is killed instead
-        if self._hung > self._concurrency:
-            self._on_hung(errors.Error(f"{self._hung} handlers are still running after their time limit"))
+        self.hung += not task.manner.process  # a process is killed instead
+        self._on_hung()
         self._conclude(held, task, outcome)
 
     def _conclude(self, held: ClaimedJob, task: Task[..., object, object], outcome: Outcome | None, error: BaseException | None = None) -> None:

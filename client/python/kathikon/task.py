@@ -14,7 +14,7 @@ from .client import Client, default
 from .job import Job, NewJob, Options, changed
 from .logs import log, warn_once
 from .outcome import Outcome
-from .routing import task_clients
+from .routing import follow_test_cluster, task_clients
 from .settings import delay_ms, seconds
 
 if sys.version_info >= (3, 14):
@@ -205,6 +205,7 @@ def task(
         task_clients.pop(name, None)
         if client is not None:
             task_clients[name] = client
+            follow_test_cluster()
         return tasks[name]
 
     return decorate

@@ -18,16 +18,15 @@ import tempfile
 import time
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
-from dataclasses import replace
 from importlib import metadata
 from pathlib import Path
 from unittest import mock
 
 from .client import default, test_nodes
 from .recorder import Recorded
+from .routing import TEST_URLS, follow_test_cluster, redirected
 from .sandbox import Nodes
-from .secret import Secret
-from .settings import Cluster, parse_url
+from .settings import parse_url
 from .transport import all_transports
 
 __all__ = ["Nodes", "Recorded", "cluster", "node", "recorded"]
@@ -69,7 +68,7 @@ def cluster(settings: str = "") -> Iterator[Nodes]:
 def node(program: str | None = None, settings: str = "", timeout: float = 30.0) -> Iterator[str]:
     """Start a single-node cluster on a free port and yield its URL.
 
-    Inside the block, the default client and all others without a `url` use this node. The node and its directory are
+    Inside the block, the tasks' clients and all others without a `url` use this node. The node and its directory are
     removed when the block ends, or if this process is killed.
 
     program: the path of kathikond. The default is $KATHIKOND, then the kathikon-server package, then kathikond on the PATH.
@@ -133,11 +132,13 @@ def _port(process: subprocess.Popen[bytes], log: Path, until: float) -> int:
 def _redirected(url: str) -> Iterator[None]:
     """Make tasks, and all clients created without a `url`, use these nodes."""
     test_nodes.append(parse_url(url))
-    with mock.patch.dict(os.environ, KATHIKON_URL=url), ExitStack() as patches:
+    variables = {"KATHIKON_URL": url, TEST_URLS: f"{os.environ.get(TEST_URLS, '')} {url}"}
+    with ExitStack() as patches, mock.patch.dict(os.environ, variables):
+        follow_test_cluster()
+        patches.callback(follow_test_cluster)
         for transport in all_transports():
             if not transport.settings.named:
-                there = replace(transport.settings, nodes=parse_url(url), secret=Secret(), cluster=Cluster())
-                patches.enter_context(mock.patch.object(transport, "settings", there))
+                patches.enter_context(mock.patch.object(transport, "settings", redirected(transport.settings, url)))
         default.cache_clear()
         patches.callback(default.cache_clear)
         yield

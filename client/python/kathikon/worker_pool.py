@@ -49,7 +49,7 @@ class WorkerPool:
     def __init__(self, engine: Engine, index: int, plan: PoolPlan, prefetch: int) -> None:
         self._engine, self._index, self._plan, self._spawn = engine, index, plan, engine.spawn
         self.slots = Slots(engine.loop, plan.concurrency, prefetch, do=partial(engine.do, plan), on_error=engine.on_error,
-                            on_outcome=self._on_outcome, on_time_limits=self.sync_watchdog, on_hung=engine.fail)
+                            on_outcome=self._on_outcome, on_time_limits=self.sync_watchdog, on_hung=engine.check_hung)
         self._reporter = Reporter(partial(self._request, "POST"), self._spawn, self._on_reported)
         settings = plan.client.transport.settings
         # Mark the URL as explicit (named), so that testing.node() does not redirect this transport.

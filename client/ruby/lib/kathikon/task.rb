@@ -55,7 +55,7 @@ module Kathikon
       def named_client(client, where)
         return if client.nil?
         raise ArgumentError, "#{where}: the client must be a Kathikon::Client, not a #{client.class}" unless client.is_a?(Client)
-        client.tap { client.transport.settings.cluster.named_by_task = true }
+        client.tap { client.transport.mark_named_by_task }
       end
     end
 

@@ -10,7 +10,7 @@ module Kathikon
     module_function
 
     # Makes every request outside these helpers raise Invalid, so that a test cannot reach
-    # the cluster that the environment names. Clients with an explicit `url` are not affected.
+    # the cluster that the environment or a task names. Other clients with an explicit `url` are not affected.
     def isolate = Transport.isolated = true
 
     # Yields a Recorded list that collects the requests of all clients while the block runs. No
@@ -23,7 +23,7 @@ module Kathikon
       Transport.recorder = outer
     end
 
-    # Starts a single-node cluster and yields its URL. Inside the block, every client without an
+    # Starts a single-node cluster and yields its URL. Inside the block, every task and every client without an
     # explicit `url` uses this node. The node and its directory are removed afterward, even if this
     # process is killed.
     #
@@ -52,12 +52,14 @@ module Kathikon
 
     def redirect(url)
       outer, variables = Transport.override, %w[KATHIKON_URL KATHIKON_SPOOL].to_h { |name| [name, ENV[name]] }
+      outer_nodes = Transport.test_nodes
       ENV.update("KATHIKON_URL" => url, "KATHIKON_SPOOL" => nil)
       # The node would reject an access token that belongs to another cluster.
       Transport.override = Settings.new(environment: ENV.to_h.reject { |name, _| name.include?("TOKEN") })
+      Transport.test_nodes = [*outer_nodes, *Transport.override.nodes]
       yield
     ensure
-      Transport.override = outer
+      Transport.override, Transport.test_nodes = outer, outer_nodes
       ENV.update(variables)
     end
 

@@ -47,16 +47,17 @@ module Kathikon
 
     class << self
       # Test hooks. `recorder` handles all requests instead of a cluster. `override` holds the
-      # settings for clients without an explicit URL. If `isolated` is true, such clients need one
-      # of the two.
-      attr_accessor :recorder, :override, :isolated
+      # settings for the tasks' clients and those without an explicit URL. If `isolated` is true, such
+      # clients need one of the two. `test_nodes` lists the nodes of all running test clusters.
+      attr_accessor :recorder, :override, :isolated, :test_nodes
     end
 
     def initialize(settings, secret = settings.secret)
       @settings, @secret = settings, secret
     end
 
-    def settings = (@settings.named ? nil : Transport.override) || @settings
+    def settings = (Transport.override if follows_tests?) || @settings
+    def mark_named_by_task = @settings.cluster.named_by_task = true
     def overridden? = !settings.equal?(@settings)
     def close = @settings.cluster.close
 
@@ -114,8 +115,11 @@ module Kathikon
       content
     end
 
+    # A task's client keeps the URL of a test node, so that a test can use several clusters.
+    def follows_tests? = !@settings.named || (@settings.cluster.named_by_task && !Transport.test_nodes&.intersect?(@settings.nodes))
+
     def check_isolation(method, path)
-      return unless Transport.isolated && !@settings.named && !Transport.override
+      return unless Transport.isolated && follows_tests? && !Transport.override
       raise Invalid, "a test sent #{method} #{path} to the configured cluster; use Kathikon::Testing.recorded or Kathikon::Testing.node"
     end
 

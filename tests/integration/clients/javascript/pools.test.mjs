@@ -6,7 +6,7 @@ import {after, before, test} from "node:test";
 import {Client, Discard, defineJob} from "kathikon";
 import {node, recorded} from "kathikon/testing";
 import {Worker} from "kathikon/worker";
-import {hangMs, until} from "./fake_node.mjs";
+import {clientOf, fakeNode, hangMs, until} from "./fake_node.mjs";
 
 const soon = {timeoutMs: hangMs};
 const moduleOf = (source) => new URL(`data:text/javascript,${source}`);
@@ -35,6 +35,13 @@ test("a handler module reads upstream results from its job's cluster", async (t)
   workerOf(t).handle(first, () => "paid").handle(second, reads).start();
   assert.equal(await (await second.enqueue({}, {after: [await first.enqueue()], maxAttempts: 1})).result(soon), "paid");
   assert.deepEqual(await new Client().workers(), []);
+});
+
+test("a task's client uses the test node instead of its own cluster", async (t) => {
+  const real = await fakeNode(t);
+  const {id} = await defineJob("charge", {queue: "charge", client: clientOf(t, [real], {token: "kth_real"})}).enqueue();
+  assert.deepEqual(real.requests, []);
+  assert.equal((await new Client().get(id)).worker, "charge");
 });
 
 test("onDiscard runs after the watchdog has failed a job that blocked the event loop", async (t) => {

@@ -1,6 +1,9 @@
 """Tests how a worker divides its queues into pools, and how jobs and leases stay in their clusters."""
 import argparse
+import enum
 import os
+import subprocess
+import sys
 import tempfile
 import unittest
 from contextvars import Context
@@ -10,9 +13,9 @@ from unittest import mock
 from kathikon import Attempt, Client, Cron, Discard, Invalid, Retry, Spool, Unavailable, Worker, flags, task
 from kathikon.attempt import FIELDS, lease_header, membership, running
 from kathikon.health import HealthFile
-from kathikon.routing import origin, task_clients
+from kathikon.routing import addresses, origin, task_clients
 from kathikon.task import tasks
-from kathikon.testing import recorded
+from kathikon.testing import _redirected, recorded
 from kathikon.transport import Transport
 
 MAIN, BILLING = "127.0.0.1:1", "127.0.0.1:2"
@@ -42,6 +45,21 @@ class PlanTest(Case):
         self.assertEqual(self.pools(concurrency={"mail": 9, "extra": 1}),
                          [(self.billing, ["mail"], 9), (self.main, ["mail"], 9), (self.main, ["a=1", "b=1"], 4), (self.main, ["extra"], 1)])
         self.assertEqual(self.pools("a=5", "b=2", concurrency={"a": 1}), [(self.main, ["a=5"], 1), (self.main, ["b=2"], 4)])
+
+    def test_a_queue_that_is_an_enum_member_is_served_under_its_value(self):
+        for queue in enum.Enum("Queue", {"A": "a", "B": "b"}, type=str):
+            task(queue.value, queue=queue)(lambda: None)
+        self.assertEqual(self.pools()[1], (self.main, ["a=1", "b=1"], 4))
+
+    def test_the_limit_on_hung_handlers_counts_the_slots_of_all_pools(self):
+        engine = Worker(self.main, concurrency={"mail": 1, "video": 2})._engine_with(embedded=False)
+        self.addCleanup(engine.loop.close)
+        for index in 0, 0, 0, 1:
+            self.assertFalse(engine.is_stopping())
+            slots = engine.pools[index].slots
+            with mock.patch.multiple(slots, report_error=mock.DEFAULT, _conclude=mock.DEFAULT):
+                slots._time_out(mock.Mock(), self.charge)
+        self.assertIn("4 handlers are still running", str(engine.error))
 
     def test_invalid_limits_are_rejected(self):
         for limits, text in ({"video": 1}, "serves only mail"), ({"mail": 0}, "at least 1"), ({"mail": "2"}, "integer"), ({"": 1}, "queue name"):
@@ -75,6 +93,15 @@ class RoutingTest(Case):
         self.assertEqual(os.listdir(self.directory), [])
         own = task("own", client=Client(BILLING, spool=self.directory))(lambda: None)
         self.assertEqual(own.enqueue().outcome, "spooled")
+
+    def test_a_tasks_client_uses_the_test_node_unless_it_names_another_one(self):
+        outer, inner = "127.0.0.1:3", "127.0.0.1:4"
+        child = f"import kathikon as k; print(*k.task('t', client=k.Client('{BILLING}'))(lambda: 0)._client.transport.settings.nodes)"
+        with _redirected(outer), _redirected(inner):
+            clients = [self.main, self.billing, *(task(url, client=Client(url))(lambda: None)._client for url in (BILLING, outer))]
+            self.assertEqual([addresses(client.transport)[0] for client in clients], [MAIN, inner, inner, outer])
+            self.assertEqual(subprocess.check_output([sys.executable, "-B", "-c", child], text=True).strip(), inner)
+        self.assertEqual([addresses(client.transport)[0] for client in clients], [MAIN, BILLING, BILLING, outer])
 
     def test_a_lease_goes_only_to_the_cluster_that_granted_it(self):
         attempt, context = Attempt({**dict.fromkeys(FIELDS), "batch": "b", "token": "7"}), Context()

@@ -18,6 +18,7 @@ class PoolsTest < Minitest::Test
   end
 
   def run = Replace.during(Kathikon::Task, :names, {}) { Replace.during(Kathikon, :logger, Logger.new(@log = StringIO.new)) { super() } }
+  def setup = MAIN.transport.settings.cluster.named_by_task = false
   def define(queue, **options) = Declined.tap { Declined.task("task#{Kathikon::Task.names.size}", queue: queue, **options) }
 
   def pools(**options)
@@ -57,6 +58,19 @@ class PoolsTest < Minitest::Test
       assert_empty jobs
       calls.each { |call| Kathikon::Client.new("http://127.0.0.1:2").instance_exec(&call) }
       assert_same BILLING, Declined.set(delay: 1).enqueue.client
+    end
+  end
+
+  def test_a_tasks_client_uses_the_test_node_unless_it_names_another_one
+    clients = [1, 2, 3].map { |port| Kathikon::Client.new("http://127.0.0.1:#{port}") }
+    ports = -> { clients.map { |client| client.transport.settings.nodes.first.port } }
+    Kathikon::Testing.send(:redirect, "http://127.0.0.1:3") do
+      clients.drop(1).each { |client| define("pay", client: client) }
+      Kathikon::Testing.send(:redirect, "http://127.0.0.1:4") { assert_equal [1, 4, 3], ports.call }
+    end
+    assert_equal [1, 2, 3], ports.call
+    Replace.during(Kathikon::Transport, :isolated, true) do
+      assert_raises(Kathikon::Invalid) { clients[1].transport.send(:check_isolation, "POST", "/v1/jobs") }
     end
   end
 
