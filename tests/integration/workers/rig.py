@@ -2,7 +2,6 @@
 """Runs rows.json with a worker of each runtime, and the other rows with each package. See README.md."""
 import argparse
 import asyncio
-import contextlib
 import json
 import os
 import shutil
@@ -62,7 +61,7 @@ def variants(runtime, row):
 
 async def judge(node, runtime, row, folder, gate):
     """Runs one row. Returns the runtime, the row's name, the failure message (empty if the row passed) and the seconds taken."""
-    async with contextlib.nullcontext() if row.get("waits") else gate:
+    async with gate:
         began = time.monotonic()
         if "steps" in row:
             run = (ManagementRun if any(step[0] == "call" for step in row["steps"]) else ProducerRun)(node, runtime, row, folder, producer_command(runtime, folder))
@@ -123,8 +122,8 @@ async def main():
     try:
         if not await within(20, node.is_ready):
             sys.exit(f"the node does not serve: {(folder / 'node.log').read_text()[-600:]}")
-        gate = asyncio.Semaphore(AT_ONCE)
-        runs = [judge(node, variant, row, folder, gate)
+        gate, waiting_gate = asyncio.Semaphore(AT_ONCE), asyncio.Semaphore(AT_ONCE)
+        runs = [judge(node, variant, row, folder, waiting_gate if row.get("waits") else gate)
                 for row in rows for runtime in chosen.runtime or RUNTIMES if concerns(runtime, row) for variant in variants(runtime, row)]
         for run in asyncio.as_completed(runs):
             runtime, name, fault, took = await run
