@@ -20,6 +20,11 @@ export function nonempty(name, value) {
   return value;
 }
 
+// An ignored filter or option would change more jobs than the caller intended.
+function checkNoArguments(method, extra) {
+  if (extra.length > 0) throw new TypeError(`${method}() takes no arguments; pass filters to jobs(), and preview a change with count()`);
+}
+
 export class Selection {
   // Rejects even an undefined filter, because a missing value must not select all jobs.
   constructor(client, filter) {
@@ -38,15 +43,18 @@ export class Selection {
     return this._list({});
   }
 
-  full() {
+  full(...extra) {
+    checkNoArguments("full", extra);
     return this._list({whole: true});
   }
 
-  async count() {
+  async count(...extra) {
+    checkNoArguments("count", extra);
     return (await this._run("cancel", this.states || allStates, {dry: true})).done;
   }
 
-  async cancelAll() {
+  async cancelAll(...extra) {
+    checkNoArguments("cancelAll", extra);
     const states = this.states || [...WAITING, "executing"];
     const first = await this._run("cancel", states, {request: true});
     if (!states.includes("executing")) return first;
@@ -55,11 +63,13 @@ export class Selection {
     return {...first, done: first.done + again.done};
   }
 
-  retryAll() {
+  async retryAll(...extra) {
+    checkNoArguments("retryAll", extra);
     return this._run("retry", this.states || ["discarded"], {});
   }
 
-  deleteAll() {
+  async deleteAll(...extra) {
+    checkNoArguments("deleteAll", extra);
     return this._run("delete", this.states || final, {});
   }
 

@@ -46,19 +46,19 @@ module Kathikon
     def count(*item) = block_given? || !item.empty? ? super : run(:cancel, @states || STATES, dry: true).done
 
     # Cancels the waiting jobs, and asks the running jobs to stop.
-    def cancel_all
+    def cancel_all(&block)
       states = @states || [*WAITING, "executing"]
-      total = run(:cancel, states, request: true)
+      total = run(:cancel, states, request: true, &block)
       # A running job that failed or snoozed meanwhile is back in a state that was already scanned.
       total.done += run(:cancel, states & WAITING, request: true).done if states.include?("executing")
       total
     end
 
     # Retries the discarded jobs, or the jobs in the selected states.
-    def retry_all = run(:retry, @states || ["discarded"])
+    def retry_all(&block) = run(:retry, @states || ["discarded"], &block)
 
     # Deletes the finished jobs, or the jobs in the selected states.
-    def delete_all = run(:delete, @states || FINAL)
+    def delete_all(&block) = run(:delete, @states || FINAL, &block)
 
     # Works like Client#request, but treats an unused queue as empty. Internal to the package.
     def request(...)
@@ -88,6 +88,7 @@ module Kathikon
     end
 
     def run(action, states, **fields)
+      raise ArgumentError, "#{action}_all takes no block; pass filters to jobs, or use each" if block_given?
       raise ArgumentError, "#{action}_all needs a filter, such as jobs(queue: ...)" unless fields[:dry] || @states || @where.any?
       states.each_with_object(BulkResult.new(0, 0)) do |state, total|
         body = { where: { **@where, state: state }, **fields }

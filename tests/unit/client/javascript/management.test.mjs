@@ -19,3 +19,10 @@ test("values that JSON would drop are rejected", () => recorded(async () => {
   await assert.rejects(client.declare({queues: {mail: {executingMax: NaN}}}), /executingMax/);
   await assert.rejects(client.declare({}, {dry: true}), /not a declare option/);
 }));
+
+test("a bulk action rejects arguments instead of ignoring them", () => recorded(async (jobs) => {
+  for (const method of ["cancelAll", "retryAll", "deleteAll", "count"]) {
+    await assert.rejects(new Client().jobs({queue: "mail"})[method]({dryRun: true}), /takes no arguments/);
+  }
+  assert.deepEqual(jobs.calls, []);
+}));

@@ -21,6 +21,15 @@ class ManagementTest < Minitest::Test
     end
   end
 
+  def test_a_bulk_action_rejects_a_block_instead_of_ignoring_it
+    Kathikon::Testing.recorded do |jobs|
+      %i[cancel_all retry_all delete_all].each do |action|
+        assert_raises(ArgumentError) { Kathikon.client.jobs(queue: :mail).public_send(action) { false } }
+      end
+      assert_empty jobs.calls
+    end
+  end
+
   def test_a_duration_is_not_taken_for_a_count
     duration = Class.new { def is_a?(_) = true }.new # as ActiveSupport::Duration claims to be an Integer
     Kathikon::Testing.recorded { assert_raises(TypeError) { Kathikon.client.declare(queues: { mail: { keep_completed: duration } }) } }
