@@ -28,6 +28,10 @@ class Cron:
     missed: str = ""
     skip_overlap: bool = False
 
+    def __post_init__(self) -> None:
+        if not isinstance(self.cron, str):
+            raise TypeError(f'Cron takes a cron expression, such as "*/5 * * * *", not {self.cron!r}')
+
 
 class QueueSettings(TypedDict, total=False):
     """The settings of a queue. An omitted setting is unchanged, and None restores the default.

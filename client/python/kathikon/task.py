@@ -179,6 +179,8 @@ def task(
     if not isinstance(name, str) or not name:
         raise TypeError('a task needs a name, as in @task("mail.send")')
     limit = None if time_limit is None else seconds(time_limit, "time_limit")
+    if isinstance(backoff, (int, float, timedelta)):
+        raise TypeError(f"backoff takes a list of delays, such as [60], or a function, not {backoff!r}")
     if backoff is not None and not callable(backoff):
         backoff = [seconds(each, "backoff") for each in backoff]
         if not backoff:

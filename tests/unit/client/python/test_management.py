@@ -3,7 +3,7 @@ import unittest
 from datetime import timedelta
 from unittest import mock
 
-from kathikon import Client
+from kathikon import Client, Cron, NewJob, task
 from kathikon.testing import recorded
 
 
@@ -21,3 +21,7 @@ class ManagementTest(unittest.TestCase):
         for last in ([], [{"id": "7"}]):
             with mock.patch.object(Client, "request", side_effect=[{"jobs": [], "cursor": "01"}, {"jobs": last, "cursor": None}]):
                 self.assertEqual(bool(Client().jobs(states=["available"])), bool(last))
+
+    def test_an_interval_or_a_single_delay_gets_an_example_of_the_right_form(self):
+        self.assertRaisesRegex(TypeError, "cron expression", Cron, timedelta(minutes=5), NewJob("report", {}))
+        self.assertRaisesRegex(TypeError, "list of delays", task, "report", backoff=60)
