@@ -19,10 +19,12 @@ function explainOldNode(error) {
 export class Management {
   async declare(declaration, options = {}) {
     const all = {...declaration, ...options};
+    if (declaration && declaration.dryRun) all.dryRun = declaration.dryRun;
     return (await this.request("POST", "/v1/declare", declarationBody(this, all), undefined, all).catch(explainOldNode)).changes || [];
   }
 
-  jobs(filter = {}) {
+  jobs(filter = {}, ...extra) {
+    if (extra.length > 0) throw new TypeError("jobs() takes all its filters in one object");
     return new Selection(this, filter);
   }
 
@@ -46,7 +48,8 @@ export class Management {
     await this.request("POST", pathOf("queues", name, "/pause"), {reason: options.reason}, undefined, options);
   }
 
-  async resumeQueue(name, options) {
+  async resumeQueue(name, options = {}) {
+    checkNames(options, ["signal"], "resumeQueue");
     await this.request("POST", pathOf("queues", name, "/resume"), undefined, undefined, options);
   }
 
@@ -54,15 +57,18 @@ export class Management {
     return rows(this, "/v1/schedules", {}, options);
   }
 
-  async pauseSchedule(name, options) {
+  async pauseSchedule(name, options = {}) {
+    checkNames(options, ["signal"], "pauseSchedule");
     await this.request("POST", pathOf("schedules", name, "/pause"), undefined, undefined, options);
   }
 
-  async resumeSchedule(name, options) {
+  async resumeSchedule(name, options = {}) {
+    checkNames(options, ["signal"], "resumeSchedule");
     await this.request("POST", pathOf("schedules", name, "/resume"), undefined, undefined, options);
   }
 
-  async deleteSchedule(name, options) {
+  async deleteSchedule(name, options = {}) {
+    checkNames(options, ["signal"], "deleteSchedule");
     await this.request("DELETE", pathOf("schedules", name), undefined, undefined, options).catch(ignoreNotFound);
   }
 

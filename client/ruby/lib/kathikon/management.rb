@@ -33,7 +33,10 @@ module Kathikon
 
     # Returns the Selection of jobs that match all the given filters: `queue`, `task` (a name or a class),
     # `tag`, `group`, `batch` and `states`. Raises ArgumentError if a filter is nil or empty.
-    def jobs(**filters) = Selection.new(self, **filters)
+    def jobs(**filters)
+      raise ArgumentError, "jobs takes no block; use jobs(...).each" if block_given?
+      Selection.new(self, **filters)
+    end
 
     # Returns the full record of the job that holds a unique key, or nil. `queue` limits the search.
     def find(unique:, queue: nil) = request_new_route("GET", "/v1/unique", query: { key: unique.to_s, queue: queue.to_s })["job"]

@@ -24,5 +24,7 @@ test("a bulk action rejects arguments instead of ignoring them", () => recorded(
   for (const method of ["cancelAll", "retryAll", "deleteAll", "count"]) {
     await assert.rejects(new Client().jobs({queue: "mail"})[method]({dryRun: true}), /takes no arguments/);
   }
+  assert.throws(() => new Client().jobs({queue: "mail"}, {tag: "a"}), /one object/);
+  await assert.rejects(new Client().deleteSchedule("report", {dryRun: true}), /dryRun/);
   assert.deepEqual(jobs.calls, []);
 }));

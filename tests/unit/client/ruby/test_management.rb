@@ -26,6 +26,7 @@ class ManagementTest < Minitest::Test
       %i[cancel_all retry_all delete_all].each do |action|
         assert_raises(ArgumentError) { Kathikon.client.jobs(queue: :mail).public_send(action) { false } }
       end
+      assert_raises(ArgumentError) { Kathikon.client.jobs(queue: :mail) { false } }
       assert_empty jobs.calls
     end
   end
