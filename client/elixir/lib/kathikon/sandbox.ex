@@ -33,12 +33,15 @@ defmodule Kathikon.Sandbox do
   def route(client) do
     started = test_nodes()
     running = for {nodes, port} <- started, Port.info(port, :id), do: nodes
+    # The client of a task is part of the application, so its `url:` may lead to a real cluster.
+    foreign = client.bound == true and not Enum.any?(started, fn {nodes, _} -> client.nodes -- nodes == [] end)
+    redirect = client.turns or foreign
 
     cond do
-      client.turns and running != [] -> {:ok, %{client | nodes: hd(running), secret: nil, spool: nil}}
-      client.turns and started != [] -> {:error, Error.new(:unavailable, "the test node has stopped")}
+      redirect and running != [] -> {:ok, %{client | nodes: hd(running), secret: nil, spool: nil}}
+      redirect and started != [] -> {:error, Error.new(:unavailable, "the test node has stopped")}
       not active?() -> {:ok, client}
-      client.explicit -> {:ok, %{client | spool: nil}}
+      client.explicit and not foreign -> {:ok, %{client | spool: nil}}
       true -> {:error, Error.new(:unavailable, @isolated)}
     end
   end

@@ -7,6 +7,14 @@ defmodule Charge do
   def perform(job), do: {:ok, Enum.map(Kathikon.before(job), & &1.result)}
 end
 
+defmodule Production do
+  use Kathikon.Worker, queue: :production, client: &__MODULE__.client/0
+  def client, do: Kathikon.Client.new(url: "http://127.0.0.1:1")
+
+  @impl true
+  def perform(_), do: :ok
+end
+
 defmodule Doomed do
   use Kathikon.Worker, queue: :doomed, on_discard: &__MODULE__.give_up/2
 
@@ -40,6 +48,13 @@ defmodule PoolsTest do
   # Tests the parts of pools, routing and the final-failure hook that the conformance rows cannot express.
   use ExUnit.Case, async: false
   alias Kathikon.{Admin, Client, Job, Jobs, Routing, Spool, Testing, WorkerPools}
+
+  # Registers the second cluster as a test node. Its port is closed, so the default client does not move to it.
+  setup_all do
+    port = Port.open({:spawn, "cat"}, [])
+    Port.close(port)
+    Kathikon.Sandbox.add_nodes(Charge.billing().nodes, port)
+  end
 
   setup do
     :persistent_term.put(Doomed, self())
@@ -84,6 +99,11 @@ defmodule PoolsTest do
       assert {:error, %{job: %{state: :discarded}}} = Kathikon.result(%{job | worker: module})
       assert_raise ArgumentError, ~r/returns a Kathikon.Client/, fn -> Kathikon.insert(module, %{}) end
     end
+  end
+
+  test "the test node replaces the real cluster of a task" do
+    {:ok, job} = Kathikon.insert(Production, %{})
+    assert Kathikon.cancel(job.id) == :ok
   end
 
   test "calls with a job use the client of its module" do
