@@ -5,29 +5,6 @@
 #include "client/lib/worker/worker_internal.h"
 #include "rpc/client/os.h"
 
-/* Long-poll time of one claim. The worker notices a stop request within this time. */
-#define WAIT_MS       1000u
-#define EXTRA_WAIT_MS 500u /* The long-poll time while other claims are open. */
-
-/* Returns how many jobs the worker may claim now, including those of its open claims. The caller
- * holds the lock. */
-static uint32_t claimable_count(const struct kth_worker *worker)
-{
-    const struct worker_limits *end = &worker->end;
-    uint32_t room = 2 * worker->concurrency - worker->open;
-    uint32_t count = worker->concurrency - worker->busy;
-    if (atomic_load(&worker->quiet) || worker->releases.count > 0) return 0;
-    if (worker->hung >= worker->concurrency) return 0;
-    if (os_now_ms() < worker->backoff.until_ms) return 0;
-    if (count > room) count = room;
-    /* While backing off, claim only one job to test whether the problem is gone. */
-    if (count > 1 && worker->backoff.pause_ms > 0) count = 1;
-    if (end->jobs_max != 0 && end->jobs_max - end->begun < count) {
-        count = (uint32_t)(end->jobs_max - end->begun);
-    }
-    return count;
-}
-
 /* Frees the slots of handlers that are still running after their attempt timed out. A hung handler
  * keeps its thread, so a new thread takes over the slot. No thread is added once the number of hung
  * handlers reaches `concurrency`, because the worker then stops claiming. The caller holds the
@@ -79,7 +56,7 @@ static bool wait_free(struct kth_worker *worker, bool *stuck_out)
     (void)pthread_mutex_lock(&worker->lock);
     while (count == 0 && !stuck && !worker_is_stopping(worker) && !is_finished(worker)) {
         free_hung_slots(worker);
-        count = claimable_count(worker);
+        count = worker_claimable_count(worker);
         stuck = is_stuck(worker);
         if (count == 0 && !stuck) worker_wait(worker, WORKER_RETRY_MS);
     }
@@ -201,53 +178,6 @@ static bool wait_after_rejection(struct kth_worker *worker)
 
 /* ---- Claims in flight ---- */
 
-/* Returns the session of all claims. */
-static struct client_session *session_of(const struct kth_worker *worker)
-{
-    return &worker->client->sessions[0];
-}
-
-static uint32_t wait_ms_of(const struct kth_worker *worker, const struct open_claim *claim)
-{
-    uint32_t wait_ms = claim->is_extra ? EXTRA_WAIT_MS : WAIT_MS;
-    uint64_t idle_ms = worker->end.idle_ms;
-    return idle_ms != 0 && idle_ms < wait_ms ? (uint32_t)idle_ms : wait_ms;
-}
-
-/* Sends a new @claim, or retries it with the same number and count. The caller holds the lock. */
-static void send_claim(struct kth_worker *worker, const struct open_claim *claim)
-{
-    struct worker_claimer *claimer = &worker->claimer;
-    struct client_claim *request = &claimer->requests[claim - claimer->open.of];
-    struct call *call = &claimer->calls[claim - claimer->open.of];
-    uint32_t wait_ms = wait_ms_of(worker, claim);
-    request->command = claimer->command;
-    request->command.claim_no = claim->number;
-    request->command.count_max = claim->count;
-    request->wait_until_ms = os_now_ms() + wait_ms;
-    client_claim_init_call(request, call);
-    call->deadline_ms = client_deadline_ms(worker->client, wait_ms);
-    claimer->in_flight++;
-    shared_engine_submit(&worker->client->engine, &claimer->waiter, call);
-}
-
-void worker_claim_more(struct kth_worker *worker)
-{
-    struct open_claims *open = &worker->claimer.open;
-    if (!worker->claimer.may_send || worker_is_stopping(worker)) return;
-    if (session_of(worker)->may_have_orphans) return; /* See release_orphans(). */
-    uint64_t now_ms = os_now_ms();
-    /* Let the current round end if a keepalive is due, because the next round sends it. */
-    if (!client_session_is_fresh(session_of(worker), worker->client->session_ttl_ms, now_ms)) {
-        return;
-    }
-    for (uint32_t count = claimable_count(worker); count > open->reserved;) {
-        const struct open_claim *claim = open_claims_begin(open, count - open->reserved, now_ms);
-        if (claim == NULL) return;
-        send_claim(worker, claim);
-    }
-}
-
 /* Starts the jobs that a finished @call returned for @claim, and returns the call's status. */
 static enum kth_status receive(struct kth_worker *worker, const struct open_claim *claim,
                                const struct call *call, size_t *jobs_out)
@@ -260,12 +190,12 @@ static enum kth_status receive(struct kth_worker *worker, const struct open_clai
         return client_decode_status(client, status, list_claimed.what, list_claimed.allocation);
     }
     shared_engine_lock(&client->engine);
-    claimed_set_add(&session_of(worker)->claimed_jobs, list, os_now_ms());
+    claimed_set_add(&worker_session(worker)->claimed_jobs, list, os_now_ms());
     shared_engine_unlock(&client->engine);
     worker->claimer.served = true;
     worker->claimer.rejected_at_ms = 0;
     *jobs_out = list->count;
-    update_idle(worker, list, claim->begun_at_ms, wait_ms_of(worker, claim));
+    update_idle(worker, list, claim->begun_at_ms, worker_claim_wait_ms(worker, claim));
     take_jobs(worker, list, claim->begun_at_ms);
     return KTH_OK;
 }
@@ -277,12 +207,12 @@ static enum kth_status run_round(struct kth_worker *worker)
     struct worker_claimer *claimer = &worker->claimer;
     enum kth_status failure = KTH_OK;
     (void)pthread_mutex_lock(&worker->lock);
-    if (!kth_id_equal(&claimer->command.session, &session_of(worker)->id)) {
-        claimer->command.session = session_of(worker)->id;
+    if (!kth_id_equal(&claimer->command.session, &worker_session(worker)->id)) {
+        claimer->command.session = worker_session(worker)->id;
         claimer->open = (struct open_claims){.count = 0};
     }
     for (size_t i = 0; i < OPEN_CLAIMS_MAX; i++) {
-        if (claimer->open.of[i].number != 0) send_claim(worker, &claimer->open.of[i]);
+        if (claimer->open.of[i].number != 0) worker_send_claim(worker, &claimer->open.of[i]);
     }
     claimer->may_send = true;
     worker_claim_more(worker);
@@ -314,7 +244,7 @@ static enum kth_status run_round(struct kth_worker *worker)
 static enum kth_status claim_with_session(struct kth_worker *worker)
 {
     struct kth_client *client = worker->client;
-    struct client_session *session = session_of(worker);
+    struct client_session *session = worker_session(worker);
     if (!client_begin(client)) return KTH_ERR_MISUSE;
     shared_engine_lock(&client->engine);
     bool is_taken = session->busy;
@@ -325,7 +255,7 @@ static enum kth_status claim_with_session(struct kth_worker *worker)
         return KTH_OK;
     }
     enum kth_status status =
-        client_session_open(client, session, client_deadline_ms(client, WAIT_MS));
+        client_session_open(client, session, client_deadline_ms(client, WORKER_WAIT_MS));
     if (status == KTH_OK) status = run_round(worker);
     if (status == KTH_ERR_SESSION) client_session_forget(client, session);
     client_session_release(client, session);
@@ -338,7 +268,7 @@ static void release_orphans(struct kth_worker *worker)
 {
     struct kth_held_list *held = NULL;
     shared_engine_lock(&worker->client->engine);
-    bool is_due = atomic_exchange(&session_of(worker)->may_have_orphans, false);
+    bool is_due = atomic_exchange(&worker_session(worker)->may_have_orphans, false);
     shared_engine_unlock(&worker->client->engine);
     /* The retry of a failed claim may still return the jobs. */
     if (!is_due || worker->claimer.open.count > 0) return;

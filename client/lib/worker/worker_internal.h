@@ -1,7 +1,8 @@
 /* worker_internal.h - State and functions shared by the parts of the worker.
  *
  * - worker.c creates, starts and shuts down the worker.
- * - worker_claim.c claims jobs, and open_claims.c decides how many claims overlap.
+ * - worker_claim.c runs the claim loop, and starts the claimed jobs.
+ * - worker_send.c sends claims, and open_claims.c decides how many claims overlap.
  * - worker_task.c runs handlers and reports their outcomes.
  * - worker_heartbeat.c renews leases, releases jobs and follows control requests.
  * - worker_watchdog.c starts the watchdog process.
@@ -163,6 +164,9 @@ struct worker_watchdog {
     struct kth_id sent_ids[CLIENT_SESSIONS_MAX];
 };
 
+/* Long-poll time of one claim. The worker notices a stop request within this time. */
+#define WORKER_WAIT_MS 1000u
+
 /* The state of the claim loop. Any thread may send a claim, but only the loop's thread receives the
  * responses. */
 struct worker_claimer {
@@ -249,6 +253,19 @@ bool worker_add_thread(struct kth_worker *worker);
 /* Runs the claim loop. Returns KTH_OK when the worker should stop, or an error if it cannot
  * continue. */
 enum kth_status worker_claim(struct kth_worker *worker);
+
+/* Returns how many jobs the worker may claim now, including those of its open claims. The caller
+ * holds the lock. */
+uint32_t worker_claimable_count(const struct kth_worker *worker);
+
+/* Returns the session of all claims. */
+struct client_session *worker_session(const struct kth_worker *worker);
+
+/* Returns the long-poll time of @claim. */
+uint32_t worker_claim_wait_ms(const struct kth_worker *worker, const struct open_claim *claim);
+
+/* Sends a new @claim, or retries it with the same number and count. The caller holds the lock. */
+void worker_send_claim(struct kth_worker *worker, const struct open_claim *claim);
 
 /* Sends claims for the free slots while the claim loop waits for a response. The caller holds the
  * lock. */
