@@ -71,15 +71,16 @@ module Kathikon
     end
 
     def heartbeat
-      @sent_at, session, wish = Kathikon.now, "/v1/sessions/#{@worker["session"]}", nil
+      @sent_at, session = Kathikon.now, "/v1/sessions/#{@worker["session"]}"
       jobs = call("POST", "#{session}/heartbeat")["jobs"] # first, because a poll would reopen an expired session
-      if @sent_at >= @polled_at + @control_interval
+      # After a stop request, a poll could reopen the session that the worker has just closed.
+      if @sent_at >= @polled_at + @control_interval && @wish != "stop"
         response = call("PUT", session, @worker["who"])
-        @polled_at, wish = @sent_at, response["wish"]
+        @polled_at, @wish = @sent_at, response["wish"]
         return send_to_worker(over: @worker["session"]) if response["number"] != @worker["number"]
       end
       enforce_limits(@sent_at - @awaiting_since, jobs) if @awaiting_since
-      send_to_worker(at: @sent_at, jobs: jobs, wish: wish)
+      send_to_worker(at: @sent_at, jobs: jobs, wish: @wish)
     rescue NotFound, Conflict
       send_to_worker(over: @worker["session"])
     rescue StandardError => e

@@ -41,6 +41,18 @@ class WatchdogTest < Minitest::Test
     assert_equal [%w[POST heartbeat]], @cluster.said
   end
 
+  def test_it_repeats_a_stop_request_without_polling_again
+    methods = []
+    Kathikon::Transport.recorder = ->(method, *) { { "jobs" => [], "number" => 1, "wish" => "stop" }.tap { methods << method } }
+    2.times do
+      after(nil)
+      @watchdog.instance_variable_set(:@polled_at, Kathikon.now - 20)
+      @watchdog.send(:heartbeat)
+      assert_equal "stop", @message[:wish]
+    end
+    assert_equal %w[POST PUT POST], methods
+  end
+
   def test_it_starts_after_a_deploy_has_removed_the_gem
     script = <<~RUBY
       require "\#{ARGV[0]}/lib/kathikon/watchdog_process"
