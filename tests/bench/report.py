@@ -145,7 +145,7 @@ def payload_targets(lines):
         return ratio(of(f"{name}-disk", "jobs_per_s", peer), of(f"{name}-memory", "jobs_per_s", peer))
 
     yield "Peak memory with 1 GB of 10 KB jobs waiting", of("backlog-memory"), "<=", 300, "MB"
-    yield "Memory per job, from one to two million jobs", of("stored-memory"), "<=", 330, "bytes"
+    yield "Memory per job whose arguments are on disk", of("stored-memory"), "<=", 330, "bytes"
     yield "Snapshot size per job", of("stored-snapshot"), "<=", 120, "bytes"
     yield "Enqueue rate of 10 KB jobs on 3 nodes, relative to `payload_max = 0`", relative("enq-10k", OURS), ">=", 0.8, ""
     yield "Bytes written per byte of args, beside a backlog of 1 GB", ratio(
