@@ -39,6 +39,13 @@ static void waiter_end(struct replica *r, struct waiter *waiter)
     waiters_remove(&r->waiters, waiter);
 }
 
+static void reject(struct replica *r, struct waiter *waiter, enum kth_status status)
+{
+    struct proposal *proposal = waiter->proposal;
+    waiter_end(r, waiter);
+    proposal->done(proposal, status, slice_of(NULL, 0));
+}
+
 static void respond_empty(struct replica *r, struct waiter *waiter)
 {
     struct proposal *proposal = waiter->proposal;
@@ -88,10 +95,44 @@ static bool find_job(struct replica *r, const struct command_claim *claim)
     return false;
 }
 
+/* An entry that is not applied yet may contain a copy of this claim, or enqueue a job that the claim
+ * could take. The idle @waiter therefore cannot time out until it is checked after that entry. */
+static void arm_after_pending(struct replica *r, struct waiter *waiter)
+{
+    uint64_t pending = proposer_pending(&r->proposer);
+    if (pending > 0) {
+        waiters_recheck_after(&r->waiters, waiter, pending);
+    } else {
+        waiters_arm(&r->waiters, waiter);
+    }
+}
+
+/* Appends the claim of @waiter to the log. Its client may be listening to another copy instead, so
+ * every copy waits for the result. */
+static void append(struct replica *r, struct waiter *waiter)
+{
+    proposer_append(&r->proposer, waiter->command, waiter->proposal);
+    struct waiter *copy = waiters_newest_copy(&r->waiters, &waiter->claim);
+    for (; copy != NULL; copy = waiters_older_copy(copy)) {
+        if (copy != waiter) copy->had_copy = true;
+        if (!copy->proposed) arm_after_pending(r, copy);
+    }
+}
+
 static void propose(struct replica *r, struct waiter *waiter, struct waiter_queue *woken_by)
 {
     waiters_propose(&r->waiters, waiter, woken_by);
-    proposer_append(&r->proposer, waiter->command, waiter->proposal);
+    append(r, waiter);
+}
+
+static uint32_t count_copies(const struct replica *r, const struct command_claim *claim)
+{
+    uint32_t count = 0;
+    const struct waiter *copy = waiters_newest_copy(&r->waiters, claim);
+    for (; copy != NULL; copy = waiters_older_copy(copy)) {
+        count++;
+    }
+    return count;
 }
 
 enum kth_status claims_submit(struct replica *r, const struct command *command,
@@ -100,27 +141,21 @@ enum kth_status claims_submit(struct replica *r, const struct command *command,
     const struct command_claim *claim = &command->claim;
     claimers_record(&r->claimers, r->fsm, claim, r->now.mono_ms);
     bool now = find_job(r, claim) || is_settled(r, claim);
-    if (now && claim->wait_ms == 0) {
+    uint32_t copies = count_copies(r, claim);
+    if (now && claim->wait_ms == 0 && copies == 0) {
         proposer_append(&r->proposer, command->bytes, proposal);
         return KTH_OK;
     }
-    if (waiters_is_full(&r->waiters)) return KTH_ERR_OVERLOADED;
+    if (waiters_is_full(&r->waiters) || copies >= CLAIM_COPIES_MAX) return KTH_ERR_OVERLOADED;
     struct waiter *waiter =
         waiters_add(&r->waiters, proposal, command->bytes, claim, r->now.mono_ms + claim->wait_ms);
     proposal->own.state = CLAIM_WAITS;
     proposal->own.copy = (uint8_t *)waiter;
     if (now) {
-        proposer_append(&r->proposer, command->bytes, proposal);
-        return KTH_OK;
-    }
-    waiters_idle(&r->waiters, waiter);
-    /* An entry that is not applied yet may contain an earlier attempt of this claim, or enqueue a
-     * job that the claim could take. Check the claim again after that entry is applied. */
-    uint64_t pending = proposer_pending(&r->proposer);
-    if (pending > 0) {
-        waiters_recheck_after(&r->waiters, waiter, pending);
+        append(r, waiter);
     } else {
-        waiters_arm(&r->waiters, waiter);
+        waiters_idle(&r->waiters, waiter);
+        arm_after_pending(r, waiter);
     }
     return KTH_OK;
 }
@@ -176,13 +211,15 @@ bool claims_on_result(struct replica *r, struct proposal *proposal, struct slice
         return false;
     }
     if (r->phase != PHASE_RUNNING || !replica_is_leader(r)) {
-        enum kth_status status = replica_is_leader(r) ? KTH_ERR_SHUTDOWN : KTH_ERR_NOT_LEADER;
-        waiter_end(r, waiter);
-        proposal->done(proposal, status, slice_of(NULL, 0));
+        reject(r, waiter, replica_is_leader(r) ? KTH_ERR_SHUTDOWN : KTH_ERR_NOT_LEADER);
         return true;
     }
     waiters_idle(&r->waiters, waiter);
-    waiters_arm(&r->waiters, waiter);
+    if (waiter->had_copy) {
+        arm_after_pending(r, waiter);
+    } else {
+        waiters_arm(&r->waiters, waiter);
+    }
     return true;
 }
 
@@ -214,11 +251,12 @@ void claims_on_applied(struct replica *r)
     struct waiter *waiter;
     uint64_t over = proposer_finished(&r->proposer);
     while ((waiter = waiters_take_recheck(&r->waiters, over)) != NULL) {
-        if (is_settled(r, &waiter->claim) &&
-            proposer_has_capacity(&r->proposer, waiter->command.size)) {
+        if (!is_settled(r, &waiter->claim)) {
+            waiters_arm(&r->waiters, waiter);
+        } else if (proposer_has_capacity(&r->proposer, waiter->command.size)) {
             propose(r, waiter, NULL);
         } else {
-            waiters_arm(&r->waiters, waiter);
+            reject(r, waiter, KTH_ERR_OVERLOADED); /* An empty response could hide leased jobs. */
         }
     }
     for (uint32_t left = r->waiters.hot_count; left > 0; left--) {
@@ -235,7 +273,9 @@ void claims_expire(struct replica *r)
 {
     struct waiter *waiter;
     while ((waiter = waiters_expired(&r->waiters, r->now.mono_ms)) != NULL) {
-        respond_empty(r, waiter);
+        /* The older copies end first, because nobody would receive a job that they took later. */
+        struct waiter *older = waiters_older_copy(waiter);
+        respond_empty(r, older != NULL && !older->proposed ? older : waiter);
     }
 }
 
@@ -252,9 +292,7 @@ void claims_fail_idle(struct replica *r, enum kth_status status)
     clear_all_hot(r);
     struct waiter *waiter;
     while ((waiter = waiters_first_idle(&r->waiters)) != NULL) {
-        struct proposal *proposal = waiter->proposal;
-        waiter_end(r, waiter);
-        proposal->done(proposal, status, slice_of(NULL, 0));
+        reject(r, waiter, status);
     }
 }
 

@@ -7,6 +7,9 @@
 
 #define EXPECTED_QUEUES 256u
 
+/* The most waiters with the same session and claim number: an original and its retries. */
+#define CLAIM_COPIES_MAX 16u
+
 /* The jobs that uncommitted commands will probably make claimable in one queue. This is only a hint.
  * If it is wrong, a claim gets no job and waits as usual. */
 struct expected_jobs {

@@ -199,8 +199,9 @@ void waiters_recheck_after(struct waiters *waiters, struct waiter *waiter, uint6
 {
     const struct waiter *last = TAILQ_LAST(&waiters->rechecks, waiter_rechecks);
     KTH_ASSERT(entry_number > 0);
-    KTH_ASSERT(waiter->recheck == 0);
     KTH_ASSERT(last == NULL || last->recheck <= entry_number);
+    due_heap_remove(&waiters->deadlines, &waiter->deadline);
+    recheck_clear(waiters, waiter);
     waiter->recheck = entry_number;
     TAILQ_INSERT_TAIL(&waiters->rechecks, waiter, rechecks);
 }
@@ -211,6 +212,34 @@ struct waiter *waiters_take_recheck(struct waiters *waiters, uint64_t entry_numb
     if (waiter == NULL || waiter->recheck > entry_number) return NULL;
     recheck_clear(waiters, waiter);
     return waiter;
+}
+
+/* ---- Copies of a claim ---- */
+
+static size_t claim_bucket(const struct waiters *waiters, const struct command_claim *claim)
+{
+    uint64_t seed = waiters->hash_seed ^ claim->claim_no;
+    return XXH3_64bits_withSeed(&claim->session, sizeof claim->session, seed) %
+           WAITERS_CLAIM_BUCKETS;
+}
+
+static struct waiter *find_copy(struct waiter *from, const struct command_claim *claim)
+{
+    while (from != NULL && (from->claim.claim_no != claim->claim_no ||
+                            !kth_id_equal(&from->claim.session, &claim->session))) {
+        from = LIST_NEXT(from, by_claim);
+    }
+    return from;
+}
+
+struct waiter *waiters_newest_copy(const struct waiters *waiters, const struct command_claim *claim)
+{
+    return find_copy(LIST_FIRST(&waiters->by_claim[claim_bucket(waiters, claim)]), claim);
+}
+
+struct waiter *waiters_older_copy(const struct waiter *waiter)
+{
+    return find_copy(LIST_NEXT(waiter, by_claim), &waiter->claim);
 }
 
 /* ---- Waiter lifecycle ---- */
@@ -235,6 +264,8 @@ struct waiter *waiters_add(struct waiters *waiters, struct proposal *proposal, s
         waiter->claim.queues[i].data = copy + offset;
         waiter->links[i] = (struct waiter_link){.waiter = waiter};
     }
+    struct waiter_bucket *bucket = &waiters->by_claim[claim_bucket(waiters, claim)];
+    LIST_INSERT_HEAD(bucket, waiter, by_claim);
     waiters->count++;
     return waiter;
 }
@@ -289,6 +320,7 @@ void waiters_remove(struct waiters *waiters, struct waiter *waiter)
 {
     if (!waiter->proposed) leave(waiters, waiter);
     woken_by_clear(waiters, waiter);
+    LIST_REMOVE(waiter, by_claim);
     KTH_ASSERT(waiters->count > 0);
     waiters->count--;
     free(waiter);

@@ -5,6 +5,8 @@
  * proposed claim gets no job, the waiter returns to its original position. A queue is woken, or
  * "hot", when jobs become claimable in it while it has waiters.
  *
+ * A claim and its retries have the same session and claim number, and are called copies.
+ *
  * Deadlines are monotonic milliseconds. Use only on the event-loop thread. This module does not
  * depend on the log or the state machine. The process aborts if allocation fails. */
 #ifndef KTH_NODE_REPLICA_BLOCKING_WAITERS_H
@@ -18,6 +20,8 @@
 #include "node/replica/blocking/due_heap.h"
 #include "node/replica/replica.h"
 #include "raft_fsm/command/command.h"
+
+#define WAITERS_CLAIM_BUCKETS 4096u
 
 struct waiter_queue;
 
@@ -34,10 +38,12 @@ struct waiter {
      * check is scheduled. */
     uint64_t recheck;
     bool proposed;
+    bool had_copy; /* Another copy of the claim was proposed while this waiter existed. */
     /* The queue whose wakeup caused this claim to be proposed, or NULL. */
     struct waiter_queue *woken_by;
     TAILQ_ENTRY(waiter) idle;
     TAILQ_ENTRY(waiter) rechecks;
+    LIST_ENTRY(waiter) by_claim;
     struct slice command;       /* A copy of the encoded claim, stored after the links. */
     struct command_claim claim; /* The decoded claim. Its slices point into the field above. */
     struct waiter_link links[]; /* One link for each queue of the claim. */
@@ -70,6 +76,8 @@ struct waiters {
     struct waiter_queue **buckets; /* Hash table by queue name, used only for lookups. */
     uint32_t bucket_count;         /* A power of two. */
     uint32_t queue_count;
+    /* Hash table of all waiters by session and claim number, used only for lookups. */
+    LIST_HEAD(waiter_bucket, waiter) by_claim[WAITERS_CLAIM_BUCKETS];
 };
 
 void waiters_init(struct waiters *waiters, uint32_t count_max, uint64_t hash_seed);
@@ -86,6 +94,11 @@ static inline bool waiters_is_full(const struct waiters *waiters)
 struct waiter *waiters_add(struct waiters *waiters, struct proposal *proposal, struct slice command,
                            const struct command_claim *claim, uint64_t deadline_ms);
 void waiters_remove(struct waiters *waiters, struct waiter *waiter);
+
+/* These iterate over the waiters for @claim, from the newest to the oldest, and end with NULL. */
+struct waiter *waiters_newest_copy(const struct waiters *waiters,
+                                   const struct command_claim *claim);
+struct waiter *waiters_older_copy(const struct waiter *waiter);
 
 /* Makes a proposed waiter idle and inserts it into its wait lists, in order of arrival. */
 void waiters_idle(struct waiters *waiters, struct waiter *waiter);
@@ -107,7 +120,8 @@ struct waiter *waiters_expired(const struct waiters *waiters, uint64_t now_ms);
 uint64_t waiters_deadline_ms(const struct waiters *waiters);
 
 /* Schedules @waiter to be checked again once the entry with sequence number @entry_number is
- * applied. The number must not decrease from one call to the next. */
+ * applied, and stops tracking its deadline. This replaces an earlier check. The number must not
+ * decrease from one call to the next. */
 void waiters_recheck_after(struct waiters *waiters, struct waiter *waiter, uint64_t entry_number);
 
 /* Returns a waiter that was scheduled to be checked after entry @entry_number or an earlier entry,

@@ -152,6 +152,64 @@ TEST(a_claim_repeated_while_the_first_is_being_served_gets_the_same_job)
     assert_int_equal(again.token, first.token);
 }
 
+/* The leader cannot tell that the client has abandoned the original's connection. */
+TEST(a_waiting_retry_gets_the_job_that_the_waiting_original_takes)
+{
+    for (uint32_t number = 1; number <= 4; number++) {
+        struct ask original;
+        struct ask retry;
+        struct ask enqueue;
+        bool expires_before_commit = number % 2 == 0;
+        bool is_disconnected = number > 2;
+        ask_claim(&original, cluster, leader, 1, number, 10000, "jobs");
+        ask_claim(&retry, cluster, leader, 1, number, expires_before_commit ? 51 : 10000, "jobs");
+        cluster_run(cluster, 50);
+        ask_enqueue(&enqueue, cluster, leader, number, "jobs");
+        if (is_disconnected) replica_cancel(cluster_replica(cluster, leader), &original.proposal);
+        assert_true(ask_wait(&retry, 1000));
+        assert_int_equal(retry.count, 1);
+        if (!is_disconnected) assert_int_equal(retry.token, original.token);
+    }
+}
+
+TEST(the_original_takes_no_job_after_its_retry_returned_none)
+{
+    struct ask original;
+    struct ask retry;
+    ask_claim(&original, cluster, leader, 1, 1, 10000, "jobs");
+    ask_claim(&retry, cluster, leader, 1, 1, 0, "jobs");
+    assert_true(ask_wait(&retry, 1000));
+    assert_int_equal(retry.count, 0);
+    done_enqueue(1, "jobs");
+    assert_int_equal(done_claim(1, 2, "jobs").count, 1);
+}
+
+TEST(a_retry_keeps_waiting_after_the_original_times_out)
+{
+    struct ask original;
+    struct ask retry;
+    ask_claim(&original, cluster, leader, 1, 1, 100, "jobs");
+    ask_claim(&retry, cluster, leader, 1, 1, 10000, "jobs");
+    assert_true(ask_wait(&original, 1000));
+    done_enqueue(1, "jobs");
+    assert_true(ask_wait(&retry, 1000));
+    assert_int_equal(retry.count, 1);
+}
+
+TEST(the_waiting_copies_of_one_claim_are_limited)
+{
+    static struct ask copies[CLAIM_COPIES_MAX + 1];
+    for (uint32_t i = 0; i <= CLAIM_COPIES_MAX; i++) {
+        ask_claim(&copies[i], cluster, leader, 1, 1, 60000, "jobs");
+        assert_int_equal(copies[i].refused, i < CLAIM_COPIES_MAX ? KTH_OK : KTH_ERR_OVERLOADED);
+    }
+    done_enqueue(1, "jobs");
+    for (uint32_t i = 0; i < CLAIM_COPIES_MAX; i++) {
+        assert_true(ask_wait(&copies[i], 1000));
+        assert_int_equal(copies[i].count, 1);
+    }
+}
+
 TEST(a_claim_of_an_unknown_session_does_not_wait)
 {
     struct ask claim;
