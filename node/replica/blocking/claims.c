@@ -206,6 +206,10 @@ bool claims_on_result(struct replica *r, struct proposal *proposal, struct slice
 {
     struct waiter *waiter = waiter_of(proposal);
     if (waiter == NULL) return false;
+    if (waiter->had_copy && is_empty(result) && is_settled(r, &waiter->claim)) {
+        reject(r, waiter, KTH_ERR_UNKNOWN); /* A later copy in this entry may have taken jobs. */
+        return true;
+    }
     if (!is_empty(result) || is_settled(r, &waiter->claim)) {
         waiter_end(r, waiter);
         return false;

@@ -172,6 +172,26 @@ TEST(a_waiting_retry_gets_the_job_that_the_waiting_original_takes)
     }
 }
 
+TEST(a_retry_is_not_empty_if_the_original_gets_a_job_later_in_the_same_entry)
+{
+    struct ask rival;
+    struct ask original;
+    struct ask retry;
+    struct ask enqueue;
+    struct proposer *proposer = &cluster_replica(cluster, leader)->proposer;
+    done_enqueue(1, "jobs");
+    ask_claim(&rival, cluster, leader, 2, 1, 10000, "jobs");
+    ask_claim(&original, cluster, leader, 1, 1, 10000, "jobs");
+    proposer->inflight_max = 0; /* The next commands share one entry. */
+    ask_claim(&retry, cluster, leader, 1, 1, 10000, "jobs");
+    cluster_run(cluster, 100);
+    ask_enqueue(&enqueue, cluster, leader, 2, "jobs");
+    proposer->inflight_max = 1;
+    assert_true(ask_wait(&original, 1000));
+    assert_int_equal(original.count, 1);
+    assert_int_equal(retry.status, KTH_ERR_UNKNOWN);
+}
+
 TEST(the_original_takes_no_job_after_its_retry_returned_none)
 {
     struct ask original;
