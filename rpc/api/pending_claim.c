@@ -136,16 +136,32 @@ static void finish_delivery(struct claim *claim, const struct exchange *exchange
 
 static void claim_send(struct claim *claim);
 
-static void reject(struct claim *claim)
+static void reject_request(struct claim *claim)
 {
     const struct call *call = &claim->upstream.call;
     struct api_request *request = claim->request;
-    if (request != NULL) {
-        api_reject(request, call->status, NULL, call->message);
-        request->handler_state = NULL;
-        claim->request = NULL;
-    }
+    if (request == NULL) return;
+    api_reject(request, call->status, NULL, call->message);
+    request->handler_state = NULL;
+    claim->request = NULL;
+}
+
+static void reject(struct claim *claim)
+{
+    reject_request(claim);
+    /* This claim number may have jobs, which the session's next request must not receive. */
+    if (claim->session != NULL && !claim->opening) claim->session->number = claim->command.claim_no;
     claim_drop(claim);
+}
+
+/* Repeats a pooled claim whose outcome is unknown, so that its jobs are released. */
+static void abandon(struct claim *claim)
+{
+    reject_request(claim);
+    claim->is_abandoned = true;
+    claim->wait_until_ms = 0;
+    claim->deadline_ms = os_now_ms() + RELEASE_MS;
+    claim_send(claim);
 }
 
 /* Recovers from an expired or full pooled session. Returns true if the claim should be retried. */
@@ -170,6 +186,9 @@ static void on_result(struct call *call)
     if (call->status != KTH_OK) {
         if (try_other_session(claim, call->status)) {
             claim_send(claim);
+        } else if (call->status == KTH_ERR_UNKNOWN && claim->is_pooled && !claim->opening &&
+                   !claim->is_abandoned) {
+            abandon(claim);
         } else {
             reject(claim);
         }

@@ -1,6 +1,6 @@
 /* pending_claim.h - A claim in flight, which can outlive its HTTP request.
  *
- * If the client disconnects while the claim is waiting, no job may stay leased without a worker.
+ * If the client disconnects or the request times out, no job may stay leased without a worker.
  * The API therefore repeats the claim with the same claim number and no wait, and releases any jobs
  * that the node returns. The API also releases the jobs if it cannot send the whole response. */
 #ifndef KTH_RPC_API_PENDING_CLAIM_H
@@ -33,6 +33,7 @@ struct claim {
     struct buffer releases; /* Commands that release the jobs that did not reach the client. */
     size_t released_bytes;  /* The part of `releases` that has been sent. */
     bool is_pooled;         /* The client supplied no session. */
+    bool is_abandoned;      /* The claim timed out, and is repeated only to release its jobs. */
     bool has_result;
     struct buffer rollback; /* Commands that release all the jobs, in case the response fails. */
 };

@@ -88,5 +88,16 @@ class NodesTest(ApiTest):
             return next((node for node in NODES if node.number == groups[0]["leader"]), None)
         return within(look, "nobody leads")
 
+    @contextlib.contextmanager
+    def without_majority(self, leader):
+        """Suspends the other nodes."""
+        try:
+            for node in self.others(leader):
+                os.kill(node.pid, signal.SIGSTOP)
+            yield
+        finally:
+            for node in self.others(leader):
+                os.kill(node.pid, signal.SIGCONT)
+
     def others(self, node):
         return [other for other in NODES if other is not node]

@@ -1,7 +1,5 @@
 """Tests NDJSON uploads while the cluster cannot commit."""
 import json
-import os
-import signal
 import uuid
 
 from api import LINES, send
@@ -32,13 +30,8 @@ class UploadTest(NodesTest):
         def upload(timeout_ms):
             return send("POST", f"/v1/jobs?timeout_ms={timeout_ms}{query}", lines, {"Content-Type": LINES}, leader.address)
 
-        try:
-            for node in self.others(leader):
-                os.kill(node.pid, signal.SIGSTOP)
+        with self.without_majority(leader):
             self.assertIn(upload(400).status, (503, 504))
-        finally:
-            for node in self.others(leader):
-                os.kill(node.pid, signal.SIGCONT)
         self.ask(leader, "GET", f"/v1/jobs/{ids[GROUP]}", status=404)
         answer = self.good(upload(600000))
         self.assertEqual(answer["new"] + answer["exists"], len(ids))
