@@ -74,7 +74,8 @@ class Pod:
 
     def report(self, phase):
         now = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime())
-        for kind, value in (("Initialized", self.initialized), ("ContainersReady", self.main.ready), ("Ready", self.main.ready)):
+        ready = self.main.ready
+        for kind, value in (("PodScheduled", True), ("Initialized", self.initialized), ("ContainersReady", ready), ("Ready", ready)):
             if self.conditions.get(kind, {}).get("status") != str(value):
                 self.conditions[kind] = {"type": kind, "status": str(value), "lastTransitionTime": now}
         status = {"phase": phase, "podIP": self.address, "podIPs": [{"ip": self.address}], "conditions": list(self.conditions.values()),
