@@ -56,7 +56,7 @@ defmodule Kathikon.Checkpoint do
     {:ok, value}
   rescue
     error ->
-      if not is_struct(error, Error) or error.reason == :invalid, do: call(job, :unsavable)
+      if not match?(%Error{reason: reason} when reason != :invalid, error), do: call(job, :unsavable)
       reraise error, __STACKTRACE__
   end
 
