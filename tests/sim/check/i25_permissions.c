@@ -137,13 +137,26 @@ static bool may_job(struct sim *sim, const struct span *span, uint8_t verb, cons
     return false;
 }
 
+/* A late completion follows a job from the user's queue into a dead-letter queue. The history does not
+ * say why a job moved, so each of its queues counts. */
+static bool may_follow(struct sim *sim, const struct span *span, const struct kth_id *id)
+{
+    const struct book_job *job = book_job_find(&sim->book, id);
+    for (uint32_t i = 0; job != NULL && i < job->version_count; i++) {
+        const struct job_view *view = &job->versions[i].view;
+        if (view->state != 0 && may(span, CLAIM, book_queue_name(view->queue))) return true;
+    }
+    return false;
+}
+
 static bool may_jobs(struct sim *sim, const struct span *span, struct command_complete items)
 {
     struct finish_item item;
     enum kth_status status;
     const char *why;
     while (complete_next(&items, &item, &status, &why)) {
-        if (status == KTH_OK && !may_job(sim, span, CLAIM, &item.id)) return false;
+        if (status != KTH_OK || may_job(sim, span, CLAIM, &item.id)) continue;
+        if (!items.is_late || !may_follow(sim, span, &item.id)) return false;
     }
     return true;
 }
