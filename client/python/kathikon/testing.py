@@ -117,11 +117,12 @@ def _installed() -> str:
 
 def _port(process: subprocess.Popen[bytes], log: Path, until: float) -> int:
     while True:
+        has_exited = process.poll() is not None  # checked first, so that the output includes the node's last line
         output = log.read_text()
         port = re.search(r" event=ready .*http_port=(\d+)", output)
         if port is not None and "event=leader_ready" in output:
             return int(port[1])
-        if process.poll() is not None:
+        if has_exited:
             raise RuntimeError(f"kathikond exited: {output.strip().rpartition(chr(10))[2]}")
         if time.monotonic() >= until:
             raise TimeoutError("timed out waiting for kathikond to start")

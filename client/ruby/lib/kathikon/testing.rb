@@ -65,7 +65,7 @@ module Kathikon
 
     def port(process, log, limit)
       until (output = File.read(log)).include?("event=leader_ready") && (port = output[/ event=ready .*http_port=(\d+)/, 1])
-        raise "kathikond exited: #{output.lines.last}" unless process.alive?
+        raise "kathikond exited: #{File.readlines(log).last}" unless process.alive?
         raise "timed out waiting for kathikond to start" if Kathikon.now >= limit
         sleep(0.01)
       end

@@ -17,7 +17,7 @@ from unittest import mock
 import jobs_of_tests as jobs
 from kathikon import Client, JobFailed, NewJob, NotFound, Worker, task
 from kathikon.task import tasks
-from kathikon.testing import node
+from kathikon.testing import _port, node
 
 early = Client()  # as at the top of an application's module
 there = node()
@@ -112,6 +112,12 @@ class NodeTest(unittest.TestCase):
             self.assertEqual(Client(url).get(early.enqueue(job_of_test := NewJob("test", {})).id)["worker"], "test")
         with self.assertRaises(NotFound):
             early.get(job_of_test.id)
+
+    def test_the_error_has_what_the_node_logged_just_before_it_exited(self):
+        log = mock.Mock(read_text=lambda: "unknown setting\n" if process.poll.called else "")
+        process = mock.Mock(**{"poll.return_value": 2})
+        with self.assertRaisesRegex(RuntimeError, "kathikond exited: unknown setting"):
+            _port(process, log, 0)
 
 
 class TlsTest(unittest.TestCase):

@@ -112,6 +112,15 @@ class WorkerTest < Minitest::Test
     assert_equal [[true, "available", "new"], [true, "scheduled", "new"], [holder.id, "", "duplicate"], "priority"] * 15, outcomes.map(&:value)
   end
 
+  def test_the_error_has_what_the_test_node_logged_just_before_it_exited
+    Dir.mktmpdir do |directory|
+      File.write(log = "#{directory}/log", "")
+      process = Object.new
+      process.define_singleton_method(:alive?) { File.write(log, "unknown setting\n") && false }
+      assert_match(/exited: unknown setting/, assert_raises(RuntimeError) { Kathikon::Testing.send(:port, process, log, 0) }.message)
+    end
+  end
+
   def test_a_worker_reaches_the_test_node_despite_isolation_and_an_access_token
     token, ENV["KATHIKON_TOKEN"] = ENV["KATHIKON_TOKEN"], "kth_#{"0" * 64}"
     Kathikon::Testing.isolate
