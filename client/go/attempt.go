@@ -48,7 +48,9 @@ func (e *engine) freeSlot(r *Running) {
 // OnDiscard hook has returned.
 func (e *engine) finish(r *Running, ending *outcome) {
 	defer r.cancel()
-	if e.report(r, ending) == "discarded" && ending.verb == "fail" {
+	if state := e.report(r, ending); state == "" {
+		e.set(func() { e.unreported[r.Token] = time.Now() })
+	} else if state == "discarded" && ending.verb == "fail" {
 		e.notifyDiscard(e.lifetime, r.Info, e.client, ending.cause)
 	}
 	e.makeRoom(func() { delete(e.held, r.Token) })

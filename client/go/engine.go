@@ -47,6 +47,7 @@ type engine struct {
 	// Jobs that a heartbeat listed but that are not in held. Maps each lease token to the sequence
 	// number of the last claim that may still deliver the job.
 	untracked       map[string]int
+	unreported      map[string]time.Time // by lease token: when a job ended without a stored outcome
 	undecodable     *outcome             // outcome to report for claimed jobs that could not be decoded
 	since           map[string]time.Time // timestamps by kind of problem or unknown task name
 	lastHeartbeat   time.Time            // when the last successful heartbeat was sent
@@ -58,7 +59,8 @@ type engine struct {
 }
 
 func newEngine(ctx context.Context, w *Worker, c *coordinator, index int) *engine {
-	e := &engine{Worker: w, coordinator: c, index: index, claims: newClaims(w), held: map[string]*Running{}, untracked: map[string]int{}}
+	e := &engine{Worker: w, coordinator: c, index: index, claims: newClaims(w), held: map[string]*Running{}}
+	e.untracked, e.unreported = map[string]int{}, map[string]time.Time{}
 	e.since = map[string]time.Time{"refused": time.Unix(0, 0)} // a rejection before the first successful claim is fatal
 	e.lifetime, e.cancelLifetime = context.WithCancel(detached{ctx})
 	e.shutdown, e.log = make(chan struct{}), guardLogger(w.Log)
@@ -302,7 +304,6 @@ func (e *engine) reconcile(theirs []Info, recovers bool) {
 	for _, one := range theirs {
 		known[one.Token] = true
 		lastClaim, isOld := e.untracked[one.Token]
-		ending := or(e.undecodable, &outcome{"fail", nil, errors.New("the worker lost track of the job")})
 		if held := e.held[one.Token]; held != nil {
 			if one.CancelRequested {
 				held.stop("cancelled")
@@ -316,12 +317,21 @@ func (e *engine) reconcile(theirs []Info, recovers bool) {
 			untracked[one.Token] = lastClaim
 			continue
 		}
+		ending := or(e.undecodable, &outcome{"release", nil, errors.New("no claim delivered the job")})
+		if _, hasEnded := e.unreported[one.Token]; hasEnded {
+			ending = &outcome{"fail", nil, errors.New("the worker lost track of the job")}
+		}
 		e.log.Error("kathikon: the cluster assigned a job to this worker, but it is not running here", "job", one.ID, "error", ending.cause)
 		go e.report(&Running{Info: one}, ending)
 	}
 	for token, one := range e.held {
 		if !known[token] && one.since.Before(e.lastHeartbeat) {
 			one.abandon("lost")
+		}
+	}
+	for token, ended := range e.unreported {
+		if !known[token] && ended.Before(e.lastHeartbeat) {
+			delete(e.unreported, token)
 		}
 	}
 	if e.untracked = untracked; recovers {

@@ -61,6 +61,7 @@ export class Pool {
     this.busy = 0; // slots in use
     this.held = new Map(); // by lease token: Lease
     this.untracked = new Map(); // by lease token: {since, lastClaim} when the cluster first listed a job that is not running here
+    this.unreported = new Map(); // by lease token: when a job ended without a stored outcome
     this.unknown = new Map(); // by task name: when the unknown task was first seen
     this.warnedAt = new Map(); // by warning: when it was last logged
     this.waiters = []; // callbacks waiting for a state change
@@ -299,6 +300,7 @@ export class Pool {
       if (job && job.cancel_requested) held.stop("cancelled");
       if (!job && held.since < sent && !held.ended) held.stop("lost");
     }
+    for (const [token, ended] of this.unreported) if (!theirs.has(token) && ended < sent) this.unreported.delete(token);
     for (const token of this.untracked.keys()) if (!theirs.has(token) || this.held.has(token)) this.untracked.delete(token);
     for (const [token, {id}] of theirs) {
       if (this.held.has(token)) continue;
@@ -309,7 +311,7 @@ export class Pool {
         this._interrupt(this.claims.open.filter(({isOverdue}) => isOverdue));
       } else if (sent > seen.since + 2 * (waitMs + hungMs) && !this.claims.hasOpenUpTo(seen.lastClaim)) {
         this.warn(`job ${id}`, "the cluster assigned it to this worker, but it is not running here", 0, "error");
-        this.reporter.report(id, token, ["fail", {reason: "the worker lost track of the job"}]);
+        this.reporter.report(id, token, this.unreported.has(token) ? ["fail", {reason: "the worker lost track of the job"}] : ["release", {}]);
       }
     }
     this._updateHeartbeat();
@@ -368,6 +370,7 @@ export class Pool {
     if (end.outcome && !completes && held.saved) await held.saved.idle(); // the outcome ends the lease that a save needs
     if (end.outcome && held.pendingProgress) await held.sendProgress();
     const stored = end.outcome && (await this.reporter.report(id, token, end.outcome));
+    if (!stored) this.unreported.set(token, now());
     if (completes) this.ended(job, {outcome: stored && stored.outcome, value: end.value, tookMs: end.tookMs});
     if (known && known.onDiscard) await this._notifyIfDiscarded(known.onDiscard, held, job, end, stored);
     this.held.delete(token);

@@ -26,13 +26,13 @@ class Report(NamedTuple):
 
 class Reporter:
     """Sends outcomes, and calls `on_reported` once an outcome needs no more retries. It receives the lease token, and
-    whether the cluster has discarded the job.
+    the job's new state, or None if the outcome was not stored.
 
     Use it only from the engine's event loop. `post` sends a request, and `spawn` starts a task.
     """
 
     def __init__(self, post: Callable[[str, Any], Awaitable[Any]], spawn: Callable[[Coroutine[Any, Any, Any]], object],
-                 on_reported: Callable[[str, bool], None]) -> None:
+                 on_reported: Callable[[str, str | None], None]) -> None:
         self._post, self._spawn, self._on_reported = post, spawn, on_reported
         self._waiting: dict[str, deque[Report]] = {"complete": deque(), "release": deque()}
         self._senders = dict.fromkeys(self._waiting, 0)
@@ -50,24 +50,24 @@ class Reporter:
 
     async def send(self, id: str, token: str, verb: str, fields: dict[str, Any]) -> None:
         """Report one outcome, retrying until a node responds. An invalid outcome is replaced once with a simpler one."""
-        is_discarded = False
+        state = None
         try:
             try:
-                is_discarded = await self._post_one(id, token, verb, fields)
+                state = await self._post_one(id, token, verb, fields)
             except errors.Invalid as error:
                 log.warning("job %s: the cluster rejected the outcome: %s", id, error)
-                is_discarded = await self._post_one(id, token, *after_rejection((verb, fields), str(error)))
+                state = await self._post_one(id, token, *after_rejection((verb, fields), str(error)))
         except errors.Error as error:
             log.warning("job %s: the outcome was not recorded: %s", id, error)
         finally:
-            self._on_reported(token, is_discarded)
+            self._on_reported(token, state)
 
-    async def _post_one(self, id: str, token: str, verb: str, fields: dict[str, Any]) -> bool:
-        """Return whether the job is now discarded."""
+    async def _post_one(self, id: str, token: str, verb: str, fields: dict[str, Any]) -> str | None:
+        """Return the job's new state."""
         if "reason" in fields:
             fields = {**fields, "reason": cut(fields["reason"], REASON_BYTES)}
-        moved = await self._post_patiently(f"job {id}", f"/v1/jobs/{id}/{verb}", {"token": token, **fields})
-        return bool(moved.get("state") == "discarded")
+        moved: dict[str, Any] = await self._post_patiently(f"job {id}", f"/v1/jobs/{id}/{verb}", {"token": token, **fields})
+        return moved.get("state")
 
     async def _post_patiently(self, subject: str, path: str, body: Any) -> Any:
         pause = PAUSE
@@ -85,22 +85,22 @@ class Reporter:
         """Send bulk requests until no report waits. A report that the cluster does not confirm is sent again alone."""
         try:
             while reports := _take(self._waiting[verb]):
-                for report, is_confirmed in zip(reports, await self._post_bulk(verb, reports)):
-                    if is_confirmed:
-                        self._on_reported(report.token, False)
+                for report, state in zip(reports, await self._post_bulk(verb, reports)):
+                    if state:
+                        self._on_reported(report.token, state)
                     else:
                         self._spawn(self.send(report.id, report.token, verb, report.fields))
         finally:
             self._senders[verb] -= 1
 
-    async def _post_bulk(self, verb: str, reports: list[Report]) -> list[bool]:
-        """Return whether the cluster confirmed each report."""
+    async def _post_bulk(self, verb: str, reports: list[Report]) -> list[str | None]:
+        """Return each job's new state, or None if the cluster did not confirm its report."""
         try:
             body = encode({"jobs": [{"id": id, "token": token, **fields} for id, token, fields in reports]}).encode()
             rows = (await self._post_patiently(f"{len(reports)} jobs", f"/v1/jobs/{verb}", body))["jobs"]
-            return ["status" not in row for _, row in zip(reports, rows, strict=True)]
+            return [None if "status" in row else row["state"] for _, row in zip(reports, rows, strict=True)]
         except Exception:  # a single request shows which report is at fault
-            return [False] * len(reports)
+            return [None] * len(reports)
 
 
 def _take(waiting: deque[Report]) -> list[Report]:

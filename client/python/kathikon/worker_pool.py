@@ -66,6 +66,7 @@ class WorkerPool:
         # Jobs that a heartbeat listed but that the worker does not hold. Maps each lease token to the sequence number
         # of the last claim that may still deliver the job.
         self._untracked: dict[str, int] = {}
+        self._unreported: dict[str, float] = {}  # by lease token: when a job ended without a stored outcome
         self._heartbeat_at = 0.0  # when the last successful heartbeat was sent
         self._served = False
         self._rejected_at: float | None = None
@@ -257,13 +258,16 @@ class WorkerPool:
 
     def _report(self, held: ClaimedJob, outcome: Outcome | None) -> None:
         if outcome is None:
+            self._unreported[held.token] = time.monotonic()
             self._forget(held.token)
         elif held.token in self.held:  # otherwise the shutdown has given up on the job
             self._reporter.add(held.attempt.id, held.token, *outcome)
 
-    def _on_reported(self, token: str, is_discarded: bool) -> None:
+    def _on_reported(self, token: str, state: str | None) -> None:
+        if state is None:
+            self._unreported[token] = time.monotonic()
         if (held := self.held.get(token)) is not None and held.error is not None:
-            hook = partial(self._engine.on_discard, held.attempt, held.error) if is_discarded else None
+            hook = partial(self._engine.on_discard, held.attempt, held.error) if state == "discarded" else None
             self.slots.free_after(hook, partial(self._forget, token))
         else:
             self._forget(token)
@@ -339,13 +343,15 @@ class WorkerPool:
                     held.attempt.stop("cancelled")
             elif held.since < at:
                 held.lose("the lease expired")
+        self._unreported = {token: ended for token, ended in self._unreported.items() if token in theirs or ended >= at}
         untracked = {token: self._untracked.get(token, self._claims.last) for token in theirs.keys() - self.held.keys()}
         if untracked.keys() - self._untracked.keys():  # a claim response may have been lost
             self._resend_claims()
         for token, last_claim in untracked.items():
             if token in self._untracked and not self._claims.has_open_up_to(last_claim):
                 log.error("job %s: the cluster assigned it to this worker, but it is not running here", theirs[token]["id"])
-                self._spawn(self._reporter.send(theirs[token]["id"], token, "fail", {"reason": "the worker lost track of the job"}))
+                outcome = ("fail", {"reason": "the worker lost track of the job"}) if token in self._unreported else ("release", {})
+                self._spawn(self._reporter.send(theirs[token]["id"], token, *outcome))
         self._untracked = untracked
 
     def _lose_session(self) -> None:

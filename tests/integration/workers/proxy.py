@@ -9,7 +9,8 @@ Besides the responses in IN_PLACE, the actions are "cut", "hang" and "garble", w
 completions pile up in the worker, and "reject rows", which delays a completion and rejects two rows if it has at least three.
 "needs a second" and "needs two seconds" reject a request with a shorter timeout_ms, as a slow cluster would. "withhold" loses every
 response to one claim until the worker has used all claim numbers that the cluster's window allows. "late" delays a response.
-"silent" neither forwards a request nor responds to it.
+"silent" neither forwards a request nor responds to it. "drop job" hides the last job of the first claim, as if a delayed
+claim had taken that job.
 
 With `trickle`, each claim gets at most one job, as if jobs arrived one by one. A worker then keeps several claims in flight.
 
@@ -72,6 +73,7 @@ class Proxy:
         self.seen = set()  # "bulk completion", "rejected rows", "lease header" and "prefetched jobs", once they have passed through the proxy
         self.audit = ClaimAudit(self.seen)
         self.withheld = None  # the number of a claim
+        self.dropped = None  # a lease token
         self.rejected = set()  # the ids of rejected rows; a row is rejected only once
         self.has_completed = False
         self.early_leases = set()  # the tokens of the jobs that were claimed before the first completion
@@ -191,6 +193,9 @@ class Proxy:
                 if do == "hang":
                     await reader.read(1)  # until the worker gives it up
                     return
+                if do == "drop job" and (jobs := json.loads(body).get("jobs")):
+                    self.dropped = self.dropped or jobs[-1]["token"]
+                    head, body = with_body(head, {"jobs": [job for job in jobs if job["token"] != self.dropped]})
                 if do == "garble" and b'"jobs":[{' in body:
                     body = b"\xff" * len(body)
                 if claim and head.startswith(b"HTTP/1.1 200"):

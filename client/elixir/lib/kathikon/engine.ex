@@ -48,6 +48,7 @@ defmodule Kathikon.Engine do
   # - step_due: a :step message is pending
   # - poll_due: a poll for control requests waits for the next heartbeat response
   # - untracked: jobs that heartbeats list but `held` lacks, as lease token => {time first seen, last claim then}
+  # - unreported: when a job ended without a stored outcome, by lease token
   # - route: the addresses that requests go to, or nil while tests must not reach the cluster
   # - parent: the worker's coordinator
   # - stopping: an atomic flag that tells handlers that this worker is shutting down
@@ -55,7 +56,7 @@ defmodule Kathikon.Engine do
               [:route, :stopping, :parent, :heartbeat_timer, :exit_reason, :prefetch, reporter: %Reporter{}] ++
               [claims: %Claims{}, single_claims: 0, running: 0, step_due: false, wait_ms: @busy_wait_ms] ++
               [pause_ms: @pause_ms, refused_at: :first, pauses: false, quiet: false, poll_due: false] ++
-              [tasks: %{}, held: %{}, untracked: %{}, trouble: %Trouble{}]
+              [tasks: %{}, held: %{}, untracked: %{}, unreported: %{}, trouble: %Trouble{}]
 
   def start_link(options), do: GenServer.start_link(__MODULE__, [parent: self()] ++ options)
 
@@ -265,6 +266,7 @@ defmodule Kathikon.Engine do
   defp done({:heartbeat, sent}, {:ok, %{"jobs" => jobs}}, s) do
     theirs = Map.new(jobs, &{&1["token"], &1})
     s = Enum.reduce(s.held, s, fn {token, held}, s -> reconcile(s, token, held, theirs[token], sent) end)
+    s = %{s | unreported: Map.filter(s.unreported, fn {token, ended} -> is_map_key(theirs, token) or ended >= sent end)}
     untracked = Map.drop(theirs, Map.keys(s.held))
     s = Enum.reduce(untracked, %{s | untracked: Map.take(s.untracked, Map.keys(untracked))}, &untracked(&1, &2, sent))
     schedule_heartbeat(poll(s), every_ms(s))
@@ -276,7 +278,7 @@ defmodule Kathikon.Engine do
     s = %{s | running: s.running - 1, prefetch: Prefetch.handler_took(s.prefetch, microseconds)}
 
     cond do
-      outcome == nil -> %{s | held: Map.delete(s.held, token)}
+      outcome == nil -> done({:report, token}, nil, s)
       progress -> report_alone(put_in(s.held[token], %{held | progress: nil}), {job.id, token, outcome}, progress)
       true -> report(s, job.id, token, outcome)
     end
@@ -298,7 +300,10 @@ defmodule Kathikon.Engine do
     Enum.reduce(unconfirmed, %{s | held: Map.drop(s.held, stored), reporter: reporter}, &report_alone(&2, &1, nil))
   end
 
-  defp done({:report, token}, _, s), do: %{s | held: Map.delete(s.held, token)}
+  defp done({:report, token}, state, s) when is_binary(state), do: %{s | held: Map.delete(s.held, token)}
+
+  defp done({:report, token}, _, s),
+    do: %{s | held: Map.delete(s.held, token), unreported: Map.put(s.unreported, token, now())}
 
   defp done({:progress, token}, {:error, error}, s),
     do: s |> warn("progress was not stored", error) |> send_progress(token)
@@ -387,7 +392,8 @@ defmodule Kathikon.Engine do
   end
 
   # Handles a job that the cluster lists but the worker does not hold. The claim response may have
-  # been lost, so an overdue claim is resent. If the job still does not arrive, it fails.
+  # been lost, so an overdue claim is resent. If the job still does not arrive, it is released,
+  # unless it has already run.
   defp untracked({token, %{"id" => id}}, s, sent) do
     {since, last_claim} = seen = Map.get(s.untracked, token, {sent, s.claims.last})
 
@@ -397,7 +403,8 @@ defmodule Kathikon.Engine do
 
       sent > since + 2 * (@wait_ms + @hung_ms) and not Claims.open_up_to?(s.claims, last_claim) ->
         why = "the worker lost track of the job"
-        s |> warn("job #{id}", why, 0, :error) |> report(id, token, Outcome.fail(why))
+        outcome = if is_map_key(s.unreported, token), do: Outcome.fail(why), else: {:release, %{}}
+        s |> warn("job #{id}", why, 0, :error) |> report(id, token, outcome)
 
       true ->
         s

@@ -43,7 +43,7 @@ module Kathikon
 
     attr_reader :id, :worker, :queue, :attempt, :max_attempts, :tags, :batch, :token, :args, :stop_reason, :group
     attr_reader :lease, :since, :latest_progress, :trace # internal to the engine
-    attr_accessor :sent_progress, :prefetched, :finished, :abandoned, :failure # internal to the engine
+    attr_accessor :sent_progress, :prefetched, :finished, :reported, :abandoned, :failure # internal to the engine
     attr_reader :claimed, :client # internal to the Active Job adapter
     attr_accessor :execution # internal to the Active Job adapter
     attr_writer :on_progress, :shutdown_probe # internal to the engine

@@ -49,6 +49,7 @@ module Kathikon
       @lock, @claims = Monitor.new, Claims.new(@claimers = Claims.most(plan.concurrency, @worker.prefetch))
       @changed, @claimable = @lock.new_cond, @lock.new_cond # only the claimers wait for `claimable`, which each job signals
       @held, @untracked, @unknown, @groups, @hung = {}, {}, {}, [], []
+      @unreported = {} # by lease token: when a job ended without a stored outcome
       @single_claims, @heartbeat_at, @every, @shutdown_probe = 0, 0.0, HEARTBEAT_MAX, -> { @stopping }
       @handlers, @limits = {}, {} # the threads and deadlines of the running handlers that have a time limit, by lease token
       @slots = Slots.new(plan.concurrency, -> { @lock.synchronize { @claimable.signal } }) { |attempt| work_on(attempt) }
@@ -316,7 +317,10 @@ module Kathikon
     def forget(attempts)
       @lock.synchronize do
         @claimable.signal if @held.size + @claims.reserved >= @held_max
-        attempts.each { |attempt| @held.delete(attempt.token) }
+        attempts.each do |attempt|
+          @held.delete(attempt.token)
+          @unreported[attempt.token] = Kathikon.now unless attempt.reported
+        end
         @changed.broadcast if @stopping
       end
     end
@@ -416,16 +420,20 @@ module Kathikon
       @heartbeat_at, theirs, ours = at, jobs.to_h { |job| [job["token"], job] }, @lock.synchronize { @held.dup }
       ours.each { |token, attempt| attempt.stop("cancelled") if theirs.dig(token, "cancel_requested") }
       lose("the lease expired") { |attempt| !theirs.key?(attempt.token) && attempt.since < at }
-      @lock.synchronize { note_untracked(theirs.except(*@held.keys, *ours.keys)) }
+      @lock.synchronize do
+        @unreported.select! { |token, ended| theirs.key?(token) || ended >= at }
+        note_untracked(theirs.except(*@held.keys, *ours.keys))
+      end
     end
 
-    # Fails the jobs that no open claim can deliver anymore. The caller holds the lock.
+    # Ends the leases of the jobs that no open claim can deliver anymore. The caller holds the lock.
     def note_untracked(untracked)
       interrupt_claims if (untracked.keys - @untracked.keys).any? # a response may have been lost, so resend the claims
       untracked.each do |token, job|
         next if !@untracked[token] || @claims.open_up_to?(@untracked[token])
         log(:error, "job #{job["id"]}: the cluster assigned it to this worker, but it is not running here")
-        Thread.new { @reporter.report(job["id"], token, *Endings.failed("the worker lost track of the job")) }
+        ending = @unreported.key?(token) ? Endings.failed("the worker lost track of the job") : ["release", {}]
+        Thread.new { @reporter.report(job["id"], token, *ending) }
       end
       @untracked = untracked.to_h { |token, _| [token, @untracked[token] || @claims.last] }
     end

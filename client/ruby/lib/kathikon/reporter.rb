@@ -93,7 +93,7 @@ module Kathikon
     def send_shared(verb, rows)
       responses = post_rows(verb, rows.map(&:last))
       confirmed, others = rows.map(&:first).partition.with_index { |_, position| responses[position]&.key?("state") }
-      @on_reported.call(confirmed.map(&:attempt))
+      @on_reported.call(confirmed.map(&:attempt).each { |attempt| attempt.reported = true })
       others.each { |report| send_alone(report) }
     end
 
@@ -115,7 +115,8 @@ module Kathikon
     def send_single(attempt, verb, fields)
       send_progress(attempt)
       response = report(attempt.id, attempt.token, verb, fields)
-      response["state"] if response.is_a?(Hash)
+      attempt.reported = response.is_a?(Hash)
+      response["state"] if attempt.reported
     end
 
     def deliver(one)

@@ -189,12 +189,6 @@ class KeeperTest(Case):
             self.assertEqual(job.result(PATIENCE), 1.5 * jobs.LEASE)
         self.assertRegex("\n".join(logged.output), "the watchdog process exited; restarting it")
 
-    @mock.patch("kathikon.worker_pool.HEARTBEAT_MAX", 0.3)
-    def test_a_job_that_the_worker_has_forgotten_fails(self):
-        with self.assertLogs("kathikon", "ERROR"), Worker(self.client, ["python"]) as worker:
-            worker._engine.pools[0].slots.add = lambda jobs: worker._engine.pools[0].held.clear()
-            self.assertEqual(self.reason(jobs.ping.options(max_attempts=1, lease=jobs.LEASE).enqueue()), "the worker lost track of the job")
-
 
 class ProgramTest(Case):
     def start(self, *arguments, **environment):

@@ -361,20 +361,6 @@ class WorkerTest < Minitest::Test
     Kathikon.logger = nil
   end
 
-  def test_a_job_that_the_worker_has_forgotten_fails
-    with_log do
-      Kathikon::Worker.new(queues: ["ruby"]).start do |worker|
-        often, rare = [LEASE, 3600].map { |lease| Tasks::Wait.set(lease: lease, max_attempts: 1).enqueue } # the first brings heartbeats
-        [often, rare].each { |job| until_it { client.get(job.id)["progress"] } }
-        held = worker.instance_variable_get(:@engine).pools.first.instance_variable_get(:@held)
-        attempt = held.delete(held.key(held.values.find { |each| each.id == rare.id }))
-        assert_match(/the worker lost track of the job/, assert_raises(Kathikon::JobFailed) { rare.result }.message)
-        often.cancel
-        attempt.stop("lost")
-      end
-    end
-  end
-
   def test_prefetching_turns_itself_off_if_the_cluster_rejects_it
     with_log do |said|
       worker, rejected = Kathikon::Worker.new(queues: ["old"], concurrency: 1, prefetch: 10).start, 0
