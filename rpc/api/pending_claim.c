@@ -264,6 +264,8 @@ static void on_end(void *handler_state)
         /* The worker has its own session, and recovers the jobs by repeating the claim number. */
         claim_drop(claim);
     } else {
+        uint64_t release_until_ms = os_now_ms() + RELEASE_MS;
+        if (claim->deadline_ms < release_until_ms) claim->deadline_ms = release_until_ms;
         claim_stop_waiting(claim);
     }
 }

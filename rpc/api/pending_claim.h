@@ -2,7 +2,8 @@
  *
  * If the client disconnects or the request times out, no job may stay leased without a worker.
  * The API therefore repeats the claim with the same claim number and no wait, and releases any jobs
- * that the node returns. The API also releases the jobs if it cannot send the whole response. */
+ * that the node returns. The API also releases the jobs if it cannot send the whole response.
+ * If the cluster stays unavailable for RELEASE_MS, the API gives up and the leases expire. */
 #ifndef KTH_RPC_API_PENDING_CLAIM_H
 #define KTH_RPC_API_PENDING_CLAIM_H
 
