@@ -1,0 +1,58 @@
+#!/usr/bin/env bash
+# Compares today's behavior with that of each release. tests/releases/behavior/README.md describes the programs and their differences.
+#
+#   tests/integration/compat/test_behavior.sh [SUBJECT...]
+#
+# A subject is a directory in tests/releases/behavior, or `self` for the comparer's unit test. The default is all of them.
+# shellcheck source=tests/integration/shell/common.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
+behavior=$root/tests/releases/behavior
+export KATHIKOND=$kathikond KATHIKON=$kathikon KTH_BUILD=$build KTH_TIME_FACTOR=$factor PYTHONDONTWRITEBYTECODE=1
+declare -A trees=([today]=$root)
+
+# Takes each release's client directory from git, and adds it to `trees`.
+extract_releases() {
+  local version commit
+  while read -r version commit; do
+    trees[$version]=$scratch/trees/$version
+    mkdir -p "${trees[$version]}"
+    git -C "$root" archive "$commit" client | tar -x -C "${trees[$version]}" ||
+      fail "cannot take the packages of $version from git; in a shallow clone, run git fetch --unshallow"
+  done < <("$root/tests/releases/build" --list)
+}
+
+# observe SUBJECT: writes $scratch/SUBJECT/VERSION.txt for each version. The versions run concurrently, because they mostly wait.
+observe() {
+  local version here code=0
+  local -A runs=()
+  for version in "${!trees[@]}"; do
+    here=$scratch/$1/$version
+    mkdir -p "$here" "$here.tmp"
+    env -C "$here" "$mark=1" TMPDIR="$here.tmp" KTH_FIRST_PORT=$((ports_first + ${#runs[@]} * 10)) \
+      timeout -k 5 $((600 * factor)) "$behavior/$1/run" "$version" "${trees[$version]}" >"$here.txt" 2>"$here.log" </dev/null &
+    runs[$version]=$!
+  done
+  for version in "${!runs[@]}"; do
+    wait "${runs[$version]}" && continue
+    echo "FAILED: $1/run $version exited with code $?:"
+    tail -n 40 "$scratch/$1/$version.log" | cut -c 1-300
+    code=1
+  done
+  stop_started
+  return "$code"
+}
+
+if [ $# -eq 0 ]; then
+  set -- self
+  for program in "$behavior"/*/run; do set -- "$@" "$(basename "${program%/run}")"; done
+fi
+[ "$*" = self ] || { extract_releases && take_ports; }
+for subject; do
+  if [ "$subject" = self ]; then
+    /usr/bin/python3 "$behavior/test_compare.py" || failed=1
+    continue
+  fi
+  [ -x "$behavior/$subject/run" ] || fail "$subject is not a subject, because $behavior/$subject/run is not an executable file"
+  observe "$subject" &&
+    /usr/bin/python3 "$behavior/compare.py" "$behavior/$subject/differences.txt" "$root/CHANGELOG.md" "$scratch/$subject" || failed=1
+done

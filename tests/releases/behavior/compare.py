@@ -1,0 +1,124 @@
+"""Checks that a subject's differences.txt lists exactly the differences between each release's output and today's.
+
+    compare.py DIFFERENCES CHANGELOG OUTPUTS
+
+OUTPUTS is a directory with today.txt, and VERSION.txt for each release. README.md describes the formats.
+"""
+import itertools
+import sys
+from collections import defaultdict, namedtuple
+from pathlib import Path
+
+Change = namedtuple("Change", "case was now")
+Entry = namedtuple("Entry", "place releases changes regression")
+# The keywords that can follow each keyword of an entry.
+START, END = "the start of the entry", "the end of the entry"
+NEXT = {START: ["releases"], "releases": ["case"], "case": ["was"], "was": ["now"], "now": ["case", "wrong", "regression"],
+        "wrong": ["changelog"], "changelog": [END], "regression": [END]}
+
+
+class Malformed(Exception):
+    """An input cannot be compared."""
+
+
+def read_output(path):
+    """Returns the result of each combination that a program printed."""
+    results = {}
+    for number, line in enumerate(path.read_text().splitlines(), 1):
+        case, _, result = (part.strip() for part in line.partition(": "))
+        if not case or not result:
+            raise Malformed(f"{path}:{number}: expected COMBINATION: RESULT, but found {line!r}")
+        if case in results:
+            raise Malformed(f"{path}:{number}: the combination {case!r} is printed twice")
+        results[case] = result
+    return results
+
+
+def parse_entry(lines, changelog):
+    """Returns the entry in a list of (place, line)."""
+    values, previous = defaultdict(list), START
+    for place, line in lines:
+        keyword, *value = line.split(maxsplit=1)
+        if keyword not in NEXT[previous]:
+            raise Malformed(f"{place}: expected {' or '.join(NEXT[previous])}, but found {keyword!r}")
+        if not value:
+            raise Malformed(f"{place}: {keyword} needs a value")
+        if keyword == "changelog" and " ".join(value[0].split()) not in changelog:
+            raise Malformed(f"{place}: the changelog does not contain {value[0]!r}")
+        values[keyword] += value
+        previous = keyword
+    if END not in NEXT[previous]:
+        raise Malformed(f"{place}: expected {' or '.join(NEXT[previous])} after this line")
+    changes = list(map(Change, values["case"], values["was"], values["now"]))
+    return Entry(lines[0][0], values["releases"][0].split(), changes, "".join(values["regression"]))
+
+
+def read_entries(path, changelog_path):
+    """Returns the entries of a differences.txt. A subject without differences needs no file."""
+    changelog = " ".join(changelog_path.read_text().split())
+    text = path.read_text() if path.exists() else ""
+    lines = [(f"{path}:{number}", line.strip()) for number, line in enumerate(text.splitlines(), 1) if not line.lstrip().startswith("#")]
+    return [parse_entry(list(group), changelog) for is_blank, group in itertools.groupby(lines, lambda line: not line[1]) if not is_blank]
+
+
+def entry_problems(entries, releases, today):
+    """Yields a message for each listed difference that is stale or repeated."""
+    seen = set()
+    for entry in entries:
+        for release, change in itertools.product(entry.releases, entry.changes):
+            was, now = releases.get(release, {}).get(change.case), today.get(change.case)
+            if release not in releases:
+                yield f"{entry.place}: {release} is not a release; the releases are {' '.join(releases)}"
+            elif (release, change.case) in seen:
+                yield f"{entry.place}: {change.case!r} is listed twice for {release}"
+            elif was == now or (was, now) != (change.was, change.now):
+                yield (f"{entry.place}: {change.case!r} is stale, so update or remove it\n"
+                       f"  {release} prints: {was or '(no such line)'}\n  today prints: {now or '(no such line)'}")
+            seen.add((release, change.case))
+
+
+def output_problems(entries, releases, today, path):
+    """Yields a message for each combination that today's code lacks, and entries to paste for the unlisted differences."""
+    if not any(releases.values()):
+        yield "no release printed anything, so nothing was compared"
+    listed = {pair for entry in entries for pair in itertools.product(entry.releases, entry.changes)}
+    unlisted = defaultdict(list)
+    for release, results in releases.items():
+        for case, was in results.items():
+            change = Change(case, was, today.get(case))
+            if change.now is None:
+                yield f"{release} prints {case!r}, but today's code does not"
+            elif was != change.now and (release, change) not in listed:
+                unlisted[change].append(release)
+    if unlisted:
+        yield f"the behavior has changed. Restore it, or complete these entries and add them to {path}:\n" + "".join(
+            f"\nreleases   {' '.join(versions)}\ncase       {case}\nwas        {was}\nnow        {now}\nwrong\nchangelog\n"
+            for (case, was, now), versions in unlisted.items())
+
+
+def main(differences, changelog, outputs):
+    """Prints the known regressions and the problems, and returns the exit code."""
+    subject = differences.parent.name
+    try:
+        entries = read_entries(differences, changelog)
+        today = read_output(outputs / "today.txt")
+        releases = {path.stem: read_output(path) for path in sorted(outputs.glob("[0-9]*.txt"))}
+    except Malformed as error:
+        print(f"FAILED: {subject}: {error}")
+        return 1
+    for entry in entries:
+        if entry.regression:
+            print(f"known regression of {subject}, compared with {' '.join(entry.releases)}: {entry.regression}")
+    problems = [*entry_problems(entries, releases, today), *output_problems(entries, releases, today, differences)]
+    for problem in problems:
+        print(f"FAILED: {subject}: {problem}")
+    if problems:
+        return 1
+    for release, results in releases.items():
+        if results:
+            print(f"ok  {subject}: {len(results)} combinations of {release}, of which {len(results.items() - today.items())} differ as listed")
+    return 0
+
+
+if __name__ == "__main__":
+    sys.exit(main(*map(Path, sys.argv[1:])) if len(sys.argv) == 4 else __doc__)
