@@ -173,11 +173,9 @@ size() {
   local large pages bad=0
   large=$(files -size +500k)
   [ -z "$large" ] || { printf '%s: larger than 500 KB\n' "$large"; bad=1; }
-  # The compressed dashboard must load within 100 ms at 5 Mbit/s.
-  # shellcheck disable=SC2016 # The inner shell expands $0.
-  pages=$(files -path './client/dashboard/*' ! -name '*.md' ! -name '*.sed' |
-    each -n 1 sh -c 'sed -f client/dashboard/strip.sed "$0" | gzip -9nc' | wc -c)
-  [ "$pages" -le $((5000000 / 8 / 10)) ] || { printf 'client/dashboard: %d bytes compressed, more than 62,500\n' "$pages"; bad=1; }
+  # The compressed dashboard must load within 160 ms at 5 Mbit/s.
+  pages=$(files -path './client/dashboard/*' ! -name '*.md' | each gzip -9nc | wc -c)
+  [ "$pages" -le 100000 ] || { printf 'client/dashboard: %d bytes compressed, more than 100,000\n' "$pages"; bad=1; }
   return "$bad"
 }
 

@@ -58,13 +58,13 @@
     "connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'; " \
     "require-trusted-types-for 'script'; trusted-types 'none'"
 
-/* Embeds each dashboard file twice, once plain and once compressed. The Makefile strips the file's
- * comments and writes both versions to the build directory. */
+/* Embeds each dashboard file twice, once plain and once compressed. The Makefile writes the
+ * compressed version to the build directory. */
 #define BYTES(id, path)                                                                 \
     __asm__(".section .rodata\n"                                                        \
             ".balign 8\n"                                                               \
             "dashboard_" #id "_size: .quad dashboard_" #id "_end - dashboard_" #id "\n" \
-            "dashboard_" #id ": .incbin \"embedded/dashboard/" path "\"\n"              \
+            "dashboard_" #id ": .incbin \"client/dashboard/" path "\"\n"                \
             "dashboard_" #id "_end:\n"                                                  \
             ".previous\n");                                                             \
     extern const uint64_t dashboard_##id##_size __attribute__((visibility("hidden")));  \

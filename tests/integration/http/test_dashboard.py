@@ -2,7 +2,6 @@
 import gzip
 import http.client
 import pathlib
-import subprocess
 
 from api import ADDRESS, HANG_S, ApiTest
 
@@ -20,13 +19,13 @@ def fetch(path, **headers):
 
 
 class DashboardTest(ApiTest):
-    def test_each_file_is_served_without_its_comments_and_can_be_cached(self):
+    def test_each_file_is_served_unchanged_and_can_be_cached(self):
         files = [file for file in FOLDER.iterdir() if file.suffix in TYPES]
         self.assertGreater(len(files), 20)
         for file in files:
             with self.subTest(file.name):
                 answer, raw = fetch("/" if file.name == "index.html" else "/ui/" + file.name)
-                self.assertEqual((answer.status, raw), (200, subprocess.check_output(["sed", "-f", FOLDER / "strip.sed", file])))
+                self.assertEqual((answer.status, raw), (200, file.read_bytes()))
                 self.assertEqual(answer.headers.get_content_type(), TYPES[file.suffix])
                 self.assertIn("default-src 'none'; script-src 'self';", answer.headers["Content-Security-Policy"])
                 self.assertIn("require-trusted-types-for 'script'", answer.headers["Content-Security-Policy"])
