@@ -11,31 +11,23 @@
 #include "client/cli/commands.h"
 #include "client/cli/global_settings.h"
 #include "client/cli/input/line_reader.h"
+#include "raft_fsm/base/buffer.h"
 #include "raft_fsm/base/suggest.h"
+#include "rpc/json/config/config_line.h"
 
-#define LINE_BYTES 512
+#define LINE_BYTES     512
+#define FILE_BYTES_MAX ((size_t)1 << 30)
 
 static const struct {
     const char *name;
     enum cli_global key;
-} keys[] = {{"nodes", CLI_GLOBAL_NODES},
-            {"timeout", CLI_GLOBAL_TIMEOUT},
-            {"color", CLI_GLOBAL_COLOR},
-            {"token_file", CLI_GLOBAL_TOKEN_FILE}};
+} keys[] = {
+#define X(flag, name, allows_comment) {name, CLI_GLOBAL_##flag},
+    CONFIG_CLI_KEYS(X)
+#undef X
+};
 
 #define KEYS (sizeof(keys) / sizeof(keys[0]))
-
-static char *trimmed(char *text)
-{
-    while (*text == ' ' || *text == '\t') {
-        text++;
-    }
-    size_t size = strlen(text);
-    while (size > 0 && strchr(" \t\r\n", text[size - 1]) != NULL) {
-        text[--size] = '\0';
-    }
-    return text;
-}
 
 /* Strips a matching pair of quotes from @value, as a shell would, and returns the result. */
 static char *unquoted(char *value)
@@ -50,54 +42,86 @@ static char *unquoted(char *value)
 
 static const char *key_unknown(const char *key)
 {
+#define X(flag, name, allows_comment) ", " name
+    static const char names[] = CONFIG_CLI_KEYS(X);
+#undef X
     static char message[128]; /* The CLI is single-threaded. */
     struct suggest nearest;
     suggest_init(&nearest, slice_text(key));
     for (size_t i = 0; i < KEYS; i++) {
         suggest_consider(&nearest, keys[i].name);
     }
-    (void)snprintf(message, sizeof(message),
-                   "unknown key '%.40s'%s%s%s (valid: nodes, timeout, color, token_file)", key,
+    (void)snprintf(message, sizeof(message), "unknown key '%.40s'%s%s%s (valid: %s)", key,
                    nearest.name == NULL ? "" : ", did you mean ",
-                   nearest.name == NULL ? "" : nearest.name, nearest.name == NULL ? "" : "?");
+                   nearest.name == NULL ? "" : nearest.name, nearest.name == NULL ? "" : "?",
+                   names + strlen(", "));
     return message;
 }
 
 const char *config_apply_line(struct cli *cli, char *line)
 {
-    char *key = trimmed(line);
-    if (key[0] == '\0' || key[0] == '#') return NULL;
-    char *equals = strchr(key, '=');
-    if (equals == NULL) return "expected 'key = value'";
-    *equals = '\0';
-    const char *value = unquoted(trimmed(equals + 1));
-    key = trimmed(key);
-    for (size_t i = 0; i < KEYS; i++) {
-        if (strcasecmp(key, keys[i].name) != 0) continue;
-        if (keys[i].key == CLI_GLOBAL_NODES) {
-            (void)snprintf(cli->config_nodes, sizeof(cli->config_nodes), "%s", value);
-            value = cli->config_nodes;
-        }
-        if (keys[i].key == CLI_GLOBAL_TOKEN_FILE) {
-            return cli_use_token_file(value, false) ? NULL : "invalid value";
-        }
-        return cli_global_set(cli, keys[i].key, value) ? NULL : "invalid value";
+    struct config_line parsed = config_line_parse(line);
+    if (parsed.kind == CONFIG_LINE_EMPTY) return NULL;
+    if (parsed.kind != CONFIG_LINE_SETTING) return CONFIG_LINE_ERROR;
+    if (parsed.cli_key < 0) return key_unknown(parsed.key);
+    enum cli_global key = keys[parsed.cli_key].key;
+    const char *value = unquoted(parsed.value);
+    if (key == CLI_GLOBAL_NODES) {
+        (void)snprintf(cli->config_nodes, sizeof(cli->config_nodes), "%s", value);
+        value = cli->config_nodes;
     }
-    return key_unknown(key);
+    if (key == CLI_GLOBAL_TOKEN_FILE) {
+        return cli_use_token_file(value, false) ? NULL : "invalid value";
+    }
+    return cli_global_set(cli, key, value) ? NULL : "invalid value";
 }
 
-/* Returns true if @line sets a key that exists only in a node's configuration. kathikond also reads
- * KATHIKON_CONFIG, so that variable may point to a node's configuration file. */
-static bool is_node_setting(const char *line)
+/* Returns true if one of @lines starts with a key that marks a node's configuration, followed by
+ * one of @separators or by nothing. */
+static bool has_node_setting(const struct buffer *lines, const char *separators)
 {
     static const char *const marks[] = {"data", "node_id", "members", "join", "listen_client"};
-    line += strspn(line, " \t");
-    for (size_t i = 0; i < sizeof(marks) / sizeof(marks[0]); i++) {
-        size_t size = strlen(marks[i]);
-        if (strncasecmp(line, marks[i], size) != 0) continue;
-        if (strchr(" \t=", line[size]) != NULL) return true;
+    for (size_t at = 0; at < lines->size;) {
+        const char *line = (const char *)lines->data + at;
+        at += strlen(line) + 1;
+        if (strlen(line) >= LINE_BYTES) continue;
+        line += strspn(line, " \t");
+        size_t size = strcspn(line, separators);
+        for (size_t i = 0; i < sizeof(marks) / sizeof(marks[0]); i++) {
+            if (size == strlen(marks[i]) && strncasecmp(line, marks[i], size) == 0) return true;
+        }
     }
     return false;
+}
+
+/* Returns true if @line sets a key of the CLI with a colon or with a comment. */
+static bool has_extended_syntax(const char *line)
+{
+    char copy[LINE_BYTES];
+    (void)snprintf(copy, sizeof(copy), "%s", line);
+    struct config_line parsed = config_line_parse(copy);
+    return parsed.cli_key >= 0 && !parsed.is_plain;
+}
+
+/* Appends each line of the file to @lines as a string. A line that is too long becomes LINE_BYTES
+ * spaces. Returns 0 or an errno value. */
+static int read_lines(int fd, struct buffer *lines)
+{
+    struct line_reader in;
+    struct slice text;
+    line_reader_init(&in, fd, LINE_BYTES);
+    while (!lines->failed && line_reader_next(&in, &text)) {
+        char line[LINE_BYTES + 1] = "";
+        if (text.size < LINE_BYTES) {
+            (void)snprintf(line, sizeof(line), "%.*s", (int)text.size, (const char *)text.data);
+        } else {
+            memset(line, ' ', LINE_BYTES);
+        }
+        buffer_put(lines, line, strlen(line) + 1);
+    }
+    int error = lines->failed ? ENOMEM : in.error;
+    line_reader_release(&in);
+    return error;
 }
 
 /* Applies every line of the file. Prints the first error and returns false if a line is invalid.
@@ -105,26 +129,33 @@ static bool is_node_setting(const char *line)
  * contains a node setting. */
 static bool apply_lines(struct cli *cli, int fd, const char *path, bool shared)
 {
-    struct line_reader in;
-    struct slice text;
+    struct buffer lines;
+    buffer_init(&lines, FILE_BYTES_MAX);
     char first_error[192] = "";
-    bool of_node = false;
-    line_reader_init(&in, fd, LINE_BYTES);
-    for (unsigned number = 1; line_reader_next(&in, &text); number++) {
-        char line[LINE_BYTES];
-        bool fits = text.size < LINE_BYTES;
-        (void)snprintf(line, sizeof(line), "%.*s", fits ? (int)text.size : 0,
-                       (const char *)text.data);
-        of_node = of_node || (shared && is_node_setting(line));
+    int error = read_lines(fd, &lines);
+    if (error != 0) {
+        (void)snprintf(first_error, sizeof(first_error), "%s",
+                       strerror(error)); /* NOLINT(concurrency-mt-unsafe) */
+    }
+    bool of_node = shared && has_node_setting(&lines, " \t=:");
+    /* Releases up to 0.5.0 accept such a file, and ignore a line like `nodes: host` in it. Applying
+     * that line could send a working script to another cluster. */
+    bool plain_only = shared && has_node_setting(&lines, " \t=");
+    for (size_t at = 0, number = 1; at < lines.size; number++) {
+        char *line = (char *)lines.data + at;
+        at += strlen(line) + 1;
+        if (plain_only && has_extended_syntax(line)) {
+            cli_message("%s, line %zu is ignored; in a node's file, write this setting as "
+                        "'key = value' without a comment",
+                        path, number);
+            continue;
+        }
+        bool fits = strlen(line) < LINE_BYTES;
         const char *why = fits ? config_apply_line(cli, line) : "the line is longer than 511 bytes";
         if (why == NULL || first_error[0] != '\0') continue;
-        (void)snprintf(first_error, sizeof(first_error), "line %u: %s", number, why);
+        (void)snprintf(first_error, sizeof(first_error), "line %zu: %s", number, why);
     }
-    if (in.error != 0) {
-        (void)snprintf(first_error, sizeof(first_error), "%s",
-                       strerror(in.error)); /* NOLINT(concurrency-mt-unsafe) */
-    }
-    line_reader_release(&in);
+    buffer_release(&lines);
     if (first_error[0] == '\0' || of_node) return true;
     cli_message("%s, %s", path, first_error);
     return false;

@@ -10,6 +10,7 @@
 #include "node/config/config_internal.h"
 #include "raft_fsm/base/assert.h"
 #include "raft_fsm/base/suggest.h"
+#include "rpc/json/config/config_line.h"
 #include "rpc/json/user_input.h"
 
 #define ENV_PREFIX    "KATHIKON_"
@@ -133,29 +134,25 @@ static const char *key_nearest(struct slice name, const char *before, char text[
     return text;
 }
 
-static bool is_cli_setting(const char *name)
+static bool on_setting(struct file_reader *reader, const struct config_line *setting)
 {
-    return strcasecmp(name, "nodes") == 0 || strcasecmp(name, "timeout") == 0 ||
-           strcasecmp(name, "color") == 0;
-}
-
-static bool on_setting(struct file_reader *reader, const char *name, const char *value)
-{
+    const char *name = setting->key;
+    const char *value = setting->value;
     char text[192];
     if (reader->in_section) {
         return file_error(reader, "sections are not supported: remove the [section] line");
+    }
+    if (setting->cli_key >= 0) {
+        if (reader->shared) return true;
+        (void)snprintf(text, sizeof(text), "%s is a setting of the kathikon CLI, not of a node",
+                       name);
+        return file_error(reader, text);
     }
     if (strstr(value, " #") != NULL || strstr(value, "\t#") != NULL) {
         return file_error(reader,
                           "a # comment cannot follow a value: put the comment on a separate line");
     }
     const struct config_key *key = strchr(name, '-') == NULL ? key_find(name, strlen(name)) : NULL;
-    if (key == NULL && is_cli_setting(name)) {
-        if (reader->shared) return true;
-        (void)snprintf(text, sizeof(text), "%s is a setting of the kathikon CLI, not of a node",
-                       name);
-        return file_error(reader, text);
-    }
     if (key == NULL) {
         char hint[HINT_MAX];
         (void)snprintf(text, sizeof(text), "unknown key '%.60s'%s (see kathikond --help)", name,
@@ -180,30 +177,14 @@ static bool on_setting(struct file_reader *reader, const char *name, const char 
     return reader->status == KTH_OK;
 }
 
-/* Returns @text without the white space around it. */
-static char *trim(char *text)
-{
-    size_t size = strlen(text);
-    while (size > 0 && strchr(" \t\r\n", text[size - 1]) != NULL) {
-        text[--size] = '\0';
-    }
-    return text + strspn(text, " \t");
-}
-
 /* Parses one line of INI syntax in place. Returns false after an error. */
 static bool parse_line(struct file_reader *reader, char *line)
 {
     if (reader->line == 1 && strncmp(line, "\xef\xbb\xbf", 3) == 0) line += 3; /* A UTF-8 BOM. */
-    for (char *at = line; *at != '\0'; at++) {
-        if ((at[0] == ' ' || at[0] == '\t') && at[1] == ';') at[1] = '\0';
-    }
-    line = trim(line);
-    if (line[0] == '\0' || line[0] == '#' || line[0] == ';') return true;
-    char *separator = strpbrk(line, line[0] == '[' ? "]" : "=:");
-    if (separator == NULL) return file_error(reader, "expected 'key = value' or a comment (# ...)");
-    *separator = '\0';
-    if (line[0] != '[') return on_setting(reader, trim(line), trim(separator + 1));
-    reader->in_section = line[1] != '\0';
+    struct config_line parsed = config_line_parse(line);
+    if (parsed.kind == CONFIG_LINE_INVALID) return file_error(reader, CONFIG_LINE_ERROR);
+    if (parsed.kind == CONFIG_LINE_SETTING) return on_setting(reader, &parsed);
+    if (parsed.kind == CONFIG_LINE_SECTION) reader->in_section = parsed.key[0] != '\0';
     return true;
 }
 

@@ -238,6 +238,55 @@ TEST(the_configuration_takes_its_keys_and_names_what_is_wrong)
     (void)unsetenv("KATHIKON_TOKEN_FILE");
 }
 
+/* Applies the configuration @text, and returns whether it is valid. The text comes from a pipe,
+ * which can be read only once. */
+static bool configure(struct cli *cli, const char *text)
+{
+    int ends[2];
+    char path[32];
+    assert_int_equal(pipe(ends), 0);
+    assert_int_equal(write(ends[1], text, strlen(text)), strlen(text));
+    (void)close(ends[1]);
+    (void)snprintf(path, sizeof(path), "/dev/fd/%d", ends[0]);
+    (void)setenv("KATHIKON_CONFIG", path, 1);
+    (void)unsetenv("KATHIKON_NODES");
+    (void)unsetenv("KATHIKON_TIMEOUT");
+    (void)unsetenv("KATHIKON_TOKEN_FILE");
+    bool is_valid = config_start(cli);
+    (void)unsetenv("KATHIKON_CONFIG");
+    (void)close(ends[0]);
+    return is_valid;
+}
+
+TEST(the_configuration_accepts_the_syntax_of_a_node)
+{
+    struct cli cli = {.argc = 0};
+    assert_true(configure(&cli, "; comment\nnodes: a:1\ntimeout = '5s' ; comment\n"));
+    assert_string_equal(cli.nodes, "a:1");
+    assert_int_equal(cli.timeout_ms, 5000);
+    assert_true(configure(&cli, "nodes: b:2\ngrace: 7\ndata: /d\n"));
+    assert_string_equal(cli.nodes, "b:2");
+    assert_false(configure(&cli, "database: /d\n"));
+    assert_false(configure(&cli, "[production]\nnodes = a:1\n"));
+}
+
+TEST(the_last_nodes_and_the_first_token_file_apply)
+{
+    struct cli cli = {.argc = 0};
+    assert_true(configure(&cli, "nodes = a\nnodes = b ; c\ntoken_file = /a ;b\ntoken_file = /c"));
+    assert_string_equal(cli.nodes, "b ; c");
+    assert_string_equal(getenv("KATHIKON_TOKEN_FILE"), "/a ;b");
+    (void)unsetenv("KATHIKON_TOKEN_FILE");
+}
+
+TEST(lines_that_releases_ignored_in_the_file_of_a_node_stay_ignored)
+{
+    struct cli cli = {.argc = 0};
+    assert_true(configure(&cli, "nodes = a ; b\nnodes: c\ntimeout = 1s ; comment\ndata = /d\n"));
+    assert_string_equal(cli.nodes, "a ; b");
+    assert_int_equal(cli.timeout_ms, 30000);
+}
+
 TEST(the_environment_wins_over_the_file_and_a_flag_over_both)
 {
     char path[] = "/tmp/kathikon-config-XXXXXX";

@@ -157,6 +157,18 @@ TEST(the_file_may_be_named_by_the_environment)
     assert_int_equal(config.grace, 7);
 }
 
+TEST(the_settings_of_the_cli_are_ignored_only_in_a_shared_file)
+{
+    const char *arguments = with_file("token_file = /a #1\nNodes: a ; see #2\ntimeout = 1s\n"
+                                      "color = never\ncolor = auto\ndata = /d ; comment\n");
+    char environment[128];
+    (void)snprintf(environment, sizeof(environment), "KATHIKON_CONFIG=%s", path);
+    assert_int_equal(load("", environment), KTH_OK);
+    assert_string_equal(config.data, "/d");
+    assert_int_equal(load(arguments, ""), KTH_ERR_INVALID);
+    assert_non_null(strstr(err.text, "token_file is a setting of the kathikon CLI"));
+}
+
 TEST(options_may_be_written_in_each_usual_way)
 {
     assert_int_equal(load("--data=/d --log-level debug --election_timeout=500", ""), KTH_OK);
