@@ -266,10 +266,14 @@ static void version_add(struct book_job *job, uint64_t index)
 static struct job_view view_of(const struct model_job *job)
 {
     if (job->gone) return (struct job_view){.state = 0};
+    struct slice source = slice_text("");
+    (void)job_option_find(slice_of(job->view.options.data, job->view.options.size),
+                          JOB_OPTION_MOVED_FROM, &source);
     return (struct job_view){
         .state = job->view.state,
         .cancel_requested = job->view.cancel_requested,
         .queue = book_queue_find(slice_of(job->view.queue.data, job->view.queue.size)),
+        .moved_from = book_queue_find(source),
         .priority = job->view.priority,
         .attempts = job->view.attempts,
         .token = job->view.token,
@@ -280,7 +284,7 @@ static bool view_equal(const struct job_view *a, const struct job_view *b)
 {
     return a->state == b->state && a->cancel_requested == b->cancel_requested &&
            a->queue == b->queue && a->priority == b->priority && a->attempts == b->attempts &&
-           a->token == b->token;
+           a->token == b->token && a->moved_from == b->moved_from;
 }
 
 static void job_follow(struct sim *sim, struct book_job *job, const struct model_job *now,

@@ -118,6 +118,15 @@ static bool may(const struct span *span, uint8_t verb, struct slice queue)
     return had(span, verb, &queue);
 }
 
+/* Returns the part of @span in which version @i of the job was current. */
+static struct span during_version(struct span span, const struct book_job *job, uint32_t i)
+{
+    const struct job_version *version = &job->versions[i];
+    if (version->index > span.begin) span.begin = version->index;
+    if (i + 1 < job->version_count && version[1].index < span.end) span.end = version[1].index;
+    return span;
+}
+
 /* Decides by the queue that the job was in. A removed job counts as being in its last queue, which
  * its tombstone records. */
 static bool may_job(struct sim *sim, const struct span *span, uint8_t verb, const struct kth_id *id)
@@ -127,24 +136,26 @@ static bool may_job(struct sim *sim, const struct span *span, uint8_t verb, cons
     const struct job_view *stored = NULL;
     for (uint32_t i = 0; i < job->version_count; i++) {
         const struct job_version *version = &job->versions[i];
-        struct span then = *span;
         if (version->view.state != 0) stored = &version->view;
         if (stored == NULL) continue;
-        if (version->index > then.begin) then.begin = version->index;
-        if (i + 1 < job->version_count && version[1].index < then.end) then.end = version[1].index;
+        const struct span then = during_version(*span, job, i);
         if (may(&then, verb, book_queue_name(stored->queue))) return true;
     }
     return false;
 }
 
-/* A late completion follows a job from the user's queue into a dead-letter queue. The history does not
- * say why a job moved, so each of its queues counts. */
-static bool may_follow(struct sim *sim, const struct span *span, const struct kth_id *id)
+/* Returns true if a late completion may reach a job outside the user's queues. Either a dead-letter
+ * rule has moved the job directly from one of them, or the node has fenced the item with the lease
+ * token 0, which completes nothing. */
+static bool may_follow(struct sim *sim, const struct span *span, const struct finish_item *item)
 {
-    const struct book_job *job = book_job_find(&sim->book, id);
+    if (item->token == 0) return true;
+    const struct book_job *job = book_job_find(&sim->book, &item->id);
     for (uint32_t i = 0; job != NULL && i < job->version_count; i++) {
         const struct job_view *view = &job->versions[i].view;
-        if (view->state != 0 && may(span, CLAIM, book_queue_name(view->queue))) return true;
+        if (view->state == 0 || view->moved_from == BOOK_QUEUES_MAX) continue;
+        const struct span then = during_version(*span, job, i);
+        if (may(&then, CLAIM, book_queue_name(view->moved_from))) return true;
     }
     return false;
 }
@@ -156,7 +167,7 @@ static bool may_jobs(struct sim *sim, const struct span *span, struct command_co
     const char *why;
     while (complete_next(&items, &item, &status, &why)) {
         if (status != KTH_OK || may_job(sim, span, CLAIM, &item.id)) continue;
-        if (!items.is_late || !may_follow(sim, span, &item.id)) return false;
+        if (!items.is_late || !may_follow(sim, span, &item)) return false;
     }
     return true;
 }
