@@ -139,7 +139,7 @@ void plan_draw(struct plan *plan, uint64_t seed)
     plan->allowed[prng_percent(&prng, 50) ? SIM_WALL : SIM_HOURS] = false;
     if (prng_percent(&prng, 25)) plan->guests = between(&prng, 2, GUESTS_MAX);
     plan->split = prng_percent(&prng, 25);
-    /* These draws are last, so that the seeds in tests/seeds/failed.txt keep their other choices. */
+    /* These draws are last, so that the seeds in plants.txt keep their other choices. */
     plan->allowed[SIM_HANG] = prng_percent(&prng, 25);
     if (plan->allowed[SIM_HANG]) plan->weights[SIM_HANG] = between(&prng, 8, 48);
     if (prng_percent(&prng, 40)) plan->group_percent = between(&prng, 10, 70);

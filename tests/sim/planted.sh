@@ -1,23 +1,20 @@
 #!/usr/bin/env bash
-# Injects the bugs of plants.txt into a copy of the tree, one at a time, and prints how many seeds the simulator needs to find
-# each. Exits with 1 if a bug is not found, or if it first violates an invariant that is not listed for it. A bug that lists a
-# unit test of the replica instead must make that test fail.
+# Injects the bugs of plants.txt into a copy of the tree, one at a time, and prints what detects each. The simulator tries a
+# plant's recorded seed first, and then the seeds 1 to SEEDS. Exits with 1 if a bug is not found, or if it first violates an
+# invariant that is not listed for it. A bug that names a scripted test instead must make that test fail.
 #
 #   tests/sim/planted.sh DIRECTORY [SEEDS] [PLANT...]    builds the copy in DIRECTORY; `make sim-planted` runs this
+#
+# Without PLANT, it runs every plant and writes each new seed to plants.txt.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
-unset MAKEFLAGS MFLAGS MAKELEVEL VARIANT BUILD # what is built in the copy is not for the make that called us to say
+unset MAKEFLAGS MFLAGS MAKELEVEL VARIANT BUILD # The calling make must not configure the copy's build.
 
-folder=${1:?the folder for the copy is missing}
+directory=${1:?usage: $0 DIRECTORY [SEEDS] [PLANT...]}
 seeds=${2:-500}
 shift; [ $# -eq 0 ] || shift
-[ "$seeds" -gt 1 ] || seeds=2 # of a single one the simulator tells more than whether it holds
-copy=$folder/tree
-mkdir -p "$copy"
-# What was built there before is used again, as far as its sources are as old as they were.
-find "$copy" -mindepth 1 -maxdepth 1 ! -name build -exec rm -rf {} +
-git ls-files -z -co --exclude-standard | xargs -0 cp -p --parents -t "$copy"
-copy=$(cd "$copy" && pwd)
+mkdir -p "$directory/tree/build"
+copy=$(cd "$directory/tree" && pwd)
 plants=$copy/tests/sim/plants.txt
 
 # Prints the file of the copy with the replacements of the plant.
@@ -52,43 +49,84 @@ field() { # NAME WORD
     on && $1 == word { sub(/^[a-z]+ */, ""); print }' "$plants"
 }
 
-bad=0
-printf '%-26s %-13s %-6s %s\n' plant 'found by' seeds 'what it is'
-while read -r name; do
-  [ $# -eq 0 ] || [[ " $* " == *" $name "* ]] || continue
-  files=$(field "$name" file | sort -u)
-  for file in $files; do
+# Restores the planted files, and marks their objects as outdated.
+unplant() {
+  local file
+  while read -r file; do
+    touch -c -d @0 "$copy/build/release/${file%.c.sound}.o"
+    mv "$copy/$file" "$copy/${file%.sound}"
+  done < <(find "$copy" -name build -prune -o -name '*.sound' -printf '%P\n')
+}
+
+# Builds PROGRAM with the plant. DEVELOPER=1 lets the other objects come from the compiler cache, but a plant may cause warnings.
+build() { # NAME PROGRAM
+  local file objects='' status=0
+  for file in $(field "$1" file | sort -u); do
     mv "$copy/$file" "$copy/$file.sound"
-    plant "$name" "$file" >"$copy/$file"
+    plant "$1" "$file" >"$copy/$file"
+    objects+=" build/release/${file%.c}.o"
   done
-  by=$(field "$name" by)
-  if [[ $by == test_* ]]; then
-    run=("build/release/tests/unit/node/replica/$by")
-  else
-    run=(build/release/tests/sim/sim_main --seed 1 --count "$seeds" --jobs 1 --first)
+  make -s -C "$copy" DEVELOPER=1 --eval "$objects: WERROR :=" "build/release/$2" >"$log" 2>&1 || status=$?
+  unplant
+  [ "$status" -eq 0 ] || { tail -5 "$log"; exit 2; }
+}
+
+run() { # PROGRAM ARGUMENT...
+  (cd "$copy" && "build/release/$1" "${@:2}") >"$log" 2>&1
+}
+
+is_listed() { [[ " $by " == *" $found "* ]]; }
+
+# Runs the simulator until a seed fails, and sets `seed` and `found`. A crash is reported without the time.
+search() { # FIRST COUNT
+  local failure=$'\n''seed ([0-9]+): (at [0-9]+ ms: )?([^: ]+)'
+  seed=- found=nothing
+  if ! run tests/sim/sim_main --seed "$1" --count "$2" --first && [[ $(<"$log") =~ $failure ]]; then
+    seed=${BASH_REMATCH[1]} found=${BASH_REMATCH[3]}
   fi
-  make -s -C "$copy" "${run[0]}" >"$folder/$name.log" 2>&1 || { tail -5 "$folder/$name.log"; exit 2; }
-  status=0
-  (cd "$copy" && "${run[@]}") >"$folder/$name.log" 2>&1 || status=$?
-  for file in $files; do
-    mv "$copy/$file.sound" "$copy/$file"
-    touch -d @0 "$copy/build/release/${file%.c}.o" # it is of the plant
-  done
-  # "seed 3: at 1200 ms: I5: a stale token ..."; a program that crashed tells no time.
-  line=$(grep -m 1 '^seed [0-9]*: ' "$folder/$name.log" || true)
-  fault=${line#seed *: }
-  fault=${fault#at * ms: }
-  seed=${line#seed }
-  seed=${seed%%:*}
-  promise=$(sed -n 's/^\(I[0-9]*\): .*/\1/p' <<<"$fault")
-  [ -n "$line" ] || { promise=nothing seed='>'$seeds; }
-  if [[ $by == test_* ]]; then
-    seed=-
-    [ "$status" -eq 0 ] || promise=$by
-  fi
-  printf '%-26s %-13s %-6s %s\n' "$name" "${promise:-?}" "$seed" "$(field "$name" what)"
-  [[ -n $promise && " $by " == *" $promise "* ]] && continue
-  printf '  %s is to be found by %s%s\n' "$name" "${by:-nobody: plants.txt does not say}" "${fault:+, not by: $fault}"
-  bad=1
-done < <(sed -n 's/^plant //p' "$plants")
+}
+
+record() { # NAME SEED
+  sed -i -e "/^plant $1\$/,/^\$/ { /^seed /d; /^by /a seed  $2" -e '}' tests/sim/plants.txt
+}
+
+# The objects of an earlier run are reused, except for those that an interruption has left planted.
+unplant
+find "$copy" -mindepth 1 -maxdepth 1 ! -name build -exec rm -rf {} +
+git ls-files -z -co --exclude-standard | xargs -0 cp -p --parents -t "$copy"
+# The caller's build has already installed the packages and compiled libraft.
+for part in "${KTH_BUILD:-build/release}"/../{installed,raft,include,libraft.ok}; do
+  [ ! -e "$part" ] || cp -au "$part" "$copy/build"
+done
+
+bad=0
+print_row() { printf '%-30s %-18s %-5s %s\n' "$@"; }
+print_row plant 'found by' seed 'what it is'
+mapfile -t names < <(sed -n 's/^plant //p' "$plants")
+for name in "${@:-${names[@]}}"; do
+  log=$directory/$name.log by=$(field "$name" by) recorded=$(field "$name" seed) seed=- found=nothing
+  case $by in
+  I[0-9]*)
+    build "$name" tests/sim/sim_main
+    [ -z "$recorded" ] || search "$recorded" 1
+    is_listed || search 1 "$seeds"
+    if is_listed && [ "$seed" != "$recorded" ] && [ $# -eq 0 ]; then record "$name" "$seed"; fi
+    ;;
+  tests/scenario/*)
+    build "$name" tests/scenario/scenario_main
+    run tests/scenario/scenario_main "$by" || [ ! -e "$by" ] || found=$by
+    ;;
+  test_* | tests/*)
+    program=${by/#test_/tests/unit/node/replica/test_}
+    build "$name" "$program"
+    run "$program" || found=$by
+    ;;
+  *)
+    echo "tests/sim/plants.txt has no plant $name that names an invariant or a test" >&2
+    exit 2
+    ;;
+  esac
+  print_row "$name" "${found##*/}" "$seed" "$(field "$name" what)"
+  is_listed || { echo "  FAILED: $name must be found by $by; see $log"; bad=1; }
+done
 exit "$bad"

@@ -317,7 +317,7 @@ int main(int argc, char **argv)
     arguments_parse(argc, argv, &settings);
     printf("seeds from %llu; again: %s --seed S [--shrink] [--verbose]\n",
            (unsigned long long)settings.seed, argv[0]);
-    if (settings.count == 1 && !settings.shrink) return run_one(&settings);
+    if (settings.count == 1 && !settings.shrink && !settings.first) return run_one(&settings);
     struct sums sums = {.runs = 0};
     struct timespec begin;
     struct timespec end;
