@@ -225,15 +225,38 @@ def upstream_results_are_whole(history):
             yield f"{id} has {len(wanted)} upstream jobs, but its handler read {run['upstream']}"
 
 
+def attempt_periods(history):
+    """Returns the [start, end] of each attempt, by the id of its job."""
+    periods, executing = defaultdict(list), {}
+    for event, id, _ in replay(history):
+        if event["to"] == "executing" and id not in executing:
+            executing[id] = [event["at_ms"], float("inf")]
+            periods[id].append(executing[id])
+        elif event["to"] != "executing" and id in executing:
+            executing.pop(id)[1] = event["at_ms"]
+    return periods
+
+
 def steps_run_once(history):
-    """A step's result can stay unsaved only while the nodes have no space to write their logs."""
-    saved = {}
-    exempt = {id for event, id, _ in replay(history) for start, end in history.full_disks if start <= event["at_ms"] <= end}
+    """Only an attempt that overlaps a full disk may leave a step's result unsaved, which lets the next attempt repeat the step."""
+    attempts, results = attempt_periods(history), defaultdict(list)
     for run in history.runs:
         if run.get("error") == "full":
             yield f"{run['job']} must repeat a step, because the full cluster rejected the step's result"
-        if "step" in run and run["job"] not in exempt and saved.setdefault(run["job"], run["step"]) != run["step"]:
-            yield f"{run['job']} repeated a step that had been saved"
+        if "step" in run:
+            results[run["job"]].append(run["step"])
+    for id, seen in results.items():
+        allowed = 1
+        interrupted = len(attempts[id]) - len(seen)  # These attempts recorded no result, so they may have saved none.
+        for began, ended in attempts[id]:
+            if any(began <= end and start <= ended for start, end in history.full_disks):
+                allowed += 1
+            elif interrupted > 0:
+                interrupted -= 1
+            else:
+                break
+        if len(set(seen)) > allowed:
+            yield f"{id} repeated a step that had been saved"
 
 
 def schedules_fire_once(history):

@@ -39,6 +39,11 @@ def after(events):
     return {"events": IN_TURN.replace(BOTH, f"{BOTH}{events}, ")}
 
 
+def steps(*results):
+    """Returns a job's three attempts, which start after 2, 4 and 6 s and last 1 s, and the step results that they recorded."""
+    return {**after("a claimed, a failed, a claimed, a failed"), "runs": [*(run("a", step=result) for result in results), run("b")]}
+
+
 # For each check, the arguments of a correct history, followed by changes that each break that history.
 CASES = [
     (checks.acknowledged_jobs_survive, {}, {"events": "a enqueued"}),
@@ -71,8 +76,9 @@ CASES = [
     (checks.upstream_results_are_whole, {**upstream([["a", "A"]]), "may_evict": True}, upstream(None), upstream([]), upstream([["a", None]])),
     (checks.steps_run_once, {**after("a claimed, a failed"), "runs": [run("a", step=1), run("a", step=1), run("b")]},
      {"runs": [run("a", step=1), run("a", step=2)]}, {"runs": [run("a", error="full")]}),
-    (checks.steps_run_once, {**after("a claimed, a failed"), "runs": [run("a", step=1), run("a", step=2), run("b")], "full_disks": [[1500, 2500]]},
-     {"full_disks": [[8000, 9000]]}),
+    (checks.steps_run_once, {**steps(1, 2, 2), "full_disks": [[0, 2000]]}, {"full_disks": [[0, 1999]]}, steps(1, 2, 3)),
+    (checks.steps_run_once, {**steps(1, 2, 2), "full_disks": [[3000, 9000]]}, {"full_disks": [[3001, 9000]]}),
+    (checks.steps_run_once, {**steps(1, 2), "full_disks": [[4100, 4900]]}, steps(1, 1, 2), {"full_disks": [[5001, 9000]]}),
     (checks.schedules_fire_once, {"schedules": {"s": [RAN]}}, {"schedules": {"s": [RAN, {**RAN, "job": "b"}]}}),
     (checks.schedules_skip_only_overlaps, {"schedules": {"s": [RAN, {"outcome": "skipped", "at_ms": 2500}]}},
      {"events": "a enqueued, a cancelled"}, {"a": {"queue": "source"}}),
