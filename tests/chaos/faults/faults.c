@@ -5,6 +5,8 @@
 
 #include "tests/chaos/faults/faults_kinds.h"
 
+#define READY_MS 120000u
+
 const struct fault *const faults_lists[FAULTS_LISTS] = {faults_process, faults_network, faults_disk,
                                                         faults_cluster};
 
@@ -56,6 +58,23 @@ bool field_wait_joined(struct field *field, unsigned node, uint64_t ms)
     }
     kth_client_close(client, 0);
     return joined;
+}
+
+void field_wait_ready(const struct field *field)
+{
+    char program[PROCESS_PATH_MAX];
+    char timeout[32];
+    char output[64];
+    char errors[4096];
+    program_path("kathikon", program);
+    (void)snprintf(timeout, sizeof(timeout), "%llums", (unsigned long long)scaled_ms(READY_MS));
+    const char *const argv[] = {program, "--nodes", field->cluster.list, "cluster", "wait", "--for",
+                                timeout, NULL};
+    if (command_run(argv, NULL, output, sizeof(output), errors, sizeof(errors), 2 * READY_MS) !=
+        0) {
+        process_fail("the cluster did not become ready (see %s):\n%s", field->cluster.folder,
+                     errors);
+    }
 }
 
 /* ---- Whom a strike hits ---- */

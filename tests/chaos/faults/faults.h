@@ -42,4 +42,8 @@ unsigned field_leader(struct field *field);
 /* Waits until node @node says that it knows a leader. False: it did not within @ms. */
 bool field_wait_joined(struct field *field, unsigned node, uint64_t ms);
 
+/* Waits until `kathikon cluster wait` finds all nodes ready, so that one of them may stop. A
+ * timeout fails the test. */
+void field_wait_ready(const struct field *field);
+
 #endif

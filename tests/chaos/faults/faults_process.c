@@ -34,14 +34,16 @@ static void stop_one(struct field *field, struct strike *strike)
     field_stop(field, node);
 }
 
-/* Each is stopped once and started again, one after the other, as an upgrade does it. */
+/* Restarts the nodes in turn, as the upgrade runbook does. This needs a healthy cluster, so it
+ * cannot run concurrently with the faults of other lanes. */
 static void roll(struct field *field, struct strike *strike)
 {
     strike_all(field, strike, "rolling restart");
+    field_wait_ready(field);
     for (unsigned i = 0; i < field->cluster.count; i++) {
         field_stop(field, i);
         field_start(field, i);
-        (void)field_wait_joined(field, i, 10000);
+        field_wait_ready(field);
     }
 }
 

@@ -19,11 +19,13 @@
 #include "tests/chaos/statistics.h"
 
 #define SAMPLE_MS  500u
-#define RECOVER_MS 5000u /* after a fault; the bars measure how long that takes */
 #define MIB        (1024.0 * 1024)
 #define PARTS      12u /* of the time: each has a line */
 #define SETTLED    2u /* parts pass until the room for jobs is taken, and removed ids are forgotten */
 #define PROBES_MAX 4096u /* in a part */
+
+/* Resource use rises for this long, so a shorter run cannot check for growth. */
+#define SETTLE_MINUTES 20u
 
 /* They strike in turn. */
 static const char *const kinds[] = {
@@ -75,6 +77,7 @@ struct soak {
     uint64_t ms;
     struct part parts[PARTS];
     struct current current;
+    uint64_t pause_ms_max;
     unsigned faults;
     unsigned left_out;
 };
@@ -209,6 +212,17 @@ static void watch(struct soak *soak, uint64_t until_ms, bool probes)
     }
 }
 
+/* Returns the longest gap between acknowledged enqueues since the previous call. */
+static uint64_t take_pause_ms(struct soak *soak)
+{
+    (void)pthread_mutex_lock(&soak->load->lock);
+    uint64_t gap_ms = soak->load->pause_ms;
+    soak->load->pause_ms = 0;
+    (void)pthread_mutex_unlock(&soak->load->lock);
+    if (gap_ms > soak->pause_ms_max) soak->pause_ms_max = gap_ms;
+    return gap_ms;
+}
+
 static void strike(struct soak *soak, const char *kind, uint64_t hold_ms)
 {
     struct strike strike = {.fault = faults_find(kind)};
@@ -219,6 +233,7 @@ static void strike(struct soak *soak, const char *kind, uint64_t hold_ms)
     }
     bool fills = (strike.fault->needs & NEEDS_DISKS) != 0;
     uint64_t no_room = atomic_load(&soak->load->no_room);
+    (void)take_pause_ms(soak);
     strike.fault->begin(&soak->field, &strike);
     soak->faults++;
     (void)printf("%7.1f min  %s\n", (double)(now_ms() - soak->begin_ms) / 60000, strike.words);
@@ -226,7 +241,13 @@ static void strike(struct soak *soak, const char *kind, uint64_t hold_ms)
     watch(soak, now_ms() + hold_ms, false);
     if (strike.fault->end != NULL) strike.fault->end(&soak->field, &strike);
     field_heal(&soak->field);
-    watch(soak, now_ms() + RECOVER_MS, false);
+    field_wait_ready(&soak->field);
+    PROCESS_CHECK(chaos_load_wait(soak->load, now_ms(), scaled_ms(60000)) != 0);
+    watch(soak, now_ms() + SAMPLE_MS, false);
+    (void)printf("%7.1f min  recovered from %s; longest pause %llu ms\n",
+                 (double)(now_ms() - soak->begin_ms) / 60000, kind,
+                 (unsigned long long)take_pause_ms(soak));
+    (void)fflush(stdout);
     if (fills) soak->no_room += atomic_load(&soak->load->no_room) - no_room;
 }
 
@@ -239,18 +260,23 @@ static double mean_of(const struct soak *soak, unsigned first, enum taken what)
     return (parts[0].sums[what] + parts[1].sums[what]) / (parts[0].samples + parts[1].samples);
 }
 
-static bool report(const struct soak *soak, const struct chaos_verdict *verdict)
+static void report(const struct soak *soak, const struct chaos_verdict *verdict)
 {
     uint64_t done = atomic_load(&soak->load->done_count);
-    bool flat = true;
     (void)printf("%llu jobs done, %llu a second; %llu lost, %llu done twice\n"
                  "%llu refused (and %llu while a disk was full, as they must be)\n"
-                 "longest pause %llu ms; %u faults, %u left out\n%-14s second sixth  last sixth\n",
+                 "longest pause %llu ms; %u faults, %u left out\n",
                  (unsigned long long)done, (unsigned long long)(done * 1000 / soak->ms),
                  (unsigned long long)verdict->lost, (unsigned long long)verdict->doubled,
                  (unsigned long long)verdict->refused, (unsigned long long)soak->no_room,
-                 (unsigned long long)soak->load->pause_ms, soak->faults, soak->left_out,
-                 "of a node");
+                 (unsigned long long)soak->pause_ms_max, soak->faults, soak->left_out);
+}
+
+/* Prints the nodes' early and late resource use. Returns true if nothing grew. */
+static bool check_growth(const struct soak *soak)
+{
+    bool flat = true;
+    (void)printf("%-14s second sixth  last sixth\n", "of a node");
     for (unsigned i = 0; i < TAKEN_COUNT; i++) {
         double first = mean_of(soak, SETTLED, i);
         double last = mean_of(soak, PARTS - 2, i);
@@ -300,7 +326,8 @@ static bool soak_run(const struct bar_options *options)
         .nodes = soak.field.cluster.list,
         .queue = "soak",
         .per_second = (uint32_t)rate,
-        .jobs_max = rate * (soak.ms / 1000 + 60),
+        .jobs_max =
+            rate * (soak.ms + scaled_ms(600000)) / 1000, /* Recoveries can prolong the run. */
         .workers = 8,
         .args_bytes_max = (uint32_t)setting("SOAK_ARGS", KTH_ID_BYTES, 65536),
         .behind_max = 30 * rate,
@@ -313,12 +340,13 @@ static bool soak_run(const struct bar_options *options)
     }
     soak.begin_ms = soak.current.begin_ms = now_ms();
     heading_print();
-    for (unsigned i = 1; i * every_ms + hold_ms + RECOVER_MS < soak.ms; i++) {
+    for (unsigned i = 1; i * every_ms + hold_ms < soak.ms; i++) {
         watch(&soak, soak.begin_ms + i * every_ms, true);
         strike(&soak, kinds[(i - 1) % KINDS], hold_ms);
     }
     watch(&soak, soak.begin_ms + soak.ms, true);
     part_end(&soak);
+    soak.ms = now_ms() - soak.begin_ms;
     struct chaos_verdict verdict;
     PROCESS_CHECK(chaos_load_end(soak.load, scaled_ms(120000), &verdict));
     verdict.refused += atomic_load(&soak.load->no_room) - soak.no_room;
@@ -326,7 +354,9 @@ static bool soak_run(const struct bar_options *options)
     bool sides_passed = sides_finish(&soak);
     cluster_wait_equal(&soak.field.cluster, 60000);
     field_check_traces(&soak.field);
-    bool flat = report(&soak, &verdict);
+    (void)take_pause_ms(&soak);
+    report(&soak, &verdict);
+    bool flat = options->count < SETTLE_MINUTES || check_growth(&soak);
     bool met = flat && sides_passed && verdict.lost + verdict.doubled + verdict.refused == 0;
     kth_client_close(soak.client, 0);
     chaos_load_free(soak.load);
