@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/resource.h>
+#include <time.h>
 #include <unistd.h>
 #include <uv.h>
 
@@ -200,6 +201,21 @@ static void crowd_user(const struct field *field, char token_out[KTH_TOKEN_SIZE]
     kth_client_close(client, 0);
 }
 
+/* Returns the CPU time that the running nodes have used so far, in all of their threads. */
+static double nodes_cpu_seconds(const struct field *field)
+{
+    double sum = 0;
+    for (unsigned i = 0; i < field->cluster.count; i++) {
+        clockid_t clock = 0;
+        struct timespec used;
+        if (!field->nodes[i].wanted) continue;
+        PROCESS_CHECK(clock_getcpuclockid(field->cluster.nodes[i].pid, &clock) == 0);
+        PROCESS_CHECK(clock_gettime(clock, &used) == 0);
+        sum += (double)used.tv_sec + (double)used.tv_nsec / 1e9;
+    }
+    return sum;
+}
+
 static bool all_at_once(const struct bar_options *options)
 {
     char conf[1024];
@@ -218,7 +234,13 @@ static bool all_at_once(const struct bar_options *options)
     uint64_t first = crowd_ask(&crowd);
     uint64_t term = field_term(&field);
     field_kill(&field, cluster_wait_leader(&field.cluster, 20000));
+    /* All clients share one thread, so the elapsed time mostly measures that thread. */
+    double nodes_before = nodes_cpu_seconds(&field);
+    double clients_before = cpu_seconds();
     uint64_t again = crowd_ask(&crowd);
+    (void)printf("r22    CPU time per reconnect: %.2f ms in the nodes, %.2f ms in the client\n",
+                 (nodes_cpu_seconds(&field) - nodes_before) * 1000 / options->count,
+                 (cpu_seconds() - clients_before) * 1000 / options->count);
     uint64_t elections = field_term(&field) - term;
     unsigned failed = crowd.failed;
     unsigned refused = crowd.refused;
