@@ -1,0 +1,96 @@
+"""Nodes and other child processes, which end when the program exits."""
+import atexit
+import http.client
+import json
+import os
+import subprocess
+import sys
+import time
+from contextlib import closing, suppress
+from pathlib import Path
+
+from . import FACTOR
+
+HANG_SECONDS = 180 * FACTOR  # on a very busy machine, loading Rails alone can take a minute
+
+
+def until(what, condition):
+    """Polls the condition, and returns its first true value."""
+    deadline, pause = time.monotonic() + HANG_SECONDS, 0.01
+    while not (value := condition()):
+        if time.monotonic() > deadline:
+            raise TimeoutError(f"still waiting for {what}")
+        time.sleep(pause := min(2 * pause, 0.2))
+    return value
+
+
+def start(*command, **environment):
+    process = subprocess.Popen(command, env=os.environ | environment, stdout=sys.stderr)
+    atexit.register(process.kill)
+    return process
+
+
+def stop(*processes):
+    """Shuts the processes down gracefully, and waits for them."""
+    for process in processes:
+        process.terminate()
+    for process in processes:
+        process.wait(HANG_SECONDS)
+
+
+def output(*command, **environment):
+    return subprocess.check_output(command, env=os.environ | environment, text=True, timeout=HANG_SECONDS)
+
+
+class Node:
+    """A cluster of one node. Node 0 is the default cluster of all child processes."""
+
+    def __init__(self, number=0):
+        port = int(os.environ["KTH_FIRST_PORT"]) + 3 * number
+        self._http, client, peer = (f"127.0.0.1:{port + offset}" for offset in range(3))
+        self.url, self._audit_path, self._audit = f"http://{self._http}", Path(f"audit-{number}").absolute(), []
+        self._flags = ["--data", f"node-{number}", "--segment_size", "8M", "--audit_log", self._audit_path,
+                       "--listen_http", self._http, "--listen_client", client, "--listen_peer", peer]
+        if number == 0:
+            os.environ.update(KATHIKON_URL=self.url, KATHIKON_NODES=client, KATHIKON_TIMEOUT=f"{HANG_SECONDS}s")
+        self.start()
+
+    def start(self):
+        self._process = start(os.environ["KATHIKOND"], *self._flags)
+        until("the node", self._is_ready)
+
+    def _is_ready(self):
+        with suppress(OSError):
+            return self.call("GET", "/v1/queues")
+
+    def kill(self):
+        self._process.kill()
+        self._process.wait()
+
+    def call(self, method, path, body=None):
+        """Returns the JSON response, or None for 404."""
+        with closing(http.client.HTTPConnection(self._http, timeout=HANG_SECONDS)) as connection:
+            connection.request(method, path, body and json.dumps(body), {"Content-Type": "application/json"})
+            response = connection.getresponse()
+            if response.status == 404:
+                return None
+            if response.status >= 300:
+                raise OSError(f"{method} {path}: {response.status} {response.read()}")
+            return json.load(response)
+
+    def enqueue(self, task, args, **options):
+        return self.call("POST", "/v1/jobs", {"worker": task, "args": args, **options})["id"]
+
+    def job(self, id, wait_ms=0):
+        return self.call("GET", f"/v1/jobs/{id}?wait_ms={wait_ms}")
+
+    def finished(self, id):
+        """Waits for the job's final state, and returns its record."""
+        return until(f"job {id}", lambda: (job := self.job(id, 5000))["state"] in ("completed", "discarded", "cancelled") and job)
+
+    def commits(self):
+        """Returns the audit records of the commands that changed jobs. Claims are left out, because their number depends on timing."""
+        for line in self._audit_path.read_text().split("\n")[len(self._audit):-1]:
+            record = json.loads(line)
+            self._audit.append({"jobs": [record["job"]] if "job" in record else [], **record})
+        return [record for record in self._audit if record["jobs"] and record["status"] == "ok" and "claim" not in record["command"]]

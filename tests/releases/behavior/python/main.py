@@ -1,0 +1,58 @@
+"""The combinations for the Python package in a Django application."""
+import compileall
+import os
+import shutil
+import sys
+from pathlib import Path
+
+from driver import CLIENT, clients, since
+from driver.jobs import Jobs, combine
+from driver.processes import Node, start, stop
+
+HERE = Path(__file__).parent
+HOOKS, TASKS = ["no hook", "transaction"], ["def", "async"]
+PRODUCER = sys.executable, HERE / "producer.py"
+
+
+def report_connections(node):
+    for task in TASKS:
+        ids = [node.enqueue(f"{task} query", {"together": 8}, queue="plain") for _ in range(8)]
+        print(f"8 {task} jobs at once: database connections={len({node.finished(id)['result'] for id in ids})}")
+    used = {node.finished(node.enqueue("async query", {}, queue="plain"))["result"] for _ in range(8)}
+    print(f"8 async jobs in turn: database connections={len(used)}")
+    node.finished(node.enqueue("disconnect", {}, queue="plain"))
+    print("async job after a dead database connection:", node.finished(node.enqueue("async query", {}, queue="plain"))["state"])
+
+
+compileall.compile_dir(shutil.copytree(CLIENT / "python", "package"), quiet=1)  # once, instead of in every process
+os.environ.update(PYTHONPATH=f"{Path.cwd()}/package:{HERE}", DJANGO_SETTINGS_MODULE="settings")
+node = Node()
+jobs = Jobs(node)
+workers = [start(sys.executable, "-m", "kathikon", "tasks", "--queue", "plain", "--concurrency", "20", "--grace", "4")]
+if since("0.3.0"):
+    workers.append(start(sys.executable, HERE / "hooked_worker.py"))
+
+jobs.run(combine(HOOKS, TASKS, ["row", "charge step", "row step", "external step", "checkpoint"], ["fail"]))
+jobs.run(combine(HOOKS, TASKS, ["row", "charge step"], ["success", "snooze"]))
+jobs.run(combine(HOOKS, TASKS, ["row"], ["retry", "discard", "large result"]))
+jobs.run(combine(HOOKS, TASKS, ["handled large step"], ["success", "fail"]))
+jobs.run(combine(["no hook"], TASKS, ["large step"], ["success"]))
+jobs.run(combine(["own transaction", "swallowing hook"], ["def"], ["row", "charge step", "row step"], ["fail"]))
+jobs.run(combine(["failing commit"], ["def"], ["row", "charge step", "row step", "external step"], ["success"]))
+report_connections(node)
+
+jobs.begin(combine(["transaction"], ["limited"], ["nothing"], ["time limit", "ignored time limit"]))
+jobs.cancel(combine(HOOKS, TASKS, ["nothing", "charge step"], ["cancel"]) + combine(HOOKS, TASKS, ["nothing"], ["ignored cancel"]))
+with jobs.outage(combine(HOOKS, TASKS, ["nothing"], ["outage", "ignored outage"]) if since("0.3.0") else []):
+    spooled = since("0.3.0") and clients.spool(PRODUCER)
+jobs.begin(combine(["no hook"], TASKS, ["charge step"], ["shutdown"]))
+stop(*workers)
+jobs.report()
+
+clients.report(node, "direct", clients.produce(PRODUCER), has_traces=since("0.3.0"))
+clients.report_costs(node, PRODUCER)
+if spooled:
+    clients.relay()
+    clients.report(node, "spool", spooled)
+if since("0.5.0"):
+    clients.two_clusters(node, [sys.executable, HERE / "two_clusters.py"])

@@ -1,0 +1,48 @@
+"""The combinations for Active Job. The jobs share their work and their hooks with the subject ruby."""
+import os
+import sys
+from pathlib import Path
+
+from driver import CLIENT, since
+from driver.jobs import Case, Jobs, combine
+from driver.processes import Node, start, stop
+
+HERE = Path(__file__).parent
+HOOKS, RUBY = ["no hook", "transaction"], "/usr/bin/ruby"
+
+
+class ActiveJobs(Jobs):
+    def enqueue(self, case):
+        call = {"job": case.task, "queue": case.queue(), "arguments": case.arguments()}
+        return self.node.finished(self.node.enqueue("perform_later", call, queue="plain"))["result"].replace("-", "")
+
+
+if not since("0.3.0"):
+    sys.exit()
+os.environ["RUBYLIB"] = f"{CLIENT}/ruby/lib"
+node = Node()
+jobs = ActiveJobs(node)
+workers = [start(RUBY, CLIENT / "ruby/exe/kathikon-ruby", "--queue", "plain", "--concurrency", "20", "--grace", "4", HERE / "application.rb"),
+           start(RUBY, "-r", HERE / "jobs.rb", HERE / "../ruby/hooked_worker.rb")]
+
+query = Case("no hook", "QueryJob", "nothing", "success")
+for _ in range(8):
+    node.finished(jobs.enqueue(query))
+print(f"8 jobs in turn: database connections={len(set(query.effects()))}")
+
+jobs.run(combine(HOOKS, ["PlainJob"], ["row", "charge step"], ["success", "snooze"]))
+jobs.run(combine(HOOKS, ["PlainJob", "RetryOnJob", "RescueFromJob"], ["row", "charge step", "row step", "external step"], ["fail"]))
+jobs.run(combine(HOOKS, ["DiscardOnJob", "HopelessJob", "FallbackJob"], ["row"], ["fail"]))
+jobs.run(combine(["no hook"], ["PlainJob", "RetryOnJob"], ["handled large step"], ["fail"]))
+jobs.run(combine(["retrying hook"], ["PlainJob"], ["row", "external step"], ["fail"]))
+jobs.run(combine(HOOKS, ["PollingJob"], ["row", "charge step"], ["retry_job"]))
+jobs.run(combine(HOOKS, ["CursorJob", "ArgumentsJob"], ["row", "charge step"], ["retry_job", "retry_on"]))
+jobs.run(combine(["no hook"], ["CursorJob", "ArgumentsJob"], ["external step", "module step"], ["retry_job", "retry_on"]))
+jobs.run(combine(HOOKS, ["CursorJob"], ["row"], ["fail on each page"]))
+
+jobs.cancel(combine(HOOKS, ["RetryOnJob"], ["nothing", "charge step"], ["cancel"]))
+with jobs.outage(combine(HOOKS, ["RetryOnJob"], ["nothing"], ["outage", "ignored outage"])):
+    pass
+jobs.begin(combine(["no hook"], ["RetryOnJob"], ["charge step"], ["shutdown"]))
+stop(*workers)
+jobs.report()
