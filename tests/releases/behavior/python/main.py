@@ -5,9 +5,9 @@ import shutil
 import sys
 from pathlib import Path
 
-from driver import CLIENT, clients, since
-from driver.jobs import Jobs, combine
-from driver.processes import Node, start, stop
+from database_driver import CLIENT, clients, since
+from database_driver.jobs import Jobs, combine
+from database_driver.processes import Node, start, stop
 
 HERE = Path(__file__).parent
 HOOKS, TASKS = ["no hook", "transaction"], ["def", "async"]

@@ -1,4 +1,4 @@
-"""Enqueues jobs inside a trace, and prints their ids for driver/clients.py."""
+"""Enqueues jobs inside a trace, and prints their ids for database_driver/clients.py."""
 import json
 import sys
 from types import SimpleNamespace

@@ -1,4 +1,4 @@
-"""The handlers. driver/jobs.py describes their arguments and effects."""
+"""The handlers. database_driver/jobs.py describes their arguments and effects."""
 import asyncio
 import time
 from contextlib import nullcontext, suppress

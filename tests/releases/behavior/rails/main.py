@@ -3,9 +3,9 @@ import os
 import sys
 from pathlib import Path
 
-from driver import CLIENT, since
-from driver.jobs import Case, Jobs, combine
-from driver.processes import Node, start, stop
+from database_driver import CLIENT, since
+from database_driver.jobs import Case, Jobs, combine
+from database_driver.processes import Node, start, stop
 
 HERE = Path(__file__).parent
 HOOKS, RUBY = ["no hook", "transaction"], "/usr/bin/ruby"

@@ -6,7 +6,7 @@ require "kathikon"
 ActiveRecord::Base.establish_connection(adapter: "sqlite3", database: "app.db", pool: 100)
 class Invoice < ActiveRecord::Base; end
 
-# What a task or an Active Job does for its arguments. driver/jobs.py describes the arguments and the effects.
+# What a task or an Active Job does for its arguments. database_driver/jobs.py describes the arguments and the effects.
 Combination = Struct.new(:name, :hook, :work, :event, keyword_init: true) do
   # Records an effect, and returns whether it is the first of its kind.
   def note(effect)

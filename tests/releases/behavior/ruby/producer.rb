@@ -1,6 +1,6 @@
 # frozen_string_literal: true
 
-# Enqueues jobs inside a trace, and prints their ids for driver/clients.py.
+# Enqueues jobs inside a trace, and prints their ids for database_driver/clients.py.
 require "kathikon"
 
 # Debian does not package OpenTelemetry, and a producer needs only these methods from it.
