@@ -2,19 +2,11 @@
 # Runs one test program for make and reports the result.
 #
 #   tests/run.sh [-t SECONDS] [-w WRAPPER] LOG PROGRAM [ARGUMENT...]
-#   tests/run.sh --sum FILE CODE     prints 'N passed, N failed' and exits with CODE, the exit code of make
 #
 # The output of a passing test is saved in LOG (NAME.log). The output of a failing test is saved in NAME.failed and printed. V=1
-# always prints it. After SECONDS (default 300), the test and its children are stopped. Each result is appended to the file
-# $RESULTS, which --sum reads.
+# always prints it. After SECONDS (default 300), the test and its children are stopped. A pass, and any output lines that start
+# with "WARNING: ", are appended to the file $KTH_RESULTS for report.sh.
 set -uo pipefail
-
-if [ "${1:-}" = --sum ]; then
-  # A build failure counts as a failed test.
-  [ "$3" -eq 0 ] || grep -q '^FAIL' "$2" || echo 'FAIL make' >>"$2"
-  awk '{ n[$1]++ } END { if (NR) printf "%d passed, %d failed\n", n["pass"], n["FAIL"]; else print "nothing to run: no test has changed" }' "$2"
-  exit "$3"
-fi
 
 limit=300 wrapper=()
 while getopts t:w: option; do
@@ -32,13 +24,12 @@ name=${name/\/logs\///}
 name=${name%.log}
 out=${log%.log}.failed
 mkdir -p "$(dirname "$log")"
-rm -f "$log"
-
-# Prints the report in a single write, because other tests print concurrently.
-say() {
-  [ -z "${RESULTS:-}" ] || printf '%s %s\n' "$1" "$name" >>"$RESULTS"
-  printf '%s\n' "${@:2}"
-}
+results=${KTH_RESULTS:-/dev/null}
+unset KTH_RESULTS
+# ThreadSanitizer writes its reports to files, because a test that kills nodes would not notice that a node died of a data race.
+races=$(realpath "${log%.log}.race")
+export TSAN_OPTIONS="${TSAN_OPTIONS:-}:log_path='$races'"
+rm -f "$log" "$races".*
 
 start=$(date +%s%N)
 # timeout runs the program in a separate process group, so interrupts must be forwarded.
@@ -49,13 +40,21 @@ wait "$child"
 code=$?
 # Fields 16 and 17 hold the children's CPU time in hundredths of a second, which is the test's cost to CI.
 read -ra stat </proc/$$/stat
-printf -v took '%d ms, %d ms of CPU' $((($(date +%s%N) - start) / 1000000)) $(((stat[15] + stat[16]) * 10))
+wall_ms=$((($(date +%s%N) - start) / 1000000)) cpu_ms=$(((stat[15] + stat[16]) * 10))
+took="$wall_ms ms, $cpu_ms ms of CPU"
+if cat "$races".* >>"$out" 2>/dev/null; then code=66; fi
 
+# Each report is a single write, because other tests print concurrently.
 if [ "$code" -ne 0 ]; then
   [ "$code" -ne 124 ] || printf 'stopped after %s s\n' "$limit" >>"$out"
-  say FAIL "$(cat "$out")" "FAIL  $name (exit $code after $took; to rerun: $*)"
+  printf '%s\n' "$(cat "$out")" "FAIL  $name (exit $code after $took)"
   exit 1
 fi
 cases=$(awk '/test\(s\) run\.$/ { n += $(NF - 2) } END { if (n) print n " tests, " }' "$out")
-if [ "${V:-0}" = 1 ]; then say pass "$(cat "$out")" "ok    $name ($cases$took)"; else say pass "ok    $name ($cases$took)"; fi
+report="ok    $name ($cases$took)"
+[ "${V:-0}" != 1 ] || report=$(cat "$out")$'\n'$report
+printf '%s\n' "$report"
+{ echo "pass $cpu_ms $wall_ms $name" && grep -a '^WARNING: ' "$out"; } >>"$results"
+# The log is the test's stamp. It gets the start time, so that a file that was edited during the test makes the test run again.
+touch -d "@${start:0:-9}.${start: -9}" "$out"
 mv "$out" "$log"

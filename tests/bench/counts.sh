@@ -2,7 +2,7 @@
 # Counts the instructions per job in the codecs and the state machine, and compares them with the table in
 # tests/bench/README.md. Fails if a count grew by more than 10%. Unlike timings, instruction counts are exactly repeatable.
 #
-#   tests/bench/counts.sh            compares (`make counts`, part of `make check`)
+#   tests/bench/counts.sh            compares (part of `make check`)
 #   tests/bench/counts.sh --write    rewrites the table; commit it with the change that caused the growth, and explain why
 #
 # Instructions in libc are excluded, because libc selects functions such as memcpy by processor. The counts also depend on the
@@ -39,7 +39,7 @@ read_dumps() {
     END { if (name) print name, int(own / jobs + 0.5) }' "$@"
 }
 
-[ -x "$program" ] || die "$program is not there; call this through make counts"
+[ -x "$program" ] || die "$program is not there; run make $program first"
 command -v valgrind >/dev/null || die 'valgrind is missing; deploy/install-deps installs it'
 compiler="$(${CC:-gcc} --version | head -1)"
 folder=$(mktemp -d) || exit 1

@@ -3,10 +3,9 @@
 # self_test.sh shows that each can fail.
 #
 #   tests/lint/run.sh [CHECK...]              runs the given checks, or all
-#   tests/lint/run.sh CHECK... -- FILE...     runs per-file checks on these files only, and is silent on success
+#   tests/lint/run.sh CHECK... -- FILE...     limits the per-file checks to these files, and is silent on success
 #
-# `make lint` builds first, and skips per-file checks for unchanged files. BUILD is the build directory (default build), and CC
-# is the compiler (default gcc).
+# `make lint` builds first. BUILD is the build directory (default build), and CC is the compiler (default gcc).
 # shellcheck disable=SC2317 # The checks are called indirectly, by name.
 set -uo pipefail
 cd "$(dirname "$0")/../.." || exit 2
@@ -18,21 +17,22 @@ cache=$build/lint
 cc=${CC:-gcc}
 cores=$(nproc)
 include_flags="-I. -Iclient/include -I$build/include"
-only= # The files named on the command line.
+only=${KTH_LINT_FILES:-} # The files to check, one per line. `make check-changed` sets this variable.
 
-all_checks='format layers headers banned libraft phrases markdown cases commands size spelling plants scripts python elixir golang ruby javascript man pages calls symbols circles binary asserts cppcheck tidy analyzer'
+all_checks='format layers headers banned libraft phrases markdown cases commands size spelling plants scripts python elixir golang ruby javascript man pages calls symbols circles binary asserts cppcheck analyzer'
 
-# Prints the project's files that match the given find arguments, one per line.
+# Prints the project's files that match the given find arguments, one per line. A check that compares files with each other
+# clears `only`.
 files() {
-  find . \( -path ./.git -o -path ./build -o -path "./${build#./}" \) -prune -o -type f \( "$@" \) -print | sed 's|^\./||' | sort
+  find . \( -path ./.git -o -path ./build -o -path "./${build#./}" \) -prune -o -type f \( "$@" \) -print | sed 's|^\./||' | sort |
+    if [ -n "$only" ]; then comm -12 - <(sort <<<"$only"); else cat; fi
 }
 c_files() {
   files \( -name '*.c' -o -name '*.h' \)
 }
 # Prints the product's files with the given extension, excluding tests.
 product() {
-  [ -z "$only" ] || { printf '%s\n' "$only"; return; }
-  files -name "*.$1" | grep -E '^(raft_fsm|rpc|node|client)/'
+  files -name "*.$1" | sed -nE '/^(raft_fsm|rpc|node|client)\//p'
 }
 # Runs a command on the files listed on stdin. An empty list succeeds.
 each() {
@@ -41,7 +41,7 @@ each() {
 
 # Calls a function on each file listed on stdin, using all cores.
 one_by_one() {
-  export cc include_flags
+  export cc include_flags analyzer_setup
   export -f "${1?}"
   # shellcheck disable=SC2016 # The inner shell expands these.
   each -n 1 -P "$cores" bash -c 'set -o pipefail; "$0" "$1"' "$1"
@@ -52,7 +52,7 @@ one_by_one() {
 clang_version=14
 is_tested_version() {
   "$1" --version | grep -q "version $clang_version\." && return 0
-  printf '(skipped: requires %s %s)\n' "$1" "$clang_version"
+  printf '(skipped: requires %s %s)\nWARNING: %s did not run, because it is not version %s\n' "$1" "$clang_version" "$1" "$clang_version"
   return 1
 }
 
@@ -75,6 +75,7 @@ format() {
 }
 
 layers() {
+  local only=
   c_files | each awk -f tests/lint/layers.awk tests/lint/layers.txt
 }
 
@@ -101,7 +102,7 @@ headers() {
 }
 
 banned() {
-  files \( -name '*.[ch]' -o -name '*.sh' -o -name '*.awk' -o -name Makefile \) | grep -v '^tests/lint/' |
+  files \( -name '*.[ch]' -o -name '*.sh' -o -name '*.awk' -o -name Makefile \) ! -path './tests/lint/*' |
     each awk -f tests/lint/banned.awk tests/lint/banned.txt
 }
 
@@ -117,13 +118,13 @@ libraft() {
 
 # Comments and documentation avoid the phrases in phrases.txt.
 phrases() {
-  { [ -z "$only" ] || printf '%s\n' "$only"; [ -n "$only" ] || files ! -name LICENSE; } | each grep -Il . |
+  { files ! -name LICENSE | each grep -Il . || true; } |
     each /usr/bin/python3 -B tests/lint/phrases.py tests/lint/phrases.txt
 }
 
 # Each page must have one title and no dead relative links. Every `function()` that it names must exist in the sources.
 markdown() {
-  local bad=0 word place target name
+  local only='' bad=0 word place target name
   while read -r word place target; do
     if [ "$word" = link ]; then
       [ -e "$(dirname "${place%:*}")/$target" ] && continue
@@ -143,7 +144,7 @@ markdown() {
 
 # The cases that tests name must match the list in tests/CASES.md.
 cases() {
-  local named explained
+  local only='' named explained
   [ -e tests/CASES.md ] || return 0
   named=$({
     files -path './tests/*' ! -path './tests/lint/*' ! -name '*.md' | each grep -hoE '\bC[0-9][0-9](\b|_)' | tr -d _
@@ -170,7 +171,7 @@ commands() {
 }
 
 size() {
-  local large pages bad=0
+  local only='' large pages bad=0
   large=$(files -size +500k)
   [ -z "$large" ] || { printf '%s: larger than 500 KB\n' "$large"; bad=1; }
   # The compressed dashboard must load within 160 ms at 5 Mbit/s.
@@ -206,22 +207,25 @@ scripts() {
   all=$(files -size -500k | each grep -lE -m1 '^#!.*\b(ba)?sh\b' | while IFS= read -r script; do
     head -1 "$script" | grep -qE '^#!.*\b(ba)?sh\b' && printf '%s\n' "$script"
   done)
+  [ -n "$all" ] || return 0
   timed=$(grep -v '^tests/lint/' <<<"$all" | each grep -nHE '\bread( -[a-su-z]+)* -[a-su-z]*t *[^ 0]' | grep -v ':[0-9]*: *#')
   [ -z "$timed" ] || printf '%s\n  read -t with a timeout may hang; use sleep and then read -t 0\n' "$timed"
   each shellcheck -x <<<"$all" && [ -z "$timed" ]
 }
 
-# Finds undefined names and unused imports, and type-checks everything except tests. Each file is checked separately.
+# Finds undefined names and unused imports, and type-checks everything except tests. Each file outside the package is checked separately.
 python() {
   local bad=0
-  files -name '*.py' | each pyflakes3 || bad=1
-  files -name '*.py' ! -path './tests/*' | MYPYPATH=client/python each -n 1 mypy --strict --no-error-summary --cache-dir="$cache/mypy" || bad=1
+  { files -name '*.py' && files -name run | each awk 'FNR == 1 && /^#!.*python/ { print FILENAME }'; } | each pyflakes3 || bad=1
+  files -name '*.py' ! -path './tests/*' | sed -E 's|^(client/python/kathikon)/.*|\1|' | uniq |
+    MYPYPATH=client/python each -n 1 mypy --strict --no-error-summary --cache-dir="$cache/mypy" || bad=1
   return "$bad"
 }
 
 # Checks formatting, and runs go vet.
 golang() {
   local odd bad=0
+  [ -n "$(files -name '*.go')" ] || return 0
   odd=$(files -name '*.go' | each gofmt -l)
   [ -z "$odd" ] || { printf '%s: not formatted with gofmt\n' "$odd"; bad=1; }
   GOCACHE=$(realpath -m "$build/go")
@@ -254,7 +258,7 @@ elixir() {
   made=$(realpath -m "$cache/elixir")
   export MIX_HOME=$made MIX_BUILD_PATH=$made/build
   files -name '*.ex' -o -name '*.exs' | each mix format --check-formatted --dot-formatter client/elixir/.formatter.exs || bad=1
-  [ -e client/elixir/mix.exs ] || return "$bad"
+  [ -e client/elixir/mix.exs ] && [ -n "$(files -path './client/elixir/*')" ] || return "$bad"
   (cd client/elixir && mix compile --warnings-as-errors) || return 1
   beams=$(command elixir -e 'for module <- [:lists, :maps, :gen_server, Access, Application, Enum, Exception, GenServer, Inspect, Keyword, Map] ++
     [Process, Stream, String, Supervisor], do: module |> :code.which() |> Path.expand() |> IO.puts()')
@@ -399,30 +403,23 @@ cppcheck() {
     -D_GNU_SOURCE $include_flags
 }
 
-# Runs only clang-tidy's own checks. The path-sensitive analyzer takes twenty times as long, so it is a separate check.
-tidy_one() {
-  # shellcheck disable=SC2086
-  clang-tidy --quiet --checks='-clang-analyzer-*' "$1" -- -std=c11 -D_GNU_SOURCE $include_flags 2>/dev/null
-}
-# The analyzer spends most of its time on the few functions whose paths it cannot exhaust with any budget. ANALYZER_NODES is that budget
-# for each function; `make explore` raises it to clang's default. A stamp outside the clone records each file that passed, under a hash
-# of everything that the result depends on, so only changed files are analyzed again. Remove that directory to analyze everything.
+# Runs clang-tidy, including the path-sensitive analyzer. The analyzer spends most of its time on the few functions whose paths it
+# cannot exhaust with any budget. ANALYZER_NODES is that budget for each function; a slow check raises it to clang's default. A stamp
+# outside the clone records each file that passed, under a hash of the file, all its headers and the analyzer's setup.
 analyzer_one() {
   local passed=${XDG_CACHE_HOME:-$HOME/.cache}/kathikon/analyzer budget=max-nodes=${ANALYZER_NODES:-30000} hash
   # shellcheck disable=SC2086
-  hash=$({ $cc -std=c11 -D_GNU_SOURCE $include_flags -E -P -C "$1" && clang-tidy --version && cat .clang-tidy &&
-    declare -f analyzer_one && echo "$budget"; } | sha256sum) || return 1
+  hash=$({ echo "$analyzer_setup $budget" && $cc -std=c11 -D_GNU_SOURCE $include_flags -M "$1" | sed 's/^[^ ]*://; s/\\$//' |
+    xargs tail -v -c +1; } | sha256sum) || return 1
   [ ! -e "$passed/${hash%% *}" ] || return 0
   # shellcheck disable=SC2086
   clang-tidy --quiet "$1" -- -std=c11 -D_GNU_SOURCE $include_flags -Xclang -analyzer-config -Xclang "$budget" 2>/dev/null || return 1
   { mkdir -p "$passed" && : >"$passed/${hash%% *}"; } 2>/dev/null || true # Without a cache, the file is analyzed every time.
 }
-tidy() {
-  is_tested_version clang-tidy || return 0
-  product c | one_by_one tidy_one
-}
 analyzer() {
   is_tested_version clang-tidy || return 0
+  analyzer_setup=$(clang-tidy --version && only='' files -name .clang-tidy | each tail -v -c +1 && declare -f analyzer_one)
+  find "${XDG_CACHE_HOME:-$HOME/.cache}/kathikon/analyzer" -type f -mtime +90 -delete 2>/dev/null
   product c | one_by_one analyzer_one
 }
 
@@ -432,7 +429,7 @@ while [ $# -gt 0 ] && [ "$1" != -- ]; do
   shift
 done
 [ $# -eq 0 ] || printf -v only '%s\n' "${@:2}"
-only=${only%$'\n'}
+only=$(printf %s "$only" | each realpath -sm --relative-to=. --)
 [ "${#checks[@]}" -gt 0 ] || read -ra checks <<<"$all_checks"
 failed=0
 for check in "${checks[@]}"; do
@@ -447,7 +444,7 @@ for check in "${checks[@]}"; do
   if output=$("$check" 2>&1); then
     [ -n "$only" ] || printf 'lint  %-10s ok%s (%d s)\n' "$check" "${output:+ $output}" $((SECONDS - start))
   elif ! may_fail "$check"; then
-    printf '%s\nlint  %-10s warns only, because the installed version is not %s\n' "$output" "$check" "${readers[$check]}"
+    printf '%s\nWARNING: lint %s has findings, which pass because the installed version is not %s\n' "$output" "$check" "${readers[$check]}"
   else
     printf '%s\nlint  %-10s FAIL\n' "$output" "$check"
     failed=1

@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
 # Shows that each check of run.sh can fail. It builds a small clean project in a temporary directory, injects one violation at a
-# time, and expects the check to report it. It also tests the Makefile and the test runner.
+# time, and expects the check to report it.
 set -uo pipefail
 cd "$(dirname "$0")/../.." || exit 2
 export LC_ALL=C.UTF-8
-unset MAKEFLAGS MFLAGS MAKELEVEL RESULTS VARIANT BUILD KEEP_GOING
+unset MAKEFLAGS MFLAGS MAKELEVEL VARIANT BUILD DEVELOPER KTH_LINT_FILES
 
 work=$(mktemp -d "${TMPDIR:-/tmp}/kathikon-lint.XXXXXX") || exit 2
 trap 'rm -rf "$work"' EXIT
@@ -14,7 +14,7 @@ export XDG_CACHE_HOME=$work/cache
 clean=$work/clean
 mkdir -p "$clean"/{tests,raft_fsm/base,rpc/wire,node/replica,client/{include/kathikon,man,lib}}
 cp -R Makefile .clang-format .clang-tidy "$clean"
-cp -R tests/lint tests/run.sh tests/check.mk "$clean/tests"
+cp -R --parents tests/lint tests/*.mk tests/bench/bench.mk "$clean"
 mkdir "$clean/deploy" && cp deploy/install-deps "$clean/deploy"
 # This project calls nothing in libraft, so it links an empty archive.
 install /dev/null "$clean/deploy/libraft"
@@ -104,7 +104,7 @@ fault() {
   (cd "$tree" && eval "$3") || say "cannot inject: $2"
   case $1 in symbols | binary) build "$tree" || say "cannot build: $2 ($(tail -1 "$tree/make.log"))" ;; esac
   planted=$((planted + 1))
-  if output=$("$tree/tests/lint/run.sh" "$1" 2>&1) && ! grep -q "^lint  $1 *warns" <<<"$output"; then
+  if output=$("$tree/tests/lint/run.sh" "$1" 2>&1) && ! grep -q "^WARNING: lint $1 has findings" <<<"$output"; then
     say "check $1 does not find: $2"
   elif ! grep -qF -- "$4" <<<"$output"; then
     say "check $1 fails on '$2' without printing '$4'; it printed: $output"
@@ -159,6 +159,7 @@ fault markdown 'a dead link' "add README.md 'See [this](no/such/file.md#part).'"
 fault markdown 'a link to a missing heading' "add node/a.md '# A\n[Here](../README.md#title), [not here](../README.md#gone).'" \
   'dead link to ../README.md#gone'
 fault size 'a large file' 'head -c 600000 /dev/zero >blob' 'blob: larger than'
+fault size 'a large dashboard' 'mkdir client/dashboard; seq 60000 >client/dashboard/a.js' 'more than 100,000'
 fault spelling 'a typing error' "add README.md 'Te''h end.'" 'README.md'
 fault cases 'a case that no page explains' "add tests/test_sum.c '/* C99: sums */'; echo '| C01 | x | y |' >tests/CASES.md" 'C01 C99'
 fault commands 'a command with an undocumented layout' \
@@ -211,7 +212,7 @@ fault asserts 'an assertion with a side effect' \
   "cp '$PWD/raft_fsm/base/assert.h' raft_fsm/base; add node/main.c '#include \"raft_fsm/base/assert.h\"\nvoid g(int *n);\nvoid g(int *n) { KTH_ASSERT(++*n > 0); }'" \
   'node/main.c: an assertion has a side effect'
 fault cppcheck 'a read past the end' "add node/main.c 'int f(void) { int a[2] = {0}; return a[2]; }'" 'arrayIndexOutOfBounds'
-fault tidy 'an assertion with a side effect' \
+fault analyzer 'an assertion with a side effect' \
   "add node/main.c '#define KTH_ASSERT(c) ((c) ? (void)0 : f(0))\nvoid f(int n);\nvoid f(int n) { KTH_ASSERT(n++ > 0); }'" \
   'bugprone-assert-side-effect'
 fault analyzer 'a null pointer on one path' \
@@ -219,34 +220,14 @@ fault analyzer 'a null pointer on one path' \
 fault analyzer 'a null pointer from a header, in a file that passed before' \
   "sed -i 's/^uint32_t sum_capped.*/&\n#undef UINT32_MAX\n#define UINT32_MAX (*(uint32_t *)0)/' raft_fsm/base/sum.h" \
   'core.NullDereference'
-fault tidy 'recursion' "add node/main.c 'int f(int n) { return n > 0 ? f(n - 1) : 0; }'" 'misc-no-recursion'
+fault analyzer 'recursion' "add node/main.c 'int f(int n) { return n > 0 ? f(n - 1) : 0; }'" 'misc-no-recursion'
+fault analyzer 'a stricter configuration, for files that passed before' "sed -i 's/value: 70/value: 1/' .clang-tidy" 'readability-function-size'
 
-# A file that passed is checked again only if it or one of its headers changes.
-reads() {
-  make -C "$clean" build/lint/node/main.c.ok 2>&1
-}
-reads >/dev/null || say "make fails to lint a file: $(reads)"
-! grep -qF LINT <<<"$(reads)" || say 'an unchanged file is linted again'
-add "$clean/raft_fsm/base/sum.h" 'static inline int f(int n) { return n > 0 ? f(n - 1) : 0; }'
-grep -q '^lint  tidy .*(skipped:' <<<"$tests" || grep -qF 'misc-no-recursion' <<<"$(reads)" ||
-  say 'a file is not linted again after its header changed'
 "$clean/tests/lint/run.sh" nonsense >/dev/null 2>&1 && say 'an unknown check is accepted'
-
-# The test runner.
-export RESULTS=$work/results
-tests/run.sh "$work/good.log" true >/dev/null || say 'a passing test is reported as failed'
-[ -e "$work/good.log" ] || say 'a test that passed leaves no stamp'
-tests/run.sh "$work/bad.log" sh -c 'echo words; exit 1' >"$work/said" && say 'a failing test is reported as passed'
-grep -qF words "$work/said" || say "the runner does not print a failing test's output: $(cat "$work/said")"
-[ ! -e "$work/bad.log" ] || say 'a test that failed is not run again'
-output=$(tests/run.sh -t 1 "$work/long.log" sleep 20) && say 'a hanging test is reported as passed'
-grep -qF 'stopped after 1 s' <<<"$output" || say "the runner does not report the timeout: $output"
-output=$(tests/run.sh --sum "$RESULTS" 2) && say 'the sum hides a failure'
-[ "$output" = '1 passed, 2 failed' ] || say "the runner's totals are wrong: $output"
-: >"$RESULTS"
-output=$(tests/run.sh --sum "$RESULTS" 2) && say 'a failed build is reported as passed'
-[ "$output" = '0 passed, 1 failed' ] || say "a failed build is not counted: $output"
-unset RESULTS
+add "$clean/node/main.c" '/* Te''h end. */'
+output=$(KTH_LINT_FILES=README.md "$clean/tests/lint/run.sh" 2>&1) || say "a file that was not named is checked: $output"
+output=$("$clean/tests/lint/run.sh" spelling -- ./node/main.c 2>&1)
+grep -qF node/main.c <<<"$output" || say 'a named file is not checked'
 
 [ "$failed" -ne 0 ] || printf 'lint  self-test ok, %d injected violations found (%d s)\n' "$planted" "$SECONDS"
 exit "$failed"

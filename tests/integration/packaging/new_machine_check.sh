@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs a user's first command on a fresh Debian system that has make and git but no compiler. `make check-long` includes this
+# Runs a user's first command on a fresh Debian system that has make and git but no compiler. `make check` includes this
 # test when run as root.
 #
 #   tests/integration/packaging/new_machine_check.sh [-s SUITE] [-u USER] [-a] [COMMAND...]

@@ -1,0 +1,78 @@
+# The benchmarks; included by the Makefile. README.md in this directory describes them.
+
+# Runs all benchmarks in about 15 minutes, and writes JSON lines and tables to $(BUILD)/bench. BENCH_SECONDS is the duration
+# of one phase.
+BENCH_SECONDS ?= 2
+BENCH_RUNS    ?= 3
+BENCH_TO      := $(BUILD)/bench
+CLUSTER_BENCH  = $(TEST_ENV) $(B)/tests/bench/cluster/bench_cluster --seconds
+bench: $(PROGRAMS) $(BENCH) $(B)/tests/chaos/shim.so
+	@mkdir -p $(BENCH_TO); rm -f $(BENCH_TO)/*.jsonl
+	@for b in $(filter-out %/bench_cluster,$(BENCH)); do echo "== $$b"; ./$$b || exit 1; done | tee $(BENCH_TO)/parts.txt
+	@for n in 1 3; do $(CLUSTER_BENCH) 1 --runs $(BENCH_RUNS) --nodes $$n plan own > $(BENCH_TO)/nodes-$$n.jsonl || exit 1; done
+	@$(CLUSTER_BENCH) 1 --runs 1 --nodes 5 conc64 mixed > $(BENCH_TO)/nodes-5.jsonl
+	@$(CLUSTER_BENCH) $(BENCH_SECONDS) --runs $(BENCH_RUNS) disk handover failover grow crowd shares web groups tenants \
+	  beside deep > $(BENCH_TO)/cluster.jsonl
+	@$(CLUSTER_BENCH) $(BENCH_SECONDS) payloads > $(BENCH_TO)/payloads.jsonl
+	@tests/integration/sqs/isolate env $(CLUSTER_BENCH) $(BENCH_SECONDS) sqs > $(BENCH_TO)/sqs.jsonl
+	@tests/bench/report.py --plots $(BENCH_TO) $(BENCH_TO)/*.jsonl
+	@tests/bench/report.py $(BENCH_TO)/*.jsonl | tee $(BENCH_TO)/tables.md
+	+@$(MAKE) bench-latency
+
+# Runs only the part of `make bench` that counts syncs and round trips, and measures the CPU time of HTTP requests.
+bench-latency: $(PROGRAMS) $(B)/tests/chaos/shim.so
+	@mkdir -p $(BENCH_TO)
+	@for b in serial_steps http_cost; do \
+	  $(TEST_ENV) tests/bench/latency/$$b.py > $(BENCH_TO)/$$b.md && cat $(BENCH_TO)/$$b.md || exit 1; \
+	done
+
+# Runs only the phases of `make bench` that measure large jobs on disk, in about four minutes.
+bench-payloads: $(PROGRAMS) $(BENCH)
+	@mkdir -p $(BENCH_TO)
+	@$(CLUSTER_BENCH) $(BENCH_SECONDS) payloads > $(BENCH_TO)/payloads.jsonl
+	@tests/bench/report.py $(BENCH_TO)/payloads.jsonl
+
+# These two need root. See tests/bench/README.md.
+capacity: $(PROGRAMS) $(BENCH)
+	@mkdir -p $(BENCH_TO)
+	@$(TEST_ENV) tests/bench/capacity.sh > $(BENCH_TO)/capacity.jsonl
+	@tests/bench/report.py $(BENCH_TO)/capacity.jsonl
+bench-actions: $(PROGRAMS)
+	@$(TEST_ENV) tests/bench/bulk_actions.sh
+bench-dashboard: $(PROGRAMS)
+	@$(TEST_ENV) tests/bench/dashboard.py
+bench-start: $(PROGRAMS)
+	@tests/bench/start.py "$$(tests/releases/build $(BUILD) 0.4.0)/sbin/kathikond" $(B)/kathikond
+bench-holes: $(PROGRAMS) $(BENCH)
+	@$(TEST_ENV) tests/bench/holes.sh
+
+# Installs other queue systems and runs the same phases on them, in about 25 minutes. The runs alternate with Kathikon's, because
+# the machine's speed varies. PHASES selects groups of phases, and the results of the other groups are kept.
+PHASES ?= plan large failover
+OUR_PHASES_plan     = for n in 1 3; do $(CLUSTER_BENCH) 1 --runs 1 --nodes $$n plan own >> $(BENCH_TO)/nodes-$$n.jsonl || exit 1; done
+OUR_PHASES_large    = for n in 1 3; do $(CLUSTER_BENCH) 1 --runs 1 --nodes $$n large || exit 1; done
+OUR_PHASES_failover = $(CLUSTER_BENCH) 1 --runs 1 failover
+bench-peers: $(PROGRAMS) $(BENCH) $(PEER_LOAD) $(B)/tests/chaos/shim.so
+	$(foreach p,$(PHASES),$(if $(OUR_PHASES_$(p)),,$(error PHASES can contain plan, large and failover, but not $(p))))
+	@mkdir -p $(BENCH_TO); rm -f $(if $(filter plan,$(PHASES)),$(BENCH_TO)/nodes-[13].jsonl)
+	@$(foreach p,$(PHASES),for run in $$(seq $(BENCH_RUNS)); do \
+	  $(OUR_PHASES_$(p)) && $(TEST_ENV) tests/bench/peers/run.sh --install --seconds 1 --runs 1 --phases $(p) || exit 1; \
+	done > $(BENCH_TO)/peers-$(p).jsonl;)
+	@tests/bench/report.py $(BENCH_TO)/*.jsonl | tee $(BENCH_TO)/tables.md
+
+# Installs BullMQ, Sidekiq and Celery, and compares the language packages with them in under ten minutes. ROWS selects rows, and
+# BENCH_OPTIONS holds other options of run.py.
+bench-languages: $(PROGRAMS)
+	@mkdir -p $(BENCH_TO)
+	@$(TEST_ENV) tests/bench/languages/run.py --install --json $(BENCH_TO)/languages.jsonl $(BENCH_OPTIONS) $(ROWS)
+
+# Compares the outbox relay with a queue table in the same database. It takes a minute or two.
+bench-relay: $(PROGRAMS)
+	@$(TEST_ENV) tests/bench/relay.sh
+
+# Runs these benchmarks, and updates README.md and docs/benchmarks.md. Use an idle machine, and commit the changes.
+bench-results:
+	+@$(MAKE) bench
+	+@$(MAKE) bench-peers
+	+@$(MAKE) bench-languages
+	@tests/bench/report.py --publish . $(BENCH_TO)/*.jsonl

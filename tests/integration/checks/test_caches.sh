@@ -1,0 +1,62 @@
+#!/usr/bin/env bash
+# Tests that the caches of objects and releases are used, are optional, and never hide a change. The linters' self-test covers the
+# analyzer's cache.
+# shellcheck disable=SC2016 source=tests/integration/checks/project.sh # Other programs expand the quoted variables.
+. "$(dirname "${BASH_SOURCE[0]}")/project.sh"
+take_makefiles
+write "$scratch/system/limit.h" '#define LIMIT 1'
+write node/a.c '#include <limit.h>' 'int f(int n);' 'int f(int n) { switch (n) {' 'case 0: n++; /* fall through */' 'default: return n + LIMIT; } }'
+write node/embeds.c '__asm__(".section .rodata\n.incbin" " \"text\"\n.previous");'
+echo before >text
+write "$scratch/gcc" '#!/bin/sh' 'case $* in *node/a.c*) echo compiler >>"$RAN" ;; esac' 'exec gcc "$@"'
+
+# Compiles a new copy of the project.
+compile() {
+  copy=$(mktemp -d -p "$scratch")
+  cp -a . "$copy"
+  find "$copy" "$scratch/system" -exec touch -d yesterday {} + # ccache does not store the results of very new files.
+  sleep 1
+  make -C "$copy" DEVELOPER=1 CC="$scratch/gcc" CPPFLAGS="-isystem $scratch/system" build/release/node/{a,embeds}.o
+}
+
+succeeds compile
+expect_ran compiler
+echo afterward >text
+succeeds compile
+expect_ran ''
+contains "$copy/build/release/node/embeds.o" afterward || fail 'an embedded file is outdated'
+XDG_CACHE_HOME=/dev/null/cache succeeds compile
+expect_ran compiler
+write "$scratch/system/limit.h" '#define LIMIT undeclared'
+fails compile
+write "$scratch/system/limit.h" '#define LIMIT 1'
+sed -i 's|fall through|a new remark|' node/a.c
+fails compile
+expect_text "$out" 'implicit-fallthrough'
+passed 'another clone reuses an object, unless a system header, a comment or an embedded file has changed'
+
+# Commits a release that installs a file with this text, and lists it as version 1.
+release() {
+  write Makefile "install: ; echo build >>\"\$\$RAN\" && mkdir \$(DESTDIR) && echo $1 >\$(DESTDIR)/program"
+  commit
+  take tests/releases/build
+  sed -i "s/^releases='/&1 $(git rev-parse HEAD)\n/" tests/releases/build
+}
+# installs TEXT RAN: a new build directory gets the release with this text.
+installs() {
+  rm -rf build
+  succeeds tests/releases/build build 1
+  expect_text build/releases/1/program "$1"
+  expect_ran "$2"
+}
+
+: >"$RAN"
+release first
+installs first build
+installs first ''
+release second
+installs second build
+truncate -s -4 "$XDG_CACHE_HOME/kathikon/releases/1.tar.gz"
+installs second build
+XDG_CACHE_HOME=/dev/null/cache installs second build
+passed 'a release is built again if its cached build is outdated, damaged or cannot be stored'

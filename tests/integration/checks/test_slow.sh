@@ -1,0 +1,53 @@
+#!/usr/bin/env bash
+# Tests how tests/slow.sh orders, records and resumes the slow checks.
+# shellcheck disable=SC2016 source=tests/integration/checks/project.sh # Other shells expand the quoted variables.
+. "$(dirname "${BASH_SOURCE[0]}")/project.sh"
+take tests/slow.sh
+write check '#!/bin/sh' 'echo "$1$SOAK_MINUTES" >>"$RAN"' '[ ! -e "$HOME/$1" ] || . "$HOME/$1"'
+commit
+write tests/slow.txt "recent  $(git rev-parse HEAD)  ./check recent" 'first  never  ./check first' 'second  0123456789ab  ./check second'
+commit
+echo code >code && commit
+
+succeeds tests/slow.sh --stale
+expect_text "$out" 'run make check-slow: first second'
+! contains "$out" recent || fail 'a recent check is called stale'
+
+echo 'kill -TERM 0' >"$HOME/second"
+fails setsid -w tests/slow.sh build/slow
+expect_ran 'first second'
+echo 'echo input >crash; exit 1' >"$HOME/second"
+fails tests/slow.sh build/slow
+expect_ran 'second recent'
+expect_text "$out" 'to repeat: ./check second'
+expect_text build/slow/second.patch +input
+passed 'the stalest check runs first, an interrupted run resumes, and a failure stops no other check'
+
+rm "$HOME/second"
+commit
+echo 'exit 1' >>check
+SOAK_MINUTES=1 succeeds tests/slow.sh build/slow
+expect_ran second
+expect_text "$out" 'uncommitted changes were not checked'
+git checkout -q check
+succeeds tests/slow.sh --stale
+[ ! -s "$out" ] || fail "nothing is stale, but: $(cat "$out")"
+passed 'committing the passes keeps them, and neither uncommitted changes nor settings reach a check'
+
+echo more >>code
+for _ in {1..75}; do commit; done
+succeeds tests/slow.sh build/slow first
+expect_ran first
+succeeds tests/slow.sh --stale
+expect_text "$out" 'run make check-slow: recent second'
+fails tests/slow.sh build/slow third
+expect_text "$out" "there is no check 'third'"
+passed 'new commits make the checks stale again'
+
+cd "$root" || exit 1
+make -pq help >"$scratch/rules"
+targets=$(sed -nE 's/^[^#]* make(( [a-z0-9-]+)+)( .*|$)/\1/p' tests/slow.txt)
+for target in ${targets:?}; do
+  grep -q "^$target:" "$scratch/rules" || fail "tests/slow.txt names the unknown target $target"
+done
+passed 'the targets of tests/slow.txt exist'

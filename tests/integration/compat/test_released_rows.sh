@@ -1,0 +1,34 @@
+#!/usr/bin/env bash
+# Runs the conformance suite of each release, unchanged, against today's packages and node.
+#
+#   tests/integration/compat/test_released_rows.sh [VERSION [ARGUMENT...]]   the arguments are those of that release's rig.py
+#   tests/integration/compat/test_released_rows.sh quick                     the first rows of the newest release, for Python
+# shellcheck source=tests/integration/shell/common.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
+cd "$root" || exit 1
+suite=tests/integration/workers
+
+# rows_pass VERSION [ARGUMENT...]
+rows_pass() {
+  local tree=$scratch/$1 commit
+  commit=$(tests/releases/build --list | awk -v version="$1" '$1 == version { print $2 }')
+  mkdir "$tree"
+  git archive "$commit" tests | tar -x -C "$tree" || fail "cannot read release $1: in a shallow clone, run git fetch --unshallow"
+  cp -r client deploy "$tree"
+  pick_port
+  env -C "$tree" "$mark=1" KTH_BUILD="$build" TMPDIR="$scratch" /usr/bin/python3 -B "$suite/rig.py" --port "$port" "${@:2}" ||
+    failed=1
+}
+
+if [ "$*" = quick ]; then
+  read -r version commit < <(tests/releases/build --list | tail -n 1)
+  mapfile -t rows < <(git show "$commit:$suite/rows.json" | jq -r 'map(select(.waits | not))[:3][].name')
+  rows_pass "$version" --runtime python "${rows[@]}"
+elif [ $# -gt 0 ]; then
+  rows_pass "$@"
+else
+  # The releases that have language packages also have programs for them.
+  for version in $(tests/releases/build --list | cut -d ' ' -f 1); do
+    [ ! -d "tests/releases/programs/$version" ] || rows_pass "$version"
+  done
+fi

@@ -1,0 +1,95 @@
+#!/usr/bin/env bash
+# Runs the slow checks that tests/slow.txt lists, and records each pass in that file. `make check-slow` calls this script.
+#
+#   tests/slow.sh DIRECTORY [NAME...]   runs those checks, or all, on the last commit, in a clean checkout under DIRECTORY
+#   tests/slow.sh --stale               warns about the checks that have not passed recently, and always succeeds
+#
+# The stalest check runs first. A check that has passed on this code is skipped, so an interrupted run resumes. If MINUTES is set,
+# no check starts after that many minutes.
+set -uo pipefail
+cd "$(dirname "$0")/.." || exit 2
+list=tests/slow.txt
+stale_commits=75
+never=1000000
+
+die() {
+  printf 'check-slow: %s\n' "$*" >&2
+  exit 2
+}
+
+# age COMMIT: prints how many commits separate it from HEAD, which is 0 only if the code is the same. Recorded passes do not count.
+age() {
+  if ! git rev-parse -q --verify "$1^{commit}" >/dev/null 2>&1; then
+    echo "$never"
+  elif git diff --quiet "$1" HEAD -- . ":!$list"; then
+    echo 0
+  else
+    git rev-list --count "$1...HEAD"
+  fi
+}
+
+# Prints AGE NAME COMMAND for each check, the stalest first.
+checks() {
+  local name commit command
+  grep -vE '^(#|$)' "$list" | while read -r name commit command; do
+    echo "$(age "$commit") $name $command"
+  done | sort -s -k 1,1nr
+}
+
+# Updates the checkout to $head. It keeps the build directory only for the same commit, so that no old result counts as a pass.
+check_out() {
+  [ "$(git --git-dir="$tree/.git" rev-parse HEAD 2>/dev/null)" = "$head" ] || {
+    rm -rf -- "$tree" && git clone -q --shared --no-checkout . "$tree"
+  } && git -C "$tree" checkout -q --force --detach "$head" && git -C "$tree" clean -qfd
+}
+
+# run_check NAME COMMAND: runs the command in the checkout, and records a pass.
+run_check() {
+  local patch=$directory/$1.patch code
+  check_out || die "cannot check out $head in $tree"
+  echo "== $1: $2"
+  (cd "$tree" && bash -ec "$2") </dev/null 2>&1 | tee "$directory/$1.log"
+  code=$?
+  # A check may write sources, such as a fuzzer's failing input or the new seed of a plant.
+  git -C "$tree" add --all && git -C "$tree" diff --cached --binary >"$patch"
+  if [ -s "$patch" ]; then notes+=("$1 changed files; to keep the changes, run: git apply $patch"); else rm -f "$patch"; fi
+  [ "$code" -eq 0 ] && sed -i -E "s/^($1 +)[^ ]+ +/\1${head:0:12}  /" "$list"
+}
+
+if [ "${1:-}" = --stale ]; then
+  stale=$(checks | awk -v limit="$stale_commits" '$1 >= limit { print $2 }' | xargs)
+  [ -z "$stale" ] || echo "WARNING: these slow checks have not passed in the last $stale_commits commits; run make check-slow: $stale"
+  exit 0
+fi
+
+[ $# -gt 0 ] || die "usage: $0 DIRECTORY [NAME...] | --stale"
+[[ ${MINUTES:-1} =~ ^[1-9][0-9]{0,5}$ ]] || die "MINUTES must be a positive whole number, not '$MINUTES'"
+head=$(git rev-parse HEAD) || die 'the slow checks need a git clone'
+directory=$1 tree=$1/tree minutes=${MINUTES:-$never}
+shift
+mapfile -t rows < <(checks)
+names=$(printf '%s\n' "${rows[@]}" | cut -d ' ' -f 2 | xargs)
+for name; do [[ " $names " == *" $name "* ]] || die "there is no check '$name'; the checks are: $names"; done
+mkdir -p "$directory" && exec {lock}<"$directory" || exit 2
+flock -n "$lock" || die "another run is using $directory"
+# The caller's settings could shorten a check, which would then be recorded as a full pass.
+unset MAKEFLAGS MAKEOVERRIDES MFLAGS MAKELEVEL BUILD VARIANT ONLY MINUTES N SIM_SEED EXPLORE_ROUNDS FUZZ_SECONDS LANGUAGES "${!SOAK_@}"
+trap 'echo "check-slow: interrupted; run it again to resume"; exit 130' INT TERM
+
+passed=0 failed=0 notes=()
+[ -z "$(git status --porcelain -- . ":!$list")" ] || notes+=('WARNING: your uncommitted changes were not checked')
+for row in "${rows[@]}"; do
+  read -r commits name command <<<"$row"
+  [ $# -eq 0 ] || [[ " $* " == *" $name "* ]] || continue
+  if [ "$commits" -gt 0 ] && [ "$SECONDS" -ge $((minutes * 60)) ]; then
+    notes+=("$name is left for the next run")
+  elif [ "$commits" -eq 0 ] || run_check "$name" "$command"; then
+    passed=$((passed + 1))
+  else
+    failed=$((failed + 1))
+    notes+=("FAILED: $name (see $directory/$name.log)" "  to repeat: $command")
+  fi
+done
+git diff --quiet HEAD -- "$list" || notes+=("Commit $list, which records the passes.")
+printf '%s\n' "${notes[@]}" "$passed passed, $failed failed"
+[ "$failed" -eq 0 ]
