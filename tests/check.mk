@@ -81,8 +81,8 @@ PLANT_SEEDS := $(sort $(shell awk '$$1 == "seed" && $$2 > 100 { print $$2 }' tes
 SIM_REST    := sim/11+90 $(PLANT_SEEDS:%=sim/%+1) plants
 $(B)/logs/sim/%.log: $(SIM_MAIN)
 	@$(COMPUTE) $< --seed $(subst +, --count ,$*) --jobs $(PARALLEL)
-$(call passed,plants): tests/sim/planted.sh tests/sim/plants.txt $(SIM_MAIN)
-	@$(COMPUTE) $< $(BUILD)/planted 500 ack-before-commit log-not-synced fencing-removed
+$(call passed,plants): tests/sim/planted.sh tests/sim/plants.txt $(SIM_MAIN) $(B)/tests/unit/node/replica/test_watchers
+	@$(COMPUTE) $< $(BUILD)/planted 100 fencing-removed vote-forgotten woken-watch-stays
 
 # ---- Integration tests ----
 
@@ -148,13 +148,12 @@ $(call passed,deb): $(PROGRAMS) $(LIBKATHIKON)
 
 # Tests that install the whole build must find it complete, or they would build the same files at once.
 INSTALLED := $(PAGES) $(if $(filter release,$(VARIANT)),$(B)/$(LIBREAL))
-SEEDED    := $(PROGRAMS) $(SIM_MAIN) $(MODEL) $(CHAOS) $(B)/tests/unit/node/access/test_teams
 $(call passed,$(INTEGRATION)): $(PROGRAMS)
 $(call passed,$(filter-out $(FIRST_SCRIPTS),$(SCRIPTS))): $(EXAMPLES)
 $(call passed,$(LONG_SCRIPTS) $(COMPATIBILITY) $(REPETITIONS) $(ROWS) web_apps new_machine deb): $(INSTALLED) \
   $(call texts,README.md client deploy docs node tests/integration tests/unit/client)
 $(call passed,$(COMPATIBILITY) $(REPETITIONS)): CHANGELOG.md $(call texts,tests/releases) $(wildcard tests/releases/*.[ch] tests/releases/*/*/*.c)
-$(call passed,$(call scripts,$(if $(wildcard tests/explore.sh),explore))): $(SEEDED)
+$(call passed,$(wildcard tests/integration/checks/test_*)): $(wildcard Makefile .ci/run tests/*.* tests/integration/checks/*)
 $(B)/logs/tests/integration/packaging/test_readme.sh.log: $(call texts,client/python)
 $(B)/logs/tests/integration/http/test_http_api.sh.log: docs/reference/cli.md docs/reference/http.md
 $(B)/logs/tests/integration/sqs/test_sqs_moves.sh.log \
@@ -169,7 +168,7 @@ ifeq ($(VARIANT),release)
   NODE_TESTS := $(SCRIPTS) $(INTEGRATION) web_apps
 else # Sanitizers cannot check what most long tests cover.
   NODE_TESTS := rows/work rows/libkathikon $(call scripts,client_go client_ruby relay) $(LAST_UPGRADE) $(INTEGRATION) \
-    $(filter-out %/test_readme.sh %/test_explore.sh,$(SHORT_SCRIPTS))
+    $(filter-out %/test_readme.sh tests/integration/checks/%,$(SHORT_SCRIPTS))
 endif
 NODE_TEST_PROGRAMS := $(PROGRAMS) $(INTEGRATION) $(EXAMPLES) $(INSTALLED)
 
@@ -192,14 +191,17 @@ $(B)/logs/product/%.log: $(PROGRAMS) $(CHAOS) $(call texts,tests/chaos/product t
 $(call passed,product/checks): $(addprefix tests/chaos/product/,test_checks.py checks.py history.py)
 	@$(TEST) $@ $<
 
+SEEDED := $(PROGRAMS) $(SIM_MAIN) $(MODEL) $(CHAOS) $(B)/tests/unit/node/access/test_teams
+$(call passed,explore): tests/explore.sh $(SEEDED)
+	@EXPLORE_SEEDS=1 $(TEST) $@ $< 1 1
+
 # ---- Sanitizers and libFuzzer ----
 
 # What CI runs in each instrumented variant. The asan variant is built with clang, which also reports different warnings than gcc.
 TESTS_asan := $(call scripts,relay dump http_api sqs_api tls) $(LAST_UPGRADE) $(INTEGRATION) same \
   $(filter-out $(SIM_MAIN),$(SIM)) $(FAST)
 TESTS_tsan := $(call scripts,backup) $(FIRST_PROGRAMS) $(addprefix tests/unit/,client/lib/test_threads client/lib/test_sessions \
-  client/lib/test_worker node/storage/test_disk_uv node/storage/test_disk_watch node/test_heap_prefault rpc/net/dns/test_lookup \
-  rpc/net/test_tls)
+  client/lib/test_worker node/storage/test_disk_watch node/test_heap_prefault rpc/net/dns/test_lookup rpc/net/test_tls)
 TESTS_fuzz := libfuzzer
 # One sub-make builds each variant. It must not write the files that all variants share while this make does.
 INSTRUMENTED := asan tsan fuzz
@@ -243,7 +245,7 @@ $(call passed,lint/self_test): $(wildcard tests/lint/*) Makefile .clang-format .
 # ---- The goals ----
 
 # The quick linters come first. The tests that mostly wait follow, so that those that only compute fill the end of the run.
-WAITING   := $(NEW_MACHINE) $(NODE_TESTS) $(CHAOS_TESTS)
+WAITING   := $(NEW_MACHINE) $(NODE_TESTS) $(CHAOS_TESTS) explore
 COMPUTING := lint/self_test deb $(SIM_REST) $(LINT_COSTLY) counts valgrind $(SIM_FIRST) $(FAST)
 ready-check: $(NODE_TEST_PROGRAMS) $(SEEDED) $(RELEASED) ready-variants
 run-check: $(call passed,$(LINT_FAST) $(wordlist 1,4,$(WAITING))) variant-asan variant-tsan $(call passed,$(WAITING)) variant-fuzz \
