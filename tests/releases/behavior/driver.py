@@ -1,38 +1,19 @@
 """Runs combinations of jobs and events against a worker program, and prints their effects. README.md describes such a program."""
-import http.client
-import json
 import os
 import subprocess
 import sys
-import time
 from collections import Counter
-from contextlib import ExitStack, closing, suppress
 from itertools import product
 from pathlib import Path
 
-VERSION, TREE = sys.argv[1], Path(sys.argv[2])
-BUILD = Path(os.environ["KTH_BUILD"])
-FACTOR = int(os.environ["KTH_TIME_FACTOR"])
-PORT = int(os.environ["KTH_FIRST_PORT"])
-PATIENCE = 60 * FACTOR  # seconds, after which a wait is a hang
+from processes import HANG_SECONDS, Node, start, until
+from version import FACTOR
+
+CLOSED_PORT = int(os.environ["KTH_FIRST_PORT"]) + 9
 # A worker notices most events in a heartbeat, after a third of the lease. After an outage, it must also reconnect within the lease.
 SHORT_LEASE_MS = 15_000
 TIMEOUT = "15s"  # In an outage, a Go worker may notice an expired lease only after a request has timed out.
 SERIAL_JOBS = 40
-
-
-def since(release, *features):
-    """Returns the features if the version under test is that release or a later one, and otherwise an empty list."""
-    has_them = VERSION == "today" or [*map(int, VERSION.split("."))] >= [*map(int, release.split("."))]
-    return list(features) if has_them else []
-
-
-def wait_for(what, condition):
-    deadline, pause = time.monotonic() + PATIENCE, 0.005
-    while not condition():
-        if time.monotonic() > deadline:
-            sys.exit(f"timed out while waiting for {what}")
-        time.sleep(pause := min(2 * pause, 0.25))
 
 
 def effects(name):
@@ -40,48 +21,9 @@ def effects(name):
     return path.read_text().splitlines() if path.exists() else []
 
 
-class Node:
-    """A cluster of one node, with an audit log."""
-
-    def __init__(self, port, stack):
-        self.port, self.address, self.url = port, f"127.0.0.1:{port + 1}", f"http://127.0.0.1:{port}"
-        self.start()
-        stack.callback(self.kill)
-
-    def start(self):
-        with open(f"node-{self.port}.log", "a") as log:
-            self.process = subprocess.Popen([
-                os.environ["KATHIKOND"], "--data", f"node-{self.port}", "--segment_size", "8M", "--listen_client", self.address,
-                "--listen_http", f"127.0.0.1:{self.port}", "--audit_log", Path(f"audit-{self.port}").resolve()], stderr=log)
-        wait_for("the node", self.is_ready)
-
-    def kill(self):
-        self.process.kill()
-        self.process.wait()
-
-    def is_ready(self):
-        with suppress(OSError):
-            return self.call("GET", "/sessions")
-
-    def call(self, method, path, **body):
-        with closing(http.client.HTTPConnection("127.0.0.1", self.port, timeout=PATIENCE)) as connection:
-            connection.request(method, "/v1" + path, json.dumps(body) if body else None, {"Content-Type": "application/json"})
-            response = connection.getresponse()
-            if response.status >= 400:
-                raise OSError(f"{method} {path}: {response.read()}")
-            return json.load(response)
-
-    def commands(self):
-        """Yields (job id, command, client address) for each commit, except claims and heartbeats, whose number depends on timing."""
-        for line in Path(f"audit-{self.port}").read_text().split("\n")[:-1]:
-            record = json.loads(line)
-            if record["status"] == "ok" and not record["command"].startswith(("claim", "heartbeat")):
-                for job_id in record.get("jobs") or [record.get("job")]:
-                    yield job_id, record["command"], record["client"]
-
-    def connections(self, prefix, ids):
-        """Returns the number of connections that carried a kind of command for these jobs."""
-        return len({client for job_id, command, client in self.commands() if job_id in ids and command.startswith(prefix)})
+def connections(node, prefix, ids):
+    """Returns the number of connections that carried a kind of command for these jobs."""
+    return len({record["client"] for record in node.commits() if record["command"].startswith(prefix) and set(record["jobs"]) & set(ids)})
 
 
 class Job:
@@ -90,41 +32,40 @@ class Job:
     def __init__(self, node, hook, use, end, event=None, **options):
         self.node, self.name = node, ", ".join(filter(None, (hook, use, event, end)))
         defaults = {"worker": "work", "queue": hook, "max_attempts": 1 if event else 3, "lease_ms": 120_000}
-        self.id = node.call("POST", "/jobs", args={"use": use, "end": end}, **defaults | options)["id"]
+        self.id = node.call("POST", "/v1/jobs", {"args": {"use": use, "end": end}, **defaults, **options})["id"]
 
     def record(self):
-        return self.node.call("GET", f"/jobs/{self.id}")
+        return self.node.job(self.id)
 
     def await_effect(self, effect):
-        wait_for(f"the effect '{effect}' of {self.name}", lambda: effect in effects(self.id))
+        until(f"the effect '{effect}' of {self.name}", lambda: effect in effects(self.id))
 
     def await_hook(self):
         def has_ended():
             counts = Counter(effects(self.id))
             return counts["begin"] == counts["commit"] + counts["rollback"]
-        wait_for(f"the hook of {self.name}", has_ended)
+        until(f"the hook of {self.name}", has_ended)
 
     def result(self, states=("completed", "discarded", "cancelled")):
         """Waits for one of the states, and returns the job's line."""
-        wait_for(f"the end of {self.name}", lambda: self.record()["state"] in states)
+        until(f"the end of {self.name}", lambda: self.record()["state"] in states)
         self.await_hook()
         record = self.record()
         return f"{self.name}: {record['state']} after {record['attempts']} attempts: {' '.join(effects(self.id)) or 'no effects'}"
 
 
 def show_producer(node):
-    wait_for("the producer", lambda: effects("produced"))
+    until("the producer", lambda: effects("produced"))
     ids = effects("serial")
-    print(f"producer, {len(ids)} jobs in a row: {node.connections('enqueue', ids)} connections")
-    subprocess.run([os.environ["KATHIKON"], "relay", "--nodes", node.address, "--spool", "spool", "--exit-when-idle", "100ms"],
+    print(f"producer, {len(ids)} jobs in a row: {connections(node, 'enqueue', ids)} connections")
+    subprocess.run([os.environ["KATHIKON"], "relay", "--spool", "spool", "--exit-when-idle", "100ms"],
                    stdout=sys.stderr, check=True)
     for line in sorted(effects("enqueues")):
         name, result = line.split(": ")
         if result != "rejected":
-            try:
-                record = node.call("GET", f"/jobs/{result}")
+            if record := node.job(result):
                 result = f"stored with priority {record['priority']} and {'a' if 'trace' in record else 'no'} trace"
-            except OSError:
+            else:
                 result = "accepted, but not stored"
         print(f"producer, {name}: {result}")
 
@@ -133,7 +74,7 @@ def show_connections(node):
     """Prints whether the worker reuses connections. The exact number depends on how its requests overlap."""
     jobs = [Job(node, "plain", "no step", "succeed", group="serial", group_ordered=True) for _ in range(SERIAL_JOBS)]
     jobs[-1].result()
-    count, limit = node.connections("complete", [job.id for job in jobs]), SERIAL_JOBS // 4
+    count, limit = connections(node, "complete", [job.id for job in jobs]), SERIAL_JOBS // 4
     print(f"worker, {SERIAL_JOBS} jobs in a row: {f'1 to {limit}' if 1 <= count <= limit else count} connections")
 
 
@@ -143,7 +84,7 @@ def show_outcomes(node, hooks, uses, ends):
     only = {"retrying": "fail", "swallowing": "fail", "failing-commit": "succeed", "large step": "succeed"}
     jobs = [Job(node, hook, use, end) for hook, use, end in combinations if only.get(hook, end) == only.get(use, end) == end]
     lines = [job.result() for job in jobs]
-    commits = Counter(job_id for job_id, _, _ in node.commands())
+    commits = Counter(job_id for record in node.commits() if "heartbeat" not in record["command"] for job_id in record["jobs"])
     for job, line in zip(jobs, lines):
         print(f"{line}; {commits[job.id]} cluster commits")
 
@@ -161,9 +102,9 @@ def show_stops(node, reactions, cleanups):
     cancelled = start_waiting(node, reactions + cleanups, "cancel", lease_ms=SHORT_LEASE_MS)
     lost = start_waiting(node, reactions, "lost lease", lease_ms=SHORT_LEASE_MS)
     for job in cancelled:
-        node.call("POST", f"/jobs/{job.id}/cancel", request=True)
+        node.call("POST", f"/v1/jobs/{job.id}/cancel", {"request": True})
     for job in lost:
-        node.call("POST", f"/jobs/{job.id}/fail", token=job.record()["token"], reason="the test ended the lease")
+        node.call("POST", f"/v1/jobs/{job.id}/fail", {"token": job.record()["token"], "reason": "the test ended the lease"})
     for job in limited + cancelled + lost:
         job.await_effect("stopped")
         print(job.result())
@@ -186,9 +127,9 @@ def show_outage(node, hooks, reactions):
 def show_shutdown(node, worker, combinations):
     jobs = start_waiting(node, combinations, "shutdown")
     for queue in {hook for hook, _, _ in combinations}:
-        node.call("POST", f"/queues/{queue}/pause")  # A claim that is still open must not take a requeued job.
+        node.call("POST", f"/v1/queues/{queue}/pause")  # A claim that is still open must not take a requeued job.
     worker.terminate()
-    print(f"worker, shutdown: exit code {worker.wait(PATIENCE)}")
+    print(f"worker, shutdown: exit code {worker.wait(HANG_SECONDS)}")
     for job in jobs:
         print(job.result(("available", "completed", "discarded")))
 
@@ -201,24 +142,22 @@ def drive(command, hooks=(), uses=(), ends=(), has_task_clients=False, can_shut_
     cleanups = [("plain", use, "clean up") for use in uses if use in ("step", "checkpoint")]
     for directory in "effects", "spool":
         os.mkdir(directory)
-    with ExitStack() as stack:
-        node, remote = Node(PORT, stack), []
-        os.environ.update(KATHIKON_URL=node.url, KATHIKON_NODES=node.address, KATHIKON_TIMEOUT=TIMEOUT, HOOKS=" ".join(hooks[1:]),
-                          CLOSED_URL=f"http://127.0.0.1:{PORT + 4}", TIME_LIMIT=str(1 + FACTOR))
-        for hook in hooks:
-            node.call("PATCH", f"/queues/{hook}", backoff="fixed", backoff_base_ms=1, backoff_cap_ms=1)
-        if has_task_clients:
-            second = Node(PORT + 2, stack)
-            os.environ["SECOND_URL"] = second.url
-            remote = [Job(second, queue, "no step", "succeed", "second cluster", worker="remote") for queue in ("listed", "remote")]
-        worker = stack.enter_context(subprocess.Popen(command, stdout=sys.stderr))
-        stack.callback(worker.kill)
-        show_producer(node)
-        show_connections(node)
-        show_outcomes(node, hooks, uses, ["discard", "large result", *ends])
-        if remote:  # The queues have a strict order, so a worker that serves both has claimed the listed queue's job first.
-            print(remote[1].result())
-            print(remote[0].result(("available", "completed")))
-        show_stops(node, reactions, cleanups)
-        show_outage(node, usual_hooks, reactions)
-        show_shutdown(node, worker, [*product(usual_hooks, ["no step"], ["give up"]), *cleanups] if can_shut_down else [])
+    node, remote = Node(), []
+    os.environ.update(KATHIKON_TIMEOUT=TIMEOUT, HOOKS=" ".join(hooks[1:]),
+                      CLOSED_URL=f"http://127.0.0.1:{CLOSED_PORT}", TIME_LIMIT=str(1 + FACTOR))
+    for hook in hooks:
+        node.call("PATCH", f"/v1/queues/{hook}", {"backoff": "fixed", "backoff_base_ms": 1, "backoff_cap_ms": 1})
+    if has_task_clients:
+        second = Node(1)
+        os.environ["SECOND_URL"] = second.url
+        remote = [Job(second, queue, "no step", "succeed", "second cluster", worker="remote") for queue in ("listed", "remote")]
+    worker = start(*command)
+    show_producer(node)
+    show_connections(node)
+    show_outcomes(node, hooks, uses, ["discard", "large result", *ends])
+    if remote:  # The queues have a strict order, so a worker that serves both has claimed the listed queue's job first.
+        print(remote[1].result())
+        print(remote[0].result(("available", "completed")))
+    show_stops(node, reactions, cleanups)
+    show_outage(node, usual_hooks, reactions)
+    show_shutdown(node, worker, [*product(usual_hooks, ["no step"], ["give up"]), *cleanups] if can_shut_down else [])

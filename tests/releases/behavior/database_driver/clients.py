@@ -2,7 +2,7 @@
 import json
 import os
 
-from .processes import Node, output, start, stop
+from processes import Node, output, start, stop
 
 OPTIONS = {"no options": {}, "priority": {"priority": 2}, "priority as a string": {"priority": "2"},
            "max_attempts as a string": {"max_attempts": "2"}, "invalid priority": {"priority": -1}, "tags": {"tags": ["a"]}}

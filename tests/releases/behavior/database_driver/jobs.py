@@ -9,8 +9,8 @@ from collections import namedtuple
 from contextlib import contextmanager
 from pathlib import Path
 
-from . import FACTOR, since
-from .processes import until
+from processes import until
+from version import FACTOR, since
 
 # An outage must outlast the lease, and a cancellation arrives within a third of it.
 LEASE_MS = 10_000 + 2000 * FACTOR

@@ -3,9 +3,9 @@ import os
 import sys
 from pathlib import Path
 
-from database_driver import CLIENT, since
 from database_driver.jobs import Case, Jobs, combine
-from database_driver.processes import Node, start, stop
+from processes import Node, start, stop
+from version import CLIENT, since
 
 HERE = Path(__file__).parent
 HOOKS, RUBY = ["no hook", "transaction"], "/usr/bin/ruby"

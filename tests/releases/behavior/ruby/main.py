@@ -3,9 +3,10 @@ import os
 import sys
 from pathlib import Path
 
-from database_driver import CLIENT, clients, since
+from database_driver import clients
 from database_driver.jobs import Jobs, combine
-from database_driver.processes import Node, start, stop
+from processes import Node, start, stop
+from version import CLIENT, since
 
 HERE = Path(__file__).parent
 HOOKS, TASKS, RUBY = ["no hook", "transaction"], ["thread"], "/usr/bin/ruby"

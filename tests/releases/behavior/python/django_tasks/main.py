@@ -3,8 +3,8 @@ import os
 import sys
 from pathlib import Path
 
-from database_driver import CLIENT, since
-from database_driver.processes import Node, output, start, stop, until
+from processes import Node, output, start, stop, until
+from version import CLIENT, since
 
 if not since("0.5.0"):
     sys.exit()

@@ -9,7 +9,7 @@ import time
 from contextlib import closing, suppress
 from pathlib import Path
 
-from . import FACTOR
+from version import FACTOR
 
 HANG_SECONDS = 180 * FACTOR  # on a very busy machine, loading Rails alone can take a minute
 
