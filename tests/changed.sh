@@ -84,5 +84,7 @@ logs=()
 for test in "${tests[@]}"; do
   if [[ -n ${selected[$test]:-} || ($test == lint/* && $test != lint/self_test) ]]; then logs+=("$build/logs/$test.log"); fi
 done
-# The linters read a header through its source file.
-KTH_LINT_FILES=$(printf '%s\n' "${changed[@]}" "${changed[@]/%.h/.c}" | sort -u) exec tests/report.sh "$@" -s "${logs[@]}"
+# The linters read a header through its source file. If their own rules or very many files have changed, they read all files.
+files=$(printf '%s\n' "${changed[@]}" "${changed[@]/%.h/.c}" | sort -u)
+if [ ${#changed[@]} -gt 500 ] || grep -qE '^(\.clang-|tests/lint/)' <<<"$files"; then files=; fi
+KTH_LINT_FILES=$files exec tests/report.sh "$@" -s "${logs[@]}"

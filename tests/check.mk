@@ -114,7 +114,7 @@ $(RELEASED): $(BUILD)/releases/%.built: tests/releases/build deploy/libraft
 	$(say) MAKE "release $*"
 	@$(NICE) $< '$(BUILD)' $* > $@
 ifeq ($(RELEASES),)
-  LONG_SCRIPTS := $(filter-out $(call scripts,client_packages released_runbooks),$(LONG_SCRIPTS))
+  LONG_SCRIPTS := $(filter-out $(call scripts,client_packages dist released_runbooks),$(LONG_SCRIPTS))
 else
   LAST_UPGRADE  := $(call scripts,upgrade@$(lastword $(RELEASES)))
   COMPATIBILITY := $(LAST_UPGRADE) $(call scripts,upgrade@$(firstword $(RELEASES)) $(SUBJECTS:%=behavior@%) \
@@ -134,8 +134,8 @@ endef
 $(foreach s,$(sort $(SCRIPTS) $(REPETITIONS)),$(eval $(call script_rule,$s,$(call script_of,$s))))
 
 # The conformance rows of one runtime, which are a part of test_workers.sh.
-ROWS := $(addprefix rows/,$(PACKAGES) work libkathikon)
-$(call passed,$(ROWS)): $(B)/logs/rows/%.log: $(PROGRAMS) $(LIBKATHIKON)
+ROW_TESTS := $(addprefix rows/,$(PACKAGES) work libkathikon)
+$(call passed,$(ROW_TESTS)): $(B)/logs/rows/%.log: $(PROGRAMS) $(LIBKATHIKON)
 	@$(TEST) $@ tests/integration/workers/test_workers.sh --runtime $*
 $(call passed,web_apps): $(PROGRAMS)
 	@$(TEST) $@ tests/integration/workers/web_apps/run.sh
@@ -150,7 +150,7 @@ $(call passed,deb): $(PROGRAMS) $(LIBKATHIKON)
 INSTALLED := $(PAGES) $(if $(filter release,$(VARIANT)),$(B)/$(LIBREAL))
 $(call passed,$(INTEGRATION)): $(PROGRAMS)
 $(call passed,$(filter-out $(FIRST_SCRIPTS),$(SCRIPTS))): $(EXAMPLES)
-$(call passed,$(LONG_SCRIPTS) $(COMPATIBILITY) $(REPETITIONS) $(ROWS) web_apps new_machine deb): $(INSTALLED) \
+$(call passed,$(LONG_SCRIPTS) $(COMPATIBILITY) $(REPETITIONS) $(ROW_TESTS) web_apps new_machine deb): $(INSTALLED) \
   $(call texts,README.md client deploy docs node tests/integration tests/unit/client)
 $(call passed,$(COMPATIBILITY) $(REPETITIONS)): CHANGELOG.md $(call texts,tests/releases) $(wildcard tests/releases/*.[ch] tests/releases/*/*/*.c)
 $(call passed,$(wildcard tests/integration/checks/test_*)): $(wildcard Makefile .ci/run tests/*.* tests/integration/checks/*)
@@ -200,24 +200,28 @@ $(call passed,explore): tests/explore.sh $(SEEDED)
 # What CI runs in each instrumented variant. The asan variant is built with clang, which also reports different warnings than gcc.
 TESTS_asan := $(call scripts,relay dump http_api sqs_api tls) $(LAST_UPGRADE) $(INTEGRATION) same \
   $(filter-out $(SIM_MAIN),$(SIM)) $(FAST)
-TESTS_tsan := $(call scripts,backup) $(FIRST_PROGRAMS) $(addprefix tests/unit/,client/lib/test_threads client/lib/test_sessions \
-  client/lib/test_worker node/storage/test_disk_watch node/test_heap_prefault rpc/net/dns/test_lookup rpc/net/test_tls)
+TESTS_tsan := $(call scripts,backup) $(FIRST_PROGRAMS) $(addprefix tests/unit/client/lib/test_,calls forks os sessions threads worker) \
+  $(addprefix tests/unit/,node/storage/test_disk_uv node/storage/test_disk_watch node/test_heap_prefault rpc/net/dns/test_lookup \
+  rpc/net/test_tls)
 TESTS_fuzz := libfuzzer
 # One sub-make builds each variant. It must not write the files that all variants share while this make does.
-INSTRUMENTED := asan tsan fuzz
-$(INSTRUMENTED:%=variant-%): variant-%: | $(PUBLIC) $(PAGES) $(BUILD)/libraft.ok
+SHARED_BY_VARIANTS := $(PUBLIC) $(PAGES) $(BUILD)/libraft.ok
+variant-asan variant-tsan variant-fuzz: variant-%: | $(SHARED_BY_VARIANTS)
 	+@$(MAKE) VARIANT=$* variant
 variant: $(call passed,$(TESTS_$(VARIANT)))
 	@:
-ready-variants: | $(PUBLIC) $(PAGES) $(BUILD)/libraft.ok
+ready-variants: | $(SHARED_BY_VARIANTS)
 	+@$(MAKE) VARIANT=asan ready-integration && $(MAKE) VARIANT=tsan ready-test
 
 # The traces of the seeds 1 to 20 must not depend on the compiler.
 $(call passed,same): tests/sim/same.sh $(BUILD)/release/tests/sim/sim_main $(SIM_MAIN)
 	@$(COMPUTE) $^
+# That test and the upgrade also need parts of the release build.
 ifneq ($(VARIANT),release)
-  $(BUILD)/release/tests/sim/sim_main: FORCE
-	+@$(MAKE) -s VARIANT=release $@
+  FROM_RELEASE := $(addprefix $(BUILD)/release/,tests/sim/sim_main $(LIBREAL))
+  $(call passed,$(LAST_UPGRADE)): $(FROM_RELEASE)
+  $(FROM_RELEASE) &: FORCE | $(SHARED_BY_VARIANTS)
+	+@$(MAKE) -s VARIANT=release $(FROM_RELEASE)
 endif
 
 # One fuzzer runs from a fixed seed, for a fixed number of inputs.
@@ -258,6 +262,6 @@ run-integration: $(call passed,$(NODE_TESTS))
 run-lint: $(call passed,$(LINT_FAST) $(LINT_COSTLY))
 
 # The names of the tests that tests/areas.txt can select.
-SELECTABLE := $(patsubst $(B)/%,%,$(ROWS) $(WAITING) $(COMPUTING) $(LINT_FAST))
+SELECTABLE := $(patsubst $(B)/%,%,$(ROW_TESTS) $(WAITING) $(COMPUTING) $(LINT_FAST))
 check-changed:
 	+@KTH_BUILD=$(B) KTH_TESTS='$(SELECTABLE)' tests/changed.sh $(SIDE_BY_SIDE)

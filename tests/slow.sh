@@ -11,18 +11,21 @@ cd "$(dirname "$0")/.." || exit 2
 list=tests/slow.txt
 stale_commits=75
 never=1000000
+# In a git hook, these variables would direct the commands for the checkout to the contributor's repository.
+# shellcheck disable=SC2046 # The output is a list of names.
+unset $(git rev-parse --local-env-vars 2>/dev/null)
 
 die() {
   printf 'check-slow: %s\n' "$*" >&2
   exit 2
 }
 
-# age COMMIT: prints how many commits separate it from HEAD, which is 0 only if the code is the same. Recorded passes do not count.
+# age COMMIT COMMAND: prints how many commits separate it from HEAD, which is 0 only if the code and the command are the same.
 age() {
   if ! git rev-parse -q --verify "$1^{commit}" >/dev/null 2>&1; then
     echo "$never"
   elif git diff --quiet "$1" HEAD -- . ":!$list"; then
-    echo 0
+    if grep -qxF -- "$2" <(git show "$1:$list" 2>/dev/null | sed -E 's/^([^ ]+ +){2}//'); then echo 0; else echo 1; fi
   else
     git rev-list --count "$1...HEAD"
   fi
@@ -32,7 +35,7 @@ age() {
 checks() {
   local name commit command
   grep -vE '^(#|$)' "$list" | while read -r name commit command; do
-    echo "$(age "$commit") $name $command"
+    echo "$(age "$commit" "$command") $name $command"
   done | sort -s -k 1,1nr
 }
 
@@ -48,7 +51,7 @@ run_check() {
   local patch=$directory/$1.patch code
   check_out || die "cannot check out $head in $tree"
   echo "== $1: $2"
-  (cd "$tree" && bash -ec "$2") </dev/null 2>&1 | tee "$directory/$1.log"
+  (cd "$tree" && bash -o pipefail -ec "${2:?the row has no command}") </dev/null {lock}<&- 2>&1 | tee "$directory/$1.log"
   code=$?
   # A check may write sources, such as a fuzzer's failing input or the new seed of a plant.
   git -C "$tree" add --all && git -C "$tree" diff --cached --binary >"$patch"
@@ -73,7 +76,8 @@ for name; do [[ " $names " == *" $name "* ]] || die "there is no check '$name'; 
 mkdir -p "$directory" && exec {lock}<"$directory" || exit 2
 flock -n "$lock" || die "another run is using $directory"
 # The caller's settings could shorten a check, which would then be recorded as a full pass.
-unset MAKEFLAGS MAKEOVERRIDES MFLAGS MAKELEVEL BUILD VARIANT ONLY MINUTES N SIM_SEED EXPLORE_ROUNDS FUZZ_SECONDS LANGUAGES "${!SOAK_@}"
+unset MAKEFLAGS MAKEOVERRIDES MFLAGS MAKELEVEL BUILD VARIANT ONLY MINUTES N SIM_SEED CHAOS_SEED FUZZ_SECONDS LANGUAGES \
+  KTH_BUILD KTH_LINT_FILES "${!EXPLORE_@}" "${!SOAK_@}"
 trap 'echo "check-slow: interrupted; run it again to resume"; exit 130' INT TERM
 
 passed=0 failed=0 notes=()
@@ -81,13 +85,14 @@ passed=0 failed=0 notes=()
 for row in "${rows[@]}"; do
   read -r commits name command <<<"$row"
   [ $# -eq 0 ] || [[ " $* " == *" $name "* ]] || continue
+  [ "$commits" -gt 0 ] || echo "== $name has already passed on this code"
   if [ "$commits" -gt 0 ] && [ "$SECONDS" -ge $((minutes * 60)) ]; then
     notes+=("$name is left for the next run")
   elif [ "$commits" -eq 0 ] || run_check "$name" "$command"; then
     passed=$((passed + 1))
   else
     failed=$((failed + 1))
-    notes+=("FAILED: $name (see $directory/$name.log)" "  to repeat: $command")
+    notes+=("FAILED: $name (see $directory/$name.log)" "  to repeat: make check-slow ONLY=$name")
   fi
 done
 git diff --quiet HEAD -- "$list" || notes+=("Commit $list, which records the passes.")

@@ -417,7 +417,7 @@ analyzer_one() {
   { mkdir -p "$passed" && : >"$passed/${hash%% *}"; } 2>/dev/null || true # Without a cache, the file is analyzed every time.
 }
 analyzer() {
-  is_tested_version clang-tidy || return 0
+  is_tested_version clang-tidy || return $((${ANALYZER_NODES:-0} > 0)) # A skipped slow check must not be recorded as a pass.
   analyzer_setup=$(clang-tidy --version && only='' files -name .clang-tidy | each tail -v -c +1 && declare -f analyzer_one)
   find "${XDG_CACHE_HOME:-$HOME/.cache}/kathikon/analyzer" -type f -mtime +90 -delete 2>/dev/null
   product c | one_by_one analyzer_one

@@ -86,6 +86,14 @@ search() { # FIRST COUNT
   fi
 }
 
+# Sets `found` if a scripted test passes without the plant, and fails with it.
+detect() { # PROGRAM ARGUMENT...
+  build '' "$1"
+  run "$@" || return 0
+  build "$name" "$1"
+  run "$@" || found=$by
+}
+
 record() { # NAME SEED
   sed -i -e "/^plant $1\$/,/^\$/ { /^seed /d; /^by /a seed  $2" -e '}' tests/sim/plants.txt
 }
@@ -93,7 +101,7 @@ record() { # NAME SEED
 # The objects of an earlier run are reused, except for those that an interruption has left planted.
 unplant
 find "$copy" -mindepth 1 -maxdepth 1 ! -name build -exec rm -rf {} +
-git ls-files -z -co --exclude-standard | xargs -0 cp -p --parents -t "$copy"
+cp -a Makefile client deploy docs node raft_fsm rpc tests "$copy"
 # The caller's build has already installed the packages and compiled libraft.
 for part in "${KTH_BUILD:-build/release}"/../{installed,raft,include,libraft.ok}; do
   [ ! -e "$part" ] || cp -au "$part" "$copy/build"
@@ -113,13 +121,10 @@ for name in "${@:-${names[@]}}"; do
     if is_listed && [ "$seed" != "$recorded" ] && [ $# -eq 0 ]; then record "$name" "$seed"; fi
     ;;
   tests/scenario/*)
-    build "$name" tests/scenario/scenario_main
-    run tests/scenario/scenario_main "$by" || [ ! -e "$by" ] || found=$by
+    detect tests/scenario/scenario_main "$by"
     ;;
   test_* | tests/*)
-    program=${by/#test_/tests/unit/node/replica/test_}
-    build "$name" "$program"
-    run "$program" || found=$by
+    detect "${by/#test_/tests/unit/node/replica/test_}"
     ;;
   *)
     echo "tests/sim/plants.txt has no plant $name that names an invariant or a test" >&2

@@ -30,10 +30,18 @@ expect_ran compiler
 write "$scratch/system/limit.h" '#define LIMIT undeclared'
 fails compile
 write "$scratch/system/limit.h" '#define LIMIT 1'
+write client/include/limit.h '#define LIMIT undeclared'
+fails compile
+rm client/include/limit.h
 sed -i 's|fall through|a new remark|' node/a.c
 fails compile
 expect_text "$out" 'implicit-fallthrough'
-passed 'another clone reuses an object, unless a system header, a comment or an embedded file has changed'
+passed 'another clone reuses an object, unless a header, a comment or an embedded file has changed'
+
+object=(make CPPFLAGS="-isystem $scratch/system" build/release/node/a.o)
+succeeds "${object[@]}"
+fails "${object[@]}" DEVELOPER=1
+passed 'an object from a plain make does not hide its warning from the checks'
 
 # Commits a release that installs a file with this text, and lists it as version 1.
 release() {

@@ -19,7 +19,7 @@ expect_ran 'first second'
 echo 'echo input >crash; exit 1' >"$HOME/second"
 fails tests/slow.sh build/slow
 expect_ran 'second recent'
-expect_text "$out" 'to repeat: ./check second'
+expect_text "$out" 'to repeat: make check-slow ONLY=second'
 expect_text build/slow/second.patch +input
 passed 'the stalest check runs first, an interrupted run resumes, and a failure stops no other check'
 
@@ -33,6 +33,14 @@ git checkout -q check
 succeeds tests/slow.sh --stale
 [ ! -s "$out" ] || fail "nothing is stale, but: $(cat "$out")"
 passed 'committing the passes keeps them, and neither uncommitted changes nor settings reach a check'
+
+sed -i 's|./check first|& longer|' tests/slow.txt && commit
+succeeds env GIT_DIR="$project/.git" tests/slow.sh build/slow
+expect_ran first
+git symbolic-ref -q HEAD || fail "the caller's repository has left its branch"
+succeeds env GIT_DIR="$scratch/hooked" KTH_BUILD="$build" bash "$root/tests/integration/checks/project.sh"
+[ ! -e "$scratch/hooked" ] || fail "a test has written to the caller's repository"
+passed "a changed command runs again, and a git hook's variables reach neither a check nor a test"
 
 echo more >>code
 for _ in {1..75}; do commit; done

@@ -109,6 +109,8 @@ def main(differences, changelog, outputs):
     for entry in entries:
         if entry.regression:
             print(f"known regression of {subject}, compared with {' '.join(entry.releases)}: {entry.regression}")
+    if any(entry.regression for entry in entries):
+        print(f"WARNING: tests/releases/behavior/{subject}/differences.txt lists known regressions")
     problems = [*entry_problems(entries, releases, today), *output_problems(entries, releases, today, differences)]
     for problem in problems:
         print(f"FAILED: {subject}: {problem}")

@@ -12,12 +12,16 @@ from pathlib import Path
 from version import FACTOR
 
 HANG_SECONDS = 180 * FACTOR  # on a very busy machine, loading Rails alone can take a minute
+_started = []
 
 
 def until(what, condition):
-    """Polls the condition, and returns its first true value."""
+    """Polls the condition, and returns its first true value. Fails at once if a process exits with an error meanwhile."""
     deadline, pause = time.monotonic() + HANG_SECONDS, 0.01
     while not (value := condition()):
+        for process in _started:
+            if process.returncode is None and (process.poll() or 0) > 0:
+                raise subprocess.CalledProcessError(process.returncode, process.args)
         if time.monotonic() > deadline:
             raise TimeoutError(f"still waiting for {what}")
         time.sleep(pause := min(2 * pause, 0.2))
@@ -27,6 +31,7 @@ def until(what, condition):
 def start(*command, **environment):
     process = subprocess.Popen(command, env=os.environ | environment, stdout=sys.stderr)
     atexit.register(process.kill)
+    _started.append(process)
     return process
 
 
