@@ -12,8 +12,9 @@ work=$(mktemp -d) || exit 2
 trap 'rm -rf -- "$work"' EXIT
 export KTH_RESULTS=$work/results
 : >"$KTH_RESULTS"
-# The file descriptor is chosen by the shell, because the low numbers may belong to make's job server.
-{ "$@" 2>&1 >&"$stdout" {stdout}>&- | tee "$work/errors" >&2; } {stdout}>&1
+# The file descriptor is chosen by the shell, because the low numbers may belong to make's job server. tee outlives an
+# interrupt, or make would die of SIGPIPE before it deletes its unfinished files.
+{ "$@" 2>&1 >&"$stdout" {stdout}>&- | tee -i "$work/errors" >&2; } {stdout}>&1
 code=$?
 
 # Prints the files that make failed to create. Those are the logs of failed tests, and the outputs of failed build steps.

@@ -20,12 +20,17 @@ die() {
   exit 2
 }
 
+# has_command COMMIT COMMAND: succeeds if the list has this command at that commit.
+has_command() {
+  grep -qxF -- "$2" <(git show "$1:$list" 2>/dev/null | sed -E 's/^([^ ]+ +){2}//')
+}
+
 # age COMMIT COMMAND: prints how many commits separate it from HEAD, which is 0 only if the code and the command are the same.
 age() {
   if ! git rev-parse -q --verify "$1^{commit}" >/dev/null 2>&1; then
     echo "$never"
   elif git diff --quiet "$1" HEAD -- . ":!$list"; then
-    if grep -qxF -- "$2" <(git show "$1:$list" 2>/dev/null | sed -E 's/^([^ ]+ +){2}//'); then echo 0; else echo 1; fi
+    if has_command "$@"; then echo 0; else echo 1; fi
   else
     git rev-list --count "$1...HEAD"
   fi
@@ -49,9 +54,10 @@ check_out() {
 # run_check NAME COMMAND: runs the command in the checkout, and records a pass.
 run_check() {
   local patch=$directory/$1.patch code
+  has_command "$head" "$2" || die "the command of $1 has changed; commit $list first"
   check_out || die "cannot check out $head in $tree"
   echo "== $1: $2"
-  (cd "$tree" && bash -o pipefail -ec "${2:?the row has no command}") </dev/null {lock}<&- 2>&1 | tee "$directory/$1.log"
+  (cd "$tree" && bash -o pipefail -ec "${2:?the row has no command}") </dev/null {lock}<&- 2>&1 | tee -i "$directory/$1.log"
   code=$?
   # A check may write sources, such as a fuzzer's failing input or the new seed of a plant.
   git -C "$tree" add --all && git -C "$tree" diff --cached --binary >"$patch"

@@ -2,7 +2,7 @@
 # shellcheck shell=bash source=tests/integration/shell/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
 unset MAKEFLAGS MAKEOVERRIDES MFLAGS MAKELEVEL VARIANT BUILD DEVELOPER BASE MINUTES V KTH_BUILD KTH_LINT_FILES
-export HOME=$scratch XDG_CACHE_HOME=$scratch/cache XDG_CONFIG_HOME=$scratch/config
+export HOME=$scratch XDG_CACHE_HOME=$scratch/cache XDG_CONFIG_HOME=$scratch/config GIT_CONFIG_GLOBAL=$scratch/gitconfig
 project="$scratch/a project" out=$scratch/out
 git config --global user.name test && git config --global user.email test@example.org && git init -q -b main "$project" || exit 1
 cd "$project" || exit 1

@@ -34,7 +34,9 @@ succeeds tests/slow.sh --stale
 [ ! -s "$out" ] || fail "nothing is stale, but: $(cat "$out")"
 passed 'committing the passes keeps them, and neither uncommitted changes nor settings reach a check'
 
-sed -i 's|./check first|& longer|' tests/slow.txt && commit
+sed -i 's|./check first|& longer|' tests/slow.txt
+fails tests/slow.sh build/slow
+commit
 succeeds env GIT_DIR="$project/.git" tests/slow.sh build/slow
 expect_ran first
 git symbolic-ref -q HEAD || fail "the caller's repository has left its branch"

@@ -15,6 +15,8 @@ rows_pass() {
   mkdir "$tree"
   git archive "$commit" tests | tar -x -C "$tree" || fail "cannot read release $1: in a shallow clone, run git fetch --unshallow"
   cp -r client deploy "$tree"
+  # The suite compiles its Go programs inside the package's module, whose path was shorter before 0.4.0.
+  git show "$commit:client/go/go.mod" >"$tree/client/go/go.mod"
   pick_port
   env -C "$tree" "$mark=1" KTH_BUILD="$build" TMPDIR="$scratch" /usr/bin/python3 -B "$suite/rig.py" --port "$port" "${@:2}" ||
     failed=1
