@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs the conformance suite of each release, unchanged, against today's packages and node.
+# Runs the conformance suite of each release against today's packages and node.
 #
 #   tests/integration/compat/test_released_rows.sh [VERSION [ARGUMENT...]]   the arguments are those of that release's rig.py
 #   tests/integration/compat/test_released_rows.sh quick                     the first rows of the newest release, for Python
@@ -17,6 +17,9 @@ rows_pass() {
   cp -r client deploy "$tree"
   # The suite compiles its Go programs inside the package's module, whose path was shorter before 0.4.0.
   git show "$commit:client/go/go.mod" >"$tree/client/go/go.mod"
+  # These two rows expect a wrong result, which 0.4.0 corrected: a bad response discarded a healthy job.
+  [ "$1" != 0.3.0 ] || git show "$commit:$suite/rows.json" |
+    jq 'map(select(.name | IN("end refused", "a job unreadable") | not))' >"$tree/$suite/rows.json"
   pick_port
   env -C "$tree" "$mark=1" KTH_BUILD="$build" TMPDIR="$scratch" /usr/bin/python3 -B "$suite/rig.py" --port "$port" "${@:2}" ||
     failed=1
