@@ -33,6 +33,9 @@ function pipes(t) {
 // Cancels a job once each lane has written to the output, and waits until no process has the output open.
 async function cancelJobs(t, {asProcess = false, script, lanes = 1}) {
   const executors = new Executors({tell: () => undefined, onLateError: assert.fail});
+  // Like a worker, the test keeps the event loop alive, because the output can close before the executor has exited.
+  const alive = setTimeout(() => undefined, timeout);
+  t.after(() => clearTimeout(alive));
   for (let round = 0; round < 5; round++) {
     const args = {script, lanes, ...pipes(t)};
     const job = new AbortController();
