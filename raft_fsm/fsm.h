@@ -56,6 +56,9 @@ struct fsm_options {
      * KTH_QUEUE_IDLE_MS. Snapshots do not store these two fields. */
     uint32_t queues_kept;
     uint64_t queue_idle_ms;
+    /* The maximum number of batches. Only tests use less than KTH_BATCHES_MAX. Snapshots do not
+     * store this field. */
+    uint32_t batches_max;
 };
 
 /* Sets the initial limits that every cluster has used since release 0.1.0. These values must never
@@ -438,8 +441,8 @@ enum kth_status fsm_snapshot_write(const struct fsm_snapshot *snapshot, fsm_snap
                                    void *context);
 
 /* Builds a new state machine from a snapshot, piece by piece, while the old one keeps serving. Only
- * level_max, queues_kept and queue_idle_ms are taken from @options. The snapshot supplies the other
- * limits. */
+ * level_max, queues_kept, queue_idle_ms and batches_max are taken from @options. The snapshot
+ * supplies the other limits. */
 struct fsm_restore;
 struct fsm_restore *fsm_restore_begin(const struct fsm_options *options);
 /* Decodes the next piece. Returns KTH_ERR_FORMAT, KTH_ERR_VERSION or KTH_ERR_CORRUPT if the bytes

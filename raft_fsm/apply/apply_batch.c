@@ -97,7 +97,7 @@ bool fsm_batch_is_same(const struct fsm *fsm, const struct command_batch_open *o
 static enum kth_status check_capacity(const struct fsm *fsm, const struct command_batch_open *open,
                                       const char **why)
 {
-    if (fsm->batches.records.used >= KTH_BATCHES_MAX) {
+    if (fsm->batches.records.used >= fsm->options.batches_max) {
         *why = "the limit of 100000 batches has been reached; delete finished batches";
         return KTH_ERR_BATCHES;
     }
