@@ -21,21 +21,28 @@ extract_releases() {
   done < <("$root/tests/releases/build" --list)
 }
 
-# observe SUBJECT: writes $scratch/SUBJECT/VERSION.txt for each version. The versions run concurrently, because they mostly wait.
+# compare SUBJECT [OUTPUTS]: runs compare.py with the subject's differences.
+compare() { /usr/bin/python3 "$behavior/compare.py" "$behavior/$1/differences.txt" "$root/CHANGELOG.md" "${@:2}"; }
+
+# observe SUBJECT: writes $scratch/SUBJECT/VERSION.txt for each version, and today-VALUE.txt for each value of KATHIKON_COMPAT that a
+# conflict needs. The runs are concurrent, because they mostly wait.
 observe() {
-  local version here code=0
+  local name names=("${!trees[@]}") version setting settings here code=0
   local -A runs=()
-  for version in "${!trees[@]}"; do
-    here=$scratch/$1/$version
+  settings=$(compare "$1") || return 1
+  for setting in $settings; do names+=("today-$setting"); done
+  for name in "${names[@]}"; do
+    IFS=- read -r version setting <<<"$name"
+    here=$scratch/$1/$name
     mkdir -p "$here" "$here.tmp"
-    env -C "$here" "$mark=1" TMPDIR="$here.tmp" KTH_FIRST_PORT=$((ports_first + ${#runs[@]} * 10)) \
+    env -C "$here" "$mark=1" TMPDIR="$here.tmp" KTH_FIRST_PORT=$((ports_first + ${#runs[@]} * 10)) ${setting:+"KATHIKON_COMPAT=$setting"} \
       timeout -k 5 $((600 * factor)) "$behavior/$1/run" "$version" "${trees[$version]}" >"$here.txt" 2>"$here.log" </dev/null &
-    runs[$version]=$!
+    runs[$name]=$!
   done
-  for version in "${!runs[@]}"; do
-    wait "${runs[$version]}" && continue
-    echo "FAILED: $1/run $version exited with code $?:"
-    tail -n 40 "$scratch/$1/$version.log" | cut -c 1-300
+  for name in "${!runs[@]}"; do
+    wait "${runs[$name]}" && continue
+    echo "FAILED: $1/run $name exited with code $?:"
+    tail -n 40 "$scratch/$1/$name.log" | cut -c 1-300
     code=1
   done
   stop_started
@@ -53,6 +60,5 @@ for subject; do
     continue
   fi
   [ -x "$behavior/$subject/run" ] || fail "$subject is not a subject, because $behavior/$subject/run is not an executable file"
-  observe "$subject" &&
-    /usr/bin/python3 "$behavior/compare.py" "$behavior/$subject/differences.txt" "$root/CHANGELOG.md" "$scratch/$subject" || failed=1
+  observe "$subject" && compare "$subject" "$scratch/$subject" || failed=1
 done

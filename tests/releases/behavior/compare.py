@@ -1,20 +1,23 @@
 """Checks that a subject's differences.txt lists exactly the differences between each release's output and today's.
 
     compare.py DIFFERENCES CHANGELOG OUTPUTS
+    compare.py DIFFERENCES CHANGELOG
 
-OUTPUTS is a directory with today.txt, and VERSION.txt for each release. README.md describes the formats.
+The second form prints the values of KATHIKON_COMPAT that the listed conflicts need. OUTPUTS is a directory with today.txt,
+today-VALUE.txt for each of these values, and VERSION.txt for each release. README.md describes the formats.
 """
 import itertools
 import sys
 from collections import defaultdict, namedtuple
+from collections.abc import Iterator
 from pathlib import Path
 
 Change = namedtuple("Change", "case was now")
-Entry = namedtuple("Entry", "place releases changes regression")
+Entry = namedtuple("Entry", "place releases changes regression is_conflict")
 # The keywords that can follow each keyword of an entry.
 START, END = "the start of the entry", "the end of the entry"
-NEXT = {START: ["releases"], "releases": ["case"], "case": ["was"], "was": ["now"], "now": ["case", "wrong", "regression"],
-        "wrong": ["changelog"], "changelog": [END], "regression": [END]}
+NEXT = {START: ["releases"], "releases": ["case"], "case": ["was"], "was": ["now"], "now": ["case", "wrong", "regression", "conflict"],
+        "wrong": ["changelog"], "changelog": [END], "regression": [END], "conflict": [END]}
 
 
 class Malformed(Exception):
@@ -50,7 +53,7 @@ def parse_entry(lines, changelog):
     if END not in NEXT[previous]:
         raise Malformed(f"{place}: expected {' or '.join(NEXT[previous])} after this line")
     changes = list(map(Change, values["case"], values["was"], values["now"]))
-    return Entry(lines[0][0], values["releases"][0].split(), changes, "".join(values["regression"]))
+    return Entry(lines[0][0], values["releases"][0].split(), changes, "".join(values["regression"]), "conflict" in values)
 
 
 def read_entries(path, changelog_path):
@@ -59,6 +62,26 @@ def read_entries(path, changelog_path):
     text = path.read_text() if path.exists() else ""
     lines = [(f"{path}:{number}", line.strip()) for number, line in enumerate(text.splitlines(), 1) if not line.lstrip().startswith("#")]
     return [parse_entry(list(group), changelog) for is_blank, group in itertools.groupby(lines, lambda line: not line[1]) if not is_blank]
+
+
+def setting_for(release: str) -> str:
+    """Returns the value of KATHIKON_COMPAT that restores a release's behavior. The oldest value also covers the earlier releases."""
+    return "0.4" if release in ("0.2.0", "0.3.0") else release.rpartition(".")[0]
+
+
+def needed_settings(entries: list[Entry]) -> list[str]:
+    """Returns the values of KATHIKON_COMPAT with which today's code must also run."""
+    return sorted({setting_for(release) for entry in entries if entry.is_conflict for release in entry.releases})
+
+
+def conflict_problems(entries: list[Entry], restored: dict[str, dict[str, str]]) -> Iterator[str]:
+    """Yields a message for each conflict in which KATHIKON_COMPAT does not restore the release's result."""
+    for entry in entries:
+        for setting, change in itertools.product(needed_settings([entry]), entry.changes):
+            result = restored[setting].get(change.case, "(no such line)")
+            if result != change.was:
+                yield (f"{entry.place}: KATHIKON_COMPAT={setting} does not restore {change.case!r}\n"
+                       f"  expected: {change.was}\n  printed:  {result}")
 
 
 def entry_problems(entries, releases, today):
@@ -103,6 +126,7 @@ def main(differences, changelog, outputs):
         entries = read_entries(differences, changelog)
         today = read_output(outputs / "today.txt")
         releases = {path.stem: read_output(path) for path in sorted(outputs.glob("[0-9]*.txt"))}
+        restored = {setting: read_output(outputs / f"today-{setting}.txt") for setting in needed_settings(entries)}
     except Malformed as error:
         print(f"FAILED: {subject}: {error}")
         return 1
@@ -111,7 +135,8 @@ def main(differences, changelog, outputs):
             print(f"known regression of {subject}, compared with {' '.join(entry.releases)}: {entry.regression}")
     if any(entry.regression for entry in entries):
         print(f"WARNING: tests/releases/behavior/{subject}/differences.txt lists known regressions")
-    problems = [*entry_problems(entries, releases, today), *output_problems(entries, releases, today, differences)]
+    problems = [*entry_problems(entries, releases, today), *conflict_problems(entries, restored),
+                *output_problems(entries, releases, today, differences)]
     for problem in problems:
         print(f"FAILED: {subject}: {problem}")
     if problems:
@@ -122,5 +147,16 @@ def main(differences, changelog, outputs):
     return 0
 
 
+def print_settings(differences: Path, changelog: Path) -> int:
+    """Prints the values of KATHIKON_COMPAT that the conflicts need, and returns the exit code."""
+    try:
+        print(*needed_settings(read_entries(differences, changelog)))
+    except Malformed as error:
+        print(f"FAILED: {differences.parent.name}: {error}", file=sys.stderr)
+        return 1
+    return 0
+
+
 if __name__ == "__main__":
-    sys.exit(main(*map(Path, sys.argv[1:])) if len(sys.argv) == 4 else __doc__)
+    command = {3: print_settings, 4: main}.get(len(sys.argv))
+    sys.exit(command(*map(Path, sys.argv[1:])) if command else __doc__)

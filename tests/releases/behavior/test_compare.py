@@ -9,12 +9,14 @@ import compare
 
 CHANGE = "releases 0.4.0\ncase step\nwas runs: 1\nnow runs: 2\n"
 CORRECTION = CHANGE + "wrong Rows were lost.\nchangelog step runs again\n"
+CONFLICT = CHANGE + "conflict The step runs again.\n"
 
 
 class Compare(unittest.TestCase):
-    def expect(self, code, text, entries="", older="", old="step: runs: 1\n", today="step: runs: 2\n"):
+    def expect(self, code, text, entries="", older="", old="step: runs: 1\n", today="step: runs: 2\n", restored=""):
         """Checks the comparer's exit code and a part of its report, and returns the report."""
-        files = {"differences.txt": entries, "changelog": "- A step runs\n  again.\n", "0.3.0.txt": older, "0.4.0.txt": old, "today.txt": today}
+        files = {"differences.txt": entries, "changelog": "- A step runs\n  again.\n", "0.3.0.txt": older, "0.4.0.txt": old, "today.txt": today,
+                 "today-0.4.txt": restored}
         with tempfile.TemporaryDirectory() as directory, redirect_stdout(io.StringIO()) as report:
             for name, content in files.items():
                 Path(directory, name).write_text(content)
@@ -32,6 +34,18 @@ class Compare(unittest.TestCase):
     def test_a_known_regression_with_several_cases_passes_and_is_printed(self):
         entry = CHANGE + "# A comment.\ncase job #1\nwas 1\nnow 2\nregression It pays twice.\n"
         self.expect(0, "0.4.0: It pays twice.", entry, old="step: runs: 1\njob #1: 1\n", today="step: runs: 2\njob #1: 2\n")
+
+    def test_a_conflict_passes_without_a_warning_if_the_setting_restores_the_result(self):
+        self.assertNotIn("WARNING", self.expect(0, "of which 1 differ", CONFLICT, restored="step: runs: 1\n"))
+
+    def test_a_conflict_fails_if_the_setting_does_not_restore_the_result(self):
+        for restored in "step: runs: 2\n", "":
+            self.expect(1, "differences.txt:1: KATHIKON_COMPAT=0.4 does not restore 'step'", CONFLICT, restored=restored)
+
+    def test_only_conflicts_need_settings_and_the_oldest_setting_covers_earlier_releases(self):
+        conflict = compare.Entry("", ["0.2.0", "0.3.0", "0.4.0", "0.5.0"], [], "", is_conflict=True)
+        self.assertEqual(compare.needed_settings([conflict]), ["0.4", "0.5"])
+        self.assertEqual(compare.needed_settings([conflict._replace(is_conflict=False)]), [])
 
     def test_an_unlisted_difference_prints_an_entry_that_passes_only_with_a_reason(self):
         older = "step: runs: 1\n"
@@ -64,7 +78,7 @@ class Compare(unittest.TestCase):
         for entries, message in (
             ("case step\n", ":1: expected releases, but found 'case'"),
             (CORRECTION.replace("was", "old"), ":3: expected was, but found 'old'"),
-            (CHANGE, ":4: expected case or wrong or regression after this line"),
+            (CHANGE, ":4: expected case or wrong or regression or conflict after this line"),
             (CHANGE + "wrong Rows were lost.\n", ":5: expected changelog after this line"),
             (CORRECTION + "regression It pays twice.\n", ":7: expected the end of the entry"),
             (CORRECTION.replace("again", "once"), ":6: the changelog does not contain 'step runs once'"),
