@@ -35,7 +35,7 @@ class PoolRun(Run):
     def __init__(self, *arguments):
         super().__init__(*arguments)
         self.health = self.folder / "health"
-        self.env["QUEUES"] = "discovered"
+        self.env.setdefault("QUEUES", "discovered")
         if self.row.get("health"):
             self.env["HEALTH_FILE"] = self.health
             self.health.touch()  # as a killed worker leaves it
@@ -94,9 +94,6 @@ class PoolRun(Run):
     async def fault_of_rest(self, proxy, worker):
         if fault := await super().fault_of_rest(proxy, worker):
             return fault
-        for text, wanted in self.row.get("log_counts", {}).items():
-            if (count := (self.folder / "log").read_bytes().count(text.encode())) != wanted:
-                return f"the worker's output has {text!r} {count} times"
         if "processes" in self.row:
             jobs = Counter([(await self.record(*job))["result"] for job in self.jobs])
             if list(jobs.values()) != self.row["processes"]:
@@ -111,7 +108,7 @@ class ClustersRun(PoolRun):
 
     def place(self, name):
         node, queue = super().place(name)
-        return node if queue == self.queue else self.second, queue
+        return self.second if name.startswith("second") or name.endswith("@2") else node, queue
 
     async def step(self, step, worker, proxy):
         await super().step(step, worker, self.second_proxy if self.row["second"] else proxy)

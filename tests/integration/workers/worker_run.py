@@ -85,7 +85,8 @@ class Run:
 
     def place(self, name):
         """Returns the node and the queue of a job."""
-        return self.node, f"{self.queue}-2" if name.startswith("second") or name.endswith("@2") else self.queue
+        number = name.partition("@")[2] or ("2" if name.startswith("second") else "")
+        return self.node, f"{self.queue}-{number}" if number else self.queue
 
     async def record(self, name, id):
         return await self.place(name)[0].call("GET", f"/v1/jobs/{id}")
@@ -95,7 +96,7 @@ class Run:
 
     async def enqueue(self, name):
         node, queue = self.place(name)
-        job = {"worker": name.removesuffix("@2"), "queue": queue, "args_text": self.row.get("args_text", "{}"), "max_attempts": 2,
+        job = {"worker": name.partition("@")[0], "queue": queue, "args_text": self.row.get("args_text", "{}"), "max_attempts": 2,
                "lease_ms": self.row.get("lease_ms", LEASE * 1000), **self.batch}
         return (await node.call("POST", "/v1/jobs", job))["id"]
 
@@ -248,6 +249,9 @@ class Run:
                 return f"the worker's output lacks {text!r}"
         if "log_once" in self.row and (count := (self.folder / "log").read_bytes().count(self.row["log_once"].encode())) != 1:
             return f"the worker's output has {self.row['log_once']!r} {count} times"
+        for text, wanted in self.row.get("log_counts", {}).items():
+            if (count := (self.folder / "log").read_bytes().count(text.encode())) != wanted:
+                return f"the worker's output has {text!r} {count} times"
         if "program" in self.row:
             if not self.started.exists():
                 return "the program was never started"

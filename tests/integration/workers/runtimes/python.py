@@ -7,7 +7,7 @@ import subprocess
 import sys
 import threading
 import time
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from pathlib import Path
 
 QUEUE, STARTED, GRACE = (os.environ[name] for name in ("QUEUE", "STARTED", "GRACE"))
@@ -16,15 +16,19 @@ CENTURY = 100 * 365 * 24 * 3600
 if __name__ == "__main__" and "EMBEDDED" not in os.environ:
     os.environ["PYTHONPATH"] += f":{Path(__file__).parent}"
     queues = ["--queue", QUEUE, "--queue", f"{QUEUE}-2"] if os.environ.get("QUEUES") == "listed" else []
+    if "THIRD_QUEUE" in os.environ:
+        queues += ["--queue", f"{QUEUE}-3"]
     concurrency = os.environ["CONCURRENCY"]
     if "QUEUE_CONCURRENCY" in os.environ:
         concurrency = "{0}={1},{0}-2={2}".format(QUEUE, *os.environ["QUEUE_CONCURRENCY"].split(","))
+    if "MISSPELLED" in os.environ:
+        concurrency += f",{os.environ['MISSPELLED']}=1"
     flags = [f"--{flag}={os.environ[name]}" for name, flag in (("HEALTH_FILE", "health-file"), ("JOBS_PER_PROCESS", "max-jobs-per-process"))
              if name in os.environ]
     os.execv(sys.executable, [sys.executable, "-B", "-m", "kathikon", "python", "--concurrency", concurrency, "--grace", GRACE,
                               "--prefetch", os.environ.get("PREFETCH", "0"), *queues, *flags])
 
-from kathikon import Client, Discard, Retry, Snooze, Worker, current, task  # noqa: E402
+from kathikon import Client, Discard, Invalid, Retry, Snooze, Stopped, Worker, current, task  # noqa: E402
 
 
 def started(process):
@@ -184,6 +188,25 @@ def step_late():
     current().step("late", lambda: 1)
 
 
+@task("step-loop", queue=QUEUE)
+def step_loop():
+    late()
+    for name in "abc":
+        try:
+            current().step(name, lambda: 1)
+        except Stopped as error:
+            last = error
+    raise last
+
+
+@task("refund", queue=QUEUE)
+def refund():
+    try:
+        wait()
+    finally:
+        current().step("refund", lambda: print("refund ran", flush=True))
+
+
 def fail_at(place):
     if os.environ.get("FAIL_AT") == place and current().attempt == 1:
         raise OSError(f"broken {place}")
@@ -192,7 +215,8 @@ def fail_at(place):
 @task("step-pair", queue=QUEUE)
 async def step_pair():
     job = current()
-    row, charge = await job.step_async("row", lambda: job.attempt), job.step("charge", lambda: job.attempt, external=True)
+    row = await job.step_async("row", lambda: job.attempt, external=False if "EXTERNAL" in os.environ else None)
+    charge = job.step("charge", lambda: job.attempt, external=True)
     print(f"attempt {job.attempt} has row {row} and charge {charge}", flush=True)
     fail_at("handler")
 
@@ -216,6 +240,7 @@ def late():
 
 
 task("late", queue=QUEUE)(late)
+task("late-once", queue=QUEUE)(lambda: first_call() and late())
 task("late-limited", queue=QUEUE, time_limit=1)(late)
 
 
@@ -247,6 +272,8 @@ if "QUEUES" in os.environ:
     second = task("second", **elsewhere)(lambda: None)
     task("second-steps", **elsewhere)(lambda: steps())
     task("cross", queue=QUEUE)(lambda: second.enqueue().id)
+if "TWIN" in os.environ:
+    task("twin", queue=QUEUE, client=Client(os.environ["KATHIKON_URL"]))(lambda: None)
 if "SLOW_IMPORTS" in os.environ and sys.argv[0] == "-c":
     time.sleep(LONG + 1)
 
@@ -293,6 +320,19 @@ if __name__ != "__main__":  # a process of its own has to find them by the name 
     @task("step-too-large", queue=QUEUE, process="IN_PROCESS" in os.environ)
     def step_too_large():
         current().step("charge", lambda: "x" * 40000)
+
+    @task("step-handled", queue=QUEUE, process="IN_PROCESS" in os.environ)
+    def step_handled():
+        with suppress(Invalid):
+            step_too_large()
+        raise OSError("mail is down")
+
+    @task("step-wrapped", queue=QUEUE, process="IN_PROCESS" in os.environ)
+    def step_wrapped():
+        try:
+            step_too_large()
+        except Invalid as error:
+            raise RuntimeError("no feed") from error
 
     @task("crash", queue=QUEUE, process=True)
     def crash():
