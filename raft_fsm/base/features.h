@@ -62,7 +62,8 @@
     X(VISIBILITY, 5, "a visibility timeout that the consumer has changed")           \
     X(WORKER_BACKOFF, 5, "a worker's failure in a queue with the backoff of SQS")    \
     X(DEEP_SEARCH, 5, "a deep search")                                               \
-    X(ERROR_TYPES, 5, "the groups of QUERY_ERROR_TYPES")
+    X(ERROR_TYPES, 5, "the groups of QUERY_ERROR_TYPES")                             \
+    X(SNOOZE_RESETS, 6, "a snooze that resets the attempts")
 
 enum feature {
 #define X(name, level, what) FEATURE_##name = level,

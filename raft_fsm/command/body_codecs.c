@@ -91,6 +91,13 @@ void command_encode_change_reset(struct buffer *to, const struct command_change 
     set_version_2(to, at);
 }
 
+void command_encode_snooze_reset(struct buffer *to, const struct command_snooze *snooze)
+{
+    size_t at = to->size;
+    command_encode_snooze(to, snooze);
+    set_version_2(to, at);
+}
+
 void command_encode_postponement(struct buffer *to, const struct command_change *change)
 {
     size_t at = to->size;

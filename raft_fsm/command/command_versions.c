@@ -69,6 +69,7 @@ void command_note_version(struct command *command, uint16_t type, uint8_t versio
     case COMMAND_COMPLETE: command->complete.is_late = version == 2; break;
     case COMMAND_QUEUE_PURGE: command->queue_purge.may_be_executing = version == 2; break;
     case COMMAND_EXTEND: command->extend.is_visibility = version == 2; break;
+    case COMMAND_SNOOZE: command->snooze.resets_attempts = version == 2; break;
     case COMMAND_RETRY: command->retry.is_strict = version == 2; break;
     case COMMAND_CHANGE:
         command->change.resets_attempts = version == 2 || version == 4;
@@ -164,6 +165,8 @@ bool command_lower_to_level_4(struct buffer *command)
     if (old.type == COMMAND_EXTEND && old.extend.is_visibility) {
         buffer_clear(command);
         put_older_visibility(command, &old.extend);
+    } else if (old.type == COMMAND_SNOOZE && old.snooze.resets_attempts) {
+        command->data[HEADER_VERSION] = COMMAND_VERSION;
     } else if (old.type == COMMAND_CHANGE && old.change.is_strict) {
         command->data[HEADER_VERSION] = 2;
     } else if (command->data[HEADER_VERSION] == COMMAND_VERSION_LABEL_FILTER) {

@@ -67,7 +67,7 @@ void transition_confirm_cancel(struct fsm *fsm, uint32_t slot);
 void transition_cancel_executing(struct fsm *fsm, uint32_t slot);
 
 /* Moves an executing job to scheduled, or to cancelled if a cancel was requested. */
-void transition_snooze(struct fsm *fsm, uint32_t slot, uint64_t delay_ms);
+void transition_snooze(struct fsm *fsm, uint32_t slot, uint64_t delay_ms, bool resets_attempts);
 
 /* Moves an executing job to available, or to cancelled if a cancel was requested. @end is
  * JOB_END_RELEASE or JOB_END_LOST. */

@@ -3170,6 +3170,7 @@ components:
       properties:
         token: {$ref: '#/components/schemas/Token'}
         delay_ms: {type: integer, minimum: 1, maximum: 315360000000}
+        reset_attempts: {type: boolean, description: Gives the job all its attempts back. Ignored below feature level 6.}
     Release:
       type: object
       required: [token]

@@ -401,7 +401,9 @@ static void put_leased_verb(struct commands *commands, const struct model *model
     case 5:
     case 4: command_encode_checkpoint(to, &save); break;
     case 3: command_encode_progress(to, &progress); break;
-    case 0: command_encode_snooze(to, &snooze); break;
+    case 0:
+        (save.number < 4 ? command_encode_snooze : command_encode_snooze_reset)(to, &snooze);
+        break;
     case 1: command_encode_release(to, &release); break;
     default:
         (percent(commands, 50) ? command_encode_extend : command_encode_visibility)(to, &extend);

@@ -586,6 +586,7 @@ static void apply_snooze(struct model *model, const struct command_snooze *snooz
         uint64_t who = job->session_no;
         model_lease_end(job, VERB_SNOOZE);
         if (!cancel) {
+            if (snooze->resets_attempts) job->view.attempts = 0;
             job->view.scheduled_at_ms = model->wall_ms + snooze->delay_ms;
             job->view.available_at_ms = job->view.scheduled_at_ms;
         }
@@ -794,6 +795,7 @@ static void apply_command(struct model *model, struct slice bytes, struct buffer
     }
     if (needed > 4) needed = 4;
     if (type == COMMAND_EXTEND || type == COMMAND_QUEUE_ATTRIBUTES) needed = 5;
+    if (type == COMMAND_SNOOZE) needed = 6;
     if (bytes.data[6] >= 2 && model->level < (type == COMMAND_SESSION_OPEN ? 2 : needed)) {
         result_encode_status(results, type, KTH_ERR_VERSION, NULL);
         return;

@@ -226,7 +226,8 @@ static void put_snooze(struct world *world, struct words *words)
     struct command_snooze snooze;
     take_lease(world, words, &snooze.id, &snooze.token);
     snooze.delay_ms = parse_duration(words_next(words, "the time"));
-    command_encode_snooze(&world->commands, &snooze);
+    bool resets = words_take_flag(words, "reset");
+    (resets ? command_encode_snooze_reset : command_encode_snooze)(&world->commands, &snooze);
 }
 
 static void put_release(struct world *world, struct words *words)

@@ -481,7 +481,7 @@ enum kth_status kth_async_snooze(struct kth_async *async, const struct kth_id *i
 {
     struct operation *operation = begin_one(async, id, call);
     if (operation == NULL) return refusal(async);
-    struct command_snooze snooze = {*id, token, delay_ms};
+    struct command_snooze snooze = {*id, token, delay_ms, false};
     command_encode_snooze(&operation->call.command, &snooze);
     return submit(operation, call);
 }

@@ -159,7 +159,7 @@ enum kth_status kth_snooze(struct kth_client *client, const struct kth_id *id, u
 {
     struct call call;
     if (!client_begin_job(client, id, &call)) return KTH_ERR_MISUSE;
-    command_encode_snooze(&call.command, &(struct command_snooze){*id, token, delay_ms});
+    command_encode_snooze(&call.command, &(struct command_snooze){*id, token, delay_ms, false});
     return client_request_state(client, &call, "a snooze request", NULL);
 }
 

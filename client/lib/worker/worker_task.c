@@ -194,7 +194,8 @@ static void encode_report(struct kth_task *task, struct buffer *to)
         command_encode_fail(to, &fail);
         break;
     case OUTCOME_SNOOZE:
-        command_encode_snooze(to, &(struct command_snooze){job->id, job->token, task->delay_ms});
+        command_encode_snooze(to,
+                              &(struct command_snooze){job->id, job->token, task->delay_ms, false});
         break;
     case OUTCOME_RELEASE:
         command_encode_release(to, &(struct command_release){job->id, job->token});

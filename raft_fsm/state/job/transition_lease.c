@@ -155,13 +155,14 @@ void transition_cancel_executing(struct fsm *fsm, uint32_t slot)
     move_enter(fsm, slot, job);
 }
 
-void transition_snooze(struct fsm *fsm, uint32_t slot, uint64_t delay_ms)
+void transition_snooze(struct fsm *fsm, uint32_t slot, uint64_t delay_ms, bool resets_attempts)
 {
     struct job *job =
         end_attempt_uncounted(fsm, slot, KTH_EVENT_SNOOZED, KTH_JOB_SCHEDULED, JOB_END_SNOOZE);
     if (job->state == KTH_JOB_SCHEDULED) {
         job->scheduled_ms = fsm->core.wall_ms + delay_ms;
         job->available_ms = job->scheduled_ms;
+        if (resets_attempts) job->attempts = 0;
     }
     move_enter(fsm, slot, job);
 }

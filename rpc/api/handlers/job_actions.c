@@ -35,10 +35,13 @@ static void fail(struct fields *fields, struct job_action_row *row, struct buffe
 static void snooze(struct fields *fields, struct job_action_row *row, struct buffer *to)
 {
     field_need(fields, 2);
-    command_encode_snooze(
-        to, &(struct command_snooze){.id = row->job,
-                                     .token = field_token(fields, 1),
-                                     .delay_ms = field_number(fields, 2, 1, KTH_DELAY_MS_MAX, 0)});
+    const struct command_snooze command = {
+        .id = row->job,
+        .token = field_token(fields, 1),
+        .delay_ms = field_number(fields, 2, 1, KTH_DELAY_MS_MAX, 0),
+    };
+    bool resets = field_bool(fields, 3, false);
+    (resets ? command_encode_snooze_reset : command_encode_snooze)(to, &command);
 }
 
 static void release(struct fields *fields, struct job_action_row *row, struct buffer *to)
@@ -132,7 +135,7 @@ static void delete (struct fields *fields, struct job_action_row *row, struct bu
 static const struct job_action actions[] = {
     {"complete", {"id", "token", "result", "result_text", "result_base64"}, complete},
     {"fail", {"id", "token", "reason", "permanent", "retry_in_ms", "confirm_cancel"}, fail},
-    {"snooze", {"id", "token", "delay_ms"}, snooze},
+    {"snooze", {"id", "token", "delay_ms", "reset_attempts"}, snooze},
     {"release", {"id", "token"}, release},
     {"extend", {"id", "token", "lease_ms"}, extend},
     {"progress", {"id", "token", "percent", "note"}, progress},

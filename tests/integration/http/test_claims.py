@@ -111,6 +111,14 @@ class EndTest(ApiTest):
         self.good(send("PUT", place, {"token": token, "number": 1, "checkpoint_base64": "/w=="}))
         self.assertEqual(self.good(get(place + "?payloads=text"))["checkpoint_base64"], "/w==")
 
+    def test_a_snooze_can_reset_the_attempts(self):
+        job, token = self.held()
+        self.good(post(job + "/fail", {"token": token, "retry_in_ms": 0}))
+        for resets, attempts in (False, 1), (True, 0):
+            token = self.claim(wait_ms=FOREVER_MS)[0]["token"]
+            self.good(post(job + "/snooze", {"token": token, "delay_ms": 1, "reset_attempts": resets}))
+            self.assertEqual(get(job).json["attempts"], attempts)
+
     def test_many_are_ended_at_once(self):
         ends = {"extend": "executing", "progress": "executing", "release": "available", "complete": "completed",
                 "fail": "retryable", "snooze": "scheduled"}

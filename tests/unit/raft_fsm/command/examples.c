@@ -95,6 +95,12 @@ void example_fail(struct buffer *to)
     command_encode_fail(to, &fail);
 }
 
+void example_snooze_2(struct buffer *to)
+{
+    struct command_snooze snooze = {.id = example_id(0x61), .token = 12, .delay_ms = 30000};
+    command_encode_snooze_reset(to, &snooze);
+}
+
 void example_snooze(struct buffer *to)
 {
     struct command_snooze snooze = {.id = example_id(0x61), .token = 12, .delay_ms = 30000};

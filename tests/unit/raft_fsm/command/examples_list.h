@@ -16,6 +16,7 @@
     X(complete)             \
     X(fail)                 \
     X(snooze)               \
+    X(snooze_2)             \
     X(release)              \
     X(extend)               \
     X(heartbeat)            \
