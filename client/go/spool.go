@@ -33,7 +33,7 @@ func NewSpool(directory string) (*Spool, error) {
 // Enqueue writes a job to the spool and returns its id once it is on disk. It returns [ErrInvalid]
 // for an invalid job or a batch member, and [ErrUnavailable] if the write fails or the disk is more than 90% full.
 // After [ErrOutcomeUnknown], enqueue the Job field of the [Error] again. The job of a [BoundTask] is
-// accepted only by the spool of the task's client.
+// accepted only by the spool of the task's client. The job's trace context comes only from [Options.Trace].
 func (s *Spool) Enqueue(job NewJob) (string, error) {
 	if job.client != nil && *or(job.client.spoolFor(&job), &Spool{}) != *s {
 		return "", invalid("Spool", "task %s has its own client, whose Config.Spool must be %s", job.Task, s.directory)
@@ -136,7 +136,21 @@ func spoolLine(job encodedJob) ([]byte, error) {
 	delete(body, "meta")
 	delete(body, "trace")
 	line, err := encode(body)
-	return append(line, '\n'), err
+	return append(appendTrace(line, job.Trace), '\n'), err
+}
+
+// appendTrace appends the bits of a trace context as spaces and tabs, which relays before release
+// 0.6 ignore. It omits a context that is too long for the cluster.
+func appendTrace(line []byte, trace string) []byte {
+	if len(trace) > maxTraceBytes {
+		return line
+	}
+	for _, b := range []byte(trace) {
+		for bit := 7; bit >= 0; bit-- {
+			line = append(line, " \t"[b>>bit&1])
+		}
+	}
+	return line
 }
 
 // writeFile writes a file atomically and durably. isVisible reports whether the relay can see the

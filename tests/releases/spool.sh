@@ -94,7 +94,7 @@ func main() {
 	must(client.Enqueue(ctx, kathikon.NewJob{Task: "options", Args: map[string]any{"to": "äda", "n": 1.5}, Options: kathikon.Options{
 		Queue: queue, Priority: 7, MaxAttempts: 3, Lease: time.Minute, Tags: []string{"red", "green"}, Meta: map[string]int{"note": 1},
 		Unique: "go", UniqueUntil: "start", Replace: true, At: time.Date(2999, 1, 1, 0, 0, 0, 0, time.UTC), After: []string{plain},
-		IfFailed: "run", Key: "go", Group: "äda", GroupLimit: 2, GroupRate: kathikon.Rate{Count: 5, Period: time.Minute},
+		IfFailed: "run", Key: "go", Trace: "00-go", Group: "äda", GroupLimit: 2, GroupRate: kathikon.Rate{Count: 5, Period: time.Minute},
 		ExpiresAt: time.Date(3000, 1, 1, 0, 0, 0, 0, time.UTC)}}))
 	line := kathikon.Options{Queue: queue, Delay: time.Hour, Group: "lines", GroupOrdered: true, ExpiresIn: 2 * time.Hour}
 	must(client.EnqueueMany(ctx, []kathikon.NewJob{{Task: "line", Args: 1, Options: line}, {Task: "line", Args: 2, Options: line}}))

@@ -1,7 +1,10 @@
 #include "client/cli/relay/relay_row.h"
 
+#include <string.h>
+
 #include "client/lib/calls/enqueue_late.h"
 #include "raft_fsm/base/limits.h"
+#include "raft_fsm/base/text.h"
 #include "raft_fsm/command/job_options.h"
 
 /* Parses the priority, and returns false if it is invalid. The table's CHECK constraints normally
@@ -35,6 +38,26 @@ static enum kth_status line_read(struct slice text, struct job_line *line, struc
     return error_set(
         err, KTH_ERR_INVALID,
         "id: is required, so that the relay can resend the job without creating a duplicate");
+}
+
+/* Decodes the trace at the end of a spool line into @memory. Returns an empty slice if the trace is
+ * missing or has an impossible length.
+ *
+ * Each bit is a space (0) or a tab (1), because relays before release 0.6.0 reject a line with an
+ * unknown key. They ignore trailing whitespace, and keep it when they rewrite a file. */
+static struct slice trace_decode(struct slice line, uint8_t memory[KTH_TRACE_MAX])
+{
+    size_t begin = line.size;
+    while (begin > 0 && (line.data[begin - 1] == ' ' || line.data[begin - 1] == '\t')) {
+        begin--;
+    }
+    size_t bits = line.size - begin;
+    if (bits % 8 != 0 || bits / 8 > KTH_TRACE_MAX) return slice_of(NULL, 0);
+    memset(memory, 0, bits / 8);
+    for (size_t i = 0; i < bits; i++) {
+        if (line.data[begin + i] == '\t') memory[i / 8] |= (uint8_t)(0x80u >> (i % 8));
+    }
+    return slice_of(memory, bits / 8);
 }
 
 static enum kth_status columns_read(const struct relay_row *row, struct job_line *line,
@@ -85,6 +108,10 @@ enum kth_status relay_row_job(const struct relay_row *row, struct job_line *line
     enum kth_status status = row->line.size > 0 ? line_read(row->line, line, &job, err)
                                                 : columns_read(row, line, &job, err);
     if (status != KTH_OK) return status;
+    uint8_t trace[KTH_TRACE_MAX];
+    if (row->line.size > 0) job.trace = trace_decode(row->line, trace);
+    /* The cluster would reject the job because of a damaged trace. */
+    if (!text_is_printable_utf8(job.trace)) job.trace = slice_of(NULL, 0);
     job.called_ms = call_time(row, &job);
     if (job_line_encode(line, &job, job_out)) return KTH_OK;
     job_line_close(line);

@@ -1,7 +1,7 @@
 /* relay_row.h - Converts an outbox row or a spool line into a job.
  *
  * The conversion must produce the same bytes in every release. Otherwise the cluster would treat a
- * resent row as a different job with the same id. */
+ * resent row as a different job with the same id. Only the trace and the call time may differ. */
 #ifndef KTH_CLIENT_CLI_RELAY_RELAY_ROW_H
 #define KTH_CLIENT_CLI_RELAY_RELAY_ROW_H
 

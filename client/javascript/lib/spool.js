@@ -7,10 +7,13 @@ import {checkSpool} from "./clusters.js";
 import {Invalid, OutcomeUnknown} from "./errors.js";
 import {newBody, parseEnqueueArgs} from "./job.js";
 import {textOf} from "./json.js";
+import {safely} from "./safely.js";
+import {here} from "./trace.js";
 import {findProblem} from "./validation.js";
 
 const fileJobs = 1000; // the relay's limits on one file
 const fileBytes = 8 << 20;
+const traceBytes = 640; // the cluster's limit on a trace context
 const freeShare = 10; // stop spooling when less than 1/10 of the file system is free
 
 const filesPerCall = 1n << 20n;
@@ -26,14 +29,21 @@ export function fileNames() {
   return () => `${String(ms).padStart(13, "0")}-${(serial++).toString(16).padStart(16, "0")}.jobs`;
 }
 
+// Returns the bits of the current trace context as spaces and tabs, which relays before release 0.6 ignore.
+function traceSuffix() {
+  const context = safely(() => Buffer.from(here() || ""), () => {}); // the job matters more than its trace
+  if (!context || context.length > traceBytes) return "";
+  return Array.from(context, (byte) => byte.toString(2).padStart(8, "0")).join("").replace(/0/g, " ").replace(/1/g, "\t");
+}
+
 // Encodes a job as a spool line. It matches the HTTP body, except that `meta` is encoded as a string.
-function lineOf({meta, ...body}) {
+function lineOf({meta, ...body}, suffix) {
   if (meta !== undefined) body.meta_base64 = Buffer.from(textOf(meta)).toString("base64");
-  return `${textOf(body)}\n`;
+  return `${textOf(body)}${suffix}\n`;
 }
 
 // Returns the contents of the files that hold the jobs, and adds an error to `rejections` for each invalid job.
-function filesOf(jobs, rejections) {
+function filesOf(jobs, suffix, rejections) {
   const files = [];
   for (const job of jobs) {
     const body = newBody(job);
@@ -42,7 +52,7 @@ function filesOf(jobs, rejections) {
       rejections.push(new Invalid(`job ${job.id} (${job.worker}): ${problem}`, {type: "invalid", field: problem.split(":")[0]}));
       continue;
     }
-    const line = lineOf(body);
+    const line = lineOf(body, suffix);
     const bytes = Buffer.byteLength(line);
     const last = files[files.length - 1];
     if (last && last.lines.length < fileJobs && last.bytes + bytes <= fileBytes) {
@@ -87,6 +97,7 @@ export class Spool {
   // Writes jobs to files, each atomically. Rejects if the disk is nearly full, and with OutcomeUnknown if the write
   // fails after a file has become visible to the relay.
   async write(jobs, nextName = fileNames()) {
+    const suffix = traceSuffix();
     const disk = await fs.promises.statfs(this.folder);
     if (disk.bavail < Math.floor(disk.blocks / freeShare) || disk.ffree < Math.floor(disk.files / freeShare)) {
       throw new Error(`the file system of ${this.folder} has less than 10% free`);
@@ -94,7 +105,7 @@ export class Spool {
     const rejections = [];
     let isVisible = false;
     try {
-      for (const text of filesOf(jobs, rejections)) {
+      for (const text of filesOf(jobs, suffix, rejections)) {
         await this._publish(nextName(), text);
         isVisible = true;
         await synced(this.folder, "r", 0, () => {});

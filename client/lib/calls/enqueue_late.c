@@ -21,8 +21,15 @@ static enum kth_status resend(struct kth_client *client, struct pending_job *job
                               bool fixed)
 {
     if (count == 0) return KTH_OK;
+    struct buffer options;
+    size_t options_size = 0;
+    for (size_t i = 0; i < count; i++) {
+        options_size += jobs[i].spec.options.size;
+    }
+    buffer_init(&options, count * KTH_OPTIONS_MAX);
     struct job_spec *originals = calloc(count, sizeof *originals);
-    if (originals == NULL) {
+    if (originals == NULL || !buffer_reserve(&options, options_size)) {
+        free(originals);
         return client_fail(client, KTH_ERR_NOMEM,
                            "not enough memory for the request in the client");
     }
@@ -33,7 +40,10 @@ static enum kth_status resend(struct kth_client *client, struct pending_job *job
             spec->schedule_at_ms = job_called_at_ms(spec->options) + spec->schedule_in_ms;
             spec->schedule_in_ms = 0;
         }
-        spec->options = job_options_content(spec->options);
+        if (spec->options.size == 0) continue;
+        size_t begin = options.size;
+        job_options_replace(&options, spec->options, JOB_OPTION_CALLED_AT, slice_of(NULL, 0));
+        spec->options = slice_of(options.data + begin, options.size - begin);
     }
     enum kth_status status = enqueue_pending(client, jobs, count);
     for (size_t i = 0; i < count; i++) {
@@ -41,6 +51,7 @@ static enum kth_status resend(struct kth_client *client, struct pending_job *job
         jobs[i].spec = originals[i];
     }
     free(originals);
+    buffer_release(&options);
     return status;
 }
 

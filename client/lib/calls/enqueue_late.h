@@ -8,7 +8,7 @@
  * future as the present. */
 #define CALL_TIME_UNKNOWN KTH_TIME_MS_MAX
 
-/* Like enqueue_pending(), for jobs that may have call times but have no traces.
+/* Like enqueue_pending(), for jobs that may have call times.
  *
  * A cluster below feature level 4 does not support call times. It gets each delay as a fixed time,
  * counted from the call. A job with rules then gets the status KTH_ERR_VERSION, and does not keep

@@ -9,6 +9,7 @@ import time
 from collections.abc import Iterator, Sequence
 from typing import Any
 
+from . import trace
 from .errors import Invalid, OutcomeUnknown
 from .job import NewJob
 from .process_local import ProcessLocal
@@ -132,12 +133,12 @@ class Spool:
 def _files(jobs: Sequence[NewJob[Any]], rejections: list[Invalid]) -> Iterator[bytes]:
     """Yield the content of each file, and append an error to `rejections` for each invalid job."""
     lines: list[bytes] = []
-    size = 0
+    size, suffix = 0, _trace_suffix()
     for job in jobs:
         if problem := find_problem(job.body()):
             rejections.append(Invalid(f"job {job.id} ({job.worker}): {problem}", "invalid", field=problem.partition(":")[0]))
             continue
-        text = line(job)
+        text = line(job, suffix)
         if len(lines) == FILE_JOBS or size + len(text) > FILE_BYTES:
             yield b"".join(lines)
             lines, size = [], 0
@@ -147,9 +148,19 @@ def _files(jobs: Sequence[NewJob[Any]], rejections: list[Invalid]) -> Iterator[b
         yield b"".join(lines)
 
 
-def line(job: NewJob[Any]) -> bytes:
+def _trace_suffix() -> bytes:
+    """Return the bits of the current trace context as spaces and tabs, which relays before release 0.6 ignore."""
+    try:
+        context = (trace.here() or "").encode()
+    except Exception:  # the job matters more than its trace
+        return b""
+    bits = "".join(f"{byte:08b}" for byte in context) if len(context) <= trace.TRACE_BYTES else ""
+    return bits.replace("0", " ").replace("1", "\t").encode()
+
+
+def line(job: NewJob[Any], suffix: bytes = b"") -> bytes:
     """Encode a job as a spool line. It matches the HTTP body, except that `meta` is encoded as a string."""
     body = job.body()
     if "meta" in body:
         body["meta_base64"] = base64.b64encode(to_json(body.pop("meta"))).decode()
-    return to_json(body) + b"\n"
+    return to_json(body) + suffix + b"\n"

@@ -39,6 +39,7 @@ class ProducerRun:
         self.cleanup = contextlib.AsyncExitStack()
         self.used = self.links[0]
         self.producer = self.began = None
+        self.expected = {}  # the fields that each job must have, by its idempotency key
 
     async def play(self):
         async with self.cleanup:
@@ -92,8 +93,15 @@ class ProducerRun:
     def job(self, size=0):
         return {"task": "t", "args": {"text": "x" * size}, "options": {"queue": self.queue}}
 
-    def send(self, do, *jobs):
-        self.producer.stdin.write(json.dumps({"do": do, "jobs": jobs}).encode() + b"\n")
+    def job_with(self, fields, **options):
+        """Returns a new job, which the step `stored fields` expects to have these fields."""
+        key = f"{self.queue} {len(self.expected)}"
+        self.expected[key] = fields
+        return spool_jobs.job(key, queue=self.queue, **options)
+
+    def send(self, do, *jobs, trace=None):
+        headers = dict(zip(("traceparent", "tracestate"), trace.split(" ", 1))) if trace else {}
+        self.producer.stdin.write(json.dumps({"do": do, "jobs": jobs, "trace": headers}).encode() + b"\n")
 
     async def outcome(self, want, what="the outcome"):
         line = (await asyncio.wait_for(self.producer.stdout.readline(), PATIENCE * FACTOR)).decode().strip()
@@ -189,6 +197,25 @@ class ProducerRun:
     async def step_mixed_bulk(self):
         self.send("bulk", self.job(), spool_jobs.INVALID[0], self.job())
         await self.outcome("invalid")
+
+    async def step_traced_jobs(self, want):
+        for trace in spool_jobs.TRACES:
+            self.send("enqueue", self.job_with({"trace": trace}), trace=trace)
+            await self.outcome(want)
+            self.send("bulk", self.job_with({"trace": trace}), self.job_with({"trace": trace}, delay=3600), trace=trace)
+            await self.outcome("(?!invalid|unknown).+")
+
+    async def step_damaged_traces(self):
+        for trace in spool_jobs.DAMAGED_TRACES:
+            self.send("enqueue", self.job_with({"trace": None}), trace=trace)
+            await self.outcome("spooled")
+
+    async def step_stored_fields(self):
+        for key, fields in self.expected.items():
+            record = await self.clusters["ours"].call("GET", f"/v1/jobs/{spool_jobs.id_of(key)}")
+            expect("state" in record, f"the job {key!r} was not stored")
+            stored = {name: record.get(name) for name in fields}
+            expect(stored == fields, f"the job {key!r} has {stored} instead of {fields}")
 
     async def step_relay(self, cluster):
         async def is_empty():

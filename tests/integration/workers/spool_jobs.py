@@ -5,6 +5,9 @@ YEAR_2100 = 4102444800
 TEN_YEARS = 10 * 365 * 86400
 MONTH = 31 * 86400
 ARGS_ROOM = (1 << 20) - len('{"a":""}')
+TRACEPARENT = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01"
+TRACES = [TRACEPARENT, f"{TRACEPARENT} " + "a=b c,shop=".ljust(512, "~"), None]
+DAMAGED_TRACES = ["00-\n-01", "0" * 641]
 
 
 def id_of(key):

@@ -6,7 +6,7 @@ defmodule Kathikon.Spool do
   avoid waiting for a distant cluster, write every job to the spool with `insert/2`.
   """
   require Logger
-  alias Kathikon.{Client, Error, Job, JSON, Recorder, Routing, Sandbox, Transport, Validation}
+  alias Kathikon.{Client, Error, Job, JSON, Recorder, Routing, Sandbox, Trace, Transport, Validation}
 
   # The relay's limits for one file.
   @file_jobs 1000
@@ -144,7 +144,8 @@ defmodule Kathikon.Spool do
   end
 
   defp write_files(directory, jobs, names) do
-    files = jobs |> Enum.map(&{&1, line(&1)}) |> Job.chunk_lines(@file_jobs, @file_bytes)
+    suffix = trace_suffix()
+    files = jobs |> Enum.map(&{&1, line(&1, suffix)}) |> Job.chunk_lines(@file_jobs, @file_bytes)
 
     files
     |> Stream.with_index()
@@ -169,10 +170,16 @@ defmodule Kathikon.Spool do
     do: {:error, Error.new(reason, "#{what}: #{if is_atom(why), do: :file.format_error(why), else: why}")}
 
   # A line matches the HTTP body, except that `meta` is encoded as a string.
-  defp line(job) do
+  defp line(job, suffix) do
     {meta, body} = Map.pop(Job.body(job), :meta)
     body = if meta == nil, do: body, else: Map.put(body, :meta_base64, Base.encode64(JSON.encode!(meta, "job.meta")))
-    JSON.encode!(body, "job") <> "\n"
+    JSON.encode!(body, "job") <> suffix <> "\n"
+  end
+
+  # Returns the bits of the current trace context as spaces and tabs, which relays before release 0.6 ignore.
+  defp trace_suffix do
+    context = Trace.current() || ""
+    for <<bit::1 <- context>>, into: "", do: if(bit == 0, do: " ", else: "\t")
   end
 
   defp check_space(directory),

@@ -1,6 +1,7 @@
 # frozen_string_literal: true
 
 require_relative "job"
+require_relative "tracing"
 require_relative "transport"
 require_relative "validation"
 
@@ -63,7 +64,9 @@ module Kathikon
     private
 
     def write_file(jobs, name)
-      text = jobs.map { |job| line(job) }.join
+      lines = jobs.map { |job| line(job) }
+      suffix = trace_suffix(((FILE_BYTES - lines.sum(&:bytesize)) / lines.size) - 1)
+      text = lines.map { |line| "#{line}#{suffix}\n" }.join
       raise Invalid.new("the jobs have #{text.bytesize} bytes; a spool file holds #{FILE_BYTES}", field: "args") if text.bytesize > FILE_BYTES
       raise Errno::ENOSPC, "the file system of #{@directory} has less than #{FREE_PERCENT}% free" if nearly_full?
       publish(name, text)
@@ -77,7 +80,17 @@ module Kathikon
       end
       body = job.body
       body["meta_base64"] = [Kathikon.to_json(body.delete("meta"))].pack("m0") if body.key?("meta")
-      "#{Kathikon.to_json(body)}\n"
+      Kathikon.to_json(body)
+    end
+
+    # Returns the bits of the current trace context as spaces and tabs, which relays before release 0.6
+    # ignore. It omits the `tracestate` if the result would be longer than `bytes_max`.
+    def trace_suffix(bytes_max)
+      context = Tracing.context or return ""
+      fitting = [context, context.partition(" ").first].find { |text| text.bytesize * 8 <= bytes_max }
+      fitting.to_s.unpack1("B*").tr("01", " \t")
+    rescue StandardError # the job matters more than its trace
+      ""
     end
 
     def publish(name, text)

@@ -1,7 +1,18 @@
 # The conformance producer for the Elixir package.
+
+# These two modules imitate OpenTelemetry, which also keeps the current span in the process dictionary.
+defmodule :opentelemetry do
+  def get_tracer(_), do: nil
+end
+
+defmodule :otel_propagator_text_map do
+  def inject(_, []), do: Process.get(:trace_headers, [])
+end
+
 defmodule Producer do
   def main do
     {:ok, _} = Application.ensure_all_started(:kathikon)
+    Code.ensure_loaded!(:opentelemetry)
     log_to_stderr()
     :ok = :inet_db.res_option(:resolv_conf, ~c"")
     :ok = :inet_db.res_option(:nameservers, [{{127, 0, 0, 1}, String.to_integer(System.fetch_env!("DNS_PORT"))}])
@@ -21,7 +32,8 @@ defmodule Producer do
     error in ArgumentError -> IO.puts(Kathikon.JSON.encode!("invalid: #{error.message}"))
   end
 
-  defp respond(%{"do" => action, "jobs" => jobs}) do
+  defp respond(%{"do" => action, "jobs" => jobs, "trace" => headers}) do
+    Process.put(:trace_headers, headers)
     jobs = for job <- jobs, do: Kathikon.Job.build(job["task"], job["args"], Enum.map(job["options"], &option/1))
 
     case if(action == "bulk", do: Kathikon.insert_all(jobs), else: Kathikon.insert(hd(jobs))) do

@@ -55,15 +55,25 @@ func (j job) build() kathikon.NewJob {
 	return kathikon.NewJob{Task: j.Task, Args: j.Args, Options: o}
 }
 
-func enqueue(client *kathikon.Client, do string, given []job) (any, error) {
+// traceKey is the context key for the trace headers of a command.
+type traceKey struct{}
+
+func inject(ctx context.Context, carrier kathikon.Carrier) {
+	headers, _ := ctx.Value(traceKey{}).(map[string]string)
+	for name, value := range headers {
+		carrier.Set(name, value)
+	}
+}
+
+func enqueue(ctx context.Context, client *kathikon.Client, do string, given []job) (any, error) {
 	var jobs []kathikon.NewJob
 	for _, one := range given {
 		jobs = append(jobs, one.build())
 	}
 	if do == "bulk" {
-		return client.EnqueueMany(context.Background(), jobs)
+		return client.EnqueueMany(ctx, jobs)
 	}
-	made, err := client.Enqueue(context.Background(), jobs[0])
+	made, err := client.Enqueue(ctx, jobs[0])
 	return made.Outcome, err
 }
 
@@ -185,16 +195,17 @@ func main() {
 	net.DefaultResolver = &net.Resolver{PreferGo: true, Dial: func(context.Context, string, string) (net.Conn, error) {
 		return net.Dial("udp", "127.0.0.1:"+os.Getenv("DNS_PORT"))
 	}}
-	client, err := kathikon.NewClient(kathikon.Config{})
+	client, err := kathikon.NewClient(kathikon.Config{Tracing: &kathikon.Tracing{Inject: inject}})
 	if err != nil {
 		log.Fatal(err)
 	}
 	for input := json.NewDecoder(os.Stdin); input.More(); {
 		var command struct {
-			Do   string
-			Jobs []job
-			Call string
-			With arguments
+			Do    string
+			Jobs  []job
+			Trace map[string]string
+			Call  string
+			With  arguments
 		}
 		if err = input.Decode(&command); err != nil {
 			log.Fatal(err)
@@ -203,7 +214,8 @@ func main() {
 			printResult(manage(client, command.Call, command.With))
 			continue
 		}
-		switch outcome, err := enqueue(client, command.Do, command.Jobs); {
+		ctx := context.WithValue(context.Background(), traceKey{}, command.Trace)
+		switch outcome, err := enqueue(ctx, client, command.Do, command.Jobs); {
 		case errors.Is(err, kathikon.ErrInvalid):
 			fmt.Println("invalid")
 		case errors.Is(err, kathikon.ErrOutcomeUnknown):

@@ -1,4 +1,6 @@
 // The conformance producer for the JavaScript package.
+/* global globalThis */
+import {AsyncLocalStorage} from "node:async_hooks";
 import dns from "node:dns";
 import process from "node:process";
 import {createInterface} from "node:readline";
@@ -7,6 +9,13 @@ import {Client, Invalid, OutcomeUnknown, newJob} from "../../../../client/javasc
 const resolver = new dns.Resolver();
 resolver.setServers([`127.0.0.1:${process.env.DNS_PORT}`]);
 dns.lookup = (host, options, callback) => resolver.resolve4(host, (error, found = []) => callback(error, found.map((address) => ({address, family: 4}))));
+
+// These providers imitate OpenTelemetry, which also keeps the current span in an AsyncLocalStorage.
+const traceHeaders = new AsyncLocalStorage();
+globalThis[Symbol.for("opentelemetry.js.api.1")] = {
+  context: {active: () => traceHeaders.getStore()},
+  propagation: {inject: (headers, carrier) => Object.assign(carrier, headers)},
+};
 
 function optionOf([key, value]) {
   const name = key.replace(/_(.)/g, (_, letter) => letter.toUpperCase());
@@ -52,7 +61,7 @@ async function manage(client, call, {name, ...given}) {
 }
 
 async function respond(client, command) {
-  if (!command.call) return outcome(client, command);
+  if (!command.call) return traceHeaders.run(command.trace, () => outcome(client, command));
   const describe = (error) => (error instanceof Invalid || error instanceof TypeError ? `invalid: ${error.message}` : String(error));
   return JSON.stringify(await manage(client, camel(command.call), command.with).catch(describe));
 }

@@ -9,15 +9,21 @@ elif "gevent" in sys.argv:
     gevent.monkey.patch_all()
 
 import asyncio
+import contextvars
 import ctypes
 import json
 import os
 import socket
 from datetime import datetime, timezone
+from types import SimpleNamespace
 
 from kathikon import Client, Cron, Invalid, NewJob, OutcomeUnknown
 
 resolve = socket.getaddrinfo
+# This propagator imitates OpenTelemetry, which also keeps the current span in a context variable.
+trace_headers = contextvars.ContextVar("trace_headers")
+propagator = SimpleNamespace(inject=lambda carrier: carrier.update(trace_headers.get({})))
+sys.modules.update({"opentelemetry.trace": propagator, "opentelemetry.propagate": propagator})
 
 
 def getaddrinfo(host, *arguments, **more):
@@ -38,7 +44,8 @@ def job_of(task, args, options):
     return NewJob(task, args).with_options(**{**options, **times})
 
 
-def outcome(do, jobs):
+def outcome(do, jobs, trace):
+    trace_headers.set(trace)
     try:
         jobs = [job_of(**job) for job in jobs]
         if do == "bulk":

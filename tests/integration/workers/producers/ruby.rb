@@ -15,11 +15,24 @@ module RigResolver
 end
 Addrinfo.singleton_class.prepend(RigResolver)
 
+# Imitates OpenTelemetry, which also keeps the current span in a fiber-local variable.
+module OpenTelemetry
+  module Trace
+    module Propagation
+      module TraceContext
+        def self.text_map_propagator = self
+        def self.inject(carrier) = carrier.update(Thread.current[:trace_headers].to_h.transform_keys(&:to_s))
+      end
+    end
+  end
+end
+
 def job_of(task:, args:, options:)
   Kathikon::NewJob.new(task, args, **options, **options.slice(:at, :expires_at).transform_values { |time| Time.at(time) })
 end
 
 def outcome(command)
+  Thread.current[:trace_headers] = command[:trace]
   jobs = command[:jobs].map { |job| job_of(**job) }
   command[:do] == "bulk" ? Kathikon.client.enqueue_many(jobs) : Kathikon.client.enqueue(jobs.first).outcome
 rescue Kathikon::Invalid, ArgumentError

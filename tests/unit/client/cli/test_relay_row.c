@@ -31,6 +31,46 @@ static struct relay_row row_of(const char *args, const char *run_at, const char 
     };
 }
 
+/* Checks that @row becomes a job with the trace @expected, which is "" for none. */
+static void assert_trace(struct relay_row row, const char *expected)
+{
+    struct job_fields fields;
+    assert_int_equal(relay_row_job(&row, &line, &job, &err), KTH_OK);
+    job_fields_decode(&job.spec, &fields);
+    assert_true(slice_equal(fields.trace, slice_text(expected)));
+    job_line_close(&line);
+}
+
+/* Returns a spool line that ends with @count copies of @bits. It is valid until the next call. */
+static struct relay_row line_ending_in(const char *bits, size_t count)
+{
+    static char text[16 * KTH_TRACE_MAX];
+    char *end = stpcpy(text, "{\"id\":\"000102030405060708090a0b0c0d0e0f\",\"worker\":\"w\"}");
+    for (size_t i = 0; i < count; i++) {
+        end = stpcpy(end, bits);
+    }
+    return (struct relay_row){.line = slice_text(text)};
+}
+
+#define BITS_OF_A " \t\t    \t"
+
+TEST(the_whitespace_after_a_spooled_job_is_its_trace)
+{
+    char longest[KTH_TRACE_MAX + 1] = "";
+    memset(longest, 'a', KTH_TRACE_MAX);
+    assert_trace(line_ending_in(BITS_OF_A "  \t\t    ", 1), "a0");
+    assert_trace(line_ending_in(BITS_OF_A, KTH_TRACE_MAX), longest);
+}
+
+TEST(a_spooled_job_with_a_missing_or_damaged_trace_is_delivered_without_a_trace)
+{
+    assert_trace(line_ending_in("", 0), "");
+    assert_trace(line_ending_in(BITS_OF_A " ", 1), "");
+    assert_trace(line_ending_in(BITS_OF_A, KTH_TRACE_MAX + 1), "");
+    assert_trace(line_ending_in(" ", 8), "");
+    assert_trace(line_ending_in("\t", 8), "");
+}
+
 /* A first try may have arrived, and another job under its id would be refused. */
 TEST(a_spooled_job_is_the_same_bytes_as_its_first_try)
 {

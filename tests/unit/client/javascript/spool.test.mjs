@@ -1,4 +1,5 @@
 // Tests what a client writes to its spool when no node accepts its jobs.
+/* global globalThis */
 import assert from "node:assert/strict";
 import fs from "node:fs";
 import {tmpdir} from "node:os";
@@ -37,6 +38,15 @@ test("a job that no node took is written as it was sent", async (t) => {
   assert.deepEqual({...line, meta: {x: "ä"}}, JSON.parse(asked[0].body));
   assert.equal(line.schedule_in_ms, 5000);
   assert.equal(fs.statSync(join(folder, fs.readdirSync(folder)[0])).mode & 0o777, 0o640);
+});
+
+test("a job is spooled even if the tracer fails", async (t) => {
+  const {folder, lines} = begin(t);
+  const providers = Symbol.for("opentelemetry.js.api.1");
+  globalThis[providers] = {context: {active: () => assert.fail("the tracer is broken")}, propagation: {}};
+  t.after(() => delete globalThis[providers]);
+  const id = await new Spool(folder).enqueue("w");
+  assert.equal(lines()[0].id, id);
 });
 
 test("while no node answers one call tries for a moment, and the others rest", async (t) => {

@@ -46,6 +46,11 @@ class SpoolTest(unittest.TestCase):
     def lines(self):
         return [json.loads(line) for file in sorted(Path(self.folder).iterdir()) for line in file.read_text().splitlines()]
 
+    def test_a_job_is_spooled_even_if_the_tracer_fails(self):
+        self.patch("kathikon.trace.here", mock.Mock(side_effect=RuntimeError))
+        id = kathikon.Spool(self.folder).enqueue(NewJob("w", {}))
+        self.assertEqual([line["id"] for line in self.lines()], [id])
+
     def test_a_job_that_no_node_took_is_written_as_it_was_sent(self):
         job = self.client.enqueue(NewJob("w", {"a": 1}, Options(delay=5, meta={"x": "ä"}, unique="k", unique_until=60)))
         self.assertEqual(job.outcome, "spooled")

@@ -23,6 +23,17 @@ class SpoolTest < Minitest::Test
     assert_equal 0o640, File.stat("#{@directory}/#{files.first}").mode & 0o777
   end
 
+  def test_a_job_is_spooled_even_if_the_tracer_fails
+    id = Replace.during(Kathikon::Tracing, :context, -> { raise "broken" }) { Kathikon::Spool.new(@directory).enqueue("w") }
+    assert_equal [id], lines.map { |line| line["id"] }
+  end
+
+  def test_a_request_keeps_its_traceparent_if_the_tracestate_does_not_fit_in_the_file
+    jobs = Array.new(1000) { Kathikon::NewJob.new("w", { text: "x" * 3400 }) }
+    Replace.during(Kathikon::Tracing, :context, -> { "a ".ljust(640, "s") }) { failing { client.enqueue_many(jobs) } }
+    assert_equal [1000], files.map { |name| File.read("#{@directory}/#{name}").scan("} \t\t    \t\n").size }
+  end
+
   def test_the_name_has_the_time_at_which_the_call_started
     before, sent = now_ms, nil
     slow = ->(*) { (sent = now_ms) && sleep(0.01) && raise(Kathikon::OutcomeUnknown) }

@@ -1,0 +1,73 @@
+#!/usr/bin/env bash
+# Tests today's spool files with the relay and the node of an earlier release. test_golden.sh relays the spools that the releases wrote.
+#
+#   tests/integration/compat/test_spool_releases.sh [VERSION]      a release of tests/releases/build; the default is each in turn
+# shellcheck source=tests/integration/shell/common.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
+# shellcheck source=tests/integration/shell/release.sh
+. "$root/tests/integration/shell/release.sh"
+release_choose "$@"
+cd "$scratch" || exit 1
+trace=00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01
+
+pick_port
+http=127.0.0.1:$port
+pick_port
+export KATHIKON_NODES=127.0.0.1:$port KATHIKON_TIMEOUT=$((30 * factor))s
+env "$mark=1" "$release/sbin/kathikond" --data node --segment_size 8M --listen_client "$KATHIKON_NODES" --listen_http "$http" 2>log &
+within 30 "$kathikon" --timeout 1s stats >/dev/null 2>&1 || fail "the node does not start: $(tail -n 3 log)"
+mkdir spool
+
+# spool OPTIONS: spools a traced job with these options in JSON, and prints its id.
+spool() {
+  PYTHONPATH=$root/client/python /usr/bin/python3 -B - "$trace" "$1" <<'PYTHON'
+import json
+import sys
+from kathikon import NewJob, Spool, trace
+
+trace.here = lambda: sys.argv[1]
+print(Spool("spool").enqueue(NewJob("w", {}).with_options(**json.loads(sys.argv[2]))))
+PYTHON
+}
+
+# relay CLI COUNTS: runs that CLI's relay, whose log must contain the counts.
+relay() {
+  "$1" relay --spool spool --exit-when-idle 100ms 2>out || fail "the relay fails: $(cat out)"
+  expect_text out "$2"
+}
+
+# expect_trace ID TRACE
+expect_trace() {
+  [ "$(curl -fsS "http://$http/v1/jobs/$1" | jq -r .trace)" = "$2" ] || fail "job $1 does not have the trace $2"
+}
+
+# A delayed job has a call time, which the relay must remove for the nodes before 0.4.0. The nodes of 0.2.0 store no traces.
+stored=$trace
+[ "$version" != 0.2.0 ] || stored=null
+for options in '{}' '{"delay": 3600}'; do
+  id=$(spool "$options")
+  relay "$kathikon" refused=0
+  expect_trace "$id" "$stored"
+done
+passed "today's relay delivers traced jobs to a node of $version"
+[ "$version" != 0.2.0 ] || exit 0 # This release has no spool.
+
+id=$(spool '{}')
+cp -r spool copy
+relay "$release/bin/kathikon" refused=0
+expect_trace "$id" null
+[ -z "$(ls -A spool)" ] || fail "the relay of $version has left files: $(ls -A spool)"
+passed "the relay of $version delivers a traced job and leaves no file"
+
+mv copy/* spool
+relay "$kathikon" 'new=0 known=1 duplicate=0 refused=0'
+passed "today's relay can repeat a delivery of $version"
+
+dependency=$(printf %032x 1)
+id=$(spool "{\"after\": [\"$dependency\"]}")
+relay "$release/bin/kathikon" refused=1
+"$kathikon" enqueue w --id "$dependency" >/dev/null || fail 'cannot enqueue the dependency'
+mv spool/refused/*.jobs spool
+relay "$kathikon" refused=0
+expect_trace "$id" "$trace"
+passed "a job that the relay of $version has rejected keeps its trace"
