@@ -383,15 +383,20 @@ static bool read_job(struct fields *fields, enum job_format format, struct job_f
     return fields->fault.status == KTH_OK;
 }
 
-/* Starts reading an object that may have only the keys from FIRST_OPTION up to LINE_KEYS. */
+/* Starts reading an object that may have only the keys from FIRST_OPTION to TRACE. */
 static void init_options(struct fields *fields, struct slice object, struct buffer *texts)
 {
-    const size_t count = LINE_KEYS - FIRST_OPTION;
+    const size_t count = TRACE + 1 - FIRST_OPTION;
     fields_init(fields, object, &keys[FIRST_OPTION], count, texts);
     memmove(&fields->values[FIRST_OPTION], fields->values, count * sizeof *fields->values);
     ignore_keys(fields, WORKER, IN_MS);
     fields->keys = keys;
-    fields->count = LINE_KEYS;
+    fields->count = TRACE + 1;
+    /* The row's transaction has committed, so an invalid trace must not cost its job. */
+    struct slice trace = fields->values[TRACE];
+    if (trace.size > 0 && (json_type(trace) != JSON_TEXT || trace.size - 2 > KTH_TRACE_MAX)) {
+        ignore_keys(fields, TRACE, TRACE);
+    }
 }
 
 bool job_read(struct slice object, enum job_format format, struct buffer *texts,

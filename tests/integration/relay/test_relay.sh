@@ -112,6 +112,15 @@ unless_hung "$kathikon" wait "$late" >/dev/null
 "$kathikon" cancel "$limited" >/dev/null || fail cancel
 passed 'a row keeps its group, and its expiry counts from its insertion'
 
+# ---- Traces ----
+
+traced=$(sql "SELECT kathikon_enqueue('w', queue => 'traced', options => '{\"trace\": \"00-outbox\"}')")
+once
+"$kathikon" cluster dump >"$scratch/out" || fail 'cluster dump'
+expect_text "$scratch/out" '"trace":"00-outbox"'
+"$kathikon" cancel "$traced" >/dev/null || fail cancel
+passed 'a row keeps its trace'
+
 # ---- What becomes of a row ----
 
 "$kathikon" enqueue holder --unique invoice:17 >/dev/null || fail enqueue

@@ -45,9 +45,10 @@ static void assert_trace(struct relay_row row, const char *expected)
 static struct relay_row line_ending_in(const char *bits, size_t count)
 {
     static char text[16 * KTH_TRACE_MAX];
-    char *end = stpcpy(text, "{\"id\":\"000102030405060708090a0b0c0d0e0f\",\"worker\":\"w\"}");
+    int size = snprintf(text, sizeof(text),
+                        "{\"id\":\"000102030405060708090a0b0c0d0e0f\",\"worker\":\"w\"}");
     for (size_t i = 0; i < count; i++) {
-        end = stpcpy(end, bits);
+        size += snprintf(text + size, sizeof(text) - (size_t)size, "%s", bits);
     }
     return (struct relay_row){.line = slice_text(text)};
 }
@@ -69,6 +70,17 @@ TEST(a_spooled_job_with_a_missing_or_damaged_trace_is_delivered_without_a_trace)
     assert_trace(line_ending_in(BITS_OF_A, KTH_TRACE_MAX + 1), "");
     assert_trace(line_ending_in(" ", 8), "");
     assert_trace(line_ending_in("\t", 8), "");
+}
+
+TEST(an_outbox_row_keeps_a_valid_trace_and_is_delivered_without_an_invalid_trace)
+{
+    char too_long[2 * KTH_TRACE_MAX];
+    (void)snprintf(too_long, sizeof(too_long), "{\"trace\":\"%0*d\"}", (int)KTH_TRACE_MAX + 1, 0);
+    assert_trace(row_of("", "", "{\"trace\":\"00-t a=\\\"\"}"), "00-t a=\"");
+    assert_trace(row_of("", "", "{\"trace\":null}"), "");
+    assert_trace(row_of("", "", "{\"trace\":{}}"), "");
+    assert_trace(row_of("", "", "{\"trace\":\"a\\n\"}"), "");
+    assert_trace(row_of("", "", too_long), "");
 }
 
 /* A first try may have arrived, and another job under its id would be refused. */
