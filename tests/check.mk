@@ -63,7 +63,11 @@ ROUNDS_sqs_job := 20000
 $(call passed,$(FUZZ_REPLAY)): $(B)/logs/tests/fuzz/replay_%.log: $(B)/tests/fuzz/replay_% $(call texts,tests/fuzz/corpus)
 	@$(TEST) $@ $< -n $(or $(ROUNDS_$*),100) -s 1 tests/fuzz/corpus/$*
 
-tests: $(UNIT) $(NEXT_TEST) $(MODEL) $(SCENARIO) $(FUZZ_REPLAY) $(SIM) $(INTEGRATION) $(BENCH) $(CHAOS)
+# The test year/DAYS runs every workload for so many days of virtual time.
+$(B)/logs/year/%.log: $(YEAR)
+	@$(COMPUTE) $< $*
+
+tests: $(UNIT) $(NEXT_TEST) $(MODEL) $(YEAR) $(SCENARIO) $(FUZZ_REPLAY) $(SIM) $(INTEGRATION) $(BENCH) $(CHAOS)
 
 $(call passed,valgrind): $(B)/tests/unit/raft_fsm/test_claim
 	@$(COMPUTE) $(VALGRIND) $<
@@ -250,12 +254,12 @@ $(call passed,lint/self_test): $(wildcard tests/lint/*) Makefile .clang-format .
 
 # The quick linters come first. The tests that mostly wait follow, so that those that only compute fill the end of the run.
 WAITING   := $(NEW_MACHINE) $(NODE_TESTS) $(CHAOS_TESTS) explore
-COMPUTING := lint/self_test deb $(SIM_REST) $(LINT_COSTLY) counts valgrind $(SIM_FIRST) $(FAST)
+COMPUTING := lint/self_test deb $(SIM_REST) year/365 $(LINT_COSTLY) counts valgrind $(SIM_FIRST) year/45 $(FAST)
 ready-check: $(NODE_TEST_PROGRAMS) $(SEEDED) $(RELEASED) ready-variants
 run-check: $(call passed,$(LINT_FAST) $(wordlist 1,4,$(WAITING))) variant-asan variant-tsan $(call passed,$(WAITING)) variant-fuzz \
   $(call passed,$(COMPUTING))
 ready-test: $(PROGRAMS) $(FIRST_PROGRAMS)
-run-test: $(call passed,$(FIRST_PROGRAMS) $(FIRST_SCRIPTS) $(SIM_FIRST) $(FAST) $(LINT_FIRST))
+run-test: $(call passed,$(FIRST_PROGRAMS) $(FIRST_SCRIPTS) $(SIM_FIRST) year/45 $(FAST) $(LINT_FIRST))
 run-unit: $(call passed,$(FAST))
 ready-integration: $(NODE_TEST_PROGRAMS)
 run-integration: $(call passed,$(NODE_TESTS))
