@@ -79,10 +79,7 @@ static uint64_t removal_due(const struct fsm *fsm, uint64_t due)
 
 uint64_t fsm_due_wall_ms(const struct fsm *fsm)
 {
-    uint64_t removal = timer_heap_due(&fsm->retention);
-    removal = earlier(removal, retention_next_eviction(fsm).due_ms);
-    removal = earlier(removal, idle_queue_due(fsm));
-    removal = earlier(removal, timer_heap_due(&fsm->ended));
+    uint64_t removal = earlier(retention_due_ms(fsm), idle_queue_due(fsm));
     removal = earlier(removal, timer_heap_due(&fsm->gone_timers));
     uint64_t due = earlier(removal_due(fsm, removal), timer_heap_due(&fsm->due));
     due = earlier(due, messages_due(fsm));

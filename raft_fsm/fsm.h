@@ -24,6 +24,7 @@
 #include "raft_fsm/base/limits.h"
 #include "raft_fsm/base/payload_ref.h"
 #include "raft_fsm/base/status.h"
+#include "raft_fsm/base/usage.h"
 
 struct command;
 struct disk_space;
@@ -329,7 +330,19 @@ uint64_t fsm_digest(const struct fsm *fsm);
  * from fixed costs instead of actual allocations, so it is the same on every node. */
 uint64_t fsm_state_bytes(const struct fsm *fsm);
 
-/* Returns the limit on fsm_state_bytes(). New jobs are rejected at the limit, and completed jobs
+/* Returns the part of the state size that counts toward the limit. Evictable records and tombstones
+ * are exempt, up to an eighth of the limit. */
+uint64_t fsm_counted_bytes(const struct fsm *fsm);
+
+/* Returns what would still count toward the limit if an enqueue evicted all that it can. */
+uint64_t fsm_work_bytes(const struct fsm *fsm);
+
+struct usage fsm_usage(const struct fsm *fsm);
+
+/* Returns the static error for a full limit, which names the largest cause and its remedy. */
+const char *fsm_limit_error(const struct fsm *fsm, enum usage_measure measure);
+
+/* Returns the limit on fsm_counted_bytes(). New jobs are rejected at the limit, and finished jobs
  * are evicted early as the state approaches it. The limit is the same on every node, regardless of
  * the node's memory (see state_max_command.h). */
 uint64_t fsm_state_max(const struct fsm *fsm);

@@ -2,6 +2,7 @@
  * batch. */
 #include "raft_fsm/apply/commands.h"
 #include "raft_fsm/command/job_compare.h"
+#include "raft_fsm/state/retention.h"
 #include "raft_fsm/state/transition.h"
 #include "raft_fsm/state/transition_batch.h"
 #include "raft_fsm/state/transition_tombstone.h"
@@ -97,8 +98,16 @@ bool fsm_batch_is_same(const struct fsm *fsm, const struct command_batch_open *o
 static enum kth_status check_capacity(const struct fsm *fsm, const struct command_batch_open *open,
                                       const char **why)
 {
+    if (retention_remembers_batch(fsm, &open->id)) {
+        *why =
+            "the id belonged to a batch that has finished and was removed recently; use a new id";
+        return KTH_ERR_CONFLICT;
+    }
     if (fsm->batches.records.used >= fsm->options.batches_max) {
-        *why = "the limit of 100000 batches has been reached; delete finished batches";
+        *why = fsm->ended.count > fsm->batches.records.used / 2
+                   ? "the limit of 100000 batches has been reached; delete finished batches"
+                   : "the limit of 100000 batches has been reached, mostly by unfinished batches: "
+                     "close or cancel them, and run their callback jobs";
         return KTH_ERR_BATCHES;
     }
     uint64_t cost = batch_cost_of(open->note.size + open->owner.size, open->job.size, true);
@@ -139,6 +148,7 @@ void apply_batch_open(struct fsm *fsm, const struct command *command, struct buf
         }
         return;
     }
+    retention_evict_for_batch(fsm, open->note.size + 2 * open->job.size);
     enum kth_status status = check_capacity(fsm, open, &why);
     if (status == KTH_OK && !kth_id_is_zero(&open->outer)) {
         status =

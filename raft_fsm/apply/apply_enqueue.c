@@ -6,6 +6,7 @@
 #include "raft_fsm/command/job_rules.h"
 #include "raft_fsm/payload/stored_args.h"
 #include "raft_fsm/state/generated_ids.h"
+#include "raft_fsm/state/retention.h"
 #include "raft_fsm/state/transition.h"
 #include "raft_fsm/state/transition_keys.h"
 #include "raft_fsm/state/transition_queue.h"
@@ -79,9 +80,7 @@ static uint32_t key_holder_of(const struct fsm *fsm, const struct job_spec *spec
 const char *job_count_error(const struct fsm *fsm)
 {
     uint64_t used = (uint64_t)fsm->jobs.records.used + fsm->reserved;
-    return used >= fsm->options.jobs_max
-               ? "the limit on the number of jobs (jobs_max) has been reached"
-               : NULL;
+    return used >= fsm->options.jobs_max ? fsm_limit_error(fsm, USAGE_JOBS) : NULL;
 }
 
 /* Returns KTH_OK if the job names no batch or may join its batch. Otherwise returns an error with a
@@ -157,7 +156,7 @@ static enum kth_status check_capacity(const struct fsm *fsm, const struct job_sp
                             by.headroom);
     if (*why != NULL) return KTH_ERR_MEMORY;
     if (by.is_client && !stored_args_fit(fsm, spec->args.size, by.headroom)) {
-        *why = WHY_PAYLOAD_MAX;
+        *why = fsm_limit_error(fsm, USAGE_PAYLOAD_BYTES);
         return KTH_ERR_NOSPACE;
     }
     return is_new ? queue_check_capacity(fsm, by.headroom, why) : KTH_OK;
@@ -196,7 +195,7 @@ static struct outcome store(struct fsm *fsm, const struct job_spec *spec, uint64
         return duplicate_key_outcome(fsm, key_holder);
     }
     if (replace) {
-        transition_cancel(fsm, key_holder);
+        transition_cancel_as(fsm, key_holder, JOB_CLASS_HISTORY);
         /* Cancelling the key's holder may have finished a batch, and that batch's new callback job
          * may have the id that is being enqueued. */
         uint32_t taken = job_table_find(&fsm->jobs, &spec->id);
@@ -316,6 +315,7 @@ static void enqueue_all(struct fsm *fsm, struct command_enqueue jobs, struct pro
             !id_is_known(fsm, &spec.id)) {
             outcome = full;
         } else if (status == KTH_OK) {
+            retention_evict_for_job(fsm, spec.args.size + spec.options.size);
             outcome = enqueue_item(fsm, &spec, content_of(&spec, content, &memory), by);
             buffer_release(&memory);
             bool is_full =

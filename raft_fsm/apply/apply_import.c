@@ -12,6 +12,7 @@
 #include "raft_fsm/command/job_rules.h"
 #include "raft_fsm/command/layout.h"
 #include "raft_fsm/payload/stored_args.h"
+#include "raft_fsm/state/retention.h"
 #include "raft_fsm/state/transition_dependency.h"
 #include "raft_fsm/state/transition_import.h"
 #include "raft_fsm/state/transition_keys.h"
@@ -250,7 +251,7 @@ static struct import_row store(struct fsm *fsm, struct arrival *arrival, bool is
         fsm, transition_import_cost(export) + (queue == SLOT_NONE ? QUEUE_COST : 0), HEADROOM_NONE);
     if (why != NULL) return rejection(KTH_ERR_MEMORY, why);
     if (!stored_args_fit(fsm, export->job.args.size, HEADROOM_NONE)) {
-        return rejection(KTH_ERR_NOSPACE, WHY_PAYLOAD_MAX);
+        return rejection(KTH_ERR_NOSPACE, fsm_limit_error(fsm, USAGE_PAYLOAD_BYTES));
     }
     enum kth_status status =
         queue == SLOT_NONE ? queue_check_capacity(fsm, HEADROOM_NONE, &why) : KTH_OK;
@@ -279,6 +280,7 @@ static struct import_row import_one(struct fsm *fsm, const struct command_import
     drop_enqueue_event(job);
     const char *why = job_error(job);
     if (why != NULL) return rejection(KTH_ERR_INVALID, why);
+    if ((import->flags & IMPORT_DRY_RUN) == 0) retention_evict_for_job(fsm, item->record.size);
     const struct merge merge = merge_of(fsm, import, item->source);
     if (!merge.is_merge && cluster_id_has_replaced(import->cluster_id, item->source)) {
         return rejection(KTH_ERR_INVALID,

@@ -10,7 +10,6 @@
 #include "raft_fsm/state/queue_limits.h"
 #include "raft_fsm/state/retention.h"
 #include "raft_fsm/state/transition.h"
-#include "raft_fsm/state/transition_batch.h"
 #include "raft_fsm/state/transition_dependency.h"
 #include "raft_fsm/state/transition_queue.h"
 #include "raft_fsm/state/transition_session.h"
@@ -96,25 +95,10 @@ static uint32_t expire_messages(struct fsm *fsm, uint32_t work)
     return moved;
 }
 
-/* Returns the next finished job that is due for removal, or SLOT_NONE. */
-static uint32_t finished_due(const struct fsm *fsm)
-{
-    if (timer_heap_due(&fsm->retention) > fsm->core.wall_ms) {
-        const struct eviction next = retention_next_eviction(fsm);
-        return next.due_ms <= fsm->core.wall_ms ? next.slot : SLOT_NONE;
-    }
-    uint8_t state = KTH_JOB_COMPLETED;
-    uint32_t queue = timer_heap_first(&fsm->retention)->slot;
-    (void)retention_due(fsm, queue, &state);
-    return queue_side_at(&fsm->queues, queue)->in_state[state].first;
-}
-
 static uint32_t drop_finished(struct fsm *fsm, uint32_t work)
 {
     uint32_t moved = 0;
-    uint32_t slot;
-    while (moved < work && (slot = finished_due(fsm)) != SLOT_NONE) {
-        transition_remove(fsm, slot);
+    while (moved < work && retention_step(fsm)) {
         moved++;
         /* Process the removed job's dependents now. They need the job's outcome, which is lost when
          * its JOB_GONE record expires. */
@@ -126,8 +110,7 @@ static uint32_t drop_finished(struct fsm *fsm, uint32_t work)
 static uint32_t drop_batches(struct fsm *fsm, uint32_t work)
 {
     uint32_t moved = 0;
-    while (moved < work && timer_heap_due(&fsm->ended) <= fsm->core.wall_ms) {
-        transition_batch_remove(fsm, timer_heap_first(&fsm->ended)->slot);
+    while (moved < work && retention_expire_batch(fsm)) {
         moved++;
     }
     return moved;

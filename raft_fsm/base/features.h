@@ -63,6 +63,7 @@
     X(WORKER_BACKOFF, 5, "a worker's failure in a queue with the backoff of SQS")    \
     X(DEEP_SEARCH, 5, "a deep search")                                               \
     X(ERROR_TYPES, 5, "the groups of QUERY_ERROR_TYPES")                             \
+    X(RETENTION_CLASSES, 6, "retention and eviction")                                \
     X(SNOOZE_RESETS, 6, "a snooze that resets the attempts")
 
 enum feature {

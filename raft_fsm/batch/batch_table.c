@@ -270,7 +270,7 @@ const char *batch_invalid_reason(const struct batch *batch)
         return "a closed batch should have finished";
     }
     if (batch->opened_ms > KTH_TIME_MS_MAX || batch->closed_ms > KTH_TIME_MS_MAX ||
-        batch->ended_ms > KTH_TIME_MS_MAX) {
+        batch->ended_ms > KTH_TIME_MS_MAX || batch->changed_ms > KTH_TIME_MS_MAX) {
         return "a time of a batch is out of range";
     }
     if (batch->when > BATCH_WHEN_FAILED) return "a batch has an invalid callback condition";

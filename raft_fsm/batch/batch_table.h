@@ -54,6 +54,10 @@ struct batch {
     uint64_t patient; /* 1 if the batch waits for failed members to be retried. */
     uint64_t lost;    /* Failed members that can no longer be retried. */
     uint64_t owned;   /* 1 if the batch has an owner instead of a callback job. */
+
+    /* The following fields exist since feature level 6. */
+    uint64_t changed_ms;     /* When a member last finished, or 0. */
+    uint64_t nested_removed; /* Nested batches that were removed. Their loss costs no result. */
 };
 
 _Static_assert(offsetof(struct batch, text) == BATCH_WORDS * 8,
@@ -65,6 +69,7 @@ struct batch_side {
     uint32_t job_count;
     uint32_t batch_count; /* Nested batches that have not been removed. */
     uint32_t timer_place;
+    bool is_pinned; /* The batch has finished, but its callback job has not. */
 };
 
 struct batch_table {

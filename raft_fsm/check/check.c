@@ -6,7 +6,6 @@
 #include "raft_fsm/payload/stored_args.h"
 #include "raft_fsm/state/idle_queues.h"
 #include "raft_fsm/state/queue_limits.h"
-#include "raft_fsm/state/retention.h"
 #include "raft_fsm/state/state.h"
 #include "raft_fsm/state/transition_keys.h"
 
@@ -20,8 +19,6 @@ struct recount {
     /* This field and the following fields count the timers that each heap should contain. */
     uint64_t due;
     uint64_t gone_timers;
-    uint64_t retention;
-    uint64_t eviction;
     uint64_t rates;
     uint64_t idle;
     uint64_t leases;
@@ -36,8 +33,9 @@ static const char *check_timer(const struct fsm *fsm, uint32_t slot, const struc
     uint64_t *members = &sum->gone_timers;
     bool waits = (job->flags & JOB_FLAG_WAITS) != 0; /* Blocked by dependencies. */
     bool expires = (job->flags & JOB_FLAG_EXPIRES) != 0;
-    /* Such a job can be in the heap of shared payloads. */
+    /* Such a job can be in the heap of shared payloads, or in that of its class. */
     if (job->state == KTH_JOB_COMPLETED && job_is_stored(job)) return NULL;
+    if (job_is_finished(job) && job->kept.as != JOB_CLASS_NONE) return NULL;
     if (job_is_finished(job) || ((job_is_claimable(job) || waits) && !expires)) {
         return job_side_at(&fsm->jobs, slot)->timer_place == 0 ? NULL
                                                                : "a job has an unexpected timer";
@@ -209,25 +207,7 @@ static const char *check_queue_record(const struct fsm *fsm, const struct queue 
 static const char *check_queue_timers(const struct fsm *fsm, uint32_t slot, struct recount *sum)
 {
     const struct queue *queue = queue_at(&fsm->queues, slot);
-    const struct queue_side *side = queue_side_at(&fsm->queues, slot);
-    uint8_t state;
-    struct timer timer = {.due = retention_due(fsm, slot, &state), .seq = slot, .slot = slot};
-    if (timer.due != side->retention_due) return "a queue has the wrong retention time";
-    if (timer.due != UINT64_MAX) {
-        sum->retention++;
-        if (!timer_heap_contains(&fsm->retention, &timer)) {
-            return "a queue is missing from the retention heap";
-        }
-    }
-    timer.due = retention_oldest_completed(fsm, slot);
-    if (timer.due != side->oldest_completed_ms) return "a queue has the wrong eviction time";
-    if (timer.due != UINT64_MAX) {
-        sum->eviction++;
-        if (!timer_heap_contains(&fsm->eviction, &timer)) {
-            return "a queue is missing from the eviction heap";
-        }
-    }
-    timer.due = idle_queue_expiry_ms(fsm, slot);
+    struct timer timer = {.due = idle_queue_expiry_ms(fsm, slot), .seq = slot, .slot = slot};
     if (timer.due != UINT64_MAX) {
         sum->idle++;
         if (!timer_heap_contains(&fsm->idle, &timer)) {
@@ -284,8 +264,6 @@ static const char *check_queues(const struct fsm *fsm, struct recount *sum)
         count++;
     }
     if (count != queue_table_count(&fsm->queues)) return "the number of queues is wrong";
-    if (sum->retention != fsm->retention.count) return "the retention heap has extra entries";
-    if (sum->eviction != fsm->eviction.count) return "the eviction heap has extra entries";
     if (sum->rates != fsm->rates.count) return "the rate-limit heap has extra entries";
     if (sum->idle != fsm->idle.count) return "the idle heap has extra entries";
     count += fsm->queues.expired_count;
@@ -385,6 +363,7 @@ bool fsm_check(const struct fsm *fsm, const char **why_out)
     if (why == NULL && sum.state_bytes != fsm->state_bytes) why = "the size of the state is wrong";
     if (why == NULL) why = check_messages(fsm);
     if (why == NULL) why = check_payloads(fsm);
+    if (why == NULL) why = check_retention(fsm);
     if (why == NULL) return true;
     *why_out = why;
     return false;

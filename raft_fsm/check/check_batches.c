@@ -40,12 +40,7 @@ static const char *check_batch(const struct fsm *fsm, uint32_t slot, uint64_t pe
         return batch_pending(batch) == pending ? NULL
                                                : "a batch has the wrong number of pending members";
     }
-    struct timer timer = {
-        .due = batch->ended_ms + fsm->options.retention_ms,
-        .seq = batch->number,
-        .slot = slot,
-    };
-    return timer_heap_contains(&fsm->ended, &timer) ? NULL : "a finished batch is not in its heap";
+    return NULL;
 }
 
 /* Checks that the batch lists only its own members, and adds their number to *@listed. */

@@ -18,6 +18,7 @@ const char *check_expired_queues(const struct fsm *fsm, uint64_t *hash_sum, uint
 /* Checks the dependency graph. */
 const char *check_dependencies(const struct fsm *fsm);
 const char *check_messages(const struct fsm *fsm);
+const char *check_retention(const struct fsm *fsm);
 const char *check_payloads(const struct fsm *fsm);
 
 /* Returns true if JOB_FLAG_MEMBER is set exactly when the job's options name a batch. */

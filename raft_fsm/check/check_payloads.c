@@ -17,7 +17,7 @@ static uint32_t first_to_evict(const struct fsm *fsm, const struct ordered *jobs
     uint32_t first = jobs[0].slot;
     for (uint32_t i = 0; i < count; i++) {
         const struct job *job = job_at(&fsm->jobs, jobs[i].slot);
-        if (job->state != KTH_JOB_COMPLETED) return SLOT_NONE;
+        if (!payload_usage_lists(job)) return SLOT_NONE;
         if (is_older(fsm, jobs[i].slot, first)) first = jobs[i].slot;
     }
     return first;

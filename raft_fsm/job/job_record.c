@@ -140,11 +140,20 @@ uint64_t job_hash(const struct job *job)
     return word_hash_added(hash, job, OFFSET_AFTER(struct job, result), sizeof(*job));
 }
 
+static bool kept_is_valid(const struct job *job)
+{
+    const struct job_kept *kept = &job->kept;
+    return job_is_finished(job) && kept->as <= JOB_CLASS_MEMBER && kept->zero == 0 &&
+           kept->cancelled_as <= JOB_CLASS_WORK &&
+           kept->is_passed <= (kept->as != JOB_CLASS_NONE) &&
+           kept->is_overdue <= (kept->as >= JOB_CLASS_KEY);
+}
+
 static bool lease_is_valid(const struct job *job)
 {
     if (job->state != KTH_JOB_EXECUTING) {
         bool waits = (job->flags & JOB_FLAG_WAITS) != 0;
-        return job->session == 0 && (waits || job->claim_no == 0) &&
+        return job->session == 0 && (waits || job->claim_no == 0 || kept_is_valid(job)) &&
                (job->waits_for != 0) == waits && job->held_lease_ms == 0;
     }
     return job->session != 0 && job->claim_no != 0 && job->token != 0 && job->deadline_ms != 0 &&

@@ -55,6 +55,28 @@ enum job_end {
     JOB_END_LAST = JOB_END_LOST,
 };
 
+/* What would be lost with a finished job. See state/retention/classes.h. These values are stored in
+ * snapshots. */
+enum job_class {
+    JOB_CLASS_NONE = 0,
+    JOB_CLASS_HISTORY = 1,
+    JOB_CLASS_UNDO = 2, /* A user may want to retry the cancelled job. */
+    JOB_CLASS_WORK = 3, /* A dead letter, or another job that should still run. */
+    /* The remaining classes are pinned: by a timed key, a dependent or a callback job. */
+    JOB_CLASS_KEY = 4,
+    JOB_CLASS_DEPENDENCY = 5,
+    JOB_CLASS_MEMBER = 6,
+};
+
+/* The retention state of a finished job. All zero below feature level 6. */
+struct job_kept {
+    uint8_t as;           /* enum job_class, once the job was classified. */
+    uint8_t cancelled_as; /* The class that the cause of a cancellation implies, if known. */
+    uint8_t is_passed;    /* The eviction cursor has passed the job. */
+    uint8_t is_overdue;   /* The job has outlived the default retention. */
+    uint32_t zero;
+};
+
 /* The number of 8-byte words of struct job that release 0.1.0 hashed. See base/word_hash.h. */
 #define JOB_WORDS 19u
 
@@ -81,6 +103,7 @@ struct job {
         uint64_t claim_no; /* Claim number while executing, otherwise 0. */
         /* With JOB_FLAG_WAITS, the seq that the job's retry has taken, or 0 without a retry. */
         uint64_t retry_seq;
+        struct job_kept kept; /* While the job is finished. */
     };
     uint64_t session; /* Number of the session holding the lease, or 0. */
     uint32_t queue;   /* The queue's slot, which is also the queue's number. */
@@ -184,6 +207,12 @@ struct job_payload {
 static inline bool job_payload_is_stored(const struct job_payload *payload)
 {
     return (payload->args_raw & JOB_ARGS_STORED) != 0;
+}
+
+/* Returns false if the job certainly has no options, without decoding its payload. */
+static inline bool job_may_have_options(const struct job *job)
+{
+    return job->payload != NULL && job->payload->data[0] == 0;
 }
 
 /* Returns job_payload(job).args_raw without decoding the rest. The header of the long form starts

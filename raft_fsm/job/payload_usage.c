@@ -105,24 +105,31 @@ bool payload_usage_complete_shared(struct payload_usage *usage, uint32_t slot)
     return true;
 }
 
-void payload_usage_remove(struct payload_usage *usage, uint32_t slot)
+void payload_usage_pin(struct payload_usage *usage, uint32_t slot)
 {
-    const struct job *job = job_at(usage->jobs, slot);
-    const struct payload_ref ref = job_stored_ref(job);
-    uint32_t at = find_shared(usage, ref.address);
-    usage->referenced_bytes -= ref.size;
+    uint32_t at = find_shared(usage, job_stored_ref(job_at(usage->jobs, slot)).address);
     if (at == SLOT_NONE) {
-        usage->bytes -= ref.size;
-        if (job->state != KTH_JOB_COMPLETED) return;
         slot_list_remove(&usage->completed, job_session_links(usage->jobs), slot);
         return;
     }
     struct payload_users *users = edit_begin(usage, at);
-    if (job->state == KTH_JOB_COMPLETED) {
-        slot_list_remove(&users->completed, job_session_links(usage->jobs), slot);
-    } else {
-        users->pins--;
+    slot_list_remove(&users->completed, job_session_links(usage->jobs), slot);
+    users->pins++;
+    edit_end(usage, at);
+}
+
+void payload_usage_remove(struct payload_usage *usage, uint32_t slot)
+{
+    const struct job *job = job_at(usage->jobs, slot);
+    const struct payload_ref ref = job_stored_ref(job);
+    if (payload_usage_lists(job)) payload_usage_pin(usage, slot);
+    uint32_t at = find_shared(usage, ref.address);
+    usage->referenced_bytes -= ref.size;
+    if (at == SLOT_NONE) {
+        usage->bytes -= ref.size;
+        return;
     }
+    edit_begin(usage, at)->pins--;
     edit_end(usage, at);
 }
 
@@ -134,7 +141,7 @@ void payload_usage_share(struct payload_usage *usage, uint32_t slot)
     payload_usage_remove(usage, slot);
     add_shared(usage, ref);
     payload_usage_add(usage, slot);
-    if (job->state == KTH_JOB_COMPLETED) payload_usage_complete(usage, slot);
+    if (payload_usage_lists(job)) payload_usage_complete(usage, slot);
 }
 
 void payload_usage_restore(struct payload_usage *usage, uint32_t slot)

@@ -30,6 +30,13 @@ uint32_t payload_usage_oldest(const struct payload_usage *usage);
 
 /* The following functions take the slot of a job for which job_is_stored() is true. */
 
+/* Returns true if @job counts as completed. A classified job does not, because the heap of its class
+ * decides when it is evicted. */
+static inline bool payload_usage_lists(const struct job *job)
+{
+    return job->state == KTH_JOB_COMPLETED && job->kept.as == JOB_CLASS_NONE;
+}
+
 /* Counts a new job as not completed. */
 void payload_usage_add(struct payload_usage *usage, uint32_t slot);
 
@@ -42,6 +49,9 @@ static inline void payload_usage_complete(struct payload_usage *usage, uint32_t 
     if (usage->shared.used > 0 && payload_usage_complete_shared(usage, slot)) return;
     slot_list_append(&usage->completed, job_session_links(usage->jobs), slot);
 }
+
+/* Undoes payload_usage_complete(). */
+void payload_usage_pin(struct payload_usage *usage, uint32_t slot);
 
 /* Stops counting a job. Call before its record changes. */
 void payload_usage_remove(struct payload_usage *usage, uint32_t slot);

@@ -22,16 +22,14 @@ static inline void stored_args_set(struct fsm *fsm, uint32_t slot, struct job *j
     }
 }
 
-#define WHY_PAYLOAD_MAX                                                                     \
-    "large args have reached their disk limit (payload_max): run or delete jobs, or raise " \
-    "payload_max on all nodes"
-
 /* Returns true if a new job with @args_size bytes of args stays within the limit on payloads. */
 static inline bool stored_args_fit(const struct fsm *fsm, size_t args_size, enum headroom headroom)
 {
     uint64_t limit = fsm->core.payload_max_bytes;
-    return args_size < PAYLOAD_BYTES_MIN || limit == 0 ||
-           fsm_payload_bytes(fsm) + args_size <= fsm_limit_with(fsm, limit, headroom);
+    if (args_size < PAYLOAD_BYTES_MIN || limit == 0) return true;
+    uint64_t most = fsm_limit_with(fsm, limit, headroom);
+    uint64_t bytes = fsm_payload_bytes(fsm) + args_size;
+    return bytes <= most || bytes - most <= fsm_exempt_bytes(fsm, USAGE_PAYLOAD_BYTES, limit);
 }
 
 /* Replaces the reference in @payload, which must be the stored payload of @job, with the args. The

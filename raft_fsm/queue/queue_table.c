@@ -67,11 +67,8 @@ uint32_t queue_table_find(const struct queue_table *table, struct slice name)
 
 static void side_clear(struct queue_side *side)
 {
-    *side = (struct queue_side){
-        .retention_due = UINT64_MAX,
-        .oldest_completed_ms = UINT64_MAX,
-        .events = side->events,
-    };
+    const struct queue_cursors end = {.retention = SLOT_NONE, .eviction = SLOT_NONE};
+    *side = (struct queue_side){.cursors = {end, end, end}, .events = side->events};
 }
 
 /* Initializes a queue in @slot, which must be free and already allocated. */
@@ -140,7 +137,7 @@ static void leave(struct queue_table *table, uint32_t slot)
     struct queue_side *side = queue_side_at(table, slot);
     KTH_ASSERT(queue_at(table, slot)->pause == NULL && queue_at(table, slot)->attributes == NULL);
     KTH_ASSERT(!side->is_woken && side->rate_place == 0 && side->retention_place == 0);
-    KTH_ASSERT(side->eviction_place == 0 && side->idle_place == 0);
+    KTH_ASSERT(side->idle_place == 0);
     claimable_release(&side->claimable);
     claimable_release(&side->groups.turns);
     name_order_remove(&table->names, slot, name_of, table);

@@ -76,6 +76,13 @@ struct queue_messages {
     uint32_t expired;         /* The expired messages that are kept as cancelled jobs. */
 };
 
+/* Positions in a list of finished jobs, or SLOT_NONE at its end. See retention/finished_jobs.h. */
+struct queue_cursors {
+    uint32_t retention;
+    uint32_t eviction;
+    uint32_t eviction_place; /* The queue's position in the heap of eviction cursors. */
+};
+
 struct queue_side {
     /* The jobs that are not claimable, in one list per state. The list for retryable jobs holds
      * only the jobs that are still in backoff. Index 0 and the list for available jobs are
@@ -83,13 +90,11 @@ struct queue_side {
     struct slot_list in_state[KTH_JOB_STATE_COUNT];
     struct claimable claimable; /* The claimable jobs without a group. */
     uint32_t counts[KTH_JOB_STATE_COUNT];
-    uint64_t retention_due;       /* When the next finished job is removed, or UINT64_MAX. */
-    uint64_t oldest_completed_ms; /* When the oldest completed job finished, or UINT64_MAX. */
-    struct slot_link woken;       /* Link in the list of queues to wake. See fsm_take_woken(). */
+    struct queue_cursors cursors[3]; /* For the lists of the finished states. */
+    struct slot_link woken;          /* Link in the list of queues to wake. See fsm_take_woken(). */
     bool is_woken;
     uint32_t rate_place;      /* Position in the heap of rate-limited queues. */
     uint32_t retention_place; /* Position in the heap of queues with finished jobs. */
-    uint32_t eviction_place;  /* Position in the heap of queues with completed jobs. */
     uint32_t idle_place;      /* Position in the heap of idle queues. */
     uint32_t deleted_place;   /* Position in the heap of deleted queues with groups. */
     uint32_t free_place;      /* Position in the heap of free slots. */
@@ -208,6 +213,11 @@ static inline bool queue_side_has_next(const struct queue_side *side)
 static inline struct slot_list *queue_side_grouped(struct queue_side *side, uint8_t state)
 {
     return state == KTH_JOB_AVAILABLE ? &side->groups.available : &side->groups.due;
+}
+
+static inline struct queue_cursors *queue_side_cursors(struct queue_side *side, uint8_t state)
+{
+    return &side->cursors[state - KTH_JOB_COMPLETED];
 }
 
 /* Returns true if an event, a tombstone or a group refers to the queue's number. */

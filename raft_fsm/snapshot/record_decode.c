@@ -83,6 +83,17 @@ enum kth_status disk_space_record_restore(struct fsm *fsm, struct slice fields)
     return fsm_has(fsm, FEATURE_DISK_SPACE) ? KTH_OK : KTH_ERR_CORRUPT;
 }
 
+enum kth_status evictions_record_restore(struct fsm *fsm, struct slice fields)
+{
+    struct reader reader;
+    reader_init(&reader, fields);
+#define X(width, name) fsm->core.evicted.name = read_##width(&reader);
+    EVICTION_FIELDS(X)
+#undef X
+    if (!reader_done(&reader)) return KTH_ERR_FORMAT;
+    return fsm_has(fsm, FEATURE_RETENTION_CLASSES) ? KTH_OK : KTH_ERR_CORRUPT;
+}
+
 /* Returns true if the queue has not expired, or if it has expired and all its data except the name
  * was reset. */
 static bool expiry_is_valid(const struct queue *queue)
@@ -346,6 +357,10 @@ enum kth_status batch_decode_record(struct slice fields, uint64_t level, struct 
         batch.patient = read_u64(&reader);
         batch.lost = read_u64(&reader);
         batch.owned = read_u64(&reader);
+    }
+    if (feature_at(level, FEATURE_RETENTION_CLASSES)) {
+        batch.changed_ms = read_u64(&reader);
+        batch.nested_removed = read_u64(&reader);
     }
     if (!reader_done(&reader) || text.size < batch.note_size) return KTH_ERR_FORMAT;
     struct slice note = slice_of(text.data, batch.note_size);

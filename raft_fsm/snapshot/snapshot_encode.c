@@ -208,6 +208,17 @@ static void put_disk_space(struct chunk_writer *writer, const struct disk_space 
     put_record(writer, RECORD_DISK_SPACE, fixed, sizeof(fixed), 0);
 }
 
+static void put_evictions(struct chunk_writer *writer, const struct evictions *evicted)
+{
+    uint8_t fixed[sizeof(*evicted)];
+    uint8_t *at = fixed;
+    if (evicted->jobs == 0 && evicted->batches == 0) return;
+#define X(width, name) at = next_##width(at, evicted->name);
+    EVICTION_FIELDS(X)
+#undef X
+    put_record(writer, RECORD_EVICTIONS, fixed, (size_t)(at - fixed), 0);
+}
+
 static void put_queue(struct chunk_writer *writer, uint64_t level, uint32_t slot,
                       const struct queue *queue)
 {
@@ -348,9 +359,15 @@ static void put_batch(struct chunk_writer *writer, uint64_t level, const struct 
     }
     KTH_ASSERT(at <= fixed + sizeof(fixed));
     struct slice text = blob_slice(batch->text);
-    uint8_t later[BATCH_LATER_BYTES];
-    size_t later_size = feature_at(level, FEATURE_PATIENT_BATCHES) ? sizeof(later) : 0;
-    (void)next_u64(next_u64(next_u64(later, batch->patient), batch->lost), batch->owned);
+    uint8_t later[BATCH_LATER_BYTES] = {0};
+    uint8_t *end = later;
+    if (feature_at(level, FEATURE_PATIENT_BATCHES)) {
+        end = next_u64(next_u64(next_u64(end, batch->patient), batch->lost), batch->owned);
+    }
+    if (feature_at(level, FEATURE_RETENTION_CLASSES)) {
+        end = next_u64(next_u64(end, batch->changed_ms), batch->nested_removed);
+    }
+    size_t later_size = (size_t)(end - later);
     put_record(writer, RECORD_BATCH, fixed, (size_t)(at - fixed), 4 + text.size + later_size);
     put_blob(writer, text);
     chunk_write(writer, later, later_size);
@@ -425,6 +442,7 @@ enum kth_status fsm_snapshot_write(const struct fsm_snapshot *snapshot, fsm_snap
     put_split(&writer, &snapshot->core.split);
     put_payloads(&writer, &snapshot->core);
     put_disk_space(&writer, &snapshot->core.disk);
+    put_evictions(&writer, &snapshot->core.evicted);
     for (uint32_t slot = 0; slot < snapshot->queues.slot_count; slot++) {
         const struct queue *queue = frozen_pages_at(&snapshot->queues, slot);
         if (queue != NULL && queue->name_size != 0) {

@@ -39,6 +39,7 @@ static const uint8_t snapshot_magic[4] = {'K', 'S', 'N', 'P'};
     X(SPLIT, 49)      /* SPLIT_FIELDS, after a forced recovery. */                               \
     X(PAYLOADS, 47)   /* The u64 next payload address and the u64 limit, if either is set. */    \
     X(DISK_SPACE, 51) /* The two u64 sizes of struct disk_space, if either is set. */            \
+    X(EVICTIONS, 55)  /* EVICTION_FIELDS, once a job or a batch was evicted. */                  \
     X(QUEUE, 2)       /* In ascending order of queue numbers. */                                 \
     X(PAUSE, 45)      /* A pause_result for the preceding queue, if one was recorded. */         \
     X(ATTRIBUTES, 48) /* The queue_attributes of the preceding queue, if it has any. */          \
@@ -97,6 +98,12 @@ enum record_type {
     X(u64, wall_ms)     \
     X(u64, seq)         \
     X(u64, forgets_ms)
+
+#define EVICTION_FIELDS(X) \
+    X(u64, jobs)           \
+    X(u64, pinned_jobs)    \
+    X(u64, batches)        \
+    X(u64, finished_ms)
 
 #define HEAD_OPTION_FIELDS(X) \
     X(u32, jobs_max)          \
@@ -201,8 +208,9 @@ enum record_type {
 /* A batch record starts with the batch's id, the outer batch's id and BATCH_FIELDS. Next come
  * failed_count failed members, each as an id and a u8 state. The description and the callback job
  * or owner follow, preceded by their total size as a u32. Since feature level 3, the record ends
- * with `patient`, `lost` and `owned`, each as a u64. */
-#define BATCH_LATER_BYTES 24u
+ * with `patient`, `lost` and `owned`, each as a u64. Level 6 adds `changed_ms` and
+ * `nested_removed`. */
+#define BATCH_LATER_BYTES 40u
 #define BATCH_FIELDS(X) \
     X(u64, number)      \
     X(u64, seq)         \

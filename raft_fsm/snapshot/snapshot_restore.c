@@ -230,6 +230,7 @@ static bool job_fits(const struct fsm *fsm, const struct job *job)
     if (job_is_claimable(job) && job->available_ms > fsm->core.wall_ms) return false;
     if (job->state == JOB_GONE && job->available_ms > fsm->core.wall_ms) return false;
     if (!stored_args_are_valid(fsm, job)) return false;
+    if (job_is_finished(job)) return job->claim_no == 0 || fsm_has(fsm, FEATURE_RETENTION_CLASSES);
     return job->state != KTH_JOB_EXECUTING || lease_fits(fsm, job);
 }
 
@@ -344,6 +345,7 @@ static enum kth_status restore_record(struct fsm_restore *restore, uint8_t type,
     case RECORD_SPLIT: return split_record_restore(restore->fsm, fields);
     case RECORD_PAYLOADS: return payloads_record_restore(restore->fsm, fields);
     case RECORD_DISK_SPACE: return disk_space_record_restore(restore->fsm, fields);
+    case RECORD_EVICTIONS: return evictions_record_restore(restore->fsm, fields);
     case RECORD_QUEUE: return restore_queue(restore, fields);
     case RECORD_PAUSE: return restore_pause(restore, fields);
     case RECORD_ATTRIBUTES: return attributes_record_restore(restore->fsm, fields);

@@ -1,38 +1,59 @@
-/* retention.h - Decides when finished jobs are removed.
- *
- * Each queue sets a retention time and a maximum count for each of the three finished states. In
- * addition, the oldest completed jobs are evicted early while the state uses more than half of its
- * capacity, so that old jobs do not block new enqueues. A job is evicted no sooner than one minute
- * after it completed, which lets a waiting client read the result. Above three quarters of the
- * capacity, that delay drops to one second.
- *
- * The payloads have a separate capacity with the same thresholds, which evicts only jobs whose
- * payload can be freed. Each capacity is the configured limit, or less if the disks hold less.
+/* retention.h - Decides when finished jobs and batches are removed, and what counts toward the
+ * limits. "Retention and eviction" in raft_fsm/README.md has the rules, and retention/ has the code.
  * Owner thread only. */
 #ifndef KTH_RAFT_FSM_STATE_RETENTION_H
 #define KTH_RAFT_FSM_STATE_RETENTION_H
 
 #include "raft_fsm/state/state.h"
 
-/* Returns when the queue's next finished job is due for removal, and sets *@state_out to that job's
- * state. Returns UINT64_MAX if the queue has no finished jobs. */
-uint64_t retention_due(const struct fsm *fsm, uint32_t slot, uint8_t *state_out);
+/* --- Calls that keep the derived data current --- */
 
-/* Returns when the queue's oldest completed job finished, or UINT64_MAX if there is none. */
-uint64_t retention_oldest_completed(const struct fsm *fsm, uint32_t slot);
+/* Call after a finished job has joined its queue's list, and after it has left that list. */
+void retention_job_added(struct fsm *fsm, uint32_t slot, const struct job *job);
+void retention_job_removed(struct fsm *fsm, uint32_t slot, const struct job *job);
 
-/* Updates the queue's retention and eviction timers after its finished jobs or settings changed. */
+void retention_update_pins(struct fsm *fsm, const struct job *job);
+
+/* Call after an unfinished job was added, after a job has finished, and after a finished job was
+ * retried. An unfinished job pins its dependencies, or the batch whose callback job it is. */
+static inline void retention_needs_changed(struct fsm *fsm, const struct job *job)
+{
+    if (job_may_have_options(job) || fsm->batches.by_job.count > 0) retention_update_pins(fsm, job);
+}
+
+/* Call after a batch has finished, and before a finished batch is removed. */
+void retention_batch_added(struct fsm *fsm, uint32_t slot);
+void retention_batch_removed(struct fsm *fsm, uint32_t slot);
+
+/* Call after the batch with @id was added, changed or removed. */
+void retention_batch_changed(struct fsm *fsm, const struct kth_id *id);
+
+/* Updates the queue's timers after its finished jobs or settings changed. */
 void retention_changed(struct fsm *fsm, uint32_t slot);
 
-/* Returns true if the state or the payloads use more than three quarters of their capacity. */
+/* Returns the class of a finished job without regard to pins and to jobs that wait for it. */
+enum job_class retention_own_class(const struct job *job);
+
+/* --- Removal --- */
+
+/* Returns the wall time at which one of the next two functions has work, or UINT64_MAX. */
+uint64_t retention_due_ms(const struct fsm *fsm);
+
+/* Removes or classifies one job, or evicts one batch. Returns false if nothing is due. */
+bool retention_step(struct fsm *fsm);
+
+/* Removes a batch whose retention has ended. Returns false if there is none. */
+bool retention_expire_batch(struct fsm *fsm);
+
+/* Returns true if a limit is so near that removals must not be delayed. */
 bool retention_capacity_is_low(const struct fsm *fsm);
 
-struct eviction {
-    uint64_t due_ms; /* UINT64_MAX if there is enough capacity or nothing to evict. */
-    uint32_t slot;
-};
+/* Evict records if a new job or batch of @size bytes would exceed a limit. The work is proportional
+ * to @size. Slots of finished records, and all pointers into the state, become invalid. */
+void retention_evict_for_job(struct fsm *fsm, size_t size);
+void retention_evict_for_batch(struct fsm *fsm, size_t size);
 
-/* Returns the completed job to evict next, and when. */
-struct eviction retention_next_eviction(const struct fsm *fsm);
+/* Returns true if a batch with @id was evicted within the dedup window. */
+bool retention_remembers_batch(const struct fsm *fsm, const struct kth_id *id);
 
 #endif

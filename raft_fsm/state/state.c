@@ -36,6 +36,25 @@ void fsm_options_bound(struct fsm_options *options)
     if (options->jobs_max > SLOT_NONE - 2) options->jobs_max = SLOT_NONE - 2;
 }
 
+static void init_retention(struct fsm *fsm)
+{
+    const struct chunks *queues = &fsm->queues.side;
+    timer_heap_init(&fsm->retention, queues, offsetof(struct queue_side, retention_place));
+    timer_heap_init(&fsm->eviction[0], queues,
+                    offsetof(struct queue_side, cursors[0].eviction_place));
+    timer_heap_init(&fsm->eviction[1], queues,
+                    offsetof(struct queue_side, cursors[1].eviction_place));
+    timer_heap_init(&fsm->pin_ends, &fsm->jobs.side, offsetof(struct job_side, pin_place));
+    uint32_t place = offsetof(struct batch_side, timer_place);
+    timer_heap_init(&fsm->ended, &fsm->batches.side, place);
+    timer_heap_init(&fsm->ended_pinned, &fsm->batches.side, place);
+    place = offsetof(struct job_side, timer_place);
+    for (unsigned kind = 0; kind <= USAGE_PINNED; kind++) {
+        timer_heap_init(&fsm->classified[kind][false], &fsm->jobs.side, place);
+        timer_heap_init(&fsm->classified[kind][true], &fsm->jobs.side, place);
+    }
+}
+
 struct fsm *fsm_state_new(const struct fsm_options *options)
 {
     struct fsm *fsm = calloc(1, sizeof(*fsm));
@@ -58,6 +77,7 @@ struct fsm *fsm_state_new(const struct fsm_options *options)
     tombstone_table_init(&fsm->tombstones, &fsm->cow);
     user_table_init(&fsm->users, &fsm->cow);
     group_table_init(&fsm->groups, &fsm->cow);
+    pin_table_init(&fsm->pins);
     payload_usage_init(&fsm->payloads, &fsm->jobs);
     fsm->group_left = SLOT_NONE;
 
@@ -67,9 +87,7 @@ struct fsm *fsm_state_new(const struct fsm_options *options)
     timer_heap_init(&fsm->leases, &fsm->jobs.side, place);
     timer_heap_init(&fsm->lifetimes, &fsm->sessions.side,
                     offsetof(struct session_side, timer_place));
-    timer_heap_init(&fsm->retention, &fsm->queues.side,
-                    offsetof(struct queue_side, retention_place));
-    timer_heap_init(&fsm->eviction, &fsm->queues.side, offsetof(struct queue_side, eviction_place));
+    init_retention(fsm);
     timer_heap_init(&fsm->idle, &fsm->queues.side, offsetof(struct queue_side, idle_place));
     timer_heap_init(&fsm->deleted, &fsm->queues.side, offsetof(struct queue_side, deleted_place));
     timer_heap_init(&fsm->messages, &fsm->queues.side,
@@ -77,7 +95,6 @@ struct fsm *fsm_state_new(const struct fsm_options *options)
     timer_heap_init(&fsm->rates, &fsm->queues.side, offsetof(struct queue_side, rate_place));
     timer_heap_init(&fsm->calendar, &fsm->schedules.side,
                     offsetof(struct schedule_side, timer_place));
-    timer_heap_init(&fsm->ended, &fsm->batches.side, offsetof(struct batch_side, timer_place));
     timer_heap_init(&fsm->group_timers, &fsm->groups.side,
                     offsetof(struct group_side, timer_place));
     slot_list_init(&fsm->woken);
@@ -96,7 +113,14 @@ void fsm_state_free(struct fsm *fsm)
     timer_heap_release(&fsm->leases);
     timer_heap_release(&fsm->lifetimes);
     timer_heap_release(&fsm->retention);
-    timer_heap_release(&fsm->eviction);
+    timer_heap_release(&fsm->eviction[0]);
+    timer_heap_release(&fsm->eviction[1]);
+    timer_heap_release(&fsm->pin_ends);
+    timer_heap_release(&fsm->ended_pinned);
+    for (unsigned kind = 0; kind <= USAGE_PINNED; kind++) {
+        timer_heap_release(&fsm->classified[kind][false]);
+        timer_heap_release(&fsm->classified[kind][true]);
+    }
     timer_heap_release(&fsm->idle);
     timer_heap_release(&fsm->messages);
     timer_heap_release(&fsm->rates);
@@ -104,6 +128,7 @@ void fsm_state_free(struct fsm *fsm)
     timer_heap_release(&fsm->ended);
     timer_heap_release(&fsm->group_timers);
     timer_heap_release(&fsm->deleted);
+    pin_table_release(&fsm->pins);
     payload_usage_release(&fsm->payloads);
     group_table_release(&fsm->groups, &fsm->cow);
     user_table_release(&fsm->users);
@@ -169,6 +194,7 @@ uint64_t fsm_state_max(const struct fsm *fsm)
 const char *state_size_error(const struct fsm *fsm, uint64_t cost, enum headroom headroom)
 {
     uint64_t most = fsm_limit_with(fsm, fsm_state_max(fsm), headroom);
-    bool fits = fsm->state_bytes < most && cost <= most - fsm->state_bytes;
-    return fits ? NULL : "the state size limit (state_max) has been reached";
+    if (fsm->state_bytes < most && cost <= most - fsm->state_bytes) return NULL;
+    uint64_t used = fsm_counted_bytes(fsm);
+    return used < most && cost <= most - used ? NULL : fsm_limit_error(fsm, USAGE_STATE_BYTES);
 }

@@ -21,6 +21,7 @@
 #include "raft_fsm/group/group_table.h"
 #include "raft_fsm/job/job_table.h"
 #include "raft_fsm/job/payload_usage.h"
+#include "raft_fsm/pin/pin_table.h"
 #include "raft_fsm/queue/queue_table.h"
 #include "raft_fsm/schedule/schedule_table.h"
 #include "raft_fsm/session/session_table.h"
@@ -65,6 +66,7 @@ struct fsm_core {
     uint64_t stored_end;        /* The address that the next payload gets. See stored_args.h. */
     uint64_t payload_max_bytes; /* The limit on payloads, or 0 to keep args in the state. */
     struct disk_space disk;
+    struct evictions evicted;
 };
 
 _Static_assert(OFFSET_AFTER(struct fsm_core, level) == CORE_WORDS * 8,
@@ -84,12 +86,15 @@ struct fsm {
     struct tombstone_table tombstones; /* Excludes JOB_GONE records, which are in `jobs`. */
     struct user_table users;
     struct group_table groups;
+    struct pin_table pins;
 
     struct timer_heap due;          /* Wall clock: scheduled jobs, retry backoffs and expiries. */
     struct timer_heap retention;    /* Wall clock: queues with finished jobs. */
-    struct timer_heap eviction;     /* Wall clock: queues with completed jobs. */
+    struct timer_heap eviction[2];  /* Wall clock: the eviction cursors of the queues. */
+    struct timer_heap pin_ends;     /* Wall clock: jobs that a key or a dependent pins. */
     struct timer_heap gone_timers;  /* Wall clock: JOB_GONE records. */
-    struct timer_heap ended;        /* Wall clock: finished batches. */
+    struct timer_heap ended;        /* Wall clock: finished batches that are not pinned. */
+    struct timer_heap ended_pinned; /* Wall clock: the other finished batches. */
     struct timer_heap leases;       /* Lease clock: executing jobs. */
     struct timer_heap lifetimes;    /* Lease clock: sessions. */
     struct timer_heap idle;         /* Wall clock: idle queues. */
@@ -98,6 +103,8 @@ struct fsm {
     struct timer_heap deleted;      /* Always due: deleted queues that still have groups. */
     struct timer_heap messages;     /* Wall clock: queues whose oldest SQS message can expire. */
     struct timer_heap calendar;     /* Wall clock: schedules, by next evaluation time. */
+    /* The classified jobs of each evictable kind, without and with a payload, by order stamp. */
+    struct timer_heap classified[USAGE_PINNED + 1][2];
 
     uint64_t counts[KTH_JOB_STATE_COUNT];
     uint64_t jobs_gone; /* Number of JOB_GONE records. */
@@ -109,6 +116,8 @@ struct fsm {
     /* The state size, computed from fixed costs so that it is equal on every node. */
     uint64_t state_bytes;
     struct payload_usage payloads;
+    /* What each kind of record takes, except for unfinished jobs and JOB_GONE records. */
+    uint64_t used[USAGE_MEASURE_COUNT][USAGE_KIND_COUNT];
 
     /* The dead-letter list: all discarded jobs, linked through job_side.in_session. */
     struct slot_list dead;
@@ -148,6 +157,19 @@ static inline bool fsm_has(const struct fsm *fsm, enum feature feature)
     return feature_at(fsm->core.level, feature);
 }
 
+/* Add a record other than a job to the state size, or take it out. */
+static inline void fsm_count(struct fsm *fsm, enum usage_kind kind, uint64_t bytes)
+{
+    fsm->state_bytes += bytes;
+    fsm->used[USAGE_STATE_BYTES][kind] += bytes;
+}
+
+static inline void fsm_uncount(struct fsm *fsm, enum usage_kind kind, uint64_t bytes)
+{
+    fsm->state_bytes -= bytes;
+    fsm->used[USAGE_STATE_BYTES][kind] -= bytes;
+}
+
 /* Returns an empty state, or NULL if allocation fails. */
 struct fsm *fsm_state_new(const struct fsm_options *options);
 void fsm_state_free(struct fsm *fsm);
@@ -172,6 +194,10 @@ static inline uint64_t fsm_limit_with(const struct fsm *fsm, uint64_t limit, enu
     return extra > UINT64_MAX - limit ? UINT64_MAX : limit + extra;
 }
 
+/* Returns the bytes that do not count toward the @limit on @measure: evictable records and
+ * tombstones, up to an eighth of the limit. */
+uint64_t fsm_exempt_bytes(const struct fsm *fsm, enum usage_measure measure, uint64_t limit);
+
 /* Returns an error message if @cost more bytes would exceed the state size limit, otherwise NULL.
  * Commands that create records call this function. Commands such as complete and fail do not, so
  * workers can finish jobs even when the state is full. */
@@ -182,7 +208,7 @@ const char *state_size_error(const struct fsm *fsm, uint64_t cost, enum headroom
 static inline bool fsm_is_overfull(const struct fsm *fsm)
 {
     uint64_t limit = fsm_state_max(fsm);
-    return fsm->state_bytes > limit && fsm->state_bytes - limit >= limit / 8 &&
+    return fsm->state_bytes > limit && fsm_counted_bytes(fsm) >= limit + limit / 8 &&
            fsm_has(fsm, FEATURE_SHORT_HISTORY);
 }
 

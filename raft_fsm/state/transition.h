@@ -83,6 +83,9 @@ void transition_dependency_met(struct fsm *fsm, uint32_t slot, uint32_t place);
 /* Moves a scheduled, available or retryable job to cancelled. */
 void transition_cancel(struct fsm *fsm, uint32_t slot);
 
+/* Like transition_cancel(), but for a cause that implies @job_class. */
+void transition_cancel_as(struct fsm *fsm, uint32_t slot, enum job_class job_class);
+
 /* Like transition_cancel(), but for a job that has expired. */
 void transition_expire(struct fsm *fsm, uint32_t slot);
 

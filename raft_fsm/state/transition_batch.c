@@ -4,20 +4,22 @@
 #include <xxhash.h>
 
 #include "raft_fsm/state/generated_ids.h"
+#include "raft_fsm/state/retention.h"
 #include "raft_fsm/state/transition.h"
 #include "raft_fsm/state/transition_queue.h"
 
 static void add(struct fsm *fsm, const struct batch *batch)
 {
     fsm->hash_sum += batch_hash(batch);
-    fsm->state_bytes += batch_cost(batch);
+    fsm_count(fsm, USAGE_BATCHES, batch_cost(batch));
     if (batch_reserves(batch)) fsm->reserved++;
+    retention_batch_changed(fsm, &batch->id);
 }
 
 static void subtract(struct fsm *fsm, const struct batch *batch)
 {
     fsm->hash_sum -= batch_hash(batch);
-    fsm->state_bytes -= batch_cost(batch);
+    fsm_uncount(fsm, USAGE_BATCHES, batch_cost(batch));
     if (batch_reserves(batch)) fsm->reserved--;
 }
 
@@ -28,18 +30,15 @@ static struct batch *change_begin(struct fsm *fsm, uint32_t slot)
     return batch;
 }
 
-/* --- Finishing a batch --- */
-
-static void schedule_removal(struct fsm *fsm, uint32_t slot)
+/* Counts a member that has finished in @state. */
+static void count_member(const struct fsm *fsm, struct batch *batch, const struct kth_id *id,
+                         uint8_t state)
 {
-    const struct batch *batch = batch_at(&fsm->batches, slot);
-    struct timer timer = {
-        .due = batch->ended_ms + fsm->options.retention_ms,
-        .seq = batch->number,
-        .slot = slot,
-    };
-    timer_heap_add(&fsm->ended, &timer);
+    batch_count(batch, id, state);
+    if (fsm_has(fsm, FEATURE_RETENTION_CLASSES)) batch->changed_ms = fsm->core.wall_ms;
 }
+
+/* --- Finishing a batch --- */
 
 /* Creates the callback job if the outcome calls for it. Capacity was reserved when the batch was
  * opened, so no limit is checked. */
@@ -69,7 +68,7 @@ static void finish_batch(struct fsm *fsm, uint32_t slot)
     if (fsm->listener != NULL) {
         fsm->listener(fsm->listener_context, &(struct fsm_notification){.id = batch->id});
     }
-    schedule_removal(fsm, slot);
+    retention_batch_added(fsm, slot);
     create_callback_job(fsm, batch_at(&fsm->batches, slot));
 }
 
@@ -88,7 +87,7 @@ static void settle(struct fsm *fsm, uint32_t slot)
         KTH_ASSERT(slot != SLOT_NONE); /* The outer batch cannot finish before its members. */
         struct batch *outer = change_begin(fsm, slot);
         bool completed = inner->state == BATCH_SUCCEEDED;
-        batch_count(outer, &inner->id, completed ? KTH_JOB_COMPLETED : KTH_JOB_DISCARDED);
+        count_member(fsm, outer, &inner->id, completed ? KTH_JOB_COMPLETED : KTH_JOB_DISCARDED);
         /* Unlike a job, a failed inner batch cannot be retried. */
         if (!completed && outer->patient != 0) outer->lost++;
         add(fsm, outer);
@@ -163,7 +162,7 @@ void transition_batch_ended(struct fsm *fsm, uint32_t job)
     uint32_t slot = transition_batch_of(fsm, member);
     if (slot == SLOT_NONE) return;
     struct batch *batch = change_begin(fsm, slot);
-    batch_count(batch, &member->id, member->state);
+    count_member(fsm, batch, &member->id, member->state);
     add(fsm, batch);
     settle(fsm, slot);
 }
@@ -228,7 +227,7 @@ void transition_batch_index(struct fsm *fsm, uint32_t slot)
     struct batch_side *outer = outer_side(fsm, batch_at(&fsm->batches, slot));
     if (outer != NULL) outer->batch_count++;
     batch_table_link(&fsm->batches, slot);
-    if (batch_has_ended(batch_at(&fsm->batches, slot))) schedule_removal(fsm, slot);
+    if (batch_has_ended(batch_at(&fsm->batches, slot))) retention_batch_added(fsm, slot);
 }
 
 void transition_batch_close(struct fsm *fsm, uint32_t slot)
@@ -255,10 +254,18 @@ void transition_batch_cancel(struct fsm *fsm, uint32_t slot)
 
 void transition_batch_remove(struct fsm *fsm, uint32_t slot)
 {
-    struct batch_side *outer = outer_side(fsm, batch_at(&fsm->batches, slot));
+    const struct batch *batch = batch_at(&fsm->batches, slot);
+    const struct kth_id id = batch->id;
+    struct batch_side *outer = outer_side(fsm, batch);
     if (outer != NULL) outer->batch_count--;
+    if (outer != NULL && fsm_has(fsm, FEATURE_RETENTION_CLASSES)) {
+        struct batch *record = change_begin(fsm, batch_table_find(&fsm->batches, &batch->outer));
+        record->nested_removed++;
+        add(fsm, record);
+    }
+    retention_batch_removed(fsm, slot);
     subtract(fsm, batch_at(&fsm->batches, slot));
-    timer_heap_remove(&fsm->ended, slot);
     batch_table_remove(&fsm->batches, &fsm->cow, slot);
+    retention_batch_changed(fsm, &id);
     fsm->core.batch++;
 }

@@ -1,6 +1,7 @@
 #include "raft_fsm/state/transition_dependency.h"
 
 #include "raft_fsm/job/job_errors.h"
+#include "raft_fsm/state/retention.h"
 #include "raft_fsm/state/transition.h"
 
 /* The outcome of an upstream job, as its dependents see it. */
@@ -128,7 +129,11 @@ static void process_next_dependent(struct fsm *fsm, uint32_t group)
     bool names = job_after_find(job_payload(job_at(&fsm->jobs, edge.dependent)).options, &after);
     KTH_ASSERT(names);
     if (verdict != VERDICT_DONE && after.failed != JOB_AFTER_RUN) {
-        transition_cancel(fsm, edge.dependent); /* Also removes all of the dependent's edges. */
+        /* The retry of a dead letter needs its dependents, so they are kept like a dead letter. */
+        bool is_work = verdict == VERDICT_FAILED &&
+                       retention_own_class(job_at(&fsm->jobs, upstream)) == JOB_CLASS_WORK;
+        /* This also removes all of the dependent's edges. */
+        transition_cancel_as(fsm, edge.dependent, is_work ? JOB_CLASS_WORK : JOB_CLASS_UNDO);
         return;
     }
     dependency_table_remove(&fsm->dependencies, slot);

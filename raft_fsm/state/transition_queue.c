@@ -7,13 +7,13 @@
 static void count_in(struct fsm *fsm, uint32_t slot)
 {
     fsm->hash_sum += queue_hash(queue_at(&fsm->queues, slot), slot);
-    fsm->state_bytes += queue_cost(queue_at(&fsm->queues, slot));
+    fsm_count(fsm, USAGE_QUEUES, queue_cost(queue_at(&fsm->queues, slot)));
 }
 
 static void count_out(struct fsm *fsm, uint32_t slot)
 {
     fsm->hash_sum -= queue_hash(queue_at(&fsm->queues, slot), slot);
-    fsm->state_bytes -= queue_cost(queue_at(&fsm->queues, slot));
+    fsm_uncount(fsm, USAGE_QUEUES, queue_cost(queue_at(&fsm->queues, slot)));
 }
 
 enum kth_status queue_check_capacity(const struct fsm *fsm, enum headroom headroom,

@@ -5,7 +5,7 @@
 static void enter(struct fsm *fsm, uint32_t slot, const struct schedule *schedule)
 {
     fsm->hash_sum += schedule_hash(schedule);
-    fsm->state_bytes += schedule_cost(schedule);
+    fsm_count(fsm, USAGE_OTHER, schedule_cost(schedule));
     if (schedule->paused != 0 || schedule->evaluate_ms == SCHEDULE_NEVER) return;
     struct timer timer = {.due = schedule->evaluate_ms, .seq = schedule->number, .slot = slot};
     timer_heap_add(&fsm->calendar, &timer);
@@ -15,7 +15,7 @@ static struct schedule *leave(struct fsm *fsm, uint32_t slot)
 {
     struct schedule *schedule = pages_edit(&fsm->schedules.records, slot);
     fsm->hash_sum -= schedule_hash(schedule);
-    fsm->state_bytes -= schedule_cost(schedule);
+    fsm_uncount(fsm, USAGE_OTHER, schedule_cost(schedule));
     const struct schedule_side *side = chunks_at(&fsm->schedules.side, slot);
     if (side->timer_place != 0) timer_heap_remove(&fsm->calendar, slot);
     return schedule;

@@ -6,7 +6,7 @@ uint32_t transition_session_add(struct fsm *fsm, const struct session *session)
     struct timer timer = {.due = session->deadline_ms, .seq = session->number, .slot = slot};
     timer_heap_add(&fsm->lifetimes, &timer);
     fsm->hash_sum += session_hash(session);
-    fsm->state_bytes += SESSION_COST;
+    fsm_count(fsm, USAGE_OTHER, SESSION_COST);
     return slot;
 }
 
@@ -48,7 +48,7 @@ void transition_session_set_control(struct fsm *fsm, uint32_t slot, bool renewed
 void transition_session_remove(struct fsm *fsm, uint32_t slot)
 {
     fsm->hash_sum -= session_hash(session_at(&fsm->sessions, slot));
-    fsm->state_bytes -= SESSION_COST;
+    fsm_uncount(fsm, USAGE_OTHER, SESSION_COST);
     timer_heap_remove(&fsm->lifetimes, slot);
     session_table_remove(&fsm->sessions, slot);
 }

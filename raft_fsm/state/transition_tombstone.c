@@ -83,7 +83,7 @@ void transition_tombstone_restore(struct fsm *fsm, const struct tombstone *tombs
 {
     tombstone_table_add(&fsm->tombstones, tombstone);
     fsm->hash_sum += tombstone_hash(tombstone);
-    fsm->state_bytes += TOMBSTONE_COST;
+    fsm_count(fsm, USAGE_IDS, TOMBSTONE_COST);
     if (tombstone->queue_ref != 0) {
         queue_side_at(&fsm->queues, tombstone->queue_ref - 1)->tombstones++;
     }
@@ -118,7 +118,7 @@ void transition_tombstone_forget(struct fsm *fsm)
         transition_queue_unreferenced(fsm, oldest->queue_ref - 1);
     }
     fsm->hash_sum -= tombstone_hash(oldest);
-    fsm->state_bytes -= TOMBSTONE_COST;
+    fsm_uncount(fsm, USAGE_IDS, TOMBSTONE_COST);
     tombstone_table_drop(&fsm->tombstones);
     fsm_step(fsm, 1);
 }

@@ -4,14 +4,14 @@ void transition_user_add(struct fsm *fsm, const struct user *user)
 {
     user_table_add(&fsm->users, user);
     fsm->hash_sum += user_hash(user);
-    fsm->state_bytes += USER_COST;
+    fsm_count(fsm, USAGE_OTHER, USER_COST);
     fsm->users_index = fsm->core.index;
 }
 
 void transition_user_remove(struct fsm *fsm, uint32_t slot)
 {
     fsm->hash_sum -= user_hash(user_at(&fsm->users, slot));
-    fsm->state_bytes -= USER_COST;
+    fsm_uncount(fsm, USAGE_OTHER, USER_COST);
     user_table_remove(&fsm->users, slot);
     fsm->users_index = fsm->core.index;
 }

@@ -82,7 +82,8 @@ static uint64_t put_members(struct before_page *page, uint32_t batch)
     while (slot != SLOT_NONE && put(page, job_at(&fsm->jobs, slot)->seq, slot)) {
         slot = slot_list_next(batch_job_links(&fsm->batches), slot);
     }
-    uint64_t jobs = batch_at(&fsm->batches, batch)->members - side->batch_count;
+    const struct batch *record = batch_at(&fsm->batches, batch);
+    uint64_t jobs = record->members - side->batch_count - record->nested_removed;
     return saturating_sub(jobs, page->more ? side->job_count : page->given);
 }
 

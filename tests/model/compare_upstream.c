@@ -38,7 +38,7 @@ static void expect_members(const struct model *model, const struct model_batch *
     }
     for (unsigned i = at + 1; i < model->batch_count; i++) {
         const struct model_batch *inner = model->batches[i];
-        batches += !inner->deleted && kth_id_equal(&inner->row.outer, &batch->row.id);
+        batches += !inner->is_missed && kth_id_equal(&inner->row.outer, &batch->row.id);
     }
     expected->gone = batch->member_count - batches - expected->count;
 }

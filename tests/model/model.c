@@ -170,6 +170,8 @@ void model_move(struct model *model, struct model_job *job, uint8_t event, uint8
     model_note(model, job, event, to, who);
     if (to != KTH_JOB_SCHEDULED) job->waits = 0;
     job->view.state = to;
+    bool is_undo = model->level >= 6 && to == KTH_JOB_CANCELLED;
+    job->kept = (struct model_kept){.cancelled_as = is_undo ? CLASS_UNDO : CLASS_NONE};
     job->order = ++model->order;
     if (to == KTH_JOB_COMPLETED) job->view.completed_at_ms = model->wall_ms;
     if (to == KTH_JOB_CANCELLED) job->view.cancelled_at_ms = model->wall_ms;

@@ -29,6 +29,24 @@ struct model_group {
     uint64_t full_us;
 };
 
+/* The classes of finished jobs, in the order of their eviction. */
+enum model_class {
+    CLASS_NONE,
+    CLASS_HISTORY,
+    CLASS_UNDO,
+    CLASS_KEY,
+    CLASS_DEPENDENCY,
+    CLASS_MEMBER,
+    CLASS_WORK
+};
+
+struct model_kept {
+    enum model_class as;
+    enum model_class cancelled_as;
+    bool is_passed;
+    bool is_overdue;
+};
+
 struct model_job {
     struct kth_job view;    /* all that the outside sees */
     struct slice content;   /* as enqueued: same id and same content means the same job */
@@ -54,6 +72,7 @@ struct model_job {
     struct model_group *group; /* While the job is claimable, executing or the holder, else NULL. */
     bool is_hidden;            /* The consumer has changed the visibility timeout of this lease. */
     bool holds;                /* The job is the holder of its group. */
+    struct model_kept kept;
 };
 
 struct model_session {
@@ -99,6 +118,8 @@ struct model_batch {
     struct slice owner;   /* a pattern of queues; empty: none */
     struct batch_row row; /* all that the outside sees */
     unsigned depth;
+    uint64_t idle_since_ms;
+    bool is_missed; /* It was removed below level 6, so its outer batch reports a lost result. */
     struct model_member *members;
     unsigned member_count;
     uint64_t dropped_no; /* the last failure that the list of them has no room for */

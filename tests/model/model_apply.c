@@ -71,6 +71,7 @@ static void add_duplicate(struct model *model, const struct job_spec *spec, stru
     job->view.state = state;
     job->displaced = true;
     model_cancel(model, job);
+    if (model->level >= 6) job->kept.cancelled_as = CLASS_HISTORY;
     kth_id_format(&holder->view.id, id);
     (void)snprintf(reason, sizeof reason, "duplicate of job %s", id);
     job->view.errors[job->view.error_count++] = (struct kth_job_error){
@@ -92,13 +93,18 @@ void model_add_job(struct model *model, const struct job_spec *spec, struct slic
     model_batch_join(model, job);
 }
 
-bool model_has_room(const struct model *model)
+unsigned model_slots(const struct model *model)
 {
     unsigned places = 0;
     for (unsigned i = 0; i < model->job_count; i++) {
         places += model->jobs[i]->gone_no == 0;
     }
-    return places + model_reserved(model) < model->options.jobs_max;
+    return places + model_reserved(model);
+}
+
+bool model_has_room(const struct model *model)
+{
+    return model_slots(model) < model->options.jobs_max;
 }
 
 enum kth_status model_enqueue(struct model *model, const struct job_spec *spec,
@@ -146,6 +152,7 @@ enum kth_status model_enqueue(struct model *model, const struct job_spec *spec,
     }
     if (holder != NULL) {
         model_cancel(model, holder);
+        if (model->level >= 6) holder->kept.cancelled_as = CLASS_HISTORY;
         holder->displaced = true;
     }
     model_add_job(model, spec, content);
@@ -217,6 +224,7 @@ static void apply_enqueue(struct model *model, uint16_t type, struct command_enq
         bool sound = status == KTH_OK;
         model->limits_waiting = true;
         if (sound) {
+            model_evict_for(model, spec.args.size + spec.options.size);
             content = content_of(model, &spec, content);
             struct slice counts = model_content(model, content);
             status = model_enqueue(model, &spec, counts, inside, &state);

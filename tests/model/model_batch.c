@@ -170,6 +170,7 @@ static void member_ended(struct model *model, struct model_batch *batch, const s
 {
     struct model_member *member = member_of(batch, id);
     member->state = state;
+    if (model->level >= 6) batch->idle_since_ms = model->wall_ms;
     member->ended_no = ++model->member_ended_no;
     count_all(batch);
     judge(model, batch);
@@ -278,6 +279,7 @@ static struct model_batch *add(struct model *model, const struct command_batch_o
     struct model_batch *batch = model_alloc(model, sizeof *batch);
     model->batches[model->batch_count++] = batch;
     batch->depth = 1;
+    batch->idle_since_ms = model->wall_ms;
     batch->patient = open->patient;
     batch->owner = model_copy(model, open->owner);
     batch->row = (struct batch_row){
@@ -299,6 +301,7 @@ static void apply_open(struct model *model, const struct command_batch_open *ope
     enum kth_status status = KTH_OK;
     struct kth_id job = batch_job_id(&open->id);
     struct model_batch *outer = find(model, &open->outer);
+    if (batch == NULL) model_evict_for(model, open->note.size + 2 * open->job.size);
     if (batch != NULL) {
         bool other = batch->owner.size > 0 && open->owner.size > 0 &&
                      !slice_equal(batch->owner, open->owner);
@@ -410,6 +413,7 @@ void model_batch_apply(struct model *model, const struct command *command, struc
     } else {
         enum kth_status status = has_ended(batch) ? KTH_OK : KTH_ERR_STATE;
         if (status == KTH_OK) batch->deleted = true;
+        batch->is_missed = batch->deleted && model->level < 6;
         result_encode_status(results, command->type, status, NULL);
     }
 }
@@ -420,6 +424,7 @@ struct model_batch *model_batch_retired(const struct model *model, uint64_t *due
     for (unsigned i = 0; i < model->batch_count; i++) {
         struct model_batch *batch = model->batches[i];
         if (batch->deleted || !has_ended(batch)) continue;
+        if (model->level >= 6 && model_callback_is_unfinished(model, batch)) continue;
         if (first == NULL || batch->row.ended_ms < first->row.ended_ms) first = batch;
     }
     *due_out = first == NULL ? UINT64_MAX : first->row.ended_ms + model->options.retention_ms;

@@ -147,6 +147,8 @@ uint32_t model_chain_work(struct model *model, uint32_t work)
         struct model_job *job = turn.second;
         if (verdict_of(turn.first) != VERDICT_DONE && turn.failed != JOB_AFTER_RUN) {
             model_move(model, job, KTH_EVENT_CANCELLED, KTH_JOB_CANCELLED, 0);
+            bool is_work = !turn.first->gone && model_own_class(turn.first) == CLASS_WORK;
+            if (is_work && model->level >= 6) job->kept.cancelled_as = CLASS_WORK;
             continue;
         }
         job->waits &= ~((uint64_t)1 << turn.place);

@@ -18,7 +18,7 @@ static uint64_t payload_of(const struct model_job *job)
     return job->gone ? 0 : job->payload;
 }
 
-static bool payloads_exceed(const struct model *model, uint64_t limit)
+uint64_t model_payload_bytes(const struct model *model)
 {
     uint64_t bytes = 0;
     for (unsigned i = 0; i < model->job_count && model->payload_space != 0; i++) {
@@ -29,19 +29,20 @@ static bool payloads_exceed(const struct model *model, uint64_t limit)
         }
         if (first == i) bytes += model->jobs[i]->view.args.size;
     }
-    return bytes > limit;
+    return bytes;
 }
 
 bool model_disk_is_short(const struct model *model)
 {
-    return payloads_exceed(model, model->payload_space / 2 + model->payload_space / 4);
+    return model_payload_bytes(model) > model->payload_space / 2 + model->payload_space / 4;
 }
 
 static bool all_have_completed(const struct model *model, uint64_t payload)
 {
     for (unsigned i = 0; i < model->job_count; i++) {
         const struct model_job *job = model->jobs[i];
-        if (payload_of(job) == payload && job->view.state != KTH_JOB_COMPLETED) return false;
+        if (payload_of(job) != payload) continue;
+        if (job->view.state != KTH_JOB_COMPLETED || job->kept.as != CLASS_NONE) return false;
     }
     return true;
 }
@@ -50,7 +51,7 @@ struct model_job *model_disk_victim(const struct model *model, uint64_t *due_out
 {
     struct model_job *first = NULL;
     *due_out = UINT64_MAX;
-    if (!payloads_exceed(model, model->payload_space / 2)) return NULL;
+    if (model_payload_bytes(model) <= model->payload_space / 2) return NULL;
     for (unsigned i = 0; i < model->job_count; i++) {
         struct model_job *job = model->jobs[i];
         if (payload_of(job) == 0 || (first != NULL && first->order < job->order)) continue;

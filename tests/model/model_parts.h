@@ -157,6 +157,24 @@ void model_add_job(struct model *model, const struct job_spec *spec, struct slic
 bool model_has_room(const struct model *model);
 
 /* model_level.c */
+/* Retention and eviction from feature level 6 on. */
+enum model_class model_own_class(const struct model_job *job);
+bool model_callback_is_unfinished(const struct model *model, const struct model_batch *batch);
+bool model_shortage_is_severe(const struct model *model);
+/* Classifies a finished job, and removes it if it is overdue and not pinned. */
+void model_review(struct model *model, struct model_job *job);
+/* Releases a pin or evicts a job. Returns false if neither is due. */
+bool model_eviction_step(struct model *model);
+uint64_t model_eviction_due_ms(const struct model *model);
+/* Evicts jobs for a new record of @size bytes. */
+void model_evict_for(struct model *model, size_t size);
+/* Ends the retention of the job that model_keep_first() has returned. */
+void model_end_retention(struct model *model, struct model_job *job);
+/* Returns the number of job slots that are used or reserved. */
+unsigned model_slots(const struct model *model);
+/* Returns the size of the payloads, or 0 if the disks have plenty of space. */
+uint64_t model_payload_bytes(const struct model *model);
+
 void model_level(struct model *model, uint32_t level, struct buffer *results);
 void model_room(const struct model *model, struct buffer *results);
 void model_disk_limit(struct model *model, const struct command *command, struct buffer *results);

@@ -116,8 +116,7 @@ static uint64_t ended_at(const struct model_job *job)
     return job->view.discarded_at_ms;
 }
 
-static void keep_rule(const struct model *model, const struct model_queue *queue, uint8_t state,
-                      uint64_t *ms, uint32_t *count)
+static void keep_rule(const struct model_queue *queue, uint8_t state, uint64_t *ms, uint32_t *count)
 {
     const struct kth_queue_settings *settings = &queue->settings;
     *ms = state == KTH_JOB_COMPLETED   ? settings->completed_ms
@@ -126,7 +125,25 @@ static void keep_rule(const struct model *model, const struct model_queue *queue
     *count = state == KTH_JOB_COMPLETED   ? settings->completed_count
              : state == KTH_JOB_CANCELLED ? settings->cancelled_count
                                           : settings->discarded_count;
-    if (*ms == 0) *ms = model->options.retention_ms;
+}
+
+/* Returns true if the queue's own settings decide when its next job in @state is removed. */
+static bool has_own_rule(const struct model *model, struct slice queue, uint8_t state)
+{
+    uint64_t ms;
+    uint32_t count;
+    keep_rule(model_queue_find(model, queue), state, &ms, &count);
+    return ms != 0 || (count != 0 && model_queue_jobs(model, queue, state) > count);
+}
+
+void model_end_retention(struct model *model, struct model_job *job)
+{
+    if (model->level < 6 || has_own_rule(model, model_slice(job->view.queue), job->view.state)) {
+        model_remove(model, job);
+    } else {
+        job->kept.is_overdue = true;
+        model_review(model, job);
+    }
 }
 
 /* The one of the state that came into it first; NULL: none. */
@@ -137,6 +154,7 @@ static struct model_job *oldest(const struct model *model, struct slice queue, u
         struct model_job *job = model->jobs[i];
         if (job->gone || job->view.state != state) continue;
         if (!slice_equal(model_slice(job->view.queue), queue)) continue;
+        if (job->kept.is_overdue && !has_own_rule(model, queue, state)) continue;
         if (first == NULL || job->order < first->order) first = job;
     }
     return first;
@@ -151,8 +169,8 @@ struct model_job *model_keep_first(const struct model *model, struct slice name,
         uint64_t ms;
         uint32_t count;
         if (job == NULL) continue;
-        keep_rule(model, queue, state, &ms, &count);
-        uint64_t due = ended_at(job) + ms;
+        keep_rule(queue, state, &ms, &count);
+        uint64_t due = ended_at(job) + (ms != 0 ? ms : model->options.retention_ms);
         if (count != 0 && model_queue_jobs(model, name, state) > count) due = 0;
         if (first != NULL && due >= *due_out) continue;
         first = job;

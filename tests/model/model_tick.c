@@ -128,6 +128,22 @@ static struct model_job *next_victim(const struct model *model, uint64_t *due_ou
     return for_disk;
 }
 
+static bool evict_one(struct model *model)
+{
+    uint64_t due;
+    if (model->level >= 6) return model_eviction_step(model);
+    struct model_job *job = next_victim(model, &due);
+    if (job == NULL || due > model->wall_ms) return false;
+    model_remove(model, job);
+    return true;
+}
+
+static bool capacity_is_low(const struct model *model)
+{
+    if (model->level >= 6) return model_shortage_is_severe(model);
+    return model_room_is_short(model) || model_disk_is_short(model);
+}
+
 /* Returns the oldest group of the first deleted queue that has groups, or NULL. */
 static struct model_group *deleted_group(const struct model *model)
 {
@@ -215,17 +231,14 @@ static uint32_t tick_once(struct model *model)
     const struct model_queue *keeper = retention_due(model);
     if (keeper != NULL) {
         uint64_t unused;
-        model_remove(model, model_keep_first(model, keeper->name, &unused));
+        model_end_retention(model, model_keep_first(model, keeper->name, &unused));
         return 1;
     }
-    job = next_victim(model, &due);
-    if (job != NULL && due <= model->wall_ms) {
-        model_remove(model, job);
-        return 1;
-    }
+    if (evict_one(model)) return 1;
     struct model_batch *batch = model_batch_retired(model, &due);
     if (due <= model->wall_ms) {
         batch->deleted = true;
+        batch->is_missed = model->level < 6;
         return 1;
     }
     if (forget_one(model)) return 1;
@@ -259,8 +272,7 @@ static void earlier(uint64_t *due, uint64_t at)
 /* A tick for removals alone comes late: see fsm.h. */
 static void removal(const struct model *model, uint64_t *due, uint64_t at)
 {
-    if (at != UINT64_MAX && at < *due && !model_room_is_short(model) &&
-        !model_disk_is_short(model)) {
+    if (at != UINT64_MAX && at < *due && !capacity_is_low(model)) {
         at += FSM_REMOVALS_LATE_MS;
     }
     earlier(due, at);
@@ -281,7 +293,11 @@ uint64_t model_due_wall_ms(const struct model *model)
     uint64_t retired;
     (void)model_oldest_message(model, &retired);
     earlier(&due, retired);
-    (void)next_victim(model, &retired);
+    if (model->level >= 6) {
+        retired = model_eviction_due_ms(model);
+    } else {
+        (void)next_victim(model, &retired);
+    }
     removal(model, &due, retired);
     (void)model_batch_retired(model, &retired);
     removal(model, &due, retired);

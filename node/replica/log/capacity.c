@@ -169,7 +169,7 @@ enum kth_status capacity_for_command(const struct replica *r, bool jobs, size_t 
 {
     uint64_t need = command_bytes(size);
     if (jobs) {
-        if (!memory_limit_fits(r, 0)) return KTH_ERR_MEMORY;
+        if (!memory_limit_admits_jobs(r)) return KTH_ERR_MEMORY;
         if (r->capacity.rejects_all) return KTH_ERR_NOSPACE;
         need += reserve_bytes(r);
     }

@@ -17,11 +17,21 @@ uint64_t memory_limit_bytes(const struct replica *r)
     return agreed < r->options.state_bytes_max ? agreed : r->options.state_bytes_max;
 }
 
-bool memory_limit_fits(const struct replica *r, uint64_t growth)
+static bool fits(const struct replica *r, uint64_t state_bytes, uint64_t growth)
 {
     uint64_t limit = memory_limit_bytes(r);
-    uint64_t used = fsm_state_bytes(r->fsm) + r->proposer.growth;
+    uint64_t used = state_bytes + r->proposer.growth;
     return used < limit && growth <= limit - used;
+}
+
+bool memory_limit_fits(const struct replica *r, uint64_t growth)
+{
+    return fits(r, fsm_counted_bytes(r->fsm), growth);
+}
+
+bool memory_limit_admits_jobs(const struct replica *r)
+{
+    return fits(r, fsm_state_bytes(r->fsm), 0) || fits(r, fsm_work_bytes(r->fsm), 0);
 }
 
 void memory_limit_on_leader(struct replica *r)

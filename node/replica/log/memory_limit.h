@@ -19,6 +19,9 @@ uint64_t memory_limit_bytes(const struct replica *r);
 /* Returns true if the state would stay within the limit after all pending commands and @growth more
  * bytes. */
 bool memory_limit_fits(const struct replica *r, uint64_t growth);
+
+/* Returns true if a command that creates jobs may fit, possibly after it has evicted records. */
+bool memory_limit_admits_jobs(const struct replica *r);
 /* Resets the reported limits. Call when this node becomes leader. */
 void memory_limit_on_leader(struct replica *r);
 /* Reports this node's limit to the leader or, on the leader, proposes the cluster-wide limit. Call

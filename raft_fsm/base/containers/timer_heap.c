@@ -29,6 +29,11 @@ static bool before(const struct timer *a, const struct timer *b)
     return a->due < b->due || (a->due == b->due && a->seq < b->seq);
 }
 
+const struct timer *timer_earlier(const struct timer *a, const struct timer *b)
+{
+    return a == NULL || (b != NULL && before(b, a)) ? b : a;
+}
+
 static void put(struct timer_heap *heap, uint32_t place, const struct timer *timer)
 {
     *timer_at(heap, place) = *timer;

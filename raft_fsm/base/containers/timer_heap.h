@@ -47,6 +47,9 @@ void timer_heap_set(struct timer_heap *heap, uint32_t slot, uint64_t due);
  * next changes. */
 const struct timer *timer_heap_first(const struct timer_heap *heap);
 
+/* Returns the timer that is due first. Either may be NULL. */
+const struct timer *timer_earlier(const struct timer *a, const struct timer *b);
+
 /* Returns the due time of the earliest timer, or UINT64_MAX if the heap is empty. */
 uint64_t timer_heap_due(const struct timer_heap *heap);
 

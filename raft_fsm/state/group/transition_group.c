@@ -18,7 +18,7 @@ uint32_t transition_group_restore(struct fsm *fsm, const struct group *group, st
 {
     uint32_t slot = group_table_add(&fsm->groups, &fsm->cow, group, key);
     fsm->hash_sum += group_hash(group_at(&fsm->groups, slot));
-    fsm->state_bytes += group_cost(group_at(&fsm->groups, slot));
+    fsm_count(fsm, USAGE_GROUPS, group_cost(group_at(&fsm->groups, slot)));
     queue_groups_of(fsm, slot)->count++;
     return slot;
 }
@@ -46,7 +46,7 @@ static void remove_group(struct fsm *fsm, uint32_t slot)
     slot_list_remove(&groups->by_number, group_queue_links(&fsm->groups), slot);
     groups->count--;
     fsm->hash_sum -= group_hash(group);
-    fsm->state_bytes -= group_cost(group);
+    fsm_uncount(fsm, USAGE_GROUPS, group_cost(group));
     group_table_remove(&fsm->groups, &fsm->cow, slot);
     if (groups->count == 0) transition_queue_groups_changed(fsm, queue);
 }

@@ -7,7 +7,6 @@
 #include "raft_fsm/state/idle_queues.h"
 #include "raft_fsm/state/message/messages.h"
 #include "raft_fsm/state/queue_limits.h"
-#include "raft_fsm/state/retention.h"
 #include "raft_fsm/state/transition.h"
 #include "raft_fsm/state/transition_batch.h"
 #include "raft_fsm/state/transition_dependency.h"
@@ -50,13 +49,6 @@ void move_set_option(struct fsm *fsm, struct job *job, enum job_option kind, str
 
 /* --- Lists, heaps and counters --- */
 
-/* Returns true if the queue limits the number of finished jobs that it retains. */
-static bool retention_has_count_limit(const struct fsm *fsm, uint32_t queue)
-{
-    const struct kth_queue_settings *settings = &queue_at(&fsm->queues, queue)->settings;
-    return (settings->completed_count | settings->cancelled_count | settings->discarded_count) != 0;
-}
-
 static void index_add(struct fsm *fsm, uint32_t slot, const struct job *job)
 {
     fsm_step(fsm, FSM_MOVE_STEPS);
@@ -77,13 +69,10 @@ static void index_add(struct fsm *fsm, uint32_t slot, const struct job *job)
             bool due = job->state == KTH_JOB_RETRYABLE;
             claimable_add(&queue->claimable, links, job->priority, due, slot);
         }
-        bool first = queue->in_state[job->state].first == slot;
-        if (job_is_finished(job) && (first || retention_has_count_limit(fsm, job->queue))) {
-            retention_changed(fsm, job->queue);
-        }
+        if (job_is_finished(job)) retention_job_added(fsm, slot, job);
         if (job->state == KTH_JOB_DISCARDED) {
             slot_list_append(&fsm->dead, job_session_links(&fsm->jobs), slot);
-        } else if (job->state == KTH_JOB_COMPLETED && job_is_stored(job)) {
+        } else if (payload_usage_lists(job) && job_is_stored(job)) {
             payload_usage_complete(&fsm->payloads, slot);
         }
     }
@@ -109,7 +98,6 @@ static void index_remove(struct fsm *fsm, uint32_t slot, const struct job *job)
     } else {
         struct queue_side *queue = queue_side_at(&fsm->queues, job->queue);
         struct slot_links links = job_state_links(&fsm->jobs);
-        bool first = queue->in_state[job->state].first == slot;
         fsm->counts[job->state]--;
         queue->counts[job->state]--;
         if (job_may_be_message(job)) messages_remove(fsm, slot, job);
@@ -121,9 +109,7 @@ static void index_remove(struct fsm *fsm, uint32_t slot, const struct job *job)
             bool due = job->state == KTH_JOB_RETRYABLE;
             claimable_remove(&queue->claimable, links, job->priority, due, slot);
         }
-        if (job_is_finished(job) && (first || retention_has_count_limit(fsm, job->queue))) {
-            retention_changed(fsm, job->queue);
-        }
+        if (job_is_finished(job)) retention_job_removed(fsm, slot, job);
         if (job->state == KTH_JOB_EXECUTING) queue_limits_on_lease_end(fsm, job->queue);
         if (job->state == KTH_JOB_DISCARDED) {
             slot_list_remove(&fsm->dead, job_session_links(&fsm->jobs), slot);
@@ -144,6 +130,7 @@ void transition_index(struct fsm *fsm, uint32_t slot)
     const struct job *job = job_at(&fsm->jobs, slot);
     if (job_is_stored(job)) payload_usage_add(&fsm->payloads, slot);
     index_add(fsm, slot, job);
+    if (job->state < KTH_JOB_COMPLETED) retention_needs_changed(fsm, job);
     fsm->hash_sum += job_hash(job);
     fsm->state_bytes += job_cost(job);
 }

@@ -7,7 +7,7 @@
 #define KTH_RAFT_FSM_STATE_JOB_JOB_MOVE_H
 
 #include "raft_fsm/command/job_options.h"
-#include "raft_fsm/state/state.h"
+#include "raft_fsm/state/retention.h"
 
 /* Takes the job out of the digest and the state size, and returns its writable record. */
 struct job *move_edit_begin(struct fsm *fsm, uint32_t slot);
@@ -68,6 +68,14 @@ static inline void move_finish(struct fsm *fsm, struct job *job)
     job->finished_ms = fsm->core.wall_ms;
     job->flags &= (uint8_t)~JOB_FLAG_HOLDS;
     move_set_flags(job, 0);
+    retention_needs_changed(fsm, job);
+}
+
+/* Finishes a job that was cancelled for a cause that implies @job_class. */
+static inline void move_finish_as(struct fsm *fsm, struct job *job, enum job_class job_class)
+{
+    if (fsm_has(fsm, FEATURE_RETENTION_CLASSES)) job->kept.cancelled_as = (uint8_t)job_class;
+    move_finish(fsm, job);
 }
 
 #endif

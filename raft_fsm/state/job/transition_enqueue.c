@@ -66,6 +66,7 @@ static uint32_t record_add(struct fsm *fsm, const struct job_spec *spec, uint64_
     struct job_payload payload = payload_of(spec);
     stored_args_set(fsm, slot, job, &payload);
     if (spec->options.size > 0) job->flags = job_rule_flags(spec->options);
+    retention_needs_changed(fsm, job);
     fsm->core.enqueued++;
     return slot;
 }
@@ -114,7 +115,7 @@ void transition_enqueue_duplicate(struct fsm *fsm, const struct job_spec *spec,
     announce(fsm, job);
     move_set_state(fsm, job, KTH_EVENT_CANCELLED, KTH_JOB_CANCELLED, 0);
     job_errors_add(job, &fsm->cow, fsm->core.wall_ms, 0, slice_text(reason));
-    move_finish(fsm, job);
+    move_finish_as(fsm, job, JOB_CLASS_HISTORY);
     move_enter(fsm, slot, job);
 }
 

@@ -99,7 +99,7 @@ static uint64_t backoff_of(const struct fsm *fsm, const struct job *job, bool by
 
 void transition_fail(struct fsm *fsm, uint32_t slot, const struct failure *failure)
 {
-    bool is_state_full = fsm->state_bytes >= fsm_state_max(fsm);
+    bool is_state_full = fsm_counted_bytes(fsm) >= fsm_state_max(fsm);
     struct job *job = move_leave(fsm, slot);
     bool by_worker = failure->event == KTH_EVENT_FAILED;
     job->attempts++;

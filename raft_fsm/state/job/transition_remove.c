@@ -19,6 +19,7 @@ static void leave_tombstone(struct fsm *fsm, uint32_t slot, struct job *job)
     }
     job->state = JOB_GONE;
     job->flags = 0;
+    job->kept = (struct job_kept){0};
     job->available_ms = fsm->core.wall_ms;
     job->error_count = 0;
     job->history_total = 0;

@@ -22,6 +22,7 @@ void transition_retry(struct fsm *fsm, uint32_t slot, bool keep_attempts, bool i
     struct job *job = move_leave(fsm, slot);
     if (was_finished) {
         if (!keep_attempts) job->attempts = 0;
+        job->kept = (struct job_kept){0};
         move_lift_expiry(fsm, job);
         move_restart_retention(fsm, job);
         keys_take(fsm, slot, job, true);
@@ -29,6 +30,7 @@ void transition_retry(struct fsm *fsm, uint32_t slot, bool keep_attempts, bool i
     bool waits = waits_for != 0 || start_ms != 0;
     move_set_state(fsm, job, KTH_EVENT_RETRIED, waits ? KTH_JOB_SCHEDULED : KTH_JOB_AVAILABLE, 0);
     move_set_flags(job, 0);
+    if (was_finished) retention_needs_changed(fsm, job);
     job->finished_ms = 0;
     job->available_ms = waits ? start_ms : fsm->core.wall_ms;
     if (waits_for != 0) {

@@ -37,25 +37,30 @@ void transition_dependency_met(struct fsm *fsm, uint32_t slot, uint32_t place)
     move_enter(fsm, slot, job);
 }
 
-static void cancel(struct fsm *fsm, uint32_t slot, uint8_t event)
+static void cancel(struct fsm *fsm, uint32_t slot, uint8_t event, enum job_class job_class)
 {
     bool waits = (job_at(&fsm->jobs, slot)->flags & JOB_FLAG_WAITS) != 0;
     if (waits) transition_dependency_leave(fsm, slot);
     struct job *job = move_leave(fsm, slot);
     if (waits) job->waits_for = job->retry_seq = 0;
     move_set_state(fsm, job, event, KTH_JOB_CANCELLED, 0);
-    move_finish(fsm, job);
+    move_finish_as(fsm, job, job_class);
     move_enter(fsm, slot, job);
 }
 
 void transition_cancel(struct fsm *fsm, uint32_t slot)
 {
-    cancel(fsm, slot, KTH_EVENT_CANCELLED);
+    cancel(fsm, slot, KTH_EVENT_CANCELLED, JOB_CLASS_UNDO);
+}
+
+void transition_cancel_as(struct fsm *fsm, uint32_t slot, enum job_class job_class)
+{
+    cancel(fsm, slot, KTH_EVENT_CANCELLED, job_class);
 }
 
 void transition_expire(struct fsm *fsm, uint32_t slot)
 {
-    cancel(fsm, slot, KTH_EVENT_EXPIRED);
+    cancel(fsm, slot, KTH_EVENT_EXPIRED, JOB_CLASS_UNDO);
 }
 
 void transition_lift_expiry(struct fsm *fsm, uint32_t slot)

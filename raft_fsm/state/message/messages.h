@@ -11,7 +11,7 @@
 /* Returns false for a job without options, which spares most jobs the calls below. */
 static inline bool job_may_be_message(const struct job *job)
 {
-    return job->payload != NULL && job->payload->data[0] == 0;
+    return job_may_have_options(job);
 }
 
 /* Returns true if the SQS API has sent @job. */

@@ -218,9 +218,11 @@ TEST(faults_in_queues_are_found)
     FAULT(queue->served, 1, "the digest is wrong");
     FAULT(queue->rate.level, 1, "the token bucket of a queue is invalid");
     struct queue_side *side = queue_side_at(&fx->fsm->queues, 0);
-    FAULT(side->retention_due, 5, "a queue has the wrong retention time");
+    FAULT(side->cursors[0].retention, SLOT_NONE, "a finished job is on the wrong side of a cursor");
+    FAULT(fx->fsm->used[USAGE_JOBS][USAGE_PINNED], 1, "the size of the finished records is wrong");
+    FAULT(fx->fsm->pins.records.used, 99, "the number of pins is wrong");
     FAULT(side->retention_place, 0, "a queue is missing from the retention heap");
-    FAULT(fx->fsm->retention.count, 2, "the retention heap has extra entries");
+    FAULT(fx->fsm->retention.count, 2, "a retention heap has extra entries");
     FAULT(fx->fsm->rates.count, 1, "the rate-limit heap has extra entries");
     FAULT(fx->fsm->queues.free_slots.count, 1, "a queue slot is neither in use nor free");
 }

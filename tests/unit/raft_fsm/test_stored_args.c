@@ -277,7 +277,8 @@ TEST(a_shared_payload_counts_once_and_is_evicted_only_if_that_frees_it)
     assert_int_equal(enqueue(4, 1000), KTH_OK);
     assert_int_equal(fx_complete(fx, 2, fx_claim_one(fx, 1, 2)), KTH_OK);
     assert_int_equal(fx_cancel(fx, 3, 0), KTH_OK);
-    assert_int_equal(evict(), 0);
+    assert_int_equal(evict(), 1); /* The tick only classifies the cancelled job. */
+    assert_int_equal(fx_stats(fx).tombstones, 0);
     delete_job(3);
     assert_int_equal(evict(), 2);
     assert_int_equal(fsm_payloads(fx->fsm).bytes, 1000);

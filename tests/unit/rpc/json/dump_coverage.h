@@ -14,6 +14,7 @@
 #define DUMP_RECORD_STATE_MAX       LEFT_OUT("the limit depends on the memory of the nodes")
 #define DUMP_RECORD_SPLIT           LEFT_OUT("it describes the past of one cluster")
 #define DUMP_RECORD_DISK_SPACE      LEFT_OUT("each cluster measures its own disks")
+#define DUMP_RECORD_EVICTIONS       LEFT_OUT("they describe the past of one cluster")
 #define DUMP_RECORD_PAYLOADS        LEFT_OUT("addresses belong to one cluster; jobs carry their args")
 #define DUMP_RECORD_QUEUE           CARRIED /* All of KTH_QUEUE_FIELDS, but no rate bucket. */
 #define DUMP_RECORD_ATTRIBUTES      CARRIED /* Except for the revision. */
@@ -39,7 +40,7 @@
 #define DUMP_JOB_finished_ms    LEFT_OUT("retention starts at the import; the history has the time")
 #define DUMP_JOB_token          LEFT_OUT("leases end")
 #define DUMP_JOB_deadline_ms    CARRIED /* As waits_for, which shares its place. */
-#define DUMP_JOB_claim_no       LEFT_OUT("leases end")
+#define DUMP_JOB_claim_no       LEFT_OUT("leases end, and finished jobs are classified again")
 #define DUMP_JOB_session        LEFT_OUT("leases end")
 #define DUMP_JOB_queue          LEFT_OUT("the queue is carried by name, not by number")
 #define DUMP_JOB_lease_ms       CARRIED

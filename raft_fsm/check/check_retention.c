@@ -1,0 +1,175 @@
+/* check_retention.c - Recomputes the cursors, classes, pins and totals of state/retention/. */
+#include "raft_fsm/check/check_parts.h"
+#include "raft_fsm/command/job_options.h"
+#include "raft_fsm/state/retention/classes.h"
+#include "raft_fsm/state/retention/finished_jobs.h"
+
+struct recount {
+    uint64_t used[USAGE_MEASURE_COUNT][USAGE_KIND_COUNT];
+    uint64_t timers;
+    struct pin_table pins; /* Has only the counts of dependents. */
+};
+
+static bool has_timer(const struct timer_heap *heap, struct timer timer, struct recount *sum)
+{
+    sum->timers++;
+    return heap != NULL && timer_heap_contains(heap, &timer);
+}
+
+static bool has_pin_timer(const struct fsm *fsm, uint32_t slot, struct recount *sum)
+{
+    const struct job *job = job_at(&fsm->jobs, slot);
+    struct timer timer = {.seq = job->order, .slot = slot};
+    struct kth_id batch;
+    if (job->kept.as != JOB_CLASS_MEMBER) {
+        timer.due = job_pin_end_ms(fsm, job, job->kept.as);
+        return has_timer(&fsm->pin_ends, timer, sum);
+    }
+    if (!job_batch_find(job_payload(job).options, &batch)) return false;
+    (void)pin_table_ensure(&sum->pins, &batch);
+    uint32_t at = pin_table_find(&fsm->pins, &batch);
+    return at != SLOT_NONE && has_timer(pin_at(&fsm->pins, at)->members, timer, sum);
+}
+
+static const char *check_finished(const struct fsm *fsm, uint32_t slot, struct recount *sum)
+{
+    const struct job *job = job_at(&fsm->jobs, slot);
+    enum usage_kind kind = finished_job_kind(job);
+    sum->used[USAGE_STATE_BYTES][kind] += job_cost(job);
+    sum->used[USAGE_PAYLOAD_BYTES][kind] += job_stored_bytes(job);
+    sum->used[USAGE_JOBS][kind]++;
+    if (job->kept.as == JOB_CLASS_NONE || kind > USAGE_PINNED) return NULL;
+    const struct timer timer = {.seq = job->order, .slot = slot};
+    if (!has_timer(&fsm->classified[kind][job_is_stored(job)], timer, sum)) {
+        return "a job is not in the heap of its class";
+    }
+    if (kind == USAGE_PINNED && !has_pin_timer(fsm, slot, sum)) return "a pin has the wrong timer";
+    return NULL;
+}
+
+static const char *check_list(const struct fsm *fsm, uint32_t queue, uint8_t state,
+                              struct recount *sum)
+{
+    struct queue_side *side = queue_side_at(&fsm->queues, queue);
+    const struct queue_cursors *cursors = queue_side_cursors(side, state);
+    bool is_overdue = true;
+    bool is_passed = state != KTH_JOB_DISCARDED;
+    uint32_t slot = side->in_state[state].first;
+    for (; slot != SLOT_NONE; slot = slot_list_next(job_state_links(&fsm->jobs), slot)) {
+        const struct job *job = job_at(&fsm->jobs, slot);
+        if (slot == cursors->retention) is_overdue = false;
+        if (slot == cursors->eviction && is_passed) {
+            is_passed = false;
+            const struct timer timer = {job->finished_ms, queue, queue};
+            if (!has_timer(&fsm->eviction[state - KTH_JOB_COMPLETED], timer, sum)) {
+                return "a queue is missing from the eviction heap";
+            }
+        }
+        if (job->kept.is_overdue != is_overdue || job->kept.is_passed != is_passed) {
+            return "a finished job is on the wrong side of a cursor";
+        }
+        const char *why = check_finished(fsm, slot, sum);
+        if (why != NULL) return why;
+    }
+    bool is_lost = (is_overdue && cursors->retention != SLOT_NONE) ||
+                   (is_passed && cursors->eviction != SLOT_NONE);
+    return is_lost ? "a cursor is outside its list" : NULL;
+}
+
+static const char *check_queues(const struct fsm *fsm, struct recount *sum)
+{
+    for (uint32_t queue = 0; queue < fsm->queues.records.slot_count; queue++) {
+        if (!queue_table_has(&fsm->queues, queue)) continue;
+        for (uint8_t state = KTH_JOB_COMPLETED; state <= KTH_JOB_DISCARDED; state++) {
+            const char *why = check_list(fsm, queue, state, sum);
+            if (why != NULL) return why;
+        }
+        const struct timer timer = {finished_jobs_expiring(fsm, queue).due_ms, queue, queue};
+        if (timer.due != UINT64_MAX && !has_timer(&fsm->retention, timer, sum)) {
+            return "a queue is missing from the retention heap";
+        }
+    }
+    return NULL;
+}
+
+static const char *check_finished_batches(const struct fsm *fsm, struct recount *sum)
+{
+    uint32_t slot = fsm->batches.by_number.first;
+    for (; slot != SLOT_NONE; slot = slot_list_next(batch_number_links(&fsm->batches), slot)) {
+        const struct batch *batch = batch_at(&fsm->batches, slot);
+        if (!batch_has_ended(batch)) continue;
+        bool is_pinned = batch_is_pinned(fsm, batch);
+        const struct timer timer = {batch->ended_ms + fsm->options.retention_ms, batch->number,
+                                    slot};
+        if (!has_timer(is_pinned ? &fsm->ended_pinned : &fsm->ended, timer, sum)) {
+            return "a finished batch is not in its heap";
+        }
+        if (!is_pinned) sum->used[USAGE_STATE_BYTES][USAGE_FINISHED_BATCHES] += batch_cost(batch);
+    }
+    return NULL;
+}
+
+static void count_dependents(const struct fsm *fsm, struct pin_table *pins)
+{
+    for (uint32_t slot = 0; slot < fsm->jobs.records.slot_count; slot++) {
+        const struct job *job = pages_peek(&fsm->jobs.records, slot);
+        struct job_after after = {.count = 0};
+        if (job == NULL || job->state == 0 || job->state >= KTH_JOB_COMPLETED) continue;
+        (void)job_after_find(job_payload(job).options, &after);
+        for (uint32_t i = 0; i < after.count; i++) {
+            const struct kth_id id = job_after_at(&after, i);
+            struct pin *pin = pages_edit(&pins->records, pin_table_ensure(pins, &id));
+            pin->dependents++;
+        }
+    }
+}
+
+static const char *check_pins(const struct fsm *fsm, struct recount *sum)
+{
+    count_dependents(fsm, &sum->pins);
+    if (sum->pins.records.used != fsm->pins.records.used) return "the number of pins is wrong";
+    for (uint32_t i = 0; i < sum->pins.records.used; i++) {
+        const struct pin *counted = pin_at(&sum->pins, i);
+        uint32_t at = pin_table_find(&fsm->pins, &counted->id);
+        if (at == SLOT_NONE || pin_at(&fsm->pins, at)->dependents != counted->dependents) {
+            return "a pin has the wrong number of dependents";
+        }
+        const struct timer_heap *members = pin_at(&fsm->pins, at)->members;
+        if (members == NULL) continue;
+        sum->timers -= members->count;
+        const struct timer timer = {member_pin_end_ms(fsm, &counted->id),
+                                    timer_heap_first(members)->seq, at};
+        if (!has_timer(&fsm->pins.batches, timer, sum)) return "a batch has the wrong pin timer";
+    }
+    return NULL;
+}
+
+static const char *check_totals(const struct fsm *fsm, const struct recount *sum)
+{
+    uint64_t timers = (uint64_t)fsm->retention.count + fsm->eviction[0].count +
+                      fsm->eviction[1].count + fsm->ended.count + fsm->ended_pinned.count +
+                      fsm->pin_ends.count + fsm->pins.batches.count;
+    for (unsigned kind = 0; kind <= USAGE_PINNED; kind++) {
+        timers += fsm->classified[kind][false].count + fsm->classified[kind][true].count;
+    }
+    if (timers != sum->timers) return "a retention heap has extra entries";
+    for (unsigned measure = 0; measure < USAGE_MEASURE_COUNT; measure++) {
+        if (memcmp(fsm->used[measure], sum->used[measure], (USAGE_DEAD + 1) * sizeof(uint64_t)) !=
+            0) {
+            return "the size of the finished records is wrong";
+        }
+    }
+    return NULL;
+}
+
+const char *check_retention(const struct fsm *fsm)
+{
+    struct recount sum = {.timers = 0};
+    pin_table_init(&sum.pins);
+    const char *why = check_queues(fsm, &sum);
+    if (why == NULL) why = check_finished_batches(fsm, &sum);
+    if (why == NULL) why = check_pins(fsm, &sum);
+    if (why == NULL) why = check_totals(fsm, &sum);
+    pin_table_release(&sum.pins);
+    return why;
+}

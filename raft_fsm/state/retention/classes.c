@@ -1,0 +1,89 @@
+#include "raft_fsm/state/retention/classes.h"
+
+#include "raft_fsm/command/job_options.h"
+#include "raft_fsm/job/job_errors.h"
+#include "raft_fsm/state/transition_batch.h"
+#include "raft_fsm/state/transition_dependency.h"
+
+enum usage_kind class_kind(enum job_class job_class)
+{
+    if (job_class <= JOB_CLASS_HISTORY) return USAGE_HISTORY;
+    if (job_class == JOB_CLASS_UNDO) return USAGE_CANCELLED;
+    return job_class == JOB_CLASS_WORK ? USAGE_DEAD : USAGE_PINNED;
+}
+
+enum job_class retention_own_class(const struct job *job)
+{
+    struct job_after after;
+    if (job->state == KTH_JOB_COMPLETED) return JOB_CLASS_HISTORY;
+    if (job->state == KTH_JOB_DISCARDED || job_is_held(job)) return JOB_CLASS_WORK;
+    if (job->kept.cancelled_as != JOB_CLASS_NONE) return job->kept.cancelled_as;
+    /* Dumps and earlier levels do not record the cause, which may have been a dead letter. */
+    bool is_dependent = job->token == 0 && job_after_find(job_payload(job).options, &after);
+    return is_dependent ? JOB_CLASS_WORK : JOB_CLASS_UNDO;
+}
+
+bool batch_is_pinned(const struct fsm *fsm, const struct batch *batch)
+{
+    if (batch_job(batch).size == 0) return false;
+    const struct kth_id id = batch_job_id(&batch->id);
+    uint32_t slot = job_table_find(&fsm->jobs, &id);
+    return slot != SLOT_NONE && job_at(&fsm->jobs, slot)->state < KTH_JOB_COMPLETED;
+}
+
+uint64_t member_pin_end_ms(const struct fsm *fsm, const struct kth_id *batch_id)
+{
+    uint32_t slot = batch_table_find(&fsm->batches, batch_id);
+    if (slot == SLOT_NONE) return 0;
+    const struct batch *batch = batch_at(&fsm->batches, slot);
+    if (batch_job(batch).size == 0) return 0;
+    if (batch_has_ended(batch)) return batch_is_pinned(fsm, batch) ? UINT64_MAX : 0;
+    if (batch->state != BATCH_OPEN || batch_pending(batch) > 0) return UINT64_MAX;
+    /* The producer of an idle, open batch may have crashed. */
+    uint64_t idle_since_ms = batch->changed_ms != 0 ? batch->changed_ms : batch->opened_ms;
+    return idle_since_ms + fsm->options.retention_ms;
+}
+
+uint64_t job_pin_end_ms(const struct fsm *fsm, const struct job *job, enum job_class reason)
+{
+    if (reason == JOB_CLASS_KEY) {
+        struct job_unique unique;
+        bool has_key = job_unique_find(job_payload(job).options, &unique);
+        return has_key ? job->inserted_ms + unique.span_ms : 0;
+    }
+    uint32_t pin = pin_table_find(&fsm->pins, &job->id);
+    return pin != SLOT_NONE && pin_at(&fsm->pins, pin)->dependents > 0 ? UINT64_MAX : 0;
+}
+
+static const struct batch *batch_of(const struct fsm *fsm, const struct job *job)
+{
+    if ((job->flags & JOB_FLAG_MEMBER) == 0) return NULL;
+    uint32_t slot = transition_batch_of_any(fsm, job);
+    return slot == SLOT_NONE ? NULL : batch_at(&fsm->batches, slot);
+}
+
+/* Returns true if a dependent or a batch waits for the job to be retried, and fails once the job is
+ * removed. That wait must end with the job's retention, so it overrides their pins. */
+static bool retry_is_awaited(const struct fsm *fsm, uint32_t slot, const struct batch *batch)
+{
+    if (job_at(&fsm->jobs, slot)->state == KTH_JOB_COMPLETED) return false;
+    return transition_dependency_has(fsm, slot) ||
+           (batch != NULL && batch->patient != 0 && !batch_has_ended(batch));
+}
+
+enum job_class classify_job(const struct fsm *fsm, uint32_t slot, bool is_overdue)
+{
+    const struct job *job = job_at(&fsm->jobs, slot);
+    const struct batch *batch = batch_of(fsm, job);
+    uint64_t now = fsm->core.wall_ms;
+    bool is_awaited = retry_is_awaited(fsm, slot, batch);
+    enum job_class own = is_awaited ? JOB_CLASS_WORK : retention_own_class(job);
+    if (own == JOB_CLASS_WORK && !is_overdue) return own;
+    if ((job->flags & JOB_FLAG_KEY) != 0 && job_pin_end_ms(fsm, job, JOB_CLASS_KEY) > now) {
+        return JOB_CLASS_KEY;
+    }
+    if (is_awaited) return JOB_CLASS_NONE;
+    if (job_pin_end_ms(fsm, job, JOB_CLASS_DEPENDENCY) > now) return JOB_CLASS_DEPENDENCY;
+    if (batch != NULL && member_pin_end_ms(fsm, &batch->id) > now) return JOB_CLASS_MEMBER;
+    return is_overdue ? JOB_CLASS_NONE : own;
+}

@@ -1,0 +1,28 @@
+/* classes.h - Classifies finished records by what would be lost with them. */
+#ifndef KTH_RAFT_FSM_STATE_RETENTION_CLASSES_H
+#define KTH_RAFT_FSM_STATE_RETENTION_CLASSES_H
+
+#include "raft_fsm/state/retention.h"
+
+/* Returns the current class of the finished job in @slot. If its default retention has ended
+ * (@is_overdue), returns JOB_CLASS_NONE unless the job is pinned. */
+enum job_class classify_job(const struct fsm *fsm, uint32_t slot, bool is_overdue);
+
+enum usage_kind class_kind(enum job_class job_class);
+
+/* Returns the kind under which a finished job is counted. */
+static inline enum usage_kind finished_job_kind(const struct job *job)
+{
+    if (job->kept.as != JOB_CLASS_NONE) return class_kind(job->kept.as);
+    return job->state == KTH_JOB_COMPLETED ? USAGE_HISTORY : class_kind(retention_own_class(job));
+}
+
+/* Returns true if the callback job of a finished batch is unfinished. */
+bool batch_is_pinned(const struct fsm *fsm, const struct batch *batch);
+
+/* These functions return the wall time at which a pin ends. That is 0 if there is no such pin, and
+ * UINT64_MAX if the time is unknown. @reason is JOB_CLASS_KEY or JOB_CLASS_DEPENDENCY. */
+uint64_t job_pin_end_ms(const struct fsm *fsm, const struct job *job, enum job_class reason);
+uint64_t member_pin_end_ms(const struct fsm *fsm, const struct kth_id *batch_id);
+
+#endif

@@ -1,0 +1,179 @@
+#include "raft_fsm/state/retention/eviction.h"
+
+#include "raft_fsm/state/retention.h"
+#include "raft_fsm/state/retention/finished_jobs.h"
+
+#define NO_EVICTION ((struct eviction){.due_ms = UINT64_MAX})
+
+/* --- What each limit demands --- */
+
+struct pressure {
+    unsigned kinds; /* One bit for each enum usage_kind that must shrink. */
+    bool is_high;   /* Results last for only a second instead of a minute. */
+};
+
+struct pressures {
+    struct pressure any;      /* Any record relieves these limits. */
+    struct pressure payloads; /* Only a job with a payload does. */
+};
+
+static uint64_t three_quarters(uint64_t limit)
+{
+    return limit / 2 + limit / 4;
+}
+
+/* Tombstones do not count as jobs here, because evicting jobs would only create more tombstones. */
+static uint64_t used_of(const struct fsm *fsm, enum usage_measure measure)
+{
+    if (measure == USAGE_JOBS) return fsm->jobs.records.used - fsm->jobs_gone;
+    return measure == USAGE_STATE_BYTES ? fsm->state_bytes : fsm_payload_bytes(fsm);
+}
+
+/* Returns the kinds that must shrink for the usage to fall to @target. Finished batches and pinned
+ * jobs each keep a @share. */
+static unsigned kinds_above(const struct fsm *fsm, enum usage_measure measure, uint64_t target,
+                            uint64_t share)
+{
+    unsigned kinds = 1u << USAGE_HISTORY;
+    for (unsigned kind = 0; kind <= USAGE_PINNED && used_of(fsm, measure) > target; kind++) {
+        uint64_t kept = kind >= USAGE_FINISHED_BATCHES ? share : 0;
+        if (fsm->used[measure][kind] <= kept) continue;
+        kinds |= 1u << kind;
+        target += fsm->used[measure][kind] - kept;
+    }
+    return kinds;
+}
+
+/* Adds what a configured @limit demands. Pinned jobs can take three quarters of it without
+ * shortening the life of fresh results. */
+static inline void add_limit(struct pressure *pressure, const struct fsm *fsm,
+                             enum usage_measure measure, uint64_t limit)
+{
+    uint64_t used = used_of(fsm, measure);
+    if (limit == 0 || used <= limit / 2) return;
+    pressure->kinds |= kinds_above(fsm, measure, three_quarters(limit), limit / 16);
+    if (used > three_quarters(limit) + fsm->used[measure][USAGE_PINNED] ||
+        used > limit - limit / 8) {
+        pressure->is_high = true;
+    }
+}
+
+/* Adds what a disk of this @capacity demands. Everything yields at half of it, because only the next
+ * snapshot frees the space, and a disk cannot be exceeded. */
+static inline void add_disk(struct pressure *pressure, const struct fsm *fsm,
+                            enum usage_measure measure, uint64_t capacity)
+{
+    if (capacity == 0 || used_of(fsm, measure) <= capacity / 2) return;
+    bool is_high = used_of(fsm, measure) > three_quarters(capacity);
+    pressure->kinds |= kinds_above(fsm, measure, capacity / 2, is_high ? 0 : capacity / 16);
+    if (is_high) pressure->is_high = true;
+}
+
+static struct pressures pressures_of(const struct fsm *fsm)
+{
+    struct pressures all = {{0}, {0}};
+    struct pressure *payloads = fsm_has(fsm, FEATURE_PAYLOAD_EVICTION) ? &all.payloads : &all.any;
+    add_limit(&all.any, fsm, USAGE_JOBS, fsm->options.jobs_max);
+    add_limit(&all.any, fsm, USAGE_STATE_BYTES, fsm_state_max(fsm));
+    add_disk(&all.any, fsm, USAGE_STATE_BYTES, fsm->core.disk.state_bytes);
+    add_limit(payloads, fsm, USAGE_PAYLOAD_BYTES, fsm->core.payload_max_bytes);
+    add_disk(payloads, fsm, USAGE_PAYLOAD_BYTES, fsm->core.disk.payload_bytes);
+    return all;
+}
+
+bool retention_capacity_is_low(const struct fsm *fsm)
+{
+    const struct pressures all = pressures_of(fsm);
+    return all.any.is_high || all.payloads.is_high;
+}
+
+/* --- The record that goes first --- */
+
+/* Returns how long a finished record stays at least, which lets a waiting client read it. */
+static uint64_t min_age_ms(const struct fsm *fsm, bool is_high)
+{
+    uint64_t window_ms = fsm->options.dedup_window_ms;
+    uint64_t age_ms = is_high ? KTH_COMPLETED_MS_LOW_MEMORY : KTH_COMPLETED_MS_MIN;
+    return fsm_has(fsm, FEATURE_SHORT_RETENTION) && age_ms < window_ms ? age_ms : window_ms;
+}
+
+static struct eviction oldest_batch(const struct fsm *fsm, const struct timer_heap *heap,
+                                    uint64_t age_ms)
+{
+    const struct timer *first = timer_heap_first(heap);
+    if (first == NULL) return NO_EVICTION;
+    return (struct eviction){.due_ms = batch_at(&fsm->batches, first->slot)->ended_ms + age_ms,
+                             .slot = first->slot,
+                             .kind = USAGE_FINISHED_BATCHES};
+}
+
+static struct eviction oldest(const struct fsm *fsm, enum usage_kind kind, struct pressure pressure,
+                              bool needs_payload)
+{
+    if ((pressure.kinds >> kind & 1) == 0) return NO_EVICTION;
+    uint64_t age_ms = min_age_ms(fsm, pressure.is_high);
+    if (kind == USAGE_FINISHED_BATCHES) return oldest_batch(fsm, &fsm->ended, age_ms);
+    uint32_t slot = finished_jobs_oldest(fsm, kind, needs_payload);
+    if (slot == SLOT_NONE) return NO_EVICTION;
+    return (struct eviction){
+        .due_ms = job_at(&fsm->jobs, slot)->finished_ms + age_ms, .slot = slot, .kind = kind};
+}
+
+static struct eviction sooner(struct eviction a, struct eviction b)
+{
+    return b.due_ms < a.due_ms ? b : a;
+}
+
+/* Returns the eviction of the first kind that has one due, or else the eviction that is due next. */
+static struct eviction choose(const struct fsm *fsm, struct pressures all)
+{
+    struct eviction next = NO_EVICTION;
+    if ((all.any.kinds | all.payloads.kinds) == 0) return next;
+    bool has_classes = fsm_has(fsm, FEATURE_RETENTION_CLASSES);
+    /* A list of cancelled jobs mixes all classes, so it is sorted out before anything is evicted. */
+    uint32_t slot = has_classes ? finished_jobs_unpassed(fsm, KTH_JOB_CANCELLED) : SLOT_NONE;
+    if (slot != SLOT_NONE) {
+        next.due_ms = job_at(&fsm->jobs, slot)->finished_ms + min_age_ms(fsm, true);
+        next.slot = slot;
+        next.only_classifies = true;
+    }
+    enum usage_kind last = has_classes ? USAGE_PINNED : USAGE_HISTORY;
+    for (enum usage_kind kind = 0; kind <= last && next.due_ms > fsm->core.wall_ms; kind++) {
+        next = sooner(next, oldest(fsm, kind, all.any, false));
+        next = sooner(next, oldest(fsm, kind, all.payloads, true));
+    }
+    return next;
+}
+
+struct eviction eviction_next(const struct fsm *fsm)
+{
+    return choose(fsm, pressures_of(fsm));
+}
+
+struct eviction eviction_last_batch(const struct fsm *fsm)
+{
+    const struct eviction next = oldest_batch(fsm, &fsm->ended, min_age_ms(fsm, true));
+    if (next.due_ms <= fsm->core.wall_ms) return next;
+    /* A callback job that no worker runs must not block new batches forever. */
+    return oldest_batch(fsm, &fsm->ended_pinned, fsm->options.retention_ms);
+}
+
+struct eviction eviction_urgent(const struct fsm *fsm, size_t size)
+{
+    struct pressures all = {{.is_high = true}, {.is_high = true}};
+    if (eviction_lacks_slots(fsm)) all.any.kinds = kinds_above(fsm, USAGE_JOBS, 0, 0);
+    if (eviction_lacks_memory(fsm, size)) {
+        all.any.kinds |= kinds_above(fsm, USAGE_STATE_BYTES, 0, fsm_state_max(fsm) / 16);
+    }
+    if (eviction_lacks_payload_space(fsm, size)) {
+        uint64_t share = fsm->core.payload_max_bytes / 16;
+        all.payloads.kinds = kinds_above(fsm, USAGE_PAYLOAD_BYTES, 0, share);
+    }
+    const struct eviction next = choose(fsm, all);
+    if (next.due_ms <= fsm->core.wall_ms) return next;
+    /* Batches hold idempotency keys, so they give up their share only if that avoids a rejection. */
+    uint64_t limit = fsm_state_max(fsm);
+    uint64_t cost = size + JOB_FIXED_COST + QUEUE_COST;
+    bool helps = fsm_counted_bytes(fsm) + cost > limit && fsm_work_bytes(fsm) + cost <= limit;
+    return helps ? eviction_last_batch(fsm) : next;
+}

@@ -1,0 +1,159 @@
+#include "raft_fsm/state/retention/finished_jobs.h"
+
+#include "raft_fsm/state/retention/classes.h"
+#include "raft_fsm/state/retention/pins.h"
+
+/* --- The timers of queues --- */
+
+struct retention_policy {
+    uint64_t ms;    /* 0 for the default. */
+    uint32_t count; /* 0 for no limit. */
+};
+
+static struct retention_policy policy_of(const struct fsm *fsm, uint32_t queue, uint8_t state)
+{
+    const struct kth_queue_settings *settings = &queue_at(&fsm->queues, queue)->settings;
+    if (state == KTH_JOB_COMPLETED) {
+        return (struct retention_policy){settings->completed_ms, settings->completed_count};
+    }
+    if (state == KTH_JOB_CANCELLED) {
+        return (struct retention_policy){settings->cancelled_ms, settings->cancelled_count};
+    }
+    return (struct retention_policy){settings->discarded_ms, settings->discarded_count};
+}
+
+struct expiring_job finished_jobs_expiring(const struct fsm *fsm, uint32_t queue)
+{
+    struct queue_side *side = queue_side_at(&fsm->queues, queue);
+    struct expiring_job first = {.due_ms = UINT64_MAX};
+    for (uint8_t state = KTH_JOB_COMPLETED; state <= KTH_JOB_DISCARDED; state++) {
+        struct expiring_job job = {.slot = side->in_state[state].first};
+        if (job.slot == SLOT_NONE) continue;
+        const struct retention_policy policy = policy_of(fsm, queue, state);
+        if (policy.count == 0 || side->counts[state] <= policy.count) {
+            job.is_default = policy.ms == 0;
+            if (job.is_default) job.slot = queue_side_cursors(side, state)->retention;
+            if (job.slot == SLOT_NONE) continue;
+            job.due_ms = job_at(&fsm->jobs, job.slot)->finished_ms +
+                         (job.is_default ? fsm->options.retention_ms : policy.ms);
+        }
+        if (job.due_ms < first.due_ms) first = job;
+    }
+    return first;
+}
+
+void retention_changed(struct fsm *fsm, uint32_t slot)
+{
+    timer_heap_set(&fsm->retention, slot, finished_jobs_expiring(fsm, slot).due_ms);
+}
+
+static struct queue_cursors *cursors_of(const struct fsm *fsm, const struct job *job)
+{
+    return queue_side_cursors(queue_side_at(&fsm->queues, job->queue), job->state);
+}
+
+/* Moves the eviction cursor in the list of @job to @slot. Discarded jobs have no such cursor. */
+static void set_eviction_cursor(struct fsm *fsm, const struct job *job, uint32_t slot)
+{
+    if (job->state == KTH_JOB_DISCARDED) return;
+    cursors_of(fsm, job)->eviction = slot;
+    timer_heap_set(&fsm->eviction[job->state - KTH_JOB_COMPLETED], job->queue,
+                   slot == SLOT_NONE ? UINT64_MAX : job_at(&fsm->jobs, slot)->finished_ms);
+}
+
+/* --- The totals and heaps of the classes --- */
+
+static inline void join_class(struct fsm *fsm, uint32_t slot, const struct job *job)
+{
+    enum usage_kind kind = finished_job_kind(job);
+    fsm->used[USAGE_STATE_BYTES][kind] += job_cost(job);
+    fsm->used[USAGE_PAYLOAD_BYTES][kind] += job_stored_bytes(job);
+    fsm->used[USAGE_JOBS][kind]++;
+    if (job->kept.as == JOB_CLASS_NONE || kind > USAGE_PINNED) return;
+    const struct timer timer = {.seq = job->order, .slot = slot};
+    timer_heap_add(&fsm->classified[kind][job_is_stored(job)], &timer);
+    if (kind == USAGE_PINNED) pins_add(fsm, slot, job);
+}
+
+static void leave_class(struct fsm *fsm, uint32_t slot, const struct job *job)
+{
+    enum usage_kind kind = finished_job_kind(job);
+    fsm->used[USAGE_STATE_BYTES][kind] -= job_cost(job);
+    fsm->used[USAGE_PAYLOAD_BYTES][kind] -= job_stored_bytes(job);
+    fsm->used[USAGE_JOBS][kind]--;
+    if (job->kept.as == JOB_CLASS_NONE || kind > USAGE_PINNED) return;
+    timer_heap_remove(&fsm->classified[kind][job_is_stored(job)], slot);
+    if (kind == USAGE_PINNED) pins_remove(fsm, slot, job);
+}
+
+/* Returns true if the job in @slot can affect when its queue next removes a job. */
+static inline bool affects_timer(const struct fsm *fsm, uint32_t slot, const struct job *job,
+                                 const struct queue_cursors *cursors)
+{
+    return cursors->retention == slot || job->kept.is_overdue ||
+           policy_of(fsm, job->queue, job->state).count != 0;
+}
+
+void retention_job_added(struct fsm *fsm, uint32_t slot, const struct job *job)
+{
+    struct queue_cursors *cursors = cursors_of(fsm, job);
+    if (cursors->eviction == SLOT_NONE && !job->kept.is_passed) set_eviction_cursor(fsm, job, slot);
+    if (cursors->retention == SLOT_NONE && !job->kept.is_overdue) cursors->retention = slot;
+    if (affects_timer(fsm, slot, job, cursors)) retention_changed(fsm, job->queue);
+    join_class(fsm, slot, job);
+}
+
+void retention_job_removed(struct fsm *fsm, uint32_t slot, const struct job *job)
+{
+    struct queue_cursors *cursors = cursors_of(fsm, job);
+    uint32_t next = slot_list_next(job_state_links(&fsm->jobs), slot); /* The job keeps its link. */
+    bool changes_timer = affects_timer(fsm, slot, job, cursors);
+    if (cursors->eviction == slot) set_eviction_cursor(fsm, job, next);
+    if (cursors->retention == slot) cursors->retention = next;
+    if (changes_timer) retention_changed(fsm, job->queue);
+    leave_class(fsm, slot, job);
+}
+
+void finished_jobs_keep(struct fsm *fsm, uint32_t slot, enum job_class job_class, bool is_overdue)
+{
+    struct job *job = pages_edit(&fsm->jobs.records, slot);
+    struct queue_cursors *cursors = cursors_of(fsm, job);
+    uint32_t next = slot_list_next(job_state_links(&fsm->jobs), slot);
+    fsm_step(fsm, FSM_MOVE_STEPS);
+    fsm->hash_sum -= job_hash(job);
+    leave_class(fsm, slot, job);
+    if (job_is_stored(job) && payload_usage_lists(job)) payload_usage_pin(&fsm->payloads, slot);
+    job->kept.as = (uint8_t)job_class;
+    if (cursors->eviction == slot) {
+        job->kept.is_passed = 1;
+        set_eviction_cursor(fsm, job, next);
+    }
+    if (is_overdue && cursors->retention == slot) {
+        job->kept.is_overdue = 1;
+        cursors->retention = next;
+        retention_changed(fsm, job->queue);
+    }
+    join_class(fsm, slot, job);
+    fsm->hash_sum += job_hash(job);
+}
+
+/* --- Candidates for eviction --- */
+
+uint32_t finished_jobs_unpassed(const struct fsm *fsm, uint8_t state)
+{
+    const struct timer *queue = timer_heap_first(&fsm->eviction[state - KTH_JOB_COMPLETED]);
+    if (queue == NULL) return SLOT_NONE;
+    return queue_side_cursors(queue_side_at(&fsm->queues, queue->slot), state)->eviction;
+}
+
+uint32_t finished_jobs_oldest(const struct fsm *fsm, enum usage_kind kind, bool needs_payload)
+{
+    const struct timer *first = timer_heap_first(&fsm->classified[kind][true]);
+    if (!needs_payload)
+        first = timer_earlier(first, timer_heap_first(&fsm->classified[kind][false]));
+    uint32_t slot = kind != USAGE_HISTORY ? SLOT_NONE
+                    : needs_payload       ? payload_usage_oldest(&fsm->payloads)
+                                          : finished_jobs_unpassed(fsm, KTH_JOB_COMPLETED);
+    if (first == NULL) return slot;
+    return slot != SLOT_NONE && job_at(&fsm->jobs, slot)->order < first->seq ? slot : first->slot;
+}

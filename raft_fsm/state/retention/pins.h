@@ -1,0 +1,15 @@
+/* pins.h - Timers that release pinned jobs. A job has one timer, for the reason that its class
+ * names. The members of a batch share theirs, so a batch of any size finishes in constant time. */
+#ifndef KTH_RAFT_FSM_STATE_RETENTION_PINS_H
+#define KTH_RAFT_FSM_STATE_RETENTION_PINS_H
+
+#include "raft_fsm/state/state.h"
+
+/* Add or remove the timer of a job that is classified as pinned. */
+void pins_add(struct fsm *fsm, uint32_t slot, const struct job *job);
+void pins_remove(struct fsm *fsm, uint32_t slot, const struct job *job);
+
+/* Returns the timer of the job whose pin ends first. Its time is UINT64_MAX if no end is known. */
+struct timer pins_first(const struct fsm *fsm);
+
+#endif

@@ -1,0 +1,72 @@
+/* usage.c - What counts toward the limits, and what fills them. */
+#include "raft_fsm/state/state.h"
+
+/* Returns how much of @measure eviction can free. */
+static uint64_t evictable(const struct fsm *fsm, enum usage_measure measure)
+{
+    uint64_t sum = 0;
+    for (unsigned kind = 0; kind <= USAGE_PINNED; kind++) {
+        sum += fsm->used[measure][kind];
+    }
+    return fsm_has(fsm, FEATURE_RETENTION_CLASSES) ? sum : 0;
+}
+
+uint64_t fsm_exempt_bytes(const struct fsm *fsm, enum usage_measure measure, uint64_t limit)
+{
+    if (!fsm_has(fsm, FEATURE_RETENTION_CLASSES)) return 0;
+    uint64_t bytes = evictable(fsm, measure) + fsm->used[measure][USAGE_IDS];
+    return bytes < limit / 8 ? bytes : limit / 8;
+}
+
+uint64_t fsm_counted_bytes(const struct fsm *fsm)
+{
+    return fsm->state_bytes - fsm_exempt_bytes(fsm, USAGE_STATE_BYTES, fsm_state_max(fsm));
+}
+
+uint64_t fsm_work_bytes(const struct fsm *fsm)
+{
+    uint64_t rest = fsm->state_bytes - evictable(fsm, USAGE_STATE_BYTES);
+    uint64_t counted = fsm_counted_bytes(fsm);
+    return rest < counted ? rest : counted;
+}
+
+struct usage fsm_usage(const struct fsm *fsm)
+{
+    const uint64_t totals[] = {fsm->state_bytes, fsm_payload_bytes(fsm), fsm->jobs.records.used};
+    struct usage usage = {
+        .limit = {fsm_state_max(fsm), fsm->core.payload_max_bytes, fsm->options.jobs_max},
+        .evicted = fsm->core.evicted,
+    };
+    memcpy(usage.used, fsm->used, sizeof(usage.used));
+    usage.used[USAGE_STATE_BYTES][USAGE_IDS] += fsm->jobs_gone * JOB_FIXED_COST;
+    usage.used[USAGE_JOBS][USAGE_IDS] = fsm->jobs_gone;
+    for (unsigned measure = 0; measure < USAGE_MEASURE_COUNT; measure++) {
+        uint64_t sum = 0;
+        for (unsigned kind = 0; kind < USAGE_KIND_COUNT; kind++) {
+            sum += usage.used[measure][kind];
+        }
+        if (sum < totals[measure]) usage.used[measure][USAGE_UNFINISHED] = totals[measure] - sum;
+    }
+    return usage;
+}
+
+const char *fsm_limit_error(const struct fsm *fsm, enum usage_measure measure)
+{
+    static const char *const errors[USAGE_KIND_COUNT][USAGE_MEASURE_COUNT] = {
+#define X(name, key, description, remedy)                                                     \
+    {("the state size limit (state_max) has been reached, mostly by " description ": " remedy \
+      ", or raise state_max on all nodes"),                                                   \
+     ("large args have reached their disk limit (payload_max), mostly those of " description  \
+      ": " remedy ", or raise payload_max on all nodes"),                                     \
+     ("the limit on the number of jobs (jobs_max) has been reached, mostly by " description   \
+      ": " remedy)},
+        USAGE_KINDS(X)
+#undef X
+    };
+    const struct usage usage = fsm_usage(fsm);
+    unsigned largest = USAGE_UNFINISHED;
+    for (unsigned kind = 0; kind < USAGE_KIND_COUNT; kind++) {
+        if (usage.used[measure][kind] > usage.used[measure][largest]) largest = kind;
+    }
+    return errors[largest][measure];
+}

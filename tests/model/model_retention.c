@@ -1,0 +1,258 @@
+/* model_retention.c - The model's retention and eviction from feature level 6 on. Full scans replace
+ * the cursors, heaps and reference counts. Only jobs_max and the disk space for payloads are near. */
+#include "tests/model/model_parts.h"
+
+static uint64_t finished_ms(const struct model_job *job)
+{
+    return job->view.completed_at_ms + job->view.cancelled_at_ms + job->view.discarded_at_ms;
+}
+
+static bool is_finished(const struct model_job *job)
+{
+    return !job->gone && job->view.state >= KTH_JOB_COMPLETED;
+}
+
+/* --- Classes --- */
+
+enum model_class model_own_class(const struct model_job *job)
+{
+    struct job_after after;
+    if (job->view.state == KTH_JOB_COMPLETED) return CLASS_HISTORY;
+    if (job->view.state == KTH_JOB_DISCARDED) return CLASS_WORK;
+    if (job->kept.cancelled_as != CLASS_NONE) return job->kept.cancelled_as;
+    bool is_dependent = job_after_find(model_slice(job->view.options), &after);
+    return is_dependent && job->view.token == 0 ? CLASS_WORK : CLASS_UNDO;
+}
+
+bool model_callback_is_unfinished(const struct model *model, const struct model_batch *batch)
+{
+    const struct kth_id id = batch_job_id(&batch->row.id);
+    const struct model_job *job = model_job_find(model, &id);
+    return batch->row.job.size > 0 && job != NULL && !is_finished(job);
+}
+
+static uint64_t member_pin_end(const struct model *model, const struct kth_id *id)
+{
+    for (unsigned i = 0; i < model->batch_count; i++) {
+        const struct model_batch *batch = model->batches[i];
+        const struct batch_row *row = &batch->row;
+        if (batch->deleted || row->job.size == 0 || !kth_id_equal(&row->id, id)) continue;
+        if (row->state >= BATCH_SUCCEEDED && !model_callback_is_unfinished(model, batch)) return 0;
+        bool is_idle = row->members == row->completed + row->cancelled + row->discarded;
+        if (row->state != BATCH_OPEN || !is_idle) return UINT64_MAX;
+        return batch->idle_since_ms + model->options.retention_ms;
+    }
+    return 0;
+}
+
+static uint64_t pin_end(const struct model *model, const struct model_job *job,
+                        enum model_class pin)
+{
+    const struct slice options = model_slice(job->view.options);
+    struct job_unique unique;
+    if (pin == CLASS_MEMBER) return member_pin_end(model, &job->batch->row.id);
+    if (pin == CLASS_KEY) {
+        return job_unique_find(options, &unique) ? job->view.inserted_at_ms + unique.span_ms : 0;
+    }
+    for (unsigned i = 0; i < model->job_count; i++) {
+        const struct kth_job *other = &model->jobs[i]->view;
+        if (other->state >= KTH_JOB_COMPLETED) continue;
+        if (model_chain_names(model_slice(other->options), &job->view.id)) return UINT64_MAX;
+    }
+    return 0;
+}
+
+static enum model_class classify(const struct model *model, const struct model_job *job)
+{
+    bool is_member = job->batch != NULL && !job->batch->deleted;
+    bool batch_waits = is_member && job->batch->patient && job->batch->row.state < BATCH_SUCCEEDED;
+    bool is_awaited = job->view.state != KTH_JOB_COMPLETED &&
+                      (batch_waits || model_chain_has(model, &job->view.id));
+    enum model_class own = is_awaited ? CLASS_WORK : model_own_class(job);
+    if (job->kept.is_overdue) own = CLASS_NONE;
+    if (own == CLASS_WORK) return own;
+    if (!job->displaced && pin_end(model, job, CLASS_KEY) > model->wall_ms) return CLASS_KEY;
+    if (is_awaited) return own;
+    if (pin_end(model, job, CLASS_DEPENDENCY) > model->wall_ms) return CLASS_DEPENDENCY;
+    return is_member && pin_end(model, job, CLASS_MEMBER) > model->wall_ms ? CLASS_MEMBER : own;
+}
+
+/* Returns the position of a class in the order of eviction. All pins have that of CLASS_KEY. */
+static enum model_class rank(enum model_class of)
+{
+    return of == CLASS_DEPENDENCY || of == CLASS_MEMBER ? CLASS_KEY : of;
+}
+
+/* Returns the oldest job in @queue and @state that eviction has not passed, or NULL. */
+static struct model_job *unpassed_in(const struct model *model, struct slice queue, uint8_t state)
+{
+    struct model_job *first = NULL;
+    for (unsigned i = 0; i < model->job_count; i++) {
+        struct model_job *job = model->jobs[i];
+        if (job->gone || job->view.state != state || job->kept.is_passed) continue;
+        if (!slice_equal(model_slice(job->view.queue), queue)) continue;
+        if (first == NULL || job->order < first->order) first = job;
+    }
+    return first;
+}
+
+void model_review(struct model *model, struct model_job *job)
+{
+    job->kept.as = classify(model, job);
+    if (job == unpassed_in(model, model_slice(job->view.queue), job->view.state)) {
+        job->kept.is_passed = true;
+    }
+    if (job->kept.as == CLASS_NONE) model_remove(model, job);
+}
+
+/* --- Eviction --- */
+
+struct victim {
+    struct model_job *job;
+    uint64_t due_ms;
+    enum model_class rank; /* The job stays if it ranks higher. */
+};
+
+struct shortage {
+    bool is_disk;
+    bool evicts[CLASS_KEY + 1];
+    bool is_severe;
+};
+
+/* Returns the number of the finished jobs of a rank, or the size of their payloads. */
+static uint64_t amount(const struct model *model, enum model_class of, bool is_disk)
+{
+    uint64_t sum = 0;
+    for (unsigned i = 0; i < model->job_count; i++) {
+        const struct model_job *job = model->jobs[i];
+        if (!is_finished(job) || (is_disk && job->payload == 0)) continue;
+        enum model_class known = job->kept.as != CLASS_NONE ? job->kept.as : model_own_class(job);
+        if (rank(known) == of) sum += is_disk ? job->view.args.size : 1;
+    }
+    return sum;
+}
+
+static struct shortage shortage_of(const struct model *model, bool is_disk)
+{
+    struct shortage shortage = {.is_disk = is_disk};
+    uint64_t limit = is_disk ? model->payload_space : model->options.jobs_max;
+    uint64_t used = is_disk ? model_payload_bytes(model) : 0;
+    for (unsigned i = 0; i < model->job_count && !is_disk; i++) {
+        used += !model->jobs[i]->gone;
+    }
+    if (used <= limit / 2) return shortage;
+    uint64_t most = limit / 2 + limit / 4;
+    uint64_t pinned = amount(model, CLASS_KEY, is_disk);
+    uint64_t target = (is_disk ? limit / 2 : most) + amount(model, CLASS_HISTORY, is_disk);
+    shortage.is_severe = is_disk ? used > most : used > most + pinned || used > limit - limit / 8;
+    shortage.evicts[CLASS_HISTORY] = true;
+    shortage.evicts[CLASS_UNDO] = used > target;
+    shortage.evicts[CLASS_KEY] = used > target + amount(model, CLASS_UNDO, is_disk) &&
+                                 (pinned > limit / 16 || (is_disk && shortage.is_severe));
+    return shortage;
+}
+
+bool model_shortage_is_severe(const struct model *model)
+{
+    return shortage_of(model, false).is_severe || shortage_of(model, true).is_severe;
+}
+
+static struct model_job *unpassed(const struct model *model, uint8_t state)
+{
+    struct model_job *first = NULL;
+    for (unsigned i = 0; i < model->queue_count; i++) {
+        struct model_job *job = unpassed_in(model, model->queues[i].name, state);
+        if (job != NULL && (first == NULL || finished_ms(job) < finished_ms(first))) first = job;
+    }
+    return first;
+}
+
+static struct model_job *oldest(const struct model *model, enum model_class of, bool is_disk)
+{
+    uint64_t unused;
+    struct model_job *first = NULL;
+    if (of == CLASS_HISTORY) {
+        first = is_disk ? model_disk_victim(model, &unused) : unpassed(model, KTH_JOB_COMPLETED);
+    }
+    for (unsigned i = 0; i < model->job_count; i++) {
+        struct model_job *job = model->jobs[i];
+        if (job->gone || rank(job->kept.as) != of || (is_disk && job->payload == 0)) continue;
+        if (first == NULL || job->order < first->order) first = job;
+    }
+    return first;
+}
+
+static struct victim victim_of(const struct model *model, struct shortage jobs,
+                               struct shortage disk)
+{
+    const struct shortage both[] = {jobs, disk};
+    struct victim next = {.due_ms = UINT64_MAX};
+    if (!jobs.evicts[CLASS_HISTORY] && !disk.evicts[CLASS_HISTORY]) return next;
+    next.job = unpassed(model, KTH_JOB_CANCELLED);
+    if (next.job != NULL) next.due_ms = finished_ms(next.job) + 1000;
+    for (enum model_class of = CLASS_HISTORY; of <= CLASS_KEY && next.due_ms > model->wall_ms;
+         of++) {
+        for (unsigned i = 0; i < 2; i++) {
+            struct model_job *job = both[i].evicts[of] ? oldest(model, of, both[i].is_disk) : NULL;
+            uint64_t age_ms = both[i].is_severe ? 1000 : 60000;
+            if (age_ms > model->options.dedup_window_ms) age_ms = model->options.dedup_window_ms;
+            if (job == NULL || finished_ms(job) + age_ms >= next.due_ms) continue;
+            next = (struct victim){job, finished_ms(job) + age_ms, of};
+        }
+    }
+    return next;
+}
+
+static struct victim first_released(const struct model *model)
+{
+    struct victim next = {.due_ms = UINT64_MAX};
+    for (unsigned i = 0; i < model->job_count; i++) {
+        struct model_job *job = model->jobs[i];
+        if (job->gone || rank(job->kept.as) != CLASS_KEY) continue;
+        uint64_t end_ms = pin_end(model, job, job->kept.as);
+        if (next.job == NULL || end_ms < next.due_ms ||
+            (end_ms == next.due_ms && job->order < next.job->order)) {
+            next = (struct victim){job, end_ms, CLASS_NONE};
+        }
+    }
+    return next;
+}
+
+static bool evict(struct model *model, struct victim victim)
+{
+    if (victim.job == NULL || victim.due_ms > model->wall_ms) return false;
+    if (rank(classify(model, victim.job)) > victim.rank) {
+        model_review(model, victim.job);
+    } else {
+        model_remove(model, victim.job);
+    }
+    return true;
+}
+
+static struct victim next_victim(const struct model *model)
+{
+    return victim_of(model, shortage_of(model, false), shortage_of(model, true));
+}
+
+bool model_eviction_step(struct model *model)
+{
+    return evict(model, first_released(model)) || evict(model, next_victim(model));
+}
+
+uint64_t model_eviction_due_ms(const struct model *model)
+{
+    uint64_t release_ms = first_released(model).due_ms;
+    uint64_t due_ms = next_victim(model).due_ms;
+    return release_ms < due_ms ? release_ms : due_ms;
+}
+
+void model_evict_for(struct model *model, size_t size)
+{
+    const struct shortage all = {.evicts = {true, true, true, true}, .is_severe = true};
+    uint32_t most = model->options.jobs_max - model->options.jobs_max / 16;
+    for (size_t i = 0; model->level >= 6 && i < 32 + size / 16 && model_slots(model) >= most; i++) {
+        const struct victim victim = victim_of(model, all, (struct shortage){.is_disk = true});
+        if (victim.rank > CLASS_HISTORY && evict(model, first_released(model))) continue;
+        if (!evict(model, victim)) return;
+    }
+}
