@@ -112,7 +112,7 @@ static enum kth_status load_pass(struct load *load, enum load_pass pass, FILE *f
     struct line_reader in;
     struct slice text;
     enum kth_status status = KTH_OK;
-    if (fflush(file) != 0) return load_temporary_failed();
+    if (count == 0) return KTH_OK;
     if (lseek(fileno(file), start, SEEK_SET) < 0) return load_read_failed(load, errno);
     load->pass = pass;
     load->number = 0;
@@ -137,13 +137,13 @@ static enum kth_status load_deferred(struct load *load)
     while (status == KTH_OK && load->deferred_count > 0) {
         status = load_sort_deferred(load);
         if (status != KTH_OK) return status;
-        FILE *file = load->deferred;
+        struct temporary_file file = load->deferred;
         uint64_t before = load->deferred_count;
-        load->deferred = NULL;
+        load->deferred = (struct temporary_file){.stream = NULL};
         load->deferred_count = 0;
         load->changed = false;
-        status = load_pass(load, load->pass, file, 0, before);
-        (void)fclose(file);
+        status = load_pass(load, load->pass, file.stream, 0, before);
+        temporary_file_release(&file);
         if (load->deferred_count >= before && !load->changed) load->pass = LOAD_LAST;
     }
     return status;
@@ -158,7 +158,7 @@ static enum kth_status load_dumps(struct load *load, enum load_pass pass)
     for (size_t i = 0; i < load->file_count && status == KTH_OK; i++) {
         struct load_file *file = &load->files[is_settings ? load->file_count - 1 - i : i];
         load->file = file;
-        status = load_pass(load, pass, file->copy != NULL ? file->copy : file->in, file->start,
+        status = load_pass(load, pass, file->is_pipe ? file->copy.stream : file->in, file->start,
                            is_settings ? file->settings_end : file->end);
     }
     return status;
@@ -187,8 +187,11 @@ static enum kth_status load_passes(struct load *load)
 /* Loads the open dumps, prints the summary and returns the status. */
 static enum kth_status load_all(struct load *load)
 {
-    enum kth_status status = cli_connect(load->cli) ? load_files_sort(load) : KTH_ERR_INVALID;
-    if (status == KTH_OK) status = load_scan(load);
+    enum kth_status status = KTH_ERR_INVALID;
+    if (cli_connect(load->cli)) {
+        load_files_sort(load);
+        status = load_scan(load);
+    }
     if (status == KTH_OK) status = load_passes(load);
     load_print_summary(load);
     return status;
@@ -218,7 +221,7 @@ static int load_run(struct cli *cli)
     buffer_init(&load->finished_ids, SIZE_MAX);
     int code = load_files_open(load) ? cli_exit_of(load_all(load)) : CLI_USAGE;
     load_files_close(load);
-    if (load->deferred != NULL) (void)fclose(load->deferred);
+    temporary_file_release(&load->deferred);
     load_graph_release(&load->graph);
     buffer_release(&load->finished_ids);
     return code;

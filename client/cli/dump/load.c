@@ -1,12 +1,7 @@
-/* load.c - The messages, counters and temporary files of `kathikon cluster load`. */
+/* load.c - The messages, counters and deferred jobs of `kathikon cluster load`. */
 #include "client/cli/dump/load.h"
 
-#include <errno.h>
-#include <fcntl.h>
-#include <limits.h>
-#include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "client/lib/calls/job_details.h"
 
@@ -48,47 +43,10 @@ enum kth_status load_out_of_memory(void)
     return KTH_ERR_NOMEM;
 }
 
-/* ---- Temporary files ---- */
-
-static const char *temporary_directory(void)
-{
-    const char *path = getenv("TMPDIR"); /* NOLINT(concurrency-mt-unsafe): one thread */
-    return path != NULL && access(path, W_OK | X_OK) == 0 ? path : "/tmp";
-}
-
-FILE *load_temporary_open(void)
-{
-    char path[PATH_MAX];
-    (void)snprintf(path, sizeof(path), "%s/kathikon-load-XXXXXX", temporary_directory());
-    int fd = mkostemp(path, O_CLOEXEC);
-    if (fd < 0) return NULL;
-    (void)unlink(path);
-    FILE *file = fdopen(fd, "w+");
-    if (file == NULL) (void)close(fd);
-    return file;
-}
-
-enum kth_status load_temporary_failed(void)
-{
-    const char *why = strerror(errno); /* NOLINT(concurrency-mt-unsafe): one thread */
-    cli_message("cannot write a temporary file in %s: %s; set TMPDIR to a writable directory with "
-                "enough space for the dump",
-                temporary_directory(), why);
-    return KTH_ERR_IO;
-}
-
-enum kth_status load_keep(FILE *file, struct slice object)
-{
-    bool kept = fwrite(object.data, 1, object.size, file) == object.size;
-    return kept && fputc('\n', file) != EOF ? KTH_OK : load_temporary_failed();
-}
-
 enum kth_status load_defer(struct load *load, struct slice object)
 {
-    if (load->deferred == NULL) load->deferred = load_temporary_open();
-    if (load->deferred == NULL) return load_temporary_failed();
     load->deferred_count++;
-    return load_keep(load->deferred, object);
+    return temporary_file_append(&load->deferred, object);
 }
 
 /* ---- Outcomes ---- */

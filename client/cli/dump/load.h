@@ -13,6 +13,7 @@
 #include "client/cli/cli.h"
 #include "client/cli/dump/dump_line.h"
 #include "client/cli/dump/load_graph.h"
+#include "client/cli/dump/temporary_file.h"
 #include "client/cli/input/line_reader.h"
 
 #define LOAD_GROUP_MAX 200u /* Maximum number of jobs sent together. */
@@ -32,8 +33,9 @@ struct load_file {
     const char *name;
     int position; /* Among the arguments. */
     FILE *in;
-    FILE *copy;  /* A pipe can be read only once, so the scan copies it here. Otherwise NULL. */
-    off_t start; /* The offset of the first line. */
+    bool is_pipe; /* A pipe can be read only once, so the scan writes its lines to `copy`. */
+    struct temporary_file copy;
+    off_t start;            /* The offset of the first line. */
     uint64_t applied_index; /* The log index of the dumped node, or 0 if unknown. */
     uint64_t applied_at_ms; /* The time of that log entry. */
 
@@ -76,7 +78,7 @@ struct load {
     size_t count;
     size_t bytes; /* The total size of those lines. */
 
-    FILE *deferred; /* Temporary file of jobs to send again in the next pass, or NULL. */
+    struct temporary_file deferred; /* The jobs to send again in the next pass. */
     uint64_t deferred_count;
     bool changed; /* A deferred job was modified, so the next pass may succeed in storing it. */
 
@@ -114,13 +116,6 @@ enum kth_status load_rejected(struct load *load, const struct kth_id *id, enum k
 /* Each of these functions reports a failure and returns its status. @error is an errno value. */
 enum kth_status load_read_failed(const struct load *load, int error);
 enum kth_status load_out_of_memory(void);
-enum kth_status load_temporary_failed(void);
-
-/* Creates an unnamed file in TMPDIR or /tmp. Returns NULL and sets errno on failure. */
-FILE *load_temporary_open(void);
-
-/* Appends the JSON @object to a temporary @file, and returns the status. */
-enum kth_status load_keep(FILE *file, struct slice object);
 
 /* Saves the JSON @object for the next pass, and returns the status. */
 enum kth_status load_defer(struct load *load, struct slice object);
@@ -143,8 +138,8 @@ void load_print_summary(const struct load *load);
 bool load_files_open(struct load *load);
 void load_files_close(struct load *load);
 
-/* Reads the first line of each dump, puts the most recent dump first, and returns the status. */
-enum kth_status load_files_sort(struct load *load);
+/* Reads the first line of each dump, and puts the most recent dump first. */
+void load_files_sort(struct load *load);
 
 /* Records that the current dump has the job of @line. */
 void load_file_add_job(struct load *load, const struct dump_line *line);

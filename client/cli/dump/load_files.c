@@ -50,30 +50,25 @@ void load_files_close(struct load *load)
     for (size_t i = 0; i < load->file_count; i++) {
         struct load_file *file = &load->files[i];
         if (file->in != stdin) (void)fclose(file->in);
-        if (file->copy != NULL) (void)fclose(file->copy);
+        temporary_file_release(&file->copy);
         line_reader_release(&file->reader);
         buffer_release(&file->jobs);
     }
 }
 
-/* Reads the first line of @file, using @line as storage, and returns the status. */
-static enum kth_status file_begin(struct load_file *file, struct dump_line *line)
+/* Reads the first line of @file, using @line as storage. */
+static void file_begin(struct load_file *file, struct dump_line *line)
 {
     struct stat info;
     struct error ignored; /* The scan reports an invalid line. */
-    if (fstat(fileno(file->in), &info) == 0 && S_ISREG(info.st_mode)) {
-        file->start = lseek(fileno(file->in), 0, SEEK_CUR);
-    } else {
-        file->copy = load_temporary_open();
-        if (file->copy == NULL) return load_temporary_failed();
-    }
+    file->is_pipe = fstat(fileno(file->in), &info) != 0 || !S_ISREG(info.st_mode);
+    if (!file->is_pipe) file->start = lseek(fileno(file->in), 0, SEEK_CUR);
     file->has_text = line_reader_next(&file->reader, &file->text);
     if (file->has_text && dump_line_open(line, file->text, &ignored) == KTH_OK) {
         (void)line_number(line->values[DUMP_APPLIED_INDEX], UINT64_MAX, &file->applied_index);
         (void)line_number(line->values[DUMP_APPLIED_AT_MS], UINT64_MAX, &file->applied_at_ms);
         job_line_close(&line->job);
     }
-    return KTH_OK;
 }
 
 static int by_precedence(const void *a, const void *b)
@@ -87,13 +82,12 @@ static int by_precedence(const void *a, const void *b)
     return left->applied_index > right->applied_index ? -1 : 1;
 }
 
-enum kth_status load_files_sort(struct load *load)
+void load_files_sort(struct load *load)
 {
     const char *unordered = NULL;
     for (size_t i = 0; i < load->file_count; i++) {
         struct load_file *file = &load->files[i];
-        enum kth_status status = file_begin(file, &load->lines[0]);
-        if (status != KTH_OK) return status;
+        file_begin(file, &load->lines[0]);
         if (file->has_text && file->applied_index == 0) unordered = file->name;
     }
     if (unordered == NULL) {
@@ -103,7 +97,6 @@ enum kth_status load_files_sort(struct load *load)
                     "given order; list the most recent dump first",
                     unordered);
     }
-    return KTH_OK;
 }
 
 static int by_key(const void *a, const void *b)

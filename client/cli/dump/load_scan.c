@@ -121,7 +121,9 @@ static enum kth_status scan_file(struct load *load, struct load_file *file)
     while (status == KTH_OK && file->has_text) {
         load->number++;
         if (user_input_bare(file->text).size > 0) status = scan_line(load, &checker, file->text);
-        if (status == KTH_OK && file->copy != NULL) status = load_keep(file->copy, file->text);
+        if (status == KTH_OK && file->is_pipe) {
+            status = temporary_file_append(&file->copy, file->text);
+        }
         if (status == KTH_OK) file->has_text = line_reader_next(&file->reader, &file->text);
     }
     if (file->reader.error != 0) status = load_read_failed(load, file->reader.error);

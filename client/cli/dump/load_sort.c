@@ -15,7 +15,7 @@ struct entry {
 };
 
 struct sorter {
-    FILE *file;
+    struct temporary_file file;
     char *line; /* The memory of getline(). */
     size_t capacity;
     struct buffer entries;
@@ -32,8 +32,8 @@ static int by_seq(const void *a, const void *b)
 /* Reads the line at @offset without its newline. Returns false if the read fails. */
 static bool read_line(struct sorter *sorter, off_t offset, struct slice *object_out)
 {
-    if (fseeko(sorter->file, offset, SEEK_SET) != 0) return false;
-    ssize_t size = getline(&sorter->line, &sorter->capacity, sorter->file);
+    if (fseeko(sorter->file.stream, offset, SEEK_SET) != 0) return false;
+    ssize_t size = getline(&sorter->line, &sorter->capacity, sorter->file.stream);
     if (size <= 0) return false;
     *object_out = slice_of(sorter->line, (size_t)size - 1);
     return true;
@@ -51,7 +51,8 @@ static uint64_t seq_of(struct slice object)
 }
 
 /* Copies the @count lines of the sorter's file to @to in order. Returns false on an error. */
-static bool copy_sorted(struct sorter *sorter, size_t count, bool is_reversed, FILE *to)
+static bool copy_sorted(struct sorter *sorter, size_t count, bool is_reversed,
+                        struct temporary_file *to)
 {
     struct slice object;
     off_t offset = 0;
@@ -66,7 +67,8 @@ static bool copy_sorted(struct sorter *sorter, size_t count, bool is_reversed, F
     if (count > 0) qsort(entries, count, sizeof(*entries), by_seq);
     for (size_t i = 0; i < count; i++) {
         offset = entries[is_reversed ? count - 1 - i : i].offset;
-        if (!read_line(sorter, offset, &object) || load_keep(to, object) != KTH_OK) return false;
+        if (!read_line(sorter, offset, &object)) return false;
+        if (temporary_file_append(to, object) != KTH_OK) return false;
     }
     return true;
 }
@@ -75,10 +77,10 @@ enum kth_status load_sort_deferred(struct load *load)
 {
     struct sorter sorter = {.file = load->deferred};
     buffer_init(&sorter.entries, SIZE_MAX);
-    load->deferred = load_temporary_open();
-    bool is_sorted = load->deferred != NULL && copy_sorted(&sorter, load->deferred_count,
-                                                           load->pass == LOAD_LAST, load->deferred);
-    (void)fclose(sorter.file);
+    load->deferred = (struct temporary_file){.stream = NULL};
+    bool is_sorted =
+        copy_sorted(&sorter, load->deferred_count, load->pass == LOAD_LAST, &load->deferred);
+    temporary_file_release(&sorter.file);
     free(sorter.line);
     buffer_release(&sorter.entries);
     if (is_sorted) return KTH_OK;

@@ -158,8 +158,37 @@ for pattern in . '"kind":"job"' '"state":"(completed|discarded)"' "\"id\":\"$dea
   accepts sed -E "/$pattern/d"
   expect_text out incomplete
 done
+accepts head -n -1
+expect_text out incomplete
 accepts sort
 accepts tac
 for file in at-line in-line aborted; do load empty --partial "$file" || fail "$(cat out)"; done
 [ "$(results empty "$available")" = '[0,2]' ] || fail 'a partial load lacks an intact line'
 passed 'a filtered dump is loaded, and so is a truncated dump on request'
+
+# ---- Temporary files ----
+# load_confined TMP_OPTIONS VAR_TMP_OPTIONS: loads standard input with these mount options. The mounts may hide the CLI's path.
+load_confined() {
+  # shellcheck disable=SC2016 # The inner shell expands the arguments.
+  TMPDIR=/tmp unshare --map-root-user --mount sh -c 'mount -t tmpfs -o "$1" tmp /tmp && mount -t tmpfs -o "$2" tmp /var/tmp &&
+    exec /proc/self/fd/3 --nodes "127.0.0.1:$3" cluster load -' - "$1" "$2" "${ports[confined]}" 3<"$kathikon" 2>out
+}
+while read -r tmp var_tmp location; do
+  start confined
+  ! head -n 100 dump | load_confined "$tmp" "$var_tmp" || fail 'a truncated dump was accepted'
+  expect_text out 'truncated after line 100'
+  tac dump | load_confined "$tmp" "$var_tmp" || fail "$(cat out)"
+  expect_text out "is kept in $location"
+  [ "$(results confined "$available")" = '[0,2]' ] || fail 'a job lacks its upstream results'
+  load confined dump || fail "$(cat out)"
+  expect_text out 'schedules, 0 jobs;'
+  kill "$!" && wait "$!"
+  rm -r confined
+done <<ROWS
+size=8k size=64m /var/tmp
+size=8k size=$(($(wc -c <dump) * 3 / 2)) memory
+ro ro memory
+ROWS
+! yes "$(printf '%65535s' '')" | head -n 4097 | load_confined ro ro || fail 'the copy in memory has no limit'
+expect_text out 'in 256 MiB of memory; set TMPDIR'
+passed 'a pipe is loaded although the temporary directory is small or read-only'
