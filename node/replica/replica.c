@@ -431,6 +431,7 @@ void replica_connection(struct replica *r, uint64_t peer, enum net_channel chann
     other->pass.up_ms = r->now.mono_ms;
     other->sent.leader_term = 0; /* A closed connection may have lost entries. */
     if (up) return;
+    other->disconnected_ms = r->now.mono_ms;
     other->pass.heard_since_connect = false;
     other->heard = false; /* The peer may return with a different data directory. */
     if (peer != replica_leader_id(r)) return;

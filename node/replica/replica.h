@@ -290,6 +290,7 @@ struct replica_member_status {
     bool healthy;
     uint64_t match_index;   /* Known only on the leader. */
     uint64_t lag_ms;        /* Leader only: age of the first entry that the member lacks, or 0. */
+    uint64_t down_ms;       /* How long this node has had no connection to the member, or 0. */
     int64_t clock_ahead_ms; /* How far the member's clock is ahead of the local clock. */
     char address[PEER_ADDRESS_MAX + 1];
     char client_address[PEER_ADDRESS_MAX + 1]; /* Empty until the member's hello arrives. */

@@ -24,6 +24,7 @@ static void peer_fill(const struct replica *r, const struct member *member, cons
     copy_text(to->client_address, sizeof(to->client_address), peer->client_address,
               strlen(peer->client_address));
     to->connected = peer_is_connected(r, peer->id);
+    if (!to->connected) to->down_ms = r->now.mono_ms - peer->disconnected_ms;
     to->healthy = replica_is_leader(r) && voter_is(r, peer->id, VOTER_HEALTHY);
     if (peer->clock_sample_ms != 0) {
         to->clock_ahead_ms = peer->clock_offset_ms - (int64_t)(r->now.wall_ms - r->now.mono_ms);

@@ -149,12 +149,17 @@ enum readiness readiness_judge(const struct replica_status *status, struct port_
     return status->state_differs ? READINESS_STATE_DIFFERS : READINESS_READY;
 }
 
+/* A joining member that is down for this long may never return, so it no longer delays restarts.
+ * A shorter interruption is normal, because every rebuild reconnects to its member. */
+#define JOINING_DOWN_MS_MAX 30000u
+
 /* Returns the first member that should have a vote but lacks the data for it, or NULL. */
 static const struct replica_member_status *unfinished_voter(const struct replica_status *status)
 {
     for (uint32_t i = 0; i < status->member_count; i++) {
         const struct replica_member_status *member = &status->members[i];
-        if (member->voter ? member->emptied : !member->permanent) return member;
+        bool is_joining = !member->permanent && member->down_ms < JOINING_DOWN_MS_MAX;
+        if (member->voter ? member->emptied : is_joining) return member;
     }
     return NULL;
 }

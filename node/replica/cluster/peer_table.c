@@ -42,7 +42,7 @@ static struct peer *insert(struct replica *r, uint64_t id)
         at--;
     }
     r->peer_count++;
-    r->peers[at] = (struct peer){.id = id};
+    r->peers[at] = (struct peer){.id = id, .disconnected_ms = r->now.mono_ms};
     return &r->peers[at];
 }
 

@@ -36,6 +36,8 @@ struct peer {
     /* The free log space that the peer last reported. Valid only if capacity_known is true. */
     uint64_t capacity_bytes;
     uint64_t response_ms; /* When the peer last responded to this node's AppendEntries. */
+    /* When the peer entered the table, or its connection last closed. */
+    uint64_t disconnected_ms;
     struct snapshot_outgoing outgoing;
     struct {
         uint64_t busy_until_ms; /* The bulk channel counts as busy until this time. */

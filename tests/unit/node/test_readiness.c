@@ -137,6 +137,20 @@ TEST(no_voter_of_five_may_stop_in_any_step_of_a_rebuild)
     }
 }
 
+TEST(a_joining_member_that_stays_down_does_not_block_a_rolling_restart)
+{
+    for (uint64_t id = 1; id <= 2; id++) {
+        make_healthy(id, 4);
+        status.members[3].voter = status.members[3].connected = false;
+        status.members[3].down_ms = 29999;
+        expect_spare(false, "until node 4 has become a voter");
+        status.members[3].down_ms = 30000;
+        expect_spare(true, "3 of 3 voters are available, so one of them may stop");
+        status.members[2].connected = status.members[2].healthy = false;
+        expect_spare(false, "2 of 3 voters are available, so stopping one");
+    }
+}
+
 TEST(the_leader_names_the_voter_that_delays_a_rebuild)
 {
     make_healthy(1, 5);

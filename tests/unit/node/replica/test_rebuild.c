@@ -84,6 +84,26 @@ TEST(an_emptied_voter_is_rebuilt_without_leaving_the_configuration)
     ask_all_there(cluster, 1, 1);
 }
 
+/* Returns how long node 1 considers node 3 to be down. */
+static uint64_t down_ms(void)
+{
+    struct replica_status status;
+    replica_status(node(1), &status);
+    return status.members[2].down_ms;
+}
+
+TEST(a_member_counts_as_down_only_since_its_last_connection)
+{
+    begin(3, true);
+    cluster_run(cluster, 10000);
+    wipe(3);
+    cluster_run(cluster, 2000);
+    assert_in_range(down_ms(), 1000, 2000);
+    cluster_start(cluster, 3);
+    assert_within(5000, votes(3) || down_ms() > 7000);
+    assert_int_equal(down_ms(), 0);
+}
+
 TEST(an_emptied_voter_loses_its_vote_on_all_voters_before_it_is_admitted)
 {
     begin(5, true);
