@@ -11,12 +11,14 @@ import signal
 import socket
 import sys
 import threading
+from collections.abc import Coroutine
 from functools import partial
 from types import FrameType
 from typing import Any
 
-from . import django, errors, logs, signals
+from . import django, errors, logs, signals, trace
 from .attempt import Attempt, running
+from .django_connections import Connections
 from .outcome import Outcome, is_deliberate, of_call, of_error
 from .processes import STOPPING, send
 from .routing import Origin
@@ -33,6 +35,7 @@ class Runner:
         self._attempt: Attempt | None = None  # set while the handler can be interrupted
         self._latest: Attempt | None = None  # set until the job's outcome is sent
         self._calls = 0
+        self._connections = Connections(0)
 
     def serve(self) -> None:
         signal.signal(signal.SIGUSR1, self._interrupt)
@@ -53,6 +56,7 @@ class Runner:
         attempt.open_store = partial(WorkerStore, self)
         attempt._origin = Origin(*wanted["origin"])
         self._latest = attempt
+        self._connections.shared = wanted.get("shared_connections", 0)
         running.set(attempt)
         discard_on: tuple[type[Exception], ...] = ()
         try:
@@ -63,15 +67,20 @@ class Runner:
             discard_on = task.manner.discard_on
             if task.manner.time_limit is not None:
                 self._send({"started": True})
-            with django.for_each_job(attempt):
+            with trace.continued(wanted.get("span")), django.for_each_job(attempt):
                 try:
                     self._attempt = attempt
                     self._interrupt()  # the signal may have arrived during the import
-                    return contextvars.copy_context().run(of_call, task, attempt, lambda work: asyncio.run(django.isolated(work))), False
+                    return contextvars.copy_context().run(of_call, task, attempt, partial(self._wait, attempt)), False
                 finally:
                     self._attempt = None
         except BaseException as error:
             return of_error(error, attempt, discard_on), is_deliberate(error)
+        finally:
+            attempt._report_rollbacks()
+
+    def _wait(self, attempt: Attempt, handler: Coroutine[Any, Any, Any]) -> Any:
+        return asyncio.run(self._connections.provided_to(attempt._watch(handler), attempt.worker))
 
     def _read_notices(self) -> list[str]:
         """Return all notices so far. They stay in the socket, because the worker sends no more jobs after a notice."""

@@ -16,6 +16,7 @@ from typing import Any
 from . import errors
 from .attempt import Attempt
 from .beside import WatchdogLink
+from .django_connections import Connections
 from .health import HealthFile
 from .held import ClaimedJob
 from .logs import log
@@ -42,15 +43,16 @@ class Engine:
     """
 
     def __init__(self, plans: list[PoolPlan], *, name: str, prefetch: int, grace: float, embedded: bool, health: HealthFile | None,
-                 jobs_per_process: int | None, loop: asyncio.AbstractEventLoop | None, do: Callable[[PoolPlan, Attempt], Outcome | None],
+                 jobs_per_process: int | None, connections: Connections, loop: asyncio.AbstractEventLoop | None,
+                 do: Callable[[PoolPlan, Attempt], Outcome | None],
                  on_error: Callable[[BaseException, Attempt | None], None], on_discard: Callable[[Attempt, BaseException], None]) -> None:
         self.do, self.on_error, self.on_discard = do, on_error, on_discard
         self.over = threading.Event()
         self.error: errors.Error | None = None  # the error that stopped the engine
         self.loop: asyncio.AbstractEventLoop = asyncio.SelectorEventLoop()
-        self.coroutines = Coroutines(loop)
+        self.coroutines = Coroutines(loop, connections)
         self.pools = [WorkerPool(self, index, plan, prefetch) for index, plan in enumerate(plans)]
-        self.processes = Processes(partial(self.call, self.pools[0].sync_watchdog), jobs_per_process)
+        self.processes = Processes(partial(self.call, self.pools[0].sync_watchdog), jobs_per_process, connections.shared)
         self.watchdog = WatchdogLink(*(plan.client.transport.settings for plan in plans))
         self.identity = {"name": cut(name, 64), "host": cut(socket.gethostname(), 64), "pid": os.getpid()}
         self.is_embedded = embedded

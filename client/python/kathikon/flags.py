@@ -19,11 +19,15 @@ def add_to(parser: ArgumentParser) -> None:
     add("--grace", type=float, default=GRACE, metavar="SECONDS", help="time for jobs to finish after SIGTERM (default: 8)")
     add("--health-file", metavar="PATH", help="a file that the worker touches regularly, for health probes")
     add("--max-jobs-per-process", type=int, metavar="N", help="replace a handler process after N jobs (default: never)")
+    add("--shared-connections", type=int, metavar="N", help="let async Django jobs share N database connections (default: 0, one for each job)")
 
 
 def worker_options(parsed: Mapping[str, Any]) -> dict[str, Any]:
     """Return the keyword arguments for `Worker`, given the parsed flags."""
-    return {name: parsed[name] for name in ("queues", "concurrency", "prefetch", "grace", "health_file", "max_jobs_per_process")}
+    options = {name: parsed[name] for name in ("queues", "concurrency", "prefetch", "grace", "health_file", "max_jobs_per_process")}
+    if parsed.get("shared_connections") is not None:
+        options["shared_connections"] = parsed["shared_connections"]
+    return options
 
 
 def _concurrency(text: str) -> int | dict[str, int]:

@@ -43,12 +43,14 @@ class ClaimedJob:
         self.since = time.monotonic()
         self.limit_at: float | None = None
         self.is_running = True
+        self.is_loss_presumed = False  # no node has confirmed the loss, so the lease may outlast an outage
         self.work: Work | None = None  # set while the handler runs
         self.timer: asyncio.TimerHandle | None = None  # for the time limit
         self.error: BaseException | None = None  # set if the attempt failed and its task has a final-failure hook
 
-    def lose(self, why: str) -> None:
+    def lose(self, why: str, is_presumed: bool = False) -> None:
         """Ask the handler to stop, because the lease is lost and another worker may have the job."""
+        self.is_loss_presumed = is_presumed
         if self.is_running and self.attempt.stop_reason != "lost":
             log.warning("job %s (%s) lost its lease and will be retried: %s", self.attempt.id, self.attempt.worker, why)
             self.attempt.stop("lost")

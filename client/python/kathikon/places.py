@@ -14,8 +14,8 @@ from contextlib import suppress
 from functools import partial
 from typing import Any
 
-from . import django
 from .attempt import running
+from .django_connections import Connections
 from .errors import Stopped
 from .outcome import Outcome
 from .reason import reason_of
@@ -132,8 +132,8 @@ class Coroutines:
     It uses the application's loop if there is one, and otherwise starts a loop in a dedicated thread.
     """
 
-    def __init__(self, loop: asyncio.AbstractEventLoop | None) -> None:
-        self._loop = loop
+    def __init__(self, loop: asyncio.AbstractEventLoop | None, connections: Connections) -> None:
+        self._loop, self._connections = loop, connections
         self._own = loop is None
         self._closed = False
         self._lock = threading.Lock()
@@ -151,7 +151,11 @@ class Coroutines:
 
         def cancel(handler: asyncio.Task[Any]) -> None:
             with suppress(RuntimeError):  # the application has closed its loop
-                loop.call_soon_threadsafe(handler.cancel)
+                loop.call_soon_threadsafe(deliver, handler)
+
+        def deliver(handler: asyncio.Task[Any]) -> None:
+            if attempt is not None and not attempt._cancellation.has_reached(handler):  # a second exception would abort the cleanup
+                handler.cancel()
 
         async def run() -> Any:
             """Put the handler's exception in `raised`, because a task that raises SystemExit stops its event loop."""
@@ -160,7 +164,9 @@ class Coroutines:
             if attempt is not None:
                 attempt.when_stopped(partial(cancel, handler))
             try:
-                return await django.isolated(work)
+                if attempt is None:
+                    return await self._connections.provided_to(work, None)
+                return await self._connections.provided_to(attempt._watch(work), attempt.worker)
             except BaseException as error:
                 if isinstance(error, GeneratorExit) or _may_be_ctrl_c(error):
                     raise
@@ -182,6 +188,7 @@ class Coroutines:
         loop.close()
 
     def close(self) -> None:
+        self._connections.close()
         if self._own and self._loop is not None:
             self._loop.call_soon_threadsafe(self._stop_serving)
 

@@ -15,7 +15,7 @@ from collections.abc import Callable
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
-from . import errors
+from . import errors, trace
 from .attempt import Attempt
 from .http1 import now
 from .keeper import end_session
@@ -34,10 +34,11 @@ STOPPING = "stopping"  # the notice that the worker is shutting down; any other 
 class Processes:
     """A pool of reusable child processes for tasks with process=True. Calls `changed` whenever `leaders` changes.
 
-    A process is replaced after `jobs_max` jobs.
+    A process is replaced after `jobs_max` jobs. Its async Django jobs reuse their connections if `shared_connections` is not 0.
     """
 
-    def __init__(self, changed: Callable[[], object], jobs_max: int | None) -> None:
+    def __init__(self, changed: Callable[[], object], jobs_max: int | None, shared_connections: int) -> None:
+        self._shared_connections = shared_connections
         self._jobs_max = jobs_max or math.inf
         self.leaders: set[int] = set()
         self._changed = changed
@@ -47,7 +48,7 @@ class Processes:
         """Run the job in a child process and return its successful outcome. Raises `Failed` otherwise."""
         child = self._take()
         try:
-            return child.run(task, attempt)
+            return child.run(task, attempt, self._shared_connections)
         finally:
             child.jobs += 1
             if not child.is_alive() or attempt.stop_reason is not None:
@@ -123,11 +124,11 @@ class Child:
     def is_alive(self) -> bool:
         return self._process.poll() is None
 
-    def run(self, task: Task[Any, Any, Any], attempt: Attempt) -> Outcome:
+    def run(self, task: Task[Any, Any, Any], attempt: Attempt, shared_connections: int) -> Outcome:
         root = logging.getLogger()
         try:
-            send(self._pipe, {"module": task.function.__module__, "job": attempt.facts(), "origin": attempt._origin,
-                              "log_level": root.level if root.handlers else None})
+            send(self._pipe, {"module": task.function.__module__, "job": attempt.facts(), "origin": attempt._origin, "span": trace.here(),
+                              "log_level": root.level if root.handlers else None, "shared_connections": shared_connections})
             while message := self._next(attempt):
                 if "progress" in message:
                     attempt.progress(*message["progress"])

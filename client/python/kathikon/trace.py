@@ -40,11 +40,22 @@ def span(attempt: Attempt) -> AbstractContextManager[Callable[[BaseException], N
     return _NO_SPAN if api is None else _span(api, attempt)
 
 
+def continued(context: str | None) -> AbstractContextManager[Any]:
+    """Return a context manager that continues the worker's span in a handler process. `context` comes from `here()`."""
+    api = _api() if context else None
+    manager: AbstractContextManager[Any] = nullcontext() if api is None else api[0].use_span(api[0].get_current_span(_extract(api[1], context)))
+    return manager
+
+
+def _extract(propagate: Any, context: str | None) -> Any:
+    parent, _, state = (context or "").partition(" ")
+    return propagate.extract({"traceparent": parent, "tracestate": state} if parent else {})
+
+
 @contextmanager
 def _span(api: tuple[Any, Any], attempt: Attempt) -> Iterator[Callable[[BaseException], None]]:
     trace, propagate = api
-    parent, _, state = (attempt.trace or "").partition(" ")
-    sender = propagate.extract({"traceparent": parent, "tracestate": state} if parent else {})
+    sender = _extract(propagate, attempt.trace)
     facts = {"messaging.system": "kathikon", "messaging.operation.name": "process", "messaging.operation.type": "process",
              "messaging.destination.name": attempt.queue, "messaging.message.id": attempt.id}
     tracer = trace.get_tracer("kathikon")

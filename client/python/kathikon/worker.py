@@ -13,11 +13,12 @@ from functools import partial
 from types import TracebackType
 from typing import Any
 
-from . import django, results, signals
+from . import compat, django, results, signals
 from .attempt import Attempt, running
 from .beside import WATCHDOG_MARKER
 from .checkpoint import ClusterStore
 from .client import Client, default
+from .django_connections import Connections
 from .engine import Engine, engines
 from .errors import Error
 from .health import HealthFile
@@ -42,7 +43,7 @@ class Worker:
     client: the Client for the tasks that name none. The default is configured from the environment.
     queues: the queues to serve, in strict order. With weights, `["mail=5", "default=1"]` claims five jobs from mail for
     each job from default. The default is the tasks' queues, with equal weights.
-    concurrency: the maximum number of jobs that run at once for each client. With `{"mail": 10, "video": 2}`, each named
+    concurrency: the maximum number of jobs that run at once for each cluster. With `{"mail": 10, "video": 2}`, each named
     queue has its own limit, and the other queues share the default.
     prefetch: the maximum number of extra jobs to claim while handlers are quick. A crash costs each of them an attempt.
     grace: how long running jobs have to finish at shutdown, in seconds or as a timedelta.
@@ -54,6 +55,8 @@ class Worker:
     name: the worker name that operators see. The default is the program's file name.
     health_file: a file that exists while the worker runs, once it has reached a cluster. It is touched every few seconds.
     max_jobs_per_process: replace a handler process (process=True) after this many jobs. The default is no limit.
+    shared_connections: how many connections to each database the async jobs of a Django application share. With 0, each
+    job has its own. The default is 0, or 1 with KATHIKON_COMPAT=0.4.
     """
 
     _is_disabled = False  # testing.recorded() sets this, so that an embedded worker does not run real jobs
@@ -72,6 +75,7 @@ class Worker:
         name: str | None = None,
         health_file: str | os.PathLike[str] | None = None,
         max_jobs_per_process: int | None = None,
+        shared_connections: int | None = None,
     ) -> None:
         if os.environ.get(WATCHDOG_MARKER):
             os._exit(0)
@@ -86,6 +90,9 @@ class Worker:
         check_count("prefetch", prefetch, 0)
         if max_jobs_per_process is not None:
             check_count("max_jobs_per_process", max_jobs_per_process)
+        if shared_connections is not None:
+            check_count("shared_connections", shared_connections, 0)
+        compat.release()  # reports an invalid value now
         if isinstance(queues, str):
             raise TypeError("queues must be a list of names, not a single string")
         self.client = client or default()
@@ -100,6 +107,7 @@ class Worker:
                 raise ValueError(f"task {task.name}: process=True requires an importable module, not __main__")
         self.health_file = health_file
         self.max_jobs_per_process = max_jobs_per_process
+        self.shared_connections = shared_connections
         self.prefetch = prefetch
         self.grace = seconds(grace, "grace")
         self.around = around
@@ -168,7 +176,8 @@ class Worker:
     def _engine_with(self, embedded: bool, loop: asyncio.AbstractEventLoop | None = None) -> Engine:
         health = None if self.health_file is None else HealthFile(self.health_file)
         return Engine(self._plan(), name=self.name, prefetch=self.prefetch, grace=self.grace, embedded=embedded, health=health, loop=loop,
-                      jobs_per_process=self.max_jobs_per_process, do=self._do, on_error=self._report_error, on_discard=self._on_discard)
+                      jobs_per_process=self.max_jobs_per_process, connections=Connections(self.shared_connections),
+                      do=self._do, on_error=self._report_error, on_discard=self._on_discard)
 
     def _start(self, engine: Engine) -> None:
         self._engine = engine
@@ -191,6 +200,7 @@ class Worker:
                     outcome, error = self._handle(task, attempt)
             except BaseException as raised:  # raised by `around`
                 outcome, error = of_error(raised, attempt), raised
+            attempt._report_rollbacks()
             if error is not None and not is_deliberate(error):
                 failed(error)
                 self._report_error(error, attempt)

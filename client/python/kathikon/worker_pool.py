@@ -20,7 +20,7 @@ from .held import ClaimedJob
 from .job import new_id
 from .logs import Throttled, log
 from .outcome import Outcome
-from .plan import PoolPlan
+from .plan import PoolPlan, may_claim
 from .reason import cut, headline
 from .reporter import Reporter
 from .retries import PAUSE, PAUSE_MAX, is_transient
@@ -77,7 +77,7 @@ class WorkerPool:
     # ---- Lifecycle ----
 
     def start(self) -> None:
-        _, origin, queues, concurrency = self._plan
+        _, origin, queues, concurrency, _ = self._plan
         rule = ", by weight" if any("=" in queue for queue in queues) else ", in strict order"
         where = f" at {origin.nodes[0]}" if origin.is_named else ""
         log.info("serving queues %s%s with concurrency %d%s", ", ".join(queues), where, concurrency, rule if queues[1:] else "")
@@ -180,7 +180,7 @@ class WorkerPool:
 
         A retry reuses the sequence number and count, so jobs from a lost response are redelivered.
         """
-        if claim not in self._claims.open:
+        if claim not in self._claims.open or not self._plan.queues:
             return True
         fields = {"queues": self._plan.queues, "count": claim.count, "session": self._session, "number": claim.number}
         if claim.prefetch:
@@ -190,6 +190,10 @@ class WorkerPool:
             jobs = (await self._request("POST", "/v1/jobs/claim", fields, None if claim.is_retry else CLAIM_WAIT, wait))["jobs"]
         except errors.Error as error:
             claim.is_retry = True  # all nodes may be slow
+            if error.status == 403 and self._plan.optional:
+                await self._skip_forbidden()
+                if self._plan.queues != fields["queues"]:
+                    return False
             if error.status != 400 or not claim.prefetch:
                 raise
             claim.prefetch = 0  # the cluster may be too old to prefetch
@@ -201,6 +205,15 @@ class WorkerPool:
         if claim.undecodable is None and claim in self._claims.open:
             self._accept(claim, jobs)
         return True
+
+    async def _skip_forbidden(self) -> None:
+        """Stop serving the optional queues that the client may not claim from, because the cluster rejects the whole claim."""
+        permissions = (await self._request("GET", "/v1/whoami"))["rights"]
+        for entry in self._plan.queues:
+            if (name := entry.partition("=")[0]) in self._plan.optional and not may_claim(permissions, name):
+                log.warning("not serving the queue %s at %s, because the client lacks the claim permission; if that queue has jobs, "
+                            "grant the permission and restart the worker", name, self._transport.settings.nodes[0])
+                self._plan = self._plan._replace(queues=[other for other in self._plan.queues if other != entry])
 
     def _accept(self, claim: Claim, jobs: list[dict[str, Any]]) -> None:
         self._claims.finish(claim, len(jobs))
@@ -257,6 +270,8 @@ class WorkerPool:
         self._report(held, outcome)
 
     def _report(self, held: ClaimedJob, outcome: Outcome | None) -> None:
+        if outcome is None and held.is_loss_presumed:  # the cluster rejects the release if the loss was real
+            outcome = "release", {}
         if outcome is None:
             self._unreported[held.token] = time.monotonic()
             self._forget(held.token)
@@ -313,7 +328,7 @@ class WorkerPool:
             self._warn("cluster", 5, "heartbeat failed: %s", message["trouble"])
             for held in self.held.values():
                 if time.monotonic() >= max(held.since, self._heartbeat_at) + held.lease:
-                    held.lose("no node responded before the lease expired")
+                    held.lose("no node responded before the lease expired", is_presumed=True)
         elif message.get("over") == self._session:
             self._lose_session()
 

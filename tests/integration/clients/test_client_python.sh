@@ -3,6 +3,8 @@
 # parts by name. KTH_PYTHON selects the interpreter, which needs Django.
 # shellcheck source=tests/integration/clients/parts.sh
 . "$(dirname "${BASH_SOURCE[0]}")/parts.sh"
+# shellcheck source=tests/integration/shell/postgres.sh
+. "$root/tests/integration/shell/postgres.sh"
 export PYTHONPATH=$root/client/python
 interpreter=${KTH_PYTHON:-/usr/bin/python3}
 
@@ -43,6 +45,14 @@ django() {
   worker=$!
   unless_hung "$interpreter" -B manage.py rehearse && kill "$worker" && wait "$worker" || return 1
   [ "$(sed -n 's/^To: //p' emails | xargs)" = 'ada@example.org flaky@example.org' ]
+}
+
+# Tests the connections of async Django jobs, always with Debian's Python and its PostgreSQL driver.
+connections() {
+  postgres_make 'max_connections = 100'
+  postgres_start
+  cd "$root/tests/integration/clients/python" && /usr/bin/python3 -B -m unittest django_connections || return 1
+  postgres_stop
 }
 
 # Tests the backend for django.tasks with the guide's tasks_settings.py. It needs Django 6, so only `make check-newest` runs this part.
@@ -87,5 +97,5 @@ versions() {
   grep -qxF "__version__ = \"${version/\~dev/.dev0}\"" "$root/client/python/kathikon/__init__.py"
 }
 
-[ $# -gt 0 ] || set -- versions python tls pages servers recipes django types
+[ $# -gt 0 ] || set -- versions python tls pages servers recipes django connections types
 run_parts "$@"

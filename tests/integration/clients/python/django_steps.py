@@ -60,6 +60,19 @@ class TransactionTest(unittest.TestCase):
             self.job.step("charge", int, external=True)
         self.assertEqual(self.store.value, {"charge": 0})
 
+    def test_a_retried_transaction_repeats_and_logs_only_its_unmarked_step(self):
+        self.job.open_store = lambda attempt: mock.Mock(wraps=self.store)  # a job in memory logs nothing
+        with self.assertLogs("kathikon", "ERROR") as logged:
+            for number in 1, 2, 3:
+                with suppress(OSError), atomic():
+                    self.job.step("charge", lambda: number, external=True)
+                    self.job.step("row", lambda: number)
+                    if number < 3:
+                        raise OSError
+        self.assertEqual((self.store.value, len(logged.output)), ({"charge": 1, "row": 3}, 1))
+        self.assertIn('the step "row" will run again', logged.output[0])
+        self.assertRaisesRegex(ValueError, "used twice", self.job.step, "charge", int, external=True)
+
     def test_a_step_waits_for_every_open_transaction(self):
         for outer in atomic("other"), self.hook(nullcontext()):
             with suppress(OSError), outer:

@@ -219,3 +219,22 @@ def grow() -> int:
 @task("py.grow_process", process=True, max_attempts=1, **MINE)
 def grow_in_process() -> int:
     return grow()
+
+
+@task("py.refund", process=True, **RENEWED)
+def refund() -> str:
+    try:
+        current().progress(1)
+        while True:
+            time.sleep(0.05)
+    except Stopped:
+        return current().step("refund", lambda: "refunded")
+
+
+@task("py.refund_async", process=True, **RENEWED)
+async def refund_async(file: str) -> None:
+    try:
+        current().progress(1)
+        await asyncio.Event().wait()
+    finally:
+        await asyncio.shield(current().step_async("refund", lambda: Path(file).write_text("refunded")))

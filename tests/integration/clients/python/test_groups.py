@@ -7,7 +7,7 @@ from unittest import mock
 import jobs_of_tests as jobs
 from kathikon import Client, Invalid, JobFailed, Worker
 from kathikon.testing import node
-from test_worker import FACTOR, within
+from test_worker import FACTOR, begun, within
 
 PATIENCE = 30 * FACTOR
 
@@ -40,6 +40,16 @@ class GroupsTest(unittest.TestCase):
 
     def test_a_checkpoint_survives_a_snooze(self):
         self.assertEqual(jobs.export.enqueue().result(PATIENCE), 2)
+
+    @mock.patch("kathikon.processes.STOP_TIME", PATIENCE)
+    def test_a_cancelled_handler_process_runs_its_cleanup_step(self):
+        file = self.enterContext(tempfile.NamedTemporaryFile())
+        returns, raises = jobs.refund.enqueue(), jobs.refund_async.enqueue(file.name)
+        for job in returns, raises:
+            self.assertTrue(within(30, lambda: begun(self.client, job)))
+            job.cancel()
+        self.assertRaisesRegex(JobFailed, "cancelled", raises.result, PATIENCE)
+        self.assertEqual((returns.result(PATIENCE), file.read()), ("refunded", b"refunded"))
 
     @mock.patch("kathikon.processes.STOP_TIME", PATIENCE)
     def test_a_save_without_the_lease_stops_the_handler(self):

@@ -42,6 +42,12 @@ jobs.run(combine(["own transaction", "swallowing hook"], ["def"], ["row", "charg
 jobs.run(combine(["failing commit"], ["def"], ["row", "charge step", "row step", "external step"], ["success"]))
 report_connections(node)
 
+if "KATHIKON_COMPAT" in os.environ:  # only one later combination has a conflict
+    jobs.cancel(combine(["transaction"], ["def"], ["charge step"], ["cancel"]))
+    stop(*workers)
+    jobs.report()
+    sys.exit()
+
 jobs.begin(combine(["transaction"], ["limited"], ["nothing"], ["time limit", "ignored time limit"]))
 jobs.cancel(combine(HOOKS, TASKS, ["nothing", "charge step"], ["cancel"]) + combine(HOOKS, TASKS, ["nothing"], ["ignored cancel"]))
 with jobs.outage(combine(HOOKS, TASKS, ["nothing"], ["outage", "ignored outage"]) if since("0.3.0") else []):

@@ -43,6 +43,24 @@ class OutcomeTest(unittest.TestCase):
         self.assertEqual(self.of(Discard("no such user")), ("fail", {"reason": "no such user", "permanent": True}))
         self.assertEqual(self.of(KeyError("x"), discard_on=(KeyError,)), ("fail", {"reason": "KeyError: 'x'", "permanent": True}))
 
+    def test_only_an_error_that_an_unsavable_step_caused_is_permanent(self):
+        def handle(job, reaction):
+            try:
+                job.step("feed", object)
+            except TypeError as error:
+                if reaction == "replaces":
+                    raise OSError("no feed")
+                if reaction == "falls back":
+                    int("the fallback fails")
+                failures = [error] if reaction == "groups" else []
+            raise ExceptionGroup("later", [OSError(), *failures])
+
+        for reaction, is_permanent in ("replaces", True), ("groups", True), ("falls back", False), ("continues", False):
+            try:
+                handle(job := attempt(), reaction)
+            except Exception as error:
+                self.assertEqual("permanent" in of_error(error, job)[1], is_permanent, reaction)
+
     def test_one_that_was_stopped_says_so_or_nothing(self):
         self.assertEqual(self.of(Stopped(), "cancelled"), ("fail", {"reason": "cancelled", "confirm_cancel": True}))
         self.assertEqual(self.of(Stopped(), "shutdown"), ("release", {}))

@@ -37,13 +37,24 @@ class PlanTest(Case):
 
     def test_the_workers_own_client_gets_a_pool_only_if_a_queue_needs_it(self):
         self.assertEqual(self.pools(), [(self.billing, ["mail"], 4)])
-        self.assertEqual(self.pools("mail", "b", "a", concurrency=7), [(self.billing, ["mail"], 7), (self.main, ["b", "a"], 7)])
+        self.assertEqual(self.pools("mail", "b", "a", concurrency=7), [(self.billing, ["mail", "b", "a"], 7), (self.main, ["b", "a"], 7)])
+
+    def test_two_clients_for_a_cluster_share_a_pool(self):
+        other = task("video", queue="video", client=Client(f"127.0.0.1:3,{BILLING}"))(lambda: None)._client
+        self.assertEqual(self.pools(), [(other, ["mail=1", "video=1"], 4)])
+
+    def test_a_client_with_another_access_token_serves_only_its_additional_queues(self):
+        other = Client(BILLING, token="kth_other")
+        for queue in "mail", "video":
+            task(queue, queue=queue, client=other)(lambda: None)
+        self.assertEqual(self.pools(), [(self.billing, ["mail"], 4), (other, ["video"], 4)])
 
     def test_queues_without_a_limit_share_a_pool(self):
         for queue in "mail", "a", "b":
             task(queue, queue=queue)(lambda: None)
         self.assertEqual(self.pools(concurrency={"mail": 9, "extra": 1}),
-                         [(self.billing, ["mail"], 9), (self.main, ["mail"], 9), (self.main, ["a=1", "b=1"], 4), (self.main, ["extra"], 1)])
+                         [(self.billing, ["mail"], 9), (self.main, ["mail"], 9), (self.main, ["a=1", "b=1"], 4), (self.main, ["extra"], 1),
+                          (self.billing, ["extra"], 1)])
         self.assertEqual(self.pools("a=5", "b=2", concurrency={"a": 1}), [(self.main, ["a=5"], 1), (self.main, ["b=2"], 4)])
 
     def test_a_queue_that_is_an_enum_member_is_served_under_its_value(self):
@@ -52,6 +63,7 @@ class PlanTest(Case):
         self.assertEqual(self.pools()[1], (self.main, ["a=1", "b=1"], 4))
 
     def test_the_limit_on_hung_handlers_counts_the_slots_of_all_pools(self):
+        task("encode", queue="video")(lambda: None)
         engine = Worker(self.main, concurrency={"mail": 1, "video": 2})._engine_with(embedded=False)
         self.addCleanup(engine.loop.close)
         for index in 0, 0, 0, 1:
@@ -66,6 +78,7 @@ class PlanTest(Case):
             self.assertRaisesRegex((TypeError, ValueError), text, self.pools, "mail", concurrency=limits)
         self.assertRaisesRegex(ValueError, "65 pools", self.pools, concurrency={f"q{number}": 1 for number in range(64)})
         self.assertRaisesRegex(ValueError, "at least 1", self.pools, max_jobs_per_process=0)
+        self.assertRaisesRegex(ValueError, "at least 0", self.pools, shared_connections=-1)
         parser = argparse.ArgumentParser(exit_on_error=False)
         flags.add_to(parser)
         for text in "mail", "mail=x", "mail=1,2", "mail=1,mail=2":

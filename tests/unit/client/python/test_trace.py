@@ -45,6 +45,12 @@ class SpanTest(unittest.TestCase):
         start.return_value.__enter__.return_value.set_attribute.assert_called_once_with("error.type", "ValueError")
         self.assertEqual(start.call_args.kwargs["attributes"]["messaging.operation.name"], "process")
 
+    def test_a_handler_process_continues_the_span_of_its_worker(self):
+        api = mock.MagicMock(get_current_span=lambda context: context)
+        with self.there(api), trace.continued(trace.here()):
+            api.use_span.assert_called_once_with({"traceparent": "00-a-b-01", "tracestate": "x=1"})
+        self.assertEqual(Attempt(self.attempt(trace="00-a-b-01").facts()).trace, "00-a-b-01")
+
     def test_without_it_nothing_happens(self):
         with mock.patch.dict(sys.modules, {"opentelemetry": None}), trace.span(self.attempt()) as failed:
             failed(ValueError("no"))

@@ -88,6 +88,18 @@ class WithWorker(unittest.TestCase):
         for result in tasks.echo.enqueue("break the receiver"), tasks.unstorable.enqueue():
             self.assertEqual((finished(result).status, result.attempts), ("SUCCESSFUL", 1))
 
+    def test_a_job_with_an_unknown_argument_waits_for_a_newer_worker(self):
+        results = [task.enqueue("7", language="de") for task in (tasks.parse, tasks.describe, tasks.parent, tasks.increment)]
+        for result in results:
+            wait_until(lambda: "snoozed" in [event["event"] for event in client.get(result.id)["history"]])
+            self.assertEqual(client.get(result.id)["attempts"], 0)
+            client.cancel(result.id)
+        self.assertEqual(signals_of(results[0], 1), ["READY"])
+
+    def test_a_decorator_can_supply_an_argument(self):
+        self.assertEqual(finished(tasks.increment.enqueue(7)).return_value, 8)
+        self.assertEqual(finished(tasks.increment.enqueue("7")).errors[0].exception_class, TypeError)
+
     def test_a_job_from_another_producer_needs_no_arguments(self):
         self.assertEqual(client.enqueue(NewJob("orders.tasks.echo", {})).result(HANG), [[], {}])
 

@@ -1,5 +1,6 @@
 """Django tasks, and receivers that append each signal to a file named after the job."""
 import asyncio
+import functools
 import json
 import os
 import sys
@@ -44,6 +45,19 @@ async def hang():
 @task(backend="isolated")
 def parent():
     return os.getppid()
+
+
+def with_step(function):
+    @functools.wraps(function)
+    def wrapper(*args, **kwargs):
+        return function(1, *args, **kwargs)
+    return wrapper
+
+
+@task(backend="quick")
+@with_step
+def increment(step, number):
+    return number + step
 
 
 @task

@@ -1,0 +1,78 @@
+"""Tracks which threads and asyncio tasks have received a job's cancellation, because only those may start cleanup steps."""
+from __future__ import annotations
+
+import asyncio
+import sys
+import threading
+from collections.abc import Callable, Coroutine, Generator
+from contextvars import ContextVar
+from typing import Any
+
+from .errors import Stopped
+from .reason import chain
+
+STOPS = Stopped, asyncio.CancelledError
+
+# The tasks that a cleanup starts, as with asyncio.shield(), inherit this variable.
+_received: ContextVar[Cancellation] = ContextVar("kathikon.cancellation")
+
+
+class Cancellation:
+    """The receivers of one attempt's cancellation."""
+
+    def __init__(self) -> None:
+        self._is_from_step: dict[object, bool] = {}  # by thread or task
+
+    def receive(self, is_from_step: bool) -> None:
+        """Record that the cancellation is being raised in the caller."""
+        self._is_from_step[_task() or threading.current_thread()] = is_from_step
+        _received.set(self)
+
+    def has_reached(self, task: asyncio.Task[Any]) -> bool:
+        return task in self._is_from_step
+
+    def is_cleaning_up(self) -> bool:
+        """Return whether the caller's next step is cleanup.
+
+        If a step raised the cancellation, the cleanup ends with the `except` or `finally` block. Otherwise, a loop that
+        catches each step's error would do all of the cancelled job's work.
+        """
+        if _is_handling_stop():
+            return True
+        task = _task()
+        has_received = _received.get(None) is self or (task is not None and task.cancelling() > 0)
+        return has_received and not self._is_from_step.get(task or threading.current_thread())
+
+
+class Watched(Generator[Any, Any, Any]):
+    """Awaits a coroutine, and calls `on_cancel` in the coroutine's context just before it gets a CancelledError."""
+
+    def __init__(self, coroutine: Coroutine[Any, Any, Any], on_cancel: Callable[[], None]) -> None:
+        self._coroutine, self._on_cancel = coroutine, on_cancel
+
+    def __await__(self) -> Watched:
+        return self
+
+    def send(self, value: Any) -> Any:
+        return self._coroutine.send(value)
+
+    def throw(self, error: Any, *details: Any) -> Any:
+        if isinstance(error, asyncio.CancelledError):
+            self._on_cancel()
+        try:
+            return self._coroutine.throw(error, *details)
+        finally:
+            del error  # its traceback refers to this frame, and that cycle would keep the handler's local variables alive
+
+
+def _task() -> asyncio.Task[Any] | None:
+    try:
+        return asyncio.current_task()
+    except RuntimeError:  # this thread has no event loop
+        return None
+
+
+def _is_handling_stop() -> bool:
+    errors = list(chain(sys.exc_info()[1], lambda error: True))
+    timeouts = {id(error.__cause__) for error in errors if isinstance(error, TimeoutError)}  # asyncio's timeouts also cancel
+    return any(isinstance(error, STOPS) and id(error) not in timeouts for error in errors)
