@@ -252,6 +252,12 @@ void audit_event_command(const struct authorization *auth, struct buffer *memory
         do {
             restore_hidden_id(memory, sent, sent.size - items.items.size);
         } while (complete_next(&items, &item, &validity, &why));
+    } else if (command_out->type == COMMAND_ACTIONS) {
+        struct command action;
+        for (struct slice rest = auth->command->actions.commands; actions_next(&rest, &action);) {
+            size_t offset = (size_t)(action.bytes.data - sent.data);
+            restore_hidden_id(memory, sent, offset + COMMAND_HEADER_BYTES);
+        }
     } else {
         restore_hidden_id(memory, sent, COMMAND_HEADER_BYTES);
     }

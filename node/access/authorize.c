@@ -494,7 +494,31 @@ static enum kth_status authorize_preview(struct authorization *a, struct error *
     return status;
 }
 
+/* Authorizes each command of a list as if the caller had sent it alone. That can replace only the id
+ * of the command's job. */
+static enum kth_status authorize_actions(struct authorization *a, struct error *err)
+{
+    struct slice rest = a->command->actions.commands;
+    struct command action;
+    enum kth_status status = KTH_OK;
+    while (status == KTH_OK && actions_next(&rest, &action)) {
+        struct authorization inner = {.caller = a->caller,
+                                      .fsm = a->fsm,
+                                      .proposed = a->proposed,
+                                      .command = &action,
+                                      .bytes = action.bytes};
+        status = authorize_plain(&inner, err);
+        if (status == KTH_OK && inner.own.size > 0) {
+            const struct kth_id id = id_at(&inner, COMMAND_HEADER_BYTES);
+            status = put_id(a, offset_of(a, action.bytes.data) + COMMAND_HEADER_BYTES, &id, err);
+        }
+        buffer_release(&inner.own);
+    }
+    return status == KTH_OK ? decode_rewritten(a, err) : status;
+}
+
 enum kth_status authorize(struct authorization *a, struct error *err)
 {
+    if (a->command->type == COMMAND_ACTIONS) return authorize_actions(a, err);
     return a->command->type == QUERY_PREVIEW ? authorize_preview(a, err) : authorize_plain(a, err);
 }

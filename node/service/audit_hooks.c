@@ -74,20 +74,52 @@ static void audit_at_once(const struct node_service *service, const struct servi
 
 /* ---- Proposals in flight ---- */
 
-struct pending_audit {
-    const struct node_service *service;
-    struct service_request *request;
-    struct targets targets;
+struct pending_record {
     struct audit_event event;
     struct audit_line line;
 };
 
-static void end(struct pending_audit *pending, const struct result_header *result)
+/* A list of actions has a record for each action, as if each had been sent alone. */
+struct pending_audit {
+    const struct node_service *service;
+    struct service_request *request;
+    struct targets targets;
+    size_t count;
+    struct pending_record records[];
+};
+
+static size_t count_records(const struct command *command)
 {
-    if (pending->targets.log) log_done(pending->service, &pending->event, result->status);
-    if (pending->targets.audit) {
-        const char *outcome = audit_outcome_put(&pending->line.out, result);
-        audit(pending->service, &pending->line, outcome, NULL);
+    struct command action;
+    size_t count = 0;
+    if (command->type != COMMAND_ACTIONS) return 1;
+    for (struct slice rest = command->actions.commands; actions_next(&rest, &action);) {
+        count++;
+    }
+    return count;
+}
+
+static void add_record(struct pending_audit *pending, const struct caller *caller,
+                       const struct command *command)
+{
+    struct pending_record *record = &pending->records[pending->count++];
+    if (pending->targets.log) audit_event_describe(&record->event, caller, command);
+    if (pending->targets.audit) audit_begin(&record->line, node_time().wall_ms, caller, command);
+}
+
+static void end(struct pending_audit *pending, const struct result_header *whole)
+{
+    struct reader results;
+    bool is_list = whole->type == COMMAND_ACTIONS && whole->status == KTH_OK;
+    reader_init(&results, whole->body);
+    for (size_t i = 0; i < pending->count; i++) {
+        struct pending_record *record = &pending->records[i];
+        const struct result_header result = is_list ? action_result_next(&results) : *whole;
+        if (pending->targets.log) log_done(pending->service, &record->event, result.status);
+        if (pending->targets.audit) {
+            const char *outcome = audit_outcome_put(&record->line.out, &result);
+            audit(pending->service, &record->line, outcome, NULL);
+        }
     }
     free(pending);
 }
@@ -107,19 +139,26 @@ void audit_hook_watch(const struct node_service *service, const struct authoriza
 {
     struct targets targets = targets_of(service, auth->caller, auth->command);
     if (!targets.log && !targets.audit) return;
-    struct pending_audit *pending = malloc(sizeof(*pending));
+    size_t count = count_records(auth->command);
+    struct pending_audit *pending = malloc(sizeof(*pending) + count * sizeof(pending->records[0]));
     if (pending == NULL) {
-        if (targets.audit) service->audit->lost++;
+        if (targets.audit) service->audit->lost += count;
         return;
     }
     pending->service = service;
     pending->request = proposal->context;
     pending->targets = targets;
+    pending->count = 0;
     struct buffer memory;
     struct command command;
     audit_event_command(auth, &memory, &command);
-    if (targets.log) audit_event_describe(&pending->event, auth->caller, &command);
-    if (targets.audit) audit_begin(&pending->line, node_time().wall_ms, auth->caller, &command);
+    if (command.type == COMMAND_ACTIONS) {
+        for (struct slice rest = command.actions.commands; actions_next(&rest, &command);) {
+            add_record(pending, auth->caller, &command);
+        }
+    } else {
+        add_record(pending, auth->caller, &command);
+    }
     buffer_release(&memory);
     proposal->context = pending;
     proposal->done = on_done;
@@ -162,19 +201,33 @@ void audit_hook_denied(const struct node_service *service, const struct service_
 void audit_hook_invalid(const struct node_service *service, const struct service_call *ask,
                         enum kth_status status, const struct error *err)
 {
+    /* The client now sends each action alone, and those commands are logged. */
+    if (ask->command->type == COMMAND_ACTIONS && status == KTH_ERR_VERSION) return;
     if (targets_of(service, ask->caller, ask->command).audit) {
         audit_at_once(service, ask, audit_outcome_name(status), err->text);
     }
 }
 
-void audit_hook_forwarded(const struct node_service *service, const struct service_call *ask)
+static void log_forwarded(const struct node_service *service, const struct service_call *ask)
 {
     struct audit_event event;
-    if (!caller_is_anonymous(ask->caller)) return;
     struct targets targets = targets_of(service, ask->caller, ask->command);
     if (targets.log) {
         audit_event_describe(&event, ask->caller, ask->command);
         log_event(service, 2, &event, "event=passed_on", "to=leader");
     }
     if (targets.audit) audit_at_once(service, ask, "passed_on", NULL);
+}
+
+void audit_hook_forwarded(const struct node_service *service, const struct service_call *ask)
+{
+    struct command action;
+    if (!caller_is_anonymous(ask->caller)) return;
+    if (ask->command->type != COMMAND_ACTIONS) {
+        log_forwarded(service, ask);
+        return;
+    }
+    for (struct slice rest = ask->command->actions.commands; actions_next(&rest, &action);) {
+        log_forwarded(service, &(struct service_call){.caller = ask->caller, .command = &action});
+    }
 }

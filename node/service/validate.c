@@ -98,6 +98,14 @@ static enum kth_status check_batch_cancel(const struct batch_members *cancel, st
                      "cursor from the previous response to continue");
 }
 
+/* Rejects a list of actions below its feature level, before the node logs or forwards the list. */
+static enum kth_status check_actions(const struct node_service *service, struct error *err)
+{
+    const struct fsm *fsm = service->replica == NULL ? NULL : replica_state(service->replica);
+    if (fsm == NULL || feature_at(fsm_level(fsm), FEATURE_ACTION_LISTS)) return KTH_OK;
+    return error_set(err, KTH_ERR_VERSION, WHY_LEVEL);
+}
+
 enum kth_status node_validate(struct service *base, const struct caller *caller,
                               const struct command *command, struct error *err)
 {
@@ -114,6 +122,7 @@ enum kth_status node_validate(struct service *base, const struct caller *caller,
     }
     switch (command->type) {
     case COMMAND_LEVEL: return check_level(service, command->level.level, err);
+    case COMMAND_ACTIONS: return check_actions(service, err);
     case COMMAND_USER_SET: return check_user(caller, &command->user_set, err);
     case COMMAND_SCHEDULE_SET: return check_schedule(service, &command->schedule_set, err);
     case COMMAND_BATCH_CANCEL: return check_batch_cancel(&command->batch_members, err);

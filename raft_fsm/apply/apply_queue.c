@@ -158,6 +158,7 @@ void apply_queue_purge(struct fsm *fsm, const struct command *command, struct bu
                              "executing jobs cannot be purged; cancel them first");
         return;
     }
+    if (purge->closes_queue) transition_queue_close(fsm, queue, QUEUE_CLOSED_MS);
     struct purge_result result = {.order_max = purge->order_max};
     if (result.order_max == 0) result.order_max = fsm->core.order;
     uint32_t bucket = 0;

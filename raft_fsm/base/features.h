@@ -64,7 +64,9 @@
     X(DEEP_SEARCH, 5, "a deep search")                                               \
     X(ERROR_TYPES, 5, "the groups of QUERY_ERROR_TYPES")                             \
     X(RETENTION_CLASSES, 6, "retention and eviction")                                \
-    X(SNOOZE_RESETS, 6, "a snooze that resets the attempts")
+    X(SNOOZE_RESETS, 6, "a snooze that resets the attempts")                         \
+    X(ACTION_LISTS, 6, "a list of actions on jobs")                                  \
+    X(CLOSED_QUEUES, 6, "a move into a queue that is being deleted")
 
 enum feature {
 #define X(name, level, what) FEATURE_##name = level,

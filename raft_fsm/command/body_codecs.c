@@ -84,6 +84,13 @@ void command_encode_queue_purge_executing(struct buffer *to,
     set_version_2(to, at);
 }
 
+void command_encode_closing_purge(struct buffer *to, const struct command_queue_purge *purge)
+{
+    size_t at = to->size;
+    command_encode_queue_purge(to, purge);
+    if (!to->failed) to->data[at + HEADER_VERSION] = 3;
+}
+
 void command_encode_change_reset(struct buffer *to, const struct command_change *change)
 {
     size_t at = to->size;

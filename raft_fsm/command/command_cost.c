@@ -5,6 +5,7 @@
 #define MOVE_STEPS        8u     /* The cost of moving one job. */
 #define LONG_STEPS        16384u /* The cost of scanning thousands of jobs, or of a full tick. */
 #define IMPORT_ITEM_BYTES 256u   /* The typical size of a small job in an import. */
+#define ACTION_BYTES      25u    /* The size of the smallest command in a list of actions. */
 
 uint32_t command_steps(struct slice command)
 {
@@ -19,6 +20,7 @@ uint32_t command_steps(struct slice command)
         return ((uint32_t)get_u16(body + CLAIM_COUNT_MAX) + get_u16(body + CLAIM_PREFETCH)) *
                MOVE_STEPS;
     case COMMAND_IMPORT: return (uint32_t)(command.size / IMPORT_ITEM_BYTES + 1) * MOVE_STEPS;
+    case COMMAND_ACTIONS: return (uint32_t)(command.size / ACTION_BYTES) * MOVE_STEPS;
     case COMMAND_TICK: return LONG_STEPS;
     default: return command_info(type)->kind == COMMAND_KIND_LONG ? LONG_STEPS : MOVE_STEPS;
     }

@@ -67,7 +67,10 @@ void command_note_version(struct command *command, uint16_t type, uint8_t versio
         if (version == 2) command->batch_open.patient = true;
         break;
     case COMMAND_COMPLETE: command->complete.is_late = version == 2; break;
-    case COMMAND_QUEUE_PURGE: command->queue_purge.may_be_executing = version == 2; break;
+    case COMMAND_QUEUE_PURGE:
+        command->queue_purge.may_be_executing = version >= 2;
+        command->queue_purge.closes_queue = version == 3;
+        break;
     case COMMAND_EXTEND: command->extend.is_visibility = version == 2; break;
     case COMMAND_SNOOZE: command->snooze.resets_attempts = version == 2; break;
     case COMMAND_RETRY: command->retry.is_strict = version == 2; break;
@@ -167,7 +170,8 @@ bool command_lower_to_level_4(struct buffer *command)
         put_older_visibility(command, &old.extend);
     } else if (old.type == COMMAND_SNOOZE && old.snooze.resets_attempts) {
         command->data[HEADER_VERSION] = COMMAND_VERSION;
-    } else if (old.type == COMMAND_CHANGE && old.change.is_strict) {
+    } else if ((old.type == COMMAND_CHANGE && old.change.is_strict) ||
+               (old.type == COMMAND_QUEUE_PURGE && old.queue_purge.closes_queue)) {
         command->data[HEADER_VERSION] = 2;
     } else if (command->data[HEADER_VERSION] == COMMAND_VERSION_LABEL_FILTER) {
         ignore_labels(command);

@@ -63,6 +63,15 @@ enum kth_status result_split(struct reader *stream, struct slice *result_out)
     return KTH_OK;
 }
 
+struct result_header action_result_next(struct reader *results)
+{
+    struct slice bytes;
+    struct result_header header;
+    bool is_valid =
+        result_split(results, &bytes) == KTH_OK && result_decode(bytes, &header) == KTH_OK;
+    return is_valid ? header : (struct result_header){.status = KTH_ERR_UNKNOWN};
+}
+
 enum kth_status result_decode(struct slice result, struct result_header *header_out)
 {
     if (result.size < RESULT_HEADER_BYTES || result.size > KTH_RESULT_BYTES_MAX ||

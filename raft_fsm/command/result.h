@@ -40,6 +40,10 @@ enum kth_status result_split(struct reader *stream, struct slice *result_out);
  * unknown status. */
 enum kth_status result_decode(struct slice result, struct result_header *header_out);
 
+/* Reads the next result from the body of an ACTIONS result. If that result is missing or malformed,
+ * the returned status is KTH_ERR_UNKNOWN. */
+struct result_header action_result_next(struct reader *results);
+
 /* One item in the result of ENQUEUE or COMPLETE. The body is a u16 count followed by {u16 status,
  * u8 state, u16 text size, text} for each item. For an enqueue, the status means:
  *

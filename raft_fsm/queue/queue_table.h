@@ -51,6 +51,9 @@ struct queue {
 
     /* The next field exists since feature level 4. */
     struct blob *attributes; /* Encoded queue_attributes in a sealed blob. May be NULL. */
+
+    /* The next field exists since feature level 6. */
+    uint64_t closed_until_ms; /* No job can move into the queue before this lease-clock time. */
 };
 
 /* What a queue knows about its groups. See state/group/group_turns.h. */

@@ -236,6 +236,7 @@ static void put_queue(struct chunk_writer *writer, uint64_t level, uint32_t slot
         at = next_u8(at, (uint8_t)queue->expired);
     }
     if (feature_at(level, FEATURE_GROUPS)) at = next_u64(at, queue->ungrouped_turn);
+    if (feature_at(level, FEATURE_CLOSED_QUEUES)) at = next_u64(at, queue->closed_until_ms);
     put_record(writer, RECORD_QUEUE, fixed, (size_t)(at - fixed), queue->name_size);
     chunk_write(writer, queue->name, queue->name_size);
     struct slice pause = blob_slice(queue->pause);

@@ -56,6 +56,7 @@ void transition_queue_restore(struct fsm *fsm, uint32_t slot, struct slice name,
     record->rate = queue->rate;
     record->served = queue->served;
     record->ungrouped_turn = queue->ungrouped_turn;
+    record->closed_until_ms = queue->closed_until_ms;
     record->expiry_ms = queue->expiry_ms;
     count_in(fsm, slot);
     queue_limits_restore(fsm, slot);
@@ -122,6 +123,19 @@ void transition_queue_served(struct fsm *fsm, uint32_t slot, uint64_t served)
     if (queue_at(&fsm->queues, slot)->served == served) return;
     queue_limits_change_begin(fsm, slot)->served = served;
     queue_limits_change_end(fsm, slot);
+}
+
+void transition_queue_close(struct fsm *fsm, uint32_t slot, uint32_t span_ms)
+{
+    count_out(fsm, slot);
+    struct queue *queue = pages_edit(&fsm->queues.records, slot);
+    queue->closed_until_ms = fsm->core.lease_ms + span_ms;
+    count_in(fsm, slot);
+}
+
+bool queue_is_closed(const struct fsm *fsm, uint32_t slot)
+{
+    return slot != SLOT_NONE && queue_at(&fsm->queues, slot)->closed_until_ms > fsm->core.lease_ms;
 }
 
 /* Removes the queue from the wake list and the timer heaps. */

@@ -32,6 +32,12 @@ void transition_queue_set_attributes(struct fsm *fsm, uint32_t slot, struct slic
 /* Sets the queue's virtual time for weighted claims. */
 void transition_queue_served(struct fsm *fsm, uint32_t slot, uint64_t served);
 
+/* Keeps jobs from moving into the queue for @span_ms, because the queue is being deleted. */
+void transition_queue_close(struct fsm *fsm, uint32_t slot, uint32_t span_ms);
+
+/* Returns true if no job may move into the queue at @slot, which may be SLOT_NONE. */
+bool queue_is_closed(const struct fsm *fsm, uint32_t slot);
+
 /* Deletes an empty or expired queue. */
 void transition_queue_remove(struct fsm *fsm, uint32_t slot);
 

@@ -31,6 +31,7 @@ struct call_order {
     uint32_t wave;      /* For such a command: see struct planned_job. */
     struct buffer keys; /* For a bulk command: its ordered groups and unique keys. */
     struct withheld_jobs *withheld;
+    uint16_t place; /* The 1-based position in the list of actions that is in flight, or 0. */
     bool has_dependencies;
     bool is_admitted;
 };

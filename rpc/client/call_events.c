@@ -44,6 +44,10 @@ static bool fall_back(struct call_engine *calls, struct call *call)
 void call_engine_finish(struct call_engine *calls, struct call *call, enum kth_status status)
 {
     KTH_ASSERT(call->state != CALL_OVER);
+    if (call_carries_list(call)) {
+        call_sequence_end_list(&calls->open, call, status, &calls->over);
+        return;
+    }
     if (status == KTH_ERR_VERSION && call->state == CALL_SENT && fall_back(calls, call)) {
         call->message[0] = '\0';
         open_calls_return(&calls->open, call, 0);

@@ -1,10 +1,14 @@
 #include "rpc/client/call_sequence.h"
 
 #include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
 
 #include "raft_fsm/base/assert.h"
 #include "raft_fsm/command/command.h"
+#include "raft_fsm/command/result.h"
 #include "rpc/client/call_jobs.h"
+#include "rpc/client/values/safe_text.h"
 
 #define BLOCKED_GROUPS_MAX 65536u
 
@@ -92,6 +96,125 @@ static bool must_wait(const struct call_order *order)
     return false;
 }
 
+/* ---- Lists of actions ---- */
+
+/* Returns the call after @call in its sequence, or NULL. */
+static struct call *call_after(const struct call *call)
+{
+    struct ring *next = call->order.link.next;
+    return next == &call->order.sequence->calls ? NULL : call_at(next);
+}
+
+static bool is_listable(const struct call *call)
+{
+    return actions_allow(call->type) && !call->order.sequence->sends_singly;
+}
+
+/* Returns true if @call can join the list that starts at @first. A list names each job once, because
+ * two moves of one job would take effect again if the list were resent. */
+static bool can_join(const struct call *first, const struct call *call)
+{
+    if (!is_listable(call) || !call_is_open(call)) return false;
+    const uint8_t *id = call->command.data + COMMAND_HEADER_BYTES;
+    for (; first != NULL && first != call; first = call_after(first)) {
+        if (memcmp(first->command.data + COMMAND_HEADER_BYTES, id, KTH_ID_BYTES) == 0) return false;
+    }
+    return true;
+}
+
+/* Lets @carrier carry the commands of the calls after it. Those calls pause without a deadline,
+ * because they end with the carrier. If memory runs out, the carrier is sent alone. */
+static void begin_list(struct open_calls *open, struct call *carrier)
+{
+    struct buffer commands;
+    struct buffer list;
+    uint16_t count = 0;
+    buffer_init(&commands, KTH_COMMAND_BYTES_MAX);
+    buffer_init(&list, KTH_COMMAND_BYTES_MAX);
+    struct call *call = carrier;
+    for (; call != NULL && count < ACTIONS_MAX && can_join(carrier, call); count++) {
+        buffer_put(&commands, call->command.data, call->command.size);
+        call = call_after(call);
+    }
+    command_encode_actions(&list, &(struct command_actions){.commands = buffer_slice(&commands)});
+    bool is_alone = count < 2 || commands.failed || list.failed;
+    buffer_release(&commands);
+    if (is_alone) {
+        buffer_release(&list);
+        return;
+    }
+    carrier->order.sequence->own_command = carrier->command;
+    carrier->command = list;
+    carrier->type = COMMAND_ACTIONS;
+    carrier->order.place = 1;
+    call = call_after(carrier);
+    for (uint16_t place = 2; call != NULL && place <= count; place++) {
+        call->order.place = place;
+        open_calls_return(open, call, UINT64_MAX);
+        open_calls_set_deadline(open, call, UINT64_MAX);
+        call = call_after(call);
+    }
+}
+
+static void leave_list(struct call *call)
+{
+    if (call_carries_list(call)) {
+        buffer_release(&call->command);
+        call->command = call->order.sequence->own_command;
+        call->type = command_type_peek(buffer_slice(&call->command));
+    }
+    call->order.place = 0;
+}
+
+static void set_result(struct call *call, struct result_header result)
+{
+    if (result.status == KTH_OK) {
+        call->answer = result.body.size > 0 ? malloc(result.body.size) : NULL;
+        if (call->answer != NULL) {
+            memcpy(call->answer, result.body.data, result.body.size);
+            call->body = slice_of(call->answer, result.body.size);
+        } else {
+            result.status = KTH_ERR_UNKNOWN;
+        }
+    }
+    call->status = result.status;
+    if (result.status == KTH_OK) return;
+    safe_text_set(call->message, sizeof call->message, result.text, kth_status_text(result.status));
+}
+
+void call_sequence_end_list(struct open_calls *open, struct call *carrier, enum kth_status status,
+                            struct call_list *over)
+{
+    const struct call list = *carrier;
+    const struct result_header failure = {.status = status, .text = slice_text(list.message)};
+    /* A user may lack the permission for only some of the commands. */
+    bool is_rejected = status_is_unsupported(status) || status == KTH_ERR_REFUSED;
+    struct reader results;
+    reader_init(&results, list.body);
+    carrier->answer = NULL;
+    carrier->body = slice_of(NULL, 0);
+    carrier->message[0] = '\0';
+    carrier->order.sequence->sends_singly = is_rejected;
+    for (struct call *call = carrier; call != NULL && call->order.place != 0;
+         call = call_after(call)) {
+        leave_list(call);
+        call->maybe_applied = list.maybe_applied;
+        call->answered_by = list.answered_by;
+        if (is_rejected) {
+            open_calls_return(open, call, 0);
+            open_calls_set_deadline(open, call, list.deadline_ms);
+            continue;
+        }
+        set_result(call, status == KTH_OK ? action_result_next(&results) : failure);
+        open_calls_remove(open, call);
+        call->state = CALL_OVER;
+        call_list_add(over, call);
+    }
+    free(list.answer);
+}
+
+/* ---- Admitting and finishing calls ---- */
+
 enum call_admission call_sequence_admit(struct open_calls *open, struct call *call)
 {
     struct call_order *order = &call->order;
@@ -104,11 +227,12 @@ enum call_admission call_sequence_admit(struct open_calls *open, struct call *ca
                        "this part of the request was not sent, because an earlier part failed");
         return CALL_DECIDED;
     }
-    if (must_wait(order)) {
+    if (is_listable(call) ? order->link.previous != &sequence->calls : must_wait(order)) {
         open_calls_return(open, call, UINT64_MAX);
         return CALL_HELD;
     }
     order->is_admitted = true;
+    if (is_listable(call)) begin_list(open, call);
     if (sequence->blocked_status == KTH_OK) return CALL_ADMITTED;
     return call_jobs_withhold(call, &sequence->blocked) ? CALL_ADMITTED : CALL_DECIDED;
 }
@@ -118,8 +242,9 @@ static void record_outcome(struct call_sequence *sequence, const struct call *ca
     enum kth_status status = call->status;
     if (status == KTH_OK && call->order.keys.size > 0) {
         call_jobs_block_groups(call, &sequence->blocked, &sequence->blocked_status);
-    } else if (call_jobs_is_full(status)) {
-        sequence->failure = status;
+    } else if (call_jobs_is_full(status) ||
+               (status == KTH_ERR_CONFLICT && call->type == COMMAND_CHANGE)) {
+        sequence->failure = status; /* A queue is full or closed, which can end at any time. */
     } else if (status == KTH_ERR_TIMEOUT || status == KTH_ERR_UNKNOWN || status == KTH_ERR_NOMEM ||
                status == KTH_ERR_UNAVAILABLE) {
         sequence->failure = KTH_ERR_TIMEOUT; /* An unsent call definitely has no effect. */
@@ -129,13 +254,15 @@ static void record_outcome(struct call_sequence *sequence, const struct call *ca
 void call_sequence_leave(struct open_calls *open, struct call *call, uint64_t now_ms)
 {
     struct call_sequence *sequence = call->order.sequence;
+    leave_list(call);
     call_jobs_restore(call, sequence->blocked_status);
     record_outcome(sequence, call);
     buffer_release(&call->order.keys);
     ring_remove(&call->order.link);
     for (struct ring *at = sequence->calls.next; at != &sequence->calls; at = at->next) {
         struct call *held = call_at(at);
-        if (held->order.is_admitted || held->state != CALL_PAUSED) continue;
+        if (held->order.is_admitted || held->order.place != 0 || held->state != CALL_PAUSED)
+            continue;
         open_calls_return(open, held, 0);
         if (sequence->timeout_ms == 0) continue;
         open_calls_set_deadline(open, held, now_ms + sequence->timeout_ms);

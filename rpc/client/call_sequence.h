@@ -5,6 +5,10 @@
  * those with a job of the same ordered group or with the same unique key, and all of them if the
  * call has a job with dependencies. Other calls are pipelined, and sequences are independent.
  *
+ * Cancels, retries and changes share a commit instead of waiting for each other. The first open call
+ * carries the commands of the following calls as a list (COMMAND_ACTIONS), and each call gets its own
+ * result. If the cluster rejects a list, the sequence sends its commands singly from then on.
+ *
  * The order must also survive if the user sends the failed part of the request again:
  * - After a call has failed for a temporary reason, the calls whose order matters fail unsent.
  * - After an ordered job was rejected for lack of capacity, the later jobs of its group get the
@@ -27,6 +31,8 @@ struct call_sequence {
      * group counts as blocked. */
     struct buffer blocked;
     enum kth_status blocked_status;
+    bool sends_singly;
+    struct buffer own_command; /* That of the call that carries a list. */
 };
 
 /* Initializes @sequence. Unless @timeout_ms is 0, the deadlines of its held calls restart with
@@ -39,7 +45,8 @@ void call_sequence_release(struct call_sequence *sequence); /* No call may be op
 void call_sequence_add(struct call_sequence *sequence, struct call *call);
 
 /* Works like call_sequence_add() for an encoded command on one existing job. The command waits
- * for the earlier ones of the same ordered group or of a lower wave (see action_plan.h). */
+ * for the earlier ones of the same ordered group or of a lower wave (see action_plan.h). A caller
+ * that withdraws such a call must withdraw all calls of the sequence. */
 void call_sequence_add_action(struct call_sequence *sequence, struct call *call, uint64_t group,
                               uint32_t wave);
 
@@ -63,6 +70,16 @@ enum call_admission {
 
 /* Decides whether the queued @call may be sent. */
 enum call_admission call_sequence_admit(struct open_calls *open, struct call *call);
+
+static inline bool call_carries_list(const struct call *call)
+{
+    return call->order.place == 1;
+}
+
+/* Ends the list of @carrier, whose outcome is @status. Either gives each listed call its result and
+ * moves the call to @over, or requeues the calls to be sent singly. */
+void call_sequence_end_list(struct open_calls *open, struct call *carrier, enum kth_status status,
+                            struct call_list *over);
 
 /* Records the outcome of the finished or withdrawn @call, and requeues the held calls. */
 void call_sequence_leave(struct open_calls *open, struct call *call, uint64_t now_ms);

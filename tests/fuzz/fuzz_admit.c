@@ -162,7 +162,7 @@ static void check_object(const struct authorization *a, const struct command *co
 {
     uint8_t verbs = (uint8_t)command_info(command->type)->verb;
 #define CHECK_JOB(body, field)      check_job(a, verbs, &command->body.field)
-#define CHECK_JOBS(body, field)     check_completed(a, command->body)
+#define CHECK_JOBS(body, field)     check_completed(a, command->complete)
 #define CHECK_BATCH(body, field)    check_batch(a, verbs, &command->body.field)
 #define CHECK_QUEUE(body, field)    (void)0
 #define CHECK_QUEUES(body, field)   (void)0
@@ -218,11 +218,14 @@ static void carry_out(struct run *run, const struct authorization *a)
     if (command_is_query(command.type)) {
         fsm_query(run->fsm, a->bytes, &a->caller->visible, &run->answer);
     } else if (command_min_level(a->bytes) <= fsm_level(run->fsm)) {
-        check_names(a, &command);
-        apply(run, a->bytes);
-        if (command.type == COMMAND_CHANGE && (command.change.mask & CHANGE_QUEUE) != 0) {
-            run->has_moved_jobs = true;
+        struct slice rest = command.type == COMMAND_ACTIONS ? command.actions.commands : a->bytes;
+        while (actions_next(&rest, &command)) {
+            check_names(a, &command);
+            if (command.type == COMMAND_CHANGE && (command.change.mask & CHANGE_QUEUE) != 0) {
+                run->has_moved_jobs = true;
+            }
         }
+        apply(run, a->bytes);
     }
     check_answer(run, a->caller);
 }

@@ -189,6 +189,19 @@ static void put_complete(struct requests *r, struct buffer *to)
     command_encode_complete(to, items, COUNT(items));
 }
 
+static void put_actions(struct requests *r, struct buffer *to)
+{
+    struct buffer list;
+    struct command_change move = {.id = some_id(r), .mask = CHANGE_QUEUE};
+    move.queue = slice_text(some_queue(r)->name);
+    buffer_init(&list, KTH_COMMAND_BYTES_MAX);
+    command_encode_cancel(&list, &(struct command_cancel){.id = some_id(r)});
+    if (choose(r, 2) == 1) command_encode_change(&list, &move);
+    command_encode_retry(&list, &(struct command_retry){.id = some_id(r)});
+    command_encode_actions(to, &(struct command_actions){.commands = buffer_slice(&list)});
+    buffer_release(&list);
+}
+
 /* ---- Requests that are a list of fields ---- */
 
 /* Returns a queue name for a field that holds one, and otherwise mostly nothing. */
@@ -267,6 +280,7 @@ void requests_next(struct requests *r, struct buffer *to)
     case COMMAND_SCHEDULE_SET: put_schedule_set(r, to); break;
     case COMMAND_CLAIM: put_claim(r, to); break;
     case COMMAND_COMPLETE: put_complete(r, to); break;
+    case COMMAND_ACTIONS: put_actions(r, to); break;
     case COMMAND_SESSION_OPEN:
         command_encode_session_open(to, &(struct command_session_open){.session = some_id(r)});
         break;

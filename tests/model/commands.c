@@ -523,7 +523,8 @@ static void put_queue(struct commands *commands, struct buffer *to)
     case 2: command_encode_queue_purge(to, &purge); break;
     case 3:
         if (percent(commands, 50)) purge.state = KTH_JOB_EXECUTING;
-        command_encode_queue_purge_executing(to, &purge);
+        (purge.limit % 2 == 0 ? command_encode_queue_purge_executing
+                              : command_encode_closing_purge)(to, &purge);
         break;
     case 4: command_encode_queue_pause(to, &pause); break;
     default:
@@ -588,6 +589,22 @@ static void put_operate(struct commands *commands, struct buffer *to)
     }
 }
 
+static void put_actions(struct commands *commands, const struct model *model, struct buffer *to)
+{
+    struct buffer list;
+    buffer_init(&list, KTH_COMMAND_BYTES_MAX);
+    put_cancel(commands, model, &list);
+    for (uint64_t left = below(commands, 8); left > 0; left--) {
+        size_t at = list.size;
+        put_operate(commands, &list);
+        uint16_t type = command_type_peek(slice_of(list.data + at, list.size - at));
+        if (!actions_allow(type) && percent(commands, 95)) list.size = at;
+    }
+    command_encode_actions(
+        to, &(struct command_actions){(uint8_t)below(commands, 2), buffer_slice(&list)});
+    buffer_release(&list);
+}
+
 /* Appends a corrupt command with valid framing. The model and the state machine must treat it
  * identically. */
 static void damage(struct commands *commands, struct buffer *to, size_t begin)
@@ -623,7 +640,7 @@ static void put_command(struct commands *commands, const struct model *model, st
     } else if (choice < 74) {
         put_leased_verb(commands, model, to);
     } else if (choice < 80) {
-        put_cancel(commands, model, to);
+        (choice < 78 ? put_cancel : put_actions)(commands, model, to);
     } else if (choice < 81) {
         put_attributes(commands, model, to);
     } else if (choice < 88) {

@@ -82,6 +82,7 @@ static bool same_result(struct slice fsm_result, struct slice model_result)
     if (a.type == COMMAND_ENQUEUE || a.type == COMMAND_COMPLETE || a.type == COMMAND_BATCH_ADD) {
         return same_items(&a, &b);
     }
+    if (a.type == COMMAND_ACTIONS) return compare_results(a.body, b.body);
     if (a.type == COMMAND_DEAD) return same_dead(a.body, b.body);
     if (!slice_equal(a.body, b.body)) {
         SAY("command type %u: the results differ (%zu and %zu bytes)", a.type, a.body.size,

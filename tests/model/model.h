@@ -92,6 +92,7 @@ struct model_queue {
     uint64_t parts_at_ms;
     uint64_t served;
     uint64_t ungrouped_turn;
+    uint64_t closed_until_ms;
     uint64_t expiry_ms;        /* When the queue may expire if it stays idle; 0 if unknown. */
     struct pause_result pause; /* since_ms 0: nobody has said who paused it */
     struct queue_attributes attributes;

@@ -394,6 +394,7 @@ static bool may_prefetch(const struct model *model, const struct command_claim *
     if (job_unique_find(options, &unique) && unique.until == KTH_UNIQUE_START) return false;
     if (job_group_has_rules(options) || job_expiry_find(options, &expiry)) return false;
     uint16_t dead_letter_after = job->batch == NULL ? next->attributes.dead_letter_after : 0;
+    if (model_queue_is_closed(model, next->attributes.dead_letter_queue)) dead_letter_after = 0;
     if (dead_letter_after != 0 && job->view.attempts + 1 >= dead_letter_after) return false;
     return job->view.attempts + 2 <= job->view.max_attempts;
 }
@@ -788,6 +789,42 @@ static void apply_tick(struct model *model, struct buffer *results)
     result_end(results, begin);
 }
 
+static void apply_actions(struct model *model, struct command_actions list, struct buffer *results)
+{
+    struct command action;
+    size_t begin = result_begin(results, COMMAND_ACTIONS);
+    while (actions_next(&list.commands, &action)) {
+        if (action.type == COMMAND_CANCEL) apply_cancel(model, &action.cancel, results);
+        if (action.type == COMMAND_RETRY) model_retry(model, &action.retry, results);
+        if (action.type != COMMAND_CHANGE) continue;
+        bool creates = (action.change.mask & CHANGE_QUEUE) != 0 &&
+                       model_queue_find(model, action.change.queue) == NULL;
+        if (creates && list.flags == ACTIONS_NO_NEW_QUEUE) {
+            result_encode_status(results, COMMAND_CHANGE, KTH_ERR_CONFLICT, NULL);
+        } else {
+            model_change(model, &action.change, results);
+        }
+    }
+    result_end(results, begin);
+}
+
+/* Returns the feature level that a command needs, unless the command's own rule checks the level. */
+static uint32_t level_needed(uint16_t type, uint8_t version)
+{
+    if (version < 2) return type == COMMAND_ACTIONS ? 6 : 0;
+    switch (type) {
+    case COMMAND_SESSION_OPEN: return 2;
+    case COMMAND_BATCH_OPEN: return 3;
+    case COMMAND_COMPLETE:
+    case COMMAND_CHANGE: return 4;
+    case COMMAND_EXTEND:
+    case COMMAND_QUEUE_ATTRIBUTES: return 5;
+    case COMMAND_SNOOZE: return 6;
+    case COMMAND_QUEUE_PURGE: return version == 2 ? 4 : 6;
+    default: return version == 2 ? 3 : 4;
+    }
+}
+
 static void apply_command(struct model *model, struct slice bytes, struct buffer *results)
 {
     struct command command;
@@ -797,14 +834,7 @@ static void apply_command(struct model *model, struct slice bytes, struct buffer
         result_encode_status(results, type, status, NULL);
         return;
     }
-    uint32_t needed = type == COMMAND_BATCH_OPEN ? 3u : bytes.data[6] + 1u;
-    if (type == COMMAND_COMPLETE || type == COMMAND_QUEUE_PURGE || type == COMMAND_CHANGE) {
-        needed = 4;
-    }
-    if (needed > 4) needed = 4;
-    if (type == COMMAND_EXTEND || type == COMMAND_QUEUE_ATTRIBUTES) needed = 5;
-    if (type == COMMAND_SNOOZE) needed = 6;
-    if (bytes.data[6] >= 2 && model->level < (type == COMMAND_SESSION_OPEN ? 2 : needed)) {
+    if (model->level < level_needed(type, bytes.data[6])) {
         result_encode_status(results, type, KTH_ERR_VERSION, NULL);
         return;
     }
@@ -840,6 +870,7 @@ static void apply_command(struct model *model, struct slice bytes, struct buffer
     case COMMAND_CHECKPOINT: apply_checkpoint(model, &command.checkpoint, results); break;
     case COMMAND_RERUN: model_rerun(model, &command.rerun, results); break;
     case COMMAND_CHANGE: model_change(model, &command.change, results); break;
+    case COMMAND_ACTIONS: apply_actions(model, command.actions, results); break;
     case COMMAND_DEAD: model_dead(model, &command.dead, results); break;
     case COMMAND_QUEUE_SET: model_queue_set(model, &command.queue_set, results); break;
     case COMMAND_QUEUE_PAUSE: model_queue_pause(model, &command.queue_pause, results); break;

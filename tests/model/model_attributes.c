@@ -81,7 +81,7 @@ void model_dead_letter(struct model *model, struct model_job *job)
     const struct slice from = model_slice(job->view.queue);
     const struct queue_attributes rule = model_queue_find(model, from)->attributes;
     if (rule.dead_letter_after == 0 || job->view.attempts < rule.dead_letter_after) return;
-    if (job->batch != NULL) return;
+    if (job->batch != NULL || model_queue_is_closed(model, rule.dead_letter_queue)) return;
     if (model_group_is_ordered(job)) model_restart_retention(model, job);
     job->view.queue = model_bytes(model_queue_make(model, rule.dead_letter_queue)->name);
     job->view.available_at_ms = model->wall_ms;

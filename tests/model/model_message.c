@@ -84,6 +84,7 @@ void model_make_visible(struct model *model, struct model_job *job)
 {
     const struct model_queue *queue = model_queue_find(model, model_slice(job->view.queue));
     uint32_t after = job->batch == NULL ? queue->attributes.dead_letter_after : 0;
+    if (model_queue_is_closed(model, queue->attributes.dead_letter_queue)) after = 0;
     uint32_t receives = job->view.attempts + 1;
     if (receives >= job->view.max_attempts || (after != 0 && receives >= after)) {
         model_fail(model, job, KTH_EVENT_FAILED,

@@ -188,6 +188,10 @@ void model_change(struct model *model, const struct command_change *change, stru
         status = KTH_ERR_EXECUTING;
     } else if (is_finished(job) || (change->is_postponement && !model_is_in_line(model, job))) {
         status = KTH_ERR_STATE;
+    } else if ((change->mask & CHANGE_QUEUE) != 0 && model_queue_is_closed(model, change->queue) &&
+               !slice_equal(change->queue, model_slice(job->view.queue))) {
+        status =
+            change->is_strict && model_overtakes(model, job) ? KTH_ERR_STATE : KTH_ERR_CONFLICT;
     } else if (change->is_strict && !slice_equal(change->queue, model_slice(job->view.queue))) {
         struct command_change now = *change;
         now.mask |= CHANGE_SCHEDULE;

@@ -122,6 +122,7 @@ void model_queue_pause(struct model *model, const struct command_queue_pause *pa
                        struct buffer *results);
 void model_queue_set(struct model *model, const struct command_queue_set *set,
                      struct buffer *results);
+bool model_queue_is_closed(const struct model *model, struct slice name);
 void model_queue_delete(struct model *model, const struct command_queue_name *name,
                         struct buffer *results);
 void model_queue_purge(struct model *model, const struct command_queue_purge *purge,

@@ -289,6 +289,12 @@ void model_queue_pause(struct model *model, const struct command_queue_pause *pa
     result_end(results, begin);
 }
 
+bool model_queue_is_closed(const struct model *model, struct slice name)
+{
+    const struct model_queue *queue = model_queue_find(model, name);
+    return queue != NULL && model->lease_ms < queue->closed_until_ms;
+}
+
 void model_queue_delete(struct model *model, const struct command_queue_name *name,
                         struct buffer *results)
 {
@@ -343,6 +349,9 @@ void model_queue_purge(struct model *model, const struct command_queue_purge *pu
     if (status != KTH_OK) {
         result_encode_status(results, COMMAND_QUEUE_PURGE, status, NULL);
         return;
+    }
+    if (purge->closes_queue) {
+        model_queue_find(model, purge->queue)->closed_until_ms = model->lease_ms + 60000;
     }
     struct purge_result result = {.order_max = purge->order_max};
     if (result.order_max == 0) result.order_max = model->order;

@@ -100,7 +100,9 @@ static void play_line(struct world *world, struct words *words)
     } else if (strcmp(verb, "apply") == 0) {
         if (!world->together) blame("'apply' without 'together'");
         world->together = false;
+        world->is_list = words_take_flag(words, "list");
         world_apply(world);
+        world->is_list = false;
     } else if (world->together && direct(world, verb, words)) {
         blame("between 'together' and 'apply' only commands may stand");
     } else if (!world->together && direct(world, verb, words)) {

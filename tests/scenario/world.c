@@ -117,7 +117,7 @@ void world_apply(struct world *world)
 {
     bool founds = world->index == 0 && world->level > 1; /* then its level is the first command */
     struct entry_header header = {
-        .count = world->pending_count + (founds ? 1 : 0),
+        .count = (world->is_list ? 1 : world->pending_count) + (founds ? 1 : 0),
         .wall_ms = world->wall_ms,
         .lease_ms = world->lease_ms,
     };
@@ -131,7 +131,12 @@ void world_apply(struct world *world)
     if (at == NULL) blame("out of memory");
     entry_encode_header(at, &header);
     if (founds) command_encode_level(&entry, &(struct command_level){.level = world->level});
-    buffer_put(&entry, world->commands.data, world->commands.size);
+    if (world->is_list) {
+        command_encode_actions(&entry,
+                               &(struct command_actions){0, buffer_slice(&world->commands)});
+    } else {
+        buffer_put(&entry, world->commands.data, world->commands.size);
+    }
     buffer_put_slice32(&world->log, buffer_slice(&entry));
     if (entry.failed || world->log.failed) blame("the entry or the log is too large");
 
@@ -142,6 +147,7 @@ void world_apply(struct world *world)
     struct place here = place;
     reader_init(&stream, buffer_slice(&results));
     if (founds && result_split(&stream, &result) != KTH_OK) blame("there is no level");
+    if (world->is_list) reader_init(&stream, action_result_next(&stream).body);
     for (unsigned i = 0; i < world->pending_count; i++) {
         place = world->pending[i].place;
         if (result_split(&stream, &result) != KTH_OK) blame("there is no result");

@@ -48,6 +48,7 @@ struct world {
     struct pending pending[PENDING_MAX];
     unsigned pending_count;
     bool together;     /* between "together" and "apply" */
+    bool is_list;      /* The pending commands form one list of actions. */
     struct buffer log; /* Every log entry, each with its size. */
     uint64_t index;
 };

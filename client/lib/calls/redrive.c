@@ -1,6 +1,6 @@
 /* redrive.c - Moves jobs out of a dead-letter queue.
  *
- * Each job moves by its own command, so the cluster checks the permission on each target queue, and
+ * Each job has its own change command, so the cluster checks the permission on each target queue, and
  * an interrupted redrive loses nothing. */
 #include <stdlib.h>
 

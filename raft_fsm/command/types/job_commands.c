@@ -1,7 +1,7 @@
 #include "raft_fsm/base/text.h"
 #include "raft_fsm/command/decode.h"
 
-_Static_assert(KTH_NOTE_MAX == 255, "texts");
+_Static_assert(KTH_NOTE_MAX == 255 && ACTIONS_MAX == 1000, "texts");
 _Static_assert(KTH_CHECKPOINT_MAX == 32768, "texts");
 _Static_assert(KTH_TIME_MS_MAX == 253402300799999, "texts");
 
@@ -65,4 +65,39 @@ enum kth_status validate_change(const struct command_change *change, const char 
         return reject(WHY_QUEUE, why);
     }
     return KTH_OK;
+}
+
+bool actions_allow(uint16_t type)
+{
+    return type == COMMAND_CANCEL || type == COMMAND_RETRY || type == COMMAND_CHANGE;
+}
+
+bool actions_next(struct slice *commands, struct command *action_out)
+{
+    struct reader reader;
+    struct slice bytes;
+    reader_init(&reader, *commands);
+    if (command_split(&reader, &bytes) != KTH_OK) return false;
+    *commands = read_slice(&reader, reader_left(&reader));
+    return command_decode(bytes, action_out, NULL) == KTH_OK;
+}
+
+enum kth_status validate_actions(const struct command_actions *actions, const char **why)
+{
+    struct reader reader;
+    struct slice bytes;
+    struct command action;
+    if (actions->flags > ACTIONS_NO_NEW_QUEUE) {
+        return reject("the flags of a list of actions must be 0 or 1 (create no queue)", why);
+    }
+    reader_init(&reader, actions->commands);
+    for (uint32_t count = 0; count < ACTIONS_MAX && reader_left(&reader) > 0; count++) {
+        if (command_split(&reader, &bytes) != KTH_OK) return malformed(why);
+        if (!actions_allow(command_type_peek(bytes))) {
+            return reject("a list of actions can contain only cancel, retry and change", why);
+        }
+        enum kth_status status = command_decode(bytes, &action, why);
+        if (status != KTH_OK || reader_left(&reader) == 0) return status;
+    }
+    return reject("the number of actions is out of range; it must be 1 to 1000", why);
 }

@@ -47,6 +47,26 @@ struct command_change {
 #define FIELDS_command_change(F) \
     F(id, id), F(u8, mask), F(u16, priority), F(u64, schedule_at_ms), F(slice16, queue)
 
+#define ACTIONS_MAX          1000u
+#define ACTIONS_NO_NEW_QUEUE 1u /* A move to a missing queue gets KTH_ERR_CONFLICT. */
+
+/* Applies a list of cancel, retry and change commands in order. Each succeeds or fails on its own,
+ * and the body of the result consists of their results. A list that names each job once is as safe
+ * to resend as its commands. */
+struct command_actions {
+    uint8_t flags;
+    struct slice commands; /* 1 to ACTIONS_MAX complete commands. */
+};
+#define FIELDS_command_actions(F) F(u8, flags), F(slice32, commands)
+
+/* Returns true if a list may contain commands of @type. Their bodies start with the job's id. */
+bool actions_allow(uint16_t type);
+
+struct command;
+
+/* Decodes the first command of @commands and removes it. Returns false if no valid one is left. */
+bool actions_next(struct slice *commands, struct command *action_out);
+
 /* Reports the progress of an executing job and renews its lease. */
 struct command_progress {
     struct kth_id id;

@@ -43,6 +43,8 @@ struct command_queue_name {
 };
 #define FIELDS_command_queue_name(F) F(slice16, queue)
 
+#define QUEUE_CLOSED_MS 60000u
+
 /* Removes the jobs that are in one state, oldest first. */
 struct command_queue_purge {
     struct slice queue;
@@ -50,7 +52,10 @@ struct command_queue_purge {
     uint32_t limit;        /* 1 to KTH_PURGE_MAX jobs. */
     uint64_t before_ms;    /* Remove only jobs that finished before this time. 0 removes all. */
     uint64_t order_max;    /* 0 in the first command, then the value from the previous result. */
-    bool may_be_executing; /* Version 2. The worker of a purged job loses its lease. */
+    bool may_be_executing; /* Versions 2 and 3. The worker of a purged job loses its lease. */
+    /* Version 3, a step of a deletion. No job can move into the queue until the queue is deleted,
+     * or for QUEUE_CLOSED_MS if the deletion is abandoned. */
+    bool closes_queue;
 };
 #define FIELDS_command_queue_purge(F) \
     F(u8, state), F(u32, limit), F(u64, before_ms), F(u64, order_max), F(slice16, queue)

@@ -5,8 +5,10 @@
 
 bool dead_letter_is_due(const struct fsm *fsm, const struct job *job, uint32_t attempts)
 {
-    uint16_t after = queue_attributes_of(queue_at(&fsm->queues, job->queue)).dead_letter_after;
-    return after != 0 && attempts >= after && (job->flags & JOB_FLAG_MEMBER) == 0;
+    const struct queue_attributes rule = queue_attributes_of(queue_at(&fsm->queues, job->queue));
+    return rule.dead_letter_after != 0 && attempts >= rule.dead_letter_after &&
+           (job->flags & JOB_FLAG_MEMBER) == 0 &&
+           !queue_is_closed(fsm, queue_table_find(&fsm->queues, rule.dead_letter_queue));
 }
 
 void dead_letter_on_failure(struct fsm *fsm, uint32_t slot)

@@ -11,6 +11,7 @@
 #include "raft_fsm/command/result.h"
 #include "rpc/api/api_internal.h"
 #include "rpc/api/auth.h"
+#include "rpc/api/bulk/retry_window.h"
 #include "rpc/api/handlers/job_list.h"
 #include "rpc/client/action_plan.h"
 #include "rpc/client/os.h"
@@ -29,6 +30,7 @@
 #define SCAN_HAS_DEFERRED 2u
 #define SCAN_HAS_PROGRESS 4u
 #define SCAN_IS_REPEAT    8u
+#define SCAN_MERGES       16u /* Only dependents are left, and they pass through the window. */
 #define SCAN_SHIFT        56u /* The flags are the top byte of the continuation token's cutoff time. */
 
 struct filter_run;
@@ -72,6 +74,11 @@ struct filter_run {
     size_t next_dependency;
     size_t next;
     size_t open;
+    /* The pages in the window count as one page if the next request must repeat them. */
+    struct retry_window window;
+    uint64_t fetched_ms; /* When the first of those pages was requested. */
+    uint64_t merge_until_ms;
+    uint64_t done_before;
     struct action_plan plan; /* The jobs of the current page. */
     struct call_slot slots[CALL_SLOTS];
 };
@@ -89,6 +96,7 @@ static void run_free(void *handler_state)
     buffer_release(&run->texts);
     buffer_release(&run->list.body);
     action_plan_release(&run->plan);
+    retry_window_release(&run->window);
     free(run);
 }
 
@@ -147,6 +155,9 @@ static void page_fetch(struct filter_run *run)
     struct slice cursor = run->list.cursor;
     run->before_size = cursor.size;
     run->refused_before = run->refused;
+    run->done_before = run->done;
+    run->fetched_ms = os_now_ms();
+    run->merge_until_ms = api_run_until(run->request, API_RUN_MS / 2);
     if (cursor.size > 0) memcpy(run->before_bytes, cursor.data, cursor.size);
     list_run(&run->list);
 }
@@ -156,7 +167,7 @@ static void page_fetch(struct filter_run *run)
  * or has changed after the cutoff time. */
 static void stop_early(struct filter_run *run)
 {
-    if (run->done + run->refused == 0) {
+    if (run->failure != KTH_OK && run->done + run->refused == 0) {
         api_reject(run->request, run->failure, NULL, run->why);
         return;
     }
@@ -165,17 +176,35 @@ static void stop_early(struct filter_run *run)
     respond(run);
 }
 
+static void page_start(struct filter_run *run);
+
+/* Returns the flags of the scan that follows one with the flags @scan. */
+static unsigned next_scan(unsigned scan)
+{
+    /* If a scan has made no progress, the remaining dependencies will not be retried. */
+    if ((scan & SCAN_HAS_PROGRESS) == 0) return SCAN_IS_REPEAT;
+    return SCAN_IS_REPEAT | SCAN_MAY_DEFER | ((scan & SCAN_IS_REPEAT) != 0 ? SCAN_MERGES : 0);
+}
+
 static void page_done(struct filter_run *run)
 {
     run->plan.count = run->next = run->next_dependency = 0;
+    if (run->failure == KTH_OK && !retry_window_is_empty(&run->window)) {
+        if (os_now_ms() < run->until_ms) {
+            page_start(run);
+            return;
+        }
+        /* Without progress, the next request would fill the same window. */
+        if (run->done == run->done_before) run->scan &= ~SCAN_MERGES;
+        run->is_cut = true;
+    }
     if (run->is_cut) run->refused = run->refused_before; /* The next request counts the others. */
     if (run->failure != KTH_OK || run->is_cut) {
         stop_early(run);
         return;
     }
     if (run->list.ended && (run->scan & SCAN_HAS_DEFERRED) != 0) {
-        /* If a scan has made no progress, the remaining dependencies will not be retried. */
-        run->scan = SCAN_IS_REPEAT | ((run->scan & SCAN_HAS_PROGRESS) != 0 ? SCAN_MAY_DEFER : 0);
+        run->scan = next_scan(run->scan);
         run->list.ended = false;
     }
     if (run->list.ended || os_now_ms() >= run->until_ms) {
@@ -218,7 +247,7 @@ static void count(struct filter_run *run, unsigned code, const struct call *call
     if (code == 200) {
         run->done++;
         if (run->scan != 0) run->scan |= SCAN_HAS_PROGRESS;
-        /* Jobs that wait for each other take a write each, so their page can exceed the run time. */
+        /* Jobs that wait for each other take several writes, so a page can exceed the run time. */
         bool can_cut = call->order.sequence != NULL && run->next < run->plan.count &&
                        (!run->may_repeat || call->type == COMMAND_RETRY);
         if (can_cut && os_now_ms() >= run->until_ms) {
@@ -314,6 +343,11 @@ static void take_job(struct list *list, const struct kth_job *job)
     size_t dependencies = run->plan.dependency_count;
     if (!applies_to(run, job) || run->plan.count == ACTION_PLAN_JOBS_MAX) return;
     if (job->history_count == 0) run->may_repeat = true;
+    if ((run->scan & SCAN_MERGES) != 0) {
+        if (!retry_window_add(&run->window, job))
+            record_failure(run, KTH_ERR_OVERLOADED, "out of memory");
+        return;
+    }
     action_plan_set(&run->plan, run->plan.count, job);
     struct planned_job *planned = &run->plan.jobs[run->plan.count];
     /* The job that blocks an ordered group is cancelled last, but must be retried first. The ordered
@@ -381,6 +415,30 @@ static void on_lookup(struct call *call)
     if (--run->open == 0) page_send(run);
 }
 
+static void page_start(struct filter_run *run)
+{
+    if (run->failure == KTH_OK) retry_window_take(&run->window, &run->plan);
+    for (size_t i = 0; i < CALL_SLOTS && run->scan != 0; i++) {
+        look_up_next(&run->slots[i]);
+    }
+    if (run->open == 0) page_send(run);
+}
+
+/* Adds another page to the window, or starts to retry the window's jobs. */
+static void merge_pages(struct filter_run *run)
+{
+    uint64_t now_ms = os_now_ms();
+    if (!run->list.ended && !retry_window_is_full(&run->window) && now_ms < run->merge_until_ms) {
+        list_run(&run->list);
+        return;
+    }
+    /* The next request lists the remaining jobs again, so retrying gets as much time as listing. */
+    uint64_t until_ms = api_run_until(run->request, now_ms - run->fetched_ms);
+    if (run->until_ms != 0 && run->until_ms < until_ms) run->until_ms = until_ms;
+    retry_window_sort(&run->window);
+    page_start(run);
+}
+
 static void on_page(struct list *list, bool good)
 {
     struct filter_run *run = list->request->handler_state;
@@ -397,10 +455,11 @@ static void on_page(struct list *list, bool good)
         run->done += run->plan.count;
         run->next = run->plan.count;
     }
-    for (size_t i = 0; i < CALL_SLOTS && run->scan != 0; i++) {
-        look_up_next(&run->slots[i]);
+    if (run->failure == KTH_OK && !retry_window_is_empty(&run->window)) {
+        merge_pages(run);
+    } else {
+        page_start(run);
     }
-    if (run->open == 0) page_send(run);
 }
 
 /* ---- Parsing and starting ---- */
@@ -577,7 +636,7 @@ static void query_clock(struct api_request *request)
 static void on_stop(struct api_request *request)
 {
     struct filter_run *run = request->handler_state;
-    run->until_ms = 0;
+    run->until_ms = run->merge_until_ms = 0;
 }
 
 static struct filter_run *run_new(struct api_request *request, const struct job_action *action,
@@ -592,6 +651,7 @@ static struct filter_run *run_new(struct api_request *request, const struct job_
         field_error_set(fault, KTH_ERR_NOMEM, NULL, "out of memory");
     }
     run->until_ms = api_run_until(request, run_ms);
+    retry_window_init(&run->window);
     buffer_init(&run->first_body, FIRST_BODY_MAX);
     buffer_init(&run->action_fields, NEXT_MAX);
     buffer_init(&run->texts, NEXT_MAX);
@@ -652,6 +712,7 @@ void job_action_filter_begin(struct api_request *request, const struct job_actio
     read_body(run, is_continuation, &fault);
     if (api_reject_if_invalid(request, &fault)) return;
     if (is_continuation) {
+        if (run->plan.dependencies == NULL || run->dry) run->scan = 0; /* The token is untrusted. */
         page_fetch(run);
         return;
     }

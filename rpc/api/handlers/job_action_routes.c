@@ -17,7 +17,7 @@
 #include "rpc/client/action_plan.h"
 #include "rpc/json/json_read.h"
 
-#define CALL_SLOTS 64u
+#define CALL_SLOTS_MAX 256u
 
 _Static_assert(JOB_ROWS_MAX <= ACTION_PLAN_JOBS_MAX, "a plan must hold every row");
 
@@ -85,15 +85,16 @@ struct bulk_action {
     size_t next; /* Index of the next job of the plan to send. */
     size_t count;
     size_t finished;
-    bool refused; /* At least one row was rejected. */
-    struct call_slot slots[CALL_SLOTS];
+    bool refused;                        /* At least one row was rejected. */
     struct buffer results[JOB_ROWS_MAX]; /* The JSON result of each row. */
+    size_t slot_count;
+    struct call_slot slots[];
 };
 
 static void bulk_action_free(void *handler_state)
 {
     struct bulk_action *bulk = handler_state;
-    for (size_t i = 0; i < CALL_SLOTS; i++) {
+    for (size_t i = 0; i < bulk->slot_count; i++) {
         node_conn_cancel(&bulk->slots[i].upstream);
         call_release(&bulk->slots[i].upstream.call);
     }
@@ -165,7 +166,7 @@ static void slot_next(struct call_slot *slot)
 static void send_rows(struct bulk_action *bulk)
 {
     action_plan_sort(&bulk->plan);
-    for (size_t i = 0; i < CALL_SLOTS && bulk->next < bulk->count; i++) {
+    for (size_t i = 0; i < bulk->slot_count && bulk->next < bulk->count; i++) {
         slot_next(&bulk->slots[i]);
     }
     if (bulk->finished == bulk->count) respond_bulk(bulk);
@@ -226,16 +227,21 @@ void jobs_apply_action(struct api_request *request)
         job_action_filter_begin(request, action_of(request));
         return;
     }
-    struct bulk_action *bulk = api_state_alloc(request, sizeof *bulk, bulk_action_free);
+    struct json_cursor rows;
+    size_t count = 0;
+    if (!job_rows_read(request, &rows, &count)) return;
+    size_t slot_count = count < CALL_SLOTS_MAX ? count : CALL_SLOTS_MAX;
+    size_t size = sizeof(struct bulk_action) + slot_count * sizeof(struct call_slot);
+    struct bulk_action *bulk = api_state_alloc(request, size, bulk_action_free);
     if (bulk == NULL) return;
     bulk->request = request;
-    for (size_t i = 0; i < CALL_SLOTS; i++) {
+    bulk->count = count;
+    bulk->slot_count = slot_count;
+    for (size_t i = 0; i < bulk->slot_count; i++) {
         call_init(&bulk->slots[i].upstream.call, KTH_COMMAND_BYTES_MAX);
         bulk->slots[i].bulk = bulk;
     }
     bulk->action = action_of(request);
-    struct json_cursor rows;
-    if (!job_rows_read(request, &rows, &bulk->count)) return;
     for (size_t i = 0; i < bulk->count; i++) {
         (void)json_next_item(&rows, &bulk->rows[i]);
         buffer_init(&bulk->results[i], REQUEST_RESPONSE_MAX);
@@ -245,7 +251,7 @@ void jobs_apply_action(struct api_request *request)
         return;
     }
     bulk->plan.count = bulk->count;
-    for (size_t i = 0; i < CALL_SLOTS && bulk->count > 1; i++) {
+    for (size_t i = 0; i < bulk->slot_count && bulk->count > 1; i++) {
         look_up_next(&bulk->slots[i]);
     }
     if (bulk->open_lookups == 0) send_rows(bulk);

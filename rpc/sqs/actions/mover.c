@@ -12,8 +12,8 @@
 #define MOVERS_MAX 100u
 #define ROUND_MS   1000u
 #define HOURS_MAX  36u /* As at Amazon. */
-/* DeleteQueue purges until its queue is empty. Without this rest between rounds, the deletion of a
- * destination would continue until it had removed the task's whole backlog. */
+/* The rest between rounds gives a user the time to stop a mistaken task. Below feature level 6, it
+ * also lets the deletion of a destination end before it has removed the task's whole backlog. */
 #define REST_MS 500u
 
 static const uint8_t states[] = {REDRIVE_STATES};
@@ -27,10 +27,11 @@ struct mover {
     uint32_t rate;
     uint64_t moved;
     uint64_t total;
-    bool has_ended; /* The record that is being stored is the last one. */
+    bool has_ended;    /* The record that is being stored is the last one. */
+    bool sends_singly; /* The cluster has rejected a list of moves. */
 
     uint64_t round_end_ms;
-    struct slice found; /* The last destination that this round has looked up, in `commands`. */
+    struct slice found; /* The last destination that this round has used, in `commands`. */
     bool pauses;        /* The next round starts only at round_end_ms. */
 
     /* The current pass over the queue's lists, and its current page. */
@@ -39,7 +40,8 @@ struct mover {
     uint64_t moved_before;  /* The value of `moved` when the pass started. */
     bool lacks_source;      /* The page ends at a message that has no queue to return to. */
     struct buffer commands; /* One for each listed message. */
-    struct reader unsent;
+    struct slice unsent;
+    size_t listed; /* How many of those commands are in the list that is in flight. */
 };
 
 static struct mover *mover_of(const struct sqs_request *request)
@@ -89,52 +91,96 @@ static void start_pass(struct mover *mover)
     mover->moved_before = mover->moved;
     mover->lacks_source = false;
     buffer_clear(&mover->cursor);
-    reader_init(&mover->unsent, slice_text(""));
+    mover->unsent = slice_text("");
+}
+
+static void fail_destination(struct sqs_request *request)
+{
+    sqs_fail(&request->error, SQS_NO_RESOURCE,
+             "the queue '%.*s' does not exist, or the user '%s' has no permission on it",
+             SQS_QUOTE(mover_of(request)->found), request->identity.user);
+}
+
+/* Records the outcome of the first unsent command, and removes that command. */
+static void count_move(struct mover *mover, struct result_header result)
+{
+    struct command command;
+    if (actions_next(&mover->unsent, &command)) mover->found = command.change.queue;
+    if (result.status == KTH_OK) {
+        mover->moved++;
+        mover->pauses = mover->rate > 0 && mover->moved < mover->total;
+    } else if (result.status == KTH_ERR_CONFLICT) {
+        fail_destination(mover->request);
+    } else if (!redrive_is_taken(result.status)) {
+        sqs_fail_status(&mover->request->error, result.status, result.text);
+    }
 }
 
 static void on_moved(struct sqs_request *request)
 {
     struct mover *mover = mover_of(request);
-    enum kth_status status = sqs_result(request)->status;
-    if (status != KTH_OK && !redrive_is_taken(status)) {
-        fail(request);
-        return;
+    const struct call *call = sqs_result(request);
+    bool is_list = !mover->sends_singly;
+    if (is_list && call->status == KTH_OK) {
+        struct reader results;
+        reader_init(&results, call->body);
+        for (size_t i = 0; i < mover->listed; i++) {
+            count_move(mover, action_result_next(&results));
+        }
+    } else if (is_list &&
+               (status_is_unsupported(call->status) || call->status == KTH_ERR_REFUSED)) {
+        mover->sends_singly = true;
+    } else {
+        count_move(mover, (struct result_header){.status = call->status,
+                                                 .text = slice_text(call->message)});
     }
-    mover->moved += status == KTH_OK;
-    if (status == KTH_OK) mover->pauses = mover->rate > 0 && mover->moved < mover->total;
-    move_next(request);
+    request->http->deadline_ms = os_now_ms() + SQS_REQUEST_MS;
+    (sqs_is_ok(&request->error) ? move_next : read_record)(request);
 }
 
-static void send_next(struct sqs_request *request);
+/* Moves the rest of the page with one command, up to the task's total. */
+static void send_list(struct sqs_request *request)
+{
+    struct mover *mover = mover_of(request);
+    struct slice rest = mover->unsent;
+    struct command command;
+    mover->listed = 0;
+    while (mover->moved + mover->listed < mover->total && actions_next(&rest, &command)) {
+        mover->listed++;
+    }
+    const struct command_actions list = {
+        .flags = ACTIONS_NO_NEW_QUEUE,
+        .commands = slice_of(mover->unsent.data, mover->unsent.size - rest.size)};
+    command_encode_actions(api_command(request->http), &list);
+    sqs_call(request, on_moved);
+}
+
+static void send_one(struct sqs_request *request);
 
 static void on_destination(struct sqs_request *request)
 {
     enum kth_status status = sqs_result(request)->status;
     if (status == KTH_ERR_NOT_FOUND) {
-        sqs_fail(&request->error, SQS_NO_RESOURCE,
-                 "the queue '%.*s' does not exist, or the user '%s' has no permission on it",
-                 SQS_QUOTE(mover_of(request)->found), request->identity.user);
+        fail_destination(request);
         read_record(request);
     } else {
-        (status == KTH_OK ? send_next : fail)(request);
+        (status == KTH_OK ? send_one : fail)(request);
     }
 }
 
 /* Looks up the destination first, because a move would create a deleted queue without its settings. */
-static void send_next(struct sqs_request *request)
+static void send_one(struct sqs_request *request)
 {
     struct mover *mover = mover_of(request);
-    struct reader rest = mover->unsent;
-    struct slice bytes;
+    struct slice rest = mover->unsent;
     struct command command;
-    if (command_split(&rest, &bytes) != KTH_OK || command_decode(bytes, &command, NULL) != KTH_OK) {
+    if (!actions_next(&rest, &command)) {
         fail(request);
     } else if (!slice_equal(command.change.queue, mover->found)) {
         mover->found = command.change.queue;
         sqs_query_queue(request, mover->found, on_destination);
     } else {
-        mover->unsent = rest;
-        buffer_put(api_command(request->http), bytes.data, bytes.size);
+        buffer_put(api_command(request->http), command.bytes.data, command.bytes.size);
         sqs_call(request, on_moved);
     }
 }
@@ -146,8 +192,8 @@ static void move_next(struct sqs_request *request)
     if (request->http->api->stopping) {
         read_record(request);
     } else if (now_ms < mover->round_end_ms && mover->moved < mover->total &&
-               reader_left(&mover->unsent) > 0) {
-        send_next(request);
+               mover->unsent.size > 0) {
+        (mover->sends_singly ? send_one : send_list)(request);
     } else {
         uint64_t rest_ms = mover->found.size > 0 && mover->moved < mover->total ? REST_MS : 0;
         if (mover->pauses && now_ms + rest_ms < mover->round_end_ms) {
@@ -187,8 +233,7 @@ static void on_stored(struct sqs_request *request)
 /* Starts another pass after the last page, and while the task waits for a message in flight. */
 static void plan_round(struct mover *mover, const struct queue_row *queue)
 {
-    bool is_over =
-        mover->state == sizeof states && reader_left(&mover->unsent) == 0 && !mover->lacks_source;
+    bool is_over = mover->state == sizeof states && mover->unsent.size == 0 && !mover->lacks_source;
     mover->pauses = count_awaited(queue) > 0 || (is_over && mover->moved == mover->moved_before);
     if (mover->pauses || is_over) start_pass(mover);
 }
@@ -205,7 +250,7 @@ static void update(struct mover *mover, const struct queue_row *queue, struct sq
         task->status = SQS_MOVE_CANCELLED;
     } else if (is_done && sqs_is_ok(err)) {
         task->status = SQS_MOVE_COMPLETED;
-    } else if (mover->lacks_source && reader_left(&mover->unsent) == 0) {
+    } else if (mover->lacks_source && mover->unsent.size == 0) {
         sqs_fail(err, SQS_INVALID_VALUE, "CouldNotDetermineMessageSource"); /* Amazon's text. */
     } else if (mover->request->http->api->stopping) {
         sqs_fail(err, SQS_UNAVAILABLE, "the task's node was shut down; start another task");
@@ -274,7 +319,7 @@ static void on_listed(struct sqs_request *request)
     buffer_put(&mover->cursor, cursor.data, cursor.size);
     if (cursor.size == 0) mover->state++;
     if (mover->commands.failed || mover->cursor.failed) sqs_fail_resources(&request->error);
-    reader_init(&mover->unsent, buffer_slice(&mover->commands));
+    mover->unsent = buffer_slice(&mover->commands);
     read_record(request);
 }
 
@@ -283,7 +328,7 @@ static void start_round(uv_timer_t *timer)
     const struct mover *mover = timer->data;
     struct sqs_request *request = mover->request;
     request->http->deadline_ms = os_now_ms() + SQS_REQUEST_MS;
-    if (reader_left(&mover->unsent) > 0 || mover->lacks_source || mover->state == sizeof states) {
+    if (mover->unsent.size > 0 || mover->lacks_source || mover->state == sizeof states) {
         read_record(request);
         return;
     }

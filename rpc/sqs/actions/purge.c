@@ -1,6 +1,7 @@
 /* purge.c - PurgeQueue and DeleteQueue, which remove a queue's jobs one state at a time.
  *
- * Once the first step has started, a purge continues even if its client disconnects. */
+ * Once the first step has started, a purge continues even if its client disconnects. The steps of a
+ * deletion close the queue, so that they remove no job that is still being moved from elsewhere. */
 #include "rpc/sqs/actions/request.h"
 
 /* Jobs change their state during a purge. A job that escapes one step, because it is claimed or its
@@ -72,7 +73,9 @@ static void next_step(struct sqs_request *request)
                                                     .state = steps[purge->step],
                                                     .limit = KTH_PURGE_MAX,
                                                     .order_max = purge->order_max};
-        command_encode_queue_purge_executing(api_command(request->http), &command);
+        (purge->deletes_queue
+             ? command_encode_closing_purge
+             : command_encode_queue_purge_executing)(api_command(request->http), &command);
         sqs_call(request, on_purged);
     } else if (purge->deletes_queue) {
         const struct command_queue_name command = {.queue = request->queue};

@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # Tests that the bulk requests of the CLI and of the HTTP API keep the order of an ordered group.
 #
-# Commands in flight can overtake each other in a failover, so each must wait for the previous one. A node puts the commands that
-# arrive together into one log entry, so the number of entries shows whether they waited.
+# Commands in flight can overtake each other in a failover, so the jobs must share one command. In an older cluster, each job's
+# command must wait for the previous one. The number of log entries shows which of the two has happened.
 # shellcheck source=tests/integration/shell/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
 cd "$scratch" || exit 1
@@ -12,7 +12,7 @@ export KATHIKON_NODES=127.0.0.1:$port KATHIKON_TIMEOUT=$((30 * factor))s PATH=$b
 url=http://127.0.0.1:$((port + 80))
 env "$mark=1" "$kathikond" --data node --payload_max 16M --listen_client "$KATHIKON_NODES" 2>>log &
 within 10 kathikon stats >/dev/null || fail 'the node does not respond'
-count=40
+count=40 singly=0
 
 ordered_jobs() { # QUEUE COUNT
   jq -nc "range($2) | {worker: \"w\", queue: \"$1\", group: \"g\", group_ordered: true, tags: [tostring]}"
@@ -38,21 +38,25 @@ keeps_order() { # QUEUE COMMAND...
   local before
   before=$(entries)
   "${@:2}" >/dev/null || fail "$2 $3"
-  [ $(($(entries) - before)) -ge $count ] || fail "$2 $3 had several jobs of the group in flight"
+  [ $(($(entries) - before >= count)) = $singly ] || fail "$2 $3 took $(($(entries) - before)) log entries"
   [ "$(available "$1" "map(.tags[0] | tonumber) == [range($count)]")" = true ] || fail "$2 $3 changed the order"
 }
 
-ordered_jobs a $count | upload /v1/jobs >/dev/null
-ids=$(available a '{jobs: map({id})}')
-keeps_order b kathikon group move a g b --yes
-keeps_order c kathikon queues redrive b --to c
-keeps_order d post change '{"where": {"state": "available", "queue": "c"}, "queue": "d"}'
-keeps_order e post change "$(jq '.jobs[].queue = "e"' <<<"$ids")"
-post cancel "$ids" >/dev/null
-keeps_order e post retry '{"where": {"state": "cancelled", "queue": "e"}}'
-post cancel "$ids" >/dev/null
-keeps_order e post retry "$ids"
-passed 'moves, redrives and retries send the jobs of an ordered group one at a time'
+actions_keep_order() {
+  ordered_jobs a $count | upload /v1/jobs >/dev/null
+  ids=$(available a '{jobs: map({id})}')
+  keeps_order b kathikon group move a g b --yes
+  keeps_order c kathikon queues redrive b --to c
+  keeps_order d post change '{"where": {"state": "available", "queue": "c"}, "queue": "d"}'
+  keeps_order e post change "$(jq '.jobs[].queue = "e"' <<<"$ids")"
+  post cancel "$ids" >/dev/null
+  keeps_order e post retry '{"where": {"state": "cancelled", "queue": "e"}}'
+  post cancel "$ids" >/dev/null
+  keeps_order e post retry "$ids"
+}
+
+actions_keep_order
+passed 'moves, redrives and retries send the jobs of an ordered group together'
 
 # Line 1001 is in a later command than the first rejected line, and the queue could have room by then.
 for queue in http cli; do
@@ -105,7 +109,7 @@ mapfile -t backward < <(jq -rs 'reverse[].id' chain.jsonl)
 
 retry_where() { # FILTER. Prints the number of jobs that each request has retried.
   local body="{\"where\": $1}"
-  for _ in {1..50}; do
+  for _ in {1..200}; do
     post 'retry?run_ms=0' "$body" >step && jq .done step || return
     body=$(jq -ce 'select(.more) | {next}' step) || return 0
   done
@@ -124,6 +128,17 @@ retries_chain post retry "$(jq -cs '{jobs: map({id}) | reverse}' chain.jsonl)"
 retries_chain retry_where '{"state": "cancelled", "worker": "chain"}'
 retries_chain kathikon retry "${backward[@]}"
 passed 'a bulk retry handles dependencies first'
+
+jq -nc 'def id: "2" * 28 + tostring; range(1000; 2200) | {id: id, worker: "links", queue: "links\(. % 3)"} +
+  if . > 1000 then {after: [. - 1 | id]} else {} end' | upload /v1/jobs >/dev/null
+has_links() { # STATE COUNT
+  [ "$(curl -sSf -H 'Accept: application/x-ndjson' "$url/v1/jobs?state=$1&worker=links" | grep -c '"id"')" = "$2" ]
+}
+post cancel "$(available links1 '{jobs: map({id})}')" >/dev/null
+within 10 has_links cancelled 1200 || fail 'the chain was not cancelled'
+retry_where '{"state": "cancelled", "worker": "links"}' >/dev/null || fail 'the retry takes a request for each link'
+has_links scheduled 1199 || fail 'the retry did not restore the chain'
+passed 'a retry by filter needs few scans for a chain that alternates between queues'
 
 charge=$(kathikon enqueue pay --queue charges --unique k) && ship=$(kathikon enqueue pay --queue ships --after "$charge")
 { kathikon cancel "$charge" && kathikon enqueue rival --queue charges --unique k; } >/dev/null || fail 'cancel'
@@ -158,3 +173,7 @@ ids=$(jq -cs '{jobs: .[:3] | map({id})}' chain.jsonl)
 { post cancel "$ids" && post retry "$ids"; } >/dev/null || fail 'cancel and retry'
 [ "$(available z '{jobs: map({id})}')" = "$ids" ] || fail "the retry left $(available z 'map(.id)')"
 passed 'at feature level 4, a retry keeps the order of its rows'
+
+singly=1
+actions_keep_order
+passed 'an older cluster gets the jobs of an ordered group one at a time'

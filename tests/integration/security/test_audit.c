@@ -41,6 +41,7 @@ static void send_example(const char *name, enum command_kind kind)
     assert_true(golden_load(file, &bytes));
     /* The example adds to no batch, so it is a running job's plain enqueue. */
     if (strcmp(name, "batch_add") == 0) name = "enqueue";
+    if (strcmp(name, "actions") == 0) name = "change"; /* Each action has its own line. */
     (void)snprintf(line, sizeof(line), "\"command\":\"%s\"", name);
     assert_int_equal(truncate(path, 0), 0);
     assert_true(raw_open(&raw, cluster.client_ports[0]));

@@ -104,6 +104,15 @@ post_as() { # TEAM PATH BODY
   post_as shop "jobs/$stored/complete" '{"token":1}'
   last_audited complete '.jobs == [$stored] and .status == "ERR_NOT_FOUND"'
 }
+
+# Ordered jobs share a command, but each has its own permission check and its own line.
+"$kathikon" --token-file "$scratch/first" user set crew manage,enqueue:crew >"$scratch/crew.token" 2>/dev/null
+rows=$(jq -nc --arg taken "$taken" '{jobs: [{id: ("5" * 32)}, {id: $taken}]}')
+post_as crew jobs/enqueue "$(jq '.jobs[] += {worker: "w", queue: "crew", group: "g", group_ordered: true}' <<<"$rows")"
+post_as crew jobs/change "$(jq '.jobs[0].queue = "shop" | .jobs[1].schedule_in_ms = 1' <<<"$rows")"
+post_as crew jobs/cancel "$rows"
+jq -r 'select(.user == "crew" and .job) | .command, .job[:6], .status' "$scratch/audit" | xargs >"$scratch/out"
+expect_text "$scratch/out" 'change 555555 refused change 6f776e ok cancel 555555 ok cancel 6f776e ok'
 mv "$scratch/audit" "$scratch/audit.1"
 kill -HUP "$closed"
 within 20 test -e "$scratch/audit" || fail 'after a rotation there is no new file'

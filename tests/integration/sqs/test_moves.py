@@ -36,6 +36,11 @@ def drain(queue):
     return bodies
 
 
+def read(path):
+    with urllib.request.urlopen(f"{TWO.endpoint}/v1/{path}") as response:
+        return json.load(response)
+
+
 def post(path, **body):
     request = urllib.request.Request(f"{TWO.endpoint}/v1/{path}", json.dumps(body).encode(), {"Content-Type": "application/json"})
     with urllib.request.urlopen(request) as response:
@@ -121,6 +126,16 @@ class Moves(Fixture):
         TWO.DeleteQueue(QueueUrl=self.target)
         self.assertIn("Messages", TWO.ReceiveMessage(QueueUrl=self.dead))
         self.outcome()
+
+    def test_a_page_of_messages_moves_in_one_commit(self):
+        self.dead, self.target = create(".fifo"), create(".fifo")
+        send(self.dead, "abcdefghij")
+        self.start()
+        self.assertEqual(self.outcome(), ("COMPLETED", 10, 10))
+        times = set()
+        for job in read(f"jobs?state=available&queue={self.target}")["jobs"]:
+            times.add(read(f"jobs/{job['id']}")["history"][-1]["at_ms"])
+        self.assertEqual((len(times), drain(self.target)), (1, "abcdefghij"))
 
     def test_the_rate_limits_the_messages_of_each_round(self):
         send(self.dead, "abc")

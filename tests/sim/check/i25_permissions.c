@@ -210,6 +210,18 @@ static bool may_set_attributes(const struct span *span, const struct command_que
     return may(span, MANAGE, set->queue) && (target.size == 0 || may(span, ENQUEUE, target));
 }
 
+static bool may_act(struct sim *sim, const struct span *span, struct slice commands)
+{
+    struct command action;
+    bool may_all = true;
+    while (may_all && actions_next(&commands, &action)) {
+        if (action.type == COMMAND_CANCEL) may_all = may_job(sim, span, MANAGE, &action.cancel.id);
+        if (action.type == COMMAND_RETRY) may_all = may_job(sim, span, MANAGE, &action.retry.id);
+        if (action.type == COMMAND_CHANGE) may_all = may_change(sim, span, &action.change);
+    }
+    return may_all;
+}
+
 static bool is_allowed(struct sim *sim, const struct span *span, const struct command *command)
 {
     switch (command->type) {
@@ -227,6 +239,7 @@ static bool is_allowed(struct sim *sim, const struct span *span, const struct co
     case COMMAND_HEARTBEAT: return had(span, CLAIM, NULL);
     case COMMAND_SESSION_END: return had(span, CLAIM | MANAGE, NULL);
     case COMMAND_RETRY: return may_job(sim, span, MANAGE, &command->retry.id);
+    case COMMAND_ACTIONS: return may_act(sim, span, command->actions.commands);
     case COMMAND_DELETE: return may_job(sim, span, MANAGE, &command->delete.id);
     case COMMAND_RERUN: return may_job(sim, span, MANAGE, &command->rerun.of);
     case COMMAND_CHANGE: return may_change(sim, span, &command->change);

@@ -91,7 +91,10 @@ static void queue_purge(struct actor *actor)
     struct command_queue_purge purge = {.queue = any_queue(actor)};
     purge.state = (uint8_t)prng_between(prng, KTH_JOB_SCHEDULED, KTH_JOB_DISCARDED);
     purge.limit = (uint32_t)prng_between(prng, 1, 20);
-    if (has_attributes(actor)) {
+    if (feature_at(fsm_level(actor->sim->witness.whole), FEATURE_CLOSED_QUEUES) &&
+        purge.limit > 15) {
+        command_encode_closing_purge(actor_command(actor), &purge);
+    } else if (has_attributes(actor)) {
         command_encode_queue_purge_executing(actor_command(actor), &purge);
     } else {
         command_encode_queue_purge(actor_command(actor), &purge);
@@ -176,6 +179,31 @@ static void one_job(struct actor *actor)
     } else {
         change(actor, job);
     }
+}
+
+static void several_jobs(struct actor *actor)
+{
+    struct buffer list;
+    uint64_t listed = 0; /* The checkers expect at most one action on a job in each command. */
+    buffer_init(&list, KTH_COMMAND_BYTES_MAX);
+    for (unsigned i = 0; i < 6; i++) {
+        const struct book_job *job = book_any_job(&actor->sim->book, &actor->prng);
+        const struct command_change move = {
+            .id = job->id, .mask = CHANGE_QUEUE, .queue = any_queue(actor)};
+        if (job->queue == BOOK_QUEUE_CLERKS || (listed >> job->number % 64 & 1) != 0) continue;
+        listed |= UINT64_C(1) << job->number % 64;
+        if (i % 3 == 0) command_encode_cancel(&list, &(struct command_cancel){.id = job->id});
+        if (i % 3 == 1) command_encode_retry(&list, &(struct command_retry){.id = job->id});
+        if (i % 3 == 2) command_encode_change(&list, &move);
+    }
+    if (list.size == 0) {
+        actor_pause(actor, 10);
+        return;
+    }
+    command_encode_actions(actor_command(actor),
+                           &(struct command_actions){.commands = buffer_slice(&list)});
+    buffer_release(&list);
+    actor_ask(actor, COMMAND_ACTIONS, 0);
 }
 
 /* ---- Schedules ---- */
@@ -369,6 +397,9 @@ static void next(struct actor *actor)
         queue_delete(actor);
     } else if (dice < 60) {
         dead(actor);
+    } else if (dice < 66 &&
+               feature_at(fsm_level(actor->sim->witness.whole), FEATURE_ACTION_LISTS)) {
+        several_jobs(actor);
     } else if (dice < 85) {
         one_job(actor);
     } else if (dice < 97) {

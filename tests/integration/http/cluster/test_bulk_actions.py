@@ -3,7 +3,7 @@ import itertools
 import signal
 import threading
 
-from api import store
+from api import FOREVER_MS, LINES, get, store
 from nodes import NODES, NodesTest, within
 
 COUNT = 40000  # enough to stop a node in the middle of a run
@@ -47,3 +47,22 @@ class RunsTest(NodesTest):
         self.assertEqual([answer["refused"] for answer in answers], [0] * len(answers))
         self.assertEqual(sum(answer["done"] for answer in answers), COUNT)
         self.assertEqual(self.counts(other), {"available": len(later), "cancelled": COUNT})
+
+    def test_an_ordered_group_keeps_its_order_if_the_leader_dies_during_its_move(self):
+        def order(queue):
+            return [job["id"] for job in get(f"/v1/jobs?state=available&queue={queue}", Accept=LINES).lines]
+
+        def move(body):
+            while (answer := self.ask(node, "POST", f"/v1/jobs/change?timeout_ms={FOREVER_MS}", body))["more"]:
+                body = {"next": answer["next"]}
+
+        store(COUNT // 8, queue=self.queue, group="g", group_ordered=True)
+        before, leader = order(self.queue), self.leader()
+        node = self.others(leader)[0]
+        run = threading.Thread(target=move, args=[{"where": {"state": "available", "queue": self.queue}, "queue": self.queue + ".new"}])
+        run.start()
+        within(lambda: self.counts(node) != {"available": len(before)}, "no job has moved")
+        leader.kill()
+        run.join()
+        leader.start()
+        self.assertEqual(order(self.queue + ".new"), before)

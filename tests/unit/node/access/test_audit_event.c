@@ -15,6 +15,7 @@ static const struct expected {
     {COMMAND_RETRY, "command=retry job="},
     {COMMAND_DELETE, "command=delete job="},
     {COMMAND_CHANGE, "command=change job="},
+    {COMMAND_ACTIONS, "command=actions"},
     {COMMAND_RERUN, "command=rerun job="},
     {COMMAND_QUEUE_SET, "command=queue_set queue="},
     {COMMAND_QUEUE_PAUSE, "command=queue_pause queue="},

@@ -33,6 +33,7 @@ static const struct expected {
     {COMMAND_RETRY, "...y", "...h", "...y"},
     {COMMAND_DELETE, "...y", "...h", "...y"},
     {COMMAND_CHANGE, "...y", "...h", "...y"},
+    {COMMAND_ACTIONS, "...y", "...h", "...y"},
     {COMMAND_RERUN, "...y", "...h", "...y"},
     {COMMAND_QUEUE_SET, "...y", "....", "...y"},
     {COMMAND_QUEUE_PAUSE, "...y", "....", "...y"},
@@ -209,6 +210,11 @@ static void sample_make(struct sample *sample, uint16_t type)
         open_batch(sample, job_for(sample, "a"));
         return;
     }
+    if (type == COMMAND_ACTIONS) {
+        command_encode_cancel(&sample->job, &(struct command_cancel){.id = item.id});
+        ENCODE(sample, actions, &(struct command_actions){0, buffer_slice(&sample->job)});
+        return;
+    }
     if (type == QUERY_PREVIEW) {
         command_encode_schedule_name(&sample->job, COMMAND_SCHEDULE_DELETE, slice_text("a"));
         ENCODE(sample, query_preview, &(struct query_preview){buffer_slice(&sample->job)});
@@ -367,6 +373,20 @@ TEST(a_job_moves_only_to_where_one_may_enqueue)
     sample.command.change.queue = slice_text("b");
     assert_int_equal(ask("manage,enqueue:a", &sample, NULL), '.');
     assert_int_equal(ask("manage:a enqueue:b", &sample, NULL), 'y');
+    sample_release(&sample);
+}
+
+TEST(each_action_of_a_list_is_authorized)
+{
+    const struct command_change move = {
+        .id = world_job('b'), .mask = CHANGE_QUEUE, .queue = slice_text("c")};
+    struct sample sample;
+    sample_make(&sample, COMMAND_ACTIONS);
+    command_encode_change(&sample.job, &move);
+    ENCODE(&sample, actions, &(struct command_actions){0, buffer_slice(&sample.job)});
+    assert_int_equal(ask("manage:a manage:b", &sample, NULL), '.');
+    assert_int_equal(ask("manage:a enqueue:c", &sample, NULL), 'h');
+    assert_int_equal(ask("manage:a manage:b enqueue:c", &sample, NULL), 'y');
     sample_release(&sample);
 }
 

@@ -115,6 +115,25 @@ void example_change_4(struct buffer *to)
     command_encode_strict_change(to, &change);
 }
 
+void example_queue_purge_3(struct buffer *to)
+{
+    const struct command_queue_purge purge = {
+        .queue = slice_text("mail"), .state = KTH_JOB_EXECUTING, .limit = 100};
+    command_encode_closing_purge(to, &purge);
+}
+
+void example_actions(struct buffer *to)
+{
+    struct buffer list;
+    buffer_init(&list, KTH_COMMAND_BYTES_MAX);
+    example_cancel(&list);
+    example_retry(&list);
+    example_change_4(&list);
+    command_encode_actions(to,
+                           &(struct command_actions){ACTIONS_NO_NEW_QUEUE, buffer_slice(&list)});
+    buffer_release(&list);
+}
+
 void example_result_claim_3(struct buffer *to)
 {
     const struct claimed_job job = {

@@ -81,6 +81,8 @@
     X(query_key)            \
     X(complete_2)           \
     X(queue_purge_2)        \
+    X(queue_purge_3)        \
+    X(actions)              \
     X(change_2)             \
     X(change_3)             \
     X(change_4)             \

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "examples.h"
+#include "examples_list.h"
 #include "tests/support/test.h"
 
 static struct buffer bytes;
@@ -284,6 +285,33 @@ TEST(limits_of_a_fail)
         command_encode_fail(&bytes, &given);
         expect(cases[i].field == NULL, cases[i].field, cases[i].limit);
     }
+}
+
+static enum kth_status decode_list(void (*put)(struct buffer *to), unsigned count, uint8_t flags)
+{
+    struct buffer list;
+    struct buffer whole;
+    struct command decoded;
+    buffer_init(&list, KTH_COMMAND_BYTES_MAX);
+    buffer_init(&whole, KTH_COMMAND_BYTES_MAX);
+    for (unsigned i = 0; i < count; i++) {
+        put(&list);
+    }
+    command_encode_actions(&whole, &(struct command_actions){flags, buffer_slice(&list)});
+    enum kth_status status = command_decode(buffer_slice(&whole), &decoded, NULL);
+    buffer_release(&list);
+    buffer_release(&whole);
+    return status;
+}
+
+TEST(a_list_has_1_to_1000_actions_and_no_other_command)
+{
+    assert_int_equal(decode_list(example_cancel, 1000, 1), KTH_OK);
+    assert_int_equal(decode_list(example_cancel, 1001, 0), KTH_ERR_INVALID);
+    assert_int_equal(decode_list(example_cancel, 0, 0), KTH_ERR_INVALID);
+    assert_int_equal(decode_list(example_cancel, 1, 2), KTH_ERR_INVALID);
+    assert_int_equal(decode_list(example_actions, 1, 0), KTH_ERR_INVALID);
+    assert_int_equal(decode_list(example_tick, 1, 0), KTH_ERR_INVALID);
 }
 
 TEST(limits_of_snooze_extend_and_cancel)

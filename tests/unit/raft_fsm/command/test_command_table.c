@@ -14,7 +14,7 @@
 #define FOUND_SESSION(body, field)  (!kth_id_is_zero(&command->body.field))
 #define FOUND_QUEUE(body, field)    text_is_queue_name(command->body.field)
 #define FOUND_SCHEDULE(body, field) text_is_queue_name(command->body.field)
-#define FOUND_JOBS(body, field)     (command->body.field.size > 0 && command->body.count > 0)
+#define FOUND_JOBS(body, field)     (command->body.field.size > 0)
 #define FOUND_QUEUES(body, field)   (((const struct slice *)&command->body.field)->size > 0)
 
 static bool object_is_found(const struct command *command)

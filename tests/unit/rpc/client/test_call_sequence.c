@@ -26,6 +26,7 @@ static int start(void **state)
     for (size_t i = 0; i < CALLS_MAX; i++) {
         call_init(&calls[i], KTH_COMMAND_BYTES_MAX);
     }
+    sequence.sends_singly = true; /* Unless a test calls send_list(). */
     count = 0;
     return 0;
 }
@@ -81,6 +82,7 @@ static void encode(struct buffer *to, const char *jobs, bool is_batch_add)
 
 static void submit(struct call *call)
 {
+    call->type = command_type_peek(buffer_slice(&call->command));
     if (call->order.sequence != NULL) assert_true(call_sequence_enter(call));
     assert_true(open_calls_add(&pending, call));
 }
@@ -276,6 +278,69 @@ TEST(a_retry_waits_only_for_the_lower_waves)
     finish(3, KTH_OK);
     assert_string_equal(send_all(), "");
     assert_int_equal(calls[4].status, KTH_ERR_TIMEOUT);
+}
+
+/* Cancels jobs 1 to 3 and job 1 again, so that the first three calls form a list. */
+static void send_list(void)
+{
+    sequence.sends_singly = false;
+    for (; count < 4; count++) {
+        const struct command_cancel cancel = {.id = {{(uint8_t)(1 + count % 3)}}};
+        command_encode_cancel(&calls[count].command, &cancel);
+        call_sequence_add_action(&sequence, &calls[count], count == 2 ? 8 : 7, 0);
+        submit(&calls[count]);
+    }
+    assert_string_equal(send_all(), "0");
+    assert_int_equal(command_type_peek(buffer_slice(&calls[0].command)), COMMAND_ACTIONS);
+}
+
+static void end_list(enum kth_status status)
+{
+    struct call_list over = {NULL, NULL};
+    call_sequence_end_list(&pending, &calls[0], status, &over);
+    for (struct call *call; (call = over.first) != NULL;) {
+        call_list_remove(&over, call);
+        call->state = CALL_DONE;
+        call_sequence_leave(&pending, call, NOW_MS);
+    }
+    assert_int_equal(command_type_peek(buffer_slice(&calls[0].command)), COMMAND_CANCEL);
+}
+
+TEST(a_resent_list_is_not_overtaken_and_gives_each_call_its_result)
+{
+    struct buffer body;
+    send_list();
+    open_calls_return_all(&pending);
+    assert_string_equal(send_all(), "0");
+    buffer_init(&body, KTH_RESULT_BYTES_MAX);
+    result_encode_status(&body, COMMAND_CANCEL, KTH_ERR_STATE, "why");
+    size_t begin = result_begin(&body, COMMAND_CANCEL);
+    buffer_put(&body, "body", 4);
+    result_end(&body, begin);
+    result_encode_status(&body, COMMAND_CANCEL, KTH_ERR_NOT_FOUND, "");
+    calls[0].body.data = calls[0].answer = buffer_take(&body, &calls[0].body.size);
+    end_list(KTH_OK);
+    assert_string_equal(calls[0].message, "why");
+    assert_true(slice_equal(calls[1].body, slice_text("body")));
+    assert_int_equal(calls[2].status, KTH_ERR_NOT_FOUND);
+    assert_string_equal(send_all(), "3");
+}
+
+TEST(the_calls_of_a_list_share_its_unknown_outcome)
+{
+    send_list();
+    end_list(KTH_ERR_UNKNOWN);
+    assert_string_equal(send_all(), "");
+    assert_int_equal(calls[2].status, KTH_ERR_UNKNOWN);
+    assert_int_equal(calls[3].status, KTH_ERR_TIMEOUT);
+}
+
+TEST(the_calls_of_an_unsupported_list_are_sent_singly)
+{
+    send_list();
+    end_list(KTH_ERR_FORMAT);
+    assert_string_equal(send_all(), "02");
+    assert_int_equal(calls[2].deadline_ms, calls[0].deadline_ms);
 }
 
 EACH_TEST_WITH(start, stop)
