@@ -5,6 +5,7 @@
 #   tests/integration/clients/newest.sh DIRECTORY [LANGUAGE...]
 #
 # DIRECTORY has one conda environment for each language. A missing environment is created, and an existing one is updated.
+# conda-forge has no Rails. To include the Rails tests, run `DIRECTORY/ruby/bin/gem install rails sqlite3` after the first run.
 set -uo pipefail
 declare -A packages=([python]='python django' [javascript]='nodejs bun deno' [ruby]=ruby [go]=go-nocgo [elixir]=elixir)
 declare -A versions=([python]='python3 --version' [javascript]='node --version' [ruby]='ruby --version' [go]='go version'

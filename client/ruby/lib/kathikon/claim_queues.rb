@@ -8,13 +8,17 @@ module Kathikon
     NAME = %r{\A[A-Za-z0-9._:/-]{1,128}\z}
     COUNT_MAX = 64 # queues per claim
 
-    def initialize(required, optional, equal_weights: false)
-      @required, @optional, @equal_weights = required, optional - required, equal_weights
-      skip(@optional.grep_v(NAME), "not a valid queue name")
+    # Returns a queue's name without its weight.
+    def self.name_of(queue) = queue.to_s[/[^=]*/]
+
+    # `order` has the worker's listed queues, which keep their position and weight even if they are optional.
+    def initialize(required, optional, equal_weights: false, order: [])
+      @required, @optional, @equal_weights, @order = required, optional - required, equal_weights, order
+      skip((@optional - order).grep_v(NAME), "not a valid queue name")
       skip(@optional.drop([COUNT_MAX - required.size, 0].max), "a worker serves at most #{COUNT_MAX} queues")
     end
 
-    def to_a = @required + @optional
+    def to_a = (@required + @optional).then { |served| (@order & served) | served }
     def optional? = @optional.any?
 
     # Returns the queues as a claim lists them.
@@ -27,7 +31,7 @@ module Kathikon
     # Returns whether any queue was skipped. If no queue would remain, it skips none, so that the
     # worker fails with the cluster's error, unless `all` is true.
     def skip_forbidden(user, all: false)
-      forbidden = @optional.reject { |queue| user["rights"].any? { |right| allows_claim?(right, queue) } }
+      forbidden = @optional.reject { |queue| user["rights"].any? { |right| allows_claim?(right, ClaimQueues.name_of(queue)) } }
       return false if forbidden.empty? || (forbidden == to_a && !all)
       skip(forbidden, "user '#{user["name"]}' has no claim permission; grant it and restart the worker")
       true

@@ -20,6 +20,7 @@ module Kathikon
     end
 
     def shares_node?(other) = equal?(other) || @endpoints.map(&:node).intersect?(other.endpoints.map(&:node))
+    def known_same?(other) = shares_node?(other) || (!@id.nil? && @id == other.id)
 
     # Returns whether two clients reach the same cluster. Until both know their cluster's id, different
     # addresses count as aliases, unless a task names one of the clients.

@@ -44,7 +44,7 @@ module Kathikon
       @worker, settings = engine.worker, plan.client.transport.settings
       @transport = Transport.new(settings, @secret = settings.secret.kept)
       @identity = { name: Endings.cut(@worker.name, 64), host: Endings.cut(Socket.gethostname, 64), pid: Process.pid }
-      @queues = ClaimQueues.new(plan.queues, plan.optional_queues, equal_weights: @worker.equal_weights)
+      @queues = ClaimQueues.new(plan.queues, plan.optional_queues, equal_weights: @worker.equal_weights, order: @worker.queues)
       @optional = plan.queues.empty? && @worker.plans.any? { |other| other.queues.any? } # the worker is useful without this pool
       @lock, @claims = Monitor.new, Claims.new(@claimers = Claims.most(plan.concurrency, @worker.prefetch))
       @changed, @claimable = @lock.new_cond, @lock.new_cond # only the claimers wait for `claimable`, which each job signals
@@ -295,7 +295,7 @@ module Kathikon
     # Returns the outcome for a job whose handler must not start.
     def unstarted(attempt)
       @prefetch.reset
-      Endings.of_stop(attempt.stop_reason || "shutdown")
+      attempt.stop_reason ? Endings.of_stopped(attempt) : Endings.of_stop("shutdown")
     end
 
     # The worker holds the job, and heartbeats renew its lease, until the cluster has confirmed the outcome.

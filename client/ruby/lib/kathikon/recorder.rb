@@ -48,6 +48,7 @@ module Kathikon
 
       def run_handler
         task = Task.find(self) or raise Unknown, "unknown task #{worker.inspect}; load the file that defines it"
+        begin_call
         run { Endings.of_result(task.do(self)).then { |own| execution&.conclude || own } }
       end
 

@@ -19,7 +19,7 @@ module Kathikon
     HandlerOptions = Struct.new(:owner, :queue, :time_limit, :discard_on, :process, :backoff, keyword_init: true) do
       attr_accessor :client, :on_discard # not members, because a released Struct cannot grow
 
-      def do(attempt) = Object.const_get(owner).handle(attempt.args)
+      def do(attempt, args = attempt.args) = Object.const_get(owner).handle(args)
 
       # Yields a Proc that calls the `on_discard` hook, and logs any exception.
       def discarded(attempt, error)

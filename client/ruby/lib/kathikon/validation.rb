@@ -22,13 +22,14 @@ module Kathikon
 
       def within?(value, low, high) = value.is_a?(Numeric) && value.between?(low, high) && (value % 1).zero?
       def matches?(value, pattern) = value.is_a?(String) && value.match?(pattern)
-      def integer(low, high) = ["an integer from #{low} to #{high}", ->(value) { within?(value, low, high) }]
+      def number(value) = matches?(value, /\A\d+(\.0+)?\z/) ? value.to_i : value
+      def integer(low, high) = ["an integer from #{low} to #{high}", ->(value) { within?(number(value), low, high) }]
       def text(size) = ["1 to #{size} bytes of printable UTF-8", ->(value) { matches?(value, /\A[^\x00-\x1f\x7f]+\z/) && value.bytesize <= size }]
       def json(size) = ["at most #{size} bytes of JSON", ->(value) { Kathikon.to_json(value).bytesize <= size }]
       def list(count, item) = ["at most #{count} items, each #{item[0]}", ->(all) { all.is_a?(Array) && all.size <= count && all.all?(item[1]) }]
 
       # A node rejects milliseconds that look like seconds.
-      def time(low) = ["a time from 1974 to 9999", ->(value) { within?(value, low, TIME_MS_MAX) && !(1e9...1e11).cover?(value) }]
+      def time(low) = ["a time from 1974 to 9999", ->(value) { within?(number(value), low, TIME_MS_MAX) && !(1e9...1e11).cover?(value.to_i) }]
     end
 
     DAY_MS = 86_400_000

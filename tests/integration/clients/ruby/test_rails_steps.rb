@@ -7,6 +7,7 @@ require "active_record"
 require "kathikon/testing"
 require "kathikon/worker"
 require "minitest/autorun"
+require "stringio"
 require "tempfile"
 
 DATABASE = Tempfile.new
@@ -21,13 +22,15 @@ class Invoice < ActiveRecord::Base; end
 # Runs the block that the test has set. Its cursor is serialized state, like that of a continuation.
 class BlockJob < ActiveJob::Base
   class Moved < StandardError; end
+  class Rescued < StandardError; end
 
-  class_attribute :block, :kathikon_options
+  class_attribute :block, :handler, :kathikon_options
   attr_accessor :cursor
 
   retry_on IOError, TypeError, wait: 0, attempts: 4
   retry_on(RangeError, attempts: 1) { nil }
   retry_on Moved, wait: 0, priority: 5, queue: "moved"
+  rescue_from(Rescued) { instance_exec(*arguments, &handler).then { retry_job } }
 
   def serialize = super.merge("cursor" => cursor)
   def deserialize(data) = super.tap { self.cursor = data["cursor"] }
@@ -42,6 +45,35 @@ end
 
 # A job class to which a test gives another client.
 class BillingJob < BlockJob; end
+
+if ActiveJob.version >= Gem::Version.new("8.1")
+  require "active_job/continuation"
+
+  # A continuation of Rails 8.1 or later.
+  class ContinuableJob < BlockJob
+    include ActiveJob::Continuable
+    self.resume_options = { wait: 0 }
+  end
+end
+
+# Lets a test intercept the requests of one client and its workers.
+module Interceptor
+  BLOCKS = {}.compare_by_identity
+  Kathikon::Transport.prepend(self)
+
+  def call(method, path, body = nil, **options)
+    BLOCKS[@settings]&.call("#{method} #{path}", body)
+    super
+  end
+end
+
+# A task that consumes its arguments.
+class Consume
+  include Kathikon::Task
+  task "consume"
+
+  def perform(pages:) = pages.shift
+end
 
 # Tests what an Active Job keeps across transactions, retries and continuations.
 class RailsStepsTest < Minitest::Test
@@ -58,6 +90,9 @@ class RailsStepsTest < Minitest::Test
   def working(**options, &block) = Kathikon::Worker.new(queues: %w[default moved], **options).start(&block)
 
   def setup
+    ENV.delete("KATHIKON_COMPAT")
+    Kathikon.logger = Logger.new(@log = StringIO.new)
+    Kathikon::Compat.instance_variable_get(:@logged).clear
     BlockJob.kathikon_options = BlockJob.kathikon_on_discard = BillingJob.kathikon_client = nil
     Invoice.delete_all
     client.request("PATCH", "/v1/queues/default", { backoff: "fixed", backoff_base_ms: 1 })
@@ -70,12 +105,11 @@ class RailsStepsTest < Minitest::Test
   end
 
   # Returns a client whose requests get an error if their method and path match the pattern.
-  def client_rejecting(pattern, status)
-    Kathikon::Client.new.tap do |limited|
-      limited.transport.define_singleton_method(:call) do |method, path, *rest, **options|
-        pattern.match?("#{method} #{path}") ? raise(Kathikon.error_for(status, {})) : super(method, path, *rest, **options)
-      end
-    end
+  def client_rejecting(pattern, status) = client_with { |request| raise Kathikon.error_for(status, {}) if pattern.match?(request) }
+
+  # Returns a client that calls the block before each request.
+  def client_with(&before)
+    Kathikon::Client.new(ENV.fetch("KATHIKON_URL")).tap { |client| Interceptor::BLOCKS[client.transport.settings] = before }
   end
 
   def test_a_step_runs_outside_a_worker
@@ -113,16 +147,144 @@ class RailsStepsTest < Minitest::Test
     assert_equal({ "page" => 2 }, saved)
   end
 
-  def test_a_lease_that_is_presumed_lost_rolls_back_an_open_transaction
-    BlockJob.block = proc { Invoice.create! && Kathikon.current.stop("lost", presumed: true) }
-    counts = Thread::Queue.new
-    around = lambda do |job, &work|
+  def test_a_lease_that_is_presumed_lost_rolls_back_an_open_transaction_and_costs_no_attempt
+    runs, BlockJob.kathikon_options = 0, { max_attempts: 1 }
+    run_job(around: TRANSACTION) { Invoice.create! && (runs += 1) == 1 && Kathikon.current.stop("lost", presumed: true) }
+    assert_equal [2, 1], [runs, Invoice.count]
+  end
+
+  def test_a_continuation_waits_for_an_outage_to_end
+    errors, BlockJob.kathikon_options = [Kathikon::Unavailable], { max_attempts: 1 }
+    flaky = client_with { |request| raise errors.pop if request.match?(/GET .*checkpoint/) && errors.any? }
+    assert_equal 1, run_job(client: flaky) { cursor || ((self.cursor = 1) && retry_job) }
+  end
+
+  def test_the_last_call_of_a_hook_decides_the_outcome
+    around = lambda do |_, &work|
       Invoice.transaction(&work)
-    ensure
-      client.cancel(job.id)
-      counts << Invoice.count
+    rescue StandardError
+      Invoice.transaction(&work)
     end
-    assert_equal 0, working(around: around) { BlockJob.perform_later && counts.pop }
+    [KeyError, IOError, BlockJob::Moved].each do |error|
+      calls, charges = [], 0
+      Invoice.delete_all
+      run_job(around: around) do
+        Kathikon.step("charge", external: true) { charges += 1 } && Invoice.create!
+        raise error if calls.push([cursor, Kathikon.current.attempt]).one?
+        (self.cursor = 1) && retry_job unless cursor
+      end
+      assert_equal [[[nil, 1], [nil, 1], [1, 1]], 1, 2], [calls, charges, Invoice.count]
+    end
+  end
+
+  def test_each_call_of_a_hook_gets_the_original_arguments
+    assert_equal 1, working(around: ->(_, &work) { 2.times(&work) }) { Consume.enqueue(pages: [1, 2]).result(timeout: TIMEOUT) }
+  end
+
+  def test_a_job_that_changes_itself_runs_only_its_unmarked_steps_again
+    { "" => 3, "0.4" => 3, "0.5" => 1 }.each do |release, last|
+      ENV["KATHIKON_COMPAT"] = release
+      results = run_job do
+        job = Kathikon.current
+        done = [job.step("send") { executions }, job.step("pay", external: true) { executions }, Kathikon.step("book") { executions }]
+        (self.cursor = executions) < 3 ? retry_job : done
+      end
+      assert_equal [last, 1, 1], results
+    end
+    assert_equal 1, @log.string.scan(/ERROR.*the step "send" will run again.*KATHIKON_COMPAT=0.5/).size
+  end
+
+  def test_a_change_also_drops_the_unmarked_steps_that_the_last_attempt_skipped
+    [client, client_rejecting(/PATCH/, 403)].each do |worker_client|
+      sent = []
+      run_job(client: worker_client) do
+        Kathikon.current.step("page") do
+          Kathikon.step("pay") { sent << "pay" } && Kathikon.current.step("send") { sent << cursor }
+          raise "unhandled" if executions == 3
+        end
+        raise "unhandled" if executions == 1
+        (self.cursor = 1) && retry_job(priority: 1) unless cursor
+      end
+      assert_equal ["pay", nil, 1], sent
+    end
+  end
+
+  def test_the_setting_decides_whether_a_changed_job_keeps_a_direct_checkpoint
+    { "" => { "row" => 7 }, "0.4" => nil }.each do |release, kept|
+      ENV["KATHIKON_COMPAT"] = release
+      seen = run_job { cursor ? [Kathikon.current.load_checkpoint] : Kathikon.current.save_checkpoint(row: self.cursor = 7).then { retry_job } }
+      assert_equal [kept], seen
+    end
+    assert_equal 1, @log.string.scan("keeps its checkpoint").size
+  end
+
+  def test_a_rollback_keeps_the_exception_handlers_changes_unless_they_build_on_undone_progress
+    [["", "provider", [1, 2]], ["", "page", [1, 1]], ["0.5", "provider", [1, 1]], ["0.4", "provider", [2, 2]]].each do |release, key, expected|
+      ENV["KATHIKON_COMPAT"], BlockJob.handler = release, proc { |state| state[key] += 1 }
+      Invoice.delete_all
+      seen = run_job({ "page" => 1, "provider" => 1 }, around: TRANSACTION) do |state|
+        Invoice.create!
+        executions == 1 ? (state["page"] += 1) && raise(BlockJob::Rescued) : state.values
+      end
+      assert_equal [expected, expected.first], [seen, Invoice.count]
+    end
+    assert_equal 1, @log.string.scan(/ERROR.*will repeat its work.*KATHIKON_COMPAT=0.4/).size
+  end
+
+  def test_the_setting_for_0_4_commits_the_run_of_a_job_that_retry_on_moves
+    ENV["KATHIKON_COMPAT"] = "0.4"
+    run_job(around: TRANSACTION) { Kathikon.current.step("row") { Invoice.create!.id } && executions == 1 && raise(BlockJob::Moved) }
+    assert_equal 1, Invoice.count
+  end
+
+  def test_a_job_that_makes_progress_gets_its_attempts_back_until_it_stalls
+    runs, BlockJob.kathikon_options = [], { max_attempts: 2 }
+    assert_raises(Kathikon::JobFailed) do
+      run_job do
+        runs << Kathikon.current.attempt
+        executions.odd? ? raise("unhandled") : (self.cursor = [executions, 4].min) && raise(IOError)
+      end
+    end
+    assert_equal [1, 2, 1, 2, 1, 2, 2], runs
+  end
+
+  def test_the_counters_are_right_whether_or_not_the_attempts_were_reset
+    old_node = client_with { |request, body| raise Kathikon::Invalid if request.end_with?("/snooze") && body[:reset_attempts] }
+    { client => 3, client_rejecting(/cluster/, 403) => 3, old_node => 4 }.each do |worker_client, last_attempt|
+      runs = []
+      last = run_job(client: worker_client) do
+        runs << [executions, exception_executions.values.sum]
+        next (self.cursor = 1) && retry_job if runs.size == 2
+        runs.size < 5 ? raise(IOError) : Kathikon.current.attempt
+      end
+      assert_equal [[[1, 0], [2, 1], [3, 1], [4, 2], [5, 3]], last_attempt], [runs, last]
+    end
+  end
+
+  def test_a_change_of_only_the_continuation_state_keeps_unmarked_steps
+    paid = run_job do
+      define_singleton_method(:serialize) { super().merge("continuation" => { "completed" => ["pay"] }) }
+      Kathikon.current.step("pay") { executions }.tap { retry_job if executions == 1 }
+    end
+    assert_equal 1, paid
+  end
+
+  if defined?(ContinuableJob)
+    def test_a_rails_continuation_pays_once_and_survives_a_failure_and_a_shutdown_on_each_page
+      [nil, TRANSACTION].each do |around|
+        events, BlockJob.kathikon_options = [], { max_attempts: 2 }
+        BlockJob.block = proc do
+          raise "unhandled" if executions.odd?
+          Kathikon.current.step("pay") { events << "pay" }
+          Kathikon.current.shutdown_probe = -> { true }
+          step(:pages, start: 1) { |pages| (pages.cursor..3).each { |page| events.push(page) && Invoice.create! && pages.advance! } }
+          executions
+        end
+        Invoice.delete_all
+        job = working(around: around) { record(ContinuableJob.perform_later) }
+        assert_equal [["pay", 1, 2, 3], 8, 3], [events, job["result"], Invoice.count]
+      end
+    end
   end
 
   def test_a_step_waits_for_a_transaction_that_is_not_joinable
@@ -189,7 +351,7 @@ class RailsStepsTest < Minitest::Test
 
   def test_a_continuation_does_not_advance_if_its_transaction_fails
     cursors = []
-    run_job(around: ->(job, &work) { Invoice.transaction { work.call && job.attempt == 1 && raise("broken commit") } }) do
+    run_job(around: ->(_, &work) { Invoice.transaction { work.call && cursors.size == 1 && raise("broken commit") } }) do
       cursors << cursor
       (self.cursor = 1) && retry_job unless cursor
     end

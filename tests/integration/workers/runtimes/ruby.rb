@@ -9,7 +9,9 @@ $LOAD_PATH.unshift("#{PACKAGE}/lib")
 if $PROGRAM_NAME == __FILE__ && !ENV["EMBEDDED"]
   options = ["--concurrency", ENV.fetch("CONCURRENCY"), "--prefetch", ENV.fetch("PREFETCH", "0"), "--grace", GRACE]
   options.push("--queue", QUEUE, "--queue", "#{QUEUE}-2") if ENV["QUEUES"] == "listed"
+  options.push("--queue", "#{QUEUE}-3") if ENV["THIRD_QUEUE"]
   options.push("--concurrency", format("#{QUEUE}=%s,#{QUEUE}-2=%s", *ENV["QUEUE_CONCURRENCY"].split(","))) if ENV["QUEUE_CONCURRENCY"]
+  options[-1] += ",#{ENV["MISSPELLED"]}=1" if ENV["MISSPELLED"]
   options.push("--health-file", ENV["HEALTH_FILE"]) if ENV["HEALTH_FILE"]
   exec(RbConfig.ruby, "-I#{PACKAGE}/lib", "#{PACKAGE}/exe/kathikon-ruby", *options, __FILE__)
 end
@@ -61,6 +63,7 @@ end
 handle("ok") { "ok" }
 second = { queue: "#{QUEUE}-2", client: ENV["SECOND_URL"] && Kathikon::Client.new(ENV["SECOND_URL"]) }
 handle("second", **second) { "ok" } if ENV["QUEUES"]
+handle("twin", client: Kathikon::Client.new(ENV.fetch("KATHIKON_URL"))) { "ok" } if ENV["TWIN"]
 handle("cross") { DoSecond.enqueue.id }
 handle("odd") { raise Kathikon::Discard, "no picture: caf\xE9" }
 handle("hang", time_limit: 1) { sleep }
@@ -130,6 +133,37 @@ handle("steps", process: ENV.key?("IN_PROCESS"), &steps)
 handle("second-steps", process: ENV.key?("IN_PROCESS"), **second, &steps) if ENV["QUEUES"]
 handle("step-not-json", process: ENV.key?("IN_PROCESS")) { Kathikon.step("charge") { Time.now } }
 handle("step-too-large", process: ENV.key?("IN_PROCESS")) { Kathikon.step("charge") { "x" * 40_000 } }
+handle("step-handled", process: ENV.key?("IN_PROCESS")) do
+  begin
+    DoSteptoolarge.new.perform
+  rescue Kathikon::Invalid
+    nil
+  end
+  raise "mail is down"
+end
+handle("step-wrapped", process: ENV.key?("IN_PROCESS")) do
+  DoSteptoolarge.new.perform
+rescue Kathikon::Invalid
+  raise "no feed"
+end
+handle("step-loop") do
+  DoLate.new.perform
+  errors = %w[a b c].map do |name|
+    Kathikon.step(name) { 1 }
+  rescue Kathikon::Stopped => e
+    e
+  end
+  raise errors.last
+end
+handle("refund", process: ENV.key?("IN_PROCESS")) do
+  wait.call
+ensure
+  Kathikon.step("refund") { warn "refund ran" }
+end
+handle("again") do
+  Kathikon.step("charge", external: true) { warn "charge ran" }
+  first_call? ? raise("serialization failure") : warn("call succeeded")
+end
 handle("step-late") do
   started(Process.pid)
   sleep 0.05 until Kathikon.current.stop_reason
@@ -138,7 +172,8 @@ end
 handle("step-pair") do
   number = Kathikon.current.attempt
   transaction do
-    warn "attempt #{number} has row #{Kathikon.step("row") { number }} and charge #{Kathikon.step("charge", external: true) { number }}"
+    row = Kathikon.step("row", external: (false if ENV["EXTERNAL"])) { number }
+    warn "attempt #{number} has row #{row} and charge #{Kathikon.step("charge", external: true) { number }}"
     fail_at("handler")
   end
   fail_at("around")
@@ -158,6 +193,7 @@ late = lambda do
   sleep 0.05 until ENV["OUTLIVE"] ? worker_stopped : Kathikon.current.stop_reason
 end
 handle("late", &late)
+handle("late-once") { first_call? && late.call }
 handle("late-limited", time_limit: 1, &late)
 handle("caused") { |**| raise "no invoice", cause: IOError.new("disk is full") }
 program = lambda do
@@ -176,8 +212,10 @@ if $PROGRAM_NAME == __FILE__ # a program with a worker in it: after SIGTERM it s
   trap("TERM") { told = true }
   around = lambda do |attempt, &work|
     abort "broken hook" if attempt.worker == "bad-hook"
-    work.call
+    attempt.worker == "late-once" ? transaction(&work) : work.call
     wait.call if attempt.worker == "around"
+  rescue RuntimeError
+    ENV["AGAIN"] ? work.call : raise
   ensure
     warn "hook #{$! ? "rolled back" : "committed"}"
     hook_ended = true

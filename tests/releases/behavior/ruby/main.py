@@ -31,6 +31,10 @@ jobs.run(combine(["no hook"], ["process"], ["nothing", "charge step"], ["fail", 
 
 jobs.begin(combine(["transaction"], ["limited"], ["nothing"], ["time limit", "ignored time limit"]))
 jobs.cancel(combine(HOOKS, TASKS, ["nothing", "charge step"], ["cancel"]) + combine(HOOKS, TASKS, ["nothing"], ["ignored cancel"]))
+if os.environ.get("KATHIKON_COMPAT"):  # the remaining combinations have no conflict
+    stop(*workers)
+    jobs.report()
+    sys.exit()
 with jobs.outage(combine(HOOKS, TASKS, ["nothing"], ["outage", "ignored outage"])):
     spooled = since("0.4.0") and clients.spool(PRODUCER)
 jobs.begin(combine(["no hook"], TASKS, ["charge step"], ["shutdown"]))

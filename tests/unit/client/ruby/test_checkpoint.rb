@@ -69,6 +69,31 @@ class CheckpointTest < Minitest::Test
     assert_equal [{ "charge" => 1 }, 2], saved
   end
 
+  def test_only_the_thread_and_the_call_that_received_a_cancellation_clean_up
+    @job.stop("cancelled")
+    refused = -> { assert_raises(Kathikon::Stopped) { @job.step("work") { flunk } } }
+    attempt do |job|
+      assert_raises(Kathikon::Stopped) { job.check }
+      Thread.new(&refused).join
+      assert_equal [1, 2], [job.step("refund") { 1 }, job.step("mail") { 2 }]
+      job.check
+    rescue Kathikon::Stopped
+      job.begin_call
+      refused.call
+    end
+  end
+
+  def test_a_cancellation_from_a_step_allows_cleanup_until_the_time_limit
+    @job.stop("cancelled")
+    attempt do |job|
+      job.step("work") { flunk }
+    rescue Kathikon::Stopped
+      assert_equal 1, job.step("refund") { 1 }
+      job.stop("time limit")
+      assert_raises(Kathikon::Stopped) { job.step("mail") { flunk } }
+    end
+  end
+
   # Yields an attempt whose checkpoint requests all get the given error.
   def rejected_with(status, detail)
     Kathikon::Transport.recorder = ->(*) { raise Kathikon.error_for(status, { "detail" => detail }) }

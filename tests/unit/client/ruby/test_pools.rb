@@ -41,8 +41,36 @@ class PoolsTest < Minitest::Test
     assert_equal [[:billing, 2, "pay"], [:main, 2, "pay"]], pools(concurrency: { pay: 2 })
   end
 
+  def test_a_queue_without_a_task_keeps_its_position_on_a_tasks_cluster_unless_it_is_forbidden
+    define("pay", client: BILLING)
+    worker = Kathikon::Worker.new(client: MAIN, queues: %w[urgent=5 private pay])
+    plan = worker.plans.find { |one| one.client == BILLING }
+    queues = Kathikon::ClaimQueues.new(plan.queues, plan.optional_queues, order: worker.queues)
+    queues.skip_forbidden({ "rights" => %w[claim:pay claim:urgent] })
+    assert_equal %w[urgent=5 pay], queues.to_a
+    assert_equal 64, pools(concurrency: (1..63).to_h { |number| ["q#{number}", 1] }, queues: ["pay", *(1..63).map { |number| "q#{number}" }]).size
+  end
+
+  def test_clients_of_one_cluster_serve_each_queue_once_and_share_a_pool_unless_their_users_differ
+    twin, other_user = [nil, "kth_other"].map { |token| Kathikon::Client.new("http://127.0.0.1:1", token: token) }
+    { nil => %w[a], twin => %w[a b], other_user => %w[a c] }.each { |client, queues| queues.each { |queue| define(queue, client: client) } }
+    assert_equal [[:main, 4, "a", "b"], [nil, 4, "c"]], pools
+  end
+
+  def test_clients_with_different_addresses_share_a_pool_if_the_cluster_ids_match
+    clients = [3, 4].map { |port| Kathikon::Client.new("http://127.0.0.1:#{port}").tap { |client| define("a", client: client) } }
+    clients.each { |client| client.transport.define_singleton_method(:call) { |*, **| settings.cluster.id = "one" } }
+    Kathikon::PoolPlan.identify_clusters(Kathikon::Worker.new(client: MAIN).plans)
+    assert_equal 1, pools.size
+  end
+
+  def test_a_limit_for_a_queue_that_is_not_listed_gets_a_warning
+    assert_equal [[:main, 4, "a"]], pools(queues: ["a"], concurrency: { unlisted: 1 })
+    assert_includes @log.string, 'concurrency names the queue "unlisted", but the worker serves only a'
+  end
+
   def test_invalid_options_are_rejected
-    { { a: 0 } => /queue a must be at least 1/, { b: 1 } => /serves only a/, { "" => 1 } => /not a valid/, "4" => /at least 1/ }.each do |value, text|
+    { { a: 0 } => /queue a must be at least 1/, { "" => 1 } => /not a valid/, "4" => /at least 1/ }.each do |value, text|
       assert_match text, assert_raises(ArgumentError) { pools(queues: ["a"], concurrency: value) }.message
     end
     assert_match(/65 pools/, assert_raises(ArgumentError) { pools(concurrency: (1..65).to_h { |number| ["q#{number}", 1] }) }.message)

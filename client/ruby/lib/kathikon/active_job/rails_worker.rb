@@ -22,9 +22,11 @@ module Kathikon
         # A declared queue that no claim could name becomes optional, so that the worker skips it with
         # a warning and still runs the other jobs.
         def discover_queues(concurrency)
-          declared = [*Task.names.values.map(&:queue), *RailsQueues.declared, *PoolPlan.named_queues(concurrency)].map(&:to_s).uniq
+          used, inferred = [*Task.names.values.map(&:queue), *RailsQueues.declared].map(&:to_s), RailsQueues.inferred
+          PoolPlan.check_names(concurrency, used + inferred)
+          declared = used | PoolPlan.named_queues(concurrency)
           required = declared.grep(ClaimQueues::NAME).first(ClaimQueues::COUNT_MAX)
-          { queues: required, optional_queues: declared | RailsQueues.inferred, equal_weights: true }
+          { queues: required, optional_queues: declared | inferred, equal_weights: true }
         end
 
         # Runs a job inside the Rails reloader, like a web request. The reloader reports every

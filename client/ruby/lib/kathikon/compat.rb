@@ -1,0 +1,50 @@
+# frozen_string_literal: true
+
+module Kathikon
+  # The setting KATHIKON_COMPAT, which decides where releases 0.4.0 and 0.5.0 give one call opposite meanings.
+  # Internal to the package.
+  module Compat
+    LOGGED_MAX = 10_000
+    # The level and the text for each default that can affect a job.
+    MESSAGES = {
+      rolled_back_step: [:error, "the step %p will run again, because its transaction was rolled back. Mark the step with external: true if a " \
+                                 "rollback does not undo its work, or with external: false if it does. KATHIKON_COMPAT=0.4 keeps all unmarked " \
+                                 "steps done instead."],
+      rolled_back_progress: [:error, "the job will repeat its work, because a rollback undid its changes to %s. To keep the progress, call " \
+                                     "retry_job instead of raising, or commit in perform instead of the around hook. KATHIKON_COMPAT=0.4 " \
+                                     "commits such a run instead."],
+      kept_changes: [:warn, "the job's transaction was rolled back, but its exception handler's changes to %s stay. If those changes record " \
+                            "progress, make them in perform. KATHIKON_COMPAT=0.5 undoes them instead."],
+      dropped_step: [:error, "the step %p will run again, because the job has changed its arguments or its own state. To keep the step done, " \
+                             "use Kathikon.step or mark it with external: true. KATHIKON_COMPAT=0.5 keeps all unmarked steps done instead."],
+      kept_checkpoint: [:warn, "the job keeps its checkpoint, although it has changed its arguments or its own state. If the next run starts " \
+                               "new work, call save_checkpoint(nil) first. KATHIKON_COMPAT=0.4 drops the checkpoint instead."]
+    }.freeze
+
+    @lock, @logged = Mutex.new, {}
+
+    class << self
+      # Returns "0.4" or "0.5", or nil if the setting is empty. Raises ArgumentError for any other value.
+      def release
+        text = ENV.fetch("KATHIKON_COMPAT", "")
+        text[/\A(0\.[45])(\.0)?\z/, 1] || raise(ArgumentError, "KATHIKON_COMPAT must be 0.4 or 0.5, not #{text.inspect}") unless text.empty?
+      end
+
+      # Logs a message once for each task, unless the user has chosen a release.
+      def log(attempt, kind, *values)
+        return if release || !attempt.token || !mark_logged(attempt, kind)
+        level, text = MESSAGES.fetch(kind)
+        Kathikon.log(level, "job #{attempt.id} (#{attempt.worker}): #{format(text, *values)}")
+      end
+
+      # Returns the kinds of messages that were logged for the task, which a job's process passes on to its worker.
+      def logged(attempt) = MESSAGES.keys.select { |kind| @logged[[attempt.worker, kind]] }
+
+      # Records a message, and returns whether it is new.
+      def mark_logged(attempt, kind)
+        key = [attempt.worker, kind.to_sym]
+        @lock.synchronize { @logged.size < LOGGED_MAX && !@logged[key] && (@logged[key] = true) }
+      end
+    end
+  end
+end
