@@ -45,6 +45,7 @@ static inline uint64_t word_hash(const void *data, uint32_t count)
     uint64_t b = 0;
     uint64_t c = 0;
     uint64_t d = 0;
+#pragma GCC unroll 4
     for (; count >= 4; count -= 4, at += 32) {
         a = (a + word_at(at)) * WORD_HASH_A;
         b = (b + word_at(at + 8)) * WORD_HASH_B;

@@ -89,7 +89,7 @@ bool job_payload_read(struct slice bytes, struct job_payload *payload_out)
     return true;
 }
 
-struct job_payload job_payload(const struct job *job)
+__attribute__((flatten)) struct job_payload job_payload(const struct job *job)
 {
     struct job_payload payload = {.args_raw = 0};
     if (job->payload == NULL) return payload;

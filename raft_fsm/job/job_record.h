@@ -304,11 +304,18 @@ static inline uint64_t job_history_cost(const struct job *job)
  * due is never rejected, so the groups could otherwise take the state far above its limit. */
 uint64_t job_group_reserve(const struct job *job);
 
+/* Returns what the record and its blobs add to the state size. A finished job adds nothing else. */
+static inline uint64_t job_record_cost(const struct job *job)
+{
+    return JOB_FIXED_COST + blob_cost(job->payload) + job_history_cost(job) +
+           blob_cost(job->errors) + blob_cost(job->result);
+}
+
 /* Returns the job's contribution to the state size. */
 static inline uint64_t job_cost(const struct job *job)
 {
-    uint64_t cost = JOB_FIXED_COST + blob_cost(job->payload) + job_history_cost(job) +
-                    blob_cost(job->errors) + blob_cost(job->result);
+    uint64_t cost = job_record_cost(job);
+    if (job->state != KTH_JOB_SCHEDULED) return cost;
     uint64_t waits = (job->flags & JOB_FLAG_WAITS) == 0 ? 0 : job->waits_for;
     for (; waits != 0; waits &= waits - 1) {
         cost += JOB_WAITS_COST;

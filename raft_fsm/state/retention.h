@@ -18,7 +18,8 @@ void retention_update_pins(struct fsm *fsm, const struct job *job);
  * retried. An unfinished job pins its dependencies, or the batch whose callback job it is. */
 static inline void retention_needs_changed(struct fsm *fsm, const struct job *job)
 {
-    if (job_may_have_options(job) || fsm->batches.by_job.count > 0) retention_update_pins(fsm, job);
+    bool may_depend = job_is_finished(job) ? fsm->pins.records.used > 0 : job_may_have_options(job);
+    if (may_depend || fsm->batches.by_job.count > 0) retention_update_pins(fsm, job);
 }
 
 /* Call after a batch has finished, and before a finished batch is removed. */

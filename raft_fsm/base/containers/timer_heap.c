@@ -91,7 +91,7 @@ void timer_heap_add(struct timer_heap *heap, const struct timer *timer)
     sift_up(heap, heap->count - 1, timer);
 }
 
-static uint32_t place_known(const struct timer_heap *heap, uint32_t slot)
+static inline uint32_t place_known(const struct timer_heap *heap, uint32_t slot)
 {
     uint32_t place = *place_of(heap, slot);
     KTH_ASSERT(place > 0);

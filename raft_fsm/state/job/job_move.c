@@ -137,7 +137,7 @@ void transition_index(struct fsm *fsm, uint32_t slot)
 
 /* --- State transitions --- */
 
-struct job *move_leave(struct fsm *fsm, uint32_t slot)
+__attribute__((flatten)) struct job *move_leave(struct fsm *fsm, uint32_t slot)
 {
     struct job *job = move_edit_begin(fsm, slot);
     if ((job->flags & JOB_FLAG_GROUP) != 0) transition_group_leave(fsm, slot, job);
@@ -152,7 +152,7 @@ static void notify_finished(struct fsm *fsm, uint32_t slot, const struct job *jo
     if ((job->flags & JOB_FLAG_MEMBER) != 0) transition_batch_ended(fsm, slot);
 }
 
-void move_enter(struct fsm *fsm, uint32_t slot, struct job *job)
+__attribute__((flatten)) void move_enter(struct fsm *fsm, uint32_t slot, struct job *job)
 {
     if ((job->flags & JOB_FLAG_KEY) != 0) keys_on_state_change(fsm, slot, job);
     job->order = ++fsm->core.order;

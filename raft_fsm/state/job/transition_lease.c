@@ -9,7 +9,7 @@
 #include "raft_fsm/state/queue_limits.h"
 #include "raft_fsm/state/transition.h"
 
-static void lease_clear(struct fsm *fsm, uint32_t slot, struct job *job, enum job_end end)
+static inline void lease_clear(struct fsm *fsm, uint32_t slot, struct job *job, enum job_end end)
 {
     job->deadline_ms = 0;
     job->claim_no = 0;

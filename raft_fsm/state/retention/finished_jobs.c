@@ -63,13 +63,20 @@ static void set_eviction_cursor(struct fsm *fsm, const struct job *job, uint32_t
 
 /* --- The totals and heaps of the classes --- */
 
-static inline void join_class(struct fsm *fsm, uint32_t slot, const struct job *job)
+/* Adds the job to the totals of its kind if @sign is 1, and subtracts it if @sign is -1. */
+static inline __attribute__((always_inline)) void count(struct fsm *fsm, const struct job *job,
+                                                        int sign)
 {
     enum usage_kind kind = finished_job_kind(job);
-    fsm->used[USAGE_STATE_BYTES][kind] += job_cost(job);
-    fsm->used[USAGE_PAYLOAD_BYTES][kind] += job_stored_bytes(job);
-    fsm->used[USAGE_JOBS][kind]++;
-    if (job->kept.as == JOB_CLASS_NONE || kind > USAGE_PINNED) return;
+    fsm->used[USAGE_STATE_BYTES][kind] += (uint64_t)sign * job_record_cost(job);
+    fsm->used[USAGE_PAYLOAD_BYTES][kind] += (uint64_t)sign * job_stored_bytes(job);
+    fsm->used[USAGE_JOBS][kind] += (uint64_t)sign;
+}
+
+static void join_class(struct fsm *fsm, uint32_t slot, const struct job *job)
+{
+    enum usage_kind kind = class_kind(job->kept.as);
+    if (kind > USAGE_PINNED) return;
     const struct timer timer = {.seq = job->order, .slot = slot};
     timer_heap_add(&fsm->classified[kind][job_is_stored(job)], &timer);
     if (kind == USAGE_PINNED) pins_add(fsm, slot, job);
@@ -78,9 +85,7 @@ static inline void join_class(struct fsm *fsm, uint32_t slot, const struct job *
 static void leave_class(struct fsm *fsm, uint32_t slot, const struct job *job)
 {
     enum usage_kind kind = finished_job_kind(job);
-    fsm->used[USAGE_STATE_BYTES][kind] -= job_cost(job);
-    fsm->used[USAGE_PAYLOAD_BYTES][kind] -= job_stored_bytes(job);
-    fsm->used[USAGE_JOBS][kind]--;
+    count(fsm, job, -1);
     if (job->kept.as == JOB_CLASS_NONE || kind > USAGE_PINNED) return;
     timer_heap_remove(&fsm->classified[kind][job_is_stored(job)], slot);
     if (kind == USAGE_PINNED) pins_remove(fsm, slot, job);
@@ -100,7 +105,8 @@ void retention_job_added(struct fsm *fsm, uint32_t slot, const struct job *job)
     if (cursors->eviction == SLOT_NONE && !job->kept.is_passed) set_eviction_cursor(fsm, job, slot);
     if (cursors->retention == SLOT_NONE && !job->kept.is_overdue) cursors->retention = slot;
     if (affects_timer(fsm, slot, job, cursors)) retention_changed(fsm, job->queue);
-    join_class(fsm, slot, job);
+    count(fsm, job, 1);
+    if (job->kept.as != JOB_CLASS_NONE) join_class(fsm, slot, job);
 }
 
 void retention_job_removed(struct fsm *fsm, uint32_t slot, const struct job *job)
@@ -133,6 +139,7 @@ void finished_jobs_keep(struct fsm *fsm, uint32_t slot, enum job_class job_class
         cursors->retention = next;
         retention_changed(fsm, job->queue);
     }
+    count(fsm, job, 1);
     join_class(fsm, slot, job);
     fsm->hash_sum += job_hash(job);
 }
