@@ -16,6 +16,15 @@ function isSame(one, other) {
   return one.id && other.id ? one.id === other.id : !one.isNamedByTask && !other.isNamedByTask;
 }
 
+// Returns whether two clients are known to use the same cluster.
+export const sharesCluster = ({transport: one}, {transport: other}) =>
+  overlap(one.settings.nodes, other.settings.nodes) || (Boolean(one.cluster) && one.cluster === other.cluster);
+
+const credentialsOf = ({transport: {settings: {secret, tls}}}) => JSON.stringify([secret.token, secret.file, tls && tls.files.cert]);
+
+// Returns whether one client can claim the other's jobs. Other credentials can have other permissions.
+export const isEquivalent = (one, other) => sharesCluster(one, other) && credentialsOf(one) === credentialsOf(other);
+
 // Returns whether a worker's pools serve several clusters.
 export const spansClusters = (plans) => plans.some(({client}) => !isSame(clusterOf(client), clusterOf(plans[0].client)));
 

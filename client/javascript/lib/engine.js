@@ -1,4 +1,5 @@
 // One run of a worker: its pools, and the watchdog, executors and grace period that they share.
+import {isEquivalent} from "./clusters.js";
 import {Keeper} from "./keeper.js";
 import {Executors} from "./places.js";
 import {Pool} from "./pool.js";
@@ -10,7 +11,12 @@ export class Engine {
   // `plans` has each pool's {client, queues, concurrency}. The pools share the other options, which Pool describes.
   constructor(plans, {maxJobsPerThread, ...options}) {
     this.log = options.log;
-    this.pools = plans.map((plan, pool) => new Pool({...options, ...plan, tell: (fields) => this.keeper.tell({pool, ...fields})}));
+    const opened = (pool) => {
+      // Only the cluster's id shows that different addresses belong to one cluster. The first pool keeps a common queue.
+      for (const other of this.pools) if (other !== pool && other.session && isEquivalent(other.client, pool.client)) pool.dropQueues(other.queues);
+      options.opened();
+    };
+    this.pools = plans.map((plan, pool) => new Pool({...options, ...plan, opened, tell: (fields) => this.keeper.tell({pool, ...fields})}));
     this.keeper = new Keeper(this.pools, this.log);
     const onLateError = (id, error) => this.pools[0].logLateError(id, error);
     this.executors = new Executors({tell: (fields) => this.keeper.tell(fields), onLateError}, maxJobsPerThread);

@@ -40,7 +40,7 @@ Promise.all(["async_hooks", "fs", "module", "url", "worker_threads"].map((name) 
         isEncoding = false;
         return await call("finishStep", name, result);
       } catch (error) {
-        if (!attempt.ended) await call("abandonStep", name, isEncoding);
+        if (!attempt.ended) await call("abandonStep", name, isEncoding && describe(error));
         throw error;
       }
     };

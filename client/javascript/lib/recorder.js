@@ -40,7 +40,7 @@ class Run {
     const handler = runnable(exported.default || exported);
     const {checkpoints} = this.jobs;
     const {signal} = new AbortController();
-    const checkpoint = new Checkpoint({read: () => checkpoints.get(job.id) || {}, write: (fields) => checkpoints.set(job.id, fields)}, signal);
+    const checkpoint = new Checkpoint({read: () => checkpoints.get(job.id) || {}, write: (fields) => checkpoints.set(job.id, fields)}, () => undefined);
     const isReported = number === this.attempts;
     const {args} = isReported ? job : asReceived(job); // the next attempt must not see the handler's changes
     const attempt = {

@@ -33,11 +33,14 @@ export interface Attempt {
    * Resolves to the result after a JSON round trip, so every attempt sees the same value: a Date becomes a string, and
    * undefined becomes null. Rejects if this attempt has already used the name. A step runs again if the worker dies
    * before the save, so it must be idempotent. If the cluster is full, the result is returned unsaved, and the next
-   * step saves it. Rejects if the result can never be saved, and the job is then not retried.
+   * step saves it. Rejects if the result can never be saved, and the job is not retried if that error fails the attempt.
+   *
+   * Rejects with Stopped once `signal` has aborted. After a cancellation, cleanup steps still run if their caller has checked
+   * `signal.aborted`, or has just caught the cancellation. A handler module is terminated instead, so it cannot clean up.
    *
    * Inside the worker's `transaction` hook, the result is saved after the commit, so the step runs again after a rollback.
-   * Pass `external: true` for work that a rollback does not undo, which is saved at once. `external: false` only turns
-   * off the warning about an unmarked step.
+   * Pass `external: true` for work that a rollback does not undo, which is saved at once. With KATHIKON_COMPAT=0.4,
+   * that is the default, and only a step with `external: false` waits for the commit.
    */
   step<Result>(name: string, does: () => Result | Promise<Result>, options?: {external?: boolean}): Promise<Result>;
   /** Resolves to the job's checkpoint, or to undefined if it has none. Even a first attempt can find a checkpoint. */
@@ -62,7 +65,7 @@ export interface WorkerOptions<Jobs extends Record<keyof Jobs, JobType>> {
    */
   queues?: string[];
   /**
-   * The maximum number of jobs that run at once for each client. Default: 4. With `{mail: 10, video: 2}`, each named queue
+   * The maximum number of jobs that run at once for each cluster. Default: 4. With `{mail: 10, video: 2}`, each named queue
    * has its own slots, and the other queues share 4.
    */
   concurrency?: number | Record<string, number>;
@@ -80,7 +83,7 @@ export interface WorkerOptions<Jobs extends Record<keyof Jobs, JobType>> {
    * process after 10 seconds.
    */
   graceMs?: number;
-  /** Middleware that wraps each job. It must call `next`. */
+  /** Middleware that wraps each job. It must call `next`. If a hook calls `next` again, the last call decides the outcome. */
   around?: (job: Attempt, next: () => Promise<void>) => Promise<void>;
   /**
    * Wraps each job in a transaction. It must call `next`, and roll back if `next` rejects. If the transaction itself

@@ -9,7 +9,7 @@ import {isMainThread, threadId} from "node:worker_threads";
 
 const {QUEUE, STARTED, GRACE, LONG, EMBEDDED, CONCURRENCY, PREFETCH, IN_PROCESS, FAIL_AT} = process.env;
 const {QUEUES, TRACKER, ERROR_HOOK, SLOW_IMPORTS, EXTERNAL, OUTLIVE} = process.env;
-const {QUEUE_CONCURRENCY, SECOND_URL, HOOK_RAISES, HEALTH_FILE, JOBS_PER_PROCESS} = process.env;
+const {QUEUE_CONCURRENCY, SECOND_URL, HOOK_RAISES, HEALTH_FILE, JOBS_PER_PROCESS, AGAIN, THIRD_QUEUE, TWIN, MISSPELLED} = process.env;
 const CENTURY_MS = 100 * 365 * 24 * 3600 * 1000;
 const started = (pid) => writeFileSync(STARTED, String(pid));
 
@@ -36,14 +36,32 @@ async function steps(args, job) {
   await job.saveCheckpoint(`sum ${sum}`);
 }
 
-const unsavable = (args, job) => job.step("charge", () => (job.worker === "step-not-json" ? 1n : "x".repeat(40000)));
+async function unsavable(args, job) {
+  try {
+    await job.step("charge", () => (job.worker === "step-not-json" ? 1n : "x".repeat(40000)));
+  } catch (cause) {
+    throw {"step-handled": new Error("mail is down"), "step-wrapped": new Error("no feed", {cause})}[job.worker] || cause;
+  }
+}
+
+// Returns a handler that tries steps after a stop which only a listener has seen, and fails with the last error.
+const lateSteps = (names) => async (args, job) => {
+  let isStopped, last;
+  job.signal.addEventListener("abort", () => (isStopped = true));
+  started(process.pid);
+  while (!isStopped) await sleep(50);
+  for (const name of names) await job.step(name, () => 1).catch((error) => (last = error));
+  if (last) throw last;
+};
+
+const callFrom = (hook, next) => (AGAIN === hook ? next().catch(next) : next());
 const failAt = (place, job) => FAIL_AT === place && job.attempt === 1 && raise(new Error(`broken ${place}`));
 const ended = {worker: false, hook: false};
 
 async function transact(job, next) {
   let end = "rolled back";
   try {
-    await next();
+    await callFrom("transaction", next);
     end = "committed";
   } finally {
     console.log(`hook ${end}`);
@@ -87,14 +105,14 @@ async function main() {
   };
   const around = async (job, next) => {
     if (job.worker === "bad-hook") throw new Error("broken hook");
-    const result = await next();
+    const result = await callFrom("around", next);
     failAt("around", job);
     if (job.worker === "around") await wait(undefined, job); // its time goes by here
     return result;
   };
-  const queues = QUEUES ? {queues: QUEUES === "listed" ? [QUEUE, `${QUEUE}-2`] : undefined, log: console.log} : {queues: [QUEUE]};
+  const queues = QUEUES ? {queues: QUEUES === "listed" ? [QUEUE, `${QUEUE}-2`, ...(THIRD_QUEUE ? [`${QUEUE}-3`] : [])] : undefined, log: console.log} : {queues: [QUEUE]};
   const slots = QUEUE_CONCURRENCY && QUEUE_CONCURRENCY.split(",");
-  const concurrency = slots ? {[QUEUE]: slots[0], [`${QUEUE}-2`]: slots[1]} : CONCURRENCY;
+  const concurrency = slots ? {[QUEUE]: slots[0], [`${QUEUE}-2`]: slots[1], ...(MISSPELLED && {[MISSPELLED]: 1})} : CONCURRENCY;
   const elsewhere = {queue: `${QUEUE}-2`, client: SECOND_URL && new Client({url: SECOND_URL})};
   const second = defineJob("second", elsewhere);
   const settings = {concurrency, prefetch: PREFETCH, graceMs: GRACE * 1000, healthFile: HEALTH_FILE, maxJobsPerThread: JOBS_PER_PROCESS};
@@ -167,11 +185,16 @@ async function main() {
       console.log("checkpoint saved");
     })
     .handle("steps", IN_PROCESS ? new URL(import.meta.url) : steps, {process: Boolean(IN_PROCESS)})
-    .handle("step-not-json", IN_PROCESS ? new URL(import.meta.url) : unsavable, {process: Boolean(IN_PROCESS)})
-    .handle("step-too-large", IN_PROCESS ? new URL(import.meta.url) : unsavable, {process: Boolean(IN_PROCESS)})
-    .handle("step-late", (args, job) => wait(args, job).catch(() => job.step("late", () => 1)))
+    .handle("step-late", lateSteps(["late"]))
+    .handle("step-loop", lateSteps(["a", "b", "c"]))
+    .handle("refund", (args, job) => wait(args, job).finally(() => job.step("refund", () => console.log("refund ran"))))
+    .handle("again", async (args, job) => {
+      await job.step("charge", () => console.log("charge ran"), {external: true});
+      if (firstCall()) throw new Error("could not serialize access");
+      console.log("call succeeded");
+    })
     .handle("step-pair", async (args, job) => {
-      const row = await job.step("row", () => job.attempt);
+      const row = await job.step("row", () => job.attempt, EXTERNAL && {external: false});
       const charge = await job.step("charge", () => job.attempt, {external: true});
       console.log(`attempt ${job.attempt} has row ${row} and charge ${charge}`);
       failAt("handler", job);
@@ -184,12 +207,17 @@ async function main() {
       console.log(`attempt ${job.attempt} went from ${first} to ${await job.loadCheckpoint()}`);
     })
     .handle("late", late)
+    .handle("late-once", (args, job) => firstCall() && late(args, job))
     .handle("late-limited", late, {timeLimitMs: 1000})
     .handle("caused", () => raise(new Error("no invoice", {cause: new Error("disk is full")})))
     .handle("program", new URL(import.meta.url), {process: true})
     .handle("quick", new URL(import.meta.url), {process: true, timeLimitMs: LONG * 1000})
     .handle("limited", new URL(import.meta.url), {process: true, timeLimitMs: LONG * 1000})
     .handle("crash", new URL(import.meta.url), {process: true});
+  for (const name of ["step-not-json", "step-too-large", "step-handled", "step-wrapped"]) {
+    worker.handle(name, IN_PROCESS ? new URL(import.meta.url) : unsavable, {process: Boolean(IN_PROCESS)});
+  }
+  if (TWIN) worker.handle(defineJob("twin", {queue: QUEUE, client: new Client({url: process.env.KATHIKON_URL})}), () => "ok");
   if (TRACKER) console.error = (...given) => console.log("tracked:", ...given.filter((one) => one instanceof Error).map(({message}) => message));
   if (ERROR_HOOK) worker.on("failed", (job) => console.log("tracked:", job.args));
   if (!EMBEDDED) return worker.run();

@@ -1,6 +1,7 @@
 // Tests steps, checkpoints and the options for groups and expiry, without a cluster.
 import assert from "node:assert/strict";
 import {test} from "node:test";
+import {setTimeout as sleep} from "node:timers/promises";
 import {Client, Invalid, defineJob} from "kathikon";
 import {recorded} from "kathikon/testing";
 import {Worker} from "kathikon/worker";
@@ -11,7 +12,8 @@ import {Lease} from "./node_modules/kathikon/lib/lease.js";
 // Returns a running job whose node responds with `respond(request)`, and that node's requests.
 async function attemptOf(t, respond) {
   const node = await fakeNode(t, respond);
-  return {job: new Lease({id: "a", token: "7"}, {client: clientOf(t, [node])}).toAttempt(), requests: node.requests};
+  const lease = new Lease({id: "a", token: "7"}, {client: clientOf(t, [node]), logJob: () => undefined});
+  return {lease, job: lease.toAttempt(), requests: node.requests};
 }
 
 test("options for groups and expiry become the API's fields", () => {
@@ -61,6 +63,39 @@ test("a lost lease stops the handler", async (t) => {
     const {job} = await attemptOf(t, ({method}) => (method === "PUT" ? problem : [200, {}]));
     for (const does of [() => 1, assert.fail]) await assert.rejects(job.step("charge", does), (error) => error === job.signal.reason && error.message === "lost");
   }
+});
+
+test("only the code that has received a cancellation runs cleanup steps, while the lease holds", async (t) => {
+  const {lease, job} = await attemptOf(t);
+  lease.stop("cancelled");
+  const cleanup = sleep(1).then(async () => {
+    assert.ok(job.signal.aborted);
+    await sleep(1);
+    return job.step("refund", () => 1);
+  });
+  assert.equal(await cleanup, 1);
+  await sleep(1);
+  await assert.rejects(job.step("sibling", assert.fail), {name: "Stopped"});
+  assert.equal(await job.step("after the error", () => 2), 2);
+  lease.restart();
+  await assert.rejects(job.step("next call", () => 3), {name: "Stopped"});
+  lease.presumeLost();
+  await assert.rejects(job.step("too late", () => 4), {name: "Stopped"});
+});
+
+test("a loop that catches an interrupted step's error starts no further step", async (t) => {
+  const {lease, job} = await attemptOf(t);
+  const started = [];
+  for (const name of "abc") await job.step(name, () => started.push(name) && Promise.reject(lease.stop("cancelled"))).catch(String);
+  assert.deepEqual(started, ["a"]);
+});
+
+test("a hook's next call cannot start a step that is still running", async (t) => {
+  const {lease, job} = await attemptOf(t);
+  await job.step("charge", async () => {
+    lease.restart();
+    await assert.rejects(job.step("charge", assert.fail), /already used/);
+  });
 });
 
 test("middleware can copy a running job or replace its signal", () => {

@@ -7,18 +7,18 @@ import {test} from "node:test";
 import {Client, Full, Spool, defineJob, newJob} from "kathikon";
 import {recorded} from "kathikon/testing";
 import {Worker} from "kathikon/worker";
-import {clientOf, fakeNode} from "./fake_node.mjs";
+import {clientOf, fakeNode, never, until} from "./fake_node.mjs";
 import {Lease} from "./node_modules/kathikon/lib/lease.js";
 import {concurrencyOf, planPools} from "./node_modules/kathikon/lib/plan.js";
 import {shared} from "./node_modules/kathikon/lib/shared.js";
 
 const misdirected = {name: "Invalid", message: /task charge names another client/};
 
-// Returns the pools as text, for tasks given as "client/queue".
+// Returns the pools as text, for tasks given as "hosts/queue" or "hosts/queue/token". The clients never connect.
 function poolsOf(tasks, concurrency, queues) {
-  const worker = {client: "own", queues, concurrency: concurrencyOf(concurrency, queues)};
-  const pools = planPools(worker, tasks.map((task) => task.split("/")).map(([client, queue]) => ({client, queue})));
-  return pools.map((pool) => `${pool.client} ${pool.queues} ${pool.concurrency}`);
+  const worker = {client: new Client({url: "own"}), queues, concurrency: concurrencyOf(concurrency, queues)};
+  const pools = planPools(worker, tasks.map((task) => task.split("/")).map(([url, queue, token]) => ({client: new Client({url, token}), queue})));
+  return pools.map((pool) => `${pool.client.transport.settings.nodes.map(({host}) => host)} ${pool.queues} ${pool.concurrency}`);
 }
 
 test("each named queue has a pool, and the other queues share one", () => {
@@ -28,14 +28,37 @@ test("each named queue has a pool, and the other queues share one", () => {
 
 test("a queue is served on the clusters whose tasks use it", () => {
   assert.deepEqual(poolsOf(["x/a", "x/a", "y/a", "y/b"], 7), ["x a 7", "y a=1,b=1 7"]);
-  assert.deepEqual(poolsOf(["x/a", "y/b"], 7, ["a", "c"]), ["x a 7", "own c 7"]);
+  assert.deepEqual(poolsOf(["x/a", "y/b"], 7, ["a", "c"]), ["x a,c 7", "own c 7", "y c 7"]);
 });
+
+test("the clients of one cluster share a pool, unless their credentials differ", () => {
+  assert.deepEqual(poolsOf(["x/a", "y,x/b"], 7), ["y,x a=1,b=1 7"]);
+  assert.deepEqual(poolsOf(["own/a", "own/b/kth_other"], 7, ["a", "b", "c"]), ["own a,c 7", "own b 7"]);
+});
+
+// Starts a worker for the queues a and b, whose task in b uses a second node. Returns the queues of each claim that the nodes accept.
+async function claimsOf(t, clusters, isForbidden) {
+  const claims = [];
+  const [client, second] = await Promise.all(clusters.map(async (digit) => clientOf(t, [await fakeNode(t, ({body: {queues}}) => {
+    if (!queues) return [200, {number: 1, jobs: []}, {"Kathikon-Cluster": digit.repeat(16)}];
+    if (isForbidden && queues.length > 1) return [403, {detail: "user 'billing' may not claim from queue 'a'"}];
+    claims.push(queues.join());
+    return never;
+  })])));
+  const worker = new Worker({client, queues: ["a", "b"], log: () => undefined}).handle(defineJob("w", {queue: "b", client: second}), String).start();
+  await until(() => worker.engine.pools.every(({session, queues}) => session && (queues.length === 0 || claims.includes(queues.join())))).finally(() => worker.end());
+  return [...new Set(claims)].sort().join();
+}
+
+test("a queue is served once, even if its cluster has two addresses", async (t) => assert.equal(await claimsOf(t, ["1", "1"], false), "a,b"));
+
+test("a forbidden queue that no task names does not block a task's queue", async (t) => assert.equal(await claimsOf(t, ["1", "2"], true), "a,b"));
 
 test("invalid options are rejected", () => {
   for (const mail of [0, "many", undefined]) assert.throws(() => new Worker({concurrency: {mail}}), /concurrency\.mail/);
   for (const concurrency of [null, [2], new Map(), {"": 1}, {"mail=2": 1}]) assert.throws(() => new Worker({concurrency}), /concurrency/);
   assert.throws(() => new Worker({queues: ["a"], concurrency: {mail: 1}}), /mail, which is not in queues/);
-  assert.throws(() => poolsOf(Array.from({length: 65}, (nothing, i) => `${i}/a`), 1), /65 pools, and the limit is 64/);
+  assert.throws(() => poolsOf(Array.from({length: 65}, (nothing, i) => `host${i}/a`), 1), /65 pools, and the limit is 64/);
   assert.throws(() => defineJob("charge", {client: "billing"}), /must be a Client/);
   assert.throws(() => new Worker().handle("charge", String).handle(defineJob("charge", {client: new Client()}), String), /another client/);
 });
