@@ -12,12 +12,12 @@ import (
 func (e *engine) job(r *Running, isLate bool) {
 	ending := &outcome{verb: "release"} // used if the job arrived after the worker stopped claiming
 	r.started = time.Now()
-	if one, isKnown := forTask(e.handlers, r.Task, e.client); !isKnown {
+	if one, isKnown := forTask(e.handlers, r.Task, e.ownerOf(&r.Info)); !isKnown {
 		ending = e.leaveForNewerWorker("jobs for another worker: "+r.Task, fmt.Errorf("no handler for task %s", r.Task))
 	} else if !isLate {
 		ending = e.attempt(r, one.manner.TimeLimit)
 		isUnexpected := ending.verb == "fail" && ending.fields == nil // not Discard or RetryAfter
-		if ending.verb == "fail" && ending.fields["confirm_cancel"] == nil && r.checkpoint.hasUnsavableStep.Load() {
+		if ending.verb == "fail" && ending.fields["confirm_cancel"] == nil && r.checkpoint.causedFailure.Load() {
 			ending.fields = fields{"permanent": true}
 		}
 		e.logOutcome(r, ending, isUnexpected)
@@ -83,6 +83,7 @@ func (e *engine) attempt(r *Running, timeLimit time.Duration) *outcome {
 // outcome runs the handler and returns the outcome to report.
 func (e *engine) outcome(r *Running) *outcome {
 	result, err := e.do(r)
+	r.mayBeOver.Store(true)
 	if _, isUndecodable := err.(undecodableArgs); isUndecodable {
 		return e.leaveForNewerWorker("jobs whose arguments cannot be decoded: "+r.Task, err)
 	} else if err != nil {
@@ -141,16 +142,26 @@ func (w *Worker) testClient() *Client {
 	return nil
 }
 
+var (
+	errNotCalled = errors.New("Around did not call do")
+	errPanicked  = errors.New("the handler panicked")
+)
+
 // do calls the handler through Around, inside the job's trace span.
 func (w *Worker) do(r *Running) (result any, err error) {
-	one, isKnown := forTask(w.handlers, r.Task, w.client)
+	one, isKnown := forTask(w.handlers, r.Task, w.ownerOf(&r.Info))
 	if !isKnown {
 		return nil, fmt.Errorf("no handler for task %s", r.Task)
 	}
 	ctx, endSpan := w.client.startSpan(r)
 	defer func() { endSpan(err) }()
-	failed := errors.New("Around did not call do")
+	failed := errNotCalled
 	handle := func(ctx context.Context) error {
+		if failed != errNotCalled {
+			r.checkpoint.forgetFinishedNames()
+			r.ctx.isWatched.Store(false)
+		}
+		failed = errPanicked
 		result, failed = one.do(ctx, r.Args)
 		if failed == nil && w.Around != nil && r.abandoned.Load() {
 			failed = context.Canceled // a transaction must not commit
@@ -166,6 +177,7 @@ func (w *Worker) do(r *Running) (result any, err error) {
 	if _, isUndecodable := failed.(undecodableArgs); isUndecodable || err == nil {
 		err = failed // the job fails even if Around ignored the handler's error
 	}
+	r.checkpoint.causedFailure.Store(r.checkpoint.isUnsavable(err) || r.checkpoint.isUnsavable(failed))
 	return result, err
 }
 

@@ -32,9 +32,15 @@ func (b BoundTask[A, R]) Enqueue(ctx context.Context, args A, options ...Options
 func (b BoundTask[A, R]) Find(id string) *Job[R] { return b.Task.Find(b.client, id) }
 
 // Handle works like [Task.Handle], but the worker serves the task's queue on the task's cluster. Each
-// client gets the worker's full concurrency.
+// cluster gets the worker's full concurrency.
 func (b BoundTask[A, R]) Handle(worker *Worker, do func(context.Context, A) (R, error), manner ...Manner) {
 	worker.handlers[taskKey{b.Task.Name, b.client}] = b.Task.handler(do, manner)
+	for _, known := range worker.bound {
+		if known == b.client {
+			return
+		}
+	}
+	worker.bound = append(worker.bound, b.client)
 }
 
 // OnDiscard works like [Task.OnDiscard].
@@ -61,6 +67,52 @@ func forTask[T any](entries map[taskKey]T, name string, client *Client) (found T
 		}
 	}
 	return found, false
+}
+
+// ownerOf returns the client under which a job's handler is registered. A pool claims for several
+// clients of its cluster, each of which can have its own handler for the task.
+func (w *Worker) ownerOf(job *Info) *Client {
+	owner := w.client
+	if own, isKnown := w.handlers[taskKey{job.Task, owner}]; owner == nil || isKnown && own.queue == job.Queue {
+		return owner
+	}
+	for _, client := range w.bound {
+		one, isKnown := w.handlers[taskKey{job.Task, client}]
+		if !isKnown || client.access() != w.client.access() || !client.sharesAddress(w.client) && !client.sharesCluster(w.client) {
+			continue
+		} else if one.queue == job.Queue {
+			return client
+		} else if _, hasUnbound := w.handlers[taskKey{job.Task, nil}]; !hasUnbound {
+			owner = client
+		}
+	}
+	return owner
+}
+
+// access has the settings in which two clients of one cluster must agree to share a pool.
+type access struct {
+	token, tokenFile, cert string
+	tracing                *Tracing
+	fake                   *Client // a client with a test's transport shares nothing
+}
+
+func (c *Client) access() access {
+	found := access{c.config.Token, c.config.TokenFile, c.config.Cert, c.config.Tracing, nil}
+	if c.config.HTTP != nil {
+		found.fake = c
+	}
+	return found
+}
+
+func (c *Client) sharesAddress(other *Client) bool {
+	for _, ours := range c.nodes {
+		for _, theirs := range other.nodes {
+			if ours.url == theirs.url {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // checkCluster returns an error if the job belongs to another cluster, because no worker would look

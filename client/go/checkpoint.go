@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"net/http"
 	"strings"
 	"sync"
@@ -17,37 +16,41 @@ import (
 // checkpoint. A later attempt gets the saved result without calling do. The result always passes
 // through encoding/json, so all attempts see the same value. If the worker dies before the result
 // is saved, do runs again. If the cluster is full, the result is returned unsaved, and the next
-// step saves it. If the result can never be saved, Step returns [ErrInvalid], and the job is then
-// not retried.
+// step saves it. If the result can never be saved, Step returns [ErrInvalid], and the job is not
+// retried if that error fails the attempt.
 //
 // A rollback does not undo the save, so commit a database transaction inside do, not around Step.
 //
 // Each step of an attempt needs its own name, but a step that failed may be tried again. Steps may
-// run concurrently. No step starts once ctx is done or the handler was asked to stop.
+// run concurrently. No step starts once ctx is done or the handler was asked to stop, except for
+// cleanup. A handler that has seen its job's cancellation, in its context or in [Running.StopReason],
+// can run further steps with a context from context.WithoutCancel.
 func Step[R any](ctx context.Context, name string, do func(context.Context) (R, error)) (result R, err error) {
 	job := Current(ctx)
 	p := &job.checkpoint
 	if name == "" || !utf8.ValidString(name) {
 		return result, invalid("name", "a step needs a name in UTF-8, not %q", name)
-	} else if _, isUsed := p.names.LoadOrStore(name, true); isUsed {
+	} else if _, isUsed := p.names.LoadOrStore(name, false); isUsed {
 		return result, invalid("name", "step %q was already used in this attempt; give each step its own name", name)
 	}
 	hasRun, hasSucceeded := false, false
 	defer func() {
-		if !hasSucceeded { // also after a panic
-			p.names.Delete(name)
-			if hasRun && (err == nil || errors.Is(err, ErrInvalid)) { // nil if a JSON method panicked
-				p.hasUnsavableStep.Store(true)
-			}
+		if hasSucceeded {
+			p.names.Store(name, true)
+			return
+		}
+		p.names.Delete(name)      // also after a panic
+		if hasRun && err == nil { // a JSON method panicked
+			p.noteUnsavable(errPanicked)
+		} else if hasRun && errors.Is(err, ErrInvalid) {
+			p.noteUnsavable(err)
 		}
 	}()
 	text, err := p.savedStep(name)
 	if err != nil {
 		return result, err
-	} else if ctx.Err() != nil {
-		return result, fmt.Errorf("kathikon: step %q was not started: %w", name, ctx.Err())
-	} else if job.StopReason() != "" { // ctx can be detached from the handler's context
-		return result, fmt.Errorf("kathikon: step %q was not started: %w", name, context.Canceled)
+	} else if err = job.admitStep(ctx, name); err != nil {
+		return result, err
 	}
 	isSaved := text != nil
 	if !isSaved {
@@ -109,14 +112,44 @@ func (r *Running) SaveCheckpoint(value any) error {
 // checkpoint is an attempt's view of its job's checkpoint.
 type checkpoint struct {
 	store    checkpointStore
-	names    sync.Map // of the steps that are running or have succeeded
+	names    sync.Map // maps the name of each step in use to whether the step has finished
 	warnOnce sync.Once
 
-	hasUnsavableStep atomic.Bool // a retry would repeat that step's work, and fail in the same way
+	unsavable      sync.Map // has the error messages of the steps whose results can never be saved
+	unsavableCount atomic.Int64
+	causedFailure  atomic.Bool // a retry would repeat such a step's work, and fail in the same way
 
 	mu       sync.Mutex // held during requests, so that concurrent steps keep each other's results
 	isLoaded bool
 	text     json.RawMessage // nil if there is no checkpoint
+}
+
+// forgetFinishedNames lets another call of the handler use the finished steps. A step that is still
+// running must not start twice.
+func (p *checkpoint) forgetFinishedNames() {
+	p.names.Range(func(name, isFinished any) bool {
+		if isFinished == true {
+			p.names.Delete(name)
+		}
+		return true
+	})
+}
+
+func (p *checkpoint) noteUnsavable(err error) {
+	p.unsavable.Store(p.unsavableCount.Add(1)%maxCauses, err.Error())
+}
+
+// isUnsavable reports whether an unsavable step caused err. It compares messages, because a handler can
+// also pass an error on with %v or panic.
+func (p *checkpoint) isUnsavable(err error) (found bool) {
+	p.unsavable.Range(func(_, text any) bool {
+		walk(err, maxCauses, func(one error) bool {
+			found = strings.Contains(message(one), text.(string))
+			return !found
+		})
+		return !found
+	})
+	return found
 }
 
 // read returns the checkpoint, which it loads on first use. The caller must hold the lock.
@@ -231,7 +264,7 @@ func (s *clusterStore) save(text json.RawMessage) error {
 	for pause := minBackoff; ; pause = shortest(2*pause, maxBackoff) {
 		err := s.call(http.MethodPut, body, nil)
 		shouldResend := err != nil && !errors.Is(err, ErrFull) && (isTransient(err) || errors.Is(err, ErrRefused))
-		if !shouldResend || e.lifetime.Err() != nil || s.job.StopReason() == "time limit" {
+		if !shouldResend || e.lifetime.Err() != nil || s.job.stopReason() == "time limit" {
 			return err
 		}
 		e.warnEvery("cannot save the checkpoint yet", 5*time.Second, err)

@@ -123,6 +123,9 @@ func (e *engine) claimFailed(one *claim, err error) error {
 		}
 		return err
 	}
+	if e.dropForbidden(err) {
+		return nil
+	}
 	// An old cluster rejects the key "prefetch". The claim had no effect, so send it without the key.
 	mayBeOld := one.prefetch > 0 && errors.Is(err, ErrInvalid)
 	e.set(func() { one.prefetch, e.prefetch.wasRejected = 0, mayBeOld })

@@ -2,6 +2,7 @@ package kathikon
 
 import (
 	"context"
+	"sync"
 	"sync/atomic"
 	"time"
 )
@@ -11,6 +12,7 @@ type coordinator struct {
 	engines  []*engine
 	slots    int64        // of all pools
 	hung     atomic.Int64 // handlers still running after their time limit
+	servers  sync.Map     // maps a servedQueue to its *engine
 	watchdog watchdog
 	health   healthFile
 	opened   chan struct{} // receives a value when an engine has opened a session
@@ -44,6 +46,7 @@ func newCoordinator(ctx context.Context, w *Worker, embedded bool) (*coordinator
 	if err = c.health.prepare(); err != nil {
 		return nil, invalid("HealthFile", "cannot use %s: %v", w.HealthFile, err)
 	}
+	w.logUnusedLimits()
 	for i, pool := range pools {
 		c.engines = append(c.engines, newEngine(ctx, pool, c, i))
 		c.slots += int64(clamp(pool.Concurrency, 0, 1<<30))
@@ -110,6 +113,19 @@ func (c *coordinator) noteSession(e *engine, id string) {
 	case c.opened <- struct{}{}:
 	default:
 	}
+}
+
+type servedQueue struct {
+	cluster, name string
+	access        access
+}
+
+// assign reports whether the engine is the first to serve a queue of its cluster. Only the cluster's
+// id shows that different addresses belong to one cluster.
+func (c *coordinator) assign(queue string, e *engine) bool {
+	key := servedQueue{e.client.cluster.get(), queue, e.client.access()}
+	first, _ := c.servers.LoadOrStore(key, e)
+	return first == e || key.cluster == ""
 }
 
 // setAll calls change for each engine with its lock held. The caller must hold no engine's lock.

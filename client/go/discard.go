@@ -30,7 +30,7 @@ func (w *Worker) TryDiscard(ctx context.Context, job Info, cause error) {
 
 // notifyDiscard calls the job's hook with a new context, because the attempt and its lease have ended.
 func (w *Worker) notifyDiscard(ctx context.Context, job Info, client *Client, cause error) {
-	hook, hasHook := forTask(w.discardHooks, job.Task, w.client)
+	hook, hasHook := forTask(w.discardHooks, job.Task, w.ownerOf(&job))
 	if !hasHook {
 		return
 	}

@@ -224,6 +224,7 @@ func (e *engine) open(id string) error {
 		e.lastControlPoll = time.Now()
 		if e.session == "" {
 			e.session, e.number, e.lastHeartbeat = id, response.Number, e.lastControlPoll
+			e.dropQueues(func(name string) bool { return !e.coordinator.assign(name, e) })
 			e.coordinator.noteSession(e, id)
 		} else if e.number != response.Number {
 			e.loseSession()
@@ -265,6 +266,7 @@ func (e *engine) heartbeat() error {
 		if time.Since(one.since) > one.lease() && time.Since(e.lastHeartbeat) > one.lease() {
 			// No heartbeat has succeeded for a whole lease period. The job's outcome is still
 			// reported, because the cluster rejects it if the lease token is no longer valid.
+			one.mayBeOver.Store(true)
 			one.stop("lost")
 		}
 	}

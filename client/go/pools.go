@@ -2,10 +2,13 @@ package kathikon
 
 import (
 	"errors"
+	"fmt"
+	"net/http"
 	"regexp"
 	"sort"
 	"strconv"
 	"strings"
+	"time"
 )
 
 const maxPools = 64
@@ -17,11 +20,11 @@ func (w *Worker) pools() (pools []*Worker, err error) {
 	if err = w.validate(queues); err != nil {
 		return nil, err
 	}
-	shared := map[*Client]*Worker{}
+	shared, required := map[*Client]*Worker{}, map[*Worker]bool{}
 	for _, queue := range queues {
 		name, _, _ := strings.Cut(queue, "=")
 		slots, isSeparate := w.QueueConcurrency[name]
-		for client := range w.clientsOf(name) {
+		for client, isOptional := range w.clientsOf(name) {
 			if client == nil {
 				return nil, invalid("client", "the worker needs a client for the queue %s", name)
 			}
@@ -31,12 +34,17 @@ func (w *Worker) pools() (pools []*Worker, err error) {
 				own.client, own.Queues, own.Concurrency = client, nil, or(slots, w.Concurrency)
 				pool, pools = &own, append(pools, &own)
 			}
+			if isOptional {
+				pool.optional = append(pool.optional, name)
+			} else {
+				required[pool] = true
+			}
 			if pool.Queues = append(pool.Queues, queue); !isSeparate {
 				shared[client] = pool
 			}
 		}
 	}
-	if len(pools) > maxPools {
+	if len(required) > maxPools {
 		return nil, invalid("QueueConcurrency", "the queues and clients need %d pools, but the limit is %d; use several workers", len(pools), maxPools)
 	}
 	for _, pool := range pools {
@@ -73,18 +81,86 @@ func (w *Worker) queues() (found []string) {
 	return found
 }
 
-// clientsOf returns the clients of the tasks that use a queue, or else the worker's own client.
+// clientsOf returns the clients that serve a queue, and whether the queue is optional for each. Any task
+// can have jobs in a queue that is no task's default, so such a queue is served on every cluster.
 func (w *Worker) clientsOf(queue string) map[*Client]bool {
-	clients := map[*Client]bool{}
+	clients, all := map[*Client]bool{}, map[*Client]bool{}
 	for key, one := range w.handlers {
+		client := w.representative(or(key.client, w.client))
 		if one.queue == queue {
-			clients[or(key.client, w.client)] = true
+			clients[client] = false
+		} else if w.client == nil || !client.sharesAddress(w.client) {
+			all[client] = true
 		}
 	}
-	if len(clients) == 0 {
-		clients[w.client] = true
+	if len(clients) > 0 {
+		return clients
+	} else if w.client != nil {
+		all[w.representative(w.client)] = false
 	}
-	return clients
+	return all
+}
+
+// representative returns the client that claims jobs for all the worker's clients with the same cluster
+// and access. It prefers more addresses, which survive more failures.
+func (w *Worker) representative(client *Client) (best *Client) {
+	if client == nil {
+		return nil
+	}
+	for _, other := range append([]*Client{w.client}, w.bound...) {
+		isEquivalent := other != nil && other.sharesAddress(client) && other.access() == client.access()
+		if isEquivalent && (best == nil || len(other.nodes) > len(best.nodes)) {
+			best = other
+		}
+	}
+	return best
+}
+
+// dropQueues stops serving the selected queues. The caller must hold the lock.
+func (e *engine) dropQueues(isDropped func(name string) bool) {
+	var kept []string
+	for _, queue := range e.Queues {
+		if name, _, _ := strings.Cut(queue, "="); !isDropped(name) {
+			kept = append(kept, queue)
+		}
+	}
+	if e.Queues = kept; len(kept) == 0 {
+		e.goQuiet()
+	}
+}
+
+// dropForbidden stops serving an optional queue for which the cluster has rejected a claim, so that the
+// pool's other queues are still served. It reports whether it did so.
+func (e *engine) dropForbidden(err error) (hasDropped bool) {
+	var apiErr *Error
+	if !errors.As(err, &apiErr) || apiErr.Status != http.StatusForbidden {
+		return false
+	}
+	for _, optional := range e.optional {
+		if !strings.Contains(apiErr.Detail, "queue '"+optional+"'") {
+			continue
+		}
+		e.set(func() {
+			count := len(e.Queues)
+			e.dropQueues(func(name string) bool { return name == optional && count > 1 })
+			hasDropped = len(e.Queues) < count
+		})
+		e.warnEvery("not serving the queue "+optional, time.Minute, err)
+	}
+	return hasDropped
+}
+
+// logUnusedLimits warns about each queue in QueueConcurrency that may be misspelled.
+func (w *Worker) logUnusedLimits() {
+	used := map[string]bool{}
+	for _, one := range w.handlers {
+		used[one.queue] = true
+	}
+	for name := range w.QueueConcurrency {
+		if !used[name] && len(w.Queues) == 0 {
+			guardLogger(w.Log).Warn(fmt.Sprintf("kathikon: concurrency names the queue %q, which no task uses; check its spelling, or list it in Queues", name))
+		}
+	}
 }
 
 var queueName = regexp.MustCompile(`^[A-Za-z0-9._:/-]{1,128}$`)

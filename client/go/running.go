@@ -12,7 +12,7 @@ import (
 // Running is the job that a handler is processing. Get it with [Current].
 type Running struct {
 	Info
-	ctx        context.Context
+	ctx        *watchedContext
 	cancel     context.CancelFunc
 	engine     *engine   // nil in tests
 	client     *Client   // nil in tests, unless the worker has a recorder's client
@@ -21,6 +21,7 @@ type Running struct {
 	checkpoint checkpoint
 	reason     atomic.Value
 	abandoned  atomic.Bool // the attempt can no longer complete the job
+	mayBeOver  atomic.Bool // the lease is presumed lost, or the handler has returned
 	progress   progress
 }
 
@@ -42,13 +43,22 @@ func newRunning(ctx context.Context, info Info, e *engine) *Running {
 	} else {
 		r.checkpoint.store = &memoryStore{}
 	}
-	r.ctx, r.cancel = context.WithCancel(context.WithValue(ctx, runningKey{}, r))
+	ctx, r.cancel = context.WithCancel(context.WithValue(ctx, runningKey{}, r))
+	r.ctx = &watchedContext{Context: ctx}
 	return r
 }
 
 // StopReason returns why the handler's context was cancelled: "cancelled", "lost" (the lease
 // expired), "time limit" or "shutdown". It returns "" if the handler has not been asked to stop.
 func (r *Running) StopReason() string {
+	reason := r.stopReason()
+	if reason != "" {
+		r.ctx.isWatched.Store(true)
+	}
+	return reason
+}
+
+func (r *Running) stopReason() string {
 	reason, _ := r.reason.Load().(string)
 	return reason
 }

@@ -19,6 +19,7 @@ type WorkerConfig struct {
 	// Around is middleware that wraps each job, for example in a transaction or a trace span. It
 	// must call do. The job fails if either Around or do returns an error, so a failed commit fails
 	// the job. If the handler succeeds after its attempt has ended, do returns [context.Canceled].
+	// If Around calls do again, the last call decides the outcome.
 	Around func(ctx context.Context, do func(context.Context) error) error
 	// OnError is called for each failed attempt, unless the handler returned Discard or RetryAfter.
 	// For an error in the worker itself, job is nil. Without OnError, such attempts are logged at the
@@ -41,6 +42,8 @@ type Worker struct {
 	HealthFile string
 
 	client       *Client
+	bound        []*Client // the clients of the bound tasks, in the order of their registration
+	optional     []string  // the queues that a pool serves only if its user may claim from them
 	handlers     map[taskKey]handler
 	discardHooks map[taskKey]discardHook
 	tried        *sync.Map // maps the id of each job that Try has not completed to its *memoryStore

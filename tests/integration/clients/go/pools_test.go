@@ -5,6 +5,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
@@ -91,6 +94,49 @@ func TestOneTaskHasAHandlerForEachCluster(t *testing.T) {
 	works(t, worker)
 	for region, job := range jobs {
 		expect(t, region, must(job.Result(ctx)))
+	}
+}
+
+func TestTwoClientsOfOneClusterKeepTheirHandlers(t *testing.T) {
+	t.Parallel()
+	ctx, worker, url := soon(t), kathikon.NewWorker(nil, kathikon.WorkerConfig{Log: &lines{}}), kathikontest.Node(t)
+	jobs := map[string]*kathikon.Job[any]{}
+	for _, queue := range []string{"east", "west"} {
+		task := kathikon.NewTask[any, any]("where", kathikon.Options{Queue: queue}).On(clientOf(t, kathikon.Config{URL: url}))
+		task.Handle(worker, returning(queue, nil))
+		jobs[queue] = must(task.Enqueue(ctx, nil))
+	}
+	works(t, worker)
+	for queue, job := range jobs {
+		expect(t, queue, must(job.Result(ctx)))
+	}
+}
+
+// The second node either belongs to the first node's cluster, or forbids the queue that no task names.
+func TestAPoolDropsAQueueThatIsAlreadyServedOrForbidden(t *testing.T) {
+	for _, secondCluster := range []string{"1", "2"} {
+		claims := &lines{}
+		node := func(cluster string, isSecond bool) *kathikon.Client {
+			server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+				body, _ := io.ReadAll(r.Body)
+				w.Header().Set("Kathikon-Cluster", strings.Repeat(cluster, 16))
+				time.Sleep(20 * time.Millisecond)
+				if isSecond && !claims.has(`["a"]`) {
+					refuses(503, "unavailable")(w, r)
+				} else if cluster == "2" && strings.Contains(string(body), `["a"`) {
+					says(403, "application/problem+json", `{"type":"urn:kathikon:refused","detail":"user 'u' may not claim from queue 'a'"}`)(w, r)
+				} else {
+					claims.Info(string(body))
+					says(200, "application/json", `{"number":1,"jobs":[]}`)(w, r)
+				}
+			}))
+			t.Cleanup(server.Close)
+			return clientOf(t, kathikon.Config{URL: server.URL})
+		}
+		worker := kathikon.NewWorker(node("1", false), kathikon.WorkerConfig{Queues: []string{"a", "b"}, Log: &lines{}})
+		kathikon.NewTask[any, any]("w", kathikon.Options{Queue: "b"}).On(node(secondCluster, true)).Handle(worker, returning(nil, nil))
+		works(t, worker)
+		eventually(t, "the second pool claims only from its task's queue", func() bool { return claims.has(`["b"]`) })
 	}
 }
 

@@ -68,7 +68,25 @@ func around(ctx context.Context, do func(context.Context) error) error {
 	if kathikon.Current(ctx).Task == "bad-hook" {
 		panic("broken hook")
 	}
-	return do(ctx)
+	err := do(ctx)
+	if err != nil && os.Getenv("AGAIN") != "" {
+		err = do(ctx)
+	}
+	if err == nil && kathikon.Current(ctx).Task == "late-once" {
+		fmt.Println("hook committed")
+	}
+	return err
+}
+
+// uncancelled is context.WithoutCancel, which needs Go 1.21.
+type uncancelled struct{ context.Context }
+
+func (uncancelled) Done() <-chan struct{} { return nil }
+func (uncancelled) Err() error            { return nil }
+
+func printingStep(ctx context.Context, name string) error {
+	_, err := kathikon.Step(ctx, name, func(context.Context) (int, error) { return fmt.Println(name, "ran") })
+	return err
 }
 
 func ends(ctx context.Context, _ none) (any, error) {
@@ -139,10 +157,23 @@ func main() {
 			worker.Queues = []string{os.Getenv("QUEUE"), second}
 		}
 	}
+	if os.Getenv("THIRD_QUEUE") != "" {
+		worker.Queues = append(worker.Queues, os.Getenv("QUEUE")+"-3")
+	}
+	if os.Getenv("TWIN") != "" {
+		twin, err := kathikon.NewClient(kathikon.Config{URL: os.Getenv("KATHIKON_URL")})
+		if err != nil {
+			panic(err)
+		}
+		kathikon.NewTask[none, any]("twin", kathikon.Options{Queue: os.Getenv("QUEUE")}).On(twin).Handle(worker, returns("ok", nil))
+	}
 	if limits := os.Getenv("QUEUE_CONCURRENCY"); limits != "" {
 		var first, second int
 		fmt.Sscanf(limits, "%d,%d", &first, &second)
 		worker.QueueConcurrency = map[string]int{os.Getenv("QUEUE"): first, os.Getenv("QUEUE") + "-2": second}
+	}
+	if name := os.Getenv("MISSPELLED"); name != "" {
+		worker.QueueConcurrency[name] = 1
 	}
 	worker.HealthFile = os.Getenv("HEALTH_FILE")
 	if os.Getenv("TRACKER") != "" {
@@ -246,10 +277,46 @@ func main() {
 	handle("steps", steps)
 	handle("step-not-json", step(make(chan int)))
 	handle("step-too-large", step(strings.Repeat("x", 40000)))
-	handle("step-late", func(ctx context.Context, args none) (any, error) {
+	handle("step-late", func(ctx context.Context, _ none) (any, error) {
 		started(os.Getpid())
 		<-ctx.Done()
-		return step(1)(ctx, args)
+		return nil, printingStep(ctx, "late")
+	})
+	handle("step-loop", func(ctx context.Context, _ none) (any, error) { // detaches its ordinary steps
+		done := ctx.Done()
+		err := printingStep(uncancelled{ctx}, "first")
+		started(os.Getpid())
+		<-done
+		for _, name := range []string{"a", "b", "c"} {
+			err = printingStep(uncancelled{ctx}, name)
+		}
+		return nil, err
+	})
+	handle("step-handled", func(ctx context.Context, args none) (any, error) {
+		_, _ = step(strings.Repeat("x", 40000))(ctx, args)
+		return nil, errors.New("mail is down")
+	})
+	handle("step-wrapped", func(ctx context.Context, args none) (any, error) {
+		_, err := step(strings.Repeat("x", 40000))(ctx, args)
+		return nil, &invoiceError{"no feed", err}
+	})
+	handle("refund", func(ctx context.Context, args none) (any, error) {
+		defer printingStep(uncancelled{ctx}, "refund")
+		return ends(ctx, args)
+	})
+	handle("again", func(ctx context.Context, _ none) (any, error) {
+		if err := printingStep(ctx, "charge"); err != nil {
+			return nil, err
+		} else if firstCall() {
+			return nil, errors.New("could not serialize access")
+		}
+		return fmt.Println("call succeeded")
+	})
+	handle("late-once", func(ctx context.Context, _ none) (any, error) {
+		if firstCall() {
+			<-ctx.Done()
+		}
+		return nil, nil
 	})
 	handle("caused", returns(nil, &invoiceError{"no invoice", errors.New("disk is full")}))
 	program := `echo $$ >"$STARTED"; exec sleep 600`
