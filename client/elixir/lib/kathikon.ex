@@ -331,8 +331,11 @@ defmodule Kathikon do
   cluster is full, the value is returned unsaved, and the next step saves it.
 
   Raises `ArgumentError` if the value is not JSON or the attempt has already used the name, and
-  otherwise raises like `save_checkpoint/2`. If the value can never be saved, the job is not retried.
-  Exits instead of starting the step if the handler was asked to stop.
+  otherwise raises like `save_checkpoint/2`. If the value can never be saved, and that error fails the
+  attempt, the job is not retried.
+
+  Exits instead of starting the step if the handler was asked to stop. A handler that traps exits and has
+  received `{:shutdown, :cancelled}` has two seconds to run cleanup steps in its own process.
 
   A rollback does not undo the save, so run a database transaction inside the step, not around it.
   """
@@ -370,14 +373,15 @@ defmodule Kathikon do
     * `:workers` - the modules whose jobs to run. Required.
     * `:queues` - the queues to claim from, with optional weights such as `[mail: 5, default: 1]`.
       A list without weights is served in strict order. Defaults to the modules' queues, with equal weights.
-    * `:concurrency` - the maximum number of jobs running at once for each client. Defaults to 10. A list
+    * `:concurrency` - the maximum number of jobs running at once for each cluster. Defaults to 10. A list
       such as `[mail: 20, video: 2]` gives each named queue its own limit, and the other queues share 10.
     * `:prefetch` - the maximum number of extra jobs to claim while handlers are very fast. Defaults
       to 0. If the worker crashes, each prefetched job loses an attempt.
     * `:grace` - the seconds that running jobs have to finish at shutdown. Defaults to 8. The
       grace periods of all workers in a program start together.
     * `:around` - a hook that wraps each job, in the job's process. It receives the job and a
-      function that runs the handler, and returns what `perform/1` would return.
+      function that runs the handler, and returns what `perform/1` would return. The hook can call
+      that function again. The function exits if the cluster has confirmed the loss of the lease.
     * `:name` - the name shown to operators. Defaults to `"elixir"`.
     * `:client` - the `Kathikon.Client` for modules without a `:client`. Defaults to the configured cluster.
     * `:health_file` - the path of a file for probes. The worker creates the file once it can claim

@@ -5,7 +5,7 @@ defmodule Kathikon.Attempt do
   # error messages, telemetry handlers and the logger. So the attempt always produces an outcome,
   # whether that code raises, exits, is killed or hangs.
   require Logger
-  alias Kathikon.{Checkpoint, Context, DiscardHook, Job, Options, Outcome, Reason, Trace}
+  alias Kathikon.{Checkpoint, Context, DiscardHook, Job, Options, Outcome, Reason, Stop, Trace}
 
   @compile {:no_warn_undefined, :telemetry}
   # The time that a handler has to clean up after it is asked to stop.
@@ -13,7 +13,8 @@ defmodule Kathikon.Attempt do
   # The time limit for application code other than the handler.
   @callback_ms 5000
 
-  @type stop_reason() :: :cancelled | :lost | :shutdown | :time_limit
+  # A lease is presumed lost if it could not be renewed. The handler sees that reason as :lost.
+  @type stop_reason() :: :cancelled | :lost | :presumed_lost | :shutdown | :time_limit
 
   @spec cleanup_ms() :: pos_integer()
   def cleanup_ms, do: @cleanup_ms
@@ -33,7 +34,7 @@ defmodule Kathikon.Attempt do
     job = %{job | lease: Map.put(job.lease, :attempt, self())}
     s = %{module: module, job: job, span: Trace.start(job, trace), began: System.monotonic_time(), attempt: self()}
     handler = spawn_link(fn -> handle(s, around) end)
-    s = s |> Map.merge(%{ending: nil, stop: nil, metadata: [], took: nil}) |> await(handler)
+    s = s |> Map.merge(%{ending: nil, stop: nil, reasons: [], metadata: [], took: nil}) |> await(handler)
     # A stopped handler may leave a save behind, which the cluster would reject after the outcome.
     if not match?({:stop, _}, s.ending), do: Checkpoint.await_saves(@callback_ms)
     outcome = conclude(s)
@@ -46,8 +47,24 @@ defmodule Kathikon.Attempt do
   @spec perform(module(), Job.t(), Kathikon.around()) :: term()
   def perform(module, job, around) do
     Context.bind(:job, job, fn ->
-      if around, do: around.(job, fn -> module.perform(job) end), else: module.perform(job)
+      if around, do: around.(job, hooked(module, job)), else: module.perform(job)
     end)
+  end
+
+  # Returns the function with which a hook calls the handler, possibly more than once.
+  defp hooked(module, job) do
+    calls = :atomics.new(1, [])
+
+    fn ->
+      if :atomics.add_get(calls, 1, 1) > 1 do
+        Checkpoint.forget_finished_names(job)
+        Stop.restart(job)
+      end
+
+      result = module.perform(job)
+      Stop.admit_commit(job)
+      result
+    end
   end
 
   # Emits a :telemetry event if the :telemetry library is loaded. Attaching a telemetry handler
@@ -91,11 +108,19 @@ defmodule Kathikon.Attempt do
         await(%{s | ending: ending, metadata: metadata, took: took}, handler)
 
       # A handler can trap this exit signal to clean up.
-      {:stop, why} when s.stop == nil and s.ending == nil ->
-        Checkpoint.stop_steps(why)
+      {:stop, reason} when s.stop == nil and s.ending == nil ->
+        why = if reason == :presumed_lost, do: :lost, else: reason
+        Stop.announce(why, handler)
         Process.exit(handler, {:shutdown, why})
         Process.send_after(self(), :kill, @cleanup_ms)
-        await(%{s | stop: why}, handler)
+        await(%{s | stop: why, reasons: [reason]}, handler)
+
+      {:stop, reason} ->
+        await(%{s | reasons: Enum.uniq([reason | s.reasons])}, handler)
+
+      {:ask_stop, from, tag} ->
+        send(from, {tag, s.reasons})
+        await(s, handler)
 
       :kill ->
         Process.exit(handler, :kill)
@@ -120,11 +145,12 @@ defmodule Kathikon.Attempt do
     outcome =
       case {safe_outcome(s), s.stop} do
         {{:complete, _} = completed, _} -> completed
-        {outcome, nil} -> outcome |> discard_if_unsavable() |> with_backoff(s)
+        {outcome, nil} -> outcome |> discard_if_unsavable(s) |> with_backoff(s)
         {_, :time_limit} -> with_backoff(Outcome.fail("time limit"), s)
         {_, :cancelled} -> Outcome.cancelled()
         {_, :shutdown} -> {:release, %{}}
-        {_, :lost} -> nil
+        # The cluster rejects the release if a presumed loss was real.
+        {_, :lost} -> if :lost not in s.reasons, do: {:release, %{}}
       end
 
     if match?({:fail, _}, outcome) or :logger.allow(:info, __MODULE__), do: isolated(fn -> log(outcome, s) end)
@@ -146,10 +172,10 @@ defmodule Kathikon.Attempt do
   defp fallback({:stop, %{result: {:discard, _}}}), do: Outcome.fail("discarded", %{permanent: true})
   defp fallback(ending), do: Outcome.fail("the error cannot be formatted; its type is #{error_type(ending)}")
 
-  defp discard_if_unsavable({:fail, %{reason: reason}} = outcome),
-    do: if(Checkpoint.unsavable_step?(), do: {:fail, %{reason: reason, permanent: true}}, else: outcome)
+  defp discard_if_unsavable({:fail, %{reason: reason}} = outcome, s),
+    do: if(Checkpoint.unsavable?({reason, s.ending}), do: {:fail, %{reason: reason, permanent: true}}, else: outcome)
 
-  defp discard_if_unsavable(outcome), do: outcome
+  defp discard_if_unsavable(outcome, _), do: outcome
 
   defp with_backoff({:fail, fields}, %{module: module, job: job})
        when not is_map_key(fields, :permanent) and not is_map_key(fields, :retry_in_ms) do

@@ -5,7 +5,10 @@ defmodule Kathikon.Checkpoint do
   # with the attempt.
   use GenServer
   require Logger
-  alias Kathikon.{Attempt, Error, Job, JSON, Outcome, Recorder, Transport}
+  alias Kathikon.{Attempt, Error, Job, JSON, Outcome, Recorder, Stop, Transport}
+
+  # The number of remembered error messages.
+  @unsavable_max 16
 
   @spec load(Job.t()) :: term()
   def load(job), do: call(job, :load)
@@ -16,14 +19,20 @@ defmodule Kathikon.Checkpoint do
   @spec step(Job.t(), String.t(), (() -> term())) :: term()
   def step(job, name, function), do: call(job, {:begin, name}) || run(job, name, function)
 
-  # Lets no further step of the calling attempt start, even if its handler traps exits.
-  @spec stop_steps(Attempt.stop_reason()) :: term()
-  def stop_steps(why), do: Registry.register(__MODULE__, {:stopped, self()}, why)
+  # Lets another call of the handler use the finished steps. A step that is still running must not start twice.
+  @spec forget_finished_names(Job.t()) :: nil
+  def forget_finished_names(job), do: call(job, :forget_finished_names)
 
-  # Returns whether the calling attempt has run a step whose result can never be saved. A retry would
-  # repeat that step's work, and fail in the same way.
-  @spec unsavable_step?() :: boolean()
-  def unsavable_step?, do: Registry.lookup(__MODULE__, {:unsavable, self()}) != []
+  # Returns whether a step whose result can never be saved has caused the calling attempt's failure. A retry
+  # would repeat that step's work, and fail in the same way. A handler can wrap the step's error in any
+  # term or text, so the whole failure is searched for the error's message.
+  @spec unsavable?(term()) :: boolean()
+  def unsavable?(failure) do
+    case Registry.lookup(__MODULE__, {:unsavable, self()}) do
+      [{_, messages}] -> String.contains?(:erlang.term_to_binary(failure), Enum.flat_map(messages, &[&1, inspect(&1)]))
+      [] -> false
+    end
+  end
 
   # Waits until the calling attempt's pending saves have finished, or the time has passed.
   @spec await_saves(non_neg_integer()) :: term()
@@ -34,9 +43,7 @@ defmodule Kathikon.Checkpoint do
   end
 
   defp run(job, name, function) do
-    with %{lease: %{attempt: attempt}} <- job,
-         [{_, why}] <- Registry.lookup(__MODULE__, {:stopped, attempt}),
-         do: exit({:shutdown, why})
+    Stop.admit_step(job, name, function)
 
     case function.() do
       :ok -> finish(job, name, nil)
@@ -56,7 +63,9 @@ defmodule Kathikon.Checkpoint do
     {:ok, value}
   rescue
     error ->
-      if not match?(%Error{reason: reason} when reason != :invalid, error), do: call(job, :unsavable)
+      if not match?(%Error{reason: reason} when reason != :invalid, error),
+        do: call(job, {:unsavable, Exception.message(error)})
+
       reraise error, __STACKTRACE__
   end
 
@@ -73,21 +82,28 @@ defmodule Kathikon.Checkpoint do
 
   # ---- The server ----
 
-  # `names` holds the steps that this attempt has finished, skipped or is running.
+  # `names` maps each step in use to :finished, or to the process that runs it.
   @impl true
   def init({id, lease}) do
     Process.monitor(lease.attempt)
     path = "/v1/jobs/#{id}/checkpoint"
-    {:ok, %{id: id, path: path, lease: lease, loaded: false, warned: false, value: nil, names: MapSet.new()}}
+    {:ok, %{id: id, path: path, lease: lease, loaded: false, warned: false, value: nil, names: %{}}}
   end
 
   @impl true
   def handle_call({:save, value}, _, s), do: store(s, value)
   def handle_call(:await_saves, _, s), do: {:reply, :ok, s}
-  def handle_call({:abort, name}, _, s), do: {:reply, {:ok, nil}, %{s | names: MapSet.delete(s.names, name)}}
+  def handle_call({:abort, name}, _, s), do: {:reply, {:ok, nil}, %{s | names: Map.delete(s.names, name)}}
 
-  def handle_call(:unsavable, _, s) do
-    Registry.register(__MODULE__, {:unsavable, s.lease.attempt}, nil)
+  def handle_call(:forget_finished_names, _, s) do
+    running = Map.filter(s.names, fn {_, pid} -> is_pid(pid) and Process.alive?(pid) end)
+    {:reply, {:ok, nil}, %{s | names: running}}
+  end
+
+  def handle_call({:unsavable, message}, _, s) do
+    key = {:unsavable, s.lease.attempt}
+    Registry.register(__MODULE__, key, [message])
+    Registry.update_value(__MODULE__, key, &Enum.take(Enum.uniq([message | &1]), @unsavable_max))
     {:reply, {:ok, nil}, s}
   end
 
@@ -103,18 +119,19 @@ defmodule Kathikon.Checkpoint do
   def handle_call(_, _, %{value: value} = s) when value != nil and not is_map(value),
     do: misuse(s, "steps need a checkpoint that is a JSON object, but the job's is #{inspect(value, limit: 5)}")
 
-  def handle_call({:begin, name}, _, s) do
-    if name in s.names do
+  def handle_call({:begin, name}, {caller, _}, s) do
+    if is_map_key(s.names, name) do
       misuse(s, "this attempt has already used the step name #{inspect(name)}; give each step its own name")
     else
       saved = with :error <- Map.fetch(s.value || %{}, name), do: nil
-      {:reply, {:ok, saved}, %{s | names: MapSet.put(s.names, name)}}
+      {:reply, {:ok, saved}, put_in(s.names[name], if(saved, do: :finished, else: caller))}
     end
   end
 
   # If the cluster is full, the result is kept for the next save, so that the job can finish.
   def handle_call({:finish, name, result}, _, s) do
     steps = Map.put(s.value || %{}, name, result)
+    s = put_in(s.names[name], :finished)
 
     with {:reply, {:error, %{reason: :full} = error}, s} <- store(s, steps) do
       text = "the cluster is too full to save a step, so a retry may repeat the step"

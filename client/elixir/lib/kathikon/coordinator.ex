@@ -11,6 +11,7 @@ defmodule Kathikon.Coordinator do
   def init(settings) do
     Process.flag(:trap_exit, true)
     {own, shared} = Keyword.split(settings, [:pools, :health_file])
+    shared = [servers: :ets.new(:servers, [:public])] ++ shared
     health = HealthFile.new(own[:health_file])
     {:ok, %{health: health, engines: Enum.map(own[:pools], &start_engine(&1 ++ shared))}}
   end

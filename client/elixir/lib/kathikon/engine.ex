@@ -7,7 +7,7 @@ defmodule Kathikon.Engine do
   use GenServer
   require Logger
   alias Kathikon.{Attempt, Claims, DiscardHook, Error, Job, Outcome, Prefetch, Reporter}
-  alias Kathikon.{Sandbox, Shutdown, Transport, Trouble, Watchdog}
+  alias Kathikon.{Sandbox, Shutdown, Transport, Trouble, Watchdog, WorkerPools}
   import Transport, only: [now: 0]
 
   # Long-poll times for claims, kept short so that a lost claim is noticed quickly. The shorter time
@@ -50,10 +50,13 @@ defmodule Kathikon.Engine do
   # - untracked: jobs that heartbeats list but `held` lacks, as lease token => {time first seen, last claim then}
   # - unreported: when a job ended without a stored outcome, by lease token
   # - route: the addresses that requests go to, or nil while tests must not reach the cluster
+  # - optional: the queues that the pool serves only if its user may claim from them
+  # - servers: the worker's table for WorkerPools.assign/3
   # - parent: the worker's coordinator
   # - stopping: an atomic flag that tells handlers that this worker is shutting down
   defstruct [:client, :who, :workers, :queues, :concurrency, :around, :grace_ms, :lasts, :session, :session_number] ++
               [:route, :stopping, :parent, :heartbeat_timer, :exit_reason, :prefetch, reporter: %Reporter{}] ++
+              [:optional, :servers] ++
               [claims: %Claims{}, single_claims: 0, running: 0, step_due: false, wait_ms: @busy_wait_ms] ++
               [pause_ms: @pause_ms, refused_at: :first, pauses: false, quiet: false, poll_due: false] ++
               [tasks: %{}, held: %{}, untracked: %{}, unreported: %{}, trouble: %Trouble{}]
@@ -179,6 +182,11 @@ defmodule Kathikon.Engine do
     end)
   end
 
+  defp assign_queues(s) do
+    queues = Enum.filter(s.queues, &WorkerPools.assign(s.servers, s.client, &1))
+    if queues == [] and s.queues != [], do: go_quiet(s), else: %{s | queues: queues}
+  end
+
   # Polls for control requests if that is due. A heartbeat goes first, because a poll would reopen an expired session.
   defp poll(s), do: if(s.poll_due, do: open(%{s | poll_due: false}), else: s)
 
@@ -229,7 +237,7 @@ defmodule Kathikon.Engine do
     if control == "quiet", do: send(s.parent, :quiet)
 
     cond do
-      s.session_number == nil -> schedule_heartbeat(%{s | session_number: number}, @heartbeat_ms)
+      s.session_number == nil -> schedule_heartbeat(assign_queues(%{s | session_number: number}), @heartbeat_ms)
       s.session_number != number -> lose_session(s)
       control == "stop" -> %{s | exit_reason: :normal}
       true -> s
@@ -319,12 +327,15 @@ defmodule Kathikon.Engine do
       match?({:heartbeat, _}, tag) ->
         # Stop the jobs whose leases have expired without a successful heartbeat.
         late = for {token, %{until: until}} <- s.held, until < elem(tag, 1), do: token
-        s = Enum.reduce(late, warn(s, "heartbeat failed", error), &stop(&1, &2, :lost))
+        s = Enum.reduce(late, warn(s, "heartbeat failed", error), &stop(&1, &2, :presumed_lost))
         # A quiet worker sends no claims, so only a rejected poll makes it exit.
         schedule_heartbeat(if(error.reason == :refused, do: poll(s), else: s), every_ms(s))
 
       error.reason in [:unavailable, :full, :unknown, :unreadable] ->
         pause(warn(s, "cannot claim jobs", error), s.pause_ms)
+
+      queue = WorkerPools.forbidden(s.queues, s.optional, error) ->
+        warn(%{s | queues: s.queues -- [queue]}, "not serving the queue #{queue}", error)
 
       not s.lasts and s.refused_at != nil and (s.refused_at == :first or now() > s.refused_at + @refused_ms) ->
         %{s | exit_reason: {:shutdown, error}}

@@ -60,6 +60,10 @@ defmodule Kathikon.Validation do
     end)
   end
 
+  # A node also accepts an integer in a string.
+  defp valid?(rule, text) when elem(rule, 0) in [:integer, :time] and is_binary(text),
+    do: text =~ ~r/\A0*\d{1,20}(\.0+)?\z/ and valid?(rule, elem(Integer.parse(text), 0))
+
   defp valid?({:integer, low, high}, n), do: is_number(n) and n >= low and n <= high and n == trunc(n)
   # A node rejects milliseconds that look like seconds.
   defp valid?({:time, low}, ms), do: valid?({:integer, low, @time_ms_max}, ms) and (ms < 1.0e9 or ms >= 1.0e11)

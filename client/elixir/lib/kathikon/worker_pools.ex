@@ -3,7 +3,7 @@ defmodule Kathikon.WorkerPools do
   # Divides a worker into pools. A pool has one client, the queues that share its slots, and the number
   # of those slots.
   import Kathikon.Options, only: [check!: 4]
-  alias Kathikon.{Client, Routing}
+  alias Kathikon.{Client, Error, Nodes, Options, Routing}
 
   @concurrency 10
   @pools_max 64
@@ -16,21 +16,44 @@ defmodule Kathikon.WorkerPools do
     tasks = for module <- options[:workers], do: {queue_of(module), Routing.of_task(module) || own}
     queues = queues!(options[:queues] || Enum.uniq(Enum.map(tasks, &elem(&1, 0)) ++ Map.keys(limits)), limits)
 
+    for {name, _} <- limits, !options[:queues], not List.keymember?(tasks, name, 0) do
+      advice = "check its spelling, or list it in :queues"
+      Options.warn("concurrency names the queue #{inspect(name)}, which no task uses; #{advice}")
+    end
+
     pools =
       for(queue <- queues, client <- clients(name(queue), tasks, own), do: {queue, client})
-      |> Enum.group_by(fn {queue, client} -> {identity(client), limits[name(queue)] && name(queue)} end)
+      |> Enum.group_by(fn {queue, client} -> {client, limits[name(queue)] && name(queue)} end)
       |> Enum.map(fn {{_, separate}, members} ->
         {queues, [client | _]} = Enum.unzip(members)
         queues = if options[:queues] || tl(queues) == [], do: queues, else: Enum.map(queues, &queue({&1, 1}))
-        [client: client, queues: queues, concurrency: limits[separate] || shared]
+        optional = Enum.reject(queues, &(shares_address?(client, own) or List.keymember?(tasks, name(&1), 0)))
+        [client: client, queues: queues, optional: optional, concurrency: limits[separate] || shared]
       end)
 
-    check!(length(pools), :concurrency, "at most #{@pools_max} pools for all queues and clients", &(&1 <= @pools_max))
-    if pools == [], do: [[client: own, queues: [], concurrency: shared]], else: pools
+    required = Enum.count(pools, &(&1[:queues] != &1[:optional]))
+    check!(required, :concurrency, "at most #{@pools_max} pools for all queues and clients", &(&1 <= @pools_max))
+    if pools == [], do: [[client: own, queues: [], optional: [], concurrency: shared]], else: pools
   end
 
   @spec spans_clusters?([keyword()]) :: boolean()
   def spans_clusters?([first | others]), do: not Enum.all?(others, &Routing.same_cluster?(&1[:client], first[:client]))
+
+  # Returns whether the calling pool is the first to serve a queue of its cluster. Only the cluster's id
+  # shows that different addresses belong to one cluster.
+  @spec assign(:ets.tid(), Client.t(), String.t()) :: boolean()
+  def assign(servers, client, queue) do
+    cluster = Nodes.get({:cluster, client.nodes})
+    key = {cluster, credentials(client), name(queue)}
+    cluster == nil or :ets.insert_new(servers, {key, self()}) or :ets.lookup_element(servers, key, 2) == self()
+  end
+
+  # Returns the optional queue for which the cluster has rejected a claim of several queues, or nil.
+  @spec forbidden([String.t()], [String.t()], Error.t()) :: String.t() | nil
+  def forbidden([_, _ | _] = queues, optional, %{status: 403, message: message}),
+    do: Enum.find(queues, &(&1 in optional and message =~ "queue '#{name(&1)}'"))
+
+  def forbidden(_, _, _), do: nil
 
   # Returns the slots that queues share, and the slots of each named queue.
   defp concurrency!(limits) when is_list(limits) or (is_map(limits) and not is_struct(limits)) do
@@ -50,10 +73,19 @@ defmodule Kathikon.WorkerPools do
     queues
   end
 
-  defp clients(queue, tasks, own),
-    do: with([] <- Enum.uniq_by(for({^queue, client} <- tasks, do: client), &identity/1), do: [own])
+  # Any task can have jobs in a queue that is no task's default, so such a queue is served on every cluster.
+  # Among equivalent clients, the one with the most addresses survives the most failures.
+  defp clients(queue, tasks, own) do
+    all = Enum.sort_by(Enum.map(tasks, &elem(&1, 1)) ++ [own], &(-length(&1.nodes)))
+    named = for {^queue, client} <- tasks, do: client
+    clients = if named == [], do: [own | Enum.reject(all, &shares_address?(&1, own))], else: named
+    for client <- clients, uniq: true, do: Enum.find(all, &equivalent?(&1, client))
+  end
 
-  defp identity(client), do: {client.nodes, client.secret, client.tls}
+  # Other credentials can have other permissions.
+  defp equivalent?(one, other), do: shares_address?(one, other) and credentials(one) == credentials(other)
+  defp shares_address?(one, other), do: Enum.any?(one.nodes, &(&1 in other.nodes))
+  defp credentials(client), do: {client.secret, client.tls}
   defp queue_of(module), do: "#{Keyword.get(module.__job__(), :queue, :default)}"
   defp queue({name, weight}), do: "#{name}=#{weight}"
   defp queue(name), do: "#{name}"

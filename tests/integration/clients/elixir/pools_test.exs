@@ -68,9 +68,30 @@ defmodule PoolsTest do
     assert pools(workers: [Charge]) == [{["charges"], 10, true}]
 
     assert pools(workers: [Charge, Doomed, MyWorker], concurrency: [video: 2]) ==
-             [{["charges"], 10, true}, {["doomed=1", "examples=1"], 10, false}, {["video"], 2, false}]
+             [
+               {["charges"], 10, true},
+               {["doomed=1", "examples=1"], 10, false},
+               {["video"], 2, false},
+               {["video"], 2, true}
+             ]
 
-    assert [{["b", "a"], 10, false}, _] = pools(workers: [Charge], queues: [:b, :video, :a], concurrency: %{video: 2})
+    assert [{["b", "a"], 10, false}, _] = pools(workers: [Doomed], queues: [:b, :video, :a], concurrency: %{video: 2})
+  end
+
+  test "only the first pool serves a queue of a cluster that has two addresses" do
+    servers = :ets.new(:servers, [:public])
+    [first, second] = for host <- ~w(one two), do: Client.new(url: "http://#{host}.invalid")
+    for client <- [first, second], do: Kathikon.Nodes.put({:cluster, client.nodes}, "1111111111111111")
+    for _ <- 1..2, do: assert(WorkerPools.assign(servers, first, "a=1"))
+    other = Task.async(fn -> Enum.filter(~w(a b), &WorkerPools.assign(servers, second, &1)) end)
+    assert Task.await(other, :infinity) == ["b"]
+  end
+
+  test "a task's pool gives up a forbidden queue only if no task names it" do
+    pool = Enum.find(WorkerPools.plan!(workers: [Charge], queues: [:urgent, :charges]), & &1[:client].bound)
+    rejection = &%Kathikon.Error{status: 403, message: "user 'u' may not claim from queue '#{&1}'"}
+    assert WorkerPools.forbidden(pool[:queues], pool[:optional], rejection.("urgent")) == "urgent"
+    refute WorkerPools.forbidden(pool[:queues], pool[:optional], rejection.("charges"))
   end
 
   test "invalid pools and health files are rejected" do

@@ -4,7 +4,8 @@ limits = %{hang: 1, "doomed-late": 1, limited: String.to_integer(System.fetch_en
 names =
   ~w(ok odd hang hog slow wait program limited crash bad-hook bad-backoff bad-error exit tidy snooze-past snooze-far
            retry-past retry-far not-json too-large fill grow fan-out checkpoint steps caused
-           step-not-json step-too-large step-late cross doomed doomed-now doomed-late)a
+           step-not-json step-too-large step-late cross doomed doomed-now doomed-late
+           step-loop step-handled step-wrapped refund again)a
 
 for name <- names do
   defmodule name do
@@ -78,16 +79,30 @@ defmodule Handlers do
   def perform(:"step-not-json", job), do: Kathikon.step(job, "charge", &self/0)
   def perform(:"step-too-large", job), do: Kathikon.step(job, "charge", fn -> String.duplicate("x", 40_000) end)
 
-  def perform(:"step-late", job) do
-    Process.flag(:trap_exit, true)
-    started()
-    receive do: ({:EXIT, _, _} -> Kathikon.step(job, "late", fn -> 1 end))
+  def perform(:"step-late", job), do: late_steps(job, ["late"])
+  def perform(:"step-loop", job), do: late_steps(job, ~w(a b c))
+
+  def perform(name, job) when name in [:"step-handled", :"step-wrapped"] do
+    perform(:"step-too-large", job)
+  rescue
+    error -> {:error, if(name == :"step-handled", do: "mail is down", else: {"no feed", error})}
+  end
+
+  def perform(:refund, job) do
+    perform(:tidy)
+  after
+    Kathikon.step(job, "refund", fn -> IO.puts("refund ran") end)
+  end
+
+  def perform(:again, job) do
+    Kathikon.step(job, "charge", fn -> IO.puts("charge ran") end)
+    if first_call?(), do: {:error, "could not serialize access"}, else: IO.puts("call succeeded")
   end
 
   def perform(:"second-steps", job), do: perform(:steps, job)
   def perform(name, _job), do: perform(name)
 
-  def perform(name) when name in [:ok, :first, :second], do: {:ok, "ok"}
+  def perform(name) when name in [:ok, :first, :second, :twin], do: {:ok, "ok"}
   def perform(:cross), do: with({:ok, _} <- Kathikon.insert(:second, %{}), do: :ok)
   def perform(:doomed), do: raise("boom")
   def perform(:"doomed-now"), do: {:discard, "boom"}
@@ -130,9 +145,25 @@ defmodule Handlers do
   end
 
   def second_client, do: Kathikon.Client.new(url: System.fetch_env!("SECOND_URL"))
+  def twin_client, do: Kathikon.Client.new(url: System.fetch_env!("KATHIKON_URL"))
 
   defp around(%{worker: :"bad-hook"}, _perform), do: throw("broken hook")
+  defp around(%{worker: :again}, perform), do: with({:error, _} <- perform.(), do: perform.())
   defp around(_job, perform), do: perform.()
+
+  # Tries steps after an exit signal that it has not read, and returns the last step's result.
+  defp late_steps(job, names) do
+    Process.flag(:trap_exit, true)
+    started()
+    until(fn -> Enum.any?(elem(Process.info(self(), :messages), 1), &match?({:EXIT, _, {:shutdown, _}}, &1)) end)
+    names |> Enum.map(&try_step(job, &1)) |> List.last()
+  end
+
+  defp try_step(job, name) do
+    Kathikon.step(job, name, fn -> 1 end)
+  catch
+    :exit, reason -> {:error, reason}
+  end
 
   defp add_member(batch), do: Kathikon.insert(member(batch))
   defp member(batch), do: Kathikon.Job.build(:ok, %{}, queue: System.fetch_env!("QUEUE"), batch: batch)
@@ -167,8 +198,10 @@ defmodule Handlers do
   end
 
   defp queue_concurrency(first) do
+    misspelled = for name <- List.wrap(System.get_env("MISSPELLED")), do: {name, 1}
+
     if limits = System.get_env("QUEUE_CONCURRENCY"),
-      do: Enum.zip([first, "#{first}-2"], Enum.map(String.split(limits, ","), &String.to_integer/1))
+      do: Enum.zip([first, "#{first}-2"], Enum.map(String.split(limits, ","), &String.to_integer/1)) ++ misspelled
   end
 
   defp queue_options(nil, _), do: []
@@ -176,8 +209,10 @@ defmodule Handlers do
   # A module's queue is fixed when the module is compiled, so these modules are compiled at startup.
   defp queue_options(mode, first) do
     second = [queue: "#{first}-2", client: System.get_env("SECOND_URL") && (&Handlers.second_client/0)]
+    twin = if System.get_env("TWIN"), do: [twin: [queue: first, client: &Handlers.twin_client/0]], else: []
+    tasks = [first: [queue: first], second: second, "second-steps": second] ++ twin
 
-    for {name, options} <- [first: [queue: first], second: second, "second-steps": second] do
+    for {name, options} <- tasks do
       defmodule name do
         use Kathikon.Worker, options
         @impl true
@@ -185,7 +220,8 @@ defmodule Handlers do
       end
     end
 
-    [workers: @names ++ [:first, :second, :"second-steps"], queues: if(mode == "listed", do: [first, "#{first}-2"])]
+    third = if System.get_env("THIRD_QUEUE"), do: ["#{first}-3"], else: []
+    [workers: @names ++ Keyword.keys(tasks), queues: if(mode == "listed", do: [first, "#{first}-2" | third])]
   end
 
   # a program with a worker in it: after SIGTERM it still has a request to answer
