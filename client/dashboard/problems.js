@@ -29,6 +29,9 @@ export const rules = {
     {words: "This node found damaged job arguments on its disk. Check the disk."}},
   KathikonPayloadsUnwritten: {for_ms: 5 * MINUTE, limit: 67108864, find: ({metrics}, {limit}) => one(metrics, "payload_unwritten_bytes") > limit &&
     {words: `This node cannot write ${bytes(one(metrics, "payload_unwritten_bytes"))} of job arguments to its disk. Free disk space.`}},
+  KathikonPayloadsFragmented: {for_ms: 15 * MINUTE, find: ({metrics}) =>
+    one(metrics, "payload_allocated_bytes") - one(metrics, "payload_bytes") > one(metrics, "disk_free_bytes") &&
+    {words: "The arguments of removed jobs take more space than this node's disk has left. Enlarge the disk, or run or delete the oldest jobs."}},
   KathikonNodeDown: {for_ms: 2 * MINUTE, warns_at_once: true, find: nodes_down},
   KathikonNodeDiverged: {severity: "critical", limit: 1, find: ({metrics}, {limit}) => one(metrics, "diverged") >= limit && {words: DIVERGED}},
   KathikonStatesDiffer: {severity: "critical", for_ms: MINUTE, limit: 1, find: ({metrics}, {limit}) => one(metrics, "state_differs") >= limit &&

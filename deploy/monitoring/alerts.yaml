@@ -157,6 +157,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} cannot write job arguments to its disk, and keeps them in memory"
           description: "See docs/runbooks/disk-full.md."
+      - alert: KathikonPayloadsFragmented
+        expr: kathikon_payload_allocated_bytes - kathikon_payload_bytes > kathikon_disk_free_bytes
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "On {{ $labels.instance }}, the arguments of removed jobs take more space than the disk has left"
+          description: "Enlarge the disk, or run or delete the oldest jobs. See docs/runbooks/disk-full.md."
       - alert: KathikonPayloadsDamaged
         expr: increase(kathikon_payloads_damaged_total[15m]) > 0
         labels: {severity: warning}

@@ -97,6 +97,8 @@ struct disk_ops {
     enum kth_status (*list)(struct disk *disk, void (*each)(void *context, const char *name),
                             void *context, struct error *err);
     enum kth_status (*free_bytes)(struct disk *disk, uint64_t *bytes_out, struct error *err);
+    /* Returns the disk space that the file @name takes, or 0 if that is unknown. May be NULL. */
+    uint64_t (*allocated_bytes)(struct disk *disk, const char *name);
     void (*run)(struct disk *disk, enum disk_lane lane, struct disk_work *work);
     /* Queues @append for the writer thread, like run() with DISK_LANE_WRITER. A disk that can write
      * asynchronously without a thread performs the write itself and does not call work.run(). */

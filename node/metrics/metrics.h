@@ -142,6 +142,8 @@
       "Limit for kathikon_payload_bytes, or 0 if new arguments stay in memory.")                   \
     X(PAYLOAD_UNWRITTEN, "payload_unwritten_bytes", "gauge",                                       \
       "Size of the job arguments that wait in memory to be written to their files.")               \
+    X(PAYLOAD_ALLOCATED, "payload_allocated_bytes", "gauge",                                       \
+      "Disk space of the files with job arguments, including their partly used blocks.")           \
     X(PAYLOAD_READS, "payload_reads_total", "counter",                                             \
       "Job arguments that this node read from disk for a response.")                               \
     X(PAYLOADS_DAMAGED, "payloads_damaged_total", "counter",                                       \

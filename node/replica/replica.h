@@ -336,6 +336,7 @@ struct replica_status {
     uint64_t state_bytes_max;  /* Limit on the state size, or 0 if there is no state yet. */
     uint64_t state_bytes;
     struct fsm_payloads payloads;
+    uint64_t payload_bytes_allocated; /* Disk space of the payload files. */
     uint64_t payload_bytes_unwritten; /* Size of the payloads that only the log has on disk. */
     struct replica_payload_counts payload_counts;
     uint64_t digest;

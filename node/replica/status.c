@@ -105,6 +105,7 @@ void replica_status(const struct replica *r, struct replica_status *status_out)
         status.state_bytes_max = memory_limit_bytes(r);
         status.payloads = fsm_payloads(r->fsm);
         status.payload_bytes_unwritten = r->payloads.tail.end - r->payloads.tail.durable;
+        status.payload_bytes_allocated = r->payloads.maintenance.space.bytes;
         status.payload_counts = r->payloads.counts;
     }
     for (uint32_t i = 0; i < r->members.count; i++) {

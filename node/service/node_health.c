@@ -115,6 +115,7 @@ static void collect_replica(struct metrics *m, const struct node_service *servic
     numbers[METRIC_PAYLOAD_BYTES] = status.payloads.bytes;
     numbers[METRIC_PAYLOAD_BYTES_MAX] = status.payloads.bytes_max;
     numbers[METRIC_PAYLOAD_UNWRITTEN] = status.payload_bytes_unwritten;
+    numbers[METRIC_PAYLOAD_ALLOCATED] = status.payload_bytes_allocated;
     numbers[METRIC_PAYLOAD_READS] = status.payload_counts.reads;
     numbers[METRIC_PAYLOADS_DAMAGED] = status.payload_counts.damaged;
     numbers[METRIC_PAYLOADS_REPAIRED] = status.payload_counts.repaired;

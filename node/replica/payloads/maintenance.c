@@ -22,6 +22,10 @@ static void slice_run(struct disk_work *work)
     struct pass_slice *slice = &((struct replica *)work->context)->payloads.maintenance.slice;
     struct snapshot_reader *reader = NULL;
     struct snapshot_meta meta;
+    if (slice->is_measurement) {
+        slice->status = payload_files_measure(slice->files.dir.disk, &slice->bytes, &slice->err);
+        return;
+    }
     slice->status =
         snapshot_reader_open(slice->files.dir.disk, slice->index, &reader, &meta, &slice->err);
     if (slice->status != KTH_OK) return;
@@ -70,47 +74,71 @@ bool maintenance_sweep_is_pending(const struct replica *r)
            (m->sweep.is_running || m->sweep.index != r->snapshot.index);
 }
 
+static bool fine_sweep_is_pending(const struct replica *r)
+{
+    const struct maintenance *m = &r->payloads.maintenance;
+    if (m->lacks_holes) return false;
+    return m->fine_sweep.is_running ||
+           (m->fine_sweep.index != r->snapshot.index && file_space_is_fragmented(r));
+}
+
 static bool sweep_prepare(struct replica *r, struct pass_slice *slice)
 {
     struct maintenance *m = &r->payloads.maintenance;
-    if (!maintenance_sweep_is_pending(r)) return false;
-    if (older_snapshot_is_open(r) || r->now.mono_ms < m->sweep.slice_ms) return false;
-    if (!m->sweep.is_running) {
-        m->sweep.is_running = true;
-        m->sweep.address = 0;
-        m->sweep.index = r->snapshot.index;
+    bool is_fine = !maintenance_sweep_is_pending(r);
+    if (is_fine && !fine_sweep_is_pending(r)) return false;
+    struct sweep *sweep = is_fine ? &m->fine_sweep : &m->sweep;
+    if (older_snapshot_is_open(r) || r->now.mono_ms < sweep->slice_ms) return false;
+    if (!sweep->is_running) {
+        sweep->is_running = true;
+        sweep->address = 0;
+        sweep->index = r->snapshot.index;
     }
-    m->sweep.applied_index = r->applied_index;
+    sweep->applied_index = r->applied_index;
     slice->run = sweep_slice;
-    slice->address = m->sweep.address;
+    slice->is_fine_sweep = is_fine;
+    slice->address = sweep->address;
     slice->gap_bytes_min = r->options.payloads.gap_bytes_min;
-    if (r->payloads.limit.is_disk_short && slice->gap_bytes_min > GAP_BYTES_SHORT) {
+    /* If the sweeps follow each other without a break, no fine sweep gets a turn. */
+    bool frees_small_gaps = is_fine || m->is_fine_overdue || r->payloads.limit.is_disk_short;
+    if (frees_small_gaps && slice->gap_bytes_min > GAP_BYTES_SHORT) {
         slice->gap_bytes_min = GAP_BYTES_SHORT;
     }
     return true;
 }
 
-/* Returns true if the sweep should leave the disk to the log for a while. It does not pause on an
+/* Returns true if @sweep should leave the disk to the log for a while. It does not pause on an
  * idle node, if space is short, or if it has fallen a whole snapshot behind. */
-static bool sweep_yields(const struct replica *r)
+static bool sweep_yields(const struct replica *r, const struct sweep *sweep)
 {
-    const struct maintenance *m = &r->payloads.maintenance;
-    return m->sweep.is_running && r->applied_index != m->sweep.applied_index && !needs_space(r) &&
-           m->sweep.index == r->snapshot.index;
+    return sweep->is_running && r->applied_index != sweep->applied_index && !needs_space(r) &&
+           sweep->index == r->snapshot.index;
 }
 
 static void sweep_done(struct replica *r, const struct pass_slice *slice)
 {
     struct maintenance *m = &r->payloads.maintenance;
-    m->sweep.address = slice->address;
-    m->sweep.is_running = !slice->is_last;
-    if (sweep_yields(r)) m->sweep.slice_ms = r->now.mono_ms + SWEEP_PAUSE_MS;
-    if (!slice->lacks_holes || m->sweep.has_warned) return;
-    m->sweep.has_warned = true;
+    struct sweep *sweep = slice->is_fine_sweep ? &m->fine_sweep : &m->sweep;
+    sweep->address = slice->address;
+    sweep->is_running = !slice->is_last;
+    if (sweep_yields(r, sweep)) sweep->slice_ms = r->now.mono_ms + SWEEP_PAUSE_MS;
+    if (slice->is_last) m->space.next_ms = 0;
+    if (!slice->lacks_holes || m->lacks_holes) return;
+    m->lacks_holes = true;
     replica_log_event(r, 1,
                       "event=payload_holes_unsupported text=\"the file system cannot punch holes, "
                       "so the disk space of a payloads-* file is freed only when all its jobs are "
                       "removed. Use ext4, XFS or Btrfs for the data directory\"");
+}
+
+static void measurement_done(struct replica *r, const struct pass_slice *slice)
+{
+    struct maintenance *m = &r->payloads.maintenance;
+    m->space.bytes = slice->bytes;
+    if (m->sweep.is_running || m->sweep.index == 0) return;
+    bool is_behind = maintenance_sweep_is_pending(r);
+    if (m->space.follows_sweep) m->is_fine_overdue = is_behind && file_space_is_fragmented(r);
+    if (!is_behind && !fine_sweep_is_pending(r)) file_space_warn(r);
 }
 
 /* ---- The scrub ---- */
@@ -218,6 +246,8 @@ static void slice_done(struct disk_work *work)
     if (m->slice.run == scrub_slice && early_sweep_affects(r, m->slice.index)) return;
     if (m->slice.status != KTH_OK) {
         slice_failed(r, &m->slice);
+    } else if (m->slice.is_measurement) {
+        measurement_done(r, &m->slice);
     } else if (m->slice.is_recheck) {
         recheck_done(r, &m->slice);
     } else if (m->slice.run == sweep_slice) {
@@ -228,16 +258,23 @@ static void slice_done(struct disk_work *work)
     maintenance_run(r);
 }
 
+static bool slice_prepare(struct replica *r, struct pass_slice *slice, bool was_scrub)
+{
+    if (file_space_prepare(r, slice)) return true;
+    if (r->snapshot.payloads.end == 0) return false;
+    /* The passes take turns, so that neither starves. */
+    if (was_scrub && sweep_prepare(r, slice)) return true;
+    return scrub_prepare(r, slice) || sweep_prepare(r, slice);
+}
+
 void maintenance_run(struct replica *r)
 {
     struct maintenance *m = &r->payloads.maintenance;
-    if (m->busy || r->snapshot.payloads.end == 0 || r->phase != PHASE_RUNNING) return;
+    if (m->busy || r->phase != PHASE_RUNNING) return;
     if (r->now.mono_ms < m->retry_ms) return;
     bool was_scrub = m->slice.run == scrub_slice;
     m->slice = (struct pass_slice){.files.dir = replica_payload_dir(r), .index = r->snapshot.index};
-    /* The passes take turns, so that neither starves. */
-    bool sweeps_first = was_scrub && sweep_prepare(r, &m->slice);
-    if (!sweeps_first && !scrub_prepare(r, &m->slice) && !sweep_prepare(r, &m->slice)) return;
+    if (!slice_prepare(r, &m->slice, was_scrub)) return;
     m->busy = true;
     m->work = (struct disk_work){.run = slice_run, .done = slice_done, .context = r};
     r->options.disk->ops->run(r->options.disk, DISK_LANE_POOL, &m->work);

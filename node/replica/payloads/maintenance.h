@@ -1,25 +1,31 @@
-/* maintenance.h - The two background passes over the newest snapshot's manifest.
+/* maintenance.h - The background passes over the newest snapshot's manifest.
  *
  * The sweep frees the space of the payloads that the manifest does not list. The scrub verifies the
  * payloads that it does list, and has damaged ones repaired. A recheck (recheck.h) takes the
  * place of the scrub while it has work.
  *
- * Both work in short slices, one slice at a time, so the scrub never mistakes a new hole for damage.
+ * The sweep skips small gaps. If the files stay fragmented (file_space.h), a fine sweep frees those
+ * too. It can take long, so it gives way to the next sweep.
+ *
+ * All work in short slices, one slice at a time, so the scrub never mistakes a new hole for damage.
  * A pass remembers only an address, so a newer snapshot takes over where the older one stopped. */
 #ifndef KTH_NODE_REPLICA_PAYLOADS_MAINTENANCE_H
 #define KTH_NODE_REPLICA_PAYLOADS_MAINTENANCE_H
 
+#include "node/replica/payloads/file_space.h"
 #include "node/replica/payloads/repair.h"
 #include "node/storage/payloads/manifest.h"
 #include "node/storage/payloads/payload_files.h"
 
-#define GAP_BYTES_SHORT 4096u /* The smallest gap to free while disk space is low. */
+#define GAP_BYTES_SHORT 4096u /* The smallest gap for a fine sweep, or on a short disk. */
 
 /* One slice of a pass. A pool thread owns this struct while the slice runs. */
 struct pass_slice {
     enum kth_status (*run)(struct pass_slice *slice, struct manifest *manifest);
     struct payload_files files;
     bool is_recheck;
+    bool is_fine_sweep;
+    bool is_measurement;      /* The slice only sets `bytes` to the disk space of the files. */
     uint64_t index;           /* The snapshot to use. */
     uint64_t address;         /* Where the slice starts. The slice advances this field. */
     bool is_last;             /* Set by the slice if it reached the end of the manifest. */
@@ -31,20 +37,26 @@ struct pass_slice {
     struct error err;
 };
 
+struct sweep {
+    bool is_running;
+    uint64_t address;
+    uint64_t index;         /* The newest snapshot when the last pass began, or 0 to sweep again. */
+    uint64_t applied_index; /* The last applied entry when the current slice began. */
+    uint64_t slice_ms;      /* Earliest time for the next slice. */
+};
+
 struct maintenance {
     bool busy;
     struct disk_work work;
     struct pass_slice slice;
     uint64_t retry_ms;     /* Earliest time for a slice after a failed one. */
     uint64_t pinned_index; /* See replica_pin_snapshot(). */
-    struct {
-        bool is_running;
-        bool has_warned; /* The node has logged that it cannot punch holes. */
-        uint64_t address;
-        uint64_t index; /* The newest snapshot when the last pass began, or 0 to sweep again. */
-        uint64_t applied_index; /* The last applied entry when the current slice began. */
-        uint64_t slice_ms;      /* Earliest time for the next slice. */
-    } sweep;
+    bool lacks_holes;      /* The node has logged that it cannot punch holes. */
+    struct sweep sweep;
+    struct sweep fine_sweep;
+    bool
+        is_fine_overdue; /* The last sweep left the files fragmented, and the next was due at once. */
+    struct file_space space;
     struct {
         bool is_running;
         bool is_repairing;

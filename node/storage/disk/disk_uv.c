@@ -5,6 +5,7 @@
 #include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
 
@@ -172,6 +173,12 @@ static enum kth_status dir_free_bytes(struct disk *disk, uint64_t *bytes_out, st
     }
     *bytes_out = (uint64_t)info.f_bavail * (uint64_t)info.f_frsize;
     return KTH_OK;
+}
+
+static uint64_t dir_allocated_bytes(struct disk *disk, const char *name)
+{
+    struct stat info;
+    return fstatat(uv_of(disk)->dir_fd, name, &info, 0) == 0 ? (uint64_t)info.st_blocks * 512 : 0;
 }
 
 uint64_t disk_uv_bytes(struct disk_uv *disk)
@@ -386,6 +393,7 @@ enum kth_status disk_uv_open(uv_loop_t *loop, const struct data_dir *dir, struct
         .sync_dir = dir_sync,
         .list = dir_list,
         .free_bytes = dir_free_bytes,
+        .allocated_bytes = dir_allocated_bytes,
         .run = run,
         .append = append_to_log,
     };

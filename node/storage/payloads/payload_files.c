@@ -264,3 +264,25 @@ enum kth_status payload_files_discard(struct payload_files *files, uint64_t begi
     if (status == KTH_OK) status = hole_punch(files, begin, first * file_bytes, err);
     return status == KTH_OK ? hole_punch(files, last * file_bytes, end, err) : status;
 }
+
+/* ---- Measuring ---- */
+
+struct measurement {
+    struct disk *disk;
+    uint64_t bytes;
+};
+
+static void measure_file(void *context, const char *name)
+{
+    struct measurement *sum = context;
+    uint64_t number;
+    if (name_parse(name, &number)) sum->bytes += sum->disk->ops->allocated_bytes(sum->disk, name);
+}
+
+enum kth_status payload_files_measure(struct disk *disk, uint64_t *bytes_out, struct error *err)
+{
+    struct measurement sum = {.disk = disk};
+    enum kth_status status = disk->ops->list(disk, measure_file, &sum, err);
+    if (status == KTH_OK) *bytes_out = sum.bytes;
+    return status;
+}

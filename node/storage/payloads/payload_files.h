@@ -62,4 +62,7 @@ enum kth_status payload_files_sync(struct payload_files *files, struct error *er
 enum kth_status payload_files_discard(struct payload_files *files, uint64_t begin, uint64_t end,
                                       struct error *err);
 
+/* Sums the disk space of all payload files. @disk must have the operation allocated_bytes(). */
+enum kth_status payload_files_measure(struct disk *disk, uint64_t *bytes_out, struct error *err);
+
 #endif

@@ -49,6 +49,8 @@ RULES = (
     ("KathikonPayloadsNearLimit", *(f"kathikon_payload_bytes 91\nkathikon_payload_bytes_max {limit}" for limit in (102, 100))),
     ("KathikonConnectionsNearLimit", *(f"kathikon_client_connections {used}\nkathikon_client_connections_max 100" for used in (90, 91))),
     ("KathikonPayloadsUnwritten", "kathikon_payload_unwritten_bytes 67108864", "kathikon_payload_unwritten_bytes 67108865"),
+    ("KathikonPayloadsFragmented", *(f"kathikon_payload_allocated_bytes 3000000010\nkathikon_payload_bytes {live}\n"
+                                     "kathikon_disk_free_bytes 3000000000" for live in (10, 9))),
     ("KathikonPayloadsDamaged", "kathikon_payloads_damaged_total 0", "kathikon_payloads_damaged_total 1"),
     ("KathikonPayloadsLost", "kathikon_payloads_lost_total 0", "kathikon_payloads_lost_total 1"),
     ("KathikonQueueNearLimit q", *(f'kathikon_queue_waiting_max{{queue="q"}} 100\nkathikon_jobs{{queue="q",state="available"}} 90\n'

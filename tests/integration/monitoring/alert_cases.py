@@ -49,6 +49,7 @@ MINUTES = {
     "full disk": ("SpaceShort DiskSoonFull", {"space_short": (0, 1), "disk_free_bytes": 1000}),
     "full memory": ("RoomShort", {"state_bytes": 95}),
     "many payloads": ("PayloadsNearLimit PayloadsUnwritten", {"payload_bytes": 95, "payload_unwritten_bytes": 10**8}),
+    "fragmented payloads": ("PayloadsFragmented", {"payload_allocated_bytes": 9 * 10**9, "disk_free_bytes": 8 * 10**9}),
     "damaged payloads": ("PayloadsDamaged PayloadsLost", {"payloads_damaged_total": "0+1x8", "payloads_lost_total": "0+1x8"}),
     "some connections": ("", {"client_connections": 90, "client_connections_max": 100}),
     "many connections": ("ConnectionsNearLimit", {"client_connections": (1, 91), "client_connections_max": 100}),
