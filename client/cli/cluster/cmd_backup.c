@@ -16,6 +16,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "client/cli/cluster/backup_space.h"
 #include "client/cli/cluster/stale_warning.h"
 #include "client/cli/commands.h"
 #include "client/cli/output.h"
@@ -34,6 +35,7 @@ static const char *from; /* The value of --from, or NULL for any node. */
 static const struct cli_flag backup_flags[] = {
     {"from", "HOST:PORT", "take the backup from this node (default: a random node)", .text = &from},
     {"stale", .help = "back up a node even without a leader; recent jobs may be missing"},
+    {"make-space", .help = "keep disk space free for the node, by deleting older nightly backups"},
     CLI_FLAGS_END};
 
 struct backup_file {
@@ -47,6 +49,9 @@ struct backup_file {
     uint64_t bytes;
     uint64_t bytes_synced;
     uint32_t timeout_ms; /* How long a stream's reader may stall. */
+    struct backup_target target;
+    struct backup_space space; /* Open only with --make-space. */
+    bool lacks_space; /* The download was aborted for that reason, and the error is printed. */
 };
 
 /* Path of the partial file that the signal handler removes. Clear this pointer before renaming or
@@ -101,10 +106,19 @@ static ssize_t stream_write(const struct backup_file *file, const char *bytes, s
     return ready > 0 ? write(file->fd, bytes, size < PIPE_BUF ? size : PIPE_BUF) : -1;
 }
 
+static bool has_space(const struct backup_file *file)
+{
+    if (file->space.directory == NULL) return true;
+    if (file->bytes == 0) return backup_space_make(&file->space, file->target.bytes);
+    return backup_space_remains(&file->space, file->target.bytes, file->bytes);
+}
+
 static int bytes_write(void *context, const void *bytes, size_t size)
 {
     struct backup_file *file = context;
     const char *at = bytes;
+    file->lacks_space = !has_space(file);
+    if (file->lacks_space) return -1;
     while (size > 0) {
         ssize_t n = file->streams ? stream_write(file, at, size) : write(file->fd, at, size);
         if (n < 0 && (errno == EINTR || errno == EAGAIN)) continue;
@@ -152,15 +166,15 @@ static bool file_rewind(struct backup_file *file)
 static enum kth_status download(struct kth_client *client, uint64_t index, struct backup_file *file,
                                 uint64_t *index_out)
 {
-    struct backup_target target = {.sink = bytes_write, .context = file};
+    file->target = (struct backup_target){.sink = bytes_write, .context = file};
     enum kth_status status = KTH_ERR_NOT_FOUND;
     for (int i = 0; i < TRIES && status == KTH_ERR_NOT_FOUND; i++) {
         if (file->streams && file->bytes > 0) break; /* A stream cannot be restarted. */
         if (!file_rewind(file)) return KTH_ERR_IO;
-        status = backup_download(client, index, &target);
+        status = backup_download(client, index, &file->target);
     }
-    file->is_damaged = target.is_restorable;
-    *index_out = target.index;
+    file->is_damaged = file->target.is_restorable;
+    *index_out = file->target.index;
     return status;
 }
 
@@ -207,14 +221,17 @@ static int fetch(struct cli *cli, uint64_t spent_ms, struct backup_file *file, u
     }
     struct kth_client *client = second != NULL ? second : cli->client;
     pin_set(client, pin_get(cli->client));
-    status = download(client, index, file, index_out);
+    file->lacks_space =
+        cli_given(cli, "make-space") && !backup_space_open(&file->space, file->name, cli->client);
+    status = file->lacks_space ? KTH_ERR_IO : download(client, index, file, index_out);
+    backup_space_close(&file->space);
     if (status != KTH_OK && file->error == ETIMEDOUT) {
         cli_message("cluster backup: timed out because the program reading the output has stalled");
         status = KTH_ERR_TIMEOUT;
     } else if (status != KTH_OK && file->error != 0) {
         cli_message("%s: %s", file->path,
                     strerror(file->error)); /* NOLINT(concurrency-mt-unsafe) */
-    } else if (status != KTH_OK) {
+    } else if (status != KTH_OK && !file->lacks_space) {
         cli_message("cluster backup: %s", kth_client_error(client));
     }
     kth_client_close(second, 0);
@@ -364,6 +381,21 @@ static int names_find(const struct cli *cli, struct backup_file *file)
     return code;
 }
 
+/* Returns CLI_OK if the stream @path can take the backup. Otherwise prints an error. */
+static int stream_check(const struct cli *cli, const char *path)
+{
+    if (cli_given(cli, "make-space")) {
+        return cli_usage(cli, "--make-space needs a regular file; omit it for a pipe or a device");
+    }
+    if (shares_stderr(path)) {
+        cli_message(
+            "cluster backup: stderr goes to the same stream as the backup and would corrupt it; "
+            "redirect stderr elsewhere");
+        return CLI_USAGE;
+    }
+    return CLI_OK;
+}
+
 static int backup_run(struct cli *cli)
 {
     struct backup_file file = {.fd = -1};
@@ -372,13 +404,7 @@ static int backup_run(struct cli *cli)
     file.path = cli->argv[0];
     file.timeout_ms = cli->timeout_ms;
     bool streams = is_stream(file.path);
-    if (streams && shares_stderr(file.path)) {
-        cli_message(
-            "cluster backup: stderr goes to the same stream as the backup and would corrupt it; "
-            "redirect stderr elsewhere");
-        return CLI_USAGE;
-    }
-    int code = streams ? CLI_OK : names_find(cli, &file);
+    int code = streams ? stream_check(cli, file.path) : names_find(cli, &file);
     if (code != CLI_OK) return code;
     if (from != NULL && cli_given(cli, "stale")) cli->nodes = from;
     uint64_t start_ms = os_now_ms();

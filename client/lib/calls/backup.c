@@ -225,18 +225,19 @@ static enum kth_status next_piece_get(struct download *download, uint64_t file_b
                        download->query.offset, file_bytes, download->call.message);
 }
 
-static enum kth_status transfer(struct download *download, kth_backup_sink *sink, void *context)
+static enum kth_status transfer(struct download *download, struct backup_target *target)
 {
     const struct slice *piece = &download->result.piece;
     enum kth_status status = first_piece_get(download);
     uint64_t file_bytes = download->result.file_bytes;
+    target->bytes = file_bytes;
     download->query.index = download->result.index;
     while (status == KTH_OK) {
         download->query.offset += piece->size;
         if (download->query.offset > file_bytes) {
             return client_fail_format(download->client, "a backup");
         }
-        if (sink(context, piece->data, piece->size) != 0) {
+        if (target->sink(target->context, piece->data, piece->size) != 0) {
             return client_fail(download->client, KTH_ERR_IO,
                                "the backup is incomplete, because the sink callback (which stores "
                                "the data) aborted it");
@@ -256,7 +257,7 @@ enum kth_status backup_download(struct kth_client *client, uint64_t index,
     enum kth_status status = cluster_choose(client, index, &download.cluster_id);
     if (status != KTH_OK) return status;
     call_init(&download.call, KTH_COMMAND_BYTES_MAX);
-    status = transfer(&download, target->sink, target->context);
+    status = transfer(&download, target);
     call_release(&download.call);
     if (status != KTH_OK) return status;
     target->index = download.result.index;

@@ -17,6 +17,17 @@ static void report_fill(const struct vitals_row *row, const struct kth_member_li
     }
 }
 
+/* Returns the number of rows in @rows, or 0 on failure. The caller must release @call. */
+static uint16_t vitals_fetch(struct kth_client *client, struct call *call, struct reader *rows)
+{
+    call_init(call, KTH_COMMAND_BYTES_MAX);
+    call->any_node = true;
+    command_encode_query_plain(&call->command, QUERY_VITALS);
+    if (client_request(client, call) != KTH_OK) return 0;
+    reader_init(rows, call->body);
+    return read_u16(rows);
+}
+
 void member_reports_fetch(struct kth_client *client, const struct kth_member_list *list,
                           struct member_report *reports_out)
 {
@@ -28,22 +39,32 @@ void member_reports_fetch(struct kth_client *client, const struct kth_member_lis
         reports_out[i] =
             (struct member_report){.lag_ms = list->members[i].leader ? 0 : LAG_UNKNOWN};
     }
-    call_init(&call, KTH_COMMAND_BYTES_MAX);
-    call.any_node = true;
-    command_encode_query_plain(&call.command, QUERY_VITALS);
-    if (client_request(client, &call) == KTH_OK) {
-        reader_init(&reader, call.body);
-        uint16_t left = read_u16(&reader);
-        for (; left > 0 && vitals_row_next(&reader, &row); left--) {
-            vitals_pick_leader(&leader, &row);
-            report_fill(&row, list, reports_out);
-        }
+    uint16_t left = vitals_fetch(client, &call, &reader);
+    for (; left > 0 && vitals_row_next(&reader, &row); left--) {
+        vitals_pick_leader(&leader, &row);
+        report_fill(&row, list, reports_out);
     }
     for (size_t i = 0; i < list->count; i++) {
         if (list->members[i].leader) continue;
         (void)vitals_lag_find(&leader, list->members[i].id, &reports_out[i].lag_ms);
     }
     call_release(&call);
+}
+
+bool node_may_use_disk(struct kth_client *client, uint64_t disk_bytes)
+{
+    struct call call;
+    struct reader reader;
+    struct vitals_row row;
+    uint16_t left = vitals_fetch(client, &call, &reader);
+    bool may_use = left == 0;
+    for (; left > 0 && vitals_row_next(&reader, &row); left--) {
+        /* The size of a file system in a storage pool varies slightly. */
+        uint64_t bytes = row.vitals.disk_bytes;
+        may_use |= (bytes > disk_bytes ? bytes - disk_bytes : disk_bytes - bytes) <= bytes / 256;
+    }
+    call_release(&call);
+    return may_use;
 }
 
 /* Asks the connected node for the judgement @about. Returns false if the node does not answer. */

@@ -18,6 +18,9 @@ struct member_report {
 void member_reports_fetch(struct kth_client *client, const struct kth_member_list *list,
                           struct member_report *reports_out);
 
+/* Returns false if the nodes have reported their file systems, and none has about @disk_bytes. */
+bool node_may_use_disk(struct kth_client *client, uint64_t disk_bytes);
+
 /* A node's own judgement of its readiness. */
 struct health_report {
     bool is_known; /* The node has answered. */

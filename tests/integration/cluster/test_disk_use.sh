@@ -1,0 +1,134 @@
+#!/usr/bin/env bash
+# Tests on small file systems that the payload files follow the live data, and that nightly backups leave the node its space.
+[ -n "${OWN_MOUNTS:-}" ] || OWN_MOUNTS=1 exec unshare --user --map-root-user --mount "$0"
+# shellcheck source=tests/integration/shell/common.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
+# shellcheck source=tests/integration/shell/cluster.sh
+. "$root/tests/integration/shell/cluster.sh"
+cd "$root" || exit 1
+
+mib=1048576
+export KATHIKON_TIMEOUT=$((30 * factor))s
+
+# start NAME: starts a single node on a new file system, and sets $disk.
+start() {
+  local nodes=nodes_$1
+  disk=$scratch/$1
+  quietly mount --mkdir -t tmpfs -o size=240m tmpfs "$disk"
+  cluster_make "$1" 1 'segment_size = 8M'
+  cluster_start "$1" 1
+  export KATHIKON_NODES=${!nodes}
+  cluster_stores_payloads "$KATHIKON_NODES"
+}
+
+stop() { # NAME
+  contains "$disk/1.log" event=space_short && fail 'the node has rejected jobs'
+  node_stop "$1" 1
+  umount "$disk"
+}
+
+metric() { curl -s "http://127.0.0.1:$((${KATHIKON_NODES#*:} + 80))/metrics" | sed -n "s/^kathikon_$1 //p"; }
+allocated() { du -cB1 "$disk"/1/payloads-* | tail -n 1 | cut -f 1; }
+files_take_at_most() { [ "$(allocated)" -le "$1" ] && [ "$(metric payload_allocated_bytes)" = "$(allocated)" ]; }
+
+# leave_free MIB: fills the rest of the disk with another file.
+leave_free() {
+  rm -f "$disk/filler"
+  quietly fallocate -l $(($(df -B1 --output=avail "$disk" | tail -n 1) - $1 * mib)) "$disk/filler"
+}
+
+# scatter COUNT BYTES GAP: leaves COUNT delayed jobs with BYTES of args, between removed jobs with GAP bytes.
+scatter() {
+  noise $(($1 * ($2 + $3) * 3 / 4)) 1 | fold -w $(($2 + $3)) | awk -v size="$2" '{
+    print "{\"queue\":\"later\",\"worker\":\"w\",\"schedule_in_ms\":86400000,\"args\":\"" substr($0, 1, size) "\"}"
+    print "{\"queue\":\"now\",\"worker\":\"w\",\"args\":\"" substr($0, size + 1) "\"}" }' >"$scratch/jobs"
+  quietly "$kathikon" enqueue --jsonl "$scratch/jobs"
+  quietly "$kathikon" --yes queues purge now --state available
+  quietly "$kathikon" cluster snapshot
+  within 30 files_take_at_most $(($1 * ($2 + 4300))) || fail "$(metric payload_bytes) bytes of args take $(allocated) bytes"
+  passed "$(metric payload_bytes) bytes of scattered args of $2 bytes take $(allocated) bytes"
+}
+
+# ---- Payload files ----
+start small
+scatter 4000 600 6000
+contains "$disk/1.log" event=payloads_fragmented && fail 'the node warns although the disk has plenty of space'
+leave_free 14
+within 30 contains "$disk/1.log" event=payloads_fragmented || fail 'the node does not warn about the partly used blocks'
+quietly "$kathikon" enqueue w
+stop small
+passed 'the node warns before partly used blocks fill its disk'
+
+start large
+scatter 400 10000 50000
+
+# ---- Backups, which take 4 MiB each and must leave 40 MiB ----
+quietly "$kathikon" --json cluster backup "$scratch/backup"
+cluster=$(jq -r .cluster "$scratch/said")
+kept=$disk/backups
+
+# earlier YEAR[.damaged|.other]...: replaces the backups in $kept.
+earlier() {
+  local one name
+  rm -rf "$kept" "$disk/filler" && mkdir "$kept"
+  for one in "$@"; do
+    name=kathikon-${one%.*}0101T000000Z.kth
+    case $one in
+    *.damaged) name+=.damaged ;;
+    *.other) touch "$kept/.$name.0123456789abcdef" ;;
+    *) touch "$kept/.$name.$cluster" ;;
+    esac
+    cp "$scratch/backup" "$kept/$name"
+  done
+}
+
+# night CODE YEAR...: runs the nightly backup, and expects its exit code and the remaining backups.
+night() {
+  local code=0 left
+  PATH="$build:$PATH" deploy/backup "$kept" 7 >"$scratch/out" 2>&1 || code=$?
+  left=$(cd "$kept" && printf '%s\n' * | sed -E 's/^kathikon-(200.).*/\1/; s/^kathikon-.*kth$/new/' | xargs)
+  [ "$code $left" = "$*" ] || fail "expected '$*', but got '$code $left': $(cat "$scratch/out")"
+}
+
+earlier 200{1..7}
+leave_free 48
+night 0 200{2..7} new
+contains "$scratch/out" warning && fail "a backup was deleted early: $(cat "$scratch/out")"
+earlier 200{1..7}
+leave_free 44
+night 0 200{2..7} new
+passed 'seven backups stay where seven fit'
+
+earlier 2001.other 2002 2003 2004.damaged 2005
+leave_free 40
+night 0 2001 2003 2005 new
+expect_text "$scratch/out" 'warning: deleted kathikon-20020101T000000Z.kth early'
+passed 'damaged and old backups make space for the new one'
+
+earlier 2001 2002 2003.damaged
+leave_free 41
+night 0 2002 2003 new
+passed 'the newest verified backup stays, and so does a newer damaged one'
+
+earlier 2001 2002
+leave_free 39
+night 1 2001 2002
+expect_text "$scratch/out" 'no backup was taken'
+passed 'a backup that cannot fit fails, and deletes nothing'
+
+quietly mount --mkdir -t tmpfs -o size=14m tmpfs "$scratch/volume"
+kept=$scratch/volume/backups
+earlier 2001 2002 2003
+night 0 2002 2003 new
+umount "$scratch/volume"
+stop large
+passed 'a separate volume needs no reserve'
+
+start empty
+kept=$disk/backups
+earlier 2001
+leave_free 30
+night 1 2001
+[[ $(metric backup_time_seconds) =~ ^[0.]+$ ]] || fail 'a skipped backup silences the alert'
+stop empty
+passed 'the node does not count a skipped backup'
