@@ -71,12 +71,15 @@ struct profile {
 };
 
 /* The sizes that must not grow from month to month. */
-#define GAUGES(X)                                                                     \
-    X(jobs)                                                                           \
-    X(queues)                                                                         \
-    X(sessions)                                                                       \
-    X(schedules) X(batches) X(groups) X(events) X(tombstones) X(users) X(state_bytes) \
-        X(payload_bytes) X(payload_blocks) X(steps_per_100_jobs)
+#define GAUGES(X) \
+    X(jobs)       \
+    X(queues)     \
+    X(sessions)   \
+    X(schedules)  \
+    X(batches)    \
+    X(groups)     \
+    X(events)     \
+    X(tombstones) X(users) X(state_bytes) X(payload_bytes) X(payload_blocks) X(steps_per_100_jobs)
 
 struct gauges {
 #define X(name) uint64_t name;

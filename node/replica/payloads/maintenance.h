@@ -54,8 +54,8 @@ struct maintenance {
     bool lacks_holes;      /* The node has logged that it cannot punch holes. */
     struct sweep sweep;
     struct sweep fine_sweep;
-    bool
-        is_fine_overdue; /* The last sweep left the files fragmented, and the next was due at once. */
+    /* The last sweep left the files fragmented, and the next was due at once. */
+    bool is_fine_overdue;
     struct file_space space;
     struct {
         bool is_running;
