@@ -210,6 +210,11 @@ class ProducerRun:
             self.send("enqueue", self.job_with({"trace": None}), trace=trace)
             await self.outcome("spooled")
 
+    async def step_numeric_strings(self, want):
+        for name in "priority", "max_attempts", "group_limit":
+            await self.enqueue_each([self.job_with({name: 2}, group="g", **{name: text}) for text in spool_jobs.STRINGS_FOR_TWO], want)
+            await self.enqueue_each([spool_jobs.job("invalid", group="g", **{name: text}) for text in spool_jobs.INVALID_NUMBERS], "invalid")
+
     async def step_stored_fields(self):
         for key, fields in self.expected.items():
             record = await self.clusters["ours"].call("GET", f"/v1/jobs/{spool_jobs.id_of(key)}")

@@ -8,6 +8,8 @@ ARGS_ROOM = (1 << 20) - len('{"a":""}')
 TRACEPARENT = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01"
 TRACES = [TRACEPARENT, f"{TRACEPARENT} " + "a=b c,shop=".ljust(512, "~"), None]
 DAMAGED_TRACES = ["00-\n-01", "0" * 641]
+STRINGS_FOR_TWO = ["2", "02"]
+INVALID_NUMBERS = ["two", "2.5", "-2", "65536", "2.", "1e1", "\u0662"]
 
 
 def id_of(key):
