@@ -261,8 +261,9 @@ void call_sequence_leave(struct open_calls *open, struct call *call, uint64_t no
     ring_remove(&call->order.link);
     for (struct ring *at = sequence->calls.next; at != &sequence->calls; at = at->next) {
         struct call *held = call_at(at);
-        if (held->order.is_admitted || held->order.place != 0 || held->state != CALL_PAUSED)
+        if (held->order.is_admitted || held->order.place != 0 || held->state != CALL_PAUSED) {
             continue;
+        }
         open_calls_return(open, held, 0);
         if (sequence->timeout_ms == 0) continue;
         open_calls_set_deadline(open, held, now_ms + sequence->timeout_ms);

@@ -190,10 +190,8 @@ static void page_done(struct filter_run *run)
 {
     run->plan.count = run->next = run->next_dependency = 0;
     if (run->failure == KTH_OK && !retry_window_is_empty(&run->window)) {
-        if (os_now_ms() < run->until_ms) {
-            page_start(run);
-            return;
-        }
+        if (os_now_ms() < run->until_ms) page_start(run);
+        if (run->open > 0) return;
         /* Without progress, the next request would fill the same window. */
         if (run->done == run->done_before) run->scan &= ~SCAN_MERGES;
         run->is_cut = true;
@@ -344,8 +342,9 @@ static void take_job(struct list *list, const struct kth_job *job)
     if (!applies_to(run, job) || run->plan.count == ACTION_PLAN_JOBS_MAX) return;
     if (job->history_count == 0) run->may_repeat = true;
     if ((run->scan & SCAN_MERGES) != 0) {
-        if (!retry_window_add(&run->window, job))
+        if (!retry_window_add(&run->window, job)) {
             record_failure(run, KTH_ERR_OVERLOADED, "out of memory");
+        }
         return;
     }
     action_plan_set(&run->plan, run->plan.count, job);
@@ -371,7 +370,6 @@ static void page_send(struct filter_run *run)
     for (size_t i = 0; i < CALL_SLOTS && run->next < run->plan.count; i++) {
         slot_next(&run->slots[i]);
     }
-    if (run->open == 0) page_done(run);
 }
 
 static void on_lookup(struct call *call);
@@ -413,6 +411,7 @@ static void on_lookup(struct call *call)
     }
     look_up_next(slot);
     if (--run->open == 0) page_send(run);
+    if (run->open == 0) page_done(run);
 }
 
 static void page_start(struct filter_run *run)
@@ -424,19 +423,19 @@ static void page_start(struct filter_run *run)
     if (run->open == 0) page_send(run);
 }
 
-/* Adds another page to the window, or starts to retry the window's jobs. */
-static void merge_pages(struct filter_run *run)
+/* Requests another page for the window and returns true, or sorts the window and returns false. */
+static bool merge_pages(struct filter_run *run)
 {
     uint64_t now_ms = os_now_ms();
     if (!run->list.ended && !retry_window_is_full(&run->window) && now_ms < run->merge_until_ms) {
         list_run(&run->list);
-        return;
+        return true;
     }
     /* The next request lists the remaining jobs again, so retrying gets as much time as listing. */
     uint64_t until_ms = api_run_until(run->request, now_ms - run->fetched_ms);
     if (run->until_ms != 0 && run->until_ms < until_ms) run->until_ms = until_ms;
     retry_window_sort(&run->window);
-    page_start(run);
+    return false;
 }
 
 static void on_page(struct list *list, bool good)
@@ -455,11 +454,9 @@ static void on_page(struct list *list, bool good)
         run->done += run->plan.count;
         run->next = run->plan.count;
     }
-    if (run->failure == KTH_OK && !retry_window_is_empty(&run->window)) {
-        merge_pages(run);
-    } else {
-        page_start(run);
-    }
+    if (run->failure == KTH_OK && !retry_window_is_empty(&run->window) && merge_pages(run)) return;
+    page_start(run);
+    if (run->open == 0) page_done(run);
 }
 
 /* ---- Parsing and starting ---- */
