@@ -8,7 +8,7 @@ WINDOW = 64  # the claim numbers that a cluster remembers
 
 
 class ClaimAudit:
-    """`fault` describes a broken rule. The set `seen` gets "overlapping claims" and "full window"."""
+    """`fault` describes a broken rule. The set `seen` gets "overlapping claims", "full window" and "process id"."""
 
     def __init__(self, seen):
         self.seen, self.fault = seen, ""
@@ -16,6 +16,15 @@ class ClaimAudit:
         self.open = defaultdict(set)  # by session: the numbers of the claims that have no response yet
         self.verbs = {}  # by lease token
         self.lone_polls = 0  # consecutive empty responses to a claim that was the only open one
+        self.identities = set()  # the process ids and lifetimes with which sessions were opened
+
+    def on_session_open(self, head: bytes, body: bytes) -> None:
+        """Checks that all pools of a worker and its watchdog send the same process id and lifetime."""
+        if process := re.search(rb"(?im)^kathikon-process: *(?!0{16})([0-9a-f]{16})\r$", head):
+            self.seen.add("process id")
+        self.identities.add((process and process[1], json.loads(body or "{}").get("ttl_ms")))
+        if len(self.identities) > 1:
+            self.fault = f"the sessions differ in their process id or ttl_ms: {self.identities}"
 
     def on_request(self, path, body):
         """Returns the request's content if it is a claim."""

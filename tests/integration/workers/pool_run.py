@@ -2,6 +2,7 @@
 import asyncio
 import contextlib
 import os
+import subprocess
 from collections import Counter
 from pathlib import Path
 
@@ -44,6 +45,11 @@ class PoolRun(Run):
         node, queue = self.place("second")
         await node.call("PATCH", f"/v1/queues/{queue}", {"backoff": "fixed", "backoff_base_ms": HOUR * 1000})
         await super().prepare()
+
+    def start(self, proxy: Proxy) -> subprocess.Popen[bytes]:
+        if self.row.get("second_client"):
+            self.env["SECOND_URL"] = f"http://{proxy.host}:{proxy.http}"
+        return super().start(proxy)
 
     async def counts(self, state):
         return [(await node.call("GET", f"/v1/queues/{queue}"))["counts"][state] for node, queue in map(self.place, ("ok", "second"))]

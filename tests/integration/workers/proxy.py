@@ -10,7 +10,8 @@ completions pile up in the worker, and "reject rows", which delays a completion 
 "needs a second" and "needs two seconds" reject a request with a shorter timeout_ms, as a slow cluster would. "withhold" loses every
 response to one claim until the worker has used all claim numbers that the cluster's window allows. "late" delays a response.
 "silent" neither forwards a request nor responds to it. "drop job" hides the last job of the first claim, as if a delayed
-claim had taken that job.
+claim had taken that job. "short lease" tells the worker that its leases last two seconds, while the node keeps them for longer, as
+after an outage. "stale" tells the worker that the first lease lasts half a second, and delivers that lease later.
 
 With `trickle`, each claim gets at most one job, as if jobs arrived one by one. A worker then keeps several claims in flight.
 
@@ -73,7 +74,7 @@ class Proxy:
         self.seen = set()  # "bulk completion", "rejected rows", "lease header" and "prefetched jobs", once they have passed through the proxy
         self.audit = ClaimAudit(self.seen)
         self.withheld = None  # the number of a claim
-        self.dropped = None  # a lease token
+        self.dropped = self.stale = None  # a lease token
         self.rejected = set()  # the ids of rejected rows; a row is rejected only once
         self.has_completed = False
         self.early_leases = set()  # the tokens of the jobs that were claimed before the first completion
@@ -163,6 +164,8 @@ class Proxy:
                 head, body = await self.message(reader)
                 do = self._rule(head.split()[1].decode(), body)
                 claim = self.audit.on_request(head.split()[1].decode().partition("?")[0], body)
+                if head.startswith(b"PUT /v1/sessions/"):
+                    self.audit.on_session_open(head, body)
                 if do == "withhold":
                     self.withheld = claim["number"]
                 if do in NEEDED_MS and any(int(ms) < NEEDED_MS[do] for ms in re.findall(rb"timeout_ms=(\d+)", head)):
@@ -196,6 +199,12 @@ class Proxy:
                 if do == "drop job" and (jobs := json.loads(body).get("jobs")):
                     self.dropped = self.dropped or jobs[-1]["token"]
                     head, body = with_body(head, {"jobs": [job for job in jobs if job["token"] != self.dropped]})
+                if do == "short lease" and (jobs := json.loads(body).get("jobs")):
+                    head, body = with_body(head, {"jobs": [{**job, "lease_ms": 2000} for job in jobs]})
+                if do == "stale" and (jobs := json.loads(body).get("jobs")) and self.stale in (None, jobs[0]["token"]):
+                    self.stale, jobs[0]["lease_ms"] = jobs[0]["token"], 500
+                    head, body = with_body(head, {"jobs": jobs})
+                    await asyncio.sleep(10 * DELAY_S)
                 if do == "garble" and b'"jobs":[{' in body:
                     body = b"\xff" * len(body)
                 if claim and head.startswith(b"HTTP/1.1 200"):

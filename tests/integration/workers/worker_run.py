@@ -81,6 +81,8 @@ class Run:
         self.jobs = []  # (name, id)
         self.batch = {}  # the field that makes a new job a member of the row's batch
         self.env = {"CONCURRENCY": CONCURRENCY, **row.get("env", {})}
+        if row.get("short_session"):
+            self.env["KATHIKON_SESSION_TTL_MS"] = LEASE * 1000
         self.terminal = os.openpty() if row.get("terminal") else ()
 
     def place(self, name):
@@ -176,6 +178,18 @@ class Run:
                 return re.search(b"hook (committed|rolled back)", (self.folder / "log").read_bytes())
 
             await within(PATIENCE, has_hook_ended)
+        elif step.startswith("logs "):
+
+            async def has_logged() -> bool:
+                return step[5:].encode() in (self.folder / "log").read_bytes()
+
+            if not await within(PATIENCE, has_logged):
+                raise AssertionError(f"the worker's output lacks {step[5:]!r}")
+        elif step == "a session passes":
+            await asyncio.sleep(LEASE + 2)
+            sessions = (await self.node.call("GET", "/v1/sessions?limit=1000"))["sessions"]
+            if (lifetimes := {row["ttl_ms"] for row in sessions if row["pid"] == worker.pid}) != {LEASE * 1000}:
+                raise AssertionError(f"the worker's sessions have the lifetimes {sorted(lifetimes)}")
         elif step == "no claims":
             if not await within(PATIENCE, self.leaves_a_job):
                 raise AssertionError("the worker goes on claiming")
@@ -234,6 +248,8 @@ class Run:
             return f"{proxy.in_place} requests"
         if self.row.get("refused") and proxy.in_place == 0:
             return "the proxy refused no request"
+        if "sees" in self.row and self.row["sees"] not in proxy.seen:
+            return f"the proxy saw no {self.row['sees']}"
         if "exit" in self.row:
             wanted = None if self.row["exit"] == "none" else self.row["exit"]
 
@@ -242,7 +258,7 @@ class Run:
 
             if wanted is not None:
                 await within(PATIENCE, ended)
-            if worker.poll() != wanted:
+            if worker.poll() != wanted and not (wanted == "failure" and worker.poll()):
                 return "the worker lives" if worker.poll() is None else f"the worker ended with {worker.poll()}"
         for text in self.row.get("log", []):
             if text.encode() not in (self.folder / "log").read_bytes():
@@ -315,8 +331,6 @@ class BacklogRun(Run):
         return await self.fault_of_counts(self.row.get("at_most", {}))
 
     async def fault_of_rest(self, proxy, worker):
-        if "sees" in self.row and self.row["sees"] not in proxy.seen:
-            return f"the proxy saw no {self.row['sees']}"
         if len(proxy.early_leases) > self.row.get("holds_at_most", math.inf):
             return f"the worker claimed {len(proxy.early_leases)} jobs before it could complete one"
         return await super().fault_of_rest(proxy, worker)
