@@ -19,8 +19,6 @@
 #include "raft_fsm/state/transition_queue.h"
 #include "raft_fsm/state/transition_tombstone.h"
 
-#define ERROR_INTERRUPTED "the attempt was running when the job was exported"
-
 _Static_assert(KTH_LEASE_MS_MIN == 1000 && KTH_LEASE_MS_MAX == 86400000, "texts");
 
 /* A job that is being imported. */
@@ -118,7 +116,7 @@ static void end_attempt(struct arrival *arrival)
     bool was_last = job->max_attempts != 0 && job->attempts >= job->max_attempts;
     bool ends = was_last || job->cancel_requested;
     record(arrival, KTH_EVENT_SESSION_LOST, ends ? KTH_JOB_CANCELLED : KTH_JOB_AVAILABLE);
-    add_error(arrival, ERROR_INTERRUPTED);
+    add_error(arrival, IMPORT_ERROR_INTERRUPTED);
     if (ends) arrival->outcome = job->cancel_requested ? IMPORT_FINISHED : IMPORT_LAST_ATTEMPT;
 }
 

@@ -69,7 +69,7 @@ struct batch_side {
     uint32_t job_count;
     uint32_t batch_count; /* Nested batches that have not been removed. */
     uint32_t timer_place;
-    bool is_pinned; /* The batch has finished, but its callback job has not. */
+    bool is_pinned; /* The batch has finished, but its callback job may still run. */
 };
 
 struct batch_table {

@@ -38,12 +38,14 @@ static const char *check_finished(const struct fsm *fsm, uint32_t slot, struct r
     sum->used[USAGE_STATE_BYTES][kind] += job_cost(job);
     sum->used[USAGE_PAYLOAD_BYTES][kind] += job_stored_bytes(job);
     sum->used[USAGE_JOBS][kind]++;
-    if (job->kept.as == JOB_CLASS_NONE || kind > USAGE_PINNED) return NULL;
     const struct timer timer = {.seq = job->order, .slot = slot};
-    if (!has_timer(&fsm->classified[kind][job_is_stored(job)], timer, sum)) {
+    if (class_is_evictable(job->kept.as) &&
+        !has_timer(&fsm->classified[kind][job_is_stored(job)], timer, sum)) {
         return "a job is not in the heap of its class";
     }
-    if (kind == USAGE_PINNED && !has_pin_timer(fsm, slot, sum)) return "a pin has the wrong timer";
+    if (class_ends(job->kept.as) && !has_pin_timer(fsm, slot, sum)) {
+        return "a pin has the wrong timer";
+    }
     return NULL;
 }
 
@@ -114,12 +116,15 @@ static void count_dependents(const struct fsm *fsm, struct pin_table *pins)
     for (uint32_t slot = 0; slot < fsm->jobs.records.slot_count; slot++) {
         const struct job *job = pages_peek(&fsm->jobs.records, slot);
         struct job_after after = {.count = 0};
-        if (job == NULL || job->state == 0 || job->state >= KTH_JOB_COMPLETED) continue;
+        if (job == NULL || job->state == 0) continue;
+        bool is_cancelled = job->state == KTH_JOB_CANCELLED;
+        if (job->state >= KTH_JOB_COMPLETED && !is_cancelled) continue;
         (void)job_after_find(job_payload(job).options, &after);
         for (uint32_t i = 0; i < after.count; i++) {
             const struct kth_id id = job_after_at(&after, i);
             struct pin *pin = pages_edit(&pins->records, pin_table_ensure(pins, &id));
-            pin->dependents++;
+            pin->dependents += !is_cancelled;
+            pin->cancelled_dependents += is_cancelled;
         }
     }
 }
@@ -131,7 +136,8 @@ static const char *check_pins(const struct fsm *fsm, struct recount *sum)
     for (uint32_t i = 0; i < sum->pins.records.used; i++) {
         const struct pin *counted = pin_at(&sum->pins, i);
         uint32_t at = pin_table_find(&fsm->pins, &counted->id);
-        if (at == SLOT_NONE || pin_at(&fsm->pins, at)->dependents != counted->dependents) {
+        if (at == SLOT_NONE || pin_at(&fsm->pins, at)->dependents != counted->dependents ||
+            pin_at(&fsm->pins, at)->cancelled_dependents != counted->cancelled_dependents) {
             return "a pin has the wrong number of dependents";
         }
         const struct timer_heap *members = pin_at(&fsm->pins, at)->members;

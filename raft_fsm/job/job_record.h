@@ -60,12 +60,13 @@ enum job_end {
 enum job_class {
     JOB_CLASS_NONE = 0,
     JOB_CLASS_HISTORY = 1,
-    JOB_CLASS_UNDO = 2, /* A user may want to retry the cancelled job. */
-    JOB_CLASS_WORK = 3, /* A dead letter, or another job that should still run. */
+    JOB_CLASS_UNDO = 2,  /* A user may want to retry the cancelled job. */
+    JOB_CLASS_WORK = 3,  /* A dead letter, or another job that should still run. */
+    JOB_CLASS_CAUSE = 4, /* A cancelled job that must outlast its cancelled dependents. */
     /* The remaining classes are pinned: by a timed key, a dependent or a callback job. */
-    JOB_CLASS_KEY = 4,
-    JOB_CLASS_DEPENDENCY = 5,
-    JOB_CLASS_MEMBER = 6,
+    JOB_CLASS_KEY = 5,
+    JOB_CLASS_DEPENDENCY = 6,
+    JOB_CLASS_MEMBER = 7,
 };
 
 /* The retention state of a finished job. All zero below feature level 6. */

@@ -12,7 +12,8 @@
 
 struct pin {
     struct kth_id id;
-    uint64_t dependents;        /* The unfinished jobs that depend on the job with this id. */
+    uint32_t dependents; /* The unfinished jobs that depend on the job with this id. */
+    uint32_t cancelled_dependents;
     struct timer_heap *members; /* The jobs that are kept for the batch with this id, or NULL. */
 };
 

@@ -22,6 +22,9 @@ static inline void retention_needs_changed(struct fsm *fsm, const struct job *jo
     if (may_depend || fsm->batches.by_job.count > 0) retention_update_pins(fsm, job);
 }
 
+/* Call after a finished job, which may be a callback job, was imported or removed. */
+void retention_callback_changed(struct fsm *fsm, const struct kth_id *id);
+
 /* Call after a batch has finished, and before a finished batch is removed. */
 void retention_batch_added(struct fsm *fsm, uint32_t slot);
 void retention_batch_removed(struct fsm *fsm, uint32_t slot);

@@ -37,6 +37,7 @@ enum model_class {
     CLASS_KEY,
     CLASS_DEPENDENCY,
     CLASS_MEMBER,
+    CLASS_CAUSE,
     CLASS_WORK
 };
 

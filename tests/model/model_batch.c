@@ -424,7 +424,7 @@ struct model_batch *model_batch_retired(const struct model *model, uint64_t *due
     for (unsigned i = 0; i < model->batch_count; i++) {
         struct model_batch *batch = model->batches[i];
         if (batch->deleted || !has_ended(batch)) continue;
-        if (model->level >= 6 && model_callback_is_unfinished(model, batch)) continue;
+        if (model->level >= 6 && model_callback_may_run(model, batch)) continue;
         if (first == NULL || batch->row.ended_ms < first->row.ended_ms) first = batch;
     }
     *due_out = first == NULL ? UINT64_MAX : first->row.ended_ms + model->options.retention_ms;

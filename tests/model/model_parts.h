@@ -160,7 +160,7 @@ bool model_has_room(const struct model *model);
 /* model_level.c */
 /* Retention and eviction from feature level 6 on. */
 enum model_class model_own_class(const struct model_job *job);
-bool model_callback_is_unfinished(const struct model *model, const struct model_batch *batch);
+bool model_callback_may_run(const struct model *model, const struct model_batch *batch);
 bool model_shortage_is_severe(const struct model *model);
 /* Classifies a finished job, and removes it if it is overdue and not pinned. */
 void model_review(struct model *model, struct model_job *job);

@@ -24,11 +24,12 @@ enum model_class model_own_class(const struct model_job *job)
     return is_dependent && job->view.token == 0 ? CLASS_WORK : CLASS_UNDO;
 }
 
-bool model_callback_is_unfinished(const struct model *model, const struct model_batch *batch)
+bool model_callback_may_run(const struct model *model, const struct model_batch *batch)
 {
     const struct kth_id id = batch_job_id(&batch->row.id);
     const struct model_job *job = model_job_find(model, &id);
-    return batch->row.job.size > 0 && job != NULL && !is_finished(job);
+    return batch->row.job.size > 0 && job != NULL &&
+           (!is_finished(job) || job->view.state == KTH_JOB_DISCARDED);
 }
 
 static uint64_t member_pin_end(const struct model *model, const struct kth_id *id)
@@ -37,7 +38,7 @@ static uint64_t member_pin_end(const struct model *model, const struct kth_id *i
         const struct model_batch *batch = model->batches[i];
         const struct batch_row *row = &batch->row;
         if (batch->deleted || row->job.size == 0 || !kth_id_equal(&row->id, id)) continue;
-        if (row->state >= BATCH_SUCCEEDED && !model_callback_is_unfinished(model, batch)) return 0;
+        if (row->state >= BATCH_SUCCEEDED && !model_callback_may_run(model, batch)) return 0;
         bool is_idle = row->members == row->completed + row->cancelled + row->discarded;
         if (row->state != BATCH_OPEN || !is_idle) return UINT64_MAX;
         return batch->idle_since_ms + model->options.retention_ms;
@@ -56,7 +57,9 @@ static uint64_t pin_end(const struct model *model, const struct model_job *job,
     }
     for (unsigned i = 0; i < model->job_count; i++) {
         const struct kth_job *other = &model->jobs[i]->view;
-        if (other->state >= KTH_JOB_COMPLETED) continue;
+        bool counts = pin == CLASS_CAUSE ? other->state == KTH_JOB_CANCELLED
+                                         : other->state < KTH_JOB_COMPLETED;
+        if (!counts || model->jobs[i]->gone) continue;
         if (model_chain_names(model_slice(other->options), &job->view.id)) return UINT64_MAX;
     }
     return 0;
@@ -74,7 +77,9 @@ static enum model_class classify(const struct model *model, const struct model_j
     if (!job->displaced && pin_end(model, job, CLASS_KEY) > model->wall_ms) return CLASS_KEY;
     if (is_awaited) return own;
     if (pin_end(model, job, CLASS_DEPENDENCY) > model->wall_ms) return CLASS_DEPENDENCY;
-    return is_member && pin_end(model, job, CLASS_MEMBER) > model->wall_ms ? CLASS_MEMBER : own;
+    if (is_member && pin_end(model, job, CLASS_MEMBER) > model->wall_ms) return CLASS_MEMBER;
+    if (own == CLASS_NONE || job->view.state != KTH_JOB_CANCELLED) return own;
+    return pin_end(model, job, CLASS_CAUSE) > model->wall_ms ? CLASS_CAUSE : own;
 }
 
 /* Returns the position of a class in the order of eviction. All pins have that of CLASS_KEY. */
@@ -127,6 +132,7 @@ static uint64_t amount(const struct model *model, enum model_class of, bool is_d
         const struct model_job *job = model->jobs[i];
         if (!is_finished(job) || (is_disk && job->payload == 0)) continue;
         enum model_class known = job->kept.as != CLASS_NONE ? job->kept.as : model_own_class(job);
+        if (known == CLASS_CAUSE) known = CLASS_UNDO;
         if (rank(known) == of) sum += is_disk ? job->view.args.size : 1;
     }
     return sum;
@@ -144,9 +150,12 @@ static struct shortage shortage_of(const struct model *model, bool is_disk)
     uint64_t most = limit / 2 + limit / 4;
     uint64_t pinned = amount(model, CLASS_KEY, is_disk);
     uint64_t target = (is_disk ? limit / 2 : most) + amount(model, CLASS_HISTORY, is_disk);
-    shortage.is_severe = is_disk ? used > most : used > most + pinned || used > limit - limit / 8;
-    shortage.evicts[CLASS_HISTORY] = true;
-    shortage.evicts[CLASS_UNDO] = used > target;
+    shortage.is_severe = is_disk ? used > most : used > most + pinned || used > limit - limit / 16;
+    bool has_shares = !is_disk && used <= limit - limit / 16;
+    shortage.evicts[CLASS_HISTORY] =
+        !has_shares || amount(model, CLASS_HISTORY, false) > limit / 16;
+    shortage.evicts[CLASS_UNDO] =
+        used > target && (!has_shares || amount(model, CLASS_UNDO, false) > limit / 16);
     shortage.evicts[CLASS_KEY] = used > target + amount(model, CLASS_UNDO, is_disk) &&
                                  (pinned > limit / 16 || (is_disk && shortage.is_severe));
     return shortage;
@@ -187,7 +196,9 @@ static struct victim victim_of(const struct model *model, struct shortage jobs,
 {
     const struct shortage both[] = {jobs, disk};
     struct victim next = {.due_ms = UINT64_MAX};
-    if (!jobs.evicts[CLASS_HISTORY] && !disk.evicts[CLASS_HISTORY]) return next;
+    bool lacks_slots =
+        jobs.evicts[CLASS_HISTORY] || jobs.evicts[CLASS_UNDO] || jobs.evicts[CLASS_KEY];
+    if (!lacks_slots && !disk.evicts[CLASS_HISTORY]) return next;
     next.job = unpassed(model, KTH_JOB_CANCELLED);
     if (next.job != NULL) next.due_ms = finished_ms(next.job) + 1000;
     for (enum model_class of = CLASS_HISTORY; of <= CLASS_KEY && next.due_ms > model->wall_ms;
@@ -208,7 +219,7 @@ static struct victim first_released(const struct model *model)
     struct victim next = {.due_ms = UINT64_MAX};
     for (unsigned i = 0; i < model->job_count; i++) {
         struct model_job *job = model->jobs[i];
-        if (job->gone || rank(job->kept.as) != CLASS_KEY) continue;
+        if (job->gone || job->kept.as < CLASS_KEY || job->kept.as > CLASS_CAUSE) continue;
         uint64_t end_ms = pin_end(model, job, job->kept.as);
         if (next.job == NULL || end_ms < next.due_ms ||
             (end_ms == next.due_ms && job->order < next.job->order)) {

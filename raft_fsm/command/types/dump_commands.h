@@ -33,6 +33,9 @@ struct command_split_point {
 /* The error of a job that a merge has stored as cancelled. */
 #define IMPORT_ERROR_HELD "held by the merge"
 
+/* The error of an attempt that the import has ended. After a last attempt, the job is cancelled. */
+#define IMPORT_ERROR_INTERRUPTED "the attempt was running when the job was exported"
+
 /* COMMAND_IMPORT stores exported jobs in their state. It never changes a job whose id is known, so
  * the command is idempotent. A job is merged if its source is the cluster of the last SPLIT. */
 struct command_import {

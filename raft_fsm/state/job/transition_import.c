@@ -145,6 +145,7 @@ void transition_import(struct fsm *fsm, const struct job_export *export, uint32_
     if (holds_group(fsm, export, queue)) job->flags |= JOB_FLAG_HOLDS;
     if (export->holds_key) keys_take(fsm, slot, job, false);
     if (!job_is_finished(job)) retention_needs_changed(fsm, job);
+    retention_callback_changed(fsm, &job->id);
     fsm->core.enqueued++;
     move_observe(fsm, job, KTH_EVENT_ENQUEUED, job->state, slice_of(NULL, 0));
     transition_event(fsm, job, KTH_EVENT_ENQUEUED, 0, job->state);

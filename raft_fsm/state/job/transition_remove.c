@@ -38,7 +38,9 @@ void transition_remove(struct fsm *fsm, uint32_t slot)
     split_on_removed(fsm, job);
     if (job_is_stored(job)) payload_usage_remove(&fsm->payloads, slot);
     job_free_blobs(job, &fsm->cow);
+    const struct kth_id id = job->id;
     leave_tombstone(fsm, slot, job);
+    retention_callback_changed(fsm, &id);
     if (batch != SLOT_NONE) transition_batch_settle(fsm, batch);
 }
 

@@ -1,6 +1,7 @@
 #include "raft_fsm/state/retention/classes.h"
 
 #include "raft_fsm/command/job_options.h"
+#include "raft_fsm/command/types/dump_commands.h"
 #include "raft_fsm/job/job_errors.h"
 #include "raft_fsm/state/transition_batch.h"
 #include "raft_fsm/state/transition_dependency.h"
@@ -8,7 +9,7 @@
 enum usage_kind class_kind(enum job_class job_class)
 {
     if (job_class <= JOB_CLASS_HISTORY) return USAGE_HISTORY;
-    if (job_class == JOB_CLASS_UNDO) return USAGE_CANCELLED;
+    if (job_class == JOB_CLASS_UNDO || job_class == JOB_CLASS_CAUSE) return USAGE_CANCELLED;
     return job_class == JOB_CLASS_WORK ? USAGE_DEAD : USAGE_PINNED;
 }
 
@@ -18,6 +19,10 @@ enum job_class retention_own_class(const struct job *job)
     if (job->state == KTH_JOB_COMPLETED) return JOB_CLASS_HISTORY;
     if (job->state == KTH_JOB_DISCARDED || job_is_held(job)) return JOB_CLASS_WORK;
     if (job->kept.cancelled_as != JOB_CLASS_NONE) return job->kept.cancelled_as;
+    if (job->error_count > 0 &&
+        slice_equal(job_errors_last(job).reason, slice_text(IMPORT_ERROR_INTERRUPTED))) {
+        return JOB_CLASS_WORK;
+    }
     /* Dumps and earlier levels do not record the cause, which may have been a dead letter. */
     bool is_dependent = job->token == 0 && job_after_find(job_payload(job).options, &after);
     return is_dependent ? JOB_CLASS_WORK : JOB_CLASS_UNDO;
@@ -28,7 +33,8 @@ bool batch_is_pinned(const struct fsm *fsm, const struct batch *batch)
     if (batch_job(batch).size == 0) return false;
     const struct kth_id id = batch_job_id(&batch->id);
     uint32_t slot = job_table_find(&fsm->jobs, &id);
-    return slot != SLOT_NONE && job_at(&fsm->jobs, slot)->state < KTH_JOB_COMPLETED;
+    uint8_t state = slot == SLOT_NONE ? JOB_GONE : job_at(&fsm->jobs, slot)->state;
+    return state < KTH_JOB_COMPLETED || state == KTH_JOB_DISCARDED;
 }
 
 uint64_t member_pin_end_ms(const struct fsm *fsm, const struct kth_id *batch_id)
@@ -51,8 +57,11 @@ uint64_t job_pin_end_ms(const struct fsm *fsm, const struct job *job, enum job_c
         bool has_key = job_unique_find(job_payload(job).options, &unique);
         return has_key ? job->inserted_ms + unique.span_ms : 0;
     }
-    uint32_t pin = pin_table_find(&fsm->pins, &job->id);
-    return pin != SLOT_NONE && pin_at(&fsm->pins, pin)->dependents > 0 ? UINT64_MAX : 0;
+    uint32_t at = pin_table_find(&fsm->pins, &job->id);
+    if (at == SLOT_NONE) return 0;
+    const struct pin *pin = pin_at(&fsm->pins, at);
+    uint32_t count = reason == JOB_CLASS_CAUSE ? pin->cancelled_dependents : pin->dependents;
+    return count > 0 ? UINT64_MAX : 0;
 }
 
 static const struct batch *batch_of(const struct fsm *fsm, const struct job *job)
@@ -63,7 +72,7 @@ static const struct batch *batch_of(const struct fsm *fsm, const struct job *job
 }
 
 /* Returns true if a dependent or a batch waits for the job to be retried, and fails once the job is
- * removed. That wait must end with the job's retention, so it overrides their pins. */
+ * removed. Neither then pins the job, or the wait would never end. */
 static bool retry_is_awaited(const struct fsm *fsm, uint32_t slot, const struct batch *batch)
 {
     if (job_at(&fsm->jobs, slot)->state == KTH_JOB_COMPLETED) return false;
@@ -85,5 +94,9 @@ enum job_class classify_job(const struct fsm *fsm, uint32_t slot, bool is_overdu
     if (is_awaited) return JOB_CLASS_NONE;
     if (job_pin_end_ms(fsm, job, JOB_CLASS_DEPENDENCY) > now) return JOB_CLASS_DEPENDENCY;
     if (batch != NULL && member_pin_end_ms(fsm, &batch->id) > now) return JOB_CLASS_MEMBER;
-    return is_overdue ? JOB_CLASS_NONE : own;
+    if (is_overdue) return JOB_CLASS_NONE;
+    /* A retry ignores a missing dependency, so the dependents could otherwise run without this job. */
+    bool is_cause =
+        job->state == KTH_JOB_CANCELLED && job_pin_end_ms(fsm, job, JOB_CLASS_CAUSE) > now;
+    return is_cause ? JOB_CLASS_CAUSE : own;
 }

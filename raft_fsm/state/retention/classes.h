@@ -10,6 +10,19 @@ enum job_class classify_job(const struct fsm *fsm, uint32_t slot, bool is_overdu
 
 enum usage_kind class_kind(enum job_class job_class);
 
+/* Returns true if a job of this class is in a heap from which it can be evicted. */
+static inline bool class_is_evictable(enum job_class job_class)
+{
+    return job_class != JOB_CLASS_NONE && job_class != JOB_CLASS_WORK &&
+           job_class != JOB_CLASS_CAUSE;
+}
+
+/* Returns true if a job of this class has a timer in pins.h. */
+static inline bool class_ends(enum job_class job_class)
+{
+    return job_class >= JOB_CLASS_CAUSE;
+}
+
 /* Returns the kind under which a finished job is counted. */
 static inline enum usage_kind finished_job_kind(const struct job *job)
 {
@@ -17,11 +30,12 @@ static inline enum usage_kind finished_job_kind(const struct job *job)
     return job->state == KTH_JOB_COMPLETED ? USAGE_HISTORY : class_kind(retention_own_class(job));
 }
 
-/* Returns true if the callback job of a finished batch is unfinished. */
+/* Returns true if the callback job of a finished batch is unfinished or a dead letter. */
 bool batch_is_pinned(const struct fsm *fsm, const struct batch *batch);
 
 /* These functions return the wall time at which a pin ends. That is 0 if there is no such pin, and
- * UINT64_MAX if the time is unknown. @reason is JOB_CLASS_KEY or JOB_CLASS_DEPENDENCY. */
+ * UINT64_MAX if the time is unknown. @reason is JOB_CLASS_KEY, JOB_CLASS_DEPENDENCY or
+ * JOB_CLASS_CAUSE. */
 uint64_t job_pin_end_ms(const struct fsm *fsm, const struct job *job, enum job_class reason);
 uint64_t member_pin_end_ms(const struct fsm *fsm, const struct kth_id *batch_id);
 

@@ -44,28 +44,40 @@ static unsigned kinds_above(const struct fsm *fsm, enum usage_measure measure, u
     return kinds;
 }
 
-/* Adds what a configured @limit demands. Pinned jobs can take three quarters of it without
- * shortening the life of fresh results. */
+/* Adds what a configured @limit demands. Until the limit is very near, history and cancelled jobs
+ * each keep a share, so that the pins of one queue do not cost the others all their results. */
 static inline void add_limit(struct pressure *pressure, const struct fsm *fsm,
                              enum usage_measure measure, uint64_t limit)
 {
     uint64_t used = used_of(fsm, measure);
+    uint64_t share = limit / 16;
     if (limit == 0 || used <= limit / 2) return;
-    pressure->kinds |= kinds_above(fsm, measure, three_quarters(limit), limit / 16);
-    if (used > three_quarters(limit) + fsm->used[measure][USAGE_PINNED] ||
-        used > limit - limit / 8) {
-        pressure->is_high = true;
+    const uint64_t *by_kind = fsm->used[measure];
+    unsigned kinds = kinds_above(fsm, measure, three_quarters(limit), share);
+    bool is_near = used > limit - share;
+    if (!is_near && fsm_has(fsm, FEATURE_RETENTION_CLASSES)) {
+        if (by_kind[USAGE_HISTORY] <= share) kinds &= ~(1u << USAGE_HISTORY);
+        if (by_kind[USAGE_CANCELLED] <= share) kinds &= ~(1u << USAGE_CANCELLED);
     }
+    pressure->kinds |= kinds;
+    if (is_near || used > three_quarters(limit) + by_kind[USAGE_PINNED]) pressure->is_high = true;
 }
 
 /* Adds what a disk of this @capacity demands. Everything yields at half of it, because only the next
- * snapshot frees the space, and a disk cannot be exceeded. */
+ * snapshot frees the space, and a disk cannot be exceeded. Payloads beyond half of payload_max yield a
+ * little sooner, which leaves space for a backup of them. */
 static inline void add_disk(struct pressure *pressure, const struct fsm *fsm,
                             enum usage_measure measure, uint64_t capacity)
 {
-    if (capacity == 0 || used_of(fsm, measure) <= capacity / 2) return;
-    bool is_high = used_of(fsm, measure) > three_quarters(capacity);
-    pressure->kinds |= kinds_above(fsm, measure, capacity / 2, is_high ? 0 : capacity / 16);
+    uint64_t used = used_of(fsm, measure);
+    uint64_t target = capacity / 2;
+    if (measure == USAGE_PAYLOAD_BYTES && used > fsm->core.payload_max_bytes / 2 &&
+        fsm_has(fsm, FEATURE_RETENTION_CLASSES)) {
+        target -= capacity / 16;
+    }
+    if (capacity == 0 || used <= target) return;
+    bool is_high = used > three_quarters(capacity);
+    pressure->kinds |= kinds_above(fsm, measure, target, is_high ? 0 : capacity / 16);
     if (is_high) pressure->is_high = true;
 }
 

@@ -73,22 +73,23 @@ static inline __attribute__((always_inline)) void count(struct fsm *fsm, const s
     fsm->used[USAGE_JOBS][kind] += (uint64_t)sign;
 }
 
+static struct timer_heap *heap_of(struct fsm *fsm, const struct job *job)
+{
+    return &fsm->classified[class_kind(job->kept.as)][job_is_stored(job)];
+}
+
 static void join_class(struct fsm *fsm, uint32_t slot, const struct job *job)
 {
-    enum usage_kind kind = class_kind(job->kept.as);
-    if (kind > USAGE_PINNED) return;
     const struct timer timer = {.seq = job->order, .slot = slot};
-    timer_heap_add(&fsm->classified[kind][job_is_stored(job)], &timer);
-    if (kind == USAGE_PINNED) pins_add(fsm, slot, job);
+    if (class_is_evictable(job->kept.as)) timer_heap_add(heap_of(fsm, job), &timer);
+    if (class_ends(job->kept.as)) pins_add(fsm, slot, job);
 }
 
 static void leave_class(struct fsm *fsm, uint32_t slot, const struct job *job)
 {
-    enum usage_kind kind = finished_job_kind(job);
     count(fsm, job, -1);
-    if (job->kept.as == JOB_CLASS_NONE || kind > USAGE_PINNED) return;
-    timer_heap_remove(&fsm->classified[kind][job_is_stored(job)], slot);
-    if (kind == USAGE_PINNED) pins_remove(fsm, slot, job);
+    if (class_is_evictable(job->kept.as)) timer_heap_remove(heap_of(fsm, job), slot);
+    if (class_ends(job->kept.as)) pins_remove(fsm, slot, job);
 }
 
 /* Returns true if the job in @slot can affect when its queue next removes a job. */
@@ -107,6 +108,7 @@ void retention_job_added(struct fsm *fsm, uint32_t slot, const struct job *job)
     if (affects_timer(fsm, slot, job, cursors)) retention_changed(fsm, job->queue);
     count(fsm, job, 1);
     if (job->kept.as != JOB_CLASS_NONE) join_class(fsm, slot, job);
+    if (job->state == KTH_JOB_CANCELLED) pins_count_dependent(fsm, job, JOB_CLASS_CAUSE, 1);
 }
 
 void retention_job_removed(struct fsm *fsm, uint32_t slot, const struct job *job)
@@ -118,6 +120,7 @@ void retention_job_removed(struct fsm *fsm, uint32_t slot, const struct job *job
     if (cursors->retention == slot) cursors->retention = next;
     if (changes_timer) retention_changed(fsm, job->queue);
     leave_class(fsm, slot, job);
+    if (job->state == KTH_JOB_CANCELLED) pins_count_dependent(fsm, job, JOB_CLASS_CAUSE, -1);
 }
 
 void finished_jobs_keep(struct fsm *fsm, uint32_t slot, enum job_class job_class, bool is_overdue)

@@ -47,36 +47,48 @@ void retention_batch_removed(struct fsm *fsm, uint32_t slot)
 
 /* --- The jobs that need results --- */
 
-static void count_dependent(struct fsm *fsm, const struct kth_id *id, bool is_added)
+/* Updates the timer of the job with @id, if that job is kept for @reason. */
+static void set_job_timer(struct fsm *fsm, const struct kth_id *id, enum job_class reason)
 {
-    uint32_t at = pin_table_ensure(&fsm->pins, id);
-    struct pin *pin = pages_edit(&fsm->pins.records, at);
-    pin->dependents = is_added ? pin->dependents + 1 : pin->dependents - 1;
-    pin_table_trim(&fsm->pins, at);
     uint32_t slot = fsm->pin_ends.count == 0 ? SLOT_NONE : job_table_find(&fsm->jobs, id);
     if (slot == SLOT_NONE) return;
     const struct job *job = job_at(&fsm->jobs, slot);
     /* During a restore, the job may not have its timer yet. */
-    if (job_is_finished(job) && job->kept.as == JOB_CLASS_DEPENDENCY &&
+    if (job_is_finished(job) && job->kept.as == reason &&
         job_side_at(&fsm->jobs, slot)->pin_place != SLOT_NONE) {
-        timer_heap_move(&fsm->pin_ends, slot, job_pin_end_ms(fsm, job, JOB_CLASS_DEPENDENCY));
+        timer_heap_move(&fsm->pin_ends, slot, job_pin_end_ms(fsm, job, reason));
     }
 }
 
-void retention_update_pins(struct fsm *fsm, const struct job *job)
+void pins_count_dependent(struct fsm *fsm, const struct job *job, enum job_class reason, int sign)
 {
-    struct job_after after = {.count = 0};
-    (void)job_after_find(job_payload(job).options, &after);
+    struct job_after after;
+    if (!job_after_find(job_payload(job).options, &after)) return;
     for (uint32_t i = 0; i < after.count; i++) {
         const struct kth_id id = job_after_at(&after, i);
-        count_dependent(fsm, &id, !job_is_finished(job));
+        uint32_t at = pin_table_ensure(&fsm->pins, &id);
+        struct pin *pin = pages_edit(&fsm->pins.records, at);
+        *(reason == JOB_CLASS_CAUSE ? &pin->cancelled_dependents : &pin->dependents) +=
+            (uint32_t)sign;
+        pin_table_trim(&fsm->pins, at);
+        set_job_timer(fsm, &id, reason);
     }
-    if (fsm->batches.by_job.count == 0 || !hashed_id_is_v8(&job->id)) return;
-    uint32_t batch = batch_table_find_job(&fsm->batches, &job->id);
+}
+
+void retention_callback_changed(struct fsm *fsm, const struct kth_id *id)
+{
+    if (fsm->batches.by_job.count == 0 || !hashed_id_is_v8(id)) return;
+    uint32_t batch = batch_table_find_job(&fsm->batches, id);
     if (batch == SLOT_NONE || !batch_has_ended(batch_at(&fsm->batches, batch))) return;
     retention_batch_removed(fsm, batch);
     retention_batch_added(fsm, batch);
     retention_batch_changed(fsm, &batch_at(&fsm->batches, batch)->id);
+}
+
+void retention_update_pins(struct fsm *fsm, const struct job *job)
+{
+    pins_count_dependent(fsm, job, JOB_CLASS_DEPENDENCY, job_is_finished(job) ? -1 : 1);
+    retention_callback_changed(fsm, &job->id);
 }
 
 /* --- The pinned jobs --- */

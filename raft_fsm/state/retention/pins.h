@@ -5,7 +5,11 @@
 
 #include "raft_fsm/state/state.h"
 
-/* Add or remove the timer of a job that is classified as pinned. */
+/* Counts @job as a dependent that keeps its dependencies for @reason if @sign is 1, and stops
+ * counting it if @sign is -1. */
+void pins_count_dependent(struct fsm *fsm, const struct job *job, enum job_class reason, int sign);
+
+/* Add or remove the timer of a job whose class ends. */
 void pins_add(struct fsm *fsm, uint32_t slot, const struct job *job);
 void pins_remove(struct fsm *fsm, uint32_t slot, const struct job *job);
 

@@ -38,8 +38,9 @@ static void evict_job(struct fsm *fsm, const struct eviction *next)
     const struct job *job = job_at(&fsm->jobs, next->slot);
     if (fsm_has(fsm, FEATURE_RETENTION_CLASSES)) {
         struct evictions *evicted = &fsm->core.evicted;
-        enum usage_kind kind = class_kind(classify_job(fsm, next->slot, job->kept.is_overdue));
-        if (next->only_classifies || kind > next->kind) {
+        enum job_class job_class = classify_job(fsm, next->slot, job->kept.is_overdue);
+        enum usage_kind kind = class_kind(job_class);
+        if (next->only_classifies || kind > next->kind || job_class == JOB_CLASS_CAUSE) {
             review(fsm, next->slot, job->kept.is_overdue);
             return;
         }

@@ -219,6 +219,8 @@ TEST(a_running_attempt_counts_and_its_worker_is_fenced)
     last.job.max_attempts = 1;
     assert_int_equal(import(pair, &last), IMPORT_LAST_ATTEMPT);
     assert_int_equal(fx_state(pair->new, 2), KTH_JOB_CANCELLED);
+    assert_int_equal(fsm_usage(pair->new->fsm).used[USAGE_JOBS][USAGE_DEAD],
+                     1); /* Not evictable. */
 
     (void)start(pair->old, 3);
     assert_int_equal(fx_cancel(pair->old, 3, CANCEL_REQUEST), KTH_OK);

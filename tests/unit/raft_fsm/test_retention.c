@@ -77,7 +77,7 @@ TEST(a_large_batch_is_pinned_and_released_in_bounded_ticks)
 
 TEST(pinned_jobs_that_do_not_fit_are_counted_and_go_oldest_first)
 {
-    struct fixture *fx = with_batch(80, 100);
+    struct fixture *fx = with_batch(86, 100);
     uint64_t finished_ms = fx->wall_ms;
     set_level(fx, 6);
     fx_pass(fx, KTH_COMPLETED_MS_MIN);
@@ -85,6 +85,7 @@ TEST(pinned_jobs_that_do_not_fit_are_counted_and_go_oldest_first)
     fx_reload(fx);
     const struct usage usage = fsm_usage(fx->fsm);
     assert_int_equal(usage.used[USAGE_JOBS][USAGE_PINNED], 75);
+    assert_int_equal(usage.used[USAGE_JOBS][USAGE_HISTORY], 6); /* Not classified yet. */
     assert_int_equal(usage.evicted.jobs, 5);
     assert_int_equal(usage.evicted.pinned_jobs, 5);
     assert_int_equal(usage.evicted.finished_ms, finished_ms);

@@ -290,6 +290,20 @@ static enum kth_status set_disk_space(uint64_t state_bytes, uint64_t payload_byt
     return fx_apply(fx);
 }
 
+TEST(finished_jobs_beyond_half_of_the_limit_leave_disk_space_for_a_backup)
+{
+    raise_level();
+    assert_int_equal(set_limit(16000), KTH_OK);
+    for (uint64_t n = 1; n <= 11; n++) {
+        assert_int_equal(enqueue(n, 1000), KTH_OK);
+        assert_int_equal(fx_cancel(fx, n, 0), KTH_OK);
+    }
+    assert_int_equal(set_disk_space(0, 22000), KTH_OK);
+    fx_pass(fx, KTH_COMPLETED_MS_MIN);
+    (void)evict();
+    assert_int_equal(fsm_payloads(fx->fsm).bytes, 9000);
+}
+
 TEST(short_disks_evict_the_oldest_jobs_but_reject_none)
 {
     assert_int_equal(set_disk_space(0, 4000), KTH_ERR_VERSION);
