@@ -63,7 +63,10 @@ KTH_API void kth_worker_options_init(struct kth_worker_options *options);
 
 /* Creates a worker without connecting. Names are copied. Returns the same codes as
  * kth_client_open(), and KTH_ERR_INVALID if an option is out of range or a queue name is invalid.
- * On error, *@error_out points to a message. @error_out may be NULL. */
+ * On error, *@error_out points to a message. @error_out may be NULL.
+ *
+ * The environment variable KATHIKON_SESSION_TTL_MS sets the timeout of the worker's session, from
+ * 2,000 to 86,400,000 (default: 60,000). Any other nonempty value returns KTH_ERR_INVALID. */
 KTH_API KTH_MUST enum kth_status kth_worker_open(const struct kth_worker_options *options,
                                                  struct kth_worker **worker_out,
                                                  const char **error_out);

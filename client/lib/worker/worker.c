@@ -47,6 +47,23 @@ static const char *fault_of(const struct kth_worker_options *options)
     return client_claim_read(&claim, &command, &why) == KTH_OK ? NULL : why;
 }
 
+/* Reads KATHIKON_SESSION_TTL_MS, where 0 stands for the default. Returns false if it is invalid. */
+static bool read_session_ttl(uint32_t *ttl_ms_out)
+{
+    /* NOLINTNEXTLINE(concurrency-mt-unsafe): the library never changes the environment */
+    const char *text = getenv("KATHIKON_SESSION_TTL_MS");
+    unsigned long ttl_ms = 0;
+    if (text != NULL && text[0] != '\0') {
+        if (text[strspn(text, "0123456789")] != '\0') return false;
+        ttl_ms = strtoul(text, NULL, 10);
+        if (ttl_ms < KTH_SESSION_TTL_MS_MIN || ttl_ms > (unsigned long)KTH_SESSION_TTL_MS_MAX) {
+            return false;
+        }
+    }
+    *ttl_ms_out = (uint32_t)ttl_ms;
+    return true;
+}
+
 static void keep_options(struct kth_worker *worker, const struct kth_worker_options *options)
 {
     worker->concurrency = options->concurrency == 0 ? CONCURRENCY_DEFAULT : options->concurrency;
@@ -89,7 +106,11 @@ enum kth_status kth_worker_open(const struct kth_worker_options *options,
         *error_out = "worker_out is NULL, or kth_worker_options_init() was not called";
         return KTH_ERR_MISUSE;
     }
+    kth_client_options_init(&plain);
     const char *fault = fault_of(options);
+    if (!read_session_ttl(&plain.session_ttl_ms)) {
+        fault = "KATHIKON_SESSION_TTL_MS must be a number of milliseconds from 2000 to 86400000";
+    }
     if (fault != NULL) {
         *error_out = fault;
         return KTH_ERR_INVALID;
@@ -100,7 +121,6 @@ enum kth_status kth_worker_open(const struct kth_worker_options *options,
         return KTH_ERR_NOMEM;
     }
     keep_options(worker, options);
-    kth_client_options_init(&plain);
     plain.nodes = options->nodes;
     plain.name = options->name;
     plain.timeout_ms = CALL_MS;

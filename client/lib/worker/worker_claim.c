@@ -114,6 +114,19 @@ static void begin_or_release(struct kth_worker *worker, struct worker_jobs *jobs
     (void)pthread_mutex_unlock(&worker->lock);
 }
 
+/* Logs once that a lease is longer than the session, whose expiry would end the lease early. */
+static void warn_of_long_lease(struct kth_worker *worker, uint32_t lease_ms)
+{
+    uint32_t ttl_ms = worker->client->session_ttl_ms;
+    if (ttl_ms == 0) ttl_ms = KTH_SESSION_TTL_MS_DEFAULT;
+    if (lease_ms <= ttl_ms || worker->claimer.warned_of_lease) return;
+    worker->claimer.warned_of_lease = true;
+    worker_log(worker,
+               "a job has a lease of %u ms, but loses it if this worker is unreachable for %u ms, "
+               "because the session then expires; to keep the lease, raise KATHIKON_SESSION_TTL_MS",
+               (unsigned)lease_ms, (unsigned)ttl_ms);
+}
+
 static void take_jobs(struct kth_worker *worker, struct kth_claimed_list *list, uint64_t sent_at_ms)
 {
     struct worker_jobs *jobs = calloc(1, sizeof *jobs);
@@ -129,6 +142,7 @@ static void take_jobs(struct kth_worker *worker, struct kth_claimed_list *list, 
     }
     *jobs = (struct worker_jobs){.list = list, .users = 1};
     for (size_t i = 0; i < list->count; i++) {
+        warn_of_long_lease(worker, list->jobs[i].lease_ms);
         begin_or_release(worker, jobs, i, sent_at_ms);
     }
     worker_jobs_unref(worker, jobs);

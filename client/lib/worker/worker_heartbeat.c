@@ -10,8 +10,8 @@
 
 #define TICK_MS     100u  /* Interval for checking leases and time limits. */
 #define PROGRESS_MS 1000u /* Interval for sending progress reports. */
-/* Longest interval between heartbeats. It applies even with long leases, because a session expires
- * after 60 s without a request. */
+/* Longest interval between heartbeats. It applies even with long leases and sessions, because
+ * heartbeats also deliver cancellations. */
 #define BEAT_MS_MAX 20000u
 
 static int compare_held(const void *a, const void *b)
@@ -215,9 +215,8 @@ static bool poll_control_request(struct kth_worker *worker)
     if (worker->control_polled_ms == 0) {
         worker->control_polled_ms = now_ms; /* The worker has just started. */
     }
-    if (now_ms < worker->control_polled_ms + client_keepalive_ms(worker->client->session_ttl_ms)) {
-        return false;
-    }
+    uint32_t every_ms = worker_heartbeat_interval_ms(0, 0, worker->client->session_ttl_ms);
+    if (now_ms < worker->control_polled_ms + every_ms) return false;
     worker->control_polled_ms = now_ms;
     if (client_wish(worker->client, &wish, &heard) != KTH_OK) return false;
     if (wish >= KTH_WISH_QUIET) worker_quiet(worker);
@@ -232,9 +231,11 @@ static bool poll_control_request(struct kth_worker *worker)
 
 /* ---- The thread ---- */
 
-uint32_t worker_heartbeat_interval_ms(uint32_t open, uint32_t lease_shortest_ms)
+uint32_t worker_heartbeat_interval_ms(uint32_t open, uint32_t lease_shortest_ms,
+                                      uint32_t session_ttl_ms)
 {
-    uint32_t every_ms = open > 0 ? lease_shortest_ms / 3 : BEAT_MS_MAX;
+    uint32_t every_ms = client_keepalive_ms(session_ttl_ms);
+    if (open > 0 && lease_shortest_ms / 3 < every_ms) every_ms = lease_shortest_ms / 3;
     return every_ms < BEAT_MS_MAX ? every_ms : BEAT_MS_MAX;
 }
 
@@ -263,7 +264,8 @@ void *worker_heartbeat_thread(void *argument)
         end_overdue(worker);
         if (poll_control_request(worker)) beat_at_ms = os_now_ms();
         (void)pthread_mutex_lock(&worker->lock);
-        uint32_t every_ms = worker_heartbeat_interval_ms(worker->open, worker->lease_shortest_ms);
+        uint32_t every_ms = worker_heartbeat_interval_ms(worker->open, worker->lease_shortest_ms,
+                                                         worker->client->session_ttl_ms);
         over = worker->over && worker->open == 0;
         bool due = os_now_ms() - beat_at_ms >= every_ms;
         (void)pthread_mutex_unlock(&worker->lock);

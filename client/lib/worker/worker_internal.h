@@ -174,6 +174,7 @@ struct worker_claimer {
     struct waiter waiter;
     atomic_bool served;      /* A claim has succeeded. */
     uint64_t rejected_at_ms; /* When the cluster began to reject every claim, or 0. */
+    bool warned_of_lease;    /* The worker has logged that a lease outlasts the session. */
     bool may_send;           /* The loop holds the session. Locked, like the next two fields. */
     uint32_t in_flight;
     struct open_claims open;
@@ -287,7 +288,8 @@ void worker_update_leases(struct kth_worker *worker, uint64_t sent_at_ms,
                           struct kth_held_list *held);
 
 /* Returns the heartbeat interval for @open tasks whose shortest lease is @lease_shortest_ms. */
-uint32_t worker_heartbeat_interval_ms(uint32_t open, uint32_t lease_shortest_ms);
+uint32_t worker_heartbeat_interval_ms(uint32_t open, uint32_t lease_shortest_ms,
+                                      uint32_t session_ttl_ms);
 
 /* Runs the heartbeat thread, which renews leases and enforces time limits. */
 void *worker_heartbeat_thread(void *argument);

@@ -451,9 +451,11 @@ TEST(one_that_may_have_opened_a_session_ends_it)
 /* However long the leases are: a session of 60 s ends without a sign of life. */
 TEST_ALONE(a_worker_renews_long_leases_as_well)
 {
-    assert_int_equal(worker_heartbeat_interval_ms(1, 3000), 1000);
-    assert_int_equal(worker_heartbeat_interval_ms(1, 600000), 20000);
-    assert_int_equal(worker_heartbeat_interval_ms(0, 3000), 20000);
+    assert_int_equal(worker_heartbeat_interval_ms(1, 3000, 0), 1000);
+    assert_int_equal(worker_heartbeat_interval_ms(1, 600000, 0), 20000);
+    assert_int_equal(worker_heartbeat_interval_ms(0, 3000, 0), 20000);
+    assert_int_equal(worker_heartbeat_interval_ms(1, 600000, 3000), 1000);
+    assert_int_equal(worker_heartbeat_interval_ms(1, 600000, 600000), 20000);
 }
 
 EACH_TEST_WITH(setup, teardown)
