@@ -13,7 +13,7 @@ from collections.abc import Callable, Coroutine
 from functools import partial
 from typing import Any
 
-from . import errors
+from . import errors, session
 from .attempt import Attempt
 from .beside import WatchdogLink
 from .django_connections import Connections
@@ -51,10 +51,11 @@ class Engine:
         self.error: errors.Error | None = None  # the error that stopped the engine
         self.loop: asyncio.AbstractEventLoop = asyncio.SelectorEventLoop()
         self.coroutines = Coroutines(loop, connections)
+        self.ttl_ms = session.ttl_ms()
         self.pools = [WorkerPool(self, index, plan, prefetch) for index, plan in enumerate(plans)]
         self.processes = Processes(partial(self.call, self.pools[0].sync_watchdog), jobs_per_process, connections.shared)
         self.watchdog = WatchdogLink(*(plan.client.transport.settings for plan in plans))
-        self.identity = {"name": cut(name, 64), "host": cut(socket.gethostname(), 64), "pid": os.getpid()}
+        self.identity = {"name": cut(name, 64), "host": cut(socket.gethostname(), 64), "pid": os.getpid(), "ttl_ms": self.ttl_ms}
         self.is_embedded = embedded
         self.survives_rejection = embedded or spans_clusters(plans)
         self.has_connected = asyncio.Event()  # a pool has opened a session

@@ -33,13 +33,14 @@ class Progress:
 class ClaimedJob:
     """A job that this worker has claimed, identified by its lease token, which `on_first_progress` receives."""
 
-    def __init__(self, job: dict[str, Any], on_first_progress: Callable[[str], None]) -> None:
+    def __init__(self, job: dict[str, Any], requested_at: float, on_first_progress: Callable[[str], None]) -> None:
         self.token: str = job["token"]
         self.progress = Progress(self.token, on_first_progress)
         self.attempt = attempt = Attempt(job, self.progress.record)
         args = payload(job, "args")  # missing or empty if the CLI enqueued the job without arguments
         attempt.args, attempt.meta = {} if args in (None, "") else args, payload(job, "meta")
         self.lease = job["lease_ms"] / 1000
+        self.requested_at = requested_at  # when the claim was sent, which is the earliest start of the lease
         self.since = time.monotonic()
         self.limit_at: float | None = None
         self.is_running = True

@@ -2,7 +2,8 @@
 
 The two processes exchange JSON lines, each about one of the worker's pools. A line from the worker holds the pool's full
 state: {"pool", "session", "number", "who", "headers", "cluster", "every", "ends", "groups", "limits"}. The worker replies
-to every line from the watchdog, so a missing reply means that the worker is blocked. Durations are in seconds.
+to every line from the watchdog, so a missing reply means that the worker is blocked. The exception is the question
+{"pool", "asked"}, which the watchdog returns at once with the time of its latest renewal. Durations are in seconds.
 """
 from __future__ import annotations
 
@@ -28,11 +29,11 @@ RESPONSE_TIMEOUT_MIN, RESPONSE_TIMEOUT_MAX = 1.0, 4.0  # within these bounds, th
 KILL_ROUNDS_MAX = 100  # how many times to look for process groups that started while a session was being killed
 BLOCKED_WARN = 5.0  # warn when the worker has been blocked for this long
 BLOCKED_MAX = 600.0  # fail all jobs when the worker has been blocked for this long
-CRASH_REPORT_TIMEOUT = 60.0  # how long to retry the crash report; by then the session has expired anyway
+CRASH_REPORT_TIMEOUT = 60.0  # how long to retry the crash report; by then a session with the default lifetime has expired
 
 
 class Forwarded(Secret):
-    """The access token that the worker last sent."""
+    """The access token and the process id that the worker last sent."""
 
     def __init__(self) -> None:
         self.latest: dict[str, str] = {}
@@ -84,10 +85,16 @@ class Keeper:
                     if not data:
                         break
                     *lines, buffer = (buffer + data).split(b"\n")
-                    for state in map(json.loads, lines):
-                        self.groups, self.warned = state["groups"], False
-                        self.pools[state["pool"]].inbox.append(state)
-                        self.pools[state["pool"]].bell.set()
+                    for message in map(json.loads, lines):
+                        self.dispatch(self.pools[message["pool"]], message)
+
+    def dispatch(self, pool: PoolKeeper, message: dict[str, Any]) -> None:
+        if "asked" in message:  # the pool's thread may be waiting for a node
+            self.flush(json.dumps({**message, "renewed": pool.renewed_at}).encode() + b"\n")
+        else:
+            self.groups, self.warned = message["groups"], False
+            pool.inbox.append(message)
+        pool.bell.set()
 
     def flush(self, line: bytes = b"") -> None:
         """Append a line to the output, and write as much as the pipe accepts."""
@@ -122,7 +129,7 @@ class PoolKeeper(threading.Thread):
         self.transport = Transport(Settings(nodes, tls=tls, secret=self.secret))
         self.worker: dict[str, Any] = {}
         self.awaiting_since: float | None = None  # when the message that awaits a reply was sent
-        self.sent_at = self.polled_at = 0.0
+        self.sent_at = self.polled_at = self.renewed_at = 0.0
         self.wish: str | None = None  # the session's latest control request
 
     def run(self) -> None:
@@ -166,6 +173,7 @@ class PoolKeeper(threading.Thread):
         session = self.worker["session"]
         try:
             jobs = self.call("POST", f"/v1/sessions/{session}/heartbeat")["jobs"]  # first, because a poll would reopen an expired session
+            self.renewed_at = now
             # After a stop request, a poll could reopen the session that the worker has just closed.
             if now >= self.polled_at + self.keeper.ask and self.wish != "stop":
                 content = self.call("PUT", f"/v1/sessions/{session}", self.worker["who"])

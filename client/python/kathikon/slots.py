@@ -104,6 +104,8 @@ class Slots:
         task = tasks.get(attempt.worker)
         if attempt.stop_reason is not None:
             self._finish(held, of_stop(attempt.stop_reason))
+        elif time.monotonic() >= held.requested_at + held.lease:  # another worker may have the job
+            self._finish(held, ("release", {}))
         elif task is None:
             self._finish(held, self.unsupported.outcome(f"unknown task {attempt.worker!r}; this worker has: {', '.join(sorted(tasks))}"))
         else:

@@ -13,7 +13,7 @@ from functools import partial
 from types import TracebackType
 from typing import Any
 
-from . import compat, django, results, signals
+from . import compat, django, results, session, signals
 from .attempt import Attempt, running
 from .beside import WATCHDOG_MARKER
 from .checkpoint import ClusterStore
@@ -45,7 +45,7 @@ class Worker:
     each job from default. The default is the tasks' queues, with equal weights.
     concurrency: the maximum number of jobs that run at once for each cluster. With `{"mail": 10, "video": 2}`, each named
     queue has its own limit, and the other queues share the default.
-    prefetch: the maximum number of extra jobs to claim while handlers are quick. A crash costs each of them an attempt.
+    prefetch: the maximum number of extra jobs to claim while handlers are quick.
     grace: how long running jobs have to finish at shutdown, in seconds or as a timedelta.
     around: returns a context manager to enter for each job, for example to manage connections.
     transaction: like `around`, but the context manager sees the handler's exception, so it can roll back. If the commit
@@ -92,7 +92,8 @@ class Worker:
             check_count("max_jobs_per_process", max_jobs_per_process)
         if shared_connections is not None:
             check_count("shared_connections", shared_connections, 0)
-        compat.release()  # reports an invalid value now
+        compat.release()  # these two calls report an invalid value now
+        session.ttl_ms()
         if isinstance(queues, str):
             raise TypeError("queues must be a list of names, not a single string")
         self.client = client or default()

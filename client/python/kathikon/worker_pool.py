@@ -18,13 +18,15 @@ from . import errors
 from .claims import Claim, Claims
 from .held import ClaimedJob
 from .job import new_id
-from .logs import Throttled, log
+from .lease_timer import LeaseTimer
+from .logs import Throttled, log, warn_once
 from .outcome import Outcome
 from .plan import PoolPlan, may_claim
 from .reason import cut, headline
 from .reporter import Reporter
 from .retries import PAUSE, PAUSE_MAX, is_transient
 from .secret import LastGood
+from .session import process_header
 from .slots import Slots
 from .transport import JSON, Transport
 
@@ -67,8 +69,9 @@ class WorkerPool:
         # of the last claim that may still deliver the job.
         self._untracked: dict[str, int] = {}
         self._unreported: dict[str, float] = {}  # by lease token: when a job ended without a stored outcome
-        self._heartbeat_at = 0.0  # when the last successful heartbeat was sent
-        self._served = False
+        self._leases = LeaseTimer(self.held, lambda now: engine.watchdog.send({"pool": index, "asked": now}))
+        self._ttl = engine.ttl_ms / 1000
+        self._served = self._has_warned = False
         self._rejected_at: float | None = None
         self._heartbeat_interval = HEARTBEAT_MAX
         self._watchdog_ready = False  # whether the watchdog is renewing leases
@@ -82,6 +85,7 @@ class WorkerPool:
         where = f" at {origin.nodes[0]}" if origin.is_named else ""
         log.info("serving queues %s%s with concurrency %d%s", ", ".join(queues), where, concurrency, rule if queues[1:] else "")
         self._spawn(self.forever(self._dispatch))
+        self._spawn(self.forever(lambda: asyncio.sleep(self._leases.check(time.monotonic()))))
 
     def quiet(self) -> None:
         self._quiet = True
@@ -134,9 +138,10 @@ class WorkerPool:
         elif self._warn("refused", 60, "%s: the cluster rejected this worker: %s", self._transport.settings.nodes[0], error, level=logging.ERROR):
             self.slots.report_error(error)
 
-    async def _request(self, method: str, path: str, body: Any = None, timeout: float | None = None, wait: float = 0.0) -> Any:
+    async def _request(self, method: str, path: str, body: Any = None, timeout: float | None = None, wait: float = 0.0,
+                       headers: dict[str, str] | None = None) -> Any:
         timeout = timeout or REQUEST_TIMEOUT * min(len(self._transport.settings.nodes), 2)  # one of several nodes gets half
-        headers = None if body is None else JSON
+        headers = headers or (None if body is None else JSON)
         return await self._transport.ask(await self._transport.streams(), method, path, body, headers=headers, timeout=timeout, wait=wait)
 
     # ---- Claiming jobs ----
@@ -145,8 +150,8 @@ class WorkerPool:
         """Start a claim in the background if one is due, and otherwise wait for a change."""
         if not self.session_number:
             self._session = self._session or new_id()
-            self.session_number = (await self._request("PUT", f"/v1/sessions/{self._session}", self._engine.identity))["number"]
-            self._heartbeat_at = time.monotonic()
+            opened = await self._request("PUT", f"/v1/sessions/{self._session}", self._engine.identity, headers=process_header.get())
+            self.session_number = opened["number"]
             self.sync_watchdog()
             self._engine.has_connected.set()
         claims = self._claims
@@ -186,6 +191,7 @@ class WorkerPool:
         if claim.prefetch:
             fields["prefetch"] = claim.prefetch
         wait = 0.0 if self._quiet else EXTRA_WAIT if claim.is_extra else CLAIM_WAIT
+        sent_at = time.monotonic()
         try:
             jobs = (await self._request("POST", "/v1/jobs/claim", fields, None if claim.is_retry else CLAIM_WAIT, wait))["jobs"]
         except errors.Error as error:
@@ -203,7 +209,7 @@ class WorkerPool:
             claim.undecodable = error
         self._changed.set()
         if claim.undecodable is None and claim in self._claims.open:
-            self._accept(claim, jobs)
+            self._accept(claim, jobs, sent_at)
         return True
 
     async def _skip_forbidden(self) -> None:
@@ -215,11 +221,11 @@ class WorkerPool:
                             "grant the permission and restart the worker", name, self._transport.settings.nodes[0])
                 self._plan = self._plan._replace(queues=[other for other in self._plan.queues if other != entry])
 
-    def _accept(self, claim: Claim, jobs: list[dict[str, Any]]) -> None:
+    def _accept(self, claim: Claim, jobs: list[dict[str, Any]], sent_at: float) -> None:
         self._claims.finish(claim, len(jobs))
         self._served, self._rejected_at = True, None
         self.slots.prefetch.on_claimed(claim.prefetch, len(jobs) == claim.count + claim.prefetch)
-        new = [self._take(job) for job in jobs]
+        new = [self._take(job, sent_at) for job in jobs]
         if any(held.lease / 3 < self._heartbeat_interval for held in new):
             self.sync_watchdog()  # do this before a handler starts, because the handler may never release the GIL
         if self._quiet:  # the response arrived after the worker stopped claiming
@@ -228,9 +234,13 @@ class WorkerPool:
         else:
             self.slots.add(new)
 
-    def _take(self, job: dict[str, Any]) -> ClaimedJob:
-        held = self.held[job["token"]] = ClaimedJob(job, self._on_first_progress)
+    def _take(self, job: dict[str, Any], sent_at: float) -> ClaimedJob:
+        held = self.held[job["token"]] = ClaimedJob(job, sent_at, self._on_first_progress)
         held.attempt.is_worker_stopping = self._engine.is_stopping
+        if held.lease > self._ttl and not self._has_warned:
+            self._has_warned = True
+            warn_once(f"a job's lease is longer than the worker's session of {self._engine.ttl_ms} ms, so a network partition can end "
+                      "the lease early; set KATHIKON_SESSION_TTL_MS to at least the longest lease")
         return held
 
     async def _recover_undecodable(self, claims: Claims, error: Exception) -> None:
@@ -316,7 +326,9 @@ class WorkerPool:
     # ---- Leases ----
 
     def on_watchdog(self, message: dict[str, Any]) -> None:
-        """Handle one message from the watchdog. Always reply, so that the watchdog can detect a blocked worker."""
+        """Handle one message from the watchdog. The reply lets the watchdog detect a blocked worker."""
+        if "asked" in message:
+            return self._leases.on_answer(message["asked"], message["renewed"])
         self.sync_watchdog()
         if not self._watchdog_ready:
             self._watchdog_ready = True
@@ -326,21 +338,18 @@ class WorkerPool:
             self._engine.apply_control(message["wish"])
         elif "trouble" in message:
             self._warn("cluster", 5, "heartbeat failed: %s", message["trouble"])
-            for held in self.held.values():
-                if time.monotonic() >= max(held.since, self._heartbeat_at) + held.lease:
-                    held.lose("no node responded before the lease expired", is_presumed=True)
         elif message.get("over") == self._session:
             self._lose_session()
 
     def sync_watchdog(self) -> None:
         """Send the pool's full state to the watchdog, so that no message depends on an earlier one."""
-        self._heartbeat_interval = min([HEARTBEAT_MAX, *(held.lease / 3 for held in self.held.values())])
+        self._heartbeat_interval = min([HEARTBEAT_MAX, self._ttl / 3, *(held.lease / 3 for held in self.held.values())])
         self._engine.watchdog.send({
             "pool": self._index,
             "session": self._session if self.session_number else None,
             "number": self.session_number,
             "who": self._engine.identity,
-            "headers": self._transport.settings.secret.headers(),
+            "headers": {**self._transport.settings.secret.headers(), **process_header.get()},
             "cluster": self._transport.settings.cluster.id,
             "every": self._heartbeat_interval,
             "ends": self._engine.is_stopping() and not self.held,
@@ -350,7 +359,7 @@ class WorkerPool:
 
     def _reconcile(self, at: float, jobs: list[dict[str, Any]]) -> None:
         """Reconcile a heartbeat's job list with the table. A claim may have raced with the heartbeat."""
-        self._heartbeat_at = at
+        self._leases.renewed_at = at
         theirs = {job["token"]: job for job in jobs}
         for token, held in self.held.items():
             if token in theirs:

@@ -79,7 +79,11 @@ module Kathikon
 
     def dispatch(data)
       *lines, @buffer = (@buffer + data).split("\n", -1)
-      lines.map { |line| JSON.parse(line) }.each { |index, state| @sessions[index].update(state) }
+      lines.map { |line| JSON.parse(line) }.each do |index, message|
+        next @sessions[index].update(message) unless message["asked"]
+        # This thread answers, because the session's thread may be waiting for a node.
+        @output << "#{JSON.generate({ **message, pool: index, **@sessions[index].renewal })}\n"
+      end
     end
 
     # Runs in a separate thread, because a blocked worker can let the pipe fill up.

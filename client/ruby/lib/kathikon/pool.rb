@@ -7,8 +7,10 @@ require_relative "attempt"
 require_relative "child"
 require_relative "claim_queues"
 require_relative "claims"
+require_relative "lease_timer"
 require_relative "prefetch"
 require_relative "reporter"
+require_relative "session"
 require_relative "slots"
 require_relative "task"
 require_relative "warnings"
@@ -43,14 +45,19 @@ module Kathikon
       @engine, @plan, @index, @warnings = engine, plan, index, warnings
       @worker, settings = engine.worker, plan.client.transport.settings
       @transport = Transport.new(settings, @secret = settings.secret.kept)
-      @identity = { name: Endings.cut(@worker.name, 64), host: Endings.cut(Socket.gethostname, 64), pid: Process.pid }
+      @identity = { name: Endings.cut(@worker.name, 64), host: Endings.cut(Socket.gethostname, 64), pid: Process.pid, ttl_ms: Session.ttl_ms }
+      @ttl, @process_header = @identity[:ttl_ms] / 1000.0, Session.process_header
       @queues = ClaimQueues.new(plan.queues, plan.optional_queues, equal_weights: @worker.equal_weights, order: @worker.queues)
       @optional = plan.queues.empty? && @worker.plans.any? { |other| other.queues.any? } # the worker is useful without this pool
       @lock, @claims = Monitor.new, Claims.new(@claimers = Claims.most(plan.concurrency, @worker.prefetch))
       @changed, @claimable = @lock.new_cond, @lock.new_cond # only the claimers wait for `claimable`, which each job signals
       @held, @untracked, @unknown, @groups, @hung = {}, {}, {}, [], []
       @unreported = {} # by lease token: when a job ended without a stored outcome
-      @single_claims, @heartbeat_at, @every, @shutdown_probe = 0, 0.0, HEARTBEAT_MAX, -> { @stopping }
+      @single_claims, @every, @shutdown_probe = 0, HEARTBEAT_MAX, -> { @stopping }
+      @leases = LeaseTimer.new(@held, ->(now) { engine.watchdog.ask(index, now) }) do |attempt, is_outage|
+        attempt.abandoned = true unless is_outage # a hook must not commit
+        stop_lost(attempt, "no node responded before the lease expired", presumed: true)
+      end
       @handlers, @limits = {}, {} # the threads and deadlines of the running handlers that have a time limit, by lease token
       @slots = Slots.new(plan.concurrency, -> { @lock.synchronize { @claimable.signal } }) { |attempt| work_on(attempt) }
       @prefetch = Prefetch.new(@worker.prefetch, plan.concurrency)
@@ -64,7 +71,7 @@ module Kathikon
     def run
       cluster = "from #{@transport.settings.nodes.join(",")}" unless @plan.client.equal?(@worker.client)
       log(:info, ["serving queues #{@queues.to_a.join(", ")} with concurrency #{@plan.concurrency}", *@queues.rule, *cluster].join(", "))
-      steps = [:open_session, :flush_progress, :release_stale, *[:claim] * @claimers, *[:send_outcomes] * Reporter::SENDERS]
+      steps = [:open_session, :flush_progress, :release_stale, :check_leases, *[:claim] * @claimers, *[:send_outcomes] * Reporter::SENDERS]
       # The threads inherit this mask, which also defers a Cut that arrives before they begin to run.
       loops = Thread.handle_interrupt(Cut => :never) { steps.map { |step| Thread.new { forever(step) } } }
       wait { @stopping }
@@ -99,9 +106,10 @@ module Kathikon
       update_watchdog
     end
 
-    # Handles one message from the watchdog. The pool replies to every message, so that the
+    # Handles one message from the watchdog. The pool replies with its state, so that the
     # watchdog can detect a blocked worker.
     def receive(message)
+      return @lock.synchronize { @leases.answer(*message.values_at("asked", "renewed", "tried")) } if message["asked"]
       retune_heartbeats
       return if @ended
       change { @watchdog_ready = true } unless @watchdog_ready
@@ -109,9 +117,6 @@ module Kathikon
         reconcile(message["at"], message["jobs"])
       elsif message["trouble"]
         @warnings.log(:cluster, 5, "heartbeat failed: #{message["trouble"]}")
-        lose("no node responded before the lease expired", presumed: true) do |attempt|
-          Kathikon.now >= [attempt.since, @heartbeat_at].max + attempt.lease
-        end
       elsif @session && message["over"] == @session
         lose_session
       end
@@ -190,7 +195,7 @@ module Kathikon
       return recover_undecodable(claim) if claim.undecodable
       return change { @quiet = @claims.finish(claim, 0) } if @optional && @queues.to_a.empty?
       begin
-        queues = @queues.with_weights
+        queues, sent_at = @queues.with_weights, Kathikon.now
         jobs = Thread.handle_interrupt(Cut => :on_blocking) { post_claim(claim, queues, claim.prefetch) }
         attempts = jobs.map { |job| Attempt.new(job, @plan.client) }
       rescue Cut # the loop resends the claim immediately
@@ -201,7 +206,7 @@ module Kathikon
       rescue StandardError => e # decoding can raise any kind of error
         return e.is_a?(Error) ? raise : change { claim.undecodable = e }
       end
-      @lock.synchronize { begin_work(claim, attempts) if @claims.finish(claim, attempts.size) }
+      @lock.synchronize { begin_work(claim, attempts, sent_at) if @claims.finish(claim, attempts.size) }
     end
 
     # Returns the claimed jobs. A cluster that cannot prefetch rejects the claim without using its number.
@@ -218,9 +223,9 @@ module Kathikon
     # Opens a session, and returns once it has expired.
     def open_session
       session = @session ||= NewJob.new_id
-      number = request("PUT", "/v1/sessions/#{session}", @identity)["number"]
+      number = @transport.call("PUT", "/v1/sessions/#{session}", @identity, headers: @process_header, timeout: request_timeout)["number"]
       change do
-        @session, @opened, @heartbeat_at = session, number, Kathikon.now
+        @session, @opened = session, number
         update_watchdog
       end
       wait { !@opened }
@@ -257,12 +262,15 @@ module Kathikon
     end
 
     # The caller holds the lock, so that no other claim takes the slots of these jobs.
-    def begin_work(claim, attempts)
+    def begin_work(claim, attempts, sent_at)
       @served, @refused_at = true, nil
       @claimable.broadcast if @claims.open.any?(&:undecodable)
       @prefetch.claimed(attempts.size >= claim.wanted)
       attempts.drop(claim.slots).each { |attempt| attempt.prefetched = true }
-      attempts.each { |attempt| @held[attempt.token] = attempt }
+      attempts.each do |attempt|
+        (@held[attempt.token] = attempt).requested_at = sent_at
+        warn_of_short_session if attempt.lease > @ttl && !@has_warned
+      end
       # Update the watchdog before any handler starts, because a handler may never release the
       # global VM lock.
       retune_heartbeats if attempts.any? { |attempt| attempt.lease / 3 < @every }
@@ -287,7 +295,8 @@ module Kathikon
     # Runs a claimed job in one of the slots, and passes its outcome on.
     def work_on(attempt)
       ending = THREAD_ENDED
-      ending = @quiet || attempt.stop_reason || Prefetch.stale?(attempt) ? unstarted(attempt) : ending_of(attempt)
+      is_late = Kathikon.now >= attempt.requested_at + attempt.lease # another worker may have the job
+      ending = @quiet || is_late || attempt.stop_reason || Prefetch.stale?(attempt) ? unstarted(attempt) : ending_of(attempt)
     ensure
       finish(attempt, ending.equal?(THREAD_ENDED) && !@ended ? with_backoff(Task.find(attempt), attempt, ending) : ending)
     end
@@ -399,16 +408,24 @@ module Kathikon
 
     # ---- Leases ----
 
-    # Sets the heartbeat interval to a third of the shortest lease.
+    def check_leases = sleep(@lock.synchronize { @leases.check(Kathikon.now) })
+
+    def warn_of_short_session
+      @has_warned = true
+      Warnings.once("a job's lease is longer than the worker's session of #{@identity[:ttl_ms]} ms, so a network partition can end " \
+                    "the lease early. Set KATHIKON_SESSION_TTL_MS to at least the longest lease")
+    end
+
+    # Sets the heartbeat interval to a third of the shortest lease or of the session's lifetime.
     def retune_heartbeats
-      @lock.synchronize { @every = [HEARTBEAT_MAX, *@held.each_value.map { |attempt| attempt.lease / 3 }].min }
+      @lock.synchronize { @every = [HEARTBEAT_MAX, @ttl / 3, *@held.each_value.map { |attempt| attempt.lease / 3 }].min }
       update_watchdog
     end
 
     # Sends the full state to the watchdog, so that no message depends on an earlier one.
     def update_watchdog
       @lock.synchronize do
-        state = { session: (@session if @opened), number: @opened, who: @identity, headers: @secret.headers, every: @every,
+        state = { session: (@session if @opened), number: @opened, who: @identity, headers: @secret.headers.merge(@process_header), every: @every,
                   ends: @stopping && @held.empty?, groups: @groups, limits: @limits.to_a, cluster: @transport.settings.cluster.id }
         @engine.watchdog.update(@index, state)
       end
@@ -417,7 +434,7 @@ module Kathikon
     # Compares the jobs in a heartbeat response with the jobs that the worker holds. Responses to
     # claims and heartbeats can arrive in either order.
     def reconcile(at, jobs)
-      @heartbeat_at, theirs, ours = at, jobs.to_h { |job| [job["token"], job] }, @lock.synchronize { @held.dup }
+      @leases.renewed_at, theirs, ours = at, jobs.to_h { |job| [job["token"], job] }, @lock.synchronize { @held.dup }
       ours.each { |token, attempt| attempt.stop("cancelled") if theirs.dig(token, "cancel_requested") }
       lose("the lease expired") { |attempt| !theirs.key?(attempt.token) && attempt.since < at }
       @lock.synchronize do
@@ -440,11 +457,11 @@ module Kathikon
 
     # Stops the handlers of the jobs that the block selects, because other workers may now hold
     # those jobs.
-    def lose(why, presumed: false, &which)
-      @lock.synchronize { @held.values }.select(&which).reject(&:finished).each do |attempt|
-        log(:warn, "job #{attempt.id} (#{attempt.worker}) lost its lease and will be retried: #{why}") unless attempt.stop_reason == "lost"
-        attempt.stop("lost", presumed: presumed)
-      end
+    def lose(why, &which) = @lock.synchronize { @held.values }.select(&which).reject(&:finished).each { |attempt| stop_lost(attempt, why) }
+
+    def stop_lost(attempt, why, presumed: false)
+      log(:warn, "job #{attempt.id} (#{attempt.worker}) lost its lease and will be retried: #{why}") unless attempt.stop_reason == "lost"
+      attempt.stop("lost", presumed: presumed)
     end
 
     def lose_session

@@ -48,14 +48,17 @@ module Kathikon
 
     # Sends a pool's state without blocking. If the pipe is full, only each pool's newest unsent state
     # is kept.
-    def update(index, state)
+    def update(index, state, key = index)
       @lock.synchronize do
-        @unsent[index] = "#{JSON.generate([index, state])}\n"
+        @unsent[key] = "#{JSON.generate([index, state])}\n"
         flush(@to) if @to
       end
     rescue SystemCallError, IOError
       nil # `listen` detects a dead watchdog
     end
+
+    # Asks for the time of a pool's latest renewal. The answer has `asked` and the fields of WatchedSession#renewal.
+    def ask(index, now) = update(index, { asked: now }, [:ask, index])
 
     # Closes the pipes and kills the watchdog. With `at_once: false`, the watchdog stays alive to
     # close the sessions itself. The kill is safe because a process id is not reused until the

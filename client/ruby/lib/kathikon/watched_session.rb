@@ -12,7 +12,7 @@ module Kathikon
     REQUEST_TIMEOUT = 4.0 # longest timeout for a request
     BLOCKED_WARNING = 5.0 # warn when the worker has been blocked for this long
     BLOCKED_LIMIT = 600.0 # fail all jobs when the worker has been blocked for this long
-    # How long to retry the crash report. After this time, the session has expired anyway.
+    # How long to retry the crash report. After this time, a session with the default lifetime has expired.
     CRASH_REPORT_LIMIT = 60.0
 
     # `control_interval` is the time between polls for a control request (quiet or stop).
@@ -22,6 +22,9 @@ module Kathikon
       @lock, @changed = Mutex.new, ConditionVariable.new
       @transport = Transport.new(Settings.new(**settings, environment: {}), self)
     end
+
+    # Returns when the last successful heartbeat was sent, and when the first later heartbeat was sent, if any.
+    def renewal = { renewed: @renewed_at || 0.0, tried: @tried_at }
 
     def headers = @worker["headers"]
     def update(state) = change { @unread = state }
@@ -72,7 +75,9 @@ module Kathikon
 
     def heartbeat
       @sent_at, session = Kathikon.now, "/v1/sessions/#{@worker["session"]}"
+      @tried_at ||= @sent_at
       jobs = call("POST", "#{session}/heartbeat")["jobs"] # first, because a poll would reopen an expired session
+      @renewed_at, @tried_at = @sent_at, nil
       # After a stop request, a poll could reopen the session that the worker has just closed.
       if @sent_at >= @polled_at + @control_interval && @wish != "stop"
         response = call("PUT", session, @worker["who"])

@@ -49,7 +49,7 @@ class SlotsTest(unittest.IsolatedAsyncioTestCase):
                       on_outcome=lambda held, outcome: outcomes.put_nowait(outcome), on_time_limits=lambda: None)
         self.addCleanup(slots.threads.close)
         job = {"id": "1", "worker": "w", "queue": "q", "attempt": 1, "max_attempts": 2, "tags": [], "token": "1", "lease_ms": 3_600_000}
-        jobs = [ClaimedJob(job, print) for _ in range(4)]
+        jobs = [ClaimedJob(job, float("inf"), print) for _ in range(4)]
         slots.add(jobs)
         self.assertEqual([held.limit_at is not None for held in jobs], [True, False, False, False])
         jobs[1].attempt.stop("cancelled")
