@@ -66,6 +66,15 @@ bench-languages: $(PROGRAMS)
 	@mkdir -p $(BENCH_TO)
 	@$(TEST_ENV) tests/bench/languages/run.py --install --json $(BENCH_TO)/languages.jsonl $(BENCH_OPTIONS) $(ROWS)
 
+# Measures up to 10,000 simulated workers. BENCH_OPTIONS holds the arguments of run.py.
+FLEET_MODEL := $(call objects,tests/bench/fleet/workers.c tests/bench/fleet/transport.c)
+FLEET_LOAD  := $(B)/tests/bench/fleet/load_main
+$(FLEET_LOAD): $(FLEET_LOAD).o $(FLEET_MODEL) $(call objects,tests/bench/fleet/network.c tests/support/prng.c raft_fsm/base/assert.c)
+	$(say) LINK $@
+	$(call link,-lgnutls)
+bench-fleet: $(B)/kathikond $(FLEET_LOAD)
+	@$(TEST_ENV) tests/bench/fleet/run.py $(BENCH_OPTIONS)
+
 # Compares the outbox relay with a queue table in the same database. It takes a minute or two.
 bench-relay: $(PROGRAMS)
 	@$(TEST_ENV) tests/bench/relay.sh
@@ -75,4 +84,5 @@ bench-results:
 	+@$(MAKE) bench
 	+@$(MAKE) bench-peers
 	+@$(MAKE) bench-languages
+	+@$(MAKE) bench-fleet BENCH_OPTIONS='--against $(lastword $(RELEASES)) --publish'
 	@tests/bench/report.py --publish . $(BENCH_TO)/*.jsonl

@@ -490,4 +490,5 @@ def main(arguments):
         print_tables(headers, lines)
 
 
-main(sys.argv[1:])
+if __name__ == "__main__":
+    main(sys.argv[1:])

@@ -6,13 +6,11 @@ import contextlib
 import os
 import resource
 import socket
-import ssl
 import statistics
-import subprocess
 from dataclasses import dataclass
 from pathlib import Path
 
-from nodes import BUILD, ROOT, Nodes, body_size, print_table, request, sqs_request
+from nodes import BUILD, Nodes, body_size, print_table, request, sqs_request
 
 TURNS = 7
 JOB = {"worker": "noop", "args": {"text": "x" * 89}}
@@ -58,29 +56,12 @@ class Subject:
 
     def __init__(self, stack, program, load):
         self.load, self.nodes = load, Nodes(stack)
-        self.certificates = self.nodes.folder / "certificates"
-        self.tls = self.create_certificates() if load.tls else None
-        self.nodes.start(program, self.settings_of)
+        self.tls = self.nodes.create_certificates(load.client_certificate) if load.tls else None
+        self.nodes.start(program, lambda node: self.nodes.tls_settings(node, load.client_certificate) if load.tls else {})
         for _ in range(load.long_polls):
             self.connect().sendall(request("POST", "/v1/jobs/claim", {"queues": ["empty"], "wait_ms": 300000}))
         self.connections = [self.connect() for _ in range(load.connections)]
         self.send_round(sqs_request("CreateQueue", QueueName="messages"))
-
-    def create_certificates(self):
-        for words in ("ca", "client bench", *(f"node {node} 127.0.0.1" for node in (1, 2, 3))):
-            subprocess.run([ROOT / "deploy/tls/make-certs", self.certificates, *words.split()], check=True, capture_output=True)
-        context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
-        context.load_verify_locations(self.certificates / "ca.crt")
-        if self.load.client_certificate:
-            context.load_cert_chain(self.certificates / "bench.crt", self.certificates / "bench.key")
-        return context
-
-    def settings_of(self, node):
-        if not self.tls:
-            return {}
-        own = self.certificates / f"node-{node + 1}"
-        return {"http_tls": "yes", "tls_ca": self.certificates / "ca.crt", "tls_cert": f"{own}.crt", "tls_key": f"{own}.key",
-                "tls_clients": "yes" if self.load.client_certificate else "no"}
 
     def connect(self):
         connection = socket.create_connection(("127.0.0.1", self.nodes.http[self.nodes.leader]), 60)
@@ -135,4 +116,5 @@ def main():
     print_table(["Load", "HTTP thread", "Event loop"], [measure_row(name, programs) for name in options.loads])
 
 
-main()
+if __name__ == "__main__":
+    main()

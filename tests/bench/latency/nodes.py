@@ -1,5 +1,7 @@
 """Three nodes on loopback, and the raw HTTP requests that the latency benchmarks send to them."""
 import json
+import ssl
+import subprocess
 import sys
 import tempfile
 from pathlib import Path
@@ -19,6 +21,22 @@ class Nodes:
         ports = servers.free_ports(9)
         self.peer, self.native, self.http = ports[:3], ports[3:6], ports[6:]
         self.processes, self.leader = [], None
+        self.certificates = self.folder / "certificates"
+
+    def create_certificates(self, client_certificate: bool = False) -> ssl.SSLContext:
+        """Creates the files that tls_settings() names, and returns a client's context."""
+        for words in ("ca", "client bench", *(f"node {node} 127.0.0.1" for node in (1, 2, 3))):
+            subprocess.run([ROOT / "deploy/tls/make-certs", self.certificates, *words.split()], check=True, capture_output=True)
+        context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+        context.load_verify_locations(self.certificates / "ca.crt")
+        if client_certificate:
+            context.load_cert_chain(self.certificates / "bench.crt", self.certificates / "bench.key")
+        return context
+
+    def tls_settings(self, node: int, client_certificate: bool = False) -> dict[str, object]:
+        own = self.certificates / f"node-{node + 1}"
+        return {"http_tls": "yes", "tls_ca": self.certificates / "ca.crt", "tls_cert": f"{own}.crt", "tls_key": f"{own}.key",
+                "tls_clients": "yes" if client_certificate else "no"}
 
     def start(self, program, settings_of, environment=None):
         """Starts the nodes and waits for a leader. settings_of(node) returns the settings that override the defaults."""

@@ -1,0 +1,135 @@
+"""Three nodes and their simulated workers."""
+import contextlib
+import http.client
+import json
+import math
+import re
+import signal
+import statistics
+import subprocess
+import time
+from collections import Counter
+from pathlib import Path
+
+from nodes import BUILD, Nodes, servers
+
+GENERATOR = BUILD / "tests/bench/fleet/load_main"
+GENERATOR_WORKERS = 2000
+POLL_SECONDS = 1.5
+WATCH_SECONDS_MAX = 32  # Longer than a lease.
+RECOVERED = 0.95  # Some workers are always between two polls.
+
+Figures = dict[str, float]
+
+
+class Fleet:
+    def __init__(self, stack: contextlib.ExitStack, program: Path, tls: bool, settings: dict[str, str]) -> None:
+        self.stack, self.nodes = stack, Nodes(stack)
+        self.tls = self.nodes.create_certificates() if tls else None
+        self.nodes.start(program, lambda node: {"election_timeout": 1000, **(self.nodes.tls_settings(node) if tls else {}), **settings})
+        self.connections = [stack.enter_context(contextlib.closing(self.connect(port))) for port in self.nodes.http]
+        self.alive, self.workers, self.cluster_id, self.failed_at = [0, 1, 2], 0, "", 0.0
+        self.generators: list[subprocess.Popen[bytes]] = []
+        for node in self.alive:
+            servers.wait_for("a node to be ready", lambda node=node: self.call(node, "GET", "/v1/cluster"))
+        self.empty_kib = self.memory_kib()
+
+    def connect(self, port: int) -> http.client.HTTPConnection:
+        if self.tls:
+            return http.client.HTTPSConnection("127.0.0.1", port, timeout=3, context=self.tls)
+        return http.client.HTTPConnection("127.0.0.1", port, timeout=3)
+
+    def call(self, node: int, method: str, path: str, lines: str | None = None) -> str:
+        connection = self.connections[node]
+        try:
+            connection.request(method, path, lines, {"Content-Type": "application/x-ndjson"} if lines else {})
+            response = connection.getresponse()
+            body = response.read().decode()
+        except (OSError, http.client.HTTPException) as error:
+            connection.close()
+            raise OSError(f"{method} {path}: {error}") from error
+        if response.status != 200:
+            raise OSError(f"{method} {path}: {response.status} {body[:300]}")
+        self.cluster_id = response.getheader("Kathikon-Cluster", self.cluster_id)
+        return body
+
+    def waiting(self) -> float:
+        """Returns the number of claims that wait on the leader, or NaN if no leader responds."""
+        for node in sorted(self.alive * 2, key=lambda node: node != self.nodes.leader):  # A full node closes idle connections.
+            with contextlib.suppress(OSError):
+                metrics = dict(re.findall(r"(?m)^kathikon_(\w+) (\d+)$", self.call(node, "GET", "/metrics")))
+                if metrics["is_leader"] == "1":
+                    self.nodes.leader = node
+                    return int(metrics["claims_waiting"])
+        return math.nan
+
+    def counters(self) -> Counter[str]:
+        for generator in self.generators:
+            generator.send_signal(signal.SIGUSR1)
+        return sum(map(read_counters, self.generators), Counter())
+
+    def memory_kib(self) -> int:
+        return sum(int(Path(f"/proc/{node.pid}/status").read_text().split("RssAnon:")[1].split()[0]) for node in self.nodes.processes)
+
+    def grow(self, workers: int) -> None:
+        """Adds workers up to this total. They start during whole poll periods, so that their polls are spread evenly."""
+        jobs = '{"worker":"hold","queue":"held"}\n' * math.ceil((workers - self.workers) / 10)
+        servers.wait_for("an enqueue", lambda: self.call(self.nodes.leader, "POST", "/v1/jobs", jobs))
+        while count := min(workers - self.workers, GENERATOR_WORKERS):
+            ramp = POLL_SECONDS * math.ceil(count / (500 if self.tls else 2000))
+            command = [GENERATOR, self.workers + 1, count, round(1000 * ramp), "https" if self.tls else "http", self.cluster_id, *self.nodes.http]
+            self.generators.append(self.stack.enter_context(servers.process(command, stdout=subprocess.PIPE)))
+            read_counters(self.generators[-1])
+            self.workers += count
+            time.sleep(ramp)
+        time.sleep(POLL_SECONDS)
+
+    def measure_idle(self, seconds: float) -> Figures:
+        def totals() -> Figures:
+            return {"connects": self.counters()["connects"], "time": time.monotonic(),
+                    "cpu": sum(servers.cpu_us(node.pid) for node in self.nodes.processes) / self.workers,
+                    "generator_cpu": sum(servers.cpu_us(generator.pid) for generator in self.generators) / self.workers}
+
+        before = totals()
+        time.sleep(seconds)
+        after = totals()
+        rates = {name: (after[name] - before[name]) / (after["time"] - before["time"]) for name in ("cpu", "generator_cpu", "connects")}
+        return {"served": self.counters()["served"], "memory": (self.memory_kib() - self.empty_kib) / self.workers, **rates}
+
+    def fail_leader(self, fault: signal.Signals) -> None:
+        self.waiting()  # Leadership may have moved.
+        self.alive.remove(self.nodes.leader)
+        self.nodes.processes[self.nodes.leader].send_signal(fault)
+        self.failed_at = time.monotonic()
+        for generator in self.generators:
+            generator.send_signal(signal.SIGUSR2)
+
+    def is_watching(self) -> bool:
+        return time.monotonic() < self.failed_at + WATCH_SECONDS_MAX
+
+    def measure_failover(self) -> float:
+        """Returns the milliseconds from the fault until the workers wait on the new leader, or NaN if they do not."""
+        while self.is_watching():
+            if self.waiting() >= RECOVERED * self.workers:
+                return 1000 * (time.monotonic() - self.failed_at)
+            time.sleep(0.01)
+        return math.nan
+
+    def measure_survival(self) -> Figures:
+        """Watches the fleet after the fault, until a heartbeat has shown every worker whether it still has its session and lease."""
+        samples: list[float] = []
+        while True:
+            time.sleep(0.5)
+            if not math.isnan(waiting := self.waiting()):
+                samples.append(waiting)
+            counters = self.counters()
+            unrenewed = self.workers - counters["renewed"] - counters["lost_sessions"]
+            if unrenewed == 0 or not self.is_watching():
+                return {"waiting": statistics.median(samples[-5:] or [math.nan]), "unrenewed": unrenewed,
+                        **{name: counters[name] for name in ("served", "lost_sessions", "leases", "lost_leases")}}
+
+
+def read_counters(generator: subprocess.Popen[bytes]) -> Counter[str]:
+    if not (line := generator.stdout.readline()):
+        raise servers.Failure("a load generator has exited")
+    return Counter(json.loads(line))

@@ -1,0 +1,17 @@
+/* Simulated workers. Each one polls for jobs, and its watchdog renews its session. Every tenth
+ * worker first claims one job from the queue "held", and keeps that lease. */
+#ifndef KTH_TESTS_BENCH_FLEET_WORKERS_H
+#define KTH_TESTS_BENCH_FLEET_WORKERS_H
+
+#include <stdint.h>
+
+#define WORKERS_MAX 2000 /* Per process, because of the limit on open files. */
+
+/* Creates the workers with the numbers from `first`, which start evenly during `ramp_ms`. */
+void workers_start(int first, int count, int64_t ramp_ms);
+void workers_run_timers(void);
+/* Prints the counters as a line of JSON. A worker is `renewed` if a heartbeat that it began after
+ * `since_ms` has succeeded, and `served` if its polls have succeeded for two whole periods. */
+void workers_print(int64_t since_ms);
+
+#endif
