@@ -170,6 +170,12 @@ bool fsm_has_claimable(const struct fsm *fsm, struct slice queue)
     return queue_limits_is_open(fsm, slot);
 }
 
+uint64_t fsm_session_number(const struct fsm *fsm, const struct kth_id *session)
+{
+    uint32_t slot = session_table_find(&fsm->sessions, session);
+    return slot == SLOT_NONE ? 0 : session_at(&fsm->sessions, slot)->number;
+}
+
 bool fsm_claim_is_settled(const struct fsm *fsm, const struct kth_id *session, uint64_t claim_no)
 {
     uint32_t slot = session_table_find(&fsm->sessions, session);

@@ -60,6 +60,7 @@ struct fsm_options {
     /* The maximum number of batches. Only tests use less than KTH_BATCHES_MAX. Snapshots do not
      * store this field. */
     uint32_t batches_max;
+    uint32_t sessions_max; /* The same for KTH_SESSIONS_MAX. */
 };
 
 /* Sets the initial limits that every cluster has used since release 0.1.0. These values must never
@@ -299,6 +300,12 @@ void fsm_forecast(const struct fsm *fsm, const struct command *command,
  * claim would be rejected (unknown session, claim number too old, or too many leases). */
 bool fsm_claim_is_settled(const struct fsm *fsm, const struct kth_id *session, uint64_t claim_no);
 
+/* Returns true if a claim of @session would postpone the next job of @queue instead of taking it. */
+bool fsm_would_postpone(const struct fsm *fsm, const struct kth_id *session, struct slice queue);
+
+/* Returns the number of the open session with the id @session, or 0 if there is none. */
+uint64_t fsm_session_number(const struct fsm *fsm, const struct kth_id *session);
+
 /* Returns how many groups of @queue have no jobs, and exist only for their token bucket. */
 uint32_t fsm_empty_groups(const struct fsm *fsm, struct slice queue);
 
@@ -454,8 +461,8 @@ enum kth_status fsm_snapshot_write(const struct fsm_snapshot *snapshot, fsm_snap
                                    void *context);
 
 /* Builds a new state machine from a snapshot, piece by piece, while the old one keeps serving. Only
- * level_max, queues_kept, queue_idle_ms and batches_max are taken from @options. The snapshot
- * supplies the other limits. */
+ * level_max, queues_kept, queue_idle_ms, batches_max and sessions_max are taken from @options. The
+ * snapshot supplies the other limits. */
 struct fsm_restore;
 struct fsm_restore *fsm_restore_begin(const struct fsm_options *options);
 /* Decodes the next piece. Returns KTH_ERR_FORMAT, KTH_ERR_VERSION or KTH_ERR_CORRUPT if the bytes

@@ -19,7 +19,7 @@ export const is_held = (queue) => site.queues.some(({name, paused}) => name === 
 // Shows why a job or a queue's oldest job waits. Omits the causes that the job's state already explains.
 export function cause_box({cause, message, job, until_at_ms}) {
   if (!cause || ["scheduled", "backoff"].includes(cause)) return null;
-  const kind = ["no_worker", "unknown_task", "disk_full"].includes(cause) ? "warning" : "info";
+  const kind = ["no_worker", "unknown_task", "disk_full", "crashes"].includes(cause) ? "warning" : "info";
   return el("div", {key: "cause", class: "problem " + kind}, sign(kind),
     el("p.words", message, cause.endsWith("_rate") && until_at_ms > now() + 1000 && ` The next job can start in ${until(until_at_ms)}.`),
     job && to("View that job", ["jobs", job], null, "button"));

@@ -4,6 +4,7 @@
 #include "raft_fsm/command/job_options.h"
 #include "raft_fsm/payload/stored_args.h"
 #include "raft_fsm/queue/weights.h"
+#include "raft_fsm/state/crashes.h"
 #include "raft_fsm/state/group/group_turns.h"
 #include "raft_fsm/state/message/messages.h"
 #include "raft_fsm/state/queue_limits.h"
@@ -180,6 +181,24 @@ static uint64_t claimed_bytes(const struct fsm *fsm, const struct job *job)
            job->payload->size + job_stored_bytes(job);
 }
 
+/* Postpones the job at @slot, and returns true if the claim may continue. */
+static bool postpone(struct fsm *fsm, uint32_t slot, uint32_t *expiries_left)
+{
+    if (*expiries_left == 0) {
+        queue_limits_wake(fsm, job_at(&fsm->jobs, slot)->queue);
+        return false;
+    }
+    (*expiries_left)--;
+    transition_postpone(fsm, slot);
+    return true;
+}
+
+static bool needs_isolation(const struct fsm *fsm, const struct job *job, uint32_t session)
+{
+    return session_has_process(session_at(&fsm->sessions, session)) &&
+           job_is_on_last_attempt(fsm, job);
+}
+
 static void claim_new(struct fsm *fsm, uint32_t session, const struct command_claim *claim,
                       struct buffer *out)
 {
@@ -206,12 +225,23 @@ static void claim_new(struct fsm *fsm, uint32_t session, const struct command_cl
         uint32_t slot = next_job(fsm, &picker, &expiries_left);
         if (slot == SLOT_NONE) break;
         const struct job *job = job_at(&fsm->jobs, slot);
+        grant.kind = LEASE_PLAIN;
+        if (count >= claim->count_max) {
+            /* Skipping the job would let the jobs behind it keep the worker busy forever. */
+            if (!prefetch_is_safe(fsm, slot)) break;
+            if (fsm_has(fsm, FEATURE_PREFETCHED_LEASES)) grant.kind = LEASE_PREFETCHED;
+        } else if (job_is_suspect(job)) {
+            if (suspect_must_wait(fsm, job, session)) {
+                /* A claim that already has a job leaves the suspect to other workers. */
+                if (count > 0 || !postpone(fsm, slot, &expiries_left)) break;
+                continue;
+            }
+            if (needs_isolation(fsm, job, session)) grant.kind = LEASE_ISOLATED;
+        }
         bytes += claimed_bytes(fsm, job);
         unpacked += job_args_raw(job) & ~JOB_ARGS_STORED;
         if (count > 0 && bytes > KTH_CLAIM_BYTES_MAX) break;
         if (unpacked > KTH_CLAIM_UNPACKED_MAX && fsm_has(fsm, FEATURE_UNPACKED_CLAIMS)) break;
-        /* Skipping the job would let the jobs behind it keep the worker busy forever. */
-        if (count >= claim->count_max && !prefetch_is_safe(fsm, slot)) break;
         picker_commit(fsm, &picker);
         transition_claim(fsm, slot, &grant);
         put_claimed(fsm, slot, claim->version, out);
@@ -221,6 +251,21 @@ static void claim_new(struct fsm *fsm, uint32_t session, const struct command_cl
     set_count(out, count_at, count);
     result_end(out, begin);
     if (stored_args_are_lacking(fsm)) stored_args_reject(fsm, COMMAND_CLAIM, NULL, begin, out);
+}
+
+/* Renews the leases of a resent claim before responding, because the worker counts them from the
+ * request that delivers them. */
+static void claim_renewed(struct fsm *fsm, uint32_t session, const struct command_claim *claim,
+                          struct buffer *out)
+{
+    struct slot_links links = job_session_links(&fsm->jobs);
+    uint32_t slot = session_side_at(&fsm->sessions, session)->jobs.first;
+    for (; slot != SLOT_NONE && fsm_has(fsm, FEATURE_CLAIM_RENEWALS);
+         slot = slot_list_next(links, slot)) {
+        const struct job *job = job_at(&fsm->jobs, slot);
+        if (job->claim_no == claim->claim_no) transition_extend(fsm, slot, job->held_lease_ms);
+    }
+    claim_repeated(fsm, session, claim, out);
 }
 
 void apply_claim(struct fsm *fsm, const struct command *command, struct buffer *out)
@@ -238,7 +283,7 @@ void apply_claim(struct fsm *fsm, const struct command *command, struct buffer *
             out, COMMAND_CLAIM, KTH_ERR_INVALID,
             "claim_no is too old: it is 64 or more below the session's highest claim number");
         return;
-    case CLAIM_GIVEN: claim_repeated(fsm, session, claim, out); return;
+    case CLAIM_GIVEN: claim_renewed(fsm, session, claim, out); return;
     case CLAIM_NEW: break;
     }
     if (session_side_at(&fsm->sessions, session)->job_count >= KTH_SESSION_LEASES_MAX) {

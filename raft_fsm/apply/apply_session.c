@@ -11,6 +11,17 @@ static void put_opened(const struct session *session, uint8_t version, struct bu
     result_end(out, begin);
 }
 
+/* Returns true if another session fits. A full table loses the idle pooled session that expires first.
+ * If a node still uses that session, the node opens it again. */
+static bool ensure_capacity(struct fsm *fsm)
+{
+    if (fsm->sessions.records.used < fsm->options.sessions_max) return true;
+    const struct timer *idle = timer_heap_first(&fsm->sessions.idle_pooled);
+    if (idle == NULL || !fsm_has(fsm, FEATURE_SESSION_EVICTION)) return false;
+    transition_session_remove(fsm, idle->slot);
+    return true;
+}
+
 void apply_session_open(struct fsm *fsm, const struct command *command, struct buffer *out)
 {
     const struct command_session_open *open = &command->session_open;
@@ -24,7 +35,7 @@ void apply_session_open(struct fsm *fsm, const struct command *command, struct b
         put_opened(session_at(&fsm->sessions, slot), open->version, out);
         return;
     }
-    if (fsm->sessions.records.used >= KTH_SESSIONS_MAX) {
+    if (!ensure_capacity(fsm)) {
         result_encode_status(out, COMMAND_SESSION_OPEN, KTH_ERR_SESSIONS,
                              "the limit of 65536 sessions has been reached");
         return;

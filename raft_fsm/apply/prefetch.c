@@ -2,7 +2,7 @@
 
 #include "raft_fsm/command/job_options.h"
 #include "raft_fsm/command/job_rules.h"
-#include "raft_fsm/state/transition.h"
+#include "raft_fsm/state/crashes.h"
 
 /* A waiting job would occupy a slot of a concurrency limit. Jobs that waited could also start
  * together, faster than a rate limit allows. */
@@ -26,8 +26,6 @@ static bool must_start_when_claimed(struct slice options)
 bool prefetch_is_safe(const struct fsm *fsm, uint32_t slot)
 {
     const struct job *job = job_at(&fsm->jobs, slot);
-    uint32_t attempt = job->attempts + 1;
-    bool is_last_attempt = attempt >= job->max_attempts || dead_letter_is_due(fsm, job, attempt);
-    return !is_last_attempt && !queue_is_limited(fsm, job) &&
+    return job->crashes == 0 && !job_is_on_last_attempt(fsm, job) && !queue_is_limited(fsm, job) &&
            !must_start_when_claimed(job_payload(job).options);
 }

@@ -65,6 +65,11 @@
     X(ERROR_TYPES, 5, "the groups of QUERY_ERROR_TYPES")                             \
     X(RETENTION_CLASSES, 6, "retention and eviction")                                \
     X(SNOOZE_RESETS, 6, "a snooze that resets the attempts")                         \
+    X(CRASHES, 6, "jobs that crash together")                                        \
+    X(PREFETCHED_LEASES, 6, "a crash during a prefetched lease")                     \
+    X(CLAIM_RENEWALS, 6, "a repeated claim")                                         \
+    X(ERROR_WORKERS, 6, "the worker of a failed attempt")                            \
+    X(SESSION_EVICTION, 6, "a new session in a full table")                          \
     X(ACTION_LISTS, 6, "a list of actions on jobs")                                  \
     X(CLOSED_QUEUES, 6, "a move into a queue that is being deleted")
 

@@ -288,6 +288,7 @@ static const char *check_session(const struct fsm *fsm, uint32_t slot, struct re
         return "a session has an invalid renewal flag or control request";
     }
     struct slot_links links = job_session_links(&fsm->jobs);
+    uint16_t suspects[SUSPECT_SETS] = {0};
     uint64_t token = 0;
     uint32_t count = 0;
     for (uint32_t at = side->jobs.first; at != SLOT_NONE; at = slot_list_next(links, at)) {
@@ -296,8 +297,18 @@ static const char *check_session(const struct fsm *fsm, uint32_t slot, struct re
         if (job->token <= token) return "the jobs of a session are out of order";
         if (count++ > side->job_count) return "the job list of a session has a cycle";
         token = job->token;
+        if (!job_is_suspect(job) || !session_has_process(session)) continue;
+        suspects[SUSPECTS_ALL]++;
+        if (job->lease_kind == LEASE_ISOLATED) suspects[SUSPECTS_ISOLATED]++;
     }
     if (count != side->job_count) return "the number of a session's jobs is wrong";
+    if (memcmp(suspects, side->suspects, sizeof suspects) != 0) {
+        return "the number of a session's suspects is wrong";
+    }
+    if (timer_heap_contains(&fsm->sessions.idle_pooled, &timer) !=
+        (side->is_pooled && count == 0)) {
+        return "the heap of idle pooled sessions is wrong";
+    }
     sum->in_session += count;
     sum->hash_sum += session_hash(session);
     sum->state_bytes += SESSION_COST;

@@ -8,16 +8,36 @@
 /* A job's errors while they are edited. The reasons may point into the job's blob. */
 struct error_list {
     struct kth_job_error at[KTH_ERRORS_MAX + 1];
+    struct slice workers[KTH_ERRORS_MAX + 1];
     uint32_t count;
 };
+
+static bool read_entry(struct reader *entries, struct kth_job_error *error_out,
+                       struct slice *worker_out)
+{
+    if (reader_left(entries) == 0) return false;
+    const uint8_t *head = read_slice(entries, JOB_ERROR_BYTES).data;
+    if (entries->failed) return false;
+    const struct slice reason = read_slice(entries, get_u16(head + 12));
+    const struct slice worker = read_slice(entries, get_u16(head + 14));
+    if (entries->failed || worker.size > ERROR_WORKER_BYTES_MAX) {
+        entries->failed = true;
+        return false;
+    }
+    *error_out = (struct kth_job_error){.at_ms = get_u64(head),
+                                        .attempt = get_u32(head + 8),
+                                        .reason = {.data = reason.data, .size = reason.size}};
+    *worker_out = worker;
+    return true;
+}
 
 static void list_read(const struct job *job, struct error_list *list_out)
 {
     struct reader entries;
     reader_init(&entries, blob_slice(job->errors));
     list_out->count = 0;
-    while (list_out->count < KTH_ERRORS_MAX &&
-           job_errors_next(&entries, &list_out->at[list_out->count])) {
+    while (list_out->count < KTH_ERRORS_MAX && read_entry(&entries, &list_out->at[list_out->count],
+                                                          &list_out->workers[list_out->count])) {
         list_out->count++;
     }
 }
@@ -33,23 +53,26 @@ static void list_store(const struct error_list *list, size_t bytes_max, struct j
                        struct cow *cow)
 {
     uint8_t heads[KTH_ERRORS_MAX][JOB_ERROR_BYTES];
-    struct slice parts[2 * KTH_ERRORS_MAX];
+    struct slice parts[3 * KTH_ERRORS_MAX];
     size_t first = KTH_ERRORS_MAX; /* The arrays are filled from the end. */
     size_t bytes = 0;
     uint32_t left = list->count;
     for (; left > 0 && first > 0; left--) {
         const struct kth_job_error *error = &list->at[left - 1];
-        bytes += JOB_ERROR_BYTES + error->reason.size;
+        const struct slice worker = list->workers[left - 1];
+        bytes += JOB_ERROR_BYTES + error->reason.size + worker.size;
         if (bytes > bytes_max && left < list->count) break;
         uint8_t *head = heads[--first];
         put_u64(head, error->at_ms);
         put_u32(head + 8, error->attempt);
-        put_u32(head + 12, (uint32_t)error->reason.size);
-        parts[2 * first] = slice_of(head, JOB_ERROR_BYTES);
-        parts[2 * first + 1] = slice_of(error->reason.data, error->reason.size);
+        put_u16(head + 12, (uint16_t)error->reason.size);
+        put_u16(head + 14, (uint16_t)worker.size);
+        parts[3 * first] = slice_of(head, JOB_ERROR_BYTES);
+        parts[3 * first + 1] = slice_of(error->reason.data, error->reason.size);
+        parts[3 * first + 2] = worker;
     }
     uint32_t count = list->count - left;
-    struct blob *blob = blob_new_sealed(cow, parts + 2 * first, 2 * count);
+    struct blob *blob = blob_new_sealed(cow, parts + 3 * first, 3 * count);
     blob_free(cow, job->errors);
     job->errors = blob;
     job->error_count = (uint8_t)count;
@@ -62,6 +85,7 @@ void job_errors_add(struct job *job, struct cow *cow, uint64_t at_ms, uint32_t a
 {
     struct error_list list;
     list_read(job, &list);
+    list.workers[list.count] = slice_of(NULL, 0);
     list.at[list.count] = (struct kth_job_error){
         .at_ms = at_ms, .attempt = attempt, .reason = {.data = reason.data, .size = reason.size}};
     shorten(&list.at[list.count++], KTH_REASON_MAX);
@@ -69,7 +93,7 @@ void job_errors_add(struct job *job, struct cow *cow, uint64_t at_ms, uint32_t a
 }
 
 void job_errors_add_short(struct job *job, struct cow *cow, const struct kth_job_error *error,
-                          bool is_state_full)
+                          struct slice worker, bool is_state_full)
 {
     struct error_list list;
     list_read(job, &list);
@@ -77,6 +101,7 @@ void job_errors_add_short(struct job *job, struct cow *cow, const struct kth_job
         shorten(&list.at[i], KTH_REASON_OLD_MAX);
     }
     list.at[list.count] = *error;
+    list.workers[list.count] = is_state_full ? slice_of(NULL, 0) : worker;
     shorten(&list.at[list.count++], is_state_full ? KTH_REASON_FULL_MAX : KTH_REASON_MAX);
     list_store(&list, is_state_full ? blob_slice(job->errors).size : SIZE_MAX, job, cow);
 }
@@ -89,18 +114,13 @@ void job_errors_add_in_place(struct job *job, struct cow *cow, const struct kth_
     }
     struct kth_job_error fitted = *error;
     shorten(&fitted, blob_slice(job->errors).size - JOB_ERROR_BYTES);
-    job_errors_add_short(job, cow, &fitted, true);
+    job_errors_add_short(job, cow, &fitted, slice_of(NULL, 0), true);
 }
 
 bool job_errors_next(struct reader *entries, struct kth_job_error *error_out)
 {
-    if (reader_left(entries) == 0) return false;
-    struct kth_job_error error = {.at_ms = read_u64(entries), .attempt = read_u32(entries)};
-    struct slice reason = read_slice32(entries);
-    if (entries->failed) return false;
-    error.reason = (struct kth_bytes){.data = reason.data, .size = reason.size};
-    *error_out = error;
-    return true;
+    struct slice worker;
+    return read_entry(entries, error_out, &worker);
 }
 
 struct job_error job_errors_last(const struct job *job)

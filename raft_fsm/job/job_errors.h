@@ -3,9 +3,10 @@
 #ifndef KTH_RAFT_FSM_JOB_JOB_ERRORS_H
 #define KTH_RAFT_FSM_JOB_JOB_ERRORS_H
 
+#include "raft_fsm/command/types/error_worker.h"
 #include "raft_fsm/job/job_record.h"
 
-/* Each entry in job->errors is u64 at_ms, u32 attempt and u32 size, followed by the reason. */
+/* Each entry in job->errors is u64 at_ms, u32 attempt and two u16 sizes, followed by the reason and the encoded struct error_worker. */
 #define JOB_ERROR_BYTES 16u
 
 /* Appends an error, truncating @reason at a UTF-8 character boundary. Drops the oldest error if the
@@ -15,9 +16,9 @@ void job_errors_add(struct job *job, struct cow *cow, uint64_t at_ms, uint32_t a
 
 /* Appends an error like job_errors_add(), and shortens the older errors to KTH_REASON_OLD_MAX bytes.
  * If @is_state_full, shortens the new error to KTH_REASON_FULL_MAX bytes, and drops the oldest errors
- * until the errors take no more memory than before. The new error is always kept. */
+ * until the errors take no more memory than before. The new error is always kept, but loses its encoded @worker in a full state. */
 void job_errors_add_short(struct job *job, struct cow *cow, const struct kth_job_error *error,
-                          bool is_state_full);
+                          struct slice worker, bool is_state_full);
 
 /* Appends an error like job_errors_add_short() in a full state, but never takes more memory than
  * before. A job without errors only counts the error as dropped. */

@@ -153,7 +153,9 @@ static bool lease_is_valid(const struct job *job)
 {
     if (job->state != KTH_JOB_EXECUTING) {
         bool waits = (job->flags & JOB_FLAG_WAITS) != 0;
-        return job->session == 0 && (waits || job->claim_no == 0 || kept_is_valid(job)) &&
+        bool may_have_number = waits || (job_is_postponed(job) && job_is_suspect(job));
+        return job->session == 0 && job->lease_kind == LEASE_PLAIN &&
+               (may_have_number || job->claim_no == 0 || kept_is_valid(job)) &&
                (job->waits_for != 0) == waits && job->held_lease_ms == 0;
     }
     return job->session != 0 && job->claim_no != 0 && job->token != 0 && job->deadline_ms != 0 &&
@@ -210,6 +212,7 @@ static const char *numbers_error(const struct job *job)
     if (job->lease_ms < KTH_LEASE_MS_MIN || job->lease_ms > KTH_LEASE_MS_MAX) {
         return "lease_ms of a job is out of range";
     }
+    if (job->crashes > JOB_SUSPECT_CRASHES) return "a job has an invalid crash count";
     if (job->end > JOB_END_LAST) return "a job has an invalid lease end reason";
     if (job->token == 0 && (job->started_ms != 0 || job->end != JOB_END_NONE)) {
         return "a job was claimed without a token";

@@ -55,6 +55,17 @@ enum job_end {
     JOB_END_LAST = JOB_END_LOST,
 };
 
+/* The special rule of a lease. These values are stored in snapshots. */
+enum lease_kind {
+    LEASE_PLAIN = 0,
+    LEASE_PREFETCHED = 1, /* A crash uses no attempt. */
+    LEASE_ISOLATED = 2,   /* The last attempt of a suspect. See state/crashes.h. */
+    LEASE_RECEIVE = 3,    /* An SQS receive. */
+};
+
+/* This many consecutive crashes make a job a suspect. */
+#define JOB_SUSPECT_CRASHES 2u
+
 /* What would be lost with a finished job. See state/retention/classes.h. These values are stored in
  * snapshots. */
 enum job_class {
@@ -104,7 +115,8 @@ struct job {
         uint64_t claim_no; /* Claim number while executing, otherwise 0. */
         /* With JOB_FLAG_WAITS, the seq that the job's retry has taken, or 0 without a retry. */
         uint64_t retry_seq;
-        struct job_kept kept; /* While the job is finished. */
+        struct job_kept kept;  /* While the job is finished. */
+        uint64_t postponed_ms; /* While retryable, when a claim first postponed the job, or 0. */
     };
     uint64_t session; /* Number of the session holding the lease, or 0. */
     uint32_t queue;   /* The queue's slot, which is also the queue's number. */
@@ -120,8 +132,18 @@ struct job {
     uint16_t max_attempts;
     uint8_t state; /* enum kth_job_state, JOB_GONE, or 0 for an unused slot. */
     uint8_t flags;
-    /* enum job_end. While executing, JOB_END_RELEASE means that the deadline releases the job. */
-    uint8_t end;
+    union {
+        uint8_t
+            marks; /* The fields below, from the lowest bit. Only `end` is older than level 6. */
+        struct {
+            /* enum job_end. While executing, JOB_END_RELEASE means that the deadline releases the job. */
+            uint8_t end : 3;
+            uint8_t lease_kind : 2; /* enum lease_kind while executing, otherwise 0. */
+            uint8_t crashes : 2;    /* Consecutive crashes, up to JOB_SUSPECT_CRASHES. */
+            /* The queue of this SQS message had set max_attempts to the value of the default. */
+            bool has_explicit_limit : 1;
+        };
+    };
     uint8_t error_count;
 
     struct blob *payload; /* Encoded struct job_payload (see job_record.c). NULL for JOB_GONE. */
@@ -175,6 +197,16 @@ static inline bool job_is_finished(const struct job *job)
 {
     return job->state == KTH_JOB_COMPLETED || job->state == KTH_JOB_CANCELLED ||
            job->state == KTH_JOB_DISCARDED;
+}
+
+static inline bool job_is_suspect(const struct job *job)
+{
+    return (job->crashes & JOB_SUSPECT_CRASHES) != 0;
+}
+
+static inline bool job_is_postponed(const struct job *job)
+{
+    return job->state == KTH_JOB_RETRYABLE && job->postponed_ms != 0;
 }
 
 static inline bool job_is_claimable(const struct job *job)

@@ -15,4 +15,7 @@
 uint64_t backoff_ms(const struct kth_queue_settings *settings, const struct kth_id *id,
                     uint32_t attempts);
 
+/* Returns @delay_ms lengthened by up to half, so that jobs which failed together run apart. */
+uint64_t backoff_spread_ms(uint64_t delay_ms, const struct kth_id *id, uint32_t attempts);
+
 #endif

@@ -10,6 +10,9 @@ void session_table_init(struct session_table *table, struct cow *cow)
     hash_index_init(&table->by_id);
     slot_list_init(&table->by_number);
     chunks_init(&table->side, sizeof(struct session_side));
+    timer_heap_init(&table->idle_pooled, &table->side, offsetof(struct session_side, idle_place));
+    hash_index_init(&table->by_process[SUSPECTS_ALL]);
+    hash_index_init(&table->by_process[SUSPECTS_ISOLATED]);
 }
 
 void session_table_release(struct session_table *table)
@@ -18,6 +21,9 @@ void session_table_release(struct session_table *table)
     hash_index_release(&table->by_id);
     slot_list_init(&table->by_number);
     chunks_release(&table->side);
+    timer_heap_release(&table->idle_pooled);
+    hash_index_release(&table->by_process[SUSPECTS_ALL]);
+    hash_index_release(&table->by_process[SUSPECTS_ISOLATED]);
 }
 
 uint32_t session_table_find(const struct session_table *table, const struct kth_id *id)
@@ -51,9 +57,59 @@ void session_table_remove(struct session_table *table, uint32_t slot)
     const struct session_side *side = session_side_at(table, slot);
     KTH_ASSERT(side->job_count == 0);
     KTH_ASSERT(side->timer_place == 0);
+    if (side->is_pooled) timer_heap_remove(&table->idle_pooled, slot);
     slot_list_remove(&table->by_number, session_number_links(table), slot);
     hash_index_remove(&table->by_id, key_hash_id(&session_at(table, slot)->id), slot);
     pages_free_slot(&table->records, slot);
+}
+
+void session_table_set_idle(struct session_table *table, uint32_t slot)
+{
+    const struct session *session = session_at(table, slot);
+    const struct timer timer = {.due = session->deadline_ms, .seq = session->number, .slot = slot};
+    timer_heap_add(&table->idle_pooled, &timer);
+}
+
+static uint64_t process_hash(const struct session *session)
+{
+    struct kth_id key = {{0}};
+    put_u64(key.bytes, session->process);
+    if (session->process == 0) {
+        put_u64(key.bytes, key_hash_text(slice_of(session->host, session->host_size)));
+        put_u32(key.bytes + 8, session->pid);
+    }
+    return key_hash_id(&key);
+}
+
+static bool is_same_process(const struct session *a, const struct session *b)
+{
+    if (a->process != 0 || b->process != 0) return a->process == b->process;
+    return a->pid == b->pid && memcmp(a->host, b->host, sizeof a->host) == 0;
+}
+
+void session_table_count_suspect(struct session_table *table, uint32_t slot, bool is_isolated,
+                                 int change)
+{
+    const struct session *session = session_at(table, slot);
+    if (!session_has_process(session)) return;
+    uint64_t hash = process_hash(session);
+    uint16_t *counts = session_side_at(table, slot)->suspects;
+    for (int set = SUSPECTS_ALL; set <= (is_isolated ? SUSPECTS_ISOLATED : SUSPECTS_ALL); set++) {
+        if (counts[set] == 0) hash_index_insert(&table->by_process[set], hash, slot);
+        counts[set] = (uint16_t)(counts[set] + change);
+        if (counts[set] == 0) hash_index_remove(&table->by_process[set], hash, slot);
+    }
+}
+
+bool session_table_process_holds(const struct session_table *table, const struct session *session,
+                                 enum suspect_set set)
+{
+    struct hash_probe probe;
+    uint32_t slot = hash_index_first(&table->by_process[set], process_hash(session), &probe);
+    while (slot != SLOT_NONE && !is_same_process(session_at(table, slot), session)) {
+        slot = hash_index_next(&table->by_process[set], &probe);
+    }
+    return slot != SLOT_NONE;
 }
 
 uint64_t session_hash(const struct session *session)

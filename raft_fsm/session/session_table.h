@@ -11,6 +11,7 @@
 #include "raft_fsm/base/containers/hash_index.h"
 #include "raft_fsm/base/containers/pages.h"
 #include "raft_fsm/base/containers/slot_list.h"
+#include "raft_fsm/base/containers/timer_heap.h"
 #include "raft_fsm/base/job_id.h"
 #include "raft_fsm/base/limits.h"
 #include "raft_fsm/base/word_hash.h"
@@ -36,23 +37,32 @@ struct session {
     uint8_t renewed; /* 1 if the session renews automatically while it holds jobs. */
     uint8_t wish;    /* The operator's control request (enum session_wish). */
     uint8_t later[6];
+    uint64_t process; /* Since feature level 6: the random id of the worker process, or 0. */
 };
 
 _Static_assert(OFFSET_AFTER(struct session, host) == SESSION_WORDS * 8,
                "new fields must be added at the end");
+
+/* The executing suspects that are counted for each session. See state/crashes.h. */
+enum suspect_set { SUSPECTS_ALL, SUSPECTS_ISOLATED, SUSPECT_SETS };
 
 struct session_side {
     struct slot_list jobs; /* The jobs that the session holds, ordered by lease token. */
     uint32_t job_count;
     uint32_t timer_place;
     struct slot_link by_number;
+    uint32_t idle_place; /* The position in session_table.idle_pooled. */
+    uint16_t suspects[SUSPECT_SETS];
+    bool is_pooled; /* The result of session_is_pooled(). */
 };
 
 struct session_table {
     struct pages records;    /* struct session */
     struct hash_index by_id; /* For lookups only, never iterated. */
     struct slot_list by_number;
-    struct chunks side; /* struct session_side */
+    struct chunks side;                         /* struct session_side */
+    struct timer_heap idle_pooled;              /* The pooled sessions without jobs, by deadline. */
+    struct hash_index by_process[SUSPECT_SETS]; /* The sessions that hold such suspects. */
 };
 
 /* A session's contribution to the state size. */
@@ -85,6 +95,23 @@ static inline struct slot_links session_number_links(const struct session_table 
 {
     return (struct slot_links){&table->side, offsetof(struct session_side, by_number)};
 }
+
+/* Adds a pooled session without jobs to `idle_pooled`. */
+void session_table_set_idle(struct session_table *table, uint32_t slot);
+
+/* Returns true if the session names its process, by a process id or else by a host and a pid. */
+static inline bool session_has_process(const struct session *session)
+{
+    return session->process != 0 || (session->host_size > 0 && session->pid != 0);
+}
+
+/* Records that the session has gained (@change is 1) or lost (-1) a suspect. */
+void session_table_count_suspect(struct session_table *table, uint32_t slot, bool is_isolated,
+                                 int change);
+
+/* Returns true if a session in the process of @session holds a suspect of @set. */
+bool session_table_process_holds(const struct session_table *table, const struct session *session,
+                                 enum suspect_set set);
 
 /* Returns a hash of the session's replicated data. */
 uint64_t session_hash(const struct session *session);

@@ -152,7 +152,7 @@ static bool session_is_valid(const struct session *session)
            text_is_printable_utf8(slice_of(session->host, session->host_size));
 }
 
-enum kth_status session_decode(struct slice fields, struct session *session_out)
+enum kth_status session_decode(struct slice fields, uint64_t level, struct session *session_out)
 {
     struct session session = {.number = 0};
     struct reader reader;
@@ -166,6 +166,10 @@ enum kth_status session_decode(struct slice fields, struct session *session_out)
     }
     read_copy(&reader, session.name, session.name_size);
     read_copy(&reader, session.host, session.host_size);
+    if (feature_at(level, FEATURE_CRASHES) && reader_left(&reader) > 0) {
+        session.process = read_u64(&reader);
+        if (session.process == 0) return KTH_ERR_FORMAT;
+    }
     if (!reader_done(&reader)) return KTH_ERR_FORMAT;
     if (!session_is_valid(&session)) return KTH_ERR_CORRUPT;
     *session_out = session;

@@ -23,7 +23,7 @@ enum kth_status head_decode(struct slice fields, uint64_t level_max, struct head
 enum kth_status queue_decode(struct slice fields, uint64_t level, struct queue *queue_out,
                              uint32_t *slot_out, struct slice *name_out);
 
-enum kth_status session_decode(struct slice fields, struct session *session_out);
+enum kth_status session_decode(struct slice fields, uint64_t level, struct session *session_out);
 
 /* Decodes a schedule. Allocates its text in @cow, and the caller owns the blob. */
 enum kth_status schedule_decode(struct slice fields, struct cow *cow,

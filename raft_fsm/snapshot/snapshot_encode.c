@@ -257,9 +257,13 @@ static void put_session(struct chunk_writer *writer, const struct session *sessi
     SESSION_FIELDS(X)
 #undef X
     size_t texts = (size_t)session->name_size + session->host_size;
-    put_record(writer, RECORD_SESSION, fixed, (size_t)(at - fixed), texts);
+    uint8_t process[8];
+    size_t process_size = session->process != 0 ? sizeof(process) : 0;
+    put_u64(process, session->process);
+    put_record(writer, RECORD_SESSION, fixed, (size_t)(at - fixed), texts + process_size);
     chunk_write(writer, session->name, session->name_size);
     chunk_write(writer, session->host, session->host_size);
+    chunk_write(writer, process, process_size);
     if (session->renewed == 0 && session->wish == SESSION_WISH_NONE) return;
     const uint8_t control[RECORD_SESSION_CONTROL_BYTES] = {session->renewed, session->wish};
     put_record(writer, RECORD_SESSION_CONTROL, control, sizeof(control), 0);

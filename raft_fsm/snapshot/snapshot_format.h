@@ -129,7 +129,7 @@ enum record_type {
 #define QUEUE_FIXED_BYTES (4u + KTH_QUEUE_FIELDS_BYTES + 24u)
 #define QUEUE_LATER_BYTES 25u
 
-/* A session record has the id, these fields, the name and the host. */
+/* A session record has the id, these fields, the name and the host. A nonzero u64 `process` follows. */
 #define SESSION_FIELDS(X) \
     X(u64, number)        \
     X(u64, opened_ms)     \
@@ -173,7 +173,7 @@ enum record_type {
     X(u16, max_attempts)   \
     X(u8, state)           \
     X(u8, flags)           \
-    X(u8, end)             \
+    X(u8, marks)           \
     X(u8, error_count)
 
 /* A schedule record has these fields, the last job's id, the name, and past_count outcomes. Each
@@ -238,7 +238,8 @@ enum record_type {
  * this size, and the decoder rejects larger records. */
 #define RECORD_BYTES_MAX                                                                    \
     (1u + JOB_FIXED_BYTES + 4u * 4u + JOB_PAYLOAD_MAX + KTH_HISTORY_MAX * JOB_EVENT_BYTES + \
-     KTH_ERRORS_MAX * (JOB_ERROR_BYTES + KTH_REASON_MAX) + KTH_RESULT_MAX)
+     KTH_ERRORS_MAX * (JOB_ERROR_BYTES + KTH_REASON_MAX + ERROR_WORKER_BYTES_MAX) +         \
+     KTH_RESULT_MAX)
 
 struct snapshot_sums { /* Totals in the head record. */
     uint32_t jobs;     /* Includes JOB_GONE records. */

@@ -143,7 +143,8 @@ static enum kth_status restore_session(struct fsm_restore *restore, struct slice
 {
     if (restore->sessions_added) return KTH_ERR_FORMAT;
     if (restore->session_count >= restore->head.sums.sessions) return KTH_ERR_CORRUPT;
-    enum kth_status status = session_decode(fields, &restore->sessions[restore->session_count]);
+    enum kth_status status = session_decode(fields, restore->fsm->core.level,
+                                            &restore->sessions[restore->session_count]);
     if (status == KTH_OK) restore->session_count++;
     return status;
 }
@@ -224,6 +225,7 @@ static bool job_fits(const struct fsm *fsm, const struct job *job)
     }
     if ((job->flags & JOB_FLAG_GROUP) != 0 && !fsm_has(fsm, FEATURE_GROUPS)) return false;
     if (job_history_is_short(job) && !fsm_has(fsm, FEATURE_SHORT_HISTORY)) return false;
+    if (job->marks != job->end && !fsm_has(fsm, FEATURE_CRASHES)) return false;
     if (job->seq > fsm->core.seq || job->order > fsm->core.order) return false;
     if (job->token > fsm->core.token || job->inserted_ms > fsm->core.wall_ms) return false;
     if (job->started_ms > fsm->core.wall_ms || job->finished_ms > fsm->core.wall_ms) return false;

@@ -19,6 +19,7 @@ void fsm_options_init(struct fsm_options *options)
         .queues_kept = KTH_QUEUES_KEPT,
         .queue_idle_ms = KTH_QUEUE_IDLE_MS,
         .batches_max = KTH_BATCHES_MAX,
+        .sessions_max = KTH_SESSIONS_MAX,
     };
 }
 
@@ -31,6 +32,7 @@ void fsm_options_bound(struct fsm_options *options)
     if (options->level_max == 0) options->level_max = FSM_LEVEL;
     if (options->queues_kept == 0) options->queues_kept = KTH_QUEUES_KEPT;
     if (options->queue_idle_ms == 0) options->queue_idle_ms = KTH_QUEUE_IDLE_MS;
+    if (options->sessions_max == 0) options->sessions_max = KTH_SESSIONS_MAX;
     if (options->batches_max == 0) options->batches_max = KTH_BATCHES_MAX;
     if (options->events_max > KTH_EVENTS_MAX) options->events_max = KTH_EVENTS_MAX;
     if (options->jobs_max > SLOT_NONE - 2) options->jobs_max = SLOT_NONE - 2;

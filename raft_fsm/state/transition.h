@@ -34,6 +34,7 @@ struct claim {
     uint32_t session; /* The session's slot. */
     uint64_t claim_no;
     uint32_t lease_ms; /* 0 to use the job's lease length. */
+    enum lease_kind kind;
 };
 void transition_claim(struct fsm *fsm, uint32_t slot, const struct claim *claim);
 
@@ -45,7 +46,7 @@ void transition_complete(struct fsm *fsm, uint32_t slot, struct slice result);
 void transition_complete_late(struct fsm *fsm, uint32_t slot, struct slice result);
 
 /* Moves an executing job to retryable or discarded, or to cancelled if a cancel was requested.
- * Counts an attempt. A retryable job may then move to a dead-letter queue (job/dead_letter.h). */
+ * Counts an attempt, except for a crash during a prefetched lease. A retryable job may then move to a dead-letter queue (job/dead_letter.h). */
 struct failure {
     uint8_t event; /* KTH_EVENT_FAILED, _LEASE_EXPIRED or _SESSION_LOST */
     bool permanent;
@@ -75,6 +76,9 @@ void transition_release(struct fsm *fsm, uint32_t slot, enum job_end end);
 
 /* Moves a scheduled job to available, or makes a retryable job claimable. */
 void transition_due(struct fsm *fsm, uint32_t slot);
+
+/* Makes a claimable suspect retryable for CRASH_POSTPONE_MS. An ordered job holds its group meanwhile. */
+void transition_postpone(struct fsm *fsm, uint32_t slot);
 
 /* Marks the job's dependency at index @place as satisfied. Once all dependencies are satisfied, the
  * job becomes available, or stays scheduled if its run time is still in the future. */

@@ -1,10 +1,23 @@
 #include "raft_fsm/state/transition_session.h"
 
+#include "raft_fsm/command/types/pooled_session.h"
+
+bool session_is_pooled(const struct session *session)
+{
+    return session->host_size == 0 && session->ttl_ms == SESSION_POOLED_TTL_MS &&
+           slice_equal(slice_of(session->name, session->name_size),
+                       slice_text(SESSION_POOLED_NAME));
+}
+
 uint32_t transition_session_add(struct fsm *fsm, const struct session *session)
 {
     uint32_t slot = session_table_add(&fsm->sessions, session);
     struct timer timer = {.due = session->deadline_ms, .seq = session->number, .slot = slot};
     timer_heap_add(&fsm->lifetimes, &timer);
+    if (session_is_pooled(session)) {
+        session_side_at(&fsm->sessions, slot)->is_pooled = true;
+        session_table_set_idle(&fsm->sessions, slot);
+    }
     fsm->hash_sum += session_hash(session);
     fsm_count(fsm, USAGE_OTHER, SESSION_COST);
     return slot;
@@ -25,6 +38,9 @@ void transition_session_touch(struct fsm *fsm, uint32_t slot)
     struct session *session = session_change_begin(fsm, slot);
     session->deadline_ms = deadline;
     timer_heap_move(&fsm->lifetimes, slot, deadline);
+    if (session_side_at(&fsm->sessions, slot)->idle_place != 0) {
+        timer_heap_move(&fsm->sessions.idle_pooled, slot, deadline);
+    }
     fsm->hash_sum += session_hash(session);
 }
 

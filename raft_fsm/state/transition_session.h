@@ -4,6 +4,10 @@
 
 #include "raft_fsm/state/state.h"
 
+/* Returns true for a session that a node opened for claims without a session. Unrelated workers share
+ * that session, and none of them receives its control requests. */
+bool session_is_pooled(const struct session *session);
+
 /* Adds a session and returns its slot. The session's number must already be set. */
 uint32_t transition_session_add(struct fsm *fsm, const struct session *session);
 

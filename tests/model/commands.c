@@ -95,6 +95,7 @@ static struct slice some_bytes(struct commands *commands, size_t size_max)
 static struct slice some_reason(struct commands *commands)
 {
     static uint8_t text[3 * KTH_REASON_MAX];
+    if (percent(commands, 50)) return slice_text("the worker's process ended");
     size_t size = percent(commands, 10) ? KTH_REASON_MAX - 4 + (size_t)below(commands, 9)
                                         : (size_t)below(commands, 40);
     size_t at = (size_t)below(commands, 3);
@@ -427,13 +428,18 @@ static void put_session(struct commands *commands, struct buffer *to)
         .session = some_session(commands),
         .name = slice_text(percent(commands, 1) ? "\x01" : "name"),
         .host = slice_text("host"),
-        .pid = (uint32_t)below(commands, 9),
+        .pid = (uint32_t)below(commands, 3),
         .ttl_ms = (uint32_t)prng_between(&commands->prng, KTH_SESSION_TTL_MS_MIN, 12000),
     };
     struct command_session_end end = {.session = open.session};
     struct command_heartbeat heartbeat = {.session = open.session};
     struct command_session_wish wish = {.session = open.session};
     if (percent(commands, 5)) open.ttl_ms = 0;
+    if (percent(commands, 10)) {
+        open.name = slice_text("http");
+        open.host = slice_of(NULL, 0);
+        open.ttl_ms = KTH_SESSION_TTL_MS_MAX;
+    }
     if (percent(commands, 30)) {
         open.version = 2;
         open.end = (uint8_t)below(commands, percent(commands, 3) ? 4 : 3);

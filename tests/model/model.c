@@ -1,5 +1,6 @@
 #include "tests/model/model.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "raft_fsm/base/assert.h"
@@ -133,7 +134,7 @@ static void add_error(struct model *model, struct model_job *job, struct slice r
     reason.size = text_cut(reason, KTH_REASON_MAX);
     view->errors[view->error_count++] = (struct kth_job_error){
         .at_ms = model->wall_ms,
-        .attempt = view->attempts,
+        .attempt = view->attempts + 1,
         .reason = model_bytes(model_copy(model, reason)),
     };
 }
@@ -169,6 +170,7 @@ void model_move(struct model *model, struct model_job *job, uint8_t event, uint8
     uint8_t from = job->view.state;
     model_note(model, job, event, to, who);
     if (to != KTH_JOB_SCHEDULED) job->waits = 0;
+    if (to != KTH_JOB_RETRYABLE) job->postponed_ms = 0;
     job->view.state = to;
     bool is_undo = model->level >= 6 && to == KTH_JOB_CANCELLED;
     job->kept = (struct model_kept){.cancelled_as = is_undo ? CLASS_UNDO : CLASS_NONE};
@@ -202,9 +204,9 @@ static uint64_t capped_product(uint64_t a, uint64_t b, uint64_t cap)
 }
 
 static uint64_t model_backoff_ms(const struct kth_queue_settings *settings,
-                                 const struct model_job *job)
+                                 const struct model_job *job, uint32_t attempt)
 {
-    uint64_t n = job->view.attempts;
+    uint64_t n = attempt;
     uint64_t base = settings->backoff_base_ms == 0 ? 5000 : settings->backoff_base_ms;
     uint64_t cap = settings->backoff_cap_ms == 0 ? 86400000 : settings->backoff_cap_ms;
     uint64_t delay = capped_product(base, n * n, cap);
@@ -216,7 +218,7 @@ static uint64_t model_backoff_ms(const struct kth_queue_settings *settings,
         }
     }
     if (settings->jitter_percent == 0) return delay;
-    return backoff_ms(settings, &job->view.id, job->view.attempts); /* test_backoff checks it */
+    return backoff_ms(settings, &job->view.id, attempt); /* test_backoff checks it */
 }
 
 void model_fail(struct model *model, struct model_job *job, uint8_t event, struct slice reason,
@@ -225,15 +227,25 @@ void model_fail(struct model *model, struct model_job *job, uint8_t event, struc
     bool by_worker = fail != NULL;
     bool cancel = job->view.cancel_requested;
     uint64_t who = by_worker ? job->session_no : 0;
+    const struct model_session *session = model_session_find(model, &job->view.session);
+    bool is_permanent = by_worker && (fail->flags & FAIL_PERMANENT) != 0;
+    bool is_crash = model->level >= 6 && !is_permanent && model_is_crash(reason);
+    uint32_t attempt = job->view.attempts + 1;
+    char text[80];
+    if (is_crash && job->is_isolated) {
+        (void)snprintf(text, sizeof text, "%.*s; the job kept crashing its worker",
+                       (int)reason.size, (const char *)reason.data);
+        reason = slice_text(text);
+    }
+    job->crashes = is_crash ? job->crashes + 1 : 0;
     model_lease_end(job, by_worker ? VERB_FAIL : VERB_NONE);
-    job->view.attempts++;
     model->totals.failed_total++;
     if (event == KTH_EVENT_LEASE_EXPIRED) model->totals.expired_total++;
     add_error(model, job, reason);
+    if (!is_crash || !job->is_prefetched) job->view.attempts++;
     if (cancel) {
         model_move(model, job, event, KTH_JOB_CANCELLED, who);
-    } else if (job->view.attempts >= job->view.max_attempts ||
-               (by_worker && (fail->flags & FAIL_PERMANENT) != 0)) {
+    } else if (job->view.attempts >= job->view.max_attempts || is_permanent) {
         model_move(model, job, event, KTH_JOB_DISCARDED, who);
     } else {
         const struct model_queue *queue = model_queue_find(model, model_slice(job->view.queue));
@@ -243,7 +255,10 @@ void model_fail(struct model *model, struct model_job *job, uint8_t event, struc
             rules.backoff_cap_ms == 1) {
             rules = (struct kth_queue_settings){.jitter_percent = rules.jitter_percent};
         }
-        uint64_t delay_ms = model_backoff_ms(&rules, job);
+        uint64_t delay_ms = model_backoff_ms(&rules, job, attempt);
+        if (job->crashes >= 2 && model_has_process(session)) {
+            delay_ms = backoff_spread_ms(delay_ms, &job->view.id, attempt);
+        }
         if (by_worker && (fail->flags & FAIL_RETRY_IN) != 0) delay_ms = fail->retry_in_ms;
         job->view.available_at_ms = model->wall_ms + delay_ms;
         job->due = delay_ms == 0;

@@ -74,6 +74,10 @@ struct model_job {
     bool is_hidden;            /* The consumer has changed the visibility timeout of this lease. */
     bool holds;                /* The job is the holder of its group. */
     struct model_kept kept;
+    unsigned crashes;      /* How many of the last errors were crashes. */
+    uint64_t postponed_ms; /* When a claim first postponed the retryable job, or 0. */
+    bool is_prefetched;    /* These flags describe the latest lease. */
+    bool is_isolated;
 };
 
 struct model_session {
@@ -83,6 +87,7 @@ struct model_session {
     bool renewed;         /* while it holds jobs, its time begins anew */
     uint64_t *given;      /* every claim number that gave jobs */
     unsigned given_count;
+    uint64_t process;
 };
 
 struct model_queue {

@@ -393,10 +393,7 @@ static bool may_prefetch(const struct model *model, const struct command_claim *
     struct job_expiry expiry;
     if (job_unique_find(options, &unique) && unique.until == KTH_UNIQUE_START) return false;
     if (job_group_has_rules(options) || job_expiry_find(options, &expiry)) return false;
-    uint16_t dead_letter_after = job->batch == NULL ? next->attributes.dead_letter_after : 0;
-    if (model_queue_is_closed(model, next->attributes.dead_letter_queue)) dead_letter_after = 0;
-    if (dead_letter_after != 0 && job->view.attempts + 1 >= dead_letter_after) return false;
-    return job->view.attempts + 2 <= job->view.max_attempts;
+    return job->crashes == 0 && !model_is_last_attempt(model, job);
 }
 
 /* Claims until the command's or the session's bound is reached or nothing is left. */
@@ -409,9 +406,22 @@ static void claim_new(struct model *model, struct model_session *session,
     while (count < claim->count_max + claim->prefetch && held + count < KTH_SESSION_LEASES_MAX) {
         if (!skip_expired(model, claim, &expired)) break;
         if (count >= claim->count_max && !may_prefetch(model, claim)) break;
+        const struct model_queue *next = peek_queue(model, claim);
+        if (next == NULL) break;
+        struct model_job *job = model_claim_next(model, next->name);
+        if (model_must_wait(model, job, session)) {
+            if (count > 0) break;
+            if (expired++ == KTH_CLAIM_EXPIRIES_MAX) {
+                model_wake(model, next->name);
+                break;
+            }
+            model_postpone(model, job);
+            continue;
+        }
         struct model_queue *queue = next_queue(model, claim);
-        if (queue == NULL) break;
-        struct model_job *job = model_claim_next(model, queue->name);
+        job->is_prefetched = model->level >= 6 && count >= claim->count_max;
+        job->is_isolated =
+            job->crashes >= 2 && model_has_process(session) && model_is_last_attempt(model, job);
         if (queue->settings.rate_count != 0) {
             model_rate_fill(model, queue);
             queue->parts -= queue->settings.rate_period_ms;
@@ -475,6 +485,7 @@ static void apply_claim(struct model *model, const struct command_claim *claim,
     while ((job = model_held_next(model, session->row.number, after)) != NULL) {
         after = job->view.token;
         if (job->claim_no != claim->claim_no) continue;
+        if (model->level >= 6) job->deadline_ms = model->lease_ms + job->held_lease_ms;
         put_claimed(results, job, claim->version);
         count++;
     }
@@ -595,7 +606,7 @@ static void apply_snooze(struct model *model, const struct command_snooze *snooz
         uint64_t who = job->session_no;
         model_lease_end(job, VERB_SNOOZE);
         if (!cancel) {
-            if (snooze->resets_attempts) job->view.attempts = 0;
+            if (snooze->resets_attempts) job->view.attempts = job->crashes = 0;
             job->view.scheduled_at_ms = model->wall_ms + snooze->delay_ms;
             job->view.available_at_ms = job->view.scheduled_at_ms;
         }
@@ -717,11 +728,39 @@ static void apply_heartbeat(struct model *model, const struct command_heartbeat 
     result_end(results, begin);
 }
 
+bool model_is_pooled(const struct model_session *session)
+{
+    return slice_equal(session->row.name, slice_text("http")) && session->row.host.size == 0 &&
+           session->row.ttl_ms == KTH_SESSION_TTL_MS_MAX;
+}
+
+/* Returns true if another session fits, if necessary after closing an idle pooled session. */
+static bool admit_session(struct model *model)
+{
+    struct model_session *first = NULL;
+    unsigned count = 0;
+    for (unsigned i = 0; i < model->session_count; i++) {
+        struct model_session *session = &model->sessions[i];
+        if (!session->open) continue;
+        count++;
+        if (!model_is_pooled(session) || model_leases(model, session->row.number) > 0) continue;
+        if (first == NULL || session->deadline_ms < first->deadline_ms) first = session;
+    }
+    if (count < or_else(model->options.sessions_max, KTH_SESSIONS_MAX)) return true;
+    if (first == NULL || model->level < 6) return false;
+    first->open = false;
+    return true;
+}
+
 static void apply_session_open(struct model *model, const struct command_session_open *open,
                                struct buffer *results)
 {
     struct model_session *session = model_session_find(model, &open->session);
     if (session == NULL) {
+        if (!admit_session(model)) {
+            result_encode_status(results, COMMAND_SESSION_OPEN, KTH_ERR_SESSIONS, NULL);
+            return;
+        }
         struct model_session *list =
             realloc(model->sessions, (model->session_count + 1) * sizeof *list);
         KTH_ASSERT(list != NULL);

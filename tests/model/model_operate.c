@@ -23,6 +23,7 @@ void model_retry_job(struct model *model, struct model_job *job, bool keep_attem
         model_restart_retention(model, job);
         if (model->level >= 5) job->waits = model_chain_unfinished(model, job, is_strict);
     }
+    job->crashes = 0;
     forget_end(job);
     job->due = false;
     bool waits = job->waits != 0;
@@ -153,9 +154,10 @@ static void change_job(struct model *model, struct model_job *job,
     uint8_t to = job->view.state;
     struct slice from = model_slice(job->view.queue);
     job->view.priority = priority;
-    if (resets) job->view.attempts = 0;
+    if (change->resets_attempts) job->view.attempts = job->crashes = 0;
     bool is_later =
         (change->mask & CHANGE_SCHEDULE) != 0 && change->schedule_at_ms > model->wall_ms;
+    if (change->resets_attempts || is_later) job->postponed_ms = 0;
     if (change->is_postponement && model_group_is_ordered(job) &&
         (is_later || !slice_equal(from, queue))) {
         job->holds = true;

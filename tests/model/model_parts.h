@@ -297,4 +297,15 @@ struct model_job *model_oldest_message(const struct model *model, uint64_t *due_
 /* Returns the first delayed FIFO message that @job must not overtake, or NULL. */
 struct model_job *model_first_delayed(const struct model *model, const struct model_job *job);
 
+/* model_crash.c: jobs that crash their workers. */
+bool model_is_crash(struct slice reason);
+bool model_has_process(const struct model_session *session);
+bool model_is_last_attempt(const struct model *model, const struct model_job *job);
+/* Returns true if @job must not start in the process of @session. */
+bool model_must_wait(const struct model *model, const struct model_job *job,
+                     const struct model_session *session);
+void model_postpone(struct model *model, struct model_job *job);
+
+bool model_is_pooled(const struct model_session *session);
+
 #endif

@@ -140,6 +140,7 @@ static void bounds_for(uint64_t seed, struct fsm_options *bounds)
     bounds->tick_work_max = 1 + (uint32_t)(seed % 7);
     bounds->queues_kept = 1 + (uint32_t)(seed % 4);
     bounds->queue_idle_ms = 15000;
+    if (seed % 5 == 2) bounds->sessions_max = 4;
     bounds->level_max = UINT32_MAX; /* a damaged command may say any */
 }
 

@@ -19,6 +19,9 @@ static void set_options(struct world *world, struct words *words)
     if ((value = words_take(words, "jobs_max")) != NULL) {
         world->options.jobs_max = (uint32_t)parse_number(value);
     }
+    if ((value = words_take(words, "sessions_max")) != NULL) {
+        world->options.sessions_max = (uint32_t)parse_number(value);
+    }
     if ((value = words_take(words, "batches_max")) != NULL) {
         world->options.batches_max = (uint32_t)parse_number(value);
     }

@@ -6,6 +6,7 @@
 
 #include "attributes.h"
 #include "raft_fsm/command/job_options.h"
+#include "raft_fsm/command/types/pooled_session.h"
 #include "tests/support/packed.h"
 #include "users.h"
 
@@ -263,13 +264,19 @@ static void put_cancel(struct world *world, struct words *words)
 
 static void put_session(struct world *world, struct words *words)
 {
-    struct command_session_open open = {.pid = 1};
+    struct command_session_open open = {.version = 0};
     struct named *session = world_name(world, words_next(words, "the session"));
     const char *name = words_take(words, "name");
     open.session = session->id;
     open.name = text_or(name, session->name);
     open.host = slice_text("host");
     open.ttl_ms = (uint32_t)duration_or(words_take(words, "ttl"), 0);
+    open.pid = (uint32_t)number_or(words_take(words, "pid"), 1);
+    if (words_take_flag(words, "pooled")) {
+        open.name = slice_text(SESSION_POOLED_NAME);
+        open.host = slice_of(NULL, 0);
+        open.ttl_ms = SESSION_POOLED_TTL_MS;
+    }
     const char *silent = words_take(words, "silent");
     if (silent != NULL) {
         open.version = 2;

@@ -15,7 +15,11 @@ struct claimer {
     struct kth_id session;
     uint64_t hash;
     uint64_t claim_no;
-    uint64_t until_ms; /* When the last claim ended, or when it will time out. */
+    uint64_t until_ms;   /* When the last claim ended, or when it will time out. */
+    uint64_t highest_no; /* The highest claim number that has arrived. */
+    uint64_t empty_no;   /* The highest claim number that has ended empty. */
+    uint64_t session_no; /* The session of `empty_no`. A reopened session counts from 1 again. */
+    uint8_t stale_count; /* The stale claims since `highest_no` arrived. */
     uint8_t queue_size;
     uint8_t queue[KTH_QUEUE_NAME_MAX];
 };
@@ -106,24 +110,62 @@ static struct claimer *add(struct claimers *claimers, uint64_t hash, const struc
     return row;
 }
 
-void claimers_record(struct claimers *claimers, const struct fsm *fsm,
+/* Records the arrival of the claim @number, and returns true if that claim is stale. */
+static bool note_number(struct claimer *row, const struct fsm *fsm, uint64_t number)
+{
+    if (number > row->highest_no) {
+        row->highest_no = number;
+        row->stale_count = 0;
+    }
+    if (number > row->empty_no || number == row->highest_no ||
+        row->stale_count == CLAIMERS_STALE_MAX ||
+        row->session_no != fsm_session_number(fsm, &row->session)) {
+        return false;
+    }
+    row->stale_count++;
+    return true;
+}
+
+bool claimers_record(struct claimers *claimers, const struct fsm *fsm,
                      const struct command_claim *claim, uint64_t now_ms)
 {
+    bool is_current = true;
     uint64_t session_hash = key_hash_id(&claim->session);
     for (uint16_t i = 0; i < claim->queue_count; i++) {
         uint64_t hash = session_hash ^ key_hash_text(claim->queues[i]);
         struct claimer *row = find(claimers, hash, &claim->session, claim->queues[i]);
         if (row == NULL) {
-            if (!fsm_has_session(fsm, &claim->session)) return;
+            if (!fsm_has_session(fsm, &claim->session)) return true;
             sweep(claimers, fsm, now_ms);
             row = add(claimers, hash, &claim->session, claim->queues[i]);
         }
         if (row == NULL) {
             claimers->complete_ms = now_ms + EVICT_IDLE_MS;
+        } else if (note_number(row, fsm, claim->claim_no)) {
+            is_current = false;
         } else {
             row->claim_no = claim->claim_no;
             row->until_ms = now_ms + claim->wait_ms;
         }
+    }
+    return is_current;
+}
+
+void claimers_end_empty(struct claimers *claimers, const struct fsm *fsm,
+                        const struct command_claim *claim)
+{
+    uint64_t session_hash = key_hash_id(&claim->session);
+    uint64_t session_no = fsm_session_number(fsm, &claim->session);
+    for (uint16_t i = 0; i < claim->queue_count; i++) {
+        uint64_t hash = session_hash ^ key_hash_text(claim->queues[i]);
+        struct claimer *row = find(claimers, hash, &claim->session, claim->queues[i]);
+        if (row == NULL) continue;
+        if (row->session_no != session_no) {
+            row->session_no = session_no;
+            row->highest_no = row->claim_no;
+            row->empty_no = 0;
+        }
+        if (row->empty_no < claim->claim_no) row->empty_no = claim->claim_no;
     }
 }
 

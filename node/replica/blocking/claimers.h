@@ -1,5 +1,5 @@
 /* claimers.h - Records which sessions claim from which queues, so that operators can find a queue
- * that has no worker.
+ * that has no worker. The table also recognizes delayed copies of claims that have ended.
  *
  * The table has one row for each pair of session and queue. It exists only in the leader's memory,
  * and a new leader starts with an empty table. Times are monotonic milliseconds. Use only on the
@@ -11,11 +11,14 @@
 #include "raft_fsm/command/command.h"
 #include "raft_fsm/fsm.h"
 
-#define CLAIMERS_MAX 65536u /* Maximum number of rows. A row takes 176 bytes. */
+#define CLAIMERS_MAX 65536u /* Maximum number of rows. A row takes 200 bytes. */
 
 /* Every idle worker sends a claim at least this often. A new leader's table is therefore complete
  * after this long. */
 #define CLAIMERS_WARMUP_MS 5000u
+
+/* A client that sends more stale claims than this without a new number reuses its numbers on purpose. */
+#define CLAIMERS_STALE_MAX 16u
 
 struct claimer;
 
@@ -35,9 +38,16 @@ void claimers_release(struct claimers *claimers);
 void claimers_reset(struct claimers *claimers, uint64_t now_ms);
 
 /* Records that @claim is active from @now_ms until its deadline. Ignores an unknown session. If the
- * table is full or memory is short, skips the new rows and reports the table as incomplete. */
-void claimers_record(struct claimers *claimers, const struct fsm *fsm,
+ * table is full or memory is short, skips the new rows and reports the table as incomplete.
+ *
+ * Returns false if the claim is stale, so that no client would receive its jobs. A claim is stale if a
+ * claim with at least its number has ended empty, and a claim with a higher number has arrived. */
+bool claimers_record(struct claimers *claimers, const struct fsm *fsm,
                      const struct command_claim *claim, uint64_t now_ms);
+
+/* Records that @claim got an empty response. */
+void claimers_end_empty(struct claimers *claimers, const struct fsm *fsm,
+                        const struct command_claim *claim);
 
 /* Records that @claim stopped waiting at @now_ms, which may be before its deadline. */
 void claimers_end_wait(struct claimers *claimers, const struct command_claim *claim,

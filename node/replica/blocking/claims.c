@@ -9,7 +9,8 @@
 #include "raft_fsm/base/assert.h"
 #include "raft_fsm/command/result.h"
 
-#define BURST_MAX 1024u
+#define BURST_MAX           1024u
+#define SKIPPED_WAITERS_MAX 256u
 
 /* An estimate causes at most this many claims per round. A follower forwards its clients' claims over
  * one connection, which can buffer only so many full responses. */
@@ -49,6 +50,7 @@ static void reject(struct replica *r, struct waiter *waiter, enum kth_status sta
 static void respond_empty(struct replica *r, struct waiter *waiter)
 {
     struct proposal *proposal = waiter->proposal;
+    claimers_end_empty(&r->claimers, r->fsm, &waiter->claim);
     waiter_end(r, waiter);
     struct buffer *result = &r->results;
     buffer_clear(result);
@@ -139,7 +141,12 @@ enum kth_status claims_submit(struct replica *r, const struct command *command,
                               struct proposal *proposal)
 {
     const struct command_claim *claim = &command->claim;
-    claimers_record(&r->claimers, r->fsm, claim, r->now.mono_ms);
+    struct command_claim stale;
+    if (!claimers_record(&r->claimers, r->fsm, claim, r->now.mono_ms)) {
+        /* Without queues, the claim can only return the jobs that its number already has. */
+        stale = (struct command_claim){.session = claim->session, .claim_no = claim->claim_no};
+        claim = &stale;
+    }
     bool now = find_job(r, claim) || is_settled(r, claim);
     uint32_t copies = count_copies(r, claim);
     if (now && claim->wait_ms == 0 && copies == 0) {
@@ -227,6 +234,19 @@ bool claims_on_result(struct replica *r, struct proposal *proposal, struct slice
     return true;
 }
 
+/* Returns the first waiter that can take the next job of @queue, or else the first waiter, or NULL.
+ * Otherwise one worker could keep postponing a job that another worker could run. */
+static struct waiter *next_waiter(const struct replica *r, const struct waiter_queue *queue)
+{
+    const struct slice name = slice_of(queue->name, queue->name_size);
+    const struct waiter_link *link = TAILQ_FIRST(&queue->wait_list);
+    for (uint32_t i = 0; link != NULL && i < SKIPPED_WAITERS_MAX; i++) {
+        if (!fsm_would_postpone(r->fsm, &link->waiter->claim.session, name)) return link->waiter;
+        link = TAILQ_NEXT(link, place);
+    }
+    return waiters_queue_first(queue);
+}
+
 /* Proposes waiting claims for @queue, which has claimable jobs. Each round proposes enough claims
  * for the estimated jobs. Because the estimate can be too low, a round also has a minimum, which
  * doubles while jobs remain. Returns true if the queue needs another round. */
@@ -237,7 +257,7 @@ static bool wake(struct replica *r, struct waiter_queue *queue)
     if (!fsm_has_claimable(r->fsm, name)) return false;
     int64_t jobs = fsm_claimable_estimate(r->fsm, name);
     for (uint32_t i = 0; i < queue->burst || (jobs > 0 && i < ESTIMATED_CLAIMS_MAX); i++) {
-        struct waiter *waiter = waiters_queue_first(queue);
+        struct waiter *waiter = next_waiter(r, queue);
         if (waiter == NULL || !proposer_has_capacity(&r->proposer, waiter->command.size)) break;
         jobs -= waiter->claim.count_max;
         propose(r, waiter, queue);

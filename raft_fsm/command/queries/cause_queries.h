@@ -48,7 +48,8 @@ struct query_causes {
     X(OTHER_QUEUES, 16, other_queues) \
     X(PRIORITY, 17, priority)         \
     X(GROUP_TURN, 18, group_turn)     \
-    X(READY, 19, ready)
+    X(READY, 19, ready)               \
+    X(CRASHES, 20, crashes)
 
 enum cause {
     CAUSE_NONE = 0, /* The job is executing or has finished, or the queue has no due job. */

@@ -81,6 +81,11 @@ static void index_add(struct fsm *fsm, uint32_t slot, const struct job *job)
         struct session_side *side = session_side_at(&fsm->sessions, session);
         slot_list_append(&side->jobs, job_session_links(&fsm->jobs), slot);
         side->job_count++;
+        if (side->idle_place != 0) timer_heap_remove(&fsm->sessions.idle_pooled, session);
+        if (job_is_suspect(job)) {
+            session_table_count_suspect(&fsm->sessions, session, job->lease_kind == LEASE_ISOLATED,
+                                        1);
+        }
     }
     if (job_is_finished(job)) return;
     struct timer_heap *heap = fsm_heap_of(fsm, job);
@@ -120,6 +125,12 @@ static void index_remove(struct fsm *fsm, uint32_t slot, const struct job *job)
         struct session_side *side = session_side_at(&fsm->sessions, session);
         slot_list_remove(&side->jobs, job_session_links(&fsm->jobs), slot);
         side->job_count--;
+        if (side->is_pooled && side->job_count == 0)
+            session_table_set_idle(&fsm->sessions, session);
+        if (job_is_suspect(job)) {
+            session_table_count_suspect(&fsm->sessions, session, job->lease_kind == LEASE_ISOLATED,
+                                        -1);
+        }
     }
     struct timer_heap *heap = fsm_heap_of(fsm, job);
     if (heap != NULL) timer_heap_remove(heap, slot);

@@ -63,6 +63,19 @@ void move_set_call_time(struct fsm *fsm, struct job *job, uint64_t called_ms);
  * changes its queue, so that an expiry which that queue overrides does not apply again. */
 void move_restart_retention(struct fsm *fsm, struct job *job);
 
+/* Forgets that claims have postponed the job. Call this before the job's state changes. */
+static inline void move_end_postponement(struct job *job)
+{
+    if (job->state == KTH_JOB_RETRYABLE) job->postponed_ms = 0;
+}
+
+static inline void move_reset_attempts(struct job *job)
+{
+    move_end_postponement(job);
+    job->attempts = 0;
+    job->crashes = 0;
+}
+
 static inline void move_finish(struct fsm *fsm, struct job *job)
 {
     job->finished_ms = fsm->core.wall_ms;

@@ -2,6 +2,7 @@
 #include "raft_fsm/job/job_errors.h"
 #include "raft_fsm/job/job_work.h"
 #include "raft_fsm/queue/backoff.h"
+#include "raft_fsm/state/crashes.h"
 #include "raft_fsm/state/group/group_turns.h"
 #include "raft_fsm/state/group/transition_group.h"
 #include "raft_fsm/state/job/dead_letter.h"
@@ -20,7 +21,8 @@ static inline void lease_clear(struct fsm *fsm, uint32_t slot, struct job *job, 
         const struct job_work kept = {.checkpoint = job_work(job).checkpoint};
         job_set_work(job, &fsm->cow, &kept);
     }
-    job->end = (uint8_t)end;
+    job->end = end & 7u;
+    job->lease_kind = LEASE_PLAIN;
     job_side_at(&fsm->jobs, slot)->session_slot = SLOT_NONE;
 }
 
@@ -37,6 +39,7 @@ void transition_claim(struct fsm *fsm, uint32_t slot, const struct claim *claim)
     job->deadline_ms = fsm->core.lease_ms + job->held_lease_ms;
     move_set_flags(job, 0);
     job->end = JOB_END_NONE;
+    job->lease_kind = claim->kind & 3u;
     job_side_at(&fsm->jobs, slot)->session_slot = claim->session;
     move_enter(fsm, slot, job);
     queue_limits_on_claim(fsm, job->queue);
@@ -68,25 +71,38 @@ void transition_complete_late(struct fsm *fsm, uint32_t slot, struct slice resul
     transition_complete(fsm, slot, result);
 }
 
-static void record_error(struct fsm *fsm, struct job *job, struct slice reason, bool is_state_full)
+/* Returns the encoded worker of the session at @slot. A pooled session describes only a node. */
+static struct slice worker_of(const struct fsm *fsm, uint32_t slot,
+                              uint8_t memory[ERROR_WORKER_BYTES_MAX])
+{
+    if (!fsm_has(fsm, FEATURE_ERROR_WORKERS) || session_side_at(&fsm->sessions, slot)->is_pooled) {
+        return slice_of(NULL, 0);
+    }
+    const struct session *session = session_at(&fsm->sessions, slot);
+    const struct error_worker worker = {.name = slice_of(session->name, session->name_size),
+                                        .host = slice_of(session->host, session->host_size),
+                                        .pid = session->pid};
+    return error_worker_encode(&worker, memory);
+}
+
+static void record_error(struct fsm *fsm, struct job *job, const struct kth_job_error *error,
+                         uint32_t session, bool is_state_full)
 {
     if (!fsm_has(fsm, FEATURE_SHORT_ERRORS)) {
-        job_errors_add(job, &fsm->cow, fsm->core.wall_ms, job->attempts, reason);
-        return;
-    }
-    const struct kth_job_error error = {.at_ms = fsm->core.wall_ms,
-                                        .attempt = job->attempts,
-                                        .reason = {.data = reason.data, .size = reason.size}};
-    if (fsm_is_overfull(fsm)) {
-        job_errors_add_in_place(job, &fsm->cow, &error);
+        job_errors_add(job, &fsm->cow, error->at_ms, error->attempt,
+                       slice_of(error->reason.data, error->reason.size));
+    } else if (fsm_is_overfull(fsm)) {
+        job_errors_add_in_place(job, &fsm->cow, error);
     } else {
-        job_errors_add_short(job, &fsm->cow, &error, is_state_full);
+        uint8_t memory[ERROR_WORKER_BYTES_MAX];
+        job_errors_add_short(job, &fsm->cow, error, worker_of(fsm, session, memory), is_state_full);
     }
 }
 
 /* The SQS API gives its queues a backoff of 1 ms, which is meant for visibility timeouts. A worker
  * that reports a failure would retry the job in a tight loop. */
-static uint64_t backoff_of(const struct fsm *fsm, const struct job *job, bool by_worker)
+static uint64_t backoff_of(const struct fsm *fsm, const struct job *job, uint32_t attempt,
+                           bool by_worker)
 {
     const struct queue *queue = queue_at(&fsm->queues, job->queue);
     const struct kth_queue_settings *own = &queue->settings;
@@ -94,7 +110,24 @@ static uint64_t backoff_of(const struct fsm *fsm, const struct job *job, bool by
     const struct queue_attributes attributes = queue_attributes_of(queue);
     bool uses_defaults = by_worker && queue_has_sqs_backoff(own, &attributes) &&
                          fsm_has(fsm, FEATURE_WORKER_BACKOFF);
-    return backoff_ms(uses_defaults ? &defaults : own, &job->id, job->attempts);
+    return backoff_ms(uses_defaults ? &defaults : own, &job->id, attempt);
+}
+
+/* Updates the job's crash count, and its attempts unless the job may not have started. Returns the
+ * error to record. */
+static struct slice count_failure(const struct fsm *fsm, struct job *job,
+                                  const struct failure *failure)
+{
+    bool may_be_crash = fsm_has(fsm, FEATURE_CRASHES) && !failure->permanent;
+    const char *final_reason = may_be_crash ? crash_final_reason(failure->reason) : NULL;
+    if (final_reason == NULL) {
+        job->attempts++;
+        job->crashes = 0;
+        return failure->reason;
+    }
+    if (job->lease_kind != LEASE_PREFETCHED) job->attempts++;
+    if (!job_is_suspect(job)) job->crashes++;
+    return job->lease_kind == LEASE_ISOLATED ? slice_text(final_reason) : failure->reason;
 }
 
 void transition_fail(struct fsm *fsm, uint32_t slot, const struct failure *failure)
@@ -102,21 +135,32 @@ void transition_fail(struct fsm *fsm, uint32_t slot, const struct failure *failu
     bool is_state_full = fsm_counted_bytes(fsm) >= fsm_state_max(fsm);
     struct job *job = move_leave(fsm, slot);
     bool by_worker = failure->event == KTH_EVENT_FAILED;
-    job->attempts++;
+    uint32_t session = job_side_at(&fsm->jobs, slot)->session_slot;
+    /* An uncounted crash has the number of the next attempt, so that it hides no earlier error. */
+    uint32_t attempt = job->attempts + 1;
+    const struct slice reason = count_failure(fsm, job, failure);
     uint8_t to = KTH_JOB_RETRYABLE;
     if ((job->flags & JOB_FLAG_CANCEL_REQUEST) != 0) {
         to = KTH_JOB_CANCELLED;
     } else if (failure->permanent || job->attempts >= job->max_attempts) {
         to = KTH_JOB_DISCARDED;
     }
-    move_observe(fsm, job, failure->event, to, failure->reason);
+    move_observe(fsm, job, failure->event, to, reason);
     move_record(fsm, job, failure->event, to, by_worker ? job->session : 0);
     lease_clear(fsm, slot, job, by_worker ? JOB_END_FAIL : JOB_END_LOST);
-    record_error(fsm, job, failure->reason, is_state_full);
+    const struct kth_job_error error = {.at_ms = fsm->core.wall_ms,
+                                        .attempt = attempt,
+                                        .reason = {.data = reason.data, .size = reason.size}};
+    record_error(fsm, job, &error, session, is_state_full);
     fsm->core.failed++;
     if (failure->event == KTH_EVENT_LEASE_EXPIRED) fsm->core.expired++;
     if (to == KTH_JOB_RETRYABLE) {
-        uint64_t delay = failure->has_delay ? failure->delay_ms : backoff_of(fsm, job, by_worker);
+        uint64_t delay =
+            failure->has_delay ? failure->delay_ms : backoff_of(fsm, job, attempt, by_worker);
+        if (job_is_suspect(job) && !failure->has_delay &&
+            session_has_process(session_at(&fsm->sessions, session))) {
+            delay = backoff_spread_ms(delay, &job->id, attempt);
+        }
         job->available_ms = fsm->core.wall_ms + delay;
         if (delay == 0) move_set_flags(job, JOB_FLAG_DUE);
     } else {
@@ -162,7 +206,7 @@ void transition_snooze(struct fsm *fsm, uint32_t slot, uint64_t delay_ms, bool r
     if (job->state == KTH_JOB_SCHEDULED) {
         job->scheduled_ms = fsm->core.wall_ms + delay_ms;
         job->available_ms = job->scheduled_ms;
-        if (resets_attempts) job->attempts = 0;
+        if (resets_attempts) move_reset_attempts(job);
     }
     move_enter(fsm, slot, job);
 }

@@ -20,6 +20,8 @@ void transition_retry(struct fsm *fsm, uint32_t slot, bool keep_attempts, bool i
     }
     if (was_finished && (old->flags & JOB_FLAG_MEMBER) != 0) transition_batch_retried(fsm, slot);
     struct job *job = move_leave(fsm, slot);
+    move_end_postponement(job);
+    job->crashes = 0;
     if (was_finished) {
         if (!keep_attempts) job->attempts = 0;
         job->kept = (struct job_kept){0};

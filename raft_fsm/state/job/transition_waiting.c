@@ -1,4 +1,5 @@
 /* transition_waiting.c - The transitions of jobs that wait or have finished. */
+#include "raft_fsm/state/crashes.h"
 #include "raft_fsm/state/group/group_turns.h"
 #include "raft_fsm/state/group/transition_group.h"
 #include "raft_fsm/state/idle_queues.h"
@@ -15,6 +16,18 @@ void transition_due(struct fsm *fsm, uint32_t slot)
     } else {
         move_set_flags(job, JOB_FLAG_DUE);
     }
+    move_enter(fsm, slot, job);
+}
+
+void transition_postpone(struct fsm *fsm, uint32_t slot)
+{
+    struct job *job = move_leave(fsm, slot);
+    if (job->state != KTH_JOB_RETRYABLE) {
+        move_set_state(fsm, job, KTH_EVENT_CHANGED, KTH_JOB_RETRYABLE, 0);
+    }
+    move_set_flags(job, group_job_is_ordered(job) ? JOB_FLAG_HOLDS : 0);
+    if (job->postponed_ms == 0) job->postponed_ms = fsm->core.wall_ms;
+    job->available_ms = fsm->core.wall_ms + CRASH_POSTPONE_MS;
     move_enter(fsm, slot, job);
 }
 
@@ -43,6 +56,7 @@ static void cancel(struct fsm *fsm, uint32_t slot, uint8_t event, enum job_class
     if (waits) transition_dependency_leave(fsm, slot);
     struct job *job = move_leave(fsm, slot);
     if (waits) job->waits_for = job->retry_seq = 0;
+    move_end_postponement(job);
     move_set_state(fsm, job, event, KTH_JOB_CANCELLED, 0);
     move_finish_as(fsm, job, job_class);
     move_enter(fsm, slot, job);
@@ -88,7 +102,7 @@ static void change_in_place(struct fsm *fsm, uint32_t slot, const struct job_cha
 {
     struct job *job = move_edit_begin(fsm, slot);
     job->priority = change->priority;
-    if (change->resets_attempts) job->attempts = 0;
+    if (change->resets_attempts) move_reset_attempts(job);
     move_set_state(fsm, job, KTH_EVENT_CHANGED, job->state, 0);
     move_edit_end(fsm, job);
     transition_group_priority_changed(fsm, job);
@@ -122,6 +136,7 @@ static void change_and_requeue(struct fsm *fsm, uint32_t slot, const struct job_
     uint8_t to = job->state;
     uint32_t from = job->queue;
     job->priority = change->priority;
+    if (change->has_schedule && change->schedule_ms > now) move_end_postponement(job);
     restart_age_if_moved(fsm, job, change);
     set_queue(fsm, job, change);
     if (change->has_schedule && (job->flags & JOB_FLAG_WAITS) != 0) {
@@ -137,7 +152,7 @@ static void change_and_requeue(struct fsm *fsm, uint32_t slot, const struct job_
             to = later ? KTH_JOB_SCHEDULED : KTH_JOB_AVAILABLE;
         }
     }
-    if (change->resets_attempts) job->attempts = 0;
+    if (change->resets_attempts) move_reset_attempts(job);
     if (change->is_dead_letter) {
         to = KTH_JOB_AVAILABLE;
         job->available_ms = now;

@@ -34,7 +34,9 @@ static struct cause_row delay_of(const struct job *job)
     struct cause_row row = {.cause = CAUSE_SCHEDULED, .until_ms = job->available_ms};
     uint32_t events = job_history_count(job);
     const struct job_event *last = events == 0 ? NULL : job_history_at(job, events - 1);
-    if (job->state == KTH_JOB_RETRYABLE) {
+    if (job_is_postponed(job)) {
+        row = (struct cause_row){.cause = CAUSE_CRASHES};
+    } else if (job->state == KTH_JOB_RETRYABLE) {
         row.cause =
             reports_unknown_task(job_errors_last(job).reason) ? CAUSE_UNKNOWN_TASK : CAUSE_BACKOFF;
     } else if (last != NULL && last->event == KTH_EVENT_SNOOZED) {

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "raft_fsm/base/memory.h"
-#include "raft_fsm/command/types/pooled_session.h"
+#include "raft_fsm/state/transition_session.h"
 
 #define ACTIVE_MS      10000u  /* A worker without jobs is gone after this long without a claim. */
 #define SILENT_MS      600000u /* Until then, the worker may only be polling rarely. */
@@ -14,21 +14,12 @@ void fsm_use_claims(struct fsm *fsm, const struct fsm_claims *claims)
     fsm->claims = claims;
 }
 
-/* Returns true for a session that a node opened for claims without a session. Unrelated workers share
- * that session, and none of them receives its control requests. */
-static bool is_pooled(const struct session *session)
-{
-    return session->host_size == 0 && session->ttl_ms == SESSION_POOLED_TTL_MS &&
-           slice_equal(slice_of(session->name, session->name_size),
-                       slice_text(SESSION_POOLED_NAME));
-}
-
 /* Returns true if the worker that sent @claim on @queue holds a job in the session at @session. */
 static bool holds_job(const struct fsm *fsm, uint32_t session, const struct fsm_claim *claim,
                       uint32_t queue)
 {
     uint32_t slot = session_side_at(&fsm->sessions, session)->jobs.last;
-    if (!is_pooled(session_at(&fsm->sessions, session))) return slot != SLOT_NONE;
+    if (!session_is_pooled(session_at(&fsm->sessions, session))) return slot != SLOT_NONE;
     for (uint32_t step = 0; step < HELD_STEPS_MAX && slot != SLOT_NONE; step++) {
         const struct job *job = job_at(&fsm->jobs, slot);
         fsm_step(fsm, 1);
@@ -40,7 +31,7 @@ static bool holds_job(const struct fsm *fsm, uint32_t session, const struct fsm_
 
 static bool is_retiring(const struct session *session)
 {
-    return session->wish != 0 && !is_pooled(session);
+    return session->wish != 0 && !session_is_pooled(session);
 }
 
 static void add_claim(struct worker_survey *survey, const struct fsm *fsm, uint32_t session,
@@ -80,7 +71,7 @@ static void scan(struct worker_survey *survey, const struct fsm *fsm)
         const struct session *session = session_at(sessions, slot);
         if (session_side_at(sessions, slot)->job_count == 0 || is_retiring(session)) continue;
         if (!has_claimed[slot]) survey->is_complete = false;
-        if (is_pooled(session)) survey->has_busy_pool = true;
+        if (session_is_pooled(session)) survey->has_busy_pool = true;
     }
     fsm_step(fsm, (uint64_t)claims->count + sessions->records.used);
     free(has_claimed);

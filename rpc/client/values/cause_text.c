@@ -55,6 +55,10 @@ const char *cause_text(const struct cause_row *row, char text[CAUSE_TEXT_SIZE])
         return FORMAT("The worker has no handler for task '%.*s' with these arguments.", size,
                       name);
     case CAUSE_BACKOFF: return "The last attempt failed, and the retry delay has not passed yet.";
+    case CAUSE_CRASHES:
+        return "The job's worker crashed twice in a row, so the job waits for a worker process "
+               "that "
+               "runs no other such job.";
     case CAUSE_EXPIRED: return "The job has expired, and is about to be cancelled.";
     case CAUSE_PAUSED: return "The queue is paused.";
     case CAUSE_QUEUE_LIMIT:

@@ -59,6 +59,92 @@ TEST(a_claim_that_finds_nothing_is_answered_when_its_time_is_over)
     assert_int_equal(ask.count, 0);
 }
 
+static void poll_twice_then_enqueue(void)
+{
+    assert_int_equal(done_claim(1, 1, "jobs").count, 0);
+    assert_int_equal(done_claim(1, 2, "jobs").count, 0);
+    (void)done_enqueue(1, "jobs");
+}
+
+TEST(a_delayed_copy_of_an_empty_claim_takes_no_job)
+{
+    poll_twice_then_enqueue();
+    assert_int_equal(done_claim(1, 1, "jobs").count, 0);
+    assert_int_equal(done_claim(1, 2, "jobs").count, 1);
+    assert_int_equal(done_claim(1, 3, "jobs").count, 0);
+    assert_int_equal(done_claim(1, 2, "jobs").count, 1); /* A repeat still returns its jobs. */
+}
+
+TEST(a_client_that_keeps_reusing_an_old_number_gets_jobs)
+{
+    poll_twice_then_enqueue();
+    for (uint32_t i = 0; i < CLAIMERS_STALE_MAX; i++) {
+        assert_int_equal(done_claim(1, 1, "jobs").count, 0);
+    }
+    assert_int_equal(done_claim(1, 1, "jobs").count, 1);
+}
+
+TEST(a_reopened_session_numbers_its_claims_from_1_again)
+{
+    poll_twice_then_enqueue();
+    cluster_run(cluster, KTH_SESSION_TTL_MS_DEFAULT + 1000);
+    (void)done_session(1);
+    assert_int_equal(done_claim(1, 1, "jobs").count, 1);
+}
+
+static void run_command(struct buffer *command)
+{
+    struct ask ask;
+    ask_send(&ask, cluster, leader, command);
+    assert_true(ask_wait(&ask, 1000));
+    assert_int_equal(ask.result, KTH_OK);
+}
+
+/* Creates a job that has crashed twice, and whose last attempt is due in a second. */
+static void create_suspect(uint32_t job)
+{
+    struct buffer command;
+    const struct job_spec spec = {.id = ask_id(job),
+                                  .queue = slice_text("jobs"),
+                                  .worker = slice_text("w"),
+                                  .max_attempts = 3};
+    buffer_init(&command, KTH_COMMAND_BYTES_MAX);
+    command_encode_enqueue(&command, &spec, 1);
+    run_command(&command);
+    for (uint64_t i = 0; i < 2; i++) {
+        const struct command_fail crash = {.id = spec.id,
+                                           .token = done_claim(job, i + 1, "jobs").token,
+                                           .flags = FAIL_RETRY_IN,
+                                           .retry_in_ms = i * 1000,
+                                           .reason = slice_text("the worker's process ended")};
+        buffer_init(&command, KTH_COMMAND_BYTES_MAX);
+        command_encode_fail(&command, &crash);
+        run_command(&command);
+    }
+}
+
+TEST(a_worker_does_not_postpone_a_job_that_a_later_waiter_can_run)
+{
+    struct ask busy;
+    struct ask idle;
+    struct buffer command;
+    buffer_init(&command, KTH_COMMAND_BYTES_MAX);
+    command_encode_session_open(
+        &command,
+        &(struct command_session_open){.session = ask_id(9), .host = slice_text("busy"), .pid = 9});
+    run_command(&command);
+    create_suspect(1);
+    cluster_run(cluster, 1100);
+    assert_int_equal(done_claim(9, 1, "jobs").count, 1);
+    create_suspect(2);
+    ask_claim(&busy, cluster, leader, 9, 2, 5000, "jobs");
+    ask_claim(&idle, cluster, leader, 3, 1, 5000, "jobs");
+    assert_true(ask_wait(&idle, 1500));
+    assert_int_equal(idle.count, 1);
+    assert_true(ask_wait(&busy, 5000));
+    assert_int_equal(busy.count, 0);
+}
+
 TEST(a_job_for_a_waiting_claim_costs_one_entry)
 {
     struct ask claim;

@@ -52,8 +52,8 @@
 #define DUMP_JOB_max_attempts   CARRIED
 #define DUMP_JOB_state          CARRIED
 #define DUMP_JOB_flags          LEFT_OUT("each flag has its own line")
-#define DUMP_JOB_end            LEFT_OUT("leases end")
-#define DUMP_JOB_error_count    CARRIED
+#define DUMP_JOB_marks          LEFT_OUT("leases end, and crashes are counted anew")
+#define DUMP_JOB_error_count    CARRIED /* Without workers, which released loaders would reject. */
 
 #define DUMP_FLAG_DUE            CARRIED
 #define DUMP_FLAG_CANCEL_REQUEST LEFT_OUT("the import cancels the job")

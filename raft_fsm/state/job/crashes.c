@@ -1,0 +1,59 @@
+#include "raft_fsm/state/crashes.h"
+
+#include "raft_fsm/state/group/group_turns.h"
+#include "raft_fsm/state/message/messages.h"
+#include "raft_fsm/state/transition.h"
+
+/* Containers can share a host name and a pid, so such a match delays a job only for this long. */
+#define HOST_MATCH_MS_MAX 600000u
+
+/* A job that expires this soon starts anyway, because no other claim may come in time. */
+#define EXPIRY_MARGIN_MS 5000u
+
+#define KEPT_CRASHING "; the job kept crashing its worker"
+
+const char *crash_final_reason(struct slice reason)
+{
+#define MATCH(text)                                                                          \
+    if (reason.size == sizeof(text) - 1 && memcmp(reason.data, text, sizeof(text) - 1) == 0) \
+    return text KEPT_CRASHING
+    MATCH("lease expired");
+    MATCH("session lost");
+    MATCH("the worker's process ended"); /* Every released watchdog reports this text. */
+#undef MATCH
+    return NULL;
+}
+
+bool job_is_on_last_attempt(const struct fsm *fsm, const struct job *job)
+{
+    uint32_t attempt = job->attempts + 1;
+    return attempt >= job->max_attempts || dead_letter_is_due(fsm, job, attempt);
+}
+
+static bool expires_soon(const struct fsm *fsm, const struct job *job)
+{
+    uint64_t soon_ms = fsm->core.wall_ms + EXPIRY_MARGIN_MS;
+    uint64_t retained_ms = message_expiry_ms(fsm, job);
+    return retained_ms != 0 ? retained_ms <= soon_ms : job_has_expired(job, soon_ms);
+}
+
+bool suspect_must_wait(const struct fsm *fsm, const struct job *job, uint32_t session)
+{
+    const struct session *claimer = session_at(&fsm->sessions, session);
+    bool has_waited =
+        job_is_postponed(job) && fsm->core.wall_ms - job->postponed_ms >= HOST_MATCH_MS_MAX;
+    if ((has_waited && claimer->process == 0) || expires_soon(fsm, job)) return false;
+    enum suspect_set set = job_is_on_last_attempt(fsm, job) ? SUSPECTS_ALL : SUSPECTS_ISOLATED;
+    return session_table_process_holds(&fsm->sessions, claimer, set);
+}
+
+bool fsm_would_postpone(const struct fsm *fsm, const struct kth_id *session, struct slice queue)
+{
+    if (fsm->sessions.by_process[SUSPECTS_ALL].count == 0) return false;
+    uint32_t claimer = session_table_find(&fsm->sessions, session);
+    uint32_t from = queue_table_find(&fsm->queues, queue);
+    uint32_t slot = from == SLOT_NONE ? SLOT_NONE : group_turns_next_job(fsm, from);
+    if (claimer == SLOT_NONE || slot == SLOT_NONE) return false;
+    const struct job *job = job_at(&fsm->jobs, slot);
+    return job_is_suspect(job) && suspect_must_wait(fsm, job, claimer);
+}
