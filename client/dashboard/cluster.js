@@ -1,7 +1,7 @@
 // The Cluster page, with a card for each node and the membership operations.
 import {act, ask, bar, button, bytes, count, done, drop, el, facts, get, lead_in, many, may, note, now, save, say, section,
-  send, sign, site, span, tag} from "./kit.js";
-import {DIVERGED, is_up, one, start_command} from "./problems.js";
+  send, sign, site, span, table, tag, under} from "./kit.js";
+import {DIVERGED, LIMITS, is_up, kind_text, one, start_command} from "./problems.js";
 
 const OLD_MS = 15000; // Each node reports its statistics every 5 s.
 const ROLES = {voter: "voter", standby: "standby", joining: "catching up"};
@@ -66,10 +66,45 @@ function card(node, last) {
       !node.leader && verb("Remove…", () => remove(node), "careful")));
 }
 
-// Returns the row for the job arguments on disk, or false if the cluster keeps all arguments in memory.
-function payloads(metrics) {
-  const [size, limit] = [one(metrics, "payload_bytes"), one(metrics, "payload_bytes_max")];
-  return size + limit > 0 && ["Arguments on disk", bytes(size) + (limit > 0 ? ` of ${bytes(limit)}` : "")];
+const is_size = ({name}) => name.endsWith("_max");
+const amount = (limit, number) => (is_size(limit) ? bytes(number) : count(number));
+const contents = (limit) => Object.entries(limit.kinds).filter(([, number]) => number > 0).sort((a, b) => b[1] - a[1])
+  .map(([kind, number]) => `${kind_text(kind)}: ${amount(limit, number)}`).join(" · ");
+
+const LIMIT_COLUMNS = [
+  ["Limit", (limit) => [LIMITS[limit.name], is_size(limit) && under(limit.name)]],
+  ["Contents", (limit) => contents(limit) || "–", "half low"],
+  ["Used", (limit) => amount(limit, limit.used), "n"],
+  ["Maximum", (limit) => (limit.max ? amount(limit, limit.max) : "–"), "n"],
+  ["Needed", (limit) => (limit.max ? Math.floor(100 * limit.needed / limit.max) + "%" : "–"), "n"],
+];
+
+function evictions(usage) {
+  if (usage.evicted_jobs === null) return [["Evictions", "not counted below feature level 6"]];
+  return [
+    usage.history_since_ms !== null && ["History", span(Math.max(0, now() - usage.history_since_ms)) + ", unless the retention is shorter"],
+    ["Evicted jobs", count(usage.evicted_jobs)], ["Pinned jobs given up", count(usage.evicted_pinned_jobs)],
+    ["Evicted batches", count(usage.evicted_batches)],
+  ];
+}
+
+function limits(usage) {
+  const rows = Object.entries(usage.limits).map(([name, limit]) => ({name, ...limit})).filter((limit) => limit.max || limit.used);
+  const allocated = one(site.metrics, "payload_allocated_bytes");
+  return [
+    section("Limits", note("Work and pinned jobs are needed. The rest is evicted when capacity is short."),
+      table({label: "Limits", columns: LIMIT_COLUMNS, rows})),
+    section("Retention", facts([
+      ...evictions(usage),
+      ["Open batches", count(usage.open_batches) + (usage.open_batches > 0 ? `, the oldest for ${span(Math.max(0, now() - usage.oldest_open_batch_ms))}` : "")],
+      allocated > 0 && ["Argument files on this node", bytes(allocated)],
+    ])),
+  ];
+}
+
+async function load(at, signal) {
+  const [cluster, usage] = await Promise.all([get(["cluster"], null, signal), get(["cluster", "usage"], null, signal).catch(() => null)]);
+  return {...cluster, usage};
 }
 
 const back_up = () => save("v1/cluster/backup", "kathikon.backup").catch((error) => say(error.message, true));
@@ -77,13 +112,13 @@ const back_up = () => save("v1/cluster/backup", "kathikon.backup").catch((error)
 export default {
   title: () => "Cluster",
   for_all: true,
-  load: (at, signal) => get(["cluster"], null, signal),
+  load,
   view(at, cluster) {
     const last = Math.max(...cluster.nodes.map((node) => node.last_index));
     const up = cluster.nodes.filter(is_up).length;
     const {leader} = cluster.groups[0];
     const rows = [
-      ["State size", bytes(cluster.state_bytes)], payloads(site.metrics), ["Jobs enqueued", count(cluster.enqueued)],
+      ["Jobs enqueued", count(cluster.enqueued)],
       ["Jobs completed", count(cluster.completed_total)],
       ["Failed attempts", count(cluster.failed_total)], ["Expired leases", count(cluster.expired_total)], ["Feature level", `${cluster.level} of ${cluster.level_known}`],
     ];
@@ -91,6 +126,7 @@ export default {
       lead_in(`${up} of ${many(cluster.nodes.length, "node is", "nodes are")} online. `, leader === null ? "There is no leader." : `Node ${leader} is the leader.`),
       bar(button("Add a node…", add, {needs: "cluster"}), may("cluster") && el("button", {onclick: back_up}, "Download a backup")),
       el("ul.cards", cluster.nodes.map((node) => card(node, last))),
+      cluster.usage && limits(cluster.usage),
       section("Totals", facts(rows)),
     ];
   },

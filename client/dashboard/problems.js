@@ -21,6 +21,12 @@ export const rules = {
     {words: "The cluster cannot process jobs, because a majority of the voters is not storing new entries. Check their disks and the network."}},
   KathikonRoomShort: {severity: "critical", for_ms: MINUTE, limit: 0.9, find: room_short},
   KathikonPayloadsNearLimit: {severity: "critical", for_ms: MINUTE, limit: 0.9, find: payloads_near_limit},
+  KathikonUsageHigh: {for_ms: MINUTE, warns_at_once: true, limit: 0.7, find: usage_high},
+  KathikonPinnedJobsEvicted: {severity: "critical", limit: 0, within_ms: 15 * MINUTE, find: (facts, {limit}, grown) =>
+    grown("evicted_pinned_jobs_total").by > limit &&
+    {words: `The nearly full cluster gave up ${many(grown("evicted_pinned_jobs_total").by, "job")} whose result or unique key was still needed.`}},
+  KathikonHistoryShort: {for_ms: 15 * MINUTE, limit: 600, find: ({metrics}, {limit}) => all(metrics, "history_seconds")
+    .filter(({value}) => value < limit).map(({value}) => ({words: `Finished jobs were evicted, so the history reaches back only ${span(value * 1000)}.`}))},
   KathikonConnectionsNearLimit: {severity: "critical", for_ms: MINUTE, limit: 0.9, find: connections_near_limit},
   KathikonPayloadsLost: {severity: "critical", limit: 0, within_ms: 15 * MINUTE, find: (facts, {limit}, grown) =>
     grown("payloads_lost_total").by > limit &&
@@ -48,7 +54,7 @@ export const rules = {
   KathikonJobsWait: {for_ms: 5 * MINUTE, limit: 600, find: jobs_wait},
   KathikonQueueNearLimit: {for_ms: MINUTE, limit: 0.9, find: queues_near_limit},
   KathikonJobsDiscarded: {limit: 0, within_ms: 15 * MINUTE, find: jobs_discarded},
-  KathikonMessagesExpired: {limit: 0, find: messages_expired},
+  KathikonMessagesExpired: {limit: 0, within_ms: 15 * MINUTE, find: messages_expired},
   KathikonLeasesExpire: {for_ms: 10 * MINUTE, limit: 0.1, within_ms: 10 * MINUTE, find: leases_expire},
   KathikonManyElections: {limit: 3, within_ms: 15 * MINUTE, find: (facts, {limit}, grown) => grown("term").by > limit &&
     {words: `The leader has changed ${count(grown("term").by)} times in 15 min. Check for slow disks or packet loss.`}},
@@ -199,16 +205,36 @@ function nodes_down({cluster, metrics, now_ms}) {
       (spare > 0 ? `The cluster can tolerate ${many(spare, "more failure")}.` : "The cluster will stop if another voter fails.")}));
 }
 
-function room_short({metrics, cluster}, {limit}) {
-  const share = one(metrics, "state_bytes") / (one(metrics, "state_bytes_max") || Infinity);
-  return share > limit && {fix: open("Errors"), words: `Jobs use ${Math.floor(share * 100)}% of the memory limit. At the limit, new jobs ` +
-    `are rejected. ${many(cluster.counts.discarded, "discarded job is", "discarded jobs are")} retained.`};
+const of_limit = (metrics, name, limit) => all(metrics, name).filter(({labels}) => labels.limit === limit);
+
+// Returns the share of a limit that eviction cannot free.
+const needed_share = (metrics, limit) => (of_limit(metrics, "usage_needed", limit)[0]?.value ?? 0) / (of_limit(metrics, "usage_max", limit)[0]?.value || Infinity);
+
+export const LIMITS = {state_max: "Memory", payload_max: "Arguments on disk", jobs: "Jobs", batches: "Batches", queues: "Queues"};
+const KINDS = {cancelled: "cancelled jobs", pinned: "pinned jobs", unfinished: "unfinished jobs", ids: "ids of removed jobs",
+  other: "schedules, sessions and users"};
+export const kind_text = (kind) => KINDS[kind] || kind.replace("_", " ");
+
+function usage_text(metrics, limit) {
+  const [largest] = of_limit(metrics, "usage", limit).sort((a, b) => b.value - a.value);
+  return `${LIMITS[limit]}: ${Math.floor(needed_share(metrics, limit) * 100)}% of the limit is needed` +
+    (largest ? `, mostly by ${kind_text(largest.labels.kind)}.` : ".");
+}
+
+// Omits the limits that a critical rule already reports.
+function usage_high({metrics}, {limit}) {
+  const critical = {state_max: rules.KathikonRoomShort.limit, payload_max: rules.KathikonPayloadsNearLimit.limit};
+  return Object.keys(LIMITS).filter((name) => needed_share(metrics, name) > limit && needed_share(metrics, name) <= (critical[name] ?? Infinity))
+    .map((name) => ({about: name, words: usage_text(metrics, name)}));
+}
+
+function room_short({metrics}, {limit}) {
+  return needed_share(metrics, "state_max") > limit && {words: usage_text(metrics, "state_max") + " At the limit, new jobs are rejected."};
 }
 
 function payloads_near_limit({metrics}, {limit}) {
-  const share = one(metrics, "payload_bytes") / (one(metrics, "payload_bytes_max") || Infinity);
-  return share > limit && {fix: open("Queues"),
-    words: `Job arguments use ${Math.floor(share * 100)}% of their disk limit. At the limit, new jobs with large arguments are rejected.`};
+  return needed_share(metrics, "payload_max") > limit &&
+    {words: usage_text(metrics, "payload_max") + " At the limit, new jobs with large arguments are rejected."};
 }
 
 function connections_near_limit({metrics}, {limit}) {
@@ -301,10 +327,12 @@ function jobs_discarded({history}, {limit, within_ms}) {
   return failed > limit && {fix: open("Errors", {state: "discarded"}), ...incident({...history, failed: history.discarded}), words: `${many(failed, "job was", "jobs were")} discarded in the last ${span(within_ms)}.`};
 }
 
-function messages_expired({metrics}, {limit}) {
+function messages_expired({metrics}, {limit}, grown) {
   const found = all(metrics, "queue_expired_messages").filter(({value}) => value > limit).map(({labels: {queue}, value}) => ({
     about: queue, fix: open("Jobs", {queue, state: "cancelled"}),
     words: `${many(value, "SQS message")} expired${queue ? ` in queue ${queue}` : ""}. Raise MessageRetentionPeriod, and retry the cancelled jobs.`}));
+  if (found.length === 0 && grown("messages_expired_total").by > limit && grown("evicted_jobs_total").by > 0)
+    return {words: "SQS messages expired, and may have been evicted since. Raise MessageRetentionPeriod."};
   return fold(found, null, "have expired SQS messages.");
 }
 

@@ -136,20 +136,47 @@ groups:
         annotations:
           summary: "The last backup failed, or was not uploaded"
           description: "Check journalctl -u kathikon-backup, or the log of the CronJob's last pod. See docs/operations/backup.md."
+      - alert: KathikonUsageHigh
+        # Eviction holds work and pinned jobs at 75% of a limit, so the threshold must be lower.
+        expr: max by (kathikon_cluster, limit) (kathikon_usage_needed / kathikon_usage_max and ignoring (limit) kathikon_ready == 1) > 0.7
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "Work and pinned jobs need {{ $value | humanizePercentage }} of the {{ $labels.limit }} limit"
+          description: "Run kathikon stats to see the cause. See docs/runbooks/limits.md."
+      - alert: KathikonPinnedJobsEvicted
+        expr: increase(max by (kathikon_cluster) (kathikon_evicted_pinned_jobs_total and kathikon_ready == 1)[15m:30s]) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "The nearly full cluster gave up needed results or timed unique keys"
+          description: "Jobs may miss their upstream results, and duplicates may be accepted. See docs/runbooks/limits.md."
+      - alert: KathikonHistoryShort
+        # After a single burst, the history is ten minutes long again before this alert fires.
+        expr: min by (kathikon_cluster) (kathikon_history_seconds) < 600
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Finished jobs are evicted after only {{ $value | humanizeDuration }}"
+          description: "Clients that read a result later will not find the job. See docs/runbooks/limits.md."
       - alert: KathikonRoomShort
-        expr: max by (kathikon_cluster) (kathikon_state_bytes / kathikon_state_bytes_max) > 0.9
+        # Evictable records do not count, except on nodes before release 0.6.0, which report only the total.
+        expr: >-
+          max by (kathikon_cluster) (kathikon_usage_needed{limit="state_max"} / kathikon_usage_max
+          or ignoring (limit) kathikon_state_bytes / kathikon_state_bytes_max) > 0.9
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: "Jobs use over 90% of the memory limit, and new jobs will be rejected at 100%"
-          description: "Add workers, delete discarded jobs, or raise state_max on every node. See docs/operations/sizing.md."
+          description: "Run kathikon stats to see the cause, or raise state_max on every node. See docs/runbooks/limits.md."
       - alert: KathikonPayloadsNearLimit
-        expr: max by (kathikon_cluster) (kathikon_payload_bytes / (kathikon_payload_bytes_max > 0)) > 0.9
+        expr: >-
+          max by (kathikon_cluster) (kathikon_usage_needed{limit="payload_max"} / kathikon_usage_max
+          or ignoring (limit) kathikon_payload_bytes / (kathikon_payload_bytes_max > 0)) > 0.9
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: "Job arguments use over 90% of their disk limit, and large jobs will be rejected at 100%"
-          description: "Add workers, delete discarded jobs, or raise payload_max on every node. See docs/operations/sizing.md."
+          description: "Run kathikon stats to see the cause, or raise payload_max on every node. See docs/runbooks/limits.md."
       - alert: KathikonPayloadsUnwritten
         expr: kathikon_payload_unwritten_bytes > 67108864
         for: 5m
@@ -284,10 +311,15 @@ groups:
           summary: "{{ $value }} jobs in queue {{ $labels.queue }} were discarded in 15 minutes"
           description: "Run kathikon dead list to see their errors, and kathikon dead retry to run them again."
       - alert: KathikonMessagesExpired
-        expr: max by (kathikon_cluster, queue) (kathikon_queue_expired_messages and ignoring (queue) kathikon_ready == 1) > 0
+        # The second condition covers messages that eviction has already removed.
+        expr: >-
+          max by (kathikon_cluster, queue) (kathikon_queue_expired_messages and ignoring (queue) kathikon_ready == 1) > 0
+          or on (kathikon_cluster) (
+            ceil(max by (kathikon_cluster) (increase((kathikon_messages_expired_total and kathikon_ready == 1)[15m:30s]))) > 0
+            and on (kathikon_cluster) increase(kathikon_evicted_jobs_total[15m]) > 0)
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} SQS messages in queue {{ $labels.queue }} expired before a consumer deleted them"
+          summary: "{{ $value }} SQS messages{{ with $labels.queue }} in queue {{ . }}{{ end }} expired before a consumer deleted them"
           description: "Raise MessageRetentionPeriod, and retry the messages within an hour. See docs/runbooks/expired-messages.md."
       - alert: KathikonLeasesExpire
         # A node that is not ready reports an older total, which rate() would treat as a counter reset.

@@ -172,6 +172,40 @@ static void write_expired_messages(const struct metrics *m, enum metric metric, 
     if (rest > 0) put(to, "%s{queue=\"\"} %u\n", metric_name(metric), rest);
 }
 
+static void write_usage(const struct metrics *m, enum metric metric, struct buffer *to)
+{
+    for (unsigned i = 0; i < USAGE_LIMIT_COUNT; i++) {
+        for (unsigned kind = 0; kind < USAGE_KIND_COUNT; kind++) {
+            if (!usage_limit_has(i, kind)) continue;
+            put(to, "%s{limit=\"%s\",kind=\"%s\"} %llu\n", metric_name(metric), usage_limit_key(i),
+                usage_kind_info(kind)->key, (unsigned long long)m->usage.limits[i].kinds[kind]);
+        }
+    }
+}
+
+static void write_limits(const struct metrics *m, enum metric metric, struct buffer *to)
+{
+    for (unsigned i = 0; i < USAGE_LIMIT_COUNT; i++) {
+        const struct limit_usage *limit = &m->usage.limits[i];
+        if (limit->max == 0) continue;
+        put(to, "%s{limit=\"%s\"} %llu\n", metric_name(metric), usage_limit_key(i),
+            (unsigned long long)(metric == METRIC_USAGE_MAX ? limit->max : limit->needed));
+    }
+}
+
+static void write_evictions(const struct metrics *m, enum metric metric, struct buffer *to)
+{
+    if (m->usage.counts_evictions) write_number(m, metric, to);
+}
+
+static void write_history(const struct metrics *m, enum metric metric, struct buffer *to)
+{
+    uint64_t since = m->usage.evicted.finished_ms;
+    if (m->usage.evicted.jobs == 0) return;
+    put(to, "%s ", metric_name(metric));
+    put_ms(to, since > m->now_ms ? 0 : (int64_t)(m->now_ms - since));
+}
+
 /* Writes a label value, escaping quotes and backslashes. */
 static void put_label(struct buffer *to, struct slice text)
 {
@@ -281,6 +315,13 @@ static writer *const writers[METRIC_COUNT] = {
     [METRIC_TASK_RUN] = write_tasks,
     [METRIC_TASK_WAIT] = write_tasks,
     [METRIC_TASK_FAILED] = write_tasks,
+    [METRIC_USAGE] = write_usage,
+    [METRIC_USAGE_NEEDED] = write_limits,
+    [METRIC_USAGE_MAX] = write_limits,
+    [METRIC_EVICTED_JOBS] = write_evictions,
+    [METRIC_EVICTED_PINNED] = write_evictions,
+    [METRIC_EVICTED_BATCHES] = write_evictions,
+    [METRIC_HISTORY] = write_history,
 };
 
 void metrics_write(const struct metrics *metrics, struct buffer *to)

@@ -11,6 +11,7 @@
 
 #include "node/metrics/task_metrics.h"
 #include "raft_fsm/base/buffer.h"
+#include "raft_fsm/base/usage.h"
 #include "raft_fsm/command/result.h"
 
 #define METRICS_QUEUES_MAX  500u
@@ -152,6 +153,21 @@
       "Damaged job arguments that this node replaced with a copy from another node.")              \
     X(PAYLOADS_LOST, "payloads_lost_total", "counter",                                             \
       "Repairs of job arguments that failed because no reachable node had a copy.")                \
+    X(USAGE, "usage", "gauge",                                                                     \
+      "What fills each limit, in bytes for state_max and payload_max, and otherwise in records.")  \
+    X(USAGE_NEEDED, "usage_needed", "gauge",                                                       \
+      "The usage that eviction cannot free without giving up pinned jobs.")                        \
+    X(USAGE_MAX, "usage_max", "gauge", "The value of each limit that the cluster has.")            \
+    X(EVICTED_JOBS, "evicted_jobs_total", "counter",                                               \
+      "Finished jobs that were removed early to free capacity. Absent below feature level 6.")     \
+    X(EVICTED_PINNED, "evicted_pinned_jobs_total", "counter",                                      \
+      "Evicted jobs whose result or timed unique key was still needed.")                           \
+    X(EVICTED_BATCHES, "evicted_batches_total", "counter",                                         \
+      "Finished batches that were removed early to free capacity.")                                \
+    X(HISTORY, "history_seconds", "gauge",                                                         \
+      "Time since the newest evicted job finished. Absent until an eviction has been counted.")    \
+    X(MESSAGES_EXPIRED, "messages_expired_total", "counter",                                       \
+      "Sum of all increases in the number of expired SQS messages since this node started.")       \
     X(ENQUEUED, "jobs_enqueued_total", "counter", "Jobs enqueued since the cluster was created.")  \
     X(COMPLETED, "jobs_completed_total", "counter",                                                \
       "Jobs completed since the cluster was created.")                                             \
@@ -227,6 +243,7 @@ struct metrics {
     struct metric_user users[METRICS_USERS_MAX];
     uint64_t now_ms;                          /* Wall-clock time. */
     uint64_t job_counts[KTH_JOB_STATE_COUNT]; /* Totals over all queues. */
+    struct usage_report usage;
     uint32_t queue_moves_count;
     struct metric_moves queue_moves[METRICS_MOVES_MAX];
     uint32_t worker_moves_count;

@@ -92,10 +92,13 @@ static void apply_command(struct replica *r, uint64_t index, uint64_t term, stru
     buffer_clear(&r->results);
     reads_listen(r);
     fsm_observe(r->fsm, r->options.on_move, r->options.context);
+    uint32_t expired_before = fsm_expired_messages(r->fsm, slice_of(NULL, 0));
     uint64_t before = fsm_steps(r->fsm);
     /* Applying a malformed entry changes nothing but the applied index, on every node. */
     (void)fsm_apply(r->fsm, index, payload, pending == NULL ? NULL : &r->results);
     budget_take(&r->apply_steps, fsm_steps(r->fsm) - before);
+    uint32_t expired = fsm_expired_messages(r->fsm, slice_of(NULL, 0));
+    if (expired > expired_before) r->messages_expired += expired - expired_before;
     level_check(r);
     if (pending == NULL) return;
     deliver_results(r, pending, payload);

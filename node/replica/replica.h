@@ -343,11 +343,12 @@ struct replica_status {
     uint64_t entries; /* Log entries submitted as leader since startup. */
     /* How often a schedule was postponed since startup because a time zone file was missing. */
     uint64_t schedules_deferred;
-    uint64_t commands;   /* Commands in the submitted entries. */
-    uint64_t idle_turns; /* Immediate wakeups that found nothing to do. */
-    uint32_t waiters;    /* Blocked claims. */
-    uint32_t watchers;   /* Blocked queries. */
-    uint32_t level;      /* The cluster's feature level. */
+    uint64_t commands;         /* Commands in the submitted entries. */
+    uint64_t idle_turns;       /* Immediate wakeups that found nothing to do. */
+    uint64_t messages_expired; /* The sum of the increases of fsm_expired_messages(). */
+    uint32_t waiters;          /* Blocked claims. */
+    uint32_t watchers;         /* Blocked queries. */
+    uint32_t level;            /* The cluster's feature level. */
     /* The highest feature level that all members support. It is 0 unless this node is the leader
      * and every member has reported its level. */
     uint32_t level_possible;

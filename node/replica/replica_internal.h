@@ -197,6 +197,7 @@ struct replica {
     struct feature_level feature_level;
     struct lag lag; /* Used only on the leader. */
     struct memory_limit memory_limit;
+    uint64_t messages_expired; /* The sum of the increases of fsm_expired_messages(). */
     struct disk_estimate disk_estimate;
     struct majority_clock majority_clock;
     uint64_t clock_sent_ms; /* When this node last sent its time to its peers. */

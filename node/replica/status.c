@@ -83,6 +83,7 @@ void replica_status(const struct replica *r, struct replica_status *status_out)
         .schedules_deferred = r->timers.deferred,
         .commands = r->commands,
         .idle_turns = r->idle.turns,
+        .messages_expired = r->messages_expired,
         .waiters = r->waiters.count,
         .watchers = r->reads.watchers.count,
         .level_possible = feature_level_possible(r),

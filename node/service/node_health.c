@@ -129,6 +129,7 @@ static void collect_replica(struct metrics *m, const struct node_service *servic
     numbers[METRIC_SCHEDULES_DEFERRED] = status.schedules_deferred;
     numbers[METRIC_COMMANDS] = status.commands;
     numbers[METRIC_IDLE_TURNS] = status.idle_turns;
+    numbers[METRIC_MESSAGES_EXPIRED] = status.messages_expired;
     numbers[METRIC_CLAIMS_WAITING] = status.waiters;
     numbers[METRIC_QUERIES_WAITING] = status.watchers;
     numbers[METRIC_LEVEL_POSSIBLE] = status.level_possible;
@@ -195,6 +196,16 @@ static void collect_stats(struct metrics *m, struct slice body)
     memcpy(m->job_counts, stats.counts, sizeof(m->job_counts));
 }
 
+static void collect_usage(struct metrics *m, const struct fsm *fsm)
+{
+    m->usage = fsm_usage_report(fsm);
+    /* This node's own limit can be lower than the cluster's. */
+    m->usage.limits[USAGE_STATE_BYTES].max = m->numbers[METRIC_STATE_BYTES_MAX];
+    m->numbers[METRIC_EVICTED_JOBS] = m->usage.evicted.jobs;
+    m->numbers[METRIC_EVICTED_PINNED] = m->usage.evicted.pinned_jobs;
+    m->numbers[METRIC_EVICTED_BATCHES] = m->usage.evicted.batches;
+}
+
 static uint32_t collect_moves(const struct top_names *names,
                               struct metric_moves moves[METRICS_MOVES_MAX])
 {
@@ -218,6 +229,7 @@ static void collect_state(const struct node_health *health, bool is_brief, struc
     buffer_release(&stats);
     buffer_release(&query);
     if (!m->has_state) return;
+    collect_usage(m, replica_state(health->service->replica));
     queue_metrics_collect(health->service, health->metrics_queues, m);
     if (history == NULL) return;
     m->queue_moves_count = collect_moves(&history->queues, m->queue_moves);

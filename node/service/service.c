@@ -151,6 +151,28 @@ static enum kth_status check_service(const struct node_service *service, struct 
                      NODE_FENCED_MESSAGE "; connect to a node of the new cluster instead");
 }
 
+/* Returns @status. If the leader has rejected a command for lack of capacity, also describes the
+ * largest cause and its remedy in @err. */
+static enum kth_status explain_rejection(const struct node_service *service, enum kth_status status,
+                                         struct error *err)
+{
+    if (status != KTH_ERR_MEMORY && status != KTH_ERR_NOSPACE) return status;
+    const struct fsm *fsm = replica_state(service->replica);
+    if (fsm == NULL) return status;
+    if (status == KTH_ERR_MEMORY) {
+        return error_set(err, status, "%s", fsm_limit_error(fsm, USAGE_STATE_BYTES));
+    }
+    const struct usage usage = fsm_usage(fsm);
+    uint64_t bytes[USAGE_KIND_COUNT];
+    for (unsigned kind = 0; kind < USAGE_KIND_COUNT; kind++) {
+        bytes[kind] = usage.used[USAGE_STATE_BYTES][kind] + usage.used[USAGE_PAYLOAD_BYTES][kind];
+    }
+    const struct usage_kind_info *cause = usage_kind_info(usage_largest(bytes));
+    return error_set(err, status,
+                     "%s; its own data is mostly %s: free disk space on the nodes, or %s",
+                     kth_status_text(status), cause->description, cause->remedy);
+}
+
 static enum kth_status submit(struct service *base, const struct service_call *ask,
                               struct service_request *request, struct error *err)
 {
@@ -160,9 +182,11 @@ static enum kth_status submit(struct service *base, const struct service_call *a
     replica_set_time(service->replica, node_time());
     service->requests++;
     if (!audit_hook_can_skip(service, ask)) {
-        return authorize_and_submit(service, ask, request, replica_submit, err);
+        status = authorize_and_submit(service, ask, request, replica_submit, err);
+    } else {
+        status = replica_submit(service->replica, ask->command, proposal_init(request));
     }
-    return replica_submit(service->replica, ask->command, proposal_init(request));
+    return explain_rejection(service, status, err);
 }
 
 /* Serves a backup request. Any node can serve a backup, not only the leader. A fenced-off node

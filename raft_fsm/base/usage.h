@@ -2,6 +2,7 @@
 #ifndef KTH_RAFT_FSM_BASE_USAGE_H
 #define KTH_RAFT_FSM_BASE_USAGE_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 /* X(NAME, key, description, remedy): the kinds of records. Those up to PINNED can be evicted, in
@@ -44,5 +45,49 @@ struct usage {
     uint64_t limit[USAGE_MEASURE_COUNT]; /* The limit on payloads is 0 if there are none. */
     struct evictions evicted;
 };
+
+/* A report also covers these two limits, which follow the measures. */
+enum { USAGE_LIMIT_BATCHES = USAGE_MEASURE_COUNT, USAGE_LIMIT_QUEUES, USAGE_LIMIT_COUNT };
+
+/* The threshold of the alert KathikonUsageHigh. Pinned jobs are given up at 75%. */
+#define USAGE_HIGH_PERCENT 70u
+
+struct limit_usage {
+    uint64_t max; /* 0 if the cluster has no such limit. */
+    uint64_t used;
+    uint64_t needed; /* What remains of `used` when only pinned jobs are left to evict. */
+    uint64_t kinds[USAGE_KIND_COUNT];
+};
+
+struct usage_report {
+    struct limit_usage limits[USAGE_LIMIT_COUNT];
+    bool counts_evictions; /* False below feature level 6, which evicts without counting. */
+    struct evictions evicted;
+};
+
+struct usage_kind_info {
+    const char *key;
+    const char *description;
+    const char *remedy;
+};
+
+const struct usage_kind_info *usage_kind_info(unsigned kind);
+
+/* Returns the name of a limit in JSON and in the metrics. */
+const char *usage_limit_key(unsigned limit);
+
+/* Returns true if records of @kind can count toward @limit. */
+bool usage_limit_has(unsigned limit, unsigned kind);
+
+/* Returns the kind that takes the most. */
+enum usage_kind usage_largest(const uint64_t kinds[USAGE_KIND_COUNT]);
+
+/* Returns true if more than USAGE_HIGH_PERCENT of the limit is needed. */
+bool usage_is_high(const struct limit_usage *limit);
+
+struct fsm;
+
+/* Returns the usage of every limit, in constant time. */
+struct usage_report fsm_usage_report(const struct fsm *fsm);
 
 #endif

@@ -2300,6 +2300,30 @@ paths:
                                    cpu_percent: 3, log_write_p99_us: 2000}}],
                  groups: [{leader: 1}]}
         default: {$ref: '#/components/responses/Problem'}
+  /v1/cluster/usage:
+    get:
+      operationId: showUsage
+      tags: [cluster]
+      summary: Get the cluster's limits, what fills them, and the evictions
+      description: While the leader runs a release before 0.6.0, the request needs `stale=true`.
+      parameters:
+        - {$ref: '#/components/parameters/Stale'}
+        - {$ref: '#/components/parameters/Timeout'}
+      responses:
+        '200':
+          description: The usage
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Usage'}
+              example:
+                {limits: {state_max: {max: 1073741824, used: 1768, needed: 1268, kinds: {history: 500, unfinished: 500, queues: 768}},
+                          payload_max: {max: 10737418240, used: 0, needed: 0, kinds: {history: 0, unfinished: 0}},
+                          jobs: {max: 20000000, used: 2, needed: 1, kinds: {history: 1, unfinished: 1}},
+                          batches: {max: 100000, used: 0, needed: 0, kinds: {finished_batches: 0, unfinished_batches: 0}},
+                          queues: {max: 1000000, used: 1, needed: 1, kinds: {queues: 1}}},
+                 evicted_jobs: 0, evicted_pinned_jobs: 0, evicted_batches: 0, history_since_ms: null, open_batches: 0,
+                 oldest_open_batch_ms: null}
+        default: {$ref: '#/components/responses/Problem'}
   /v1/cluster/backup:
     get:
       operationId: backup
@@ -3541,6 +3565,36 @@ components:
             unevaluatedProperties: false
             required: [worker]
             properties: {worker: {type: string}}
+    LimitUsage:
+      type: object
+      additionalProperties: false
+      description: The figures are bytes for `state_max` and `payload_max`, and records otherwise
+      required: [max, used, needed, kinds]
+      properties:
+        max: {type: [integer, 'null'], description: Null if the cluster has no such limit}
+        used: {type: integer}
+        needed: {type: integer, description: The part of `used` that eviction cannot free without giving up pinned jobs}
+        kinds:
+          type: object
+          additionalProperties: {type: integer}
+          description: The usage by kind of record. docs/runbooks/limits.md lists the kinds
+    Usage:
+      type: object
+      additionalProperties: false
+      required: [limits, evicted_jobs, evicted_pinned_jobs, evicted_batches, history_since_ms, open_batches, oldest_open_batch_ms]
+      properties:
+        limits:
+          type: object
+          required: [state_max, payload_max, jobs, batches, queues]
+          additionalProperties: {$ref: '#/components/schemas/LimitUsage'}
+        evicted_jobs: {type: [integer, 'null'],
+          description: 'Jobs evicted since the cluster reached feature level 6. Below that level, the three counters are null'}
+        evicted_pinned_jobs: {type: [integer, 'null'], description: Evicted jobs whose result or timed unique key was still needed}
+        evicted_batches: {type: [integer, 'null']}
+        history_since_ms: {type: [integer, 'null'],
+          description: No job that finished after this time has been evicted. Null if no eviction has been counted}
+        open_batches: {type: integer}
+        oldest_open_batch_ms: {type: [integer, 'null'], description: When the oldest open batch was opened}
     Cluster:
       type: object
       additionalProperties: false

@@ -47,7 +47,14 @@ static uint64_t needed_percent(const struct run *run)
 /* Checks what the operator learns when run->profile->overflow has filled the cluster. */
 static void check_overflow(struct run *run, struct slice message)
 {
-    assert_int_not_equal(message.size, 0);
+    static const char *const causes[] = {
+        [FILLER_DEAD_LETTERS] = "dead letters: retry",
+        [FILLER_RATE_BUCKETS] = "rate limits: use fewer keys",
+        [FILLER_REMEMBERED_IDS] = "ids of jobs removed",
+    };
+    const char *cause = causes[run->profile->overflow];
+    assert_true(run->was_warned);
+    assert_non_null(memmem(message.data, message.size, cause, strlen(cause)));
     found(run, FOUND_OVERFLOW, "%.*s", (int)message.size, (const char *)message.data);
 }
 
@@ -74,7 +81,11 @@ void check_promise_holds(struct run *run, struct item item)
     if (stream->load->holds(run, item)) return;
     /* The old level keeps an hour of history, so the upgrade must save the promises of that hour. */
     if (run->now_ms + HOUR < run->profile->upgrade_ms + stream->period_ms) return;
-    if (stream->load->may_yield && run->ledger.peak_percent >= NEARLY_FULL_PERCENT) return;
+    if (stream->load->may_yield && run->ledger.peak_percent >= NEARLY_FULL_PERCENT) {
+        const struct usage_report report = fsm_usage_report(run->fx->fsm);
+        /* Each promise that was given up had at least one pinned job. */
+        if (!report.counts_evictions || ++run->given_up <= report.evicted.pinned_jobs) return;
+    }
     found(run, FOUND_PROMISE_BROKEN, "a promise of stream %d ended early",
           stream_number(run, item));
 }
@@ -187,6 +198,8 @@ void check_step(struct run *run)
     GAUGES(X)
 #undef X
     run->ledger.peak_percent = larger(run->ledger.peak_percent, needed_percent(run));
+    const struct usage_report report = fsm_usage_report(run->fx->fsm);
+    run->was_warned = usage_is_high(&report.limits[USAGE_STATE_BYTES]);
     if (run->now_ms > 0 && run->now_ms % MONTH == 0) check_month(run);
 }
 

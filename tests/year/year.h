@@ -112,9 +112,11 @@ struct run {
     struct ledger ledger;
     uint64_t accepted; /* Items that started before the first rejection. */
     bool was_rejected;
-    uint64_t abandoned;             /* Batches that are never closed. */
-    uint64_t huge_batch;            /* The id of the batch that grows, or 0. */
-    uint64_t empty_bytes;           /* The state size before the first item. */
+    bool was_warned;      /* The usage of state_max was high at the end of the last step. */
+    uint64_t given_up;    /* Promises that the nearly full cluster did not keep. */
+    uint64_t abandoned;   /* Batches that are never closed. */
+    uint64_t huge_batch;  /* The id of the batch that grows, or 0. */
+    uint64_t empty_bytes; /* The state size before the first item. */
     bool has_record[UINT8_MAX + 1]; /* The record types in the snapshots so far. */
     struct gauges peak;             /* In this month. */
     struct gauges third_month;

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "client/cli/cluster/usage_output.h"
 #include "client/cli/commands.h"
 #include "client/cli/output.h"
 #include "client/cli/shared_flags.h"
@@ -67,7 +68,8 @@ static int queues_run(struct cli *cli)
 const struct cli_command command_queues = {
     "queues", "", "list queues with their job counts by state", page_flags, queues_run};
 
-static int stats_json(const struct kth_stats *stats, const struct payload_report *payloads)
+static int stats_json(const struct kth_stats *stats, const struct payload_report *payloads,
+                      const struct usage_result *usage)
 {
     char digest[17];
     output_open();
@@ -89,6 +91,8 @@ static int stats_json(const struct kth_stats *stats, const struct payload_report
     output_text("digest", digest);
     output_number("level", stats->level);
     output_number("level_known", stats->level_known);
+    output_known("payload_allocated_bytes", payloads->allocated != 0, payloads->allocated);
+    usage_output_json(usage);
     return output_close() ? CLI_OK : CLI_REFUSED;
 }
 
@@ -109,6 +113,9 @@ static void stats_print(const struct kth_stats *stats, const struct payload_repo
     }
     (void)printf("%-16s%016" PRIx64 "\n%-16s%" PRIu32 "\n", "digest", stats->digest,
                  "feature level", stats->level);
+    if (payloads->allocated != 0) {
+        (void)printf("%-16s%" PRIu64 " KiB\n", "payload files", payloads->allocated / 1024);
+    }
 }
 
 static int stats_run(struct cli *cli)
@@ -122,8 +129,14 @@ static int stats_run(struct cli *cli)
         status = node_report_payloads(cli->client, &payloads);
     }
     if (status != KTH_OK) return cli_failed(cli, "stats", status);
-    if (cli->json) return stats_json(&stats, &payloads);
+    struct usage_result report;
+    /* A stale read adds no log entry, and works under a leader of an older release. */
+    kth_client_set_stale(cli->client, true);
+    status = node_report_usage(cli->client, &report);
+    const struct usage_result *usage = status == KTH_OK ? &report : NULL;
+    if (cli->json) return stats_json(&stats, &payloads, usage);
     stats_print(&stats, &payloads);
+    usage_output_text(usage);
     return CLI_OK;
 }
 

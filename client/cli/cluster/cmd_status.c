@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "client/cli/cluster/node_views.h"
+#include "client/cli/cluster/usage_output.h"
 #include "client/cli/commands.h"
 #include "client/cli/diagnose.h"
 #include "client/cli/output.h"
@@ -24,6 +25,7 @@ struct overview {
      * responding node does not report a feature level. */
     uint32_t level;
     uint32_t level_possible;
+    const struct usage_result *usage; /* NULL if the responding node does not report it. */
 };
 
 /* ---- Problems ---- */
@@ -198,6 +200,7 @@ static int overview_put(const struct overview *overview)
     output_array_end();
     output_number("level", overview->level);
     output_number("level_possible", overview->level_possible);
+    usage_output_json(overview->usage);
     output_array("other_nodes");
     for (size_t i = 0; i < overview->views->count; i++) {
         const struct node_view *view = &overview->views->at[i];
@@ -214,6 +217,7 @@ static int overview_put(const struct overview *overview)
 static int overview_print(const struct overview *overview)
 {
     members_print(overview->list, overview->reports);
+    usage_output_text(overview->usage);
     problems_print(overview);
     if (overview->level_possible > overview->level) {
         (void)printf("All nodes support feature level %" PRIu32
@@ -297,6 +301,10 @@ static int status_run(struct cli *cli)
     member_reports_fetch(overview.client, overview.list, overview.reports);
     node_views_add_members(overview.views, overview.list, overview.cluster_id);
     levels_find(&overview);
+    struct usage_result usage;
+    if (overview.level != 0 && node_report_usage(overview.client, &usage) == KTH_OK) {
+        overview.usage = &usage;
+    }
     (void)leader_check(overview.list);
     states_merge(&overview);
     int code = cli->json ? overview_put(&overview) : overview_print(&overview);

@@ -130,7 +130,19 @@ enum kth_status node_report_payloads(struct kth_client *client, struct payload_r
     if (status == KTH_OK) {
         report_out->bytes = metric_value(result.text, "\nkathikon_payload_bytes ");
         report_out->bytes_max = metric_value(result.text, "\nkathikon_payload_bytes_max ");
+        report_out->allocated = metric_value(result.text, "\nkathikon_payload_allocated_bytes ");
     }
+    call_release(&call);
+    return status;
+}
+
+enum kth_status node_report_usage(struct kth_client *client, struct usage_result *usage_out)
+{
+    struct call call;
+    client_query(client, &call);
+    command_encode_query_plain(&call.command, QUERY_USAGE);
+    enum kth_status status = client_request(client, &call);
+    if (status == KTH_OK) status = usage_result_decode(call.body, usage_out);
     call_release(&call);
     return status;
 }

@@ -41,9 +41,15 @@ void node_report_spare(struct kth_client *client, struct health_report *report);
 struct payload_report {
     uint64_t bytes;     /* The size of the job args that are stored on disk. */
     uint64_t bytes_max; /* The limit for `bytes`, or 0 if new args stay in memory. */
+    uint64_t allocated; /* The disk space of their files on this node, or 0 if it is unknown. */
 };
 
 /* Reads the payload figures from the connected node's metrics. */
 enum kth_status node_report_payloads(struct kth_client *client, struct payload_report *report_out);
+
+struct usage_result;
+
+/* Fetches the usage report. Returns KTH_ERR_FORMAT if the node's release has none. */
+enum kth_status node_report_usage(struct kth_client *client, struct usage_result *usage_out);
 
 #endif

@@ -8,8 +8,9 @@
  * them. */
 #include "node/replica/replica_internal.h"
 
-#define RESEND_MS 30000u /* Interval between reports. They repeat because they can be lost. */
-#define RETRY_MS  1000u  /* Minimum time before the leader proposes a limit again. */
+#define RESEND_MS   30000u /* Interval between reports. They repeat because they can be lost. */
+#define RETRY_MS    1000u  /* Minimum time before the leader proposes a limit again. */
+#define PINS_LOG_MS 60000u /* Minimum time between warnings about evicted pinned jobs. */
 
 uint64_t memory_limit_bytes(const struct replica *r)
 {
@@ -104,25 +105,50 @@ static void propose(struct replica *r)
 static void warn_if_low(struct replica *r)
 {
     uint64_t limit = memory_limit_bytes(r);
-    bool is_short = !memory_limit_fits(r, r->memory_limit.is_short ? limit / 8 : limit / 16);
+    bool is_short =
+        !fits(r, fsm_work_bytes(r->fsm), r->memory_limit.is_short ? limit / 8 : limit / 16);
     if (is_short == r->memory_limit.is_short) return;
     r->memory_limit.is_short = is_short;
     if (is_short) {
+        const struct usage usage = fsm_usage(r->fsm);
+        const struct usage_kind_info *cause =
+            usage_kind_info(usage_largest(usage.used[USAGE_STATE_BYTES]));
         replica_log_event(r, 1,
                           "event=room_short bytes=%llu most=%llu text=\"jobs have nearly reached "
                           "the memory limit (state_max). New jobs will be rejected at the limit. "
-                          "Delete finished jobs, or raise state_max on all nodes\"",
-                          (unsigned long long)fsm_state_bytes(r->fsm), (unsigned long long)limit);
+                          "Most of it is taken by %s: %s, or raise state_max on all nodes\"",
+                          (unsigned long long)fsm_state_bytes(r->fsm), (unsigned long long)limit,
+                          cause->description, cause->remedy);
     } else {
         replica_log_event(r, 2, "event=room_back bytes=%llu most=%llu",
                           (unsigned long long)fsm_state_bytes(r->fsm), (unsigned long long)limit);
     }
 }
 
+/* Logs how many pinned jobs were evicted since the last warning. Only a leader that has caught up
+ * logs, so a replayed log repeats no warning. */
+static void warn_if_pins_evicted(struct replica *r)
+{
+    struct memory_limit *limit = &r->memory_limit;
+    uint64_t total = fsm_usage(r->fsm).evicted.pinned_jobs;
+    if (limit->was_ready && total > limit->pins_logged) {
+        if (r->now.mono_ms < limit->pins_log_ms) return;
+        limit->pins_log_ms = r->now.mono_ms + PINS_LOG_MS;
+        replica_log_event(
+            r, 1,
+            "event=pinned_jobs_evicted jobs=%llu text=\"the cluster is nearly full, so it gave up "
+            "needed results or timed unique keys. Run kathikon stats to see which limit to raise\"",
+            (unsigned long long)(total - limit->pins_logged));
+    }
+    limit->pins_logged = total;
+    limit->was_ready = replica_is_leader(r) && r->ready;
+}
+
 void memory_limit_update(struct replica *r)
 {
     bool is_leader = replica_is_leader(r);
     if (is_leader) warn_if_low(r);
+    warn_if_pins_evicted(r);
     if (!feature_at(fsm_level(r->fsm), FEATURE_STATE_MAX)) return;
     if (is_leader) {
         propose(r);

@@ -8,10 +8,13 @@
 struct replica;
 
 struct memory_limit {
-    uint64_t sent_term; /* Term in which this node last reported its limit. */
-    uint64_t sent_ms;   /* Time of that report. */
-    uint64_t retry_ms;  /* Leader only: earliest time for the next proposal. */
-    bool is_short;      /* Leader only: the state is close to the limit. */
+    uint64_t sent_term;   /* Term in which this node last reported its limit. */
+    uint64_t sent_ms;     /* Time of that report. */
+    uint64_t retry_ms;    /* Leader only: earliest time for the next proposal. */
+    bool is_short;        /* Leader only: the state is close to the limit. */
+    bool was_ready;       /* This node led and had caught up when pins_logged was set. */
+    uint64_t pins_logged; /* The count of evicted pinned jobs that needs no further warning. */
+    uint64_t pins_log_ms; /* Earliest time for the next such warning. */
 };
 
 /* Returns the state size above which this node rejects new jobs. */

@@ -107,16 +107,22 @@ static void warn_if_near_limit(struct replica *r)
     struct payload_limit *limit = &r->payloads.limit;
     const struct fsm_payloads stored = fsm_payloads(r->fsm);
     uint64_t margin = stored.bytes_max / (limit->is_near_limit ? 8 : 16);
-    bool is_near = stored.bytes_max != 0 && stored.bytes > stored.bytes_max - margin;
+    bool is_near =
+        stored.bytes_max != 0 && stored.bytes > stored.bytes_max - margin &&
+        fsm_usage_report(r->fsm).limits[USAGE_PAYLOAD_BYTES].needed > stored.bytes_max - margin;
     if (is_near == limit->is_near_limit) return;
     limit->is_near_limit = is_near;
     if (is_near) {
-        replica_log_event(r, 1,
-                          "event=payload_room_short bytes=%llu most=%llu text=\"job args have "
-                          "nearly reached their disk limit (payload_max). Large jobs will be "
-                          "rejected at the limit. Delete finished jobs, or raise payload_max on "
-                          "all nodes\"",
-                          (unsigned long long)stored.bytes, (unsigned long long)stored.bytes_max);
+        const struct usage usage = fsm_usage(r->fsm);
+        const struct usage_kind_info *cause =
+            usage_kind_info(usage_largest(usage.used[USAGE_PAYLOAD_BYTES]));
+        replica_log_event(
+            r, 1,
+            "event=payload_room_short bytes=%llu most=%llu text=\"job args have "
+            "nearly reached their disk limit (payload_max). Large jobs will be "
+            "rejected at the limit. Most belong to %s: %s, or raise payload_max on all nodes\"",
+            (unsigned long long)stored.bytes, (unsigned long long)stored.bytes_max,
+            cause->description, cause->remedy);
     } else {
         replica_log_event(r, 2, "event=payload_room_back bytes=%llu most=%llu",
                           (unsigned long long)stored.bytes, (unsigned long long)stored.bytes_max);

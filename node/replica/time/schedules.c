@@ -35,7 +35,9 @@ static bool has_capacity(struct replica *r, uint64_t growth)
     if (status == KTH_OK && !memory_limit_fits(r, growth)) status = KTH_ERR_MEMORY;
     if (status != KTH_OK && r->now.mono_ms >= r->timers.log_ms) {
         r->timers.log_ms = r->now.mono_ms + LOG_REPEAT_MS;
-        replica_log_event(r, 1, "event=schedules_wait error=\"%s\"", kth_status_text(status));
+        replica_log_event(r, 1, "event=schedules_wait error=\"%s\"",
+                          status == KTH_ERR_MEMORY ? fsm_limit_error(r->fsm, USAGE_STATE_BYTES)
+                                                   : kth_status_text(status));
     }
     return status == KTH_OK;
 }

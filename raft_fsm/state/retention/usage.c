@@ -50,6 +50,53 @@ struct usage fsm_usage(const struct fsm *fsm)
     return usage;
 }
 
+/* Returns what remains once eviction has removed all that goes before the pinned jobs. Finished
+ * batches keep @batch_share. */
+static uint64_t needed(const struct fsm *fsm, const struct limit_usage *limit, uint64_t batch_share)
+{
+    uint64_t sum = 0;
+    bool has_classes = fsm_has(fsm, FEATURE_RETENTION_CLASSES);
+    if (!fsm_has(fsm, FEATURE_SHORT_RETENTION)) return limit->used;
+    for (unsigned kind = has_classes ? USAGE_PINNED : USAGE_CANCELLED; kind < USAGE_KIND_COUNT;
+         kind++) {
+        sum += limit->kinds[kind];
+    }
+    uint64_t batches = limit->kinds[USAGE_FINISHED_BATCHES];
+    if (has_classes) sum += batches < batch_share ? batches : batch_share;
+    return sum < limit->used ? sum : limit->used; /* Jobs can share a payload. */
+}
+
+struct usage_report fsm_usage_report(const struct fsm *fsm)
+{
+    const struct usage usage = fsm_usage(fsm);
+    uint64_t batches = fsm->batches.records.used;
+    uint64_t queues = queue_table_count(&fsm->queues);
+    struct usage_report report = {
+        .limits = {{.used = fsm->state_bytes},
+                   {.used = fsm_payload_bytes(fsm)},
+                   {.used = fsm->jobs.records.used}},
+        .counts_evictions = fsm_has(fsm, FEATURE_RETENTION_CLASSES),
+        .evicted = usage.evicted,
+    };
+    report.limits[USAGE_LIMIT_BATCHES] = (struct limit_usage){
+        .max = fsm->options.batches_max,
+        .used = batches,
+        .kinds = {[USAGE_FINISHED_BATCHES] = fsm->ended.count,
+                  [USAGE_BATCHES] = batches - fsm->ended.count},
+    };
+    report.limits[USAGE_LIMIT_QUEUES] = (struct limit_usage){
+        .max = KTH_QUEUES_MAX, .used = queues, .kinds = {[USAGE_QUEUES] = queues}};
+    for (unsigned i = 0; i < USAGE_LIMIT_COUNT; i++) {
+        struct limit_usage *limit = &report.limits[i];
+        if (i < USAGE_MEASURE_COUNT) {
+            limit->max = usage.limit[i];
+            memcpy(limit->kinds, usage.used[i], sizeof(limit->kinds));
+        }
+        limit->needed = needed(fsm, limit, i == USAGE_STATE_BYTES ? limit->max / 16 : 0);
+    }
+    return report;
+}
+
 const char *fsm_limit_error(const struct fsm *fsm, enum usage_measure measure)
 {
     static const char *const errors[USAGE_KIND_COUNT][USAGE_MEASURE_COUNT] = {
@@ -64,9 +111,5 @@ const char *fsm_limit_error(const struct fsm *fsm, enum usage_measure measure)
 #undef X
     };
     const struct usage usage = fsm_usage(fsm);
-    unsigned largest = USAGE_UNFINISHED;
-    for (unsigned kind = 0; kind < USAGE_KIND_COUNT; kind++) {
-        if (usage.used[measure][kind] > usage.used[measure][largest]) largest = kind;
-    }
-    return errors[largest][measure];
+    return errors[usage_largest(usage.used[measure])][measure];
 }

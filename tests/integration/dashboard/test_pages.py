@@ -40,6 +40,7 @@ class PagesTest(BrowserTest):
             if name == "cluster":
                 self.until_text("Log writes")
                 self.until_text("Arguments on disk")
+                self.until_text("Pinned jobs given up")
             if name == "job":
                 self.until_text(f'"number": {NUMBER}')
                 self.assertIn("at line 2", self.text())

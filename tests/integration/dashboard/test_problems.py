@@ -34,6 +34,7 @@ def history(discarded=0, failed=0):
 # Each row has a rule, an input just within its threshold, and an input just beyond it. An input is either facts or lines of metrics.
 # All metrics were 0 five minutes earlier.
 BUCKET = 'log_write_seconds_bucket{le="%s"} %d\n'
+NEEDED = 'kathikon_usage_needed{{limit="{0}"}} {1}\nkathikon_usage_max{{limit="{0}"}} 100\n'
 RULES = (
     ("KathikonNoLeader", {}, {"cluster": cluster((1,), None)}),
     ("KathikonCannotCommit", 'kathikon_health{state="ready"} 1', 'kathikon_health{state="cannot_commit"} 1'),
@@ -45,8 +46,13 @@ RULES = (
     ("KathikonNodeNotReady", 'kathikon_health{state="ready"} 1', 'kathikon_health{state="cannot_forward"} 1'),
     ("KathikonVoterUnavailable", "kathikon_voters_unavailable 0", "kathikon_voters_unavailable 1"),
     ("KathikonSpaceShort", "kathikon_space_short 0", "kathikon_space_short 1"),
-    ("KathikonRoomShort", "kathikon_state_bytes 90\nkathikon_state_bytes_max 100", "kathikon_state_bytes 91\nkathikon_state_bytes_max 100"),
-    ("KathikonPayloadsNearLimit", *(f"kathikon_payload_bytes 91\nkathikon_payload_bytes_max {limit}" for limit in (102, 100))),
+    ("KathikonRoomShort", "kathikon_state_bytes 99\nkathikon_state_bytes_max 100", NEEDED.format("state_max", 91)),
+    ("KathikonPayloadsNearLimit", "kathikon_payload_bytes 99\nkathikon_payload_bytes_max 100", NEEDED.format("payload_max", 91)),
+    ("KathikonUsageHigh state_max", NEEDED.format("state_max", 70), NEEDED.format("state_max", 90)),
+    ("KathikonUsageHigh batches", NEEDED.format("batches", 70), NEEDED.format("batches", 71)),
+    ("KathikonPinnedJobsEvicted", "kathikon_evicted_jobs_total 1", "kathikon_evicted_pinned_jobs_total 1"),
+    ("KathikonHistoryShort", "kathikon_history_seconds 600", "kathikon_history_seconds 599"),
+    ("KathikonMessagesExpired", *(f"kathikon_messages_expired_total 1\nkathikon_evicted_jobs_total {count}" for count in (0, 1))),
     ("KathikonConnectionsNearLimit", *(f"kathikon_client_connections {used}\nkathikon_client_connections_max 100" for used in (90, 91))),
     ("KathikonPayloadsUnwritten", "kathikon_payload_unwritten_bytes 67108864", "kathikon_payload_unwritten_bytes 67108865"),
     ("KathikonPayloadsFragmented", *(f"kathikon_payload_allocated_bytes 3000000010\nkathikon_payload_bytes {live}\n"
@@ -92,7 +98,7 @@ class ProblemsTest(BrowserTest):
         for name in set(alerts) - set(elsewhere):
             with self.subTest(name):
                 alert, rule = alerts[name], rules[name]
-                condition = alert["expr"].partition(" or ")[0]
+                condition = re.split(r"(?<=\d) or (?!on )", alert["expr"])[0]
                 number = re.search(r"[<>=] ([\d.e]+)$", condition)
                 within = re.search(r"\[(\w+)[]:]", condition)
                 self.assertEqual(rule["severity"], alert["labels"]["severity"])

@@ -55,6 +55,12 @@ class FullMemoryTest(ApiTest):
                 self.assertIn("state_max", problem["detail"])
         self.assertEqual(self.good(post("/v1/declare", fits))["changes"], [{"kind": "queue", "name": "later", "action": "changed"}])
 
+    def test_the_rejection_and_the_usage_name_the_cause(self):
+        self.assertIn("mostly by unfinished jobs: add workers", post("/v1/jobs", {"worker": "test"}).json["detail"])
+        state = self.good(send("GET", "/v1/cluster/usage", address=ADDRESS))["limits"]["state_max"]
+        self.assertEqual(sum(state["kinds"].values()), state["used"])
+        self.assertGreater(state["kinds"]["unfinished"], state["max"])
+
     def test_postponing_all_scheduled_jobs_ends(self):
         body = {"where": {"state": "scheduled", "queue": "later"}, "schedule_in_ms": 2 * HOUR_MS}
         for _ in range(20):

@@ -26,6 +26,11 @@ SCHEDULED, SUCCEEDED, ACTIVE = (f'kube_cronjob_status_{name}{{cronjob="jobs-kath
 GONE = dict.fromkeys(HEALTHY)
 REMOVED = {name: "1 1 stale" for name in ('up{job="kathikon"}', "is_leader", "backup_time_seconds")}
 
+
+def needing(limit: str, percent: int) -> dict[str, int]:
+    return {f'usage_needed{{limit="{limit}"}}': percent, f'usage_max{{limit="{limit}"}}': 100}
+
+
 # NAME: (ALERTS, CHANGES). A pair has a value for each node, and None removes a series. These cases take steps of 3 minutes.
 MINUTES = {
     "healthy": ("", {}),
@@ -47,7 +52,18 @@ MINUTES = {
     "not compared": ("NotCompared", {"state_uncompared_seconds": 700}),
     "elections": ("ManyElections", {"term": "1+1x8"}),
     "full disk": ("SpaceShort DiskSoonFull", {"space_short": (0, 1), "disk_free_bytes": 1000}),
-    "full memory": ("RoomShort", {"state_bytes": 95}),
+    "ordinary eviction": ("", {**needing("state_max", 70), **needing("payload_max", 5), "state_bytes": 95, "payload_bytes": 95,
+                               "evicted_jobs_total": "0+900x8", "evicted_pinned_jobs_total": 7, "history_seconds": 600}),
+    "many open batches": ("UsageHigh", needing("batches", 71)),
+    "work fills the memory": ("UsageHigh RoomShort", needing("state_max", 91)),
+    "work fills payload_max": ("UsageHigh PayloadsNearLimit", needing("payload_max", 91)),
+    "a pinned job is evicted": ("PinnedJobsEvicted", {"evicted_pinned_jobs_total": "0x6 1 1"}),
+    "a new node copies old evictions": ("", {"evicted_pinned_jobs_total": (5, "_x4 0 5 5 5")}),
+    "short history": ("HistoryShort", {"history_seconds": 599}),
+    "one burst shortens the history": ("", {"history_seconds": "_x5 1+180x3"}),
+    "expired messages were evicted": ("MessagesExpired", {"messages_expired_total": "0x6 1 1", "evicted_jobs_total": "0+9x8"}),
+    "expired messages were retried": ("", {"messages_expired_total": "0x6 1 1", "evicted_jobs_total": 9}),
+    "full memory on an older release": ("RoomShort", {"state_bytes": 95}),
     "many payloads": ("PayloadsNearLimit PayloadsUnwritten", {"payload_bytes": 95, "payload_unwritten_bytes": 10**8}),
     "fragmented payloads": ("PayloadsFragmented", {"payload_allocated_bytes": 9 * 10**9, "disk_free_bytes": 8 * 10**9}),
     "damaged payloads": ("PayloadsDamaged PayloadsLost", {"payloads_damaged_total": "0+1x8", "payloads_lost_total": "0+1x8"}),

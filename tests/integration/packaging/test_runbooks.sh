@@ -12,6 +12,7 @@ for file in docs/runbooks/*.md; do
   grep -q "($name.md)" docs/runbooks/README.md || fail "the list of runbooks has no $name"
   [ "$name" != kubernetes ] || continue # tests/kubernetes/check_runbooks.sh runs that page.
   [ "$name" != expired-messages ] || continue # sqs/test_delivery.py sends that page's requests.
+  [ "$name" != limits ] || continue # cluster/test_usage.sh reads the reports that the page describes.
   grep -q "^page runbooks/$name" tests/integration/machine/follow_runbooks || fail "nobody tries $name.md"
 done
 passed 'all runbooks are listed, and tried'

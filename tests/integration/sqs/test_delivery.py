@@ -115,6 +115,7 @@ class Level5(unittest.TestCase):
         post(path, json.loads(body.replace("NAME", "short")))
         self.assertGreaterEqual(period_s(message), 14 * 86400)
         self.assertNotIn("kathikon_queue_expired_messages{", metrics())
+        self.assertRegex(metrics(), r"\nkathikon_messages_expired_total [1-9]")
 
     def test_a_lower_delay_keeps_a_fifo_group_in_order(self):
         queue = Queue("delay.fifo", FifoQueue="true", ContentBasedDeduplication="true", DelaySeconds="900")

@@ -164,6 +164,7 @@ static void ask_for_all(struct buffer *to, uint16_t type)
 {
     const struct query_page page = {.limit = 100};
     switch (type) {
+    case QUERY_USAGE:
     case QUERY_STATS: command_encode_query_plain(to, type); break;
     case QUERY_QUEUES:
     case QUERY_SESSIONS:
@@ -236,8 +237,9 @@ TEST(no_list_has_a_word_of_what_may_not_be_seen)
         if (!one) ask_for_all(fx_query(fx), types[i]);
         struct slice answer = ask(fx, NULL);
         bool is_listed = has(answer, "secret", 6);
-        bool totals = types[i] == QUERY_STATS || types[i] == QUERY_SESSIONS ||
-                      types[i] == QUERY_WORKERS || types[i] == QUERY_USERS;
+        bool totals = types[i] == QUERY_STATS || types[i] == QUERY_USAGE ||
+                      types[i] == QUERY_SESSIONS || types[i] == QUERY_WORKERS ||
+                      types[i] == QUERY_USERS;
         assert_int_equal(is_listed, !totals); /* the test would find it */
         answer = ask(fx, &as);
         assert_false(has(answer, "secret", 6));
@@ -272,12 +274,12 @@ TEST(of_a_batch_only_members_in_queues_that_are_seen_are_listed)
 TEST(totals_are_for_who_sees_all_queues)
 {
     struct fixture *fx = *state;
-    static const uint16_t totals[] = {QUERY_STATS, QUERY_SESSIONS, QUERY_WORKERS};
+    static const uint16_t totals[] = {QUERY_STATS, QUERY_USAGE, QUERY_SESSIONS, QUERY_WORKERS};
     struct limited as = seer(COMMAND_VERB_INSPECT);
     struct result_header header;
-    for (unsigned i = 0; i < 6; i++) {
-        as.all = i >= 3;
-        ask_for_all(fx_query(fx), totals[i % 3]);
+    for (unsigned i = 0; i < 8; i++) {
+        as.all = i >= 4;
+        ask_for_all(fx_query(fx), totals[i % 4]);
         assert_int_equal(result_decode(ask(fx, &as), &header), KTH_OK);
         assert_int_equal(header.status, as.all ? KTH_OK : KTH_ERR_REFUSED);
     }

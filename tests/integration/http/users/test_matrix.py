@@ -114,6 +114,7 @@ GET    /v1/history                            -.xx..xx....-
 GET    /v1/tasks                              -.xx..xx....-
 GET    /v1/history?worker=w                   -xxxxxxxx...-
 GET    /v1/history?queue=a                    -.xx.xxxx...-
+GET    /v1/cluster/usage                      -xxxxxxxx...-
 GET    /v1/cluster/backup                     -xxxxxxxxxx.-
 POST   /v1/cluster/transfer                   -xxxxxxxxxx.-  {{"node": 1}}
 POST   /v1/cluster/snapshot                   -xxxxxxxxxx.-

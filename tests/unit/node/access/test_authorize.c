@@ -90,6 +90,7 @@ static const struct expected {
     {QUERY_ERRORS, "y..y", "y..y", "y..y"},
     {QUERY_SESSIONS, "y..y", "y..y", "y..y"},
     {QUERY_STATS, "y..y", "y..y", "y..y"},
+    {QUERY_USAGE, "y..y", "y..y", "y..y"},
     {QUERY_WORKERS, "y..y", "y..y", "y..y"},
     /* And these for the node (node/service/history_sampler.c). */
     {QUERY_HISTORY, "y..y", "y..y", "y..y"},

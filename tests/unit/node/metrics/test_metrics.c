@@ -73,6 +73,22 @@ TEST(numbers_and_labels_stand_as_prometheus_reads_them)
     assert_null(strstr(text, "kathikon_jobs{")); /* there is no state yet */
 }
 
+TEST(evictions_and_the_history_are_absent_until_they_are_known)
+{
+    fill();
+    metrics.has_state = true;
+    write_text();
+    assert_null(strstr(text, "\nkathikon_evicted"));
+    metrics.usage.counts_evictions = true;
+    write_text();
+    expect_line("kathikon_evicted_pinned_jobs_total 0");
+    assert_null(strstr(text, "\nkathikon_history_seconds"));
+    metrics.now_ms = 3500;
+    metrics.usage.evicted = (struct evictions){.jobs = 1, .finished_ms = 1000};
+    write_text();
+    expect_line("kathikon_history_seconds 2.500");
+}
+
 TEST(a_label_may_hold_any_text)
 {
     static const uint64_t totals[HISTORY_COUNTS] = {[HISTORY_FAILED] = 17};

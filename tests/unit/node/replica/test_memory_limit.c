@@ -111,6 +111,7 @@ TEST(a_leader_says_once_that_room_is_short_and_that_it_is_back)
     replica->options.state_bytes_max = used + used / 20;
     cluster_run(cluster, 1000);
     assert_non_null(cluster_note(cluster, leader, "room_short"));
+    assert_non_null(strstr(cluster_note(cluster, leader, "room_short"), "unfinished jobs: add"));
     replica->options.state_bytes_max = used + used / 10; /* not enough to take it back */
     cluster_run(cluster, 1000);
     assert_null(cluster_note(cluster, leader, "room_back"));

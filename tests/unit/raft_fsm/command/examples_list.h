@@ -51,6 +51,7 @@
     X(query_queue_history)  \
     X(query_vitals)         \
     X(query_claimers)       \
+    X(query_usage)          \
     X(level)                \
     X(room)                 \
     X(extend_2)             \
@@ -130,6 +131,7 @@
     X(result_workers)      \
     X(result_tasks)        \
     X(result_claimers)     \
+    X(result_usage)        \
     X(result_opened)       \
     X(result_wish)         \
     X(result_stats)        \

@@ -101,6 +101,25 @@ void example_result_claimers(struct buffer *to)
     result_end(to, begin);
 }
 
+void example_query_usage(struct buffer *to)
+{
+    command_encode_query_plain(to, QUERY_USAGE);
+}
+
+void example_result_usage(struct buffer *to)
+{
+    const struct usage_result usage = {
+        .report = {.limits = {{1000, 700, 200, {[USAGE_HISTORY] = 500, [USAGE_OTHER] = 200}}},
+                   .counts_evictions = true,
+                   .evicted = {9, 2, 3, 1700000000000}},
+        .open_batches = 4,
+        .oldest_open_ms = 1600000000000,
+    };
+    size_t begin = result_begin(to, QUERY_USAGE);
+    usage_result_encode(to, &usage);
+    result_end(to, begin);
+}
+
 void example_result_errors(struct buffer *to)
 {
     const struct error_row row = {
@@ -218,8 +237,10 @@ bool figures_result_read(uint16_t type, struct slice bytes)
     struct reader body;
     struct error_row error;
     struct vitals_row vitals;
+    struct usage_result usage;
     reader_init(&body, bytes);
     if (type == QUERY_CLAIMERS) return claimers_read(&body);
+    if (type == QUERY_USAGE) return usage_result_decode(bytes, &usage) == KTH_OK;
     if (type == QUERY_TASKS) return tasks_read(&body);
     if (type == QUERY_HISTORY) return history_read(&body) && reader_done(&body);
     for (uint16_t left = read_u16(&body); left > 0; left--) {

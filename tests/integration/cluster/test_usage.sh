@@ -1,0 +1,36 @@
+#!/usr/bin/env bash
+# Tests that the CLI, the metrics and the log report pinned jobs that were given up, and what fills a full cluster.
+# shellcheck source=tests/integration/shell/common.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
+# shellcheck source=tests/integration/shell/cluster.sh
+. "$root/tests/integration/shell/cluster.sh"
+
+cluster_make c 1 'state_max = 16M' 'payload_max = 0'
+cluster_start c 1
+export KATHIKON_NODES=${nodes_c:?}
+url=http://127.0.0.1:$((${KATHIKON_NODES##*:} + 80))
+usage_is() { "$kathikon" stats --json | jq -e ".usage | $1" >/dev/null; }
+enqueue() { head -c 400000 /dev/urandom | "$kathikon" enqueue task --args-file - "$@"; }
+
+within 30 usage_is '.limits.state_max.max == 16777216 and .evicted_jobs == 0 and .history_since_ms == null' || fail 'a new cluster has no report'
+for key in {1..6}; do enqueue --unique "$key" --unique-until 1d >/dev/null || fail 'cannot enqueue'; done
+post() { curl -fsS -H 'Content-Type: application/json' -d @- "$url/v1/jobs/$1"; }
+for _ in {1..6}; do
+  post claim <<<'{"queues": ["default"]}' | jq '{jobs: [.jobs[] | {id, token}]}' | post complete >/dev/null || fail 'cannot complete a job'
+done
+for _ in {1..60}; do enqueue >"$scratch/out" 2>&1 || break; done
+expect_text "$scratch/out" 'mostly by unfinished jobs: add workers'
+within 30 usage_is '.evicted_pinned_jobs > 0 and .history_since_ms > 0' || fail "no pinned job was given up: $("$kathikon" stats)"
+within 30 contains "$scratch/c/1.log" 'event=pinned_jobs_evicted' || fail 'the log does not report the pinned jobs'
+curl -fsS "$url/metrics" >"$scratch/out"
+grep -q '^kathikon_evicted_pinned_jobs_total [1-6]$' "$scratch/out" || fail 'the metrics do not report the pinned jobs'
+passed 'a backlog that displaces timed keys is reported'
+
+for command in stats 'cluster status'; do
+  # shellcheck disable=SC2086 # The command has several words.
+  "$kathikon" $command >"$scratch/out" 2>&1
+  expect_text "$scratch/out" 'of the state_max limit is needed, mostly by unfinished jobs'
+  expect_text "$scratch/out" 'The history reaches back to'
+done
+[ "$("$kathikon" stats 2>/dev/null | grep -cE 'queues|cancelled|memory|level')" = 4 ] || fail 'the report matches a search for a released label'
+passed 'both commands show the limit and its cause'
