@@ -72,6 +72,11 @@ FLEET_LOAD  := $(B)/tests/bench/fleet/load_main
 $(FLEET_LOAD): $(FLEET_LOAD).o $(FLEET_MODEL) $(call objects,tests/bench/fleet/network.c tests/support/prng.c raft_fsm/base/assert.c)
 	$(say) LINK $@
 	$(call link,-lgnutls)
+FLEET_TRACE := $(B)/tests/bench/fleet/trace_main
+$(FLEET_TRACE): $(FLEET_TRACE).o $(FLEET_MODEL)
+	$(say) LINK $@
+	$(call link)
+$(call passed,tests/integration/clients/test_fleet_rhythm.sh): $(FLEET_TRACE) $(FLEET_LOAD)
 bench-fleet: $(B)/kathikond $(FLEET_LOAD)
 	@$(TEST_ENV) tests/bench/fleet/run.py $(BENCH_OPTIONS)
 
