@@ -8,14 +8,23 @@
 #include <unistd.h>
 
 #include "node/config/certificates.h"
+#include "node/system/connection_limits.h"
 #include "raft_fsm/base/assert.h"
+#include "raft_fsm/fsm.h"
 #include "rpc/api/api.h"
+#include "rpc/api/upstream/session_pool.h"
+#include "rpc/client/os.h"
 #include "rpc/net/address.h"
 #include "rpc/sqs/sqs.h"
 
 /* Maximum number of new sockets that can wait for the node's loop thread to adopt them. The limit
  * is high because many users may sign in at once. */
 #define ADOPTED_MAX 512u
+
+_Static_assert((NODE_CONN_CHANNELS_MAX - 1) * NODE_CONN_LONG_POLLS_MAX >=
+                       HTTP_CONNECTIONS_MAX / 4 * 3 &&
+                   LEASE_SESSIONS_MAX >= HTTP_CONNECTIONS_MAX,
+               "one access token can use all wait slots");
 
 struct http_thread {
     /* Owned by the node's loop thread. */
@@ -24,7 +33,7 @@ struct http_thread {
     void (*closed)(void *context);
     void *closed_context;
 
-    _Atomic uint64_t cluster_id; /* Written by the node's loop thread, read by the HTTP thread. */
+    struct api_node_state node; /* Written by the node's loop thread, read by the HTTP thread. */
 
     /* Shared by both threads and protected by the lock. */
     uv_mutex_t lock;
@@ -67,12 +76,6 @@ static int open_fd(void *context)
     (void)close(ends[0]);
     (void)close(ends[1]);
     return -1;
-}
-
-static uint64_t get_cluster_id(void *context)
-{
-    struct http_thread *http = context;
-    return atomic_load_explicit(&http->cluster_id, memory_order_relaxed);
 }
 
 static void on_api_stopped(void *context)
@@ -182,7 +185,8 @@ static enum kth_status start_api(struct http_thread *http, const struct http_thr
         .local_only = given->local_only,
         .hosts = http->hosts,
         .open_fd = open_fd,
-        .cluster_id = get_cluster_id,
+        .node = &http->node,
+        .stats = given->stats,
         .context = http,
         .always_send_from = config->audit_log[0] != '\0',
         .protocol = http->sqs,
@@ -202,7 +206,7 @@ enum kth_status http_thread_open(const struct http_thread_options *options,
         return error_set(err, KTH_ERR_NOMEM, "out of memory while opening the HTTP port");
     }
     http->server = options->server;
-    atomic_init(&http->cluster_id, options->cluster_id);
+    atomic_init(&http->node.cluster_id, options->cluster_id);
     int code = uv_mutex_init(&http->lock);
     KTH_ASSERT(code == 0);
     code = uv_loop_init(&http->loop);
@@ -227,10 +231,14 @@ uint16_t http_thread_port(const struct http_thread *http)
     return http->port;
 }
 
-void http_thread_set_cluster(struct http_thread *http, uint64_t cluster_id, int64_t clock_error_ms)
+void http_thread_publish(struct http_thread *http, uint64_t cluster_id,
+                         const struct replica *replica)
 {
-    sqs_set_clock_error(http->sqs, clock_error_ms);
-    atomic_store_explicit(&http->cluster_id, cluster_id, memory_order_relaxed);
+    const struct fsm *fsm = replica_state(replica);
+    sqs_set_clock_error(http->sqs, replica_clock_error_ms(replica));
+    atomic_store_explicit(&http->node.cluster_id, cluster_id, memory_order_relaxed);
+    atomic_store_explicit(&http->node.alive_ms, os_now_ms(), memory_order_relaxed);
+    if (fsm != NULL) atomic_store_explicit(&http->node.level, fsm_level(fsm), memory_order_relaxed);
 }
 
 void http_thread_reload(struct http_thread *http)

@@ -57,8 +57,7 @@ static void on_prepare(uv_prepare_t *prepare)
     if (node->replica == NULL) return;
     const struct service *service = &node->service.service;
     if (node->http != NULL) {
-        http_thread_set_cluster(node->http, service->ops->cluster_id(service),
-                                replica_clock_error_ms(node->replica));
+        http_thread_publish(node->http, service->ops->cluster_id(service), node->replica);
     }
     /* Send to the followers first, so that they write the entries in parallel with this node.
      * Responses to clients are sent during the write. */

@@ -5,6 +5,8 @@ x-node: &node
   restart: on-failure
   stop_grace_period: 60s
   mem_limit: 1g
+  # Enough open files for the connections that fit in 2 GiB. With a higher mem_limit, use 65536.
+  ulimits: {nofile: 16384}
   environment: &environment
     KATHIKON_DATA: /var/lib/kathikon/node
     KATHIKON_MEMBERS: 1=node1:7700 2=node2:7700 3=node3:7700

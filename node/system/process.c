@@ -117,6 +117,8 @@ const char *process_zone_directory(const char *usual)
 uint64_t process_fds(void)
 {
     uint64_t count = 0;
+    struct stat info;
+    if (stat("/proc/self/fd", &info) == 0 && info.st_size > 0) return (uint64_t)info.st_size;
     DIR *dir = opendir("/proc/self/fd");
     if (dir == NULL) return 0;
     while (readdir(dir) != NULL) { /* NOLINT(concurrency-mt-unsafe) */

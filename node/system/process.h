@@ -47,8 +47,8 @@ struct process_usage {
 
 struct process_usage process_usage(void);
 
-/* Returns the number of open file descriptors. This lists them all, so it is slow if many are
- * open. */
+/* Returns the number of open file descriptors. Before Linux 6.2, this lists them all, so it is
+ * slow if many are open. */
 uint64_t process_fds(void);
 
 /* Returns the first directory that has time zone files: $TZDIR, @usual, or the copy that a release

@@ -15,6 +15,7 @@
 #include "rpc/api/problem.h"
 #include "rpc/api/protocol.h"
 #include "rpc/api/routes.h"
+#include "rpc/api/wait_slot.h"
 #include "rpc/client/os.h"
 #include "rpc/http/origin.h"
 #include "rpc/http/target.h"
@@ -125,6 +126,7 @@ void api_request_free(struct api_request *request)
     /* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): a freed request has left the list */
     struct api *api = request->api;
     if (request->exchange == NULL) api->detached_count--;
+    wait_slot_release(request);
     ring_remove(&request->link);
     node_conn_cancel(&request->upstream);
     if (request->free_state != NULL) request->free_state(request->handler_state);
@@ -236,15 +238,16 @@ static bool check_origin(struct api *api, struct exchange *exchange, const struc
 
 /* Names the node's cluster in the response, and compares it with the cluster that the client
  * expects, if any. Returns false if the request was rejected. */
-static bool check_cluster(const struct api *api, struct exchange *exchange)
+static bool check_cluster(struct api *api, struct exchange *exchange)
 {
     char text[128];
-    uint64_t id = api->options.cluster_id(api->options.context);
+    uint64_t id = api->options.node->cluster_id;
     const char *header = exchange_header(exchange, CLUSTER_HEADER);
-    if (id != 0) {
-        (void)snprintf(text, sizeof text, "%016" PRIx64, id);
-        exchange_add_header(exchange, CLUSTER_HEADER, text);
+    if (id != api->cluster_id) {
+        api->cluster_id = id;
+        (void)snprintf(api->cluster_text, sizeof api->cluster_text, "%016" PRIx64, id);
     }
+    if (id != 0) exchange_add_header(exchange, CLUSTER_HEADER, api->cluster_text);
     if (header == NULL) return true;
     if (strlen(header) != CLUSTER_DIGITS ||
         strspn(header, "0123456789abcdefABCDEF") != CLUSTER_DIGITS) {
@@ -399,6 +402,7 @@ enum kth_status api_start(const struct api_options *options, struct api **api_ou
         .tls = options->tls,
         .limits = options->limits,
         .hsts_s = options->hsts_s,
+        .stats = options->stats,
         .events = &events,
         .context = api,
     };

@@ -1,7 +1,7 @@
 /* api.h - The HTTP port, which serves the JSON API, metrics and probes. README.md describes the
  * design.
  *
- * The API runs on a dedicated event loop, which can be on any thread. It talks to the node only
+ * The API runs on a dedicated event loop, which can be on any thread. It calls the node only
  * through the client protocol. */
 #ifndef KTH_RPC_API_API_H
 #define KTH_RPC_API_API_H
@@ -11,6 +11,13 @@
 
 struct api;
 struct api_protocol;
+
+/* What the node publishes at the end of each iteration of its event loop. */
+struct api_node_state {
+    _Atomic uint64_t cluster_id; /* 0 if the node is not in a cluster yet. */
+    _Atomic uint64_t level;      /* The cluster's feature level, as far as the node knows. */
+    _Atomic uint64_t alive_ms;   /* The time of the iteration, on the os_now_ms() clock. */
+};
 
 struct api_options {
     uv_loop_t *loop;
@@ -27,8 +34,9 @@ struct api_options {
      * behalf of users who are identified by a client certificate. */
     struct token pass;
     int (*open_fd)(void *context); /* Opens an in-process socket to the node; see node_conn.h. */
-    uint64_t (*cluster_id)(void *context); /* Returns the node's cluster id, or 0 if it has none. */
     void *context;
+    const struct api_node_state *node; /* Must outlive the API. */
+    struct http_stats *stats;          /* Must outlive the API. May be NULL. */
     bool always_send_from; /* Sends the HTTP client's address with every call; see call_engine.h. */
     struct api_protocol *protocol; /* See protocol.h. Must outlive the API. May be NULL. */
     struct http_limits limits;

@@ -19,6 +19,10 @@ struct api {
     struct ring requests;    /* All open requests. */
     uint32_t detached_count; /* The open requests that have outlived their client. */
     struct buffer unpacked;  /* The storage for api_request.unpacked. */
+    uint32_t pooled_claims;  /* The open requests that claim with a pooled session. */
+    uint32_t pooled_waits;   /* How many of those requests have a wait slot. */
+    uint64_t cluster_id;     /* The id that cluster_text shows. */
+    char cluster_text[17];
     bool stopping;
     uv_timer_t grace; /* Aborts the open requests when the shutdown grace period ends. */
     void (*stopped)(void *context);

@@ -105,6 +105,7 @@ void auth_with_token(struct api_request *request, const struct token *token,
     request->on_authenticated = then;
     request->api_client = api_clients_acquire(&request->api->api_clients, token, is_urgent);
     if (request->api_client == NULL) {
+        exchange_count_limit(request->exchange, HTTP_LIMIT_ACCESS_TOKENS);
         api_reject(
             request, KTH_ERR_OVERLOADED, NULL,
             "too many different access tokens are in use on this node's HTTP port; retry later");

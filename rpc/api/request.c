@@ -11,6 +11,7 @@
 #include "rpc/api/api_internal.h"
 #include "rpc/api/auth.h"
 #include "rpc/api/protocol.h"
+#include "rpc/api/wait_slot.h"
 #include "rpc/client/new_id.h"
 #include "rpc/client/os.h"
 #include "rpc/client/values/idempotency_key.h"
@@ -185,8 +186,7 @@ static void submit(struct api_request *request, bool held)
         request->stale && command_is_query(command_type_peek(buffer_slice(&call->command)));
     if (node_conn_submit(&request->api_client->node_conn, &request->upstream, held)) return;
     call->status = KTH_ERR_OVERLOADED;
-    (void)snprintf(call->message, sizeof call->message,
-                   "too many requests are waiting on this node; retry later");
+    (void)snprintf(call->message, sizeof call->message, API_TOO_MANY_WAITING);
     finish_call(request);
 }
 
@@ -239,21 +239,13 @@ uint64_t api_run_until(const struct api_request *request, uint64_t run_ms)
     return now_ms + (half_ms < run_ms ? half_ms : run_ms);
 }
 
-bool api_reserve_wait_slot(struct api_request *request)
-{
-    if (exchange_reserve_wait_slot(request->exchange)) return true;
-    api_reject(request, KTH_ERR_OVERLOADED, NULL,
-               "too many requests are waiting on this node; retry later");
-    return false;
-}
-
 void api_call_long_poll(struct api_request *request, uint32_t wait_ms,
                         void (*encode)(struct api_request *request, uint32_t wait_ms,
                                        struct buffer *to),
                         void (*then)(struct api_request *request))
 {
     struct call *call = &request->upstream.call;
-    if (wait_ms > 0 && !api_reserve_wait_slot(request)) return;
+    if (wait_ms > 0 && !wait_slot_reserve(request)) wait_ms = 0;
     (void)api_command(request);
     request->then = then;
     request->encode = encode;

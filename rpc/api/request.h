@@ -27,7 +27,8 @@
 /* The largest run_ms that a client may request; see api_run_until(). */
 #define API_RUN_MS 2000u
 
-#define API_MEMORY_FULL "this node has reached its memory limit for HTTP responses; retry later"
+#define API_TOO_MANY_WAITING "too many requests are waiting on this node; retry later"
+#define API_MEMORY_FULL      "this node has reached its memory limit for HTTP responses; retry later"
 #define API_LEADER_BEFORE_0_5 \
     "this request needs release 0.5 or later on the leader; upgrade all nodes"
 
@@ -67,6 +68,8 @@ struct api_request {
     /* For a long poll: encodes the query again for each attempt, with the remaining wait time. */
     void (*encode)(struct api_request *request, uint32_t wait_ms, struct buffer *to);
     uint64_t wait_until_ms;
+    enum { SLOT_UNNEEDED, SLOT_HELD, SLOT_DENIED } slot; /* See wait_slot.h. */
+    bool is_pooled_claim;                                /* Counts in api->pooled_claims. */
     bool handles_errors; /* If set, api_call() calls its continuation after an error too. */
 
     /* Called when the port starts closing, so that a waiting request can respond now. May be
@@ -116,12 +119,10 @@ void api_note_progress(struct api_request *request, const struct call *call);
 bool api_call_parallel(struct api_request *request, struct node_call *upstream, void *owner,
                        void (*done)(struct call *call));
 
-/* Reserves a slot for a long poll. If none is free, rejects the request and returns false. */
-bool api_reserve_wait_slot(struct api_request *request);
-
 /* Works like api_call(), for a long poll, which the node may hold for up to @wait_ms. Extends the
  * request's deadline by @wait_ms, and stores @encode as request->encode. If the HTTP port starts
- * closing during the wait, the query is sent again without a wait. */
+ * closing during the wait, the query is sent again without a wait. If the result is not final,
+ * @then must call wait_slot_reject_if_denied(). */
 void api_call_long_poll(struct api_request *request, uint32_t wait_ms,
                         void (*encode)(struct api_request *request, uint32_t wait_ms,
                                        struct buffer *to),

@@ -19,6 +19,7 @@
 #include "raft_fsm/base/buffer.h"
 #include "raft_fsm/base/bytes.h"
 #include "rpc/http/origin.h"
+#include "rpc/http/stats.h"
 #include "rpc/net/address.h"
 
 struct exchange;
@@ -144,10 +145,13 @@ bool exchange_has_memory(const struct exchange *exchange, uint64_t bytes);
  * again whenever @draft has grown. @draft must stay valid until on_end. */
 void exchange_count_draft(struct exchange *exchange, const struct buffer *draft);
 
+/* Records in the server's statistics that @limit has affected this request. */
+void exchange_count_limit(const struct exchange *exchange, enum http_limit limit);
+
 /* ---- Waiting ---- */
 
 /* Reserves a slot for a long-lived request, such as a long poll. Returns false if all
- * http_limits.waiting slots are in use, in which case the caller should reject the request. */
+ * http_limits.waiting slots are in use, in which case the request must not wait. */
 bool exchange_reserve_wait_slot(struct exchange *exchange);
 
 /* Sets the response deadline to @ms from now. If there is no response by then, the server calls

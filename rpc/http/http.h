@@ -48,7 +48,7 @@ struct http_limits {
     uint32_t waiting;
     uint32_t head_bytes; /* Maximum size of a request head. Default 16 KiB. */
     /* Time to receive a request head, counted from the connect or, for later requests, from their
-     * first byte. Default 60 s. */
+     * first byte. The server may take half as long to notice that byte. Default 60 s. */
     uint32_t head_ms;
     /* Idle time between requests. The default of 75 s exceeds the 60 s for which load balancers
      * keep connections. */
@@ -71,6 +71,7 @@ struct http_options {
     /* The max-age of the Strict-Transport-Security header, or 0 to omit the header. Browsers apply
      * the header to every port of the host. */
     uint32_t hsts_s;
+    struct http_stats *stats;         /* Must outlive the server. May be NULL. */
     const struct http_events *events; /* Must outlive the server. */
     void *context;                    /* Passed to the event callbacks. */
 };

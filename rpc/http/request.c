@@ -110,6 +110,7 @@ static void put_piece(struct exchange *exchange, struct slice piece)
     buffer_put(bytes, piece.data, piece.size);
     exchange_count_memory(exchange);
     if (bytes->failed || !exchange_has_memory(exchange, 0)) {
+        exchange_count_limit(exchange, HTTP_LIMIT_MEMORY);
         exchange_reject(exchange, 503,
                         "the server has no memory left for request bodies; retry later");
     }
@@ -157,6 +158,7 @@ static void dispatch(struct exchange *exchange)
     exchange->stage = STAGE_DISPATCHED;
     exchange_verify_certificate(exchange);
     if (http->busy_count > most - most / HTTP_RESERVE_DIVISOR && !exchange_is_urgent(exchange)) {
+        exchange_count_limit(exchange, HTTP_LIMIT_REQUESTS);
         exchange_reject(exchange, 503, "too many concurrent requests; retry later");
         return;
     }

@@ -102,20 +102,17 @@ static bool needs_new_certificate(const struct exchange *exchange)
            exchange->response.status >= 400;
 }
 
-/* Adds the Connection or Keep-Alive header. The advertised timeout is 90% of the real one, so that
- * a client does not send a request just as the server closes the connection. */
+/* Adds the Connection or Keep-Alive header. */
 static bool add_keep_alive(const struct exchange *exchange, struct MHD_Response *response)
 {
     const struct http *http = exchange->connection->http;
     const char *requested = exchange_header(exchange, MHD_HTTP_HEADER_CONNECTION);
-    char value[32];
     if (exchange->is_last || http->draining || needs_new_certificate(exchange)) {
         return MHD_add_response_header(response, MHD_HTTP_HEADER_CONNECTION, "close") == MHD_YES;
     }
-    uint32_t seconds = http->options.limits.idle_ms / 1000 * 9 / 10;
-    if (seconds == 0 || (requested != NULL && strcasecmp(requested, "close") == 0)) return true;
-    (void)snprintf(value, sizeof value, "timeout=%" PRIu32, seconds);
-    return MHD_add_response_header(response, "Keep-Alive", value) == MHD_YES;
+    if (requested != NULL && strcasecmp(requested, "close") == 0) return true;
+    return http->keep_alive[0] == '\0' ||
+           MHD_add_response_header(response, "Keep-Alive", http->keep_alive) == MHD_YES;
 }
 
 /* Adds the HSTS header, but never over plain HTTP (RFC 6797, section 7.2). */

@@ -32,7 +32,7 @@ void socket_watcher_close(struct socket_watcher *watcher, uv_close_cb closed, vo
 bool socket_watch_begin(struct socket_watcher *watcher, struct socket_watch *watch, int fd,
                         bool for_reading);
 
-/* Stops watching @fd. Call this before closing @fd or handing it back to libmicrohttpd. */
+/* Stops watching @fd. Call this before closing @fd. */
 void socket_watch_end(struct socket_watcher *watcher, int fd);
 
 #endif

@@ -30,7 +30,7 @@ static void on_ready(uv_poll_t *poll, int status, int events)
     int listener = acceptor->listeners.fds[poll - acceptor->polls];
     (void)status;
     (void)events;
-    for (unsigned i = 0; i < ACCEPTOR_BURST_MAX && acceptor->closed == NULL; i++) {
+    for (unsigned i = 0; i < acceptor->burst_max && acceptor->closed == NULL; i++) {
         int fd = accept4(listener, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
         if (fd >= 0) {
             acceptor->on_connection(acceptor->context, fd);
@@ -49,6 +49,7 @@ void acceptor_open(struct acceptor *acceptor, uv_loop_t *loop, const struct list
     *acceptor = (struct acceptor){
         .listeners = *listeners,
         .spare_fd = spare_open(),
+        .burst_max = ACCEPTOR_BURST_MAX,
         .open_count = listeners->count,
         .on_connection = on_connection,
         .context = context,

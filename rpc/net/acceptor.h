@@ -1,7 +1,7 @@
 /* acceptor.h - Accepts connections on the listening sockets of one port.
  *
  * A TLS handshake costs as much as twenty requests, so a burst of connections could starve the
- * event loop. Each socket therefore accepts at most ACCEPTOR_BURST_MAX connections per iteration,
+ * event loop. Each socket therefore accepts at most `burst_max` connections per iteration,
  * and the rest wait in the kernel's backlog. If the process is out of file descriptors, new
  * connections are closed immediately. Loop thread only. */
 #ifndef KTH_RPC_NET_ACCEPTOR_H
@@ -17,6 +17,7 @@ struct acceptor { /* Embedded in its owner. */
     uv_poll_t polls[ADDRESS_LIST_MAX];
     struct listeners listeners;
     int spare_fd; /* Closed briefly to accept a connection when no other descriptor is free. */
+    uint32_t burst_max; /* ACCEPTOR_BURST_MAX, unless the owner changes it. */
     uint32_t open_count;
     void (*on_connection)(void *context, int fd);
     void (*closed)(void *context);

@@ -13,6 +13,8 @@ image:
 replicas: 3
 
 # Each node's memory request and limit, in Mi or Gi. The chart derives state_max and memory_max from this value.
+# Each Gi allows 4,096 HTTP connections, up to 8Gi. A node raises its own limit on open files to match, which takes a hard limit
+# of 43,000 in the container runtime.
 memory: 2Gi
 # Each node's CPU request. The nodes have no CPU limit, because throttling delays heartbeats.
 cpu: 500m

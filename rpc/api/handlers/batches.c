@@ -8,6 +8,7 @@
 #include "rpc/api/bulk/list.h"
 #include "rpc/api/parse/new_job.h"
 #include "rpc/api/routes.h"
+#include "rpc/api/wait_slot.h"
 #include "rpc/json/job_json.h"
 
 static const char *const when_words[] = {
@@ -88,6 +89,11 @@ static void on_batch(struct api_request *request)
 
 static void on_shown(struct api_request *request)
 {
+    struct reader reader;
+    struct batch_row row;
+    reader_init(&reader, request->upstream.call.body);
+    bool is_pending = batch_row_next(&reader, &row) && row.ended_ms == 0;
+    if (is_pending && wait_slot_reject_if_denied(request)) return;
     if (!api_reject_if_memory_full(request)) on_batch(request);
 }
 

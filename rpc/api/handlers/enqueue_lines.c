@@ -48,7 +48,7 @@ static bool add_imported(struct ndjson_line *line, struct slice value, struct bu
                          struct field_error *fault)
 {
     const struct api_options *options = &line->request->api->options;
-    const struct command_import import = {.cluster_id = options->cluster_id(options->context)};
+    const struct command_import import = {.cluster_id = options->node->cluster_id};
     struct imported_job again;
     struct job_import job;
     bool is_unfinished = imported_job_read(value, &line->texts, &line->memory, &again, fault);

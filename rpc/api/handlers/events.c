@@ -10,6 +10,7 @@
 #include "raft_fsm/command/result.h"
 #include "rpc/api/api_internal.h"
 #include "rpc/api/routes.h"
+#include "rpc/api/wait_slot.h"
 #include "rpc/client/os.h"
 #include "rpc/json/json_read.h"
 
@@ -52,6 +53,15 @@ static void put_event(struct json_out *out, const struct event_row *row)
 
 /* ---- A page ---- */
 
+/* Returns true if even an empty page is useful to the client. A query scans a limited number of
+ * events, so a client that is far behind needs the new cursor to reach its events. */
+static bool has_advanced(const struct api_request *request, const struct events_result *result)
+{
+    const struct event_stream *stream = request->handler_state;
+    uint64_t from = stream->query.cursor;
+    return result->behind || (result->cursor > from && result->cursor - from >= KTH_PAGE_MAX);
+}
+
 static void on_page(struct api_request *request)
 {
     struct reader reader;
@@ -59,9 +69,13 @@ static void on_page(struct api_request *request)
     struct event_row row;
     reader_init(&reader, request->upstream.call.body);
     bool good = events_result_next(&reader, &result);
+    uint16_t count = read_u16(&reader);
+    if (good && count == 0 && !has_advanced(request, &result) &&
+        wait_slot_reject_if_denied(request))
+        return;
     struct json_out *out = api_object(request);
     json_add_array(out, "events");
-    for (uint16_t left = read_u16(&reader); left > 0 && event_row_next(&reader, &row); left--) {
+    for (uint16_t left = count; left > 0 && event_row_next(&reader, &row); left--) {
         put_event(out, &row);
     }
     if (!good || !reader_done(&reader)) {
@@ -294,7 +308,8 @@ void events_list(struct api_request *request)
     buffer_init(&stream->body, REQUEST_RESPONSE_MAX);
     if (!read_query(request, stream, &wait_ms)) return;
     if (wants_stream(request)) {
-        if (!api_reserve_wait_slot(request)) return;
+        (void)wait_slot_reserve(request);
+        if (wait_slot_reject_if_denied(request)) return;
         exchange_set_deadline(request->exchange, BEGIN_MS, on_late);
         follow(request);
     } else {

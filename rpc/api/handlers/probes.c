@@ -11,6 +11,9 @@
 #define METRICS    "text/plain; version=0.0.4; charset=utf-8"
 #define LOOP_MS    1000u /* A node whose event loop stalls this long is unhealthy. */
 #define METRICS_MS 5000u
+/* An event loop that ran this recently is healthy without a query. Every idle worker checks its node
+ * during each long poll. The time is short, so that workers leave a stalled node just as quickly. */
+#define ALIVE_MS 20u
 
 static void respond(struct api_request *request, unsigned code, const char *type, struct slice text)
 {
@@ -53,7 +56,7 @@ void node_health(struct api_request *request)
 {
     /* A stopping node accepts no queries. Report it as healthy so that it is not killed during a
      * graceful shutdown. */
-    if (request->api->stopping) {
+    if (request->api->stopping || os_now_ms() < request->api->options.node->alive_ms + ALIVE_MS) {
         respond(request, 200, TEXT, slice_text("ok"));
     } else {
         send_query(request, NODE_ABOUT_HEALTH, LOOP_MS);

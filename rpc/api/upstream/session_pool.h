@@ -13,7 +13,8 @@
 #include "rpc/api/upstream/node_conn.h"
 #include "rpc/net/ring.h"
 
-#define LEASE_SESSIONS_MAX 8192u
+/* One session for each connection of the largest HTTP port; wait_slot.c has further limits. */
+#define LEASE_SESSIONS_MAX 32768u
 
 struct lease_session {
     struct ring link;

@@ -24,6 +24,7 @@
 static uv_loop_t loop;
 static struct fake_server *node;
 static struct api *api;
+static struct api_node_state node_state;
 static uint32_t attempts; /* Only the thread of a running fake node uses this counter. */
 
 static void lose_first_result(struct fake_server *server, const struct fake_request *request,
@@ -63,22 +64,15 @@ static int connect_to_node(void *context)
     return connect_to(node->port);
 }
 
-static uint64_t cluster_id(void *context)
-{
-    (void)context;
-    return node->cluster_id;
-}
-
 static int start(void **state)
 {
-    const struct api_options options = {.loop = &loop,
-                                        .listen = "127.0.0.1:0",
-                                        .open_fd = connect_to_node,
-                                        .cluster_id = cluster_id};
+    const struct api_options options = {
+        .loop = &loop, .listen = "127.0.0.1:0", .open_fd = connect_to_node, .node = &node_state};
     struct error err;
     (void)state;
     attempts = 0;
     node = fake_server_start(lose_first_result, NULL);
+    node_state.cluster_id = node->cluster_id;
     assert_int_equal(uv_loop_init(&loop), 0);
     assert_int_equal(api_start(&options, &api, &err), KTH_OK);
     return 0;

@@ -1,0 +1,27 @@
+/* connection_limits.h - Derives the ports' connection limits from memory and open files. */
+#ifndef KTH_NODE_SYSTEM_CONNECTION_LIMITS_H
+#define KTH_NODE_SYSTEM_CONNECTION_LIMITS_H
+
+#include <stdint.h>
+
+/* File descriptors reserved for files, peers and connections to the leader. */
+#define FDS_RESERVED 256u
+
+#define HTTP_CONNECTIONS_MIN 4096u
+#define HTTP_CONNECTIONS_MAX 32768u
+
+struct connection_limits {
+    uint64_t clients;
+    uint64_t http; /* 0 if there is no HTTP port. */
+};
+
+/* Returns the number of HTTP connections for a machine with @memory_bytes. */
+uint64_t connection_limits_http(uint64_t memory_bytes);
+
+/* Returns the number of file descriptors that a node with @limits needs. */
+uint64_t connection_limits_fds(struct connection_limits limits);
+
+/* Returns @wanted, reduced to fit in @fds descriptors, which must be more than FDS_RESERVED. */
+struct connection_limits connection_limits_fit(struct connection_limits wanted, uint64_t fds);
+
+#endif

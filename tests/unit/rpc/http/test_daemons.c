@@ -1,0 +1,189 @@
+/* test_daemons.c - Tests a server whose connections need several libmicrohttpd daemons. */
+#include <sys/socket.h>
+
+#include "rpc/http/connection.h"
+#include "rpc/http/daemons.h"
+#include "tests/support/test.h"
+#include "tests/unit/rpc/http/certificates.h"
+#include "tests/unit/rpc/http/stub_server.h"
+
+#define HEAD    " HTTP/1.1\r\nHost: me\r\n"
+#define CLIENTS (2 * DAEMON_CONNECTIONS + 4)
+
+enum role { IDLE, WAITING, IN_HEAD, IN_BODY, ROLES };
+
+static struct papers papers;
+static struct guest *clients[CLIENTS];
+
+static unsigned count_daemons(void)
+{
+    unsigned count = 0;
+    for (const struct http_daemon *at = owner.http->daemons; at != NULL; at = at->next) {
+        assert_true(at->connection_count <= DAEMON_CONNECTIONS);
+        count++;
+    }
+    return count;
+}
+
+static bool all_are_connected(void)
+{
+    return owner.http->connection_count == CLIENTS;
+}
+
+static bool none_is_connected(void)
+{
+    return owner.http->connection_count == 0;
+}
+
+TEST(a_burst_of_connections_fills_the_daemons_of_closed_connections)
+{
+    owner_start(NULL, NULL);
+    for (unsigned round = 0; round < 2; round++) {
+        for (unsigned i = 0; i < CLIENTS; i++) {
+            clients[i] = guest_open();
+            if (i % 50 == 0) guest_turn(4);
+        }
+        guest_until(all_are_connected);
+        assert_int_equal(count_daemons(), 3);
+        assert_true(owner.http->acceptor.burst_max > ACCEPTOR_BURST_MAX);
+        guests_free();
+        guest_until(none_is_connected);
+    }
+}
+
+/* Starts a server on which each of three daemons has clients in every role. */
+static void start_crowded(bool is_tls)
+{
+    static const char *const requests[ROLES] = {
+        [WAITING] = "GET /long" HEAD "\r\n",
+        [IN_HEAD] = "GET /now" HEAD,
+        [IN_BODY] = "POST /take" HEAD "Content-Length: 3\r\n\r\nx",
+    };
+    owner_start(&(struct http_limits){.head_ms = UINT32_MAX,
+                                      .idle_ms = UINT32_MAX,
+                                      .min_rate_ms = UINT32_MAX},
+                is_tls ? papers.node : NULL);
+    for (unsigned i = 0; i < CLIENTS; i++) {
+        clients[i] = is_tls ? guest_open_tls(papers.anybody) : guest_open();
+        guest_say(clients[i], "GET /now" HEAD "\r\n");
+        expect(guest_hear(clients[i]), 200, "now");
+        if (i % ROLES != IDLE) guest_say(clients[i], requests[i % ROLES]);
+    }
+    owner_until_waiting(CLIENTS / ROLES);
+    guest_expect_rest();
+    assert_int_equal(count_daemons(), 3);
+}
+
+static void expect_drain(void)
+{
+    http_drain(owner.http);
+    while (owner.waiting_count > 0) {
+        owner_answer_one();
+    }
+    for (unsigned i = 0; i < CLIENTS; i++) {
+        if (i % ROLES >= IN_HEAD) guest_say(clients[i], "\r\n");
+        if (i % ROLES != IDLE) expect(guest_hear(clients[i]), 200, NULL);
+        guest_hear_end(clients[i]);
+    }
+    guest_until(none_is_connected);
+}
+
+TEST(a_drain_finishes_the_requests_of_all_daemons)
+{
+    start_crowded(false);
+    expect_drain();
+}
+
+TEST(a_drain_finishes_the_tls_requests_of_all_daemons)
+{
+    start_crowded(true);
+    expect_drain();
+}
+
+/* In the next two tests, the teardown stops the server and checks that every request has ended. */
+TEST(a_stop_ends_the_requests_of_all_daemons)
+{
+    start_crowded(false);
+    owner_answer_one();
+}
+
+TEST(a_stop_during_a_drain_ends_tls_requests_and_handshakes)
+{
+    start_crowded(true);
+    guest_say(guest_open(), "\x16\x03\x01\x02");
+    guest_turn(10);
+    http_drain(owner.http);
+    owner_answer_one();
+}
+
+static bool poll_is_watched(void)
+{
+    return owner.waiting_count == 1 && owner.waiting[0]->is_watched;
+}
+
+/* Returns a client whose socket is still watched after its long poll. */
+static struct guest *poll_once(void)
+{
+    struct guest *client = guest_open();
+    guest_say(client, "GET /long" HEAD "\r\n");
+    guest_until(poll_is_watched);
+    owner_answer_one();
+    expect(guest_hear(client), 200, "at last");
+    return client;
+}
+
+TEST(a_hangup_is_noticed_between_long_polls_and_during_a_later_one)
+{
+    owner_start(NULL, NULL);
+    guest_close(poll_once());
+    guest_until(none_is_connected);
+    struct guest *client = poll_once();
+    guest_say(client, "GET /long" HEAD "\r\n");
+    owner_until_waiting(1);
+    guest_close(client);
+    guest_until(none_is_connected);
+    assert_int_equal(owner.http->wait_count, 0);
+}
+
+TEST(a_client_that_half_closes_after_a_long_poll_gets_its_response)
+{
+    owner_start(NULL, NULL);
+    struct guest *client = poll_once();
+    assert_int_equal(uv_timer_stop(&owner.http->sweep), 0);
+    guest_say(client, "GET /wait" HEAD "\r\n");
+    owner_until_waiting(1);
+    assert_int_equal(shutdown(client->fd, SHUT_WR), 0);
+    guest_expect_rest();
+    owner_answer_one();
+    expect(guest_hear(client), 200, "at last");
+}
+
+TEST(a_sweep_checks_an_idle_socket_only_before_closing_it)
+{
+    start_crowded(false);
+    const struct http_connection *in_head =
+        RING_OWNER(owner.http->idle.previous, struct http_connection, link);
+    connections_sweep(owner.http);
+    assert_false(in_head->has_begun);
+    owner.http->options.limits.idle_ms = 1;
+    guest_hear_end(clients[IDLE]);
+    guest_say(clients[IN_HEAD], "\r\n");
+    expect(guest_hear(clients[IN_HEAD]), 200, "now");
+}
+
+static int create_certificates(void **state)
+{
+    (void)state;
+    papers_make(&papers);
+    return 0;
+}
+
+static int free_certificates(void **state)
+{
+    (void)state;
+    papers_free(&papers);
+    return 0;
+}
+
+EACH_TEST_WITH(NULL, owner_teardown)
+ALL_TESTS_WITH(create_certificates, free_certificates)
