@@ -73,6 +73,6 @@ def _task() -> asyncio.Task[Any] | None:
 
 
 def _is_handling_stop() -> bool:
-    errors = list(chain(sys.exc_info()[1], lambda error: True))
+    errors = list(chain(sys.exc_info()[1]))
     timeouts = {id(error.__cause__) for error in errors if isinstance(error, TimeoutError)}  # asyncio's timeouts also cancel
     return any(isinstance(error, STOPS) and id(error) not in timeouts for error in errors)

@@ -12,12 +12,14 @@ from functools import partial
 from typing import Any
 
 from . import compat, django
+from .attempt import running
 from .logs import log
 from .transactions import used_connections
 
 WARN_ABOVE = 25  # connections; PostgreSQL accepts 100 by default
 
 _on_connect: ContextVar[Callable[[str], None]] = ContextVar("kathikon.on_connect")
+_calls: ContextVar[set[Future[Any]]] = ContextVar("kathikon.calls")  # a job's unfinished calls in its shared thread
 
 
 class Connections:
@@ -34,8 +36,8 @@ class Connections:
             return handler
         if not self.shared:
             return django.isolated(self._usage.count(handler, task) if self._usage and task else handler)
-        thread = min(self._threads, key=lambda one: one.jobs, default=None)
-        if thread is None or (thread.jobs and len(self._threads) < self.shared):
+        thread = min(self._threads, key=lambda one: (one.is_blocked(), one.jobs), default=None)
+        if thread is None or ((thread.jobs or thread.is_blocked()) and len(self._threads) < self.shared):
             self._threads.append(thread := SharedThread())
         return thread.run(handler)
 
@@ -46,26 +48,60 @@ class Connections:
             thread.close()
 
 
+class DefaultExecutor(ThreadPoolExecutor):
+    """The threads of `asyncio.to_thread` and `sync_to_async(thread_sensitive=False)`. They close dead connections between jobs."""
+
+    _last = threading.local()  # the lease token of each thread's last job
+
+    def submit(self, function: Callable[..., Any], /, *args: Any, **kwargs: Any) -> Future[Any]:
+        attempt = running.get(None)
+        return super().submit(self._run, attempt._token if attempt else None, partial(function, *args, **kwargs))
+
+    def _run(self, token: str | None, call: Callable[[], Any]) -> Any:
+        if token != getattr(self._last, "token", token) and django.has_async_queries():
+            _check_each(_close_if_dead)
+        self._last.token = token
+        return call()
+
+
+class SharedExecutor(ThreadPoolExecutor):
+    """Records each job's unfinished calls."""
+
+    def submit(self, function: Callable[..., Any], /, *args: Any, **kwargs: Any) -> Future[Any]:
+        call = super().submit(function, *args, **kwargs)
+        if function is not _check_each and (calls := _calls.get(None)) is not None:
+            calls.add(call)
+            call.add_done_callback(calls.discard)
+        return call
+
+
 class SharedThread:
     """A lasting thread that runs the `sync_to_async` calls of several jobs, in order."""
 
     def __init__(self) -> None:
         self.jobs = 0
+        self._abandoned: list[Future[Any]] = []
         self._when_idle = _close_if_old
         self._checks: dict[Callable[[Any], None], Future[None]] = {}
         self._asgiref = importlib.import_module("asgiref.sync").SyncToAsync
-        self._executor = self._asgiref.context_to_thread_executor[self] = ThreadPoolExecutor(1, "kathikon database")
+        self._executor = self._asgiref.context_to_thread_executor[self] = SharedExecutor(1, "kathikon database")
 
     async def run(self, handler: Coroutine[Any, Any, Any]) -> Any:
         self._asgiref.thread_sensitive_context.set(self)
         self._check_if_idle()
         self._check(_close_if_dead)
         self.jobs += 1
+        _calls.set(calls := set[Future[Any]]())
         try:
             return await handler
         finally:
             self.jobs -= 1
+            self._abandoned = [call for call in (*self._abandoned, *calls.copy()) if not call.done()]
             self._check_if_idle()
+
+    def is_blocked(self) -> bool:
+        """Return whether the thread still runs a call of a job that has ended, as after a time limit."""
+        return not all(call.done() for call in self._abandoned)
 
     def close(self) -> None:
         self._when_idle = _close

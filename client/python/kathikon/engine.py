@@ -22,7 +22,7 @@ from .held import ClaimedJob
 from .logs import log
 from .outcome import Outcome
 from .places import Coroutines
-from .plan import PoolPlan, spans_clusters
+from .plan import PoolPlan, is_equivalent, spans_clusters
 from .process_local import ProcessLocal
 from .processes import Processes
 from .reason import cut
@@ -60,6 +60,7 @@ class Engine:
         self.survives_rejection = embedded or spans_clusters(plans)
         self.has_connected = asyncio.Event()  # a pool has opened a session
         self.changed = asyncio.Event()
+        self._assigned: dict[int, PoolPlan] = {}  # by the index of the pool
         self._grace, self._health = grace, health
         self._hung_max = sum(plan.concurrency for plan in plans)
         self._tasks: set[asyncio.Future[Any]] = set()  # the event loop holds only weak references to tasks
@@ -140,6 +141,7 @@ class Engine:
         left = self._jobs()
         for held in left:
             held.attempt._is_abandoned = True
+            held.log_failure(None)
         for pool in self.pools:
             pool.held.clear()
         for task in self._tasks:
@@ -186,6 +188,13 @@ class Engine:
         self._tasks.add(task)
         task.add_done_callback(self._tasks.discard)
         return task
+
+    def assign(self, index: int, plan: PoolPlan) -> PoolPlan:
+        """Return the plan of a pool that has opened a session, without the queues that another pool serves on its cluster."""
+        taken = {queue.partition("=")[0] for other in self._assigned.values() for queue in other.queues
+                 if other.client is not plan.client and is_equivalent(other.client, plan.client)}
+        self._assigned[index] = plan._replace(queues=[queue for queue in plan.queues if queue.partition("=")[0] not in taken])
+        return self._assigned[index]
 
     def fail(self, error: errors.Error) -> None:
         """Shut down gracefully because of an error."""

@@ -15,7 +15,7 @@ from functools import partial
 from typing import Any
 
 from .attempt import running
-from .django_connections import Connections
+from .django_connections import Connections, DefaultExecutor
 from .errors import Stopped
 from .outcome import Outcome
 from .reason import reason_of
@@ -143,6 +143,7 @@ class Coroutines:
         with self._lock:
             if self._loop is None:
                 own = asyncio.new_event_loop()
+                own.set_default_executor(DefaultExecutor(thread_name_prefix="asyncio"))
                 threading.Thread(target=self._serve, args=(own,), name="kathikon loop", daemon=True).start()
                 self._loop = own
             loop = self._loop

@@ -4,7 +4,7 @@ from __future__ import annotations
 import os
 import traceback
 from collections import deque
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 
 REASON_BYTES = 4096  # the cluster's limit on a failure reason
 ERRORS_MAX = 8  # exceptions in one reason
@@ -53,14 +53,14 @@ def cut(text: str, most: int) -> str:
     return text.encode("utf-8", "replace")[:most].decode("utf-8", "ignore")
 
 
-def chain(error: BaseException | None, follows_context: Callable[[BaseException], bool]) -> Iterator[BaseException]:
-    """Yield the exception and all its causes and group members. `follows_context` selects the exceptions whose context also counts."""
+def chain(error: BaseException | None) -> Iterator[BaseException]:
+    """Yield the exception and all its causes, contexts and group members."""
     seen, waiting = set(), [error]
     while waiting:
         if (error := waiting.pop()) is not None and id(error) not in seen:
             seen.add(id(error))
             yield error
-            waiting += [error.__cause__, error.__context__ if follows_context(error) else None]
+            waiting += [error.__cause__, error.__context__]
             waiting += error.exceptions if isinstance(error, BaseExceptionGroup) else ()
 
 

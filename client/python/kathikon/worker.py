@@ -43,7 +43,7 @@ class Worker:
     client: the Client for the tasks that name none. The default is configured from the environment.
     queues: the queues to serve, in strict order. With weights, `["mail=5", "default=1"]` claims five jobs from mail for
     each job from default. The default is the tasks' queues, with equal weights.
-    concurrency: the maximum number of jobs that run at once for each cluster. With `{"mail": 10, "video": 2}`, each named
+    concurrency: the maximum number of jobs that run at once for each client. With `{"mail": 10, "video": 2}`, each named
     queue has its own limit, and the other queues share the default.
     prefetch: the maximum number of extra jobs to claim while handlers are quick.
     grace: how long running jobs have to finish at shutdown, in seconds or as a timedelta.

@@ -151,7 +151,7 @@ class WorkerPool:
         if not self.session_number:
             self._session = self._session or new_id()
             opened = await self._request("PUT", f"/v1/sessions/{self._session}", self._engine.identity, headers=process_header.get())
-            self.session_number = opened["number"]
+            self.session_number, self._plan = opened["number"], self._engine.assign(self._index, self._plan)
             self.sync_watchdog()
             self._engine.has_connected.set()
         claims = self._claims
@@ -291,7 +291,9 @@ class WorkerPool:
     def _on_reported(self, token: str, state: str | None) -> None:
         if state is None:
             self._unreported[token] = time.monotonic()
-        if (held := self.held.get(token)) is not None and held.error is not None:
+        if (held := self.held.get(token)) is not None and held.failure is not None:
+            held.log_failure(state)
+        if held is not None and held.error is not None:
             hook = partial(self._engine.on_discard, held.attempt, held.error) if state == "discarded" else None
             self.slots.free_after(hook, partial(self._forget, token))
         else:

@@ -20,6 +20,8 @@ rows_pass() {
   # These two rows expect a wrong result, which 0.4.0 corrected: a bad response discarded a healthy job.
   [ "$1" != 0.3.0 ] || git show "$commit:$suite/rows.json" |
     jq 'map(select(.name | IN("end refused", "a job unreadable") | not))' >"$tree/$suite/rows.json"
+  # This row expects that an outage costs an attempt, which 0.6.0 corrected.
+  [ "$1" != 0.5.0 ] || git show "$commit:$suite/rows.json" | jq 'map(select(.name != "lease presumed lost"))' >"$tree/$suite/rows.json"
   pick_port
   env -C "$tree" "$mark=1" KTH_BUILD="$build" TMPDIR="$scratch" /usr/bin/python3 -B "$suite/rig.py" --port "$port" "${@:2}" ||
     failed=1

@@ -49,6 +49,8 @@ class PoolRun(Run):
     def start(self, proxy: Proxy) -> subprocess.Popen[bytes]:
         if self.row.get("second_client"):
             self.env["SECOND_URL"] = f"http://{proxy.host}:{proxy.http}"
+        if self.row.get("alias"):
+            self.env["SECOND_URL"] = f"http://127.0.0.1:{self.node.http}"
         return super().start(proxy)
 
     async def counts(self, state):
@@ -85,6 +87,9 @@ class PoolRun(Run):
             case "no session":
                 if await self.session(worker):
                     raise AssertionError("a poll for control requests has recreated the session")
+            case "one job waits":
+                if (states := sorted([(await self.record(*job))["state"] for job in self.jobs])) != ["available", "executing"]:
+                    raise AssertionError(f"the jobs are {states}")
             case "recover":
                 proxy.rules.clear()
             case "healthy":

@@ -20,6 +20,7 @@ module Kathikon
 
     def to_a = (@required + @optional).then { |served| (@order & served) | served }
     def optional? = @optional.any?
+    def remove(queues) = (@required, @optional = @required - queues, @optional - queues)
 
     # Returns the queues as a claim lists them.
     def with_weights = @equal_weights && to_a.size > 1 ? to_a.map { |queue| queue.match?(/=/) ? queue : "#{queue}=1" } : to_a

@@ -5,6 +5,7 @@ module Kathikon
   # Internal to the package.
   module Compat
     LOGGED_MAX = 10_000
+    PAGE_ADVICE = "A marked step stays done if the job changes itself, so put the page or cursor in the name of a step that must run again"
     # The level and the text for each default that can affect a job.
     MESSAGES = {
       rolled_back_step: [:error, "the step %p will run again, because its transaction was rolled back. Mark the step with external: true if a " \
@@ -13,8 +14,7 @@ module Kathikon
       rolled_back_progress: [:error, "the job will repeat its work, because a rollback undid its changes to %s. To keep the progress, call " \
                                      "retry_job instead of raising, or commit in perform instead of the around hook. KATHIKON_COMPAT=0.4 " \
                                      "commits such a run instead."],
-      kept_changes: [:warn, "the job's transaction was rolled back, but its exception handler's changes to %s stay. If those changes record " \
-                            "progress, make them in perform. KATHIKON_COMPAT=0.5 undoes them instead."],
+      kept_step: [:warn, "the step %p was skipped, because an earlier run finished it. #{PAGE_ADVICE}."],
       dropped_step: [:error, "the step %p will run again, because the job has changed its arguments or its own state. To keep the step done, " \
                              "use Kathikon.step or mark it with external: true. KATHIKON_COMPAT=0.5 keeps all unmarked steps done instead."],
       kept_checkpoint: [:warn, "the job keeps its checkpoint, although it has changed its arguments or its own state. If the next run starts " \
@@ -34,6 +34,7 @@ module Kathikon
       def log(attempt, kind, *values)
         return if release || !attempt.token || !mark_logged(attempt, kind)
         level, text = MESSAGES.fetch(kind)
+        text += " #{PAGE_ADVICE}." if kind == :rolled_back_step && attempt.execution
         Kathikon.log(level, "job #{attempt.id} (#{attempt.worker}): #{format(text, *values)}")
       end
 

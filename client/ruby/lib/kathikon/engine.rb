@@ -24,6 +24,7 @@ module Kathikon
     # An `embedded` worker runs inside a larger program, so it keeps running even if a cluster rejects it.
     def initialize(worker, embedded)
       @worker, @embedded, @finished = worker, embedded, Thread::Queue.new
+      @lock, @assigned = Mutex.new, {} # the queues of each PoolPlan that has opened a session
       @health = worker.health_file && HealthFile.new(worker.health_file)
       @watchdog = WatchdogProcess.new(worker.plans.map { |plan| plan.client.transport.settings })
       warnings = Hash.new { |all, client| all[client] = Warnings.new }
@@ -54,6 +55,16 @@ module Kathikon
     def survives_rejection?
       first, *others = @worker.plans.map { |plan| plan.client.transport.settings.cluster }
       @embedded || others.any? { |other| !other.same?(first) }
+    end
+
+    # Assigns its queues to a pool that has opened a session. Returns those that another pool already serves on that cluster.
+    def assign(plan)
+      @lock.synchronize do
+        queues = plan.queues + plan.optional_queues
+        @assigned[plan] ||= queues - @assigned.select { |other, theirs| theirs.intersect?(queues) && PoolPlan.equivalent?(plan.client, other.client) }
+                                              .values.flatten
+        queues - @assigned[plan]
+      end
     end
 
     def stop_with(error)

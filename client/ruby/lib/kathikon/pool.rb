@@ -77,7 +77,7 @@ module Kathikon
       wait { @stopping }
       quiet
       drain
-      @lock.synchronize { @held.each_value { |attempt| attempt.abandoned = true } }
+      @lock.synchronize { @held.each_value { |attempt| attempt.abandoned = true }.values }.each { |attempt| attempt.log_failure&.call(nil) }
       left = change { @held.size.tap { @ended = @held.clear } }
       [@slots, @reporter].each(&:close)
       kill_handlers unless @engine.embedded
@@ -224,7 +224,10 @@ module Kathikon
     def open_session
       session = @session ||= NewJob.new_id
       number = @transport.call("PUT", "/v1/sessions/#{session}", @identity, headers: @process_header, timeout: request_timeout)["number"]
+      taken = @engine.assign(@plan)
       change do
+        @queues.remove(taken)
+        @optional ||= taken.any?
         @session, @opened = session, number
         update_watchdog
       end

@@ -32,8 +32,8 @@ def closes(backend):
 
 
 @task("query", **OPTIONS)
-async def query():
-    return await sync_to_async(sql)()
+async def query(thread_sensitive=True):
+    return await sync_to_async(sql, thread_sensitive=thread_sensitive)()
 
 
 query_in_process = task("query in a process", process=True, **OPTIONS)(query.function)
@@ -44,6 +44,14 @@ async def hold(queries):
     held.append(queries and await query())
     while not released.is_set():
         await asyncio.sleep(0.1)
+
+
+@task("abandon", **OPTIONS)
+async def abandon() -> None:
+    started = threading.Event()
+    call = asyncio.ensure_future(sync_to_async(lambda: started.set() or released.wait())())
+    await asyncio.to_thread(started.wait)
+    call.cancel()
 
 
 class ConnectionsTest(unittest.TestCase):
@@ -92,6 +100,19 @@ class ConnectionsTest(unittest.TestCase):
         with self.worker("--shared-connections=1"), self.holding(1) as (backend,):
             self.assertTrue(sql(f"SELECT pg_terminate_backend({backend})") and closes(backend))
             self.assertNotEqual(query.enqueue().result(PATIENCE), backend)
+
+    def test_a_dead_connection_of_the_default_executor_is_replaced(self):
+        with self.worker():
+            for _ in range(3):
+                backend = query.enqueue(False).result(PATIENCE)
+                self.assertTrue(sql(f"SELECT pg_terminate_backend({backend})") and closes(backend))
+
+    def test_a_call_that_outlives_its_job_blocks_no_later_job(self):
+        released.clear()
+        self.addCleanup(released.set)
+        with self.worker("--shared-connections=2"):
+            abandon.enqueue().result(PATIENCE)
+            self.assertEqual(query.enqueue().result(PATIENCE), query.enqueue().result(PATIENCE))
 
     def test_an_old_connection_is_closed_only_after_its_last_job(self):
         with mock.patch.dict(connection.settings_dict, CONN_MAX_AGE=0), self.worker("--shared-connections=1"):

@@ -194,6 +194,22 @@ class RailsStepsTest < Minitest::Test
     assert_equal 1, @log.string.scan(/ERROR.*the step "send" will run again.*KATHIKON_COMPAT=0.5/).size
   end
 
+  def test_the_worker_warns_if_a_changed_job_skips_a_database_step
+    run_job { Kathikon.current.step("page", external: false) { 1 } && (self.cursor = executions) < 3 && retry_job }
+    assert_equal 1, @log.string.scan(/"page" was skipped.*put the page/).size
+  end
+
+  def test_job_iteration_gets_an_interruption_adapter_unless_it_has_one
+    adapters = Object.const_set(:JobIteration, Module.new).const_set(:InterruptionAdapters, Module.new)
+    registry = adapters.instance_variable_set(:@registry, {})
+    adapters.define_singleton_method(:register) { |name, adapter| registry[name] = adapter }
+    answers = run_job { [false, true].map { |stopping| (Kathikon.current.shutdown_probe = -> { stopping }) && registry[:kathikon].call } }
+    registry[:kathikon] = "custom"
+    assert_equal [[false, true], "custom"], [answers, run_job { registry[:kathikon] }]
+  ensure
+    Object.send(:remove_const, :JobIteration)
+  end
+
   def test_a_change_also_drops_the_unmarked_steps_that_the_last_attempt_skipped
     [client, client_rejecting(/PATCH/, 403)].each do |worker_client|
       sent = []
@@ -218,8 +234,8 @@ class RailsStepsTest < Minitest::Test
     assert_equal 1, @log.string.scan("keeps its checkpoint").size
   end
 
-  def test_a_rollback_keeps_the_exception_handlers_changes_unless_they_build_on_undone_progress
-    [["", "provider", [1, 2]], ["", "page", [1, 1]], ["0.5", "provider", [1, 1]], ["0.4", "provider", [2, 2]]].each do |release, key, expected|
+  def test_a_rollback_also_undoes_the_exception_handlers_changes
+    [["", "provider", [1, 1]], ["", "page", [1, 1]], ["0.5", "provider", [1, 1]], ["0.4", "provider", [2, 2]]].each do |release, key, expected|
       ENV["KATHIKON_COMPAT"], BlockJob.handler = release, proc { |state| state[key] += 1 }
       Invoice.delete_all
       seen = run_job({ "page" => 1, "provider" => 1 }, around: TRANSACTION) do |state|
@@ -263,7 +279,7 @@ class RailsStepsTest < Minitest::Test
 
   def test_a_change_of_only_the_continuation_state_keeps_unmarked_steps
     paid = run_job do
-      define_singleton_method(:serialize) { super().merge("continuation" => { "completed" => ["pay"] }) }
+      define_singleton_method(:serialize) { super().merge("continuation" => { "completed" => ["pay"] }, "total_time" => 0.1, "cursor_position" => 3) }
       Kathikon.current.step("pay") { executions }.tap { retry_job if executions == 1 }
     end
     assert_equal 1, paid

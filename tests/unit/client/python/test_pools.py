@@ -39,15 +39,21 @@ class PlanTest(Case):
         self.assertEqual(self.pools(), [(self.billing, ["mail"], 4)])
         self.assertEqual(self.pools("mail", "b", "a", concurrency=7), [(self.billing, ["mail", "b", "a"], 7), (self.main, ["b", "a"], 7)])
 
-    def test_two_clients_for_a_cluster_share_a_pool(self):
-        other = task("video", queue="video", client=Client(f"127.0.0.1:3,{BILLING}"))(lambda: None)._client
-        self.assertEqual(self.pools(), [(other, ["mail=1", "video=1"], 4)])
+    def test_a_queue_of_two_clients_for_a_cluster_goes_to_the_one_with_more_addresses(self):
+        other = Client(f"127.0.0.1:3,{BILLING}")
+        task("video", queue="video", client=self.billing)(lambda: None)
+        task("send", queue="mail", client=other)(lambda: None)
+        self.assertEqual(self.pools(), [(other, ["mail"], 4), (self.billing, ["video"], 4)])
 
-    def test_a_client_with_another_access_token_serves_only_its_additional_queues(self):
-        other = Client(BILLING, token="kth_other")
-        for queue in "mail", "video":
-            task(queue, queue=queue, client=other)(lambda: None)
-        self.assertEqual(self.pools(), [(self.billing, ["mail"], 4), (other, ["video"], 4)])
+    def test_a_client_with_another_access_token_keeps_its_queue(self):
+        other = task("send", queue="mail", client=Client(BILLING, token="kth_other"))(lambda: None)._client
+        self.assertEqual(self.pools(), [(self.billing, ["mail"], 4), (other, ["mail"], 4)])
+
+    def test_a_listed_queue_is_not_taken_from_a_cluster_that_the_worker_only_enqueues_to(self):
+        with self.assertLogs("kathikon", "WARNING"):
+            self.assertEqual(self.pools("urgent"), [(self.main, ["urgent"], 4)])
+        with mock.patch.dict(os.environ, KATHIKON_COMPAT="0.5"):
+            self.assertEqual(self.pools("urgent", "mail"), [(self.main, ["urgent"], 4), (self.billing, ["mail"], 4)])
 
     def test_queues_without_a_limit_share_a_pool(self):
         for queue in "mail", "a", "b":
@@ -74,7 +80,7 @@ class PlanTest(Case):
         self.assertIn("4 handlers are still running", str(engine.error))
 
     def test_invalid_limits_are_rejected(self):
-        for limits, text in ({"video": 1}, "serves only mail"), ({"mail": 0}, "at least 1"), ({"mail": "2"}, "integer"), ({"": 1}, "queue name"):
+        for limits, text in ({"mail": 0}, "at least 1"), ({"mail": "2"}, "integer"), ({"": 1}, "queue name"):
             self.assertRaisesRegex((TypeError, ValueError), text, self.pools, "mail", concurrency=limits)
         self.assertRaisesRegex(ValueError, "65 pools", self.pools, concurrency={f"q{number}": 1 for number in range(64)})
         self.assertRaisesRegex(ValueError, "at least 1", self.pools, max_jobs_per_process=0)

@@ -51,17 +51,16 @@ class PoolsTest < Minitest::Test
     assert_equal 64, pools(concurrency: (1..63).to_h { |number| ["q#{number}", 1] }, queues: ["pay", *(1..63).map { |number| "q#{number}" }]).size
   end
 
-  def test_clients_of_one_cluster_serve_each_queue_once_and_share_a_pool_unless_their_users_differ
-    twin, other_user = [nil, "kth_other"].map { |token| Kathikon::Client.new("http://127.0.0.1:1", token: token) }
-    { nil => %w[a], twin => %w[a b], other_user => %w[a c] }.each { |client, queues| queues.each { |queue| define(queue, client: client) } }
-    assert_equal [[:main, 4, "a", "b"], [nil, 4, "c"]], pools
+  def test_a_queue_of_two_clients_with_one_cluster_and_user_goes_to_the_one_with_more_addresses
+    twin, other_user = [nil, "kth_other"].map { |token| Kathikon::Client.new("http://127.0.0.1:1,http://127.0.0.1:3", token: token) }
+    { nil => %w[a b], twin => %w[a], other_user => %w[a c] }.each { |client, queues| queues.each { |queue| define(queue, client: client) } }
+    assert_equal [[nil, 4, "a"], [nil, 4, "a", "c"], [:main, 4, "b"]], pools
   end
 
-  def test_clients_with_different_addresses_share_a_pool_if_the_cluster_ids_match
-    clients = [3, 4].map { |port| Kathikon::Client.new("http://127.0.0.1:#{port}").tap { |client| define("a", client: client) } }
-    clients.each { |client| client.transport.define_singleton_method(:call) { |*, **| settings.cluster.id = "one" } }
-    Kathikon::PoolPlan.identify_clusters(Kathikon::Worker.new(client: MAIN).plans)
-    assert_equal 1, pools.size
+  def test_a_listed_queue_is_not_taken_from_a_cluster_that_the_worker_only_enqueues_to
+    define("pay", client: BILLING)
+    assert_equal [[:main, 4, "reports"]], pools(queues: %w[reports])
+    assert_includes @log.string, 'not serving the queue "reports" at 127.0.0.1:2'
   end
 
   def test_a_limit_for_a_queue_that_is_not_listed_gets_a_warning

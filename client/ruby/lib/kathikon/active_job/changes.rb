@@ -2,14 +2,13 @@
 
 module Kathikon
   module ActiveJobs
-    # Compares and merges versions of a serialized job.
+    # Compares versions of a serialized job.
     module Changes
       # Fields that may change without changing what the job does. Tracing libraries add more, whose
       # names start with an underscore.
       BOOKKEEPING = [*Payload::PER_RUN.keys, *Payload::COUNTERS, "resumptions", "locale", "timezone"].freeze
       PLACEMENT = %w[queue_name priority].freeze
-      MISSING = Object.new.freeze
-      private_constant :MISSING
+      CONTINUATION = %w[continuation cursor_position times_interrupted total_time].freeze # of Rails and of the job-iteration gem
 
       class << self
         # Returns the names of the fields that differ, apart from bookkeeping.
@@ -20,29 +19,13 @@ module Kathikon
         # Returns the changed fields that can record progress.
         def progress(before, after) = between(before, after) - PLACEMENT
 
-        # Returns whether the job has changed its arguments or its own state. Rails' continuation state does not count.
-        def own?(before, after) = (progress(before, after) - ["continuation"]).any?
+        # Returns whether the job has changed its arguments or its own state. A library's continuation state does not count.
+        def own?(before, after) = (progress(before, after) - CONTINUATION).any?
 
-        # Returns the job without the progress that `perform` made between `started` and `failed`. The exception
-        # handler's changes between `failed` and `handled` stay, unless the handler changed a value that `perform` had changed.
-        def roll_back(started, failed, handled)
-          names = progress(failed, handled)
-          kept = catch(:conflict) { started.except(*names).merge(merge(*[started, failed, handled].map { |data| data.slice(*names) })) }
-          (kept || started).merge(handled.slice(*BOOKKEEPING, *PLACEMENT))
-        end
+        # Returns the job without its progress. An exception handler's changes are undone too, because they may record rolled-back work.
+        def roll_back(before, after) = before.merge(after.slice(*BOOKKEEPING, *PLACEMENT))
 
         private
-
-        # Returns the three-way merge of one value, or throws :conflict.
-        def merge(*versions)
-          started, failed, handled = versions
-          return started if same?(failed, handled)
-          return handled if same?(started, failed)
-          return versions.transpose.map { |items| merge(*items) } if versions.all?(Array) && versions.uniq(&:size).one?
-          throw :conflict unless versions.all?(Hash)
-          merged = (started.keys | handled.keys).to_h { |key| [key, merge(*versions.map { |hash| hash.fetch(key, MISSING) })] }
-          merged.reject { |_, value| MISSING.equal?(value) }
-        end
 
         def same?(one, other) = one == other || without_zones(one) == without_zones(other)
 
