@@ -16,7 +16,14 @@ export class Engine {
       for (const other of this.pools) if (other !== pool && other.session && isEquivalent(other.client, pool.client)) pool.dropQueues(other.queues);
       options.opened();
     };
-    this.pools = plans.map((plan, pool) => new Pool({...options, ...plan, opened, tell: (fields) => this.keeper.tell({pool, ...fields})}));
+    let hasWarned = false;
+    const longLease = (leaseMs, ttlMs) => {
+      if (hasWarned) return;
+      hasWarned = true;
+      this.log(`kathikon: a lease of ${leaseMs} ms ends early if the worker is cut off for ${ttlMs} ms, because its session then expires; ` +
+        "to keep the lease, raise KATHIKON_SESSION_TTL_MS", "warning");
+    };
+    this.pools = plans.map((plan, pool) => new Pool({...options, ...plan, opened, longLease, tell: (fields) => this.keeper.tell({pool, ...fields})}));
     this.keeper = new Keeper(this.pools, this.log);
     const onLateError = (id, error) => this.pools[0].logLateError(id, error);
     this.executors = new Executors({tell: (fields) => this.keeper.tell(fields), onLateError}, maxJobsPerThread);

@@ -9,29 +9,32 @@ const poolsMax = 64;
 export const nameOf = (entry) => String(entry).replace(/=\d+$/, ""); // without the weight
 
 // Validates the option `concurrency`, and returns a number or a Map from queue names to numbers.
-export function concurrencyOf(option, queues) {
+export function concurrencyOf(option) {
   if (!option || !isPlain(option)) return countOf(option, "concurrency", 1);
   return new Map(Object.entries(option).map(([name, value]) => {
     if (!name || name !== nameOf(name)) throw new TypeError(`concurrency: ${JSON.stringify(name)} is not a queue name`);
-    if (queues && !queues.map(nameOf).includes(name)) throw new TypeError(`concurrency names the queue ${name}, which is not in queues`);
     return [name, countOf(value, `concurrency.${name}`, 1)];
   }));
 }
 
+// Returns one client for each cluster and user. It prefers more addresses, which survive more failures.
+function distinct(clients) {
+  const all = [...new Set(clients)].sort((one, other) => other.transport.settings.nodes.length - one.transport.settings.nodes.length);
+  return all.filter((client) => all.find((other) => isEquivalent(client, other)) === client);
+}
+
 // Returns each pool's {client, queues, optional, concurrency}, given the worker's options and each task's {client, queue}.
-export function planPools({client: ownClient, queues: listed, concurrency}, tasks) {
+export function planPools({client: ownClient, queues: listed, concurrency}, tasks, compat) {
   const [named, others] = concurrency instanceof Map ? [concurrency, defaultConcurrency] : [new Map(), concurrency];
-  const all = [...new Set([ownClient, ...tasks.map(({client}) => client)])];
-  all.sort((one, other) => other.transport.settings.nodes.length - one.transport.settings.nodes.length); // more addresses survive more failures
-  const elsewhere = all.filter((client) => !sharesCluster(client, ownClient));
-  const representative = (client) => all.find((other) => isEquivalent(client, other));
+  const served = tasks.filter(({queue}) => !listed || listed.some((entry) => nameOf(entry) === queue)).map(({client}) => client);
+  const elsewhere = compat === "0.5" ? [] : served.filter((client) => !sharesCluster(client, ownClient));
   const pools = [];
   for (const entry of listed || new Set([...tasks.map(({queue}) => queue), ...named.keys()])) {
     const name = nameOf(entry);
     const only = named.has(name) ? name : null;
     const clients = tasks.filter(({queue}) => queue === name).map(({client}) => client);
-    // Any task can have jobs in a queue that is no task's default.
-    for (const client of new Set((clients.length > 0 ? clients : [ownClient, ...elsewhere]).map(representative))) {
+    // Any task that the worker serves can have jobs in a queue that is no task's default.
+    for (const client of distinct(clients.length > 0 ? clients : [ownClient, ...elsewhere])) {
       let pool = pools.find((one) => one.client === client && one.only === only);
       if (!pool) pools.push((pool = {client, only, queues: [], optional: [], concurrency: named.get(name) || others}));
       pool.queues.push(entry);
@@ -45,11 +48,20 @@ export function planPools({client: ownClient, queues: listed, concurrency}, task
   return pools.length > 0 ? pools : [{client: ownClient, queues: listed, concurrency: others}];
 }
 
-// Returns a warning for each queue in `concurrency` that may be misspelled.
-export function unusedLimits({queues: listed, concurrency}, tasks) {
-  if (listed || !(concurrency instanceof Map)) return [];
-  return [...concurrency.keys()].filter((name) => !tasks.some(({queue}) => queue === name))
-    .map((name) => `kathikon: concurrency names the queue "${name}", which no task uses; check its spelling, or list it in queues`);
+// Returns a warning for each queue in `concurrency` that may be misspelled, and for each task's cluster that no pool serves
+// although a listed queue may have its jobs there.
+export function warningsOf({queues: listed, concurrency}, tasks, pools, compat) {
+  const defaults = tasks.map(({queue}) => queue);
+  const names = listed ? listed.map(nameOf) : defaults;
+  const unused = concurrency instanceof Map ? [...concurrency.keys()].filter((name) => !names.includes(name)) : [];
+  const why = listed ? "the worker does not serve" : "no task uses";
+  const unnamed = !compat && names.find((name) => !defaults.includes(name));
+  const unserved = distinct(tasks.map(({client}) => client)).filter((one) => unnamed && !pools.some(({client}) => sharesCluster(client, one)));
+  return [
+    ...unused.map((name) => `kathikon: concurrency names the queue "${name}", which ${why}; check its spelling, or list it in queues`),
+    ...unserved.map(({transport}) => `kathikon: not serving the queue "${unnamed}" at ${addressOf(transport.settings.nodes[0])}; ` +
+      "if its jobs are on that cluster, give the worker that cluster's client"),
+  ];
 }
 
 // Returns the log messages that say how the pools serve their queues. A worker with one queue has none.

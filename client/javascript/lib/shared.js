@@ -9,6 +9,7 @@ if (!globalThis[key]) {
   globalThis[key] = {
     attempts: new AsyncLocalStorage(), // the attempt that the calling code belongs to: {id, token, batch, ended}
     workers: new Set(), // the running workers
+    processId: null, // a random id that all sessions of this process send
     testNodes: null, // the node that testing.js started, for the tasks' clients and the clients without a url
     testAddresses: [], // of all nodes that testing.js has started; an older copy of this package omits it
   };

@@ -57,8 +57,8 @@ export class Transport {
   // Sends a request, with retries, and returns the decoded response. `body` is an object, a raw string, or a function
   // that returns the string for each try. If `signal` aborts, the outcome is unknown. The other options:
   // - waitMs: the long-poll time, which does not count toward `timeoutMs`.
-  // - inspect(content, bytes): receives each successful response. If it returns a problem with the status 503 or 504,
-  //   the request is retried.
+  // - inspect(content, bytes, tookMs): receives each successful response. If it returns a problem with the status 503 or
+  //   504, the request is retried.
   // - effect: {isPossible}, which becomes true once a failed try may have been applied. Calls can share the object.
   async call(method, path, body, options = {}) {
     const {timeoutMs = this.settings.timeoutMs, waitMs = 0, signal, inspect, effect = {isPossible: false}} = options;
@@ -86,7 +86,7 @@ export class Transport {
         this.cluster = clusterOf(reply) || this.cluster;
         if (nearest) nearest.noteSuccess(at, performance.now());
         const content = contentOf(reply);
-        const problem = inspect && inspect(content, reply.body.length);
+        const problem = inspect && inspect(content, reply.body.length, performance.now() - now);
         if (!problem) return content;
         failure = fromResponse(problem.status, problem);
       }

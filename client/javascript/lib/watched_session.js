@@ -17,10 +17,11 @@ export class WatchedSession {
     this.limits = new Map(); // by lease token: {id, at}
   }
 
-  // Applies a message from the pool.
-  receive({session, everyMs, soonMs, beat, limit, ended}) {
+  // Applies a message from the pool. `elapsedMs` is the part of the first interval that has already passed.
+  receive({session, everyMs, elapsedMs = 0, soonMs, beat, limit, ended, echo}) {
+    if (echo) this.notify({echo});
     if (session !== undefined) Object.assign(this, {session, controlPollAt: now() + controlPollMs});
-    if (everyMs) Object.assign(this, {everyMs, beatAt: Math.min(this.beatAt, now() + everyMs)});
+    if (everyMs) Object.assign(this, {everyMs, beatAt: Math.min(this.beatAt, now() + everyMs - elapsedMs)});
     if (soonMs) Object.assign(this, {soonMs, beatAt: Math.min(this.beatAt, now() + soonMs)});
     if (beat) this.beatAt = Math.min(this.beatAt, now());
     if (limit) this.limits.set(limit.token, limit);
@@ -47,7 +48,7 @@ export class WatchedSession {
     if (reply) this.notify({...reply, id});
     if (reply && this.isPollDue && this.session) this._pollControl(); // only now, because a poll would reopen an expired session
     if (reply) this.soonMs = Infinity;
-    this.beatAt = (reply ? now() : began) + Math.min(this.everyMs, this.soonMs); // a heartbeat that timed out has already used up one interval
+    this.beatAt = began + Math.min(this.everyMs, this.soonMs);
     return reply ? reply.jobs : [];
   }
 
@@ -78,14 +79,14 @@ export class WatchedSession {
   }
 
   // Sends a request about the session and returns the response. On failure, notifies the pool and returns null.
-  async _ask(method, path, body) {
+  async _ask(method, path, body, headers) {
     const sent = this.workerNow();
     const {transport, everyMs, session: {id}} = this;
     const shares = Math.min(transport.settings.nodes.length, 2); // one of several nodes gets only half of a call's time
     try {
-      return {sent, ...(await transport.call(method, `/v1/sessions/${id}${path}`, body, {timeoutMs: Math.max(everyMs, 1000) * shares}))};
+      return {sent, ...(await transport.call(method, `/v1/sessions/${id}${path}`, body, {headers, timeoutMs: Math.max(everyMs, 1000) * shares}))};
     } catch (error) {
-      this.notify(hasEnded(error) ? {over: id} : {trouble: error.message, sent});
+      this.notify(hasEnded(error) ? {over: id} : {trouble: error.message});
       return null;
     }
   }
@@ -94,8 +95,8 @@ export class WatchedSession {
   // expired.
   async _pollControl() {
     this.isPollDue = false;
-    const {id, number, who} = this.session;
-    const reply = await this._ask("PUT", "", who);
+    const {id, number, who, headers} = this.session;
+    const reply = await this._ask("PUT", "", who, headers);
     if (reply && reply.number !== number) this.notify({over: id});
     else if (reply && reply.wish) this.notify({wish: reply.wish});
   }

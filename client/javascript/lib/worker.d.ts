@@ -35,14 +35,14 @@ export interface Attempt {
    * before the save, so it must be idempotent. If the cluster is full, the result is returned unsaved, and the next
    * step saves it. Rejects if the result can never be saved, and the job is not retried if that error fails the attempt.
    *
-   * Rejects with Stopped once `signal` has aborted. After a cancellation, cleanup steps still run if their caller has checked
-   * `signal.aborted`, or has just caught the cancellation. A handler module is terminated instead, so it cannot clean up.
+   * Rejects with Stopped once `signal` has aborted. A step with `cleanup: true` still runs after a cancellation, while the
+   * lease holds. A handler module is terminated instead, so it cannot clean up.
    *
    * Inside the worker's `transaction` hook, the result is saved after the commit, so the step runs again after a rollback.
    * Pass `external: true` for work that a rollback does not undo, which is saved at once. With KATHIKON_COMPAT=0.4,
    * that is the default, and only a step with `external: false` waits for the commit.
    */
-  step<Result>(name: string, does: () => Result | Promise<Result>, options?: {external?: boolean}): Promise<Result>;
+  step<Result>(name: string, does: () => Result | Promise<Result>, options?: {external?: boolean; cleanup?: boolean}): Promise<Result>;
   /** Resolves to the job's checkpoint, or to undefined if it has none. Even a first attempt can find a checkpoint. */
   loadCheckpoint(): Promise<any>;
   /**
@@ -65,7 +65,7 @@ export interface WorkerOptions<Jobs extends Record<keyof Jobs, JobType>> {
    */
   queues?: string[];
   /**
-   * The maximum number of jobs that run at once for each cluster. Default: 4. With `{mail: 10, video: 2}`, each named queue
+   * The maximum number of jobs that run at once for each client. Default: 4. With `{mail: 10, video: 2}`, each named queue
    * has its own slots, and the other queues share 4.
    */
   concurrency?: number | Record<string, number>;
@@ -75,7 +75,7 @@ export interface WorkerOptions<Jobs extends Record<keyof Jobs, JobType>> {
   maxJobsPerThread?: number;
   /**
    * The maximum number of extra jobs to claim before a slot is free. The worker prefetches only while there is a backlog
-   * and handlers are quick. If the worker is killed, each prefetched job loses an attempt. Default: 0.
+   * and handlers are quick. Default: 0.
    */
   prefetch?: number;
   /**

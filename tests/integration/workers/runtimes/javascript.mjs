@@ -44,12 +44,11 @@ async function unsavable(args, job) {
   }
 }
 
-// Returns a handler that tries steps after a stop which only a listener has seen, and fails with the last error.
+// Returns a handler that tries steps after a stop, and fails with the last error.
 const lateSteps = (names) => async (args, job) => {
-  let isStopped, last;
-  job.signal.addEventListener("abort", () => (isStopped = true));
+  let last;
   started(process.pid);
-  while (!isStopped) await sleep(50);
+  while (!job.signal.aborted) await sleep(50);
   for (const name of names) await job.step(name, () => 1).catch((error) => (last = error));
   if (last) throw last;
 };
@@ -187,7 +186,7 @@ async function main() {
     .handle("steps", IN_PROCESS ? new URL(import.meta.url) : steps, {process: Boolean(IN_PROCESS)})
     .handle("step-late", lateSteps(["late"]))
     .handle("step-loop", lateSteps(["a", "b", "c"]))
-    .handle("refund", (args, job) => wait(args, job).finally(() => job.step("refund", () => console.log("refund ran"))))
+    .handle("refund", (args, job) => wait(args, job).finally(() => job.step("refund", () => console.log("refund ran"), {cleanup: true})))
     .handle("again", async (args, job) => {
       await job.step("charge", () => console.log("charge ran"), {external: true});
       if (firstCall()) throw new Error("could not serialize access");

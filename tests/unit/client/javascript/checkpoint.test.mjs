@@ -1,7 +1,6 @@
 // Tests steps, checkpoints and the options for groups and expiry, without a cluster.
 import assert from "node:assert/strict";
 import {test} from "node:test";
-import {setTimeout as sleep} from "node:timers/promises";
 import {Client, Invalid, defineJob} from "kathikon";
 import {recorded} from "kathikon/testing";
 import {Worker} from "kathikon/worker";
@@ -65,22 +64,28 @@ test("a lost lease stops the handler", async (t) => {
   }
 });
 
-test("only the code that has received a cancellation runs cleanup steps, while the lease holds", async (t) => {
+test("only cleanup steps run after a cancellation, while the lease holds", async (t) => {
   const {lease, job} = await attemptOf(t);
   lease.stop("cancelled");
-  const cleanup = sleep(1).then(async () => {
-    assert.ok(job.signal.aborted);
-    await sleep(1);
-    return job.step("refund", () => 1);
-  });
-  assert.equal(await cleanup, 1);
-  await sleep(1);
-  await assert.rejects(job.step("sibling", assert.fail), {name: "Stopped"});
-  assert.equal(await job.step("after the error", () => 2), 2);
-  lease.restart();
-  await assert.rejects(job.step("next call", () => 3), {name: "Stopped"});
+  assert.ok(job.signal.aborted);
+  await assert.rejects(job.step("publish", assert.fail), {name: "Stopped"});
+  assert.equal(await job.step("refund", () => 1, {cleanup: true}), 1);
   lease.presumeLost();
-  await assert.rejects(job.step("too late", () => 4), {name: "Stopped"});
+  await assert.rejects(job.step("too late", assert.fail, {cleanup: true}), {name: "Stopped"});
+});
+
+test("a hook's next call gets the arguments with the hook's changes, but without the handler's", async (t) => {
+  const {job} = await attemptOf(t);
+  const [args, calls] = [{ids: [1, 2], rows: []}, []];
+  const around = async (attempt, next) => {
+    for (args.tenant of "ab") await next();
+  };
+  const handler = (given) => {
+    calls.push(structuredClone(given));
+    given.count = given.rows.push(given.ids.shift());
+  };
+  await new Worker({around})._attempt({handler}, args, job);
+  assert.deepEqual(calls, [..."ab"].map((tenant) => ({ids: [1, 2], rows: [], tenant})));
 });
 
 test("a loop that catches an interrupted step's error starts no further step", async (t) => {

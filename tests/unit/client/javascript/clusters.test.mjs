@@ -16,8 +16,10 @@ const misdirected = {name: "Invalid", message: /task charge names another client
 
 // Returns the pools as text, for tasks given as "hosts/queue" or "hosts/queue/token". The clients never connect.
 function poolsOf(tasks, concurrency, queues) {
-  const worker = {client: new Client({url: "own"}), queues, concurrency: concurrencyOf(concurrency, queues)};
-  const pools = planPools(worker, tasks.map((task) => task.split("/")).map(([url, queue, token]) => ({client: new Client({url, token}), queue})));
+  const worker = {client: new Client({url: "own"}), queues, concurrency: concurrencyOf(concurrency)};
+  const clients = {own: worker.client};
+  const clientFor = (url, token = "") => (clients[url + token] = clients[url + token] || new Client({url, token}));
+  const pools = planPools(worker, tasks.map((task) => task.split("/")).map(([url, queue, token]) => ({client: clientFor(url, token), queue})));
   return pools.map((pool) => `${pool.client.transport.settings.nodes.map(({host}) => host)} ${pool.queues} ${pool.concurrency}`);
 }
 
@@ -28,11 +30,12 @@ test("each named queue has a pool, and the other queues share one", () => {
 
 test("a queue is served on the clusters whose tasks use it", () => {
   assert.deepEqual(poolsOf(["x/a", "x/a", "y/a", "y/b"], 7), ["x a 7", "y a=1,b=1 7"]);
-  assert.deepEqual(poolsOf(["x/a", "y/b"], 7, ["a", "c"]), ["x a,c 7", "own c 7", "y c 7"]);
+  assert.deepEqual(poolsOf(["x/a", "y/b"], 7, ["a", "c"]), ["x a,c 7", "own c 7"]);
 });
 
-test("the clients of one cluster share a pool, unless their credentials differ", () => {
-  assert.deepEqual(poolsOf(["x/a", "y,x/b"], 7), ["y,x a=1,b=1 7"]);
+test("the clients of one cluster share only the limit of a common queue", () => {
+  assert.deepEqual(poolsOf(["x/a", "y,x/b"], 7), ["x a 7", "y,x b 7"]);
+  assert.deepEqual(poolsOf(["x/a", "y,x/a"], 7), ["y,x a 7"]);
   assert.deepEqual(poolsOf(["own/a", "own/b/kth_other"], 7, ["a", "b", "c"]), ["own a,c 7", "own b 7"]);
 });
 
@@ -57,7 +60,6 @@ test("a forbidden queue that no task names does not block a task's queue", async
 test("invalid options are rejected", () => {
   for (const mail of [0, "many", undefined]) assert.throws(() => new Worker({concurrency: {mail}}), /concurrency\.mail/);
   for (const concurrency of [null, [2], new Map(), {"": 1}, {"mail=2": 1}]) assert.throws(() => new Worker({concurrency}), /concurrency/);
-  assert.throws(() => new Worker({queues: ["a"], concurrency: {mail: 1}}), /mail, which is not in queues/);
   assert.throws(() => poolsOf(Array.from({length: 65}, (nothing, i) => `host${i}/a`), 1), /65 pools, and the limit is 64/);
   assert.throws(() => defineJob("charge", {client: "billing"}), /must be a Client/);
   assert.throws(() => new Worker().handle("charge", String).handle(defineJob("charge", {client: new Client()}), String), /another client/);

@@ -3,10 +3,11 @@ import assert from "node:assert/strict";
 import {test} from "node:test";
 import {setImmediate} from "node:timers/promises";
 import {Invalid, OutcomeUnknown} from "kathikon";
+import {now} from "./node_modules/kathikon/lib/clock.js";
 import {Pool} from "./node_modules/kathikon/lib/pool.js";
 
 const ignore = () => undefined;
-const poolOf = (options) => new Pool({queues: ["q"], ended: ignore, log: ignore, opened: ignore, tell: ignore, ...options});
+const poolOf = (options) => new Pool({queues: ["q"], ended: ignore, log: ignore, longLease: ignore, opened: ignore, tell: ignore, ...options});
 
 // Runs a pool whose claims get these answers in turn, until none are left. A leading number sets the concurrency.
 async function claims(...answers) {
@@ -21,6 +22,7 @@ async function claims(...answers) {
     const answer = answers.shift();
     if (answers.length === 0) pool.over = true;
     if (answer instanceof Error) throw answer;
+    inspect(answer, 1, 0);
     return answer;
   };
   const client = {transport: {call, settings: {nodes: [{}]}}};
@@ -76,6 +78,23 @@ test("a stopped handler's job is released only after its pending save", async ()
   const client = {transport: {call, settings: {nodes: []}}};
   const pool = poolOf({client, concurrency: 1, does: () => ({run, timeLimitMs: Infinity})});
   pool.reporter.report = async (id, token, [verb]) => events.push(verb);
-  await pool._job(pool._hold({id: "a", token: "1", worker: "w", lease_ms: 300000}));
+  await pool._job(pool._hold({id: "a", token: "1", worker: "w", lease_ms: 300000}, now()));
   assert.deepEqual(events, ["PUT", "release"]);
 });
+
+for (const isRenewed of [true, false]) {
+  test(`an overdue lease ${isRenewed ? "lasts if the watchdog has renewed it" : "ends if the watchdog does not answer"}`, async () => {
+    const leaseMs = 3600000;
+    const verbs = [];
+    const tell = ({echo}) => echo && isRenewed && setImmediate().then(() => {
+      pool.onWatchdogMessage({id: "s", sent: now(), jobs: [{token: "1"}, {token: "2"}]});
+      pool.onWatchdogMessage({echo});
+    });
+    const does = () => ({run: async () => ({outcome: ["complete", {}]}), timeLimitMs: Infinity});
+    const pool = Object.assign(poolOf({client: {transport: {settings: {nodes: []}}}, concurrency: 2, tell, does}), {session: {id: "s"}});
+    pool.reporter.report = async (id, token, [verb]) => verbs.push(verb);
+    const [running, unstarted] = ["1", "2"].map((token) => pool._hold({id: token, token, worker: "w", lease_ms: leaseMs}, now() - 2 * leaseMs));
+    await Promise.all([pool.expiry._check(), pool._job(unstarted)]);
+    assert.deepEqual([running.signal.aborted, verbs, pool.busy], [!isRenewed, [isRenewed ? "complete" : "release"], 0]);
+  });
+}
