@@ -10,11 +10,12 @@ import (
 // job runs a claimed job and reports its outcome. It frees the job's slot before it reports, unless
 // the OnDiscard hook may need the slot.
 func (e *engine) job(r *Running, isLate bool) {
-	ending := &outcome{verb: "release"} // used if the job arrived after the worker stopped claiming
+	ending := &outcome{verb: "release"} // used if the job arrived after the worker stopped claiming, or after its lease
+	e.warnIfLong(r)
 	r.started = time.Now()
 	if one, isKnown := forTask(e.handlers, r.Task, e.ownerOf(&r.Info)); !isKnown {
 		ending = e.leaveForNewerWorker("jobs for another worker: "+r.Task, fmt.Errorf("no handler for task %s", r.Task))
-	} else if !isLate {
+	} else if !isLate && r.started.Sub(r.claimSent) < r.lease() {
 		ending = e.attempt(r, one.manner.TimeLimit)
 		isUnexpected := ending.verb == "fail" && ending.fields == nil // not Discard or RetryAfter
 		if ending.verb == "fail" && ending.fields["confirm_cancel"] == nil && r.checkpoint.causedFailure.Load() {
@@ -52,6 +53,8 @@ func (e *engine) finish(r *Running, ending *outcome) {
 		e.set(func() { e.unreported[r.Token] = time.Now() })
 	} else if state == "discarded" && ending.verb == "fail" {
 		e.notifyDiscard(e.lifetime, r.Info, e.client, ending.cause)
+	} else if state == "cancelled" && ending.fields["confirm_cancel"] == nil {
+		e.log.Warn("kathikon: job was cancelled", "job", r.ID, "task", r.Task)
 	}
 	e.makeRoom(func() { delete(e.held, r.Token) })
 }
@@ -159,7 +162,6 @@ func (w *Worker) do(r *Running) (result any, err error) {
 	handle := func(ctx context.Context) error {
 		if failed != errNotCalled {
 			r.checkpoint.forgetFinishedNames()
-			r.ctx.isWatched.Store(false)
 		}
 		failed = errPanicked
 		result, failed = one.do(ctx, r.Args)
@@ -177,14 +179,15 @@ func (w *Worker) do(r *Running) (result any, err error) {
 	if _, isUndecodable := failed.(undecodableArgs); isUndecodable || err == nil {
 		err = failed // the job fails even if Around ignored the handler's error
 	}
-	r.checkpoint.causedFailure.Store(r.checkpoint.isUnsavable(err) || r.checkpoint.isUnsavable(failed))
+	isBlamed := w.environment.compat == "0.5" && r.checkpoint.unsavableCount.Load() > 0 // for any failure
+	r.checkpoint.causedFailure.Store(isBlamed || r.checkpoint.isUnsavable(err) || r.checkpoint.isUnsavable(failed))
 	return result, err
 }
 
 // logOutcome logs how an attempt ended, and whether the job will run again.
 func (e *engine) logOutcome(r *Running, ending *outcome, isUnexpected bool) {
 	attrs := []any{"job", r.ID, "task", r.Task, "attempt", r.Attempt, "took", time.Since(r.started).Round(time.Millisecond)}
-	how := "failed and will be retried"
+	how := "failed and may be retried" // unless it was just cancelled
 	switch {
 	case ending.verb == "complete":
 		e.log.Info("kathikon: job done", attrs...)

@@ -23,8 +23,7 @@ import (
 //
 // Each step of an attempt needs its own name, but a step that failed may be tried again. Steps may
 // run concurrently. No step starts once ctx is done or the handler was asked to stop, except for
-// cleanup. A handler that has seen its job's cancellation, in its context or in [Running.StopReason],
-// can run further steps with a context from context.WithoutCancel.
+// a [CleanupStep].
 func Step[R any](ctx context.Context, name string, do func(context.Context) (R, error)) (result R, err error) {
 	job := Current(ctx)
 	p := &job.checkpoint
@@ -264,7 +263,7 @@ func (s *clusterStore) save(text json.RawMessage) error {
 	for pause := minBackoff; ; pause = shortest(2*pause, maxBackoff) {
 		err := s.call(http.MethodPut, body, nil)
 		shouldResend := err != nil && !errors.Is(err, ErrFull) && (isTransient(err) || errors.Is(err, ErrRefused))
-		if !shouldResend || e.lifetime.Err() != nil || s.job.stopReason() == "time limit" {
+		if !shouldResend || e.lifetime.Err() != nil || s.job.StopReason() == "time limit" {
 			return err
 		}
 		e.warnEvery("cannot save the checkpoint yet", 5*time.Second, err)

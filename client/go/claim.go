@@ -29,6 +29,7 @@ func (e *engine) claimLoop() {
 func (e *engine) claimJobs(ctx context.Context, one *claim, message request) error {
 	wanted := one.count + one.prefetch
 	response := struct{ Jobs []jobRecord }{make([]jobRecord, 0, wanted)}
+	sent := time.Now()
 	err := e.client.call(ctx, message, &response)
 	if ctx.Err() != nil {
 		return nil // retry immediately, unless the worker has stopped
@@ -59,7 +60,7 @@ func (e *engine) claimJobs(ctx context.Context, one *claim, message request) err
 		e.claims.finish(one, len(response.Jobs), e.Concurrency > fewSlots && e.prefetch.meanTime < shortJob)
 		delete(e.since, "refused")
 		isUnsupported = e.prefetch.noteClaim(len(response.Jobs) == wanted, e.Concurrency)
-		e.accept(response.Jobs, one.count, &starting)
+		e.accept(response.Jobs, one.count, sent, &starting)
 	})
 	if isUnsupported {
 		e.log.Warn("kathikon: prefetching is off, because the cluster does not support it; " + upgradeAdvice)
@@ -137,10 +138,11 @@ func (e *engine) claimFailed(one *claim, err error) error {
 
 // accept starts the first count jobs of a claim, and buffers the others. It counts the goroutines
 // that have not begun to run in starting. The caller must hold the lock.
-func (e *engine) accept(jobs []jobRecord, count int, starting *sync.WaitGroup) {
+func (e *engine) accept(jobs []jobRecord, count int, sent time.Time, starting *sync.WaitGroup) {
 	isLate := e.quiet
 	for i := range jobs {
 		running := newRunning(e.lifetime, jobs[i].info(), e)
+		running.claimSent = sent
 		if e.held[running.Token] = running; i < count {
 			e.busy++
 			starting.Add(1)

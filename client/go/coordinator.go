@@ -18,7 +18,8 @@ type coordinator struct {
 	opened   chan struct{} // receives a value when an engine has opened a session
 	finished chan struct{}
 
-	survivesRejection bool // the worker is embedded, or serves several clusters
+	survivesRejection bool        // the worker is embedded, or serves several clusters
+	hasLongLease      atomic.Bool // the worker has warned about a lease that is longer than its session
 }
 
 // watchdogState is what the watchdog process needs to clean up after a crash. Each update sends the
@@ -37,7 +38,11 @@ type watchedSession struct {
 
 // newCoordinator validates the worker and registers it for signals. The caller must then call run.
 func newCoordinator(ctx context.Context, w *Worker, embedded bool) (*coordinator, error) {
-	pools, err := w.pools()
+	settings, err := readEnvironment()
+	if err != nil {
+		return nil, err
+	}
+	pools, err := w.pools(settings)
 	if err != nil {
 		return nil, err
 	}
@@ -47,6 +52,9 @@ func newCoordinator(ctx context.Context, w *Worker, embedded bool) (*coordinator
 		return nil, invalid("HealthFile", "cannot use %s: %v", w.HealthFile, err)
 	}
 	w.logUnusedLimits()
+	if settings.compat == "" {
+		w.logUnservedClusters()
+	}
 	for i, pool := range pools {
 		c.engines = append(c.engines, newEngine(ctx, pool, c, i))
 		c.slots += int64(clamp(pool.Concurrency, 0, 1<<30))

@@ -19,6 +19,9 @@ const (
 	noTimeout            = time.Duration(1 << 62)
 )
 
+// processID is the random id that all sessions of this process send. A UUID's second half is never zero.
+var processID = newID()[16:]
+
 // engine is the state of a running pool, including the table of jobs that it holds. Each
 // heartbeat response lists the jobs that the cluster has leased to this worker. The engine compares
 // that list with its table to find jobs that are missing from either. mu guards all fields below
@@ -115,6 +118,7 @@ func (e *engine) run() error {
 		go e.claimLoop()
 	}
 	go e.forever(e.heartbeat)
+	go e.forever(e.stopExpired)
 	e.mu.Lock()
 	e.until(noTimeout, func() bool { return e.stopping })
 	e.goQuiet()
@@ -213,11 +217,15 @@ func (e *engine) warnEvery(what string, interval time.Duration, err error) bool 
 func (e *engine) open(id string) error {
 	host, _ := os.Hostname()
 	identity := fields{"name": truncate(e.Name, 64), "host": truncate(host, 64), "pid": os.Getpid()}
+	if e.environment.sessionMS != 0 {
+		identity["ttl_ms"] = e.environment.sessionMS
+	}
 	var response struct {
 		Number int
 		Wish   string
 	}
-	if err := e.client.Request(e.lifetime, http.MethodPut, "/v1/sessions/"+id, identity, &response); err != nil {
+	message := request{method: http.MethodPut, path: "/v1/sessions/" + id, body: identity, process: processID}
+	if err := e.client.call(e.lifetime, message, &response); err != nil {
 		return err
 	}
 	e.set(func() {
@@ -254,21 +262,13 @@ func (e *engine) loseSession() {
 	}
 }
 
-func (r *Running) lease() time.Duration { return time.Duration(r.LeaseMS) * time.Millisecond }
-
 // heartbeat opens the session if necessary and sends a heartbeat when one is due. The interval
-// between heartbeats is a third of the shortest lease.
+// between heartbeats is a third of the shortest lease, or of the session's lifetime.
 func (e *engine) heartbeat() error {
 	e.mu.Lock()
-	interval := maxHeartbeatInterval
+	interval := shortest(maxHeartbeatInterval, e.environment.sessionLifetime()/3)
 	for _, one := range e.held {
 		interval = shortest(interval, one.lease()/3)
-		if time.Since(one.since) > one.lease() && time.Since(e.lastHeartbeat) > one.lease() {
-			// No heartbeat has succeeded for a whole lease period. The job's outcome is still
-			// reported, because the cluster rejects it if the lease token is no longer valid.
-			one.mayBeOver.Store(true)
-			one.stop("lost")
-		}
 	}
 	// A heartbeat cannot tell the jobs of an undecodable response from those of an open claim.
 	recovers := e.undecodable != nil && len(e.claims.open) == 0

@@ -15,7 +15,7 @@ const maxPools = 64
 
 // pools validates the worker and divides it into pools. A pool is a copy of the worker with one
 // client, the queues that share its slots, and the number of those slots.
-func (w *Worker) pools() (pools []*Worker, err error) {
+func (w *Worker) pools(settings environment) (pools []*Worker, err error) {
 	queues := w.queues()
 	if err = w.validate(queues); err != nil {
 		return nil, err
@@ -24,17 +24,28 @@ func (w *Worker) pools() (pools []*Worker, err error) {
 	for _, queue := range queues {
 		name, _, _ := strings.Cut(queue, "=")
 		slots, isSeparate := w.QueueConcurrency[name]
-		for client, isOptional := range w.clientsOf(name) {
+		clients := w.clientsOf(name)
+		isUnnamed := len(clients) == 0
+		if isUnnamed { // any task that the worker serves can have jobs in such a queue
+			if settings.compat != "0.5" {
+				clients = w.elsewhere(w.clientsOf(queues...))
+			}
+			if w.client != nil || len(clients) == 0 {
+				clients = append(clients, w.client)
+			}
+		}
+		for _, client := range distinct(clients) {
 			if client == nil {
 				return nil, invalid("client", "the worker needs a client for the queue %s", name)
 			}
 			pool := shared[client]
 			if pool == nil || isSeparate {
 				own := *w
+				own.environment = settings
 				own.client, own.Queues, own.Concurrency = client, nil, or(slots, w.Concurrency)
 				pool, pools = &own, append(pools, &own)
 			}
-			if isOptional {
+			if isUnnamed && client != w.client {
 				pool.optional = append(pool.optional, name)
 			} else {
 				required[pool] = true
@@ -81,39 +92,58 @@ func (w *Worker) queues() (found []string) {
 	return found
 }
 
-// clientsOf returns the clients that serve a queue, and whether the queue is optional for each. Any task
-// can have jobs in a queue that is no task's default, so such a queue is served on every cluster.
-func (w *Worker) clientsOf(queue string) map[*Client]bool {
-	clients, all := map[*Client]bool{}, map[*Client]bool{}
-	for key, one := range w.handlers {
-		client := w.representative(or(key.client, w.client))
-		if one.queue == queue {
-			clients[client] = false
-		} else if w.client == nil || !client.sharesAddress(w.client) {
-			all[client] = true
-		}
+// namesOf returns the set of the queues' names, without their weights.
+func namesOf(queues []string) map[string]bool {
+	names := map[string]bool{}
+	for _, queue := range queues {
+		name, _, _ := strings.Cut(queue, "=")
+		names[name] = true
 	}
-	if len(clients) > 0 {
-		return clients
-	} else if w.client != nil {
-		all[w.representative(w.client)] = false
-	}
-	return all
+	return names
 }
 
-// representative returns the client that claims jobs for all the worker's clients with the same cluster
-// and access. It prefers more addresses, which survive more failures.
-func (w *Worker) representative(client *Client) (best *Client) {
-	if client == nil {
-		return nil
-	}
-	for _, other := range append([]*Client{w.client}, w.bound...) {
-		isEquivalent := other != nil && other.sharesAddress(client) && other.access() == client.access()
-		if isEquivalent && (best == nil || len(other.nodes) > len(best.nodes)) {
-			best = other
+// clientsOf returns the clients of the tasks that use these queues, in the order of their registration.
+func (w *Worker) clientsOf(queues ...string) (clients []*Client) {
+	names, used := namesOf(queues), map[*Client]bool{}
+	for key, one := range w.handlers {
+		if names[one.queue] {
+			used[or(key.client, w.client)] = true
 		}
 	}
-	return best
+	for _, client := range append([]*Client{w.client}, w.bound...) {
+		if used[client] {
+			clients, used[client] = append(clients, client), false
+		}
+	}
+	return clients
+}
+
+// elsewhere returns the clients that share no address with the worker's own client.
+func (w *Worker) elsewhere(clients []*Client) (found []*Client) {
+	for _, client := range clients {
+		if w.client == nil || !client.sharesAddress(w.client) {
+			found = append(found, client)
+		}
+	}
+	return found
+}
+
+// distinct returns one client for each cluster and access. It prefers more addresses, which survive more
+// failures.
+func distinct(clients []*Client) (found []*Client) {
+next:
+	for _, client := range clients {
+		for i, other := range found {
+			if client != nil && other != nil && other.sharesAddress(client) && other.access() == client.access() {
+				if len(client.nodes) > len(other.nodes) {
+					found[i] = client
+				}
+				continue next
+			}
+		}
+		found = append(found, client)
+	}
+	return found
 }
 
 // dropQueues stops serving the selected queues. The caller must hold the lock.
@@ -152,13 +182,33 @@ func (e *engine) dropForbidden(err error) (hasDropped bool) {
 
 // logUnusedLimits warns about each queue in QueueConcurrency that may be misspelled.
 func (w *Worker) logUnusedLimits() {
-	used := map[string]bool{}
-	for _, one := range w.handlers {
-		used[one.queue] = true
-	}
 	for name := range w.QueueConcurrency {
-		if !used[name] && len(w.Queues) == 0 {
-			guardLogger(w.Log).Warn(fmt.Sprintf("kathikon: concurrency names the queue %q, which no task uses; check its spelling, or list it in Queues", name))
+		isUsed, why := namesOf(w.Queues)[name], "the worker does not serve"
+		if len(w.Queues) == 0 {
+			isUsed, why = len(w.clientsOf(name)) > 0, "no task uses"
+		}
+		if !isUsed {
+			guardLogger(w.Log).Warn(fmt.Sprintf("kathikon: concurrency names the queue %q, which %s; check its spelling, or list it in Queues", name, why))
+		}
+	}
+}
+
+// logUnservedClusters warns about each task's cluster that no pool serves, although a listed queue may have its
+// jobs there.
+func (w *Worker) logUnservedClusters() {
+	for name := range namesOf(w.Queues) {
+		if len(w.clientsOf(name)) > 0 {
+			continue
+		}
+		for _, client := range distinct(w.elsewhere(w.bound)) {
+			isServed := false
+			for _, other := range w.clientsOf(w.Queues...) {
+				isServed = isServed || other.sharesAddress(client)
+			}
+			if !isServed {
+				text := "kathikon: not serving the queue %q at %s; if its jobs are on that cluster, give the worker that cluster's client"
+				guardLogger(w.Log).Warn(fmt.Sprintf(text, name, client.nodes[0].url))
+			}
 		}
 	}
 }
@@ -186,7 +236,7 @@ func (w *Worker) validate(queues []string) error {
 	for name, slots := range w.QueueConcurrency {
 		if slots < 1 {
 			return invalid("QueueConcurrency", "expected 1 or more jobs for the queue %q, not %d", name, slots)
-		} else if listed[name] != 1 {
+		} else if listed[name] > 1 {
 			return invalid("QueueConcurrency", "the queue %q must appear once in Queues", name)
 		}
 	}

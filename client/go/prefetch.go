@@ -52,7 +52,7 @@ func (e *engine) startPrefetched() {
 	for len(p.buffer) > 0 && e.busy < e.Concurrency {
 		next := p.buffer[0]
 		p.buffer[0], p.buffer = nil, p.buffer[1:]
-		if next.StopReason() != "" || time.Since(next.since) >= next.lease() {
+		if next.StopReason() != "" {
 			go e.giveBack(next)
 		} else {
 			e.busy++

@@ -12,10 +12,11 @@ import (
 // Running is the job that a handler is processing. Get it with [Current].
 type Running struct {
 	Info
-	ctx        *watchedContext
+	ctx        context.Context
 	cancel     context.CancelFunc
-	engine     *engine   // nil in tests
-	client     *Client   // nil in tests, unless the worker has a recorder's client
+	engine     *engine // nil in tests
+	client     *Client // nil in tests, unless the worker has a recorder's client
+	claimSent  time.Time
 	since      time.Time // when the claim delivered the job
 	started    time.Time // when the job got a slot
 	checkpoint checkpoint
@@ -43,22 +44,13 @@ func newRunning(ctx context.Context, info Info, e *engine) *Running {
 	} else {
 		r.checkpoint.store = &memoryStore{}
 	}
-	ctx, r.cancel = context.WithCancel(context.WithValue(ctx, runningKey{}, r))
-	r.ctx = &watchedContext{Context: ctx}
+	r.ctx, r.cancel = context.WithCancel(context.WithValue(ctx, runningKey{}, r))
 	return r
 }
 
 // StopReason returns why the handler's context was cancelled: "cancelled", "lost" (the lease
 // expired), "time limit" or "shutdown". It returns "" if the handler has not been asked to stop.
 func (r *Running) StopReason() string {
-	reason := r.stopReason()
-	if reason != "" {
-		r.ctx.isWatched.Store(true)
-	}
-	return reason
-}
-
-func (r *Running) stopReason() string {
 	reason, _ := r.reason.Load().(string)
 	return reason
 }

@@ -52,6 +52,7 @@ type request struct {
 	upload       time.Duration // for an upload, the time that call allows the current try
 	key          string        // the Idempotency-Key header; default: random
 	lease        string        // the Kathikon-Lease header, if any
+	process      string        // the Kathikon-Process header, if any
 	once         bool          // do not retry; the caller's own retry goes to the next node
 	maybeDone    bool          // an earlier request with the same content may have taken effect
 }
@@ -67,6 +68,9 @@ func (c *Client) call(ctx context.Context, r request, response any) (err error) 
 	header := http.Header{"Content-Type": {"application/json"}, "Idempotency-Key": {or(r.key, newID())}}
 	if r.lease != "" {
 		header.Set("Kathikon-Lease", r.lease)
+	}
+	if r.process != "" {
+		header.Set("Kathikon-Process", r.process)
 	}
 	body, isLines := r.body.([]byte)
 	if isLines {

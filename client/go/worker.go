@@ -26,7 +26,7 @@ type WorkerConfig struct {
 	// Error level, where error trackers collect them.
 	OnError func(err error, job *Running)
 	// Prefetch is the maximum number of extra jobs to claim before a slot is free; default 0. It speeds
-	// up very short jobs. If the worker crashes, each prefetched job loses an attempt.
+	// up very short jobs.
 	Prefetch int
 }
 
@@ -42,8 +42,9 @@ type Worker struct {
 	HealthFile string
 
 	client       *Client
-	bound        []*Client // the clients of the bound tasks, in the order of their registration
-	optional     []string  // the queues that a pool serves only if its user may claim from them
+	bound        []*Client   // the clients of the bound tasks, in the order of their registration
+	optional     []string    // the queues that a pool serves only if its user may claim from them
+	environment  environment // of a running worker
 	handlers     map[taskKey]handler
 	discardHooks map[taskKey]discardHook
 	tried        *sync.Map // maps the id of each job that Try has not completed to its *memoryStore

@@ -159,5 +159,6 @@ def drive(command, hooks=(), uses=(), ends=(), has_task_clients=False, can_shut_
         print(remote[1].result())
         print(remote[0].result(("available", "completed")))
     show_stops(node, reactions, cleanups)
-    show_outage(node, usual_hooks, reactions)
+    if not os.environ.get("KATHIKON_COMPAT"):  # No conflict involves an outage.
+        show_outage(node, usual_hooks, reactions)
     show_shutdown(node, worker, [*product(usual_hooks, ["no step"], ["give up"]), *cleanups] if can_shut_down else [])

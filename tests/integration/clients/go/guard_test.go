@@ -114,7 +114,7 @@ func testGuard(t *testing.T, client *kathikon.Client) {
 		if !strings.HasPrefix(info.LastError(), one.reason) || (info.State == "discarded") != isDiscarded || one.state != "" && info.State != one.state {
 			t.Errorf("%s: %s: %s", name, info.State, info.LastError())
 		}
-		if how := map[bool]string{true: "was discarded", false: "will be retried"}[isDiscarded]; !log.has("job failed and " + how + " job " + id) {
+		if how := map[bool]string{true: "was discarded", false: "may be retried"}[isDiscarded]; !log.has("job failed and " + how + " job " + id) {
 			t.Errorf("%s: the log does not say that the job %s", name, how)
 		}
 	}

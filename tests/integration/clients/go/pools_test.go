@@ -42,7 +42,7 @@ func runBriefly(t *testing.T, configure func(*kathikon.Worker)) error {
 func TestInvalidPoolsAndHealthFilesAreRejected(t *testing.T) {
 	for text, configure := range map[string]func(*kathikon.Worker){
 		"1 or more jobs":     func(w *kathikon.Worker) { w.QueueConcurrency["mail"] = 0 },
-		"once in Queues":     func(w *kathikon.Worker) { w.Queues = []string{"video"} },
+		"once in Queues":     func(w *kathikon.Worker) { w.Queues = []string{"mail", "mail"} },
 		"not a regular file": func(w *kathikon.Worker) { w.HealthFile = t.TempDir() },
 		"no such file":       func(w *kathikon.Worker) { w.HealthFile = filepath.Join(t.TempDir(), "missing", "health") },
 		"need 65 pools": func(w *kathikon.Worker) {
@@ -59,6 +59,18 @@ func TestTheOtherQueuesShareAPoolInTheirOrder(t *testing.T) {
 	log := &lines{}
 	err := runBriefly(t, func(w *kathikon.Worker) { w.Queues, w.Log = []string{"b", "mail", "a"}, log })
 	expect(t, "<nil> true", err, log.has("in strict order queues b,a"))
+}
+
+func TestAListedQueueIsNotServedOnAnUnservedCluster(t *testing.T) {
+	log, other := &lines{}, httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { t.Error("the worker used the other cluster") }))
+	t.Cleanup(other.Close)
+	client := clientOf(t, kathikon.Config{URL: kathikontest.Node(t)})
+	worker := kathikon.NewWorker(client, kathikon.WorkerConfig{Queues: []string{"urgent"}, Log: log})
+	task := kathikon.NewTask[any, any]("w")
+	task.On(clientOf(t, kathikon.Config{URL: other.URL})).Handle(worker, returning("done", nil))
+	works(t, worker)
+	job := must(task.Enqueue(soon(t), client, nil, kathikon.Options{Queue: "urgent"}))
+	expect(t, "done true", must(job.Result(soon(t))), log.has(`not serving the queue "urgent" at `+other.URL))
 }
 
 func TestTheJobOfABoundTaskReachesNoOtherCluster(t *testing.T) {

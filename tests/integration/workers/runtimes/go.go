@@ -283,10 +283,9 @@ func main() {
 		return nil, printingStep(ctx, "late")
 	})
 	handle("step-loop", func(ctx context.Context, _ none) (any, error) { // detaches its ordinary steps
-		done := ctx.Done()
 		err := printingStep(uncancelled{ctx}, "first")
 		started(os.Getpid())
-		<-done
+		<-ctx.Done()
 		for _, name := range []string{"a", "b", "c"} {
 			err = printingStep(uncancelled{ctx}, name)
 		}
@@ -301,7 +300,7 @@ func main() {
 		return nil, &invoiceError{"no feed", err}
 	})
 	handle("refund", func(ctx context.Context, args none) (any, error) {
-		defer printingStep(uncancelled{ctx}, "refund")
+		defer kathikon.CleanupStep(ctx, "refund", func(context.Context) (int, error) { return fmt.Println("refund ran") })
 		return ends(ctx, args)
 	})
 	handle("again", func(ctx context.Context, _ none) (any, error) {

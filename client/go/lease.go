@@ -1,0 +1,39 @@
+package kathikon
+
+import "time"
+
+const (
+	// A lease is counted from when its request was sent, so it really ends a little later.
+	leaseMargin        = 500 * time.Millisecond
+	leaseCheckInterval = 200 * time.Millisecond
+)
+
+func (r *Running) lease() time.Duration { return time.Duration(r.LeaseMS) * time.Millisecond }
+
+// stopExpired waits for a moment, and stops the handlers whose leases have expired without a renewal. Their
+// outcomes are still reported, because the cluster rejects an outcome if the lease is really lost.
+func (e *engine) stopExpired() error {
+	sleep(e.lifetime, leaseCheckInterval)
+	var stopped []string
+	e.mu.Lock()
+	for _, one := range e.held {
+		limit := one.lease() + leaseMargin
+		if time.Since(e.lastHeartbeat) > limit && time.Since(one.claimSent) > limit && !one.mayBeOver.Swap(true) {
+			one.stop("lost")
+			stopped = append(stopped, one.ID)
+		}
+	}
+	e.mu.Unlock()
+	for _, id := range stopped {
+		go e.log.Warn("kathikon: stopping a job, because no node responded before the lease expired", "job", id) // a logger can be slow
+	}
+	return nil
+}
+
+// warnIfLong logs the worker's first lease that is longer than its session.
+func (e *engine) warnIfLong(r *Running) {
+	if lifetime := e.environment.sessionLifetime(); r.lease() > lifetime && e.coordinator.hasLongLease.CompareAndSwap(false, true) {
+		e.log.Warn("kathikon: a lease ends early if the worker is cut off until its session expires; to keep the lease, raise KATHIKON_SESSION_TTL_MS",
+			"lease", r.lease(), "session", lifetime)
+	}
+}
