@@ -334,13 +334,15 @@ defmodule Kathikon do
   otherwise raises like `save_checkpoint/2`. If the value can never be saved, and that error fails the
   attempt, the job is not retried.
 
-  Exits instead of starting the step if the handler was asked to stop. A handler that traps exits and has
-  received `{:shutdown, :cancelled}` has two seconds to run cleanup steps in its own process.
+  Exits instead of starting the step if the handler was asked to stop. A step with `cleanup: true` still
+  runs after a cancellation. The handler must trap exits for that, and has two seconds.
 
   A rollback does not undo the save, so run a database transaction inside the step, not around it.
   """
-  @spec step(Job.t(), String.t() | atom(), (() -> term())) :: {:ok, term()} | tuple() | :error | :discard
-  def step(%Job{} = job, name, function), do: Checkpoint.step(job, to_string(name), function)
+  @spec step(Job.t(), String.t() | atom(), (() -> term()), [{:cleanup, boolean()}]) ::
+          {:ok, term()} | tuple() | :error | :discard
+  def step(%Job{} = job, name, function, options \\ []),
+    do: Checkpoint.step(job, to_string(name), function, Keyword.validate!(options, [:cleanup])[:cleanup])
 
   @doc """
   Returns the running job's checkpoint, or `nil` if it has none. Even a first attempt can have one,
@@ -373,10 +375,10 @@ defmodule Kathikon do
     * `:workers` - the modules whose jobs to run. Required.
     * `:queues` - the queues to claim from, with optional weights such as `[mail: 5, default: 1]`.
       A list without weights is served in strict order. Defaults to the modules' queues, with equal weights.
-    * `:concurrency` - the maximum number of jobs running at once for each cluster. Defaults to 10. A list
+    * `:concurrency` - the maximum number of jobs running at once for each client. Defaults to 10. A list
       such as `[mail: 20, video: 2]` gives each named queue its own limit, and the other queues share 10.
     * `:prefetch` - the maximum number of extra jobs to claim while handlers are very fast. Defaults
-      to 0. If the worker crashes, each prefetched job loses an attempt.
+      to 0.
     * `:grace` - the seconds that running jobs have to finish at shutdown. Defaults to 8. The
       grace periods of all workers in a program start together.
     * `:around` - a hook that wraps each job, in the job's process. It receives the job and a

@@ -13,6 +13,8 @@ defmodule Kathikon.Application do
     end
 
     Nodes.create()
+    # The id must not be zero.
+    Nodes.put({:process}, Base.encode16(<<:crypto.strong_rand_bytes(8)::bits-63, 1::1>>, case: :lower))
     children = [Pool, Coalescer, Spool, {Registry, keys: :unique, name: Checkpoint}, Watchdog]
     Supervisor.start_link(children, strategy: :one_for_one, name: Kathikon.Supervisor)
   end

@@ -56,11 +56,7 @@ defmodule Kathikon.Attempt do
     calls = :atomics.new(1, [])
 
     fn ->
-      if :atomics.add_get(calls, 1, 1) > 1 do
-        Checkpoint.forget_finished_names(job)
-        Stop.restart(job)
-      end
-
+      if :atomics.add_get(calls, 1, 1) > 1, do: Checkpoint.forget_finished_names(job)
       result = module.perform(job)
       Stop.admit_commit(job)
       result
@@ -110,7 +106,7 @@ defmodule Kathikon.Attempt do
       # A handler can trap this exit signal to clean up.
       {:stop, reason} when s.stop == nil and s.ending == nil ->
         why = if reason == :presumed_lost, do: :lost, else: reason
-        Stop.announce(why, handler)
+        Stop.announce(why)
         Process.exit(handler, {:shutdown, why})
         Process.send_after(self(), :kill, @cleanup_ms)
         await(%{s | stop: why, reasons: [reason]}, handler)
@@ -172,8 +168,10 @@ defmodule Kathikon.Attempt do
   defp fallback({:stop, %{result: {:discard, _}}}), do: Outcome.fail("discarded", %{permanent: true})
   defp fallback(ending), do: Outcome.fail("the error cannot be formatted; its type is #{error_type(ending)}")
 
-  defp discard_if_unsavable({:fail, %{reason: reason}} = outcome, s),
-    do: if(Checkpoint.unsavable?({reason, s.ending}), do: {:fail, %{reason: reason, permanent: true}}, else: outcome)
+  defp discard_if_unsavable({:fail, %{reason: reason}} = outcome, s) do
+    unsavable = Checkpoint.unsavable?({reason, s.ending}, s.job.lease[:compat])
+    if unsavable, do: {:fail, %{reason: reason, permanent: true}}, else: outcome
+  end
 
   defp discard_if_unsavable(outcome, _), do: outcome
 
@@ -208,7 +206,8 @@ defmodule Kathikon.Attempt do
 
       {:fail, fields} when not is_map_key(fields, :confirm_cancel) ->
         attempt = job.attempts + 1
-        fate = if fields[:permanent] || attempt >= job.max_attempts, do: "is discarded", else: "will be retried"
+        # The cluster does not retry a job that was just cancelled.
+        fate = if fields[:permanent] || attempt >= job.max_attempts, do: "is discarded", else: "may be retried"
         text = "#{what} failed, attempt #{attempt} of #{job.max_attempts}, and #{fate}: #{fields.reason}"
         crash = not error_hook?() && crash_reason(s.ending)
         if crash, do: Logger.error(text, crash_reason: crash), else: Logger.warning(text)

@@ -16,8 +16,8 @@ defmodule Kathikon.Checkpoint do
   @spec save(Job.t(), term()) :: :ok
   def save(job, value), do: with(nil <- call(job, {:save, round_trip(value, "the checkpoint")}), do: :ok)
 
-  @spec step(Job.t(), String.t(), (() -> term())) :: term()
-  def step(job, name, function), do: call(job, {:begin, name}) || run(job, name, function)
+  @spec step(Job.t(), String.t(), (() -> term()), boolean() | nil) :: term()
+  def step(job, name, function, cleanup), do: call(job, {:begin, name}) || run(job, name, function, cleanup)
 
   # Lets another call of the handler use the finished steps. A step that is still running must not start twice.
   @spec forget_finished_names(Job.t()) :: nil
@@ -25,10 +25,12 @@ defmodule Kathikon.Checkpoint do
 
   # Returns whether a step whose result can never be saved has caused the calling attempt's failure. A retry
   # would repeat that step's work, and fail in the same way. A handler can wrap the step's error in any
-  # term or text, so the whole failure is searched for the error's message.
-  @spec unsavable?(term()) :: boolean()
-  def unsavable?(failure) do
+  # term or text, so the whole failure is searched for the error's message. Release 0.5.0 blamed the step
+  # for any failure.
+  @spec unsavable?(term(), String.t() | nil) :: boolean()
+  def unsavable?(failure, compat) do
     case Registry.lookup(__MODULE__, {:unsavable, self()}) do
+      [_] when compat == "0.5" -> true
       [{_, messages}] -> String.contains?(:erlang.term_to_binary(failure), Enum.flat_map(messages, &[&1, inspect(&1)]))
       [] -> false
     end
@@ -42,8 +44,8 @@ defmodule Kathikon.Checkpoint do
     :exit, _ -> nil
   end
 
-  defp run(job, name, function) do
-    Stop.admit_step(job, name, function)
+  defp run(job, name, function, cleanup) do
+    Stop.admit_step(job, name, cleanup)
 
     case function.() do
       :ok -> finish(job, name, nil)

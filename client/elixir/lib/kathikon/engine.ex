@@ -6,7 +6,7 @@ defmodule Kathikon.Engine do
   # requests run in separate, linked processes.
   use GenServer
   require Logger
-  alias Kathikon.{Attempt, Claims, DiscardHook, Error, Job, Outcome, Prefetch, Reporter}
+  alias Kathikon.{Attempt, Claims, DiscardHook, Error, Job, Nodes, Outcome, Prefetch, Reporter}
   alias Kathikon.{Sandbox, Shutdown, Transport, Trouble, Watchdog, WorkerPools}
   import Transport, only: [now: 0]
 
@@ -24,6 +24,11 @@ defmodule Kathikon.Engine do
   # The longest interval between heartbeats, and the interval while a claim response may be lost.
   @heartbeat_ms 20_000
   @untracked_ms 600
+  # The cluster's default lifetime of a session.
+  @ttl_ms 60_000
+  # A lease is counted from when its request was sent, so it really ends a little later.
+  @lease_margin_ms 500
+  @lease_check_ms 200
   @pause_ms 100
   @pause_ms_max 5000
   # A standalone worker exits after its only cluster has rejected it for this long.
@@ -51,12 +56,13 @@ defmodule Kathikon.Engine do
   # - unreported: when a job ended without a stored outcome, by lease token
   # - route: the addresses that requests go to, or nil while tests must not reach the cluster
   # - optional: the queues that the pool serves only if its user may claim from them
-  # - servers: the worker's table for WorkerPools.assign/3
+  # - servers: the worker's table for WorkerPools.assign/3, and for its warning about a long lease
+  # - compat: the release that KATHIKON_COMPAT selects, if any
   # - parent: the worker's coordinator
   # - stopping: an atomic flag that tells handlers that this worker is shutting down
   defstruct [:client, :who, :workers, :queues, :concurrency, :around, :grace_ms, :lasts, :session, :session_number] ++
               [:route, :stopping, :parent, :heartbeat_timer, :exit_reason, :prefetch, reporter: %Reporter{}] ++
-              [:optional, :servers] ++
+              [:optional, :servers, :compat, ttl_ms: @ttl_ms] ++
               [claims: %Claims{}, single_claims: 0, running: 0, step_due: false, wait_ms: @busy_wait_ms] ++
               [pause_ms: @pause_ms, refused_at: :first, pauses: false, quiet: false, poll_due: false] ++
               [tasks: %{}, held: %{}, untracked: %{}, unreported: %{}, trouble: %Trouble{}]
@@ -74,6 +80,8 @@ defmodule Kathikon.Engine do
     Kathikon.Settings.log_queues(options[:queues])
     Shutdown.watch()
     send(self(), :tick)
+    send(self(), :check_leases)
+    options = [ttl_ms: options[:who][:ttl_ms] || @ttl_ms] ++ options
     options = Keyword.update!(options, :prefetch, &Prefetch.new(&1, options[:concurrency]))
     {:ok, struct!(__MODULE__, [session: Job.new_id(), stopping: :atomics.new(1, [])] ++ options)}
   end
@@ -95,11 +103,6 @@ defmodule Kathikon.Engine do
   defp start(s, tag, function) do
     engine = self()
     put_in(s.tasks[tag], spawn_link(fn -> send(engine, {:done, tag, self(), function.()}) end))
-  end
-
-  defp request(s, tag, method, path, body, options) do
-    client = s.client
-    start(s, tag, fn -> Transport.call(client, method, path, body, options) end)
   end
 
   # Ignores results from processes that were abandoned or replaced.
@@ -125,6 +128,13 @@ defmodule Kathikon.Engine do
       Process.send_after(self(), :tick, @tick_ms)
       next(follow_route(if Shutdown.announced?(), do: go_quiet(s), else: s))
     end
+  end
+
+  def handle_info(:check_leases, s) do
+    Process.send_after(self(), :check_leases, @lease_check_ms)
+    limit = now() - @lease_margin_ms
+    expired = for {token, %{until: until, expired: false}} <- s.held, until < limit, s.tasks[{:job, token}], do: token
+    {:noreply, Enum.reduce(expired, s, &presume_lost/2)}
   end
 
   def handle_info(:step, s), do: {:noreply, step(%{s | step_due: false})}
@@ -176,9 +186,10 @@ defmodule Kathikon.Engine do
   defp open(s) do
     Watchdog.on_crash(s.client, s.session, :fail)
     {client, path, who} = {s.client, "/v1/sessions/#{s.session}", s.who}
+    options = [headers: [{"Kathikon-Process", Nodes.get({:process})}]]
 
     start(s, :open, fn ->
-      with {:ok, _} = opened <- Transport.call(client, "PUT", path, who), :ok <- Watchdog.ready(), do: opened
+      with {:ok, _} = opened <- Transport.call(client, "PUT", path, who, options), :ok <- Watchdog.ready(), do: opened
     end)
   end
 
@@ -207,9 +218,19 @@ defmodule Kathikon.Engine do
     timeout = if overdue, do: 2 * hung_ms, else: hung_ms
     body = %{queues: s.queues, count: count, session: s.session, number: number}
     body = if s.prefetch.count > 0, do: Map.put(body, :prefetch, s.prefetch.count), else: body
-    s = request(s, {:claim, number}, "POST", "/v1/jobs/claim", body, wait: wait_ms, timeout: timeout)
+    client = s.client
+    s = start(s, {:claim, number}, fn -> request_jobs(client, body, wait: wait_ms, timeout: timeout) end)
     Process.send_after(self(), {:overdue, number, s.tasks[{:claim, number}]}, wait_ms + @overdue_ms)
     put_in(s.claims.open[number].overdue, false)
+  end
+
+  # Returns a claim's jobs, and the time at which its last try was sent.
+  defp request_jobs(client, body, options) do
+    Process.put(:sent, now())
+    options = [retry_if: fn -> Process.put(:sent, now()) end] ++ options
+
+    with {:ok, %{"jobs" => jobs}} <- Transport.call(client, "POST", "/v1/jobs/claim", body, options),
+         do: {:ok, jobs, Process.get(:sent)}
   end
 
   # Abandons the requests of the selected claims, which are resent with the same sequence numbers.
@@ -237,20 +258,20 @@ defmodule Kathikon.Engine do
     if control == "quiet", do: send(s.parent, :quiet)
 
     cond do
-      s.session_number == nil -> schedule_heartbeat(assign_queues(%{s | session_number: number}), @heartbeat_ms)
+      s.session_number == nil -> schedule_heartbeat(assign_queues(%{s | session_number: number}), every_ms(s))
       s.session_number != number -> lose_session(s)
       control == "stop" -> %{s | exit_reason: :normal}
       true -> s
     end
   end
 
-  defp done({:claim, number}, {:ok, %{"jobs" => jobs}}, s) do
+  defp done({:claim, number}, {:ok, jobs, sent}, s) do
     %{count: count} = s.claims.open[number]
     {ordinary, prefetched} = jobs |> Enum.map(& &1["token"]) |> Enum.split(count)
     s = claim_done(s, number, length(jobs))
     s = %{s | prefetch: Prefetch.claimed(s.prefetch, prefetched, length(ordinary) == count)}
-    s = Enum.reduce(jobs, %{s | wait_ms: if(jobs == [], do: @wait_ms, else: @busy_wait_ms)}, &hold/2)
-    Enum.reduce(ordinary, schedule_heartbeat(s, every_ms(s)), if(s.quiet, do: &release/2, else: &run/2))
+    s = Enum.reduce(jobs, %{s | wait_ms: if(jobs == [], do: @wait_ms, else: @busy_wait_ms)}, &hold(&1, &2, sent))
+    Enum.reduce(ordinary, heartbeat_after(s, sent), if(s.quiet, do: &release/2, else: &run/2))
   end
 
   defp done({:claim, _}, {:error, %{status: 400}}, s) when s.prefetch.count > 0,
@@ -277,7 +298,7 @@ defmodule Kathikon.Engine do
     s = %{s | unreported: Map.filter(s.unreported, fn {token, ended} -> is_map_key(theirs, token) or ended >= sent end)}
     untracked = Map.drop(theirs, Map.keys(s.held))
     s = Enum.reduce(untracked, %{s | untracked: Map.take(s.untracked, Map.keys(untracked))}, &untracked(&1, &2, sent))
-    schedule_heartbeat(poll(s), every_ms(s))
+    heartbeat_after(poll(s), sent)
   end
 
   # The slot is free, but the worker holds the job until a node has received the outcome.
@@ -325,11 +346,9 @@ defmodule Kathikon.Engine do
         lose_session(s)
 
       match?({:heartbeat, _}, tag) ->
-        # Stop the jobs whose leases have expired without a successful heartbeat.
-        late = for {token, %{until: until}} <- s.held, until < elem(tag, 1), do: token
-        s = Enum.reduce(late, warn(s, "heartbeat failed", error), &stop(&1, &2, :presumed_lost))
+        s = warn(s, "heartbeat failed", error)
         # A quiet worker sends no claims, so only a rejected poll makes it exit.
-        schedule_heartbeat(if(error.reason == :refused, do: poll(s), else: s), every_ms(s))
+        heartbeat_after(if(error.reason == :refused, do: poll(s), else: s), elem(tag, 1))
 
       error.reason in [:unavailable, :full, :unknown, :unreadable] ->
         pause(warn(s, "cannot claim jobs", error), s.pause_ms)
@@ -373,17 +392,21 @@ defmodule Kathikon.Engine do
 
   defp heartbeat(s) do
     if s.heartbeat_timer, do: Process.cancel_timer(s.heartbeat_timer)
-    path = "/v1/sessions/#{s.session}/heartbeat"
+    {client, path} = {s.client, "/v1/sessions/#{s.session}/heartbeat"}
     # One of several nodes gets only half of a call's time. Untracked jobs shorten only the interval.
     timeout = max(every_ms(%{s | untracked: %{}}), 1000) * min(length(s.client.nodes), 2)
-    request(%{s | heartbeat_timer: nil}, {:heartbeat, now()}, "POST", path, %{}, timeout: timeout)
+    request = fn -> Transport.call(client, "POST", path, %{}, timeout: timeout) end
+    start(%{s | heartbeat_timer: nil}, {:heartbeat, now()}, request)
   end
 
-  # Returns the heartbeat interval, which is at most a third of the shortest lease.
-  defp every_ms(%{untracked: untracked, held: held}) do
+  # Returns the heartbeat interval, which is at most a third of the shortest lease and of the session's lifetime.
+  defp every_ms(%{untracked: untracked, held: held, ttl_ms: ttl_ms}) do
     most = if untracked == %{}, do: @heartbeat_ms, else: @untracked_ms
-    Enum.min([most | for({_, one} <- held, do: div(one.lease_ms, 3))])
+    Enum.min([most, div(ttl_ms, 3) | for({_, one} <- held, do: div(one.lease_ms, 3))])
   end
+
+  # Schedules a heartbeat one interval after a request was sent.
+  defp heartbeat_after(s, sent), do: schedule_heartbeat(s, max(0, sent + every_ms(s) - now()))
 
   # Schedules a heartbeat, unless one is already due sooner.
   defp schedule_heartbeat(%{heartbeat_timer: timer} = s, ms) do
@@ -398,7 +421,7 @@ defmodule Kathikon.Engine do
   defp reconcile(s, token, held, nil, sent), do: if(held.since < sent, do: stop(token, s, :lost), else: s)
 
   defp reconcile(s, token, held, theirs, sent) do
-    s = put_in(s.held[token].until, sent + held.lease_ms)
+    s = put_in(s.held[token].until, max(held.until, sent + held.lease_ms))
     if theirs["cancel_requested"], do: stop(token, s, :cancelled), else: s
   end
 
@@ -424,10 +447,22 @@ defmodule Kathikon.Engine do
 
   # ---- Jobs ----
 
-  defp hold(%{"token" => token, "worker" => name, "lease_ms" => lease_ms} = claimed, s) do
-    lease = %{engine: self(), client: s.client, token: token, batch: claimed["batch"], stopping: s.stopping}
+  defp hold(%{"token" => token, "worker" => name, "lease_ms" => lease_ms} = claimed, s, sent) do
+    if lease_ms > s.ttl_ms and :ets.insert_new(s.servers, {:long_lease}) do
+      text = "a lease of #{lease_ms} ms ends early if the worker is cut off for #{s.ttl_ms} ms"
+      advice = "to keep the lease, raise KATHIKON_SESSION_TTL_MS"
+      Logger.warning("kathikon: #{text}, because its session then expires; #{advice}")
+    end
+
+    %{client: client, stopping: stopping, compat: compat} = s
+    lease = %{engine: self(), client: client, token: token, batch: claimed["batch"], stopping: stopping, compat: compat}
     held = %{job: %{Job.from_response(claimed) | lease: lease}, name: name, trace: claimed["trace"], progress: nil}
-    put_in(s.held[token], Map.merge(held, %{lease_ms: lease_ms, since: now(), until: now() + lease_ms}))
+    put_in(s.held[token], Map.merge(held, %{lease_ms: lease_ms, since: now(), until: sent + lease_ms, expired: false}))
+  end
+
+  defp presume_lost(token, s) do
+    s = stop(token, put_in(s.held[token].expired, true), :presumed_lost)
+    warn(s, "stopping job #{s.held[token].job.id}", "no node responded before the lease expired", 0)
   end
 
   # Starts prefetched jobs in the free slots, or releases them if they must not wait any longer.
@@ -442,11 +477,11 @@ defmodule Kathikon.Engine do
   defp release(token, s), do: report(s, s.held[token].job.id, token, {:release, %{}})
 
   defp run(token, s) do
-    %{job: job, name: name, trace: trace} = s.held[token]
+    %{job: job, name: name, trace: trace, until: until} = s.held[token]
     {module, around} = {s.workers[name], s.around}
 
     cond do
-      Kathikon.stopping?(job) ->
+      Kathikon.stopping?(job) or now() >= until ->
         release(token, s)
 
       module ->

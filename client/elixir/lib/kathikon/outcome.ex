@@ -75,7 +75,9 @@ defmodule Kathikon.Outcome do
   def report(outcome, client, engine, id, token, progress) do
     post = &Transport.call(client, "POST", "/v1/jobs/#{id}/#{&1}", Map.put(&2, :token, token), &3)
     if progress, do: post.(:progress, progress, timeout: 2000)
-    deliver(outcome, post, engine, 100)
+    state = deliver(outcome, post, engine, 100)
+    if state == "cancelled" and outcome != cancelled(), do: Logger.info("kathikon: job #{id} was cancelled")
+    state
   end
 
   defp deliver({verb, fields} = outcome, post, engine, pause_ms) do

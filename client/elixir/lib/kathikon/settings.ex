@@ -9,6 +9,8 @@ defmodule Kathikon.Settings do
   @options [:workers, :queues, :client, :around, :concurrency, :health_file] ++ Keyword.keys(@defaults)
   # Longer waits exceed the range of a supervisor's shutdown timeout.
   @grace_seconds_max 4_000_000
+  # The cluster's limits on a session's lifetime.
+  @ttl_ms 2000..86_400_000
 
   @spec new!(keyword()) :: keyword()
   def new!(options) do
@@ -17,11 +19,14 @@ defmodule Kathikon.Settings do
     Enum.each(check!(workers, :workers, "a list of modules", &Enumerable.impl_for/1), &check_module!/1)
     {:ok, host} = :inet.gethostname()
     [name, host] = Enum.map([options[:name], host], &JSON.valid("#{&1}", 64))
+    compat = compat!(variable("KATHIKON_COMPAT"))
+    who = %{name: name, host: host, pid: String.to_integer(System.pid())}
 
     [
-      pools: WorkerPools.plan!(options),
+      pools: WorkerPools.plan!(options, compat),
+      compat: compat,
       health_file: if(options[:health_file], do: HealthFile.check!(options[:health_file])),
-      who: %{name: name, host: host, pid: String.to_integer(System.pid())},
+      who: Map.merge(who, lifetime!(variable("KATHIKON_SESSION_TTL_MS"))),
       workers: Map.new(workers, &{Job.name(&1), &1}),
       prefetch: check!(options[:prefetch], :prefetch, "a number of jobs", &(is_integer(&1) and &1 >= 0)),
       around: around!(options[:around]),
@@ -41,6 +46,21 @@ defmodule Kathikon.Settings do
   end
 
   def log_queues(_), do: :ok
+
+  defp variable(name), do: String.trim(System.get_env(name, ""))
+
+  defp compat!(""), do: nil
+
+  defp compat!(text),
+    do: text |> check!("KATHIKON_COMPAT", "0.4 or 0.5", &(&1 in ~w(0.4 0.4.0 0.5 0.5.0))) |> binary_part(0, 3)
+
+  defp lifetime!(""), do: %{}
+
+  defp lifetime!(text) do
+    ms = with {ms, ""} <- Integer.parse(text), do: ms, else: (_ -> text)
+    expected = "an integer from #{@ttl_ms.first} to #{@ttl_ms.last}"
+    %{ttl_ms: check!(ms, "KATHIKON_SESSION_TTL_MS", expected, &(&1 in @ttl_ms))}
+  end
 
   defp grace_ms(seconds) do
     expected = "0 to #{@grace_seconds_max} seconds"

@@ -4,18 +4,24 @@ defmodule Kathikon.Stop do
   require Logger
   alias Kathikon.{Attempt, Checkpoint, Job}
 
-  # Publishes that the calling attempt is stopping its handler. The attempt must then answer :ask_stop.
-  @spec announce(Attempt.stop_reason(), pid()) :: term()
-  def announce(why, handler), do: Registry.register(Checkpoint, {:stopped, self()}, {why, handler})
+  @advice ". If the step cleans up after a cancellation, pass cleanup: true, or set KATHIKON_COMPAT=0.4"
 
-  # Exits unless the step may start.
-  @spec admit_step(Job.t(), String.t(), function()) :: term()
-  def admit_step(job, name, function) do
-    with {why, handler} <- lookup(job),
-         false <- why == :cancelled and handler == self() and cleanup?(job.lease.attempt, function) do
-      text = "step #{inspect(name)} did not run, because the handler was asked to stop (#{why})"
-      Logger.warning("kathikon: #{Job.label(job)}: #{text}")
-      exit({:shutdown, why})
+  # Publishes that the calling attempt is stopping its handler. The attempt must then answer :ask_stop.
+  @spec announce(Attempt.stop_reason()) :: term()
+  def announce(why), do: Registry.register(Checkpoint, {:stopped, self()}, why)
+
+  # Exits unless the step may start. `cleanup` is the step's option, if it has one.
+  @spec admit_step(Job.t(), String.t(), boolean() | nil) :: nil
+  def admit_step(job, name, cleanup) do
+    if why = lookup(job) do
+      compat = job.lease[:compat]
+      may_clean_up = why == :cancelled and reasons(job.lease.attempt) -- [:cancelled, :shutdown] == []
+
+      unless may_clean_up and if(cleanup == nil, do: compat == "0.4", else: cleanup) do
+        text = "step #{inspect(name)} did not run, because the handler was asked to stop (#{why})"
+        Logger.warning("kathikon: #{Job.label(job)}: #{text}#{if may_clean_up and !compat, do: @advice}")
+        exit({:shutdown, why})
+      end
     end
   end
 
@@ -24,10 +30,6 @@ defmodule Kathikon.Stop do
   @spec admit_commit(Job.t()) :: nil
   def admit_commit(job), do: if(lookup(job) && :lost in reasons(job.lease.attempt), do: exit({:shutdown, :lost}))
 
-  # Notes that a hook calls the handler again. If the attempt is stopping, the new call's steps are not cleanup.
-  @spec restart(Job.t()) :: term()
-  def restart(job), do: if(lookup(job), do: Process.put(__MODULE__, :restarted))
-
   defp lookup(job) do
     with %{lease: %{attempt: attempt}} <- job,
          [{_, stop}] <- Registry.lookup(Checkpoint, {:stopped, attempt}),
@@ -35,26 +37,7 @@ defmodule Kathikon.Stop do
          else: (_ -> nil)
   end
 
-  # The handler has received the cancellation if it has read the exit signal, or if a step has exited.
-  # A loop that catches that exit and continues with the same function is not cleanup.
-  defp cleanup?(attempt, function) do
-    code = Keyword.take(Function.info(function), [:module, :name])
-
-    cond do
-      Process.get(__MODULE__) == :restarted or reasons(attempt) -- [:cancelled, :shutdown] != [] ->
-        false
-
-      {:EXIT, attempt, {:shutdown, :cancelled}} not in elem(Process.info(self(), :messages), 1) ->
-        true
-
-      true ->
-        interrupted = Process.get(__MODULE__, code)
-        Process.put(__MODULE__, interrupted)
-        interrupted != code
-    end
-  end
-
-  # Returns all reasons to stop so far. The answer arrives after the attempt's exit signal.
+  # Returns all reasons to stop so far.
   defp reasons(attempt) do
     monitor = Process.monitor(attempt)
     send(attempt, {:ask_stop, self(), monitor})

@@ -3,27 +3,33 @@ defmodule Kathikon.WorkerPools do
   # Divides a worker into pools. A pool has one client, the queues that share its slots, and the number
   # of those slots.
   import Kathikon.Options, only: [check!: 4]
-  alias Kathikon.{Client, Error, Nodes, Options, Routing}
+  alias Kathikon.{Client, Error, HTTP, Nodes, Options, Routing}
 
   @concurrency 10
   @pools_max 64
 
   # Returns the engine's settings for each pool. Raises ArgumentError for an invalid option.
-  @spec plan!(keyword()) :: [keyword()]
-  def plan!(options) do
+  @spec plan!(keyword(), String.t() | nil) :: [keyword()]
+  def plan!(options, compat \\ nil) do
     own = check!(options[:client] || Client.new(), :client, "a Kathikon.Client", &is_struct(&1, Client))
     {shared, limits} = concurrency!(Keyword.get(options, :concurrency, @concurrency))
     tasks = for module <- options[:workers], do: {queue_of(module), Routing.of_task(module) || own}
-    queues = queues!(options[:queues] || Enum.uniq(Enum.map(tasks, &elem(&1, 0)) ++ Map.keys(limits)), limits)
+    queues = queues!(options[:queues] || Enum.uniq(Enum.map(tasks, &elem(&1, 0)) ++ Map.keys(limits)))
+    names = Enum.map(queues, &name/1)
+    served = for {queue, client} <- tasks, queue in names, do: client
+    # Any task that the worker serves can have jobs in a queue that is no task's default.
+    everywhere = [own | Enum.reject(served, &(compat == "0.5" or shares_address?(&1, own)))]
 
-    for {name, _} <- limits, !options[:queues], not List.keymember?(tasks, name, 0) do
-      advice = "check its spelling, or list it in :queues"
-      Options.warn("concurrency names the queue #{inspect(name)}, which no task uses; #{advice}")
+    if options[:queues] do
+      warn_unused(Map.keys(limits) -- names, "the worker does not serve")
+      if !compat, do: warn_unserved(names, tasks, everywhere)
+    else
+      warn_unused(Map.keys(limits) -- Enum.map(tasks, &elem(&1, 0)), "no task uses")
     end
 
     pools =
-      for(queue <- queues, client <- clients(name(queue), tasks, own), do: {queue, client})
-      |> Enum.group_by(fn {queue, client} -> {client, limits[name(queue)] && name(queue)} end)
+      for(queue <- queues, client <- clients(name(queue), tasks, everywhere), do: {queue, client})
+      |> Enum.group_by(fn {queue, one} -> {{one.nodes, credentials(one)}, limits[name(queue)] && name(queue)} end)
       |> Enum.map(fn {{_, separate}, members} ->
         {queues, [client | _]} = Enum.unzip(members)
         queues = if options[:queues] || tl(queues) == [], do: queues, else: Enum.map(queues, &queue({&1, 1}))
@@ -66,20 +72,28 @@ defmodule Kathikon.WorkerPools do
 
   defp concurrency!(slots), do: {check!(slots, :concurrency, "a number of jobs", &(is_integer(&1) and &1 >= 0)), %{}}
 
-  defp queues!(given, limits) do
-    queues = given |> check!(:queues, "a list of queues", &Enumerable.impl_for/1) |> Enum.map(&queue/1)
-    names = Enum.map(queues, &name/1)
-    for {name, _} <- limits, do: check!(name, :concurrency, "a queue that is in :queues", &(&1 in names))
-    queues
+  defp queues!(given), do: given |> check!(:queues, "a list of queues", &Enumerable.impl_for/1) |> Enum.map(&queue/1)
+
+  defp warn_unused(names, why) do
+    advice = "check its spelling, or list it in :queues"
+    for name <- names, do: Options.warn("concurrency names the queue #{inspect(name)}, which #{why}; #{advice}")
   end
 
-  # Any task can have jobs in a queue that is no task's default, so such a queue is served on every cluster.
-  # Among equivalent clients, the one with the most addresses survives the most failures.
-  defp clients(queue, tasks, own) do
-    all = Enum.sort_by(Enum.map(tasks, &elem(&1, 1)) ++ [own], &(-length(&1.nodes)))
-    named = for {^queue, client} <- tasks, do: client
-    clients = if named == [], do: [own | Enum.reject(all, &shares_address?(&1, own))], else: named
-    for client <- clients, uniq: true, do: Enum.find(all, &equivalent?(&1, client))
+  # Warns about each task's cluster that no pool serves, although a listed queue may have its jobs there.
+  defp warn_unserved(names, tasks, served) do
+    nodes = for {_, one} <- tasks, not Enum.any?(served, &shares_address?(&1, one)), uniq: true, do: hd(one.nodes)
+
+    for name <- names, not List.keymember?(tasks, name, 0), node <- nodes do
+      advice = "if its jobs are on that cluster, give the worker that cluster's client"
+      Options.warn("not serving the queue #{inspect(name)} at #{HTTP.authority(node)}; #{advice}")
+    end
+  end
+
+  # Returns a queue's clients. Among equivalent clients, the one with the most addresses survives the most failures.
+  defp clients(queue, tasks, everywhere) do
+    all = with [] <- for({^queue, client} <- tasks, do: client), do: everywhere
+    all = Enum.sort_by(all, &(-length(&1.nodes)))
+    for client <- all, uniq: true, do: Enum.find(all, &equivalent?(&1, client))
   end
 
   # Other credentials can have other permissions.

@@ -75,7 +75,13 @@ defmodule PoolsTest do
                {["video"], 2, true}
              ]
 
-    assert [{["b", "a"], 10, false}, _] = pools(workers: [Doomed], queues: [:b, :video, :a], concurrency: %{video: 2})
+    assert [{["b", "a"], 10, false}, _] = pools(workers: [Charge], queues: [:b, :video, :a], concurrency: %{video: 2})
+  end
+
+  test "a queue that no task names is served only on the clusters that the worker already serves" do
+    assert pools(workers: [Charge], queues: [:urgent]) == [{["urgent"], 10, false}]
+    released = WorkerPools.plan!([workers: [Charge], queues: [:urgent, :charges]], "0.5")
+    assert Enum.sort(Enum.map(released, & &1[:queues])) == [["charges"], ["urgent"]]
   end
 
   test "only the first pool serves a queue of a cluster that has two addresses" do
@@ -98,7 +104,6 @@ defmodule PoolsTest do
     for {options, message} <- [
           {[concurrency: [mail: 0]], "a positive number"},
           {[concurrency: [mail: 1, mail: 2]], "each queue once"},
-          {[concurrency: [mail: 1], queues: [:video]], "a queue that is in :queues"},
           {[concurrency: Map.new(1..64, &{"#{&1}", 1})], "at most 64 pools"},
           {[health_file: System.tmp_dir!()], "a regular file"},
           {[health_file: Path.join([System.tmp_dir!(), Job.new_id(), "health"])], "a writable directory"}

@@ -171,7 +171,7 @@ defmodule WorkTest do
       assert DateTime.diff(at, failed_at) == 3600
       assert_received {[:kathikon, :job, ^event], %{duration: _}, %{job: %{id: ^id}}}
       refute_received {_, %{duration: _}, %{job: %{id: ^id}}}
-      Logs.await("#{id} (#{inspect(worker)}) failed, attempt 1 of 2, and will be retried: #{reason}")
+      Logs.await("#{id} (#{inspect(worker)}) failed, attempt 1 of 2, and may be retried: #{reason}")
     end
 
     Logs.await("#{ask(fn _ -> :discard end).id} (Asks) failed, attempt 1 of 2, and is discarded")

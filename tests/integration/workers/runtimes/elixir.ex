@@ -91,7 +91,7 @@ defmodule Handlers do
   def perform(:refund, job) do
     perform(:tidy)
   after
-    Kathikon.step(job, "refund", fn -> IO.puts("refund ran") end)
+    Kathikon.step(job, "refund", fn -> IO.puts("refund ran") end, cleanup: true)
   end
 
   def perform(:again, job) do
@@ -144,18 +144,23 @@ defmodule Handlers do
     if System.get_env("HOOK_RAISES"), do: raise("broken hook")
   end
 
-  def second_client, do: Kathikon.Client.new(url: System.fetch_env!("SECOND_URL"))
+  # Clients with equal settings are one client, so a second client for the same cluster repeats its address.
+  def second_client do
+    url = System.fetch_env!("SECOND_URL")
+    Kathikon.Client.new(url: if(url == System.get_env("KATHIKON_URL"), do: "#{url},#{url}", else: url))
+  end
+
   def twin_client, do: Kathikon.Client.new(url: System.fetch_env!("KATHIKON_URL"))
 
   defp around(%{worker: :"bad-hook"}, _perform), do: throw("broken hook")
   defp around(%{worker: :again}, perform), do: with({:error, _} <- perform.(), do: perform.())
   defp around(_job, perform), do: perform.()
 
-  # Tries steps after an exit signal that it has not read, and returns the last step's result.
+  # Tries steps after an exit signal, and returns the last step's result.
   defp late_steps(job, names) do
     Process.flag(:trap_exit, true)
     started()
-    until(fn -> Enum.any?(elem(Process.info(self(), :messages), 1), &match?({:EXIT, _, {:shutdown, _}}, &1)) end)
+    receive do: ({:EXIT, _, {:shutdown, _}} -> :ok)
     names |> Enum.map(&try_step(job, &1)) |> List.last()
   end
 
