@@ -41,7 +41,7 @@ class ClaimedJob:
         self.attempt = attempt = Attempt(job, self.progress.record)
         args = payload(job, "args")  # missing or empty if the CLI enqueued the job without arguments
         attempt.args, attempt.meta = {} if args in (None, "") else args, payload(job, "meta")
-        self.lease = job["lease_ms"] / 1000
+        self.lease: float = job["lease_ms"] / 1000
         self.requested_at = requested_at  # when the claim was sent, which is the earliest start of the lease
         self.since = time.monotonic()
         self.limit_at: float | None = None
