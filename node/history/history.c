@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "raft_fsm/base/assert.h"
 #include "raft_fsm/base/text.h"
 #include "raft_fsm/command/command.h"
 #include "raft_fsm/view/error_kind.h"
@@ -42,6 +43,7 @@ struct addition {
     /* Histogram bucket of the job's waiting time, or HISTORY_BUCKETS if there is no such time. */
     uint32_t waited;
     uint32_t took;
+    uint32_t times;
     bool has_expired;
     bool is_new; /* See history.is_current. */
 };
@@ -74,14 +76,15 @@ static struct addition addition_of(const struct fsm_transition *move)
 static void count(struct series *series, const struct addition *addition)
 {
     struct history_sample *sample = series_at(series, addition->step);
+    const uint32_t times = addition->times;
     for (uint32_t left = addition->counts; left != 0; left &= left - 1) {
         uint32_t what = (uint32_t)__builtin_ctz(left);
-        sample->counts[what]++;
-        if (addition->is_new) series->totals[what]++;
+        sample->counts[what] += times;
+        if (addition->is_new) series->totals[what] += times;
     }
-    if (addition->has_expired && addition->is_new) series->expired++;
-    if (addition->waited < HISTORY_BUCKETS) sample->waited[addition->waited]++;
-    if (addition->took < HISTORY_BUCKETS) sample->took[addition->took]++;
+    if (addition->has_expired && addition->is_new) series->expired += times;
+    if (addition->waited < HISTORY_BUCKETS) sample->waited[addition->waited] += times;
+    if (addition->took < HISTORY_BUCKETS) sample->took[addition->took] += times;
 }
 
 static void keep_error(struct top_name *named, const struct fsm_transition *move)
@@ -94,15 +97,16 @@ static void keep_error(struct top_name *named, const struct fsm_transition *move
     if (line.size > 0) memcpy(named->error, line.data, line.size);
 }
 
-void history_record(struct history *history, const struct fsm_transition *move)
+static void record(struct history *history, const struct fsm_transition *move, uint32_t times)
 {
     if (move->event == KTH_EVENT_DUE || move->event == KTH_EVENT_CHANGED) return;
-    struct top_name *queue = top_names_count(&history->queues, move->queue);
-    struct top_name *worker = top_names_count(&history->workers, move->worker);
+    struct top_name *queue = top_names_count(&history->queues, move->queue, times);
+    struct top_name *worker = top_names_count(&history->workers, move->worker, times);
     struct addition addition = addition_of(move);
+    addition.times = times;
     addition.is_new = history->is_current;
     if (move->since_ms != 0 && (addition.counts & ATTEMPT_COUNTS) != 0) {
-        task_table_record(&history->tasks, move, history->is_current);
+        task_table_record(&history->tasks, move, times, history->is_current);
     }
     count(&history->all, &addition);
     if (queue != NULL && queue->series != NULL) count(queue->series, &addition);
@@ -110,6 +114,49 @@ void history_record(struct history *history, const struct fsm_transition *move)
     if (!has_failed(move->event)) return;
     keep_error(queue, move);
     keep_error(worker, move);
+}
+
+void history_record(struct history *history, const struct fsm_transition *move)
+{
+    record(history, move, 1);
+}
+
+static bool is_repeat(const struct fsm_transition *a, const struct fsm_transition *b)
+{
+    return a->event == b->event && a->state == b->state && a->since_ms == b->since_ms &&
+           a->at_ms == b->at_ms && slice_equal(a->queue, b->queue) &&
+           slice_equal(a->worker, b->worker) && slice_equal(a->label, b->label) &&
+           slice_equal(a->error, b->error);
+}
+
+static struct slice copy_name(struct slice name, uint8_t to[KTH_WORKER_NAME_MAX])
+{
+    KTH_ASSERT(name.size <= KTH_WORKER_NAME_MAX);
+    if (name.size > 0) memcpy(to, name.data, name.size);
+    return slice_of(to, name.size);
+}
+
+void history_observe(struct history *history, const struct fsm_transition *move)
+{
+    struct history_pending *pending = &history->pending;
+    if (pending->times > 0) {
+        if (move != NULL && is_repeat(&pending->move, move)) {
+            pending->times++;
+            return;
+        }
+        record(history, &pending->move, pending->times);
+        pending->times = 0;
+    }
+    if (move == NULL) return;
+    if (move->error.size > 0) { /* An error can be too long to copy. */
+        history_record(history, move);
+        return;
+    }
+    pending->times = 1;
+    pending->move = *move;
+    pending->move.queue = copy_name(move->queue, pending->queue);
+    pending->move.worker = copy_name(move->worker, pending->worker);
+    pending->move.label = copy_name(move->label, pending->label);
 }
 
 void history_record_gap(struct history *history)

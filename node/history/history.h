@@ -30,6 +30,14 @@ struct history_top {
     struct history_queue at[HISTORY_WAITING];
 };
 
+struct history_pending { /* Equal transitions in a row that are not counted yet. */
+    uint32_t times;
+    struct fsm_transition move; /* Its names point to the arrays below. */
+    uint8_t queue[KTH_WORKER_NAME_MAX];
+    uint8_t worker[KTH_WORKER_NAME_MAX];
+    uint8_t label[KTH_WORKER_NAME_MAX];
+};
+
 struct history {
     struct series all;
     struct top_names queues;
@@ -42,14 +50,19 @@ struct history {
     bool is_current;
     uint64_t decayed_ms;
     struct series seen; /* Scratch space for the sum of the queues that a caller may see. */
+    struct history_pending pending;
 };
 
 /* Returns an empty history, or NULL if the allocation fails. */
 struct history *history_new(void);
 void history_free(struct history *history);
 
-/* Counts a job state transition. This is the callback for fsm_observe(). */
+/* Counts a job state transition. */
 void history_record(struct history *history, const struct fsm_transition *move);
+
+/* Like history_record(), but counts equal transitions in a row together, as a bulk request causes
+ * them. Call this function with NULL at the end of each log entry, before any other use of @history. */
+void history_observe(struct history *history, const struct fsm_transition *move);
 
 /* Records that the node has skipped transitions, because it received a snapshot. */
 void history_record_gap(struct history *history);

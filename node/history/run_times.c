@@ -42,8 +42,8 @@ void run_sample_add(struct run_sample **slot, uint32_t step, struct run run)
         free(*slot);
         *slot = sample;
     }
-    sample->counts[bucket_of(run.ms) - bucket_of(sample->ms_min)]++;
-    if (run.has_failed) sample->failed++;
+    sample->counts[bucket_of(run.ms) - bucket_of(sample->ms_min)] += run.count;
+    if (run.has_failed) sample->failed += run.count;
 }
 
 void run_sum_add(struct run_sum *sum, const struct run_sample *sample)

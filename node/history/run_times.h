@@ -19,7 +19,8 @@ struct run_sample {
 };
 
 struct run {
-    uint32_t ms; /* At most RUN_MS_MAX. */
+    uint32_t ms;    /* At most RUN_MS_MAX. */
+    uint32_t count; /* The number of equal runs. */
     bool has_failed;
 };
 

@@ -89,7 +89,8 @@ static struct task_series *series_of(struct task_table *table, struct slice work
     return series;
 }
 
-void task_table_record(struct task_table *table, const struct fsm_transition *move, bool is_new)
+void task_table_record(struct task_table *table, const struct fsm_transition *move, uint32_t times,
+                       bool is_new)
 {
     const struct slice name = move->label.size > 0 ? move->label : move->worker;
     struct task_series *series = table->last = series_of(table, name, move->queue);
@@ -98,19 +99,19 @@ void task_table_record(struct task_table *table, const struct fsm_transition *mo
     series->used_ms = series->task->used_ms = table->latest_ms = move->at_ms;
     struct metric_task *totals = &series->task->totals;
     uint64_t ms = move->at_ms > move->since_ms ? move->at_ms - move->since_ms : 0;
-    if (move->event == KTH_EVENT_CLAIMED) {
-        if (is_new) metric_times_add(&totals->waits, ms);
-        return;
+    bool is_claim = move->event == KTH_EVENT_CLAIMED;
+    for (uint32_t i = 0; is_new && i < times; i++) {
+        metric_times_add(is_claim ? &totals->waits : &totals->runs, ms);
     }
+    if (is_claim) return;
     const struct run run = {.ms = ms < RUN_MS_MAX ? (uint32_t)ms : RUN_MS_MAX,
+                            .count = times,
                             .has_failed = move->event != KTH_EVENT_COMPLETED};
     uint32_t minute = (uint32_t)(move->at_ms / TASK_MINUTE_MS);
     uint32_t hour = (uint32_t)(move->at_ms / TASK_HOUR_MS);
     run_sample_add(&series->minutes[minute % TASK_MINUTES], minute, run);
     run_sample_add(&series->hours[hour % TASK_HOURS], hour, run);
-    if (!is_new) return;
-    metric_times_add(&totals->runs, ms);
-    if (run.has_failed) totals->failed++;
+    if (is_new && run.has_failed) totals->failed += times;
 }
 
 static bool has_expired(const struct task_series *series, uint64_t wall_ms)

@@ -47,8 +47,9 @@ struct task_table {     /* Zeroed memory is an empty table. */
 /* Frees all series, which leaves an empty table. */
 void task_table_clear(struct task_table *table);
 
-/* Records @move, which is a claim or the end of a run. Only if @is_new, also adds it to the totals. */
-void task_table_record(struct task_table *table, const struct fsm_transition *move, bool is_new);
+/* Records a claim or the end of a run @times times. Only if @is_new, also adds to the totals. */
+void task_table_record(struct task_table *table, const struct fsm_transition *move, uint32_t times,
+                       bool is_new);
 
 /* Frees the series that have been unused for two days. */
 void task_table_expire(struct task_table *table, uint64_t wall_ms);

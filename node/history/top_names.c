@@ -98,16 +98,19 @@ static struct top_name *put_new(struct top_names *names, struct slice name, uint
     return named;
 }
 
-struct top_name *top_names_count(struct top_names *names, struct slice name)
+struct top_name *top_names_count(struct top_names *names, struct slice name, uint32_t times)
 {
     struct top_name *named = &names->at[names->last];
     KTH_ASSERT(name.size <= sizeof(named->name));
     if (named->size == 0 || !slice_equal(top_name_text(named), name)) {
         uint64_t hash = key_hash_text(name);
         named = find(names, name, hash);
-        if (named == NULL) named = put_new(names, name, hash);
+        while (named == NULL) {
+            named = put_new(names, name, hash);
+            if (named == NULL && --times == 0) return NULL;
+        }
     }
-    if (named != NULL && named->score < UINT32_MAX) named->score++;
+    named->score = times < UINT32_MAX - named->score ? named->score + times : UINT32_MAX;
     return named;
 }
 

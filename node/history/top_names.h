@@ -49,8 +49,8 @@ static inline struct slice top_name_text(const struct top_name *named)
     return slice_of(named->name, named->size);
 }
 
-/* Counts one occurrence of @name. Returns its entry, or NULL if no slot is available. */
-struct top_name *top_names_count(struct top_names *names, struct slice name);
+/* Counts @times occurrences of @name. Returns its entry, or NULL if no slot is available. */
+struct top_name *top_names_count(struct top_names *names, struct slice name, uint32_t times);
 
 /* Returns the entry for @name without counting it, or NULL if there is none. */
 struct top_name *top_names_find(struct top_names *names, struct slice name);

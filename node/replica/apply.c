@@ -96,6 +96,7 @@ static void apply_command(struct replica *r, uint64_t index, uint64_t term, stru
     uint64_t before = fsm_steps(r->fsm);
     /* Applying a malformed entry changes nothing but the applied index, on every node. */
     (void)fsm_apply(r->fsm, index, payload, pending == NULL ? NULL : &r->results);
+    if (r->options.on_move != NULL) r->options.on_move(r->options.context, NULL);
     budget_take(&r->apply_steps, fsm_steps(r->fsm) - before);
     uint32_t expired = fsm_expired_messages(r->fsm, slice_of(NULL, 0));
     if (expired > expired_before) r->messages_expired += expired - expired_before;

@@ -113,7 +113,8 @@ struct replica_options {
     /* Called with the statistics of node @from. @vitals is valid only during the call. May be
      * NULL. */
     void (*on_vitals)(void *context, uint64_t from, struct slice vitals);
-    /* Called when a job changes state (see fsm_observe()). May be NULL. */
+    /* Called when a job changes state (see fsm_observe()), and with NULL at the end of each log
+     * entry. May be NULL. */
     void (*on_move)(void *context, const struct fsm_transition *move);
     /* Called when a received snapshot replaces the state, which skips transitions. May be NULL. */
     void (*on_gap)(void *context);

@@ -5,6 +5,7 @@
 #include "node/history/history.h"
 #include "raft_fsm/command/command.h"
 #include "tests/support/instructions.h"
+#include "tests/support/prng.h"
 #include "tests/support/test.h"
 
 #define START_MS 1700000100000u /* a step of 5 min begins */
@@ -284,6 +285,72 @@ TEST(to_count_a_move_takes_about_a_thousand_instructions)
     see_some(*state);
     uint64_t cost = instructions_of(see_some, *state, MOVES * A_MOVE_MAX + 1);
     assert_in_range(cost, 0, MOVES * A_MOVE_MAX);
+}
+
+static void expect_same_names(const struct top_names *a, const struct top_names *b)
+{
+    for (uint32_t i = 0; i < TOP_NAMES_SERIES + TOP_NAMES_CANDIDATES; i++) {
+        assert_int_equal(a->at[i].hash, b->at[i].hash);
+        assert_int_equal(a->at[i].score, b->at[i].score);
+        assert_int_equal(a->at[i].error_size, b->at[i].error_size);
+        if (i >= a->series_count) continue;
+        assert_int_equal(
+            memcmp(a->at[i].series->steps, b->at[i].series->steps, sizeof(a->at[i].series->steps)),
+            0);
+    }
+}
+
+static void expect_same_task(const struct task_series *a, const struct task_series *b)
+{
+    assert_memory_equal(&a->totals.waits, &b->totals.waits, sizeof(a->totals.waits));
+    assert_memory_equal(&a->totals.runs, &b->totals.runs, sizeof(a->totals.runs));
+    assert_int_equal(a->totals.failed, b->totals.failed);
+    struct run_sum sums[2] = {{0}};
+    for (int i = 0; i < 2; i++) {
+        for (const struct task_series *one = i == 0 ? a : b; one != NULL; one = one->sibling) {
+            const struct run_sample *sample = one->hours[START_MS / HOUR_MS % TASK_HOURS];
+            if (sample != NULL) run_sum_add(&sums[i], sample);
+        }
+    }
+    assert_true(sums[0].runs > 0);
+    assert_memory_equal(&sums[0], &sums[1], sizeof(sums[0]));
+}
+
+TEST(transitions_that_are_counted_together_give_the_same_history)
+{
+    static const uint8_t events[] = {KTH_EVENT_ENQUEUED, KTH_EVENT_CLAIMED, KTH_EVENT_COMPLETED,
+                                     KTH_EVENT_FAILED, KTH_EVENT_EXPIRED};
+    struct history *apart = *state;
+    struct history *together = history_new();
+    assert_non_null(together);
+    apart->is_current = together->is_current = true;
+    char queue[] = "aa";
+    struct fsm_transition one = move(queue, KTH_EVENT_ENQUEUED, KTH_JOB_AVAILABLE, START_MS);
+    struct prng prng;
+    prng_init(&prng, 1);
+    for (int i = 0; i < 20000; i++) {
+        uint64_t field = prng_below(&prng, 16); /* Half of the transitions repeat the last one. */
+        uint64_t value = prng_below(&prng, 1000);
+        if (field == 0) queue[value % 2] = (char)('a' + value % 25);
+        if (field == 1) one.worker = slice_of("send", 1 + value % 2);
+        if (field == 2) one.label = slice_of("label", value % 3);
+        if (field == 3) one.error = slice_of("error", value % 2);
+        if (field == 4) one.at_ms += value;
+        if (field == 5) one.since_ms = one.at_ms - value;
+        if (field == 6) one.event = events[value % sizeof(events)];
+        if (field == 7) one.state = (uint8_t)(value % KTH_JOB_STATE_COUNT);
+        history_record(apart, &one);
+        history_observe(together, &one);
+    }
+    history_observe(together, NULL);
+    assert_memory_equal(&apart->all, &together->all, sizeof(apart->all));
+    expect_same_names(&apart->queues, &together->queues);
+    expect_same_names(&apart->workers, &together->workers);
+    assert_int_equal(together->tasks.count, 4);
+    for (uint32_t i = 0; i < together->tasks.count; i++) {
+        expect_same_task(apart->tasks.tasks[i], together->tasks.tasks[i]);
+    }
+    history_free(together);
 }
 
 EACH_TEST_WITH(setup, teardown)
