@@ -163,7 +163,9 @@ static enum ending serve(struct work *work, const struct kth_task *task, struct 
         child_signal(child, due);
         sent_signal = due;
     }
-    return ending;
+    /* The watchdog kills the command if the worker is frozen for a whole lease. */
+    bool was_killed = WIFSIGNALED(child->wait_status) && WTERMSIG(child->wait_status) == SIGKILL;
+    return ending == BY_ITSELF && was_killed && kth_task_lost(task) ? LEASE_GONE : ending;
 }
 
 static void complete(struct kth_task *task, const struct child *child)

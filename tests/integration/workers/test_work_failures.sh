@@ -104,8 +104,12 @@ passed 'a lease that is over ends the command without a word of the cluster, and
 job=$(enqueue stopped --lease $((2 * factor))s)
 start_worker --exec "$long" --queue stopped
 within 20 sleepers 3 || fail 'the command does not run'
-kill -STOP "$worker"
+kill -STOP "$node" "$worker"
 within 10 sleepers 0 || fail 'the command of a worker that was stopped outlives its lease'
+sleep $((2 * factor)) # The worker's last heartbeat can be newer than its last message to the watchdog.
+kill -CONT "$worker"
+within 10 contains "$scratch/worker" "job $job: the lease was lost" || fail "the job is not requeued: $(cat "$scratch/worker")"
+kill -CONT "$node"
 kill -KILL "$worker"
 wait "$worker" 2>/dev/null
 passed 'so it does when the worker was stopped, as by Ctrl-Z'
