@@ -186,13 +186,13 @@ CHAOS_large  := --seconds 6 --large own/storage
 CHAOS_region := --count 1 region
 CHAOS_soak   := --count 1 soak
 # The seeds of the whole-product test together use all five packages.
-CHAOS_TESTS := $(addprefix chaos/,soak region broken killed users groups large) $(addprefix product/,3 20 25 checks)
+CHAOS_TESTS := $(addprefix chaos/,soak region broken killed users groups large) $(addprefix product/,3 20 25 checks worker_checks)
 $(B)/logs/chaos/%.log: $(PROGRAMS) $(CHAOS)
 	@SOAK_RATE=500 SOAK_EVERY=5 SOAK_DISK=768 $(TEST) $@ $(firstword $(CHAOS)) --seed 1 $(CHAOS_$*)
 $(call passed,chaos/region): docs/runbooks/lost-region.md
 $(B)/logs/product/%.log: $(PROGRAMS) $(CHAOS) $(call texts,tests/chaos/product tests/integration/workers $(PACKAGES:%=client/%))
 	@$(TEST) $@ tests/chaos/product/main.py $*
-$(call passed,product/checks): $(addprefix tests/chaos/product/,test_checks.py checks.py history.py)
+$(call passed,product/checks product/worker_checks): $(B)/logs/product/%.log: $(addprefix tests/chaos/product/,test_%.py %.py history.py taps.py)
 	@$(TEST) $@ $<
 
 SEEDED := $(PROGRAMS) $(SIM_MAIN) $(MODEL) $(CHAOS) $(B)/tests/unit/node/access/test_teams

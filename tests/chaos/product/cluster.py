@@ -75,6 +75,9 @@ class Cluster:
     def leader(self):
         return wait_for("a leader", lambda: api.call("GET", "/v1/cluster")["groups"][0]["leader"])
 
+    def term(self):
+        return max(node.get("term", 0) for node in api.call("GET", "/v1/cluster")["nodes"])
+
     def digests(self):
         """Returns the digests of the nodes' states, once all nodes have applied the same log entry."""
         def read():

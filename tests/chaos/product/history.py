@@ -4,10 +4,43 @@ from dataclasses import dataclass, field
 
 FINISHED = ("completed", "cancelled", "discarded")
 UNFINISHED = ("scheduled", "available", "executing", "retryable")
+FAILURES = ("failed", "lease expired", "session lost")
+BACKOFF_MS, SESSION_TTL_MS, TICK_MS = 200, 10_000, 200  # These are the settings of the fleet's queues, workers and handlers.
 
 
 def checksum(text):
     return hashlib.md5(text.encode()).hexdigest()
+
+
+@dataclass
+class Exchange:
+    """A successful claim or heartbeat, as the proxy saw it. A heartbeat has no `number`."""
+    asked_ms: int  # When the proxy passed the request to a node.
+    session: str = ""
+    number: int = 0
+    count: int = 0
+    prefetch: int = 0
+    tokens: list[int] = field(default_factory=list)  # The leases in the response.
+    answered_ms: int = 0
+    delivered_ms: int = 0  # When the proxy passed the response to the worker, or 0 if it did not.
+
+
+@dataclass
+class Lease:
+    job: str
+    token: int
+    worker: str
+    claimed_ms: int
+    ended_ms: int = 0
+    ending: str = ""  # The name of the event.
+    error: str = ""
+    is_counted: bool = False  # Whether the lease ended with a failure that cost an attempt.
+    process: str = ""
+    # The times at which the handler started, found that it may continue, crashed its process, and returned.
+    starts: list[int] = field(default_factory=list)
+    runs: list[int] = field(default_factory=list, repr=False)
+    crashes: list[int] = field(default_factory=list, repr=False)
+    returns: list[int] = field(default_factory=list)
 
 
 @dataclass
@@ -37,3 +70,16 @@ class History:
     digests: list = field(default_factory=list)
     # Whether the cluster came near a limit, where it may remove completed jobs early.
     may_evict: bool = False
+    # The leases and the traffic of the workers in fleet.py. Their `jobs` also have the final `attempts` and `available_at_ms`.
+    fleet: list[Lease] = field(default_factory=list)
+    exchanges: list[Exchange] = field(default_factory=list)
+    # The [worker or "cluster", kind, start, end] of each fault in that phase.
+    troubles: list = field(default_factory=list)
+    # Samples of [time, {worker or "cluster": the milliseconds for which its threads have used or waited for a CPU}].
+    delays: list = field(default_factory=list)
+
+    def leases_by_job(self) -> dict[str, list[Lease]]:
+        leases = {}
+        for lease in self.fleet:
+            leases.setdefault(lease.job, []).append(lease)
+        return leases

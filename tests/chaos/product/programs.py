@@ -29,13 +29,16 @@ def command_of(name):
 
 
 class Agent:
-    def __init__(self, name, directory, queues):
+    def __init__(self, name, directory, queues, **settings):
         self.name, self.directory, self.queues, self.command, self.starts = name, directory, queues, command_of(name), 0
-        self._start()
+        self.settings = settings
+        self.start()
 
-    def _start(self):
+    def start(self):
         self.starts += 1
-        env = {**api.CLIENT_ENV, "QUEUES": ",".join(self.queues), "JOURNAL": f"{self.name}-{self.starts}.journal",
+        self.journal = self.directory / f"{self.name}-{self.starts}.journal"
+        self.journal.touch()
+        env = {**api.CLIENT_ENV, "QUEUES": ",".join(self.queues), "JOURNAL": self.journal.name, **self.settings,
                "ERL_FLAGS": ERLANG_FLAGS, "PATH": f"{rig.BUILD}:{os.environ['PATH']}"}
         with open(self.directory / f"{self.name}.log", "ab") as log:
             self.process = subprocess.Popen(self.command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=log, env=env,
@@ -49,7 +52,7 @@ class Agent:
         self.check_alive()
         self.process.kill()
         self.process.wait()
-        self._start()
+        self.start()
 
     def ask(self, line):
         """Sends a line and returns the response, which is empty if the agent was killed."""

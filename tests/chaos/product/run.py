@@ -12,6 +12,7 @@ import producers
 import stories
 from checks import QUEUE_LIMITS
 from cluster import Cluster
+from fleet import Fleet
 from history import FINISHED, UNFINISHED, History
 from network import Network, Trigger
 from programs import LANGUAGES, Agent
@@ -47,6 +48,7 @@ class Run:
         # Any 15 consecutive seeds combine every limit with every migration.
         self.limit, self.migration = LIMITS[seed % 5], [None, self.dump_and_load, self.back_up_and_restore][seed % 3]
         self.history = History(may_evict=bool(self.limit.backlog))
+        self.languages, self.producers = self.random.sample(LANGUAGES, 2), [producers.Http()]
         self.results_to_reuse = []  # The ids of earlier jobs on which new jobs may depend.
         self.loaded_events = 0  # The number of events that the current cluster had at the end of a load.
 
@@ -54,26 +56,32 @@ class Run:
         print(f"{time.monotonic() - self.began:6.1f} s  {text}", flush=True)
 
     def start(self):
-        languages = self.random.sample(LANGUAGES, 2)
-        self.log(f"languages: {', '.join(languages)}; limit: {self.limit.name}")
+        self.log(f"languages: {', '.join(self.languages)}; limit: {self.limit.name}")
         self.network = Network({proxied + node: direct + node for node in api.NODES
                                 for proxied, direct in [(api.PROXIED_CLIENT, api.CLIENT), (api.PROXIED_HTTP, api.HTTP)]})
         self.cluster = Cluster(self.directory, **{"disk": "192M", **self.limit.settings})
         self.cluster.start()
         self.cluster.wait_ready()
+
+    def start_clients(self):
         for name, settings in QUEUES.items():
             api.call("PATCH", f"/v1/queues/{name}", {**QUEUE_DEFAULTS, **settings})
         for name, attributes in SQS_QUEUES.items():
             api.sqs("CreateQueue", QueueName=name, Attributes={"VisibilityTimeout": "2", **attributes})
-        packages = [Agent(name, self.directory, PACKAGE_QUEUES) for name in languages]
+        packages = [Agent(name, self.directory, PACKAGE_QUEUES) for name in self.languages]
         self.agents = [*packages, Agent("cli", self.directory, ["shell"])]
-        self.producers = [producers.Http(), producers.Cli(), *map(producers.Package, packages)]
+        self.producers += [producers.Cli(), *map(producers.Package, packages)]
         self.consumers = [spawn(consumers.work_over_http, self.history, "bulk") for _ in range(2)]
         self.consumers += [spawn(consumers.work_over_sqs, self.history, name) for name in SQS_QUEUES]
         self.schedules = Schedules(User(self))
 
-    def play(self):
+    def play_fleet(self):
         self.start()
+        Fleet(self, [*self.languages, "cli"]).play()
+
+    def play(self):
+        self.play_fleet()
+        self.start_clients()
         self.recover()
         deck = self.random.sample(stories.ALL, len(stories.ALL))
         for first in range(3):

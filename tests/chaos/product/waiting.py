@@ -11,19 +11,19 @@ class Failure(Exception):
     """The product has misbehaved in a way that ends the run."""
 
 
-def tries(goal):
+def tries(goal, pause_max=1):
     """Yields after growing pauses, until the caller leaves its loop. `goal` is a string, or a function that returns one."""
     deadline, pause = time.monotonic() + HANG_S, 0.02
     while time.monotonic() < deadline:
         yield
         time.sleep(pause)
-        pause = min(1.5 * pause, 1)
+        pause = min(1.5 * pause, pause_max)
     raise Failure(f"waited {HANG_S} s for {goal() if callable(goal) else goal}")
 
 
-def wait_for(goal, condition):
+def wait_for(goal, condition, pause_max=1):
     """Returns the first true value of condition()."""
-    return next(value for _ in tries(goal) if (value := condition()))
+    return next(value for _ in tries(goal, pause_max) if (value := condition()))
 
 
 def spawn(function, *arguments):

@@ -1,6 +1,10 @@
 #!/bin/sh
 # The worker that uses `kathikon work`, and its handler. The handler builds its step from a checkpoint.
 set -eu
+if [ -n "${SLOTS-}" ]; then
+  [ -p silence ] || mkfifo silence # The handler sleeps by reading from this pipe.
+  WORKER=$$ HANDLER=${0%/*}/timed exec kathikon work --queue "$QUEUES" --concurrency "$SLOTS" --grace 1s --exec "exec \"\$HANDLER\""
+fi
 [ $# -gt 0 ] || HANDLER=$0 exec kathikon work --queue "$QUEUES" --concurrency 2 --exec "sh \"\$HANDLER\" handle"
 
 args=$(tr -d ' ')

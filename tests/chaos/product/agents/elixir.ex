@@ -29,11 +29,46 @@ defmodule :task do
   end
 end
 
+defmodule :timed do
+  use Kathikon.Worker
+
+  @impl true
+  def perform(%{args: args} = job) do
+    note(job, "starts")
+    tick(job, args["ticks"])
+    note(job, if(args["crashes"], do: "crashes", else: "returns"))
+    if args["crashes"], do: :erlang.halt(137, flush: false), else: :ok
+  end
+
+  defp tick(job, left) do
+    if left > 0 or File.exists?(job.args["hold"], [:raw]) do
+      Process.sleep(200)
+      note(job, "runs")
+      tick(job, left - 1)
+    end
+  end
+
+  defp note(job, event) do
+    line = "#{job.id} #{job.lease.token} #{event} #{System.os_time(:millisecond)}\n"
+    File.write!(System.fetch_env!("JOURNAL"), line, [:append, :raw])
+  end
+end
+
 defmodule Handlers do
   def main do
     {:ok, _} = Application.ensure_all_started(:kathikon)
     Logger.configure_backend(:console, device: :standard_error)
     queues = String.split(System.fetch_env!("QUEUES"), ",")
+    if System.get_env("SLOTS"), do: join_fleet(queues), else: serve(queues)
+  end
+
+  defp join_fleet(queues) do
+    [slots, prefetch] = for name <- ~w(SLOTS PREFETCH), do: String.to_integer(System.fetch_env!(name))
+    concurrency = if System.fetch_env!("POOLS") == "", do: slots, else: Enum.map(queues, &{&1, slots})
+    Kathikon.run(workers: [:timed], queues: queues, concurrency: concurrency, prefetch: prefetch, grace: 3)
+  end
+
+  defp serve(queues) do
     {:ok, _} = Supervisor.start_link([{Kathikon, workers: [:task], queues: queues}], strategy: :one_for_one)
 
     for line <- IO.stream(:stdio, :line) do

@@ -9,7 +9,10 @@ import (
 	"fmt"
 	"log"
 	"os"
+	"strconv"
 	"strings"
+	"syscall"
+	"time"
 
 	kathikon "kathikon.example/kathikon.git/client/go"
 )
@@ -68,6 +71,40 @@ func handle(ctx context.Context, args arguments) (string, error) {
 	return result, nil
 }
 
+type timing struct {
+	Ticks   int
+	Hold    string
+	Crashes bool
+}
+
+func timed(ctx context.Context, args timing) (any, error) {
+	job := kathikon.Current(ctx)
+	note := func(event string) { fmt.Fprintln(journal, job.ID, job.Token, event, time.Now().UnixMilli()) }
+	note("starts")
+	for tick := 0; tick < args.Ticks || syscall.Access(args.Hold, syscall.F_OK) == nil; tick++ {
+		time.Sleep(200 * time.Millisecond)
+		if ctx.Err() != nil {
+			return nil, ctx.Err()
+		}
+		note("runs")
+	}
+	if args.Crashes {
+		note("crashes")
+		return nil, syscall.Kill(os.Getpid(), syscall.SIGKILL)
+	}
+	note("returns")
+	return nil, nil
+}
+
+func joinFleet(worker *kathikon.Worker, slots int) {
+	worker.Concurrency, worker.Prefetch, worker.Grace = slots, must(strconv.Atoi(os.Getenv("PREFETCH"))), 3*time.Second
+	if os.Getenv("POOLS") != "" {
+		worker.QueueConcurrency = map[string]int{worker.Queues[0]: slots, worker.Queues[1]: slots}
+	}
+	kathikon.NewTask[timing, any]("timed").Handle(worker, timed)
+	worker.Main()
+}
+
 func enqueue(client *kathikon.Client, jobs []kathikon.NewJob) string {
 	if len(jobs) > 1 {
 		_, err := client.EnqueueMany(context.Background(), jobs)
@@ -91,6 +128,10 @@ func main() {
 	journal = must(os.Create(os.Getenv("JOURNAL")))
 	client := must(kathikon.NewClient(kathikon.Config{}))
 	worker := kathikon.NewWorker(client, kathikon.WorkerConfig{Queues: strings.Split(os.Getenv("QUEUES"), ",")})
+	if slots, err := strconv.Atoi(os.Getenv("SLOTS")); err == nil {
+		joinFleet(worker, slots)
+		return
+	}
 	kathikon.NewTask[arguments, string]("task").Handle(worker, handle)
 	go func() { log.Fatal(worker.Run(context.Background())) }()
 	input := json.NewDecoder(os.Stdin)

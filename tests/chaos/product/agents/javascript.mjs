@@ -3,7 +3,9 @@ import {createHash, randomUUID} from "node:crypto";
 import {appendFileSync, existsSync} from "node:fs";
 import process from "node:process";
 import {createInterface} from "node:readline";
+import {setTimeout as sleep} from "node:timers/promises";
 import {Client, Full, OutcomeUnknown, ResultsGone, Unavailable, newJob} from "../../../../client/javascript/lib/index.js";
+import {leaseOf} from "../../../../client/javascript/lib/lease.js";
 import {Worker} from "../../../../client/javascript/lib/worker.js";
 
 const client = new Client();
@@ -34,6 +36,18 @@ async function handle(args, job) {
   return run.result;
 }
 
+async function timed({ticks, hold, crashes}, job) {
+  const note = (event) => appendFileSync(process.env.JOURNAL, `${job.id} ${leaseOf(job).token} ${event} ${Date.now()}\n`);
+  note("starts");
+  for (let tick = 0; tick < ticks || existsSync(hold); tick++) {
+    await sleep(200);
+    job.signal.throwIfAborted();
+    note("runs");
+  }
+  note(crashes ? "crashes" : "returns");
+  if (crashes) process.kill(process.pid, "SIGKILL");
+}
+
 async function enqueue(line) {
   const jobs = JSON.parse(line).map(({args, options}) => newJob("task", args, options));
   if (jobs.length === 1) return (await client.enqueue(jobs[0])).outcome;
@@ -41,5 +55,12 @@ async function enqueue(line) {
   return "stored";
 }
 
-new Worker({client, queues: process.env.QUEUES.split(",")}).handle("task", handle).start();
-createInterface({input: process.stdin}).on("line", (line) => enqueue(line).catch(outcomeOf).then(console.log));
+const {QUEUES, SLOTS, POOLS, PREFETCH} = process.env;
+const queues = QUEUES.split(",");
+if (SLOTS) {
+  const concurrency = POOLS ? Object.fromEntries(queues.map((queue) => [queue, Number(SLOTS)])) : Number(SLOTS);
+  new Worker({client, queues, concurrency, prefetch: Number(PREFETCH), graceMs: 3000}).handle("timed", timed).run();
+} else {
+  new Worker({client, queues}).handle("task", handle).start();
+  createInterface({input: process.stdin}).on("line", (line) => enqueue(line).catch(outcomeOf).then(console.log));
+}

@@ -2,7 +2,9 @@
 import hashlib
 import json
 import os
+import signal
 import sys
+import time
 import uuid
 
 import kathikon
@@ -37,6 +39,23 @@ def handle(data, step, failures, upstream, needs):
     return run["result"]
 
 
+@kathikon.task("timed")
+def timed(ticks: int, hold: str, crashes: bool) -> None:
+    job = kathikon.current()
+
+    def note(event: str) -> None:
+        journal.write(f"{job.id} {job._token} {event} {time.time_ns() // 10**6}\n".encode())
+
+    note("starts")
+    while (ticks := ticks - 1) >= 0 or os.path.exists(hold):
+        time.sleep(0.2)
+        job.check()
+        note("runs")
+    note("crashes" if crashes else "returns")
+    if crashes:
+        os.kill(os.getpid(), signal.SIGKILL)
+
+
 def new_job(args, options):
     if "group_rate" in options:
         options["group_rate"] = tuple(options["group_rate"])
@@ -53,6 +72,11 @@ def enqueue(jobs):
         return outcome_of(error)
 
 
-with kathikon.Worker(client, queues=os.environ["QUEUES"].split(",")):
+queues = os.environ["QUEUES"].split(",")
+if slots := int(os.environ.get("SLOTS", 0)):
+    concurrency = dict.fromkeys(queues, slots) if os.environ["POOLS"] else slots
+    kathikon.Worker(client, queues=queues, concurrency=concurrency, prefetch=int(os.environ["PREFETCH"]), grace=3).run()
+    sys.exit()
+with kathikon.Worker(client, queues=queues):
     for line in sys.stdin:
         print(enqueue([new_job(**job) for job in json.loads(line)]), flush=True)

@@ -9,7 +9,7 @@ OUTCOMES = { Kathikon::Full => "full", Kathikon::Unavailable => "unavailable", K
 
 def outcome_of(error) = OUTCOMES.fetch(error.class) { error.inspect.dump }
 
-# The only task.
+# The task of the stories.
 class Handler
   include Kathikon::Task
   task "task"
@@ -35,6 +35,28 @@ class Handler
   end
 end
 
+# The task of the fleet.
+class Timed
+  include Kathikon::Task
+  task "timed"
+
+  def perform(ticks:, hold:, crashes:)
+    note("starts")
+    while (ticks -= 1) >= 0 || File.exist?(hold)
+      sleep(0.2)
+      Kathikon.current.check
+      note("runs")
+    end
+    note(crashes ? "crashes" : "returns")
+    Process.kill(:KILL, Process.pid) if crashes
+  end
+
+  def note(event)
+    job = Kathikon.current
+    File.write(ENV.fetch("JOURNAL"), "#{job.id} #{job.token} #{event} #{(Time.now.to_f * 1000).to_i}\n", mode: "a")
+  end
+end
+
 def enqueue(jobs)
   return Kathikon.client.enqueue(jobs.first).outcome if jobs.one?
   Kathikon.client.enqueue_many(jobs)
@@ -44,7 +66,13 @@ rescue Kathikon::Error => e
 end
 
 $stdout.sync = true
-Kathikon::Worker.new(queues: ENV.fetch("QUEUES").split(",")).start
+queues = ENV.fetch("QUEUES").split(",")
+if (slots = ENV["SLOTS"]&.to_i)
+  concurrency = ENV.fetch("POOLS").empty? ? slots : queues.to_h { |queue| [queue, slots] }
+  Kathikon::Worker.new(queues:, concurrency:, prefetch: ENV.fetch("PREFETCH").to_i, grace: 3).run
+  exit
+end
+Kathikon::Worker.new(queues:).start
 $stdin.each_line do |line|
   puts enqueue(JSON.parse(line, symbolize_names: true).map { |job| Kathikon::NewJob.new("task", job[:args], **job[:options]) })
 end
