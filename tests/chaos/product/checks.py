@@ -44,10 +44,12 @@ def jobs_run_and_finish(history):
 
 
 def finished_jobs_are_retained(history):
-    for id, state in last_states(history).items():
+    states = last_states(history)
+    for id, state in states.items():
         found = history.stored.get(id, {}).get("state")
         wanted = None if history.jobs.get(id, {}).get("is_deleted") else state
-        is_evicted = found is None and state == "completed" and history.may_evict
+        is_work = state == "discarded" or state == "cancelled" and "discarded" in map(states.get, history.jobs.get(id, {}).get("after", []))
+        is_evicted = found is None and not is_work and history.may_evict
         if state in FINISHED and found != wanted and not is_evicted:
             yield f"{id} should be {wanted or 'gone'}, but is {found or 'gone'}"
 

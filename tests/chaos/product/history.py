@@ -68,7 +68,7 @@ class History:
     # The periods in which another program may have left the nodes no disk space at all.
     full_disks: list = field(default_factory=list)
     digests: list = field(default_factory=list)
-    # Whether the cluster came near a limit, where it may remove completed jobs early.
+    # Whether the cluster came near a limit, where it may remove completed and cancelled jobs early.
     may_evict: bool = False
     # The leases and the traffic of the workers in fleet.py. Their `jobs` also have the final `attempts` and `available_at_ms`.
     fleet: list[Lease] = field(default_factory=list)

@@ -51,6 +51,8 @@ CASES = [
     (checks.jobs_run_and_finish, {}, {"events": "a enqueued"}, {"events": "a enqueued, a discarded"}, {"runs": []}),
     (checks.finished_jobs_are_retained, {}, {"a": {"is_deleted": True}}),
     (checks.finished_jobs_are_retained, {"stored": {}, "may_evict": True}, {"may_evict": False}, {"events": "a enqueued, a discarded"}),
+    (checks.finished_jobs_are_retained, {"events": BOTH + "a discarded, b cancelled", "both": {"may_end": ["discarded", "cancelled"]}, "runs": [],
+                                         "stored": {"a": {"state": "discarded"}}, "may_evict": True}, {"may_evict": False}, {"b": {"after": ["a"]}}),
     (checks.jobs_finish_once, {}, {"events": IN_TURN + ", a completed"}, {"events": IN_TURN + ", a imported"}),
     (checks.jobs_finish_once, {**after("a cancelled, a retried"), "a": {"is_retried": True}}, {"a": {}}),
     (checks.jobs_have_one_result, {**after("a claimed, a failed"), "runs": [run("a", result="old"), run("a"), run("b")]},
