@@ -1,6 +1,7 @@
 """The phase in which workers fail: supervised workers with random settings run jobs that take time, under worker_faults.py."""
 import shutil
 import subprocess
+import sys
 import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
@@ -8,13 +9,13 @@ from typing import TYPE_CHECKING
 
 import api
 import leases
+import scheduler
 import worker_faults
 from history import BACKOFF_MS, SESSION_TTL_MS, UNFINISHED
 from network import Link
 from programs import Agent
-from scheduler import Meter
 from user import User
-from waiting import spawn, wait_for
+from waiting import Failure, spawn, wait_for
 
 if TYPE_CHECKING:
     from run import Run
@@ -63,7 +64,7 @@ class Worker:
         self.alive_ms = now
 
     def wait_for(self, goal: str, condition: Callable[[], object]) -> None:
-        wait_for(f"the {self.name} worker to {goal}", lambda: self.supervise() or condition(), pause_max=0.25)
+        wait_for(f"the {self.name} worker to {goal}", lambda: self.supervise() or condition(), pause_max=0.4)
 
     def job(self, ticks: int, waits: bool = False, crashes: bool = False, **options: object) -> dict:
         """Returns a job that runs for some ticks. If it `waits`, it then continues until the current fault is over."""
@@ -129,7 +130,8 @@ class Fleet:
 
     def play(self) -> None:
         run = self.run
-        meter = Meter(run.history.delays, run.cluster.now_ms, lambda: {worker.name: worker.agent.process.pid for worker in self.workers})
+        with open(self.directory / "delays", "w") as samples:
+            meter = subprocess.Popen([sys.executable, "-B", scheduler.__file__], stdout=samples)
         shared, deck = run.random.choice(worker_faults.OF_ALL), run.random.sample(worker_faults.OF_ONE, 2 * len(self.workers))
         try:
             with self.noting_elections():
@@ -138,7 +140,11 @@ class Fleet:
                 shared(self)
             with self.noting_elections():
                 self.each(lambda worker: worker.endure(deck[self.workers.index(worker)::len(self.workers)]))
-            meter.stop()
+            meter.kill()
+            if meter.wait() > 0:
+                raise Failure("scheduler.py has failed")
+            names = {pid: worker.name for worker in self.workers for pid in worker.agent.pids}
+            run.history.delays = scheduler.read_samples(self.directory / "delays", names, run.cluster.clock_step_ms)
             self.each(worker_faults.kill_machine)
             run.network.cli_link = None
             leases.collect(run.history, self.directory, run.cluster.clock_step_ms)

@@ -20,6 +20,7 @@ from run import Run
 
 def run_seed(seed, is_fleet_only):
     """Runs one seed in this process, and returns whether it passed."""
+    os.setsid()  # Linux can divide the CPU by session. Each agent has a session, so the agents could starve the nodes and the proxy.
     subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
     run, is_whole = Run(seed, Path.cwd()), True
     for step in run.play_fleet if is_fleet_only else run.play, run.read_cluster, run.read_journals:

@@ -1,11 +1,13 @@
-"""Measures how long the machine holds processes up, so that the checks can treat a starved process like a frozen one."""
-import contextlib
-import os
-import threading
-from collections import Counter
-from collections.abc import Callable
+"""Measures how long the machine holds processes up, so that the checks can treat a starved process like a frozen one.
 
-from waiting import spawn
+As a program, it prints samples until it is killed. A thread would slow the proxy down, by competing for the interpreter lock.
+"""
+import contextlib
+import json
+import os
+import time
+from collections import Counter
+from pathlib import Path
 
 INTERVAL_MS = 400
 
@@ -32,37 +34,39 @@ def family(root: int, parent_of: dict[int, int]) -> list[int]:
     return [root, *(pid for child, parent in parent_of.items() if parent == root for pid in family(child, parent_of))]
 
 
-class Meter:
-    """Appends to History.delays until it is stopped. `roots` returns the current process of each worker."""
+def growth_ms(pid: int, totals: Counter) -> float:
+    """Returns how long the threads of a process have used or waited for a CPU since the last sample, and updates their totals."""
+    growth = 0
+    with contextlib.suppress(OSError):
+        for thread in os.listdir(f"/proc/{pid}/task"):
+            total = sum(map(int, read_proc(f"{pid}/task/{thread}/schedstat").split()[:2]))
+            growth += max(0, total - totals[thread])
+            totals[thread] = total
+    return growth / 1e6
 
-    def __init__(self, samples: list, now_ms: Callable[[], int], roots: Callable[[], dict[str, int]]) -> None:
-        self.samples, self.now_ms, self.roots = samples, now_ms, roots
-        self.threads, self.stopped = Counter(), threading.Event()
-        self.task = spawn(self._sample)
 
-    def stop(self) -> None:
-        self.stopped.set()
-        self.task.result()
+def print_samples() -> None:
+    """Prints the time, and the growth of the test's process and of the family of each of its other children."""
+    totals, test = Counter(), os.getppid()
+    while read_proc("self/schedstat"):  # Without the kernel's statistics, the checks assume that any delay is possible.
+        now_ms, parent_of = int(time.time() * 1000), parents()
+        growth = [[root, sum(growth_ms(pid, totals) for pid in family(root, parent_of))]
+                  for root, parent in parent_of.items() if parent == test and root != os.getpid()]
+        print(json.dumps([now_ms, [*growth, [test, growth_ms(test, totals)]]]), flush=True)
+        time.sleep(INTERVAL_MS / 1000)
 
-    def _growth_ms(self, pid: int) -> float:
-        """Returns how long the threads of a process have used or waited for a CPU since the last sample."""
-        growth = 0
-        with contextlib.suppress(OSError):
-            for thread in os.listdir(f"/proc/{pid}/task"):
-                total = sum(map(int, read_proc(f"{pid}/task/{thread}/schedstat").split()[:2]))
-                growth += max(0, total - self.threads[thread])
-                self.threads[thread] = total
-        return growth / 1e6
 
-    def _sample(self) -> None:
-        totals, before = Counter(), self.now_ms()
-        # Without the kernel's statistics there are no samples, and the checks assume that any delay is possible.
-        while read_proc("self/schedstat") and not self.stopped.wait(INTERVAL_MS / 1000):
-            now, parent_of = self.now_ms(), parents()
-            paused = max(0, now - before - INTERVAL_MS)  # The statistics omit a pause of the whole machine or container.
-            growth = {pid: self._growth_ms(pid) for pid in parent_of}
-            for name, root in self.roots().items():
-                totals[name] += paused + sum(growth.pop(pid, 0) for pid in family(root, parent_of))
-            totals["cluster"] += paused + sum(growth.values())
-            self.samples.append([now, dict(totals)])
-            before = now
+def read_samples(path: Path, workers: dict[int, str], clock_step_ms: int) -> list:
+    """Returns the samples as History.delays. `workers` has the name of each process that was a worker."""
+    samples, totals, before = [], dict.fromkeys(["cluster", *workers.values()], 0), None
+    for now_ms, growth in map(json.loads, path.read_text().split("\n")[:-1]):
+        paused = max(0, now_ms - (before or now_ms) - INTERVAL_MS)  # The statistics omit a pause of the whole machine or container.
+        totals, before = {name: total + paused for name, total in totals.items()}, now_ms
+        for pid, ms in growth:
+            totals[workers.get(pid, "cluster")] += ms
+        samples.append([now_ms + clock_step_ms, totals])
+    return samples
+
+
+if __name__ == "__main__":
+    print_samples()

@@ -27,10 +27,10 @@ def send_signal(pids: list[int], number: int) -> None:
 
 def poison(worker: Worker) -> None:
     """One job among the others crashes its process in every attempt."""
-    starts = worker.agent.starts
+    starts = len(worker.agent.pids)
     job = worker.job(worker.random.choice([0, 2]), crashes=True, max_attempts=3)
     worker.user.send([*worker.backlog(), job, *worker.backlog()])
-    worker.wait_for("crash", lambda: worker.agent.starts > starts or worker.has_finished(job))
+    worker.wait_for("crash", lambda: len(worker.agent.pids) > starts or worker.has_finished(job))
     worker.trickle(4)
 
 
