@@ -73,14 +73,19 @@ function none_kept(title, dropped, noun) {
   return dropped > 0 && section(title, note(many(dropped, noun + " was", noun + "s were") + " not kept, because the cluster's memory was full."));
 }
 
+function worker_of({worker_name, host, pid}) {
+  const parts = [worker_name, host && `on ${host}`, pid && `(pid ${pid})`].filter(Boolean);
+  return parts.length > 0 && note("Worker " + parts.join(" "));
+}
+
 function errors(job) {
   if (job.errors.length === 0) return none_kept("Error", job.errors_dropped, "error");
   const [latest, ...others] = job.errors.slice().reverse();
   const attempt = (error) => [`attempt ${error.attempt}, `, when(error.at_ms)];
   const whole = (error) => el("pre", {tabindex: "0", "aria-label": "Error of attempt " + error.attempt}, error.reason || "(no message)");
-  return el("section", {key: "errors"}, el("h2", "Error", el("span.aside", attempt(latest))), whole(latest),
+  return el("section", {key: "errors"}, el("h2", "Error", el("span.aside", attempt(latest))), whole(latest), worker_of(latest),
     others.map((error) => el("details.error", {key: error.attempt + " " + error.at_ms},
-      el("summary", el("span.reason", headline(error.reason)), el("span.aside", attempt(error))), whole(error))),
+      el("summary", el("span.reason", headline(error.reason)), el("span.aside", attempt(error))), whole(error), worker_of(error))),
     job.errors_dropped > 0 && note(many(job.errors_dropped, "earlier error was", "earlier errors were") + " not kept."));
 }
 

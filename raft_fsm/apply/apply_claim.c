@@ -225,7 +225,7 @@ static void claim_new(struct fsm *fsm, uint32_t session, const struct command_cl
         uint32_t slot = next_job(fsm, &picker, &expiries_left);
         if (slot == SLOT_NONE) break;
         const struct job *job = job_at(&fsm->jobs, slot);
-        grant.kind = LEASE_PLAIN;
+        grant.kind = claim->is_receive ? LEASE_RECEIVE : LEASE_PLAIN;
         if (count >= claim->count_max) {
             /* Skipping the job would let the jobs behind it keep the worker busy forever. */
             if (!prefetch_is_safe(fsm, slot)) break;

@@ -26,12 +26,13 @@ void apply_session_open(struct fsm *fsm, const struct command *command, struct b
 {
     const struct command_session_open *open = &command->session_open;
     uint32_t slot = session_table_find(&fsm->sessions, &open->session);
-    if (slot != SLOT_NONE) { /* Reopening can change only the automatic renewal flag. */
+    if (slot != SLOT_NONE) { /* Reopening can set only the renewal flag and the process id. */
         const struct session *session = session_at(&fsm->sessions, slot);
         bool renewed = open->end == SESSION_END_UNCHANGED ? session->renewed != 0
                                                           : open->end == SESSION_END_RENEWED;
         transition_session_touch(fsm, slot);
         transition_session_set_control(fsm, slot, renewed, session_at(&fsm->sessions, slot)->wish);
+        transition_session_adopt_process(fsm, slot, open->process);
         put_opened(session_at(&fsm->sessions, slot), open->version, out);
         return;
     }
@@ -45,6 +46,7 @@ void apply_session_open(struct fsm *fsm, const struct command *command, struct b
         .number = ++fsm->core.session,
         .opened_ms = fsm->core.wall_ms,
         .pid = open->pid,
+        .process = open->process,
         .ttl_ms = open->ttl_ms, /* The decoder has filled in the default. */
         .name_size = (uint8_t)open->name.size,
         .host_size = (uint8_t)open->host.size,

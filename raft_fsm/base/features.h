@@ -69,6 +69,7 @@
     X(PREFETCHED_LEASES, 6, "a crash during a prefetched lease")                     \
     X(CLAIM_RENEWALS, 6, "a repeated claim")                                         \
     X(ERROR_WORKERS, 6, "the worker of a failed attempt")                            \
+    X(RECEIVE_LIMITS, 6, "the default attempt limit of an SQS message")              \
     X(SESSION_EVICTION, 6, "a new session in a full table")                          \
     X(ACTION_LISTS, 6, "a list of actions on jobs")                                  \
     X(CLOSED_QUEUES, 6, "a move into a queue that is being deleted")

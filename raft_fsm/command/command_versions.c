@@ -168,6 +168,10 @@ bool command_lower_to_level_4(struct buffer *command)
     if (old.type == COMMAND_EXTEND && old.extend.is_visibility) {
         buffer_clear(command);
         put_older_visibility(command, &old.extend);
+    } else if (old.type == COMMAND_SESSION_OPEN && old.session_open.process != 0) {
+        command->size -= OPEN_PROCESS_BYTES;
+        command_end(command, 0);
+        command->data[HEADER_VERSION] = old.session_open.version;
     } else if (old.type == COMMAND_SNOOZE && old.snooze.resets_attempts) {
         command->data[HEADER_VERSION] = COMMAND_VERSION;
     } else if ((old.type == COMMAND_CHANGE && old.change.is_strict) ||
@@ -258,11 +262,19 @@ static bool prefetches(struct slice command)
            get_u16(command.data + COMMAND_HEADER_BYTES + CLAIM_PREFETCH) > 0;
 }
 
+static bool can_filter_by_group(uint16_t type)
+{
+#define X(known, field) type == (known) ||
+    return GROUP_FILTER_TABLE(X) false;
+#undef X
+}
+
 bool command_lower_version(struct buffer *command, uint8_t version)
 {
     uint8_t current = command_jobs_version(buffer_slice(command));
     if (version < COMMAND_VERSION || current <= version ||
-        current >= COMMAND_VERSION_GROUP_FILTER) {
+        (current >= COMMAND_VERSION_GROUP_FILTER &&
+         can_filter_by_group(command_type_peek(buffer_slice(command))))) {
         return false;
     }
     size_t at = jobs_header_at(buffer_slice(command));

@@ -145,6 +145,15 @@ void job_errors_view(const struct job *job, struct kth_job *view)
     view->errors_dropped = job->errors_dropped;
 }
 
+void job_errors_put_workers(const struct job *job, struct buffer *to)
+{
+    struct error_list list;
+    list_read(job, &list);
+    for (uint32_t i = 0; i < list.count; i++) {
+        buffer_put_slice16(to, list.workers[i]);
+    }
+}
+
 bool job_is_held(const struct job *job)
 {
     uint32_t count = job_history_count(job);

@@ -42,4 +42,7 @@ bool job_is_held(const struct job *job);
 /* Fills in the errors of @view. The reasons point into the job's blob. */
 void job_errors_view(const struct job *job, struct kth_job *view);
 
+/* Appends the encoded worker of each error as a slice16. */
+void job_errors_put_workers(const struct job *job, struct buffer *to);
+
 #endif

@@ -61,6 +61,19 @@ void transition_session_set_control(struct fsm *fsm, uint32_t slot, bool renewed
     fsm->hash_sum += session_hash(session);
 }
 
+void transition_session_adopt_process(struct fsm *fsm, uint32_t slot, uint64_t process)
+{
+    if (process == 0 || session_at(&fsm->sessions, slot)->process != 0) return;
+    uint32_t held = session_side_at(&fsm->sessions, slot)->jobs.first;
+    for (; held != SLOT_NONE; held = slot_list_next(job_session_links(&fsm->jobs), held)) {
+        fsm_step(fsm, 1);
+        if (job_is_suspect(job_at(&fsm->jobs, held))) return;
+    }
+    struct session *session = session_change_begin(fsm, slot);
+    session->process = process;
+    fsm->hash_sum += session_hash(session);
+}
+
 void transition_session_remove(struct fsm *fsm, uint32_t slot)
 {
     fsm->hash_sum -= session_hash(session_at(&fsm->sessions, slot));

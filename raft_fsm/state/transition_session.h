@@ -20,6 +20,10 @@ void transition_session_claimed(struct fsm *fsm, uint32_t slot, uint64_t claim_n
 /* Sets the session's automatic renewal flag and the operator's control request. */
 void transition_session_set_control(struct fsm *fsm, uint32_t slot, bool renewed, uint8_t wish);
 
+/* Sets the process id, unless the session has one or holds a suspect. A session that was
+ * opened below feature level 6 gets its id in this way. */
+void transition_session_adopt_process(struct fsm *fsm, uint32_t slot, uint64_t process);
+
 /* Removes the session, which must hold no jobs. */
 void transition_session_remove(struct fsm *fsm, uint32_t slot);
 

@@ -138,6 +138,23 @@ static void put_result(uint16_t type, const struct kth_job *view, struct buffer 
     result_end(out, begin);
 }
 
+/* Only a client that may inspect the job's queue learns which workers ran the job. */
+static void put_with_workers(uint16_t type, const struct job *job, const struct kth_job *view,
+                             const struct fsm_visibility *visible, struct buffer *out)
+{
+    const struct slice queue = slice_of(view->queue.data, view->queue.size);
+    struct buffer workers;
+    buffer_init(&workers, KTH_ERRORS_MAX * (2 + ERROR_WORKER_BYTES_MAX));
+    if (visible == NULL || visible->sees(visible, queue, COMMAND_VERB_INSPECT)) {
+        job_errors_put_workers(job, &workers);
+    }
+    if (workers.failed) out->failed = true;
+    size_t begin = result_begin(out, type);
+    job_record_put(out, view, JOB_RECORD_VERSION_WORKERS, buffer_slice(&workers));
+    result_end(out, begin);
+    buffer_release(&workers);
+}
+
 void view_job_as(uint16_t type, const struct fsm *fsm, const struct query_job *query,
                  const struct fsm_visibility *visible, struct buffer *out)
 {
@@ -155,7 +172,11 @@ void view_job_as(uint16_t type, const struct fsm *fsm, const struct query_job *q
     } else {
         view.options = (struct kth_bytes){.data = NULL};
     }
-    put_result(type, &view, out);
+    if (query->version >= QUERY_VERSION_WORKERS) {
+        put_with_workers(type, job_at(&fsm->jobs, slot), &view, visible, out);
+    } else {
+        put_result(type, &view, out);
+    }
 }
 
 void view_job(const struct fsm *fsm, const struct query_job *query,

@@ -1429,7 +1429,7 @@ paths:
         Repeat this request every 20 seconds, even while idle, to keep the session alive. The response's `wish` holds any control
         request from an operator. `quiet` means stop claiming jobs, and `stop` means shut down gracefully, as on SIGTERM. If the
         response's `number` changes, the previous session had ended.
-      parameters: [{$ref: '#/components/parameters/Timeout'}]
+      parameters: [{$ref: '#/components/parameters/Timeout'}, {$ref: '#/components/parameters/Process'}]
       requestBody:
         content:
           application/json:
@@ -2581,6 +2581,13 @@ components:
         in the body takes precedence.
       example: welcome-4711
       schema: {type: string}
+    Process:
+      name: Kathikon-Process
+      in: header
+      description: |
+        A random id of 16 hexadecimal digits, which is the same for all sessions of a worker process. From feature level 6 on, the
+        cluster uses the id instead of `host` and `pid` to separate jobs that crash together. An invalid id is ignored.
+      schema: {type: string}
     Lease:
       name: Kathikon-Lease
       in: header
@@ -3019,6 +3026,14 @@ components:
               at_ms: {$ref: '#/components/schemas/Time'}
               attempt: {type: integer}
               reason: {type: string}
+              worker_name:
+                type: string
+                description: |
+                  The `name` of the session that ran the attempt, from feature level 6 on. Only `GET /v1/jobs/{id}` returns this key,
+                  `host` and `pid`, and only with the `inspect` permission. They are not stored for a claim without a session, while
+                  memory is full, or in a dump.
+              host: {type: string}
+              pid: {type: integer}
         errors_dropped: {type: integer, description: The number of earlier errors that are no longer retained}
         moved_from: {type: string, description: The queue from which a dead-letter rule moved the job}
         task: {type: string, description: 'The task name in an SQS message from Celery, Laravel or Active Job'}

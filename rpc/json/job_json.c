@@ -37,7 +37,8 @@ static bool put_args(struct json_out *out, const struct job_spec *spec, bool tex
     return true;
 }
 
-static void put_errors(struct json_out *out, const struct kth_job *job, bool last_only)
+static void put_errors(struct json_out *out, const struct kth_job *job, bool last_only,
+                       const struct error_worker *workers)
 {
     uint32_t first = last_only && job->error_count > 0 ? job->error_count - 1 : 0;
     json_add_array(out, "errors");
@@ -46,6 +47,11 @@ static void put_errors(struct json_out *out, const struct kth_job *job, bool las
         json_add_u64(out, "at_ms", job->errors[i].at_ms);
         json_add_u64(out, "attempt", job->errors[i].attempt);
         json_add_text(out, "reason", slice_from(job->errors[i].reason));
+        if (workers != NULL && error_worker_is_known(&workers[i])) {
+            json_add_text(out, "worker_name", workers[i].name);
+            json_add_text(out, "host", workers[i].host);
+            json_add_u64(out, "pid", workers[i].pid);
+        }
         json_close_object(out);
     }
     json_close_array(out);
@@ -159,7 +165,7 @@ bool job_json(struct json_out *out, const struct kth_job *job, struct job_json_f
     if (kth_job_rerun_of(job, &rerun_of)) {
         json_add_id(out, "rerun_of", &rerun_of);
     }
-    put_errors(out, job, form.row);
+    put_errors(out, job, form.row, form.workers);
     if (!form.row) {
         good = put_args(out, &fields.spec, form.text_only, unpacked);
         if (good) args = job->args_raw > 0 ? buffer_slice(unpacked) : slice_from(job->args);

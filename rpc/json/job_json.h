@@ -5,6 +5,7 @@
 
 #include "raft_fsm/command/job.h"
 #include "raft_fsm/command/result.h"
+#include "raft_fsm/command/types/error_worker.h"
 #include "rpc/json/json_write.h"
 
 /* Returns the time at which the job entered its current state. */
@@ -21,6 +22,7 @@ struct job_json_form {
     /* Unless NULL, adds the keys `cluster` and `record` for an import; see job_dump.h. */
     const struct job_export *export;
     uint64_t cluster_id;
+    const struct error_worker *workers; /* The worker of each error, or NULL. */
 };
 
 /* Writes a stored job. @unpacked is scratch memory for compressed arguments. Returns false if the

@@ -303,6 +303,7 @@ static void put_claim(struct commands *commands, const struct model *model, stru
         }
     }
     claim.claim_no = highest + 1;
+    claim.is_receive = percent(commands, 10);
     if (percent(commands, 15)) {
         uint64_t back =
             percent(commands, 50) ? below(commands, 4) : prng_edge(&commands->prng, 62, 65);
@@ -435,6 +436,7 @@ static void put_session(struct commands *commands, struct buffer *to)
     struct command_heartbeat heartbeat = {.session = open.session};
     struct command_session_wish wish = {.session = open.session};
     if (percent(commands, 5)) open.ttl_ms = 0;
+    if (percent(commands, 15)) open.process = 1 + below(commands, 2);
     if (percent(commands, 10)) {
         open.name = slice_text("http");
         open.host = slice_of(NULL, 0);

@@ -185,6 +185,26 @@ static bool same_checkpoint(const struct fsm *fsm, const struct model_job *job,
     return same;
 }
 
+static bool same_workers(const struct fsm *fsm, const struct model_job *job, struct buffer *query,
+                         struct buffer *answer)
+{
+    struct error_worker workers[KTH_ERRORS_MAX];
+    struct kth_job view;
+    struct reader body;
+    if (job->view.error_count == 0) return true;
+    command_encode_query_job(query, &(struct query_job){.id = job->view.id});
+    command_raise_version(query, QUERY_VERSION_WORKERS);
+    bool same = ask(fsm, query, answer, &body) == KTH_OK &&
+                job_decode_with_workers(slice_of(body.data, body.size), &view, workers);
+    for (uint32_t i = 0; same && i < view.error_count; i++) {
+        const struct error_worker *wanted = &job->workers[i];
+        same = slice_equal(workers[i].name, wanted->name) &&
+               slice_equal(workers[i].host, wanted->host) && workers[i].pid == wanted->pid;
+    }
+    if (!same) SAY("the workers of job %" PRIu64 " differ", job->view.seq);
+    return same;
+}
+
 static bool same_job(const struct fsm *fsm, const struct model *model, const struct model_job *job,
                      struct buffer *query, struct buffer *answer)
 {
@@ -219,7 +239,7 @@ static bool same_job(const struct fsm *fsm, const struct model *model, const str
     buffer_release(&options);
     KTH_ASSERT(status == KTH_OK);
     if (slice_equal(slice_of(body.data, body.size), slice_of(record, size))) {
-        return same_checkpoint(fsm, job, query, answer);
+        return same_checkpoint(fsm, job, query, answer) && same_workers(fsm, job, query, answer);
     }
     SAY("job %s differs:", id);
     print_job("model", &job->view);

@@ -125,6 +125,7 @@ static void add_error(struct model *model, struct model_job *job, struct slice r
         view->error_count--;
         for (unsigned i = 0; i < view->error_count; i++) {
             view->errors[i] = view->errors[i + 1];
+            job->workers[i] = job->workers[i + 1];
         }
     }
     for (unsigned i = 0; i < view->error_count && model->level >= 4; i++) {
@@ -242,10 +243,14 @@ void model_fail(struct model *model, struct model_job *job, uint8_t event, struc
     model->totals.failed_total++;
     if (event == KTH_EVENT_LEASE_EXPIRED) model->totals.expired_total++;
     add_error(model, job, reason);
+    const struct error_worker worker = {
+        .name = session->row.name, .host = session->row.host, .pid = session->row.pid};
+    bool is_known = model->level >= 6 && !model_is_pooled(session);
+    job->workers[job->view.error_count - 1] = is_known ? worker : (struct error_worker){.pid = 0};
     if (!is_crash || !job->is_prefetched) job->view.attempts++;
     if (cancel) {
         model_move(model, job, event, KTH_JOB_CANCELLED, who);
-    } else if (job->view.attempts >= job->view.max_attempts || is_permanent) {
+    } else if (job->view.attempts >= model_attempt_limit(model, job) || is_permanent) {
         model_move(model, job, event, KTH_JOB_DISCARDED, who);
     } else {
         const struct model_queue *queue = model_queue_find(model, model_slice(job->view.queue));

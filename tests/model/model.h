@@ -10,6 +10,7 @@
 #include "raft_fsm/command/command.h"
 #include "raft_fsm/command/job.h"
 #include "raft_fsm/command/result.h"
+#include "raft_fsm/command/types/error_worker.h"
 #include "raft_fsm/fsm.h"
 
 /* The verb that ended the last lease, if it may be repeated. */
@@ -78,6 +79,9 @@ struct model_job {
     uint64_t postponed_ms; /* When a claim first postponed the retryable job, or 0. */
     bool is_prefetched;    /* These flags describe the latest lease. */
     bool is_isolated;
+    bool is_receive;
+    bool has_explicit_limit;                     /* Its queue had set 20 attempts. */
+    struct error_worker workers[KTH_ERRORS_MAX]; /* One for each error. */
 };
 
 struct model_session {

@@ -55,6 +55,7 @@ static struct model_job *job_new(struct model *model, const struct job_spec *spe
         .available_at_ms = later ? at : model->wall_ms,
     };
     if (model->payload_max != 0 && spec->args.size >= 512) job->payload = job->view.seq;
+    job->has_explicit_limit = model->level >= 6 && settings->max_attempts == 20;
     model->totals.enqueued++;
     return job;
 }
@@ -422,6 +423,7 @@ static void claim_new(struct model *model, struct model_session *session,
         job->is_prefetched = model->level >= 6 && count >= claim->count_max;
         job->is_isolated =
             job->crashes >= 2 && model_has_process(session) && model_is_last_attempt(model, job);
+        job->is_receive = claim->is_receive && !job->is_prefetched && !job->is_isolated;
         if (queue->settings.rate_count != 0) {
             model_rate_fill(model, queue);
             queue->parts -= queue->settings.rate_period_ms;
@@ -778,6 +780,12 @@ static void apply_session_open(struct model *model, const struct command_session
         };
     }
     touch(model, session);
+    bool holds_suspect = false;
+    for (unsigned i = 0; i < model->job_count; i++) {
+        const struct model_job *job = model->jobs[i];
+        if (job->session_no == session->row.number && job->crashes >= 2) holds_suspect = true;
+    }
+    if (session->process == 0 && !holds_suspect) session->process = open->process;
     if (open->end != 0) session->renewed = open->end == 1;
     size_t begin = result_begin(results, COMMAND_SESSION_OPEN);
     buffer_put_u64(results, session->row.number);
@@ -851,8 +859,9 @@ static void apply_actions(struct model *model, struct command_actions list, stru
 static uint32_t level_needed(uint16_t type, uint8_t version)
 {
     if (version < 2) return type == COMMAND_ACTIONS ? 6 : 0;
+    if (type == COMMAND_CLAIM && version == 4) return 6;
     switch (type) {
-    case COMMAND_SESSION_OPEN: return 2;
+    case COMMAND_SESSION_OPEN: return version == 2 ? 2 : 6;
     case COMMAND_BATCH_OPEN: return 3;
     case COMMAND_COMPLETE:
     case COMMAND_CHANGE: return 4;

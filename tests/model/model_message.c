@@ -80,13 +80,22 @@ struct model_job *model_first_delayed(const struct model *model, const struct mo
     return first;
 }
 
+uint32_t model_attempt_limit(const struct model *model, const struct model_job *job)
+{
+    uint32_t set = model_queue_find(model, model_slice(job->view.queue))->settings.max_attempts;
+    bool is_default = job->view.max_attempts == 20 && !job->has_explicit_limit;
+    if (!job->is_receive || !is_default || !model_is_message(job)) return job->view.max_attempts;
+    if (set == 0) return 65535;
+    return set < 20 ? 20 : set;
+}
+
 void model_make_visible(struct model *model, struct model_job *job)
 {
     const struct model_queue *queue = model_queue_find(model, model_slice(job->view.queue));
     uint32_t after = job->batch == NULL ? queue->attributes.dead_letter_after : 0;
     if (model_queue_is_closed(model, queue->attributes.dead_letter_queue)) after = 0;
     uint32_t receives = job->view.attempts + 1;
-    if (receives >= job->view.max_attempts || (after != 0 && receives >= after)) {
+    if (receives >= model_attempt_limit(model, job) || (after != 0 && receives >= after)) {
         model_fail(model, job, KTH_EVENT_FAILED,
                    slice_text("the message was not deleted after its last receive"),
                    &(struct command_fail){.flags = FAIL_RETRY_IN});

@@ -289,6 +289,8 @@ uint32_t model_tick(struct model *model);
 /* model_message.c: SQS messages. */
 bool model_has_expired(const struct model *model, const struct model_job *job);
 void model_restart_retention(struct model *model, struct model_job *job);
+/* Returns the attempt limit for the latest lease of @job. */
+uint32_t model_attempt_limit(const struct model *model, const struct model_job *job);
 void model_make_visible(struct model *model, struct model_job *job);
 
 /* Returns the waiting message whose retention period ends first, or NULL. */

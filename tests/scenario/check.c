@@ -10,6 +10,7 @@
 #include "check_group.h"
 #include "check_schedule.h"
 #include "raft_fsm/command/job_options.h"
+#include "raft_fsm/command/types/error_worker.h"
 #include "users.h"
 
 static bool contains(struct slice text, const char *part)
@@ -326,16 +327,20 @@ static void expect_job_line(struct world *world, const char *name, struct words 
     buffer_init(&query, KTH_COMMAND_BYTES_MAX);
     buffer_init(&answer, KTH_RESULT_BYTES_MAX);
     command_encode_query_job(&query, &question);
-    command_raise_version(&query, COMMAND_VERSION_LEVEL_4);
+    command_raise_version(&query, QUERY_VERSION_WORKERS);
     struct result_header header = world_ask(world, &query, &answer);
     if (words_take_flag(words, "gone")) {
         if (header.status != KTH_ERR_NOT_FOUND) blame("'%s' is there", name);
         words_end(words);
     } else {
         if (header.status != KTH_OK) blame("'%s': %s", name, kth_status_name(header.status));
-        if (kth_job_decode(header.body.data, header.body.size, &job) != KTH_OK) {
+        struct error_worker workers[KTH_ERRORS_MAX] = {{.pid = 0}};
+        if (!job_decode_with_workers(header.body, &job, workers)) {
             blame("the record of '%s' cannot be decoded", name);
         }
+        const struct error_worker *last = &workers[job.error_count > 0 ? job.error_count - 1 : 0];
+        want_text(words, "error_worker",
+                  error_worker_is_known(last) ? last->name : slice_text("none"));
         expect_job(world, words, &job);
     }
     buffer_release(&query);

@@ -175,6 +175,7 @@ static void put_claim(struct world *world, struct words *words)
     claim.count_max = (uint32_t)number_or(words_take(words, "max"), 1);
     claim.prefetch = (uint16_t)number_or(words_take(words, "prefetch"), 0);
     claim.lease_ms = (uint32_t)duration_or(words_take(words, "lease"), 0);
+    claim.is_receive = words_take_flag(words, "receive");
     if (claim.claim_no > session->claim_no) session->claim_no = claim.claim_no;
     if (words->count == 0) claim.queues[claim.queue_count++] = slice_text("default");
     while (words->count > 0) {
@@ -272,6 +273,7 @@ static void put_session(struct world *world, struct words *words)
     open.host = slice_text("host");
     open.ttl_ms = (uint32_t)duration_or(words_take(words, "ttl"), 0);
     open.pid = (uint32_t)number_or(words_take(words, "pid"), 1);
+    open.process = number_or(words_take(words, "process"), 0);
     if (words_take_flag(words, "pooled")) {
         open.name = slice_text(SESSION_POOLED_NAME);
         open.host = slice_of(NULL, 0);

@@ -71,7 +71,32 @@ static void relations_put(const struct kth_job *job)
     output_ids("after", ids, kth_job_after(job, ids, NULL));
 }
 
-static void errors_put(const struct kth_job *job)
+/* Calls @show with the errors of @job and their workers. struct kth_job has no field for the workers,
+ * so a job with errors is read again. */
+static void errors_show(struct kth_client *client, const struct kth_job *job,
+                        void (*show)(const struct kth_job *job, const struct error_worker *workers))
+{
+    static const struct error_worker unknown[KTH_ERRORS_MAX];
+    struct error_worker workers[KTH_ERRORS_MAX];
+    struct kth_job again;
+    struct call call;
+    client_query(client, &call);
+    command_encode_query_job(&call.command, &(struct query_job){.id = job->id});
+    command_raise_version(&call.command, QUERY_VERSION_WORKERS);
+    bool has_workers = job->error_count > 0 && client_request(client, &call) == KTH_OK &&
+                       job_decode_with_workers(call.body, &again, workers) &&
+                       again.errors_dropped == job->errors_dropped &&
+                       again.error_count >= job->error_count;
+    show(job, has_workers ? workers : unknown);
+    call_release(&call);
+}
+
+static struct kth_bytes bytes_of(struct slice slice)
+{
+    return (struct kth_bytes){.data = slice.data, .size = slice.size};
+}
+
+static void errors_put(const struct kth_job *job, const struct error_worker *workers)
 {
     output_array("errors");
     for (uint32_t i = 0; i < job->error_count; i++) {
@@ -79,6 +104,13 @@ static void errors_put(const struct kth_job *job)
         output_number("at_ms", job->errors[i].at_ms);
         output_number("attempt", job->errors[i].attempt);
         output_bytes("reason", &job->errors[i].reason);
+        if (error_worker_is_known(&workers[i])) {
+            const struct kth_bytes name = bytes_of(workers[i].name);
+            const struct kth_bytes host = bytes_of(workers[i].host);
+            output_bytes("worker_name", &name);
+            output_bytes("host", &host);
+            output_number("pid", workers[i].pid);
+        }
         output_object_end();
     }
     output_array_end();
@@ -102,7 +134,7 @@ static void history_put(const struct kth_job *job)
     output_number("history_dropped", job->history_dropped);
 }
 
-static void job_put(const struct kth_job *job, bool whole)
+static void job_put(const struct kth_job *job)
 {
     output_id("id", &job->id);
     output_text("state", kth_job_state_text(job->state));
@@ -122,11 +154,14 @@ static void job_put(const struct kth_job *job, bool whole)
     time_put("cancelled_at_ms", job->cancelled_at_ms);
     time_put("discarded_at_ms", job->discarded_at_ms);
     options_put(job);
-    if (!whole) return;
+}
+
+static void details_put(struct kth_client *client, const struct kth_job *job)
+{
     relations_put(job);
     output_bytes("args", &job->args);
     output_bytes("result", &job->result);
-    errors_put(job);
+    errors_show(client, job, errors_put);
     history_put(job);
 }
 
@@ -208,11 +243,30 @@ static void envelope_print(const struct kth_job *job)
     envelope_release(&envelope);
 }
 
+static void errors_print(const struct kth_job *job, const struct error_worker *workers)
+{
+    char text[TEXT_WIDTH + 4];
+    char at[TIME_TEXT_SIZE];
+    for (uint32_t i = 0; i < job->error_count; i++) {
+        const struct kth_bytes reason = strip_final_newline(job->errors[i].reason);
+        (void)printf("%-14s%s attempt %u: %s\n", i == 0 ? "errors" : "",
+                     time_text(job->errors[i].at_ms, at), job->errors[i].attempt,
+                     sanitize_text(&reason, TEXT_WIDTH, text));
+        if (!error_worker_is_known(&workers[i])) continue;
+        const struct kth_bytes name = bytes_of(workers[i].name);
+        const struct kth_bytes host = bytes_of(workers[i].host);
+        (void)printf("%-16sworker", "");
+        if (name.size > 0) (void)printf(" %s", sanitize_text(&name, TEXT_WIDTH, text));
+        if (host.size > 0) (void)printf(" on %s", sanitize_text(&host, TEXT_WIDTH, text));
+        if (workers[i].pid != 0) (void)printf(" (pid %u)", workers[i].pid);
+        (void)putchar('\n');
+    }
+}
+
 static void job_print(struct kth_client *client, const struct kth_job *job,
                       const struct kth_bytes *checkpoint)
 {
     char id[KTH_ID_TEXT_SIZE];
-    char text[TEXT_WIDTH + 4];
     char at[TIME_TEXT_SIZE];
     const struct kth_bytes result = strip_final_newline(job->result);
     const struct kth_bytes moved_from = moved_from_of(job);
@@ -239,12 +293,7 @@ static void job_print(struct kth_client *client, const struct kth_job *job,
     line_time("completed", job->completed_at_ms);
     line_time("cancelled", job->cancelled_at_ms);
     line_time("discarded", job->discarded_at_ms);
-    for (uint32_t i = 0; i < job->error_count; i++) {
-        const struct kth_bytes reason = strip_final_newline(job->errors[i].reason);
-        (void)printf("%-14s%s attempt %u: %s\n", i == 0 ? "errors" : "",
-                     time_text(job->errors[i].at_ms, at), job->errors[i].attempt,
-                     sanitize_text(&reason, TEXT_WIDTH, text));
-    }
+    errors_show(client, job, errors_print);
     for (uint32_t i = 0; i < job->history_count; i++) {
         const struct kth_job_history *event = &job->history[i];
         (void)printf("%-14s%s %s -> %s\n", i == 0 ? "history" : "", time_text(event->at_ms, at),
@@ -277,7 +326,8 @@ static int show_run(struct cli *cli)
         job_print(cli->client, job, checkpoint);
     } else {
         output_open();
-        job_put(job, true);
+        job_put(job);
+        details_put(cli->client, job);
         job_cause_put(cli->client, job);
         if (checkpoint != NULL) output_bytes("checkpoint", checkpoint);
         if (!output_close()) code = CLI_REFUSED;
@@ -298,7 +348,7 @@ static int jobs_print(const struct cli *cli, const struct job_pages *found, bool
         output_array("jobs");
         for (size_t i = 0; i < found->count; i++) {
             output_object(NULL);
-            job_put(found->jobs[i], false);
+            job_put(found->jobs[i]);
             output_object_end();
         }
         output_array_end();

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <limits.h>
+#include <pthread.h>
 #include <stdarg.h>
 #include <stdatomic.h>
 #include <stdio.h>
@@ -318,6 +319,21 @@ enum kth_status client_decode_status(struct kth_client *client, enum kth_status 
     return status;
 }
 
+static uint64_t process_seed;
+
+static void choose_process_seed(void)
+{
+    os_random_fill(&process_seed, sizeof process_seed);
+}
+
+/* Returns the random, nonzero id of this process. The pid gives a forked child another id. */
+static uint64_t process_id(void)
+{
+    static pthread_once_t once = PTHREAD_ONCE_INIT;
+    (void)pthread_once(&once, choose_process_seed);
+    return (process_seed ^ (uint64_t)getpid()) | UINT64_C(1) << 63;
+}
+
 void client_open_encode(const char *name, uint32_t ttl_ms, const struct kth_id *session,
                         uint8_t version, struct buffer *to)
 {
@@ -332,6 +348,7 @@ void client_open_encode(const char *name, uint32_t ttl_ms, const struct kth_id *
         .name = slice_text(name),
         .host = host_text,
         .pid = (uint32_t)getpid(),
+        .process = process_id(),
         .ttl_ms = ttl_ms,
         .version = version,
     };

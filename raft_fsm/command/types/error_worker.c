@@ -15,7 +15,7 @@ struct slice error_worker_encode(const struct error_worker *worker,
     return slice_of(memory, ERROR_WORKER_HEAD_BYTES + worker->name.size + worker->host.size);
 }
 
-bool error_worker_decode(struct slice bytes, struct error_worker *worker_out)
+static bool decode_worker(struct slice bytes, struct error_worker *worker_out)
 {
     struct error_worker worker = {.pid = 0};
     if (bytes.size > 0) {
@@ -30,4 +30,18 @@ bool error_worker_decode(struct slice bytes, struct error_worker *worker_out)
         return false;
     *worker_out = worker;
     return true;
+}
+
+bool job_decode_with_workers(struct slice record, struct kth_job *job_out,
+                             struct error_worker workers_out[KTH_ERRORS_MAX])
+{
+    struct reader extras;
+    if (job_record_read(record, JOB_RECORD_VERSION_WORKERS, job_out, &extras) != KTH_OK)
+        return false;
+    bool has_workers = reader_left(&extras) > 0;
+    for (uint32_t i = 0; i < job_out->error_count; i++) {
+        const struct slice bytes = has_workers ? read_slice16(&extras) : slice_of(NULL, 0);
+        if (!decode_worker(bytes, &workers_out[i])) return false;
+    }
+    return reader_done(&extras);
 }

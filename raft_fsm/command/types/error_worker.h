@@ -6,6 +6,7 @@
 
 #include "raft_fsm/base/bytes.h"
 #include "raft_fsm/base/limits.h"
+#include "raft_fsm/command/job_record.h"
 
 #define ERROR_WORKER_HEAD_BYTES 5u
 #define ERROR_WORKER_BYTES_MAX  (ERROR_WORKER_HEAD_BYTES + 2u * KTH_SESSION_NAME_MAX)
@@ -26,7 +27,14 @@ static inline bool error_worker_is_known(const struct error_worker *worker)
 struct slice error_worker_encode(const struct error_worker *worker,
                                  uint8_t memory[ERROR_WORKER_BYTES_MAX]);
 
-/* Decodes untrusted @bytes, into which the result points. Returns false if they are malformed. */
-bool error_worker_decode(struct slice bytes, struct error_worker *worker_out);
+/* This version of QUERY_JOB and QUERY_WAIT returns a job record of JOB_RECORD_VERSION_WORKERS, whose
+ * extras are one slice16 worker for each error, or nothing. */
+#define QUERY_VERSION_WORKERS      4u
+#define JOB_RECORD_VERSION_WORKERS 3u
+
+/* Decodes the untrusted result of any version of those queries. The outputs point into @record.
+ * Returns false if the record is malformed. */
+bool job_decode_with_workers(struct slice record, struct kth_job *job_out,
+                             struct error_worker workers_out[KTH_ERRORS_MAX]);
 
 #endif

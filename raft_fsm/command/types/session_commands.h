@@ -12,7 +12,8 @@
 #include "raft_fsm/base/job_id.h"
 #include "raft_fsm/base/status.h"
 
-#define SESSION_OPEN_VERSION 2u /* The newest version. Release 0.1.0 uses version 1. */
+/* The version with control requests. Release 0.1.0 uses version 1. */
+#define SESSION_OPEN_VERSION 2u
 
 /* The error message to show when a 0.1.0 leader rejects the command as unknown. */
 #define SESSION_WISH_TOO_EARLY                                                            \

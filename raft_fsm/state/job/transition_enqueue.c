@@ -65,7 +65,11 @@ static uint32_t record_add(struct fsm *fsm, const struct job_spec *spec, uint64_
     job->state = at > now ? KTH_JOB_SCHEDULED : KTH_JOB_AVAILABLE;
     struct job_payload payload = payload_of(spec);
     stored_args_set(fsm, slot, job, &payload);
-    if (spec->options.size > 0) job->flags = job_rule_flags(spec->options);
+    if (spec->options.size > 0) {
+        job->flags = job_rule_flags(spec->options);
+        job->has_explicit_limit = settings->max_attempts == KTH_ATTEMPTS_DEFAULT &&
+                                  fsm_has(fsm, FEATURE_RECEIVE_LIMITS) && job_is_message(job);
+    }
     retention_needs_changed(fsm, job);
     fsm->core.enqueued++;
     return slot;

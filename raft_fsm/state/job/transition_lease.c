@@ -7,6 +7,7 @@
 #include "raft_fsm/state/group/transition_group.h"
 #include "raft_fsm/state/job/dead_letter.h"
 #include "raft_fsm/state/job/job_move.h"
+#include "raft_fsm/state/message/messages.h"
 #include "raft_fsm/state/queue_limits.h"
 #include "raft_fsm/state/transition.h"
 
@@ -113,6 +114,18 @@ static uint64_t backoff_of(const struct fsm *fsm, const struct job *job, uint32_
     return backoff_ms(uses_defaults ? &defaults : own, &job->id, attempt);
 }
 
+/* Returns the attempt limit for the current lease. An SQS receive waives the default limit of a message. */
+static uint32_t attempt_limit(const struct fsm *fsm, const struct job *job)
+{
+    if (job->lease_kind != LEASE_RECEIVE || job->max_attempts != KTH_ATTEMPTS_DEFAULT ||
+        job->has_explicit_limit || !job_is_message(job)) {
+        return job->max_attempts;
+    }
+    uint32_t of_queue = queue_at(&fsm->queues, job->queue)->settings.max_attempts;
+    if (of_queue == 0) return KTH_ATTEMPTS_MAX;
+    return of_queue > job->max_attempts ? of_queue : job->max_attempts;
+}
+
 /* Updates the job's crash count, and its attempts unless the job may not have started. Returns the
  * error to record. */
 static struct slice count_failure(const struct fsm *fsm, struct job *job,
@@ -142,7 +155,7 @@ void transition_fail(struct fsm *fsm, uint32_t slot, const struct failure *failu
     uint8_t to = KTH_JOB_RETRYABLE;
     if ((job->flags & JOB_FLAG_CANCEL_REQUEST) != 0) {
         to = KTH_JOB_CANCELLED;
-    } else if (failure->permanent || job->attempts >= job->max_attempts) {
+    } else if (failure->permanent || job->attempts >= attempt_limit(fsm, job)) {
         to = KTH_JOB_DISCARDED;
     }
     move_observe(fsm, job, failure->event, to, reason);
@@ -242,7 +255,8 @@ void transition_extend(struct fsm *fsm, uint32_t slot, uint32_t lease_ms)
 static void make_visible(struct fsm *fsm, uint32_t slot)
 {
     const struct job *old = job_at(&fsm->jobs, slot);
-    if (old->attempts + 1 >= old->max_attempts || dead_letter_is_due(fsm, old, old->attempts + 1)) {
+    if (old->attempts + 1 >= attempt_limit(fsm, old) ||
+        dead_letter_is_due(fsm, old, old->attempts + 1)) {
         const struct failure failure = {
             .event = KTH_EVENT_FAILED,
             .has_delay = true,

@@ -198,6 +198,7 @@ static struct cause_row due_cause(const struct fsm *fsm, uint32_t slot,
                                   .count = fsm_job_moved_from(fsm, &due.job->id, &source),
                                   .span_ms = (uint64_t)workers.silent_s * 1000};
     }
+    if (job_is_postponed(due.job)) return describe(&due, CAUSE_CRASHES);
     cause = pace_of(&due, workers.supply == SUPPLY_FREE);
     if (cause == CAUSE_NONE) cause = workers.supply == SUPPLY_BUSY ? rival_of(&due) : CAUSE_READY;
     return describe(&due, cause);

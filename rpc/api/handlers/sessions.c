@@ -1,4 +1,7 @@
 /* sessions.c - Routes for the sessions of long-running workers. */
+#include <stdlib.h>
+#include <string.h>
+
 #include "raft_fsm/base/limits.h"
 #include "raft_fsm/command/command.h"
 #include "raft_fsm/command/result.h"
@@ -115,6 +118,15 @@ static void on_open(struct api_request *request)
     api_respond_object(request, 200);
 }
 
+/* Returns the id in the Kathikon-Process header, or 0 if the header is missing or malformed. */
+static uint64_t process_of(const struct api_request *request)
+{
+    const char *text = exchange_header(request->exchange, "Kathikon-Process");
+    bool is_valid =
+        text != NULL && strspn(text, "0123456789abcdefABCDEF") == 16 && text[16] == '\0';
+    return is_valid ? strtoull(text, NULL, 16) : 0;
+}
+
 static void send_open(struct api_request *request, uint8_t version)
 {
     enum { NAME, HOST, PID, TTL, KEYS };
@@ -130,6 +142,7 @@ static void send_open(struct api_request *request, uint8_t version)
         .ttl_ms =
             (uint32_t)field_number(&fields, TTL, KTH_SESSION_TTL_MS_MIN, KTH_SESSION_TTL_MS_MAX, 0),
         .version = version,
+        .process = process_of(request),
     };
     if (api_reject_if_invalid(request, &fields.fault)) return;
     command_encode_session_open(api_command(request), &open);

@@ -170,6 +170,7 @@ void sqs_receive(struct sqs_request *request)
     claim->command.queues[0] = buffer_slice(&claim->names);
     claim->command.queue_count = 1;
     claim->command.count_max = count;
+    claim->command.is_receive = true;
     claim->command.lease_ms = visibility_s == 0 ? KTH_LEASE_MS_MIN : visibility_s * 1000;
     claim->wait_until_ms = os_now_ms() + wait_s * 1000;
     if (http->deadline_ms < claim->wait_until_ms + AFTER_WAIT_MS) {

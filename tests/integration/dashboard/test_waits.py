@@ -94,6 +94,16 @@ class WaitsTest(BrowserTest):
         self.assertNotIn("worker", self.find(".problems").text)
         self.check("waits-now")
 
+    def test_an_error_names_its_worker(self):
+        job, session = self.enqueue("blamed", max_attempts=1), "b1" * 16
+        ask(self.node, "PUT", "sessions/" + session, {"name": "images", "host": "web-17", "pid": 47})
+        [held] = ask(self.node, "POST", "jobs/claim", {"queues": ["blamed"], "session": session, "number": 1})["jobs"]
+        ask(self.node, "POST", f"jobs/{job}/fail", {"token": held["token"], "reason": "no space left"})
+        ask(self.node, "DELETE", "sessions/" + session)
+        self.open(self.node, "jobs/" + job)
+        self.until_text("Worker images on web-17 (pid 47)")
+        ask(self.node, "DELETE", "jobs/" + job)
+
     def test_text_copied_from_the_page_of_a_job_finds_the_job(self):
         order = {"order": 5653, "to": ["ada@example.org", "bob@example.org"], "note": "é" * 200}
         job = self.enqueue("copied", args=order)

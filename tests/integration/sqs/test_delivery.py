@@ -89,6 +89,14 @@ class Upgrade(unittest.TestCase):
 
 
 class Level5(unittest.TestCase):
+    def test_the_default_attempt_limit_does_not_end_the_receives(self):
+        kathikon("queues", "set", "unlimited", "--executing-max", "9")
+        url = sqs.GetQueueUrl(QueueName="unlimited")["QueueUrl"]
+        message = sqs.SendMessage(QueueUrl=url, MessageBody="x")["MessageId"]
+        for _ in range(21):
+            eventually(lambda: sqs.ReceiveMessage(QueueUrl=url, VisibilityTimeout=0).get("Messages"))
+        self.assertNotEqual(show("show", message)["state"], "discarded")
+
     def test_a_dump_carries_the_current_period(self):
         queue = Queue()
         message = queue.send().replace("-", "")

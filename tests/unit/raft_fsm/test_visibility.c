@@ -2,6 +2,7 @@
  * see. */
 #include <stdio.h>
 
+#include "raft_fsm/command/types/error_worker.h"
 #include "raft_fsm/view/visibility.h"
 #include "tests/support/test.h"
 #include "tests/unit/raft_fsm/fixture.h"
@@ -456,6 +457,21 @@ static void make_hidden_dead(struct fixture *fx, uint32_t count)
         }
         assert_int_equal(fx_apply(fx), KTH_OK);
     }
+}
+
+TEST(the_worker_of_an_error_requires_the_inspect_permission)
+{
+    struct fixture *fx = *state;
+    const struct limited inspector = seer(COMMAND_VERB_INSPECT);
+    const struct limited worker = seer(COMMAND_VERB_CLAIM);
+    command_encode_level(fx_next(fx), &(struct command_level){FEATURE_ERROR_WORKERS});
+    assert_int_equal(fx_apply(fx), KTH_OK);
+    fill(fx, 3, "mail.out");
+    command_encode_query_job(fx_query(fx), &(struct query_job){.id = fx_id(13)});
+    command_raise_version(&fx->query, QUERY_VERSION_WORKERS);
+    assert_true(has(ask(fx, &inspector), "host", 4));
+    assert_true(has(ask(fx, &worker), "mail.out", 8));
+    assert_false(has(ask(fx, &worker), "host", 4));
 }
 
 TEST(a_page_of_discarded_jobs_ends_early_and_goes_on_without_naming_where)

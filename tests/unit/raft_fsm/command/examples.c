@@ -163,6 +163,16 @@ void example_session_wish(struct buffer *to)
     command_encode_session_wish(to, &wish);
 }
 
+void example_session_open_4(struct buffer *to)
+{
+    const struct command_session_open open = {.session = example_id(0x50),
+                                              .host = slice_text("web-17"),
+                                              .ttl_ms = 60000,
+                                              .version = 2,
+                                              .process = 0x0123456789abcdef};
+    command_encode_session_open(to, &open);
+}
+
 void example_session_end(struct buffer *to)
 {
     struct command_session_end end = {.session = example_id(0x67)};

@@ -13,6 +13,7 @@
     X(claim)                \
     X(claim_2)              \
     X(claim_3)              \
+    X(claim_4)              \
     X(complete)             \
     X(fail)                 \
     X(snooze)               \
@@ -23,6 +24,7 @@
     X(cancel)               \
     X(session_open)         \
     X(session_open_2)       \
+    X(session_open_4)       \
     X(session_end)          \
     X(session_wish)         \
     X(tick)                 \

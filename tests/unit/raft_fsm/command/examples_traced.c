@@ -71,3 +71,14 @@ void example_claim_3(struct buffer *to)
     };
     command_encode_claim(to, &claim);
 }
+
+void example_claim_4(struct buffer *to)
+{
+    const struct command_claim receive = {.session = example_id(0x50),
+                                          .claim_no = 9,
+                                          .count_max = 10,
+                                          .is_receive = true,
+                                          .queue_count = 1,
+                                          .queues = {slice_text("default")}};
+    command_encode_claim(to, &receive);
+}

@@ -409,7 +409,7 @@ TEST(limits_of_what_steers_a_session)
 /* A node of release 0.1.0 says the same to version 2. */
 TEST(a_later_version_of_an_opening_is_refused_as_such)
 {
-    struct command_session_open open = {.session = example_id(1), .version = 3};
+    struct command_session_open open = {.session = example_id(1), .version = 5};
     struct command command;
     command_encode_session_open(&bytes, &open);
     assert_int_equal(command_decode(buffer_slice(&bytes), &command, NULL), KTH_ERR_VERSION);

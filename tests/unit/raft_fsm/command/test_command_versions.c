@@ -36,6 +36,25 @@ TEST(without_its_traces_an_enqueue_has_the_bytes_that_it_always_had)
     assert_becomes(example_batch_add_2, put_batch_add_1);
 }
 
+TEST(an_older_cluster_opens_a_session_without_its_process_id)
+{
+    for (uint8_t version = 1; version <= SESSION_OPEN_VERSION; version++) {
+        const struct command_session_open open = {
+            .session = example_id(1), .host = slice_text("host"), .version = version, .process = 7};
+        struct buffer bytes;
+        struct command command;
+        buffer_init(&bytes, KTH_COMMAND_BYTES_MAX);
+        command_encode_session_open(&bytes, &open);
+        assert_int_equal(command_min_level(buffer_slice(&bytes)), FEATURE_CRASHES);
+        assert_true(command_lower_to_level_4(&bytes));
+        assert_int_equal(command_min_level(buffer_slice(&bytes)), version);
+        assert_int_equal(command_decode(buffer_slice(&bytes), &command, NULL), KTH_OK);
+        assert_true(slice_equal(command.session_open.host, open.host));
+        assert_false(command_lower_to_level_4(&bytes));
+        buffer_release(&bytes);
+    }
+}
+
 TEST(a_claim_that_prefetches_cannot_be_lowered)
 {
     struct buffer bytes;

@@ -101,6 +101,6 @@
     X(job_event, zero)      \
     X(queue, attributes)    \
     X(schedule, text)       \
-    X(fsm_core, disk)
+    X(fsm_core, evicted)
 
 #endif
