@@ -97,16 +97,21 @@ struct usage_report fsm_usage_report(const struct fsm *fsm)
     return report;
 }
 
+#define LIMIT_ERROR(limit, cause, remedy) limit " is reached, mostly by " cause ": " remedy
+#define SIZE_ERROR(limit, cause, remedy)  (LIMIT_ERROR(limit, cause, remedy) ", or raise the limit")
+
+/* The library's public struct for a job's outcome holds an error of this size. */
+#define X(name, key, description, remedy) \
+    _Static_assert(sizeof SIZE_ERROR("payload_max", description, remedy) <= 128, "too long");
+USAGE_KINDS(X)
+#undef X
+
 const char *fsm_limit_error(const struct fsm *fsm, enum usage_measure measure)
 {
     static const char *const errors[USAGE_KIND_COUNT][USAGE_MEASURE_COUNT] = {
-#define X(name, key, description, remedy)                                                     \
-    {("the state size limit (state_max) has been reached, mostly by " description ": " remedy \
-      ", or raise state_max on all nodes"),                                                   \
-     ("large args have reached their disk limit (payload_max), mostly those of " description  \
-      ": " remedy ", or raise payload_max on all nodes"),                                     \
-     ("the limit on the number of jobs (jobs_max) has been reached, mostly by " description   \
-      ": " remedy)},
+#define X(name, key, description, remedy)                                                          \
+    {SIZE_ERROR("state_max", description, remedy), SIZE_ERROR("payload_max", description, remedy), \
+     (LIMIT_ERROR("the limit on jobs (jobs_max)", description, remedy))},
         USAGE_KINDS(X)
 #undef X
     };

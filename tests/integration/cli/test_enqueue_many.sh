@@ -90,7 +90,7 @@ within 20 contains "$scratch/limited.log" 'event=payload_max' || fail "$(cat "$s
 has_limit() { [ "$("$kathikon" --json stats | jq .payload_bytes_max)" = "$1" ]; }
 within 20 has_limit 10240 || fail 'stats does not show payload_max'
 { head -n 4 "$scratch/large"; echo '{"worker":"w"}'; } | "$kathikon" enqueue --jsonl - >/dev/null 2>"$scratch/said" && fail 'payload_max is ignored'
-expect_text "$scratch/said" 'line 4: large args have reached their disk limit (payload_max), mostly those of unfinished jobs: add workers or purge queues, or raise payload_max on all nodes'
+expect_text "$scratch/said" 'line 4: payload_max is reached, mostly by unfinished jobs: add workers or purge queues, or raise the limit'
 expect_text "$scratch/said" '3 new, 0 already existed, 2 rejected'
 "$kathikon" enqueue w --args "\"$words\"" --spool "$scratch/spool" >/dev/null 2>"$scratch/said" || fail "a job is not spooled: $(cat "$scratch/said")"
 expect_text "$scratch/said" 'it was saved in'

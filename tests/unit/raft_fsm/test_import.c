@@ -288,8 +288,8 @@ TEST(an_import_stays_within_the_state_size_limit)
         assert_int_equal(import(pair, &large), n < 16 ? IMPORT_STORED : IMPORT_REJECTED);
     }
     assert_int_equal(pair->row.status, KTH_ERR_MEMORY);
-    assert_true(slice_contains(pair->row.text,
-                               slice_text("(state_max) has been reached, mostly by unfinished")));
+    assert_true(
+        slice_contains(pair->row.text, slice_text("state_max is reached, mostly by unfinished")));
 }
 
 TEST(a_dry_run_decides_but_stores_nothing)
