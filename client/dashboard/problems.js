@@ -33,6 +33,12 @@ export const rules = {
     {words: "No reachable node has an intact copy of some job arguments. Follow the runbook for damaged payloads."}},
   KathikonPayloadsDamaged: {limit: 0, within_ms: 15 * MINUTE, find: (facts, {limit}, grown) => grown("payloads_damaged_total").by > limit &&
     {words: "This node found damaged job arguments on its disk. Check the disk."}},
+  KathikonHttpNearLimit: {for_ms: 5 * MINUTE, limit: 0.9, find: ({metrics}, {limit}) =>
+    ["http_connections", "http_long_polls"].some((name) => one(metrics, name) / one(metrics, name + "_max") > limit) &&
+    {words: "This node is near its limit on HTTP connections or long polls. Add memory or nodes, and check the limit on open files."}},
+  KathikonHttpLimitReached: {limit: 0, within_ms: 15 * MINUTE, find: (facts, {limit}, grown) =>
+    grown("http_limit_reached_total", undefined, sum_of_series).by > limit &&
+    {words: "This node's HTTP port has reached a limit. The node logs the remedy with event=http_limit."}},
   KathikonPayloadsUnwritten: {for_ms: 5 * MINUTE, limit: 67108864, find: ({metrics}, {limit}) => one(metrics, "payload_unwritten_bytes") > limit &&
     {words: `This node cannot write ${bytes(one(metrics, "payload_unwritten_bytes"))} of job arguments to its disk. Free disk space.`}},
   KathikonPayloadsFragmented: {for_ms: 15 * MINUTE, find: ({metrics}) =>
@@ -107,8 +113,8 @@ export function judge(facts, past, began) {
     const rule = rules[name];
     const first = past.find((look) => facts.now_ms - look.at_ms <= rule.within_ms);
     // Returns how much a metric has grown within the rule's window, or since the page was opened if that is shorter.
-    const grown = (metric, le) => (first ? {by: one(facts.metrics, metric, le) - one(first.metrics, metric, le), in_ms: facts.now_ms - first.at_ms} :
-      {by: 0, in_ms: 0});
+    const grown = (metric, le, read = one) => (first ?
+      {by: read(facts.metrics, metric, le) - read(first.metrics, metric, le), in_ms: facts.now_ms - first.at_ms} : {by: 0, in_ms: 0});
     for (const problem of [rule.find(facts, rule, grown) || []].flat()) {
       const key = name + " " + (problem.about || "");
       const before = began[key] || {first_ms: facts.now_ms, since_ms: 0};
@@ -146,6 +152,8 @@ export function read_metrics(text) {
 
 const all = (metrics, name) => metrics[name] || [];
 export const one = (metrics, name, le) => (all(metrics, name).find(({labels}) => labels.le === le) || {value: 0}).value;
+
+const sum_of_series = (metrics, name) => all(metrics, name).reduce((sum, {value}) => sum + value, 0);
 
 const open = (page, query, path = [page.toLowerCase()]) => ({text: "View " + (path.length > 1 ? page : page.toLowerCase()), path, query});
 

@@ -210,6 +210,19 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} uses over 90% of its client connections, and will reject new clients at 100%"
           description: "Look for a client that leaks connections, or raise connections_max. See docs/operations/monitoring.md."
+      - alert: KathikonHttpNearLimit
+        expr: kathikon_http_connections / kathikon_http_connections_max > 0.9 or kathikon_http_long_polls / kathikon_http_long_polls_max > 0.9
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} uses over 90% of its HTTP connections or long polls"
+          description: "Add memory or nodes, and check the limit on open files. See docs/reference/http.md."
+      - alert: KathikonHttpLimitReached
+        expr: increase(kathikon_http_limit_reached_total[15m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "The HTTP port of {{ $labels.instance }} has reached its limit on {{ $labels.limit }}"
+          description: "The node logs the remedy with event=http_limit. See docs/reference/http.md."
       - alert: KathikonSlowDisk
         expr: histogram_quantile(0.99, sum by (kathikon_cluster, instance, le) (rate(kathikon_log_write_seconds_bucket[5m]))) > 0.1
         for: 10m

@@ -110,6 +110,14 @@ static void write_users(const struct metrics *m, enum metric metric, struct buff
     }
 }
 
+static void write_http_limits(const struct metrics *m, enum metric metric, struct buffer *to)
+{
+    for (uint32_t i = 0; i < m->http_limit_count; i++) {
+        put(to, "%s{limit=\"%s\"} %llu\n", metric_name(metric), m->http_limits[i].name,
+            (unsigned long long)m->http_limits[i].reached);
+    }
+}
+
 /* ---- State metrics ---- */
 
 static void put_jobs(struct buffer *to, enum metric metric, const char *queue,
@@ -299,6 +307,7 @@ static writer *const writers[METRIC_COUNT] = {
     [METRIC_TOKEN_END] = write_seconds,
     [METRIC_CERTIFICATE_END] = write_seconds,
     [METRIC_CA_END] = write_seconds,
+    [METRIC_HTTP_LIMIT_REACHED] = write_http_limits,
     [METRIC_SQS_REQUESTS] = write_nothing,
     [METRIC_CPU] = write_seconds,
     [METRIC_START] = write_seconds,

@@ -14,10 +14,11 @@
 #include "raft_fsm/base/usage.h"
 #include "raft_fsm/command/result.h"
 
-#define METRICS_QUEUES_MAX  500u
-#define METRICS_BYTES_MAX   (KTH_RESULT_BYTES_MAX - 1024)
-#define METRICS_MEMBERS_MAX 16u
-#define METRICS_USERS_MAX   100u
+#define METRICS_QUEUES_MAX      500u
+#define METRICS_BYTES_MAX       (KTH_RESULT_BYTES_MAX - 1024)
+#define METRICS_MEMBERS_MAX     16u
+#define METRICS_HTTP_LIMITS_MAX 8u
+#define METRICS_USERS_MAX       100u
 
 /* The table of metrics, in output order. The columns are the id, name, type and help text. Names
  * get the prefix "kathikon_", except for the standard process_ metrics. The row LEVEL and all later
@@ -99,6 +100,13 @@
       "Unix time when the CA of this node's certificate expires, or 0 without TLS.")               \
     X(FORWARDS, "client_requests_forwarded", "gauge",                                              \
       "In-flight requests that this node has forwarded to the leader.")                            \
+    X(HTTP_CONNECTIONS, "http_connections", "gauge", "Open HTTP connections.")                     \
+    X(HTTP_CONNECTIONS_MAX, "http_connections_max", "gauge", "Limit for open HTTP connections.")   \
+    X(HTTP_POLLS, "http_long_polls", "gauge", "Open HTTP long polls and event streams.")           \
+    X(HTTP_POLLS_MAX, "http_long_polls_max", "gauge",                                              \
+      "Limit for HTTP long polls and event streams.")                                              \
+    X(HTTP_LIMIT_REACHED, "http_limit_reached_total", "counter",                                   \
+      "Times that a limit of the HTTP port affected a client, by limit.")                          \
     X(SQS_REQUESTS, "sqs_requests_total", "counter",                                               \
       "Requests that this node's SQS API has answered, by action and error code.")                 \
     X(MEMORY, "process_resident_memory_bytes", "gauge", "Resident memory size.")                   \
@@ -223,6 +231,11 @@ struct metric_user {
     uint32_t connections;
 };
 
+struct metric_http_limit {
+    const char *name;
+    uint64_t reached;
+};
+
 struct metrics {
     const char *version;
     const char *health; /* The name of the node's readiness state. */
@@ -244,6 +257,8 @@ struct metrics {
     uint64_t now_ms;                          /* Wall-clock time. */
     uint64_t job_counts[KTH_JOB_STATE_COUNT]; /* Totals over all queues. */
     struct usage_report usage;
+    uint32_t http_limit_count;
+    struct metric_http_limit http_limits[METRICS_HTTP_LIMITS_MAX];
     uint32_t queue_moves_count;
     struct metric_moves queue_moves[METRICS_MOVES_MAX];
     uint32_t worker_moves_count;

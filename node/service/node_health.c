@@ -67,6 +67,7 @@ void node_health_run(struct node_health *health, struct log *log, uint64_t mono_
     if (mono_ms < health->check_ms || health->stopping) return;
     health->check_ms = mono_ms + CHECK_MS;
     report_forwarding(health);
+    http_watch_run(&health->http, log, mono_ms);
     enum readiness state = judge(health);
     if (state == health->logged) return;
     health->logged = state;
@@ -269,6 +270,7 @@ static void write_metrics(struct node_health *health, bool is_brief, struct buff
     }
     if (health->server != NULL) collect_server(m->numbers, health->server);
     collect_users(health, m);
+    http_watch_collect(&health->http, m);
     struct process_usage usage = process_usage();
     m->numbers[METRIC_MEMORY] = usage.memory_bytes;
     m->numbers[METRIC_CPU] = usage.cpu_ms;

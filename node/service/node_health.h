@@ -9,6 +9,7 @@
 #include "node/access/user_metrics.h"
 #include "node/history/history.h"
 #include "node/log/log.h"
+#include "node/service/http_watch.h"
 #include "node/service/readiness.h"
 #include "node/service/service.h"
 #include "node/storage/disk/disk_uv.h"
@@ -26,6 +27,7 @@ struct node_health {
     bool was_ready;        /* The node has been ready at least once. */
     enum readiness logged; /* The state that was logged last. */
     uint64_t check_ms;     /* Monotonic time of the next check for the log. */
+    struct http_watch http;
     struct token_expiry_cache tokens;
     struct tls_expiry expiry; /* All 0 without TLS. */
     bool certificate_expired; /* One of the certificates in `expiry` has expired. */

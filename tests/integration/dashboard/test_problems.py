@@ -54,6 +54,9 @@ RULES = (
     ("KathikonHistoryShort", "kathikon_history_seconds 600", "kathikon_history_seconds 599"),
     ("KathikonMessagesExpired", *(f"kathikon_messages_expired_total 1\nkathikon_evicted_jobs_total {count}" for count in (0, 1))),
     ("KathikonConnectionsNearLimit", *(f"kathikon_client_connections {used}\nkathikon_client_connections_max 100" for used in (90, 91))),
+    ("KathikonHttpNearLimit", *(f"kathikon_http_long_polls {used}\nkathikon_http_long_polls_max 100" for used in (90, 91))),
+    ("KathikonHttpLimitReached", *('kathikon_http_limit_reached_total{limit="requests"} 0\n'
+                                   f'kathikon_http_limit_reached_total{{limit="memory"}} {count}' for count in (0, 1))),
     ("KathikonPayloadsUnwritten", "kathikon_payload_unwritten_bytes 67108864", "kathikon_payload_unwritten_bytes 67108865"),
     ("KathikonPayloadsFragmented", *(f"kathikon_payload_allocated_bytes 3000000010\nkathikon_payload_bytes {live}\n"
                                      "kathikon_disk_free_bytes 3000000000" for live in (10, 9))),

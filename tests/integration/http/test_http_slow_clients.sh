@@ -45,7 +45,13 @@ curl -s --max-time $((30 * factor)) "http://127.0.0.1:$((port + 80))/metrics" >"
 expect_text "$scratch/metrics" 'kathikon_client_connections_max 100'
 curl -si --max-time $((30 * factor)) "http://127.0.0.1:$((port + 80))/healthz" >"$scratch/head"
 expect_text "$scratch/head" 'Keep-Alive: timeout=18' # a little less than http_idle
+words=$(KTH_HTTP="127.0.0.1:$((port + 80))" /usr/bin/python3 -B "$root/tests/integration/http/wait_slots.py" 2>&1) || fail "$words"
+passed 'a request whose result is ready needs no wait slot'
 short_of=(files memory)
 [ "${build##*/}" != asan ] || short_of=(files) # the sanitizer ends a process whose memory is short
 words=$(/usr/bin/python3 "$root/tests/integration/http/resource_limits.py" "127.0.0.1:$((port + 80))" "$few" "${short_of[@]}" 2>&1) || fail "$words"
 passed "$words"
+for limit in long_polls connections; do
+  within 30 grep -q "event=http_limit limit=$limit count=" "$scratch/few.log" || fail "the limit on $limit is not logged"
+done
+passed 'a node logs the limits that its HTTP port reaches'
