@@ -171,6 +171,25 @@ TEST(a_sweep_checks_an_idle_socket_only_before_closing_it)
     expect(guest_hear(clients[IN_HEAD]), 200, "now");
 }
 
+TEST(a_sweep_skips_a_long_poll_until_its_deadline_is_near)
+{
+    owner_start(&(struct http_limits){.wait_ms = UINT32_MAX}, NULL);
+    struct guest *client = guest_open();
+    for (unsigned round = 0; round < 2; round++) {
+        guest_say(client, "GET /long" HEAD "\r\n");
+        guest_until(poll_is_watched);
+        assert_true(ring_is_empty(&owner.http->active));
+        if (round == 0) {
+            owner.http->unpark_ms = UINT64_MAX;
+            exchange_set_deadline(owner.waiting[0], 1, NULL);
+        } else {
+            owner.http->unpark_ms = owner.waiting[0]->deadline_ms = 1; /* Both have passed. */
+        }
+        expect(guest_hear(client), 504, NULL);
+        owner.http->unpark_ms = 0;
+    }
+}
+
 static int create_certificates(void **state)
 {
     (void)state;
