@@ -2,6 +2,7 @@
  * with the incrementally maintained values. */
 #include "raft_fsm/check/check_parts.h"
 #include "raft_fsm/command/command.h"
+#include "raft_fsm/job/job_errors.h"
 #include "raft_fsm/job/job_history.h"
 #include "raft_fsm/payload/stored_args.h"
 #include "raft_fsm/state/idle_queues.h"
@@ -12,6 +13,7 @@
 struct recount {
     uint64_t hash_sum;
     uint64_t state_bytes;
+    uint64_t worker_bytes;
     uint64_t counts[KTH_JOB_STATE_COUNT];
     uint64_t gone;
     uint64_t jobs;
@@ -105,6 +107,7 @@ static const char *check_job(const struct fsm *fsm, uint32_t slot, const struct 
     sum->jobs++;
     sum->hash_sum += job_hash(job);
     sum->state_bytes += job_cost(job);
+    sum->worker_bytes += job_errors_worker_bytes(job);
     if (job->state == JOB_GONE) {
         sum->gone++;
     } else {
@@ -372,6 +375,7 @@ bool fsm_check(const struct fsm *fsm, const char **why_out)
     if (why == NULL) why = check_expired_queues(fsm, &sum.hash_sum, &sum.state_bytes);
     if (why == NULL && sum.hash_sum != fsm->hash_sum) why = "the digest is wrong";
     if (why == NULL && sum.state_bytes != fsm->state_bytes) why = "the size of the state is wrong";
+    if (why == NULL && sum.worker_bytes != fsm->worker_bytes) why = "the workers' size is wrong";
     if (why == NULL) why = check_messages(fsm);
     if (why == NULL) why = check_payloads(fsm);
     if (why == NULL) why = check_retention(fsm);

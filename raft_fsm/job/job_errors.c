@@ -154,6 +154,18 @@ void job_errors_put_workers(const struct job *job, struct buffer *to)
     }
 }
 
+uint64_t job_errors_worker_bytes(const struct job *job)
+{
+    struct error_list list;
+    uint64_t bytes = 0;
+    if (job->errors == NULL) return 0;
+    list_read(job, &list);
+    for (uint32_t i = 0; i < list.count; i++) {
+        bytes += list.workers[i].size;
+    }
+    return bytes;
+}
+
 bool job_is_held(const struct job *job)
 {
     uint32_t count = job_history_count(job);

@@ -45,4 +45,7 @@ void job_errors_view(const struct job *job, struct kth_job *view);
 /* Appends the encoded worker of each error as a slice16. */
 void job_errors_put_workers(const struct job *job, struct buffer *to);
 
+/* Returns the total size of the encoded workers. */
+uint64_t job_errors_worker_bytes(const struct job *job);
+
 #endif

@@ -133,8 +133,8 @@ struct job {
     uint8_t state; /* enum kth_job_state, JOB_GONE, or 0 for an unused slot. */
     uint8_t flags;
     union {
-        uint8_t
-            marks; /* The fields below, from the lowest bit. Only `end` is older than level 6. */
+        /* The fields below, from the lowest bit. Only `end` is older than level 6. */
+        uint8_t marks;
         struct {
             /* enum job_end. While executing, JOB_END_RELEASE means that the deadline releases the job. */
             uint8_t end : 3;

@@ -115,6 +115,7 @@ struct fsm {
     uint64_t hash_sum;         /* Sum of all record hashes, modulo 2^64. */
     /* The state size, computed from fixed costs so that it is equal on every node. */
     uint64_t state_bytes;
+    uint64_t worker_bytes; /* The part of state_bytes that names the workers of errors. */
     struct payload_usage payloads;
     /* What each kind of record takes, except for unfinished jobs and JOB_GONE records. */
     uint64_t used[USAGE_MEASURE_COUNT][USAGE_KIND_COUNT];
@@ -197,6 +198,13 @@ static inline uint64_t fsm_limit_with(const struct fsm *fsm, uint64_t limit, enu
 /* Returns the bytes that do not count toward the @limit on @measure: evictable records and
  * tombstones, up to an eighth of the limit. */
 uint64_t fsm_exempt_bytes(const struct fsm *fsm, enum usage_measure measure, uint64_t limit);
+
+/* Returns how much the workers of errors may take. These bytes do not count toward the state size
+ * limit, so they never cause a rejection. */
+static inline uint64_t fsm_worker_bytes_max(const struct fsm *fsm)
+{
+    return fsm_state_max(fsm) / 16;
+}
 
 /* Returns an error message if @cost more bytes would exceed the state size limit, otherwise NULL.
  * Commands that create records call this function. Commands such as complete and fail do not, so

@@ -2,6 +2,7 @@
 
 #include "raft_fsm/base/memory.h"
 #include "raft_fsm/command/job_label.h"
+#include "raft_fsm/job/job_errors.h"
 #include "raft_fsm/job/job_history.h"
 #include "raft_fsm/state/group/transition_group.h"
 #include "raft_fsm/state/idle_queues.h"
@@ -139,6 +140,7 @@ static void index_remove(struct fsm *fsm, uint32_t slot, const struct job *job)
 void transition_index(struct fsm *fsm, uint32_t slot)
 {
     const struct job *job = job_at(&fsm->jobs, slot);
+    fsm->worker_bytes += job_errors_worker_bytes(job);
     if (job_is_stored(job)) payload_usage_add(&fsm->payloads, slot);
     index_add(fsm, slot, job);
     if (job->state < KTH_JOB_COMPLETED) retention_needs_changed(fsm, job);

@@ -76,7 +76,8 @@ void transition_complete_late(struct fsm *fsm, uint32_t slot, struct slice resul
 static struct slice worker_of(const struct fsm *fsm, uint32_t slot,
                               uint8_t memory[ERROR_WORKER_BYTES_MAX])
 {
-    if (!fsm_has(fsm, FEATURE_ERROR_WORKERS) || session_side_at(&fsm->sessions, slot)->is_pooled) {
+    if (!fsm_has(fsm, FEATURE_ERROR_WORKERS) || session_side_at(&fsm->sessions, slot)->is_pooled ||
+        fsm->worker_bytes + ERROR_WORKER_BYTES_MAX > fsm_worker_bytes_max(fsm)) {
         return slice_of(NULL, 0);
     }
     const struct session *session = session_at(&fsm->sessions, slot);
@@ -89,6 +90,7 @@ static struct slice worker_of(const struct fsm *fsm, uint32_t slot,
 static void record_error(struct fsm *fsm, struct job *job, const struct kth_job_error *error,
                          uint32_t session, bool is_state_full)
 {
+    uint64_t old_bytes = job_errors_worker_bytes(job);
     if (!fsm_has(fsm, FEATURE_SHORT_ERRORS)) {
         job_errors_add(job, &fsm->cow, error->at_ms, error->attempt,
                        slice_of(error->reason.data, error->reason.size));
@@ -98,6 +100,7 @@ static void record_error(struct fsm *fsm, struct job *job, const struct kth_job_
         uint8_t memory[ERROR_WORKER_BYTES_MAX];
         job_errors_add_short(job, &fsm->cow, error, worker_of(fsm, session, memory), is_state_full);
     }
+    fsm->worker_bytes = fsm->worker_bytes - old_bytes + job_errors_worker_bytes(job);
 }
 
 /* The SQS API gives its queues a backoff of 1 ms, which is meant for visibility timeouts. A worker

@@ -1,4 +1,5 @@
 /* transition_remove.c - Removes finished jobs. */
+#include "raft_fsm/job/job_errors.h"
 #include "raft_fsm/state/idle_queues.h"
 #include "raft_fsm/state/job/job_move.h"
 #include "raft_fsm/state/split.h"
@@ -37,6 +38,7 @@ void transition_remove(struct fsm *fsm, uint32_t slot)
     if ((job->flags & JOB_FLAG_MEMBER) != 0) batch = transition_batch_unlist(fsm, slot);
     split_on_removed(fsm, job);
     if (job_is_stored(job)) payload_usage_remove(&fsm->payloads, slot);
+    fsm->worker_bytes -= job_errors_worker_bytes(job);
     job_free_blobs(job, &fsm->cow);
     const struct kth_id id = job->id;
     leave_tombstone(fsm, slot, job);

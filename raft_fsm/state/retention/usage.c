@@ -18,14 +18,23 @@ uint64_t fsm_exempt_bytes(const struct fsm *fsm, enum usage_measure measure, uin
     return bytes < limit / 8 ? bytes : limit / 8;
 }
 
+static uint64_t without_workers(const struct fsm *fsm, uint64_t bytes)
+{
+    if (fsm->worker_bytes == 0) return bytes;
+    uint64_t most = fsm_worker_bytes_max(fsm);
+    uint64_t exempt = fsm->worker_bytes < most ? fsm->worker_bytes : most;
+    return bytes > exempt ? bytes - exempt : 0;
+}
+
 uint64_t fsm_counted_bytes(const struct fsm *fsm)
 {
-    return fsm->state_bytes - fsm_exempt_bytes(fsm, USAGE_STATE_BYTES, fsm_state_max(fsm));
+    return without_workers(fsm, fsm->state_bytes -
+                                    fsm_exempt_bytes(fsm, USAGE_STATE_BYTES, fsm_state_max(fsm)));
 }
 
 uint64_t fsm_work_bytes(const struct fsm *fsm)
 {
-    uint64_t rest = fsm->state_bytes - evictable(fsm, USAGE_STATE_BYTES);
+    uint64_t rest = without_workers(fsm, fsm->state_bytes - evictable(fsm, USAGE_STATE_BYTES));
     uint64_t counted = fsm_counted_bytes(fsm);
     return rest < counted ? rest : counted;
 }

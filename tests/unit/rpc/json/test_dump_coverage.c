@@ -54,6 +54,21 @@ static uint64_t hash_of(struct slice bytes)
     return bytes.size == 0 ? 0 : job_payload_hash(bytes);
 }
 
+/* Ignores the workers, which a dump leaves out. */
+static uint64_t errors_hash(const struct job *job)
+{
+    struct kth_job view;
+    uint64_t hash = 0;
+    job_errors_view(job, &view);
+    for (uint32_t i = 0; i < view.error_count; i++) {
+        const struct kth_job_error *error = &view.errors[i];
+        const uint64_t words[] = {hash, error->at_ms, error->attempt,
+                                  hash_of(slice_of(error->reason.data, error->reason.size))};
+        hash = word_hash(words, 4);
+    }
+    return hash;
+}
+
 static uint64_t option_hash(const struct job *job, enum job_option kind)
 {
     struct slice value = {NULL, 0};
@@ -74,7 +89,7 @@ static void values_of(const struct job *job, uint64_t *values)
     JOB_OPTION_TABLE(X)
 #undef X
     *values++ = hash_of(job_worker(job));
-    *values++ = hash_of(blob_slice(job->errors));
+    *values++ = errors_hash(job);
     *values++ = job->history == NULL ? 0 : job_history_hash(job);
     *values = hash_of(blob_slice(job->result));
 }
