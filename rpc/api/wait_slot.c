@@ -1,10 +1,10 @@
 #include "rpc/api/wait_slot.h"
 
+#include "raft_fsm/base/features.h"
 #include "rpc/api/api_internal.h"
 
-/* A restart leaves a node's pooled sessions behind for a day. Below this feature level, the cluster
- * cannot evict them, so claims with pooled sessions have fixed limits on every machine. */
-#define EVICTION_LEVEL    6u
+/* A restart leaves a node's pooled sessions behind for a day. Until the cluster can evict them,
+ * claims with pooled sessions have fixed limits on every machine. */
 #define POOLED_WAITS_MAX  3072u
 #define POOLED_CLAIMS_MAX 3840u
 /* Long polls that were denied a slot may add only a few sessions. */
@@ -19,7 +19,7 @@ bool wait_slot_reserve(struct api_request *request)
 bool wait_slot_admit_pooled(struct api_request *request, bool waits)
 {
     struct api *api = request->api;
-    bool is_limited = api->options.node->level < EVICTION_LEVEL;
+    bool is_limited = !feature_at(api->options.node->level, FEATURE_SESSION_EVICTION);
     bool is_denied = is_limited && waits && api->pooled_waits >= POOLED_WAITS_MAX;
     uint32_t claims_max = is_denied ? POOLED_DENIED_MAX : POOLED_CLAIMS_MAX;
     if (is_limited && api->pooled_claims >= claims_max) return false;
