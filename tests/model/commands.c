@@ -677,6 +677,22 @@ static void put_command(struct commands *commands, const struct model *model, st
     }
 }
 
+/* Crashes an executing job that is not a suspect yet, or else claims. Suspects keep running, so that they meet. */
+static void put_crash(struct commands *commands, const struct model *model, struct buffer *to)
+{
+    for (unsigned i = 0; i < model->job_count; i++) {
+        const struct model_job *job = model->jobs[i];
+        if (job->view.state != KTH_JOB_EXECUTING || job->crashes >= 2) continue;
+        const struct command_fail crash = {.id = job->view.id,
+                                           .token = job->view.token,
+                                           .flags = FAIL_RETRY_IN,
+                                           .reason = slice_text("session lost")};
+        command_encode_fail(to, &crash);
+        return;
+    }
+    put_claim(commands, model, to);
+}
+
 /* To the next thing that is due or one beside it, some steps on, or back. */
 static uint64_t move_clock(struct commands *commands, uint64_t now, uint64_t due)
 {
@@ -705,6 +721,8 @@ void commands_entry(struct commands *commands, const struct model *model, struct
     for (uint32_t i = 0; i < header.count; i++) {
         if (model->level < commands->level) {
             command_encode_level(entry, &(struct command_level){.level = commands->level});
+        } else if (commands->crashes_often && percent(commands, 50)) {
+            put_crash(commands, model, entry);
         } else {
             put_command(commands, model, entry);
         }

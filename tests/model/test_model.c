@@ -156,6 +156,7 @@ static void agree(const struct options *options)
     assert_non_null(run.fsm);
     assert_non_null(run.log);
     commands_init(&run.commands, options->seed);
+    run.commands.crashes_often = options->seed % 10 == 4;
     buffer_init(&results, 64u << 20);
     buffer_init(&expected, 64u << 20);
     for (uint64_t i = 0; i < options->steps; i++) {
@@ -202,13 +203,15 @@ static void the_state_machine_and_the_model_agree(void **state)
 
 int main(int argc, char **argv)
 {
-    static struct options fixed[] = {{1, 3000}, {2, 3000}, {17, 3000}, {20240601, 3000}};
+    static struct options fixed[] = {
+        {1, 3000}, {2, 3000}, {17, 3000}, {20240601, 3000}, {34, 3000}};
     static struct options given;
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_prestate(the_state_machine_and_the_model_agree, &fixed[0]),
         cmocka_unit_test_prestate(the_state_machine_and_the_model_agree, &fixed[1]),
         cmocka_unit_test_prestate(the_state_machine_and_the_model_agree, &fixed[2]),
         cmocka_unit_test_prestate(the_state_machine_and_the_model_agree, &fixed[3]),
+        cmocka_unit_test_prestate(the_state_machine_and_the_model_agree, &fixed[4]),
     };
     const struct CMUnitTest one[] = {
         cmocka_unit_test_prestate(the_state_machine_and_the_model_agree, &given),
