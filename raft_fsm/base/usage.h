@@ -11,7 +11,7 @@
     X(HISTORY, "history", "finished jobs", "retry in a second")                                \
     X(CANCELLED, "cancelled", "cancelled and expired jobs", "purge them")                      \
     X(FINISHED_BATCHES, "finished_batches", "finished batches", "delete them")                 \
-    X(PINNED, "pinned", "needed results and timed unique keys", "use shorter keys")            \
+    X(PINNED, "pinned", "needed results and timed unique keys", "shorten the keys' periods")   \
     X(UNFINISHED, "unfinished", "unfinished jobs", "add workers or purge queues")              \
     X(DEAD, "dead_letters", "dead letters", "retry or delete them")                            \
     X(BATCHES, "unfinished_batches", "unfinished batches", "close or cancel them")             \
@@ -39,7 +39,7 @@ struct evictions {
 };
 
 struct usage {
-    /* A job counts as pinned only once eviction or the default retention has reached it. A payload
+    /* A needed result counts as pinned only once eviction or the retention has reached it. A payload
      * counts once for each finished job that shares it. */
     uint64_t used[USAGE_MEASURE_COUNT][USAGE_KIND_COUNT];
     uint64_t limit[USAGE_MEASURE_COUNT]; /* The limit on payloads is 0 if there are none. */

@@ -40,7 +40,7 @@ static const char *check_finished(const struct fsm *fsm, uint32_t slot, struct r
     sum->used[USAGE_JOBS][kind]++;
     const struct timer timer = {.seq = job->order, .slot = slot};
     if (class_is_evictable(job->kept.as) &&
-        !has_timer(&fsm->classified[kind][job_is_stored(job)], timer, sum)) {
+        !has_timer(&fsm->classified[kind][job_may_free_payload(job)], timer, sum)) {
         return "a job is not in the heap of its class";
     }
     if (class_ends(job->kept.as) && !has_pin_timer(fsm, slot, sum)) {

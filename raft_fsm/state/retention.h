@@ -12,6 +12,10 @@
 void retention_job_added(struct fsm *fsm, uint32_t slot, const struct job *job);
 void retention_job_removed(struct fsm *fsm, uint32_t slot, const struct job *job);
 
+/* Classifies a job that is about to join its list, if it has completed and holds a timed key. Keys
+ * can fill a cluster steadily, so the usage report must show them before eviction starts. */
+void retention_pin_key(const struct fsm *fsm, struct job *job);
+
 void retention_update_pins(struct fsm *fsm, const struct job *job);
 
 /* Call after an unfinished job was added, after a job has finished, and after a finished job was

@@ -175,6 +175,9 @@ void model_move(struct model *model, struct model_job *job, uint8_t event, uint8
     job->view.state = to;
     bool is_undo = model->level >= 6 && to == KTH_JOB_CANCELLED;
     job->kept = (struct model_kept){.cancelled_as = is_undo ? CLASS_UNDO : CLASS_NONE};
+    if (to == KTH_JOB_COMPLETED && model->level >= 6 && model_holds_timed_key(model, job)) {
+        job->kept.as = CLASS_KEY;
+    }
     job->order = ++model->order;
     if (to == KTH_JOB_COMPLETED) job->view.completed_at_ms = model->wall_ms;
     if (to == KTH_JOB_CANCELLED) job->view.cancelled_at_ms = model->wall_ms;

@@ -161,6 +161,7 @@ bool model_has_room(const struct model *model);
 /* Retention and eviction from feature level 6 on. */
 enum model_class model_own_class(const struct model_job *job);
 bool model_callback_may_run(const struct model *model, const struct model_batch *batch);
+bool model_holds_timed_key(const struct model *model, const struct model_job *job);
 bool model_shortage_is_severe(const struct model *model);
 /* Classifies a finished job, and removes it if it is overdue and not pinned. */
 void model_review(struct model *model, struct model_job *job);

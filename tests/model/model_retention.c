@@ -65,6 +65,11 @@ static uint64_t pin_end(const struct model *model, const struct model_job *job,
     return 0;
 }
 
+bool model_holds_timed_key(const struct model *model, const struct model_job *job)
+{
+    return !job->displaced && pin_end(model, job, CLASS_KEY) > model->wall_ms;
+}
+
 static enum model_class classify(const struct model *model, const struct model_job *job)
 {
     bool is_member = job->batch != NULL && !job->batch->deleted;
@@ -74,12 +79,13 @@ static enum model_class classify(const struct model *model, const struct model_j
     enum model_class own = is_awaited ? CLASS_WORK : model_own_class(job);
     if (job->kept.is_overdue) own = CLASS_NONE;
     if (own == CLASS_WORK) return own;
-    if (!job->displaced && pin_end(model, job, CLASS_KEY) > model->wall_ms) return CLASS_KEY;
+    bool can_be_cause = own != CLASS_NONE && job->view.state == KTH_JOB_CANCELLED;
+    if (can_be_cause && pin_end(model, job, CLASS_CAUSE) > model->wall_ms) return CLASS_CAUSE;
+    if (model_holds_timed_key(model, job)) return CLASS_KEY;
     if (is_awaited) return own;
     if (pin_end(model, job, CLASS_DEPENDENCY) > model->wall_ms) return CLASS_DEPENDENCY;
     if (is_member && pin_end(model, job, CLASS_MEMBER) > model->wall_ms) return CLASS_MEMBER;
-    if (own == CLASS_NONE || job->view.state != KTH_JOB_CANCELLED) return own;
-    return pin_end(model, job, CLASS_CAUSE) > model->wall_ms ? CLASS_CAUSE : own;
+    return own;
 }
 
 /* Returns the position of a class in the order of eviction. All pins have that of CLASS_KEY. */
@@ -151,11 +157,11 @@ static struct shortage shortage_of(const struct model *model, bool is_disk)
     uint64_t pinned = amount(model, CLASS_KEY, is_disk);
     uint64_t target = (is_disk ? limit / 2 : most) + amount(model, CLASS_HISTORY, is_disk);
     shortage.is_severe = is_disk ? used > most : used > most + pinned || used > limit - limit / 16;
-    bool has_shares = !is_disk && used <= limit - limit / 16;
-    shortage.evicts[CLASS_HISTORY] =
-        !has_shares || amount(model, CLASS_HISTORY, false) > limit / 16;
+    bool has_shares = used <= (is_disk ? most : limit - limit / 16);
+    uint64_t share = limit / (is_disk ? 64 : 16);
+    shortage.evicts[CLASS_HISTORY] = !has_shares || amount(model, CLASS_HISTORY, is_disk) > share;
     shortage.evicts[CLASS_UNDO] =
-        used > target && (!has_shares || amount(model, CLASS_UNDO, false) > limit / 16);
+        used > target && (!has_shares || amount(model, CLASS_UNDO, is_disk) > share);
     shortage.evicts[CLASS_KEY] = used > target + amount(model, CLASS_UNDO, is_disk) &&
                                  (pinned > limit / 16 || (is_disk && shortage.is_severe));
     return shortage;
@@ -185,10 +191,20 @@ static struct model_job *oldest(const struct model *model, enum model_class of, 
     }
     for (unsigned i = 0; i < model->job_count; i++) {
         struct model_job *job = model->jobs[i];
-        if (job->gone || rank(job->kept.as) != of || (is_disk && job->payload == 0)) continue;
+        if (job->gone || rank(job->kept.as) != of) continue;
+        struct job_after after;
+        bool is_dependent =
+            of == CLASS_UNDO && job_after_find(model_slice(job->view.options), &after);
+        if (is_disk && job->payload == 0 && !is_dependent) continue;
         if (first == NULL || job->order < first->order) first = job;
     }
     return first;
+}
+
+static bool evicts_any(struct shortage shortage)
+{
+    return shortage.evicts[CLASS_HISTORY] || shortage.evicts[CLASS_UNDO] ||
+           shortage.evicts[CLASS_KEY];
 }
 
 static struct victim victim_of(const struct model *model, struct shortage jobs,
@@ -196,9 +212,7 @@ static struct victim victim_of(const struct model *model, struct shortage jobs,
 {
     const struct shortage both[] = {jobs, disk};
     struct victim next = {.due_ms = UINT64_MAX};
-    bool lacks_slots =
-        jobs.evicts[CLASS_HISTORY] || jobs.evicts[CLASS_UNDO] || jobs.evicts[CLASS_KEY];
-    if (!lacks_slots && !disk.evicts[CLASS_HISTORY]) return next;
+    if (!evicts_any(jobs) && !evicts_any(disk)) return next;
     next.job = unpassed(model, KTH_JOB_CANCELLED);
     if (next.job != NULL) next.due_ms = finished_ms(next.job) + 1000;
     for (enum model_class of = CLASS_HISTORY; of <= CLASS_KEY && next.due_ms > model->wall_ms;

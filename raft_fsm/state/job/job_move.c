@@ -167,7 +167,10 @@ static void notify_finished(struct fsm *fsm, uint32_t slot, const struct job *jo
 
 __attribute__((flatten)) void move_enter(struct fsm *fsm, uint32_t slot, struct job *job)
 {
-    if ((job->flags & JOB_FLAG_KEY) != 0) keys_on_state_change(fsm, slot, job);
+    if ((job->flags & JOB_FLAG_KEY) != 0) {
+        keys_on_state_change(fsm, slot, job);
+        retention_pin_key(fsm, job);
+    }
     job->order = ++fsm->core.order;
     index_add(fsm, slot, job);
     if ((job->flags & JOB_FLAG_GROUP) != 0) {

@@ -28,6 +28,13 @@ enum job_class retention_own_class(const struct job *job)
     return is_dependent ? JOB_CLASS_WORK : JOB_CLASS_UNDO;
 }
 
+bool job_may_free_payload(const struct job *job)
+{
+    struct job_after after;
+    return job_is_stored(job) ||
+           (job->kept.as == JOB_CLASS_UNDO && job_after_find(job_payload(job).options, &after));
+}
+
 bool batch_is_pinned(const struct fsm *fsm, const struct batch *batch)
 {
     if (batch_job(batch).size == 0) return false;
@@ -64,6 +71,18 @@ uint64_t job_pin_end_ms(const struct fsm *fsm, const struct job *job, enum job_c
     return count > 0 ? UINT64_MAX : 0;
 }
 
+static bool holds_timed_key(const struct fsm *fsm, const struct job *job)
+{
+    return (job->flags & JOB_FLAG_KEY) != 0 &&
+           job_pin_end_ms(fsm, job, JOB_CLASS_KEY) > fsm->core.wall_ms;
+}
+
+void retention_pin_key(const struct fsm *fsm, struct job *job)
+{
+    if (job->state != KTH_JOB_COMPLETED || !fsm_has(fsm, FEATURE_RETENTION_CLASSES)) return;
+    if (holds_timed_key(fsm, job)) job->kept.as = JOB_CLASS_KEY;
+}
+
 static const struct batch *batch_of(const struct fsm *fsm, const struct job *job)
 {
     if ((job->flags & JOB_FLAG_MEMBER) == 0) return NULL;
@@ -88,15 +107,14 @@ enum job_class classify_job(const struct fsm *fsm, uint32_t slot, bool is_overdu
     bool is_awaited = retry_is_awaited(fsm, slot, batch);
     enum job_class own = is_awaited ? JOB_CLASS_WORK : retention_own_class(job);
     if (own == JOB_CLASS_WORK && !is_overdue) return own;
-    if ((job->flags & JOB_FLAG_KEY) != 0 && job_pin_end_ms(fsm, job, JOB_CLASS_KEY) > now) {
-        return JOB_CLASS_KEY;
+    /* A retry ignores a missing dependency, so the dependents could otherwise run without this job. */
+    if (job->state == KTH_JOB_CANCELLED && !is_overdue &&
+        job_pin_end_ms(fsm, job, JOB_CLASS_CAUSE) > now) {
+        return JOB_CLASS_CAUSE;
     }
+    if (holds_timed_key(fsm, job)) return JOB_CLASS_KEY;
     if (is_awaited) return JOB_CLASS_NONE;
     if (job_pin_end_ms(fsm, job, JOB_CLASS_DEPENDENCY) > now) return JOB_CLASS_DEPENDENCY;
     if (batch != NULL && member_pin_end_ms(fsm, &batch->id) > now) return JOB_CLASS_MEMBER;
-    if (is_overdue) return JOB_CLASS_NONE;
-    /* A retry ignores a missing dependency, so the dependents could otherwise run without this job. */
-    bool is_cause =
-        job->state == KTH_JOB_CANCELLED && job_pin_end_ms(fsm, job, JOB_CLASS_CAUSE) > now;
-    return is_cause ? JOB_CLASS_CAUSE : own;
+    return is_overdue ? JOB_CLASS_NONE : own;
 }

@@ -30,6 +30,9 @@ static inline enum usage_kind finished_job_kind(const struct job *job)
     return job->state == KTH_JOB_COMPLETED ? USAGE_HISTORY : class_kind(retention_own_class(job));
 }
 
+/* Returns true if a classified job has a payload, or may keep a cancelled dependency that has one. */
+bool job_may_free_payload(const struct job *job);
+
 /* Returns true if the callback job of a finished batch is unfinished or a dead letter. */
 bool batch_is_pinned(const struct fsm *fsm, const struct batch *batch);
 

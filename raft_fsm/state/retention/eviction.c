@@ -44,8 +44,16 @@ static unsigned kinds_above(const struct fsm *fsm, enum usage_measure measure, u
     return kinds;
 }
 
-/* Adds what a configured @limit demands. Until the limit is very near, history and cancelled jobs
- * each keep a share, so that the pins of one queue do not cost the others all their results. */
+/* Returns the kinds that are spared because they take at most @share. Otherwise, the pins of one
+ * queue would cost the other queues all their results and cancelled jobs. */
+static unsigned spared(const struct fsm *fsm, enum usage_measure measure, uint64_t share)
+{
+    if (!fsm_has(fsm, FEATURE_RETENTION_CLASSES)) return 0;
+    return (fsm->used[measure][USAGE_HISTORY] <= share ? 1u << USAGE_HISTORY : 0) |
+           (fsm->used[measure][USAGE_CANCELLED] <= share ? 1u << USAGE_CANCELLED : 0);
+}
+
+/* Adds what a configured @limit demands. */
 static inline void add_limit(struct pressure *pressure, const struct fsm *fsm,
                              enum usage_measure measure, uint64_t limit)
 {
@@ -55,11 +63,7 @@ static inline void add_limit(struct pressure *pressure, const struct fsm *fsm,
     const uint64_t *by_kind = fsm->used[measure];
     unsigned kinds = kinds_above(fsm, measure, three_quarters(limit), share);
     bool is_near = used > limit - share;
-    if (!is_near && fsm_has(fsm, FEATURE_RETENTION_CLASSES)) {
-        if (by_kind[USAGE_HISTORY] <= share) kinds &= ~(1u << USAGE_HISTORY);
-        if (by_kind[USAGE_CANCELLED] <= share) kinds &= ~(1u << USAGE_CANCELLED);
-    }
-    pressure->kinds |= kinds;
+    pressure->kinds |= is_near ? kinds : kinds & ~spared(fsm, measure, share);
     if (is_near || used > three_quarters(limit) + by_kind[USAGE_PINNED]) pressure->is_high = true;
 }
 
@@ -77,7 +81,8 @@ static inline void add_disk(struct pressure *pressure, const struct fsm *fsm,
     }
     if (capacity == 0 || used <= target) return;
     bool is_high = used > three_quarters(capacity);
-    pressure->kinds |= kinds_above(fsm, measure, target, is_high ? 0 : capacity / 16);
+    unsigned kinds = kinds_above(fsm, measure, target, is_high ? 0 : capacity / 16);
+    pressure->kinds |= is_high ? kinds : kinds & ~spared(fsm, measure, capacity / 64);
     if (is_high) pressure->is_high = true;
 }
 

@@ -75,7 +75,7 @@ static inline __attribute__((always_inline)) void count(struct fsm *fsm, const s
 
 static struct timer_heap *heap_of(struct fsm *fsm, const struct job *job)
 {
-    return &fsm->classified[class_kind(job->kept.as)][job_is_stored(job)];
+    return &fsm->classified[class_kind(job->kept.as)][job_may_free_payload(job)];
 }
 
 static void join_class(struct fsm *fsm, uint32_t slot, const struct job *job)

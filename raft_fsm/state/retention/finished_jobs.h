@@ -1,7 +1,7 @@
 /* finished_jobs.h - The indexes that find the next finished job to remove.
  *
  * A queue lists its finished jobs from oldest to newest. Two cursors move along each list, one for
- * the default retention and one for eviction. A job is classified only when a cursor reaches it. If
+ * the default retention and one for eviction. Most jobs are classified only when a cursor arrives. If
  * the job must stay, it joins the heap of its class and the cursor moves on, so no job is scanned
  * twice. */
 #ifndef KTH_RAFT_FSM_STATE_RETENTION_FINISHED_JOBS_H
@@ -23,7 +23,7 @@ struct expiring_job finished_jobs_expiring(const struct fsm *fsm, uint32_t queue
 uint32_t finished_jobs_unpassed(const struct fsm *fsm, uint8_t state);
 
 /* Returns the oldest job of an evictable @kind, or SLOT_NONE. Completed jobs count as history until
- * they are classified. With @needs_payload, only jobs with a payload count. */
+ * they are classified. With @needs_payload, only jobs that may free a payload count. */
 uint32_t finished_jobs_oldest(const struct fsm *fsm, enum usage_kind kind, bool needs_payload);
 
 /* Stores the class of a job. If the job is at an eviction cursor, or has just become overdue, that

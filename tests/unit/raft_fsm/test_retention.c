@@ -93,3 +93,24 @@ TEST(pinned_jobs_that_do_not_fit_are_counted_and_go_oldest_first)
     assert_int_equal(fx_state(fx, 6), KTH_JOB_COMPLETED);
     fixture_free(fx);
 }
+
+TEST(a_timed_key_is_reported_as_pinned_for_exactly_its_period)
+{
+    struct fixture *fx = with_batch(0, 100);
+    struct job_spec spec = fx_spec(1);
+    struct buffer options;
+    set_level(fx, 6);
+    buffer_init(&options, 1024);
+    job_unique_put(
+        &options,
+        &(struct job_unique){.until = KTH_UNIQUE_SPAN, .span_ms = 5000, .key = slice_text("k")});
+    spec.options = buffer_slice(&options);
+    assert_int_equal(fx_enqueue_spec(fx, &spec), KTH_OK);
+    assert_int_equal(fx_complete(fx, 1, fx_claim_one(fx, 1, 1)), KTH_OK);
+    assert_int_equal(fsm_usage(fx->fsm).used[USAGE_JOBS][USAGE_PINNED], 1);
+    fx_pass(fx, 5000);
+    assert_int_equal(fx_tick(fx), 1);
+    assert_int_equal(fsm_usage(fx->fsm).used[USAGE_JOBS][USAGE_HISTORY], 1);
+    buffer_release(&options);
+    fixture_free(fx);
+}

@@ -304,6 +304,35 @@ TEST(finished_jobs_beyond_half_of_the_limit_leave_disk_space_for_a_backup)
     assert_int_equal(fsm_payloads(fx->fsm).bytes, 9000);
 }
 
+TEST(a_small_cancelled_dependent_does_not_keep_a_payload_from_eviction)
+{
+    struct job_spec dependent = fx_spec(2);
+    const struct kth_id large = fx_id(1);
+    struct buffer after;
+    buffer_init(&after, 64);
+    job_after_put(&after, JOB_AFTER_CANCEL, &large, 1);
+    dependent.options = buffer_slice(&after);
+    raise_level();
+    assert_int_equal(set_limit(10000), KTH_OK);
+    assert_int_equal(enqueue(1, 9000), KTH_OK);
+    assert_int_equal(fx_enqueue_spec(fx, &dependent), KTH_OK);
+    assert_int_equal(fx_cancel(fx, 1, 0), KTH_OK);
+    (void)evict();
+    assert_int_equal(fsm_payloads(fx->fsm).bytes, 0);
+    buffer_release(&after);
+}
+
+TEST(history_keeps_a_share_of_a_disk)
+{
+    raise_level();
+    run(1, 1000);
+    run(2, 1000);
+    assert_int_equal(enqueue(3, 60000), KTH_OK);
+    assert_int_equal(set_disk_space(0, 100000), KTH_OK);
+    fx_pass(fx, KTH_COMPLETED_MS_MIN);
+    assert_int_equal(evict(), 1);
+}
+
 TEST(short_disks_evict_the_oldest_jobs_but_reject_none)
 {
     assert_int_equal(set_disk_space(0, 4000), KTH_ERR_VERSION);
