@@ -99,7 +99,10 @@ static void apply_command(struct replica *r, uint64_t index, uint64_t term, stru
     if (r->options.on_move != NULL) r->options.on_move(r->options.context, NULL);
     budget_take(&r->apply_steps, fsm_steps(r->fsm) - before);
     uint32_t expired = fsm_expired_messages(r->fsm, slice_of(NULL, 0));
-    if (expired > expired_before) r->messages_expired += expired - expired_before;
+    /* A replayed log repeats old expiries, which must not raise the alert again. */
+    if (expired > expired_before && replica_is_current(r)) {
+        r->messages_expired += expired - expired_before;
+    }
     level_check(r);
     if (pending == NULL) return;
     deliver_results(r, pending, payload);
