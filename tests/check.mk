@@ -189,6 +189,7 @@ CHAOS_soak   := --count 1 soak
 CHAOS_TESTS := $(addprefix chaos/,soak region broken killed users groups large) $(addprefix product/,3 20 25 checks worker_checks)
 $(B)/logs/chaos/%.log: $(PROGRAMS) $(CHAOS)
 	@SOAK_RATE=500 SOAK_EVERY=5 SOAK_DISK=768 $(TEST) $@ $(firstword $(CHAOS)) --seed 1 $(CHAOS_$*)
+$(B)/logs/tests/integration/cluster/test_usage.sh.log: docs/runbooks/limits.md
 $(call passed,chaos/region): docs/runbooks/lost-region.md
 $(B)/logs/product/%.log: $(PROGRAMS) $(CHAOS) $(call texts,tests/chaos/product tests/integration/workers $(PACKAGES:%=client/%))
 	@$(TEST) $@ tests/chaos/product/main.py $*

@@ -66,13 +66,13 @@ function card(node, last) {
       !node.leader && verb("Remove…", () => remove(node), "careful")));
 }
 
-const is_size = ({name}) => name.endsWith("_max");
-const amount = (limit, number) => (is_size(limit) ? bytes(number) : count(number));
+const is_setting = ({name}) => name.endsWith("_max");
+const amount = (limit, number) => (is_setting(limit) || limit.name === "disk" ? bytes(number) : count(number));
 const contents = (limit) => Object.entries(limit.kinds).filter(([, number]) => number > 0).sort((a, b) => b[1] - a[1])
   .map(([kind, number]) => `${kind_text(kind)}: ${amount(limit, number)}`).join(" · ");
 
 const LIMIT_COLUMNS = [
-  ["Limit", (limit) => [LIMITS[limit.name], is_size(limit) && under(limit.name)]],
+  ["Limit", (limit) => [LIMITS[limit.name], is_setting(limit) && under(limit.name)]],
   ["Contents", (limit) => contents(limit) || "–", "half low"],
   ["Used", (limit) => amount(limit, limit.used), "n"],
   ["Maximum", (limit) => (limit.max ? amount(limit, limit.max) : "–"), "n"],

@@ -218,7 +218,7 @@ const of_limit = (metrics, name, limit) => all(metrics, name).filter(({labels}) 
 // Returns the share of a limit that eviction cannot free.
 const needed_share = (metrics, limit) => (of_limit(metrics, "usage_needed", limit)[0]?.value ?? 0) / (of_limit(metrics, "usage_max", limit)[0]?.value || Infinity);
 
-export const LIMITS = {state_max: "Memory", payload_max: "Arguments on disk", jobs: "Jobs", batches: "Batches", queues: "Queues"};
+export const LIMITS = {state_max: "Memory", payload_max: "Arguments on disk", jobs: "Jobs", batches: "Batches", queues: "Queues", disk: "Disk"};
 const KINDS = {cancelled: "cancelled jobs", pinned: "pinned jobs", unfinished: "unfinished jobs", ids: "ids of removed jobs",
   other: "schedules, sessions and users"};
 export const kind_text = (kind) => KINDS[kind] || kind.replace("_", " ");

@@ -162,7 +162,7 @@
     X(PAYLOADS_LOST, "payloads_lost_total", "counter",                                             \
       "Repairs of job arguments that failed because no reachable node had a copy.")                \
     X(USAGE, "usage", "gauge",                                                                     \
-      "What fills each limit, in bytes for state_max and payload_max, and otherwise in records.")  \
+      "What fills each limit, in records for jobs, batches and queues, otherwise in bytes.")       \
     X(USAGE_NEEDED, "usage_needed", "gauge",                                                       \
       "The usage that eviction cannot free without giving up pinned jobs.")                        \
     X(USAGE_MAX, "usage_max", "gauge", "The value of each limit that the cluster has.")            \

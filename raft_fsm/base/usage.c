@@ -13,7 +13,7 @@ const struct usage_kind_info *usage_kind_info(unsigned kind)
 const char *usage_limit_key(unsigned limit)
 {
     static const char *const keys[USAGE_LIMIT_COUNT] = {"state_max", "payload_max", "jobs",
-                                                        "batches", "queues"};
+                                                        "batches",   "queues",      "disk"};
     return keys[limit];
 }
 

@@ -14,7 +14,8 @@
     X(PINNED, "pinned", "needed results and timed unique keys", "shorten the keys' periods")   \
     X(UNFINISHED, "unfinished", "unfinished jobs", "add workers or purge queues")              \
     X(DEAD, "dead_letters", "dead letters", "retry or delete them")                            \
-    X(BATCHES, "unfinished_batches", "unfinished batches", "close or cancel them")             \
+    X(BATCHES, "unfinished_batches", "unfinished batches",                                     \
+      "close or cancel them, and run their callback jobs")                                     \
     X(IDS, "ids", "the ids of jobs removed in the last 10 minutes", "enqueue at a lower rate") \
     X(GROUPS, "groups", "groups and their rate limits", "use fewer keys or shorter periods")   \
     X(QUEUES, "queues", "queues", "delete unused queues")                                      \
@@ -46,8 +47,13 @@ struct usage {
     struct evictions evicted;
 };
 
-/* A report also covers these two limits, which follow the measures. */
-enum { USAGE_LIMIT_BATCHES = USAGE_MEASURE_COUNT, USAGE_LIMIT_QUEUES, USAGE_LIMIT_COUNT };
+/* A report also covers these limits, which follow the measures. */
+enum {
+    USAGE_LIMIT_BATCHES = USAGE_MEASURE_COUNT,
+    USAGE_LIMIT_QUEUES,
+    USAGE_LIMIT_DISK, /* The disks' budget for the state or the payloads, whichever is tighter. */
+    USAGE_LIMIT_COUNT
+};
 
 /* The threshold of the alert KathikonUsageHigh. Pinned jobs are given up at 75%. */
 #define USAGE_HIGH_PERCENT 70u

@@ -2320,7 +2320,8 @@ paths:
                           payload_max: {max: 10737418240, used: 0, needed: 0, kinds: {history: 0, unfinished: 0}},
                           jobs: {max: 20000000, used: 2, needed: 1, kinds: {history: 1, unfinished: 1}},
                           batches: {max: 100000, used: 0, needed: 0, kinds: {finished_batches: 0, unfinished_batches: 0}},
-                          queues: {max: 1000000, used: 1, needed: 1, kinds: {queues: 1}}},
+                          queues: {max: 1000000, used: 1, needed: 1, kinds: {queues: 1}},
+                          disk: {max: null, used: 0, needed: 0, kinds: {history: 0, unfinished: 0}}},
                  evicted_jobs: 0, evicted_pinned_jobs: 0, evicted_batches: 0, history_since_ms: null, open_batches: 0,
                  oldest_open_batch_ms: null}
         default: {$ref: '#/components/responses/Problem'}
@@ -3583,7 +3584,7 @@ components:
     LimitUsage:
       type: object
       additionalProperties: false
-      description: The figures are bytes for `state_max` and `payload_max`, and records otherwise
+      description: The figures are bytes for `state_max`, `payload_max` and `disk`, and records otherwise
       required: [max, used, needed, kinds]
       properties:
         max: {type: [integer, 'null'], description: Null if the cluster has no such limit}
@@ -3600,7 +3601,7 @@ components:
       properties:
         limits:
           type: object
-          required: [state_max, payload_max, jobs, batches, queues]
+          required: [state_max, payload_max, jobs, batches, queues, disk]
           additionalProperties: {$ref: '#/components/schemas/LimitUsage'}
         evicted_jobs: {type: [integer, 'null'],
           description: 'Jobs evicted since the cluster reached feature level 6. Below that level, the three counters are null'}

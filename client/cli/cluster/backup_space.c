@@ -73,6 +73,15 @@ static bool fits(const struct backup_space *space, uint64_t bytes, uint64_t avai
     return false;
 }
 
+static void nodes_examine(struct backup_space *space, struct kth_client *client)
+{
+    struct payload_report payloads = {.bytes = 0};
+    space->is_shared = node_may_use_disk(client, space->disk_bytes);
+    /* Without this figure, the whole backup counts as a snapshot, which enlarges the reserve. */
+    (void)node_report_payloads(client, &payloads);
+    space->payload_bytes = payloads.bytes;
+}
+
 /* ---- Earlier backups ---- */
 
 /* Returns true if the file @name is a damaged backup, or a verified backup of this cluster. */
@@ -150,7 +159,6 @@ bool backup_space_open(struct backup_space *space, const char *path, struct kth_
 {
     char copy[PATH_MAX];
     struct statvfs info;
-    struct payload_report payloads = {.bytes = 0};
     (void)snprintf(copy, sizeof(copy), "%s", path);
     const char *parent = dirname(copy); /* NOLINT(concurrency-mt-unsafe): one thread */
     *space = (struct backup_space){.directory = opendir(parent), .cluster_id = pin_get(client)};
@@ -161,13 +169,10 @@ bool backup_space_open(struct backup_space *space, const char *path, struct kth_
     if (fstatvfs(dirfd(space->directory), &info) == 0) {
         space->disk_bytes = (uint64_t)info.f_blocks * info.f_frsize;
     }
-    space->is_shared = node_may_use_disk(client, space->disk_bytes);
-    /* Without this figure, the whole backup counts as a snapshot, which enlarges the reserve. */
-    (void)node_report_payloads(client, &payloads);
-    space->payload_bytes = payloads.bytes;
+    nodes_examine(space, client);
     /* Only the download reveals the exact size, but a node on a full disk cannot even take its
      * snapshot. A node also counts a backup of up to 1 MiB as taken once it has sent that piece. */
-    return backup_space_make(space, payloads.bytes > MIB ? payloads.bytes : MIB);
+    return backup_space_make(space, space->payload_bytes > MIB ? space->payload_bytes : MIB);
 }
 
 void backup_space_close(struct backup_space *space)
@@ -201,4 +206,23 @@ bool backup_space_remains(const struct backup_space *space, uint64_t bytes, uint
 {
     uint64_t available = free_bytes(space);
     return available >= reserve_bytes(space, bytes) || fits(space, bytes, available + written);
+}
+
+void backup_space_warn(int fd, struct kth_client *client)
+{
+    struct stat file;
+    struct statvfs info;
+    if (fstat(fd, &file) != 0 || !S_ISREG(file.st_mode)) return;
+    if (fstatvfs(fd, &info) != 0 || info.f_blocks == 0) return;
+    uint64_t bytes = (uint64_t)file.st_size;
+    uint64_t available = (uint64_t)info.f_bavail * info.f_frsize;
+    /* No reserve is larger than this, so most backups need no further requests. */
+    if (available >= 2 * bytes + SEGMENT_BYTES + PAYLOAD_MARGIN_BYTES) return;
+    struct backup_space space = {.disk_bytes = (uint64_t)info.f_blocks * info.f_frsize};
+    nodes_examine(&space, client);
+    uint64_t reserve = reserve_bytes(&space, bytes);
+    if (available >= reserve) return;
+    cli_message("warning: the backup leaves only %" PRIu64 " MiB free, and a node on this disk may "
+                "reject new jobs below %" PRIu64 " MiB; move the backup to another disk",
+                available / MIB, (reserve + MIB - 1) / MIB);
 }

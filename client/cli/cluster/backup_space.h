@@ -30,4 +30,7 @@ bool backup_space_make(const struct backup_space *space, uint64_t bytes);
 /* Returns true if the node's reserve is still free, after @written of a backup's @bytes. */
 bool backup_space_remains(const struct backup_space *space, uint64_t bytes, uint64_t written);
 
+/* Warns if the finished backup in @fd has taken the reserve of one of the nodes of @client. */
+void backup_space_warn(int fd, struct kth_client *client);
+
 #endif

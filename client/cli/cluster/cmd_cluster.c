@@ -3,13 +3,17 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "client/cli/cluster/members.h"
 #include "client/cli/cluster/usage_output.h"
 #include "client/cli/commands.h"
 #include "client/cli/output.h"
 #include "client/cli/shared_flags.h"
 #include "client/lib/calls/node_reports.h"
 #include "client/lib/calls/paused_queues.h"
+#include "client/lib/core/cluster_pin.h"
 #include "raft_fsm/base/features.h"
+
+#define LEADER_TIMEOUT_MS 500u /* The leader's own address may be unreachable from here. */
 
 static int queues_print(const struct cli *cli, const struct kth_queue_list *list,
                         const bool *paused)
@@ -118,6 +122,26 @@ static void stats_print(const struct kth_stats *stats, const struct payload_repo
     }
 }
 
+/* Warns about a full disk, which only the leader knows about. */
+static void disk_check(const struct cli *cli)
+{
+    struct kth_member_list *list = NULL;
+    struct kth_client *second = NULL;
+    const char *why = "";
+    if (kth_cluster(cli->client, &list) != KTH_OK) return;
+    const struct kth_member *leader = member_leader(list);
+    if (leader != NULL && leader->self) {
+        usage_warn_full_disk(cli->client, leader->id);
+    } else if (leader != NULL && leader->client_address[0] != '\0' && !cli_given(cli, "stale") &&
+               cli_open(leader->client_address, LEADER_TIMEOUT_MS, "kathikon", &second, &why) ==
+                   KTH_OK) {
+        pin_set(second, pin_get(cli->client));
+        usage_warn_full_disk(second, leader->id);
+        kth_client_close(second, 0);
+    }
+    kth_member_list_free(list);
+}
+
 static int stats_run(struct cli *cli)
 {
     struct kth_stats stats;
@@ -137,6 +161,7 @@ static int stats_run(struct cli *cli)
     if (cli->json) return stats_json(&stats, &payloads, usage);
     stats_print(&stats, &payloads);
     usage_output_text(usage);
+    disk_check(cli);
     return CLI_OK;
 }
 

@@ -27,7 +27,7 @@ static double percent(uint64_t part, uint64_t whole)
 
 static void amount_cell(struct table *table, unsigned limit, uint64_t amount)
 {
-    if (limit >= USAGE_JOBS) {
+    if (limit >= USAGE_JOBS && limit != USAGE_LIMIT_DISK) {
         table_cell(table, "%" PRIu64, amount);
     } else {
         table_cell(table, "%.1f MiB", (double)amount / (1024 * 1024));
@@ -57,7 +57,7 @@ static void kinds_cell(struct table *table, struct limit_usage limit)
 static void limits_print(const struct usage_report *report)
 {
     static const char *const titles[USAGE_LIMIT_COUNT] = {"state_max", "payload_max", "Jobs",
-                                                          "Batches", "Queues"};
+                                                          "Batches",   "Queues",      "Disk"};
     struct table table;
     table_init(&table, "!LIMIT,>USED,>MAX,>NEEDED,CONTENTS");
     for (unsigned i = 0; i < USAGE_LIMIT_COUNT; i++) {
@@ -71,6 +71,24 @@ static void limits_print(const struct usage_report *report)
         kinds_cell(&table, *limit);
     }
     table_print(&table);
+}
+
+static void warnings_print(const struct usage_report *report)
+{
+    bool threatens_pins = false;
+    for (unsigned i = 0; i < USAGE_LIMIT_COUNT; i++) {
+        const struct limit_usage *limit = &report->limits[i];
+        if (!usage_is_high(limit)) continue;
+        const struct usage_kind_info *cause = usage_kind_info(usage_largest(limit->kinds));
+        cli_message("warning: %.0f%% of the %s limit is needed, mostly by %s: %s%s",
+                    percent(limit->needed, limit->max), usage_limit_key(i), cause->description,
+                    cause->remedy, i == USAGE_LIMIT_DISK ? ", or free disk space" : "");
+        if (usage_limit_has(i, USAGE_PINNED)) threatens_pins = true;
+    }
+    if (!threatens_pins || report->evicted.pinned_jobs == 0) return;
+    cli_message("warning: pinned jobs are given up at 75%% (%" PRIu64 " so far), so their results "
+                "are lost, and their unique keys no longer prevent duplicates",
+                report->evicted.pinned_jobs);
 }
 
 void usage_output_text(const struct usage_result *usage)
@@ -95,12 +113,14 @@ void usage_output_text(const struct usage_result *usage)
         (void)printf("Open batches: %" PRIu64 ", the oldest since %s.\n", usage->open_batches,
                      time_text(usage->oldest_open_ms, at));
     }
-    for (unsigned i = 0; i < USAGE_LIMIT_COUNT; i++) {
-        const struct limit_usage *limit = &usage->report.limits[i];
-        if (!usage_is_high(limit)) continue;
-        const struct usage_kind_info *cause = usage_kind_info(usage_largest(limit->kinds));
-        cli_message("warning: %.0f%% of the %s limit is needed, mostly by %s: %s",
-                    percent(limit->needed, limit->max), usage_limit_key(i), cause->description,
-                    cause->remedy);
-    }
+    warnings_print(&usage->report);
+}
+
+void usage_warn_full_disk(struct kth_client *leader, uint64_t id)
+{
+    struct payload_report report;
+    if (node_report_payloads(leader, &report) != KTH_OK || !report.lacks_space) return;
+    cli_message("warning: node %" PRIu64 " rejects new jobs, because its disk or the other voters' "
+                "disks are nearly full: follow the runbook for a full disk",
+                id);
 }

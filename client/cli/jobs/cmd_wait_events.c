@@ -35,6 +35,11 @@ static int wait_run(struct cli *cli)
     struct kth_job *job = NULL;
     if (!cli_begin_with_id(cli, &id)) return CLI_USAGE;
     enum kth_status status = kth_wait(cli->client, &id, waiting_ms, &job);
+    if (status == KTH_ERR_NOT_FOUND) {
+        cli_message("%s: %s; the job may have finished and been removed", cli->argv[0],
+                    kth_client_error(cli->client));
+        return cli_exit_of(status);
+    }
     if (status != KTH_OK) return cli_failed(cli, cli->argv[0], status);
     int code = job_write(cli, job);
     kth_job_free(job);

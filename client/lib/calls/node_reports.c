@@ -131,6 +131,7 @@ enum kth_status node_report_payloads(struct kth_client *client, struct payload_r
         report_out->bytes = metric_value(result.text, "\nkathikon_payload_bytes ");
         report_out->bytes_max = metric_value(result.text, "\nkathikon_payload_bytes_max ");
         report_out->allocated = metric_value(result.text, "\nkathikon_payload_allocated_bytes ");
+        report_out->lacks_space = metric_value(result.text, "\nkathikon_space_short ") != 0;
     }
     call_release(&call);
     return status;

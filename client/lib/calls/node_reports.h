@@ -42,6 +42,7 @@ struct payload_report {
     uint64_t bytes;     /* The size of the job args that are stored on disk. */
     uint64_t bytes_max; /* The limit for `bytes`, or 0 if new args stay in memory. */
     uint64_t allocated; /* The disk space of their files on this node, or 0 if it is unknown. */
+    bool lacks_space;   /* The node is the leader, and rejects jobs because disk space is low. */
 };
 
 /* Reads the payload figures from the connected node's metrics. */

@@ -67,19 +67,25 @@ static inline void add_limit(struct pressure *pressure, const struct fsm *fsm,
     if (is_near || used > three_quarters(limit) + by_kind[USAGE_PINNED]) pressure->is_high = true;
 }
 
-/* Adds what a disk of this @capacity demands. Everything yields at half of it, because only the next
- * snapshot frees the space, and a disk cannot be exceeded. Payloads beyond half of payload_max yield a
- * little sooner, which leaves space for a backup of them. */
+/* Everything yields at half of the capacity, because only the next snapshot frees the space, and a
+ * disk cannot be exceeded. Payloads beyond half of payload_max yield a little sooner, which leaves
+ * space for a backup of them. */
+uint64_t eviction_disk_target(const struct fsm *fsm, enum usage_measure measure, uint64_t capacity,
+                              uint64_t used)
+{
+    bool is_sooner = measure == USAGE_PAYLOAD_BYTES && used > fsm->core.payload_max_bytes / 2 &&
+                     fsm_has(fsm, FEATURE_RETENTION_CLASSES);
+    return capacity / 2 - (is_sooner ? capacity / 16 : 0);
+}
+
+/* Adds what a disk of this @capacity demands. */
 static inline void add_disk(struct pressure *pressure, const struct fsm *fsm,
                             enum usage_measure measure, uint64_t capacity)
 {
+    if (capacity == 0) return;
     uint64_t used = used_of(fsm, measure);
-    uint64_t target = capacity / 2;
-    if (measure == USAGE_PAYLOAD_BYTES && used > fsm->core.payload_max_bytes / 2 &&
-        fsm_has(fsm, FEATURE_RETENTION_CLASSES)) {
-        target -= capacity / 16;
-    }
-    if (capacity == 0 || used <= target) return;
+    uint64_t target = eviction_disk_target(fsm, measure, capacity, used);
+    if (used <= target) return;
     bool is_high = used > three_quarters(capacity);
     unsigned kinds = kinds_above(fsm, measure, target, is_high ? 0 : capacity / 16);
     pressure->kinds |= is_high ? kinds : kinds & ~spared(fsm, measure, capacity / 64);

@@ -36,6 +36,10 @@ static inline bool eviction_lacks_payload_space(const struct fsm *fsm, size_t si
  * be added. */
 struct eviction eviction_urgent(const struct fsm *fsm, size_t size);
 
+/* Returns the size of @measure above which a disk of this @capacity evicts, if @used is in use. */
+uint64_t eviction_disk_target(const struct fsm *fsm, enum usage_measure measure, uint64_t capacity,
+                              uint64_t used);
+
 /* Returns the batch to evict if a request would otherwise be rejected. */
 struct eviction eviction_last_batch(const struct fsm *fsm);
 

@@ -1,5 +1,5 @@
 /* usage.c - What counts toward the limits, and what fills them. */
-#include "raft_fsm/state/state.h"
+#include "raft_fsm/state/retention/eviction.h"
 
 /* Returns how much of @measure eviction can free. */
 static uint64_t evictable(const struct fsm *fsm, enum usage_measure measure)
@@ -75,6 +75,29 @@ static uint64_t needed(const struct fsm *fsm, const struct limit_usage *limit, u
     return sum < limit->used ? sum : limit->used; /* Jobs can share a payload. */
 }
 
+/* Returns the usage of the disks by the state or by the payloads, whichever needs the larger share.
+ * The maximum is scaled so that pinned jobs are given up at 75%, as they are for the other limits. */
+static struct limit_usage disk_usage(const struct fsm *fsm, const struct usage_report *report)
+{
+    const uint64_t capacities[] = {fsm->core.disk.state_bytes, fsm->core.disk.payload_bytes};
+    struct limit_usage tightest = {.max = 0};
+    if (!fsm_has(fsm, FEATURE_RETENTION_CLASSES)) return tightest;
+    for (enum usage_measure measure = 0; measure <= USAGE_PAYLOAD_BYTES; measure++) {
+        struct limit_usage limit = report->limits[measure];
+        uint64_t capacity = capacities[measure];
+        if (capacity == 0) continue;
+        /* The target drops as the usage grows, so the warning must anticipate the lower one. */
+        uint64_t peak = limit.used > capacity / 2 ? limit.used : capacity / 2;
+        limit.max = eviction_disk_target(fsm, measure, capacity, peak) / 3 * 4 + 1;
+        limit.needed = needed(fsm, &limit, capacity / 16);
+        if (tightest.max == 0 ||
+            limit.needed * 1000 / limit.max > tightest.needed * 1000 / tightest.max) {
+            tightest = limit;
+        }
+    }
+    return tightest;
+}
+
 struct usage_report fsm_usage_report(const struct fsm *fsm)
 {
     const struct usage usage = fsm_usage(fsm);
@@ -95,7 +118,7 @@ struct usage_report fsm_usage_report(const struct fsm *fsm)
     };
     report.limits[USAGE_LIMIT_QUEUES] = (struct limit_usage){
         .max = KTH_QUEUES_MAX, .used = queues, .kinds = {[USAGE_QUEUES] = queues}};
-    for (unsigned i = 0; i < USAGE_LIMIT_COUNT; i++) {
+    for (unsigned i = 0; i < USAGE_LIMIT_DISK; i++) {
         struct limit_usage *limit = &report.limits[i];
         if (i < USAGE_MEASURE_COUNT) {
             limit->max = usage.limit[i];
@@ -103,6 +126,7 @@ struct usage_report fsm_usage_report(const struct fsm *fsm)
         }
         limit->needed = needed(fsm, limit, i == USAGE_STATE_BYTES ? limit->max / 16 : 0);
     }
+    report.limits[USAGE_LIMIT_DISK] = disk_usage(fsm, &report);
     return report;
 }
 

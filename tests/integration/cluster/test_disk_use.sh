@@ -120,6 +120,9 @@ quietly mount --mkdir -t tmpfs -o size=14m tmpfs "$scratch/volume"
 kept=$scratch/volume/backups
 earlier 2001 2002 2003
 night 0 2002 2003 new
+rm -r "$kept"
+quietly "$kathikon" cluster backup "$scratch/volume/manual"
+contains "$scratch/said" warning && fail 'a manual backup to a separate volume warns'
 umount "$scratch/volume"
 stop large
 passed 'a separate volume needs no reserve'
@@ -130,5 +133,28 @@ earlier 2001
 leave_free 30
 night 1 2001
 [[ $(metric backup_time_seconds) =~ ^[0.]+$ ]] || fail 'a skipped backup silences the alert'
-stop empty
 passed 'the node does not count a skipped backup'
+
+quietly "$kathikon" cluster backup "$disk/manual"
+expect_text "$scratch/said" 'warning: the backup leaves only'
+stop empty
+passed "a manual backup that takes the node's reserve succeeds with a warning"
+
+# ---- Warnings ----
+warns() { "$kathikon" "${@:2}" >"$scratch/out" 2>&1 && contains "$scratch/out" "$1"; } # TEXT COMMAND...
+start full
+for _ in {1..20}; do head -c 900000 /dev/urandom | "$kathikon" enqueue w --args-file - >/dev/null || fail 'cannot enqueue'; done
+quietly "$kathikon" cluster snapshot
+warns warning stats && fail "a nearly empty disk causes a warning: $(cat "$scratch/out")"
+
+# The node may still free log segments, so every attempt fills the disk again.
+warns_if_full() {
+  fallocate -l $(($(df -B1 --output=avail "$disk" | tail -n 1) - mib)) "$(mktemp -p "$disk")" 2>/dev/null
+  warns "$@"
+}
+within 30 warns_if_full 'of the disk limit is needed' stats || fail "stats omits the disk limit: $(cat "$scratch/out")"
+within 30 warns_if_full 'node 1 rejects new jobs' stats || fail 'stats omits the full disk'
+within 30 warns_if_full 'node 1 rejects new jobs' cluster status || fail 'cluster status omits the full disk'
+node_stop full 1 KILL
+umount "$disk"
+passed 'both commands warn about a full disk'

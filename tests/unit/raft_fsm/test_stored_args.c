@@ -333,6 +333,46 @@ TEST(history_keeps_a_share_of_a_disk)
     assert_int_equal(evict(), 1);
 }
 
+static void run_with_timed_key(uint64_t n)
+{
+    struct job_spec spec = fx_spec(n);
+    struct buffer unique;
+    buffer_init(&unique, 1024);
+    job_unique_put(&unique, &(struct job_unique){.until = KTH_UNIQUE_SPAN,
+                                                 .span_ms = 86400000,
+                                                 .key = args_of(n, 1 + n / 26)});
+    spec.options = buffer_slice(&unique);
+    spec.args = args_of(n, 1000);
+    assert_int_equal(fx_enqueue_spec(fx, &spec), KTH_OK);
+    assert_int_equal(fx_complete(fx, n, fx_claim_one(fx, 1, n)), KTH_OK);
+    buffer_release(&unique);
+}
+
+TEST(the_disk_usage_is_high_before_a_pinned_job_is_given_up)
+{
+    static const struct {
+        uint64_t payload_max, state_capacity, payload_capacity;
+    } cases[] = {{LIMIT_BYTES, 0, 100000}, {90000, 1u << 30, 100000}, {0, 200000, 1u << 30}};
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        (void)teardown(NULL);
+        start_at(FEATURE_RETENTION_CLASSES);
+        assert_int_equal(set_limit(cases[i].payload_max), KTH_OK);
+        assert_int_equal(set_disk_space(cases[i].state_capacity, cases[i].payload_capacity),
+                         KTH_OK);
+        unsigned warnings = 0;
+        for (uint64_t n = 1; fsm_usage(fx->fsm).evicted.pinned_jobs == 0; n++) {
+            const struct usage_report report = fsm_usage_report(fx->fsm);
+            warnings += usage_is_high(&report.limits[USAGE_LIMIT_DISK]);
+            assert_in_range(n, 1, 100);
+            (void)fx_open(fx, 1);
+            run_with_timed_key(n);
+            fx_pass(fx, KTH_COMPLETED_MS_MIN);
+            (void)evict();
+        }
+        assert_in_range(warnings, 3, 6);
+    }
+}
+
 TEST(short_disks_evict_the_oldest_jobs_but_reject_none)
 {
     assert_int_equal(set_disk_space(0, 4000), KTH_ERR_VERSION);
