@@ -2384,7 +2384,7 @@ paths:
                 additionalProperties: false
                 required: [before, level]
                 properties: {before: {type: integer}, level: {type: integer}}
-              example: {before: 5, level: 5}
+              example: {before: 6, level: 6}
         default: {$ref: '#/components/responses/Problem'}
   /v1/nodes/{id}:
     parameters: [{$ref: '#/components/parameters/NodeId'}]

@@ -40,7 +40,7 @@ ADD_TOKEN = ("POST", "/v1/users/ci/tokens", {"hash": "3cf2af6792d3f193a23b04f66d
 BEFORE = {"deleteBatch": ("POST", f"/v1/batches/{BATCH}/close", None), "deleteToken": ADD_TOKEN, "login": ADD_TOKEN,
           **dict.fromkeys(("showCause", "listCauses"), ("POST", "/v1/queues/mail/pause", None))}
 # Their answers have more than the example: what other tests made, or what is too long for one.
-KEYS = ("showHistory", "listTasks", "listBefore", "listSessionQueues")  # they have the same keys, and whatever figures there are
+KEYS = ("showHistory", "listTasks", "listBefore", "listSessionQueues", "showUsage")  # they have the same keys, and whatever figures there are
 LONGER = ("listQueues", "listSessions", "listSchedules", "listBatches", "listUsers", "listRoutes")
 
 
