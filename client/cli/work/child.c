@@ -18,7 +18,6 @@
 #include "client/lib/core/spawn.h"
 #include "raft_fsm/base/limits.h"
 #include "raft_fsm/base/text.h"
-#include "rpc/client/os.h"
 
 #define SETTINGS     7
 #define SETTING_SIZE (KTH_WORKER_NAME_MAX + 32)
@@ -112,7 +111,7 @@ static bool start(struct child *child, const char *command, char *const *crash_r
             .environment = environment,
             .standard = {ends[1], ends[3], ends[5]},
             .socket = ends[7],
-            .lease_ms = child->job->lease_ms,
+            .lease_until_ms = child->lease_until_ms,
         });
     }
     int error = errno;
@@ -129,12 +128,13 @@ static bool start(struct child *child, const char *command, char *const *crash_r
 }
 
 struct child *child_start(const char *command, char *const *crash_report,
-                          const struct kth_claimed *job)
+                          const struct kth_claimed *job, uint64_t lease_until_ms)
 {
     struct child *child = malloc(sizeof *child);
     if (child == NULL) return NULL;
     memset(child, 0, offsetof(struct child, result));
     child->job = job;
+    child->lease_until_ms = lease_until_ms;
     if (start(child, command, crash_report)) return child;
     int error = errno;
     child_free(child);
@@ -228,7 +228,8 @@ static void read_exit_status(struct child *child)
            (errno == EINTR || errno == ECONNRESET)) {
         /* Retry. */
     }
-    if (message.event != WATCHDOG_ENDED) {
+    child->has_expired = message.event == WATCHDOG_EXPIRED;
+    if (message.event != WATCHDOG_ENDED && !child->has_expired) {
         (void)kill(-child->pid, SIGKILL);
         message.value = W_EXITCODE(0, SIGKILL);
     }
@@ -239,18 +240,11 @@ static void read_exit_status(struct child *child)
 
 void child_signal(const struct child *child, int number)
 {
-    (void)send(child->watchdog, &number, sizeof number, MSG_NOSIGNAL);
+    const struct watchdog_request request = {child->lease_until_ms, number};
+    (void)send(child->watchdog, &request, sizeof request, MSG_NOSIGNAL);
 }
 
-static void send_heartbeat(struct child *child)
-{
-    uint64_t now_ms = os_now_ms();
-    if (now_ms < child->heartbeat_at_ms + child->job->lease_ms / 4) return;
-    child->heartbeat_at_ms = now_ms;
-    child_signal(child, 0);
-}
-
-bool child_serve(struct child *child, int ms)
+bool child_serve(struct child *child, uint64_t lease_until_ms, int ms)
 {
     struct pollfd polled[] = {
         {.fd = child->in, .events = POLLOUT},
@@ -258,7 +252,10 @@ bool child_serve(struct child *child, int ms)
         {.fd = child->err, .events = POLLIN},
         {.fd = child->watchdog, .events = POLLIN},
     };
-    send_heartbeat(child);
+    if (lease_until_ms != child->lease_until_ms) {
+        child->lease_until_ms = lease_until_ms;
+        child_signal(child, 0);
+    }
     if (poll(polled, 4, ms) <= 0) return false;
     if (polled[0].revents != 0) feed(child);
     if (polled[1].revents != 0) (void)read_output(child, &child->out, CHILD_PIECE);

@@ -23,13 +23,14 @@ struct child {
     int in;
     int out;
     int err;
-    int wait_status;          /* The waitpid() status, once the command has exited. */
-    uint64_t heartbeat_at_ms; /* When the last heartbeat was sent to the watchdog. */
+    int wait_status;         /* The waitpid() status, once the command has exited. */
+    uint64_t lease_until_ms; /* The end of the lease, as the watchdog knows it. */
     size_t args_sent;
     size_t result_size;
     size_t errors_size;
     bool result_cut; /* The output was truncated. */
     bool errors_cut;
+    bool has_expired; /* The watchdog killed the command at the end of the lease. */
     char result[CHILD_RESULT_MAX];
     char errors[CHILD_ERRORS_MAX];
     char piece[CHILD_PIECE]; /* Read buffer. */
@@ -38,15 +39,14 @@ struct child {
 /* Runs @command with /bin/sh -c. The caller owns @job and must keep it alive. For @crash_report,
  * see struct watchdog_options. Returns NULL and sets errno on failure. */
 struct child *child_start(const char *command, char *const *crash_report,
-                          const struct kth_claimed *job);
+                          const struct kth_claimed *job, uint64_t lease_until_ms);
 
 /* Transfers pending input and output, waiting at most @ms. Returns true once the command and its
  * descendants have exited and the output has been read.
  *
- * Each call also serves as a heartbeat: the watchdog kills the command if there is no call for a
- * whole lease period. Call this only while the job's lease is valid, or after sending the command a
- * signal to stop it. */
-bool child_serve(struct child *child, int ms);
+ * @lease_until_ms is the current end of the lease, on the clock of os_now_ms(). The watchdog kills
+ * the command then, even if the worker is frozen. */
+bool child_serve(struct child *child, uint64_t lease_until_ms, int ms);
 
 /* Sends a signal to every process in the command's session. */
 void child_signal(const struct child *child, int number);

@@ -151,7 +151,7 @@ static enum ending serve(struct work *work, const struct kth_task *task, struct 
 {
     int sent_signal = 0;
     enum ending ending = BY_ITSELF;
-    while (!child_serve(child, POLL_MS)) {
+    while (!child_serve(child, atomic_load(&task->lease_until_ms), POLL_MS)) {
         int due = signal_due(work, task);
         if (kth_task_grace_ms(task) != UINT32_MAX) print_shutdown_notice(work);
         if (due == 0 || due == sent_signal || sent_signal == SIGKILL) continue;
@@ -163,9 +163,7 @@ static enum ending serve(struct work *work, const struct kth_task *task, struct 
         child_signal(child, due);
         sent_signal = due;
     }
-    /* The watchdog kills the command if the worker is frozen for a whole lease. */
-    bool was_killed = WIFSIGNALED(child->wait_status) && WTERMSIG(child->wait_status) == SIGKILL;
-    return ending == BY_ITSELF && was_killed && kth_task_lost(task) ? LEASE_GONE : ending;
+    return ending == BY_ITSELF && child->has_expired ? LEASE_GONE : ending;
 }
 
 static void complete(struct kth_task *task, const struct child *child)
@@ -206,7 +204,8 @@ static void fail(struct kth_task *task, const struct child *child)
 static void run_job(struct kth_task *task, void *data)
 {
     struct work *work = data;
-    struct child *child = child_start(work->command, work->crash_report, kth_task_job(task));
+    struct child *child = child_start(work->command, work->crash_report, kth_task_job(task),
+                                      atomic_load(&task->lease_until_ms));
     if (child == NULL) {
         char message[128];
         char why[64];
@@ -222,6 +221,8 @@ static void run_job(struct kth_task *task, void *data)
     enum ending ending = serve(work, task, child);
     (void)atomic_fetch_sub(&work->running, 1);
     if (ending == LEASE_GONE) {
+        /* The worker may have been frozen before it could pass a renewal on to the watchdog. */
+        if (!kth_task_lost(task)) kth_task_release(task);
         print_job_message(
             child->job,
             "the lease was lost, so the command was killed; another worker may run the job again");

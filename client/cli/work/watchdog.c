@@ -17,6 +17,8 @@
 
 #define SOCKET     3
 #define ROUNDS_MAX 2000 /* How many times to wait 1 ms for killed processes to exit. */
+/* How long the watchdog waits after the end of a lease for the worker to pass on a late renewal. */
+#define RENEWAL_DELAY_MS 250u
 
 static void send_message(enum watchdog_event event, int value)
 {
@@ -152,28 +154,29 @@ static int left_ms(uint64_t until_ms)
     return now_ms < until_ms ? (int)(until_ms - now_ms) : 0;
 }
 
-/* Forwards the worker's signals to the command @pid. Returns true when the command exits, or when
- * the worker has sent no heartbeat for @lease_ms. Returns false if the worker has died. */
-static bool wait_end(pid_t pid, int children, uint32_t lease_ms, int *wait_status_out)
+/* Forwards the worker's signals to the command @pid. Returns true and sets *@end_out when the
+ * command exits or its lease ends. Returns false if the worker has died. */
+static bool wait_end(pid_t pid, int children, uint64_t until_ms, struct watchdog_message *end_out)
 {
-    uint64_t until_ms = os_now_ms() + lease_ms;
+    int wait_status = 0;
     struct pollfd polled[] = {{.fd = SOCKET, .events = POLLIN}, {.fd = children, .events = POLLIN}};
-    while (!has_ended(pid, wait_status_out)) {
+    while (!has_ended(pid, &wait_status)) {
         struct signalfd_siginfo child;
-        int number = 0;
-        int ready = poll(polled, 2, left_ms(until_ms));
+        struct watchdog_request request;
+        int ready = poll(polled, 2, left_ms(until_ms + RENEWAL_DELAY_MS));
         if (ready == 0) {
-            *wait_status_out = W_EXITCODE(0, SIGKILL);
+            *end_out = (struct watchdog_message){WATCHDOG_EXPIRED, W_EXITCODE(0, SIGKILL)};
             return true;
         }
         (void)!read(children, &child, sizeof child);
         if (ready < 0 || polled[0].revents == 0) continue;
-        if (recv(SOCKET, &number, sizeof number, 0) != (ssize_t)sizeof number) return false;
-        until_ms = os_now_ms() + lease_ms;
-        if (number == 0) continue;
-        if (number == SIGKILL) (void)kill(-pid, SIGKILL);
-        (void)signal_session(pid, number);
+        if (recv(SOCKET, &request, sizeof request, 0) != (ssize_t)sizeof request) return false;
+        until_ms = request.lease_until_ms;
+        if (request.signal == 0) continue;
+        if (request.signal == SIGKILL) (void)kill(-pid, SIGKILL);
+        (void)signal_session(pid, (int)request.signal);
     }
+    *end_out = (struct watchdog_message){WATCHDOG_ENDED, wait_status};
     return true;
 }
 
@@ -190,7 +193,7 @@ void watchdog_set_name(void)
 _Noreturn void watchdog_run(const struct watchdog_options *options)
 {
     sigset_t child;
-    int wait_status = 0;
+    struct watchdog_message end = {.event = 0};
     watchdog_set_name();
     (void)prctl(PR_SET_CHILD_SUBREAPER, 1);
     (void)setsid();
@@ -208,10 +211,10 @@ _Noreturn void watchdog_run(const struct watchdog_options *options)
         (void)close(i);
     }
     send_message(WATCHDOG_STARTED, pid);
-    bool ended = wait_end(pid, children, options->lease_ms, &wait_status);
+    bool ended = wait_end(pid, children, options->lease_until_ms, &end);
     end_session(pid);
     if (ended) {
-        send_message(WATCHDOG_ENDED, wait_status);
+        send_message((enum watchdog_event)end.event, end.value);
     } else {
         (void)execve("/proc/self/exe", options->crash_report, options->environment);
     }

@@ -21,11 +21,18 @@ enum watchdog_event {
     /* Every process in the command's session has exited. The value is the command's waitpid()
      * status. */
     WATCHDOG_ENDED,
+    WATCHDOG_EXPIRED, /* Like WATCHDOG_ENDED, but the command was killed because its lease ended. */
 };
 
 struct watchdog_message {
     int event;
     int value;
+};
+
+/* A packet from the worker to the watchdog. */
+struct watchdog_request {
+    uint64_t lease_until_ms; /* When the lease ends, on the clock of os_now_ms(). */
+    int64_t signal;          /* The signal to forward, or 0. */
 };
 
 struct watchdog_options {
@@ -37,12 +44,11 @@ struct watchdog_options {
     char **environment;
     /* Descriptors for the command's stdin, stdout and stderr. Each must be greater than 2. */
     int standard[3];
-    /* A packet socket to the worker. The descriptor must be greater than 2. Each incoming packet is
-     * an int: a signal to forward, or 0 as a heartbeat. The watchdog kills the command if the
-     * socket closes. It also kills the command if no packet arrives for a whole lease period,
-     * because another worker may have claimed the job by then. */
+    /* A packet socket to the worker. The descriptor must be greater than 2. The watchdog kills the
+     * command if the socket closes. It also kills the command when the lease ends, because another
+     * worker can then claim the job. */
     int socket;
-    uint32_t lease_ms;
+    uint64_t lease_until_ms;
 };
 
 /* Runs the watchdog. Call this in a child that was forked with all signals blocked. It uses only

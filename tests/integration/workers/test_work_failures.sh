@@ -106,7 +106,6 @@ start_worker --exec "$long" --queue stopped
 within 20 sleepers 3 || fail 'the command does not run'
 kill -STOP "$node" "$worker"
 within 10 sleepers 0 || fail 'the command of a worker that was stopped outlives its lease'
-sleep $((2 * factor)) # The worker's last heartbeat can be newer than its last message to the watchdog.
 kill -CONT "$worker"
 within 10 contains "$scratch/worker" "job $job: the lease was lost" || fail "the job is not requeued: $(cat "$scratch/worker")"
 kill -CONT "$node"
