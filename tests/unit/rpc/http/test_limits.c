@@ -63,6 +63,33 @@ TEST(nobody_who_waits_makes_room)
     }
 }
 
+static unsigned uploads;
+
+static bool uploads_have_begun(void)
+{
+    return owner.requests == uploads;
+}
+
+TEST(stalled_request_bodies_do_not_keep_a_new_client_out)
+{
+    const struct http_limits limits = {.connections = 3, .min_rate_ms = UINT32_MAX};
+    struct guest *guests[3];
+    owner_start(&limits, NULL);
+    open_all(guests, 3);
+    for (unsigned i = 0; i < 3; i++) {
+        guest_say(guests[i], i == 0 ? "POST /stream" : "POST /take");
+        guest_say(guests[i], HEAD "Content-Length: 2\r\n\r\na");
+        uploads = i + 1;
+        guest_until(uploads_have_begun);
+    }
+    expect(guest_ask("GET /urgent" HEAD "\r\n"), 200, "now");
+    guest_hear_end(guests[1]);
+    for (unsigned i = 0; i < 3; i += 2) {
+        guest_say(guests[i], "b");
+        expect(guest_hear(guests[i]), 200, NULL);
+    }
+}
+
 TEST(only_so_many_may_wait)
 {
     const struct http_limits limits = {.waiting = 3};
