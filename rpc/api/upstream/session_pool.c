@@ -39,17 +39,25 @@ static void on_renewed(struct call *call)
     struct lease_session *session = pool->renewed;
     node_conn_finished(&pool->renewal);
     pool->renewed = NULL;
-    /* A failed renewal is retried on the next tick. If the user has lost permission to claim, the
+    /* A failed renewal is retried on a later tick. If the user has lost permission to claim, the
      * session is dropped. */
     if (call->status == KTH_OK) session->opened_ms = os_now_ms();
-    ring_add(&pool->free, &session->link);
+    /* The session returns to its place. At the tail, a claim would take it, and no session of a
+     * busy pool would ever be unused for a week. */
+    struct ring *later = pool->free.next;
+    while (later != &pool->free &&
+           RING_OWNER(later, struct lease_session, link)->used_ms < session->used_ms) {
+        later = later->next;
+    }
+    ring_add(later, &session->link);
     if (call->status == KTH_ERR_REFUSED) forget(pool, session);
 }
 
-/* Returns the first session that has not been renewed for an hour, or NULL. Also drops the sessions
- * that have been unused for a week. */
+/* Returns a session that has not been renewed for an hour, or NULL. Such sessions take turns. Also
+ * drops the sessions that have been unused for a week. */
 static struct lease_session *find_due(struct session_pool *pool, uint64_t now_ms)
 {
+    struct lease_session *due = NULL;
     struct ring *next = NULL;
     for (struct ring *at = pool->free.next; at != &pool->free; at = next) {
         struct lease_session *session = RING_OWNER(at, struct lease_session, link);
@@ -57,10 +65,10 @@ static struct lease_session *find_due(struct session_pool *pool, uint64_t now_ms
         if (now_ms - session->used_ms > FORGET_MS) {
             forget(pool, session);
         } else if (now_ms - session->opened_ms > RENEW_MS) {
-            return session;
+            if (due == NULL || session->tried_ms < due->tried_ms) due = session;
         }
     }
-    return NULL;
+    return due;
 }
 
 void session_pool_tick(struct session_pool *pool)
@@ -79,6 +87,7 @@ void session_pool_tick(struct session_pool *pool)
     call->deadline_ms = os_now_ms() + TIMEOUT_MS;
     if (!node_conn_submit(pool->node_conn, &pool->renewal, false)) return;
     ring_remove(&session->link);
+    session->tried_ms = os_now_ms();
     pool->renewed = session;
 }
 

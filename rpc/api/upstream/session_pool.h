@@ -21,6 +21,7 @@ struct lease_session {
     struct kth_id id;
     uint64_t number;    /* The number of the last successful claim. */
     uint64_t opened_ms; /* os_now_ms() of the last renewal, or 0 if it must be opened. */
+    uint64_t tried_ms;  /* When the pool last tried to renew the session, or 0. */
     uint64_t used_ms;
     /* The session has reached its lease limit and is not used until this time. */
     uint64_t full_until_ms;

@@ -135,6 +135,30 @@ TEST(a_session_renewal_does_not_use_the_address_of_a_client)
     api_client_unref(client);
 }
 
+TEST(a_renewal_does_not_change_which_session_the_next_claim_takes)
+{
+    struct api_client *client = come(1);
+    struct session_pool *pool = &client->leases;
+    struct lease_session *idle = session_pool_take(pool);
+    struct lease_session *busy = session_pool_take(pool);
+    idle->opened_ms = busy->opened_ms = os_now_ms() - 2 * 60 * 60 * 1000;
+    session_pool_give_back(pool, idle);
+    session_pool_give_back(pool, busy);
+    idle->used_ms--;
+    for (int i = 0; i < 3; i++) { /* The first renewal fails, which must not block the second. */
+        session_pool_tick(pool);
+        assert_ptr_equal(pool->renewed, i == 1 ? busy : idle);
+        struct node_conn_channel *channel = pool->renewal.channel;
+        node_conn_cancel(&pool->renewal); /* The test responds instead of a node. */
+        pool->renewal.channel = channel;
+        pool->renewal.call.status = i == 0 ? KTH_ERR_LIMIT : KTH_OK;
+        pool->renewal.call.done(&pool->renewal.call);
+        assert_ptr_equal(session_pool_take(pool), busy);
+        session_pool_give_back(pool, busy);
+    }
+    api_client_unref(client);
+}
+
 /* A client with jobs in a session is kept until another client needs its slot. */
 TEST(who_was_away_for_the_longest_time_makes_room)
 {
