@@ -337,7 +337,7 @@ bool connection_accept(struct server *server, int fd, enum kth_status rejection)
     struct stream_options stream_options = stream_options_of(&server->options);
     stream_adopt(&connection->stream, &server->group, &stream_options, fd);
     clock_arm(connection, server->options.hello_ms);
-    if (rejection != KTH_OK) connection_reject(connection, rejection, NULL);
+    if (rejection != KTH_OK) connection_reject_quietly(connection, rejection, NULL);
     return true;
 }
 

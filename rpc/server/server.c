@@ -15,6 +15,8 @@
 /* Limit on connections that are open only so that they can receive a rejection. */
 #define REJECTING_MAX 64u
 
+#define QUIET_MS 60000u /* The interval between log lines about a full port. */
+
 /* ---- Closing ---- */
 
 static void on_base_closed(struct server *server)
@@ -172,6 +174,10 @@ static void on_connection(void *context, int fd)
     if (server->stats.connections >= server->options.connections_max ||
         server_memory_short(server)) {
         rejection = KTH_ERR_OVERLOADED;
+    }
+    uint64_t now_ms = uv_now(server->options.loop);
+    if (rejection != KTH_OK && now_ms >= server->quiet_until_ms) {
+        server->quiet_until_ms = now_ms + QUIET_MS;
         server_log_event(server, 1, "event=client_refused connections=%u buffer_bytes=%llu",
                          server->stats.connections, (unsigned long long)server->memory);
     }

@@ -229,10 +229,21 @@ TEST_WITH(one_connection_too_many_is_told_so, rig_setup, rig_teardown)
     expect_service();
 }
 
+static unsigned logged_rejections;
+
+static void count_rejection(void *context, int level, const char *text)
+{
+    (void)context;
+    (void)level;
+    if (strstr(text, "event=client_refused") != NULL) logged_rejections++;
+}
+
 /* Far more than are told why: they are closed without words, and the port stays open. */
 TEST_WITH(a_flood_of_connections_does_not_close_the_port, rig_setup, rig_teardown)
 {
     enum { FLOOD = 200 };
+    uint64_t begin_ms = rig_now_ms();
+    node->options.on_note = count_rejection;
     node->options.connections_max = 1;
     rig_start(0);
     static struct client *flood[FLOOD];
@@ -246,6 +257,7 @@ TEST_WITH(a_flood_of_connections_does_not_close_the_port, rig_setup, rig_teardow
         client_close(flood[i]);
     server_stats(node->server, &stats);
     assert_int_equal(stats.refused, FLOOD);
+    assert_in_range(logged_rejections, 1, 2 + (rig_now_ms() - begin_ms) / 60000);
     assert_int_equal(stats.connections, 1);
     client_close(client);
     RIG_WAIT(connections() == 0);
