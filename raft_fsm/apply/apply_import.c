@@ -8,10 +8,12 @@
 #include "raft_fsm/base/cluster_id.h"
 #include "raft_fsm/base/memory.h"
 #include "raft_fsm/command/job_compare.h"
+#include "raft_fsm/command/job_label.h"
 #include "raft_fsm/command/job_options.h"
 #include "raft_fsm/command/job_rules.h"
 #include "raft_fsm/command/layout.h"
 #include "raft_fsm/payload/stored_args.h"
+#include "raft_fsm/state/message/messages.h"
 #include "raft_fsm/state/retention.h"
 #include "raft_fsm/state/transition_dependency.h"
 #include "raft_fsm/state/transition_import.h"
@@ -108,12 +110,23 @@ static void add_error(struct arrival *arrival, const char *reason)
         .at_ms = arrival->now, .attempt = job->attempts, .reason = {reason, strlen(reason)}};
 }
 
+/* Returns the attempt limit of an executing job. A record does not say how its job was claimed, so
+ * a message gets the limit of an SQS receive. */
+static uint32_t attempt_limit(const struct fsm *fsm, const struct kth_job *job)
+{
+    if (!fsm_has(fsm, FEATURE_RECEIVE_LIMITS) || job->max_attempts != KTH_ATTEMPTS_DEFAULT ||
+        !job_options_are_message(slice_from(job->options))) {
+        return job->max_attempts;
+    }
+    return messages_receive_limit(fsm, queue_table_find(&fsm->queues, slice_from(job->queue)));
+}
+
 /* Ends the attempt of an executing job. The attempt counts, because its outcome is unknown. */
-static void end_attempt(struct arrival *arrival)
+static void end_attempt(const struct fsm *fsm, struct arrival *arrival)
 {
     struct kth_job *job = &arrival->export.job;
     if (job->attempts < UINT32_MAX) job->attempts++;
-    bool was_last = job->max_attempts != 0 && job->attempts >= job->max_attempts;
+    bool was_last = job->max_attempts != 0 && job->attempts >= attempt_limit(fsm, job);
     bool ends = was_last || job->cancel_requested;
     record(arrival, KTH_EVENT_SESSION_LOST, ends ? KTH_JOB_CANCELLED : KTH_JOB_AVAILABLE);
     add_error(arrival, IMPORT_ERROR_INTERRUPTED);
@@ -226,7 +239,7 @@ static bool adapt_state(const struct fsm *fsm, const struct merge *merge, uint8_
     if (job->inserted_at_ms == 0 || job->inserted_at_ms > arrival->now) {
         job->inserted_at_ms = arrival->now;
     }
-    if (job->state == KTH_JOB_EXECUTING) end_attempt(arrival);
+    if (job->state == KTH_JOB_EXECUTING) end_attempt(fsm, arrival);
     if (!is_finished(job) && merge->is_merge && merge->holds) cancel(arrival, IMPORT_HELD);
     if (!is_finished(job) && !link_dependencies(fsm, arrival)) {
         if (!merge->is_merge || (flags & IMPORT_HOLD_ORPHANS) == 0) return false;

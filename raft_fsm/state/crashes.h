@@ -7,8 +7,6 @@
 
 #include "raft_fsm/state/state.h"
 
-#define CRASH_POSTPONE_MS 1000u
-
 /* If @reason is the error of a crash, returns the error for a job that keeps crashing in that way.
  * Otherwise returns NULL. */
 const char *crash_final_reason(struct slice reason);
@@ -18,5 +16,8 @@ bool job_is_on_last_attempt(const struct fsm *fsm, const struct job *job);
 
 /* Returns true if the claimable suspect @job must not start in the session at slot @session now. */
 bool suspect_must_wait(const struct fsm *fsm, const struct job *job, uint32_t session);
+
+/* Returns the next delay of the postponed @job, which grows with the time that the job has waited. */
+uint64_t suspect_delay_ms(const struct fsm *fsm, const struct job *job);
 
 #endif

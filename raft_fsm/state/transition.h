@@ -77,7 +77,7 @@ void transition_release(struct fsm *fsm, uint32_t slot, enum job_end end);
 /* Moves a scheduled job to available, or makes a retryable job claimable. */
 void transition_due(struct fsm *fsm, uint32_t slot);
 
-/* Makes a claimable suspect retryable for CRASH_POSTPONE_MS. An ordered job holds its group meanwhile. */
+/* Makes a claimable suspect retryable for suspect_delay_ms(). An ordered job holds its group meanwhile. */
 void transition_postpone(struct fsm *fsm, uint32_t slot);
 
 /* Marks the job's dependency at index @place as satisfied. Once all dependencies are satisfied, the

@@ -608,7 +608,8 @@ static void apply_snooze(struct model *model, const struct command_snooze *snooz
         uint64_t who = job->session_no;
         model_lease_end(job, VERB_SNOOZE);
         if (!cancel) {
-            if (snooze->resets_attempts) job->view.attempts = job->crashes = 0;
+            job->crashes = 0;
+            if (snooze->resets_attempts) job->view.attempts = 0;
             job->view.scheduled_at_ms = model->wall_ms + snooze->delay_ms;
             job->view.available_at_ms = job->view.scheduled_at_ms;
         }

@@ -1,4 +1,5 @@
 /* model_crash.c - The model's rules for jobs that crash their workers. */
+#include "raft_fsm/queue/backoff.h"
 #include "tests/model/model_parts.h"
 
 bool model_is_crash(struct slice reason)
@@ -27,7 +28,8 @@ bool model_must_wait(const struct model *model, const struct model_job *job,
 {
     if (job->crashes < 2 || !model_has_process(session)) return false;
     uint64_t end_ms = model_retention_end_ms(model, job);
-    if ((end_ms != 0 ? end_ms : model_expiry_ms(job)) <= model->wall_ms + 5000) return false;
+    if (end_ms == 0 && model_expiry_ms(job) != UINT64_MAX) return false;
+    if (end_ms != 0 && end_ms <= model->wall_ms + 3600000) return false;
     bool has_waited = job->postponed_ms != 0 && job->postponed_ms + 600000 <= model->wall_ms;
     for (unsigned i = 0; i < model->job_count; i++) {
         const struct model_job *other = model->jobs[i];
@@ -52,7 +54,10 @@ void model_postpone(struct model *model, struct model_job *job)
     if (job->postponed_ms == 0) job->postponed_ms = model->wall_ms;
     job->holds = model_group_is_ordered(job);
     job->view.state = KTH_JOB_RETRYABLE;
-    job->view.available_at_ms = model->wall_ms + 1000;
+    uint64_t waited_ms = model->wall_ms - job->postponed_ms;
+    uint64_t growth_ms = waited_ms < 160000 ? waited_ms / 8 : 20000;
+    job->view.available_at_ms =
+        model->wall_ms + 1000 + backoff_spread_ms(growth_ms, &job->view.id, (uint32_t)waited_ms);
     job->due = false;
     job->order = ++model->order;
     if (model_is_grouped(job)) model_group_moved(model, job);

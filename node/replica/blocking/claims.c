@@ -137,6 +137,16 @@ static uint32_t count_copies(const struct replica *r, const struct command_claim
     return count;
 }
 
+/* Returns true if @claim may use up its budget on postponing suspects. As a waiter, such a claim is
+ * proposed again before it can time out, so it reaches the jobs behind the suspects. */
+static bool may_need_rounds(const struct replica *r, const struct command_claim *claim)
+{
+    for (uint16_t i = 0; i < claim->queue_count; i++) {
+        if (fsm_would_postpone(r->fsm, &claim->session, claim->queues[i])) return true;
+    }
+    return false;
+}
+
 enum kth_status claims_submit(struct replica *r, const struct command *command,
                               struct proposal *proposal)
 {
@@ -149,7 +159,8 @@ enum kth_status claims_submit(struct replica *r, const struct command *command,
     }
     bool now = find_job(r, claim) || is_settled(r, claim);
     uint32_t copies = count_copies(r, claim);
-    if (now && claim->wait_ms == 0 && copies == 0) {
+    if (now && claim->wait_ms == 0 && copies == 0 &&
+        (!may_need_rounds(r, claim) || waiters_is_full(&r->waiters))) {
         proposer_append(&r->proposer, command->bytes, proposal);
         return KTH_OK;
     }

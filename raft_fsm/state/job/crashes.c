@@ -1,5 +1,6 @@
 #include "raft_fsm/state/crashes.h"
 
+#include "raft_fsm/queue/backoff.h"
 #include "raft_fsm/state/group/group_turns.h"
 #include "raft_fsm/state/message/messages.h"
 #include "raft_fsm/state/transition.h"
@@ -7,8 +8,11 @@
 /* Containers can share a host name and a pid, so such a match delays a job only for this long. */
 #define HOST_MATCH_MS_MAX 600000u
 
-/* A job that expires this soon starts anyway, because no other claim may come in time. */
-#define EXPIRY_MARGIN_MS 5000u
+/* A message is not postponed this close to the end of its retention period. */
+#define RETENTION_MARGIN_MS 3600000u
+
+#define POSTPONE_MS_MIN        1000u
+#define POSTPONE_GROWTH_MS_MAX 20000u
 
 #define KEPT_CRASHING "; the job kept crashing its worker"
 
@@ -30,11 +34,21 @@ bool job_is_on_last_attempt(const struct fsm *fsm, const struct job *job)
     return attempt >= job->max_attempts || dead_letter_is_due(fsm, job, attempt);
 }
 
-static bool expires_soon(const struct fsm *fsm, const struct job *job)
+/* Returns true if @job could expire while the jobs that pass it keep the workers busy. */
+static bool may_expire(const struct fsm *fsm, const struct job *job)
 {
-    uint64_t soon_ms = fsm->core.wall_ms + EXPIRY_MARGIN_MS;
     uint64_t retained_ms = message_expiry_ms(fsm, job);
-    return retained_ms != 0 ? retained_ms <= soon_ms : job_has_expired(job, soon_ms);
+    if (retained_ms == 0) return (job->flags & JOB_FLAG_EXPIRES) != 0;
+    return retained_ms <= fsm->core.wall_ms + RETENTION_MARGIN_MS;
+}
+
+uint64_t suspect_delay_ms(const struct fsm *fsm, const struct job *job)
+{
+    uint64_t waited_ms = fsm->core.wall_ms - job->postponed_ms;
+    uint64_t growth_ms = waited_ms / 8;
+    if (growth_ms > POSTPONE_GROWTH_MS_MAX) growth_ms = POSTPONE_GROWTH_MS_MAX;
+    /* Without jitter, the suspects would be due together, and a process would run one per delay. */
+    return POSTPONE_MS_MIN + backoff_spread_ms(growth_ms, &job->id, (uint32_t)waited_ms);
 }
 
 bool suspect_must_wait(const struct fsm *fsm, const struct job *job, uint32_t session)
@@ -42,7 +56,7 @@ bool suspect_must_wait(const struct fsm *fsm, const struct job *job, uint32_t se
     const struct session *claimer = session_at(&fsm->sessions, session);
     bool has_waited =
         job_is_postponed(job) && fsm->core.wall_ms - job->postponed_ms >= HOST_MATCH_MS_MAX;
-    if ((has_waited && claimer->process == 0) || expires_soon(fsm, job)) return false;
+    if ((has_waited && claimer->process == 0) || may_expire(fsm, job)) return false;
     enum suspect_set set = job_is_on_last_attempt(fsm, job) ? SUSPECTS_ALL : SUSPECTS_ISOLATED;
     return session_table_process_holds(&fsm->sessions, claimer, set);
 }

@@ -124,9 +124,7 @@ static uint32_t attempt_limit(const struct fsm *fsm, const struct job *job)
         job->has_explicit_limit || !job_is_message(job)) {
         return job->max_attempts;
     }
-    uint32_t of_queue = queue_at(&fsm->queues, job->queue)->settings.max_attempts;
-    if (of_queue == 0) return KTH_ATTEMPTS_MAX;
-    return of_queue > job->max_attempts ? of_queue : job->max_attempts;
+    return messages_receive_limit(fsm, job->queue);
 }
 
 /* Updates the job's crash count, and its attempts unless the job may not have started. Returns the
@@ -222,6 +220,7 @@ void transition_snooze(struct fsm *fsm, uint32_t slot, uint64_t delay_ms, bool r
     if (job->state == KTH_JOB_SCHEDULED) {
         job->scheduled_ms = fsm->core.wall_ms + delay_ms;
         job->available_ms = job->scheduled_ms;
+        job->crashes = 0;
         if (resets_attempts) move_reset_attempts(job);
     }
     move_enter(fsm, slot, job);

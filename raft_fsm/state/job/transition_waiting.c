@@ -27,7 +27,7 @@ void transition_postpone(struct fsm *fsm, uint32_t slot)
     }
     move_set_flags(job, group_job_is_ordered(job) ? JOB_FLAG_HOLDS : 0);
     if (job->postponed_ms == 0) job->postponed_ms = fsm->core.wall_ms;
-    job->available_ms = fsm->core.wall_ms + CRASH_POSTPONE_MS;
+    job->available_ms = fsm->core.wall_ms + suspect_delay_ms(fsm, job);
     move_enter(fsm, slot, job);
 }
 

@@ -52,6 +52,13 @@ uint64_t message_expiry_ms(const struct fsm *fsm, const struct job *job)
     return message_sent_ms(job) + period_s * 1000;
 }
 
+uint32_t messages_receive_limit(const struct fsm *fsm, uint32_t queue)
+{
+    uint32_t limit = queue == SLOT_NONE ? 0 : queue_at(&fsm->queues, queue)->settings.max_attempts;
+    if (limit == 0) return KTH_ATTEMPTS_MAX;
+    return limit > KTH_ATTEMPTS_DEFAULT ? limit : KTH_ATTEMPTS_DEFAULT;
+}
+
 uint32_t messages_first_delayed(const struct fsm *fsm, const struct job *job)
 {
     uint32_t first = messages_of(fsm, job->queue)->delayed.first;

@@ -36,6 +36,10 @@ static inline bool fsm_job_has_expired(const struct fsm *fsm, const struct job *
                           : job_has_expired(job, fsm->core.wall_ms);
 }
 
+/* Returns the limit that replaces a message's default attempt limit in an SQS receive from @queue.
+ * @queue is SLOT_NONE for a queue that does not exist yet. */
+uint32_t messages_receive_limit(const struct fsm *fsm, uint32_t queue);
+
 /* Returns the oldest delayed FIFO message in the queue of @job, if @job is one too. Otherwise
  * returns SLOT_NONE. @job may be a new job that is in no list yet. */
 uint32_t messages_first_delayed(const struct fsm *fsm, const struct job *job);

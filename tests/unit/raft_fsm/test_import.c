@@ -228,6 +228,32 @@ TEST(a_running_attempt_counts_and_its_worker_is_fenced)
     assert_int_equal(fx_state(pair->new, 3), KTH_JOB_CANCELLED);
 }
 
+TEST(from_level_6_on_a_message_in_flight_has_no_default_limit)
+{
+    struct pair *pair = *state;
+    struct buffer options;
+    buffer_init(&options, KTH_OPTIONS_MAX);
+    job_option_put(&options, JOB_OPTION_META, slice_text("{\"sqs\":{\"sender\":\"a\"}}"));
+    (void)start(pair->old, 1);
+    struct job_export native = export_of(pair, 1);
+    native.job.attempts = KTH_ATTEMPTS_DEFAULT;
+    struct job_export message = native;
+    message.job.options = (struct kth_bytes){options.data, options.size};
+    message.job.id = fx_id(2);
+    assert_int_equal(import(pair, &message), IMPORT_LAST_ATTEMPT);
+
+    command_encode_level(fx_next(pair->new),
+                         &(struct command_level){.level = FEATURE_RECEIVE_LIMITS});
+    assert_int_equal(fx_apply(pair->new), KTH_OK);
+    assert_int_equal(import(pair, &native), IMPORT_LAST_ATTEMPT);
+    message.job.id = fx_id(3);
+    assert_int_equal(import(pair, &message), IMPORT_STORED);
+    message.job.id = fx_id(4);
+    message.job.max_attempts++;
+    assert_int_equal(import(pair, &message), IMPORT_LAST_ATTEMPT);
+    buffer_release(&options);
+}
+
 TEST(a_unique_key_neither_keeps_a_job_out_nor_replaces_its_holder)
 {
     struct pair *pair = *state;

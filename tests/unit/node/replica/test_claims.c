@@ -75,6 +75,17 @@ TEST(a_delayed_copy_of_an_empty_claim_takes_no_job)
     assert_int_equal(done_claim(1, 2, "jobs").count, 1); /* A repeat still returns its jobs. */
 }
 
+TEST_WITH(below_level_6_an_old_claim_number_takes_a_job, NULL, cluster_end)
+{
+    struct cluster_options options;
+    cluster_options_init(&options, 3, 7);
+    options.replica.fsm.level_max = 5;
+    cluster_begin(&options);
+    (void)done_session(1);
+    poll_twice_then_enqueue();
+    assert_int_equal(done_claim(1, 1, "jobs").count, 1);
+}
+
 TEST(a_client_that_keeps_reusing_an_old_number_gets_jobs)
 {
     poll_twice_then_enqueue();
@@ -100,8 +111,8 @@ static void run_command(struct buffer *command)
     assert_int_equal(ask.result, KTH_OK);
 }
 
-/* Creates a job that has crashed twice, and whose last attempt is due in a second. */
-static void create_suspect(uint32_t job)
+/* Creates a job that has crashed twice, and whose last attempt is due in @delay_ms. */
+static void create_suspect(uint32_t job, uint64_t delay_ms)
 {
     struct buffer command;
     const struct job_spec spec = {.id = ask_id(job),
@@ -113,9 +124,9 @@ static void create_suspect(uint32_t job)
     run_command(&command);
     for (uint64_t i = 0; i < 2; i++) {
         const struct command_fail crash = {.id = spec.id,
-                                           .token = done_claim(job, i + 1, "jobs").token,
+                                           .token = done_claim(1, 2 * job + i, "jobs").token,
                                            .flags = FAIL_RETRY_IN,
-                                           .retry_in_ms = i * 1000,
+                                           .retry_in_ms = i * delay_ms,
                                            .reason = slice_text("the worker's process ended")};
         buffer_init(&command, KTH_COMMAND_BYTES_MAX);
         command_encode_fail(&command, &crash);
@@ -123,20 +134,39 @@ static void create_suspect(uint32_t job)
     }
 }
 
-TEST(a_worker_does_not_postpone_a_job_that_a_later_waiter_can_run)
+/* Opens session 9, whose process then runs the last attempt of a suspect. */
+static void start_busy_worker(void)
 {
-    struct ask busy;
-    struct ask idle;
     struct buffer command;
     buffer_init(&command, KTH_COMMAND_BYTES_MAX);
     command_encode_session_open(
         &command,
         &(struct command_session_open){.session = ask_id(9), .host = slice_text("busy"), .pid = 9});
     run_command(&command);
-    create_suspect(1);
+    create_suspect(1, 1000);
     cluster_run(cluster, 1100);
     assert_int_equal(done_claim(9, 1, "jobs").count, 1);
-    create_suspect(2);
+}
+
+TEST(a_claim_without_a_wait_reaches_the_job_behind_many_suspects)
+{
+    start_busy_worker();
+    for (uint32_t i = 0; i <= KTH_CLAIM_EXPIRIES_MAX; i++) {
+        create_suspect(2 + i, 10000);
+    }
+    cluster_run(cluster, 10100);
+    (void)done_enqueue(1000, "jobs");
+    assert_int_equal(done_claim(9, 2, "jobs").count, 1);
+    cluster_run(cluster, 1100);
+    assert_int_equal(done_claim(9, 3, "jobs").count, 0);
+}
+
+TEST(a_worker_does_not_postpone_a_job_that_a_later_waiter_can_run)
+{
+    struct ask busy;
+    struct ask idle;
+    start_busy_worker();
+    create_suspect(2, 1000);
     ask_claim(&busy, cluster, leader, 9, 2, 5000, "jobs");
     ask_claim(&idle, cluster, leader, 3, 1, 5000, "jobs");
     assert_true(ask_wait(&idle, 1500));
