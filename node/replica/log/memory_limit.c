@@ -21,6 +21,8 @@ uint64_t memory_limit_bytes(const struct replica *r)
 static bool fits(const struct replica *r, uint64_t state_bytes, uint64_t growth)
 {
     uint64_t limit = memory_limit_bytes(r);
+    /* Eviction follows only the agreed limit, so all records count toward a lower one. */
+    if (limit < fsm_state_max(r->fsm)) state_bytes = fsm_state_bytes(r->fsm);
     uint64_t used = state_bytes + r->proposer.growth;
     return used < limit && growth <= limit - used;
 }
