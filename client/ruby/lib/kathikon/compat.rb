@@ -14,6 +14,8 @@ module Kathikon
       rolled_back_progress: [:error, "the job will repeat its work, because a rollback undid its changes to %s. To keep the progress, call " \
                                      "retry_job instead of raising, or commit in perform instead of the around hook. KATHIKON_COMPAT=0.4 " \
                                      "commits such a run instead."],
+      kept_changes: [:warn, "the job's transaction was rolled back, but its exception handler's changes to %s stay. If those changes record " \
+                            "progress, make them in perform. KATHIKON_COMPAT=0.5 undoes them instead."],
       kept_step: [:warn, "the step %p was skipped, because an earlier run finished it. #{PAGE_ADVICE}."],
       dropped_step: [:error, "the step %p will run again, because the job has changed its arguments or its own state. To keep the step done, " \
                              "use Kathikon.step or mark it with external: true. KATHIKON_COMPAT=0.5 keeps all unmarked steps done instead."],

@@ -234,7 +234,47 @@ class RailsStepsTest < Minitest::Test
     assert_equal 1, @log.string.scan("keeps its checkpoint").size
   end
 
-  def test_a_rollback_also_undoes_the_exception_handlers_changes
+  def test_a_rollback_keeps_a_switch_to_a_fallback
+    BlockJob.handler = proc { self.arguments = [self.cursor = "backup"] }
+    { "" => %w[backup backup], "0.5" => ["primary", nil] }.each do |release, expected|
+      ENV["KATHIKON_COMPAT"] = release
+      Invoice.delete_all
+      seen = run_job("primary", around: TRANSACTION) do |name|
+        Invoice.create! && executions == 1 ? raise(BlockJob::Rescued, "HTTP 503") : [name, cursor]
+      end
+      assert_equal [expected, 1], [seen, Invoice.count]
+    end
+    assert_equal 1, @log.string.scan(/handler's changes.*stay.*KATHIKON_COMPAT=0.5/).size
+  end
+
+  def test_a_rollback_undoes_the_changes_of_a_handler_that_can_know_the_progress
+    error = BlockJob::Rescued
+    [[proc { (@row = 4) && raise(error) }, proc { @row }],
+     [proc { |done| (done << 4) && raise(error) }, proc { |done| done.pop }],
+     [proc { raise(error.new.tap { |one| one.instance_variable_set(:@row, 4) }) }, proc { $!.instance_variable_get(:@row) }],
+     [proc { raise(error, "3") }, proc { $!.message.to_i + 1 }],
+     [proc { raise(error, "ada") }, proc { $!.message }],
+     [proc { Invoice.create! && raise(error) }, proc { Invoice.count }]].each do |work, progress|
+      BlockJob.handler = proc { |done| self.cursor = instance_exec(done, &progress) }
+      assert_equal [nil], run_job([], around: TRANSACTION) { |done| executions == 1 ? instance_exec(done, &work) : [cursor] }
+    end
+  end
+
+  def test_a_fallback_allows_reading_a_record_but_not_changing_it
+    { :id.to_proc => true, ->(record) { record.id += 1 } => false }.each do |use, expected|
+      fallback = Kathikon::ActiveJobs::Fallback.new(job = BlockJob.new(Invoice.find(Invoice.create!.id)).tap(&:queue_name))
+      use.call(job.arguments.first)
+      assert_equal expected, fallback.handle(job, IOError.new) { fallback.independent?({}, { "cursor" => "backup" }) }
+    end
+  end
+
+  def test_a_job_ends_if_all_of_its_fallbacks_fail
+    runs, BlockJob.kathikon_options, BlockJob.handler = [], { max_attempts: 2 }, proc { self.cursor = executions }
+    assert_raises(Kathikon::JobFailed) { run_job(around: TRANSACTION) { (runs << cursor) && raise(BlockJob::Rescued) } }
+    assert_equal [nil, 1, 2, 2], runs
+  end
+
+  def test_a_rollback_also_undoes_the_exception_handlers_changes_after_progress
     [["", "provider", [1, 1]], ["", "page", [1, 1]], ["0.5", "provider", [1, 1]], ["0.4", "provider", [2, 2]]].each do |release, key, expected|
       ENV["KATHIKON_COMPAT"], BlockJob.handler = release, proc { |state| state[key] += 1 }
       Invoice.delete_all

@@ -23,7 +23,7 @@ class ActiveJobs(Jobs):
         """Omits the number of jobs where KATHIKON_COMPAT restores a job's effects, because the setting does not create successors."""
         with redirect_stdout(io.StringIO()) as output:
             super().report()
-        print(re.sub(r"(?m)^(transaction, (?:.*, retry_on|FallbackJob, row, fail): \w+) jobs=\d+", r"\1", output.getvalue()), end="")
+        print(re.sub(r"(?m)^(transaction, .*, retry_on: \w+) jobs=\d+", r"\1", output.getvalue()), end="")
 
 
 if not since("0.3.0"):

@@ -22,7 +22,7 @@ module Kathikon
         # Returns whether the job has changed its arguments or its own state. A library's continuation state does not count.
         def own?(before, after) = (progress(before, after) - CONTINUATION).any?
 
-        # Returns the job without its progress. An exception handler's changes are undone too, because they may record rolled-back work.
+        # Returns the job without its progress.
         def roll_back(before, after) = before.merge(after.slice(*BOOKKEEPING, *PLACEMENT))
 
         private
