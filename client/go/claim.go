@@ -100,10 +100,10 @@ func (e *engine) nextClaim(one *claim, cancel context.CancelFunc) (*claim, reque
 			e.changed.Broadcast()
 		}
 	}
-	wait := claimWait
+	wait := e.wait
 	if e.quiet {
 		wait = 0
-	} else if one.isExtra {
+	} else if one.isExtra || wait < extraClaimWait {
 		wait = extraClaimWait
 	}
 	one.cancel = cancel
@@ -142,7 +142,7 @@ func (e *engine) accept(jobs []jobRecord, count int, sent time.Time, starting *s
 	isLate := e.quiet
 	for i := range jobs {
 		running := newRunning(e.lifetime, jobs[i].info(), e)
-		running.claimSent = sent
+		running.claimSent, e.wait = sent, shortest(e.wait, running.lease()/2)
 		if e.held[running.Token] = running; i < count {
 			e.busy++
 			starting.Add(1)

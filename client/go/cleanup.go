@@ -8,8 +8,8 @@ import (
 type cleanupKey struct{}
 
 // CleanupStep is like [Step], but also runs after the job was cancelled, while its lease holds. Use it to
-// undo earlier steps, such as a payment. The context that do receives is never cancelled. The step does not
-// start after a shutdown has stopped the handler, because that job will run again.
+// undo earlier steps, such as a payment. The context that do receives is never cancelled, so set a timeout.
+// The step does not start after a shutdown has stopped the handler, because that job will run again.
 func CleanupStep[R any](ctx context.Context, name string, do func(context.Context) (R, error)) (R, error) {
 	return Step(context.WithValue(detached{ctx}, cleanupKey{}, true), name, do)
 }

@@ -59,6 +59,10 @@ type engine struct {
 	stopping        bool
 	forced          bool // skip the grace period
 	err             error
+
+	// The long-poll time is at most half of the shortest lease so far, because a lease is counted
+	// from the start of its poll.
+	wait time.Duration
 }
 
 func newEngine(ctx context.Context, w *Worker, c *coordinator, index int) *engine {
@@ -68,7 +72,7 @@ func newEngine(ctx context.Context, w *Worker, c *coordinator, index int) *engin
 	e.lifetime, e.cancelLifetime = context.WithCancel(detached{ctx})
 	e.shutdown, e.log = make(chan struct{}), guardLogger(w.Log)
 	e.changed = sync.NewCond(&e.mu)
-	e.prefetch.limit = w.Prefetch
+	e.prefetch.limit, e.wait = w.Prefetch, claimWait
 	e.bulkRoutes = map[string]*coalescer{
 		"complete": {client: w.client, path: "/v1/jobs/complete"},
 		"release":  {client: w.client, path: "/v1/jobs/release"},

@@ -46,9 +46,10 @@ export class Engine {
     this.stopClaiming();
   }
 
-  // Tells the watchdog why the process is about to exit, and which attempt is responsible, if any.
+  // Tells the watchdog which attempt is about to end the process, and why. If no attempt is known, the watchdog keeps its
+  // usual crash report, by which the cluster separates a poison job from the others.
   blame(attempt, error) {
-    this.keeper.tell({last: {job: attempt && attempt.id, reason: reasonOf(error)}});
+    if (attempt) this.keeper.tell({last: {job: attempt.id, reason: reasonOf(error)}});
   }
 
   // Shuts down all pools in parallel. The grace period ends early once `isForced()` holds.

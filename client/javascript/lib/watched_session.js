@@ -34,6 +34,7 @@ export class WatchedSession {
       if (this.workerNow() < at + lateMs) continue;
       this.limits.delete(token);
       this.fail(id, token, "time limit");
+      this.notify({timedOut: id});
     }
     if (now() >= this.controlPollAt) Object.assign(this, {isPollDue: true, controlPollAt: now() + controlPollMs, beatAt: 0});
     if (now() >= this.beatAt) this.beat();

@@ -28,7 +28,10 @@ struct client_session *worker_session(const struct kth_worker *worker)
 
 uint32_t worker_claim_wait_ms(const struct kth_worker *worker, const struct open_claim *claim)
 {
-    uint32_t wait_ms = claim->is_extra ? EXTRA_WAIT_MS : WORKER_WAIT_MS;
+    /* A lease is counted from the start of its poll, so the poll must not use up a short lease. */
+    uint32_t lease_ms = worker->lease_shortest_ms;
+    bool is_short = lease_ms != 0 && lease_ms < 2 * WORKER_WAIT_MS;
+    uint32_t wait_ms = claim->is_extra || is_short ? EXTRA_WAIT_MS : WORKER_WAIT_MS;
     uint64_t idle_ms = worker->end.idle_ms;
     return idle_ms != 0 && idle_ms < wait_ms ? (uint32_t)idle_ms : wait_ms;
 }

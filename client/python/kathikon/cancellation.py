@@ -8,6 +8,7 @@ from collections.abc import Callable, Coroutine, Generator
 from contextvars import ContextVar
 from typing import Any
 
+from . import compat
 from .errors import Stopped
 from .reason import chain
 
@@ -34,14 +35,18 @@ class Cancellation:
     def is_cleaning_up(self) -> bool:
         """Return whether the caller's next step is cleanup.
 
-        If a step raised the cancellation, the cleanup ends with the `except` or `finally` block. Otherwise, a loop that
-        catches each step's error would do all of the cancelled job's work.
+        A cleanup ends with its `except` or `finally` block, so that a cancelled job does not go on with its ordinary work.
+        For programs of release 0.4.0, it continues after the block, unless a step raised the cancellation.
         """
+        if (release := compat.release()) == "0.5":
+            return False
         if _is_handling_stop():
             return True
         task = _task()
-        has_received = _received.get(None) is self or (task is not None and task.cancelling() > 0)
-        return has_received and not self._is_from_step.get(task or threading.current_thread())
+        caller, has_received = task or threading.current_thread(), _received.get(None) is self
+        if release == "0.4":
+            return (has_received or (task is not None and task.cancelling() > 0)) and not self._is_from_step.get(caller)
+        return has_received and caller not in self._is_from_step  # a receiver has started the caller
 
 
 class Watched(Generator[Any, Any, Any]):

@@ -141,7 +141,6 @@ class Engine:
         left = self._jobs()
         for held in left:
             held.attempt._is_abandoned = True
-            held.log_failure(None)
         for pool in self.pools:
             pool.held.clear()
         for task in self._tasks:

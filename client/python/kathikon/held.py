@@ -33,7 +33,7 @@ class Progress:
 class ClaimedJob:
     """A job that this worker has claimed, identified by its lease token, which `on_first_progress` receives."""
 
-    failure: tuple[float, dict[str, Any]] | None = None  # the duration and the fields of a failure that is still to be logged
+    has_failed = False
 
     def __init__(self, job: dict[str, Any], requested_at: float, on_first_progress: Callable[[str], None]) -> None:
         self.token: str = job["token"]
@@ -65,18 +65,10 @@ class ClaimedJob:
         if verb == "complete":
             log.info("job %s (%s) done in %.2f s", attempt.id, attempt.worker, took)
         elif verb == "fail" and "confirm_cancel" not in fields:
-            self.failure = took, fields
+            self.has_failed = True
+            fate = "is discarded" if "permanent" in fields or attempt.attempt >= attempt.max_attempts else "may be retried"
+            log.warning("job %s (%s) failed after %.2f s, attempt %d of %d, and %s: %s", attempt.id, attempt.worker, took, attempt.attempt,
+                        attempt.max_attempts, fate, fields["reason"].partition("\n")[0] if attempt._is_error_logged else fields["reason"])
         else:
             what = {"fail": "was cancelled", "snooze": "was snoozed", "release": "was requeued"}[verb]
             log.info("job %s (%s) %s after %.2f s", attempt.id, attempt.worker, what, took)
-
-    def log_failure(self, state: str | None) -> None:
-        """Log a failure once the job's new state is known, because a cancellation can prevent the retry."""
-        if self.failure is None:
-            return
-        attempt, (took, fields) = self.attempt, self.failure
-        is_final = state == "discarded" or "permanent" in fields or attempt.attempt >= attempt.max_attempts
-        fate = "was cancelled" if state == "cancelled" else "is discarded" if is_final else "will be retried"
-        log.warning("job %s (%s) failed after %.2f s, attempt %d of %d, and %s: %s", attempt.id, attempt.worker, took, attempt.attempt,
-                    attempt.max_attempts, fate, fields["reason"].partition("\n")[0] if attempt._is_error_logged else fields["reason"])
-        self.failure = None

@@ -64,6 +64,7 @@ class WorkerPool:
         self.session_number = 0  # the session's number, or 0; a new number means a new session
         self._prefetches = prefetch > 0
         self._claims = Claims(self._prefetches)
+        self._wait = CLAIM_WAIT  # at most half of the shortest lease so far, because a lease is counted from the start of its poll
         self._single_claims = 0  # remaining claims that request only one job
         # Jobs that a heartbeat listed but that the worker does not hold. Maps each lease token to the sequence number
         # of the last claim that may still deliver the job.
@@ -190,7 +191,7 @@ class WorkerPool:
         fields = {"queues": self._plan.queues, "count": claim.count, "session": self._session, "number": claim.number}
         if claim.prefetch:
             fields["prefetch"] = claim.prefetch
-        wait = 0.0 if self._quiet else EXTRA_WAIT if claim.is_extra else CLAIM_WAIT
+        wait = 0.0 if self._quiet else EXTRA_WAIT if claim.is_extra else self._wait
         sent_at = time.monotonic()
         try:
             jobs = (await self._request("POST", "/v1/jobs/claim", fields, None if claim.is_retry else CLAIM_WAIT, wait))["jobs"]
@@ -237,6 +238,8 @@ class WorkerPool:
     def _take(self, job: dict[str, Any], sent_at: float) -> ClaimedJob:
         held = self.held[job["token"]] = ClaimedJob(job, sent_at, self._on_first_progress)
         held.attempt.is_worker_stopping = self._engine.is_stopping
+        if held.lease < 2 * self._wait:
+            self._wait = max(held.lease / 2, EXTRA_WAIT)
         if held.lease > self._ttl and not self._has_warned:
             self._has_warned = True
             warn_once(f"a job's lease is longer than the worker's session of {self._engine.ttl_ms} ms, so a network partition can end "
@@ -291,8 +294,8 @@ class WorkerPool:
     def _on_reported(self, token: str, state: str | None) -> None:
         if state is None:
             self._unreported[token] = time.monotonic()
-        if (held := self.held.get(token)) is not None and held.failure is not None:
-            held.log_failure(state)
+        if (held := self.held.get(token)) is not None and held.has_failed and state == "cancelled":
+            log.warning("job %s (%s) was cancelled", held.attempt.id, held.attempt.worker)
         if held is not None and held.error is not None:
             hook = partial(self._engine.on_discard, held.attempt, held.error) if state == "discarded" else None
             self.slots.free_after(hook, partial(self._forget, token))

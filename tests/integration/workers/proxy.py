@@ -11,7 +11,8 @@ completions pile up in the worker, and "reject rows", which delays a completion 
 response to one claim until the worker has used all claim numbers that the cluster's window allows. "late" delays a response.
 "silent" neither forwards a request nor responds to it. "drop job" hides the last job of the first claim, as if a delayed
 claim had taken that job. "short lease" tells the worker that its leases last two seconds, while the node keeps them for longer, as
-after an outage. "stale" tells the worker that the first lease lasts half a second, and delivers that lease later.
+after an outage. "stale" tells the worker that the first lease lasts half a second, and delivers that lease later. "end of poll" tells
+the worker that its leases last a second, and delivers them when the long poll ends. "medium lease" is a "short lease" of 8.7 seconds.
 
 With `trickle`, each claim gets at most one job, as if jobs arrived one by one. A worker then keeps several claims in flight.
 
@@ -50,6 +51,7 @@ IN_PLACE = {  # of the node's answer, which never gets the request
 # reach another test that has since got the same port.
 HOSTS = ipaddress.ip_network("127.1.0.0/16").hosts()
 DELAY_S = 0.1
+TOLD_LEASE_MS = {"end of poll": 1000, "short lease": 2000, "medium lease": 8700}
 NEEDED_MS = {"needs a second": 1000, "needs two seconds": 2000}
 REJECTED_ROWS = [
     {"type": "urn:kathikon:unavailable", "title": "no leader", "status": 503, "done": "no"},
@@ -70,6 +72,7 @@ class Proxy:
         self.rules = [dict(rule) for rule in rules]
         self.raw, self.trickle = raw, trickle
         self.answers = 0
+        self.heartbeats = 0  # those that were forwarded
         self.in_place = 0  # requests that the proxy has answered itself
         self.seen = set()  # "bulk completion", "rejected rows", "lease header" and "prefetched jobs", once they have passed through the proxy
         self.audit = ClaimAudit(self.seen)
@@ -180,6 +183,9 @@ class Proxy:
                     self.in_place += 1
                     writer.write(IN_PLACE[do])
                     continue
+                wait = re.search(rb"wait_ms\D+(\d+)", head + body) if do == "end of poll" else None
+                delay_ms = int(wait[1]) if wait else 0
+                self.heartbeats += b"/heartbeat" in head
                 node = node or await asyncio.open_connection("127.0.0.1", self.http_port)
                 head = re.sub(rb"(?im)^host: *[\d.]+", b"Host: 127.0.0.1", head)  # The node accepts only its own address.
                 head, body = await self._forward(node, head, body, do)
@@ -199,8 +205,9 @@ class Proxy:
                 if do == "drop job" and (jobs := json.loads(body).get("jobs")):
                     self.dropped = self.dropped or jobs[-1]["token"]
                     head, body = with_body(head, {"jobs": [job for job in jobs if job["token"] != self.dropped]})
-                if do == "short lease" and (jobs := json.loads(body).get("jobs")):
-                    head, body = with_body(head, {"jobs": [{**job, "lease_ms": 2000} for job in jobs]})
+                if do in TOLD_LEASE_MS and (jobs := json.loads(body).get("jobs")):
+                    head, body = with_body(head, {"jobs": [{**job, "lease_ms": TOLD_LEASE_MS[do]} for job in jobs]})
+                    await asyncio.sleep(delay_ms / 1000)
                 if do == "stale" and (jobs := json.loads(body).get("jobs")) and self.stale in (None, jobs[0]["token"]):
                     self.stale, jobs[0]["lease_ms"] = jobs[0]["token"], 500
                     head, body = with_body(head, {"jobs": jobs})

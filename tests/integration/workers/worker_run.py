@@ -98,8 +98,8 @@ class Run:
 
     async def enqueue(self, name):
         node, queue = self.place(name)
-        job = {"worker": name.partition("@")[0], "queue": queue, "args_text": self.row.get("args_text", "{}"), "max_attempts": 2,
-               "lease_ms": self.row.get("lease_ms", LEASE * 1000), **self.batch}
+        job = {"worker": name.partition("@")[0], "queue": queue, "args_text": self.row.get("args_text", "{}"),
+               "max_attempts": self.row.get("max_attempts", 2), "lease_ms": self.row.get("lease_ms", LEASE * 1000), **self.batch}
         return (await node.call("POST", "/v1/jobs", job))["id"]
 
     async def add(self, name):
@@ -190,6 +190,14 @@ class Run:
             sessions = (await self.node.call("GET", "/v1/sessions?limit=1000"))["sessions"]
             if (lifetimes := {row["ttl_ms"] for row in sessions if row["pid"] == worker.pid}) != {LEASE * 1000}:
                 raise AssertionError(f"the worker's sessions have the lifetimes {sorted(lifetimes)}")
+        elif step == "heartbeats pass":
+            wanted = proxy.heartbeats + 3
+
+            async def have_passed() -> bool:
+                return proxy.heartbeats >= wanted
+
+            if not await within(PATIENCE, have_passed):
+                raise AssertionError("the worker's heartbeats do not reach the node")
         elif step == "no claims":
             if not await within(PATIENCE, self.leaves_a_job):
                 raise AssertionError("the worker goes on claiming")

@@ -45,6 +45,7 @@ defmodule Kathikon.Engine do
   #
   # - session_number: the cluster's number for the session, or nil until the session is open
   # - single_claims: counts down the claims that request only one job
+  # - wait_ms_max: at most half of the shortest lease so far, because a lease is counted from the start of its poll
   # - lasts: keep running even if the cluster rejects the worker
   # - exit_reason: set when the worker should exit
   # - tasks: the linked processes, by purpose
@@ -62,7 +63,7 @@ defmodule Kathikon.Engine do
   # - stopping: an atomic flag that tells handlers that this worker is shutting down
   defstruct [:client, :who, :workers, :queues, :concurrency, :around, :grace_ms, :lasts, :session, :session_number] ++
               [:route, :stopping, :parent, :heartbeat_timer, :exit_reason, :prefetch, reporter: %Reporter{}] ++
-              [:optional, :servers, :compat, ttl_ms: @ttl_ms] ++
+              [:optional, :servers, :compat, ttl_ms: @ttl_ms, wait_ms_max: @wait_ms] ++
               [claims: %Claims{}, single_claims: 0, running: 0, step_due: false, wait_ms: @busy_wait_ms] ++
               [pause_ms: @pause_ms, refused_at: :first, pauses: false, quiet: false, poll_due: false] ++
               [tasks: %{}, held: %{}, untracked: %{}, unreported: %{}, trouble: %Trouble{}]
@@ -213,7 +214,7 @@ defmodule Kathikon.Engine do
   # jobs from a lost response. The worker keeps slots free for those jobs.
   defp claim(number, s) do
     %{count: count, extra: extra, overdue: overdue} = s.claims.open[number]
-    wait_ms = if s.quiet, do: 0, else: if(extra, do: @extra_wait_ms, else: s.wait_ms)
+    wait_ms = if s.quiet, do: 0, else: if(extra, do: @extra_wait_ms, else: min(s.wait_ms, s.wait_ms_max))
     hung_ms = if tl(s.client.nodes) == [], do: @hung_ms, else: 2 * @hung_ms
     timeout = if overdue, do: 2 * hung_ms, else: hung_ms
     body = %{queues: s.queues, count: count, session: s.session, number: number}
@@ -454,6 +455,7 @@ defmodule Kathikon.Engine do
       Logger.warning("kathikon: #{text}, because its session then expires; #{advice}")
     end
 
+    s = %{s | wait_ms_max: min(s.wait_ms_max, max(div(lease_ms, 2), @extra_wait_ms))}
     %{client: client, stopping: stopping, compat: compat} = s
     lease = %{engine: self(), client: client, token: token, batch: claimed["batch"], stopping: stopping, compat: compat}
     held = %{job: %{Job.from_response(claimed) | lease: lease}, name: name, trace: claimed["trace"], progress: nil}

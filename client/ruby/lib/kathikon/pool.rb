@@ -54,6 +54,7 @@ module Kathikon
       @held, @untracked, @unknown, @groups, @hung = {}, {}, {}, [], []
       @unreported = {} # by lease token: when a job ended without a stored outcome
       @single_claims, @every, @shutdown_probe = 0, HEARTBEAT_MAX, -> { @stopping }
+      @claim_wait = CLAIM_WAIT # at most half of the shortest lease so far, because a lease is counted from the start of its poll
       @leases = LeaseTimer.new(@held, ->(now) { engine.watchdog.ask(index, now) }) do |attempt, is_outage|
         attempt.abandoned = true unless is_outage # a hook must not commit
         stop_lost(attempt, "no node responded before the lease expired", presumed: true)
@@ -77,7 +78,7 @@ module Kathikon
       wait { @stopping }
       quiet
       drain
-      @lock.synchronize { @held.each_value { |attempt| attempt.abandoned = true }.values }.each { |attempt| attempt.log_failure&.call(nil) }
+      @lock.synchronize { @held.each_value { |attempt| attempt.abandoned = true } }
       left = change { @held.size.tap { @ended = @held.clear } }
       [@slots, @reporter].each(&:close)
       kill_handlers unless @engine.embedded
@@ -212,7 +213,7 @@ module Kathikon
     # Returns the claimed jobs. A cluster that cannot prefetch rejects the claim without using its number.
     def post_claim(claim, queues, prefetch)
       body = { queues: queues, session: claim.session, number: claim.number, count: claim.slots, prefetch: prefetch.nonzero? }.compact
-      wait = claim.extra ? EXTRA_WAIT : CLAIM_WAIT
+      wait = claim.extra ? EXTRA_WAIT : @claim_wait
       timeout, claim.retried = claim.retried ? request_timeout : CLAIM_WAIT, true # all nodes may be slow
       request("POST", "/v1/jobs/claim", body, timeout: timeout, wait: @quiet ? 0.0 : wait)["jobs"]
     rescue Invalid => e
@@ -272,6 +273,7 @@ module Kathikon
       attempts.drop(claim.slots).each { |attempt| attempt.prefetched = true }
       attempts.each do |attempt|
         (@held[attempt.token] = attempt).requested_at = sent_at
+        @claim_wait = [attempt.lease / 2, EXTRA_WAIT].max if attempt.lease < 2 * @claim_wait
         warn_of_short_session if attempt.lease > @ttl && !@has_warned
       end
       # Update the watchdog before any handler starts, because a handler may never release the

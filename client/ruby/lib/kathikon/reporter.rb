@@ -117,7 +117,9 @@ module Kathikon
       send_progress(attempt)
       response = report(attempt.id, attempt.token, verb, fields)
       attempt.reported = response.is_a?(Hash)
-      (response["state"] if attempt.reported).tap { |state| attempt.log_failure&.call(state) }
+      state = response["state"] if attempt.reported
+      Kathikon.log(:warn, "job #{attempt.id} (#{attempt.worker}) was cancelled") if state == "cancelled" && verb == "fail" && !fields[:confirm_cancel]
+      state
     end
 
     def deliver(one)
@@ -156,14 +158,7 @@ module Kathikon
       text = format("job %s (%s) %s after %.2f s", attempt.id, attempt.worker, what, Kathikon.now - attempt.since)
       @warnings.log([:result, attempt.worker], 3600, "#{text}, but its result was dropped: #{fields[:dropped]}") if fields[:dropped]
       return Kathikon.log(:info, text) unless failed
-      attempt.log_failure = ->(state) { log_failure(attempt, text, fields, state) }
-    end
-
-    # Logs a failure once the job's new state is known, because a cancellation can prevent the retry.
-    def log_failure(attempt, text, fields, state)
-      attempt.log_failure, lines = nil, fields[:reason].lines(chomp: true)
-      state = "discarded" if state != "cancelled" && Endings.final?(attempt, "fail", fields)
-      fate = %w[cancelled discarded].include?(state) ? "was #{state}" : "will be retried"
+      lines, fate = fields[:reason].lines(chomp: true), Endings.final?(attempt, verb, fields) ? "was discarded" : "may be retried"
       Kathikon.log(:warn, "#{text} and #{fate}: #{(lines.first(2) | lines.grep(/\Acaused by /)).join("\n")}")
     end
 

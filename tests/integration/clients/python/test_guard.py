@@ -96,7 +96,7 @@ class GuardTest(Case):
             self.assertRegex(self.reason(tasks.add.enqueue(1, "2")), "^TypeError: unsupported operand")
             retried = tasks.add.options(max_attempts=1000).enqueue(1, "2")
             self.wait_until(lambda: self.client.get(retried.id)["errors"])
-        for expected in "'currency'.*Requeuing", "attempt 1 of 1, and is discarded", "attempt 1 of 1000, and will be retried":
+        for expected in "'currency'.*Requeuing", "attempt 1 of 1, and is discarded", "attempt 1 of 1000, and may be retried":
             self.assertRegex("\n".join(logged.output), expected)
 
     def test_producers_workers_and_watchdogs_accept_an_ipv6_address(self):

@@ -285,7 +285,7 @@ class WorkerTest < Minitest::Test
       end
       assert_equal ["luck", nil], [Tasks::Flaky.enqueue.result, Tasks::Clock.enqueue.result]
     end
-    [/1 of 1 .* and was discarded/, /1 of 20 .* and will be retried/, /result was dropped: .*Time/].each { |text| assert_match text, said.string }
+    [/1 of 1 .* and was discarded/, /1 of 20 .* and may be retried/, /result was dropped: .*Time/].each { |text| assert_match text, said.string }
   ensure
     Kathikon.logger = nil
   end

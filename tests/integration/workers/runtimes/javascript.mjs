@@ -186,6 +186,7 @@ async function main() {
     .handle("steps", IN_PROCESS ? new URL(import.meta.url) : steps, {process: Boolean(IN_PROCESS)})
     .handle("step-late", lateSteps(["late"]))
     .handle("step-loop", lateSteps(["a", "b", "c"]))
+    .handle("step-passed", (args, job) => unsavable(args, job).catch(() => job.step("mail", () => Promise.reject(new Error("mail is down")))))
     .handle("refund", (args, job) => wait(args, job).finally(() => job.step("refund", () => console.log("refund ran"), {cleanup: true})))
     .handle("again", async (args, job) => {
       await job.step("charge", () => console.log("charge ran"), {external: true});
@@ -215,6 +216,11 @@ async function main() {
     .handle("crash", new URL(import.meta.url), {process: true});
   for (const name of ["step-not-json", "step-too-large", "step-handled", "step-wrapped"]) {
     worker.handle(name, IN_PROCESS ? new URL(import.meta.url) : unsavable, {process: Boolean(IN_PROCESS)});
+  }
+  if (process.env.THROW_AT) {
+    process.on(process.env.THROW_AT, () => {
+      throw new Error("outside any job");
+    });
   }
   if (TWIN) worker.handle(defineJob("twin", {queue: QUEUE, client: new Client({url: process.env.KATHIKON_URL})}), () => "ok");
   if (TRACKER) console.error = (...given) => console.log("tracked:", ...given.filter((one) => one instanceof Error).map(({message}) => message));

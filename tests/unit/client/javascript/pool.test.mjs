@@ -5,6 +5,7 @@ import {setImmediate} from "node:timers/promises";
 import {Invalid, OutcomeUnknown} from "kathikon";
 import {now} from "./node_modules/kathikon/lib/clock.js";
 import {Pool} from "./node_modules/kathikon/lib/pool.js";
+import {WatchedSession} from "./node_modules/kathikon/lib/watched_session.js";
 
 const ignore = () => undefined;
 const poolOf = (options) => new Pool({queues: ["q"], ended: ignore, log: ignore, longLease: ignore, opened: ignore, tell: ignore, ...options});
@@ -80,6 +81,16 @@ test("a stopped handler's job is released only after its pending save", async ()
   pool.reporter.report = async (id, token, [verb]) => events.push(verb);
   await pool._job(pool._hold({id: "a", token: "1", worker: "w", lease_ms: 300000}, now()));
   assert.deepEqual(events, ["PUT", "release"]);
+});
+
+test("the worker logs a time limit that the watchdog has enforced", () => {
+  const lines = [];
+  const transport = {call: async () => ({})};
+  const pool = poolOf({client: {transport}, concurrency: 1, log: (text) => lines.push(text)});
+  const watched = new WatchedSession(transport, (fields) => pool.onWatchdogMessage(fields), () => 5000);
+  Object.assign(watched, {beatAt: Infinity, controlPollAt: Infinity}).receive({limit: {id: "a", token: "1", at: 0}});
+  watched.tick();
+  assert.match(lines.join(), /job a: its time limit passed while the event loop was blocked/);
 });
 
 for (const isRenewed of [true, false]) {

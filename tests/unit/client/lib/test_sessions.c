@@ -458,4 +458,15 @@ TEST_ALONE(a_worker_renews_long_leases_as_well)
     assert_int_equal(worker_heartbeat_interval_ms(1, 600000, 600000), 20000);
 }
 
+TEST_ALONE(a_long_poll_takes_at_most_half_of_a_short_lease)
+{
+    static struct kth_worker polling;
+    const struct open_claim first = {.is_extra = false};
+    assert_int_equal(worker_claim_wait_ms(&polling, &first), 1000);
+    polling.lease_shortest_ms = 1000;
+    assert_int_equal(worker_claim_wait_ms(&polling, &first), 500);
+    polling.lease_shortest_ms = 2000;
+    assert_int_equal(worker_claim_wait_ms(&polling, &first), 1000);
+}
+
 EACH_TEST_WITH(setup, teardown)

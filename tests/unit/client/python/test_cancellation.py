@@ -3,6 +3,7 @@ import asyncio
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
+from unittest import mock
 
 from kathikon import Attempt, Stopped
 from kathikon.attempt import FIELDS, running
@@ -31,10 +32,24 @@ class CleanupTest(unittest.TestCase):
     def test_a_cleanup_ends_at_the_time_limit_or_with_the_lease(self):
         for reason in "time limit", "lost":
             self.setUp()
-            self.assertRaises(Stopped, self.stop)
-            self.job.step("refund", int)
-            self.job.stop(reason)
-            self.assertRaises(Stopped, self.job.step, "late", self.fail)
+            try:
+                self.stop()
+            except Stopped:
+                self.job.step("refund", int)
+                self.job.stop(reason)
+                self.assertRaises(Stopped, self.job.step, "late", self.fail)
+            self.assertEqual(self.done(), ["refund"])
+
+    def test_the_setting_decides_which_steps_follow_a_cancellation(self):
+        for release, done in ("", ["refund"]), ("0.4", ["refund", "publish"]), ("0.5", []):
+            self.setUp()
+            with mock.patch.dict("os.environ", KATHIKON_COMPAT=release), suppress(Stopped):
+                try:
+                    self.stop()
+                except Stopped:
+                    self.job.step("refund", int)
+                self.job.step("publish", int)
+            self.assertEqual(self.done(), done)
 
     def test_a_refused_step_delivers_the_cancellation(self):
         self.job.stop("cancelled")
@@ -85,9 +100,10 @@ class CleanupTest(unittest.TestCase):
 
     def test_only_the_subtasks_that_were_cancelled_clean_up(self):
         async def cancelled():
-            with suppress(asyncio.CancelledError):
+            try:
                 await self.stop_async()
-            await self.job.step_async("refund", int)
+            except asyncio.CancelledError:
+                await self.job.step_async("refund", int)
 
         async def unaware(go):
             await go.wait()

@@ -73,14 +73,32 @@ class CheckpointTest < Minitest::Test
     @job.stop("cancelled")
     refused = -> { assert_raises(Kathikon::Stopped) { @job.step("work") { flunk } } }
     attempt do |job|
-      assert_raises(Kathikon::Stopped) { job.check }
-      Thread.new(&refused).join
-      assert_equal [1, 2], [job.step("refund") { 1 }, job.step("mail") { 2 }]
       job.check
     rescue Kathikon::Stopped
+      Thread.new(&refused).join
+      assert_equal [1, 2], [job.step("refund") { 1 }, job.step("mail") { 2 }]
       job.begin_call
       refused.call
     end
+  end
+
+  def test_the_setting_decides_which_steps_follow_a_cancellation
+    @job.stop("cancelled")
+    { "" => %w[refund], "0.4" => %w[refund publish], "0.5" => [] }.each do |release, expected|
+      ENV["KATHIKON_COMPAT"], done = release, []
+      assert_raises(Kathikon::Stopped) do
+        begin
+          @job.check
+        rescue Kathikon::Stopped
+          @job.guard_step("refund") { done << "refund" }
+        end
+        @job.guard_step("publish") { done << "publish" }
+        @job.check
+      end
+      assert_equal expected, done
+    end
+  ensure
+    ENV.delete("KATHIKON_COMPAT")
   end
 
   def test_a_cancellation_from_a_step_allows_cleanup_until_the_time_limit
