@@ -49,10 +49,10 @@ struct server {
     /* The service's rights_index() when the connections' permissions were last checked. */
     uint64_t rights_index;
     uint32_t rejecting;      /* Connections that were accepted only to be rejected. */
-    uint64_t quiet_until_ms; /* Until then, such connections are not logged. */
     uint32_t request_count;  /* Outstanding requests of all connections. */
     uint64_t memory;         /* Bytes in connection buffers and parked requests. */
     uint64_t evicted_ms;     /* Event-loop time of the last eviction check. */
+    uint64_t quiet_until_ms; /* Until then, connections that exceed a limit are not logged. */
     struct server_stats stats;
     struct deadline grace; /* End of the drain's grace period. */
     void (*drained)(void *context);
