@@ -129,6 +129,12 @@ static void restart_age_if_moved(struct fsm *fsm, struct job *job, const struct 
     }
 }
 
+static void end_postponement_if_delayed(struct job *job, const struct job_change *change,
+                                        uint64_t now)
+{
+    if (change->has_schedule && change->schedule_ms > now) move_end_postponement(job);
+}
+
 static void change_and_requeue(struct fsm *fsm, uint32_t slot, const struct job_change *change)
 {
     uint64_t now = fsm->core.wall_ms;
@@ -136,7 +142,7 @@ static void change_and_requeue(struct fsm *fsm, uint32_t slot, const struct job_
     uint8_t to = job->state;
     uint32_t from = job->queue;
     job->priority = change->priority;
-    if (change->has_schedule && change->schedule_ms > now) move_end_postponement(job);
+    end_postponement_if_delayed(job, change, now);
     restart_age_if_moved(fsm, job, change);
     set_queue(fsm, job, change);
     if (change->has_schedule && (job->flags & JOB_FLAG_WAITS) != 0) {
