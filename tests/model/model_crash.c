@@ -6,6 +6,7 @@ bool model_is_crash(struct slice reason)
 {
     return slice_equal(reason, slice_text("lease expired")) ||
            slice_equal(reason, slice_text("session lost")) ||
+           slice_equal(reason, slice_text("the worker hangs")) ||
            slice_equal(reason, slice_text("the worker's process ended"));
 }
 
@@ -28,8 +29,8 @@ bool model_must_wait(const struct model *model, const struct model_job *job,
 {
     if (job->crashes < 2 || !model_has_process(session)) return false;
     uint64_t end_ms = model_retention_end_ms(model, job);
-    if (end_ms == 0 && model_expiry_ms(job) != UINT64_MAX) return false;
-    if (end_ms != 0 && end_ms <= model->wall_ms + 3600000) return false;
+    if (end_ms == 0) end_ms = model_expiry_ms(job);
+    if (end_ms <= model->wall_ms + 3600000) return false;
     bool has_waited = job->postponed_ms != 0 && job->postponed_ms + 600000 <= model->wall_ms;
     for (unsigned i = 0; i < model->job_count; i++) {
         const struct model_job *other = model->jobs[i];

@@ -8,8 +8,8 @@
 /* Containers can share a host name and a pid, so such a match delays a job only for this long. */
 #define HOST_MATCH_MS_MAX 600000u
 
-/* A message is not postponed this close to the end of its retention period. */
-#define RETENTION_MARGIN_MS 3600000u
+/* A job is not postponed this close to its expiry. */
+#define EXPIRY_MARGIN_MS 3600000u
 
 #define POSTPONE_MS_MIN        1000u
 #define POSTPONE_GROWTH_MS_MAX 20000u
@@ -24,6 +24,7 @@ const char *crash_final_reason(struct slice reason)
     MATCH("lease expired");
     MATCH("session lost");
     MATCH("the worker's process ended"); /* Every released watchdog reports this text. */
+    MATCH("the worker hangs");
 #undef MATCH
     return NULL;
 }
@@ -37,9 +38,9 @@ bool job_is_on_last_attempt(const struct fsm *fsm, const struct job *job)
 /* Returns true if @job could expire while the jobs that pass it keep the workers busy. */
 static bool may_expire(const struct fsm *fsm, const struct job *job)
 {
+    uint64_t soon_ms = fsm->core.wall_ms + EXPIRY_MARGIN_MS;
     uint64_t retained_ms = message_expiry_ms(fsm, job);
-    if (retained_ms == 0) return (job->flags & JOB_FLAG_EXPIRES) != 0;
-    return retained_ms <= fsm->core.wall_ms + RETENTION_MARGIN_MS;
+    return retained_ms != 0 ? retained_ms <= soon_ms : job_has_expired(job, soon_ms);
 }
 
 uint64_t suspect_delay_ms(const struct fsm *fsm, const struct job *job)
