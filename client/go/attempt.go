@@ -183,15 +183,14 @@ func (w *Worker) do(r *Running) (result any, err error) {
 	return result, err
 }
 
-// blamesStep reports whether an unsavable step counts as the cause of a failure. A handler can replace
-// the step's error, so only a first attempt is retried if it has not got past that step. Release 0.4.0
+// blamesStep reports whether an unsavable step counts as the cause of a failure. Release 0.4.0
 // blamed such a step for no failure, and release 0.5.0 for any failure.
 func (w *Worker) blamesStep(r *Running, ofHook, ofHandler error) bool {
 	p := &r.checkpoint
 	if compat := w.environment.compat; compat != "" {
 		return compat == "0.5" && p.unsavableCount.Load() > 0
 	}
-	return p.isStuck.Load() && r.Attempt > 1 || p.isUnsavable(ofHook) || p.isUnsavable(ofHandler)
+	return p.isUnsavable(ofHook) || p.isUnsavable(ofHandler)
 }
 
 // logOutcome logs how an attempt ended, and whether the job will run again.

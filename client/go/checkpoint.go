@@ -32,7 +32,6 @@ func Step[R any](ctx context.Context, name string, do func(context.Context) (R, 
 	} else if _, isUsed := p.names.LoadOrStore(name, false); isUsed {
 		return result, invalid("name", "step %q was already used in this attempt; give each step its own name", name)
 	}
-	p.isStuck.Store(false)
 	hasRun, hasSucceeded := false, false
 	defer func() {
 		if hasSucceeded {
@@ -117,7 +116,6 @@ type checkpoint struct {
 
 	unsavable      sync.Map // has the error messages of the steps whose results can never be saved
 	unsavableCount atomic.Int64
-	isStuck        atomic.Bool // no step has begun since such a step
 	causedFailure  atomic.Bool // a retry would repeat such a step's work, and fail in the same way
 
 	mu       sync.Mutex // held during requests, so that concurrent steps keep each other's results
@@ -137,7 +135,6 @@ func (p *checkpoint) forgetFinishedNames() {
 }
 
 func (p *checkpoint) noteUnsavable(err error) {
-	p.isStuck.Store(true)
 	p.unsavable.Store(p.unsavableCount.Add(1)%maxCauses, err.Error())
 }
 

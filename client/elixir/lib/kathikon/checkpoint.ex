@@ -25,17 +25,14 @@ defmodule Kathikon.Checkpoint do
 
   # Returns whether a step whose result can never be saved has caused the calling attempt's failure. A retry
   # would repeat that step's work, and fail in the same way. A handler can wrap the step's error in any
-  # term or text, so the whole failure is searched for the error's message. A handler can also replace the
-  # error, so only a first attempt is retried if it has not got past that step. Release 0.4.0 blamed the step
+  # term or text, so the whole failure is searched for the error's message. Release 0.4.0 blamed the step
   # for no failure, and release 0.5.0 for any failure.
   @spec unsavable?(term(), Job.t()) :: boolean()
   def unsavable?(failure, job) do
     compat = job.lease[:compat]
-    stuck = Registry.lookup(__MODULE__, {:stuck, self()}) != []
 
     case Registry.lookup(__MODULE__, {:unsavable, self()}) do
       [_] when compat != nil -> compat == "0.5"
-      [_] when stuck and job.attempts > 0 -> true
       [{_, messages}] -> String.contains?(:erlang.term_to_binary(failure), Enum.flat_map(messages, &[&1, inspect(&1)]))
       [] -> false
     end
@@ -108,7 +105,6 @@ defmodule Kathikon.Checkpoint do
   end
 
   def handle_call({:unsavable, message}, _, s) do
-    Registry.register(__MODULE__, {:stuck, s.lease.attempt}, nil)
     key = {:unsavable, s.lease.attempt}
     Registry.register(__MODULE__, key, [message])
     Registry.update_value(__MODULE__, key, &Enum.take(Enum.uniq([message | &1]), @unsavable_max))
@@ -131,7 +127,6 @@ defmodule Kathikon.Checkpoint do
     if is_map_key(s.names, name) do
       misuse(s, "this attempt has already used the step name #{inspect(name)}; give each step its own name")
     else
-      Registry.unregister(__MODULE__, {:stuck, s.lease.attempt})
       saved = with :error <- Map.fetch(s.value || %{}, name), do: nil
       {:reply, {:ok, saved}, put_in(s.names[name], if(saved, do: :finished, else: caller))}
     end

@@ -5,7 +5,7 @@ names =
   ~w(ok odd hang hog slow wait program limited crash bad-hook bad-backoff bad-error exit tidy snooze-past snooze-far
            retry-past retry-far not-json too-large fill grow fan-out checkpoint steps caused
            step-not-json step-too-large step-late cross doomed doomed-now doomed-late
-           step-loop step-handled step-passed step-wrapped refund again)a
+           step-loop step-handled step-wrapped refund again)a
 
 for name <- names do
   defmodule name do
@@ -86,11 +86,6 @@ defmodule Handlers do
     perform(:"step-too-large", job)
   rescue
     error -> {:error, if(name == :"step-handled", do: "mail is down", else: {"no feed", error})}
-  end
-
-  def perform(:"step-passed", job) do
-    failure = perform(:"step-handled", job)
-    Kathikon.step(job, "mail", fn -> failure end)
   end
 
   def perform(:refund, job) do

@@ -295,10 +295,6 @@ func main() {
 		_, _ = step(strings.Repeat("x", 40000))(ctx, args)
 		return nil, errors.New("mail is down")
 	})
-	handle("step-passed", func(ctx context.Context, args none) (any, error) {
-		_, _ = step(strings.Repeat("x", 40000))(ctx, args)
-		return kathikon.Step(ctx, "mail", func(context.Context) (any, error) { return nil, errors.New("mail is down") })
-	})
 	handle("step-wrapped", func(ctx context.Context, args none) (any, error) {
 		_, err := step(strings.Repeat("x", 40000))(ctx, args)
 		return nil, &invoiceError{"no feed", err}

@@ -186,7 +186,6 @@ async function main() {
     .handle("steps", IN_PROCESS ? new URL(import.meta.url) : steps, {process: Boolean(IN_PROCESS)})
     .handle("step-late", lateSteps(["late"]))
     .handle("step-loop", lateSteps(["a", "b", "c"]))
-    .handle("step-passed", (args, job) => unsavable(args, job).catch(() => job.step("mail", () => Promise.reject(new Error("mail is down")))))
     .handle("refund", (args, job) => wait(args, job).finally(() => job.step("refund", () => console.log("refund ran"), {cleanup: true})))
     .handle("again", async (args, job) => {
       await job.step("charge", () => console.log("charge ran"), {external: true});
