@@ -128,6 +128,7 @@ struct shortage {
     bool is_disk;
     bool evicts[CLASS_KEY + 1];
     bool is_severe;
+    bool is_urgent;
 };
 
 /* Returns the number of the finished jobs of a rank, or the size of their payloads. */
@@ -160,8 +161,7 @@ static struct shortage shortage_of(const struct model *model, bool is_disk)
     bool has_shares = used <= (is_disk ? most : limit - limit / 16);
     uint64_t share = limit / (is_disk ? 64 : 16);
     shortage.evicts[CLASS_HISTORY] = !has_shares || amount(model, CLASS_HISTORY, is_disk) > share;
-    shortage.evicts[CLASS_UNDO] =
-        used > target && (!has_shares || amount(model, CLASS_UNDO, is_disk) > share);
+    shortage.evicts[CLASS_UNDO] = used > target && amount(model, CLASS_UNDO, is_disk) > share;
     shortage.evicts[CLASS_KEY] = used > target + amount(model, CLASS_UNDO, is_disk) &&
                                  (pinned > limit / 16 || (is_disk && shortage.is_severe));
     return shortage;
@@ -220,6 +220,7 @@ static struct victim victim_of(const struct model *model, struct shortage jobs,
         for (unsigned i = 0; i < 2; i++) {
             struct model_job *job = both[i].evicts[of] ? oldest(model, of, both[i].is_disk) : NULL;
             uint64_t age_ms = both[i].is_severe ? 1000 : 60000;
+            if (of == CLASS_UNDO && !both[i].is_urgent) age_ms = UINT64_MAX;
             if (age_ms > model->options.dedup_window_ms) age_ms = model->options.dedup_window_ms;
             if (job == NULL || finished_ms(job) + age_ms >= next.due_ms) continue;
             next = (struct victim){job, finished_ms(job) + age_ms, of};
@@ -273,7 +274,8 @@ uint64_t model_eviction_due_ms(const struct model *model)
 
 void model_evict_for(struct model *model, size_t size)
 {
-    const struct shortage all = {.evicts = {true, true, true, true}, .is_severe = true};
+    const struct shortage all = {
+        .evicts = {true, true, true, true}, .is_severe = true, .is_urgent = true};
     uint32_t most = model->options.jobs_max - model->options.jobs_max / 16;
     for (size_t i = 0; model->level >= 6 && i < 32 + size / 16 && model_slots(model) >= most; i++) {
         const struct victim victim = victim_of(model, all, (struct shortage){.is_disk = true});

@@ -10,6 +10,7 @@
 struct pressure {
     unsigned kinds; /* One bit for each enum usage_kind that must shrink. */
     bool is_high;   /* Results last for only a second instead of a minute. */
+    bool is_urgent; /* A new record needs the space, so the same applies to cancelled jobs. */
 };
 
 struct pressures {
@@ -45,11 +46,13 @@ static unsigned kinds_above(const struct fsm *fsm, enum usage_measure measure, u
 }
 
 /* Returns the kinds that are spared because they take at most @share. Otherwise, the pins of one
- * queue would cost the other queues all their results and cancelled jobs. */
-static unsigned spared(const struct fsm *fsm, enum usage_measure measure, uint64_t share)
+ * queue would cost the other queues all their results and cancelled jobs. History loses
+ * its share if the limit @is_near, but a cancelled job may be work that a user is about to retry. */
+static unsigned spared(const struct fsm *fsm, enum usage_measure measure, uint64_t share,
+                       bool is_near)
 {
     if (!fsm_has(fsm, FEATURE_RETENTION_CLASSES)) return 0;
-    return (fsm->used[measure][USAGE_HISTORY] <= share ? 1u << USAGE_HISTORY : 0) |
+    return (!is_near && fsm->used[measure][USAGE_HISTORY] <= share ? 1u << USAGE_HISTORY : 0) |
            (fsm->used[measure][USAGE_CANCELLED] <= share ? 1u << USAGE_CANCELLED : 0);
 }
 
@@ -63,7 +66,7 @@ static inline void add_limit(struct pressure *pressure, const struct fsm *fsm,
     const uint64_t *by_kind = fsm->used[measure];
     unsigned kinds = kinds_above(fsm, measure, three_quarters(limit), share);
     bool is_near = used > limit - share;
-    pressure->kinds |= is_near ? kinds : kinds & ~spared(fsm, measure, share);
+    pressure->kinds |= kinds & ~spared(fsm, measure, share, is_near);
     if (is_near || used > three_quarters(limit) + by_kind[USAGE_PINNED]) pressure->is_high = true;
 }
 
@@ -88,7 +91,7 @@ static inline void add_disk(struct pressure *pressure, const struct fsm *fsm,
     if (used <= target) return;
     bool is_high = used > three_quarters(capacity);
     unsigned kinds = kinds_above(fsm, measure, target, is_high ? 0 : capacity / 16);
-    pressure->kinds |= is_high ? kinds : kinds & ~spared(fsm, measure, capacity / 64);
+    pressure->kinds |= kinds & ~spared(fsm, measure, capacity / 64, is_high);
     if (is_high) pressure->is_high = true;
 }
 
@@ -135,6 +138,7 @@ static struct eviction oldest(const struct fsm *fsm, enum usage_kind kind, struc
 {
     if ((pressure.kinds >> kind & 1) == 0) return NO_EVICTION;
     uint64_t age_ms = min_age_ms(fsm, pressure.is_high);
+    if (kind == USAGE_CANCELLED && !pressure.is_urgent) age_ms = fsm->options.dedup_window_ms;
     if (kind == USAGE_FINISHED_BATCHES) return oldest_batch(fsm, &fsm->ended, age_ms);
     uint32_t slot = finished_jobs_oldest(fsm, kind, needs_payload);
     if (slot == SLOT_NONE) return NO_EVICTION;
@@ -181,16 +185,22 @@ struct eviction eviction_last_batch(const struct fsm *fsm)
     return oldest_batch(fsm, &fsm->ended_pinned, fsm->options.retention_ms);
 }
 
+static unsigned kinds_above_share(const struct fsm *fsm, enum usage_measure measure, uint64_t limit)
+{
+    return kinds_above(fsm, measure, 0, limit / 16) & ~spared(fsm, measure, limit / 16, true);
+}
+
 struct eviction eviction_urgent(const struct fsm *fsm, size_t size)
 {
-    struct pressures all = {{.is_high = true}, {.is_high = true}};
+    const struct pressure urgent = {.is_high = true, .is_urgent = true};
+    struct pressures all = {urgent, urgent};
     if (eviction_lacks_slots(fsm)) all.any.kinds = kinds_above(fsm, USAGE_JOBS, 0, 0);
     if (eviction_lacks_memory(fsm, size)) {
-        all.any.kinds |= kinds_above(fsm, USAGE_STATE_BYTES, 0, fsm_state_max(fsm) / 16);
+        all.any.kinds |= kinds_above_share(fsm, USAGE_STATE_BYTES, fsm_state_max(fsm));
     }
     if (eviction_lacks_payload_space(fsm, size)) {
-        uint64_t share = fsm->core.payload_max_bytes / 16;
-        all.payloads.kinds = kinds_above(fsm, USAGE_PAYLOAD_BYTES, 0, share);
+        all.payloads.kinds =
+            kinds_above_share(fsm, USAGE_PAYLOAD_BYTES, fsm->core.payload_max_bytes);
     }
     const struct eviction next = choose(fsm, all);
     if (next.due_ms <= fsm->core.wall_ms) return next;

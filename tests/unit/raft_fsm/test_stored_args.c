@@ -299,7 +299,7 @@ TEST(finished_jobs_beyond_half_of_the_limit_leave_disk_space_for_a_backup)
         assert_int_equal(fx_cancel(fx, n, 0), KTH_OK);
     }
     assert_int_equal(set_disk_space(0, 22000), KTH_OK);
-    fx_pass(fx, KTH_COMPLETED_MS_MIN);
+    fx_pass(fx, KTH_DEDUP_WINDOW_MS);
     (void)evict();
     assert_int_equal(fsm_payloads(fx->fsm).bytes, 9000);
 }
@@ -317,6 +317,7 @@ TEST(a_small_cancelled_dependent_does_not_keep_a_payload_from_eviction)
     assert_int_equal(enqueue(1, 9000), KTH_OK);
     assert_int_equal(fx_enqueue_spec(fx, &dependent), KTH_OK);
     assert_int_equal(fx_cancel(fx, 1, 0), KTH_OK);
+    fx_pass(fx, KTH_DEDUP_WINDOW_MS);
     (void)evict();
     assert_int_equal(fsm_payloads(fx->fsm).bytes, 0);
     buffer_release(&after);
