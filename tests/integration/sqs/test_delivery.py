@@ -89,14 +89,6 @@ class Upgrade(unittest.TestCase):
 
 
 class Level5(unittest.TestCase):
-    def test_the_default_attempt_limit_does_not_end_the_receives(self):
-        kathikon("queues", "set", "unlimited", "--executing-max", "9")
-        url = sqs.GetQueueUrl(QueueName="unlimited")["QueueUrl"]
-        message = sqs.SendMessage(QueueUrl=url, MessageBody="x")["MessageId"]
-        for _ in range(21):
-            eventually(lambda: sqs.ReceiveMessage(QueueUrl=url, VisibilityTimeout=0).get("Messages"))
-        self.assertNotEqual(show("show", message)["state"], "discarded")
-
     def test_a_dump_carries_the_current_period(self):
         queue = Queue()
         message = queue.send().replace("-", "")
@@ -152,6 +144,16 @@ class Level5(unittest.TestCase):
         queue = Queue("once")
         queue.send()
         self.assertRaises(SqsError, sqs.DeleteMessage, **queue.receive(VisibilityTimeout=0))
+
+
+class Level6(unittest.TestCase):
+    def test_the_default_attempt_limit_does_not_end_the_receives(self):
+        kathikon("queues", "set", "unlimited", "--backoff", "fixed", "--backoff-base", "10ms", "--backoff-cap", "10ms")
+        url = sqs.GetQueueUrl(QueueName="unlimited")["QueueUrl"]
+        message = sqs.SendMessage(QueueUrl=url, MessageBody="x")["MessageId"]
+        for _ in range(21):
+            eventually(lambda: sqs.ReceiveMessage(QueueUrl=url, VisibilityTimeout=0).get("Messages"))
+        self.assertNotEqual(show("show", message)["state"], "discarded")
 
 
 class Permissions(unittest.TestCase):
