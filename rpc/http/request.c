@@ -123,6 +123,7 @@ static enum MHD_Result take_piece(struct exchange *exchange, struct slice piece,
 {
     if (exchange->is_suspended) return MHD_YES;
     *left = 0;
+    exchange->connection->progress_ms = uv_now(exchange->connection->http->options.loop);
     switch (exchange->body.use) {
     case BODY_BUFFER: put_piece(exchange, piece); return MHD_YES;
     case BODY_STREAM:

@@ -82,6 +82,8 @@ TEST(stalled_request_bodies_do_not_keep_a_new_client_out)
         uploads = i + 1;
         guest_until(uploads_have_begun);
     }
+    guest_turn(10);
+    (void)usleep(1100000); /* A body counts as stalled after a second. */
     expect(guest_ask("GET /urgent" HEAD "\r\n"), 200, "now");
     guest_hear_end(guests[1]);
     for (unsigned i = 0; i < 3; i += 2) {
