@@ -73,9 +73,9 @@ function none_kept(title, dropped, noun) {
   return dropped > 0 && section(title, note(many(dropped, noun + " was", noun + "s were") + " not kept, because the cluster's memory was full."));
 }
 
-function worker_of({worker_name, host, pid}) {
-  const parts = [worker_name, host && `on ${host}`, pid && `(pid ${pid})`].filter(Boolean);
-  return parts.length > 0 && note("Worker " + parts.join(" "));
+function worker_of(error) {
+  const shown = [error.worker_name, error.host && `on ${error.host}`, error.pid && `(pid ${error.pid})`].filter(Boolean);
+  return shown.length > 0 && note("Worker " + shown.join(" "));
 }
 
 function errors(job) {

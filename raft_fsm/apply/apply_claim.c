@@ -193,10 +193,22 @@ static bool postpone(struct fsm *fsm, uint32_t slot, uint32_t *expiries_left)
     return true;
 }
 
-static bool needs_isolation(const struct fsm *fsm, const struct job *job, uint32_t session)
+static enum lease_kind lease_kind_of(const struct fsm *fsm, const struct job *job, uint32_t session,
+                                     const struct command_claim *claim, bool is_extra)
 {
-    return session_has_process(session_at(&fsm->sessions, session)) &&
-           job_is_on_last_attempt(fsm, job);
+    if (is_extra && fsm_has(fsm, FEATURE_PREFETCHED_LEASES)) return LEASE_PREFETCHED;
+    if (job_is_suspect(job) && session_has_process(session_at(&fsm->sessions, session)) &&
+        job_is_on_last_attempt(fsm, job)) {
+        return LEASE_ISOLATED;
+    }
+    return claim->is_receive ? LEASE_RECEIVE : LEASE_PLAIN;
+}
+
+/* Returns true if the job after the first @count would make the response too large. */
+static bool is_too_large(const struct fsm *fsm, uint32_t count, uint64_t bytes, uint64_t unpacked)
+{
+    return (count > 0 && bytes > KTH_CLAIM_BYTES_MAX) ||
+           (unpacked > KTH_CLAIM_UNPACKED_MAX && fsm_has(fsm, FEATURE_UNPACKED_CLAIMS));
 }
 
 static void claim_new(struct fsm *fsm, uint32_t session, const struct command_claim *claim,
@@ -225,23 +237,18 @@ static void claim_new(struct fsm *fsm, uint32_t session, const struct command_cl
         uint32_t slot = next_job(fsm, &picker, &expiries_left);
         if (slot == SLOT_NONE) break;
         const struct job *job = job_at(&fsm->jobs, slot);
-        grant.kind = claim->is_receive ? LEASE_RECEIVE : LEASE_PLAIN;
-        if (count >= claim->count_max) {
-            /* Skipping the job would let the jobs behind it keep the worker busy forever. */
-            if (!prefetch_is_safe(fsm, slot)) break;
-            if (fsm_has(fsm, FEATURE_PREFETCHED_LEASES)) grant.kind = LEASE_PREFETCHED;
-        } else if (job_is_suspect(job)) {
-            if (suspect_must_wait(fsm, job, session)) {
-                /* A claim that already has a job leaves the suspect to other workers. */
-                if (count > 0 || !postpone(fsm, slot, &expiries_left)) break;
-                continue;
-            }
-            if (needs_isolation(fsm, job, session)) grant.kind = LEASE_ISOLATED;
+        bool is_extra = count >= claim->count_max;
+        /* Skipping the job would let the jobs behind it keep the worker busy forever. */
+        if (is_extra && !prefetch_is_safe(fsm, slot)) break;
+        if (job_is_suspect(job) && !is_extra && suspect_must_wait(fsm, job, session)) {
+            /* A claim that already has a job leaves the suspect to other workers. */
+            if (count > 0 || !postpone(fsm, slot, &expiries_left)) break;
+            continue;
         }
         bytes += claimed_bytes(fsm, job);
         unpacked += job_args_raw(job) & ~JOB_ARGS_STORED;
-        if (count > 0 && bytes > KTH_CLAIM_BYTES_MAX) break;
-        if (unpacked > KTH_CLAIM_UNPACKED_MAX && fsm_has(fsm, FEATURE_UNPACKED_CLAIMS)) break;
+        if (is_too_large(fsm, count, bytes, unpacked)) break;
+        grant.kind = lease_kind_of(fsm, job, session, claim, is_extra);
         picker_commit(fsm, &picker);
         transition_claim(fsm, slot, &grant);
         put_claimed(fsm, slot, claim->version, out);

@@ -358,6 +358,13 @@ static const char *check_sessions(const struct fsm *fsm, struct recount *sum)
     return NULL;
 }
 
+static const char *check_sums(const struct fsm *fsm, const struct recount *sum)
+{
+    if (sum->hash_sum != fsm->hash_sum) return "the digest is wrong";
+    if (sum->state_bytes != fsm->state_bytes) return "the size of the state is wrong";
+    return sum->worker_bytes == fsm->worker_bytes ? NULL : "the workers' size is wrong";
+}
+
 bool fsm_check(const struct fsm *fsm, const char **why_out)
 {
     struct recount sum = {0};
@@ -373,9 +380,7 @@ bool fsm_check(const struct fsm *fsm, const char **why_out)
     if (why == NULL) why = check_tombstones(fsm, &sum.hash_sum, &sum.state_bytes);
     if (why == NULL) why = check_users(fsm, &sum.hash_sum, &sum.state_bytes);
     if (why == NULL) why = check_expired_queues(fsm, &sum.hash_sum, &sum.state_bytes);
-    if (why == NULL && sum.hash_sum != fsm->hash_sum) why = "the digest is wrong";
-    if (why == NULL && sum.state_bytes != fsm->state_bytes) why = "the size of the state is wrong";
-    if (why == NULL && sum.worker_bytes != fsm->worker_bytes) why = "the workers' size is wrong";
+    if (why == NULL) why = check_sums(fsm, &sum);
     if (why == NULL) why = check_messages(fsm);
     if (why == NULL) why = check_payloads(fsm);
     if (why == NULL) why = check_retention(fsm);

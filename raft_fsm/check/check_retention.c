@@ -82,7 +82,7 @@ static const char *check_queues(const struct fsm *fsm, struct recount *sum)
 {
     for (uint32_t queue = 0; queue < fsm->queues.records.slot_count; queue++) {
         if (!queue_table_has(&fsm->queues, queue)) continue;
-        for (uint8_t state = KTH_JOB_COMPLETED; state <= KTH_JOB_DISCARDED; state++) {
+        for (uint8_t state = KTH_JOB_COMPLETED; state <= (uint8_t)KTH_JOB_DISCARDED; state++) {
             const char *why = check_list(fsm, queue, state, sum);
             if (why != NULL) return why;
         }

@@ -217,22 +217,27 @@ static bool lease_fits(const struct fsm *fsm, const struct job *job)
     return session_claim_seen(session_at(&fsm->sessions, session), job->claim_no) != CLAIM_NEW;
 }
 
+static bool job_fits_level(const struct fsm *fsm, const struct job *job)
+{
+    if ((job->flags & JOB_FLAG_GROUP) != 0 && !fsm_has(fsm, FEATURE_GROUPS)) return false;
+    if (job_history_is_short(job) && !fsm_has(fsm, FEATURE_SHORT_HISTORY)) return false;
+    if (job->marks != job->end && !fsm_has(fsm, FEATURE_CRASHES)) return false;
+    return !job_is_finished(job) || job->claim_no == 0 || fsm_has(fsm, FEATURE_RETENTION_CLASSES);
+}
+
 /* Returns true if the job's references, counters and times are consistent with the state. */
 static bool job_fits(const struct fsm *fsm, const struct job *job)
 {
     if (job->state == JOB_GONE ? job->queue != 0 : !queue_table_has(&fsm->queues, job->queue)) {
         return false;
     }
-    if ((job->flags & JOB_FLAG_GROUP) != 0 && !fsm_has(fsm, FEATURE_GROUPS)) return false;
-    if (job_history_is_short(job) && !fsm_has(fsm, FEATURE_SHORT_HISTORY)) return false;
-    if (job->marks != job->end && !fsm_has(fsm, FEATURE_CRASHES)) return false;
+    if (!job_fits_level(fsm, job)) return false;
     if (job->seq > fsm->core.seq || job->order > fsm->core.order) return false;
     if (job->token > fsm->core.token || job->inserted_ms > fsm->core.wall_ms) return false;
     if (job->started_ms > fsm->core.wall_ms || job->finished_ms > fsm->core.wall_ms) return false;
     if (job_is_claimable(job) && job->available_ms > fsm->core.wall_ms) return false;
     if (job->state == JOB_GONE && job->available_ms > fsm->core.wall_ms) return false;
     if (!stored_args_are_valid(fsm, job)) return false;
-    if (job_is_finished(job)) return job->claim_no == 0 || fsm_has(fsm, FEATURE_RETENTION_CLASSES);
     return job->state != KTH_JOB_EXECUTING || lease_fits(fsm, job);
 }
 

@@ -125,8 +125,9 @@ static void problems_print(const struct overview *overview)
     const struct node_view *best = node_views_best(overview->views, overview->cluster_id);
     if (member_leader(list) != NULL) {
         const struct node_view *leader = view_of(overview, member_leader(list));
-        if (leader != NULL && leader->list != NULL)
+        if (leader != NULL && leader->list != NULL) {
             usage_warn_full_disk(leader->client, leader->id);
+        }
         members_warn_even(list);
         members_warn_no_spare(list, best != NULL ? &best->health
                                                  : &(struct health_report){.knows_spare = false});

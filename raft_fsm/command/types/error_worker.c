@@ -10,8 +10,9 @@ struct slice error_worker_encode(const struct error_worker *worker,
     put_u32(memory, worker->pid);
     memory[4] = (uint8_t)worker->name.size;
     if (worker->name.size > 0) memcpy(name, worker->name.data, worker->name.size);
-    if (worker->host.size > 0)
+    if (worker->host.size > 0) {
         memcpy(name + worker->name.size, worker->host.data, worker->host.size);
+    }
     return slice_of(memory, ERROR_WORKER_HEAD_BYTES + worker->name.size + worker->host.size);
 }
 
@@ -26,8 +27,9 @@ static bool decode_worker(struct slice bytes, struct error_worker *worker_out)
         worker.host = read_slice(&reader, reader_left(&reader));
         if (reader.failed) return false;
     }
-    if (worker.name.size > KTH_SESSION_NAME_MAX || worker.host.size > KTH_SESSION_NAME_MAX)
+    if (worker.name.size > KTH_SESSION_NAME_MAX || worker.host.size > KTH_SESSION_NAME_MAX) {
         return false;
+    }
     *worker_out = worker;
     return true;
 }
@@ -36,8 +38,9 @@ bool job_decode_with_workers(struct slice record, struct kth_job *job_out,
                              struct error_worker workers_out[KTH_ERRORS_MAX])
 {
     struct reader extras;
-    if (job_record_read(record, JOB_RECORD_VERSION_WORKERS, job_out, &extras) != KTH_OK)
+    if (job_record_read(record, JOB_RECORD_VERSION_WORKERS, job_out, &extras) != KTH_OK) {
         return false;
+    }
     bool has_workers = reader_left(&extras) > 0;
     for (uint32_t i = 0; i < job_out->error_count; i++) {
         const struct slice bytes = has_workers ? read_slice16(&extras) : slice_of(NULL, 0);

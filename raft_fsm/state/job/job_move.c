@@ -50,6 +50,30 @@ void move_set_option(struct fsm *fsm, struct job *job, enum job_option kind, str
 
 /* --- Lists, heaps and counters --- */
 
+static void session_add(struct fsm *fsm, uint32_t slot, const struct job *job)
+{
+    uint32_t session = job_side_at(&fsm->jobs, slot)->session_slot;
+    struct session_side *side = session_side_at(&fsm->sessions, session);
+    slot_list_append(&side->jobs, job_session_links(&fsm->jobs), slot);
+    side->job_count++;
+    if (side->idle_place != 0) timer_heap_remove(&fsm->sessions.idle_pooled, session);
+    if (job_is_suspect(job)) {
+        session_table_count_suspect(&fsm->sessions, session, job->lease_kind == LEASE_ISOLATED, 1);
+    }
+}
+
+static void session_remove(struct fsm *fsm, uint32_t slot, const struct job *job)
+{
+    uint32_t session = job_side_at(&fsm->jobs, slot)->session_slot;
+    struct session_side *side = session_side_at(&fsm->sessions, session);
+    slot_list_remove(&side->jobs, job_session_links(&fsm->jobs), slot);
+    side->job_count--;
+    if (side->is_pooled && side->job_count == 0) session_table_set_idle(&fsm->sessions, session);
+    if (job_is_suspect(job)) {
+        session_table_count_suspect(&fsm->sessions, session, job->lease_kind == LEASE_ISOLATED, -1);
+    }
+}
+
 static void index_add(struct fsm *fsm, uint32_t slot, const struct job *job)
 {
     fsm_step(fsm, FSM_MOVE_STEPS);
@@ -77,17 +101,7 @@ static void index_add(struct fsm *fsm, uint32_t slot, const struct job *job)
             payload_usage_complete(&fsm->payloads, slot);
         }
     }
-    if (job->state == KTH_JOB_EXECUTING) {
-        uint32_t session = job_side_at(&fsm->jobs, slot)->session_slot;
-        struct session_side *side = session_side_at(&fsm->sessions, session);
-        slot_list_append(&side->jobs, job_session_links(&fsm->jobs), slot);
-        side->job_count++;
-        if (side->idle_place != 0) timer_heap_remove(&fsm->sessions.idle_pooled, session);
-        if (job_is_suspect(job)) {
-            session_table_count_suspect(&fsm->sessions, session, job->lease_kind == LEASE_ISOLATED,
-                                        1);
-        }
-    }
+    if (job->state == KTH_JOB_EXECUTING) session_add(fsm, slot, job);
     if (job_is_finished(job)) return;
     struct timer_heap *heap = fsm_heap_of(fsm, job);
     if (heap != NULL) {
@@ -121,18 +135,7 @@ static void index_remove(struct fsm *fsm, uint32_t slot, const struct job *job)
             slot_list_remove(&fsm->dead, job_session_links(&fsm->jobs), slot);
         }
     }
-    if (job->state == KTH_JOB_EXECUTING) {
-        uint32_t session = job_side_at(&fsm->jobs, slot)->session_slot;
-        struct session_side *side = session_side_at(&fsm->sessions, session);
-        slot_list_remove(&side->jobs, job_session_links(&fsm->jobs), slot);
-        side->job_count--;
-        if (side->is_pooled && side->job_count == 0)
-            session_table_set_idle(&fsm->sessions, session);
-        if (job_is_suspect(job)) {
-            session_table_count_suspect(&fsm->sessions, session, job->lease_kind == LEASE_ISOLATED,
-                                        -1);
-        }
-    }
+    if (job->state == KTH_JOB_EXECUTING) session_remove(fsm, slot, job);
     struct timer_heap *heap = fsm_heap_of(fsm, job);
     if (heap != NULL) timer_heap_remove(heap, slot);
 }

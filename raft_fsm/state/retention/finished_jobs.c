@@ -26,7 +26,7 @@ struct expiring_job finished_jobs_expiring(const struct fsm *fsm, uint32_t queue
 {
     struct queue_side *side = queue_side_at(&fsm->queues, queue);
     struct expiring_job first = {.due_ms = UINT64_MAX};
-    for (uint8_t state = KTH_JOB_COMPLETED; state <= KTH_JOB_DISCARDED; state++) {
+    for (uint8_t state = KTH_JOB_COMPLETED; state <= (uint8_t)KTH_JOB_DISCARDED; state++) {
         struct expiring_job job = {.slot = side->in_state[state].first};
         if (job.slot == SLOT_NONE) continue;
         const struct retention_policy policy = policy_of(fsm, queue, state);
@@ -159,8 +159,9 @@ uint32_t finished_jobs_unpassed(const struct fsm *fsm, uint8_t state)
 uint32_t finished_jobs_oldest(const struct fsm *fsm, enum usage_kind kind, bool needs_payload)
 {
     const struct timer *first = timer_heap_first(&fsm->classified[kind][true]);
-    if (!needs_payload)
+    if (!needs_payload) {
         first = timer_earlier(first, timer_heap_first(&fsm->classified[kind][false]));
+    }
     uint32_t slot = kind != USAGE_HISTORY ? SLOT_NONE
                     : needs_payload       ? payload_usage_oldest(&fsm->payloads)
                                           : finished_jobs_unpassed(fsm, KTH_JOB_COMPLETED);

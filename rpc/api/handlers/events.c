@@ -71,8 +71,9 @@ static void on_page(struct api_request *request)
     bool good = events_result_next(&reader, &result);
     uint16_t count = read_u16(&reader);
     if (good && count == 0 && !has_advanced(request, &result) &&
-        wait_slot_reject_if_denied(request))
+        wait_slot_reject_if_denied(request)) {
         return;
+    }
     struct json_out *out = api_object(request);
     json_add_array(out, "events");
     for (uint16_t left = count; left > 0 && event_row_next(&reader, &row); left--) {
