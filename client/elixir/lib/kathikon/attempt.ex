@@ -19,6 +19,10 @@ defmodule Kathikon.Attempt do
   @spec cleanup_ms() :: pos_integer()
   def cleanup_ms, do: @cleanup_ms
 
+  # Starts a linked process whose heap lets a short job or request finish without a garbage collection.
+  @spec start_process((() -> term())) :: pid()
+  def start_process(function), do: Process.spawn(function, [:link, min_heap_size: 610])
+
   # Asks the attempt to stop its handler.
   @spec stop(pid(), stop_reason()) :: term()
   def stop(attempt, why), do: send(attempt, {:stop, why})
@@ -33,7 +37,7 @@ defmodule Kathikon.Attempt do
     if limit = module.__time_limit__(), do: Process.send_after(self(), {:stop, :time_limit}, Options.delay_ms(limit))
     job = %{job | lease: Map.put(job.lease, :attempt, self())}
     s = %{module: module, job: job, span: Trace.start(job, trace), began: System.monotonic_time(), attempt: self()}
-    handler = spawn_link(fn -> handle(s, around) end)
+    handler = start_process(fn -> handle(s, around) end)
     s = s |> Map.merge(%{ending: nil, stop: nil, reasons: [], metadata: [], took: nil}) |> await(handler)
     # A stopped handler may leave a save behind, which the cluster would reject after the outcome.
     if not match?({:stop, _}, s.ending), do: Checkpoint.await_saves(@callback_ms)

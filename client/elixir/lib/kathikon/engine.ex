@@ -103,7 +103,7 @@ defmodule Kathikon.Engine do
 
   defp start(s, tag, function) do
     engine = self()
-    put_in(s.tasks[tag], spawn_link(fn -> send(engine, {:done, tag, self(), function.()}) end))
+    put_in(s.tasks[tag], Attempt.start_process(fn -> send(engine, {:done, tag, self(), function.()}) end))
   end
 
   # Ignores results from processes that were abandoned or replaced.
