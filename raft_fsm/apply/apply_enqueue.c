@@ -1,5 +1,6 @@
 /* apply_enqueue.c - Enqueues jobs. Each job in a bulk request succeeds or fails independently. */
 #include "raft_fsm/apply/commands.h"
+#include "raft_fsm/base/containers/key_hash.h"
 #include "raft_fsm/base/memory.h"
 #include "raft_fsm/command/job_compare.h"
 #include "raft_fsm/command/job_options.h"
@@ -296,6 +297,17 @@ static void put_stored_ids(struct command_enqueue jobs, struct buffer *out)
     }
 }
 
+/* Starts the lookups of the first remaining job's id. A new id misses the processor's cache in both
+ * indexes, and waiting for those misses takes longer than any other part of an enqueue. */
+static void prefetch_next(const struct fsm *fsm, const struct command_enqueue *jobs)
+{
+    if (jobs->count == 0) return;
+    const struct kth_id id = enqueue_peek_id(jobs);
+    uint64_t hash = key_hash_id(&id);
+    hash_index_prefetch(&fsm->jobs.by_id, hash);
+    hash_index_prefetch(&fsm->tombstones.by_id, hash);
+}
+
 /* Enqueues the @jobs. After a size limit has rejected an ordered job, it also rejects the new ordered
  * jobs that follow, because a smaller job would otherwise overtake the rejected one. */
 static void enqueue_all(struct fsm *fsm, struct command_enqueue jobs, struct producer by,
@@ -310,6 +322,7 @@ static void enqueue_all(struct fsm *fsm, struct command_enqueue jobs, struct pro
     const struct command_enqueue all = jobs;
     buffer_put_u16(out, jobs.count);
     while (enqueue_next(&jobs, &spec, &content, &status, &why)) {
+        prefetch_next(fsm, &jobs);
         struct outcome outcome = rejection(status, why);
         if (full.status != KTH_OK && status == KTH_OK && job_options_are_ordered(spec.options) &&
             !id_is_known(fsm, &spec.id)) {

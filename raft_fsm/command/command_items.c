@@ -104,6 +104,11 @@ const char *job_spec_error(const struct job_spec *spec, uint8_t version)
     return fault;
 }
 
+struct kth_id enqueue_peek_id(const struct command_enqueue *jobs)
+{
+    return get_id(jobs->items.data + SPEC_ID);
+}
+
 bool enqueue_next(struct command_enqueue *jobs, struct job_spec *spec_out,
                   struct slice *content_out, enum kth_status *status_out, const char **why_out)
 {

@@ -42,7 +42,7 @@ bench-actions: $(PROGRAMS)
 bench-dashboard: $(PROGRAMS)
 	@$(TEST_ENV) tests/bench/dashboard.py
 bench-start: $(PROGRAMS)
-	@tests/bench/start.py "$$(tests/releases/build $(BUILD) 0.4.0)/sbin/kathikond" $(B)/kathikond
+	@tests/bench/start.py "$$(tests/bench/build_release.sh 0.4.0)/kathikond" $(B)/kathikond
 bench-holes: $(PROGRAMS) $(BENCH)
 	@$(TEST_ENV) tests/bench/holes.sh
 

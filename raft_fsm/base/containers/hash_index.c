@@ -169,6 +169,13 @@ uint32_t hash_index_next(const struct hash_index *index, struct hash_probe *prob
     return probe_step(index, probe);
 }
 
+void hash_index_prefetch(const struct hash_index *index, uint64_t hash)
+{
+    uint32_t tag = hash_tag(hash);
+    if (index->now.entry != NULL) __builtin_prefetch(&index->now.entry[tag & index->now.mask]);
+    if (index->old.entry != NULL) __builtin_prefetch(&index->old.entry[tag & index->old.mask]);
+}
+
 void hash_index_insert(struct hash_index *index, uint64_t hash, uint32_t slot)
 {
     KTH_ASSERT(slot < SLOT_NONE - 1);

@@ -49,6 +49,9 @@ void hash_index_reserve(struct hash_index *index, uint32_t count);
 uint32_t hash_index_first(const struct hash_index *index, uint64_t hash, struct hash_probe *probe);
 uint32_t hash_index_next(const struct hash_index *index, struct hash_probe *probe);
 
+/* Starts loading the memory that a search for @hash reads first. */
+void hash_index_prefetch(const struct hash_index *index, uint64_t hash);
+
 /* Inserts or removes the pair (@hash, @slot). The pair must be absent before an insert and present
  * before a remove. */
 void hash_index_insert(struct hash_index *index, uint64_t hash, uint32_t slot);
