@@ -12,6 +12,10 @@
 #define BURST_MAX           1024u
 #define SKIPPED_WAITERS_MAX 256u
 
+/* A claim that keeps postponing suspects ends this long after its deadline, because the first
+ * suspects are then due again. */
+#define OVERRUN_MS_MAX 1000u
+
 /* An estimate causes at most this many claims per round. A follower forwards its clients' claims over
  * one connection, which can buffer only so many full responses. */
 #define ESTIMATED_CLAIMS_MAX 32u
@@ -239,6 +243,11 @@ bool claims_on_result(struct replica *r, struct proposal *proposal, struct slice
     waiters_idle(&r->waiters, waiter);
     if (waiter->had_copy) {
         arm_after_pending(r, waiter);
+    } else if (r->now.mono_ms >= waiter->deadline.due_ms + OVERRUN_MS_MAX &&
+               count_copies(r, &waiter->claim) == 1) {
+        claimers_end_empty(&r->claimers, r->fsm, &waiter->claim);
+        waiter_end(r, waiter);
+        return false;
     } else {
         waiters_arm(&r->waiters, waiter);
     }

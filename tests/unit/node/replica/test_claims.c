@@ -148,6 +148,15 @@ static void start_busy_worker(void)
     assert_int_equal(done_claim(9, 1, "jobs").count, 1);
 }
 
+/* Renews the busy worker's lease by repeating its claim, now and for @seconds. */
+static void keep_busy(uint32_t seconds)
+{
+    for (uint32_t i = 0; i <= seconds; i++) {
+        assert_int_equal(done_claim(9, 1, "jobs").count, 1);
+        cluster_run(cluster, 1000);
+    }
+}
+
 TEST(a_claim_without_a_wait_reaches_the_job_behind_many_suspects)
 {
     start_busy_worker();
@@ -159,6 +168,24 @@ TEST(a_claim_without_a_wait_reaches_the_job_behind_many_suspects)
     assert_int_equal(done_claim(9, 2, "jobs").count, 1);
     cluster_run(cluster, 1100);
     assert_int_equal(done_claim(9, 3, "jobs").count, 0);
+}
+
+TEST(a_claim_ends_although_suspects_return_faster_than_it_postpones_them)
+{
+    struct ask claim;
+    start_busy_worker();
+    for (uint32_t i = 0; i < 10 * KTH_CLAIM_EXPIRIES_MAX; i++) {
+        create_suspect(2 + i, 300000);
+        if (i % 100 == 0) keep_busy(0);
+    }
+    keep_busy(300);
+    for (uint64_t node = 1; node <= 3; node++) {
+        cluster_slow_disk(cluster, node, 700);
+    }
+    ask_claim(&claim, cluster, leader, 9, 2, 0, "jobs");
+    assert_true(ask_wait(&claim, 2500));
+    assert_int_equal(claim.result, KTH_OK);
+    assert_int_equal(claim.count, 0);
 }
 
 TEST(a_worker_does_not_postpone_a_job_that_a_later_waiter_can_run)
