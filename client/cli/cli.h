@@ -112,7 +112,7 @@ bool cli_excludes(const struct cli *cli, const char *name, const char *other);
 /* Prints a usage error and returns false unless there are @low to @high arguments. */
 bool cli_arguments(const struct cli *cli, int low, int high);
 
-/* Prints "kathikon: " and the message to stderr. */
+/* Prints "kathikon: " and the message to stderr. Any thread may call this function. */
 void cli_message(const char *format, ...) __attribute__((format(printf, 1, 2)));
 
 /* Prints a usage error and returns CLI_USAGE. */

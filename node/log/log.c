@@ -8,8 +8,8 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "node/log/log_writer.h"
 #include "raft_fsm/base/text.h"
+#include "rpc/net/log_writer.h"
 
 static const char *const level_names[] = {"error", "warning", "info", "debug"};
 

@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "client/cli/commands.h"
+#include "client/cli/relay/relay_log.h"
 #include "client/cli/relay/relay_outbox.h"
 #include "client/cli/relay/relay_serve.h"
 #include "client/cli/relay/relay_spool.h"
@@ -102,6 +103,7 @@ static int relay_run(struct cli *cli)
 {
     if (!cli_read(cli) || !flags_check(cli)) return CLI_USAGE;
     if (cli_given(cli, "schema")) return schema_print();
+    relay_log_start();
     if (given.spool != NULL) return spool_run(cli);
     if (given.from != NULL) return outbox_run(cli);
     return cli_usage(cli, "specify one of --from, --spool and --schema");

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "client/cli/output.h"
+#include "client/cli/service_log.h"
 #include "rpc/client/os.h"
 #include "rpc/client/values/safe_text.h"
 
@@ -55,6 +56,18 @@ static void line_write(enum relay_event event, const char *format, va_list args)
     (void)fprintf(stderr, "%stime=%s level=%s part=relay event=%s %s\n",
                   is_journal() ? events[event].priority : "", time_text(os_wall_ms(), at),
                   events[event].level, events[event].name, plain);
+}
+
+static void format_dropped(size_t count, char *line, size_t size)
+{
+    char at[TIME_TEXT_SIZE];
+    (void)snprintf(line, size, "%stime=%s level=warning part=log event=lines_dropped count=%zu\n",
+                   is_journal() ? "<4>" : "", time_text(os_wall_ms(), at), count);
+}
+
+void relay_log_start(void)
+{
+    service_log_start(format_dropped);
 }
 
 void relay_log(enum relay_event event, const char *format, ...)

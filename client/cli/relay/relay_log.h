@@ -17,6 +17,9 @@ enum relay_event {
     RELAY_EVENTS
 };
 
+/* Keeps a blocked log from holding up the relay. See service_log.h. */
+void relay_log_start(void);
+
 /* Logs "time=... level=... part=relay event=... " followed by the message. Unprintable characters
  * become question marks. */
 void relay_log(enum relay_event event, const char *format, ...)

@@ -17,6 +17,7 @@
 
 #include "client/cli/commands.h"
 #include "client/cli/global_settings.h"
+#include "client/cli/service_log.h"
 #include "client/cli/table.h"
 #include "client/cli/work/child.h"
 #include "client/cli/work/crash_report.h"
@@ -108,24 +109,19 @@ static void install_signal_handlers(const struct work *work)
 
 /* ---- Running a job ---- */
 
-/* Prints a message about @job without interleaving with other threads. */
 static void print_job_message(const struct kth_claimed *job, const char *message)
 {
     char id[KTH_ID_TEXT_SIZE];
     kth_id_format(&job->id, id);
-    flockfile(stderr);
     cli_message("job %s: %s", id, message);
-    funlockfile(stderr);
 }
 
 static void print_shutdown_notice(struct work *work)
 {
     if (atomic_exchange(&work->shutdown_announced, true)) return;
-    flockfile(stderr);
     cli_message(
         "shutting down; waiting for %u running jobs to finish within the grace period (--grace)",
         atomic_load(&work->running));
-    funlockfile(stderr);
 }
 
 /* Returns true if the worker is shutting down and the command must stop. */
@@ -261,9 +257,13 @@ static void prepare_crash_report(struct work *work)
 static void on_message(void *data, const char *message)
 {
     (void)data;
-    flockfile(stderr);
     cli_message("%s", message);
-    funlockfile(stderr);
+}
+
+static void format_dropped(size_t count, char *line, size_t size)
+{
+    (void)snprintf(line, size, "kathikon: dropped %zu log lines, because stderr was blocked\n",
+                   count);
 }
 
 /* Creates the health file or updates its time. Truncating fails for anything but a regular file. */
@@ -333,6 +333,7 @@ static int work_run(struct work *work)
     worker = NULL;
     if (has_health) (void)pthread_join(health, NULL);
     kth_worker_close(mine);
+    (void)alarm(0); /* No job is held anymore, so let a slow reader finish the log. */
     return good ? CLI_OK : CLI_REFUSED;
 }
 
@@ -391,6 +392,7 @@ static int work_command(struct cli *cli)
 {
     int code;
     if (crash_report(cli, &code)) return code;
+    service_log_start(format_dropped);
     if (!cli_flags(cli) || !cli_arguments(cli, 0, 0)) return CLI_USAGE;
     if (given.command == NULL) return cli_usage(cli, "--exec COMMAND is required");
     if (given.queue_count == 0) given.queues[given.queue_count++] = "default";
