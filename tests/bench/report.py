@@ -3,7 +3,7 @@
 
     report.py FILE...                     prints Markdown tables with the medians of all runs
     report.py --plots DIRECTORY FILE...   writes an SVG scaling plot for each axis named in an `along` field
-    report.py --publish ROOT FILE...      updates the parts of README.md and docs/benchmarks.md that the files have results for
+    report.py --publish ROOT FILE...      updates the parts of README.md and the result pages that the files have results for
 """
 import collections
 import contextlib
@@ -13,7 +13,6 @@ import math
 import os
 import statistics
 import sys
-import textwrap
 
 sys.dont_write_bytecode = True
 from languages import tables as language_tables  # noqa: E402
@@ -385,13 +384,13 @@ FAILOVERS = {"failover-crash": "The leader crashes", "failover-silent": "The lea
              "deep-failover-silent": "The leader stops responding, with a million waiting jobs"}
 
 
-def print_headline(headers, lines):
-    enqueued, processed = (figure(rate(lines, OURS, phase)) for phase in ("enq-conc64", "mixed-peak"))
-    print(textwrap.fill(
-        f"On {headers[0]['cores']} cores shared by three nodes and their clients, Kathikon accepts **{enqueued} jobs per second** from "
-        f"64 connections, and runs **{processed} jobs per second** end to end. A failover takes about "
-        f"{median(lines[OURS, 'failover-crash'], 'value'):.0f} ms if the leader's process crashes, and "
-        f"{median(lines[OURS, 'failover-silent'], 'value') / 1000:.1f} s if its machine goes silent.", 120))
+def print_headline(headers: list[dict], lines: dict, languages: list[dict]) -> None:
+    title(f"Three nodes and their clients on {headers[0]['cores']} cores", "Client", "Result")
+    for phase in ("enq-conc64", "mixed-peak"):
+        row(WORKLOADS[phase], "C", f"{figure(rate(lines, OURS, phase))} jobs/s")
+    language_tables.print_headline_rows(languages)
+    for phase in ("failover-crash", "failover-silent"):
+        row(f"Failover if {FAILOVERS[phase].lower()}", "C", f"{median(lines[OURS, phase], 'value'):,.0f} ms")
 
 
 def print_throughput(headers, lines):
@@ -442,12 +441,11 @@ def publish(root, headers, lines):
     if (OURS, "enq-large") in lines:
         write_between(page, "large", print_large, lines)
     if ("kathikon-1", "backlog-memory") in lines:
-        write_between(page, "payloads", print_results, payload_targets(lines))
+        write_between(os.path.join(root, "tests/bench/results.md"), "payloads", print_results, payload_targets(lines))
     if (OURS, "capacity-jobs") in lines:
         write_between(page, "capacity", print_results, capacity_targets(lines))
     if (OURS, "enq-sync") not in lines:
         return
-    write_between(os.path.join(root, "README.md"), "headline", print_headline, headers, lines)
     write_between(page, "throughput", print_throughput, headers, lines)
     write_between(page, "latency", print_latency, lines)
     bulk = collect_plots(lines)["jobs of one command"]
@@ -456,7 +454,6 @@ def publish(root, headers, lines):
 
 
 def publish_languages(root, languages):
-    write_between(os.path.join(root, "README.md"), "languages", language_tables.print_headline, languages)
     write_between(os.path.join(root, "docs/benchmarks.md"), "languages", language_tables.print_published, languages)
 
 
@@ -486,6 +483,8 @@ def main(arguments):
             publish(target, headers, lines)
         if languages:
             publish_languages(target, languages)
+        if languages and (OURS, "enq-sync") in lines:
+            write_between(os.path.join(target, "README.md"), "headline", print_headline, headers, lines, languages)
     else:
         print_tables(headers, lines)
 

@@ -112,7 +112,7 @@ def parse_options() -> argparse.Namespace:
                         help="pause the leader instead of killing it")
     parser.add_argument("--set", type=setting, action="append", default=[], metavar="KEY=VALUE", help="a setting for the fleet's nodes")
     parser.add_argument("--against", metavar="RELEASE", help="also measure a release such as 0.5.0, or the kathikond at this path")
-    parser.add_argument("--publish", action="store_true", help="write the table to docs/benchmarks.md")
+    parser.add_argument("--publish", action="store_true", help="write the table to tests/bench/results.md")
     options = parser.parse_args()
     if unknown := set(options.parts) - set(PARTS):
         parser.error(f"unknown part {unknown.pop()}")
@@ -134,7 +134,7 @@ def main() -> None:
     table = compare(programs, options)
     print_table(*table)
     if options.publish:
-        write_between(ROOT / "docs/benchmarks.md", "fleet", print_table, *table)
+        write_between(ROOT / "tests/bench/results.md", "fleet", print_table, *table)
 
 
 try:

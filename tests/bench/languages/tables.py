@@ -1,5 +1,4 @@
 """Formats the JSON lines of run.py as Markdown."""
-import textwrap
 
 NAMES = {"javascript": "JavaScript", "ruby": "Ruby", "python": "Python", "go": "Go", "elixir": "Elixir",
          "bullmq": "BullMQ", "sidekiq": "Sidekiq", "celery": "Celery", "libkathikon": "libkathikon"}
@@ -53,15 +52,8 @@ def print_published(lines):
         print_row(NAMES[line["language"]], describe(line), *comparison(line))
 
 
-def print_headline(lines):
-    rows = {line["row"]: line for line in lines}
-
-    def result(name):
-        return f"**{rows[name]['ours']['value']:,.0f}** ({rows[name]['ratio']:.1f} times {NAMES[rows[name]['peer']]})"
-
-    print(textwrap.fill(
-        f"With empty handlers and a concurrency of 100 (Ruby: 25), one worker process runs this many jobs per second: "
-        f"{result('javascript-work-100')} in JavaScript, {result('ruby-work-25')} in Ruby and {result('python-work-100')} in Python. "
-        f"With prefetching, JavaScript reaches {result('javascript-prefetch-100')} and Ruby {result('ruby-prefetch-25')}. "
-        "Kathikon syncs every job to disk on a majority of its three nodes, "
-        "while the other queues use one Redis server that persists nothing.", 120))
+def print_headline_rows(lines: list[dict]) -> None:
+    for line in lines:
+        if line["row"] in ("javascript-work-100", "ruby-work-25", "python-work-100"):
+            print_row(f"One worker, concurrency {line['concurrency']}", NAMES[line["language"]],
+                      f"{value(line, 'ours')} ({line['ratio']:.1f} times {NAMES[line['peer']]})")

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # Runs the examples in the pages for application developers, each page against a new node. Arguments select pages.
+# The pages run outside the checkout, with only the programs and the package that the tutorial installs.
 #
 # A page may contain only these fenced blocks, so that no example is left untested:
 #   sh run          commands, which run in order in one shell and must succeed
@@ -7,17 +8,22 @@
 #   c NAME.c        lines from that program in client/examples, which other tests build and run
 #   text output     lines that the commands must print, in this order
 #   mermaid         a diagram
+# The tutorial also has:
+#   sh install      commands that run in a clone
+#   sh sandbox      the command of the first terminal
+#   text input      a line for that terminal, which must take a node down
 # shellcheck source=tests/integration/shell/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
-export KATHIKOND=$kathikond KATHIKON_TIMEOUT=$((30 * factor))s PATH=$build:/usr/bin:$PATH "$mark=1"
-export PYTHONPATH=$scratch/client/python TMPDIR=$scratch
-# With a copy of the package, Python can cache its bytecode outside the tree.
-mkdir "$scratch/client" && cp -r "$root/client/python" "$scratch/client" || exit 1
+unset KATHIKOND PYTHONPATH
+export KATHIKON_TIMEOUT=$((30 * factor))s PATH=/usr/bin:/bin HOME=$scratch/home TMPDIR=$scratch "$mark=1"
 cd "$root" || exit 1
 examples=$root/client/examples
+tutorial=docs/getting-started.md
 
 check_block_kinds() { # PAGE
-  awk '/^ *```/ && (inside = !inside) && !/^```(sh run|python [a-z_]+\.py|c [a-z_]+\.c|text output|mermaid)$/ {
+  local kinds='sh run|python [a-z_]+[.]py|c [a-z_]+[.]c|text output|mermaid'
+  [ "$1" != "$tutorial" ] || kinds+='|sh install|sh sandbox|text input'
+  awk -v kinds="$kinds" '/^ *```/ && (inside = !inside) && $0 !~ "^```(" kinds ")$" {
     printf "%s:%d: no test runs this block: %s\n", FILENAME, FNR, $0
     bad = 1
   } END { exit bad }' "$1"
@@ -47,22 +53,50 @@ PYTHON
     "$kathikon" queues set webhooks --backoff fixed --backoff-base 100ms --backoff-cap 100ms >/dev/null
 }
 
+# Runs the tutorial's installation in a copy of a built clone, and deletes that copy.
+install_as_in_tutorial() {
+  local clone=$scratch/clone
+  mkdir -p "$HOME" "$clone/build" "$clone/client"
+  ln -s "$build" "$clone/build/release"
+  cp -r "$root/client/python" "$clone/client"
+  blocks "$tutorial" "$clone"
+  quietly env -C "$clone" PIP_NO_INDEX=1 bash -e install
+  rm -rf "$clone"
+}
+
+# Acts as the tutorial's first terminal, and pastes its exports into this shell.
+start_sandbox() {
+  mkfifo keyboard
+  bash -e sandbox <keyboard >screen &
+  exec 9>keyboard
+  within 60 contains screen ': leader' && eval "$(grep '^export ' screen)"
+}
+
+# Prints a page in which each input block is replaced by commands that type the line, and wait for its effect.
+with_typed_input() { # PAGE
+  awk '$0 == "```text input" {
+    getline
+    $0 = "```sh run\necho " $0 " >keyboard\nuntil grep -q \": down\" screen; do sleep 0.1; done"
+  } 1' "$1"
+}
+
 # Provides what a page assumes the reader has.
 prepare() { # NAME
-  pick_port
-  export KATHIKON_NODES=127.0.0.1:$port KATHIKON_HTTP=127.0.0.1:$((port + 80))
-  if [ "$1" = getting-started ]; then # This page starts its node itself, in a clone.
-    export KATHIKON_LISTEN_CLIENT=$KATHIKON_NODES
-    mkdir build && ln -s "$build" build/release && ln -s "$scratch/client" client
+  if [ "$1" = getting-started ]; then
+    start_sandbox
     return
   fi
+  pick_port
+  export KATHIKON_NODES=127.0.0.1:$port KATHIKON_HTTP=127.0.0.1:$((port + 80)) PATH=$HOME/tutorial/venv/bin:$PATH
+  # Debian's package replaces this page's `pip install cryptography`.
+  if [ "$1" = security ]; then export PYTHONPATH=/usr/lib/python3/dist-packages; fi
   "$kathikond" --data node --listen_client "$KATHIKON_NODES" --election_timeout 100 2>node.log &
   if [ "$1" = recipes ]; then start_endpoint; fi
 }
 
 run_page() { # PAGE NAME
   local file
-  blocks "$root/$1" .
+  with_typed_input "$root/$1" | blocks - .
   shopt -s nullglob
   for file in *.py; do sed -i "1i open('ran_$file.txt', 'w').close()" "$file"; done
   if [ -e run.sh ]; then
@@ -74,6 +108,10 @@ run_page() { # PAGE NAME
     sed 's/^ *//' "$file" | grep -Fxvf <(sed 's/^ *//' "$examples/$file") && { echo "not in client/examples/$file"; return 1; }
   done
   if [ -e output ]; then grep -Fxf output printed | diff output - || { cat printed; return 1; }; fi
+  if [ "$2" = getting-started ]; then
+    "$kathikon" show "$(sed -n 's|^http://.*/#/jobs/||p' printed)" | matches 'attempt 1: ConnectionError' ||
+      { echo 'the link does not name a retried job'; return 1; }
+  fi
   if [ "$2" = recipes ]; then
     uniq -c deliveries | matches -Ex ' *3 [0-9a-f]{32} \{"order":7\}' || { echo "deliveries: $(cat deliveries)"; return 1; }
   fi
@@ -89,7 +127,9 @@ check_tested_elsewhere() { # PAGE TEST
   done < <(grep -E '^```[a-z]+ ' "$1")
 }
 
-[ $# -gt 0 ] || set -- docs/getting-started.md docs/concepts.md docs/languages.md docs/c.md docs/guides/*.md
+install_as_in_tutorial
+[ $# -gt 0 ] || set -- "$tutorial" docs/concepts.md docs/languages.md docs/c.md docs/guides/*.md docs/reference/workers.md \
+  docs/operations/security.md
 for page; do
   name=$(basename "$page" .md)
   # The tests in tests/integration/relay, tests/integration/clients and tests/integration/sqs run these pages.
@@ -100,8 +140,9 @@ for page; do
   elif [ "$name" = migrating ]; then
     check_tested_elsewhere "$page" tests/integration/docs/test_migrating.sh
   else
-    mkdir "$scratch/$name"
-    (cd "$scratch/$name" && run_page "$page" "$name") >"$scratch/log" 2>&1 || fail "$page: $(cat "$scratch/log")"
+    directory=$HOME/${name/getting-started/tutorial}
+    mkdir -p "$directory"
+    (cd "$directory" && run_page "$page" "$name") >"$scratch/log" 2>&1 || fail "$page: $(cat "$scratch/log")"
     stop_started
   fi
   passed "$page"
