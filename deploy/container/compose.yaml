@@ -2,7 +2,18 @@
 # (see Containerfile). The compose.yaml at the top of the source tree also builds the image.
 x-node: &node
   image: kathikon
-  restart: on-failure
+  restart: unless-stopped
+  # Docker also restarts a node that has lost its data. That node must not bootstrap an empty cluster, so the container records the
+  # loss outside the volume. To start over, run `docker compose down --volumes`.
+  entrypoint:
+    - sh
+    - -c
+    - |
+      if [ -e /tmp/started ] && [ ! -e "$$KATHIKON_DATA/identity" ]; then touch /tmp/lost; fi
+      if [ -e /tmp/lost ]; then export KATHIKON_BOOTSTRAP=no; fi
+      touch /tmp/started
+      exec kathikond "$$@"
+    - kathikond
   stop_grace_period: 60s
   mem_limit: 1g
   # Enough open files for the connections that fit in 2 GiB. With a higher mem_limit, use 65536.

@@ -196,7 +196,18 @@ done < <(grep -rhoE 'docs/[a-zA-Z/-]+\.md' deploy | sort -u)
 "$to/bin/kathikon-setup" create "$scratch/prod" queue1 >/dev/null || fail 'kathikon-setup or kathikon-make-certs does not run'
 passed 'the installed pages have no dead links'
 
-# ---- The unit ----
+# ---- The units, which `make vmcheck` runs under systemd ----
+
+for unit in "$to"/lib/systemd/system/{kathikond,*@}.service; do
+  case ${unit##*/} in
+  kathikond.service) wanted='Restart=on-failure RestartPreventExitStatus=73' ;;
+  kathikon-relay@.service | kathikon-spool@.service) wanted=Restart=always ;;
+  *) wanted=Restart=on-failure ;;
+  esac
+  rules=$(grep -E '^(StartLimit.*|Restart|RestartPrevent.*)=' "$unit" | xargs)
+  [ "$rules" = "StartLimitIntervalSec=0 $wanted" ] || fail "${unit##*/} has '$rules' instead of 'StartLimitIntervalSec=0 $wanted'"
+done
+passed 'the units restart without a limit, except for a stopped worker and a node without its data'
 
 if command -v systemd-analyze >/dev/null; then
   for unit in "$to"/lib/systemd/system/*.service; do
