@@ -13,6 +13,7 @@ static const char *const examples[] = {
     "enqueue otp.send --expires-in 5m",
     "enqueue mail.send --spool /var/spool/kathikon/shop",
     "work --exec ./send-mail --queue mail --concurrency 4",
+    "work --url http://localhost:8080/jobs --queue mail --concurrency 16",
     "relay --schema",
     "relay --from 'postgresql://relay@db.internal/app'",
     "relay --from 'postgresql://relay@db.internal/app' --status",

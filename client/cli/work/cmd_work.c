@@ -1,4 +1,5 @@
-/* cmd_work.c - `kathikon work`: a worker that runs a shell command for each job.
+/* cmd_work.c - `kathikon work`: a worker that runs a shell command for each job, or passes the
+ * job to an HTTP endpoint (push.h).
  *
  * The library's worker (worker.h) handles claims, leases and reporting. The handler in this file
  * starts the command and passes it the job's arguments. The handler signals the command when the
@@ -17,6 +18,7 @@
 
 #include "client/cli/commands.h"
 #include "client/cli/global_settings.h"
+#include "client/cli/push/push.h"
 #include "client/cli/service_log.h"
 #include "client/cli/table.h"
 #include "client/cli/work/child.h"
@@ -43,6 +45,7 @@
 struct work {
     struct cli *cli;
     const char *command;
+    struct push *push;     /* NULL with --exec. */
     char *crash_report[6]; /* See struct watchdog_options. */
     const char *queues[QUEUES_MAX];
     uint16_t weights[QUEUES_MAX];
@@ -232,6 +235,14 @@ static void run_job(struct kth_task *task, void *data)
     child_free(child);
 }
 
+static void push_job(struct kth_task *task, void *data)
+{
+    struct work *work = data;
+    (void)atomic_fetch_add(&work->running, 1);
+    push_deliver(work->push, task);
+    (void)atomic_fetch_sub(&work->running, 1);
+}
+
 /* ---- Crash reporting ---- */
 
 static void prepare_crash_report(struct work *work)
@@ -315,11 +326,13 @@ static int work_run(struct work *work)
     options.grace_ms = (uint32_t)work->grace_ms + ENDING_MS;
     enum kth_status status = kth_worker_open(&options, &mine, &why);
     if (status == KTH_OK) {
-        /* Disable the library's watchdog, because each command has its own. */
+        /* Disable the library's watchdog, because each command has its own. An endpoint's handlers
+         * outlive a crashed worker, so their jobs wait for the leases to expire. */
         mine->watchdog.disabled = true;
         kth_worker_listen(mine, on_message, work);
         kth_worker_end_after(mine, work->jobs_max, work->idle_ms);
-        status = kth_worker_handle_others(mine, run_job, work, 0);
+        status = kth_worker_handle_others(mine, work->push == NULL ? run_job : push_job, work, 0);
+        if (status == KTH_OK && work->push != NULL) status = push_start(work->push, mine);
         worker = mine;
         if (health_path != NULL) {
             has_health = pthread_create(&health, NULL, health_run, &mine->claimer.served) == 0;
@@ -332,6 +345,7 @@ static int work_run(struct work *work)
     if (!good) cli_message("claim: %s", why);
     worker = NULL;
     if (has_health) (void)pthread_join(health, NULL);
+    push_stop(work->push);
     kth_worker_close(mine);
     (void)alarm(0); /* No job is held anymore, so let a slow reader finish the log. */
     return good ? CLI_OK : CLI_REFUSED;
@@ -340,6 +354,15 @@ static int work_run(struct work *work)
 /* ---- Flags ---- */
 
 static struct work given = {.slots_max = 1, .grace_ms = GRACE_MS_DEFAULT};
+
+static bool is_grace_over(const struct kth_task *task)
+{
+    if (kth_task_grace_ms(task) != UINT32_MAX) print_shutdown_notice(&given);
+    return must_stop(&given, task);
+}
+
+static struct push_options http = {.time_limit_ms = PUSH_TIME_LIMIT_MS_DEFAULT,
+                                   .is_grace_over = is_grace_over};
 
 /* Parses --queue. "a,b" lists queues in strict priority order, and "a=5,b=2" gives them weights. A
  * queue without a weight gets 0. Prints an error and returns false if the list is invalid. */
@@ -386,7 +409,46 @@ static const struct cli_flag flags[] = {
      .ms = {INTO(given.grace_ms), 0, 86400000}},
     {"signal-early", .help = "send commands SIGTERM at the start of the grace period, not its end"},
     {"health-file", "PATH", "touch this file every second, for probes", .text = &health_path},
+    {"url", "URL", "POST each job to this HTTP endpoint instead of running a command",
+     .text = &http.url},
+    {"secret-file", "PATH", "sign requests with the whsec_ secrets in this file",
+     .text = &http.secret_file},
+    {"header-file", "PATH", "add the 'Name: value' lines of this file to each request",
+     .text = &http.header_file},
+    {"time-limit", "DURATION", "how long the endpoint may take for a job (default: 5m)",
+     .ms = {INTO(http.time_limit_ms), 1, 86400000}},
+    {"url-ca", "PATH", "verify the endpoint with these CAs instead of the system's",
+     .text = &http.ca_file},
+    {"url-cert", "PATH", "client certificate for the endpoint", .text = &http.cert_file},
+    {"url-key", "PATH", "private key of --url-cert", .text = &http.key_file},
+    {"insecure", .help = "allow an http:// URL beyond loopback"},
     CLI_FLAGS_END};
+
+/* Prints a usage error and returns false if the flags mix the two kinds of handlers. */
+static bool flags_agree(const struct cli *cli)
+{
+    static const char *const of_url[] = {"secret-file", "header-file", "time-limit",
+                                         "url-ca",      "url-cert",    "insecure"};
+    for (size_t i = 0; i < sizeof of_url / sizeof *of_url; i++) {
+        if (!cli_needs(cli, of_url[i], "url")) return false;
+    }
+    return cli_excludes(cli, "url", "exec") && cli_needs(cli, "signal-early", "exec") &&
+           cli_needs(cli, "url-cert", "url-key") && cli_needs(cli, "url-key", "url-cert");
+}
+
+static int work_run_push(struct work *work)
+{
+    struct error err;
+    http.insecure = cli_given(work->cli, "insecure");
+    work->push = push_new(&http, &err);
+    if (work->push == NULL) {
+        cli_message("%s", err.text);
+        return err.status == KTH_ERR_INVALID || err.status == KTH_ERR_IO ? CLI_USAGE : CLI_REFUSED;
+    }
+    int code = work_run(work);
+    push_free(work->push);
+    return code;
+}
 
 static int work_command(struct cli *cli)
 {
@@ -394,19 +456,22 @@ static int work_command(struct cli *cli)
     if (crash_report(cli, &code)) return code;
     service_log_start(format_dropped);
     if (!cli_flags(cli) || !cli_arguments(cli, 0, 0)) return CLI_USAGE;
-    if (given.command == NULL) return cli_usage(cli, "--exec COMMAND is required");
+    if (given.command == NULL && http.url == NULL) {
+        return cli_usage(cli, "--exec COMMAND or --url URL is required");
+    }
+    if (!flags_agree(cli)) return CLI_USAGE;
     if (given.queue_count == 0) given.queues[given.queue_count++] = "default";
     /* Let job commands reach the same cluster, unless the environment already names one.
      * NOLINTNEXTLINE(concurrency-mt-unsafe): one thread */
     if (cli->nodes != NULL) (void)setenv("KATHIKON_NODES", cli->nodes, 0);
     given.signal_early = cli_given(cli, "signal-early");
     given.cli = cli;
-    return work_run(&given);
+    return http.url == NULL ? work_run(&given) : work_run_push(&given);
 }
 
 const struct cli_command command_work = {
-    "work", "--exec COMMAND",
-    "start a worker that runs a command for each job\n"
+    "work", "--exec COMMAND | --url URL",
+    "run a command or call a URL for each job\n"
     "The command reads the job's arguments from stdin. Its environment has KATHIKON_JOB_ID,\n"
     "KATHIKON_WORKER (the task name), KATHIKON_QUEUE, KATHIKON_ATTEMPT, KATHIKON_TOKEN (the lease\n"
     "token), KATHIKON_BATCH and KATHIKON_GROUP. KATHIKON_NODES defaults to the worker's "
@@ -415,6 +480,9 @@ const struct cli_command command_work = {
     "discards the job without a retry. Any other code fails the attempt, with the end of stderr\n"
     "as the error, and the job is retried with backoff. When the command exits, all processes\n"
     "that it started are killed.\n\n"
+    "With --url, each job is a signed JSON POST. A 2xx status completes the job, 429 snoozes it,\n"
+    "and the header Kathikon-Discard: true discards it. Any other status fails the attempt. The\n"
+    "worker claims jobs only while the endpoint answers {\"ping\":true} with 204.\n\n"
     "With --queue critical=5,default=2, five of every seven jobs come from critical while both\n"
     "queues have jobs.\n\n"
     "SIGTERM, SIGINT or SIGHUP starts a graceful shutdown. The worker stops claiming jobs, waits\n"

@@ -37,6 +37,33 @@ const char *kth_claimed_group(const struct kth_claimed *job)
     return group[0] == '\0' ? NULL : group;
 }
 
+/* Likewise, the size of the encoded options and their bytes follow the arguments and their NUL. */
+static void put_options(char **at, struct slice options)
+{
+    put_u32((uint8_t *)*at, (uint32_t)options.size);
+    *at += sizeof(uint32_t);
+    (void)text_put(at, options);
+}
+
+struct claimed_job client_claimed_record(const struct kth_claimed *job)
+{
+    const uint8_t *options = (const uint8_t *)job->args + job->args_size + 1;
+    return (struct claimed_job){
+        .id = job->id,
+        .token = job->token,
+        .lease_ms = job->lease_ms,
+        .attempt = job->attempt,
+        .max_attempts = job->max_attempts,
+        .priority = job->priority,
+        .inserted_at_ms = job->inserted_at_ms,
+        .scheduled_at_ms = job->scheduled_at_ms,
+        .queue = slice_text(job->queue),
+        .worker = slice_text(job->worker),
+        .args = slice_of(job->args, job->args_size),
+        .options = slice_of(options + sizeof(uint32_t), get_u32(options)),
+    };
+}
+
 /* Decompresses a job's arguments. Damage is reported per job, so the claim's other jobs still
  * run. */
 static void put_args(char **at, const struct claimed_job *job, struct kth_claimed *claimed)
@@ -49,11 +76,12 @@ static void put_args(char **at, const struct claimed_job *job, struct kth_claime
     *at += claimed->args_size + 1;
 }
 
-/* Returns how many extra bytes the next job needs for its decompressed arguments. */
+/* Returns how many extra bytes the next job needs for its decompressed arguments and options. */
 static size_t more_for_args(struct reader *reader)
 {
     struct claimed_job job;
-    return claimed_job_next(reader, &job) ? payload_size(job.args, job.args_raw) : 0;
+    if (!claimed_job_next(reader, &job)) return 0;
+    return payload_size(job.args, job.args_raw) + sizeof(uint32_t) + job.options.size + 1;
 }
 
 static bool take_claimed(struct reader *reader, void *to, char **texts)
@@ -77,6 +105,7 @@ static bool take_claimed(struct reader *reader, void *to, char **texts)
     claimed->meta = text_put(texts, meta_of(&job));
     (void)text_put(texts, group_of(&job)); /* See kth_claimed_group(). */
     put_args(texts, &job, claimed);
+    put_options(texts, job.options);
     (void)job_batch_find(job.options, &claimed->batch);
     return true;
 }

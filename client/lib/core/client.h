@@ -217,6 +217,9 @@ void client_claim_init_call(struct client_claim *claim, struct call *call);
 enum kth_status client_claim_read(const struct kth_claim_options *options,
                                   struct command_claim *command, const char **why_out);
 
+/* Returns the full record of a @job from a claim. The record points into the claim's list. */
+struct claimed_job client_claimed_record(const struct kth_claimed *job);
+
 /* Converts @options to a fail command. The reason is borrowed. */
 void client_fail_read(const struct kth_fail_options *options, const struct kth_id *id,
                       uint64_t token, struct command_fail *fail_out);

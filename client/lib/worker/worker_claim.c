@@ -41,6 +41,7 @@ static bool is_finished(const struct kth_worker *worker)
     if (end->jobs_max != 0 && end->begun >= end->jobs_max) return true;
     uint64_t since_ms = end->idle_since_ms;
     if (end->idle_ms == 0 || since_ms == 0) return false;
+    if (worker->withheld == worker->concurrency && !atomic_load(&worker->quiet)) return false;
     if (since_ms < worker->backoff.until_ms) since_ms = worker->backoff.until_ms;
     /* Only the cluster can confirm that there is no job, unless the worker has stopped claiming. */
     uint64_t idle_until_ms = atomic_load(&worker->quiet) ? os_now_ms() : end->empty_at_ms;

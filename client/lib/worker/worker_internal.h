@@ -204,6 +204,7 @@ struct kth_worker {
     uint32_t hung;       /* Number of hung handlers. Locked, like the next field. */
     uint64_t hung_at_ms; /* When `hung` reached `concurrency`. */
     uint32_t concurrency;
+    uint32_t withheld;     /* Slots that must not claim. See worker_limit_slots(). Locked. */
     uint32_t thread_count; /* Exceeds `concurrency` after handlers have hung. Locked. */
     uint32_t lease_ms;
     uint32_t grace_ms;
@@ -274,6 +275,13 @@ void worker_claim_more(struct kth_worker *worker);
 
 /* Stops claiming, but lets running jobs continue without starting the grace period. Thread-safe. */
 void worker_quiet(struct kth_worker *worker);
+
+/* Claims jobs only while fewer than @slots are busy. @slots is at most `concurrency`. Claims in flight
+ * still start their jobs. Time with a limit of 0 is not idle time. Thread-safe. */
+void worker_limit_slots(struct kth_worker *worker, uint32_t slots);
+
+/* Works like kth_task_release(), but the worker does not back off. */
+void worker_requeue(struct kth_task *task);
 
 /* Drops a reference to @jobs, and frees @jobs if that was the last reference. */
 void worker_jobs_unref(struct kth_worker *worker, struct worker_jobs *jobs);

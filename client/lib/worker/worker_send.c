@@ -12,6 +12,8 @@ uint32_t worker_claimable_count(const struct kth_worker *worker)
     if (atomic_load(&worker->quiet) || worker->releases.count > 0) return 0;
     if (worker->hung >= worker->concurrency) return 0;
     if (os_now_ms() < worker->backoff.until_ms) return 0;
+    if (count <= worker->withheld) return 0;
+    count -= worker->withheld;
     if (count > room) count = room;
     /* While backing off, claim only one job to test whether the problem is gone. */
     if (count > 1 && worker->backoff.pause_ms > 0) count = 1;

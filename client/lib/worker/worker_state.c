@@ -93,6 +93,15 @@ void worker_quiet(struct kth_worker *worker)
     atomic_store(&worker->quiet, true);
 }
 
+void worker_limit_slots(struct kth_worker *worker, uint32_t slots)
+{
+    (void)pthread_mutex_lock(&worker->lock);
+    if (worker->withheld == worker->concurrency) worker->end.idle_since_ms = os_now_ms();
+    worker->withheld = worker->concurrency - slots;
+    (void)pthread_cond_broadcast(&worker->changed);
+    (void)pthread_mutex_unlock(&worker->lock);
+}
+
 /* ---- Waiting ---- */
 
 void worker_wait(struct kth_worker *worker, uint32_t ms)

@@ -121,6 +121,11 @@ void kth_task_snooze(struct kth_task *task, uint64_t delay_ms)
     task->outcome = OUTCOME_SNOOZE;
 }
 
+void worker_requeue(struct kth_task *task)
+{
+    task->outcome = OUTCOME_RELEASE;
+}
+
 void kth_task_release(struct kth_task *task)
 {
     task->outcome = OUTCOME_RELEASE;

@@ -1,0 +1,239 @@
+#include "client/cli/push/push.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/param.h>
+#include <sys/resource.h>
+#include <unistd.h>
+
+#include "client/cli/push/push_monitor.h"
+#include "client/lib/worker/worker_internal.h"
+#include "rpc/client/os.h"
+#include "rpc/json/json_read.h"
+
+#define SNOOZE_MS_DEFAULT 10000u
+#define REST_MS           1000u
+
+struct slot {
+    atomic_bool is_taken;
+    struct push_http http;
+};
+
+struct push {
+    struct push_endpoint endpoint;
+    struct push_monitor monitor;
+    bool is_started;
+    struct slot slots[WORKER_CONCURRENCY_MAX];
+};
+
+struct delivery {
+    struct push *push;
+    struct kth_task *task;
+    uint64_t deadline_ms; /* By the monotonic clock. */
+    struct push_response response;
+    enum push_outcome outcome;
+};
+
+/* ---- Sending ---- */
+
+/* Returns false once the lease is lost or the grace period is over. */
+static bool holds_job(void *data)
+{
+    const struct delivery *delivery = data;
+    return !kth_task_lost(delivery->task) &&
+           !delivery->push->endpoint.options.is_grace_over(delivery->task);
+}
+
+static bool has_time(void *data)
+{
+    const struct delivery *delivery = data;
+    return os_now_ms() <= delivery->deadline_ms && holds_job(data);
+}
+
+/* Returns the first free slot, so that a light load keeps few connections in use. */
+static struct slot *take_slot(struct push *push)
+{
+    size_t i = 0;
+    while (atomic_exchange(&push->slots[i].is_taken, true))
+        i = (i + 1) % WORKER_CONCURRENCY_MAX;
+    return &push->slots[i];
+}
+
+static void send_job(struct delivery *delivery)
+{
+    struct push_request request;
+    struct slot *slot = take_slot(delivery->push);
+    uint32_t limit_ms = delivery->push->endpoint.options.time_limit_ms;
+    push_request_init_job(&request, delivery->task->job, os_wall_ms() + limit_ms);
+    delivery->deadline_ms = os_now_ms() + limit_ms;
+    push_http_post(&slot->http, &request, has_time, delivery, &delivery->response);
+    push_request_release(&request);
+    delivery->outcome = push_response_outcome(&delivery->response);
+    if (delivery->outcome != PUSH_COMPLETE) push_http_summarize(&slot->http, &delivery->response);
+    /* An idle connection could occupy the server thread that has to answer the ping. */
+    if (delivery->outcome >= PUSH_UNAVAILABLE) push_http_close(&slot->http);
+    atomic_store(&slot->is_taken, false);
+}
+
+/* ---- Outcomes ---- */
+
+static void log_job(const struct delivery *delivery, const char *what, const char *why)
+{
+    char id[KTH_ID_TEXT_SIZE];
+    kth_id_format(&delivery->task->job->id, id);
+    worker_log(delivery->task->worker, "job %s: %s: %s", id, what, why);
+}
+
+/* Returns how long the handler may still run, because closing a connection does not stop it. */
+static uint64_t overlap_ms(const struct delivery *delivery)
+{
+    uint64_t now_ms = os_now_ms();
+    bool may_run = delivery->outcome == PUSH_TIMEOUT && now_ms <= delivery->deadline_ms;
+    return may_run ? delivery->deadline_ms - now_ms + 1 : 0;
+}
+
+static void complete(const struct delivery *delivery)
+{
+    const struct buffer *body = &delivery->response.body;
+    struct slice json;
+    struct error err;
+    if (body->failed) {
+        log_job(delivery, "completed without a result", "the body exceeds the limit of 64 KiB");
+    } else if (body->size > 0 &&
+               json_check(buffer_slice(body), JSON_DEPTH_MAX, &json, &err) == KTH_OK &&
+               kth_task_result(delivery->task, json.data, json.size) != KTH_OK) {
+        log_job(delivery, "completed without a result", "out of memory");
+    }
+}
+
+static void fail(const struct delivery *delivery)
+{
+    const struct kth_claimed *job = delivery->task->job;
+    uint64_t delay_ms = overlap_ms(delivery);
+    struct kth_fail_options options;
+    char what[64];
+    kth_fail_options_init(&options);
+    options.confirm_cancel = kth_task_cancelled(delivery->task);
+    options.permanent = delivery->outcome == PUSH_DISCARD;
+    options.retry_in_ms = options.permanent ? 0 : MAX(delay_ms, delivery->response.retry_after_ms);
+    options.retry_in_set = options.retry_in_ms > 0;
+    kth_task_fail(delivery->task, delivery->response.summary, &options);
+    (void)snprintf(what, sizeof what, "attempt %u of %u failed%s", (unsigned)job->attempt,
+                   (unsigned)job->max_attempts, options.permanent ? " permanently" : "");
+    log_job(delivery, what, delivery->response.summary);
+}
+
+static void requeue(const struct delivery *delivery, const char *why)
+{
+    uint64_t delay_ms = overlap_ms(delivery);
+    if (delay_ms > 0) {
+        kth_task_snooze(delivery->task, delay_ms);
+    } else {
+        worker_requeue(delivery->task);
+    }
+    log_job(delivery, "requeued without counting an attempt", why);
+}
+
+/* Snoozes the job. The job spends the start of the delay in its slot, so that the worker does not
+ * run through the whole queue while the endpoint is overloaded. */
+static void throttle(struct delivery *delivery)
+{
+    uint32_t delay_ms = delivery->response.retry_after_ms;
+    uint64_t begun_ms = os_now_ms();
+    uint64_t rested_ms = 0;
+    if (delay_ms == 0) delay_ms = SNOOZE_MS_DEFAULT;
+    while (rested_ms < REST_MS && holds_job(delivery)) {
+        (void)usleep(PUSH_POLL_MS * 1000);
+        rested_ms = os_now_ms() - begun_ms;
+    }
+    kth_task_snooze(delivery->task, delay_ms - MIN(rested_ms, delay_ms));
+}
+
+/* Pings the endpoint to decide whether a failure counts against the job. */
+static void settle_failure(struct delivery *delivery)
+{
+    struct push_monitor *monitor = &delivery->push->monitor;
+    bool is_up = holds_job(delivery) && push_monitor_is_up(monitor, holds_job, delivery);
+    bool is_unavailable = delivery->outcome == PUSH_UNAVAILABLE;
+    bool may_be_outage = !is_up || delivery->outcome == PUSH_BACKEND_LOST;
+    if (kth_task_lost(delivery->task)) {
+        log_job(delivery, "the lease was lost", "another worker may run the job again");
+    } else if (!holds_job(delivery)) {
+        requeue(delivery, "the grace period is over");
+    } else if (is_unavailable && is_up) {
+        throttle(delivery);
+    } else if (is_unavailable ||
+               (may_be_outage && push_monitor_excuse(monitor, &delivery->task->job->id))) {
+        requeue(delivery, delivery->response.summary);
+    } else {
+        fail(delivery);
+    }
+}
+
+void push_deliver(struct push *push, struct kth_task *task)
+{
+    struct delivery delivery = {.push = push, .task = task};
+    if (!push_monitor_begin(&push->monitor)) {
+        worker_requeue(task); /* The claim was in flight when the endpoint went down. */
+        return;
+    }
+    send_job(&delivery);
+    push_monitor_end(&push->monitor, &delivery.response);
+    switch (delivery.outcome) {
+    case PUSH_COMPLETE: complete(&delivery); break;
+    case PUSH_DISCARD: fail(&delivery); break;
+    case PUSH_UNREACHABLE: worker_requeue(task); break;
+    case PUSH_THROTTLE: throttle(&delivery); break;
+    case PUSH_UNAVAILABLE:
+    case PUSH_BACKEND_LOST:
+    case PUSH_TIMEOUT:
+    case PUSH_FAIL: settle_failure(&delivery); break;
+    }
+    buffer_release(&delivery.response.body);
+}
+
+/* ---- Lifecycle ---- */
+
+struct push *push_new(const struct push_options *options, struct error *err)
+{
+    struct push *push = calloc(1, sizeof *push);
+    if (push == NULL) {
+        (void)error_set(err, KTH_ERR_NOMEM, "out of memory");
+        return NULL;
+    }
+    for (size_t i = 0; i < WORKER_CONCURRENCY_MAX; i++) {
+        push->slots[i].http.endpoint = &push->endpoint;
+    }
+    push_monitor_init(&push->monitor, &push->endpoint);
+    if (push_endpoint_init(&push->endpoint, options, err) == KTH_OK) return push;
+    push_free(push);
+    return NULL;
+}
+
+enum kth_status push_start(struct push *push, struct kth_worker *worker)
+{
+    struct rlimit files;
+    /* libcurl needs several descriptors for each slot, which can exceed the usual soft limit. */
+    if (getrlimit(RLIMIT_NOFILE, &files) == 0) {
+        files.rlim_cur = files.rlim_max;
+        (void)setrlimit(RLIMIT_NOFILE, &files);
+    }
+    push->endpoint.worker = worker;
+    push->is_started = push_monitor_start(&push->monitor);
+    return push->is_started ? KTH_OK : worker_fail(worker, KTH_ERR_NOMEM, "cannot start a thread");
+}
+
+void push_stop(struct push *push)
+{
+    if (push != NULL && push->is_started) push_monitor_stop(&push->monitor);
+}
+
+void push_free(struct push *push)
+{
+    if (push == NULL) return;
+    for (size_t i = 0; i < WORKER_CONCURRENCY_MAX; i++)
+        push_http_close(&push->slots[i].http);
+    push_monitor_release(&push->monitor);
+    push_endpoint_release(&push->endpoint);
+    free(push);
+}

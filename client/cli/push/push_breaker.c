@@ -1,0 +1,81 @@
+#include "client/cli/push/push_breaker.h"
+
+#include <sys/param.h>
+
+#define PAUSE_MS_MIN       1000u
+#define PAUSE_MS_MAX       5000u
+#define RETRY_AFTER_MS_MAX 60000u
+
+static void trip(struct push_breaker *breaker)
+{
+    breaker->slots = 0;
+    breaker->failures++;
+}
+
+static void back_off(struct push_breaker *breaker, uint64_t now_ms, uint32_t random)
+{
+    breaker->pause_ms = MIN(MAX(2 * breaker->pause_ms, PAUSE_MS_MIN), PAUSE_MS_MAX);
+    breaker->ping_due_ms = now_ms + breaker->pause_ms - random % (breaker->pause_ms / 5);
+}
+
+void push_breaker_delivered(struct push_breaker *breaker, const struct push_response *response,
+                            uint64_t now_ms)
+{
+    breaker->deliveries--;
+    breaker->delivered_at_ms = now_ms;
+    if (breaker->slots == 0) return;
+    if (response->ending == PUSH_UNSENT) {
+        trip(breaker);
+        back_off(breaker, now_ms, 0);
+    } else if (response->ending == PUSH_ANSWERED && breaker->slots < breaker->slots_max) {
+        breaker->slots++;
+    }
+}
+
+uint64_t push_breaker_want_ping(struct push_breaker *breaker)
+{
+    breaker->ping_wanted = breaker->ping_begun + 1;
+    return breaker->ping_wanted;
+}
+
+bool push_breaker_begin_ping(struct push_breaker *breaker, uint64_t now_ms)
+{
+    bool is_needed = breaker->slots == 0 || breaker->ping_passed < breaker->ping_wanted;
+    if (!is_needed || now_ms < breaker->ping_due_ms) return false;
+    breaker->ping_begun++;
+    breaker->ping_begun_at_ms = now_ms;
+    return true;
+}
+
+bool push_breaker_ping_expired(const struct push_breaker *breaker, uint64_t now_ms)
+{
+    uint64_t since_ms = MAX(breaker->ping_begun_at_ms, breaker->delivered_at_ms);
+    return breaker->deliveries == 0 && now_ms >= since_ms + PUSH_PING_MS;
+}
+
+void push_breaker_end_ping(struct push_breaker *breaker, const struct push_response *response,
+                           uint64_t now_ms, uint32_t random)
+{
+    if (response->status == 204) {
+        if (breaker->slots == 0) breaker->slots = breaker->failures == 0 ? breaker->slots_max : 1;
+        breaker->ping_passed = breaker->ping_begun;
+        breaker->pause_ms = 0;
+        return;
+    }
+    bool is_busy = response->status == 429 || (response->ending == PUSH_ABANDONED &&
+                                               !push_breaker_ping_expired(breaker, now_ms));
+    if (!is_busy) trip(breaker);
+    back_off(breaker, now_ms, random);
+    if (response->retry_after_ms > 0) {
+        breaker->ping_due_ms = now_ms + MIN(response->retry_after_ms, RETRY_AFTER_MS_MAX);
+    }
+}
+
+bool push_breaker_excuse(struct push_breaker *breaker, const struct kth_id *id)
+{
+    for (size_t i = 0; i < MIN(breaker->excuse_count, PUSH_EXCUSES_MAX); i++) {
+        if (kth_id_equal(&breaker->excused[i], id)) return false;
+    }
+    breaker->excused[breaker->excuse_count++ % PUSH_EXCUSES_MAX] = *id;
+    return true;
+}

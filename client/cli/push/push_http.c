@@ -1,0 +1,203 @@
+#include "client/cli/push/push_http.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "client/cli/table.h"
+#include "client/lib/worker/worker_internal.h"
+#include "rpc/client/os.h"
+
+#define CONNECT_MS  10000L
+#define IDLE_MS_MAX 1000u /* The server might close an older connection just as a job is sent. */
+#define HEADERS_MAX 65536u
+#define EXCERPT_MAX 240u
+
+/* Sets an option and returns true on success. A number must be a long. */
+#define SET(http, option, value) \
+    ((http)->endpoint->curl->easy_setopt((http)->easy, CURLOPT_##option, value) == CURLE_OK)
+
+/* ---- Callbacks ---- */
+
+static size_t on_header(char *line, size_t unit, size_t count, void *data)
+{
+    struct push_http *http = data;
+    size_t size = unit * count;
+    http->header_bytes += size;
+    if (http->header_bytes > HEADERS_MAX) return 0;
+    push_response_header(http->response, slice_of(line, size), os_wall_ms());
+    return size;
+}
+
+static size_t on_body(char *bytes, size_t unit, size_t count, void *data)
+{
+    struct buffer *body = &((struct push_http *)data)->response->body;
+    buffer_put(body, bytes, unit * count);
+    return body->failed ? 0 : unit * count;
+}
+
+#ifdef CURL_PREREQFUNC_OK /* Since libcurl 7.80. */
+/* Prevents libcurl from silently repeating a POST whose reused connection has died.
+ * NOLINTNEXTLINE(readability-non-const-parameter): libcurl defines the signature */
+static int on_send(void *data, char *remote, char *local, int remote_port, int local_port)
+{
+    struct push_http *http = data;
+    (void)remote, (void)local, (void)remote_port, (void)local_port;
+    return ++http->sends == 1 ? CURL_PREREQFUNC_OK : CURL_PREREQFUNC_ABORT;
+}
+#endif
+
+/* ---- The connection ---- */
+
+void push_http_close(struct push_http *http)
+{
+    if (http->easy != NULL) http->endpoint->curl->easy_cleanup(http->easy);
+    if (http->multi != NULL) (void)http->endpoint->curl->multi_cleanup(http->multi);
+    http->easy = NULL;
+    http->multi = NULL;
+}
+
+/* Creates the handles, and returns false on failure. By default, libcurl verifies the certificate
+ * and the host name, and follows no redirects. */
+static bool open_handles(struct push_http *http)
+{
+    const struct push_options *options = &http->endpoint->options;
+    http->multi = http->endpoint->curl->multi_init();
+    http->easy = http->endpoint->curl->easy_init();
+    if (http->multi == NULL || http->easy == NULL) return false;
+#ifdef CURL_PREREQFUNC_OK
+    http->counts_sends = SET(http, PREREQDATA, http) && SET(http, PREREQFUNCTION, on_send);
+#endif
+    if (options->ca_file != NULL) {
+        if (!SET(http, CAINFO, options->ca_file)) return false;
+        (void)SET(http, CAPATH, NULL); /* Fails only if libcurl supports no CA directory. */
+    }
+    if (http->endpoint->is_loopback && !SET(http, PROXY, "")) return false;
+    return SET(http, URL, options->url) && SET(http, NOSIGNAL, 1L) &&
+           SET(http, HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1) &&
+           SET(http, SSLVERSION, (long)CURL_SSLVERSION_TLSv1_2) &&
+           SET(http, SSLCERT, options->cert_file) && SET(http, SSLKEY, options->key_file) &&
+           SET(http, CONNECTTIMEOUT_MS, CONNECT_MS) && SET(http, TCP_KEEPALIVE, 1L) &&
+           SET(http, FORBID_REUSE, (long)!http->counts_sends) &&
+           SET(http, USERAGENT, "kathikon/" KTH_VERSION) && SET(http, ERRORBUFFER, http->error) &&
+           SET(http, HEADERFUNCTION, on_header) && SET(http, HEADERDATA, http) &&
+           SET(http, WRITEFUNCTION, on_body) && SET(http, WRITEDATA, http);
+}
+
+/* ---- One request ---- */
+
+/* Returns the request's headers, or NULL if memory ran out. */
+static struct curl_slist *headers_new(struct push_endpoint *endpoint,
+                                      const struct push_request *request)
+{
+    static const char fixed[] = "Content-Type: application/json\0Expect:";
+    static const char trace[] = "traceparent: ";
+    struct curl_slist *list = NULL;
+    struct buffer lines;
+    struct error err;
+    if (!push_credentials_read(&endpoint->credentials, &err)) {
+        worker_log(endpoint->worker, "keeping the previous credentials: %s", err.text);
+    }
+    buffer_init(&lines, HEADERS_MAX);
+    buffer_put(&lines, fixed, sizeof fixed);
+    if (request->traceparent[0] != '\0') {
+        buffer_put(&lines, trace, strlen(trace));
+        buffer_put(&lines, request->traceparent, sizeof request->traceparent);
+    }
+    push_credentials_sign(&endpoint->credentials, request->id, os_wall_ms() / 1000,
+                          buffer_slice(&request->body), &lines);
+    for (size_t at = 0; !lines.failed && at < lines.size;) {
+        const char *line = (const char *)lines.data + at;
+        struct curl_slist *longer = endpoint->curl->slist_append(list, line);
+        lines.failed = longer == NULL;
+        if (lines.failed) endpoint->curl->slist_free_all(list);
+        list = longer;
+        at += strlen(line) + 1;
+    }
+    buffer_release(&lines);
+    return list;
+}
+
+/* Runs the transfer and returns its result, or CURLE_AGAIN if the caller stopped waiting. */
+static CURLcode transfer(struct push_http *http, bool (*keep_waiting)(void *data), void *data)
+{
+    const struct push_curl *curl = http->endpoint->curl;
+    int count;
+    while (curl->multi_perform(http->multi, &count) == CURLM_OK) {
+        const CURLMsg *done = curl->multi_info_read(http->multi, &count);
+        if (done != NULL) return done->data.result;
+        if (!keep_waiting(data)) return CURLE_AGAIN;
+        if (curl->multi_poll(http->multi, NULL, 0, PUSH_POLL_MS, NULL) != CURLM_OK) break;
+    }
+    return CURLE_OUT_OF_MEMORY;
+}
+
+static long info(const struct push_http *http, CURLINFO name)
+{
+    long value = 0;
+    (void)http->endpoint->curl->easy_getinfo(http->easy, name, &value);
+    return value;
+}
+
+static void record_ending(const struct push_http *http, CURLcode code,
+                          struct push_response *response)
+{
+    response->curl_code = (int)code;
+    if (code == CURLE_OK || response->body.failed) {
+        response->ending = PUSH_ANSWERED;
+        response->status = (unsigned)info(http, CURLINFO_RESPONSE_CODE);
+        return;
+    }
+    /* Half a response proves nothing, because a handler can crash after it has sent its headers. */
+    response->discards = false;
+    response->retry_after_ms = 0;
+    bool is_sent = http->counts_sends ? http->sends > 0 : info(http, CURLINFO_REQUEST_SIZE) > 0;
+    if (is_sent) response->ending = code == CURLE_AGAIN ? PUSH_ABANDONED : PUSH_BROKEN;
+}
+
+void push_http_post(struct push_http *http, const struct push_request *request,
+                    bool (*keep_waiting)(void *data), void *data, struct push_response *response)
+{
+    const struct push_curl *curl = http->endpoint->curl;
+    struct curl_slist *headers = request->body.failed ? NULL : headers_new(http->endpoint, request);
+    *response = (struct push_response){.ending = PUSH_UNSENT, .curl_code = CURLE_FAILED_INIT};
+    buffer_init(&response->body, (size_t)KTH_RESULT_MAX);
+    http->response = response;
+    http->sends = 0;
+    http->header_bytes = 0;
+    http->error[0] = '\0';
+    if (os_now_ms() - http->used_at_ms > IDLE_MS_MAX) push_http_close(http);
+    if (headers != NULL && (http->multi != NULL || open_handles(http)) &&
+        SET(http, HTTPHEADER, headers) && SET(http, POSTFIELDSIZE, (long)request->body.size) &&
+        SET(http, POSTFIELDS, request->body.data) &&
+        curl->multi_add_handle(http->multi, http->easy) == CURLM_OK) {
+        record_ending(http, transfer(http, keep_waiting, data), response);
+        (void)curl->multi_remove_handle(http->multi, http->easy);
+    }
+    if (response->ending != PUSH_ANSWERED) push_http_close(http);
+    curl->slist_free_all(headers);
+    http->used_at_ms = os_now_ms();
+}
+
+static const char *error_of(const struct push_http *http, CURLcode code)
+{
+    if (code == CURLE_AGAIN) return "the request timed out";
+    if (http->header_bytes > HEADERS_MAX) return "the headers exceed the limit of 64 KiB";
+    if (http->sends > 1) return "the endpoint closed the connection";
+    return http->error[0] != '\0' ? http->error : http->endpoint->curl->easy_strerror(code);
+}
+
+void push_http_summarize(struct push_http *http, struct push_response *response)
+{
+    char text[EXCERPT_MAX + 4];
+    if (response->ending == PUSH_ANSWERED) {
+        const struct kth_bytes body = {response->body.data, response->body.size};
+        push_credentials_mask(&http->endpoint->credentials, &response->body);
+        (void)snprintf(response->summary, sizeof response->summary, "HTTP %u%s%s", response->status,
+                       body.size == 0 ? "" : ": ", sanitize_text(&body, EXCERPT_MAX, text));
+    } else {
+        const char *error = error_of(http, (CURLcode)response->curl_code);
+        (void)snprintf(response->summary, sizeof response->summary, "no %s: %s",
+                       response->ending == PUSH_UNSENT ? "connection" : "complete response",
+                       sanitize_text(&(struct kth_bytes){error, strlen(error)}, EXCERPT_MAX, text));
+    }
+}

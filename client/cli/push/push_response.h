@@ -1,0 +1,44 @@
+/* push_response.h - The result of an HTTP request, and what that result means for a job. No I/O. */
+#ifndef KTH_CLIENT_CLI_PUSH_PUSH_RESPONSE_H
+#define KTH_CLIENT_CLI_PUSH_PUSH_RESPONSE_H
+
+#include "raft_fsm/base/buffer.h"
+
+enum push_ending {
+    PUSH_UNSENT, /* The endpoint cannot have seen the request. */
+    PUSH_ANSWERED,
+    PUSH_BROKEN,    /* The connection broke, or the response was malformed. */
+    PUSH_ABANDONED, /* The worker stopped waiting. */
+};
+
+#define PUSH_SUMMARY_SIZE 320u
+
+struct push_response {
+    enum push_ending ending;
+    unsigned status; /* 0 without an answer, like the next two fields. */
+    bool discards;
+    uint32_t retry_after_ms; /* 0: there is no valid Retry-After. */
+    struct buffer body;      /* Marked as failed if the body was cut off. */
+    int curl_code;
+    char summary[PUSH_SUMMARY_SIZE]; /* Describes a failure in printable text. */
+};
+
+enum push_outcome {
+    PUSH_COMPLETE,
+    PUSH_DISCARD,
+    PUSH_UNREACHABLE,
+    PUSH_THROTTLE,
+    /* The remaining outcomes apply only if the endpoint then answers a ping. */
+    PUSH_UNAVAILABLE,  /* Like PUSH_THROTTLE. */
+    PUSH_BACKEND_LOST, /* The ping may reach another backend, so the job gets its excuse anyway. */
+    PUSH_TIMEOUT,      /* The handler may still be running. */
+    PUSH_FAIL,
+};
+
+/* Applies one raw header @line to @response. @wall_ms is the current time. */
+void push_response_header(struct push_response *response, struct slice line, uint64_t wall_ms);
+
+/* Returns the outcome for the job that got @response. */
+enum push_outcome push_response_outcome(const struct push_response *response);
+
+#endif
