@@ -1,4 +1,4 @@
-// Writes jobs to a local spool for `kathikon relay --spool`. See docs/guides/spool.md for the file format.
+// Writes jobs to a local spool for `kathikon relay --spool`. See client/writing-a-client.md for the file format.
 import {Buffer} from "node:buffer";
 import {randomBytes} from "node:crypto";
 import fs from "node:fs";

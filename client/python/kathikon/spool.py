@@ -1,4 +1,4 @@
-"""Writes jobs to a local spool for `kathikon relay --spool`. See docs/guides/spool.md for the file format."""
+"""Writes jobs to a local spool for `kathikon relay --spool`. See client/writing-a-client.md for the file format."""
 from __future__ import annotations
 
 import base64

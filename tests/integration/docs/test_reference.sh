@@ -42,9 +42,10 @@ passed 'the index links to every page'
 
 curl -sf --json '{"worker":"copied"}' "$http/v1/jobs" >/dev/null || fail 'cannot enqueue a job'
 blocks docs/reference/http.md "$scratch"
-sed -i "s/localhost:7680/$http/; s/old:7680/$http/; s/new:7680/$new/" "$scratch/run.sh"
+sed -i "s/localhost:7680/$http/" "$scratch/run.sh"
 timeout $((60 * factor)) bash -e -o pipefail "$scratch/run.sh" >"$scratch/out" 2>"$scratch/err" || fail "an example failed: $(cat "$scratch/err")"
 jq -es 'all(.type == null) and .[0].outcome == "new" and .[1].state == "completed" and .[2].more == false and .[5].name == "ci"' \
   "$scratch/out" >/dev/null || fail "unexpected responses: $(cat "$scratch/out")"
+quietly unless_hung client/examples/http/copy_jobs.sh "http://$http" "http://$new"
 curl -s "$new/v1/jobs?state=available" | jq -e '[.jobs[].worker] == ["copied"]' >/dev/null || fail 'the job was not copied'
 passed 'the examples of the HTTP page'

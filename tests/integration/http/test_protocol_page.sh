@@ -8,7 +8,7 @@ env "$mark=1" "$kathikond" --data "$scratch/node" --listen_client "127.0.0.1:$po
 export KATHIKON_NODES=127.0.0.1:$port KATHIKON_HTTP=127.0.0.1:$((port + 80))
 "$kathikon" --timeout "$((30 * factor))s" cluster wait >"$scratch/said" 2>&1 || fail "no node: $(cat "$scratch/said")"
 
-awk '/^```sh run/ { on = 1; next } /^```/ { on = 0 } on' "$root/docs/reference/writing-a-client.md" >"$scratch/run.sh"
+awk '/^```sh run/ { on = 1; next } /^```/ { on = 0 } on' "$root/client/writing-a-client.md" >"$scratch/run.sh"
 timeout $((60 * factor)) bash -e "$scratch/run.sh" >"$scratch/out" 2>&1 || fail "a command of the page failed: $(cat "$scratch/out")"
 
 # An answer a line, in the order of the page.

@@ -212,7 +212,8 @@ passed 'two relays take turns'
 # ---- The page, the service and the manifest ----
 
 block() { # LANGUAGE
-  awk -v open="\`\`\`$1" '$0 == "```" { on = 0 } on; $0 == open { on = found = 1 } END { exit !found }' "$root/docs/guides/spool.md" ||
+  awk -v open="\`\`\`$1" '$0 == "```" { on = 0 } on; $0 == open { on = found = 1 } END { exit !found }' "$root/docs/guides/spool.md" \
+    "$root/client/writing-a-client.md" ||
     fail "the page has no block of $1"
 }
 alert() {

@@ -8,7 +8,7 @@ require_relative "validation"
 module Kathikon
   # A local directory of jobs that `kathikon relay --spool` forwards to the cluster. A Client with
   # the `spool` option uses it during an outage. Use it directly to avoid waiting for a distant
-  # cluster. docs/guides/spool.md describes the file format.
+  # cluster. client/writing-a-client.md describes the file format.
   class Spool
     FILE_BYTES = 8 << 20 # the largest file that the relay reads
     FREE_PERCENT = 10 # the spool leaves this share of the file system free
