@@ -9,10 +9,11 @@ endif
 TRIPLET    := $(MACHINE)-linux-gnu
 STATIC_LIB := $(abspath $(SYSROOT))/usr/lib/$(TRIPLET)
 # Debian's cross compilers search their own libc before --sysroot, so every directory is named.
-KTH_CFLAGS += -DKTH_STATIC -g1 -ffile-prefix-map=$(CURDIR)=. -nostdinc -isystem $(shell $(CC) -print-file-name=include) \
-  -isystem $(SYSROOT)/usr/include/$(TRIPLET) -isystem $(SYSROOT)/usr/include
-KTH_LDFLAGS := $(filter-out -pie,$(KTH_LDFLAGS)) -static-pie --sysroot=$(abspath $(SYSROOT)) -B$(STATIC_LIB) -L$(STATIC_LIB) \
-  -Wl,--gc-sections -Wl,--wrap=dlopen
+static_cflags = -g1 -ffile-prefix-map=$(CURDIR)=. -nostdinc -isystem $(shell $(CC) -print-file-name=include) \
+  -isystem $(1)/usr/include/$(TRIPLET) -isystem $(1)/usr/include
+STATIC_LDFLAGS := -static-pie --sysroot=$(abspath $(SYSROOT)) -B$(STATIC_LIB) -L$(STATIC_LIB)
+KTH_CFLAGS  += -DKTH_STATIC $(call static_cflags,$(SYSROOT))
+KTH_LDFLAGS := $(filter-out -pie,$(KTH_LDFLAGS)) $(STATIC_LDFLAGS) -Wl,--gc-sections -Wl,--wrap=dlopen
 
 # New library versions rebuild everything.
 .DEFAULT_GOAL := all
@@ -31,3 +32,8 @@ $(B)/libpq.o: client/cli/relay/relay_pq.h
 	$(Q)$(TRIPLET)-ld -r -d -o $@ $$(grep -o 'PQ[a-z][A-Za-z]*' $< | sed 's/^/-u /') -L$(STATIC_LIB) \
 	  -L$(wildcard $(SYSROOT)/usr/lib/postgresql/*/lib) -lpq -lpgcommon_shlib -lpgport_shlib -lssl -lcrypto
 	$(Q)$(TRIPLET)-objcopy --wildcard --keep-global-symbol='PQ*' $@
+
+$(B)/kathikon: $(B)/libcurl.a
+$(B)/libcurl.a: deploy/static/libcurl $(SYSROOT)/packages
+	$(say) CMAKE $@
+	$(Q)CC='$(CC)' CFLAGS='$(HARDEN) $(VARIANT_CFLAGS) $(call static_cflags,$(abspath $(SYSROOT)))' LDFLAGS='$(STATIC_LDFLAGS)' $< $(SYSROOT) $@

@@ -18,7 +18,7 @@ for machine in x86_64 aarch64; do
     [ -s "$licenses/$package" ] || fail "$package has no license"
     [ "$package" = linux-libc-dev ] || expect_text components "$package $version"
   done <$licenses/packages
-  for source in glibc gnutls28 libtasn1-6 libmicrohttpd nettle gmp libidn2 libunistring raft; do
+  for source in glibc gnutls28 libtasn1-6 libmicrohttpd nettle gmp libidn2 libunistring raft curl; do
     version=$(awk -v source=$source '$3 == source { print $4 }' $licenses/packages)
     (cd "$dist/static/sources" && awk '/^[^ ]/ { on = /^Checksums-Sha256/; next } on && NF { print $1 "  " $3 }' "${source}_${version#*:}.dsc" |
       sha256sum --check --quiet) || fail "the sources of $source $version are incomplete"
