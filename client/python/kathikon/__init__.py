@@ -19,7 +19,7 @@ from .errors import (
     Stopped,
     Unavailable,
 )
-from .job import Job, Made, NewJob, Options
+from .job import Job, Made, NewJob, OptionArguments, Options
 from .results import Outcome, Results
 from .selection import WAITING, BulkResult, Selection
 from .spool import Spool
@@ -31,6 +31,6 @@ __version__ = "0.6.0.dev0"
 __all__ = [
     "Attempt", "Batch", "Client", "Conflict", "Discard", "Error", "Full", "Invalid", "Job", "JobFailed", "Made", "NewJob", "NotFound",
     "Options", "Outcome", "OutcomeUnknown", "Refused", "Results", "ResultsGone", "Retry", "Snooze", "Spool", "Stopped", "Task", "Unavailable", "Worker",
-    "BulkResult", "Change", "Cron", "QueueSettings", "Selection", "WAITING",
+    "BulkResult", "Change", "Cron", "OptionArguments", "QueueSettings", "Selection", "WAITING",
     "current", "step", "step_async", "stop_workers", "task",
 ]

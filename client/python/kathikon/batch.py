@@ -1,4 +1,5 @@
 """Batches: groups of jobs with an optional callback job."""
+# mypy: enable-incomplete-feature=Unpack
 from __future__ import annotations
 
 import itertools
@@ -7,7 +8,7 @@ import weakref
 from collections.abc import Iterable, Mapping
 from datetime import timedelta
 from types import TracebackType
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any, TypedDict, TypeVar, Unpack
 
 from . import errors
 from .attempt import lease_header, membership
@@ -22,6 +23,14 @@ if TYPE_CHECKING:
 log = logging.getLogger("kathikon")
 R = TypeVar("R")
 CANCELLED = 0xFFFFFFFF  # the `need` of a cancelled batch
+
+
+class _NestedOptions(TypedDict, total=False):
+    when: str | None
+    if_failed: str | None
+    note: str | None
+    need: int | None
+    duplicates: str
 
 
 class Batch:
@@ -73,7 +82,7 @@ class Batch:
             self._check_duplicate(id, holder)
         return made
 
-    def batch(self, then: NewJob[Any] | None = None, *, key: str | None = None, **options: Any) -> Batch:
+    def batch(self, then: NewJob[Any] | None = None, *, key: str | None = None, **options: Unpack[_NestedOptions]) -> Batch:
         """Open a nested batch, which is a member of this batch. See `Client.batch()` for the options."""
         if key is None and self._is_keyed:
             key = self._next_key()

@@ -1,4 +1,5 @@
 """Producer-side job types: options, unsent jobs and enqueued jobs."""
+# mypy: enable-incomplete-feature=Unpack
 from __future__ import annotations
 
 import difflib
@@ -7,7 +8,7 @@ import os
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, fields, replace
 from datetime import datetime, timedelta
-from typing import TYPE_CHECKING, Any, Generic, TypeVar
+from typing import TYPE_CHECKING, Any, Generic, Literal, TypedDict, TypeVar, Unpack
 
 from .settings import delay_ms, milliseconds
 
@@ -137,6 +138,32 @@ class Options:
         return {key: value for key, value in keys.items() if value is not None}
 
 
+class OptionArguments(TypedDict, total=False):
+    """The fields of `Options` as keyword arguments. Annotate a dictionary of shared options with this type."""
+
+    queue: str | None
+    priority: int | None
+    max_attempts: int | None
+    lease: float | timedelta | None
+    delay: float | timedelta | None
+    at: datetime | None
+    tags: Sequence[str] | None
+    meta: Any
+    unique: str | None
+    unique_until: str | float | timedelta | None
+    replace: bool | None
+    key: str | None
+    after: Sequence[str | Job[Any] | NewJob[Any]] | None
+    if_failed: Literal["cancel", "run", "wait"] | None
+    batch: str | None
+    group: str | int | None
+    group_limit: int | None
+    group_ordered: bool | None
+    group_rate: tuple[int, float | timedelta] | None
+    expires_in: float | timedelta | None
+    expires_at: datetime | None
+
+
 def changed(options: Options, changes: Mapping[str, Any], others: Iterable[str] = ()) -> Options:
     """Return the options with the changes applied. Raises TypeError for an unknown name, and suggests the closest job
     option or the closest of the `others`.
@@ -172,7 +199,7 @@ class NewJob(Generic[R]):
         """Return the id if it is random, or None if the application chose the id or a key."""
         return self._generated if self._generated == self.id else None
 
-    def with_options(self, **options: Any) -> NewJob[R]:
+    def with_options(self, **options: Unpack[OptionArguments]) -> NewJob[R]:
         """Return a copy with the given options changed. The copy keeps the id unless the options include `key`."""
         return replace(self, options=changed(self.options, options), id="" if "key" in options else self.id)
 

@@ -1,4 +1,5 @@
 """The `@task` decorator, which turns a function into a task that can be enqueued."""
+# mypy: enable-incomplete-feature=Unpack
 from __future__ import annotations
 
 import functools
@@ -7,11 +8,11 @@ import sys
 from collections.abc import Callable, Coroutine, Sequence
 from dataclasses import dataclass, fields
 from datetime import timedelta
-from typing import Any, Generic, ParamSpec, Protocol, TypeVar, overload
+from typing import Any, Generic, ParamSpec, Protocol, TypeVar, Unpack, overload
 
 from .attempt import Attempt
 from .client import Client, default
-from .job import Job, NewJob, Options, changed
+from .job import Job, NewJob, OptionArguments, Options, changed
 from .logs import log, warn_once
 from .outcome import Outcome
 from .routing import follow_test_cluster, task_clients
@@ -74,7 +75,7 @@ class Task(Generic[P, C, R]):
         """The queues that a worker discovers from this task."""
         return [self.defaults.queue or "default", *self._other_queues]
 
-    def options(self, **options: Any) -> Task[P, C, R]:
+    def options(self, **options: Unpack[OptionArguments]) -> Task[P, C, R]:
         """Return a copy of the task with the given job options changed. See `Options`."""
         return Task(self.name, self.function, changed(self.defaults, options), self.manner)
 
@@ -159,7 +160,7 @@ def task(
     backoff: Backoff | None = None,
     on_discard: Callable[[Attempt, BaseException], object] | None = None,
     client: Client | None = None,
-    **options: Any,
+    **options: Unpack[OptionArguments],
 ) -> Decorator:
     """Register a function as a task: `@task("mail.send", queue="mail", max_attempts=5)`.
 

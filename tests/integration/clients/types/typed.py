@@ -1,5 +1,5 @@
 """Input for the type checker. Each comment marks an error that the checker must report."""
-from kathikon import WAITING, Client, Cron, Job, task
+from kathikon import WAITING, Client, Cron, Job, OptionArguments, task
 
 
 @task("mail.send", queue="mail")
@@ -27,6 +27,15 @@ send_mail.enqueue()  # type: ignore[call-arg]
 send_mail.enqueue("ada@example.org", templates="bye")  # type: ignore[call-arg]
 number: int = send_mail.enqueue("ada@example.org").result()  # type: ignore[assignment]
 load_user.job("seven")  # type: ignore[arg-type]
+
+shared: OptionArguments = {"priority": 3, "if_failed": "run"}
+send_mail.options(**shared).job("ada@example.org").with_options(queue=None, group=7, unique="ada", unique_until="10m")
+send_mail.options(countdown=60)  # type: ignore[call-arg]
+send_mail.options(priority="high")  # type: ignore[arg-type]
+send_mail.options(if_failed="ignore")  # type: ignore[arg-type]
+load_user.job(7).with_options(delay="5m")  # type: ignore[arg-type]
+task("other", max_retries=3)  # type: ignore[call-arg]
+keyed.batch(needs=1)  # type: ignore[call-arg]
 
 changed: str = Client().declare("shop.", schedules={"a": Cron("@daily", load_user.job(7))}, queues={"mail": {"rate": (100, 60), "lease": None}})[0].name
 cancelled: int = Client().jobs(queue="mail", states=WAITING).cancel_all().done

@@ -7,6 +7,7 @@ import tempfile
 import unittest
 from datetime import datetime, timedelta, timezone
 from enum import Enum
+from typing import get_type_hints
 from uuid import uuid4
 
 import kathikon
@@ -31,6 +32,11 @@ class JsonTest(unittest.TestCase):
 
 
 class JobTest(unittest.TestCase):
+    def test_type_checkers_know_every_option(self):
+        def hints(kind):
+            return {**get_type_hints(kind), "if_failed": None}  # Options accepts any string, as in the releases
+        self.assertEqual(hints(kathikon.OptionArguments), hints(kathikon.Options))
+
     def setUp(self):
         self.task = kathikon.task("mail.send", queue="mail")(send_mail)
         self.addCleanup(tasks.clear)
