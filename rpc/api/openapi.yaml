@@ -1,6 +1,6 @@
 # The HTTP API of Kathikon. Every node serves this document at /openapi.yaml. Tests compare it with the route table in routes.h,
 # validate every response against it, and run its examples with curl. A request example and a response example with the same name
-# belong together.
+# belong together. A double `not` hides a constraint from client generators, which would mistake it for a union of types.
 openapi: 3.1.0
 info:
   title: Kathikon
@@ -52,13 +52,14 @@ info:
 
     **Unknown keys** in a request are rejected, and the error lists the valid keys. Later releases may add keys to responses, so
     ignore the keys that you do not recognize. In a request, `null` is the same as omitting the key, except for `args`, `result`,
-    `meta` and queue settings.
+    `meta` and queue settings. Boolean options default to `false`.
 
     **Acting on all matching jobs.** `POST /v1/jobs/cancel` with `{"where": {"state": "available", "queue": "mail"}}` cancels all
     jobs that match the filter. `retry`, `change` and `delete` accept a filter too. Each request works for up to two seconds. While
     `more` is true in the response, send the response's `next` value to continue.
 servers:
   - {url: /, description: The node that serves this document}
+security: [{accessToken: []}, {}]
 tags:
   - {name: jobs, description: Enqueue and inspect jobs}
   - {name: work, description: Claim jobs and report their outcome}
@@ -417,22 +418,20 @@ paths:
                 count:
                   description: |
                     The maximum number of jobs to claim and start at once. It may be 0 if `prefetch` is not. Such a claim ignores
-                    `wait_ms`.
+                    `wait_ms`. Default: 1
                   type: integer
                   minimum: 0
                   maximum: 1000
-                  default: 1
                 prefetch:
                   description: |
                     The maximum number of extra jobs, which follow the first `count` jobs in the response and may wait in the worker.
                     The claim stops at the first extra job that must not wait, such as a job on its last attempt. `count` and
-                    `prefetch` add up to at most 1,000. Below feature level 4, a value above 0 returns 400 `version`.
+                    `prefetch` add up to at most 1,000. Below feature level 4, a value above 0 returns 400 `version`. Default: 0
                   type: integer
                   minimum: 0
                   maximum: 1000
-                  default: 0
                 lease_ms: {type: integer, minimum: 1000, maximum: 86400000, description: Overrides the lease duration of each job}
-                wait_ms: {type: integer, minimum: 0, maximum: 600000, default: 0}
+                wait_ms: {type: integer, minimum: 0, maximum: 600000, description: 'Default: 0'}
                 session: {$ref: '#/components/schemas/Id'}
                 number: {type: integer, minimum: 1, description: 'The sequence number of this claim in its session: 1, 2, 3, ...'}
             example: {queues: [critical=5, mail=1], count: 10, wait_ms: 30000}
@@ -633,7 +632,7 @@ paths:
           content:
             application/json:
               schema:
-                $ref: '#/components/schemas/Checkpoint'
+                allOf: [{$ref: '#/components/schemas/Checkpoint'}]
                 required: [id]
                 properties:
                   id: {$ref: '#/components/schemas/Id'}
@@ -652,7 +651,7 @@ paths:
         content:
           application/json:
             schema:
-              $ref: '#/components/schemas/Checkpoint'
+              allOf: [{$ref: '#/components/schemas/Checkpoint'}]
               required: [token, number]
               properties:
                 token: {$ref: '#/components/schemas/Token'}
@@ -811,7 +810,7 @@ paths:
           application/json:
             schema:
               {type: object, additionalProperties: false, required: [jobs], properties: {jobs: {type: array, maxItems: 1000, items:
-                {$ref: '#/components/schemas/Complete', required: [id],
+                {allOf: [{$ref: '#/components/schemas/Complete'}], required: [id],
                  properties: {id: {$ref: '#/components/schemas/Id'}}, unevaluatedProperties: false}}}}
             example: {jobs: [{id: 7f2c4acf5e77819aa5e025f250779b6a, token: '48211', result_text: sent}]}
       responses:
@@ -835,7 +834,7 @@ paths:
           application/json:
             schema:
               {type: object, additionalProperties: false, required: [jobs], properties: {jobs: {type: array, maxItems: 1000, items:
-                {$ref: '#/components/schemas/Fail', required: [id],
+                {allOf: [{$ref: '#/components/schemas/Fail'}], required: [id],
                  properties: {id: {$ref: '#/components/schemas/Id'}}, unevaluatedProperties: false}}}}
             example: {jobs: [{id: 7f2c4acf5e77819aa5e025f250779b6a, token: '48211', reason: no such address, permanent: true}]}
       responses:
@@ -859,7 +858,7 @@ paths:
           application/json:
             schema:
               {type: object, additionalProperties: false, required: [jobs], properties: {jobs: {type: array, maxItems: 1000, items:
-                {$ref: '#/components/schemas/Snooze', required: [id],
+                {allOf: [{$ref: '#/components/schemas/Snooze'}], required: [id],
                  properties: {id: {$ref: '#/components/schemas/Id'}}, unevaluatedProperties: false}}}}
             example: {jobs: [{id: 7f2c4acf5e77819aa5e025f250779b6a, token: '48211', delay_ms: 60000}]}
       responses:
@@ -883,7 +882,7 @@ paths:
           application/json:
             schema:
               {type: object, additionalProperties: false, required: [jobs], properties: {jobs: {type: array, maxItems: 1000, items:
-                {$ref: '#/components/schemas/Release', required: [id],
+                {allOf: [{$ref: '#/components/schemas/Release'}], required: [id],
                  properties: {id: {$ref: '#/components/schemas/Id'}}, unevaluatedProperties: false}}}}
             example: {jobs: [{id: 7f2c4acf5e77819aa5e025f250779b6a, token: '48211'}]}
       responses:
@@ -907,7 +906,7 @@ paths:
           application/json:
             schema:
               {type: object, additionalProperties: false, required: [jobs], properties: {jobs: {type: array, maxItems: 1000, items:
-                {$ref: '#/components/schemas/Extend', required: [id],
+                {allOf: [{$ref: '#/components/schemas/Extend'}], required: [id],
                  properties: {id: {$ref: '#/components/schemas/Id'}}, unevaluatedProperties: false}}}}
             example: {jobs: [{id: 7f2c4acf5e77819aa5e025f250779b6a, token: '48211'}]}
       responses:
@@ -931,7 +930,7 @@ paths:
           application/json:
             schema:
               {type: object, additionalProperties: false, required: [jobs], properties: {jobs: {type: array, maxItems: 1000, items:
-                {$ref: '#/components/schemas/Progress', required: [id],
+                {allOf: [{$ref: '#/components/schemas/Progress'}], required: [id],
                  properties: {id: {$ref: '#/components/schemas/Id'}}, unevaluatedProperties: false}}}}
             example: {jobs: [{id: 7f2c4acf5e77819aa5e025f250779b6a, token: '48211', percent: 40}]}
       responses:
@@ -956,9 +955,9 @@ paths:
             schema:
               anyOf:
                 - {type: object, additionalProperties: false, required: [jobs], properties: {jobs: {type: array, maxItems: 1000, items:
-                  {$ref: '#/components/schemas/Cancel', required: [id],
+                  {allOf: [{$ref: '#/components/schemas/Cancel'}], required: [id],
                    properties: {id: {$ref: '#/components/schemas/Id'}}, unevaluatedProperties: false}}}}
-                - {$ref: '#/components/schemas/Cancel', type: object, required: [where],
+                - {allOf: [{$ref: '#/components/schemas/Cancel'}], type: object, required: [where],
                    properties: {where: {$ref: '#/components/schemas/Where'}, dry: {$ref: '#/components/schemas/Dry'}},
                    unevaluatedProperties: false}
                 - {$ref: '#/components/schemas/Next'}
@@ -985,9 +984,9 @@ paths:
             schema:
               anyOf:
                 - {type: object, additionalProperties: false, required: [jobs], properties: {jobs: {type: array, maxItems: 1000, items:
-                  {$ref: '#/components/schemas/Retry', required: [id],
+                  {allOf: [{$ref: '#/components/schemas/Retry'}], required: [id],
                    properties: {id: {$ref: '#/components/schemas/Id'}}, unevaluatedProperties: false}}}}
-                - {$ref: '#/components/schemas/Retry', type: object, required: [where],
+                - {allOf: [{$ref: '#/components/schemas/Retry'}], type: object, required: [where],
                    properties: {where: {$ref: '#/components/schemas/Where'}, dry: {$ref: '#/components/schemas/Dry'}},
                    unevaluatedProperties: false}
                 - {$ref: '#/components/schemas/Next'}
@@ -1038,9 +1037,9 @@ paths:
             schema:
               anyOf:
                 - {type: object, additionalProperties: false, required: [jobs], properties: {jobs: {type: array, maxItems: 1000, items:
-                  {$ref: '#/components/schemas/Change', required: [id],
+                  {allOf: [{$ref: '#/components/schemas/Change'}], required: [id],
                    properties: {id: {$ref: '#/components/schemas/Id'}}, unevaluatedProperties: false}}}}
-                - {$ref: '#/components/schemas/Change', type: object, required: [where],
+                - {allOf: [{$ref: '#/components/schemas/Change'}], type: object, required: [where],
                    properties: {where: {$ref: '#/components/schemas/Where'}, dry: {$ref: '#/components/schemas/Dry'}},
                    unevaluatedProperties: false}
                 - {$ref: '#/components/schemas/Next'}
@@ -1440,7 +1439,7 @@ paths:
                 name: {type: string, description: A name to show to operators. `name` and `host` are limited to 64 bytes each}
                 host: {type: string}
                 pid: {type: integer, minimum: 0, maximum: 4294967295}
-                ttl_ms: {type: integer, minimum: 2000, maximum: 86400000, default: 60000}
+                ttl_ms: {type: integer, minimum: 2000, maximum: 86400000, description: 'Default: 60000'}
             example: {name: mailer, host: web3, pid: 4711}
       responses:
         '200':
@@ -1645,7 +1644,7 @@ paths:
                   type: object
                   maxProperties: 1000
                   additionalProperties:
-                    {$ref: '#/components/schemas/ScheduleRule', required: [job],
+                    {allOf: [{$ref: '#/components/schemas/ScheduleRule'}], required: [job],
                      properties: {job: {$ref: '#/components/schemas/LaterJob'}}, unevaluatedProperties: false}
                 queues:
                   description: |
@@ -1654,7 +1653,7 @@ paths:
                   type: object
                   maxProperties: 1000
                   additionalProperties: {$ref: '#/components/schemas/QueueSettings', unevaluatedProperties: false}
-                dry: {type: boolean, default: false, description: Return the changes without applying them}
+                dry: {type: boolean, description: Return the changes without applying them}
             example: {prefix: shop., schedules: {report: {cron: 0 6 * * *, job: {worker: report}}}, queues: {mail: {max_attempts: 3}}, dry: true}
       responses:
         '200':
@@ -1672,7 +1671,10 @@ paths:
                       type: object
                       additionalProperties: false
                       required: [kind, name, action]
-                      properties: {kind: {enum: [queue, schedule]}, name: {type: string}, action: {enum: [created, changed, deleted]}}
+                      properties:
+                        kind: {type: string, enum: [queue, schedule]}
+                        name: {type: string}
+                        action: {type: string, enum: [created, changed, deleted]}
               example: {changes: [{kind: queue, name: mail, action: changed}, {kind: schedule, name: shop.report, action: created}]}
         default: {$ref: '#/components/responses/Problem'}
   /v1/schedules/{name}:
@@ -1707,11 +1709,11 @@ paths:
         content:
           application/json:
             schema:
-              $ref: '#/components/schemas/ScheduleRule'
+              allOf: [{$ref: '#/components/schemas/ScheduleRule'}]
               unevaluatedProperties: false
               properties:
                 job: {$ref: '#/components/schemas/LaterJob', description: Required unless `dry` is true}
-                dry: {type: boolean, default: false}
+                dry: {type: boolean}
             example: {cron: 30 2 * * *, zone: Europe/Berlin, job: {worker: report, queue: reports, args: {of: today}}}
       responses:
         '200':
@@ -1849,20 +1851,20 @@ paths:
               properties:
                 id: {$ref: '#/components/schemas/Id'}
                 note: {type: string, description: A human-readable note of up to 255 bytes}
-                need: {type: integer, minimum: 0, default: 0,
-                  description: The number of members that must complete for the batch to succeed. 0 means all members}
+                need: {type: integer, minimum: 0,
+                  description: 'The number of members that must complete for the batch to succeed. The default, 0, means all members'}
                 when:
+                  type: string
                   enum: [ended, succeeded, failed]
-                  default: ended
                   description: |
-                    The batch outcome that triggers the callback job. By default, the callback job is created even if members failed
+                    The batch outcome that triggers the callback job. The default, `ended`, creates it even if members failed
                 if_failed:
+                  type: string
                   enum: [end, wait]
-                  default: end
                   description: |
                     What happens when all members have finished but too few have completed. With `end`, the batch fails. With
                     `wait`, the batch stays closed until the failed members are retried successfully, and fails if they are removed.
-                    `wait` requires feature level 3
+                    `wait` requires feature level 3. Default: `end`
                 job: {$ref: '#/components/schemas/LaterJob'}
                 outer: {$ref: '#/components/schemas/Id', description: The parent batch. Batches can be nested up to 8 levels deep}
                 member: {$ref: '#/components/schemas/Id',
@@ -2426,7 +2428,7 @@ paths:
               type: object
               additionalProperties: false
               required: [role]
-              properties: {role: {enum: [voter, standby]}}
+              properties: {role: {type: string, enum: [voter, standby]}}
             example: {role: standby}
       responses:
         '200': {$ref: '#/components/responses/Changed'}
@@ -2562,6 +2564,8 @@ paths:
         default: {$ref: '#/components/responses/Problem'}
 
 components:
+  securitySchemes:
+    accessToken: {type: http, scheme: bearer, description: A request without an access token has the permissions of `anonymous`}
   parameters:
     JobId:
       {name: id, in: path, required: true, example: 7f2c4acf5e77819aa5e025f250779b6a, schema: {$ref: '#/components/schemas/Id'}}
@@ -2677,7 +2681,7 @@ components:
       description: |
         With `text`, JSON payloads are returned as strings (`args_text` and so on), so that your JSON parser cannot round their
         numbers
-      schema: {enum: [text]}
+      schema: {type: string, enum: [text]}
 
   requestBodies:
     Nothing:
@@ -2811,8 +2815,9 @@ components:
         cursor'}
     Time: {type: integer, minimum: 0, maximum: 253402300799999, description: Milliseconds since the Unix epoch}
     QueueName: {type: string, pattern: '^[A-Za-z0-9._:/-]{1,128}$'}
-    State: {enum: [scheduled, available, executing, retryable, completed, cancelled, discarded]}
+    State: {type: string, enum: [scheduled, available, executing, retryable, completed, cancelled, discarded]}
     StateOrGone:
+      type: string
       enum: [scheduled, available, executing, retryable, completed, cancelled, discarded, gone]
       description: '`gone` means that the job has finished and was removed'
 
@@ -2825,7 +2830,7 @@ components:
 
     Options:
       description: Optional job settings
-      $ref: '#/components/schemas/GroupRules'
+      allOf: [{$ref: '#/components/schemas/GroupRules'}]
       properties:
         tags: {type: array, maxItems: 16, items: {type: string, description: 1 to 64 bytes}}
         meta: {description: 'A payload of up to 4 KiB for your own use, stored with the job'}
@@ -2839,9 +2844,8 @@ components:
         unique_until:
           description: |
             How long the job holds its unique key: until it is claimed (`start`), until it finishes (`done`), or for a fixed
-            time, given in milliseconds or as a duration such as `10m`
-          default: done
-          anyOf: [{enum: [start, done]}, {type: integer, minimum: 1, maximum: 315360000000}, {type: string, pattern: '^[0-9]+ ?[a-z]+$'}]
+            time, given in milliseconds or as a duration such as `10m`. Default: `done`
+          anyOf: [{type: string, enum: [start, done]}, {type: integer, minimum: 1, maximum: 315360000000}, {type: string, pattern: '^[0-9]+ ?[a-z]+$'}]
         batch: {$ref: '#/components/schemas/Id'}
         after:
           description: The job's dependencies, which must complete before the job becomes available
@@ -2851,9 +2855,9 @@ components:
         if_failed:
           description: |
             What this job does if a dependency is discarded or cancelled. The job can be cancelled, run anyway, or wait for the
-            dependency to be retried
+            dependency to be retried. Default: `cancel`
+          type: string
           enum: [cancel, run, wait]
-          default: cancel
         expires_at_ms:
           type: integer
           minimum: 1
@@ -2897,34 +2901,34 @@ components:
         job: {$ref: '#/components/schemas/Id', description: The job that must finish first}
     Group:
       description: A group with the rules of its first job
-      $ref: '#/components/schemas/GroupRules'
+      allOf: [{$ref: '#/components/schemas/GroupRules'}]
       required: [group, waiting, executing, blocked_by]
       properties:
         waiting: {type: integer, description: The number of jobs that are due and have not been claimed}
         executing: {type: integer}
-        blocked_by: {enum: [limit, order, rate, null], description: The rule that keeps the waiting jobs from starting}
+        blocked_by: {type: [string, 'null'], enum: [limit, order, rate, null], description: The rule that keeps the waiting jobs from starting}
         ready_in_ms: {type: integer, description: The time until the rate limit lets the first job start}
         first_job: {$ref: '#/components/schemas/Id',
           description: 'The ordered job that has started and not finished, or else the job that starts next'}
       unevaluatedProperties: false
     NewJob:
-      $ref: '#/components/schemas/Options'
+      allOf: [{$ref: '#/components/schemas/Options'}]
       required: [worker]
       properties:
         worker: {type: string, description: 'The task name, which workers use to select a handler. Up to 255 bytes'}
-        queue: {$ref: '#/components/schemas/QueueName', default: default}
+        queue: {$ref: '#/components/schemas/QueueName', description: 'Default: `default`'}
         args: {description: 'The job''s arguments, a payload of up to 1 MiB'}
         args_text: {type: string}
         args_base64: {type: string, contentEncoding: base64}
         id: {$ref: '#/components/schemas/Id'}
-        priority: {type: integer, minimum: 0, maximum: 65535, default: 0,
-          description: 'Within a queue, jobs with a higher priority are claimed first'}
+        priority: {type: integer, minimum: 0, maximum: 65535,
+          description: 'Within a queue, jobs with a higher priority are claimed first. Default: 0'}
         max_attempts: {type: integer, minimum: 1, maximum: 65535, description: 'Default: the queue''s setting, or 20'}
         lease_ms: {type: integer, minimum: 1000, maximum: 86400000, description: 'Default: the queue''s setting, or 30000'}
         schedule_at_ms: {$ref: '#/components/schemas/Time'}
         schedule_in_ms: {type: integer, minimum: 0, maximum: 315360000000}
         unique_replace:
-          {type: boolean, default: false,
+          {type: boolean,
             description: 'If the job that holds the unique key is in the same queue and was never claimed, cancel that job and take
             over the key'}
         member: {$ref: '#/components/schemas/Id', description: 'The id of the running batch member that adds this job. Needed if `batch` is closed'}
@@ -2939,7 +2943,7 @@ components:
         id: {$ref: '#/components/schemas/Id',
           description: 'The id under which the job is stored. If another team uses the requested id, this is a scoped id'}
         state: {$ref: '#/components/schemas/StateOrGone'}
-        outcome: {enum: [new, exists]}
+        outcome: {type: string, enum: [new, exists]}
     MadeMany:
       type: object
       additionalProperties: false
@@ -2986,7 +2990,7 @@ components:
           items: {$ref: '#/components/schemas/Problem'}
 
     JobFacts:
-      $ref: '#/components/schemas/Options'
+      allOf: [{$ref: '#/components/schemas/Options'}]
       required: [id, state, queue, worker, priority, attempts, max_attempts, lease_ms, seq, cancel_requested, inserted_at_ms, tags,
                  errors, errors_dropped]
       properties:
@@ -3040,7 +3044,7 @@ components:
         task: {type: string, description: 'The task name in an SQS message from Celery, Laravel or Active Job'}
     JobRow: {$ref: '#/components/schemas/JobFacts', unevaluatedProperties: false}
     JobFound:
-      $ref: '#/components/schemas/JobFacts'
+      allOf: [{$ref: '#/components/schemas/JobFacts'}]
       required: [since_at_ms]
       unevaluatedProperties: false
       properties:
@@ -3050,9 +3054,10 @@ components:
         args_start: {type: string, description: Up to the first 200 bytes of the arguments. Omitted if the arguments are not text}
     JobInList: {anyOf: [{$ref: '#/components/schemas/JobRow'}, {$ref: '#/components/schemas/Job'}]}
     Job:
-      $ref: '#/components/schemas/JobFacts'
+      allOf: [{$ref: '#/components/schemas/JobFacts'}]
       required: [history, history_dropped]
-      oneOf: [{required: [args]}, {required: [args_text]}, {required: [args_base64]}]
+      description: Has exactly one of `args`, `args_text` and `args_base64`
+      not: {not: {oneOf: [{required: [args]}, {required: [args_text]}, {required: [args_base64]}]}}
       properties:
         args: {description: 'The arguments as they were sent, byte for byte'}
         args_text: {type: string}
@@ -3084,9 +3089,10 @@ components:
         history_dropped: {type: integer}
       unevaluatedProperties: false
     ClaimedJob:
-      $ref: '#/components/schemas/Options'
+      allOf: [{$ref: '#/components/schemas/Options'}]
       required: [id, token, queue, worker, attempt, max_attempts, lease_ms, priority, inserted_at_ms, tags]
-      oneOf: [{required: [args]}, {required: [args_text]}, {required: [args_base64]}]
+      description: Has exactly one of `args`, `args_text` and `args_base64`
+      not: {not: {oneOf: [{required: [args]}, {required: [args_text]}, {required: [args_base64]}]}}
       properties:
         id: {$ref: '#/components/schemas/Id'}
         token: {$ref: '#/components/schemas/Token'}
@@ -3108,7 +3114,7 @@ components:
       additionalProperties: false
       required: [kind, gone, jobs, cursor]
       properties:
-        kind: {enum: [nothing, batch, jobs], description: Whether the upstream jobs are batch members or dependencies}
+        kind: {type: string, enum: [nothing, batch, jobs], description: Whether the upstream jobs are batch members or dependencies}
         gone:
           type: integer
           description: |
@@ -3118,7 +3124,7 @@ components:
         jobs: {type: array, items: {$ref: '#/components/schemas/JobWithResult'}}
         cursor: {$ref: '#/components/schemas/Cursor'}
     JobWithResult:
-      $ref: '#/components/schemas/JobFacts'
+      allOf: [{$ref: '#/components/schemas/JobFacts'}]
       properties:
         result: {description: The result that the worker reported}
         result_text: {type: string}
@@ -3143,10 +3149,11 @@ components:
 
     Where:
       description: |
-        Selects all jobs in this state that match the other keys. Jobs that enter the state after the first request are not affected
+        Selects all jobs in this state that match the other keys. Jobs that enter the state after the first request are not affected.
+        Requires `state` or `batch`
       type: object
       additionalProperties: false
-      anyOf: [{required: [state]}, {required: [batch]}]
+      not: {not: {anyOf: [{required: [state]}, {required: [batch]}]}}
       properties:
         state: {$ref: '#/components/schemas/State'}
         queue: {type: string}
@@ -3162,9 +3169,9 @@ components:
         since_ms: {$ref: '#/components/schemas/Time', description: Only jobs whose last event was at or after this time}
         until_ms: {$ref: '#/components/schemas/Time', description: Only jobs whose last event was before this time}
         session: {$ref: '#/components/schemas/Id', description: Only jobs that this session is running}
-        deep: {type: boolean, default: false, description: 'Matches `text` as `GET /v1/jobs/search?deep=true` does'}
-        any_case: {type: boolean, default: false, description: 'Matches `text` case-insensitively, as `GET /v1/jobs/search` does'}
-    Dry: {type: boolean, default: false, description: Count the matching jobs without changing them}
+        deep: {type: boolean, description: 'Matches `text` as `GET /v1/jobs/search?deep=true` does'}
+        any_case: {type: boolean, description: 'Matches `text` case-insensitively, as `GET /v1/jobs/search` does'}
+    Dry: {type: boolean, description: Count the matching jobs without changing them}
     Next:
       description: Continues a request that acts on all matching jobs
       type: object
@@ -3198,10 +3205,10 @@ components:
       properties:
         token: {$ref: '#/components/schemas/Token'}
         reason: {type: string, description: A human-readable error message. The first 4 KiB are stored}
-        permanent: {type: boolean, default: false, description: 'Do not retry the job, even if it has attempts left'}
+        permanent: {type: boolean, description: 'Do not retry the job, even if it has attempts left'}
         retry_in_ms: {type: integer, minimum: 0, maximum: 315360000000,
           description: 'The delay before the retry, overriding the queue''s backoff'}
-        confirm_cancel: {type: boolean, default: false,
+        confirm_cancel: {type: boolean,
           description: Confirms that the worker stopped because of a cancellation request. The job is marked as cancelled instead of
           failed}
     Snooze:
@@ -3226,7 +3233,7 @@ components:
       required: [token]
       properties:
         token: {$ref: '#/components/schemas/Token'}
-        percent: {type: integer, minimum: 0, maximum: 100, default: 0}
+        percent: {type: integer, minimum: 0, maximum: 100, description: 'Default: 0'}
         note: {type: string, description: Up to 255 bytes}
     Checkpoint:
       type: object
@@ -3237,11 +3244,11 @@ components:
     Cancel:
       type: object
       properties:
-        request: {type: boolean, default: false, description: 'If the job is running, ask its worker to stop'}
+        request: {type: boolean, description: 'If the job is running, ask its worker to stop'}
     Retry:
       type: object
       properties:
-        keep_attempts: {type: boolean, default: false}
+        keep_attempts: {type: boolean}
     Change:
       description: At least one key is required
       type: object
@@ -3290,6 +3297,7 @@ components:
         backoff:
           description: |
             The retry delay after attempt n: base * n² (`quadratic`), base * 2^(n - 1) (`exponential`), or base (`fixed`)
+          type: [string, 'null']
           enum: [quadratic, exponential, fixed, null]
         backoff_base_ms: {type: [integer, 'null'], minimum: 0, description: 'The base delay of the backoff. Default: 5000'}
         backoff_cap_ms: {type: [integer, 'null'], minimum: 0, description: 'The maximum retry delay. Default: one day'}
@@ -3352,25 +3360,25 @@ components:
         jobs: {type: integer, description: The number of jobs that the session holds}
         opened_at_ms: {$ref: '#/components/schemas/Time'}
         wish: {$ref: '#/components/schemas/Wish'}
-    Wish: {enum: [quiet, stop, null], description: 'The operator''s control request for the worker, or `null` if there is none'}
+    Wish: {type: [string, 'null'], enum: [quiet, stop, null], description: 'The operator''s control request for the worker, or `null` if there is none'}
 
     LaterJob:
       description: |
         A template for a job that a schedule or batch creates later. It has the keys of a new job, except for `id`, the scheduled
         time, `after`, `member` and `trace`. A batch's callback job also cannot have a `unique_key`, and joins the parent batch if
         there is one
-      $ref: '#/components/schemas/Options'
+      allOf: [{$ref: '#/components/schemas/Options'}]
       required: [worker]
       properties:
         worker: {type: string}
-        queue: {$ref: '#/components/schemas/QueueName', default: default}
+        queue: {$ref: '#/components/schemas/QueueName', description: 'Default: `default`'}
         args: {description: 'The job''s arguments, a payload of up to 1 MiB'}
         args_text: {type: string}
         args_base64: {type: string, contentEncoding: base64}
-        priority: {type: integer, minimum: 0, maximum: 65535, default: 0}
+        priority: {type: integer, minimum: 0, maximum: 65535, description: 'Default: 0'}
         max_attempts: {type: integer, minimum: 1, maximum: 65535}
         lease_ms: {type: integer, minimum: 1000, maximum: 86400000}
-        unique_replace: {type: boolean, default: false}
+        unique_replace: {type: boolean}
       unevaluatedProperties: false
     Schedule:
       type: object
@@ -3380,7 +3388,7 @@ components:
         name: {$ref: '#/components/schemas/QueueName'}
         cron: {type: string}
         zone: {type: string, description: The time zone. Empty means UTC}
-        missed: {enum: [skip, once, all]}
+        missed: {type: string, enum: [skip, once, all]}
         skip_overlap: {type: boolean}
         paused: {type: boolean}
         due_at_ms: {type: [integer, 'null'], description: 'The next occurrence, or `null` if there is none'}
@@ -3401,6 +3409,7 @@ components:
                 description: The time at which the occurrence was due. Omitted for a manual run}
               at_ms: {$ref: '#/components/schemas/Time'}
               outcome:
+                type: string
                 enum: [ran, missed, 'skipped: the last one runs', 'refused: a limit', run by hand, 'deferred: no zone file']
               missed: {type: integer, description: The number of earlier occurrences that were missed}
               job: {$ref: '#/components/schemas/Id'}
@@ -3413,17 +3422,17 @@ components:
         missed:
           description: |
             How to handle occurrences that were missed by more than a minute. `skip` creates no job, `once` creates a job
-            for the latest occurrence, and `all` creates a job for each of the latest 100
+            for the latest occurrence, and `all` creates a job for each of the latest 100. Default: `once`
+          type: string
           enum: [skip, once, all]
-          default: once
-        skip_overlap: {type: boolean, default: false, description: Skip an occurrence if the previous job has not finished}
+        skip_overlap: {type: boolean, description: Skip an occurrence if the previous job has not finished}
     ScheduleSet:
       type: object
       additionalProperties: false
       required: [name, outcome, revision]
       properties:
         name: {$ref: '#/components/schemas/QueueName'}
-        outcome: {enum: [created, changed, same]}
+        outcome: {type: string, enum: [created, changed, same]}
         revision: {type: integer}
     Batch:
       type: object
@@ -3431,7 +3440,7 @@ components:
       required: [id, state, note, members, completed, cancelled, discarded, need, opened_at_ms, failed]
       properties:
         id: {$ref: '#/components/schemas/Id'}
-        state: {enum: [open, closed, succeeded, failed]}
+        state: {type: string, enum: [open, closed, succeeded, failed]}
         note: {type: string}
         outer: {$ref: '#/components/schemas/Id'}
         members: {type: integer}
@@ -3444,7 +3453,7 @@ components:
         opened_at_ms: {$ref: '#/components/schemas/Time'}
         closed_at_ms: {$ref: '#/components/schemas/Time'}
         ended_at_ms: {$ref: '#/components/schemas/Time'}
-        when: {enum: [ended, succeeded, failed]}
+        when: {type: string, enum: [ended, succeeded, failed]}
         job_id: {$ref: '#/components/schemas/Id', description: 'The id of the callback job, which may not have been created yet'}
         job: {$ref: '#/components/schemas/LaterJob'}
         failed:
@@ -3456,6 +3465,7 @@ components:
             required: [id, state]
             properties: {id: {$ref: '#/components/schemas/Id'}, state: {$ref: '#/components/schemas/State'}}
     EventName:
+      type: string
       enum: [enqueued, due, claimed, completed, failed, snoozed, released, lease expired, session lost, cancel requested, cancelled,
              retried, changed, expired]
     Event:
@@ -3570,14 +3580,14 @@ components:
         queues:
           type: array
           items:
-            $ref: '#/components/schemas/Recent'
+            allOf: [{$ref: '#/components/schemas/Recent'}]
             unevaluatedProperties: false
             required: [queue]
             properties: {queue: {$ref: '#/components/schemas/QueueName'}}
         workers:
           type: array
           items:
-            $ref: '#/components/schemas/Recent'
+            allOf: [{$ref: '#/components/schemas/Recent'}]
             unevaluatedProperties: false
             required: [worker]
             properties: {worker: {type: string}}
@@ -3640,7 +3650,7 @@ components:
                        vitals]
             properties:
               id: {type: integer}
-              role: {enum: [joining, voter, standby]}
+              role: {type: string, enum: [joining, voter, standby]}
               leader: {type: boolean}
               self: {type: boolean, description: Whether this node served the request}
               connected: {type: boolean}
@@ -3727,14 +3737,14 @@ components:
       required: [name, outcome]
       properties:
         name: {$ref: '#/components/schemas/UserName'}
-        outcome: {enum: [same, created, changed]}
+        outcome: {type: string, enum: [same, created, changed]}
     TokenAdded:
       type: object
       additionalProperties: false
       required: [id, outcome]
       properties:
         id: {$ref: '#/components/schemas/TokenId'}
-        outcome: {enum: [same, created]}
+        outcome: {type: string, enum: [same, created]}
     Self:
       type: object
       additionalProperties: false
@@ -3753,6 +3763,7 @@ components:
       required: [type, title, status, done]
       properties:
         type:
+          type: string
           enum:
             # 400: the request is invalid
             - urn:kathikon:format
@@ -3807,4 +3818,4 @@ components:
         line: {type: integer, description: 'The line number in the request, starting at 1'}
         id: {$ref: '#/components/schemas/Id', description: The id of the job}
         holder: {$ref: '#/components/schemas/Id', description: The job that holds the unique key}
-        done: {enum: ['no', maybe], description: 'Whether the request took effect. If the value is `maybe`, retry the request to find out'}
+        done: {type: string, enum: ['no', maybe], description: 'Whether the request took effect. If the value is `maybe`, retry the request to find out'}

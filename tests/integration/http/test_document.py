@@ -2,6 +2,8 @@
 import pathlib
 import re
 
+import yaml
+
 from api import ApiTest, document, get, post, read_document, send
 
 API = pathlib.Path(__file__).parents[3] / "rpc/api"
@@ -15,6 +17,15 @@ def schema_keys(schema):
     return keys
 
 
+def mappings(node, path=()):
+    """Yields each mapping in a document with its path."""
+    if isinstance(node, dict):
+        yield path, node
+    if isinstance(node, (dict, list)):
+        for key, child in node.items() if isinstance(node, dict) else enumerate(node):
+            yield from mappings(child, (*path, key))
+
+
 def lines_of(routes):
     """A set, for unittest names the items by which two of them differ."""
     return {" ".join((*route, *sorted(arguments - {"timeout_ms"}))) for route, arguments in routes.items()}
@@ -23,6 +34,17 @@ def lines_of(routes):
 class DocumentTest(ApiTest):
     def test_it_is_served_as_it_stands(self):
         self.assertEqual(read_document(), (API / "openapi.yaml").read_bytes())
+
+    def test_it_avoids_what_client_generators_misread(self):
+        """The slow check in tests/integration/clients/generated runs the generators themselves."""
+        for path, node in mappings(yaml.safe_load(read_document())):
+            if node.keys() & {"properties", "required", "allOf"}:
+                self.assertFalse(node.keys() & {"$ref", "oneOf", "anyOf"}, f"{path}: generators drop fields; use only allOf")
+            if "default" in node:
+                self.assertTrue("parameters" in path or path[-1] == "responses",
+                                f"{path}: generators require a field that has a default; state it in the description")
+            if "enum" in node:
+                self.assertIn("type", node, f"{path}: generators need the type of an enum")
 
     def test_it_has_each_route_with_its_arguments_and_no_other(self):
         served = {(route["method"], route["path"]): set(route["arguments"].split())
