@@ -11,6 +11,7 @@
 #include "client/cli/commands.h"
 #include "client/cli/global_settings.h"
 #include "client/cli/input/line_reader.h"
+#include "client/cli/service_log.h"
 #include "raft_fsm/base/buffer.h"
 #include "raft_fsm/base/suggest.h"
 #include "rpc/json/config/config_line.h"
@@ -145,6 +146,7 @@ static bool apply_lines(struct cli *cli, int fd, const char *path, bool shared)
         char *line = (char *)lines.data + at;
         at += strlen(line) + 1;
         if (plain_only && has_extended_syntax(line)) {
+            if (!service_log_is_writable()) continue;
             cli_message("%s, line %zu is ignored; in a node's file, write this setting as "
                         "'key = value' without a comment",
                         path, number);

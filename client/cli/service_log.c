@@ -1,5 +1,6 @@
 #include "client/cli/service_log.h"
 
+#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -40,6 +41,15 @@ static void drain(void)
 {
     (void)put("", 0);
     (void)log_writer_wait(writer, 0, DROP_AFTER_MS);
+}
+
+bool service_log_is_writable(void)
+{
+    static bool has_stalled;
+    struct pollfd output = {.fd = STDERR_FILENO, .events = POLLOUT};
+    has_stalled = poll(&output, 1, has_stalled ? 0 : (int)DROP_AFTER_MS) == 0;
+    if (has_stalled) dropped++;
+    return !has_stalled;
 }
 
 void service_log_start(service_log_notice *notice)

@@ -6,6 +6,7 @@
 #ifndef KTH_CLIENT_CLI_SERVICE_LOG_H
 #define KTH_CLIENT_CLI_SERVICE_LOG_H
 
+#include <stdbool.h>
 #include <stddef.h>
 
 /* Formats the line, including its newline, that reports @count dropped lines. */
@@ -15,5 +16,9 @@ typedef void service_log_notice(size_t count, char *line, size_t size);
  * also libraries such as libpq. Call it once, before other threads start. A child of fork() must
  * then use neither the stream nor exit(). If the thread cannot start, stderr stays unchanged. */
 void service_log_start(service_log_notice *notice);
+
+/* Waits until stderr can take a line, and returns false if the reader has stalled. This is for
+ * warnings that are printed before the command is known. */
+bool service_log_is_writable(void);
 
 #endif

@@ -19,7 +19,8 @@ is_discarded() {
 job=0123456789abcdef0123456789abcdef
 mkdir -m 700 spool
 echo "{\"id\": \"$job\", \"worker\": \"w\"}" >"spool/$(date +%s%3N)-0123456789abcdef.jobs"
-unless_hung "$kathikon" relay --spool spool --exit-when-idle 100ms >&3 2>&3 &
+printf 'data = node\ntimeout: 30s\n' >shared.conf # The second line causes a warning at startup.
+KATHIKON_CONFIG=shared.conf unless_hung "$kathikon" relay --spool spool --exit-when-idle 100ms >&3 2>&3 &
 relay=$!
 unless_hung "$kathikon" work --max-jobs 1 --exec 'exit 100' >&3 2>&3 || fail 'the worker did not exit'
 wait "$relay" || fail 'the relay did not exit'
