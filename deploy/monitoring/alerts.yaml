@@ -1,4 +1,4 @@
-# Prometheus alert rules. Name the scrape job "kathikon", or change the name in the first two rules. If Prometheus
+# Prometheus alert rules. Name the scrape job "kathikon", or change the name in the first three rules. If Prometheus
 # scrapes several clusters, give each cluster's targets the label kathikon_cluster. A single cluster needs no label.
 # All ready nodes report the same job counts, so the rules aggregate with max. A node that is not ready may report old
 # counts. The pages in docs/ are installed in /usr/share/doc/kathikon.
@@ -11,7 +11,18 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} is not responding"
-          description: "A three-node cluster keeps serving with one node down, but not with two. Restart the node, or see docs/runbooks/replace-node.md."
+          description: "A three-node cluster keeps serving with one node down, but not with two. Restart the node, or see docs/runbooks/restart-loop.md and docs/runbooks/replace-node.md."
+      - alert: KathikonRestartLoop
+        # A process that exits before it is scraped is visible only to its supervisor, through node_exporter or
+        # kube-state-metrics. The window covers several of the kubelet's backoffs, which last up to five minutes.
+        expr: >-
+          changes(process_start_time_seconds{job="kathikon"}[30m]) > 3
+          or round(increase(node_systemd_service_restart_total{name=~"kathikon(d|-.+)[.]service"}[30m])) > 3
+          or round(increase(kube_pod_container_status_restarts_total{container="kathikond"}[30m])) > 3
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ with $labels.name }}{{ . }} on {{ end }}{{ or $labels.pod $labels.instance }} has restarted {{ $value }} times in 30 minutes"
+          description: "The last lines of its log give the reason. See docs/runbooks/restart-loop.md."
       - alert: KathikonNoLeader
         # Fires if no node leads, if none of a cluster's nodes responds, if a cluster's targets have disappeared within the
         # last hour, as unschedulable pods do, or if there are no targets at all.

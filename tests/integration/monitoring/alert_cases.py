@@ -23,6 +23,9 @@ DISCARDED = 'jobs{queue="q",state="discarded"}'
 UNIT = 'node_systemd_unit_state{name="kathikon-backup.service",state="failed"}'
 SCHEDULED, SUCCEEDED, ACTIVE = (f'kube_cronjob_status_{name}{{cronjob="jobs-kathikon-backup"}}'
                                 for name in ("last_schedule_time", "last_successful_time", "active"))
+STARTED = 'process_start_time_seconds{job="kathikon"}'
+UNIT_RESTARTS = 'node_systemd_service_restart_total{name="%s.service"}'
+ONE_DOWN = {'up{job="kathikon"}': (1, 0), "is_leader": (1, None)}
 GONE = dict.fromkeys(HEALTHY)
 REMOVED = {name: "1 1 stale" for name in ('up{job="kathikon"}', "is_leader", "backup_time_seconds")}
 
@@ -34,7 +37,15 @@ def needing(limit: str, percent: int) -> dict[str, int]:
 # NAME: (ALERTS, CHANGES). A pair has a value for each node, and None removes a series. These cases take steps of 3 minutes.
 MINUTES = {
     "healthy": ("", {}),
-    "one node is down": ("NodeDown", {'up{job="kathikon"}': (1, 0), "is_leader": (1, None)}),
+    "one node is down": ("NodeDown", ONE_DOWN),
+    "a node keeps restarting": ("RestartLoop", {STARTED: (1, "1+180x8")}),
+    "a restarting node misses every other scrape": ("RestartLoop", {STARTED: (1, "1 stale 2 stale 3 stale 4 stale 5")}),
+    "an upgrade is rolled back and repeated": ("", {STARTED: "1 1 2 2 3 3 4 4 4"}),
+    "a unit exits before it is scraped": ("NodeDown RestartLoop", {**ONE_DOWN, UNIT_RESTARTS % "kathikond": (0, "0x7 90")}),
+    "a pod exits before it is scraped": ("NodeDown RestartLoop", {
+        **ONE_DOWN, 'kube_pod_container_status_restarts_total{container="kathikond"}': (0, "9 9 10 10 11 12 12 13 13")}),
+    "a worker keeps restarting": ("RestartLoop", {UNIT_RESTARTS % "kathikon-work@mail": "0+36x8"}),
+    "old and unrelated restarts": ("", {UNIT_RESTARTS % "kathikond": 90, UNIT_RESTARTS % "nginx": "0+36x8"}),
     "no node leads": ("NoLeader", {"is_leader": 0}),
     "two nodes lead": ("SeveralLeaders", {"is_leader": 1}),
     "the scrapes of two leaders overlap once": ("", {"is_leader": (1, "0x7 1")}),
@@ -127,7 +138,7 @@ DAYS = {
 def series(changes, cluster):
     for selector, values in {**HEALTHY, **changes}.items():
         name, _, labels = selector.rstrip("}").partition("{")
-        prefix = "" if name == "up" or name.startswith(("node_", "kube_")) else "kathikon_"
+        prefix = "" if name == "up" or name.startswith(("node_", "kube_", "process_")) else "kathikon_"
         for node, value in enumerate(values if isinstance(values, tuple) else (values, values)):
             if value is not None:
                 all_labels = ",".join(filter(None, [labels, f'instance="{node}"', cluster and f'kathikon_cluster="{cluster}"']))
