@@ -7,6 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "node/storage/disk/data_dir.h"
 #include "raft_fsm/base/text.h"
 
 _Static_assert(sizeof(((struct peer_pass *)NULL)->hash) == SECRET_HASH_BYTES,
@@ -29,6 +30,7 @@ static enum kth_status write_pass(const char *pass, int dir_fd, struct error *er
     (void)unlinkat(dir_fd, fresh, 0);
     int fd = openat(dir_fd, fresh, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC | O_NOFOLLOW, 0600);
     int failure = fd < 0 ? errno : 0;
+    if (fd >= 0) data_dir_adopt(dir_fd, fd);
     if (fd >= 0 && write(fd, line, (size_t)size) != size) failure = ENOSPC;
     if (fd >= 0) (void)close(fd);
     secret_wipe(line, sizeof(line));

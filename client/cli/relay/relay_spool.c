@@ -13,6 +13,7 @@
 
 #include "client/lib/core/spool.h"
 #include "rpc/client/os.h"
+#include "rpc/net/file_owner.h"
 
 #define REFUSED     "refused"
 #define ABANDONED_S 3600 /* Age at which a producer's temporary file counts as abandoned. */
@@ -58,7 +59,8 @@ void relay_spool_release(struct relay_spool *spool)
 static int directory_open(const struct relay_spool *spool, int at, const char *name)
 {
     bool is_new = spool->may_create && mkdirat(at, name, 0700) == 0;
-    int fd = openat(at, name, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    int fd = openat(at, name, O_RDONLY | O_DIRECTORY | O_CLOEXEC | (is_new ? O_NOFOLLOW : 0));
+    if (fd >= 0 && is_new && at != AT_FDCWD) file_owner_copy(fd, at, ".");
     if (fd < 0 || spool->group == NO_GROUP) return fd;
     struct stat info;
     bool is_right = !is_new && fstat(fd, &info) == 0 && info.st_gid == spool->group &&

@@ -17,6 +17,7 @@
 #include "raft_fsm/command/command.h"
 #include "rpc/client/os.h"
 #include "rpc/json/job_format.h"
+#include "rpc/net/file_owner.h"
 
 /* Group-readable, because the relay may run as another user in the directory's group. */
 #define FILE_MODE   0640
@@ -76,9 +77,11 @@ enum kth_status spool_write(int folder, const char *name, struct slice text, str
 {
     char hidden[NAME_MAX + 2];
     (void)snprintf(hidden, sizeof hidden, ".%s", name);
-    int fd = openat(folder, hidden, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0600);
+    (void)unlinkat(folder, hidden, 0); /* A killed relay may have left this file. */
+    int fd = openat(folder, hidden, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     if (fd < 0) return error_sys(err, errno, "cannot write to the spool");
     int error = file_fill(fd, text);
+    file_owner_copy(fd, folder, ".");
     if (close(fd) != 0 && error == 0) error = errno;
     if (error == 0 && renameat(folder, hidden, folder, name) != 0) error = errno;
     if (error != 0) {

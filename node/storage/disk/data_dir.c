@@ -16,6 +16,7 @@
 #include "node/storage/identity.h"
 #include "node/storage/wal/wal_format.h"
 #include "raft_fsm/base/assert.h"
+#include "rpc/net/file_owner.h"
 
 #define LOCK_NAME "LOCK"
 
@@ -58,16 +59,19 @@ static enum kth_status restrict_permissions(int fd, const char *path, struct err
 }
 
 /* Opens the directory, creating it if necessary, and checks its permissions. */
-static enum kth_status open_or_create(const char *path, int *fd_out, struct error *err)
+static enum kth_status open_or_create(const char *path, bool is_repair, int *fd_out,
+                                      struct error *err)
 {
-    if (mkdir(path, 0700) == 0) {
+    bool is_new = mkdir(path, 0700) == 0;
+    if (is_new) {
         enum kth_status status = parent_sync(path, err);
         if (status != KTH_OK) return status;
     } else if (errno != EEXIST) {
         return error_sys(err, errno, "cannot create the data directory '%s'", path);
     }
-    int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC | (is_new ? O_NOFOLLOW : 0));
     if (fd < 0) return error_sys(err, errno, "cannot open the data directory '%s'", path);
+    if (is_new && is_repair) file_owner_copy(fd, fd, "..");
     enum kth_status status = restrict_permissions(fd, path, err);
     if (status != KTH_OK) {
         (void)close(fd);
@@ -184,14 +188,25 @@ static enum kth_status wait_for_writes(int dir_fd, const char *name, struct erro
     return KTH_OK;
 }
 
-enum kth_status data_dir_open(const char *path, struct data_dir *dir_out, struct error *err)
+/* Creates the lock file for the directory's owner, unless the file exists. */
+static void lock_create_for_owner(int dir_fd)
+{
+    int fd = openat(dir_fd, LOCK_NAME, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    if (fd < 0) return;
+    file_owner_copy(fd, dir_fd, ".");
+    (void)close(fd);
+}
+
+static enum kth_status open_locked(const char *path, bool is_repair, struct data_dir *dir_out,
+                                   struct error *err)
 {
     int dir_fd = -1;
     int lock_fd = -1;
 
-    enum kth_status status = open_or_create(path, &dir_fd, err);
+    enum kth_status status = open_or_create(path, is_repair, &dir_fd, err);
     if (status != KTH_OK) goto done;
     disable_cow(dir_fd);
+    if (is_repair) lock_create_for_owner(dir_fd);
     lock_fd = openat(dir_fd, LOCK_NAME, O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
     if (lock_fd < 0) {
         bool is_full = errno == ENOSPC || errno == EDQUOT;
@@ -209,6 +224,22 @@ done:
     if (lock_fd >= 0) (void)close(lock_fd);
     if (dir_fd >= 0) (void)close(dir_fd);
     return status;
+}
+
+enum kth_status data_dir_open(const char *path, struct data_dir *dir_out, struct error *err)
+{
+    return open_locked(path, false, dir_out, err);
+}
+
+enum kth_status data_dir_open_for_repair(const char *path, struct data_dir *dir_out,
+                                         struct error *err)
+{
+    return open_locked(path, true, dir_out, err);
+}
+
+void data_dir_adopt(int dir_fd, int fd)
+{
+    file_owner_copy(fd, dir_fd, LOCK_NAME);
 }
 
 enum kth_status data_dir_open_readonly(const char *path, struct data_dir *dir_out,

@@ -21,6 +21,15 @@ struct data_dir {
  * Returns KTH_ERR_BUSY if another process holds the lock. Release the directory with
  * data_dir_close(). */
 enum kth_status data_dir_open(const char *path, struct data_dir *dir_out, struct error *err);
+
+/* Works like data_dir_open(), for a command that root may run on behalf of the service. A new
+ * directory goes to the owner of its parent, and a new lock file to the owner of the directory. */
+enum kth_status data_dir_open_for_repair(const char *path, struct data_dir *dir_out,
+                                         struct error *err);
+
+/* Gives the new file @fd to the node's user, if the process runs as root. That user is the owner of
+ * the lock file, which is never replaced. */
+void data_dir_adopt(int dir_fd, int fd);
 /* Opens an existing directory without changing it. Returns KTH_ERR_BUSY if a node is using it. */
 enum kth_status data_dir_open_readonly(const char *path, struct data_dir *dir_out,
                                        struct error *err);

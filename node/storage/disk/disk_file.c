@@ -10,6 +10,7 @@
 #include <sys/uio.h>
 #include <unistd.h>
 
+#include "node/storage/disk/data_dir.h"
 #include "raft_fsm/base/assert.h"
 
 #define PIECES_MAX 64u /* Maximum number of buffers per pwritev() call. */
@@ -71,6 +72,7 @@ enum kth_status file_open(struct fd_reserve *reserve, const char *name, int flag
         free(file);
         return disk_failed(err, number, "open", name);
     }
+    if ((flags & DISK_OPEN_CREATE) != 0) data_dir_adopt(reserve->dir_fd, file->fd);
     file->synced = false;
     file->direct = (flags & DISK_OPEN_LOG) != 0 ? direct_file_open(reserve->dir_fd, name) : NULL;
     *file_out = file;

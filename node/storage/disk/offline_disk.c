@@ -6,7 +6,7 @@ enum kth_status offline_disk_open(struct offline_disk *offline, const char *path
                                   struct error *err)
 {
     enum kth_status status = readonly ? data_dir_open_readonly(path, &offline->dir, err)
-                                      : data_dir_open(path, &offline->dir, err);
+                                      : data_dir_open_for_repair(path, &offline->dir, err);
     if (status != KTH_OK) return status;
     int code = uv_loop_init(&offline->loop);
     KTH_ASSERT(code == 0); /* There is no way to recover from running out of memory here. */
