@@ -104,7 +104,7 @@ FIRST_PROGRAMS := $(addprefix $(B)/tests/integration/,cluster/test_failover libr
 LONG_SCRIPTS := $(call scripts,workers dashboard client_ruby runbooks released_runbooks client_python client_javascript \
   clients_failover client_elixir client_go relay_killed spool_killed client_packages relay outbox_page http_proxy syscall_filters demo \
   demo_shutdown deploy dist manifests sqs_clients sqs_failover sqs_proxies setup setup_directory install_deps libraft server_packages \
-  static_names notify migrating)
+  push static_names notify migrating)
 SHORT_SCRIPTS := $(filter-out $(LONG_SCRIPTS) $(call scripts,upgrade behavior compatibility package_compatibility released_rows spool_releases), \
   $(sort $(wildcard tests/integration/*/test_*.sh)))
 
@@ -203,7 +203,7 @@ $(call passed,explore): tests/explore.sh $(SEEDED)
 # ---- Sanitizers and libFuzzer ----
 
 # What CI runs in each instrumented variant. The asan variant is built with clang, which also reports different warnings than gcc.
-TESTS_asan := $(call scripts,relay dump http_api sqs_api tls) $(LAST_UPGRADE) $(INTEGRATION) same \
+TESTS_asan := $(call scripts,relay push dump http_api sqs_api tls) $(LAST_UPGRADE) $(INTEGRATION) same \
   $(filter-out $(SIM_MAIN),$(SIM)) $(FAST)
 TESTS_tsan := $(call scripts,backup) $(FIRST_PROGRAMS) $(addprefix tests/unit/client/lib/test_,calls forks os sessions threads worker) \
   $(addprefix tests/unit/,node/storage/test_disk_uv node/storage/test_disk_watch node/test_heap_prefault rpc/net/dns/test_lookup \

@@ -73,6 +73,8 @@ struct cli_flag {
     int *state; /* Receives a job state. */
     /* Custom parser. Prints an error and returns false if the value is invalid. */
     bool (*take)(const char *text);
+    /* The name cannot be abbreviated, so it does not make released abbreviations ambiguous. */
+    bool is_exact;
 };
 #define CLI_FLAGS_END \
     {                 \

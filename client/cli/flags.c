@@ -29,12 +29,23 @@ static const struct cli_flag *flags_of(const struct cli *cli)
     return cli->command == NULL || cli->command->flags == NULL ? none : cli->command->flags;
 }
 
-static size_t options_add(struct option *options, size_t count, const struct cli_flag *flags,
-                          int first)
+static bool is_spelled_out(const struct cli *cli, const char *name)
 {
-    for (; flags->name != NULL && count < FLAGS_MAX; flags++) {
+    for (int i = 0; i < cli->argc; i++) {
+        const char *text = cli->argv[i];
+        if (strncmp(text, "--", 2) != 0) continue;
+        if (slice_equal(slice_of(text + 2, strcspn(text + 2, "=")), slice_text(name))) return true;
+    }
+    return false;
+}
+
+static size_t options_add(const struct cli *cli, struct option *options, size_t count,
+                          const struct cli_flag *flags, int first)
+{
+    for (; flags->name != NULL && count < FLAGS_MAX; flags++, first++) {
+        if (flags->is_exact && !is_spelled_out(cli, flags->name)) continue;
         int has = flags->value == NULL ? no_argument : required_argument;
-        options[count++] = (struct option){flags->name, has, NULL, first++};
+        options[count++] = (struct option){flags->name, has, NULL, first};
     }
     return count;
 }
@@ -48,8 +59,8 @@ static struct flag_parser *parser_new(const struct cli *cli)
         cli_message("out of memory");
         return NULL;
     }
-    size_t count = options_add(parser->options, 0, flags_of(cli), OWN);
-    (void)options_add(parser->options, count, global_flags, GLOBAL);
+    size_t count = options_add(cli, parser->options, 0, flags_of(cli), OWN);
+    (void)options_add(cli, parser->options, count, global_flags, GLOBAL);
     parser->argv[0] = name;
     memcpy(parser->argv + 1, cli->argv, (size_t)cli->argc * sizeof(char *));
     optind = 0; /* Resets getopt. */

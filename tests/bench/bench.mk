@@ -84,6 +84,10 @@ bench-fleet: $(B)/kathikond $(FLEET_LOAD)
 bench-relay: $(PROGRAMS)
 	@$(TEST_ENV) tests/bench/relay.sh
 
+# Compares `kathikon work --url` with `--exec curl` in half a minute.
+bench-push: $(PROGRAMS)
+	@$(TEST_ENV) tests/bench/push.sh
+
 # Runs these benchmarks, and updates README.md and docs/benchmarks.md. Use an idle machine, and commit the changes.
 bench-results:
 	+@$(MAKE) bench

@@ -54,8 +54,9 @@ static bool has_time(void *data)
 static struct slot *take_slot(struct push *push)
 {
     size_t i = 0;
-    while (atomic_exchange(&push->slots[i].is_taken, true))
+    while (atomic_exchange(&push->slots[i].is_taken, true)) {
         i = (i + 1) % WORKER_CONCURRENCY_MAX;
+    }
     return &push->slots[i];
 }
 
@@ -231,8 +232,9 @@ void push_stop(struct push *push)
 void push_free(struct push *push)
 {
     if (push == NULL) return;
-    for (size_t i = 0; i < WORKER_CONCURRENCY_MAX; i++)
+    for (size_t i = 0; i < WORKER_CONCURRENCY_MAX; i++) {
         push_http_close(&push->slots[i].http);
+    }
     push_monitor_release(&push->monitor);
     push_endpoint_release(&push->endpoint);
     free(push);

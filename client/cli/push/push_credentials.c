@@ -30,10 +30,12 @@ static bool next_line(struct slice *rest, struct slice *line_out)
         const uint8_t *newline = memchr(start, '\n', rest->size);
         const uint8_t *end = newline == NULL ? start + rest->size : newline + 1;
         *rest = slice_of(end, rest->size - (size_t)(end - start));
-        while (start < end && isspace(*start))
+        while (start < end && isspace(*start)) {
             start++;
-        while (start < end && isspace(end[-1]))
+        }
+        while (start < end && isspace(end[-1])) {
             end--;
+        }
         if (start == end || *start == '#') continue;
         *line_out = slice_of(start, (size_t)(end - start));
         return true;
@@ -79,8 +81,9 @@ static const char *check_header(struct slice line, unsigned index)
                                            "traceparent:",    "transfer-encoding:", "webhook-"};
     size_t at = 0;
     (void)index;
-    while (at < line.size && (isalnum(line.data[at]) || strchr("-_.", line.data[at]) != NULL))
+    while (at < line.size && (isalnum(line.data[at]) || strchr("-_.", line.data[at]) != NULL)) {
         at++;
+    }
     if (at == 0 || at + 1 >= line.size || line.data[at] != ':' || !text_is_printable_utf8(line)) {
         return "expected 'Name: value' without control characters";
     }
@@ -205,8 +208,9 @@ static void mask(const struct push_file *file, const char *separators, struct bu
     struct slice line;
     for (struct slice rest = slice_of(file->text, file->size); next_line(&rest, &line);) {
         size_t start = line.size;
-        while (start > 0 && strchr(separators, line.data[start - 1]) == NULL)
+        while (start > 0 && strchr(separators, line.data[start - 1]) == NULL) {
             start--;
+        }
         size_t size = line.size - start;
         for (size_t at = 0; size >= MASKED_MIN && at + size <= text->size; at++) {
             if (memcmp(text->data + at, line.data + start, size) != 0) continue;

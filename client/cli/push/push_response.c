@@ -14,10 +14,12 @@ static bool value_of(struct slice line, const char *name, char value_out[VALUE_S
     size_t start = strlen(name);
     size_t end = line.size;
     if (end < start || strncasecmp((const char *)line.data, name, start) != 0) return false;
-    while (start < end && isspace(line.data[start]))
+    while (start < end && isspace(line.data[start])) {
         start++;
-    while (start < end && isspace(line.data[end - 1]))
+    }
+    while (start < end && isspace(line.data[end - 1])) {
         end--;
+    }
     if (end - start >= VALUE_SIZE) return false;
     memcpy(value_out, line.data + start, end - start);
     value_out[end - start] = '\0';

@@ -1,0 +1,329 @@
+"""The cases of test_push.sh. They run concurrently, because they mostly wait."""
+import re
+import signal
+import ssl
+import subprocess
+import sys
+import threading
+import time
+import traceback
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+from push_rig import HANG_S, Request, Rig, api, reaches, secret, until
+
+ROOT = Path(__file__).parents[3]
+TRACE = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01"
+
+
+def error_of(job_id: str) -> str:
+    return str(reaches(job_id, "discarded")["errors"][-1]["reason"])
+
+
+# ---- Requests and responses ----
+
+def test_the_body_is_the_claimed_job_with_a_deadline(rig: Rig) -> None:
+    job = rig.enqueue(200, "x" * 1_040_000, tags=["a"], meta={"b": 1}, group="g", trace=f"{TRACE} a=b")
+    claimed = api("jobs/claim", {"queues": [rig.queue]})["jobs"][0]
+    api(f"jobs/{job}/release", {"token": claimed.pop("token")})
+    rig.work()
+    done = reaches(job, "completed")
+    body = rig.seen[0]
+    headers = body.pop("headers")
+    assert headers["webhook-id"] == f"{job}_{body.pop('token')}"
+    assert (headers["traceparent"], headers["Content-Type"], headers["Expect"]) == (TRACE, "application/json", None)
+    assert done["inserted_at_ms"] <= body.pop("deadline_ms") - 300_000 <= time.time() * 1000
+    assert body == {**claimed, "path": "/jobs", "peer": body["peer"]}
+    reaches(rig.enqueue(trace="X-Other: 1", worker="../other"), "completed")
+    assert rig.seen[1]["path"] == "/jobs" and "other" not in str(rig.seen[1]["headers"]).lower()
+
+
+def test_a_response_completes_fails_or_discards(rig: Rig) -> None:
+    rig.work()
+    assert reaches(rig.enqueue(201, '{"a": 1}'), "completed")["result"] == {"a": 1}
+    assert len(reaches(rig.enqueue(200, f'"{"x" * 65534}"'), "completed")["result"]) == 65534
+    for body in "OK", "1" * 65537:
+        job = reaches(rig.enqueue(200, body), "completed")
+        assert not job.get("result") and not job.get("result_text")
+    assert error_of(rig.enqueue(200, "no such user", {"Kathikon-Discard": "true"}, max_attempts=99)) == "HTTP 200: no such user"
+    assert rig.pings == 1
+    assert error_of(rig.enqueue(500, "a\n\x1b[2J")) == r"HTTP 500: a\n\x1b[2J"
+    assert error_of(rig.enqueue(307, "", {"Location": rig.url})) == "HTTP 307"
+    assert (len(rig.seen), rig.pings) == (7, 3)
+    job = reaches(rig.enqueue(404, "", {"Retry-After": "3600"}, max_attempts=2), "retryable")
+    assert job["available_at_ms"] - job["errors"][0]["at_ms"] == 3_600_000
+
+
+def test_throttling_snoozes_the_job_and_rests_the_slot(rig: Rig) -> None:
+    delays = {rig.enqueue(429, "", {"Retry-After": "600"}): 600, rig.enqueue(503, "", {"Retry-After": "900"}): 900, rig.enqueue(429): 10}
+    rig.work()
+    for job_id, delay_s in delays.items():
+        job = reaches(job_id, "scheduled")
+        assert job["attempts"] == 0 and job["available_at_ms"] >= job["inserted_at_ms"] + delay_s * 1000
+    assert rig.seen[1]["deadline_ms"] - rig.seen[0]["deadline_ms"] >= 1000
+
+
+def test_endless_and_partial_responses_are_cut_off(rig: Rig) -> None:
+    rig.work()
+    assert "no complete response" in error_of(rig.enqueue(200, "{", {"Content-Length": "9", "Connection": "close"}))
+    rig.on_job = lambda request: request.flood(b"\r\n", b"1" * 1000)
+    reaches(rig.enqueue(), "completed")
+    rig.logs("the body exceeds the limit of 64 KiB")
+    rig.on_job = lambda request: request.flood(b"", b"A: " + b"1" * 1000 + b"\r\n")
+    assert "the headers exceed the limit of 64 KiB" in error_of(rig.enqueue())
+    rig.stop()
+    rig.work("--time-limit=1s")
+    rig.on_job = lambda request: request.flood(b"\r\n", b"1", 0.05)
+    assert "timed out" in error_of(rig.enqueue())
+
+
+def test_connections_are_reused_but_no_request_is_resent(rig: Rig) -> None:
+    jobs = [rig.enqueue() for _ in range(10)]
+    rig.on_job = lambda request: request.drop() if len(rig.seen) == 10 else request.answer()
+    rig.work()
+    reaches(jobs[-1], "completed")
+    assert len({job["headers"]["webhook-id"] for job in rig.seen}) == 11 > len({job["peer"] for job in rig.seen})
+    time.sleep(1.2)
+    reaches(rig.enqueue(), "completed")
+    assert rig.seen[-1]["peer"] != rig.seen[-2]["peer"]
+    assert rig.pings == 2, "an idle worker sends no pings"
+
+
+def test_all_256_slots_work_within_a_low_file_limit(rig: Rig) -> None:
+    rig.on_job = Request.hang
+    api("jobs/enqueue", {"jobs": [{"worker": "task", "queue": rig.queue}] * 256})
+    rig.spawn("prlimit", "--nofile=256:", "kathikon", "work", "--url", rig.url, "--queue", rig.queue, "--secret-file", rig.secret_file,
+              "--concurrency", "256", "--grace", "0s")
+    until(lambda: len(rig.seen) == 256)
+
+
+def test_an_ordered_group_keeps_its_order_across_an_excuse(rig: Rig) -> None:
+    jobs = [rig.enqueue(group="g", group_ordered=True) for _ in range(5)]
+    rig.on_job = lambda request: request.answer(502 if len(rig.seen) == 1 else 200)
+    rig.work("--concurrency", "4", "--max-jobs", "4")
+    assert rig.exit_code() == 0
+    assert [job["id"] for job in rig.seen] == jobs[:1] + jobs[:4]
+
+
+# ---- Outages ----
+
+def test_a_wrong_endpoint_gets_no_job(rig: Rig) -> None:
+    job = rig.enqueue()
+    rig.on_ping = lambda request: request.answer(200, "<h1>Welcome")
+    rig.work()
+    until(lambda: rig.pings >= 2)
+    rig.logs('until it answers {"ping":true} with HTTP 204; the ping got HTTP 200: <h1>Welcome')
+    assert "started_at_ms" not in api(f"jobs/{job}") and rig.log().count("\n") == 1
+    rig.on_ping = lambda request: request.answer(204)
+    reaches(job, "completed")
+
+
+def test_an_outage_and_a_wrong_secret_cost_no_attempts(rig: Rig) -> None:
+    key = rig.key
+    is_back = threading.Event()
+    jobs = [rig.enqueue() for _ in range(300)]
+    rig.on_job = rig.on_ping = lambda request: request.answer(204 if len(rig.seen) < 100 or is_back.is_set() else 502)
+    rig.work("--concurrency", "8", "--max-jobs", "300")
+    rig.logs("the ping got HTTP 502")
+    rig.key = b"wrong"
+    rig.logs("the ping got HTTP 401")
+    is_back.set()
+    rig.key = key
+    assert rig.exit_code() == 0
+    assert {api(f"jobs/{job}")["state"] for job in jobs} == {"completed"} and len(rig.seen) <= 308
+
+
+def test_an_unsent_job_is_always_requeued(rig: Rig) -> None:
+    def answer_and_die(request: Request) -> None:
+        rig.unlisten()
+        request.answer(204)
+
+    job = rig.enqueue()
+    rig.on_ping = answer_and_die
+    rig.work()
+    rig.logs("a job got no connection")
+    rig.listen()
+    until(lambda: rig.log().count("a job got no connection") == 2)
+    rig.on_ping = lambda request: request.answer(204)
+    rig.listen()
+    reaches(job, "completed")
+
+
+def test_a_job_that_crashes_the_endpoint_is_discarded(rig: Rig) -> None:
+    rig.on_job = Request.drop
+    rig.on_ping = lambda request: request.answer(204) if rig.pings % 2 else request.drop()
+    job = rig.enqueue(max_attempts=3)
+    subprocess.run(["kathikon", "queues", "set", rig.queue, "--backoff-base", "1s", "--backoff-cap", "1s"], check=True, stdout=subprocess.DEVNULL)
+    rig.work()
+    reaches(job, "discarded")
+    assert [job["attempt"] for job in rig.seen] == [1, 1, 2, 3]
+
+
+def test_a_throttled_ping_is_repeated(rig: Rig) -> None:
+    rig.on_ping = lambda request: request.answer(429 if rig.pings == 2 else 204)
+    rig.work()
+    reaches(rig.enqueue(500), "discarded")
+    assert (len(rig.seen), rig.pings) == (1, 3) and "down" not in rig.log()
+
+
+def test_an_outage_is_healthy_and_not_idle(rig: Rig) -> None:
+    health = rig.directory / "health"
+    job = rig.enqueue()
+    rig.on_job = rig.on_ping = lambda request: request.answer(404 if rig.seen else 204)
+    rig.work("--health-file", str(health), "--exit-when-idle", "200ms", "--concurrency", "2")
+    until(lambda: rig.pings >= 3 and health.exists())
+    touched = health.stat().st_mtime_ns
+    until(lambda: health.stat().st_mtime_ns > touched)
+    rig.on_job = rig.on_ping = lambda request: request.answer(204)
+    assert rig.exit_code() == 0 and api(f"jobs/{job}")["state"] == "completed"
+
+
+# ---- Timeouts, cancellation and shutdown ----
+
+def test_the_retry_after_a_gateway_timeout_waits_for_the_deadline(rig: Rig) -> None:
+    rig.work()
+    job = reaches(rig.enqueue(504, "", {"Retry-After": "1"}, max_attempts=2), "retryable")
+    assert job["available_at_ms"] >= rig.seen[0]["deadline_ms"]
+    rig.on_ping = Request.drop
+    assert reaches(rig.enqueue(524), "scheduled")["available_at_ms"] >= rig.seen[1]["deadline_ms"]
+
+
+def test_shutdown_awaits_responses_and_then_snoozes_until_the_deadline(rig: Rig) -> None:
+    def answer_late(request: Request) -> None:
+        rig.logs("shutting down")
+        request.answer()
+
+    slow, quick = rig.enqueue(), rig.enqueue()
+    rig.on_job = lambda request: request.hang() if request.job["id"] == slow else answer_late(request)
+    rig.work("--concurrency", "2", "--grace", "5s")
+    until(lambda: len(rig.seen) == 2)
+    rig.stop()
+    reaches(quick, "completed")
+    job = reaches(slow, "scheduled")
+    assert job["attempts"] == 0 and job["available_at_ms"] >= min(seen["deadline_ms"] for seen in rig.seen)
+
+
+def test_cancellation_waits_for_the_response(rig: Rig) -> None:
+    def cancel_and_answer(request: Request) -> None:
+        api(f"jobs/{request.job['id']}/progress", {"token": request.job["token"], "percent": 50})
+        api(f"jobs/{request.job['id']}/cancel", {"request": True})
+        time.sleep(3)  # A heartbeat brings the request to the worker.
+        request.answer(*request.job["args"])
+
+    rig.on_job = cancel_and_answer
+    jobs = {status: rig.enqueue(status, max_attempts=9) for status in (200, 429, 500, 502)}
+    rig.work("--concurrency", "4", "--lease", "6s")
+    for status, job in jobs.items():
+        reaches(job, "completed" if status == 200 else "cancelled")
+
+
+def test_a_lost_lease_closes_the_connection(rig: Rig) -> None:
+    rig.on_job = Request.hang
+    job = rig.enqueue()
+    rig.work("--lease", "3s")
+    until(lambda: rig.seen)
+    rig.workers[0].send_signal(signal.SIGSTOP)
+    reaches(job, "discarded")
+    rig.workers[0].send_signal(signal.SIGCONT)
+    until(lambda: rig.hangups)
+    rig.logs("the lease was lost")
+
+
+# ---- Credentials and TLS ----
+
+def test_credentials_rotate_and_stay_out_of_the_log(rig: Rig) -> None:
+    keys = [rig.key, b"n" * 32]
+    rig.work("--header-file", rig.write("headers", "Authorization: Bearer first-password\n"))
+    reaches(rig.enqueue(), "completed")
+    rig.write("secret", "".join(map(secret, keys)))
+    rig.write("headers", "Authorization: Bearer second-password\r\n")
+    for rig.key in keys:
+        reaches(rig.enqueue(), "completed")
+    rig.write("secret", "mistyped-password")
+    (rig.directory / "headers").unlink()
+    for _ in range(2):
+        assert re.fullmatch(r"HTTP 500: \*+ whsec_\*+\\n", error_of(rig.enqueue(500, f"second-password {secret(rig.key)}")))
+    assert [job["headers"]["Authorization"] for job in rig.seen] == ["Bearer first-password"] + ["Bearer second-password"] * 4
+    rig.stop()
+    assert rig.log().count("keeping the previous credentials") == 2 and "password" not in rig.log()
+
+
+def test_tls_verifies_both_sides(rig: Rig) -> None:
+    tls = ssl.create_default_context(ssl.Purpose.CLIENT_AUTH, cafile="certs/ca.crt")
+    tls.load_cert_chain("certs/node-1.crt", "certs/node-1.key")
+    tls.verify_mode = ssl.CERT_REQUIRED
+    rig.unlisten()
+    rig.listen(tls)
+    ca, identity = ["--url-ca", "certs/ca.crt"], ["--url-cert", "certs/worker.crt", "--url-key", "certs/worker.key"]
+    for host, flags in ("192.0.2.1", ca + identity), ("localhost", identity + ["--insecure"]), ("localhost", ca):
+        rig.url = f"https://{host}:{rig.port}/"
+        rig.work(*flags)
+        rig.logs("the endpoint is down")
+        rig.stop()
+    assert rig.pings == 0
+    rig.work(*ca, *identity)
+    reaches(rig.enqueue(), "completed")
+    rig.stop()
+    tls.maximum_version = ssl.TLSVersion.TLSv1_2
+    rig.work(*identity, SSL_CERT_FILE="certs/ca.crt")
+    reaches(rig.enqueue(), "completed")
+
+
+def test_a_proxy_is_used_only_beyond_loopback(rig: Rig) -> None:
+    for rig.url, path in (rig.url, "/jobs"), (f"http://192.0.2.1:{rig.port}/jobs",) * 2:
+        rig.work("--insecure", http_proxy=f"http://127.0.0.1:{rig.port}")
+        reaches(rig.enqueue(), "completed")
+        assert rig.seen[-1]["path"] == path
+        rig.stop()
+
+
+def test_invalid_settings_are_usage_errors(rig: Rig) -> None:
+    remote = f"192.0.2.1:{rig.port}"
+    for flags, error in {
+        f"--url https://{remote}": "needs --secret-file",
+        f"--url http://localhost@{remote} --insecure": "needs --secret-file",
+        f"--url http://{remote} --secret-file {rig.queue}/secret": "pass --insecure",
+        f"--url ftp://{remote}": "starts with https://",
+        f"--url {rig.url} --secret-file absent": "absent",
+        f"--url {rig.url} --url-ca certs/ca.crt": "need an https:// URL",
+        f"--url https://localhost:{rig.port} --url-ca absent": "absent",
+        f"--url {rig.url} --url-cert certs/worker.crt": "--url-key",
+        f"--url {rig.url} --exec true": "--exec",
+        f"--url {rig.url} --signal-early": "--exec",
+        "--exec true --time-limit 1s": "--url",
+    }.items():
+        done = subprocess.run(["kathikon", "work", *flags.split()], capture_output=True, text=True, timeout=HANG_S)
+        assert done.returncode == 2 and error in done.stderr, done
+
+
+def test_released_abbreviations_of_flags_still_work(rig: Rig) -> None:
+    rig.enqueue()
+    rig.spawn("kathikon", "work", "--exec", "true", "--queue", rig.queue, "--max-jobs", "1", "--time", "1m", "--s", "--hea", "health")
+    assert rig.exit_code() == 0
+
+
+def test_the_unit_works_with_its_template_and_system_call_filter(rig: Rig) -> None:
+    unit = ROOT / "deploy/systemd/kathikon-push@.service"
+    command = re.findall("ExecStart=/usr/local/bin/(.*)", unit.read_text())[0]
+    settings = unit.with_name("push.conf").read_text().replace("8080", str(rig.port))
+    rig.spawn(sys.executable, str(ROOT / "tests/integration/packaging/syscall_filter.py"), str(unit), "sh", "-ac", f"{settings}exec {command}",
+              CREDENTIALS_DIRECTORY=rig.queue)
+    reaches(rig.enqueue(queue="default"), "completed")
+
+
+def run(name: str) -> bool:
+    rig = Rig(name)
+    try:
+        globals()[name](rig)
+        rig.stop()
+    except Exception:
+        print(f"FAILED {name}\n{traceback.format_exc()}{rig.log()[-2000:]}", flush=True)
+        return False
+    print(f"ok  {name}", flush=True)
+    return True
+
+
+if __name__ == "__main__":
+    names = [name for name in dir() if name.startswith("test_") and "".join(sys.argv[1:]) in name]
+    with ThreadPoolExecutor(6) as pool:
+        sys.exit(set(pool.map(run, names)) != {True})
