@@ -132,8 +132,8 @@ install_as_in_tutorial
   docs/operations/security.md
 for page; do
   name=$(basename "$page" .md)
-  # The tests in tests/integration/relay, tests/integration/clients and tests/integration/sqs run these pages.
-  case $name in outbox | spool | rails | nestjs | sqs) continue ;; esac
+  # The tests in tests/integration/{relay,clients,sqs,docs/push} run these pages.
+  case $name in outbox | spool | rails | nestjs | sqs | push) continue ;; esac
   check_block_kinds "$page" || fail "$page has an untested block"
   if [ "$name" = django ]; then
     check_tested_elsewhere "$page" tests/integration/clients/test_client_python.sh

@@ -144,5 +144,5 @@ listens() {
 
 # blocks PAGE DIRECTORY: writes each code block that names a file into DIRECTORY. Blocks marked `sh run` go to run.sh.
 blocks() {
-  awk -v to="$2/" '/^```/ { file = /^```[a-z]+ [a-z_.]+$/ ? ($2 == "run" ? "run.sh" : $2) : ""; next } file { print >(to file) }' "$1"
+  awk -v to="$2/" '/^```/ { file = /^```[a-z]+ [A-Za-z_.]+$/ ? ($2 == "run" ? "run.sh" : $2) : ""; next } file { print >(to file) }' "$1"
 }
