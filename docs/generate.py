@@ -102,29 +102,7 @@ def codes() -> Rows:
     yield from sorted(rows, key=lambda row: row[0] or "999")
 
 
-def commands() -> Rows:
-    """The HTTP column is edited in the page and preserved here. tests/integration/http/test_cli_parity.py checks it."""
-    http = dict(re.findall(r"^\| `([a-z ]+)` \|.*\| (.*) \|$", read("docs/reference/cli.md"), re.M))
-    sources = "".join(path.read_text(encoding="utf-8") for path in (ROOT / "client/cli").rglob("*.c"))
-    helps = dict(re.findall(rf'cli_command command_(\w+) = \{{\s*"[^"]*",\s*"[^"]*",\s*{STRING}', sources))
-    yield "Command", "Description", "HTTP equivalent"
-    for symbol in re.findall(r"^    X\((\w+)\)", read("client/cli/commands.h"), re.M):
-        name = symbol.replace("_", " ")
-        yield f"`{name}`", unquote(helps[symbol]).partition("\n")[0], http.get(name, "")
-
-
-def routes() -> Rows:
-    document = read("rpc/api/openapi.yaml")
-    tagged = [(tag, f"`{method.upper()} {path}`")
-              for path, operations in re.findall(r"^  (/\S*):\n((?:    .*\n|\n)+)", document, re.M)
-              for method, tag in re.findall(r"^    (get|put|post|patch|delete):\n(?:      .*\n)*?      tags: \[(\w+)", operations, re.M)]
-    yield "Purpose", "Routes"
-    for name, description in re.findall(r"^  - \{name: (\w+), description: '?(.*?)'?\}$", document, re.M):
-        yield description, "<br>".join(route for tag, route in tagged if tag == name)
-
-
-PAGES: dict[str, Callable[[], Rows]] = {
-    "cli.md": commands, "configuration.md": settings, "errors.md": codes, "http.md": routes, "jobs.md": limits}
+PAGES: dict[str, Callable[[], Rows]] = {"configuration.md": settings, "errors.md": codes, "jobs.md": limits}
 
 
 def updated(text: str, table: Callable[[], Rows]) -> str:

@@ -159,7 +159,7 @@ $(call passed,$(LONG_SCRIPTS) $(COMPATIBILITY) $(REPETITIONS) $(ROW_TESTS) web_a
 $(call passed,$(COMPATIBILITY) $(REPETITIONS)): CHANGELOG.md $(call texts,tests/releases) $(wildcard tests/releases/*.[ch] tests/releases/*/*/*.c)
 $(call passed,$(wildcard tests/integration/checks/test_*)): $(wildcard Makefile .ci/run tests/*.* tests/integration/checks/*)
 $(B)/logs/tests/integration/packaging/test_readme.sh.log: $(call texts,client/python)
-$(B)/logs/tests/integration/http/test_http_api.sh.log: docs/reference/cli.md docs/reference/http.md
+$(B)/logs/tests/integration/http/test_http_api.sh.log: rpc/api/README.md docs/reference/http.md
 $(B)/logs/tests/integration/sqs/test_sqs_moves.sh.log \
 $(B)/logs/tests/integration/sqs/test_sqs_full_follower.sh.log \
 $(B)/logs/tests/integration/sqs/test_sqs_api.sh.log: $(call texts,tests/integration/sqs)

@@ -88,7 +88,7 @@ bench-relay: $(PROGRAMS)
 bench-push: $(PROGRAMS)
 	@$(TEST_ENV) tests/bench/push.sh
 
-# Runs these benchmarks, and updates README.md and docs/benchmarks.md. Use an idle machine, and commit the changes.
+# Runs these benchmarks, and updates README.md and the result pages. Use an idle machine, and commit the changes.
 bench-results:
 	+@$(MAKE) bench
 	+@$(MAKE) bench-peers

@@ -436,14 +436,15 @@ def print_failover(lines):
 
 def publish(root, headers, lines):
     page = os.path.join(root, "docs/benchmarks.md")
+    details = os.path.join(root, "tests/bench/results.md")
     if (OURS, "failover-crash") in lines:
         write_between(page, "failover", print_failover, lines)
     if (OURS, "enq-large") in lines:
         write_between(page, "large", print_large, lines)
     if ("kathikon-1", "backlog-memory") in lines:
-        write_between(os.path.join(root, "tests/bench/results.md"), "payloads", print_results, payload_targets(lines))
+        write_between(details, "payloads", print_results, payload_targets(lines))
     if (OURS, "capacity-jobs") in lines:
-        write_between(page, "capacity", print_results, capacity_targets(lines))
+        write_between(details, "capacity", print_results, capacity_targets(lines))
     if (OURS, "enq-sync") not in lines:
         return
     write_between(page, "throughput", print_throughput, headers, lines)

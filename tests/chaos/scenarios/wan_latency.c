@@ -1,5 +1,5 @@
 /* wan_latency.c - Measures enqueue latency when the nodes are far apart, and the cost to clients
- * and workers that are far from every node. docs/benchmarks.md uses the results.
+ * and workers that are far from every node. tests/bench/results.md uses the results.
  *
  * The operator chooses where the leader and its clients run. The second node completes the
  * majority, so the location of the third does not matter. */

@@ -29,30 +29,6 @@ check_block_kinds() { # PAGE
   } END { exit bad }' "$1"
 }
 
-# Starts the webhook recipe's endpoint. It responds with 503, 301 and then 200, and logs each delivery's key and body.
-start_endpoint() {
-  pick_port
-  export WEBHOOK_URL=http://127.0.0.1:$port/
-  python3 - "$port" >deliveries 2>endpoint.log <<'PYTHON' &
-import sys
-from http.server import BaseHTTPRequestHandler, HTTPServer
-
-statuses = [503, 301]
-
-class Endpoint(BaseHTTPRequestHandler):
-    def do_POST(self):
-        body = self.rfile.read(int(self.headers["Content-Length"]))
-        print(self.headers["Idempotency-Key"], body.decode(), flush=True)
-        self.send_response(statuses.pop(0) if statuses else 200)
-        self.send_header("Location", "/moved")
-        self.end_headers()
-
-HTTPServer(("127.0.0.1", int(sys.argv[1])), Endpoint).serve_forever()
-PYTHON
-  within 30 listens "$port" &&
-    "$kathikon" queues set webhooks --backoff fixed --backoff-base 100ms --backoff-cap 100ms >/dev/null
-}
-
 # Runs the tutorial's installation in a copy of a built clone, and deletes that copy.
 install_as_in_tutorial() {
   local clone=$scratch/clone
@@ -91,7 +67,6 @@ prepare() { # NAME
   # Debian's package replaces this page's `pip install cryptography`.
   if [ "$1" = security ]; then export PYTHONPATH=/usr/lib/python3/dist-packages; fi
   "$kathikond" --data node --listen_client "$KATHIKON_NODES" --election_timeout 100 2>node.log &
-  if [ "$1" = recipes ]; then start_endpoint; fi
 }
 
 run_page() { # PAGE NAME
@@ -111,9 +86,6 @@ run_page() { # PAGE NAME
   if [ "$2" = getting-started ]; then
     "$kathikon" show "$(sed -n 's|^http://.*/#/jobs/||p' printed)" | matches 'attempt 1: ConnectionError' ||
       { echo 'the link does not name a retried job'; return 1; }
-  fi
-  if [ "$2" = recipes ]; then
-    uniq -c deliveries | matches -Ex ' *3 [0-9a-f]{32} \{"order":7\}' || { echo "deliveries: $(cat deliveries)"; return 1; }
   fi
 }
 

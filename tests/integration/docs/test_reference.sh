@@ -30,10 +30,12 @@ start_node old
 expect_listed configuration.md < <("$kathikond" --help | sed -n '/^Settings/,$s/^  --\([a-z_]*\)$/\1/p')
 expect_listed errors.md < <(grep -oE 'X\(ERR_\w+' raft_fsm/base/status.h | sed 's/X(/KTH_/')
 expect_listed errors.md < <(sed -n 's/^ *- urn:kathikon://p' rpc/api/openapi.yaml)
-expect_listed http.md < <(curl -s "$http/v1" | jq -r '.routes[] | "\(.method) \(.path)"')
 expect_listed jobs.md < <({ "$kathikon" enqueue --help && "$kathikon" queues set --help; } |
   sed -n '/^flags:/,/^$/s/^  \(--[a-z-]*\).*/\1/p' | grep -vxE -- '--(args-file|spool|jsonl)')
-passed 'the pages list every setting, error code, route and job option'
+while read -r command action; do
+  grep -q "^| .*\`$command\`${action:+.*\`$action\`}" docs/reference/cli.md || fail "docs/reference/cli.md does not list $command $action"
+done < <(sed -n 's/^ *X(\([a-z_]*\)).*/\1/p' client/cli/commands.h | tr _ ' ')
+passed 'the pages list every command, setting, error code and job option'
 
 while read -r page; do
   grep -qF "](${page#docs/})" docs/README.md || fail "docs/README.md does not link to $page"

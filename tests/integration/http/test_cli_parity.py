@@ -9,8 +9,8 @@ ROOT = pathlib.Path(__file__).parents[3]
 
 def table():
     """Yields (command, route) for each row of the table. The route is None if the command has no HTTP equivalent."""
-    text = (ROOT / "docs/reference/cli.md").read_text()
-    for command, place in re.findall(r"^\| `([a-z ]+)` \|.*\| (.+) \|$", text, re.M):
+    text = (ROOT / "rpc/api/README.md").read_text().split("## Routes of the CLI commands")[1]
+    for command, place in re.findall(r"^\| `([a-z ]+)` \| (.+) \|$", text, re.M):
         yield command, None if place == "none" else re.match(r"`([A-Z]+ /\S+)`", place)[1]
 
 

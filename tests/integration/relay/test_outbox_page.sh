@@ -74,7 +74,10 @@ mkdir "$scratch/order"
   printf '%s\n' 'package main' 'import ("context"; "database/sql"; "fmt"; _ "github.com/lib/pq")'
   block go 1
   printf '%s\n' 'func main() {' 'db, err := sql.Open("postgres", "sslmode=disable")' \
-    'if err == nil { err = place(context.Background(), db) }' 'if err != nil { panic(err) }' '}'
+    'var tx *sql.Tx' 'var order int64' 'if err == nil { tx, err = db.Begin() }' \
+    'if err == nil { err = tx.QueryRow("INSERT INTO orders DEFAULT VALUES RETURNING id").Scan(&order) }' \
+    'if err == nil { err = enqueueShipment(context.Background(), tx, order) }' \
+    'if err == nil { err = tx.Commit() }' 'if err != nil { panic(err) }' '}'
 } >"$scratch/order/main.go"
 # Debian's libraries are found without modules.
 (cd "$scratch/order" && GO111MODULE=off GOPATH=/usr/share/gocode GOFLAGS='' GOCACHE=${build%/*}/go GOTOOLCHAIN=local \

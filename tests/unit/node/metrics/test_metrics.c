@@ -184,6 +184,15 @@ static char *file_load(const char *path)
     return bytes;
 }
 
+/* Returns true if the last heading of @page in front of @row starts with the line @type. */
+static bool is_under_heading(const char *page, const char *row, const char *type)
+{
+    const char *heading = "";
+    for (const char *at = page; (at = strstr(at, "\n## ")) != NULL && at < row; at++)
+        heading = at + strlen("\n## ");
+    return strncasecmp(heading, type, strcspn(type, "\n")) == 0;
+}
+
 TEST(each_metric_is_written_once_and_described_and_nothing_else)
 {
     fill();
@@ -205,13 +214,13 @@ TEST(each_metric_is_written_once_and_described_and_nothing_else)
         (void)snprintf(head, sizeof(head), "\n| `%s{", name);
         if (row == NULL) row = strstr(page, head);
         if (row == NULL) fail_msg("docs/reference/metrics.md does not describe %s", name);
-        /* The row must end with the metric's type and help text. */
+        /* The row must be under the heading of the metric's type, and end with its help text. */
         char cells[512];
         const char *type = first + strlen("# TYPE ") + strlen(name) + 1;
         (void)snprintf(head, sizeof(head), "# HELP %s ", name);
         const char *help = strstr(text, head) + strlen(head);
-        (void)snprintf(cells, sizeof(cells), "` | %.*s | %.*s |\n", (int)strcspn(type, "\n"), type,
-                       (int)strcspn(help, "\n"), help);
+        (void)snprintf(cells, sizeof(cells), "` | %.*s |\n", (int)strcspn(help, "\n"), help);
+        if (!is_under_heading(page, row, type)) fail_msg("%s is under the wrong heading", name);
         if (strstr(row, cells) != strstr(row, "` | ")) {
             fail_msg("docs/reference/metrics.md: the row of %s must end with %s", name, cells + 1);
         }
