@@ -72,7 +72,7 @@ static const char *const examples[] = {
     "users",
     "user set admin cluster",
     "user set mailer 'enqueue,claim:mail.*' --expires 90d",
-    "user set monitor 'inspect:*' --token-from /etc/monitor.token",
+    "user set prometheus 'monitor:*' --token-from /etc/monitor.token",
     "user token mailer >mailer.token",
     "user revoke mailer 3cf2af67",
     "user delete mailer --yes",

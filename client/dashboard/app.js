@@ -1,5 +1,5 @@
 // The application shell: routing, the layout that all pages share, and the polling of cluster-wide data.
-import {ask, clock, clock_text, draw, el, get, get_text, go, held, keep, link, may, now, place, say, send, sign, site, STATES,
+import {ask, clock, clock_text, draw, el, get, get_text, go, held, keep, link, may, may_open, now, place, say, send, sign, site, STATES,
   zone_name} from "./kit.js";
 import {batch, batches} from "./batches.js";
 import {sum} from "./chart.js";
@@ -24,7 +24,7 @@ import workers from "./workers.js";
 // A page has title(at, data) and view(at, data), where `at` comes from place(). These members are optional:
 //   load(at, signal)  fetches the data, every pace_ms or only once if pace_ms is 0
 //   kind              the label above the title of a detail page
-//   for_all           shows the page in the menu only to users who can inspect all queues
+//   for_all           shows the page in the menu only to users who can monitor all queues
 const PAGES = {"": now_page, queues, jobs, tasks, errors, schedules, batches, workers, cluster, events, users};
 const ONES = {queues: queue, jobs: job, tasks: task, schedules: schedule, batches: batch};
 
@@ -49,7 +49,7 @@ const past = [];
 const began = {};
 let looked_ms = 0;
 
-// Builds a substitute for GET /v1/cluster from the visible queues, for a user who cannot inspect all queues.
+// Builds a substitute for GET /v1/cluster from the visible queues, for a user who cannot monitor all queues.
 function sum_up(rows) {
   const all = Object.keys(STATES).map((state) => [state, sum(rows.map(({counts}) => counts[state]))]);
   return {counts: Object.fromEntries(all), queues: rows.length, nodes: [], groups: [{leader: 0}]};
@@ -72,7 +72,7 @@ async function look_back(history, signal) {
 // Loads site.tasks, and rebuilds history.workers from it. The history has only the busiest tasks, and names an SQS message after its queue.
 async function load_tasks(history, signal) {
   site.tasks = (await get(["tasks"], {period_ms: history.recent_ms}, signal)).tasks;
-  if (!may("inspect", "*")) return;
+  if (!may("monitor", "*")) return;
   const busiest = new Map(history.workers.map((row) => [row.worker, row]));
   const rows = new Map(site.tasks.some((one) => !one.worker) ? busiest : []); // A busy task can be beyond the limit of site.tasks.
   for (const {worker, current: {runs, failed}} of site.tasks) {
@@ -84,7 +84,7 @@ async function load_tasks(history, signal) {
 function take(rows, history, text) {
   const metrics = read_metrics(text);
   looked_ms = now();
-  if (!may("inspect", "*")) site.cluster = sum_up(rows);
+  if (!may("monitor", "*")) site.cluster = sum_up(rows);
   site.queues = rows;
   site.history = history;
   site.metrics = metrics;
@@ -129,7 +129,7 @@ async function load_identity(signal) {
 async function look(signal) {
   try {
     if (!looked_ms) await load_identity(signal);
-    const sees_all = may("inspect", "*");
+    const sees_all = may("monitor", "*");
     if (sees_all) site.cluster = await get(["cluster"], null, signal);
     if (page === now_page || now() - looked_ms >= SLOW_MS) {
       const [rows, history, metrics] = await Promise.all([load_queues(signal), get(["history"], null, signal), sees_all ? get_text("metrics?brief=true", signal) : ""]);
@@ -196,7 +196,7 @@ function set_theme(name) {
 function menu() {
   const here = asked.path[0] || "";
   const bad = site.problems.filter((one) => one.severity !== "info").length;
-  const names = Object.keys(PAGES).filter((name) => !PAGES[name].for_all || !site.me || may("inspect", "*"));
+  const names = Object.keys(PAGES).filter((name) => !PAGES[name].for_all || !site.me || may("monitor", "*")).filter((name) => may_open([name]));
   return el("nav", {"aria-label": "Pages", id: "menu"}, names.map((name) => el("a", {
     key: name, href: link([name].filter((part) => part)), "aria-current": name === here && "page",
   }, PAGES[name].title({path: []}), name === "" && bad > 0 && el("span.count", {title: "Problems"}, String(bad)))));

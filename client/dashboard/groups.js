@@ -1,5 +1,5 @@
 // The largest groups of a queue, and why their jobs wait.
-import {changed_ms, count, exact_span, get, many, note, quiet, section, short, span, table, to} from "./kit.js";
+import {changed_ms, count, exact_span, get, many, note, only_monitors, quiet, section, short, span, table, to} from "./kit.js";
 
 const SHOWN = 20;
 const GROUPS_PER_MS = 10; // Limits the scanning that this page causes, so 100,000 groups are ranked every 10 seconds.
@@ -17,6 +17,7 @@ async function scan(into) {
 // Returns the largest groups from the latest scan, or undefined during the first scan. Returns null if the user may not list groups,
 // or if the leader is too old to know them.
 export async function load_groups(queue) {
+  if (only_monitors(queue)) return null;
   if (kept.queue !== queue) kept = {queue};
   const mine = kept;
   const is_fresh = mine.began_ms > changed_ms && Date.now() - mine.began_ms < mine.page?.total / GROUPS_PER_MS;

@@ -201,7 +201,7 @@ export default {
   kind: "Job",
   async load(at, signal) {
     const job = await get(["jobs", at.path[1]], {payloads: "text"}, signal);
-    if (job.state === "executing" && may("inspect", "*")) job.by = await find_worker(job.session, signal);
+    if (job.state === "executing" && may("monitor", "*")) job.by = await find_worker(job.session, signal);
     job.waiting = ENDED.includes(job.state) || job.state === "executing" ? {} : await get_cause(["jobs", job.id, "cause"], null, signal);
     if (job.meta_text?.startsWith('{"sqs":{')) job.visibility_ms = await visibility_ms(job, signal);
     if (job.started_at_ms && job.state !== "completed") {

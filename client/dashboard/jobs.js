@@ -1,6 +1,6 @@
 // The Jobs page: a filtered list with actions for the selected jobs or for all matching jobs. The list does not refresh
 // automatically, because jobs change too quickly to be read.
-import {ask, brief, button, clock_text, count, duration, el, error_text, get, headline, link, many, may, may_change, note, now, refine, say, send, short, sign, site, state,
+import {allowed_link, ask, brief, button, clock_text, count, duration, el, error_text, get, headline, many, may, may_change, note, now, refine, say, send, short, sign, site, state,
   STATES, table, to, under, until, when} from "./kit.js";
 import {attempts, job_texts} from "./job.js";
 import {unwrap_previews} from "./preview.js";
@@ -50,7 +50,7 @@ const is_narrow = (where) => FILTERS.some((name) => name !== "queue" && where[na
 // Returns one tab per state, each linking to `page` with `query`. `counts` may be null. The state "" means all states.
 export function tabs(counts, query, here, page = "jobs", states = Object.keys(STATES)) {
   return el("nav.tabs", {"aria-label": "States", key: "tabs"}, states.map((name) => el("a", {
-    key: name, href: link([page].flat(), {...query, state: name, cursor: null}), "aria-current": name === here && "page",
+    key: name, href: allowed_link([page].flat(), {...query, state: name, cursor: null}), "aria-current": name === here && "page",
   }, name && sign(name), STATES[name] || "All", counts && name && el("span.count", count(counts[name])))));
 }
 

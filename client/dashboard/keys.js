@@ -1,5 +1,5 @@
 // Single-key shortcuts. Users can turn them off, because speech input also types letters.
-import {ask, el, facts, go} from "./kit.js";
+import {ask, el, facts, go, may_open} from "./kit.js";
 
 const GO = {n: "", q: "queues", j: "jobs", t: "tasks", s: "schedules", b: "batches", w: "workers", c: "cluster", e: "errors", v: "events", u: "users"};
 const HELP = [
@@ -9,6 +9,8 @@ const HELP = [
 
 let is_on = localStorage.getItem("keys") !== "off";
 let after_g = false;
+
+const open_page = (name) => may_open([name]) && go([name].filter((part) => part));
 
 function move(by) {
   const rows = Array.from(document.querySelectorAll("tbody a.lead"));
@@ -38,7 +40,7 @@ export function help() {
 function search() {
   const line = document.querySelector("input.search");
   if (line) line.focus();
-  else go(["jobs"]);
+  else open_page("jobs");
 }
 
 const DEEDS = {"/": search, j: () => move(1), k: () => move(-1), x: pick, "?": help};
@@ -48,7 +50,7 @@ document.addEventListener("keydown", (event) => {
   if (!is_on || event.target.closest("input, select, textarea")) return;
   const was_g = after_g;
   after_g = event.key === "g";
-  const deed = was_g && event.key in GO ? () => go([GO[event.key]].filter((part) => part)) : DEEDS[event.key];
+  const deed = was_g && event.key in GO ? () => open_page(GO[event.key]) : DEEDS[event.key];
   if (!deed) return;
   deed();
   event.preventDefault();

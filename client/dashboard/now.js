@@ -1,6 +1,6 @@
 // The Now page, an overview of current problems, throughput and the longest waits.
-import {act, brief, button, count, el, get, link, many, may, note, now, quiet, section, sign, site, span, table, to, under,
-  when} from "./kit.js";
+import {act, allowed_link, brief, button, count, el, get, many, may, may_open, note, now, only_monitors, quiet, section, sign, site,
+  span, table, to, under, when} from "./kit.js";
 import {last, points, spark, sum} from "./chart.js";
 import {QUEUE} from "./queues.js";
 import {worker_name} from "./serving.js";
@@ -11,7 +11,7 @@ function repair(fix) {
     return button(fix.text, () => act(`Queue ${fix.queue} was resumed.`, "POST", ["queues", fix.queue, "resume"]),
       {on: fix.queue});
   }
-  return el("a.button", {href: link(fix.path, fix.query)}, fix.text);
+  return to(fix.text, fix.path, fix.query, "button");
 }
 
 function problem(item) {
@@ -21,7 +21,7 @@ function problem(item) {
       el("p", item.words),
       item.command && note("On ", item.command.host || "its machine", ": ", el("code", item.command.text)),
       note(item.is_older ? "since before " : "since ", when(item.since_ms), item.last_ms && " · " + lately(now() - item.last_ms),
-        item.jobs && [" · ", to("view jobs", ["jobs"], item.jobs)])),
+        item.jobs && may_open(["jobs"], item.jobs) && [" · ", to("view jobs", ["jobs"], item.jobs)])),
     repair(item.fix));
 }
 
@@ -42,7 +42,7 @@ function verdict() {
 
 // Shows a value for the last minute, with a sparkline for the last hour.
 function figure(title, values, fold, words, state, kind) {
-  return el("a.figure", {href: link(["jobs"], {state})}, el("span.title", title),
+  return el("a.figure", {href: allowed_link(["jobs"], {state})}, el("span.title", title),
     el("span.value", count(fold(values.slice(-MINUTE)) || 0)), quiet(words), spark(points(values, fold), kind));
 }
 
@@ -70,11 +70,11 @@ const QUEUES_MAX = 20;
 const usual_ms = (job) => site.tasks.find((task) => task.worker === (job.task ?? job.worker))?.usual_ms;
 
 async function load_long(signal) {
-  const busy = site.queues.filter((queue) => queue.counts.executing > 0).slice(0, QUEUES_MAX);
+  const busy = site.queues.filter((queue) => queue.counts.executing > 0 && !only_monitors(queue.name)).slice(0, QUEUES_MAX);
   const pages = await Promise.all(busy.map(({name}) => get(["jobs"], {state: "executing", queue: name, limit: 3}, signal)));
   const jobs = pages.flatMap((page) => page.jobs).filter((job) => now() - job.started_at_ms > LONG_MS)
     .sort((a, b) => a.started_at_ms - b.started_at_ms).slice(0, SHOWN);
-  if (!may("inspect", "*")) return jobs; // The list of workers requires access to all queues.
+  if (!may("monitor", "*")) return jobs; // The list of workers requires access to all queues.
   return Promise.all(jobs.map(async (job) => ({...job, by: await find_worker(job.session, signal)})));
 }
 

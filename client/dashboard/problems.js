@@ -252,7 +252,7 @@ function connections_near_limit({metrics}, {limit}) {
 
 const MANY_ATTEMPTS = 20;
 
-// Returns the failing tasks, or the failing queues for a user who cannot inspect all queues.
+// Returns the failing tasks, or the failing queues for a user who cannot monitor all queues.
 export const failing = ({workers, queues}) => (workers.length > 0 ? workers : queues || []).map((row) => ({...row, all: row.failed + row.completed}))
   .filter((row) => row.all >= MANY_ATTEMPTS && row.failed / row.all > rules.Failing.limit);
 

@@ -49,7 +49,7 @@ export function merge_pooled(sessions) {
 // Returns {rows, is_complete}, with a row {session, queue, idle_ms} for each queue that a worker has claimed from.
 export async function load_claims(signal) {
   const unknown = {rows: [], is_complete: false};
-  if (!site.me || !may("inspect", "*") || !has_leader()) return unknown;
+  if (!site.me || !may("monitor", "*") || !has_leader()) return unknown;
   return load_rows(get_from_leader, ["sessions", "queues"], "queues", signal).catch(() => unknown);
 }
 

@@ -52,18 +52,28 @@ export async function act(words, method, path, body) {
   }
 }
 
+const IMPLIED = {manage: ["inspect", "monitor"], inspect: ["monitor"]};
+
 // Returns true if the user has the permission `verb` on the named queue or schedule. The name "*" requires the permission on all
 // queues. Without a name, the permission on any queue is enough.
 export function may(verb, name) {
   return site.me.rights.some((right) => {
     const [verbs, names = "*"] = right.split(/:(.*)/);
     const is_meant = !name || names === name || (names.endsWith("*") && name.startsWith(names.slice(0, -1)));
-    return right === "cluster" || (is_meant && verbs.split(",").some((one) => one === verb || (one === "manage" && verb === "inspect")));
+    return right === "cluster" || (is_meant && verbs.split(",").some((one) => one === verb || IMPLIED[one]?.includes(verb)));
   });
 }
 
-// Returns true if the user can manage `queue`, or every visible queue if `queue` is not given.
-export const may_change = (queue) => (queue ? may("manage", queue) : site.queues.every(({name}) => may("manage", name)));
+export const only_monitors = (queue) => Boolean(site.me) && may("monitor", queue) && !may("inspect", queue);
+
+const JOB_PAGES = ["jobs", "errors", "schedules", "batches", "events"];
+
+// Returns false for a page that shows the jobs of queues that the user can only monitor.
+export const may_open = (path, query) => !JOB_PAGES.includes(path[0]) || !only_monitors(query?.queue);
+export const allowed_link = (path, query) => may_open(path, query) && link(path, query);
+
+// Returns true if the user can manage `queue`, or every queue with visible jobs if `queue` is not given.
+export const may_change = (queue) => (queue ? may("manage", queue) : site.queues.every(({name}) => may("manage", name) || only_monitors(name)));
 
 // Returns a button for a change, or null if the user lacks the permission `needs` on `on`. While changes are disabled, the button is
 // disabled and its tooltip gives the reason. `whom` distinguishes identical buttons for screen readers.
@@ -80,8 +90,9 @@ export const next_page = (page, {cursor}) => cursor && el("div.pages", to("Next 
 // Shortens an id to its last digits. The first digits are a timestamp, so they are often the same.
 export const short = (id) => "…" + id.slice(-8);
 
-// Returns a link to a dashboard page. `kind` is its CSS class.
-export const to = (text, path, query, kind) => el("a", {class: kind, href: link(path, query)}, text);
+// Returns a link to a dashboard page. `kind` is its CSS class. If the user cannot open the page, a link is plain text, and a button is omitted.
+export const to = (text, path, query, kind) => (may_open(path, query) ? el("a", {class: kind, href: link(path, query)}, text) :
+  kind !== "button" && el("span", {class: kind}, text));
 // Returns the secondary line of a table cell.
 export const under = (...text) => el("span.under", text);
 export const tag = (text, kind = "") => [" ", el("span", {class: "tag " + kind}, text)];

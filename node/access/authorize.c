@@ -21,7 +21,7 @@ static const char *verb_text(uint8_t verbs)
     if ((verbs & COMMAND_VERB_INSPECT) != 0) return "inspect";
     if ((verbs & COMMAND_VERB_ENQUEUE) != 0) return "enqueue to";
     if ((verbs & COMMAND_VERB_CLAIM) != 0) return "claim from";
-    return "manage";
+    return verbs == COMMAND_VERB_MONITOR ? "monitor" : "manage";
 }
 
 /* Returns KTH_ERR_REFUSED with a message such as "user 'ci' may not claim from queue 'mail'". @kind
@@ -226,11 +226,24 @@ static enum kth_status on_new_batch(struct authorization *a, struct error *err)
     return put_id(a, COMMAND_HEADER_BYTES, &id, err);
 }
 
-/* Resolves the id in a query about a job or batch. */
+/* Rejects a list of jobs in a queue that the caller may only monitor. The caller has seen the queue,
+ * so "not found" would mean that the queue was deleted, and a dump would silently omit its jobs. */
+static enum kth_status on_listed_queue(const struct authorization *a, struct slice queue,
+                                       struct error *err)
+{
+    bool is_seen = queue.size > 0 && rights_allow(&a->caller->rights, COMMAND_VERB_MONITOR, queue);
+    return is_seen ? on_queue(a, COMMAND_VERB_INSPECT, queue, err) : KTH_OK;
+}
+
+/* Checks the queues that a query lists, or resolves the id of its job or batch. */
 static enum kth_status on_query(struct authorization *a, uint8_t verbs, struct error *err)
 {
     if (a->fsm == NULL) return KTH_OK; /* The query will fail because the node is starting. */
     switch (a->command->type) {
+    case QUERY_QUEUES:
+        return on_any(a, query_page_verbs(QUERY_QUEUES, &a->command->query_page), err);
+    case QUERY_JOBS: return on_listed_queue(a, a->command->query_jobs.queue, err);
+    case QUERY_FIND: return on_listed_queue(a, a->command->query_find.search.queue, err);
     case QUERY_JOB:
     case QUERY_JOB_ROW:
     case QUERY_CAUSE:
@@ -456,7 +469,7 @@ static enum kth_status check_permissions(struct authorization *a, struct error *
         uint8_t about = a->command->query_node.about;
         /* The SQS API also checks freshness on behalf of producers and consumers. */
         if (about == NODE_ABOUT_READY || about == NODE_ABOUT_FRESH) {
-            return on_any(a, COMMAND_VERB_SOME, err);
+            return on_any(a, COMMAND_VERB_SOME_OR_MONITOR, err);
         }
         if (about != NODE_ABOUT_SPARE) return on_queue(a, verbs, slice_of(NULL, 0), err);
     }

@@ -9,6 +9,7 @@ static uint8_t with_implied(uint8_t verbs)
 {
     if ((verbs & COMMAND_VERB_CLUSTER) != 0) return rights_all().everywhere;
     if ((verbs & COMMAND_VERB_MANAGE) != 0) verbs |= COMMAND_VERB_INSPECT;
+    if ((verbs & COMMAND_VERB_INSPECT) != 0) verbs |= COMMAND_VERB_MONITOR;
     return verbs;
 }
 
@@ -20,8 +21,7 @@ static bool is_for_all(const struct user_right *right)
 
 struct rights rights_all(void)
 {
-    uint8_t verbs = COMMAND_VERB_INSPECT | COMMAND_VERB_ENQUEUE | COMMAND_VERB_CLAIM |
-                    COMMAND_VERB_MANAGE | COMMAND_VERB_CLUSTER;
+    uint8_t verbs = COMMAND_VERB_SOME_OR_MONITOR | COMMAND_VERB_CLUSTER;
     return (struct rights){.everywhere = verbs, .somewhere = verbs};
 }
 
@@ -86,7 +86,7 @@ struct slice rights_owner_pattern(const struct rights *rights)
     if ((rights->everywhere & COMMAND_VERB_ENQUEUE) != 0) return home;
     while (user_right_next(&list, &right)) {
         if ((right.verbs & COMMAND_VERB_ENQUEUE) != 0) return right.pattern;
-        if (home.size == 0) home = right.pattern;
+        if (home.size == 0 && right.verbs != COMMAND_VERB_MONITOR) home = right.pattern;
     }
     return home;
 }

@@ -239,10 +239,10 @@ void history_scan_end(struct history *history, uint64_t wall_ms)
 
 /* ---- Query results ---- */
 
-/* Returns true if the caller may inspect @queue. An empty name asks about all queues. */
+/* Returns true if the caller may monitor @queue. An empty name asks about all queues. */
 static bool sees(const struct fsm_visibility *visible, struct slice queue)
 {
-    return visible == NULL || visible->sees(visible, queue, COMMAND_VERB_INSPECT);
+    return visible == NULL || visible->sees(visible, queue, COMMAND_VERB_MONITOR);
 }
 
 static void end_rows(struct buffer *to, size_t count_at, uint32_t count)
@@ -268,18 +268,23 @@ static void put_waiting(const struct history_top *top, const struct fsm_visibili
     end_rows(to, count_at, rows);
 }
 
-static void put_recent(const struct top_names *names, const struct fsm_visibility *visible,
-                       struct buffer *to)
+/* Writes the recent totals of queues or tasks. A task can have jobs in any queue, so its row requires
+ * permission for all queues. An error is part of a job, so it requires `inspect`. */
+static void put_recent(const struct top_names *names, bool are_queues,
+                       const struct fsm_visibility *visible, struct buffer *to)
 {
     uint32_t rows = 0;
     size_t count_at = to->size;
     buffer_put_u16(to, 0);
     for (uint32_t i = 0; i < names->series_count; i++) {
         const struct top_name *named = &names->at[i];
-        struct history_recent row = {.name = top_name_text(named),
-                                     .error_at_ms = named->error_at_ms,
-                                     .error = slice_of(named->error, named->error_size)};
-        if (!sees(visible, row.name)) continue;
+        struct history_recent row = {.name = top_name_text(named)};
+        const struct slice queue = are_queues ? row.name : slice_of(NULL, 0);
+        if (!sees(visible, queue)) continue;
+        if (visible == NULL || visible->sees(visible, queue, COMMAND_VERB_INSPECT)) {
+            row.error_at_ms = named->error_at_ms;
+            row.error = slice_of(named->error, named->error_size);
+        }
         series_recent(named->series, HISTORY_RECENT, row.counts);
         history_recent_encode(to, &row);
         rows++;
@@ -338,11 +343,6 @@ void history_put(struct history *history, uint16_t type, const struct query_hist
     series_put(sees_all ? &history->all : series_of_visible(history, visible), query->span_ms,
                &head, to);
     put_waiting(&history->top, visible, to);
-    put_recent(&history->queues, visible, to);
-    if (sees_all) {
-        put_recent(&history->workers, NULL, to);
-    } else {
-        /* List no tasks, because a task can have jobs in queues that the caller may not see. */
-        buffer_put_u16(to, 0);
-    }
+    put_recent(&history->queues, true, visible, to);
+    put_recent(&history->workers, false, visible, to);
 }

@@ -81,7 +81,7 @@ static bool covers(const struct query_tasks *query, const struct fsm_visibility 
                    struct slice queue)
 {
     if (query->queue.size > 0 && !slice_equal(query->queue, queue)) return false;
-    return visible == NULL || visible->sees(visible, queue, COMMAND_VERB_INSPECT);
+    return visible == NULL || visible->sees(visible, queue, COMMAND_VERB_MONITOR);
 }
 
 /* Returns true if @window has runs whose queue is not recorded. The answer is the same for every

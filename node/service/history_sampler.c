@@ -85,7 +85,7 @@ static bool may_see(const struct fsm_visibility *visible, const struct command *
     bool is_of_queue = query->type == QUERY_QUEUE_HISTORY;
     if (!is_of_queue && query->history.name.size == 0) return true;
     struct slice queue = is_of_queue ? query->history.name : slice_of(NULL, 0);
-    return visible == NULL || visible->sees(visible, queue, COMMAND_VERB_INSPECT);
+    return visible == NULL || visible->sees(visible, queue, COMMAND_VERB_MONITOR);
 }
 
 void history_sampler_respond(const struct history_sampler *sampler, const struct command *query,
@@ -95,8 +95,8 @@ void history_sampler_respond(const struct history_sampler *sampler, const struct
     if (query->type != QUERY_TASKS && !may_see(visible, query)) {
         result_encode_status(
             result, query->type, KTH_ERR_REFUSED,
-            "viewing a queue's history requires the inspect permission on that queue; viewing a "
-            "task's history requires the inspect permission on all queues");
+            "viewing a queue's history requires the monitor or inspect permission on that queue; "
+            "viewing a task's history requires that permission on all queues");
         return;
     }
     if (sampler->history == NULL) {

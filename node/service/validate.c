@@ -62,11 +62,25 @@ static enum kth_status check_level(const struct node_service *service, uint32_t 
                      level);
 }
 
+/* Rejects a command below the level of @feature, before the node logs or forwards the command.
+ * The client then sends an older form. */
+static enum kth_status check_feature(const struct node_service *service, enum feature feature,
+                                     struct error *err)
+{
+    const struct fsm *fsm = service->replica == NULL ? NULL : replica_state(service->replica);
+    if (fsm == NULL || feature_at(fsm_level(fsm), feature)) return KTH_OK;
+    return error_set(err, KTH_ERR_VERSION, WHY_LEVEL);
+}
+
 /* Prevents a lockout: only an authenticated user may remove the `cluster` permission from
  * `anonymous`. */
-static enum kth_status check_user(const struct caller *caller, const struct command_user_set *set,
-                                  struct error *err)
+static enum kth_status check_user(const struct node_service *service, const struct caller *caller,
+                                  const struct command_user_set *set, struct error *err)
 {
+    if (set->knows_monitor && !user_rights_have_monitor(set->rights)) {
+        enum kth_status status = check_feature(service, FEATURE_MONITOR, err);
+        if (status != KTH_OK) return status;
+    }
     bool closes = (set->what & USER_SET_RIGHTS) != 0 &&
                   slice_equal(set->name, slice_text(USER_ANONYMOUS)) &&
                   (rights_of(set->rights).everywhere & COMMAND_VERB_CLUSTER) == 0;
@@ -98,14 +112,6 @@ static enum kth_status check_batch_cancel(const struct batch_members *cancel, st
                      "cursor from the previous response to continue");
 }
 
-/* Rejects a list of actions below its feature level, before the node logs or forwards the list. */
-static enum kth_status check_actions(const struct node_service *service, struct error *err)
-{
-    const struct fsm *fsm = service->replica == NULL ? NULL : replica_state(service->replica);
-    if (fsm == NULL || feature_at(fsm_level(fsm), FEATURE_ACTION_LISTS)) return KTH_OK;
-    return error_set(err, KTH_ERR_VERSION, WHY_LEVEL);
-}
-
 enum kth_status node_validate(struct service *base, const struct caller *caller,
                               const struct command *command, struct error *err)
 {
@@ -122,8 +128,8 @@ enum kth_status node_validate(struct service *base, const struct caller *caller,
     }
     switch (command->type) {
     case COMMAND_LEVEL: return check_level(service, command->level.level, err);
-    case COMMAND_ACTIONS: return check_actions(service, err);
-    case COMMAND_USER_SET: return check_user(caller, &command->user_set, err);
+    case COMMAND_ACTIONS: return check_feature(service, FEATURE_ACTION_LISTS, err);
+    case COMMAND_USER_SET: return check_user(service, caller, &command->user_set, err);
     case COMMAND_SCHEDULE_SET: return check_schedule(service, &command->schedule_set, err);
     case COMMAND_BATCH_CANCEL: return check_batch_cancel(&command->batch_members, err);
     case QUERY_CHANGE: return check_address(service, command->query_change.address, err);

@@ -57,6 +57,24 @@ static enum kth_status add_token(const struct fsm *fsm, struct user *user, uint3
     return KTH_OK;
 }
 
+/* Replaces the permissions of @user. An older client lists users without their monitor permissions,
+ * so it would drop those permissions unknowingly. */
+static enum kth_status set_rights(struct user *user, const struct command_user_set *set,
+                                  const char **why)
+{
+    if (!set->knows_monitor && user_rights_have_monitor(set->rights)) {
+        *why = "the monitor permission requires version 2 of this command";
+        return KTH_ERR_INVALID;
+    }
+    if (!set->knows_monitor && user_rights_have_monitor(user_rights(user))) {
+        *why = "the user has the monitor permission, which this client cannot show; change the "
+               "user's permissions with release 0.6.0 or later";
+        return KTH_ERR_CONFLICT;
+    }
+    user_set_rights(user, set->rights, set->right_count);
+    return KTH_OK;
+}
+
 /* Applies @set to @user, a working copy. Returns KTH_OK, or an error with a message in *@why. */
 static enum kth_status set_user(const struct fsm *fsm, struct user *user, uint32_t slot,
                                 const struct command_user_set *set, const char **why)
@@ -73,8 +91,9 @@ static enum kth_status set_user(const struct fsm *fsm, struct user *user, uint32
         user->name_size = (uint8_t)set->name.size;
         memcpy(user->name, set->name.data, set->name.size);
     }
-    if ((set->what & USER_SET_RIGHTS) != 0) user_set_rights(user, set->rights, set->right_count);
-    if ((set->what & USER_ADD_TOKEN) == 0) return KTH_OK;
+    enum kth_status status = KTH_OK;
+    if ((set->what & USER_SET_RIGHTS) != 0) status = set_rights(user, set, why);
+    if (status != KTH_OK || (set->what & USER_ADD_TOKEN) == 0) return status;
     return add_token(fsm, user, slot, set, why);
 }
 

@@ -71,6 +71,7 @@
     X(ERROR_WORKERS, 6, "the worker of a failed attempt")                            \
     X(RECEIVE_LIMITS, 6, "the default attempt limit of an SQS message")              \
     X(SESSION_EVICTION, 6, "a new session in a full table")                          \
+    X(MONITOR, 6, "the `monitor` permission")                                        \
     X(ACTION_LISTS, 6, "a list of actions on jobs")                                  \
     X(CLOSED_QUEUES, 6, "a move into a queue that is being deleted")
 

@@ -79,6 +79,9 @@ void command_note_version(struct command *command, uint16_t type, uint8_t versio
         command->change.is_strict = version == 4;
         command->change.is_postponement = version == 3;
         break;
+    case COMMAND_USER_SET: command->user_set.knows_monitor = version == 2; break;
+    case QUERY_QUEUES:
+    case QUERY_USERS: command->query_page.version = version; break;
     case QUERY_SCHEDULE: command->schedule_name.is_whole = version == 2; break;
 #define X(known, body) \
     case known: command->body.version = version; break;
@@ -161,6 +164,38 @@ static void ignore_labels(struct buffer *search)
     search->data[HEADER_VERSION] = version_up_to(search->data, COMMAND_VERSION_LEVEL_4);
 }
 
+void command_allow_monitor(struct buffer *command)
+{
+    if (!command->failed) command->data[HEADER_VERSION] = 2;
+}
+
+void command_encode_inspectable_queues(struct buffer *to, const struct query_page *page)
+{
+    size_t begin = to->size;
+    command_encode_query_page(to, QUERY_QUEUES, page);
+    if (!to->failed) to->data[begin + HEADER_VERSION] = 2;
+}
+
+uint8_t query_page_verbs(uint16_t type, const struct query_page *page)
+{
+    if (type == QUERY_QUEUES && page->version == 2) return COMMAND_VERB_INSPECT;
+    return (uint8_t)command_info(type)->verb;
+}
+
+/* Returns true if @command has version 2, and version 1 with the same body can replace it. */
+static bool falls_back_to_version_1(const struct command *command)
+{
+    switch (command->type) {
+    case COMMAND_SNOOZE: return command->snooze.resets_attempts;
+    case COMMAND_USER_SET:
+        return command->user_set.knows_monitor &&
+               !user_rights_have_monitor(command->user_set.rights);
+    case QUERY_QUEUES:
+    case QUERY_USERS: return command->query_page.version == 2;
+    default: return false;
+    }
+}
+
 bool command_lower_to_level_4(struct buffer *command)
 {
     struct command old;
@@ -172,7 +207,7 @@ bool command_lower_to_level_4(struct buffer *command)
         command->size -= OPEN_PROCESS_BYTES;
         command_end(command, 0);
         command->data[HEADER_VERSION] = old.session_open.version;
-    } else if (old.type == COMMAND_SNOOZE && old.snooze.resets_attempts) {
+    } else if (falls_back_to_version_1(&old)) {
         command->data[HEADER_VERSION] = COMMAND_VERSION;
     } else if ((old.type == COMMAND_CHANGE && old.change.is_strict) ||
                (old.type == COMMAND_QUEUE_PURGE && old.queue_purge.closes_queue)) {

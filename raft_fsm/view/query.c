@@ -28,7 +28,7 @@ void fsm_query(const struct fsm *fsm, struct slice query, const struct fsm_visib
     if (!visibility_restrict(visible, fsm, &command)) {
         result_encode_status(result, command.type, KTH_ERR_REFUSED,
                              "reading cluster totals or listing workers requires an access token "
-                             "with the inspect permission on all queues");
+                             "with the monitor or inspect permission on all queues");
         return;
     }
     size_t begin = result->size;

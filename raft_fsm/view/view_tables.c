@@ -183,7 +183,7 @@ static uint32_t first_listed(const struct fsm *fsm, const struct queue_listing *
 void view_list_queues(const struct fsm *fsm, const struct queue_listing *listing,
                       const struct fsm_visibility *visible, struct buffer *out)
 {
-    uint8_t verbs = (uint8_t)command_info(listing->type)->verb;
+    uint8_t verbs = query_page_verbs(listing->type, &listing->page);
     size_t begin = result_begin(out, listing->type);
     size_t count_at = out->size;
     buffer_put_u16(out, 0);

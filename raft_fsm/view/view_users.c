@@ -66,7 +66,27 @@ bool fsm_user_has_token(const struct fsm *fsm, struct slice name, uint32_t token
 
 /* --- QUERY_USERS --- */
 
-static void put_user(const struct fsm *fsm, struct slice name, struct buffer *out)
+/* Writes @row without the verb `monitor`, and without the permissions that have no other verb. */
+static void put_older_row(struct user_row row, struct buffer *out)
+{
+    struct user_right right;
+    struct buffer rights;
+    buffer_init(&rights, KTH_RESULT_BYTES_MAX);
+    while (user_right_next(&row.rights, &right)) {
+        right.verbs &= (uint8_t)~COMMAND_VERB_MONITOR;
+        if (right.verbs == 0) {
+            row.right_count--;
+        } else {
+            user_right_put(&rights, &right);
+        }
+    }
+    row.rights = buffer_slice(&rights);
+    user_row_encode(out, &row);
+    if (rights.failed) out->failed = true;
+    buffer_release(&rights);
+}
+
+static void put_user(const struct fsm *fsm, struct slice name, uint8_t version, struct buffer *out)
 {
     struct fsm_user found;
     bool is_there = fsm_user_find(fsm, name, &found);
@@ -87,7 +107,11 @@ static void put_user(const struct fsm *fsm, struct slice name, struct buffer *ou
         };
     }
     fsm_step(fsm, 1);
-    user_row_encode(out, &row);
+    if (version == COMMAND_VERSION && user_rights_have_monitor(row.rights)) {
+        put_older_row(row, out);
+    } else {
+        user_row_encode(out, &row);
+    }
 }
 
 /* Returns the next user name after @name, or an empty slice at the end. Includes "anonymous" even
@@ -114,13 +138,13 @@ void view_users(const struct fsm *fsm, const struct query_page *query,
     buffer_put_u16(out, 0);
     if (visible != NULL) {
         if (fsm_user_find(fsm, visible->user, &self)) {
-            put_user(fsm, self.name, out);
+            put_user(fsm, self.name, query->version, out);
             count = 1;
         }
     } else {
         struct slice name = next_name(fsm, query->cursor);
         while (name.size > 0 && count < query->limit) {
-            put_user(fsm, name, out);
+            put_user(fsm, name, query->version, out);
             cursor = name;
             name = next_name(fsm, name);
             count++;

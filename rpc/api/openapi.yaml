@@ -1375,7 +1375,7 @@ paths:
       description: |
         Returns one row for each open session and each queue that the session has claimed from, in no particular order. The leader
         keeps this list in memory, so the list starts empty after a failover. A busy worker reappears with its next claim. A page may
-        be empty and still have a cursor. Requires the `inspect` permission on all queues.
+        be empty and still have a cursor. Requires the `monitor` permission on all queues.
       parameters:
         - {$ref: '#/components/parameters/Limit'}
         - {$ref: '#/components/parameters/Cursor'}
@@ -2220,7 +2220,8 @@ paths:
         waited longest, and the busiest queues and tasks of the last `recent_ms`. A node keeps separate statistics only for the busiest
         queues and tasks, so the arrays are empty if you filter by any other.
 
-        If you may inspect only some queues, the totals cover only the busiest of those queues, and there are no statistics by task.
+        If you may monitor only some queues, the totals cover only the busiest of those queues, and there are no statistics by task.
+        Without the `inspect` permission, each `error` is null.
       parameters:
         - {name: queue, in: query, description: Only this queue, schema: {$ref: '#/components/schemas/QueueName'}}
         - {name: worker, in: query, description: Only this task, schema: {type: string, maxLength: 255}}
@@ -2254,7 +2255,7 @@ paths:
       summary: Get the runs, failures and run times of each task
       description: |
         A run is an attempt that has completed or failed. The figures come from this node's memory, and cover only the queues that
-        you may inspect.
+        you may monitor.
       parameters:
         - {name: queue, in: query, description: Only the runs in this queue, schema: {type: string, maxLength: 128}}
         - {name: worker, in: query, description: 'Only this task, with its `steps`', schema: {type: string, maxLength: 255}}
@@ -3707,7 +3708,7 @@ components:
 
     Rights:
       description: |
-        A permission consists of one or more actions (`inspect`, `enqueue`, `claim`, `manage`), a colon, and a queue name. A
+        A permission consists of one or more actions (`monitor`, `inspect`, `enqueue`, `claim`, `manage`), a colon, and a queue name. A
         trailing `*` matches all queues with that prefix. The `cluster` permission allows everything. A user without any permissions
         cannot authenticate.
       type: array

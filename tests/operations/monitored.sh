@@ -40,7 +40,7 @@ returns() {
 }
 
 start_main
-kathikon user set prometheus 'inspect:*' >prometheus.token 2>out || fail "$(cat out)"
+kathikon user set prometheus 'monitor:*' >prometheus.token 2>out || fail "$(cat out)"
 background other.log "$kathikond" --data other --listen_client 127.0.0.1:7500
 cat >prometheus.yml <<YAML
 global: {scrape_interval: 1s, evaluation_interval: 2s}

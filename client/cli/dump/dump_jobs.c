@@ -15,6 +15,7 @@
 #include "client/cli/dump/dump_callbacks.h"
 #include "client/cli/output.h"
 #include "client/lib/calls/job_details.h"
+#include "client/lib/core/client.h"
 #include "client/lib/core/cluster_pin.h"
 #include "raft_fsm/command/job_options.h"
 
@@ -359,6 +360,17 @@ enum kth_status dump_queues_each(struct cli *cli,
     return status;
 }
 
+/* Rejects a user who may monitor all queues but inspect only some, because that dump would be
+ * incomplete. The check lists a queue whose name only the pattern * plausibly matches. */
+static enum kth_status check_permission(struct kth_client *client)
+{
+    struct kth_job_list *list = NULL;
+    enum kth_status status = kth_list(client, "-", KTH_JOB_AVAILABLE, 1, NULL, &list);
+    kth_job_list_free(list);
+    if (status != KTH_ERR_REFUSED) return status == KTH_ERR_NOT_FOUND ? KTH_OK : status;
+    return client_fail(client, status, "a dump requires the inspect permission on all queues");
+}
+
 enum kth_status dump_jobs_begin(struct dump_jobs *dump, struct cli *cli)
 {
     struct kth_stats stats;
@@ -377,6 +389,7 @@ enum kth_status dump_jobs_begin(struct dump_jobs *dump, struct cli *cli)
     dump->events.cursor = list->cursor;
     kth_event_list_free(list);
     status = kth_stats(cli->client, &stats);
+    if (status == KTH_OK) status = check_permission(cli->client);
     if (status != KTH_OK) return status;
     dump->source =
         (struct dump_source){.cluster_id = pin_get(cli->client), .wall_ms = stats.wall_ms};

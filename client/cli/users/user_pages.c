@@ -6,8 +6,8 @@ int users_failed(const struct cli *cli, const char *what, enum kth_status status
 {
     int code = cli_failed(cli, what, status);
     if (status == KTH_ERR_VERSION) {
-        cli_message(
-            "to enable user accounts, upgrade all nodes and then run kathikon cluster upgrade");
+        cli_message("to enable user accounts and the monitor permission, upgrade all nodes and "
+                    "then run kathikon cluster upgrade");
     }
     return code;
 }

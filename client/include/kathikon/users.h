@@ -6,6 +6,8 @@
  * prefix. "cluster" allows everything, and "none" allows nothing. A client without an access token
  * acts as the "anonymous" user, which has full access until you change its permissions.
  *
+ * Since 0.6.0 and feature level 6, the verb monitor shows queues and statistics, but no jobs.
+ *
  * In addition to the codes in kathikon.h, these calls return KTH_ERR_REFUSED if the caller lacks
  * the "cluster" permission. They return KTH_ERR_VERSION at feature level 1, which has no users.
  * Since 0.2.0. */

@@ -72,10 +72,10 @@ static void put_claimers(struct replica *r, const struct proposal *proposal, str
     if (command_decode(query_of(proposal), &query, NULL) != KTH_OK) {
         result_encode_status(result, QUERY_CLAIMERS, KTH_ERR_FORMAT, NULL);
     } else if (visible != NULL &&
-               !visible->sees(visible, slice_of(NULL, 0), COMMAND_VERB_INSPECT)) {
+               !visible->sees(visible, slice_of(NULL, 0), COMMAND_VERB_MONITOR)) {
         result_encode_status(result, QUERY_CLAIMERS, KTH_ERR_REFUSED,
                              "reading cluster totals or listing workers requires an access token "
-                             "with the inspect permission on all queues");
+                             "with the monitor or inspect permission on all queues");
     } else {
         budget_take(
             &r->reads.steps[READ_PAGES],

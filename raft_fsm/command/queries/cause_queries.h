@@ -20,7 +20,8 @@ struct query_cause {
 #define FIELDS_query_cause(F) F(id, id)
 
 /* QUERY_CAUSES lists queues by name, each with the cause of its longest-waiting due job. The result
- * is a u16 count, the rows and a slice16 cursor. */
+ * is a u16 count, the rows and a slice16 cursor. A row names a group or a job only if the client
+ * may inspect the queue. */
 struct query_causes {
     uint32_t limit;     /* 1 to KTH_PAGE_MAX. */
     struct slice queue; /* Selects this queue, unless empty. */

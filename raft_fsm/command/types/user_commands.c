@@ -33,6 +33,15 @@ void user_right_put(struct buffer *rights, const struct user_right *right)
     buffer_put(rights, right->pattern.data, right->pattern.size);
 }
 
+bool user_rights_have_monitor(struct slice rights)
+{
+    struct user_right right;
+    while (user_right_next(&rights, &right)) {
+        if ((right.verbs & COMMAND_VERB_MONITOR) != 0) return true;
+    }
+    return false;
+}
+
 bool user_pattern_is_valid(struct slice pattern)
 {
     if (pattern.size == 0 || pattern.size > KTH_PATTERN_MAX) return false;
@@ -47,9 +56,9 @@ const char *user_rights_error(struct slice rights, uint8_t count)
     for (uint8_t i = 0; i < count; i++) {
         if (!user_right_next(&rights, &right)) return WHY_CUT;
         if (right.verbs == COMMAND_VERB_CLUSTER && right.pattern.size == 0) continue;
-        if (right.verbs == 0 || right.verbs >= COMMAND_VERB_CLUSTER) {
-            return "verbs must be a combination of 1 (inspect), 2 (enqueue), 4 (claim) and "
-                   "8 (manage), or 16 (cluster) alone and without a pattern";
+        if (right.verbs == 0 || (right.verbs & ~COMMAND_VERB_SOME_OR_MONITOR) != 0) {
+            return "verbs must be a combination of 1 (inspect), 2 (enqueue), 4 (claim), 8 (manage) "
+                   "and 32 (monitor), or 16 (cluster) alone and without a pattern";
         }
         if (!user_pattern_is_valid(right.pattern)) {
             return "pattern must be a queue name or a prefix followed by *, and at most "

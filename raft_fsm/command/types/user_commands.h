@@ -23,7 +23,7 @@
  * exact name, or a prefix followed by *. COMMAND_VERB_CLUSTER cannot be combined with other verbs
  * and takes an empty pattern. Encoded as {u8 verbs, u8 pattern size, pattern}. */
 struct user_right {
-    uint8_t verbs; /* Bits from COMMAND_VERB_INSPECT to COMMAND_VERB_CLUSTER. */
+    uint8_t verbs; /* Bits from COMMAND_VERB_INSPECT to COMMAND_VERB_MONITOR. */
     struct slice pattern;
 };
 
@@ -31,6 +31,9 @@ struct user_right {
  * permission remains. */
 bool user_right_next(struct slice *rights, struct user_right *right_out);
 void user_right_put(struct buffer *rights, const struct user_right *right);
+
+/* Returns true if a permission in @rights has COMMAND_VERB_MONITOR itself, not just implied. */
+bool user_rights_have_monitor(struct slice rights);
 
 bool user_pattern_is_valid(struct slice pattern);
 
@@ -60,6 +63,7 @@ struct command_user_set {
     struct slice rights;                /* Empty without USER_SET_RIGHTS. */
     uint64_t expires_ms;                /* When the access token expires, or 0 for never. */
     uint8_t hash[KTH_TOKEN_HASH_BYTES]; /* Zero without USER_ADD_TOKEN. */
+    bool knows_monitor;                 /* Set by the decoder. See command_allow_monitor(). */
 };
 
 enum user_delete_what { USER_DELETE_USER = 0, USER_DELETE_TOKEN = 1 };

@@ -231,10 +231,18 @@ void view_cause(const struct fsm *fsm, const struct query_cause *query,
     result_end(out, begin);
 }
 
+struct cause_page {
+    const struct fsm_visibility *visible;
+    struct worker_survey survey;
+};
+
 /* Writes the cause of the queue's oldest due job. If a group holds that job while other jobs have no
  * worker at all, the missing worker matters more. */
-static void put_queue(const struct fsm *fsm, uint32_t queue, void *survey, struct buffer *out)
+static void put_queue(const struct fsm *fsm, uint32_t queue, void *context, struct buffer *out)
 {
+    struct cause_page *page = context;
+    struct worker_survey *survey = &page->survey;
+    const struct fsm_visibility *visible = page->visible;
     struct cause_row row = {.cause = CAUSE_NONE};
     uint32_t next = group_turns_next_job(fsm, queue);
     uint32_t oldest = view_oldest_job(fsm, queue);
@@ -242,27 +250,31 @@ static void put_queue(const struct fsm *fsm, uint32_t queue, void *survey, struc
     if (next != SLOT_NONE) row = due_cause(fsm, next, survey);
     if (oldest != next && row.cause != CAUSE_NO_WORKER) row = due_cause(fsm, oldest, survey);
     row.queue = queue_name(&fsm->queues, queue);
+    if (visible != NULL && !visible->sees(visible, row.queue, COMMAND_VERB_INSPECT)) {
+        row.name = slice_of(NULL, 0);
+        row.job = (struct kth_id){{0}};
+    }
     cause_row_encode(out, &row);
 }
 
 void view_causes(const struct fsm *fsm, const struct query_causes *query,
                  const struct fsm_visibility *visible, struct buffer *out)
 {
-    struct worker_survey survey = {.by_queue = NULL};
+    struct cause_page page = {.visible = visible};
     if (query->queue.size == 0) {
         const struct queue_listing listing = {
             .type = QUERY_CAUSES,
             .page = {.limit = query->limit, .cursor = query->cursor},
             .put_row = put_queue,
-            .context = &survey};
+            .context = &page};
         view_list_queues(fsm, &listing, visible, out);
     } else {
         uint32_t queue = queue_table_find(&fsm->queues, query->queue);
         size_t begin = result_begin(out, QUERY_CAUSES);
         buffer_put_u16(out, queue == SLOT_NONE ? 0 : 1);
-        if (queue != SLOT_NONE) put_queue(fsm, queue, &survey, out);
+        if (queue != SLOT_NONE) put_queue(fsm, queue, &page, out);
         buffer_put_slice16(out, slice_of(NULL, 0));
         result_end(out, begin);
     }
-    worker_survey_release(&survey);
+    worker_survey_release(&page.survey);
 }

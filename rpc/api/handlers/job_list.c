@@ -227,7 +227,7 @@ static void encode_all(struct list *list, struct buffer *to)
         const struct query_page page = {.limit = list->queue_limit > 0 ? list->queue_limit
                                                                        : KTH_PAGE_MAX,
                                         .cursor = position.queues};
-        command_encode_query_page(to, QUERY_QUEUES, &page);
+        command_encode_inspectable_queues(to, &page);
         return;
     }
     encode_jobs(list, position.name, position.jobs, to);

@@ -109,7 +109,9 @@ static void send_query(struct api_request *request, struct slice cursor)
     /* Copy the cursor, because it points into the previous result. */
     if (cursor.size > 0) memcpy(name, cursor.data, cursor.size);
     request->handles_errors = true;
-    command_encode_query_page(api_command(request), QUERY_USERS, &query);
+    struct buffer *command = api_command(request);
+    command_encode_query_page(command, QUERY_USERS, &query);
+    command_allow_monitor(command);
     api_call(request, on_users);
 }
 

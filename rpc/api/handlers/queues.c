@@ -143,7 +143,7 @@ static void on_shown(struct api_request *request)
     api_call(request, on_pause);
 }
 
-/* Starts with QUERY_QUEUE, because that query requires the `inspect` permission. */
+/* Starts with QUERY_QUEUE, because that query requires the `monitor` permission. */
 void queue_show(struct api_request *request)
 {
     encode_queue(request->names[0], api_command(request));

@@ -271,7 +271,7 @@ static void query_queues(struct search *search, struct slice cursor)
     if (one.queue.size > 0) {
         command_encode_queue_name(command, QUERY_QUEUE, &one);
     } else {
-        command_encode_query_page(command, QUERY_QUEUES, &page);
+        command_encode_inspectable_queues(command, &page);
     }
     send_query(search, on_queues);
 }

@@ -22,7 +22,14 @@ static bool put_row(struct list *list, struct reader *reader)
     return true;
 }
 
-static const struct list_kind users = {.name = "users", .query = QUERY_USERS, .put_row = put_row};
+static void encode_page(struct list *list, struct buffer *to)
+{
+    const struct query_page query = {.limit = list->limit, .cursor = list->cursor};
+    command_encode_query_page(to, QUERY_USERS, &query);
+    command_allow_monitor(to);
+}
+
+static const struct list_kind users = {.name = "users", .encode = encode_page, .put_row = put_row};
 
 void users_list(struct api_request *request)
 {
@@ -48,7 +55,9 @@ void user_show(struct api_request *request)
         api_reject(request, KTH_ERR_NOT_FOUND, NULL, "invalid user name");
         return;
     }
-    user_encode_find(request->names[0], api_command(request));
+    struct buffer *command = api_command(request);
+    user_encode_find(request->names[0], command);
+    command_allow_monitor(command);
     api_call(request, on_user);
 }
 
@@ -105,7 +114,9 @@ void user_set(struct api_request *request)
         .rights = buffer_slice(&rights),
     };
     if (!api_reject_if_invalid(request, &fields.fault)) {
-        command_encode_user_set(api_command(request), &set);
+        struct buffer *command = api_command(request);
+        command_encode_user_set(command, &set);
+        command_allow_monitor(command);
         api_call(request, on_set);
     }
     buffer_release(&rights);

@@ -3,6 +3,8 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "raft_fsm/command/job_rules.h"
+
 #define SPAN_TEXT_SIZE 32u
 #define BUSY           "All workers of the queue are busy"
 
@@ -40,6 +42,8 @@ const char *cause_text(const struct cause_row *row, char text[CAUSE_TEXT_SIZE])
     const char *jobs = row->count == 1 ? "job" : "jobs";
     const unsigned count = row->count;
     char span[SPAN_TEXT_SIZE];
+    char group[KTH_GROUP_KEY_MAX + sizeof "Group ''"] = "A group";
+    if (size > 0) (void)snprintf(group, sizeof group, "Group '%.*s'", size, name);
     format_span(row->span_ms, span);
     switch ((enum cause)row->cause) {
     case CAUSE_NONE: return "No job is waiting.";
@@ -66,13 +70,11 @@ const char *cause_text(const struct cause_row *row, char text[CAUSE_TEXT_SIZE])
     case CAUSE_QUEUE_RATE:
         return FORMAT("The queue is at its rate limit of %u %s per %s.", count, jobs, span);
     case CAUSE_GROUP_LIMIT:
-        return FORMAT("Group '%.*s' is at its concurrency limit of %u %s.", size, name, count,
-                      jobs);
+        return FORMAT("%s is at its concurrency limit of %u %s.", group, count, jobs);
     case CAUSE_GROUP_RATE:
-        return FORMAT("Group '%.*s' is at its rate limit of %u %s per %s.", size, name, count, jobs,
-                      span);
+        return FORMAT("%s is at its rate limit of %u %s per %s.", group, count, jobs, span);
     case CAUSE_GROUP_ORDER:
-        return FORMAT("Group '%.*s' is ordered, and an earlier job has not finished.", size, name);
+        return FORMAT("%s is ordered, and an earlier job has not finished.", group);
     case CAUSE_DISK_FULL: return "Workers cannot claim jobs, because the leader's disk is full.";
     case CAUSE_NO_WORKER:
         if (count > 0) {
@@ -87,8 +89,7 @@ const char *cause_text(const struct cause_row *row, char text[CAUSE_TEXT_SIZE])
     case CAUSE_OTHER_QUEUES: return BUSY " with other queues.";
     case CAUSE_PRIORITY: return BUSY ", and jobs with a higher priority start first.";
     case CAUSE_GROUP_TURN:
-        return FORMAT(BUSY ", and groups take turns. Group '%.*s' has %u waiting %s.", size, name,
-                      count, jobs);
+        return FORMAT(BUSY ", and groups take turns. %s has %u waiting %s.", group, count, jobs);
     case CAUSE_READY: return "No rule holds the job back, so a worker can claim it.";
     }
     return "The leader reports a cause that this release does not know.";

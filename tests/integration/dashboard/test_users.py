@@ -1,5 +1,6 @@
 """An admin turns on access control. A user who can inspect only one queue sees no other data and no forbidden actions."""
 import http.server
+import re
 import threading
 import urllib.error
 import urllib.request
@@ -74,6 +75,19 @@ class UsersTest(BrowserTest):
             self.open(CLUB, page)
             yield page, set(self.js(BUTTONS)) - READS
 
+    def look_as_monitor(self, token: str) -> None:
+        """The pages without jobs work, and have no error text and no link to another page."""
+        self.sign_in("wall", token)
+        self.until_text("100% of 20 attempts failed")
+        self.assertEqual(re.findall("[A-Z][a-z]+", self.find("#menu").text), ["Now", "Queues", "Tasks", "Workers", "Cluster", "Users"])
+        for page, names in self.walk(("queues", "queues/mail", "tasks", "tasks/mail.send", "workers", "cluster", "users", "")):
+            self.assertLessEqual(names, {"View mail", "View pay", "View users"}, page)
+            self.assertNotIn("is down", self.text(), page)
+            self.assertNotRegex(self.js("return Array.from(document.links).join()"), "#/(jobs|errors|schedules|batches|events)", page)
+            if PICTURES:
+                self.check("monitor-" + (page.replace("/", "-") or "now"))
+        self.button("Sign out wall").click()
+
     def test_users_are_turned_on_and_one_who_reads_a_queue_sees_that_alone(self):
         for queue in ("pay", "mail"):
             ask(CLUB, "POST", "jobs", [{"worker": queue + ".send", "queue": queue}] * 21)
@@ -91,7 +105,7 @@ class UsersTest(BrowserTest):
         self.until_text("Access control is off")
         self.assertNotIn("Sign in", self.js("return document.body.innerText"))
         tokens = {}
-        for name, rights in (("boss", "cluster"), ("reader", "inspect:mail")):
+        for name, rights in (("boss", "cluster"), ("reader", "inspect:mail"), ("wall", "monitor:*")):
             self.button("New user…").click()
             self.fill(name=name, lines=rights)
             tokens[name] = self.keep_token()
@@ -121,6 +135,7 @@ class UsersTest(BrowserTest):
         for word in ("boss", "mail", "pay", "run"):
             self.assertNotIn(word, left)
 
+        self.look_as_monitor(tokens["wall"])
         self.sign_in("reader", tokens["reader"])
         self.until_text("Queue mail is paused.")
         self.until_text("Queue mail is failing: 100% of 20 attempts failed in the last 5 min. Latest error: “mail is down”.")

@@ -2,6 +2,6 @@
 tls: {existingSecret: my-tls}
 admin: {existingSecret: my-admin}
 users:
-  prometheus: {permissions: ["inspect:*"], existingSecret: my-prometheus}
+  prometheus: {permissions: ["monitor:*"], existingSecret: my-prometheus}
 monitoring: {serviceMonitor: true}
 backup: {remote: ":s3,env_auth:bucket/path"}

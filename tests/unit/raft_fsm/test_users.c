@@ -80,6 +80,25 @@ static bool token_is(struct fixture *fx, uint32_t n, const char *owner)
     return owner != NULL && slice_equal(user.name, slice_text(owner));
 }
 
+TEST(monitor_needs_version_2_and_level_6)
+{
+    struct fixture *fx = *state;
+    const struct command_user_set set = rights_of("wall", "\40\1*");
+    for (uint32_t level = 5; level <= 6; level++) {
+        command_encode_level(fx_next(fx), &(struct command_level){level});
+        assert_int_equal(fx_apply(fx), KTH_OK);
+        assert_int_equal(set_user(fx, set, USER_SAME), KTH_ERR_INVALID);
+        struct buffer command;
+        buffer_init(&command, KTH_COMMAND_BYTES_MAX);
+        command_encode_user_set(&command, &set);
+        command_allow_monitor(&command);
+        assert_false(command_lower_to_level_4(&command));
+        buffer_put(fx_next(fx), command.data, command.size);
+        buffer_release(&command);
+        assert_int_equal(fx_apply(fx), level == 5 ? KTH_ERR_VERSION : KTH_OK);
+    }
+}
+
 TEST(a_user_is_made_changed_and_left_as_it_is)
 {
     struct fixture *fx = *state;

@@ -27,6 +27,7 @@ static bool sees(const struct fsm_visibility *visible, struct slice name, uint8_
 
 static struct limited seer(uint8_t verbs)
 {
+    if ((verbs & COMMAND_VERB_INSPECT) != 0) verbs |= COMMAND_VERB_MONITOR;
     return (struct limited){.visible = {.sees = sees, .user = slice_text("ci")}, .verbs = verbs};
 }
 

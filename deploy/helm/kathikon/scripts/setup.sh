@@ -29,6 +29,15 @@ needs_token() { # NAME
   esac
 }
 
+# Prints the permission that replaces `metrics`, the placeholder of the ServiceMonitor's user. `monitor` needs feature level 6. A user
+# that already has `inspect` keeps it, because other programs may share its access token.
+metrics_permission() {
+  case $stats$users in
+  *'"level":'[1-5],* | *'"name":"prometheus","rights":["inspect:*"'*) echo 'inspect:*' ;;
+  *) echo 'monitor:*' ;;
+  esac
+}
+
 set_user() { # NAME PERMISSION...
   token=/etc/kathikon/users/$1
   if needs_token "$1"; then
@@ -43,11 +52,13 @@ set_user() { # NAME PERMISSION...
 # This query waits until the cluster has a leader, and checks the administrator's token.
 users=$(kathikon --json users)
 status=$(kathikon --json cluster status)
+stats=$(kathikon --json stats)
 
 for node in 5 4; do
   if [ "$node" -gt "$replicas" ] && is_member "$node"; then kathikon --yes cluster remove "$node"; fi
 done
 for user; do
+  if [ "$user" = 'prometheus metrics' ]; then user="prometheus $(metrics_permission)"; fi
   # shellcheck disable=SC2086 # The words are the user's name and permissions.
   set_user $user
 done

@@ -49,7 +49,7 @@ labels:
 {{- define "kathikon.users" -}}
 {{- $users := deepCopy (.Values.users | default dict) -}}
 {{- if and .Values.monitoring.serviceMonitor (not $users.prometheus) -}}
-{{- $_ := set $users "prometheus" (dict "permissions" (list "inspect:*")) -}}
+{{- $_ := set $users "prometheus" (dict "permissions" (list "metrics")) -}}
 {{- end -}}
 {{- range $name, $user := $users -}}
 {{- $_ := set $user "secret" ($user.existingSecret | default (printf "%s-user-%s" (include "kathikon.name" $) $name)) -}}

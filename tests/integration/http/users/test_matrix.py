@@ -197,6 +197,14 @@ class MatrixTest(ApiTest):
         wrong = [f"{row}\n{'':46}{letters}" for row, letters in zip(rows, got) if row.split()[2] != letters]
         self.assertFalse(wrong, "\n" + "\n".join(wrong))
 
+    def test_monitor_allows_only_the_routes_without_jobs(self) -> None:
+        self.tokens["monitor"] = self.people.make("monitor", "monitor:*")
+        rows = [row for row in ROWS.strip().splitlines() if row.split()[2].startswith("-")]
+        allowed = {" ".join(row.split()[:2]) for row, got in zip(rows, self.several("monitor", rows)) if got == "."}
+        paths = ("queues", "queues/a", "causes", "sessions", "sessions/queues", "users", "whoami", "cluster", "cluster/usage", "tasks",
+                 "history", "history?worker=w", "history?queue=a")
+        self.assertEqual(allowed, {"GET /metrics", *("GET /v1/" + path for path in paths)})
+
     def test_lists_have_what_one_may_see(self):
         def names(user, place):
             answer = good(self.people.send("GET", "/v1/" + place, Authorization="Bearer " + self.tokens[user]))

@@ -297,6 +297,28 @@ TEST(each_type_takes_the_rights_that_it_should)
     }
 }
 
+TEST(monitor_allows_only_the_queries_without_jobs)
+{
+    static const bool is_allowed[UINT8_MAX] = {
+        [QUERY_QUEUES] = true,        [QUERY_QUEUE] = true,    [QUERY_QUEUE_FACTS] = true,
+        [QUERY_PAUSE] = true,         [QUERY_CAUSES] = true,   [QUERY_SESSIONS] = true,
+        [QUERY_WORKERS] = true,       [QUERY_CLAIMERS] = true, [QUERY_STATS] = true,
+        [QUERY_USAGE] = true,         [QUERY_NODE] = true,     [QUERY_HISTORY] = true,
+        [QUERY_QUEUE_HISTORY] = true, [QUERY_TASKS] = true,    [QUERY_CLUSTER] = true,
+        [QUERY_VITALS] = true,        [QUERY_USERS] = true,    [QUERY_KEY] = true,
+    };
+    for (size_t i = 0; i < sizeof(matrix) / sizeof(*matrix); i++) {
+        struct sample sample;
+        uint16_t type = matrix[i].type;
+        sample_make(&sample, type);
+        char answer = ask("monitor:*", &sample, NULL);
+        if (answer != (is_allowed[type] ? 'y' : '.')) {
+            fail_msg("%s: '%c'", command_info(type)->name, answer);
+        }
+        sample_release(&sample);
+    }
+}
+
 TEST(the_matrix_has_every_type)
 {
     static const uint16_t all[] = {

@@ -56,7 +56,8 @@ struct answer {
 static bool sees_mail(const struct fsm_visibility *visible, struct slice name, uint8_t verbs)
 {
     (void)visible;
-    return slice_equal(name, slice_text("mail")) && (verbs & COMMAND_VERB_INSPECT) != 0;
+    return slice_equal(name, slice_text("mail")) &&
+           (verbs & (COMMAND_VERB_INSPECT | COMMAND_VERB_MONITOR)) != 0;
 }
 
 /* Of a queue, or of all that @sight has. Texts are valid until the next call. */
