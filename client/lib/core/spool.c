@@ -73,7 +73,9 @@ static int file_fill(int fd, struct slice text)
     return fchmod(fd, FILE_MODE) == 0 && fdatasync(fd) == 0 ? 0 : errno;
 }
 
-enum kth_status spool_write(int folder, const char *name, struct slice text, struct error *err)
+/* Only the relay sets @for_owner, because an application's seccomp filter may forbid fchown(). */
+static enum kth_status write_file(int folder, const char *name, struct slice text, bool for_owner,
+                                  struct error *err)
 {
     char hidden[NAME_MAX + 2];
     (void)snprintf(hidden, sizeof hidden, ".%s", name);
@@ -81,7 +83,7 @@ enum kth_status spool_write(int folder, const char *name, struct slice text, str
     int fd = openat(folder, hidden, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     if (fd < 0) return error_sys(err, errno, "cannot write to the spool");
     int error = file_fill(fd, text);
-    file_owner_copy(fd, folder, ".");
+    if (for_owner) file_owner_copy(fd, folder, ".");
     if (close(fd) != 0 && error == 0) error = errno;
     if (error == 0 && renameat(folder, hidden, folder, name) != 0) error = errno;
     if (error != 0) {
@@ -92,6 +94,11 @@ enum kth_status spool_write(int folder, const char *name, struct slice text, str
     (void)error_sys(err, errno, "wrote a spool file, but cannot flush the spool directory to disk");
     err->status = KTH_ERR_UNKNOWN;
     return KTH_ERR_UNKNOWN;
+}
+
+enum kth_status spool_write(int folder, const char *name, struct slice text, struct error *err)
+{
+    return write_file(folder, name, text, true, err);
 }
 
 /* ---- The line of a job ---- */
@@ -218,7 +225,7 @@ enum kth_status spool_jobs(int folder, const struct bulk_call *bulk, uint64_t ca
             break;
         }
         spool_name(called_ms, name);
-        status = spool_write(folder, name, buffer_slice(&lines), err);
+        status = write_file(folder, name, buffer_slice(&lines), false, err);
         if (status == KTH_OK) {
             jobs_mark(&jobs[from], next - from, KTH_ERR_SPOOLED, kth_status_text(KTH_ERR_SPOOLED));
         } else if (status == KTH_ERR_UNKNOWN) {

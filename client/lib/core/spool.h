@@ -27,7 +27,8 @@ void spool_name(uint64_t called_ms, char name_out[SPOOL_NAME_SIZE]);
 uint64_t spool_name_ms(const char *name);
 
 /* Writes a file atomically and durably, replacing any file with the same name. Returns KTH_ERR_IO
- * if no file was written, and KTH_ERR_UNKNOWN if the file exists but may not survive a crash. */
+ * if no file was written, and KTH_ERR_UNKNOWN if the file exists but may not survive a crash. A file
+ * that root writes belongs to the directory's owner. */
 enum kth_status spool_write(int folder, const char *name, struct slice text, struct error *err);
 
 /* Appends the line for @job. Returns false and appends nothing if the job cannot be spooled. */
