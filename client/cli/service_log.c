@@ -31,9 +31,10 @@ static bool put(const char *line, size_t size)
 static ssize_t on_line(void *cookie, const char *line, size_t size)
 {
     (void)cookie;
+    bool has_caught_up = log_writer_wait(writer, 0, 0);
     if (!put(line, size)) dropped++;
-    /* Wait for an active reader, because a queued line is lost if the process is killed. */
-    (void)log_writer_wait(writer, 0, QUEUE_AFTER_MS);
+    /* Wait for the line, which a kill would lose, but never for a backlog, which can take minutes. */
+    if (has_caught_up) (void)log_writer_wait(writer, 0, QUEUE_AFTER_MS);
     return (ssize_t)size;
 }
 

@@ -96,6 +96,25 @@ TEST(a_slow_reader_of_a_socket_loses_no_line)
     assert_slow_reader_gets_all();
 }
 
+TEST(a_line_does_not_wait_for_the_backlog_of_a_resumed_reader)
+{
+    pthread_t reader;
+    assert_int_equal(pipe(ends), 0);
+    start();
+    for (size_t i = 0; i < LINES / 4; i++) {
+        (void)fprintf(log_stream, "%*zu\n", LINE_SIZE - 1, i);
+    }
+    slow_reads = 1;
+    assert_int_equal(pthread_create(&reader, NULL, read_all, NULL), 0);
+    (void)poll(NULL, 0, 10);
+    uint64_t start_ms = os_now_ms();
+    (void)fputs("next\n", log_stream);
+    uint64_t delay_ms = os_now_ms() - start_ms;
+    (void)poll(NULL, 0, 3000);
+    assert_int_equal(finish(reader), LINES / 4);
+    assert_in_range(delay_ms, 0, 10);
+}
+
 TEST(a_stalled_reader_causes_one_delay_and_learns_how_many_lines_it_missed)
 {
     pthread_t reader;
