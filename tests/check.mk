@@ -185,7 +185,7 @@ CHAOS_groups := --count 20 groups
 CHAOS_large  := --seconds 6 --large own/storage
 CHAOS_region := --count 1 region
 CHAOS_soak   := --count 1 soak
-# The seeds of the whole-product test together use all five packages.
+# The seeds of the whole-product test together use all five packages. The even seed uses the push worker.
 CHAOS_TESTS := $(addprefix chaos/,soak region broken killed users groups large) $(addprefix product/,3 20 25 checks worker_checks)
 $(B)/logs/chaos/%.log: $(PROGRAMS) $(CHAOS)
 	@SOAK_RATE=500 SOAK_EVERY=5 SOAK_DISK=768 $(TEST) $@ $(firstword $(CHAOS)) --seed 1 $(CHAOS_$*)

@@ -11,9 +11,9 @@ import api
 import leases
 import scheduler
 import worker_faults
-from history import BACKOFF_MS, SESSION_TTL_MS, UNFINISHED
+from history import BACKOFF_MS, SESSION_TTL_MS, SLOTS, UNFINISHED
 from network import Link
-from programs import Agent
+from programs import LANGUAGES, Agent, Endpoint
 from user import User
 from waiting import Failure, spawn, wait_for
 
@@ -26,13 +26,13 @@ LEASES_MS = [2000, 4000, 4000, 8000, 600_000]
 class Worker:
     """One worker, with its supervisor, its link to the cluster, and the user who fills its two queues."""
 
-    def __init__(self, fleet: "Fleet", name: str, port: int) -> None:
+    def __init__(self, fleet: "Fleet", name: str, port: int, **settings: str) -> None:
         self.name, self.run, self.history, self.now_ms = name, fleet.run, fleet.run.history, fleet.run.cluster.now_ms
         self.user, self.hold = User(self.run), fleet.directory / f"{name}.hold"
         self.random, self.queues = self.user.random, [f"{name}-quick", f"{name}-slow"]
         self.link = Link(self.history, self.now_ms)
-        settings = {"SLOTS": "4", "KATHIKON_SESSION_TTL_MS": str(SESSION_TTL_MS)}
-        if name == "cli":
+        settings |= {"SLOTS": str(SLOTS), "KATHIKON_SESSION_TTL_MS": str(SESSION_TTL_MS)}
+        if name not in LANGUAGES:
             self.run.network.cli_link = self.link
         else:
             self.run.network.listen({port + api.HTTP - api.CLIENT + node: api.HTTP + node for node in api.NODES}, self.link)
@@ -42,25 +42,26 @@ class Worker:
         for queue in self.queues:
             api.call("PATCH", f"/v1/queues/{queue}", {"backoff": "fixed", "backoff_base_ms": BACKOFF_MS, "jitter_percent": 0})
         self.agent, self.alive_ms = Agent(name, fleet.directory, self.queues, **settings), self.now_ms()
+        self.host = self.agent  # The program that runs the handlers.
 
     def journal(self) -> str:
-        return self.agent.journal.read_text()
+        return self.host.journal.read_text()
 
     @contextmanager
-    def period(self, kind: str) -> Iterator[None]:
-        """Records that a fault of this kind affects the worker during the block."""
+    def period(self, kind: str, name: str = "") -> Iterator[None]:
+        """Records that a fault of this kind affects the worker, or else the named part, during the block."""
         start = self.now_ms()
         yield
-        self.history.troubles.append([self.name, kind, start, self.now_ms()])
+        self.history.troubles.append([name or self.name, kind, start, self.now_ms()])
 
     def supervise(self) -> None:
-        """Restarts the worker if a job has crashed it. Any other exit is a failure."""
+        """Restarts the handlers' program if a job has crashed it. Any other exit is a failure."""
         now = self.now_ms()
-        if self.agent.process.poll() is not None:
+        if self.host.process.poll() is not None:
             if " crashes " not in self.journal():
-                self.agent.check_alive()
-            self.history.troubles.append([self.name, "death", self.alive_ms, self.now_ms()])
-            self.agent.start()
+                self.host.check_alive()
+            self.history.troubles.append([self.host.name, "death", self.alive_ms, self.now_ms()])
+            self.host.start()
         self.alive_ms = now
 
     def wait_for(self, goal: str, condition: Callable[[], object]) -> None:
@@ -74,7 +75,7 @@ class Worker:
 
     def backlog(self) -> list[dict]:
         """Returns enough quick jobs for a package to start prefetching."""
-        return [self.job(0, max_attempts=3) for _ in range(2 if self.name == "cli" else 40)]
+        return [self.job(0, max_attempts=3) for _ in range(40 if self.name in LANGUAGES else 2)]
 
     def trickle(self, seconds: float) -> None:
         """Enqueues a job about once a second."""
@@ -97,7 +98,7 @@ class Worker:
         self.wait_for("run a job", lambda: any(job["id"] in self.journal() for job in jobs) or self.is_idle())
 
     def drain(self) -> None:
-        self.hold.unlink()
+        self.hold.unlink(missing_ok=True)
         self.wait_for("finish its jobs", self.is_idle)
 
     def endure(self, faults: list[Callable]) -> None:
@@ -109,12 +110,28 @@ class Worker:
             self.drain()
 
 
+class PushWorker(Worker):
+    """A worker whose handlers run in an HTTP endpoint. An outage of the endpoint follows the worker's own faults."""
+
+    def __init__(self, fleet: "Fleet", name: str, port: int) -> None:
+        endpoint = Endpoint(fleet.directory, port)
+        super().__init__(fleet, name, port, **endpoint.worker_settings)
+        self.host = endpoint
+
+    def supervise(self) -> None:
+        self.agent.check_alive()
+        super().supervise()
+
+    def endure(self, faults: list[Callable]) -> None:
+        super().endure([*faults, self.random.choice(worker_faults.OF_ENDPOINT)])
+
+
 class Fleet:
     def __init__(self, run: "Run", names: list[str]) -> None:
         self.run, self.directory = run, run.directory / "fleet-memory"
         self.directory.mkdir()
         subprocess.run(["mount", "-t", "tmpfs", "tmpfs", self.directory], check=True)  # A busy disk would block workers unnoticed.
-        self.workers = [Worker(self, name, 8000 + 100 * number) for number, name in enumerate(names)]
+        self.workers = [(PushWorker if name == "push" else Worker)(self, name, 8000 + 100 * number) for number, name in enumerate(names)]
 
     def each(self, action: Callable[[Worker], None]) -> None:
         for task in [spawn(action, worker) for worker in self.workers]:
@@ -143,7 +160,7 @@ class Fleet:
             meter.kill()
             if meter.wait() > 0:
                 raise Failure("scheduler.py has failed")
-            names = {pid: worker.name for worker in self.workers for pid in worker.agent.pids}
+            names = {pid: worker.name for worker in self.workers for pid in worker.agent.pids + worker.host.pids}
             run.history.delays = scheduler.read_samples(self.directory / "delays", names, run.cluster.clock_step_ms)
             self.each(worker_faults.kill_machine)
             run.network.cli_link = None

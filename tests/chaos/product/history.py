@@ -6,6 +6,7 @@ FINISHED = ("completed", "cancelled", "discarded")
 UNFINISHED = ("scheduled", "available", "executing", "retryable")
 FAILURES = ("failed", "lease expired", "session lost")
 BACKOFF_MS, SESSION_TTL_MS, TICK_MS = 200, 10_000, 200  # These are the settings of the fleet's queues, workers and handlers.
+SLOTS, PUSH_TIME_LIMIT_MS = 4, 20_000
 
 
 def checksum(text):
@@ -73,7 +74,7 @@ class History:
     # The leases and the traffic of the workers in fleet.py. Their `jobs` also have the final `attempts` and `available_at_ms`.
     fleet: list[Lease] = field(default_factory=list)
     exchanges: list[Exchange] = field(default_factory=list)
-    # The [worker or "cluster", kind, start, end] of each fault in that phase.
+    # The [worker, "cluster" or "endpoint", kind, start, end] of each fault in that phase.
     troubles: list = field(default_factory=list)
     # Samples of [time, {worker or "cluster": the milliseconds for which its threads have used or waited for a CPU}].
     delays: list = field(default_factory=list)

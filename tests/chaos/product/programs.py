@@ -1,15 +1,18 @@
 """Runs the programs in agents/, each of which uses one client as an application would. See ../README.md for their protocol."""
+import base64
 import fcntl
 import os
 import subprocess
+import sys
 from pathlib import Path
 
 import api
 import rig
+from history import PUSH_TIME_LIMIT_MS
 from waiting import Failure
 
 SOURCES = {path.stem: path for path in sorted((Path(__file__).resolve().parent / "agents").glob("*.*"))}
-LANGUAGES = [name for name in SOURCES if name != "cli"]
+LANGUAGES = [name for name in SOURCES if name not in ("cli", "push", "endpoint")]
 COMPILERS = {"go": rig.compile_go, "elixir": rig.compile_elixir}
 ERLANG_FLAGS = "+S 1 +sbwt none +sbwtdcpu none +sbwtdio none"  # By default, idle schedulers spin.
 
@@ -48,10 +51,13 @@ class Agent:
         if self.process.poll() is not None:
             raise Failure(f"the {self.name} agent exited with {self.process.returncode}")
 
-    def restart(self):
+    def kill(self) -> None:
         self.check_alive()
         self.process.kill()
         self.process.wait()
+
+    def restart(self):
+        self.kill()
         self.start()
 
     def ask(self, line):
@@ -62,3 +68,17 @@ class Agent:
         except BrokenPipeError:
             return ""
         return process.stdout.readline().strip()
+
+
+class Endpoint(Agent):
+    """The HTTP endpoint of a push worker, whose agent needs the `worker_settings` and the same directory."""
+
+    def __init__(self, directory: Path, port: int) -> None:
+        (directory / "secret").write_bytes(b"whsec_" + base64.b64encode(os.urandom(32)))
+        self.worker_settings = {"URL": f"http://127.0.0.1:{port}/jobs", "TIME_LIMIT": f"{PUSH_TIME_LIMIT_MS}ms"}
+        super().__init__("endpoint", directory, [], PORT=str(port), PYTHONPATH=os.pathsep.join(sys.path))
+
+    def start(self) -> None:
+        super().start()
+        if not self.process.stdout.readline():
+            raise Failure("the endpoint did not start")

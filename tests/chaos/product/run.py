@@ -15,7 +15,7 @@ from cluster import Cluster
 from fleet import Fleet
 from history import FINISHED, UNFINISHED, History
 from network import Network, Trigger
-from programs import LANGUAGES, Agent
+from programs import LANGUAGES, Agent, Endpoint
 from schedules import Schedules
 from user import User
 from waiting import HANG_S, Failure, spawn, tries
@@ -47,6 +47,7 @@ class Run:
         self.random, self.directory, self.began = random.Random(seed), directory, time.monotonic()
         # Any 15 consecutive seeds combine every limit with every migration.
         self.limit, self.migration = LIMITS[seed % 5], [None, self.dump_and_load, self.back_up_and_restore][seed % 3]
+        self.cli_worker, self.endpoint = ["push", "cli"][seed % 2], None
         self.history = History(may_evict=bool(self.limit.backlog))
         self.languages, self.producers = self.random.sample(LANGUAGES, 2), [producers.Http()]
         self.results_to_reuse = []  # The ids of earlier jobs on which new jobs may depend.
@@ -56,7 +57,7 @@ class Run:
         print(f"{time.monotonic() - self.began:6.1f} s  {text}", flush=True)
 
     def start(self):
-        self.log(f"languages: {', '.join(self.languages)}; limit: {self.limit.name}")
+        self.log(f"languages: {', '.join(self.languages)}; CLI worker: {self.cli_worker}; limit: {self.limit.name}")
         self.network = Network({proxied + node: direct + node for node in api.NODES
                                 for proxied, direct in [(api.PROXIED_CLIENT, api.CLIENT), (api.PROXIED_HTTP, api.HTTP)]})
         self.cluster = Cluster(self.directory, **{"disk": "192M", **self.limit.settings})
@@ -69,7 +70,11 @@ class Run:
         for name, attributes in SQS_QUEUES.items():
             api.sqs("CreateQueue", QueueName=name, Attributes={"VisibilityTimeout": "2", **attributes})
         packages = [Agent(name, self.directory, PACKAGE_QUEUES) for name in self.languages]
-        self.agents = [*packages, Agent("cli", self.directory, ["shell"])]
+        if self.cli_worker == "push":
+            self.endpoint = Endpoint(self.directory, 9001)
+            self.agents = [*packages, Agent("push", self.directory, ["shell", *PACKAGE_QUEUES], **self.endpoint.worker_settings)]
+        else:
+            self.agents = [*packages, Agent("cli", self.directory, ["shell"])]
         self.producers += [producers.Cli(), *map(producers.Package, packages)]
         self.consumers = [spawn(consumers.work_over_http, self.history, "bulk") for _ in range(2)]
         self.consumers += [spawn(consumers.work_over_sqs, self.history, name) for name in SQS_QUEUES]
@@ -77,13 +82,15 @@ class Run:
 
     def play_fleet(self):
         self.start()
-        Fleet(self, [*self.languages, "cli"]).play()
+        Fleet(self, [*self.languages, self.cli_worker]).play()
 
     def play(self):
         self.play_fleet()
         self.start_clients()
         self.recover()
         deck = self.random.sample(stories.ALL, len(stories.ALL))
+        if self.endpoint:
+            deck.insert(self.random.randrange(3), stories.endpoint_outage)
         for first in range(3):
             self.tell([stories.bulk_request, *deck[first::3]], faults.ALL, self.random.choice([*faults.MOMENTS, "a large request"]))
             self.recover()
@@ -127,7 +134,7 @@ class Run:
 
     def drain(self, states=UNFINISHED):
         for _ in tries(lambda: f"the cluster to drain: {left}"):
-            for part in self.cluster, *self.agents:
+            for part in filter(None, [self.cluster, self.endpoint, *self.agents]):
                 part.check_alive()
             for consumer in filter(futures.Future.done, self.consumers):
                 consumer.result()

@@ -1,9 +1,11 @@
 """The workload. A story is one User's use of a feature, and knows nothing about faults."""
 import json
+import time
 import uuid
 
 import api
 from history import UNFINISHED
+from user import User
 from waiting import Failure, tries, wait_for
 
 SUCCEEDS = {"failures": 0}
@@ -138,6 +140,14 @@ def bulk_actions(user):
     api.act_on("delete", {"queue": queue, "state": "cancelled"})
     api.cli("group", "move", queue, jobs[1]["group"], "work")
     api.act_on("change", {"queue": queue, "state": "available"}, queue="bulk")
+
+
+def endpoint_outage(user: User) -> None:
+    """The endpoint of the push worker restarts in the middle of ordered groups."""
+    user.send_ordered(24, 4, "shell")
+    user.run.endpoint.kill()
+    time.sleep(2 * user.random.random())
+    user.run.endpoint.start()
 
 
 def backlog(user):

@@ -16,6 +16,9 @@ CLAIM = Exchange(10_000, "session", 1, 1, 0, [1], 10_000, 10_000)
 HEARTBEAT = Exchange(13_000, tokens=[1], answered_ms=13_000, delivered_ms=13_000)
 EMPTY = replace(CLAIM, asked_ms=1000, answered_ms=2000, tokens=[])
 NEXT = replace(EMPTY, asked_ms=3000, answered_ms=4000, number=2)
+REQUEUED = Lease("a", 1, "push", 10_000, 11_000, "released", starts=[10_000])
+BROKEN = Lease("a", 2, "push", 12_000, 13_000, "failed", checks.NO_RESPONSE, True, starts=[12_000])
+TIMED_OUT = replace(BROKEN, error=checks.TIMEOUT, ended_ms=32_000)
 
 
 def trouble(kind: str, start: int = 10_001, end: int = 30_000, name: str = "w") -> dict:
@@ -23,7 +26,7 @@ def trouble(kind: str, start: int = 10_001, end: int = 30_000, name: str = "w") 
 
 
 def starved(name: str, at_ms: int, ms: int) -> dict:
-    return {"delays": [[now, {"w": 0, "cluster": 0, name: ms * (now >= at_ms)}] for now in range(0, 40_000, 400)]}
+    return {"delays": [[now, {"w": 0, "push": 0, "cluster": 0, name: ms * (now >= at_ms)}] for now in range(0, 40_000, 400)]}
 
 
 def lease(**changes: object) -> dict:
@@ -42,13 +45,17 @@ def crashes(last_error: str = "it kept crashing", **last_of_bystander: object) -
     return {"fleet": [*poison, *bystander[:2], replace(bystander[2], **last_of_bystander)], "job": {"attempts": 3}}
 
 
+def pushed(*leases: Lease) -> dict:
+    return {"fleet": list(leases), "exchanges": [replace(CLAIM, tokens=[1, 2])]}
+
+
 def history(job: dict | None = None, **fields: object) -> History:
     job = {"lease_ms": 9000, "attempts": 2, "max_attempts": 3, "available_at_ms": 19_200, **(job or {})}
     defaults = {"fleet": [EXPIRED], "exchanges": [CLAIM], "events": [{"at_ms": 10_000}, {"at_ms": 13_000}]}
     return History(jobs={"a": job, "b": job}, **{**defaults, **trouble("network"), **starved("w", 0, 0), **fields})
 
 
-LAST, START, STOP, POISON, POSTPONE, PAY, ACCOUNT = checks.ALL
+LAST, START, STOP, POISON, POSTPONE, PAY, ACCOUNT, HOLD, EXCUSE, DEADLINE = checks.ALL
 # For each check, the arguments of a correct history, followed by changes that each break that history.
 CASES = [
     (LAST, {}, lease(ended_ms=18_700), lease(ending="session lost"), {"exchanges": [CLAIM, HEARTBEAT]},
@@ -82,6 +89,16 @@ CASES = [
     (ACCOUNT, {"fleet": [replace(COMPLETED, ending="released"), COMPLETED], "job": {"attempts": 1}}, lease(starts=[10_000, 11_000])),
     (ACCOUNT, {"fleet": [replace(CRASHED, is_counted=False), COMPLETED], "job": {"attempts": 1}, "exchanges": [replace(CLAIM, prefetch=1)]},
      {"exchanges": [CLAIM]}),
+    (ACCOUNT, {**pushed(replace(REQUEUED, ending="snoozed"), COMPLETED), "job": {"attempts": 1}},
+     {"fleet": [replace(COMPLETED, ending="snoozed"), COMPLETED]}),
+    (PAY, {**pushed(REQUEUED, BROKEN), **trouble("death", name="endpoint")}, pushed(BROKEN), pushed(replace(EXPIRED, worker="push")),
+     pushed(REQUEUED, replace(BROKEN, error="HTTP 500")), {"exchanges": [CLAIM, replace(CLAIM, session="new", tokens=[2])]},
+     trouble("outage", name="endpoint"), trouble("death", 11_300, name="endpoint"), trouble("death", end=11_999, name="endpoint")),
+    (PAY, pushed(TIMED_OUT), pushed(replace(TIMED_OUT, ended_ms=31_700))),
+    (HOLD, {**pushed(*[REQUEUED] * 4), **trouble("outage", 9000, name="endpoint")}, pushed(*[REQUEUED] * 5)),
+    (EXCUSE, pushed(REQUEUED, replace(REQUEUED, crashes=[10_000])), pushed(*[replace(REQUEUED, crashes=[10_000])] * 2)),
+    (DEADLINE, {**pushed(REQUEUED, COMPLETED), **trouble("shutdown", name="push")},
+     pushed(REQUEUED, replace(COMPLETED, claimed_ms=29_700)), pushed(replace(TIMED_OUT, ended_ms=13_000), COMPLETED)),
 ]
 
 

@@ -2,12 +2,15 @@
 
 A busy machine must never cause a violation. A check therefore relies on the order of events, or subtracts the measured delays.
 """
+from collections import Counter
 from collections.abc import Iterator
+from itertools import pairwise
 from math import inf
 
-from history import BACKOFF_MS, FAILURES, SESSION_TTL_MS, TICK_MS, Exchange, History, Lease
+from history import BACKOFF_MS, FAILURES, PUSH_TIME_LIMIT_MS, SESSION_TTL_MS, SLOTS, TICK_MS, Exchange, History, Lease
 
 CRASH_REPORT = "the worker's process ended"
+NO_RESPONSE, TIMEOUT = "no complete response", "the request timed out"  # These are errors of the push worker.
 CLOCK_ERROR_MS = 250
 STOP_MS = 1000  # A worker asks a handler to stop within this time.
 RECOVERY_MS = 5000  # A worker may need this long to recover from a fault.
@@ -37,6 +40,10 @@ def delay_ms(history: History, name: str, start: float, end: float) -> float:
 
 def is_crash(lease: Lease) -> bool:
     return lease.ending in ("lease expired", "session lost") or CRASH_REPORT in lease.error
+
+
+def is_requeued(lease: Lease) -> bool:
+    return lease.ending == "released" or lease.ending == "snoozed" and lease.worker == "push"
 
 
 def leases_last_as_long_as_promised(history: History) -> Iterator[str]:
@@ -105,8 +112,24 @@ def is_stale(history: History, claim: Exchange) -> bool:
                for later in earlier if later.number > claim.number)
 
 
+def session_of(history: History, lease: Lease) -> str:
+    return next((claim.session for claim in deliveries(history, lease)), "")
+
+
+def endpoint_explains(history: History, lease: Lease) -> bool:
+    """Returns whether a delivery reached its time limit, or a job crashed the endpoint after the worker had already excused this job."""
+    slack = CLOCK_ERROR_MS + delay_ms(history, "cluster", lease.ended_ms, lease.ended_ms)  # A starved leader backdates a report.
+    if TIMEOUT in lease.error:
+        return lease.ended_ms + slack >= lease.claimed_ms + PUSH_TIME_LIMIT_MS
+    hit = [other for other in history.leases_by_job()[lease.job] if session_of(history, other) == session_of(history, lease)
+           and "death" in troubles(history, "endpoint", other.claimed_ms, other.ended_ms + slack)]
+    return NO_RESPONSE in lease.error and lease in hit[1:]
+
+
 def may_cost_an_attempt(history: History, lease: Lease) -> bool:
     """Returns whether a fault of the worker, or a busy machine, explains a failure. No handler in the fleet fails by itself."""
+    if lease.worker == "push" and not is_crash(lease):
+        return endpoint_explains(history, lease)
     if not is_crash(lease) and not (lease.worker == "cli" and "signal" in lease.error):  # A command dies with its watchdog.
         return False
     if not (claims := deliveries(history, lease)):
@@ -129,7 +152,7 @@ def may_cost_an_attempt(history: History, lease: Lease) -> bool:
 
 
 def jobs_pay_only_for_their_workers(history: History) -> Iterator[str]:
-    """Cluster outages, graceful shutdowns, stale claims and prefetching cost no attempt."""
+    """Outages of the cluster or the endpoint, graceful shutdowns, stale claims and prefetching cost no attempt."""
     lost = {lease.token: lease for lease in history.fleet if lease.is_counted}
     for lease in lost.values():
         if not may_cost_an_attempt(history, lease):
@@ -145,11 +168,39 @@ def jobs_pay_only_for_their_workers(history: History) -> Iterator[str]:
 def every_start_is_accounted_for(history: History) -> Iterator[str]:
     for id, leases in history.leases_by_job().items():
         job, starts = history.jobs[id], sum(len(lease.starts) for lease in leases)
-        uncounted = sum(lease.ending == "released" or is_crash(lease) and not lease.is_counted and
+        uncounted = sum(is_requeued(lease) or is_crash(lease) and not lease.is_counted and
                         any(claim.prefetch for claim in grants(history, lease)) for lease in leases)
         if starts > min(job["attempts"], job["max_attempts"]) + uncounted:
             yield f"{id} started {starts} times, with {job['attempts']} of {job['max_attempts']} attempts and {uncounted} uncounted endings"
 
 
+def endpoint_outages_stop_claims(history: History) -> Iterator[str]:
+    """Each slot may need one job to notice the outage."""
+    for start, end in (trouble[2:] for trouble in history.troubles if trouble[:2] == ["endpoint", "outage"]):
+        count = sum(lease.worker == "push" and start < lease.claimed_ms < end and is_requeued(lease) for lease in history.fleet)
+        if count > SLOTS:
+            yield f"the push worker claimed {count} jobs for {SLOTS} slots while its endpoint was down"
+
+
+def crashing_the_endpoint_is_excused_once(history: History) -> Iterator[str]:
+    excused = Counter((lease.job, session_of(history, lease)) for lease in history.fleet
+                      if lease.worker == "push" and lease.crashes and is_requeued(lease))
+    for (id, _), count in excused.items():
+        if count > 1:
+            yield f"{id} crashed the endpoint {count} times without losing an attempt"
+
+
+def abandoned_requests_keep_their_deadlines(history: History) -> Iterator[str]:
+    """After a shutdown or a timeout, the endpoint's handler may run until its deadline."""
+    for leases in history.leases_by_job().values():
+        for lease, following in pairwise(leases):
+            is_cut_off = is_requeued(lease) and "shutdown" in troubles(history, "push", lease.ended_ms, lease.ended_ms)
+            if lease.worker == "push" and lease.starts and (is_cut_off or TIMEOUT in lease.error):
+                early = lease.claimed_ms + PUSH_TIME_LIMIT_MS - following.claimed_ms
+                if early > CLOCK_ERROR_MS + delay_ms(history, "cluster", lease.ended_ms, lease.ended_ms):
+                    yield f"the job was claimed again {early} ms before the deadline of {lease}"
+
+
 ALL = [leases_last_as_long_as_promised, handlers_start_within_their_leases, handlers_stop_when_their_leases_end,
-       poison_jobs_are_discarded_alone, one_crash_postpones_nothing, jobs_pay_only_for_their_workers, every_start_is_accounted_for]
+       poison_jobs_are_discarded_alone, one_crash_postpones_nothing, jobs_pay_only_for_their_workers, every_start_is_accounted_for,
+       endpoint_outages_stop_claims, crashing_the_endpoint_is_excused_once, abandoned_requests_keep_their_deadlines]

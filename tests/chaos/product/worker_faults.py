@@ -14,7 +14,7 @@ from scheduler import family, parents, read_proc, status_of
 from waiting import HANG_S, wait_for
 
 if TYPE_CHECKING:
-    from fleet import Fleet, Worker
+    from fleet import Fleet, PushWorker, Worker
 
 ERLANG_HELPERS = ("erl_child_setup", "inet_gethost")  # These processes are parts of the Erlang VM.
 
@@ -27,10 +27,10 @@ def send_signal(pids: list[int], number: int) -> None:
 
 def poison(worker: Worker) -> None:
     """One job among the others crashes its process in every attempt."""
-    starts = len(worker.agent.pids)
+    starts = len(worker.host.pids)
     job = worker.job(worker.random.choice([0, 2]), crashes=True, max_attempts=3)
     worker.user.send([*worker.backlog(), job, *worker.backlog()])
-    worker.wait_for("crash", lambda: len(worker.agent.pids) > starts or worker.has_finished(job))
+    worker.wait_for("crash", lambda: len(worker.host.pids) > starts or worker.has_finished(job))
     worker.trickle(4)
 
 
@@ -110,6 +110,30 @@ def stall_requests(worker: Worker) -> None:
     disturb(worker, 7, lambda is_request, healed: not (is_request and stalls.acquire(blocking=False)) or healed.wait())
 
 
+def sit_out_outage(worker: PushWorker, begin: Callable[[], object]) -> None:
+    """Begins an outage of the endpoint, enqueues jobs that have no spare attempt, and waits until the worker has noticed the outage."""
+    log = worker.agent.directory / "push.log"
+    size = len(log.read_text())
+    with worker.period("outage", "endpoint"):
+        begin()
+        worker.hold.unlink()
+        worker.user.send([worker.job(0, max_attempts=1) for _ in range(20)])
+        wait_for("the worker to log the outage", lambda: "endpoint is down" in log.read_text()[size:])
+        time.sleep(worker.random.choice([1, 2, 5]))
+
+
+def kill_endpoint(worker: PushWorker) -> None:
+    sit_out_outage(worker, worker.host.kill)
+    worker.host.start()
+
+
+def reject_requests(worker: PushWorker) -> None:
+    """A deployment has the wrong secret or path or cannot start, or a proxy has no backend."""
+    status = worker.host.directory / "status"
+    sit_out_outage(worker, lambda: status.write_text(worker.random.choice(["401", "404", "500", "502", "503"])))
+    status.unlink()
+
+
 def kill_fleet(fleet: Fleet) -> None:
     fleet.each(lambda worker: worker.user.send(worker.backlog()))
     fleet.each(fleet.run.random.choice([kill_process, kill_process, kill_machine]))
@@ -128,4 +152,5 @@ def pause_cluster(fleet: Fleet) -> None:
 
 
 OF_ONE = [poison, poison, partition, partition, freeze, terminate, kill_watchdog, delay_traffic, drop_traffic, stall_requests]
+OF_ENDPOINT = [kill_endpoint, reject_requests]
 OF_ALL = [kill_fleet, pause_cluster]
