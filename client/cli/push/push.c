@@ -107,6 +107,18 @@ static void complete(const struct delivery *delivery)
     }
 }
 
+/* Returns the error of a failed attempt. If the endpoint seems to have crashed, the error is the
+ * text by which the cluster recognizes a crash, so that the cluster separates a poison job from the
+ * other jobs. A job without further attempts keeps the exact cause. */
+static const char *reason_of(const struct delivery *delivery)
+{
+    const struct kth_claimed *job = delivery->task->job;
+    const struct push_response *response = &delivery->response;
+    bool is_crash = response->ending == PUSH_BROKEN || response->status == 502;
+    bool is_last = response->discards || job->attempt >= job->max_attempts;
+    return is_crash && !is_last ? "the worker's process ended" : response->summary;
+}
+
 static void fail(const struct delivery *delivery)
 {
     const struct kth_claimed *job = delivery->task->job;
@@ -118,7 +130,7 @@ static void fail(const struct delivery *delivery)
     options.permanent = delivery->outcome == PUSH_DISCARD;
     options.retry_in_ms = options.permanent ? 0 : MAX(delay_ms, delivery->response.retry_after_ms);
     options.retry_in_set = options.retry_in_ms > 0;
-    kth_task_fail(delivery->task, delivery->response.summary, &options);
+    kth_task_fail(delivery->task, reason_of(delivery), &options);
     (void)snprintf(what, sizeof what, "attempt %u of %u failed%s", (unsigned)job->attempt,
                    (unsigned)job->max_attempts, options.permanent ? " permanently" : "");
     log_job(delivery, what, delivery->response.summary);

@@ -71,6 +71,7 @@ CASES = [
      starved("w", 20_000, 2500), starved("w", 18_000, 2600), starved("cluster", 20_000, 2600)),
     (POISON, crashes(process="w-14"), crashes(), crashes("", process="w-14")),
     (POISON, crashes(claimed_ms=13_500, ended_ms=14_000), crashes(claimed_ms=13_499, ended_ms=14_000)),
+    (POISON, crashes(checks.NO_RESPONSE, process="w-14"), crashes(checks.NO_RESPONSE, error=checks.NO_RESPONSE)),
     (POSTPONE, {"fleet": [CRASHED, COMPLETED]}, {"job": {"available_at_ms": 19_201}}),
     (POSTPONE, {"fleet": [UNSTARTED, CRASHED, COMPLETED], "job": {"available_at_ms": 25_000}}, {"fleet": [CRASHED, COMPLETED]}),
     (PAY, {}, {"troubles": []}, trouble("network", name="other"), trouble("network", 0, 4999), trouble("network", 19_001),

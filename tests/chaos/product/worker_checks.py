@@ -39,7 +39,8 @@ def delay_ms(history: History, name: str, start: float, end: float) -> float:
 
 
 def is_crash(lease: Lease) -> bool:
-    return lease.ending in ("lease expired", "session lost") or CRASH_REPORT in lease.error
+    is_broken = NO_RESPONSE in lease.error and TIMEOUT not in lease.error
+    return lease.ending in ("lease expired", "session lost") or CRASH_REPORT in lease.error or is_broken
 
 
 def is_requeued(lease: Lease) -> bool:
@@ -87,7 +88,7 @@ def poison_jobs_are_discarded_alone(history: History) -> Iterator[str]:
     for poison in {lease.job for lease in history.fleet if lease.crashes}:
         if len(failures[poison]) < 3 or not all(map(is_crash, failures[poison])):
             continue
-        if "crash" not in failures[poison][-1].error:
+        if not any(text in failures[poison][-1].error for text in ("crash", NO_RESPONSE)):
             yield f"the error of {failures[poison][-1]} does not say that the job kept crashing its worker"
         for id, leases in failures.items():
             shared = [lease for lease in leases[-3:] if is_crash(lease) and any(
@@ -123,12 +124,12 @@ def endpoint_explains(history: History, lease: Lease) -> bool:
         return lease.ended_ms + slack >= lease.claimed_ms + PUSH_TIME_LIMIT_MS
     hit = [other for other in history.leases_by_job()[lease.job] if session_of(history, other) == session_of(history, lease)
            and "death" in troubles(history, "endpoint", other.claimed_ms, other.ended_ms + slack)]
-    return NO_RESPONSE in lease.error and lease in hit[1:]
+    return is_crash(lease) and lease in hit[1:]
 
 
 def may_cost_an_attempt(history: History, lease: Lease) -> bool:
     """Returns whether a fault of the worker, or a busy machine, explains a failure. No handler in the fleet fails by itself."""
-    if lease.worker == "push" and not is_crash(lease):
+    if lease.worker == "push" and lease.ending == "failed":
         return endpoint_explains(history, lease)
     if not is_crash(lease) and not (lease.worker == "cli" and "signal" in lease.error):  # A command dies with its watchdog.
         return False

@@ -155,7 +155,8 @@ def test_a_job_that_crashes_the_endpoint_is_discarded(rig: Rig) -> None:
     job = rig.enqueue(max_attempts=3)
     subprocess.run(["kathikon", "queues", "set", rig.queue, "--backoff-base", "1s", "--backoff-cap", "1s"], check=True, stdout=subprocess.DEVNULL)
     rig.work()
-    reaches(job, "discarded")
+    reasons = [error["reason"].partition(":")[0] for error in reaches(job, "discarded")["errors"]]
+    assert reasons == ["the worker's process ended"] * 2 + ["no complete response"], reasons
     assert [job["attempt"] for job in rig.seen] == [1, 1, 2, 3]
 
 
