@@ -77,7 +77,8 @@ enum kth_status push_endpoint_init(struct push_endpoint *endpoint,
             return error_unreadable(err, errno, files[i]);
         }
     }
-    if (options->ca_file == NULL) endpoint->options.ca_file = find_ca_bundle();
+    endpoint->system_ca_file = find_ca_bundle();
+    if (options->ca_file == NULL) endpoint->options.ca_file = endpoint->system_ca_file;
     return push_credentials_read(&endpoint->credentials, err) ? KTH_OK : err->status;
 }
 

@@ -11,6 +11,7 @@ struct push_endpoint {
     const struct push_curl *curl;
     struct push_options options; /* ca_file defaults to the system's bundle. */
     struct kth_worker *worker;   /* The owner sets this field before the first request. */
+    const char *system_ca_file;  /* NULL selects libcurl's default. */
     bool is_loopback;
     struct push_credentials credentials;
 };

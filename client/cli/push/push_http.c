@@ -71,6 +71,10 @@ static bool open_handles(struct push_http *http)
         if (!SET(http, CAINFO, options->ca_file)) return false;
         (void)SET(http, CAPATH, NULL); /* Fails only if libcurl supports no CA directory. */
     }
+    if (http->endpoint->system_ca_file != NULL) {
+        /* Fails only if libcurl supports no HTTPS proxy. */
+        (void)SET(http, PROXY_CAINFO, http->endpoint->system_ca_file);
+    }
     if (http->endpoint->is_loopback && !SET(http, PROXY, "")) return false;
     return SET(http, URL, options->url) && SET(http, NOSIGNAL, 1L) &&
            SET(http, HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1) &&
