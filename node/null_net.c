@@ -32,6 +32,7 @@ static size_t no_queued_bytes(struct net *net, uint64_t to, enum net_channel cha
 
 static const struct net_ops ops = {
     .dial = no_dial,
+    .probe = no_dial,
     .hang_up = no_hang_up,
     .send = no_send,
     .connected = no_connected,

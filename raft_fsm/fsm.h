@@ -357,6 +357,21 @@ uint64_t fsm_state_max(const struct fsm *fsm);
 /* Returns what the disks can hold, as the leader last replicated it. See state_max_command.h. */
 const struct disk_space *fsm_disk_space(const struct fsm *fsm);
 
+#define FSM_LOST_MEMBERS_MAX 16u
+
+struct lost_member {
+    uint64_t id;
+    char address[KTH_MEMBER_ADDRESS_MAX + 1];
+};
+
+struct lost_members {
+    uint32_t count;
+    struct lost_member at[FSM_LOST_MEMBERS_MAX]; /* Oldest first. */
+};
+
+/* Returns the members that forced recoveries have dropped. See COMMAND_LOST_MEMBER. */
+const struct lost_members *fsm_lost_members(const struct fsm *fsm);
+
 /* Returns true if @command creates jobs with the lease of a running job, and so may exceed the limits. */
 bool fsm_has_headroom(const struct fsm *fsm, const struct command *command);
 

@@ -26,6 +26,9 @@ struct net_ops {
     /* Keeps both channels connected to node @to at @address ("host:port"). If the node is connected
      * at a different address, closes those connections. */
     void (*dial)(struct net *net, uint64_t to, const char *address);
+    /* Like dial(), but only to exchange hellos with a node that is expected to be down. Uses one
+     * channel, and logs no warnings. dial() or hang_up() ends the attempts. */
+    void (*probe)(struct net *net, uint64_t to, const char *address);
     /* Closes all connections with node @to, including incoming ones. */
     void (*hang_up)(struct net *net, uint64_t to);
     /* Sends one whole frame, including its header, to node @to. Takes ownership of @frame and

@@ -156,8 +156,9 @@ static enum kth_status handle_first_hello(struct inbound *inbound, struct slice 
     enum net_channel channel = (enum net_channel)hello->channel;
     (void)error_set(err, KTH_ERR_REFUSED, "this node rejected the other node's handshake");
     if (!peers->options.hello_check(peers->options.context, hello, err)) {
+        bool is_probe = hello->to_instance == PEER_INSTANCE_LOST;
+        log_rejection(inbound, is_probe ? PEER_LOG_DEBUG : PEER_LOG_WARNING, err->text);
         /* Reply with a hello anyway, so that the peer can see why it was rejected. */
-        log_rejection(inbound, PEER_LOG_WARNING, err->text);
         (void)send_hello(inbound, hello->from, channel);
         stream_end(&inbound->stream);
         return KTH_OK;

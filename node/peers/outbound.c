@@ -68,7 +68,8 @@ static void log_failure(struct outbound *outbound, bool was_up, const struct err
 {
     struct peers *peers = outbound->peers;
     uint64_t now_ms = peers_now(peers);
-    bool should_warn = outbound->channel == NET_CHANNEL_RAFT && now_ms >= outbound->warn_next_ms;
+    bool should_warn = outbound->channel == NET_CHANNEL_RAFT && !outbound->remote->is_probe &&
+                       now_ms >= outbound->warn_next_ms;
     if (should_warn) outbound->warn_next_ms = now_ms + FAILURE_WARNING_MS;
     log_throttle_write(
         &peers->throttle, now_ms, THROTTLE_MEMBER, should_warn ? PEER_LOG_WARNING : PEER_LOG_DEBUG,

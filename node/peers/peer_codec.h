@@ -61,6 +61,8 @@ enum peer_membership { PEER_MEMBER_NEW = 0, PEER_MEMBER_FOUNDING = 1, PEER_MEMBE
  * because they can forget a standby's role. They reject unknown bits, so this flag uses the bit of
  * PEER_HELLO_KNOWN, which has no other meaning in the hello of a new node. */
 #define PEER_HELLO_AUTO_REJOIN 1u
+/* The `to_instance` of a receiver that the sender's cluster lost in a forced recovery. */
+#define PEER_INSTANCE_LOST UINT64_MAX
 
 /* The handshake message. Both sides send a hello first on every connection. On the Raft channel, a
  * node sends another hello whenever any of the fields changes. */

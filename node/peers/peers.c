@@ -71,27 +71,37 @@ static bool address_is(const struct remote *remote, const char *text)
 
 /* ---- The net.h interface ---- */
 
-static void net_dial(struct net *net, uint64_t to, const char *address)
+static void remote_start(struct peers *peers, uint64_t to, const char *address, bool is_probe)
 {
-    struct peers *peers = (struct peers *)net;
     struct remote *remote = peers_remote_find(peers, to);
     struct peers_member member = {.id = to, .address = address};
     struct error err;
     if (peers->stopping) return;
     if (remote != NULL) {
-        if (address_is(remote, address)) return;
+        if (remote->is_probe == is_probe && address_is(remote, address)) return;
         remote_remove(remote);
     }
     if (remote_add(peers, &member, &err) != KTH_OK) {
+        if (is_probe) return;
         log_throttle_write(&peers->throttle, peers_now(peers), THROTTLE_MEMBER, PEER_LOG_WARNING,
                            "event=peer_address_refused peer=%llu reason=\"%s\"",
                            (unsigned long long)to, err.text);
         return;
     }
     remote = peers_remote_find(peers, to);
-    for (unsigned i = 0; i < PEERS_CHANNELS; i++) {
-        outbound_start(&remote->outbound[i]);
-    }
+    remote->is_probe = is_probe;
+    outbound_start(&remote->outbound[NET_CHANNEL_RAFT]);
+    if (!is_probe) outbound_start(&remote->outbound[NET_CHANNEL_BULK]);
+}
+
+static void net_dial(struct net *net, uint64_t to, const char *address)
+{
+    remote_start((struct peers *)net, to, address, false);
+}
+
+static void net_probe(struct net *net, uint64_t to, const char *address)
+{
+    remote_start((struct peers *)net, to, address, true);
 }
 
 static void net_hang_up(struct net *net, uint64_t to)
@@ -131,6 +141,7 @@ static size_t net_queued_bytes(struct net *net, uint64_t to, enum net_channel ch
 
 static const struct net_ops net_ops = {
     .dial = net_dial,
+    .probe = net_probe,
     .hang_up = net_hang_up,
     .send = net_send,
     .connected = net_connected,

@@ -54,7 +54,8 @@ struct outbound {
 struct remote {
     struct ring link; /* In peers->remotes. */
     uint64_t id;
-    bool removed; /* The node was removed. The struct is freed once both connections are closed. */
+    bool removed;  /* The node was removed. The struct is freed once both connections are closed. */
+    bool is_probe; /* See net_ops.probe(). */
     struct outbound outbound[PEERS_CHANNELS];
 };
 

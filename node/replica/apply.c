@@ -131,6 +131,7 @@ static void apply_change(struct replica *r, uint64_t index, struct slice payload
         replica_fail(r, &err);
         return;
     }
+    replaced_cluster_on_change(r, index);
     memcpy(r->configuration, payload.data, payload.size);
     r->configuration_size = (uint32_t)payload.size;
     r->configuration_index = index;

@@ -114,7 +114,11 @@ enum kth_status replica_start(const struct replica_options *options, struct repl
 void replica_set_time(struct replica *r, struct replica_time now)
 {
     KTH_ASSERT(now.mono_ms >= r->now.mono_ms);
-    lease_clock_advance(r, now.mono_ms - r->now.mono_ms);
+    uint64_t elapsed_ms = now.mono_ms - r->now.mono_ms;
+    lease_clock_advance(r, elapsed_ms);
+    /* A stalled node receives no hellos, so a stall does not count as listening for a cluster. */
+    bool is_listening = r->now.mono_ms < r->listen_end_ms && r->listen_end_ms != UINT64_MAX;
+    if (is_listening && elapsed_ms > WAKE_MAX_MS) r->listen_end_ms += elapsed_ms - WAKE_MAX_MS;
     r->now = now;
     majority_clock_update(&r->majority_clock, now.wall_ms, now.mono_ms);
 }
@@ -151,12 +155,16 @@ static bool has_work(const struct replica *r)
     return (r->applied_index < r->commit_max && !apply_is_paused(r)) || payloads_has_work(r);
 }
 
-static bool may_tick(const struct replica *r)
+bool replica_may_propose(const struct replica *r, size_t size)
 {
     return r->ready && r->phase == PHASE_RUNNING && !leader_transfer_is_active(r) &&
-           r->now.mono_ms >= r->timers.retry_ms &&
-           proposer_has_capacity(&r->proposer, COMMAND_HEADER_BYTES) &&
-           capacity_for_command(r, false, COMMAND_HEADER_BYTES) == KTH_OK;
+           r->now.mono_ms >= r->timers.retry_ms && proposer_has_capacity(&r->proposer, size) &&
+           capacity_for_command(r, false, size) == KTH_OK;
+}
+
+static bool may_tick(const struct replica *r)
+{
+    return replica_may_propose(r, COMMAND_HEADER_BYTES);
 }
 
 uint64_t replica_timeout_ms(const struct replica *r)
@@ -221,6 +229,7 @@ static void upkeep(struct replica *r)
     memory_limit_update(r);
     disk_space_update(r);
     node_tokens_send(r);
+    lost_members_update(r);
     divergence_tick(r);
     blocked_port_tick(r);
     lease_clock_upkeep(r);

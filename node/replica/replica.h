@@ -193,6 +193,9 @@ bool replica_is_raising_level(const struct replica *replica);
  * node serves only stale queries. */
 bool replica_is_fenced(const struct replica *replica);
 
+/* Writes the complete result of a QUERY_LOST_MEMBERS to @result. */
+void replica_lost_members(const struct replica *replica, struct buffer *result);
+
 /* Returns true if this node has caught up since it connected to the leader. The node may have fallen
  * behind again, for example because its disk is full. */
 bool replica_is_current(const struct replica *replica);

@@ -20,6 +20,7 @@
 #include "node/replica/cluster/admin_requests.h"
 #include "node/replica/cluster/feature_level.h"
 #include "node/replica/cluster/leader_transfer.h"
+#include "node/replica/cluster/lost_members.h"
 #include "node/replica/cluster/members.h"
 #include "node/replica/cluster/membership.h"
 #include "node/replica/cluster/node_fence.h"
@@ -123,6 +124,7 @@ struct replica {
 
     struct node_fence fence;
     struct replaced_cluster replaced;
+    struct lost_probes lost_probes;
     struct bootstrap bootstrap;
     uint64_t backup_digest;  /* Digest of the backup that was restored here, or 0. */
     uint64_t instance;       /* Instance id of the data directory. */
@@ -218,6 +220,8 @@ void replica_log_event(struct replica *r, int level, const char *format, ...)
 /* Marks the replica as failed. Calls on_fatal() on the first failure only. */
 void replica_fail(struct replica *r, const struct error *err);
 uint64_t replica_random(struct replica *r); /* Uses the SplitMix64 generator. */
+/* Returns true if this node leads, and can now propose a command of @size bytes. */
+bool replica_may_propose(const struct replica *r, size_t size);
 /* Proposes a tick, unless one is pending or this node cannot propose now. */
 void replica_propose_tick(struct replica *r);
 

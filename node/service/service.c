@@ -379,6 +379,8 @@ static enum kth_status query_stale(struct service *base, const struct service_ca
         key_put(service, ask, result);
     } else if (type == QUERY_CLUSTER) {
         cluster_put(service->replica, result);
+    } else if (type == QUERY_LOST_MEMBERS) {
+        replica_lost_members(service->replica, result);
     } else {
         status = replica_query_stale(service->replica, auth.bytes, visible, result) ? KTH_OK
                                                                                     : KTH_ERR_BUSY;

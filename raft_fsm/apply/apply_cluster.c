@@ -66,3 +66,13 @@ void apply_split(struct fsm *fsm, const struct command *command, struct buffer *
         .cluster_id = split->cluster_id, .wall_ms = split->wall_ms, .seq = split->seq};
     result_encode_status(out, COMMAND_SPLIT, KTH_OK, NULL);
 }
+
+void apply_lost_member(struct fsm *fsm, const struct command *command, struct buffer *out)
+{
+    if (!fsm_has(fsm, FEATURE_LOST_MEMBERS)) {
+        result_encode_status(out, COMMAND_LOST_MEMBER, KTH_ERR_VERSION, WHY_LEVEL);
+        return;
+    }
+    fsm_set_lost_member(fsm, command->lost_member.id, command->lost_member.address);
+    result_encode_status(out, COMMAND_LOST_MEMBER, KTH_OK, NULL);
+}

@@ -24,4 +24,7 @@ void fsm_reset_after_restore(struct fsm *fsm)
     }
     fsm->core.token += TOKEN_GAP;
     fsm->core.disk = (struct disk_space){0, 0}; /* The new cluster has other disks. */
+    while (fsm->lost.count > 0) { /* A copy must not claim the machines of the original. */
+        fsm_set_lost_member(fsm, fsm->lost.at[0].id, slice_of(NULL, 0));
+    }
 }

@@ -73,6 +73,7 @@
     X(SESSION_EVICTION, 6, "a new session in a full table")                          \
     X(MONITOR, 6, "the `monitor` permission")                                        \
     X(ACTION_LISTS, 6, "a list of actions on jobs")                                  \
+    X(LOST_MEMBERS, 6, "the members that a forced recovery drops")                   \
     X(CLOSED_QUEUES, 6, "a move into a queue that is being deleted")
 
 enum feature {

@@ -94,6 +94,18 @@ enum kth_status evictions_record_restore(struct fsm *fsm, struct slice fields)
     return fsm_has(fsm, FEATURE_RETENTION_CLASSES) ? KTH_OK : KTH_ERR_CORRUPT;
 }
 
+enum kth_status lost_record_restore(struct fsm *fsm, struct slice fields)
+{
+    if (fields.size <= 8) return KTH_ERR_FORMAT;
+    uint64_t id = get_u64(fields.data);
+    struct slice address = slice_of(fields.data + 8, fields.size - 8);
+    if (!fsm_has(fsm, FEATURE_LOST_MEMBERS) || !lost_member_is_valid(id, address)) {
+        return KTH_ERR_CORRUPT;
+    }
+    fsm_set_lost_member(fsm, id, address);
+    return KTH_OK;
+}
+
 /* Returns true if the queue has not expired, or if it has expired and all its data except the name
  * was reset. */
 static bool expiry_is_valid(const struct queue *queue)

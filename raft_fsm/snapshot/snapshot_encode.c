@@ -16,6 +16,7 @@
 
 struct fsm_snapshot {
     struct fsm_core core;
+    struct lost_members lost;
     struct fsm_options options;
     struct snapshot_sums sums;
     struct frozen_pages queues;
@@ -55,6 +56,7 @@ struct fsm_snapshot *fsm_snapshot_begin(struct fsm *fsm)
         return NULL;
     }
     snapshot->core = fsm->core;
+    snapshot->lost = fsm->lost;
     snapshot->options = fsm->options;
     snapshot->sums = (struct snapshot_sums){
         .jobs = fsm->jobs.records.used,
@@ -217,6 +219,16 @@ static void put_evictions(struct chunk_writer *writer, const struct evictions *e
     EVICTION_FIELDS(X)
 #undef X
     put_record(writer, RECORD_EVICTIONS, fixed, (size_t)(at - fixed), 0);
+}
+
+static void put_lost_members(struct chunk_writer *writer, const struct lost_members *lost)
+{
+    for (uint32_t i = 0; i < lost->count; i++) {
+        uint8_t fields[8 + KTH_MEMBER_ADDRESS_MAX];
+        struct slice address = slice_text(lost->at[i].address);
+        memcpy(next_u64(fields, lost->at[i].id), address.data, address.size);
+        put_record(writer, RECORD_LOST, fields, 8 + address.size, 0);
+    }
 }
 
 static void put_queue(struct chunk_writer *writer, uint64_t level, uint32_t slot,
@@ -448,6 +460,7 @@ enum kth_status fsm_snapshot_write(const struct fsm_snapshot *snapshot, fsm_snap
     put_payloads(&writer, &snapshot->core);
     put_disk_space(&writer, &snapshot->core.disk);
     put_evictions(&writer, &snapshot->core.evicted);
+    put_lost_members(&writer, &snapshot->lost);
     for (uint32_t slot = 0; slot < snapshot->queues.slot_count; slot++) {
         const struct queue *queue = frozen_pages_at(&snapshot->queues, slot);
         if (queue != NULL && queue->name_size != 0) {

@@ -67,6 +67,7 @@ struct fsm_core {
     uint64_t payload_max_bytes; /* The limit on payloads, or 0 to keep args in the state. */
     struct disk_space disk;
     struct evictions evicted;
+    uint64_t lost_hash; /* Represents fsm.lost in the digest. 0 if that list is empty. */
 };
 
 _Static_assert(OFFSET_AFTER(struct fsm_core, level) == CORE_WORDS * 8,
@@ -87,6 +88,7 @@ struct fsm {
     struct user_table users;
     struct group_table groups;
     struct pin_table pins;
+    struct lost_members lost;
 
     struct timer_heap due;          /* Wall clock: scheduled jobs, retry backoffs and expiries. */
     struct timer_heap retention;    /* Wall clock: queues with finished jobs. */
@@ -170,6 +172,10 @@ static inline void fsm_uncount(struct fsm *fsm, enum usage_kind kind, uint64_t b
     fsm->state_bytes -= bytes;
     fsm->used[USAGE_STATE_BYTES][kind] -= bytes;
 }
+
+/* Records member @id as lost at @address, or forgets the member if @address is empty. A full list
+ * drops its oldest member. The arguments must satisfy lost_member_is_valid(). */
+void fsm_set_lost_member(struct fsm *fsm, uint64_t id, struct slice address);
 
 /* Returns an empty state, or NULL if allocation fails. */
 struct fsm *fsm_state_new(const struct fsm_options *options);

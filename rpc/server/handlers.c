@@ -95,7 +95,7 @@ static bool is_served_locally(const struct frame *frame, uint16_t type)
     if ((frame->flags & FRAME_FLAG_STALE) != 0) return type != QUERY_BACKUP;
     return type == QUERY_CLUSTER || type == QUERY_NODE || type == QUERY_HISTORY ||
            type == QUERY_QUEUE_HISTORY || type == QUERY_TASKS || type == QUERY_VITALS ||
-           type == QUERY_KEY;
+           type == QUERY_KEY || type == QUERY_LOST_MEMBERS;
 }
 
 /* Returns true for requests that are accepted even when memory is low: commands that finish work,

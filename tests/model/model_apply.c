@@ -913,6 +913,10 @@ static void apply_command(struct model *model, struct slice bytes, struct buffer
     case COMMAND_STATE_MAX: model_room(model, results); break;
     case COMMAND_PAYLOAD_MAX:
     case COMMAND_DISK_SPACE: model_disk_limit(model, &command, results); break;
+    case COMMAND_LOST_MEMBER: /* No job or query of the state machine depends on the list. */
+        result_encode_status(results, command.type, model->level >= 6 ? KTH_OK : KTH_ERR_VERSION,
+                             NULL);
+        break;
     case COMMAND_RETRY: model_retry(model, &command.retry, results); break;
     case COMMAND_DELETE: model_delete(model, &command.delete, results); break;
     case COMMAND_PROGRESS: apply_progress(model, &command.progress, results); break;

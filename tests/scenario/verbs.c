@@ -517,6 +517,14 @@ static void put_room(struct world *world, struct words *words)
     command_encode_state_max(&world->commands, &room);
 }
 
+static void put_lost(struct world *world, struct words *words)
+{
+    struct command_lost_member member = {.id = parse_number(words_next(words, "the node id"))};
+    const char *address = words_next(words, "the address");
+    member.address = slice_text(strcmp(address, "none") == 0 ? "" : address);
+    command_encode_lost_member(&world->commands, &member);
+}
+
 static void put_tick(struct world *world, struct words *words)
 {
     (void)words;
@@ -561,6 +569,7 @@ bool verb_encode(struct world *world, const char *verb, struct words *words)
         {"fire", put_fire},
         {"delete_schedule", put_delete_schedule},
         {"room", put_room},
+        {"lost", put_lost},
         {"wish", put_wish},
         {"user", put_user},
         {"delete_user", put_delete_user},

@@ -466,6 +466,7 @@ void cluster_net_init(struct cluster_net *net, uint32_t node_count, uint32_t del
 {
     static const struct net_ops ops = {
         .dial = op_dial,
+        .probe = op_dial,
         .hang_up = op_hang_up,
         .send = op_send,
         .connected = op_connected,

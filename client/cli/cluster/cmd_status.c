@@ -26,6 +26,8 @@ struct overview {
     uint32_t level;
     uint32_t level_possible;
     const struct usage_result *usage; /* NULL if the responding node does not report it. */
+    struct lost_report lost[LOST_REPORTS_MAX];
+    size_t lost_count;
 };
 
 /* ---- Problems ---- */
@@ -137,6 +139,48 @@ static void problems_print(const struct overview *overview)
     }
 }
 
+/* ---- Lost members ---- */
+
+/* Describes the second cluster at the address of @lost. Returns false if there is none. */
+static bool lost_problem(const struct lost_report *lost, char problem_out[PROBLEM_SIZE])
+{
+    if (lost->other_cluster == 0) return false;
+    (void)snprintf(
+        problem_out, PROBLEM_SIZE,
+        "lost node %" PRIu64 " now belongs to the unrelated cluster %016" PRIx64
+        ": keep clients away from that cluster, and save its jobs with kathikon cluster dump",
+        lost->id, lost->other_cluster);
+    return true;
+}
+
+static void lost_print(const struct overview *overview)
+{
+    char problem[PROBLEM_SIZE];
+    for (size_t i = 0; i < overview->lost_count; i++) {
+        const struct lost_report *lost = &overview->lost[i];
+        cli_message("node %" PRIu64 " at %s was lost in a forced recovery: add it again, or run "
+                    "kathikon cluster remove %" PRIu64 " if it will never return",
+                    lost->id, lost->address, lost->id);
+        if (lost_problem(lost, problem)) cli_message("warning: %s", problem);
+    }
+}
+
+/* Omits the address and the key "id", because scripts such as the chart's setup.sh search the text
+ * for those to find out whether a node is a member. */
+static void lost_put(const struct overview *overview)
+{
+    char problem[PROBLEM_SIZE];
+    output_array("lost_members");
+    for (size_t i = 0; i < overview->lost_count; i++) {
+        const struct lost_report *lost = &overview->lost[i];
+        output_object(NULL);
+        output_number("node", lost->id);
+        output_text("problem", lost_problem(lost, problem) ? problem : NULL);
+        output_object_end();
+    }
+    output_array_end();
+}
+
 /* ---- Output ---- */
 
 static void member_put(const struct overview *overview, const struct kth_member *member,
@@ -215,6 +259,7 @@ static int overview_put(const struct overview *overview)
         output_object_end();
     }
     output_array_end();
+    lost_put(overview);
     return output_close() ? CLI_OK : CLI_REFUSED;
 }
 
@@ -223,6 +268,7 @@ static int overview_print(const struct overview *overview)
     members_print(overview->list, overview->reports);
     usage_output_text(overview->usage);
     problems_print(overview);
+    lost_print(overview);
     if (overview->level_possible > overview->level) {
         (void)printf("All nodes support feature level %" PRIu32
                      ", but the cluster is at level %" PRIu32
@@ -308,6 +354,9 @@ static int status_run(struct cli *cli)
     struct usage_result usage;
     if (overview.level != 0 && node_report_usage(overview.client, &usage) == KTH_OK) {
         overview.usage = &usage;
+    }
+    if (feature_at(overview.level, FEATURE_LOST_MEMBERS)) {
+        overview.lost_count = node_report_lost(overview.client, overview.lost);
     }
     (void)leader_check(overview.list);
     states_merge(&overview);

@@ -18,11 +18,12 @@ static void report_fill(const struct vitals_row *row, const struct kth_member_li
 }
 
 /* Returns the number of rows in @rows, or 0 on failure. The caller must release @call. */
-static uint16_t vitals_fetch(struct kth_client *client, struct call *call, struct reader *rows)
+static uint16_t rows_fetch(struct kth_client *client, uint16_t type, struct call *call,
+                           struct reader *rows)
 {
     call_init(call, KTH_COMMAND_BYTES_MAX);
     call->any_node = true;
-    command_encode_query_plain(&call->command, QUERY_VITALS);
+    command_encode_query_plain(&call->command, type);
     if (client_request(client, call) != KTH_OK) return 0;
     reader_init(rows, call->body);
     return read_u16(rows);
@@ -39,7 +40,7 @@ void member_reports_fetch(struct kth_client *client, const struct kth_member_lis
         reports_out[i] =
             (struct member_report){.lag_ms = list->members[i].leader ? 0 : LAG_UNKNOWN};
     }
-    uint16_t left = vitals_fetch(client, &call, &reader);
+    uint16_t left = rows_fetch(client, QUERY_VITALS, &call, &reader);
     for (; left > 0 && vitals_row_next(&reader, &row); left--) {
         vitals_pick_leader(&leader, &row);
         report_fill(&row, list, reports_out);
@@ -56,7 +57,7 @@ bool node_may_use_disk(struct kth_client *client, uint64_t disk_bytes)
     struct call call;
     struct reader reader;
     struct vitals_row row;
-    uint16_t left = vitals_fetch(client, &call, &reader);
+    uint16_t left = rows_fetch(client, QUERY_VITALS, &call, &reader);
     bool may_use = left == 0;
     for (; left > 0 && vitals_row_next(&reader, &row); left--) {
         /* The size of a file system in a storage pool varies slightly. */
@@ -146,4 +147,20 @@ enum kth_status node_report_usage(struct kth_client *client, struct usage_result
     if (status == KTH_OK) status = usage_result_decode(call.body, usage_out);
     call_release(&call);
     return status;
+}
+
+size_t node_report_lost(struct kth_client *client, struct lost_report reports_out[LOST_REPORTS_MAX])
+{
+    struct call call;
+    struct reader reader;
+    struct lost_member_row row;
+    size_t count = 0;
+    uint16_t total = rows_fetch(client, QUERY_LOST_MEMBERS, &call, &reader);
+    while (count < total && count < LOST_REPORTS_MAX && lost_member_row_next(&reader, &row)) {
+        struct lost_report *report = &reports_out[count++];
+        *report = (struct lost_report){.id = row.id, .other_cluster = row.other_cluster};
+        safe_text_set(report->address, sizeof(report->address), row.address, "-");
+    }
+    call_release(&call);
+    return count;
 }

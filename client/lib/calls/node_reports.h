@@ -53,4 +53,17 @@ struct usage_result;
 /* Fetches the usage report. Returns KTH_ERR_FORMAT if the node's release has none. */
 enum kth_status node_report_usage(struct kth_client *client, struct usage_result *usage_out);
 
+#define LOST_REPORTS_MAX 16u
+
+/* A member that a forced recovery has dropped. */
+struct lost_report {
+    uint64_t id;
+    uint64_t other_cluster; /* The id of an unrelated cluster that responds at `address`, or 0. */
+    char address[KTH_MEMBER_ADDRESS_MAX + 1];
+};
+
+/* Fetches the connected node's lost members. Returns their number, which is 0 on failure. */
+size_t node_report_lost(struct kth_client *client,
+                        struct lost_report reports_out[LOST_REPORTS_MAX]);
+
 #endif

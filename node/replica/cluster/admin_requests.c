@@ -200,7 +200,12 @@ static bool remove_member(struct replica *r)
 {
     struct admin_request *change = &r->admin.current;
     const struct member *member = members_find_const(&r->members, change->id);
-    if (member == NULL) return libraft_configuration_is_committed(&r->raft);
+    if (member == NULL) {
+        bool is_lost = lost_members_contain(r, change->id); /* lost_members_update() forgets it. */
+        if (is_lost) change->changed = true;
+        return !is_lost && !replaced_cluster_is_pending(r) &&
+               libraft_configuration_is_committed(&r->raft);
+    }
     if (member->voter && members_voters(&r->members) == 1) {
         finish(r, KTH_ERR_STATE,
                "node %llu is the only voter, and a cluster needs at least one: add another voter "

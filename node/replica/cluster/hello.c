@@ -30,6 +30,7 @@ void replica_hello_fill(struct replica *r, struct peer_hello *hello)
         hello->flags |= PEER_HELLO_KNOWN;
         hello->to_instance = to->instance;
     }
+    lost_members_fill_hello(r, hello);
     node_fence_fill_hello(r, hello);
 }
 
@@ -98,6 +99,19 @@ static void check_invitation(struct replica *r, const struct peer_hello *hello)
     } else {
         bootstrap_wiped(&r->bootstrap);
     }
+}
+
+/* Handles a probe of this new node (see lost_members.h). The connection is rejected, because the
+ * sender may be a copy that has the id of one of this node's peers. */
+static enum kth_status check_probe(struct replica *r, const struct peer_hello *hello,
+                                   struct error *why)
+{
+    if (hello->answers || hello->to_instance != PEER_INSTANCE_LOST) return KTH_OK;
+    if (!r->bootstrap.restored) bootstrap_wiped(&r->bootstrap);
+    return error_set(
+        why, KTH_ERR_REFUSED,
+        "cluster %016llx lost this node in a forced recovery: run kathikon cluster add",
+        (unsigned long long)hello->cluster_id);
 }
 
 /* ---- Accepting peers ---- */
@@ -195,12 +209,14 @@ static bool is_credible(const struct replica *r, const struct peer *peer,
 bool replica_hello_check(struct replica *r, const struct peer_hello *hello, struct error *why)
 {
     struct peer *peer = replica_peer(r, hello->from);
+    lost_members_on_hello(r, hello);
     if (node_fence_on_hello(r, hello, why)) return false;
     if (check_cluster(r, hello, why) != KTH_OK) {
         admin_requests_on_hello_rejected(r, hello->from, why);
         return false;
     }
     if (r->bootstrap.state == BOOTSTRAP_NEW) {
+        if (check_probe(r, hello, why) != KTH_OK) return false;
         check_invitation(r, hello);
     } else if (hello->membership == PEER_MEMBER_FULL) {
         check_removal(r, hello);

@@ -24,15 +24,15 @@ void node_fence_diverged(struct replica *r, uint64_t index)
 
 /* ---- Detecting a forced recovery ---- */
 
-/* Returns true if @hello is a response from a member that this node dialed, and carries the
- * instance id that the configuration lists. */
+/* Returns true if @hello is a response from a member that this node dialed. The instance id does
+ * not matter, because members join the new cluster with new data directories. */
 static bool is_member(struct replica *r, const struct peer_hello *hello)
 {
     const struct member *member = members_find_const(&r->members, hello->from);
     const struct peer *peer = replica_peer(r, hello->from);
     if (!hello->answers || member == NULL || peer == NULL) return false;
     /* A member that is being replaced may have been dialed at a different address. */
-    return member->instance == hello->instance && strcmp(member->address, peer->address) == 0;
+    return strcmp(member->address, peer->address) == 0;
 }
 
 static bool is_superseded(struct replica *r, const struct peer_hello *hello)

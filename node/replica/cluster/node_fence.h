@@ -12,7 +12,6 @@
  * conditions:
  *
  * - The hello comes from a member that this node dialed at the address in its configuration.
- * - The hello carries the instance id that the configuration lists for that member.
  * - The hello's cluster id is derived from this node's cluster id (see base/cluster_id.h).
  *
  * A fenced node reports the new cluster id to nodes of the old cluster that dial it. The fenced

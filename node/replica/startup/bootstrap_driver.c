@@ -115,13 +115,32 @@ void bootstrap_driver_joined(struct replica *r)
     }
 }
 
-/* Warns periodically that this node is new although the cluster already exists. */
-static void warn_wiped(struct replica *r)
+/* Returns true if it is time to log why this new node is waiting, and schedules the next time. */
+static bool take_warning(struct replica *r)
 {
     /* Delay the first warning, because other nodes may be slightly ahead during bootstrap. */
     if (r->wiped_warn_ms == 0) r->wiped_warn_ms = r->now.mono_ms + WIPED_SURE_MS;
-    if (r->now.mono_ms < r->wiped_warn_ms || r->rejoin) return;
+    if (r->now.mono_ms < r->wiped_warn_ms || r->rejoin) return false;
     r->wiped_warn_ms = r->now.mono_ms + LOG_REPEAT_MS;
+    return true;
+}
+
+/* Warns periodically if the setting bootstrap = no holds up this initial member. */
+static void warn_if_disabled(struct replica *r)
+{
+    if (r->listen_end_ms != UINT64_MAX || r->bootstrap.count == 0 || !take_warning(r)) return;
+    replica_log_event(
+        r, 1,
+        "event=bootstrap_disabled text=\"this node is empty and has bootstrap = no, so it waits "
+        "for its cluster. To form a new cluster instead, remove that setting from all nodes, and "
+        "restart them. If the directory of kathikon-setup has the file 'started', delete that "
+        "file, run kathikon-setup renew, and install the archives to remove the setting\"");
+}
+
+/* Warns periodically that this node is new although the cluster already exists. */
+static void warn_wiped(struct replica *r)
+{
+    if (!take_warning(r)) return;
     if (!r->bootstrap.emptied) {
         replica_log_event(
             r, 1,
@@ -144,8 +163,9 @@ static void warn_wiped(struct replica *r)
         r, 1,
         "event=folder_empty text=\"this node's data directory is empty but the cluster has "
         "data, so the node will not vote or serve. Put its original directory back, or "
-        "%s kathikon cluster replace %llu. A rebuild needs a majority with data. For a new "
-        "cluster, stop all nodes before you empty them\"",
+        "%s kathikon cluster replace %llu. A rebuild needs a majority with data. After a forced "
+        "recovery, use kathikon cluster add instead. For a new cluster, stop all nodes before you "
+        "empty them\"",
         r->options.auto_rejoin ? "find out what delays its rebuild with"
                                : "rebuild it from the other nodes with",
         (unsigned long long)r->options.id);
@@ -178,7 +198,7 @@ static enum kth_status run_action(struct replica *r, enum bootstrap_action actio
     case BOOTSTRAP_COMPLETE: return complete(r, err);
     case BOOTSTRAP_ENTER: return enter(r, err);
     case BOOTSTRAP_WIPED: warn_wiped(r); return store_emptied(r, err);
-    case BOOTSTRAP_NOTHING: return KTH_OK;
+    case BOOTSTRAP_NOTHING: warn_if_disabled(r); return KTH_OK;
     }
     return KTH_OK;
 }
@@ -358,7 +378,8 @@ enum kth_status bootstrap_driver_open(struct replica *r, struct error *err)
     r->instance = identity.instance;
     r->joining = identity.joining;
     node_fence_load(r, identity.left_by, identity.diverged_index);
-    r->replaced = (struct replaced_cluster){identity.replaced_id, identity.replaced_index};
+    r->replaced.cluster_id = identity.replaced_id;
+    r->replaced.index = identity.replaced_index;
     const struct members configured = r->members;
     if (!identity.founding) r->members.count = 0; /* The members setting no longer applies. */
     r->bootstrap.cluster_id = identity.cluster_id;

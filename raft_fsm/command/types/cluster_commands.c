@@ -1,6 +1,7 @@
 #include "raft_fsm/command/types/cluster_commands.h"
 
 #include "raft_fsm/command/decode.h"
+#include "raft_fsm/command/fields.h"
 #include "raft_fsm/command/result.h"
 
 _Static_assert(KTH_MEMBER_ADDRESS_MAX == 238, "texts");
@@ -54,3 +55,16 @@ enum kth_status change_result_decode(struct slice body, enum change_outcome *out
     *outcome_out = (enum change_outcome)body.data[0];
     return KTH_OK;
 }
+
+bool lost_member_is_valid(uint64_t id, struct slice address)
+{
+    return id != 0 && address.size <= KTH_MEMBER_ADDRESS_MAX && is_printable(address);
+}
+
+enum kth_status validate_lost_member(const struct command_lost_member *member, const char **why)
+{
+    if (lost_member_is_valid(member->id, member->address)) return KTH_OK;
+    return reject("id must be at least 1, and address at most 238 printable bytes", why);
+}
+
+ROW_CODEC(lost_member_row, lost_member_is_valid(it->id, it->address))

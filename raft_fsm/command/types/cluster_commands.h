@@ -1,7 +1,7 @@
 /* cluster_commands.h - Membership changes and other cluster administration. Included by
  * command.h.
  *
- * These requests are encoded as a query, because the leader node executes them without involving
+ * The changes are encoded as a query, because the leader node executes them without involving
  * the state machine. They are idempotent: a change that is already in effect returns
  * CHANGE_NONE. */
 #ifndef KTH_RAFT_FSM_COMMAND_TYPES_CLUSTER_COMMANDS_H
@@ -44,5 +44,27 @@ enum change_outcome {
 /* Appends the result of QUERY_CHANGE, whose body is the outcome as a u8. */
 void change_result_encode(struct buffer *to, enum change_outcome outcome);
 enum kth_status change_result_decode(struct slice body, enum change_outcome *outcome_out);
+
+/* COMMAND_LOST_MEMBER records a member that a forced recovery has dropped. Only the leader proposes
+ * it. See node/replica/cluster/lost_members.h. */
+struct command_lost_member {
+    uint64_t id;
+    struct slice address; /* The member's peer address, or empty to forget the member. */
+};
+#define FIELDS_command_lost_member(F) F(u64, id), F(slice16, address)
+
+/* QUERY_LOST_MEMBERS has no body. Its result is a u16 count and these rows. */
+struct lost_member_row {
+    uint64_t id;
+    uint64_t other_cluster; /* The id of an unrelated cluster that responds at `address`, or 0. */
+    struct slice address;
+};
+#define FIELDS_lost_member_row(F) F(u64, id), F(u64, other_cluster), F(slice16, address)
+
+void lost_member_row_encode(struct buffer *to, const struct lost_member_row *it);
+bool lost_member_row_next(struct reader *from, struct lost_member_row *row_out);
+
+/* Returns true if @id is a node id, and @address is printable and not too long. */
+bool lost_member_is_valid(uint64_t id, struct slice address);
 
 #endif

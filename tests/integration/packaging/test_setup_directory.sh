@@ -6,7 +6,13 @@ mkdir "$scratch"/{bin,desk,dying}
 cd "$scratch/desk" || exit 1
 cp "$root/deploy/setup" ../bin/kathikon-setup
 ln -s "$root/deploy/tls/make-certs" ../bin/kathikon-make-certs
-ln -s "$kathikon" ../bin
+# The hosts of this test do not exist, so this CLI connects to none. Its cluster responds if the file "running" exists.
+cat >../bin/kathikon <<SH
+#!/bin/sh
+[ "\$1" != token ] || exec "$kathikon" token
+test -e "$scratch/running"
+SH
+chmod +x ../bin/kathikon
 
 setup() { ../bin/kathikon-setup "$@" >../out 2>&1; }
 works() { setup "$@" || fail "$*: $(cat ../out)"; }
@@ -106,3 +112,20 @@ works create moved q1 q2 q3
 works add --replace 2 moved q9
 [ "$(barred grown) $(barred moved)" = '1 2' ] || fail "bootstrap = no is set for the nodes $(barred grown) and $(barred moved)"
 passed 'a grown single node and a moved node cannot form a second cluster'
+
+expect_barred() { # IDS ARGUMENT...
+  works "${@:2}"
+  [ "$(barred regions)" = "$1" ] || fail "after ${*:2}, bootstrap = no is set for the nodes '$(barred regions)'"
+}
+works create regions q1 q2 q3
+touch ../running
+expect_barred '' add regions q4
+rm ../running
+expect_barred '' add --standby regions q5
+touch ../running
+expect_barred 123 add --standby regions q5
+rm ../running
+expect_barred 123 renew regions
+rm regions/started
+expect_barred '' renew regions
+passed 'a cluster with standbys that has responded cannot bootstrap again until it is reset'

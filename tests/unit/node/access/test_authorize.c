@@ -97,11 +97,13 @@ static const struct expected {
     {QUERY_TASKS, "y..y", "y..y", "y..y"},
     {QUERY_QUEUE_HISTORY, "y..y", "y..y", "y..y"},
     {QUERY_VITALS, "yyyy", "yyyy", "yyyy"},
+    {QUERY_LOST_MEMBERS, "yyyy", "yyyy", "yyyy"},
     {QUERY_KEY, "yyyy", "yyyy", "yyyy"}, /* node_validate() restricts it. */
     {QUERY_CLAIMERS, "y..y", "y..y", "y..y"},
     /* Not even an administrator proposes these. */
     {COMMAND_TICK, "....", "....", "...."},
     {COMMAND_SPLIT, "....", "....", "...."},
+    {COMMAND_LOST_MEMBER, "....", "....", "...."},
     {COMMAND_STATE_MAX, "....", "....", "...."},
     {COMMAND_DISK_SPACE, "....", "....", "...."},
     {COMMAND_PAYLOAD_MAX, "....", "....", "...."},
@@ -306,6 +308,7 @@ TEST(monitor_allows_only_the_queries_without_jobs)
         [QUERY_USAGE] = true,         [QUERY_NODE] = true,     [QUERY_HISTORY] = true,
         [QUERY_QUEUE_HISTORY] = true, [QUERY_TASKS] = true,    [QUERY_CLUSTER] = true,
         [QUERY_VITALS] = true,        [QUERY_USERS] = true,    [QUERY_KEY] = true,
+        [QUERY_LOST_MEMBERS] = true,
     };
     for (size_t i = 0; i < sizeof(matrix) / sizeof(*matrix); i++) {
         struct sample sample;
@@ -342,7 +345,8 @@ TEST(who_has_cluster_may_all_but_a_leaders_part)
         uint16_t type = matrix[i].type;
         bool nobody = type == COMMAND_TICK || type == COMMAND_STATE_MAX ||
                       type == COMMAND_PAYLOAD_MAX || type == COMMAND_DISK_SPACE ||
-                      type == COMMAND_SPLIT || type == COMMAND_SCHEDULE_FIRE;
+                      type == COMMAND_SPLIT || type == COMMAND_LOST_MEMBER ||
+                      type == COMMAND_SCHEDULE_FIRE;
         sample_make(&sample, type);
         assert_int_equal(ask("cluster", &sample, NULL), nobody ? '.' : 'y');
         sample_release(&sample);
@@ -600,7 +604,7 @@ static const char *const texts[] = {"reason",        "attributes.data",
                                     "search.tag",    "search.text",
                                     "search.error",  "search.cursor",
                                     "data"};
-static const char *const of_cluster[] = {"user_delete", "query_change", "import"};
+static const char *const of_cluster[] = {"user_delete", "query_change", "import", "lost_member"};
 
 static bool is_one_of(const char *const *list, size_t count, const char *word)
 {

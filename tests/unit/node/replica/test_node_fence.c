@@ -12,12 +12,12 @@
 static uint64_t old_id;
 static uint64_t new_id;
 
-static int begin(void **state)
+static int begin_at(uint32_t level)
 {
     struct cluster_options options;
-    (void)state;
     cluster_options_init(&options, 5, 42);
     options.founder_count = 3;
+    if (level != 0) options.replica.fsm.level_max = level;
     cluster_begin(&options);
     cluster_start_all(cluster);
     ask_enqueue_many(cluster, 1, 3);
@@ -28,6 +28,12 @@ static int begin(void **state)
     old_id = cluster_replica(cluster, 1)->bootstrap.cluster_id;
     new_id = cluster_id_after(old_id, 4711);
     return 0;
+}
+
+static int begin(void **state)
+{
+    (void)state;
+    return begin_at(0);
 }
 
 EACH_TEST_WITH(begin, cluster_end)
@@ -167,11 +173,6 @@ static void older_cluster(struct peer_hello *hello)
     hello->cluster_id = old_id - 1;
 }
 
-static void other_folder(struct peer_hello *hello)
-{
-    hello->instance++;
-}
-
 static void caller(struct peer_hello *hello)
 {
     hello->answers = false;
@@ -201,7 +202,6 @@ TEST(only_the_member_itself_is_believed_that_its_cluster_was_forced)
          "node that ours was told to add",
          other_cluster},
         {"a cluster out of which ours was forced", older_cluster},
-        {"another folder under the member's id", other_folder},
         {"a copy of the folder elsewhere, which calls us", caller},
         {"who is no member", no_member},
         {"a cluster that is still being founded", beginner},
@@ -324,4 +324,148 @@ TEST(a_split_that_a_crash_has_lost_is_proposed_again_but_only_once)
         cluster_crash(cluster, FORCED, DISK_MEM_KEEP_NONE);
         cluster_start(cluster, FORCED);
     }
+}
+
+/* ---- Lost members ---- */
+
+static uint32_t lost_count(uint64_t node)
+{
+    return fsm_lost_members(cluster_replica(cluster, node)->fsm)->count;
+}
+
+static void add_standby(uint64_t id)
+{
+    assert_int_equal(done_change_at(CLUSTER_ADD_STANDBY, id, cluster_address(id)).result, KTH_OK);
+}
+
+/* Recovers the standby, and adds node 5 to the new cluster. */
+static void fail_over(void)
+{
+    recover_standby();
+    cluster_crash(cluster, 5, DISK_MEM_KEEP_ALL);
+    cluster_rejoin(cluster, 5);
+    cluster_start(cluster, 5);
+    add_standby(5);
+    cluster_run(cluster, 2000);
+}
+
+/* Starts the voters with empty disks, and returns how many of them then belong to a cluster. */
+static uint32_t reinstall(void)
+{
+    uint32_t joined = 0;
+    for (uint64_t id = 1; id <= 3; id++) {
+        cluster_wipe(cluster, id);
+        cluster_node_options(cluster, id)->bootstrap_delay_ms = 3000;
+        cluster_start(cluster, id);
+    }
+    cluster_run(cluster, 10000);
+    for (uint64_t id = 1; id <= 3; id++) {
+        joined += cluster_replica(cluster, id)->bootstrap.state != BOOTSTRAP_NEW;
+    }
+    return joined;
+}
+
+TEST(a_rejoined_standby_fences_while_the_recovered_node_is_down)
+{
+    add_standby(5);
+    cluster_run(cluster, 1000);
+    fail_over();
+    cluster_crash(cluster, FORCED, DISK_MEM_KEEP_ALL);
+    for (uint64_t id = 1; id <= 3; id++) {
+        cluster_start(cluster, id);
+    }
+    assert_within(5000, are_left_behind());
+}
+
+TEST(a_reinstalled_region_waits_even_if_the_recovered_node_is_down)
+{
+    fail_over();
+    cluster_crash(cluster, FORCED, DISK_MEM_KEEP_ALL);
+    assert_int_equal(reinstall(), 0);
+    assert_non_null(cluster_note(cluster, 1, "event=folder_empty"));
+    cluster_start(cluster, FORCED);
+    for (uint64_t id = 1; id <= 3; id++) {
+        add_standby(id);
+    }
+    assert_within(5000, lost_count(5) == 0 && replica_is_current(cluster_replica(cluster, 3)));
+}
+
+TEST(a_node_that_stalls_at_its_start_still_listens_for_a_probe)
+{
+    fail_over();
+    cluster_wipe(cluster, 1);
+    cluster_settings(cluster, 1, 1);
+    cluster_node_options(cluster, 1)->bootstrap_delay_ms = 3000;
+    cluster_isolate(cluster, 1);
+    cluster_start(cluster, 1);
+    cluster_pause(cluster, 1, 5000);
+    cluster_run(cluster, 5100);
+    cluster_heal(cluster);
+    assert_within(5000, cluster_replica(cluster, 1)->emptied);
+}
+
+TEST(the_machines_of_removed_members_can_form_another_cluster)
+{
+    fail_over();
+    for (uint64_t id = 1; id <= 3; id++) {
+        assert_int_equal(done_change(CLUSTER_REMOVE, id).result, KTH_OK);
+        assert_int_equal(lost_count(FORCED), 3 - id);
+    }
+    cluster_run(cluster, 1000);
+    assert_int_equal(reinstall(), 3);
+}
+
+TEST(a_member_is_forgotten_when_another_id_takes_its_address)
+{
+    recover_standby();
+    cluster_crash(cluster, 5, DISK_MEM_KEEP_ALL);
+    cluster_move(cluster, 5, cluster_address(2));
+    cluster_start(cluster, 5);
+    assert_int_equal(done_change_at(CLUSTER_ADD_STANDBY, 5, cluster_address(2)).result, KTH_OK);
+    assert_within(5000, lost_count(FORCED) == 2);
+    assert_false(lost_members_contain(cluster_replica(cluster, FORCED), 2));
+}
+
+TEST(neither_a_snapshot_nor_a_crash_loses_the_old_members)
+{
+    recover_standby();
+    wait_for_uncommitted_split();
+    struct replica *replica = cluster_replica(cluster, FORCED);
+    replica->snapshot_task.wanted = true;
+    cluster_touch(cluster, FORCED);
+    assert_false(replica->snapshot_task.busy);
+    cluster_crash(cluster, FORCED, DISK_MEM_KEEP_NONE);
+    cluster_start(cluster, FORCED);
+    assert_int_equal(done_change(CLUSTER_SNAPSHOT, 0).result, KTH_OK);
+    cluster_crash(cluster, FORCED, DISK_MEM_KEEP_NONE);
+    cluster_start(cluster, FORCED);
+    assert_int_equal(lost_count(FORCED), 3);
+    assert_int_equal(reinstall(), 0);
+}
+
+TEST(a_recovered_copy_that_probes_the_original_fences_nothing)
+{
+    cluster_crash(cluster, FORCED, DISK_MEM_KEEP_ALL);
+    cluster_move(cluster, FORCED, "drill:1");
+    cluster_start(cluster, FORCED);
+    recover_standby();
+    cluster_start_all(cluster);
+    cluster_run(cluster, 10000);
+    for (uint64_t id = 1; id <= 3; id++) {
+        assert_int_equal(cluster_replica(cluster, FORCED)->lost_probes.at[id - 1].cluster_id,
+                         old_id);
+        assert_true(replica_is_current(cluster_replica(cluster, id)));
+    }
+}
+
+TEST_WITH(at_level_5_only_the_setting_holds_a_reinstalled_region, NULL, cluster_end)
+{
+    (void)begin_at(5);
+    cluster_release(cluster, FORCED, FEATURE_LOST_MEMBERS);
+    fail_over();
+    assert_int_equal(lost_count(FORCED), 0);
+    assert_int_equal(done_change(CLUSTER_REMOVE, 1).result, KTH_OK);
+    cluster_node_options(cluster, 1)->never_bootstraps = true;
+    assert_int_equal(reinstall(), 0);
+    assert_non_null(cluster_note(cluster, 1, "event=bootstrap_disabled"));
 }

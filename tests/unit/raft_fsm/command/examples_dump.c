@@ -59,6 +59,25 @@ void example_split(struct buffer *to)
     command_encode_split(to, &split);
 }
 
+void example_lost_member(struct buffer *to)
+{
+    command_encode_lost_member(to, &(struct command_lost_member){3, slice_text("queue3:7700")});
+}
+
+void example_query_lost_members(struct buffer *to)
+{
+    command_encode_query_plain(to, QUERY_LOST_MEMBERS);
+}
+
+void example_result_lost_members(struct buffer *to)
+{
+    size_t begin = result_begin(to, QUERY_LOST_MEMBERS);
+    buffer_put_u16(to, 1);
+    lost_member_row_encode(to,
+                           &(struct lost_member_row){3, OLD_CLUSTER, slice_text("queue3:7700")});
+    result_end(to, begin);
+}
+
 void example_query_job_row(struct buffer *to)
 {
     command_encode_query_job_row(to, &(struct query_job_row){.id = example_id(0xA1)});

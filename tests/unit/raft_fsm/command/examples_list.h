@@ -67,6 +67,8 @@
     X(queue_pause)          \
     X(import)               \
     X(split)                \
+    X(lost_member)          \
+    X(query_lost_members)   \
     X(query_job_row)        \
     X(query_cause)          \
     X(query_causes)         \
@@ -141,6 +143,7 @@
     X(result_queue)        \
     X(result_export)       \
     X(result_import)       \
+    X(result_lost_members) \
     X(result_cause)        \
     X(result_groups)       \
     X(result_queue_facts)  \

@@ -144,6 +144,11 @@ static bool decode_whole(struct slice result)
             if (!member_row_next(&body, &member)) return false;
         }
         break;
+    case QUERY_LOST_MEMBERS:
+        for (uint16_t left = read_u16(&body); left > 0; left--) {
+            if (!lost_member_row_next(&body, &(struct lost_member_row){.id = 0})) return false;
+        }
+        break;
     case QUERY_CHANGE: return change_result_decode(header.body, &outcome) == KTH_OK;
     default: return false;
     }

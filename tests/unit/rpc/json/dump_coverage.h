@@ -13,6 +13,7 @@
 #define DUMP_RECORD_HEAD            LEFT_OUT("clocks, counters and the level belong to one cluster")
 #define DUMP_RECORD_STATE_MAX       LEFT_OUT("the limit depends on the memory of the nodes")
 #define DUMP_RECORD_SPLIT           LEFT_OUT("it describes the past of one cluster")
+#define DUMP_RECORD_LOST            LEFT_OUT("each cluster has its own members")
 #define DUMP_RECORD_DISK_SPACE      LEFT_OUT("each cluster measures its own disks")
 #define DUMP_RECORD_EVICTIONS       LEFT_OUT("they describe the past of one cluster")
 #define DUMP_RECORD_PAYLOADS        LEFT_OUT("addresses belong to one cluster; jobs carry their args")
@@ -101,6 +102,6 @@
     X(job_event, zero)        \
     X(queue, closed_until_ms) \
     X(schedule, text)         \
-    X(fsm_core, evicted)
+    X(fsm_core, lost_hash)
 
 #endif

@@ -1,0 +1,65 @@
+"""What becomes of a node that a forced recovery has dropped."""
+import contextlib
+import json
+import re
+import shutil
+import subprocess
+import tempfile
+from collections.abc import Iterator
+from pathlib import Path
+
+from node import ENVIRONMENT, HANG_S, Node, free_ports, wait_for
+
+
+class Machine(Node):
+    def __init__(self, programs: Path, directory: str, node_id: int) -> None:
+        port = free_ports[node_id - 1]
+        super().__init__(programs, port)
+        self.data, self.peer = Path(directory, str(node_id)), f"127.0.0.1:{port + 2}"
+        self.command = [programs / "kathikond", f"--node_id={node_id}", f"--data={self.data}", "--segment_size=8M", "--log_level=error",
+                        f"--listen_client=127.0.0.1:{port}", f"--listen_http=127.0.0.1:{port + 1}", f"--listen_peer={self.peer}",
+                        f"--members=1={self.peer}" if node_id == 1 else "--join=yes"]
+
+    @contextlib.contextmanager
+    def running(self, *flags: str) -> Iterator[None]:
+        with subprocess.Popen([*self.command, *flags], env=ENVIRONMENT) as process:
+            try:
+                yield
+            finally:
+                process.kill()
+
+    def force(self, cluster: str) -> str:
+        return subprocess.run([*self.command, "--force-new-cluster", cluster], env=ENVIRONMENT, text=True, timeout=HANG_S,
+                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT, check=False).stdout
+
+    def outcome(self) -> str | None:
+        with contextlib.suppress(OSError):
+            status, body = self.request("GET", "/readyz")
+            if status == 200:
+                return "forms a cluster"
+            if "lost" in str(body):
+                return "waits"
+        return None
+
+    def reinstall(self, cluster: Node) -> str | None:
+        shutil.rmtree(self.data)
+        if json.loads(cluster.cli("--json cluster status", check=True).stdout).get("lost_members"):
+            with self.running("--bootstrap=no"):  # On a busy machine, the cluster may need more time to connect.
+                wait_for(self.outcome)
+        with self.running():
+            wait_for(self.outcome)
+            return self.outcome()
+
+
+def observe(node: Node) -> Iterator[tuple[str, object]]:
+    with tempfile.TemporaryDirectory() as directory:
+        old, new = (Machine(node.programs, directory, node_id) for node_id in (1, 2))
+        with old.running(), new.running():
+            old.cli(f"cluster add 2 {new.peer}", check=True)
+        new.force(re.findall(r"--force-new-cluster ([0-9a-f]{16})", new.force("ask"))[0])
+        with new.running():
+            new.cli("enqueue task", check=True)
+            yield "the chart finds a lost node in the status", f'"{old.peer}"' in new.cli("--json cluster status", check=True).stdout
+            yield "reinstall a lost node", old.reinstall(new)
+            new.cli("--yes cluster remove 1", check=True)
+            yield "reinstall a removed node", old.reinstall(new)
