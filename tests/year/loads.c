@@ -422,11 +422,12 @@ static void prepare_administration(struct run *run)
     command_encode_split(fx_next(fx),
                          &(struct command_split_point){.cluster_id = 7, .wall_ms = fx->wall_ms});
     apply(run);
-    command_encode_lost_member(fx_next(fx), &(struct command_lost_member){2, slice_text("n2:1")});
-    apply(run);
     command_encode_state_max(fx_next(fx), &(struct command_state_max){bytes});
     apply(run);
     command_encode_disk_space(fx_next(fx), &(struct disk_space){bytes / 2, bytes});
+    apply(run);
+    if (!feature_at(fsm_level(fx->fsm), FEATURE_LOST_MEMBERS)) return;
+    command_encode_lost_member(fx_next(fx), &(struct command_lost_member){2, slice_text("n2:1")});
     apply(run);
 }
 
