@@ -60,8 +60,10 @@ bool node_fence_on_hello(struct replica *r, const struct peer_hello *hello, stru
                         "see event=state_diverged in this node's log");
         return true;
     }
-    bool is_old_peer = hello->cluster_id == r->bootstrap.cluster_id &&
-                       members_find_const(&r->committed, hello->from) != NULL;
+    /* A member with another instance id would mistake the report for a first-hand one. */
+    const struct member *member = members_find_const(&r->committed, hello->from);
+    bool is_old_peer = hello->cluster_id == r->bootstrap.cluster_id && member != NULL &&
+                       member->instance == hello->instance;
     fence->old_peer = is_old_peer ? hello->from : 0;
     (void)error_set(why, KTH_ERR_REFUSED,
                     "this node is fenced off: a forced recovery replaced its cluster with cluster "

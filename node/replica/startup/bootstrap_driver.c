@@ -165,7 +165,7 @@ static void warn_wiped(struct replica *r)
         "data, so the node will not vote or serve. Put its original directory back, or "
         "%s kathikon cluster replace %llu. A rebuild needs a majority with data. After a forced "
         "recovery, use kathikon cluster add instead. For a new cluster, stop all nodes before you "
-        "empty them\"",
+        "empty them, and any recovered copy too\"",
         r->options.auto_rejoin ? "find out what delays its rebuild with"
                                : "rebuild it from the other nodes with",
         (unsigned long long)r->options.id);

@@ -60,7 +60,7 @@ within 30 warns || fail "no warning about the restored cluster: $(cat out)"
 passed 'a backup can be restored on the lost machines, which the new cluster reports'
 
 wipe_region
-for node in 1 2; do node_start r $node && logs $node 'kathikon cluster add instead. For a new cluster, stop all nodes before you empty them"'; done
+for node in 1 2; do node_start r $node && logs $node 'kathikon cluster add instead. For a new cluster, stop all nodes before you empty them, and any recovered copy too"'; done
 passed 'the reinstalled region forms no second cluster'
 
 node_start r 3

@@ -270,6 +270,25 @@ TEST(who_was_away_does_not_stop_those_who_know_better)
     }
 }
 
+TEST(a_fenced_node_does_not_report_to_a_member_that_was_rebuilt_in_its_absence)
+{
+    struct error why;
+    force();
+    assert_within(5000, are_left_behind());
+    struct replica *replica = cluster_replica(cluster, 1);
+    for (uint64_t rebuilds = 0; rebuilds <= 1; rebuilds++) {
+        const struct peer_hello hello = {
+            .from = 2,
+            .cluster_id = old_id,
+            .instance = cluster_replica(cluster, 2)->instance + rebuilds,
+        };
+        struct peer_hello response = {.to = 2, .cluster_id = old_id};
+        assert_true(node_fence_on_hello(replica, &hello, &why));
+        node_fence_fill_hello(replica, &response);
+        assert_int_equal(response.cluster_id, rebuilds == 0 ? new_id : old_id);
+    }
+}
+
 /* ---- The record of the split ---- */
 
 static const struct fsm_split *recorded_split(void)
