@@ -6,8 +6,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-/* Gives @fd to the owner of the file @model in @dir_fd, if the process runs as root. The caller must
- * have just created @fd. A group that can read the file keeps its access. Ignores a failure, because
+/* Gives @fd to the owner of the file @model in @dir_fd, if the process runs as root. @fd must be new
+ * or empty. A group that can read the file keeps its access. Ignores a failure, because
  * some containers and file systems allow no change of owner. */
 static inline void file_owner_copy(int fd, int dir_fd, const char *model)
 {

@@ -59,19 +59,16 @@ static enum kth_status restrict_permissions(int fd, const char *path, struct err
 }
 
 /* Opens the directory, creating it if necessary, and checks its permissions. */
-static enum kth_status open_or_create(const char *path, bool is_repair, int *fd_out,
-                                      struct error *err)
+static enum kth_status open_or_create(const char *path, int *fd_out, struct error *err)
 {
-    bool is_new = mkdir(path, 0700) == 0;
-    if (is_new) {
+    if (mkdir(path, 0700) == 0) {
         enum kth_status status = parent_sync(path, err);
         if (status != KTH_OK) return status;
     } else if (errno != EEXIST) {
         return error_sys(err, errno, "cannot create the data directory '%s'", path);
     }
-    int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC | (is_new ? O_NOFOLLOW : 0));
+    int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (fd < 0) return error_sys(err, errno, "cannot open the data directory '%s'", path);
-    if (is_new && is_repair) file_owner_copy(fd, fd, "..");
     enum kth_status status = restrict_permissions(fd, path, err);
     if (status != KTH_OK) {
         (void)close(fd);
@@ -188,9 +185,25 @@ static enum kth_status wait_for_writes(int dir_fd, const char *name, struct erro
     return KTH_OK;
 }
 
-/* Creates the lock file for the directory's owner, unless the file exists. */
+static enum kth_status reject_file(int dir_fd, const char *name, struct error *err)
+{
+    (void)dir_fd;
+    (void)err;
+    bool is_builtin =
+        strcmp(name, ".") == 0 || strcmp(name, "..") == 0 || strcmp(name, "lost+found") == 0;
+    return is_builtin ? KTH_OK : KTH_ERR_EXISTS;
+}
+
+/* Creates the lock file for the directory's owner, unless the file exists. An empty directory of
+ * root's, such as a new disk, first goes to the owner of its parent. */
 static void lock_create_for_owner(int dir_fd)
 {
+    struct stat info;
+    struct error ignored;
+    if (fstat(dir_fd, &info) == 0 && info.st_uid == 0 &&
+        files_each(dir_fd, reject_file, &ignored) == KTH_OK) {
+        file_owner_copy(dir_fd, dir_fd, "..");
+    }
     int fd = openat(dir_fd, LOCK_NAME, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     if (fd < 0) return;
     file_owner_copy(fd, dir_fd, ".");
@@ -203,7 +216,7 @@ static enum kth_status open_locked(const char *path, bool is_repair, struct data
     int dir_fd = -1;
     int lock_fd = -1;
 
-    enum kth_status status = open_or_create(path, is_repair, &dir_fd, err);
+    enum kth_status status = open_or_create(path, &dir_fd, err);
     if (status != KTH_OK) goto done;
     disable_cow(dir_fd);
     if (is_repair) lock_create_for_owner(dir_fd);

@@ -33,7 +33,8 @@ stop
 rejoin service/private
 expect_owner root service/private 'the repair of a node that has always run as root'
 
-for directory in service/{node,empty}/; do
+mkdir service/mounted
+for directory in service/{node,empty,mounted}/; do
   "$kathikond" --data "$directory" --restore backup.kth &>out || fail "$(cat out)"
   expect_owner nobody "$directory" "--restore into $directory from a file that only root can read"
 done
