@@ -195,11 +195,13 @@ static enum kth_status reject(const struct probe *probe, struct error *err)
     char nodes[MEMBERS_MAX * 24] = "";
     size_t used = 0;
     if (probe->recovered != 0) {
-        return error_set(err, KTH_ERR_REFUSED,
-                         "node %llu already runs a recovered cluster, so nothing was changed: run "
-                         "kathikond --rejoin on this node, then kathikon cluster add. To recover "
-                         "from this node instead, first stop all nodes of the recovered cluster",
-                         (unsigned long long)probe->recovered);
+        return error_set(
+            err, KTH_ERR_REFUSED,
+            "node %llu already runs a recovered cluster, so nothing was changed: run "
+            "kathikond --rejoin on this node, then kathikon cluster add. To recover "
+            "from this node instead, first stop all nodes of the recovered cluster, and "
+            "run --rejoin on them",
+            (unsigned long long)probe->recovered);
     }
     for (uint32_t i = 0; i < probe->members->count; i++) {
         if (probe->voters[i] != VOTER_AVAILABLE) continue;

@@ -105,15 +105,6 @@ void lost_members_fill_hello(struct replica *r, struct peer_hello *hello)
     hello->peer_address = slice_text(""); /* Releases up to 0.5.0 would connect back. */
 }
 
-void lost_members_on_hello(struct replica *r, const struct peer_hello *hello)
-{
-    uint32_t at = position_of(&r->lost_probes, hello->from);
-    if (!hello->answers || at == r->lost_probes.count) return;
-    r->lost_probes.at[at] = (struct lost_probe){hello->from, hello->cluster_id, r->now.mono_ms};
-}
-
-/* ---- QUERY_LOST_MEMBERS ---- */
-
 /* Returns the cluster that lost member @id belongs to, or 0 for this cluster and its predecessors. */
 static uint64_t other_cluster_of(const struct replica *r, uint64_t id)
 {
@@ -122,6 +113,22 @@ static uint64_t other_cluster_of(const struct replica *r, uint64_t id)
     bool is_related = probe.cluster_id == own || cluster_id_is_after(own, probe.cluster_id);
     return is_related || r->now.mono_ms - probe.reply_ms > REPLY_TTL_MS ? 0 : probe.cluster_id;
 }
+
+void lost_members_on_hello(struct replica *r, const struct peer_hello *hello)
+{
+    uint32_t at = position_of(&r->lost_probes, hello->from);
+    if (!hello->answers || at == r->lost_probes.count) return;
+    bool has_changed = r->lost_probes.at[at].cluster_id != hello->cluster_id;
+    r->lost_probes.at[at] = (struct lost_probe){hello->from, hello->cluster_id, r->now.mono_ms};
+    if (!has_changed || other_cluster_of(r, hello->from) == 0) return;
+    replica_log_event(
+        r, 1,
+        "event=second_cluster peer=%llu cluster=%016llx text=\"a node that was lost in a "
+        "forced recovery now belongs to an unrelated cluster; see kathikon cluster status\"",
+        (unsigned long long)hello->from, (unsigned long long)hello->cluster_id);
+}
+
+/* ---- QUERY_LOST_MEMBERS ---- */
 
 void replica_lost_members(const struct replica *r, struct buffer *result)
 {

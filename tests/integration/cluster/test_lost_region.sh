@@ -57,6 +57,7 @@ for node in 1 2; do works offline $node --restore backup.kth; done
 start_region
 within 30 cluster_serves "${client[1]}" || fail "the restored cluster does not serve: $(tail -qn 2 r/[12].log)"
 within 30 warns || fail "no warning about the restored cluster: $(cat out)"
+logs 4 event=second_cluster
 passed 'a backup can be restored on the lost machines, which the new cluster reports'
 
 wipe_region
