@@ -370,7 +370,7 @@ paths:
                       properties:
                         worker: {type: string}
                         error: {type: string, description: 'The group''s error pattern, with # replacing numbers and hex strings'}
-                        count: {type: integer, description: The number of jobs in the group}
+                        count: {type: integer, format: int64, description: The number of jobs in the group}
                         first_at_ms: {$ref: '#/components/schemas/Time'}
                         last_at_ms: {$ref: '#/components/schemas/Time'}
                         job: {$ref: '#/components/schemas/Id', description: The most recently failed job}
@@ -433,7 +433,7 @@ paths:
                 lease_ms: {type: integer, minimum: 1000, maximum: 86400000, description: Overrides the lease duration of each job}
                 wait_ms: {type: integer, minimum: 0, maximum: 600000, description: 'Default: 0'}
                 session: {$ref: '#/components/schemas/Id'}
-                number: {type: integer, minimum: 1, description: 'The sequence number of this claim in its session: 1, 2, 3, ...'}
+                number: {type: integer, format: int64, minimum: 1, description: 'The sequence number of this claim in its session: 1, 2, 3, ...'}
             example: {queues: [critical=5, mail=1], count: 10, wait_ms: 30000}
       responses:
         '200':
@@ -657,6 +657,7 @@ paths:
                 token: {$ref: '#/components/schemas/Token'}
                 number:
                   type: integer
+                  format: int64
                   minimum: 1
                   maximum: 9007199254740991
                   description: |
@@ -1268,9 +1269,9 @@ paths:
                 required: [groups, total, ready, blocked, cursor]
                 properties:
                   groups: {type: array, items: {$ref: '#/components/schemas/Group'}}
-                  total: {type: integer, description: The number of groups in the queue}
-                  ready: {type: integer, description: The number of groups whose first job may start}
-                  blocked: {type: integer, description: The number of groups whose jobs wait because of a rule}
+                  total: {type: integer, format: int64, description: The number of groups in the queue}
+                  ready: {type: integer, format: int64, description: The number of groups whose first job may start}
+                  blocked: {type: integer, format: int64, description: The number of groups whose jobs wait because of a rule}
                   cursor: {$ref: '#/components/schemas/Cursor'}
               example: {groups: [], total: 0, ready: 0, blocked: 0, cursor: null}
             application/x-ndjson:
@@ -1299,10 +1300,10 @@ paths:
                 required: [groups, total, ready, blocked, scanned, whole]
                 properties:
                   groups: {type: array, items: {$ref: '#/components/schemas/Group'}}
-                  total: {type: integer, description: The number of groups in the queue}
-                  ready: {type: integer, description: The number of groups whose first job may start}
-                  blocked: {type: integer, description: The number of groups whose jobs wait because of a rule}
-                  scanned: {type: integer, description: 'The number of groups that were compared, starting with the oldest'}
+                  total: {type: integer, format: int64, description: The number of groups in the queue}
+                  ready: {type: integer, format: int64, description: The number of groups whose first job may start}
+                  blocked: {type: integer, format: int64, description: The number of groups whose jobs wait because of a rule}
+                  scanned: {type: integer, format: int64, description: 'The number of groups that were compared, starting with the oldest'}
                   whole: {type: boolean, description: 'False if the scan timed out, so a larger group may be missing'}
               example: {groups: [], total: 0, ready: 0, blocked: 0, scanned: 0, whole: true}
         default: {$ref: '#/components/responses/Problem'}
@@ -1399,7 +1400,8 @@ paths:
                       properties:
                         session: {$ref: '#/components/schemas/Id'}
                         queue: {type: string}
-                        idle_ms: {type: integer, description: 'The time since the session''s last claim on this queue ended, or 0 while a claim is waiting'}
+                        idle_ms: {type: integer, format: int64,
+                          description: 'The time since the session''s last claim on this queue ended, or 0 while a claim is waiting'}
                   complete:
                     type: boolean
                     description: |
@@ -1438,7 +1440,7 @@ paths:
               properties:
                 name: {type: string, description: A name to show to operators. `name` and `host` are limited to 64 bytes each}
                 host: {type: string}
-                pid: {type: integer, minimum: 0, maximum: 4294967295}
+                pid: {type: integer, format: int64, minimum: 0, maximum: 4294967295}
                 ttl_ms: {type: integer, minimum: 2000, maximum: 86400000, description: 'Default: 60000'}
             example: {name: mailer, host: web3, pid: 4711}
       responses:
@@ -1451,7 +1453,7 @@ paths:
                 additionalProperties: false
                 required: [number]
                 properties:
-                  number: {type: integer, description: 'The session number, which identifies the session in job histories'}
+                  number: {type: integer, format: int64, description: 'The session number, which identifies the session in job histories'}
                   wish: {$ref: '#/components/schemas/Wish'}
               example: {number: 4, wish: null}
         default: {$ref: '#/components/responses/Problem'}
@@ -1470,7 +1472,7 @@ paths:
                 type: object
                 additionalProperties: false
                 required: [released]
-                properties: {released: {type: integer, description: The number of requeued jobs}}
+                properties: {released: {type: integer, format: int64, description: The number of requeued jobs}}
               example: {released: 0}
         default: {$ref: '#/components/responses/Problem'}
   /v1/sessions/{id}/heartbeat:
@@ -1851,7 +1853,7 @@ paths:
               properties:
                 id: {$ref: '#/components/schemas/Id'}
                 note: {type: string, description: A human-readable note of up to 255 bytes}
-                need: {type: integer, minimum: 0,
+                need: {type: integer, format: int64, minimum: 0,
                   description: 'The number of members that must complete for the batch to succeed. The default, 0, means all members'}
                 when:
                   type: string
@@ -2117,7 +2119,7 @@ paths:
                 hash: {type: string, pattern: '^[0-9a-f]{64}$'}
                 expires_at_ms: {$ref: '#/components/schemas/Time',
                   description: 'When the access token expires. Without this key or `expires_in_ms`, the token never expires'}
-                expires_in_ms: {type: integer, minimum: 1, description: 'The access token''s lifetime, counted from now'}
+                expires_in_ms: {type: integer, format: int64, minimum: 1, description: 'The access token''s lifetime, counted from now'}
             example: {hash: 3cf2af6792d3f193a23b04f66d59a329f5e1b3aef37f6e2dd9994d94297e7859}
       responses:
         '200':
@@ -2354,7 +2356,7 @@ paths:
             schema:
               type: object
               additionalProperties: false
-              properties: {node: {type: integer, description: 'The id of the new leader. Default: any other node'}}
+              properties: {node: {type: integer, format: int64, description: 'The id of the new leader. Default: any other node'}}
             example: {node: 1}
       responses:
         '200': {$ref: '#/components/responses/Same'}
@@ -2386,7 +2388,7 @@ paths:
                 type: object
                 additionalProperties: false
                 required: [before, level]
-                properties: {before: {type: integer}, level: {type: integer}}
+                properties: {before: {type: integer, format: int32}, level: {type: integer, format: int32}}
               example: {before: 6, level: 6}
         default: {$ref: '#/components/responses/Problem'}
   /v1/nodes/{id}:
@@ -2577,7 +2579,7 @@ components:
     QueueName: {name: name, in: path, required: true, example: mail, schema: {$ref: '#/components/schemas/QueueName'}}
     ScheduleName: {name: name, in: path, required: true, example: nightly, schema: {$ref: '#/components/schemas/QueueName'}}
     UserName: {name: name, in: path, required: true, example: ci, schema: {$ref: '#/components/schemas/UserName'}}
-    NodeId: {name: id, in: path, required: true, example: '2', schema: {type: integer, minimum: 1}}
+    NodeId: {name: id, in: path, required: true, example: '2', schema: {type: integer, format: int64, minimum: 1}}
     IdempotencyKey:
       name: Idempotency-Key
       in: header
@@ -2731,7 +2733,7 @@ components:
     Problem:
       description: The request was rejected, or its outcome is unknown. See the table of errors in the introduction
       headers:
-        Retry-After: {description: 'Seconds to wait before retrying. Sent with 503, 504 and 507', schema: {type: integer}}
+        Retry-After: {description: 'Seconds to wait before retrying. Sent with 503, 504 and 507', schema: {type: integer, format: int64}}
         Allow: {description: The methods that the path supports. Sent with 405, schema: {type: string}}
         WWW-Authenticate: {description: Always `Bearer`. Sent with 401, schema: {type: string}}
       content:
@@ -2804,7 +2806,7 @@ components:
             type: object
             additionalProperties: false
             required: [done]
-            properties: {done: {type: integer}}
+            properties: {done: {type: integer, format: int64}}
           example: {done: 2}
 
   schemas:
@@ -2814,7 +2816,7 @@ components:
       {type: [string, 'null'],
         description: 'The cursor for the next page, or `null` on the last page. A page can be short or empty and still have a
         cursor'}
-    Time: {type: integer, minimum: 0, maximum: 253402300799999, description: Milliseconds since the Unix epoch}
+    Time: {type: integer, format: int64, minimum: 0, maximum: 253402300799999, description: Milliseconds since the Unix epoch}
     QueueName: {type: string, pattern: '^[A-Za-z0-9._:/-]{1,128}$'}
     State: {type: string, enum: [scheduled, available, executing, retryable, completed, cancelled, discarded]}
     StateOrGone:
@@ -2846,7 +2848,8 @@ components:
           description: |
             How long the job holds its unique key: until it is claimed (`start`), until it finishes (`done`), or for a fixed
             time, given in milliseconds or as a duration such as `10m`. Default: `done`
-          anyOf: [{type: string, enum: [start, done]}, {type: integer, minimum: 1, maximum: 315360000000}, {type: string, pattern: '^[0-9]+ ?[a-z]+$'}]
+          anyOf: [{type: string, enum: [start, done]}, {type: integer, format: int64, minimum: 1, maximum: 315360000000},
+            {type: string, pattern: '^[0-9]+ ?[a-z]+$'}]
         batch: {$ref: '#/components/schemas/Id'}
         after:
           description: The job's dependencies, which must complete before the job becomes available
@@ -2861,12 +2864,14 @@ components:
           enum: [cancel, run, wait]
         expires_at_ms:
           type: integer
+          format: int64
           minimum: 1
           description: |
             No attempt starts at or after this time, and the job is then cancelled. A recurring job or a callback job cannot have
             this key
         expires_in_ms:
           type: integer
+          format: int64
           minimum: 1
           maximum: 315360000000
           description: Like `expires_at_ms`, but counted from the enqueue. A stored job shows `expires_at_ms` instead
@@ -2886,7 +2891,7 @@ components:
             finished, even across retries. It cannot be combined with `group_limit`
         group_rate_count: {type: integer, minimum: 1, maximum: 1000000,
           description: The group starts at most this many jobs in each `group_rate_period_ms`}
-        group_rate_period_ms: {type: integer, minimum: 1, maximum: 2678400000}
+        group_rate_period_ms: {type: integer, format: int64, minimum: 1, maximum: 2678400000}
     Cause:
       type: object
       additionalProperties: false
@@ -2898,17 +2903,17 @@ components:
         queue: {type: string}
         cause: {type: string, description: 'A name such as `queue_rate` or `no_worker`. The monitoring guide lists them, and releases may add more'}
         message: {type: string, description: The cause as a sentence}
-        until_at_ms: {type: integer, description: When the delay ends or the rate limit allows the next start}
+        until_at_ms: {type: integer, format: int64, description: When the delay ends or the rate limit allows the next start}
         job: {$ref: '#/components/schemas/Id', description: The job that must finish first}
     Group:
       description: A group with the rules of its first job
       allOf: [{$ref: '#/components/schemas/GroupRules'}]
       required: [group, waiting, executing, blocked_by]
       properties:
-        waiting: {type: integer, description: The number of jobs that are due and have not been claimed}
-        executing: {type: integer}
+        waiting: {type: integer, format: int64, description: The number of jobs that are due and have not been claimed}
+        executing: {type: integer, format: int64}
         blocked_by: {type: [string, 'null'], enum: [limit, order, rate, null], description: The rule that keeps the waiting jobs from starting}
-        ready_in_ms: {type: integer, description: The time until the rate limit lets the first job start}
+        ready_in_ms: {type: integer, format: int64, description: The time until the rate limit lets the first job start}
         first_job: {$ref: '#/components/schemas/Id',
           description: 'The ordered job that has started and not finished, or else the job that starts next'}
       unevaluatedProperties: false
@@ -2927,7 +2932,7 @@ components:
         max_attempts: {type: integer, minimum: 1, maximum: 65535, description: 'Default: the queue''s setting, or 20'}
         lease_ms: {type: integer, minimum: 1000, maximum: 86400000, description: 'Default: the queue''s setting, or 30000'}
         schedule_at_ms: {$ref: '#/components/schemas/Time'}
-        schedule_in_ms: {type: integer, minimum: 0, maximum: 315360000000}
+        schedule_in_ms: {type: integer, format: int64, minimum: 0, maximum: 315360000000}
         unique_replace:
           {type: boolean,
             description: 'If the job that holds the unique key is in the same queue and was never claimed, cancel that job and take
@@ -2958,10 +2963,10 @@ components:
       additionalProperties: false
       required: [new, exists, refused, ended, errors]
       properties:
-        new: {type: integer}
-        exists: {type: integer, description: The number of jobs that an earlier request had already created with the same ids}
-        refused: {type: integer}
-        ended: {type: integer, description: The number of imported jobs that were skipped because they had already finished}
+        new: {type: integer, format: int64}
+        exists: {type: integer, format: int64, description: The number of jobs that an earlier request had already created with the same ids}
+        refused: {type: integer, format: int64}
+        ended: {type: integer, format: int64, description: The number of imported jobs that were skipped because they had already finished}
         cancelled:
           description: The first 1000 imported jobs that were stored as cancelled, for example because their last attempt was running
           type: array
@@ -2982,7 +2987,7 @@ components:
             additionalProperties: false
             required: [line, id]
             properties:
-              line: {type: integer}
+              line: {type: integer, format: int64}
               id: {$ref: '#/components/schemas/Id'}
         errors:
           description: The errors of the first 1000 rejected lines
@@ -2999,11 +3004,11 @@ components:
         state: {$ref: '#/components/schemas/State'}
         queue: {$ref: '#/components/schemas/QueueName'}
         worker: {type: string}
-        priority: {type: integer}
-        attempts: {type: integer, description: The number of finished attempts}
-        max_attempts: {type: integer}
-        lease_ms: {type: integer}
-        seq: {type: integer, description: 'The job''s position in the cluster-wide enqueue order, starting at 1'}
+        priority: {type: integer, format: int32}
+        attempts: {type: integer, format: int32, description: The number of finished attempts}
+        max_attempts: {type: integer, format: int32}
+        lease_ms: {type: integer, format: int64}
+        seq: {type: integer, format: int64, description: 'The job''s position in the cluster-wide enqueue order, starting at 1'}
         cancel_requested: {type: boolean}
         inserted_at_ms: {$ref: '#/components/schemas/Time'}
         scheduled_at_ms: {$ref: '#/components/schemas/Time'}
@@ -3018,7 +3023,7 @@ components:
           type: object
           additionalProperties: false
           required: [percent, note]
-          properties: {percent: {type: integer}, note: {type: string}}
+          properties: {percent: {type: integer, format: int32}, note: {type: string}}
         rerun_of: {$ref: '#/components/schemas/Id'}
         trace: {$ref: '#/components/schemas/Trace'}
         errors:
@@ -3030,7 +3035,7 @@ components:
             required: [at_ms, attempt, reason]
             properties:
               at_ms: {$ref: '#/components/schemas/Time'}
-              attempt: {type: integer}
+              attempt: {type: integer, format: int32}
               reason: {type: string}
               worker_name:
                 type: string
@@ -3039,8 +3044,8 @@ components:
                   `host` and `pid`, and only with the `inspect` permission. They are not stored for a claim without a session, while
                   memory is full, or in a dump.
               host: {type: string}
-              pid: {type: integer}
-        errors_dropped: {type: integer, description: The number of earlier errors that are no longer retained}
+              pid: {type: integer, format: int64}
+        errors_dropped: {type: integer, format: int64, description: The number of earlier errors that are no longer retained}
         moved_from: {type: string, description: The queue from which a dead-letter rule moved the job}
         task: {type: string, description: 'The task name in an SQS message from Celery, Laravel or Active Job'}
     JobRow: {$ref: '#/components/schemas/JobFacts', unevaluatedProperties: false}
@@ -3051,7 +3056,7 @@ components:
       properties:
         since_at_ms: {$ref: '#/components/schemas/Time',
           description: 'The time of the job''s last event, when it entered its current state'}
-        run_ms: {type: integer, description: The duration of the last attempt. Omitted if the job is running or has not run}
+        run_ms: {type: integer, format: int64, description: The duration of the last attempt. Omitted if the job is running or has not run}
         args_start: {type: string, description: Up to the first 200 bytes of the arguments. Omitted if the arguments are not text}
     JobInList: {anyOf: [{$ref: '#/components/schemas/JobRow'}, {$ref: '#/components/schemas/Job'}]}
     Job:
@@ -3086,8 +3091,8 @@ components:
               event: {$ref: '#/components/schemas/EventName'}
               from: {$ref: '#/components/schemas/State'}
               to: {$ref: '#/components/schemas/State'}
-              session: {type: integer, description: The number of the session that caused the event}
-        history_dropped: {type: integer}
+              session: {type: integer, format: int64, description: The number of the session that caused the event}
+        history_dropped: {type: integer, format: int64}
       unevaluatedProperties: false
     ClaimedJob:
       allOf: [{$ref: '#/components/schemas/Options'}]
@@ -3099,10 +3104,10 @@ components:
         token: {$ref: '#/components/schemas/Token'}
         queue: {$ref: '#/components/schemas/QueueName'}
         worker: {type: string}
-        attempt: {type: integer, description: 'The number of this attempt, starting at 1'}
-        max_attempts: {type: integer}
-        lease_ms: {type: integer, description: 'The time until the lease expires, unless you renew it'}
-        priority: {type: integer}
+        attempt: {type: integer, format: int32, description: 'The number of this attempt, starting at 1'}
+        max_attempts: {type: integer, format: int32}
+        lease_ms: {type: integer, format: int64, description: 'The time until the lease expires, unless you renew it'}
+        priority: {type: integer, format: int32}
         inserted_at_ms: {$ref: '#/components/schemas/Time'}
         scheduled_at_ms: {$ref: '#/components/schemas/Time'}
         trace: {$ref: '#/components/schemas/Trace'}
@@ -3118,6 +3123,7 @@ components:
         kind: {type: string, enum: [nothing, batch, jobs], description: Whether the upstream jobs are batch members or dependencies}
         gone:
           type: integer
+          format: int64
           description: |
             The number of upstream jobs that are not listed, because they were removed or you lack permission to inspect their queues.
             The number is exact only on the last page
@@ -3185,10 +3191,11 @@ components:
       additionalProperties: false
       required: [done, refused, more]
       properties:
-        done: {type: integer}
-        refused: {type: integer}
+        done: {type: integer, format: int64}
+        refused: {type: integer, format: int64}
         detail: {type: string, description: The error message of the first rejected job}
-        until_ms: {type: integer, description: 'Only for a dry run. As `where.until_ms`, this excludes the jobs that change after the count'}
+        until_ms: {type: integer, format: int64,
+          description: 'Only for a dry run. As `where.until_ms`, this excludes the jobs that change after the count'}
         more: {type: boolean, description: 'Whether jobs remain. To continue, send `next` to any node'}
         next: {type: string}
 
@@ -3207,7 +3214,7 @@ components:
         token: {$ref: '#/components/schemas/Token'}
         reason: {type: string, description: A human-readable error message. The first 4 KiB are stored}
         permanent: {type: boolean, description: 'Do not retry the job, even if it has attempts left'}
-        retry_in_ms: {type: integer, minimum: 0, maximum: 315360000000,
+        retry_in_ms: {type: integer, format: int64, minimum: 0, maximum: 315360000000,
           description: 'The delay before the retry, overriding the queue''s backoff'}
         confirm_cancel: {type: boolean,
           description: Confirms that the worker stopped because of a cancellation request. The job is marked as cancelled instead of
@@ -3217,7 +3224,7 @@ components:
       required: [token, delay_ms]
       properties:
         token: {$ref: '#/components/schemas/Token'}
-        delay_ms: {type: integer, minimum: 1, maximum: 315360000000}
+        delay_ms: {type: integer, format: int64, minimum: 1, maximum: 315360000000}
         reset_attempts: {type: boolean, description: Gives the job all its attempts back. Ignored below feature level 6.}
     Release:
       type: object
@@ -3257,7 +3264,7 @@ components:
         priority: {type: integer, minimum: 0, maximum: 65535}
         queue: {$ref: '#/components/schemas/QueueName'}
         schedule_at_ms: {$ref: '#/components/schemas/Time'}
-        schedule_in_ms: {type: integer, minimum: 0, maximum: 315360000000}
+        schedule_in_ms: {type: integer, format: int64, minimum: 0, maximum: 315360000000}
 
     Counts:
       description: The number of jobs in each state
@@ -3265,27 +3272,27 @@ components:
       additionalProperties: false
       required: [scheduled, available, executing, retryable, completed, cancelled, discarded]
       properties:
-        scheduled: {type: integer}
-        available: {type: integer}
-        executing: {type: integer}
-        retryable: {type: integer}
-        completed: {type: integer}
-        cancelled: {type: integer}
-        discarded: {type: integer}
+        scheduled: {type: integer, format: int64}
+        available: {type: integer, format: int64}
+        executing: {type: integer, format: int64}
+        retryable: {type: integer, format: int64}
+        completed: {type: integer, format: int64}
+        cancelled: {type: integer, format: int64}
+        discarded: {type: integer, format: int64}
     QueueRow:
       type: object
       required: [name, counts, oldest_available_ms]
       properties:
         name: {$ref: '#/components/schemas/QueueName'}
         counts: {$ref: '#/components/schemas/Counts'}
-        oldest_available_ms: {type: integer,
+        oldest_available_ms: {type: integer, format: int64,
           description: 'When the first available job started waiting, or 0 if no job is waiting'}
     QueueSettings:
       description: For every setting, 0 and `null` select the default
       type: object
       properties:
         paused: {type: [boolean, 'null'], description: 'If true, workers cannot claim jobs from the queue'}
-        executing_max: {type: [integer, 'null'], minimum: 0,
+        executing_max: {type: [integer, 'null'], format: int64, minimum: 0,
           description: 'The concurrency limit: how many of the queue''s jobs can run at once across the cluster. 0 means unlimited'}
         rate_count: {type: [integer, 'null'], minimum: 0, maximum: 1000000,
           description: 'The rate limit: how many jobs can be claimed per `rate_period_ms`. 0 means unlimited'}
@@ -3300,17 +3307,17 @@ components:
             The retry delay after attempt n: base * n² (`quadratic`), base * 2^(n - 1) (`exponential`), or base (`fixed`)
           type: [string, 'null']
           enum: [quadratic, exponential, fixed, null]
-        backoff_base_ms: {type: [integer, 'null'], minimum: 0, description: 'The base delay of the backoff. Default: 5000'}
-        backoff_cap_ms: {type: [integer, 'null'], minimum: 0, description: 'The maximum retry delay. Default: one day'}
+        backoff_base_ms: {type: [integer, 'null'], format: int64, minimum: 0, description: 'The base delay of the backoff. Default: 5000'}
+        backoff_cap_ms: {type: [integer, 'null'], format: int64, minimum: 0, description: 'The maximum retry delay. Default: one day'}
         jitter_percent: {type: [integer, 'null'], minimum: 0, maximum: 100,
           description: Randomly shortens each retry delay by up to this percentage}
-        completed_ms: {type: [integer, 'null'], minimum: 0, description: 'How long completed jobs are retained. Default: 7 days'}
-        completed_count: {type: [integer, 'null'], minimum: 0, description: How many completed jobs are retained. 0 means unlimited}
-        cancelled_ms: {type: [integer, 'null'], minimum: 0}
-        cancelled_count: {type: [integer, 'null'], minimum: 0}
-        discarded_ms: {type: [integer, 'null'], minimum: 0}
-        discarded_count: {type: [integer, 'null'], minimum: 0}
-        waiting_max: {type: [integer, 'null'], minimum: 0, maximum: 4294967295,
+        completed_ms: {type: [integer, 'null'], format: int64, minimum: 0, description: 'How long completed jobs are retained. Default: 7 days'}
+        completed_count: {type: [integer, 'null'], format: int64, minimum: 0, description: How many completed jobs are retained. 0 means unlimited}
+        cancelled_ms: {type: [integer, 'null'], format: int64, minimum: 0}
+        cancelled_count: {type: [integer, 'null'], format: int64, minimum: 0}
+        discarded_ms: {type: [integer, 'null'], format: int64, minimum: 0}
+        discarded_count: {type: [integer, 'null'], format: int64, minimum: 0}
+        waiting_max: {type: [integer, 'null'], format: int64, minimum: 0, maximum: 4294967295,
           description: 'An enqueue gets 507 `limit` while the queue has this many scheduled, available and retryable jobs. Needs feature level 4'}
         dead_letter_queue:
           description: |
@@ -3328,7 +3335,7 @@ components:
                  backoff_cap_ms, jitter_percent, completed_ms, completed_count, cancelled_ms, cancelled_count, discarded_ms,
                  discarded_count]
       properties:
-        rate_left: {type: [integer, 'null'],
+        rate_left: {type: [integer, 'null'], format: int64,
           description: 'How many more claims the rate limit currently allows, or `null` if there is no rate limit'}
         sqs: {description: 'The attributes and tags that the SQS API has stored for the queue, as a payload'}
         sqs_text: {type: string}
@@ -3353,12 +3360,12 @@ components:
       required: [id, number, name, host, pid, ttl_ms, jobs, opened_at_ms, wish]
       properties:
         id: {$ref: '#/components/schemas/Id'}
-        number: {type: integer}
+        number: {type: integer, format: int64}
         name: {type: string}
         host: {type: string}
-        pid: {type: integer}
-        ttl_ms: {type: integer, description: The session expires after this long without a request}
-        jobs: {type: integer, description: The number of jobs that the session holds}
+        pid: {type: integer, format: int64}
+        ttl_ms: {type: integer, format: int64, description: The session expires after this long without a request}
+        jobs: {type: integer, format: int64, description: The number of jobs that the session holds}
         opened_at_ms: {$ref: '#/components/schemas/Time'}
         wish: {$ref: '#/components/schemas/Wish'}
     Wish: {type: [string, 'null'], enum: [quiet, stop, null], description: 'The operator''s control request for the worker, or `null` if there is none'}
@@ -3392,8 +3399,8 @@ components:
         missed: {type: string, enum: [skip, once, all]}
         skip_overlap: {type: boolean}
         paused: {type: boolean}
-        due_at_ms: {type: [integer, 'null'], description: 'The next occurrence, or `null` if there is none'}
-        jobs: {type: integer, description: The number of jobs that the schedule has created}
+        due_at_ms: {type: [integer, 'null'], format: int64, description: 'The next occurrence, or `null` if there is none'}
+        jobs: {type: integer, format: int64, description: The number of jobs that the schedule has created}
         job: {$ref: '#/components/schemas/LaterJob'}
         record:
           description: Only with `whole=true`. The options of the job in the cluster's own encoding, which `import=true` reads
@@ -3412,7 +3419,7 @@ components:
               outcome:
                 type: string
                 enum: [ran, missed, 'skipped: the last one runs', 'refused: a limit', run by hand, 'deferred: no zone file']
-              missed: {type: integer, description: The number of earlier occurrences that were missed}
+              missed: {type: integer, format: int64, description: The number of earlier occurrences that were missed}
               job: {$ref: '#/components/schemas/Id'}
     ScheduleRule:
       type: object
@@ -3434,7 +3441,7 @@ components:
       properties:
         name: {$ref: '#/components/schemas/QueueName'}
         outcome: {type: string, enum: [created, changed, same]}
-        revision: {type: integer}
+        revision: {type: integer, format: int64}
     Batch:
       type: object
       additionalProperties: false
@@ -3444,11 +3451,11 @@ components:
         state: {type: string, enum: [open, closed, succeeded, failed]}
         note: {type: string}
         outer: {$ref: '#/components/schemas/Id'}
-        members: {type: integer}
-        completed: {type: integer}
-        cancelled: {type: integer}
-        discarded: {type: integer}
-        need: {type: integer,
+        members: {type: integer, format: int64}
+        completed: {type: integer, format: int64}
+        cancelled: {type: integer, format: int64}
+        discarded: {type: integer, format: int64}
+        need: {type: integer, format: int64,
           description: 'The number of members that must complete, as given when the batch was opened. 4294967295 means that the
           batch was cancelled'}
         opened_at_ms: {$ref: '#/components/schemas/Time'}
@@ -3484,22 +3491,22 @@ components:
     Figures:
       description: One value for each time step
       type: array
-      items: {type: integer, minimum: 0}
+      items: {type: integer, format: int64, minimum: 0}
     Quantiles:
       description: Approximate values, with `null` for a step that had no attempts
       type: array
-      items: {type: [integer, 'null'], minimum: 0}
+      items: {type: [integer, 'null'], format: int64, minimum: 0}
     Recent:
       description: Counts for the last `recent_ms`. `started`, `completed` and `failed` count attempts, and the other keys count jobs
       type: object
       required: [enqueued, started, completed, failed, cancelled, discarded, error]
       properties:
-        enqueued: {type: integer}
-        started: {type: integer}
-        completed: {type: integer}
-        failed: {type: integer}
-        cancelled: {type: integer}
-        discarded: {type: integer}
+        enqueued: {type: integer, format: int64}
+        started: {type: integer, format: int64}
+        completed: {type: integer, format: int64}
+        failed: {type: integer, format: int64}
+        cancelled: {type: integer, format: int64}
+        discarded: {type: integer, format: int64}
         error:
           description: The first line of the last error, or `null` if none is known
           type: [object, 'null']
@@ -3511,21 +3518,21 @@ components:
       additionalProperties: false
       required: [runs, failed, p50_ms, p99_ms]
       properties:
-        runs: {type: integer}
-        failed: {type: integer}
-        p50_ms: {type: [integer, 'null'], description: 'The median run time, or null without runs'}
-        p99_ms: {type: [integer, 'null']}
+        runs: {type: integer, format: int64}
+        failed: {type: integer, format: int64}
+        p50_ms: {type: [integer, 'null'], format: int64, description: 'The median run time, or null without runs'}
+        p99_ms: {type: [integer, 'null'], format: int64}
     Tasks:
       type: object
       additionalProperties: false
       required: [from_ms, until_ms, known_ms, period_ms, step_ms, tasks_max, complete, tasks, steps]
       properties:
-        from_ms: {type: integer, description: The start of the current period}
-        until_ms: {type: integer, description: 'The current time, which is in the last step of that period'}
-        known_ms: {type: integer, description: When this node's records begin}
-        period_ms: {type: integer}
-        step_ms: {type: integer}
-        tasks_max: {type: integer, description: The number of tasks that can have their own row}
+        from_ms: {type: integer, format: int64, description: The start of the current period}
+        until_ms: {type: integer, format: int64, description: 'The current time, which is in the last step of that period'}
+        known_ms: {type: integer, format: int64, description: When this node's records begin}
+        period_ms: {type: integer, format: int64}
+        step_ms: {type: integer, format: int64}
+        tasks_max: {type: integer, format: int64, description: The number of tasks that can have their own row}
         complete: {type: boolean, description: False if runs were left out because the node could not record their queue}
         tasks:
           type: array
@@ -3537,8 +3544,8 @@ components:
               worker: {type: string, description: 'The task name, or empty for the sum of the tasks beyond `tasks_max`'}
               current: {$ref: '#/components/schemas/Runs'}
               previous: {$ref: '#/components/schemas/Runs'}
-              usual_ms: {type: integer, description: 'The median run time of the last day, or 0 without runs'}
-              slow_ms: {type: [integer, 'null'], description: 'The median of the latest runs if the task has become slow, or null'}
+              usual_ms: {type: integer, format: int64, description: 'The median run time of the last day, or 0 without runs'}
+              slow_ms: {type: [integer, 'null'], format: int64, description: 'The median of the latest runs if the task has become slow, or null'}
         steps:
           type: array
           description: With `worker`, each step of the previous and the current period, oldest first
@@ -3550,7 +3557,7 @@ components:
                  waited_p50_ms, waited_p99_ms, took_p50_ms, took_p99_ms, recent_ms, waiting_longest, queues, workers]
       properties:
         from_ms: {$ref: '#/components/schemas/Time', description: The start time of the first step}
-        step_ms: {type: integer}
+        step_ms: {type: integer, format: int64}
         enqueued: {$ref: '#/components/schemas/Figures'}
         started: {$ref: '#/components/schemas/Figures',
           description: The number of started attempts. `completed` and `failed` also count attempts}
@@ -3567,7 +3574,7 @@ components:
         waited_p99_ms: {$ref: '#/components/schemas/Quantiles'}
         took_p50_ms: {$ref: '#/components/schemas/Quantiles', description: The median duration of finished attempts}
         took_p99_ms: {$ref: '#/components/schemas/Quantiles'}
-        recent_ms: {type: integer}
+        recent_ms: {type: integer, format: int64}
         waiting_longest:
           type: array
           items:
@@ -3577,7 +3584,7 @@ components:
             properties:
               queue: {$ref: '#/components/schemas/QueueName'}
               since_at_ms: {$ref: '#/components/schemas/Time'}
-              available: {type: integer}
+              available: {type: integer, format: int64}
         queues:
           type: array
           items:
@@ -3598,12 +3605,12 @@ components:
       description: The figures are bytes for `state_max`, `payload_max` and `disk`, and records otherwise
       required: [max, used, needed, kinds]
       properties:
-        max: {type: [integer, 'null'], description: Null if the cluster has no such limit}
-        used: {type: integer}
-        needed: {type: integer, description: The part of `used` that eviction cannot free without giving up pinned jobs}
+        max: {type: [integer, 'null'], format: int64, description: Null if the cluster has no such limit}
+        used: {type: integer, format: int64}
+        needed: {type: integer, format: int64, description: The part of `used` that eviction cannot free without giving up pinned jobs}
         kinds:
           type: object
-          additionalProperties: {type: integer}
+          additionalProperties: {type: integer, format: int64}
           description: The usage by kind of record. docs/runbooks/limits.md lists the kinds
     Usage:
       type: object
@@ -3614,14 +3621,14 @@ components:
           type: object
           required: [state_max, payload_max, jobs, batches, queues, disk]
           additionalProperties: {$ref: '#/components/schemas/LimitUsage'}
-        evicted_jobs: {type: [integer, 'null'],
+        evicted_jobs: {type: [integer, 'null'], format: int64,
           description: 'Jobs evicted since the cluster reached feature level 6. Below that level, the three counters are null'}
-        evicted_pinned_jobs: {type: [integer, 'null'], description: Evicted jobs whose result or timed unique key was still needed}
-        evicted_batches: {type: [integer, 'null']}
-        history_since_ms: {type: [integer, 'null'],
+        evicted_pinned_jobs: {type: [integer, 'null'], format: int64, description: Evicted jobs whose result or timed unique key was still needed}
+        evicted_batches: {type: [integer, 'null'], format: int64}
+        history_since_ms: {type: [integer, 'null'], format: int64,
           description: No job that finished after this time has been evicted. Null if no eviction has been counted}
-        open_batches: {type: integer}
-        oldest_open_batch_ms: {type: [integer, 'null'], description: When the oldest open batch was opened}
+        open_batches: {type: integer, format: int64}
+        oldest_open_batch_ms: {type: [integer, 'null'], format: int64, description: When the oldest open batch was opened}
     Cluster:
       type: object
       additionalProperties: false
@@ -3629,19 +3636,19 @@ components:
                  state_bytes, level, level_known, nodes, groups]
       properties:
         counts: {$ref: '#/components/schemas/Counts'}
-        queues: {type: integer}
-        sessions: {type: integer}
-        tombstones: {type: integer, description: The number of removed jobs whose ids the cluster still remembers}
-        enqueued: {type: integer,
+        queues: {type: integer, format: int64}
+        sessions: {type: integer, format: int64}
+        tombstones: {type: integer, format: int64, description: The number of removed jobs whose ids the cluster still remembers}
+        enqueued: {type: integer, format: int64,
           description: The number of jobs enqueued since the cluster was created. The three `_total` counters cover the same period}
-        completed_total: {type: integer}
-        failed_total: {type: integer}
-        expired_total: {type: integer, description: The number of leases that have expired}
-        applied_index: {type: integer, description: The index of the last log entry that these counts include}
+        completed_total: {type: integer, format: int64}
+        failed_total: {type: integer, format: int64}
+        expired_total: {type: integer, format: int64, description: The number of leases that have expired}
+        applied_index: {type: integer, format: int64, description: The index of the last log entry that these counts include}
         wall_ms: {$ref: '#/components/schemas/Time', description: The cluster's current time}
-        state_bytes: {type: integer}
-        level: {type: integer, description: The feature level}
-        level_known: {type: integer, description: The highest feature level that this node supports}
+        state_bytes: {type: integer, format: int64}
+        level: {type: integer, format: int32, description: The feature level}
+        level_known: {type: integer, format: int32, description: The highest feature level that this node supports}
         nodes:
           type: array
           items:
@@ -3650,7 +3657,7 @@ components:
             required: [id, role, leader, self, connected, state, term, last_index, applied_index, lag_ms, peer_address, client_address,
                        vitals]
             properties:
-              id: {type: integer}
+              id: {type: integer, format: int64}
               role: {type: string, enum: [joining, voter, standby]}
               leader: {type: boolean}
               self: {type: boolean, description: Whether this node served the request}
@@ -3659,15 +3666,16 @@ components:
                 description: 'For the node that served the request: `new`, `follower`, `candidate`, `leader`, `removed`, `left behind`
                 (fenced off by a forced recovery), or `diverged` (fenced off because its data differs from the majority''s).
                 For other nodes: `leader`, `emptied`, or an empty string'}
-              term: {type: integer}
-              last_index: {type: integer}
-              applied_index: {type: integer}
+              term: {type: integer, format: int64}
+              last_index: {type: integer, format: int64}
+              applied_index: {type: integer, format: int64}
               lag_ms:
                 description: |
                   The replication lag: the age of the oldest log entry that the node is missing, accurate to one second. The leader
                   reported the value within the last 5 seconds. 0 means that the node is up to date, and `null` means that the lag
                   is unknown
                 type: [integer, 'null']
+                format: int64
               peer_address: {type: string}
               client_address: {type: string}
               vitals:
@@ -3679,16 +3687,17 @@ components:
                 required: [age_ms, version, start_at_ms, applied_index, disk_free_bytes, disk_bytes, memory_bytes, state_bytes,
                            cpu_percent, log_write_p99_us]
                 properties:
-                  age_ms: {type: integer, description: The age of these statistics}
+                  age_ms: {type: integer, format: int64, description: The age of these statistics}
                   version: {type: string}
                   start_at_ms: {$ref: '#/components/schemas/Time', description: When the node's process started}
-                  applied_index: {type: integer}
-                  disk_free_bytes: {type: integer, description: Free space on the disk that holds the data directory}
-                  disk_bytes: {type: integer}
-                  memory_bytes: {type: integer, description: Memory used by the process}
-                  state_bytes: {type: integer, description: 'Memory used by the replicated state, including all jobs but not their arguments on disk'}
-                  cpu_percent: {type: integer, description: 'CPU usage over 5 seconds, as a percentage of one core'}
-                  log_write_p99_us: {type: integer,
+                  applied_index: {type: integer, format: int64}
+                  disk_free_bytes: {type: integer, format: int64, description: Free space on the disk that holds the data directory}
+                  disk_bytes: {type: integer, format: int64}
+                  memory_bytes: {type: integer, format: int64, description: Memory used by the process}
+                  state_bytes: {type: integer, format: int64,
+                    description: 'Memory used by the replicated state, including all jobs but not their arguments on disk'}
+                  cpu_percent: {type: integer, format: int32, description: 'CPU usage over 5 seconds, as a percentage of one core'}
+                  log_write_p99_us: {type: integer, format: int64,
                     description: 'The approximate 99th percentile of log write latency, in microseconds. 0 if there were no writes'}
         groups:
           description: The replication groups. There is currently exactly one
@@ -3697,7 +3706,7 @@ components:
             type: object
             additionalProperties: false
             required: [leader]
-            properties: {leader: {type: [integer, 'null'], description: 'The leader''s node id, or `null` if there is no leader'}}
+            properties: {leader: {type: [integer, 'null'], format: int64, description: 'The leader''s node id, or `null` if there is no leader'}}
     Changed:
       type: object
       additionalProperties: false
@@ -3813,10 +3822,10 @@ components:
             # 500: a bug in the node
             - urn:kathikon:internal
         title: {type: string}
-        status: {type: integer}
+        status: {type: integer, format: int32}
         detail: {type: string}
         field: {type: string, description: The invalid key or query parameter}
-        line: {type: integer, description: 'The line number in the request, starting at 1'}
+        line: {type: integer, format: int64, description: 'The line number in the request, starting at 1'}
         id: {$ref: '#/components/schemas/Id', description: The id of the job}
         holder: {$ref: '#/components/schemas/Id', description: The job that holds the unique key}
         done: {type: string, enum: ['no', maybe], description: 'Whether the request took effect. If the value is `maybe`, retry the request to find out'}

@@ -45,6 +45,9 @@ class DocumentTest(ApiTest):
                                 f"{path}: generators require a field that has a default; state it in the description")
             if "enum" in node:
                 self.assertIn("type", node, f"{path}: generators need the type of an enum")
+            if node.get("type") in ("integer", ["integer", "null"]) and node.get("maximum", 2**63) >= 2**31:
+                is_wide = "maximum" in node or str(path[-1]).endswith(("_ms", "_bytes", "_index", "_total"))
+                self.assertIn(node.get("format"), ["int64"] if is_wide else ["int32", "int64"], f"{path}: generators assume 32 bits")
 
     def test_it_has_each_route_with_its_arguments_and_no_other(self):
         served = {(route["method"], route["path"]): set(route["arguments"].split())
