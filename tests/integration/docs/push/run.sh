@@ -150,6 +150,8 @@ check_failover() { # LANGUAGE
 cd "$scratch" && cp "$root"/tests/integration/docs/push/*.mjs . || exit 1
 install_tools
 blocks "$root/docs/guides/push.md" .
+sed -i '/^.result = /i echo "A handler may print.";' endpoint.php
+expect_text endpoint.php 'may print'
 old=whsec_$(noise 32 1) new=whsec_$(noise 32 2)
 (umask 077 && printf '%s\n' "$old" "$new" >both)
 use_node single
