@@ -13,17 +13,14 @@
 
 #define SNOOZE_MS_DEFAULT 10000u
 #define REST_MS           1000u
-
-struct slot {
-    atomic_bool is_taken;
-    struct push_http http;
-};
+#define THROTTLE_LOG_MS   60000u
 
 struct push {
     struct push_endpoint endpoint;
     struct push_monitor monitor;
     bool is_started;
-    struct slot slots[WORKER_CONCURRENCY_MAX];
+    struct push_pool pool;
+    _Atomic uint64_t throttle_log_due_ms;
 };
 
 struct delivery {
@@ -50,30 +47,24 @@ static bool has_time(void *data)
     return os_now_ms() <= delivery->deadline_ms && holds_job(data);
 }
 
-/* Returns the first free slot, so that a light load keeps few connections in use. */
-static struct slot *take_slot(struct push *push)
-{
-    size_t i = 0;
-    while (atomic_exchange(&push->slots[i].is_taken, true)) {
-        i = (i + 1) % WORKER_CONCURRENCY_MAX;
-    }
-    return &push->slots[i];
-}
-
 static void send_job(struct delivery *delivery)
 {
     struct push_request request;
-    struct slot *slot = take_slot(delivery->push);
+    struct push_http *http = push_pool_take(&delivery->push->pool);
     uint32_t limit_ms = delivery->push->endpoint.options.time_limit_ms;
+    /* A reused connection may have caused the earlier failure. */
+    if (push_monitor_was_excused(&delivery->push->monitor, &delivery->task->job->id)) {
+        push_http_close(http);
+    }
     push_request_init_job(&request, delivery->task->job, os_wall_ms() + limit_ms);
     delivery->deadline_ms = os_now_ms() + limit_ms;
-    push_http_post(&slot->http, &request, has_time, delivery, &delivery->response);
+    push_http_post(http, &request, has_time, delivery, &delivery->response);
     push_request_release(&request);
     delivery->outcome = push_response_outcome(&delivery->response);
-    if (delivery->outcome != PUSH_COMPLETE) push_http_summarize(&slot->http, &delivery->response);
+    if (delivery->outcome != PUSH_COMPLETE) push_http_summarize(http, &delivery->response);
     /* An idle connection could occupy the server thread that has to answer the ping. */
-    if (delivery->outcome >= PUSH_UNAVAILABLE) push_http_close(&slot->http);
-    atomic_store(&slot->is_taken, false);
+    if (delivery->outcome >= PUSH_UNAVAILABLE) push_http_close(http);
+    push_pool_put(&delivery->push->pool, http);
 }
 
 /* ---- Outcomes ---- */
@@ -89,7 +80,8 @@ static void log_job(const struct delivery *delivery, const char *what, const cha
 static uint64_t overlap_ms(const struct delivery *delivery)
 {
     uint64_t now_ms = os_now_ms();
-    bool may_run = delivery->outcome == PUSH_TIMEOUT && now_ms <= delivery->deadline_ms;
+    bool may_run =
+        push_response_may_still_run(&delivery->response) && now_ms <= delivery->deadline_ms;
     return may_run ? delivery->deadline_ms - now_ms + 1 : 0;
 }
 
@@ -98,11 +90,14 @@ static void complete(const struct delivery *delivery)
     const struct buffer *body = &delivery->response.body;
     struct slice json;
     struct error err;
+    if (body->size == 0 && !body->failed) return;
     if (body->failed) {
         log_job(delivery, "completed without a result", "the body exceeds the limit of 64 KiB");
-    } else if (body->size > 0 &&
-               json_check(buffer_slice(body), JSON_DEPTH_MAX, &json, &err) == KTH_OK &&
-               kth_task_result(delivery->task, json.data, json.size) != KTH_OK) {
+    } else if (json_check(buffer_slice(body), JSON_DEPTH_MAX, &json, &err) != KTH_OK) {
+        if (delivery->response.claims_json) {
+            log_job(delivery, "completed without a result", "the body is not valid JSON");
+        }
+    } else if (kth_task_result(delivery->task, json.data, json.size) != KTH_OK) {
         log_job(delivery, "completed without a result", "out of memory");
     }
 }
@@ -136,9 +131,10 @@ static void fail(const struct delivery *delivery)
     log_job(delivery, what, delivery->response.summary);
 }
 
-static void requeue(const struct delivery *delivery, const char *why)
+static void requeue(const struct delivery *delivery, uint64_t delay_ms_min, const char *why)
 {
     uint64_t delay_ms = overlap_ms(delivery);
+    if (delay_ms < delay_ms_min) delay_ms = delay_ms_min;
     if (delay_ms > 0) {
         kth_task_snooze(delivery->task, delay_ms);
     } else {
@@ -147,14 +143,27 @@ static void requeue(const struct delivery *delivery, const char *why)
     log_job(delivery, "requeued without counting an attempt", why);
 }
 
+static void log_throttling(const struct delivery *delivery, uint64_t now_ms)
+{
+    _Atomic uint64_t *due = &delivery->push->throttle_log_due_ms;
+    uint64_t due_ms = atomic_load(due);
+    if (now_ms >= due_ms &&
+        atomic_compare_exchange_strong(due, &due_ms, now_ms + THROTTLE_LOG_MS)) {
+        log_job(delivery, "throttled (logged once a minute)", delivery->response.summary);
+    }
+}
+
 /* Snoozes the job. The job spends the start of the delay in its slot, so that the worker does not
  * run through the whole queue while the endpoint is overloaded. */
 static void throttle(struct delivery *delivery)
 {
-    uint32_t delay_ms = delivery->response.retry_after_ms;
+    uint64_t delay_ms = delivery->response.retry_after_ms;
+    uint64_t delay_ms_min = overlap_ms(delivery);
     uint64_t begun_ms = os_now_ms();
     uint64_t rested_ms = 0;
     if (delay_ms == 0) delay_ms = SNOOZE_MS_DEFAULT;
+    if (delay_ms < delay_ms_min) delay_ms = delay_ms_min;
+    log_throttling(delivery, begun_ms);
     while (rested_ms < REST_MS && holds_job(delivery)) {
         (void)usleep(PUSH_POLL_MS * 1000);
         rested_ms = os_now_ms() - begun_ms;
@@ -167,17 +176,16 @@ static void settle_failure(struct delivery *delivery)
 {
     struct push_monitor *monitor = &delivery->push->monitor;
     bool is_up = holds_job(delivery) && push_monitor_is_up(monitor, holds_job, delivery);
-    bool is_unavailable = delivery->outcome == PUSH_UNAVAILABLE;
+    uint32_t delay_ms;
     bool may_be_outage = !is_up || delivery->outcome == PUSH_BACKEND_LOST;
     if (kth_task_lost(delivery->task)) {
         log_job(delivery, "the lease was lost", "another worker may run the job again");
     } else if (!holds_job(delivery)) {
-        requeue(delivery, "the grace period is over");
-    } else if (is_unavailable && is_up) {
+        requeue(delivery, 0, "the grace period is over");
+    } else if (delivery->outcome == PUSH_UNAVAILABLE && is_up) {
         throttle(delivery);
-    } else if (is_unavailable ||
-               (may_be_outage && push_monitor_excuse(monitor, &delivery->task->job->id))) {
-        requeue(delivery, delivery->response.summary);
+    } else if (may_be_outage && push_monitor_excuse(monitor, &delivery->task->job->id, &delay_ms)) {
+        requeue(delivery, delay_ms, delivery->response.summary);
     } else {
         fail(delivery);
     }
@@ -214,10 +222,8 @@ struct push *push_new(const struct push_options *options, struct error *err)
         (void)error_set(err, KTH_ERR_NOMEM, "out of memory");
         return NULL;
     }
-    for (size_t i = 0; i < WORKER_CONCURRENCY_MAX; i++) {
-        push->slots[i].http.endpoint = &push->endpoint;
-    }
-    push_monitor_init(&push->monitor, &push->endpoint);
+    push_pool_init(&push->pool, &push->endpoint);
+    push_monitor_init(&push->monitor, &push->endpoint, &push->pool);
     if (push_endpoint_init(&push->endpoint, options, err) == KTH_OK) return push;
     push_free(push);
     return NULL;
@@ -244,9 +250,7 @@ void push_stop(struct push *push)
 void push_free(struct push *push)
 {
     if (push == NULL) return;
-    for (size_t i = 0; i < WORKER_CONCURRENCY_MAX; i++) {
-        push_http_close(&push->slots[i].http);
-    }
+    push_pool_release(&push->pool);
     push_monitor_release(&push->monitor);
     push_endpoint_release(&push->endpoint);
     free(push);

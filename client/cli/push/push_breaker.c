@@ -5,6 +5,9 @@
 #define PAUSE_MS_MIN       1000u
 #define PAUSE_MS_MAX       5000u
 #define RETRY_AFTER_MS_MAX 60000u
+#define GROWTH_MS          1000u
+#define EXCUSES_MAX        5u
+#define EXCUSE_MS_FIRST    1000u
 
 static void trip(struct push_breaker *breaker)
 {
@@ -22,7 +25,7 @@ void push_breaker_delivered(struct push_breaker *breaker, const struct push_resp
                             uint64_t now_ms)
 {
     breaker->deliveries--;
-    breaker->delivered_at_ms = now_ms;
+    if (response->ending == PUSH_ANSWERED) breaker->answered_at_ms = now_ms;
     if (breaker->slots == 0) return;
     if (response->ending == PUSH_UNSENT) {
         trip(breaker);
@@ -30,6 +33,13 @@ void push_breaker_delivered(struct push_breaker *breaker, const struct push_resp
     } else if (response->ending == PUSH_ANSWERED && breaker->slots < breaker->slots_max) {
         breaker->slots++;
     }
+}
+
+void push_breaker_tick(struct push_breaker *breaker, uint64_t now_ms)
+{
+    if (breaker->slots == 0 || now_ms < breaker->growth_due_ms) return;
+    breaker->slots = MIN(breaker->slots + 1, breaker->slots_max);
+    breaker->growth_due_ms = now_ms + GROWTH_MS;
 }
 
 uint64_t push_breaker_want_ping(struct push_breaker *breaker)
@@ -49,7 +59,7 @@ bool push_breaker_begin_ping(struct push_breaker *breaker, uint64_t now_ms)
 
 bool push_breaker_ping_expired(const struct push_breaker *breaker, uint64_t now_ms)
 {
-    uint64_t since_ms = MAX(breaker->ping_begun_at_ms, breaker->delivered_at_ms);
+    uint64_t since_ms = MAX(breaker->ping_begun_at_ms, breaker->answered_at_ms);
     return breaker->deliveries == 0 && now_ms >= since_ms + PUSH_PING_MS;
 }
 
@@ -60,22 +70,36 @@ void push_breaker_end_ping(struct push_breaker *breaker, const struct push_respo
         if (breaker->slots == 0) breaker->slots = breaker->failures == 0 ? breaker->slots_max : 1;
         breaker->ping_passed = breaker->ping_begun;
         breaker->pause_ms = 0;
+        breaker->growth_due_ms = now_ms + GROWTH_MS;
         return;
     }
-    bool is_busy = response->status == 429 || (response->ending == PUSH_ABANDONED &&
-                                               !push_breaker_ping_expired(breaker, now_ms));
-    if (!is_busy) trip(breaker);
+    bool is_queued = response->ending == PUSH_ABANDONED &&
+                     breaker->answered_at_ms > breaker->ping_begun_at_ms &&
+                     !push_breaker_ping_expired(breaker, now_ms);
+    if (response->status != 429 && !is_queued) trip(breaker);
     back_off(breaker, now_ms, random);
     if (response->retry_after_ms > 0) {
         breaker->ping_due_ms = now_ms + MIN(response->retry_after_ms, RETRY_AFTER_MS_MAX);
     }
 }
 
-bool push_breaker_excuse(struct push_breaker *breaker, const struct kth_id *id)
+struct push_excused_job *push_breaker_find_excused(struct push_breaker *breaker,
+                                                   const struct kth_id *id)
 {
-    for (size_t i = 0; i < MIN(breaker->excuse_count, PUSH_EXCUSES_MAX); i++) {
-        if (kth_id_equal(&breaker->excused[i], id)) return false;
+    for (size_t i = 0; i < MIN(breaker->excused_count, PUSH_EXCUSED_JOBS_MAX); i++) {
+        if (kth_id_equal(&breaker->excused[i].id, id)) return &breaker->excused[i];
     }
-    breaker->excused[breaker->excuse_count++ % PUSH_EXCUSES_MAX] = *id;
-    return true;
+    return NULL;
+}
+
+uint32_t push_breaker_excuse(struct push_breaker *breaker, const struct kth_id *id, uint32_t random)
+{
+    struct push_excused_job *job = push_breaker_find_excused(breaker, id);
+    if (job == NULL) {
+        job = &breaker->excused[breaker->excused_count++ % PUSH_EXCUSED_JOBS_MAX];
+        *job = (struct push_excused_job){.id = *id};
+    }
+    if (job->excuses == EXCUSES_MAX) return 0;
+    uint32_t mean_ms = EXCUSE_MS_FIRST << job->excuses++;
+    return mean_ms / 2 + random % mean_ms;
 }

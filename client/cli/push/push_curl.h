@@ -22,6 +22,9 @@
     X(multi_perform)           \
     X(multi_poll)              \
     X(multi_remove_handle)     \
+    X(share_cleanup)           \
+    X(share_init)              \
+    X(share_setopt)            \
     X(slist_append)            \
     X(slist_free_all)          \
     X(url)                     \

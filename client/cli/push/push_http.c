@@ -8,7 +8,7 @@
 #include "rpc/client/os.h"
 
 #define CONNECT_MS  10000L
-#define IDLE_MS_MAX 1000u /* The server might close an older connection just as a job is sent. */
+#define BODY_MAX    (16u << 20)
 #define HEADERS_MAX 65536u
 #define EXCERPT_MAX 240u
 
@@ -30,9 +30,12 @@ static size_t on_header(char *line, size_t unit, size_t count, void *data)
 
 static size_t on_body(char *bytes, size_t unit, size_t count, void *data)
 {
-    struct buffer *body = &((struct push_http *)data)->response->body;
-    buffer_put(body, bytes, unit * count);
-    return body->failed ? 0 : unit * count;
+    struct push_http *http = data;
+    size_t size = unit * count;
+    http->body_bytes += size;
+    /* Keep reading when the buffer is full, because only a finished response proves success. */
+    buffer_put(&http->response->body, bytes, size);
+    return http->body_bytes > BODY_MAX ? 0 : size;
 }
 
 #ifdef CURL_PREREQFUNC_OK /* Since libcurl 7.80. */
@@ -51,8 +54,15 @@ static int on_send(void *data, char *remote, char *local, int remote_port, int l
 void push_http_close(struct push_http *http)
 {
     if (http->easy != NULL) http->endpoint->curl->easy_cleanup(http->easy);
-    if (http->multi != NULL) (void)http->endpoint->curl->multi_cleanup(http->multi);
+    if (http->share != NULL) (void)http->endpoint->curl->share_cleanup(http->share);
     http->easy = NULL;
+    http->share = NULL;
+}
+
+void push_http_release(struct push_http *http)
+{
+    push_http_close(http);
+    if (http->multi != NULL) (void)http->endpoint->curl->multi_cleanup(http->multi);
     http->multi = NULL;
 }
 
@@ -61,9 +71,15 @@ void push_http_close(struct push_http *http)
 static bool open_handles(struct push_http *http)
 {
     const struct push_options *options = &http->endpoint->options;
-    http->multi = http->endpoint->curl->multi_init();
-    http->easy = http->endpoint->curl->easy_init();
-    if (http->multi == NULL || http->easy == NULL) return false;
+    const struct push_curl *curl = http->endpoint->curl;
+    if (http->multi == NULL) http->multi = curl->multi_init();
+    http->share = curl->share_init();
+    http->easy = curl->easy_init();
+    if (http->multi == NULL || http->share == NULL || http->easy == NULL ||
+        curl->share_setopt(http->share, CURLSHOPT_SHARE, CURL_LOCK_DATA_CONNECT) != CURLSHE_OK ||
+        !SET(http, SHARE, http->share)) {
+        return false;
+    }
 #ifdef CURL_PREREQFUNC_OK
     http->counts_sends = SET(http, PREREQDATA, http) && SET(http, PREREQFUNCTION, on_send);
 #endif
@@ -142,20 +158,33 @@ static long info(const struct push_http *http, CURLINFO name)
     return value;
 }
 
+static const char *info_text(const struct push_http *http, CURLINFO name)
+{
+    const char *text = NULL;
+    (void)http->endpoint->curl->easy_getinfo(http->easy, name, &text);
+    return text == NULL ? "" : text;
+}
+
 static void record_ending(const struct push_http *http, CURLcode code,
                           struct push_response *response)
 {
+    unsigned status = (unsigned)info(http, CURLINFO_RESPONSE_CODE);
+    /* libcurl can report success if the connection closes within the headers. */
+    if (code == CURLE_OK && (!response->has_all_headers || status < 200)) code = CURLE_PARTIAL_FILE;
     response->curl_code = (int)code;
-    if (code == CURLE_OK || response->body.failed) {
+    if (code == CURLE_OK) {
         response->ending = PUSH_ANSWERED;
-        response->status = (unsigned)info(http, CURLINFO_RESPONSE_CODE);
+        response->status = status;
+        response->claims_json = strcasestr(info_text(http, CURLINFO_CONTENT_TYPE), "json") != NULL;
         return;
     }
     /* Half a response proves nothing, because a handler can crash after it has sent its headers. */
     response->discards = false;
     response->retry_after_ms = 0;
     bool is_sent = http->counts_sends ? http->sends > 0 : info(http, CURLINFO_REQUEST_SIZE) > 0;
-    if (is_sent) response->ending = code == CURLE_AGAIN ? PUSH_ABANDONED : PUSH_BROKEN;
+    bool gave_up =
+        code == CURLE_AGAIN || http->header_bytes > HEADERS_MAX || http->body_bytes > BODY_MAX;
+    if (is_sent) response->ending = gave_up ? PUSH_ABANDONED : PUSH_BROKEN;
 }
 
 void push_http_post(struct push_http *http, const struct push_request *request,
@@ -163,14 +192,15 @@ void push_http_post(struct push_http *http, const struct push_request *request,
 {
     const struct push_curl *curl = http->endpoint->curl;
     struct curl_slist *headers = request->body.failed ? NULL : headers_new(http->endpoint, request);
+    uint64_t begun_ms = os_now_ms();
     *response = (struct push_response){.ending = PUSH_UNSENT, .curl_code = CURLE_FAILED_INIT};
     buffer_init(&response->body, (size_t)KTH_RESULT_MAX);
     http->response = response;
     http->sends = 0;
     http->header_bytes = 0;
+    http->body_bytes = 0;
     http->error[0] = '\0';
-    if (os_now_ms() - http->used_at_ms > IDLE_MS_MAX) push_http_close(http);
-    if (headers != NULL && (http->multi != NULL || open_handles(http)) &&
+    if (headers != NULL && (http->easy != NULL || open_handles(http)) &&
         SET(http, HTTPHEADER, headers) && SET(http, POSTFIELDSIZE, (long)request->body.size) &&
         SET(http, POSTFIELDS, request->body.data) &&
         curl->multi_add_handle(http->multi, http->easy) == CURLM_OK) {
@@ -178,21 +208,48 @@ void push_http_post(struct push_http *http, const struct push_request *request,
         (void)curl->multi_remove_handle(http->multi, http->easy);
     }
     if (response->ending != PUSH_ANSWERED) push_http_close(http);
+    if (response->ending == PUSH_UNSENT) push_http_release(http); /* The CAs may have changed. */
     curl->slist_free_all(headers);
     http->used_at_ms = os_now_ms();
+    response->took_ms = http->used_at_ms - begun_ms;
 }
 
 static const char *error_of(const struct push_http *http, CURLcode code)
 {
     if (code == CURLE_AGAIN) return "the request timed out";
     if (http->header_bytes > HEADERS_MAX) return "the headers exceed the limit of 64 KiB";
-    if (http->sends > 1) return "the endpoint closed the connection";
+    if (http->body_bytes > BODY_MAX) return "the body exceeds the limit of 16 MiB";
+    if (http->sends > 1 || code == CURLE_PARTIAL_FILE) return "the endpoint closed the connection";
     return http->error[0] != '\0' ? http->error : http->endpoint->curl->easy_strerror(code);
+}
+
+/* Replaces the @body of a redirect with its target, without the parts that may hold credentials. */
+static void describe_redirect(const struct push_http *http, struct buffer *body)
+{
+    static const char label[] = "redirect to ";
+    static const CURLUPart hidden[] = {CURLUPART_USER, CURLUPART_PASSWORD, CURLUPART_QUERY,
+                                       CURLUPART_FRAGMENT};
+    const struct push_curl *curl = http->endpoint->curl;
+    char *target = NULL;
+    CURLU *url = curl->url();
+    CURLUcode code = curl->url_set(url, CURLUPART_URL, info_text(http, CURLINFO_REDIRECT_URL), 0);
+    for (size_t i = 0; code == CURLUE_OK && i < sizeof hidden / sizeof *hidden; i++) {
+        code = curl->url_set(url, hidden[i], NULL, 0);
+    }
+    if (code == CURLUE_OK && curl->url_get(url, CURLUPART_URL, &target, 0) == CURLUE_OK) {
+        buffer_release(body);
+        buffer_init(body, HEADERS_MAX);
+        buffer_put(body, label, strlen(label));
+        buffer_put(body, target, strlen(target));
+    }
+    curl->free(target);
+    curl->url_cleanup(url);
 }
 
 void push_http_summarize(struct push_http *http, struct push_response *response)
 {
     char text[EXCERPT_MAX + 4];
+    if (response->status / 100 == 3) describe_redirect(http, &response->body);
     if (response->ending == PUSH_ANSWERED) {
         const struct kth_bytes body = {response->body.data, response->body.size};
         push_credentials_mask(&http->endpoint->credentials, &response->body);

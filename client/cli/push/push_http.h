@@ -10,7 +10,8 @@
 /* Set `endpoint`, and zero the other fields. */
 struct push_http {
     struct push_endpoint *endpoint;
-    CURLM *multi; /* Owns the socket. NULL while the connection is closed. */
+    CURLM *multi;  /* Caches the parsed CA bundle, and so outlives the connection. */
+    CURLSH *share; /* Owns the socket. NULL while the connection is closed. */
     CURL *easy;
     bool counts_sends; /* libcurl calls back before it sends a request. */
     uint64_t used_at_ms;
@@ -18,6 +19,7 @@ struct push_http {
     struct push_response *response;
     unsigned sends;
     size_t header_bytes;
+    size_t body_bytes;
     char error[CURL_ERROR_SIZE];
 };
 
@@ -32,5 +34,8 @@ void push_http_summarize(struct push_http *http, struct push_response *response)
 
 /* Closes the connection if it is open. */
 void push_http_close(struct push_http *http);
+
+/* Closes the connection and frees the caches. @http remains usable. */
+void push_http_release(struct push_http *http);
 
 #endif

@@ -45,6 +45,7 @@ static bool ping_has_time(void *data)
 {
     struct push_monitor *monitor = data;
     uint64_t now_ms = os_now_ms();
+    push_pool_close_idle(monitor->pool);
     (void)pthread_mutex_lock(&monitor->lock);
     bool has_time = !monitor->is_stopping &&
                     !push_breaker_ping_expired(&monitor->breaker, now_ms) &&
@@ -73,6 +74,9 @@ static void *run(void *data)
         struct push_response response;
         uint32_t random;
         if (!push_breaker_begin_ping(&monitor->breaker, os_now_ms())) {
+            push_pool_close_idle(monitor->pool);
+            push_breaker_tick(&monitor->breaker, os_now_ms());
+            apply_slots(monitor);
             wait_for_change(monitor);
             continue;
         }
@@ -96,14 +100,17 @@ static void *run(void *data)
 
 void push_monitor_release(struct push_monitor *monitor)
 {
+    push_http_release(&monitor->http);
     (void)pthread_cond_destroy(&monitor->changed);
     (void)pthread_mutex_destroy(&monitor->lock);
 }
 
-void push_monitor_init(struct push_monitor *monitor, struct push_endpoint *endpoint)
+void push_monitor_init(struct push_monitor *monitor, struct push_endpoint *endpoint,
+                       struct push_pool *pool)
 {
     pthread_condattr_t monotonic;
     monitor->http.endpoint = endpoint;
+    monitor->pool = pool;
     (void)pthread_mutex_init(&monitor->lock, NULL);
     (void)pthread_condattr_init(&monotonic);
     (void)pthread_condattr_setclock(&monotonic, CLOCK_MONOTONIC);
@@ -166,10 +173,21 @@ bool push_monitor_is_up(struct push_monitor *monitor, bool (*keep_waiting)(void 
     return is_up;
 }
 
-bool push_monitor_excuse(struct push_monitor *monitor, const struct kth_id *id)
+bool push_monitor_excuse(struct push_monitor *monitor, const struct kth_id *id,
+                         uint32_t *delay_ms_out)
+{
+    uint32_t random;
+    os_random_fill(&random, sizeof random);
+    (void)pthread_mutex_lock(&monitor->lock);
+    *delay_ms_out = push_breaker_excuse(&monitor->breaker, id, random);
+    (void)pthread_mutex_unlock(&monitor->lock);
+    return *delay_ms_out > 0;
+}
+
+bool push_monitor_was_excused(struct push_monitor *monitor, const struct kth_id *id)
 {
     (void)pthread_mutex_lock(&monitor->lock);
-    bool is_excused = push_breaker_excuse(&monitor->breaker, id);
+    bool is_excused = push_breaker_find_excused(&monitor->breaker, id) != NULL;
     (void)pthread_mutex_unlock(&monitor->lock);
     return is_excused;
 }

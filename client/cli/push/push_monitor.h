@@ -4,10 +4,11 @@
 #define KTH_CLIENT_CLI_PUSH_PUSH_MONITOR_H
 
 #include "client/cli/push/push_breaker.h"
-#include "client/cli/push/push_http.h"
+#include "client/cli/push/push_pool.h"
 
 struct push_monitor {
-    struct push_http http; /* Only the monitor's thread uses this connection. */
+    struct push_http http;  /* Only the monitor's thread uses this connection. */
+    struct push_pool *pool; /* The thread also closes idle connections. */
     pthread_t thread;
     pthread_mutex_t lock; /* Protects the fields below. Take it before the worker's lock. */
     pthread_cond_t changed;
@@ -18,7 +19,8 @@ struct push_monitor {
 };
 
 /* Initializes a zeroed @monitor. */
-void push_monitor_init(struct push_monitor *monitor, struct push_endpoint *endpoint);
+void push_monitor_init(struct push_monitor *monitor, struct push_endpoint *endpoint,
+                       struct push_pool *pool);
 void push_monitor_release(struct push_monitor *monitor);
 
 /* Starts to ping. The endpoint's worker claims nothing until a ping has succeeded. Returns
@@ -35,7 +37,9 @@ void push_monitor_end(struct push_monitor *monitor, const struct push_response *
  * @keep_waiting returns false, or when a busy endpoint has taken too long. */
 bool push_monitor_is_up(struct push_monitor *monitor, bool (*keep_waiting)(void *data), void *data);
 
-/* Works like push_breaker_excuse(). */
-bool push_monitor_excuse(struct push_monitor *monitor, const struct kth_id *id);
+/* Works like push_breaker_excuse(), and returns false if the job has no excuse left. */
+bool push_monitor_excuse(struct push_monitor *monitor, const struct kth_id *id,
+                         uint32_t *delay_ms_out);
+bool push_monitor_was_excused(struct push_monitor *monitor, const struct kth_id *id);
 
 #endif

@@ -5,8 +5,9 @@
 #include <string.h>
 #include <time.h>
 
-#define RETRY_AFTER_S_MAX 86400
-#define VALUE_SIZE        64u
+#define RETRY_AFTER_S_MAX    86400
+#define VALUE_SIZE           64u
+#define PROXY_TIMEOUT_MS_MIN 10000u
 
 /* Copies the trimmed value of @line. Returns false if the header is not @name, or is too long. */
 static bool value_of(struct slice line, const char *name, char value_out[VALUE_SIZE])
@@ -55,6 +56,9 @@ void push_response_header(struct push_response *response, struct slice line, uin
         /* Any earlier headers belonged to an interim response. */
         response->discards = false;
         response->retry_after_ms = 0;
+        response->has_all_headers = false;
+    } else if (slice_equal(line, slice_text("\r\n")) || slice_equal(line, slice_text("\n"))) {
+        response->has_all_headers = true;
     } else if (value_of(line, "Kathikon-Discard:", value)) {
         response->discards = strcasecmp(value, "true") == 0;
     } else if (value_of(line, "Retry-After:", value)) {
@@ -73,4 +77,12 @@ enum push_outcome push_response_outcome(const struct push_response *response)
     if (status == 502 || status == 503 || response->ending == PUSH_BROKEN) return PUSH_BACKEND_LOST;
     if (status == 504 || status == 524 || response->ending == PUSH_ABANDONED) return PUSH_TIMEOUT;
     return PUSH_FAIL;
+}
+
+bool push_response_may_still_run(const struct push_response *response)
+{
+    enum push_outcome outcome = push_response_outcome(response);
+    /* Some proxies report their own timeout like the crash of a backend. */
+    bool is_ambiguous = outcome == PUSH_BACKEND_LOST || outcome == PUSH_UNAVAILABLE;
+    return outcome == PUSH_TIMEOUT || (is_ambiguous && response->took_ms >= PROXY_TIMEOUT_MS_MIN);
 }

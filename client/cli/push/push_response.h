@@ -8,7 +8,7 @@ enum push_ending {
     PUSH_UNSENT, /* The endpoint cannot have seen the request. */
     PUSH_ANSWERED,
     PUSH_BROKEN,    /* The connection broke, or the response was malformed. */
-    PUSH_ABANDONED, /* The worker stopped waiting. */
+    PUSH_ABANDONED, /* The worker stopped waiting or reading. */
 };
 
 #define PUSH_SUMMARY_SIZE 320u
@@ -19,6 +19,9 @@ struct push_response {
     bool discards;
     uint32_t retry_after_ms; /* 0: there is no valid Retry-After. */
     struct buffer body;      /* Marked as failed if the body was cut off. */
+    bool has_all_headers;
+    bool claims_json;
+    uint64_t took_ms;
     int curl_code;
     char summary[PUSH_SUMMARY_SIZE]; /* Describes a failure in printable text. */
 };
@@ -30,7 +33,7 @@ enum push_outcome {
     PUSH_THROTTLE,
     /* The remaining outcomes apply only if the endpoint then answers a ping. */
     PUSH_UNAVAILABLE,  /* Like PUSH_THROTTLE. */
-    PUSH_BACKEND_LOST, /* The ping may reach another backend, so the job gets its excuse anyway. */
+    PUSH_BACKEND_LOST, /* The ping may reach another backend, so the job is excused anyway. */
     PUSH_TIMEOUT,      /* The handler may still be running. */
     PUSH_FAIL,
 };
@@ -40,5 +43,8 @@ void push_response_header(struct push_response *response, struct slice line, uin
 
 /* Returns the outcome for the job that got @response. */
 enum push_outcome push_response_outcome(const struct push_response *response);
+
+/* Returns true if the handler may have outlived the request that got @response. */
+bool push_response_may_still_run(const struct push_response *response);
 
 #endif

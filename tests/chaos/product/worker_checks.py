@@ -11,6 +11,7 @@ from history import BACKOFF_MS, FAILURES, PUSH_TIME_LIMIT_MS, SESSION_TTL_MS, SL
 
 CRASH_REPORT = "the worker's process ended"
 NO_RESPONSE, TIMEOUT = "no complete response", "the request timed out"  # These are errors of the push worker.
+PUSH_EXCUSES = 5
 CLOCK_ERROR_MS = 250
 STOP_MS = 1000  # A worker asks a handler to stop within this time.
 RECOVERY_MS = 5000  # A worker may need this long to recover from a fault.
@@ -118,13 +119,13 @@ def session_of(history: History, lease: Lease) -> str:
 
 
 def endpoint_explains(history: History, lease: Lease) -> bool:
-    """Returns whether a delivery reached its time limit, or a job crashed the endpoint after the worker had already excused this job."""
+    """Returns whether a delivery reached its time limit, or a job crashed the endpoint after this job had used up its excuses."""
     slack = CLOCK_ERROR_MS + delay_ms(history, "cluster", lease.ended_ms, lease.ended_ms)  # A starved leader backdates a report.
     if TIMEOUT in lease.error:
         return lease.ended_ms + slack >= lease.claimed_ms + PUSH_TIME_LIMIT_MS
     hit = [other for other in history.leases_by_job()[lease.job] if session_of(history, other) == session_of(history, lease)
            and "death" in troubles(history, "endpoint", other.claimed_ms, other.ended_ms + slack)]
-    return is_crash(lease) and lease in hit[1:]
+    return is_crash(lease) and lease in hit[PUSH_EXCUSES:]
 
 
 def may_cost_an_attempt(history: History, lease: Lease) -> bool:
@@ -183,11 +184,11 @@ def endpoint_outages_stop_claims(history: History) -> Iterator[str]:
             yield f"the push worker claimed {count} jobs for {SLOTS} slots while its endpoint was down"
 
 
-def crashing_the_endpoint_is_excused_once(history: History) -> Iterator[str]:
+def crashing_the_endpoint_has_few_excuses(history: History) -> Iterator[str]:
     excused = Counter((lease.job, session_of(history, lease)) for lease in history.fleet
                       if lease.worker == "push" and lease.crashes and is_requeued(lease))
     for (id, _), count in excused.items():
-        if count > 1:
+        if count > PUSH_EXCUSES:
             yield f"{id} crashed the endpoint {count} times without losing an attempt"
 
 
@@ -204,4 +205,4 @@ def abandoned_requests_keep_their_deadlines(history: History) -> Iterator[str]:
 
 ALL = [leases_last_as_long_as_promised, handlers_start_within_their_leases, handlers_stop_when_their_leases_end,
        poison_jobs_are_discarded_alone, one_crash_postpones_nothing, jobs_pay_only_for_their_workers, every_start_is_accounted_for,
-       endpoint_outages_stop_claims, crashing_the_endpoint_is_excused_once, abandoned_requests_keep_their_deadlines]
+       endpoint_outages_stop_claims, crashing_the_endpoint_has_few_excuses, abandoned_requests_keep_their_deadlines]

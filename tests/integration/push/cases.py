@@ -1,6 +1,7 @@
 """The cases of test_push.sh. They run concurrently, because they mostly wait."""
 import re
 import signal
+import socketserver
 import ssl
 import subprocess
 import sys
@@ -8,6 +9,7 @@ import threading
 import time
 import traceback
 from concurrent.futures import ThreadPoolExecutor
+from functools import partial
 from pathlib import Path
 
 from push_rig import HANG_S, Request, Rig, api, reaches, secret, until
@@ -43,32 +45,49 @@ def test_a_response_completes_fails_or_discards(rig: Rig) -> None:
     assert reaches(rig.enqueue(201, '{"a": 1}'), "completed")["result"] == {"a": 1}
     assert len(reaches(rig.enqueue(200, f'"{"x" * 65534}"'), "completed")["result"]) == 65534
     for body in "OK", "1" * 65537:
-        job = reaches(rig.enqueue(200, body), "completed")
+        job = reaches(rig.enqueue(200, body, {"Content-Type": "application/json"}), "completed")
         assert not job.get("result") and not job.get("result_text")
+    rig.logs("the body is not valid JSON")
+    rig.logs("the body exceeds the limit of 64 KiB")
     assert error_of(rig.enqueue(200, "no such user", {"Kathikon-Discard": "true"}, max_attempts=99)) == "HTTP 200: no such user"
     assert rig.pings == 1
     assert error_of(rig.enqueue(500, "a\n\x1b[2J")) == r"HTTP 500: a\n\x1b[2J"
-    assert error_of(rig.enqueue(307, "", {"Location": rig.url})) == "HTTP 307"
+    assert error_of(rig.enqueue(307, "", {"Location": rig.url.replace("//", "//a:b@") + "?c#d"})) == f"HTTP 307: redirect to {rig.url}"
     assert (len(rig.seen), rig.pings) == (7, 3)
     job = reaches(rig.enqueue(404, "", {"Retry-After": "3600"}, max_attempts=2), "retryable")
     assert job["available_at_ms"] - job["errors"][0]["at_ms"] == 3_600_000
 
 
 def test_throttling_snoozes_the_job_and_rests_the_slot(rig: Rig) -> None:
-    delays = {rig.enqueue(429, "", {"Retry-After": "600"}): 600, rig.enqueue(503, "", {"Retry-After": "900"}): 900, rig.enqueue(429): 10}
+    delays = {rig.enqueue(429, "", {"Retry-After": "600"}): 600, rig.enqueue(503, "", {"Retry-After": "900"}): 900}
+    rig.enqueue(429)
     rig.work()
     for job_id, delay_s in delays.items():
         job = reaches(job_id, "scheduled")
         assert job["attempts"] == 0 and job["available_at_ms"] >= job["inserted_at_ms"] + delay_s * 1000
     assert rig.seen[1]["deadline_ms"] - rig.seen[0]["deadline_ms"] >= 1000
+    until(lambda: len(rig.seen) >= 4)
+    assert rig.seen[3]["deadline_ms"] - rig.seen[2]["deadline_ms"] >= 9990
+    rig.stop()
+    assert 1 <= rig.log().count("throttled") < len(rig.seen)
 
 
-def test_endless_and_partial_responses_are_cut_off(rig: Rig) -> None:
+def test_an_unfinished_response_is_not_a_success(rig: Rig) -> None:
+    def answer_partly(request: Request) -> None:
+        request.wfile.write(f"HTTP/1.1 {request.job['args'][0]}".encode())
+        request.drop()
+
+    rig.on_job = answer_partly
     rig.work()
-    assert "no complete response" in error_of(rig.enqueue(200, "{", {"Content-Length": "9", "Connection": "close"}))
-    rig.on_job = lambda request: request.flood(b"\r\n", b"1" * 1000)
-    reaches(rig.enqueue(), "completed")
-    rig.logs("the body exceeds the limit of 64 KiB")
+    for start in ("200 OK\r\nContent-Ty", "103 Hints\r\n\r\nHTTP/1.1 200 OK\r\nA: b\r\n", "200 OK\r\nContent-Length: 9\r\n\r\n{",
+                  f"200 OK\r\nTransfer-Encoding: chunked\r\n\r\n20000\r\n{'1' * 0x20000}\r\n"):
+        rig.logs(f"{rig.enqueue(start)}: requeued without counting an attempt: no complete response")
+
+
+def test_endless_responses_are_cut_off(rig: Rig) -> None:
+    rig.work()
+    rig.on_job = lambda request: request.flood(b"\r\n", b"1" * 100_000)
+    assert "the body exceeds the limit of 16 MiB" in error_of(rig.enqueue())
     rig.on_job = lambda request: request.flood(b"", b"A: " + b"1" * 1000 + b"\r\n")
     assert "the headers exceed the limit of 64 KiB" in error_of(rig.enqueue())
     rig.stop()
@@ -84,8 +103,6 @@ def test_connections_are_reused_but_no_request_is_resent(rig: Rig) -> None:
     reaches(jobs[-1], "completed")
     assert len({job["headers"]["webhook-id"] for job in rig.seen}) == 11 > len({job["peer"] for job in rig.seen})
     time.sleep(1.2)
-    reaches(rig.enqueue(), "completed")
-    assert rig.seen[-1]["peer"] != rig.seen[-2]["peer"]
     assert rig.pings == 2, "an idle worker sends no pings"
 
 
@@ -97,10 +114,36 @@ def test_many_slots_work_within_a_low_file_limit(rig: Rig) -> None:
     until(lambda: len(rig.seen) == 32)
 
 
+def test_an_excused_job_gets_a_fresh_connection(rig: Rig) -> None:
+    def keep_a_connection_busy(request: Request) -> None:
+        time.sleep(0.1)
+        rig.enqueue()
+        request.answer(502 if len(rig.seen) == 1 else 200)
+
+    rig.on_job = keep_a_connection_busy
+    job = rig.enqueue()
+    rig.work()
+    reaches(job, "completed")
+    retry = [seen["id"] for seen in rig.seen].index(job, 1)
+    assert rig.seen[retry]["peer"] != rig.seen[retry - 1]["peer"]
+
+
+def test_an_idle_connection_does_not_block_a_single_threaded_server(rig: Rig) -> None:
+    def answer_slowly(request: Request) -> None:
+        time.sleep(0.5)
+        request.answer(500 if len(rig.seen) == 2 else 200)
+
+    rig.server.process_request = partial(socketserver.TCPServer.process_request, rig.server)
+    rig.on_job = answer_slowly
+    jobs = [rig.enqueue() for _ in range(3)]
+    rig.work("--concurrency", "3")
+    until(lambda: sorted(api(f"jobs/{job}")["state"] for job in jobs) == ["completed", "completed", "discarded"])
+
+
 def test_an_ordered_group_keeps_its_order_across_an_excuse(rig: Rig) -> None:
     jobs = [rig.enqueue(group="g", group_ordered=True) for _ in range(5)]
     rig.on_job = lambda request: request.answer(502 if len(rig.seen) == 1 else 200)
-    rig.work("--concurrency", "4", "--max-jobs", "4")
+    rig.work("--concurrency", "4", "--max-jobs", "5")
     assert rig.exit_code() == 0
     assert [job["id"] for job in rig.seen] == jobs[:1] + jobs[:4]
 
@@ -123,14 +166,15 @@ def test_an_outage_and_a_wrong_secret_cost_no_attempts(rig: Rig) -> None:
     is_back = threading.Event()
     jobs = [rig.enqueue() for _ in range(300)]
     rig.on_job = rig.on_ping = lambda request: request.answer(204 if len(rig.seen) < 100 or is_back.is_set() else 502)
-    rig.work("--concurrency", "8", "--max-jobs", "300")
+    rig.work("--concurrency", "8")
     rig.logs("the ping got HTTP 502")
     rig.key = b"wrong"
     rig.logs("the ping got HTTP 401")
     is_back.set()
     rig.key = key
-    assert rig.exit_code() == 0
-    assert {api(f"jobs/{job}")["state"] for job in jobs} == {"completed"} and len(rig.seen) <= 308
+    for job in jobs:
+        reaches(job, "completed")
+    assert len(rig.seen) <= 308
 
 
 def test_an_unsent_job_is_always_requeued(rig: Rig) -> None:
@@ -150,14 +194,23 @@ def test_an_unsent_job_is_always_requeued(rig: Rig) -> None:
 
 
 def test_a_job_that_crashes_the_endpoint_is_discarded(rig: Rig) -> None:
-    rig.on_job = Request.drop
+    rig.on_job = lambda request: request.drop() if len(rig.seen) > 3 else request.answer(503, "", {"Retry-After": "1"})
     rig.on_ping = lambda request: request.answer(204) if rig.pings % 2 else request.drop()
-    job = rig.enqueue(max_attempts=3)
-    subprocess.run(["kathikon", "queues", "set", rig.queue, "--backoff-base", "1s", "--backoff-cap", "1s"], check=True, stdout=subprocess.DEVNULL)
+    job = rig.enqueue(max_attempts=2)
     rig.work()
+    until(lambda: len(rig.seen) >= 5)
     reasons = [error["reason"].partition(":")[0] for error in reaches(job, "discarded")["errors"]]
-    assert reasons == ["the worker's process ended"] * 2 + ["no complete response"], reasons
-    assert [job["attempt"] for job in rig.seen] == [1, 1, 2, 3]
+    assert reasons == ["the worker's process ended", "no complete response"], reasons
+    assert [job["attempt"] for job in rig.seen] == [1] * 6 + [2]
+    assert rig.seen[5]["deadline_ms"] - rig.seen[4]["deadline_ms"] >= 8000
+
+
+def test_a_long_job_does_not_block_the_other_slots_after_an_outage(rig: Rig) -> None:
+    rig.on_ping = lambda request: request.answer(502 if rig.pings == 1 else 204)
+    rig.on_job = Request.hang
+    jobs = [rig.enqueue() for _ in range(2)]
+    rig.work("--concurrency", "2", "--grace", "0s")
+    until(lambda: len(rig.seen) == len(jobs))
 
 
 def test_a_throttled_ping_is_repeated(rig: Rig) -> None:
@@ -189,6 +242,18 @@ def test_the_retry_after_a_gateway_timeout_waits_for_the_deadline(rig: Rig) -> N
     assert reaches(rig.enqueue(524), "scheduled")["available_at_ms"] >= rig.seen[1]["deadline_ms"]
 
 
+def test_a_late_proxy_error_also_waits_for_the_deadline(rig: Rig) -> None:
+    def time_out(request: Request) -> None:
+        time.sleep(10.1)
+        request.answer(*request.job["args"])
+
+    rig.on_job = time_out
+    jobs = [rig.enqueue(502), rig.enqueue(503, "", {"Retry-After": "5"}), rig.enqueue(200, "", {"Content-Length": "9", "Connection": "close"})]
+    rig.work("--concurrency", "3")
+    for job in jobs:
+        assert reaches(job, "scheduled")["available_at_ms"] >= min(seen["deadline_ms"] for seen in rig.seen)
+
+
 def test_shutdown_awaits_responses_and_then_snoozes_until_the_deadline(rig: Rig) -> None:
     def answer_late(request: Request) -> None:
         rig.logs("shutting down")
@@ -196,7 +261,7 @@ def test_shutdown_awaits_responses_and_then_snoozes_until_the_deadline(rig: Rig)
 
     slow, quick = rig.enqueue(), rig.enqueue()
     rig.on_job = lambda request: request.hang() if request.job["id"] == slow else answer_late(request)
-    rig.work("--concurrency", "2", "--grace", "5s")
+    rig.work("--concurrency", "2", "--grace", f"{HANG_S // 6}s")
     until(lambda: len(rig.seen) == 2)
     rig.stop()
     reaches(quick, "completed")

@@ -75,6 +75,19 @@ TEST(concurrency_grows_with_each_response_after_recovery)
     assert_int_equal(deliver(PUSH_ANSWERED), 3);
 }
 
+TEST(concurrency_also_grows_each_second_after_recovery)
+{
+    static const uint32_t slots[] = {1, 1, 2, 2, 3, 3, 3};
+    (void)deliver(PUSH_UNSENT);
+    push_breaker_tick(&breaker, now_ms + 5000);
+    assert_int_equal(breaker.slots, 0);
+    (void)ping(204, 0);
+    for (size_t i = 0; i < sizeof slots / sizeof *slots; i++) {
+        push_breaker_tick(&breaker, now_ms + 500 * i);
+        assert_int_equal(breaker.slots, slots[i]);
+    }
+}
+
 TEST(failures_share_a_ping_only_if_it_begins_after_them)
 {
     uint64_t first = push_breaker_want_ping(&breaker);
@@ -86,36 +99,62 @@ TEST(failures_share_a_ping_only_if_it_begins_after_them)
     assert_int_equal(ping(204, 0), 0);
 }
 
-TEST(a_ping_times_out_only_while_no_delivery_is_outstanding)
+/* Abandons a ping during which one delivery ended and another remained. Returns the slot limit. */
+static uint32_t abandon_ping(enum push_ending ending)
 {
-    const struct push_response silence = {.ending = PUSH_ABANDONED};
     breaker.deliveries = 1;
+    now_ms += 5000;
     (void)push_breaker_want_ping(&breaker);
     assert_true(push_breaker_begin_ping(&breaker, now_ms));
-    push_breaker_end_ping(&breaker, &silence, now_ms + 90000, 0);
-    assert_int_equal(breaker.slots, 3);
-    assert_true(push_breaker_begin_ping(&breaker, now_ms + 91000));
-    push_breaker_delivered(&breaker, &silence, now_ms + 200000);
-    assert_false(push_breaker_ping_expired(&breaker, now_ms + 229999));
-    push_breaker_end_ping(&breaker, &silence, now_ms + 230000, 0);
-    assert_int_equal(breaker.slots, 0);
+    now_ms += 90000;
+    (void)deliver(ending);
+    assert_false(push_breaker_ping_expired(&breaker, now_ms));
+    push_breaker_end_ping(&breaker, &(struct push_response){.ending = PUSH_ABANDONED}, now_ms, 0);
+    return breaker.slots;
 }
 
-static bool excuse(uint32_t number)
+TEST(an_unanswered_ping_is_an_outage_unless_jobs_are_answered)
+{
+    assert_int_equal(abandon_ping(PUSH_ANSWERED), 3);
+    assert_int_equal(abandon_ping(PUSH_ABANDONED), 0);
+}
+
+TEST(only_a_response_restarts_the_timeout_of_a_ping)
+{
+    now_ms += 10000;
+    (void)deliver(PUSH_ANSWERED);
+    now_ms += 29999;
+    (void)deliver(PUSH_ABANDONED);
+    assert_false(push_breaker_ping_expired(&breaker, now_ms));
+    assert_true(push_breaker_ping_expired(&breaker, now_ms + 1));
+}
+
+static uint32_t excuse(uint32_t number)
 {
     struct kth_id id = {{0}};
     memcpy(&id, &number, sizeof number);
-    return push_breaker_excuse(&breaker, &id);
+    return push_breaker_excuse(&breaker, &id, jitter);
 }
 
-TEST(the_last_4096_excuses_are_remembered)
+TEST(a_job_gets_five_excuses_with_growing_jittered_delays)
+{
+    for (uint32_t mean_ms = 1000; mean_ms <= 16000; mean_ms *= 2) {
+        jitter = 0;
+        assert_int_equal(excuse(1), mean_ms / 2);
+        jitter = 15999;
+        assert_int_equal(excuse(2), mean_ms * 3 / 2 - 1);
+    }
+    assert_int_equal(excuse(1), 0);
+}
+
+TEST(the_last_4096_excused_jobs_are_remembered)
 {
     for (uint32_t i = 0; i <= 4096; i++) {
-        assert_true(excuse(i));
+        assert_int_equal(excuse(i), 500);
     }
-    assert_false(excuse(1));
-    assert_false(excuse(4096));
-    assert_true(excuse(0));
+    assert_int_equal(excuse(1), 1000);
+    assert_int_equal(excuse(4096), 1000);
+    assert_int_equal(excuse(0), 500);
 }
 
 EACH_TEST_WITH(begin, NULL)
