@@ -75,7 +75,7 @@ addresses() { # FIRST LAST
 
 check_commands() {
   pick_port
-  sed -i "s/\b8080\b/$port/; s|http://127.0.0.1:7680|$single|" run.sh
+  sed -i "s/\b8080\b/$port/; s|http://127.0.0.1:7680|$single|; s/^kathikon wait/& --for $((60 * factor))s/" run.sh
   quietly unless_hung bash -m -e run.sh
   expect_text said 'sent to ada@example.org'
   passed "the page's commands run a job"
