@@ -11,7 +11,7 @@ x-node: &node
     - |
       if [ -e /tmp/started ] && [ ! -e "$$KATHIKON_DATA/identity" ]; then touch /tmp/lost; fi
       if [ -e /tmp/lost ]; then export KATHIKON_BOOTSTRAP=no; fi
-      touch /tmp/started
+      until [ -e "$$KATHIKON_DATA/identity" ]; do sleep 1; done && touch /tmp/started &
       exec kathikond "$$@"
     - kathikond
   stop_grace_period: 60s
