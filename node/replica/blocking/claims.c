@@ -240,14 +240,18 @@ bool claims_on_result(struct replica *r, struct proposal *proposal, struct slice
         reject(r, waiter, replica_is_leader(r) ? KTH_ERR_SHUTDOWN : KTH_ERR_NOT_LEADER);
         return true;
     }
-    waiters_idle(&r->waiters, waiter);
-    if (waiter->had_copy) {
-        arm_after_pending(r, waiter);
-    } else if (r->now.mono_ms >= waiter->deadline.due_ms + OVERRUN_MS_MAX &&
-               count_copies(r, &waiter->claim) == 1) {
+    if (r->now.mono_ms >= waiter->deadline.due_ms + OVERRUN_MS_MAX) {
+        if (waiter->had_copy || count_copies(r, &waiter->claim) > 1) {
+            reject(r, waiter, KTH_ERR_UNKNOWN); /* Another copy may still take jobs. */
+            return true;
+        }
         claimers_end_empty(&r->claimers, r->fsm, &waiter->claim);
         waiter_end(r, waiter);
         return false;
+    }
+    waiters_idle(&r->waiters, waiter);
+    if (waiter->had_copy) {
+        arm_after_pending(r, waiter);
     } else {
         waiters_arm(&r->waiters, waiter);
     }

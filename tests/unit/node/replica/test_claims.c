@@ -186,6 +186,11 @@ TEST(a_claim_ends_although_suspects_return_faster_than_it_postpones_them)
     assert_true(ask_wait(&claim, 2500));
     assert_int_equal(claim.result, KTH_OK);
     assert_int_equal(claim.count, 0);
+
+    struct ask copy;
+    ask_claim(&claim, cluster, leader, 9, 3, 0, "jobs");
+    ask_claim(&copy, cluster, leader, 9, 3, 0, "jobs");
+    assert_true(ask_wait(&claim, 2500) && ask_wait(&copy, 1000));
 }
 
 TEST(a_worker_does_not_postpone_a_job_that_a_later_waiter_can_run)
