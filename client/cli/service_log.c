@@ -34,7 +34,7 @@ static ssize_t on_line(void *cookie, const char *line, size_t size)
     bool has_caught_up = log_writer_wait(writer, 0, 0);
     if (!put(line, size)) dropped++;
     /* Wait for the line, which a kill would lose, but never for a backlog, which can take minutes. */
-    if (has_caught_up) (void)log_writer_wait(writer, 0, QUEUE_AFTER_MS);
+    if (has_caught_up) log_writer_flush(writer, QUEUE_AFTER_MS);
     return (ssize_t)size;
 }
 

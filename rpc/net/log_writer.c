@@ -18,7 +18,6 @@ struct log_writer {
     uv_mutex_t lock; /* Protects all fields below. */
     uv_cond_t changed;
     bool ending;
-    bool ended;
     uint64_t progress_ns; /* When the reader last made progress, or had nothing to wait for. */
     int unread;           /* The latest result of unread_bytes(). */
     size_t first;
@@ -86,8 +85,6 @@ static void on_thread(void *context)
         writer->progress_ns = uv_hrtime();
         uv_cond_broadcast(&writer->changed);
     }
-    writer->ended = true;
-    uv_cond_broadcast(&writer->changed);
     uv_mutex_unlock(&writer->lock);
 }
 
@@ -145,18 +142,25 @@ bool log_writer_wait(struct log_writer *writer, size_t bytes_max, uint32_t stall
     return is_drained;
 }
 
-void log_writer_end(struct log_writer *writer, uint32_t wait_ms)
+void log_writer_flush(struct log_writer *writer, uint32_t wait_ms)
 {
     uint64_t until_ns = uv_hrtime() + wait_ms * NS_PER_MS;
     uv_mutex_lock(&writer->lock);
-    writer->ending = true;
-    uv_cond_broadcast(&writer->changed);
-    for (uint64_t now_ns = uv_hrtime(); !writer->ended && now_ns < until_ns; now_ns = uv_hrtime()) {
+    for (uint64_t now_ns; writer->count > 0 && (now_ns = uv_hrtime()) < until_ns;) {
         (void)uv_cond_timedwait(&writer->changed, &writer->lock, until_ns - now_ns);
     }
-    bool ended = writer->ended;
     uv_mutex_unlock(&writer->lock);
-    if (!ended) return;
+}
+
+void log_writer_end(struct log_writer *writer, uint32_t wait_ms)
+{
+    log_writer_flush(writer, wait_ms);
+    uv_mutex_lock(&writer->lock);
+    writer->ending = true;
+    uv_cond_broadcast(&writer->changed);
+    bool is_blocked = writer->count > 0;
+    uv_mutex_unlock(&writer->lock);
+    if (is_blocked) return;
     (void)uv_thread_join(&writer->thread);
     release(writer);
 }

@@ -22,8 +22,10 @@ bool log_writer_put(struct log_writer *writer, const char *line, size_t size);
  * read nothing for @stall_ms, which includes the time before the call. */
 bool log_writer_wait(struct log_writer *writer, size_t bytes_max, uint32_t stall_ms);
 
-/* Waits up to @wait_ms for the queued lines to be written, then frees @writer. After a timeout, the
- * thread is abandoned until the process exits. */
+/* Waits up to @wait_ms for the queued lines to be written. */
+void log_writer_flush(struct log_writer *writer, uint32_t wait_ms);
+
+/* Flushes and frees @writer. After a timeout, the thread is abandoned until the process exits. */
 void log_writer_end(struct log_writer *writer, uint32_t wait_ms);
 
 #endif

@@ -16,6 +16,7 @@ static FILE *log_stream;
 static int real_stderr;
 static int ends[2];
 static unsigned slow_reads;
+static int read_pause_ms = 3000;
 static char text[3 * LOG_QUEUE_BYTES];
 
 static void format_dropped(size_t count, char *line, size_t size)
@@ -37,14 +38,14 @@ static void start(void)
     (void)close(ends[1]);
 }
 
-/* Reads one line every three seconds at first, which is too slow to wake the writer in time. */
+/* Reads one line after each pause at first, which is too slow to wake the writer in time. */
 static void *read_all(void *unused)
 {
     char *end = text;
     for (ssize_t size; (size = read(ends[0], end, LINE_SIZE)) > 0; end += size) {
         if (slow_reads == 0) continue;
         slow_reads--;
-        (void)poll(NULL, 0, 3000);
+        (void)poll(NULL, 0, read_pause_ms);
     }
     *end = '\0';
     return unused;
@@ -113,6 +114,25 @@ TEST(a_line_does_not_wait_for_the_backlog_of_a_resumed_reader)
     (void)poll(NULL, 0, 3000);
     assert_int_equal(finish(reader), LINES / 4);
     assert_in_range(delay_ms, 0, 10);
+}
+
+TEST(a_steady_reader_of_a_full_socket_causes_only_a_short_delay)
+{
+    pthread_t reader;
+    assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM, 0, ends), 0);
+    slow_reads = 20;
+    read_pause_ms = 100;
+    assert_int_equal(pthread_create(&reader, NULL, read_all, NULL), 0);
+    start();
+    uint64_t start_ms = os_now_ms();
+    for (size_t i = 0; i < LINES / 4; i++) {
+        (void)fprintf(log_stream, "%*zu\n", LINE_SIZE - 1, i);
+    }
+    uint64_t delay_ms = os_now_ms() - start_ms;
+    (void)poll(NULL, 0, 3000);
+    assert_int_equal(finish(reader), LINES / 4);
+    read_pause_ms = 3000;
+    assert_in_range(delay_ms, 0, 500);
 }
 
 TEST(a_stalled_reader_causes_one_delay_and_learns_how_many_lines_it_missed)
