@@ -45,6 +45,12 @@ K8S_ENV ?= $(BUILD)/k8s
 k8scheck: $(PROGRAMS)
 	@$(TEST_ENV) tests/kubernetes/check.sh '$(K8S_ENV)'
 
+# Runs the packages, the units, Compose and the chart's pods in an emulated machine. It needs root, a Debian mirror and conda-forge.
+VM_STEPS ?= services upgrade static power compose kubelet
+.PHONY: vmcheck
+vmcheck: deb $(filter static,$(VM_STEPS))
+	@tests/vm/check.sh '$(BUILD)' $(VM_STEPS)
+
 # ---- Chaos tests, with a fresh seed that they print ----
 
 CHAOS_SEED  ?= $(shell date +%s)

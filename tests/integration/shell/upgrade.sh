@@ -10,25 +10,6 @@ releases=$({
 } | sort -u)
 settings=/etc/kathikon/kathikond.conf
 
-# released_make VERSION COMMIT: its packages, from git, once. Sets released.
-released_make() {
-  local part
-  released=$root/build/releases/deb-$1
-  part=$released.part
-  [ ! -d "$released" ] || return 0
-  rm -rf -- "$part"
-  mkdir -p "$part/source"
-  git -C "$root" archive "$2" | tar -x -C "$part/source" || fail "the commit of $1 is not here: git fetch --unshallow"
-  # A release must not install packages or add an apt source. It gets this tree's libraft, which dpkg may not know.
-  echo '#!/bin/sh' >"$part/source/deploy/install-deps"
-  sed -i "s/^raft=.*libraft-dev)$/raft='raft (= 0.22.1)'/" "$part/source/deploy/deb/build"
-  "$root/deploy/libraft" "$part/libraft" -fPIE >"$scratch/log" 2>&1 || fail "libraft: $(tail -n 5 "$scratch/log")"
-  env -u MAKEFLAGS -u MAKEOVERRIDES C_INCLUDE_PATH="$part/libraft/include" LIBRARY_PATH="$part/libraft/raft" \
-    make -C "$part/source" -s -j"$(nproc)" deb CFLAGS='-O0 -g0' >"$scratch/log" 2>&1 || fail "make deb of $1: $(tail -n 5 "$scratch/log")"
-  mv "$part/source/build/deb" "$released"
-  rm -rf -- "$part"
-}
-
 # install_version SYSTEM VERSION: its packages, which lie in /root/VERSION.
 install_version() {
   inside "$1" sh -c "apt-get -qy --allow-downgrades --no-install-recommends install /root/$2/*.deb" </dev/null >"$scratch/log" 2>&1
@@ -109,12 +90,12 @@ check_question() {
 
 # check_upgrades SYSTEM PACKAGE...: one that has what the packages need, but none of them.
 check_upgrades() {
-  local system=$1 version commit
+  local system=$1 version commit released
   mkdir -p "$scratch/$system/root/new"
   cp "${@:2}" "$scratch/$system/root/new"
   machine_make "$system"
   while read -r -u 3 version commit; do
-    released_make "$version" "$commit"
+    released=$("$root/tests/releases/deb" "$version" "$commit" 2>"$scratch/log") || fail "make deb of $version: $(tail -n 5 "$scratch/log")"
     cp -r "$released" "$scratch/$system/root/$version"
     check_upgrade "$system" "$version"
     check_purge "$system"

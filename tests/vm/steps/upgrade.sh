@@ -1,0 +1,33 @@
+# Upgrades a running node and worker from the Debian packages of the latest release.
+# shellcheck shell=bash
+
+status() { kathikon --json cluster status | jq -r "$1"; }
+
+boot_upgrade() {
+  local job
+  apt install /mnt/released/kathikon{,d}_*.deb
+  set_up_cluster
+  start_worker /usr
+  runs_job default
+  job=$(kathikon enqueue --queue waiting ping)
+  cp -r /etc/kathikon before
+  passed "release $(status '.members[0].release') runs a job"
+
+  cp /mnt/build/deb/*.deb .
+  follow runbooks/upgrade before-upgrade.kth
+  follow runbooks/upgrade 'apt install -y ./kathikond_' '/rm -f/d; /scp/d; s/1 2 3/1/; s/ssh [^ ]* //'
+  prints "$(dpkg-deb --field kathikond_*.deb Version)" status '.members[0].release'
+  prints no property kathikon-work@mail NeedDaemonReload
+  diff -r before /etc/kathikon
+  follow runbooks/upgrade 'cluster upgrade'
+  prints true status '.level == .level_possible'
+  kathikon show "$job"
+  runs_job default
+  passed 'the upgrade restarts the node, and keeps its settings, its jobs and the running worker'
+
+  apt remove kathikond
+  fails pgrep -x kathikond
+  fails systemctl is-active kathikon-backup.timer
+  [ -e /var/lib/kathikon/node/identity ]
+  passed 'removing the package stops the node and its backups, and keeps the data'
+}
