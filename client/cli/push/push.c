@@ -14,6 +14,7 @@
 #define SNOOZE_MS_DEFAULT 10000u
 #define REST_MS           1000u
 #define THROTTLE_LOG_MS   60000u
+#define FROZEN_PING_MS    5000u /* A slower ping has probably waited for a frozen endpoint. */
 
 struct push {
     struct push_endpoint endpoint;
@@ -27,18 +28,23 @@ struct delivery {
     struct push *push;
     struct kth_task *task;
     uint64_t deadline_ms; /* By the monotonic clock. */
+    bool is_lease_over;
     struct push_response response;
     enum push_outcome outcome;
 };
 
 /* ---- Sending ---- */
 
-/* Returns false once the lease is lost or the grace period is over. */
+/* Returns false once the lease or the grace period is over. kth_task_lost() would release the job at
+ * once after a cluster outage, while the endpoint's handler still runs. */
 static bool holds_job(void *data)
 {
-    const struct delivery *delivery = data;
-    return !kth_task_lost(delivery->task) &&
-           !delivery->push->endpoint.options.is_grace_over(delivery->task);
+    struct delivery *delivery = data;
+    const struct kth_task *task = delivery->task;
+    if (atomic_load(&task->lost) || os_now_ms() >= atomic_load(&task->lease_until_ms)) {
+        delivery->is_lease_over = true;
+    }
+    return !delivery->is_lease_over && !delivery->push->endpoint.options.is_grace_over(task);
 }
 
 static bool has_time(void *data)
@@ -90,6 +96,10 @@ static void complete(const struct delivery *delivery)
     const struct buffer *body = &delivery->response.body;
     struct slice json;
     struct error err;
+    if (atomic_load(&delivery->task->lost)) {
+        log_job(delivery, "the lease was lost", "the endpoint's success came too late");
+        return;
+    }
     if (body->size == 0 && !body->failed) return;
     if (body->failed) {
         log_job(delivery, "completed without a result", "the body exceeds the limit of 64 KiB");
@@ -135,11 +145,7 @@ static void requeue(const struct delivery *delivery, uint64_t delay_ms_min, cons
 {
     uint64_t delay_ms = overlap_ms(delivery);
     if (delay_ms < delay_ms_min) delay_ms = delay_ms_min;
-    if (delay_ms > 0) {
-        kth_task_snooze(delivery->task, delay_ms);
-    } else {
-        worker_requeue(delivery->task);
-    }
+    worker_requeue(delivery->task, delay_ms);
     log_job(delivery, "requeued without counting an attempt", why);
 }
 
@@ -175,12 +181,17 @@ static void throttle(struct delivery *delivery)
 static void settle_failure(struct delivery *delivery)
 {
     struct push_monitor *monitor = &delivery->push->monitor;
+    uint64_t begun_ms = os_now_ms();
     bool is_up = holds_job(delivery) && push_monitor_is_up(monitor, holds_job, delivery);
     uint32_t delay_ms;
-    bool may_be_outage = !is_up || delivery->outcome == PUSH_BACKEND_LOST;
-    if (kth_task_lost(delivery->task)) {
+    bool may_be_outage =
+        !is_up || delivery->outcome == PUSH_BACKEND_LOST ||
+        (delivery->outcome == PUSH_TIMEOUT && os_now_ms() - begun_ms >= FROZEN_PING_MS);
+    bool is_held = holds_job(delivery);
+    if (delivery->is_lease_over) {
+        worker_requeue(delivery->task, overlap_ms(delivery));
         log_job(delivery, "the lease was lost", "another worker may run the job again");
-    } else if (!holds_job(delivery)) {
+    } else if (!is_held) {
         requeue(delivery, 0, "the grace period is over");
     } else if (delivery->outcome == PUSH_UNAVAILABLE && is_up) {
         throttle(delivery);
@@ -195,7 +206,7 @@ void push_deliver(struct push *push, struct kth_task *task)
 {
     struct delivery delivery = {.push = push, .task = task};
     if (!push_monitor_begin(&push->monitor)) {
-        worker_requeue(task); /* The claim was in flight when the endpoint went down. */
+        worker_requeue(task, 0); /* The claim was in flight when the endpoint went down. */
         return;
     }
     send_job(&delivery);
@@ -203,7 +214,7 @@ void push_deliver(struct push *push, struct kth_task *task)
     switch (delivery.outcome) {
     case PUSH_COMPLETE: complete(&delivery); break;
     case PUSH_DISCARD: fail(&delivery); break;
-    case PUSH_UNREACHABLE: worker_requeue(task); break;
+    case PUSH_UNREACHABLE: worker_requeue(task, 0); break;
     case PUSH_THROTTLE: throttle(&delivery); break;
     case PUSH_UNAVAILABLE:
     case PUSH_BACKEND_LOST:

@@ -8,6 +8,8 @@
 #define GROWTH_MS          1000u
 #define EXCUSES_MAX        5u
 #define EXCUSE_MS_FIRST    1000u
+#define UNRECORDED_MS      60000u
+#define RECORD_MS_MIN      3600000u
 
 static void trip(struct push_breaker *breaker)
 {
@@ -92,12 +94,16 @@ struct push_excused_job *push_breaker_find_excused(struct push_breaker *breaker,
     return NULL;
 }
 
-uint32_t push_breaker_excuse(struct push_breaker *breaker, const struct kth_id *id, uint32_t random)
+uint32_t push_breaker_excuse(struct push_breaker *breaker, const struct kth_id *id, uint64_t now_ms,
+                             uint32_t random)
 {
     struct push_excused_job *job = push_breaker_find_excused(breaker, id);
     if (job == NULL) {
-        job = &breaker->excused[breaker->excused_count++ % PUSH_EXCUSED_JOBS_MAX];
-        *job = (struct push_excused_job){.id = *id};
+        job = &breaker->excused[breaker->excused_count % PUSH_EXCUSED_JOBS_MAX];
+        /* If many failing jobs displaced each other's records, none would run out of excuses. */
+        if (now_ms < job->kept_until_ms) return UNRECORDED_MS / 2 + random % UNRECORDED_MS;
+        breaker->excused_count++;
+        *job = (struct push_excused_job){.id = *id, .kept_until_ms = now_ms + RECORD_MS_MIN};
     }
     if (job->excuses == EXCUSES_MAX) return 0;
     uint32_t mean_ms = EXCUSE_MS_FIRST << job->excuses++;

@@ -14,6 +14,7 @@
 struct push_excused_job {
     struct kth_id id;
     uint32_t excuses;
+    uint64_t kept_until_ms;
 };
 
 /* Set `slots_max`, and zero the other fields. */
@@ -63,7 +64,7 @@ struct push_excused_job *push_breaker_find_excused(struct push_breaker *breaker,
 /* Lets a failure of job @id go uncounted, and returns the job's delay in milliseconds. Returns 0 after
  * five excuses, because the job itself may be what crashes the endpoint. The jitter from @random
  * separates such a job from its neighbors. */
-uint32_t push_breaker_excuse(struct push_breaker *breaker, const struct kth_id *id,
+uint32_t push_breaker_excuse(struct push_breaker *breaker, const struct kth_id *id, uint64_t now_ms,
                              uint32_t random);
 
 #endif

@@ -179,7 +179,7 @@ bool push_monitor_excuse(struct push_monitor *monitor, const struct kth_id *id,
     uint32_t random;
     os_random_fill(&random, sizeof random);
     (void)pthread_mutex_lock(&monitor->lock);
-    *delay_ms_out = push_breaker_excuse(&monitor->breaker, id, random);
+    *delay_ms_out = push_breaker_excuse(&monitor->breaker, id, os_now_ms(), random);
     (void)pthread_mutex_unlock(&monitor->lock);
     return *delay_ms_out > 0;
 }

@@ -43,6 +43,7 @@ static bool is_finished(const struct kth_worker *worker)
     if (end->idle_ms == 0 || since_ms == 0) return false;
     if (worker->withheld == worker->concurrency && !atomic_load(&worker->quiet)) return false;
     if (since_ms < worker->backoff.until_ms) since_ms = worker->backoff.until_ms;
+    if (since_ms < end->requeued_due_ms) since_ms = end->requeued_due_ms;
     /* Only the cluster can confirm that there is no job, unless the worker has stopped claiming. */
     uint64_t idle_until_ms = atomic_load(&worker->quiet) ? os_now_ms() : end->empty_at_ms;
     return idle_until_ms >= since_ms + end->idle_ms;

@@ -143,7 +143,8 @@ struct worker_limits {
     uint64_t begun; /* Number of jobs started. */
     /* When the last job ended or the last claim failed. 0 before the first claim. */
     uint64_t idle_since_ms;
-    uint64_t empty_at_ms; /* When the cluster last responded that it has no job. */
+    uint64_t empty_at_ms;     /* When the cluster last responded that it has no job. */
+    uint64_t requeued_due_ms; /* See worker_requeue(). */
 };
 
 /* The watchdog process is `kathikon work --keeper`, from release 0.3 or later. Its standard input
@@ -280,8 +281,9 @@ void worker_quiet(struct kth_worker *worker);
  * still start their jobs. Time with a limit of 0 is not idle time. Thread-safe. */
 void worker_limit_slots(struct kth_worker *worker, uint32_t slots);
 
-/* Works like kth_task_release(), but the worker does not back off. */
-void worker_requeue(struct kth_task *task);
+/* Releases the job without a backoff, or snoozes it if @delay_ms is not 0. The job does not count
+ * toward jobs_max, and the worker is not idle before the job is due. */
+void worker_requeue(struct kth_task *task, uint64_t delay_ms);
 
 /* Drops a reference to @jobs, and frees @jobs if that was the last reference. */
 void worker_jobs_unref(struct kth_worker *worker, struct worker_jobs *jobs);

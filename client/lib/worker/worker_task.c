@@ -121,9 +121,17 @@ void kth_task_snooze(struct kth_task *task, uint64_t delay_ms)
     task->outcome = OUTCOME_SNOOZE;
 }
 
-void worker_requeue(struct kth_task *task)
+void worker_requeue(struct kth_task *task, uint64_t delay_ms)
 {
+    struct worker_limits *end = &task->worker->end;
+    uint64_t due_ms = os_now_ms() + delay_ms;
     task->outcome = OUTCOME_RELEASE;
+    if (delay_ms == 0) return;
+    kth_task_snooze(task, delay_ms);
+    (void)pthread_mutex_lock(&task->worker->lock);
+    end->begun--;
+    if (end->requeued_due_ms < due_ms) end->requeued_due_ms = due_ms;
+    (void)pthread_mutex_unlock(&task->worker->lock);
 }
 
 void kth_task_release(struct kth_task *task)

@@ -145,7 +145,7 @@ def test_an_ordered_group_keeps_its_order_across_an_excuse(rig: Rig) -> None:
     rig.on_job = lambda request: request.answer(502 if len(rig.seen) == 1 else 200)
     rig.work("--concurrency", "4", "--max-jobs", "5")
     assert rig.exit_code() == 0
-    assert [job["id"] for job in rig.seen] == jobs[:1] + jobs[:4]
+    assert [job["id"] for job in rig.seen] == jobs[:1] + jobs
 
 
 # ---- Outages ----
@@ -211,6 +211,24 @@ def test_a_long_job_does_not_block_the_other_slots_after_an_outage(rig: Rig) -> 
     jobs = [rig.enqueue() for _ in range(2)]
     rig.work("--concurrency", "2", "--grace", "0s")
     until(lambda: len(rig.seen) == len(jobs))
+
+
+def test_a_timeout_of_a_frozen_endpoint_costs_no_attempt(rig: Rig) -> None:
+    def thaw(request: Request) -> None:
+        time.sleep(5.1 if rig.seen else 0)
+        request.answer(204)
+
+    rig.on_ping = thaw
+    rig.work()
+    assert reaches(rig.enqueue(504), "scheduled")["attempts"] == 0
+
+
+def test_a_worker_is_not_idle_before_an_excused_job_is_due(rig: Rig) -> None:
+    job = rig.enqueue()
+    rig.on_job = lambda request: request.answer(502 if len(rig.seen) <= 4 else 200)
+    rig.work("--exit-when-idle", "2s")
+    assert rig.exit_code() == 0 and len(rig.seen) == 5
+    reaches(job, "completed")
 
 
 def test_a_throttled_ping_is_repeated(rig: Rig) -> None:
@@ -293,6 +311,25 @@ def test_a_lost_lease_closes_the_connection(rig: Rig) -> None:
     rig.workers[0].send_signal(signal.SIGCONT)
     until(lambda: rig.hangups)
     rig.logs("the lease was lost")
+
+
+def test_the_retry_after_a_cluster_outage_waits_for_the_deadline(rig: Rig) -> None:
+    nodes = "--nodes=127.0.0.1:7601"
+    with subprocess.Popen(["kathikond", "--data", rig.directory / "node", "--listen_client", "127.0.0.1:7601", "--listen_http", "127.0.0.1:7681"],
+                          stderr=subprocess.DEVNULL) as node:
+        try:
+            job = subprocess.check_output(["kathikon", nodes, f"--timeout={HANG_S}s", "enqueue", "task", "--queue", rig.queue], text=True)
+            rig.on_job = Request.hang
+            rig.work(nodes, "--lease", "15s", "--grace", "0s")
+            until(lambda: rig.seen)
+            node.send_signal(signal.SIGSTOP)
+            until(lambda: rig.hangups)
+            node.send_signal(signal.SIGCONT)
+            until(lambda: len(rig.seen) > 1 or b'"scheduled"' in subprocess.check_output(["kathikon", nodes, "--json", "show", job.strip()]))
+            assert len(rig.seen) == 1
+            rig.stop()
+        finally:
+            node.kill()
 
 
 # ---- Credentials and TLS ----

@@ -133,7 +133,7 @@ static uint32_t excuse(uint32_t number)
 {
     struct kth_id id = {{0}};
     memcpy(&id, &number, sizeof number);
-    return push_breaker_excuse(&breaker, &id, jitter);
+    return push_breaker_excuse(&breaker, &id, now_ms, jitter);
 }
 
 TEST(a_job_gets_five_excuses_with_growing_jittered_delays)
@@ -147,12 +147,15 @@ TEST(a_job_gets_five_excuses_with_growing_jittered_delays)
     assert_int_equal(excuse(1), 0);
 }
 
-TEST(the_last_4096_excused_jobs_are_remembered)
+TEST(up_to_4096_excused_jobs_are_remembered_for_at_least_an_hour)
 {
-    for (uint32_t i = 0; i <= 4096; i++) {
+    for (uint32_t i = 0; i < 4096; i++) {
         assert_int_equal(excuse(i), 500);
     }
-    assert_int_equal(excuse(1), 1000);
+    assert_int_equal(excuse(4096), 30000);
+    assert_int_equal(excuse(0), 1000);
+    now_ms += 3600000;
+    assert_int_equal(excuse(4096), 500);
     assert_int_equal(excuse(4096), 1000);
     assert_int_equal(excuse(0), 500);
 }
