@@ -1,4 +1,5 @@
 /* lost_members.c - The list of the members that forced recoveries have dropped. */
+#define XXH_INLINE_ALL
 #include <xxhash.h>
 
 #include "raft_fsm/state/state.h"
