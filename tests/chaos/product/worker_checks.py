@@ -143,9 +143,12 @@ def may_cost_an_attempt(history: History, lease: Lease) -> bool:
     if "death" in troubles(history, lease.worker, min(opened, lease.claimed_ms - RECOVERY_MS), ended):
         return True
     faults = troubles(history, lease.worker, renewed - RECOVERY_MS, ended)
+    lease_ms = history.jobs[lease.job]["lease_ms"]
+    if not lease.starts and any(claim.delivered_ms < min(lease.ended_ms, claim.asked_ms + lease_ms) - STOP_MS for claim in claims):
+        faults.pop("network", None)  # The lease arrived in time, so the network does not explain why the job never ran.
     if faults.keys() - {"shutdown"} or faults and not lease.starts:  # An exiting worker may not read its last response.
         return True
-    spare = min(history.jobs[lease.job]["lease_ms"], SESSION_TTL_MS) * 2 / 3 - STOP_MS
+    spare = min(lease_ms, SESSION_TTL_MS) * 2 / 3 - STOP_MS
     if faults:
         spare = CLOCK_ERROR_MS  # The grace period leaves little time for the last reports.
     if troubles(history, "cluster", renewed - RECOVERY_MS, ended):
