@@ -38,14 +38,16 @@ boot_up() {
 }
 
 boot_again() {
-  local node
+  local node pids=()
   wait_until_healthy
   eventually prints completed job_state 1
   passed 'the nodes return with their jobs after a reboot'
 
-  docker compose pause
+  # `docker compose unpause` fails if a container exits at once, so signals pause the nodes.
+  for node in 1 2 3; do pids+=("$(inspect $node .State.Pid)"); done
+  kill -STOP "${pids[@]}"
   rm -r /var/lib/docker/volumes/kathikon_data?/_data/node
-  docker compose unpause
+  kill -CONT "${pids[@]}"
   for node in 1 2 3; do
     eventually prints 1 inspect $node .RestartCount
     eventually node_api $node /healthz
@@ -53,6 +55,7 @@ boot_again() {
   docker compose restart
   for node in 1 2 3; do eventually node_api $node /healthz; done
   fails docker compose exec node1 kathikon --timeout 20s enqueue ping
+  docker compose logs node1 | grep event=bootstrap_disabled
   passed 'nodes that have lost their data do not form an empty cluster'
 
   docker compose down --volumes

@@ -2,16 +2,19 @@
 # shellcheck shell=bash
 
 boot_load() {
-  local round
+  local id count=0
   install_packages
   printf '{"worker": "ping"}\n%.0s' {1..100} >jobs.jsonl
   # From here on, only a sync writes to the disk, and only the node syncs.
   sysctl vm.dirty_writeback_centisecs=0
   sync
   echo data >unsynced
-  for round in {1..10000}; do
-    kathikon enqueue --jsonl jobs.jsonl # The host records the printed ids.
-    ((round != 30)) || echo CUT
+  # The host records the printed ids. With several producers, requests are in flight when the power fails.
+  for _ in 1 2 3; do
+    for _ in {1..10000}; do kathikon enqueue --jsonl jobs.jsonl; done &
+  done | while read -r id; do
+    echo "$id"
+    ((++count != 3000)) || echo CUT
   done
 }
 
@@ -22,7 +25,8 @@ boot_count() {
   grep -axE '[0-9a-f]{32}' /dev/vdc | sort -u >acknowledged
   kathikon cluster dump | jq -r '.id | values' | sort >stored
   (($(wc -l <acknowledged) >= 3000))
-  prints '' comm -23 acknowledged stored
+  comm -23 acknowledged stored | tee lost
+  [ ! -s lost ]
   kathikon work --exec true --max-jobs 1
   passed "the node starts by itself, and has all $(wc -l <acknowledged) acknowledged jobs"
 }

@@ -4,12 +4,13 @@
 status() { kathikon --json cluster status | jq -r "$1"; }
 
 boot_upgrade() {
-  local job
+  local job worker
   apt install /mnt/released/kathikon{,d}_*.deb
   set_up_cluster
   start_worker /usr
   runs_job default
   job=$(kathikon enqueue --queue waiting ping)
+  worker=$(property kathikon-work@mail MainPID)
   cp -r /etc/kathikon before
   passed "release $(status '.members[0].release') runs a job"
 
@@ -23,6 +24,7 @@ boot_upgrade() {
   prints true status '.level == .level_possible'
   kathikon show "$job"
   runs_job default
+  prints "$worker" property kathikon-work@mail MainPID
   passed 'the upgrade restarts the node, and keeps its settings, its jobs and the running worker'
 
   apt remove kathikond
