@@ -229,8 +229,9 @@ void snapshot_take_consider(struct replica *r)
     /* After a crash, the node would otherwise start in a term older than its snapshot's. */
     if (r->applied_term > r->term_vote.term) return;
     /* After a crash, only a replay would find the old members. A full log cannot wait for that. */
-    if (replaced_cluster_is_pending(r) && capacity_for_entries(r, r->proposer.waiting_bytes, 1))
+    if (replaced_cluster_is_pending(r) && capacity_for_entries(r, r->proposer.waiting_bytes, 1)) {
         return;
+    }
     bool is_current = r->applied_index <= r->snapshot.index && !is_damaged(r);
     if (is_current || r->now.mono_ms < task->retry_ms) return;
     if (r->configuration_index == 0 || !is_snapshot_due(r)) return;
