@@ -63,7 +63,8 @@ struct push_excused_job *push_breaker_find_excused(struct push_breaker *breaker,
 
 /* Lets a failure of job @id go uncounted, and returns the job's delay in milliseconds. Returns 0 after
  * five excuses, because the job itself may be what crashes the endpoint. The jitter from @random
- * separates such a job from its neighbors. */
+ * separates such a job from its neighbors. While all records are under an hour old, a job without a
+ * record always gets a delay of about a minute. */
 uint32_t push_breaker_excuse(struct push_breaker *breaker, const struct kth_id *id, uint64_t now_ms,
                              uint32_t random);
 

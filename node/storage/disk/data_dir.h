@@ -22,8 +22,8 @@ struct data_dir {
  * data_dir_close(). */
 enum kth_status data_dir_open(const char *path, struct data_dir *dir_out, struct error *err);
 
-/* Works like data_dir_open(), for a command that root may run on behalf of the service. A new
- * directory goes to the owner of its parent, and a new lock file to the owner of the directory. */
+/* Works like data_dir_open(), for a command that root may run on behalf of the service. An empty
+ * directory of root's goes to its parent's owner, and a new lock file to the directory's owner. */
 enum kth_status data_dir_open_for_repair(const char *path, struct data_dir *dir_out,
                                          struct error *err);
 
