@@ -172,4 +172,9 @@ void check_idle(struct run *run); /* Call after 60 days without producers. */
 /* Returns true if each burst on top of @profile gets as far at FSM_LEVEL as at OLD_LEVEL. */
 bool bursts_pass(const struct profile *profile);
 
+/* --- sizing.c --- */
+
+/* Returns true if each load of the sizing page gets the history and the backlog that it states. */
+bool sizing_passes(void);
+
 #endif

@@ -65,7 +65,7 @@ static bool record_appeared(enum record_type type, const char *name)
 
 static bool all_pass(uint64_t days)
 {
-    bool passes = true;
+    bool passes = sizing_passes();
     for (const struct profile *profile = profiles; profile->name != NULL; profile++) {
         passes &= both_levels_pass(profile, days);
     }
