@@ -9,6 +9,7 @@
 #include "raft_fsm/state/generated_ids.h"
 #include "raft_fsm/state/retention.h"
 #include "raft_fsm/state/transition.h"
+#include "raft_fsm/state/transition_batch.h"
 #include "raft_fsm/state/transition_keys.h"
 #include "raft_fsm/state/transition_queue.h"
 #include "raft_fsm/state/transition_tombstone.h"
@@ -220,6 +221,20 @@ struct outcome enqueue_job(struct fsm *fsm, const struct job_spec *spec, uint64_
     return store(fsm, spec, content_hash, by);
 }
 
+/* Returns true if the stored job of @spec has not completed, and a new batch has taken the id of its
+ * removed batch. The job cannot join the new batch, which would therefore succeed without it. */
+static bool is_left_from_earlier_batch(const struct fsm *fsm, const struct job_spec *spec)
+{
+    struct kth_id batch;
+    uint32_t slot = job_table_find(&fsm->jobs, &spec->id);
+    if (slot == SLOT_NONE || !fsm_has(fsm, FEATURE_RETENTION_CLASSES)) return false;
+    const struct job *job = job_at(&fsm->jobs, slot);
+    return job->state != KTH_JOB_COMPLETED && job->state != JOB_GONE &&
+           job_batch_find(job_payload(job).options, &batch) &&
+           batch_table_find(&fsm->batches, &batch) != SLOT_NONE &&
+           transition_batch_of_any(fsm, job) == SLOT_NONE;
+}
+
 /* Enqueues one job of an enqueue command. If the job has compressed args and conflicts with a
  * stored job, compares the two again using the hash of the compressed bytes. Jobs stored at feature
  * level 1, and jobs whose args expand too much to be decompressed, have that kind of hash. Without
@@ -229,8 +244,14 @@ static struct outcome enqueue_item(struct fsm *fsm, const struct job_spec *spec,
 {
     uint64_t hash = job_compare_hash(content, fsm->core.level);
     struct outcome outcome = enqueue_job(fsm, spec, hash, by);
-    if (outcome.status != KTH_ERR_CONFLICT || spec->args_raw == 0) return outcome;
-    return enqueue_job(fsm, spec, job_compare_hash(content, 1), by);
+    if (outcome.status == KTH_ERR_CONFLICT && spec->args_raw != 0) {
+        outcome = enqueue_job(fsm, spec, job_compare_hash(content, 1), by);
+    }
+    if (outcome.status == KTH_ERR_EXISTS && is_left_from_earlier_batch(fsm, spec)) {
+        outcome.status = KTH_ERR_CONFLICT;
+        outcome.why = "an earlier batch with this id has the job, which has not completed";
+    }
+    return outcome;
 }
 
 /* Copies the call time of the repeated enqueue @spec to the stored job, if that job can still be

@@ -209,6 +209,14 @@ enum kth_status model_batch_admits(const struct model *model, struct slice optio
     return job_batch_find(options, &id) ? admits(model, &id, inside) : KTH_OK;
 }
 
+bool model_batch_was_replaced(const struct model *model, const struct model_job *job)
+{
+    struct kth_id id;
+    if (job->gone || !job_batch_find(model_slice(job->view.options), &id)) return false;
+    const struct model_batch *batch = find(model, &id);
+    return batch != NULL && batch != job->batch;
+}
+
 void model_batch_join(struct model *model, struct model_job *job)
 {
     struct kth_id id;

@@ -215,6 +215,9 @@ enum kth_status model_batch_admits(const struct model *model, struct slice optio
 const struct model_batch *model_batch_inside(const struct model *model,
                                              const struct batch_member_lease *member_lease);
 
+/* Returns true if a later batch has the id of the batch that @job joined. */
+bool model_batch_was_replaced(const struct model *model, const struct model_job *job);
+
 /* A new job joins its batch; a job moved, which may be its end there, or its return. */
 void model_batch_join(struct model *model, struct model_job *job);
 void model_batch_moved(struct model *model, struct model_job *job);
