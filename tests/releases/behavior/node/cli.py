@@ -1,8 +1,10 @@
 """The exit codes and effects of the CLI's commands, for jobs in each state and for dumps."""
 import itertools
+import subprocess
+from pathlib import Path
 
 from jobs import ENDINGS
-from node import DAY_MS, ORDERED, new_queue, started
+from node import DAY_MS, HANG_S, ORDERED, Node, Results, new_queue, started
 
 COMMANDS = ("cancel {id}", "retry {id}", "rerun {id}", "delete {id}", "change {id} --queue {queue}.new", "group cancel {queue} tenant",
             "group move {queue} tenant {queue}.new", "dead retry --queue {queue}", "enqueue task --queue {queue} --unique {queue} --replace")
@@ -58,6 +60,14 @@ def workers(node):
                                         f"callback {node.counts(f'{queue}.after')}; children {node.counts(f'{queue}.child')}")
 
 
+def settings(node: Node) -> Results:
+    for name, line in (("an equals sign", "color = never"), ("a colon", "token_file: missing")):
+        Path("node.conf").write_text(f"node_id = 1\n{line}\n")
+        run = subprocess.run(["kathikon", "whoami"], env={**node.environment, "KATHIKON_CONFIG": "node.conf"}, capture_output=True, text=True,
+                             timeout=5 * HANG_S, check=False)
+        yield f"a setting with {name} in a node's file", f"exit {run.returncode}; warnings {run.stderr.count('node.conf')}"
+
+
 def observe(node):
-    for part in (dumps, actions, workers):
+    for part in (dumps, actions, workers, settings):
         yield from part(node)

@@ -1,14 +1,18 @@
 """A single-node cluster of any release, with its HTTP API and its CLI."""
+import base64
 import contextlib
 import http.client
 import itertools
 import json
 import os
+import random
 import shlex
 import subprocess
 import tempfile
 import time
+from collections.abc import Callable, Iterator
 
+Results = Iterator[tuple[str, object]]  # Combinations and their results.
 HANG_S = 60 * int(os.environ["KTH_TIME_FACTOR"])
 DAY_MS = 86_400_000  # Leases and delays of this length never end during a run.
 ORDERED = {"group": "tenant", "group_ordered": True}
@@ -25,17 +29,31 @@ def new_queue():
     return f"q{next(numbers)}"
 
 
+def noise(size: int) -> str:
+    """Returns a new string that does not compress."""
+    return base64.b64encode(random.Random(next(numbers)).randbytes(size))[:size].decode()
+
+
 def wait_for(condition):
     deadline = time.monotonic() + HANG_S
-    while not condition():
+    while not (value := condition()):
         if time.monotonic() > deadline:
             raise TimeoutError(f"the condition is still false after {HANG_S} s")
         time.sleep(0.05)
+    return value
+
+
+def conclusive(trial: Callable[["Node", int], str | None], node: "Node") -> str:
+    """Returns the result of a trial that must act within a window. A trial that misses it returns None, and is repeated at twice the scale."""
+    for scale in (1, 2, 4, 8, 16, 32):
+        if result := trial(node, scale):
+            return result
+    raise TimeoutError(f"{trial.__name__} always missed its window")
 
 
 class Node:
     def __init__(self, programs, port):
-        self.programs = programs
+        self.programs, self.port, self.process = programs, port, None
         self.connection = http.client.HTTPConnection("127.0.0.1", port + 1, timeout=HANG_S)
         self.environment = {**ENVIRONMENT, "PATH": f"{programs}:{os.environ['PATH']}", "KATHIKON_CONFIG": os.devnull,
                             "KATHIKON_NODES": f"127.0.0.1:{port}", "KATHIKON_TIMEOUT": f"{HANG_S}s"}
@@ -86,9 +104,9 @@ class Node:
         counts = self.request("GET", f"/v1/queues/{queue}")[1].get("counts", {})
         return ", ".join(f"{count} {state}" for state, count in sorted(counts.items()) if count) or "no jobs"
 
-    def wait_for_tick(self):
+    def wait_for_tick(self, delay_ms=20):
         """Waits until the node has done the background work that is due, such as ending a backoff of 1 ms."""
-        job_id = self.enqueue("ticks", schedule_in_ms=20)
+        job_id = self.enqueue("ticks", schedule_in_ms=delay_ms)
         wait_for(lambda: self.state(job_id) == "available")
 
     def metric(self, name):
@@ -97,14 +115,15 @@ class Node:
 
 
 @contextlib.contextmanager
-def started(programs):
+def started(programs, *flags):
     """Starts a new cluster, and yields its node."""
     port = free_ports.pop(0)
     node = Node(programs, port)
     with tempfile.TemporaryDirectory() as directory, subprocess.Popen(
             [programs / "kathikond", "--data", f"{directory}/data", "--segment_size", "8M", "--log_level", "error",
-             "--listen_client", f"127.0.0.1:{port}", "--listen_http", f"127.0.0.1:{port + 1}", "--members", f"1=127.0.0.1:{port + 2}"],
+             "--listen_client", f"127.0.0.1:{port}", "--listen_http", f"127.0.0.1:{port + 1}", "--members", f"1=127.0.0.1:{port + 2}", *flags],
             env=ENVIRONMENT) as process:
+        node.process = process
 
         def is_at_highest_level():
             if process.poll() is not None:

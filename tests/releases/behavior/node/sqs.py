@@ -3,8 +3,9 @@ import itertools
 import json
 import re
 import time
+from concurrent.futures import ThreadPoolExecutor
 
-from node import DAY_MS, new_queue, wait_for
+from node import DAY_MS, Node, Results, conclusive, new_queue, wait_for
 from responses import values
 
 VARYING = re.compile(r"(Timestamp|MessageId|ReceiptHandle|SequenceNumber|\.[Mm]essage)$")
@@ -20,8 +21,9 @@ class Queue:
             self.name += ".fifo"
             self.group = {"MessageGroupId": "tenant"}
             attributes.update(FifoQueue="true", ContentBasedDeduplication="true")
-        created = self.request("CreateQueue", QueueName=self.name, Attributes={"VisibilityTimeout": "3600", **attributes})[1]
-        self.address = {"QueueUrl": created["QueueUrl"]}
+        if kind != "existing":
+            self.request("CreateQueue", QueueName=self.name, Attributes={"VisibilityTimeout": "3600", **attributes})
+        self.address = self.request("GetQueueUrl", QueueName=self.name)[1]
 
     def request(self, action, **members):
         return self.node.request("POST", "/", {**self.address, **members}, {**HEADERS, "X-Amz-Target": f"AmazonSQS.{action}"})
@@ -102,7 +104,38 @@ def retention(node, kind):
     yield "send, raise the retention period", f"expires in {round((job['expires_at_ms'] - time.time() * 1000) / DAY_MS)} days"
 
 
+def receive_limits(node: Node) -> Results:
+    for rule, limit in (("default attempts", {}), ("3 attempts", {"max_attempts": 3})):
+        name = new_queue()
+        node.call("PATCH", f"/v1/queues/{name}", backoff="fixed", backoff_base_ms=1, **limit)
+        queue, receives = Queue(node, "existing", name), 0
+        queue.send("first")
+        while receives < 21 and (received := queue.receive()):
+            receives += 1
+            queue.request("ChangeMessageVisibility", ReceiptHandle=received[0]["ReceiptHandle"], VisibilityTimeout=0)
+            node.wait_for_tick()
+        yield f"native queue with {rule}, keep returning a message", f"{receives} receives; {queue.counts()}"
+
+
+def move_during_deletion(node: Node, scale: int) -> str | None:
+    """Moves a job into a queue after its deletion has begun. Returns None if the deletion had already finished."""
+    queue = Queue(Node(node.programs, node.port), "standard")
+    job_id, deleted_first = node.enqueue(new_queue()), node.enqueue(queue.name, schedule_in_ms=DAY_MS)
+    for _ in range(2 * scale):
+        node.call("POST", "/v1/jobs/enqueue", jobs=[{"worker": "task", "queue": queue.name}] * 1000)
+    with ThreadPoolExecutor() as threads:
+        deletion = threads.submit(queue.status, "DeleteQueue")
+        while node.state(deleted_first) != "gone" and not deletion.done():
+            pass
+        status = node.status("PATCH", f"/v1/jobs/{job_id}", queue=queue.name)
+    if deletion.result() != "200" or node.counts(queue.name) != "no jobs":
+        return None
+    return f"{status}; the job is {node.state(job_id)}"
+
+
 def observe(node):
     for kind, part in itertools.product(("standard", "FIFO"), (messages, consumers, backoffs, retention)):
         for combination, result in part(node, kind):
             yield f"{kind}, {combination}", result
+    yield from receive_limits(node)
+    yield "move a job into a queue during DeleteQueue", conclusive(move_during_deletion, node)
