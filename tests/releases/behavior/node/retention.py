@@ -1,5 +1,6 @@
 """Which finished jobs a nearly full cluster keeps, and whether they cause rejections."""
-from node import DAY_MS, Node, Results, new_queue, noise, started, wait_for
+from jobs import ENDINGS
+from node import DAY_MS, Node, Results, new_id, new_queue, noise, started, wait_for
 
 
 def upstream(node: Node, job_id: str) -> str:
@@ -19,6 +20,22 @@ def nested_batch(node: Node) -> Results:
     yield "nested batch", upstream(node, callback["id"])
     node.call("DELETE", f"/v1/batches/{inner}")
     yield "nested batch, delete it", upstream(node, callback["id"])
+
+
+def repeated_batch(node: Node) -> Results:
+    def fill(member: dict[str, str]) -> str:
+        batch = f"/v1/batches/{node.call('POST', '/v1/batches', id=member['batch'])['id']}"
+        status = node.status("POST", "/v1/jobs", **member)
+        if status.startswith("2"):
+            node.call("POST", f"{batch}/close")
+        return f"{status}; the batch is {node.call('GET', batch)['state']}"
+
+    for ending in ("complete", "discard"):
+        member = {"id": new_id(), "batch": new_id(), "queue": new_queue(), "worker": "task"}
+        fill(member)
+        ENDINGS[ending](node, *node.claim(member["queue"]))
+        node.call("DELETE", f"/v1/batches/{member['batch']}")
+        yield f"{ending} a member, delete its batch, repeat the batch", fill(member)
 
 
 def cancelled_jobs(node: Node) -> Results:
@@ -51,6 +68,7 @@ def needed_jobs(node: Node) -> Results:
 
 def observe(node: Node) -> Results:
     yield from nested_batch(node)
+    yield from repeated_batch(node)
     for part, limit in ((cancelled_jobs, "--payload_max=1M"), (needed_jobs, "--state_max=16M")):
         with started(node.programs, limit) as small:
             yield from part(small)
