@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "node/log/log.h"
+#include "rpc/net/log_writer.h"
 #include "tests/support/hang.h"
 #include "tests/support/test.h"
 
@@ -178,6 +179,9 @@ TEST(a_reader_who_has_stopped_holds_up_nobody)
         text[size < 0 ? 0 : size] = '\0';
         heard = heard || strstr(text, "event=lines_dropped count=") != NULL;
         if (size < 0) log_write(&log_under_test, LOG_LEVEL_ERROR, "node", "event=again");
+    }
+    while (!log_writer_wait(log_under_test.writer, 0, 0)) { /* A blocked thread is not joined. */
+        (void)!read(reader, text, sizeof(text));
     }
     log_end(&log_under_test);
     (void)alarm(0);
