@@ -57,7 +57,6 @@ class Run:
         print(f"{time.monotonic() - self.began:6.1f} s  {text}", flush=True)
 
     def start(self):
-        self.log(f"languages: {', '.join(self.languages)}; CLI worker: {self.cli_worker}; limit: {self.limit.name}")
         self.network = Network({proxied + node: direct + node for node in api.NODES
                                 for proxied, direct in [(api.PROXIED_CLIENT, api.CLIENT), (api.PROXIED_HTTP, api.HTTP)]})
         self.cluster = Cluster(self.directory, **{"disk": "192M", **self.limit.settings})
@@ -81,6 +80,7 @@ class Run:
         self.schedules = Schedules(User(self))
 
     def play_fleet(self):
+        self.log(f"languages: {', '.join(self.languages)}; CLI worker: {self.cli_worker}; limit: {self.limit.name}")
         self.start()
         Fleet(self, [*self.languages, self.cli_worker]).play()
 
