@@ -236,7 +236,7 @@ func (e *engine) open(id string) error {
 		e.lastControlPoll = time.Now()
 		if e.session == "" {
 			e.session, e.number, e.lastHeartbeat = id, response.Number, e.lastControlPoll
-			e.dropQueues(func(name string) bool { return !e.coordinator.assign(name, e) })
+			e.dropQueues(func(name string) bool { return namesOf(e.exclusive)[name] && !e.coordinator.assign(name, e) })
 			e.coordinator.noteSession(e, id)
 		} else if e.number != response.Number {
 			e.loseSession()

@@ -34,7 +34,11 @@ func (w *Worker) pools(settings environment) (pools []*Worker, err error) {
 				clients = append(clients, w.client)
 			}
 		}
-		for _, client := range distinct(clients) {
+		isExclusive := isSeparate || isUnnamed
+		if isExclusive {
+			clients = distinct(clients)
+		}
+		for _, client := range clients {
 			if client == nil {
 				return nil, invalid("client", "the worker needs a client for the queue %s", name)
 			}
@@ -44,6 +48,9 @@ func (w *Worker) pools(settings environment) (pools []*Worker, err error) {
 				own.environment = settings
 				own.client, own.Queues, own.Concurrency = client, nil, or(slots, w.Concurrency)
 				pool, pools = &own, append(pools, &own)
+			}
+			if isExclusive {
+				pool.exclusive = append(pool.exclusive, name)
 			}
 			if isUnnamed && client != w.client {
 				pool.optional = append(pool.optional, name)

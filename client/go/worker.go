@@ -44,6 +44,7 @@ type Worker struct {
 	client       *Client
 	bound        []*Client   // the clients of the bound tasks, in the order of their registration
 	optional     []string    // the queues that a pool serves only if its user may claim from them
+	exclusive    []string    // the queues that only one of several equivalent clients serves
 	environment  environment // of a running worker
 	handlers     map[taskKey]handler
 	discardHooks map[taskKey]discardHook

@@ -2,6 +2,7 @@
 import {isEquivalent} from "./clusters.js";
 import {Keeper} from "./keeper.js";
 import {Executors} from "./places.js";
+import {nameOf} from "./plan.js";
 import {Pool} from "./pool.js";
 import {reasonOf} from "./reason.js";
 
@@ -12,8 +13,11 @@ export class Engine {
   constructor(plans, {maxJobsPerThread, ...options}) {
     this.log = options.log;
     const opened = (pool) => {
-      // Only the cluster's id shows that different addresses belong to one cluster. The first pool keeps a common queue.
-      for (const other of this.pools) if (other !== pool && other.session && isEquivalent(other.client, pool.client)) pool.dropQueues(other.queues);
+      // Only the cluster's id shows that different addresses belong to one cluster. The first pool keeps an exclusive queue.
+      for (const other of this.pools) {
+        if (other === pool || !other.session || !isEquivalent(other.client, pool.client)) continue;
+        pool.dropQueues(other.queues.filter((queue) => pool.exclusive.includes(nameOf(queue))));
+      }
       options.opened();
     };
     let hasWarned = false;

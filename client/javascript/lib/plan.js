@@ -23,7 +23,7 @@ function distinct(clients) {
   return all.filter((client) => all.find((other) => isEquivalent(client, other)) === client);
 }
 
-// Returns each pool's {client, queues, optional, concurrency}, given the worker's options and each task's {client, queue}.
+// Returns each pool's {client, queues, optional, exclusive, concurrency}, given the worker's options and each task's {client, queue}.
 export function planPools({client: ownClient, queues: listed, concurrency}, tasks, compat) {
   const [named, others] = concurrency instanceof Map ? [concurrency, defaultConcurrency] : [new Map(), concurrency];
   const served = tasks.filter(({queue}) => !listed || listed.some((entry) => nameOf(entry) === queue)).map(({client}) => client);
@@ -34,10 +34,13 @@ export function planPools({client: ownClient, queues: listed, concurrency}, task
     const only = named.has(name) ? name : null;
     const clients = tasks.filter(({queue}) => queue === name).map(({client}) => client);
     // Any task that the worker serves can have jobs in a queue that is no task's default.
-    for (const client of distinct(clients.length > 0 ? clients : [ownClient, ...elsewhere])) {
+    const candidates = clients.length > 0 ? clients : [ownClient, ...elsewhere];
+    const isExclusive = named.has(name) || clients.length === 0;
+    for (const client of isExclusive ? distinct(candidates) : new Set(candidates)) {
       let pool = pools.find((one) => one.client === client && one.only === only);
-      if (!pool) pools.push((pool = {client, only, queues: [], optional: [], concurrency: named.get(name) || others}));
+      if (!pool) pools.push((pool = {client, only, queues: [], optional: [], exclusive: [], concurrency: named.get(name) || others}));
       pool.queues.push(entry);
+      if (isExclusive) pool.exclusive.push(name);
       if (clients.length === 0 && elsewhere.includes(client)) pool.optional.push(entry);
     }
   }

@@ -189,9 +189,9 @@ class Engine:
         return task
 
     def assign(self, index: int, plan: PoolPlan) -> PoolPlan:
-        """Return the plan of a pool that has opened a session, without the queues that another pool serves on its cluster."""
+        """Return the plan of a pool that has opened a session, without the exclusive queues that another pool serves on its cluster."""
         taken = {queue.partition("=")[0] for other in self._assigned.values() for queue in other.queues
-                 if other.client is not plan.client and is_equivalent(other.client, plan.client)}
+                 if other.client is not plan.client and is_equivalent(other.client, plan.client)} & set(plan.exclusive)
         self._assigned[index] = plan._replace(queues=[queue for queue in plan.queues if queue.partition("=")[0] not in taken])
         return self._assigned[index]
 

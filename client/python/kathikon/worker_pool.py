@@ -81,7 +81,7 @@ class WorkerPool:
     # ---- Lifecycle ----
 
     def start(self) -> None:
-        _, origin, queues, concurrency, _ = self._plan
+        _, origin, queues, concurrency, *_ = self._plan
         rule = ", by weight" if any("=" in queue for queue in queues) else ", in strict order"
         where = f" at {origin.nodes[0]}" if origin.is_named else ""
         log.info("serving queues %s%s with concurrency %d%s", ", ".join(queues), where, concurrency, rule if queues[1:] else "")

@@ -57,13 +57,14 @@ defmodule Kathikon.Engine do
   # - unreported: when a job ended without a stored outcome, by lease token
   # - route: the addresses that requests go to, or nil while tests must not reach the cluster
   # - optional: the queues that the pool serves only if its user may claim from them
+  # - exclusive: the queues that only one of several equivalent clients serves
   # - servers: the worker's table for WorkerPools.assign/3, and for its warning about a long lease
   # - compat: the release that KATHIKON_COMPAT selects, if any
   # - parent: the worker's coordinator
   # - stopping: an atomic flag that tells handlers that this worker is shutting down
   defstruct [:client, :who, :workers, :queues, :concurrency, :around, :grace_ms, :lasts, :session, :session_number] ++
               [:route, :stopping, :parent, :heartbeat_timer, :exit_reason, :prefetch, reporter: %Reporter{}] ++
-              [:optional, :servers, :compat, ttl_ms: @ttl_ms, wait_ms_max: @wait_ms] ++
+              [:optional, :servers, :compat, exclusive: [], ttl_ms: @ttl_ms, wait_ms_max: @wait_ms] ++
               [claims: %Claims{}, single_claims: 0, running: 0, step_due: false, wait_ms: @busy_wait_ms] ++
               [pause_ms: @pause_ms, refused_at: :first, pauses: false, quiet: false, poll_due: false] ++
               [tasks: %{}, held: %{}, untracked: %{}, unreported: %{}, trouble: %Trouble{}]
@@ -195,7 +196,7 @@ defmodule Kathikon.Engine do
   end
 
   defp assign_queues(s) do
-    queues = Enum.filter(s.queues, &WorkerPools.assign(s.servers, s.client, &1))
+    queues = Enum.filter(s.queues, &(&1 not in s.exclusive or WorkerPools.assign(s.servers, s.client, &1)))
     if queues == [] and s.queues != [], do: go_quiet(s), else: %{s | queues: queues}
   end
 

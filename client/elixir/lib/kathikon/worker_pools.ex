@@ -27,14 +27,18 @@ defmodule Kathikon.WorkerPools do
       warn_unused(Map.keys(limits) -- Enum.map(tasks, &elem(&1, 0)), "no task uses")
     end
 
+    exclusive? = &(is_map_key(limits, name(&1)) or not List.keymember?(tasks, name(&1), 0))
+
     pools =
-      for(queue <- queues, client <- clients(name(queue), tasks, everywhere), do: {queue, client})
+      for(queue <- queues, client <- clients(name(queue), tasks, everywhere, exclusive?.(queue)), do: {queue, client})
       |> Enum.group_by(fn {queue, one} -> {{one.nodes, credentials(one)}, limits[name(queue)] && name(queue)} end)
       |> Enum.map(fn {{_, separate}, members} ->
         {queues, [client | _]} = Enum.unzip(members)
         queues = if options[:queues] || tl(queues) == [], do: queues, else: Enum.map(queues, &queue({&1, 1}))
         optional = Enum.reject(queues, &(shares_address?(client, own) or List.keymember?(tasks, name(&1), 0)))
-        [client: client, queues: queues, optional: optional, concurrency: limits[separate] || shared]
+        slots = limits[separate] || shared
+        exclusive = Enum.filter(queues, exclusive?)
+        [client: client, queues: queues, optional: optional, exclusive: exclusive, concurrency: slots]
       end)
 
     required = Enum.count(pools, &(&1[:queues] != &1[:optional]))
@@ -89,8 +93,11 @@ defmodule Kathikon.WorkerPools do
     end
   end
 
-  # Returns a queue's clients. Among equivalent clients, the one with the most addresses survives the most failures.
-  defp clients(queue, tasks, everywhere) do
+  # Returns a queue's clients. Of several equivalent clients, an exclusive queue gets the one with the most addresses.
+  defp clients(queue, tasks, _, false = _exclusive?),
+    do: Enum.uniq_by(for({^queue, client} <- tasks, do: client), &{&1.nodes, credentials(&1)})
+
+  defp clients(queue, tasks, everywhere, true) do
     all = with [] <- for({^queue, client} <- tasks, do: client), do: everywhere
     all = Enum.sort_by(all, &(-length(&1.nodes)))
     for client <- all, uniq: true, do: Enum.find(all, &equivalent?(&1, client))

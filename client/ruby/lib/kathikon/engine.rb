@@ -57,10 +57,10 @@ module Kathikon
       @embedded || others.any? { |other| !other.same?(first) }
     end
 
-    # Assigns its queues to a pool that has opened a session. Returns those that another pool already serves on that cluster.
+    # Assigns its exclusive queues to a pool that has opened a session. Returns those that another pool already serves on that cluster.
     def assign(plan)
       @lock.synchronize do
-        queues = plan.queues + plan.optional_queues
+        queues = plan.exclusive_queues
         @assigned[plan] ||= queues - @assigned.select { |other, theirs| theirs.intersect?(queues) && PoolPlan.equivalent?(plan.client, other.client) }
                                               .values.flatten
         queues - @assigned[plan]

@@ -150,7 +150,8 @@ defmodule Handlers do
     Kathikon.Client.new(url: if(url == System.get_env("KATHIKON_URL"), do: "#{url},#{url}", else: url))
   end
 
-  def twin_client, do: Kathikon.Client.new(url: System.fetch_env!("KATHIKON_URL"))
+  # Equal clients are one client in Elixir, so this one repeats the address.
+  def twin_client, do: Kathikon.Client.new(url: Enum.map_join(1..2, ",", fn _ -> System.fetch_env!("KATHIKON_URL") end))
 
   defp around(%{worker: :"bad-hook"}, _perform), do: throw("broken hook")
   defp around(%{worker: :again}, perform), do: with({:error, _} <- perform.(), do: perform.())

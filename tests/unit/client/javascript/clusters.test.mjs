@@ -33,9 +33,10 @@ test("a queue is served on the clusters whose tasks use it", () => {
   assert.deepEqual(poolsOf(["x/a", "y/b"], 7, ["a", "c"]), ["x a,c 7", "own c 7"]);
 });
 
-test("the clients of one cluster share only the limit of a common queue", () => {
+test("the clients of one cluster share only a queue's own limit", () => {
   assert.deepEqual(poolsOf(["x/a", "y,x/b"], 7), ["x a 7", "y,x b 7"]);
-  assert.deepEqual(poolsOf(["x/a", "y,x/a"], 7), ["y,x a 7"]);
+  assert.deepEqual(poolsOf(["x/a", "y,x/a"], 7), ["x a 7", "y,x a 7"]);
+  assert.deepEqual(poolsOf(["x/a", "y,x/a"], {a: 7}), ["y,x a 7"]);
   assert.deepEqual(poolsOf(["own/a", "own/b/kth_other"], 7, ["a", "b", "c"]), ["own a,c 7", "own b 7"]);
 });
 

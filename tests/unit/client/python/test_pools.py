@@ -39,15 +39,15 @@ class PlanTest(Case):
         self.assertEqual(self.pools(), [(self.billing, ["mail"], 4)])
         self.assertEqual(self.pools("mail", "b", "a", concurrency=7), [(self.billing, ["mail", "b", "a"], 7), (self.main, ["b", "a"], 7)])
 
-    def test_a_queue_of_two_clients_for_a_cluster_goes_to_the_one_with_more_addresses(self):
+    def test_a_limited_queue_of_two_clients_for_a_cluster_goes_to_the_one_with_more_addresses(self):
         other = Client(f"127.0.0.1:3,{BILLING}")
         task("video", queue="video", client=self.billing)(lambda: None)
         task("send", queue="mail", client=other)(lambda: None)
-        self.assertEqual(self.pools(), [(other, ["mail"], 4), (self.billing, ["video"], 4)])
+        self.assertEqual(self.pools(concurrency={"mail": 2}), [(other, ["mail"], 2), (self.billing, ["video"], 4)])
 
     def test_a_client_with_another_access_token_keeps_its_queue(self):
         other = task("send", queue="mail", client=Client(BILLING, token="kth_other"))(lambda: None)._client
-        self.assertEqual(self.pools(), [(self.billing, ["mail"], 4), (other, ["mail"], 4)])
+        self.assertEqual(self.pools(concurrency={"mail": 2}), [(self.billing, ["mail"], 2), (other, ["mail"], 2)])
 
     def test_a_listed_queue_is_not_taken_from_a_cluster_that_the_worker_only_enqueues_to(self):
         with self.assertLogs("kathikon", "WARNING"):

@@ -51,10 +51,10 @@ class PoolsTest < Minitest::Test
     assert_equal 64, pools(concurrency: (1..63).to_h { |number| ["q#{number}", 1] }, queues: ["pay", *(1..63).map { |number| "q#{number}" }]).size
   end
 
-  def test_a_queue_of_two_clients_with_one_cluster_and_user_goes_to_the_one_with_more_addresses
+  def test_a_limited_queue_of_two_clients_with_one_cluster_and_user_goes_to_the_one_with_more_addresses
     twin, other_user = [nil, "kth_other"].map { |token| Kathikon::Client.new("http://127.0.0.1:1,http://127.0.0.1:3", token: token) }
     { nil => %w[a b], twin => %w[a], other_user => %w[a c] }.each { |client, queues| queues.each { |queue| define(queue, client: client) } }
-    assert_equal [[nil, 4, "a"], [nil, 4, "a", "c"], [:main, 4, "b"]], pools
+    assert_equal [[nil, 2, "a"], [nil, 2, "a"], [:main, 4, "b"], [nil, 4, "c"]], pools(concurrency: { a: 2 })
   end
 
   def test_a_listed_queue_is_not_taken_from_a_cluster_that_the_worker_only_enqueues_to
