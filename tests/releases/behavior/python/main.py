@@ -25,6 +25,25 @@ def report_connections(node):
     print("async job after a dead database connection:", node.finished(node.enqueue("async query", {}, queue="plain"))["state"])
 
 
+def report_two_clients(node: Node) -> None:
+    """Counts the running jobs after the same worker has run 40 other jobs in turn. Each pool needs only one claim to fill its slots."""
+    queues = {queue: [node.enqueue(f"{queue} 0", {}, queue=queue, lease_ms=120_000) for _ in range(9)] for queue in ("video", "mail")}
+    worker = start(sys.executable, HERE / "two_clients.py")
+    for _ in range(40):
+        node.finished(node.enqueue("tick", {}, queue="tick"))
+    for queue, concurrency in ("video", "queue's concurrency of 1"), ("mail", "worker's concurrency of 4"):
+        print(f"two clients for one cluster, {concurrency}: executing={sum(node.job(id)['state'] == 'executing' for id in queues[queue])}")
+    stop(worker)
+
+
+def report_traces(node: Node) -> None:
+    worker = start(sys.executable, "-m", "kathikon", "traced")
+    for task in "thread", "process":
+        parent = node.finished(node.enqueue(task, {}, queue="traced", max_attempts=1, trace=f"00-{'1' * 32}-{'2' * 16}-01"))
+        print(f"enqueue in a handler {task}, trace context:", node.job(parent["result"]).get("trace", "none"))
+    stop(worker)
+
+
 compileall.compile_dir(shutil.copytree(CLIENT / "python", "package"), quiet=1)  # once, instead of in every process
 os.environ.update(PYTHONPATH=f"{Path.cwd()}/package:{HERE}", DJANGO_SETTINGS_MODULE="settings")
 node = Node()
@@ -63,3 +82,6 @@ if spooled:
     clients.report(node, "spool", spooled)
 if since("0.5.0"):
     clients.two_clusters(node, [sys.executable, HERE / "two_clusters.py"])
+    del os.environ["DJANGO_SETTINGS_MODULE"]  # these workers start faster without Django
+    report_two_clients(node)
+    report_traces(node)

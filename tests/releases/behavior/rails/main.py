@@ -6,8 +6,8 @@ import sys
 from contextlib import redirect_stdout
 from pathlib import Path
 
-from database_driver.jobs import Case, Jobs, combine
-from processes import Node, start, stop
+from database_driver.jobs import Case, Jobs, combine, wait_for_effect
+from processes import Node, start, stop, until
 from version import CLIENT, since
 
 HERE = Path(__file__).parent
@@ -24,6 +24,22 @@ class ActiveJobs(Jobs):
         with redirect_stdout(io.StringIO()) as output:
             super().report()
         print(re.sub(r"(?m)^(transaction, .*, retry_on: \w+) jobs=\d+", r"\1", output.getvalue()), end="")
+
+
+def report_iteration(node: Node) -> None:
+    """Replaces a worker as a deployment does, which kills the worker if its job continues after SIGTERM."""
+    case = Case("no hook", "IterationJob", "charge", "shutdown")
+    command = RUBY, CLIENT / "ruby/exe/kathikon-ruby", "--queue", "iteration", "--concurrency", "1", "--grace", "1200", HERE / "iteration.rb"
+    node.call("PATCH", "/v1/queues/iteration", {"backoff": "fixed", "backoff_base_ms": 1, "backoff_cap_ms": 1, "lease_ms": 120_000})
+    first = start(*command, COMBINATION=str(case))
+    wait_for_effect([case], "charge1")
+    first.terminate()
+    until("the shutdown", lambda: first.poll() is not None or "overrun" in case.effects())
+    first.kill()
+    second = start(*command)
+    job = node.finished(Path("iteration.id").read_text())
+    stop(second)
+    print(f"{case}: {job['state']} attempts={job['attempts']};", *case.effects())
 
 
 if not since("0.3.0"):
@@ -57,3 +73,5 @@ if not os.environ.get("KATHIKON_COMPAT"):
     jobs.begin(combine(["no hook"], ["RetryOnJob"], ["charge step"], ["shutdown"]))
 stop(*workers)
 jobs.report()
+if since("0.5.0") and not os.environ.get("KATHIKON_COMPAT"):
+    report_iteration(node)
