@@ -284,6 +284,15 @@ TEST(a_row_with_a_group_an_expiry_or_a_call_time_is_the_same_bytes_in_every_rele
     assert_golden("relay/rows_level4.hex", rows, sizeof(rows) / sizeof(*rows));
 }
 
+TEST(a_row_with_a_trace_is_the_same_bytes_in_every_release)
+{
+    const struct relay_row rows[] = {
+        row_of("", "", "{\"trace\": \"00-t shop=7\", \"tags\": [\"eu\"]}"),
+        line_ending_in(BITS_OF_A, 3),
+    };
+    assert_golden("relay/rows_traced.hex", rows, sizeof(rows) / sizeof(*rows));
+}
+
 TEST(past_times_run_at_once_and_others_then)
 {
     static const char *const past[] = {"", "0", "-1", "-62135596800000", "-infinity"};

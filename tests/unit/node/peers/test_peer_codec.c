@@ -384,6 +384,18 @@ TEST(a_hello_with_auto_rejoin_matches_its_golden_file)
     expect_golden("peer/hello_with_auto_rejoin.hex", frame, size);
 }
 
+TEST(a_hello_to_a_lost_member_matches_its_golden_file)
+{
+    const struct peer_hello hello = {.from = SAMPLE_FROM,
+                                     .to = SAMPLE_TO,
+                                     .flags = PEER_HELLO_KNOWN,
+                                     .instance = 0x6162,
+                                     .to_instance = PEER_INSTANCE_LOST};
+    size_t size = 0;
+    uint8_t *frame = peer_encode_hello(&hello, &size);
+    expect_golden("peer/hello_to_lost_member.hex", frame, size);
+}
+
 TEST(every_flipped_bit_is_refused)
 {
     struct fixture *fixture = *state;

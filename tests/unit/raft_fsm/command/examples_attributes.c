@@ -134,6 +134,16 @@ void example_actions(struct buffer *to)
     buffer_release(&list);
 }
 
+void example_result_actions(struct buffer *to)
+{
+    size_t list = result_begin(to, COMMAND_ACTIONS);
+    size_t first = result_begin(to, COMMAND_CANCEL);
+    moved_result_encode(to, &(struct moved_result){.state = KTH_JOB_CANCELLED});
+    result_end(to, first);
+    result_encode_status(to, COMMAND_RETRY, KTH_ERR_NOT_FOUND, "no job has that id");
+    result_end(to, list);
+}
+
 void example_result_claim_3(struct buffer *to)
 {
     const struct claimed_job job = {

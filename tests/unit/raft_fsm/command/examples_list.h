@@ -24,13 +24,16 @@
     X(cancel)               \
     X(session_open)         \
     X(session_open_2)       \
+    X(session_open_3)       \
     X(session_open_4)       \
     X(session_end)          \
     X(session_wish)         \
     X(tick)                 \
     X(query_job)            \
+    X(query_job_4)          \
     X(query_jobs)           \
     X(query_queues)         \
+    X(query_queues_2)       \
     X(query_sessions)       \
     X(query_workers)        \
     X(query_stats)          \
@@ -105,6 +108,7 @@
     X(query_schedule)       \
     X(query_schedule_2)     \
     X(query_wait)           \
+    X(query_wait_4)         \
     X(query_events)         \
     X(batch_open)           \
     X(batch_open_2)         \
@@ -120,7 +124,9 @@
     X(query_batches)        \
     X(query_change)         \
     X(user_set)             \
+    X(user_set_2)           \
     X(user_delete)          \
+    X(query_users_2)        \
     X(query_users)
 
 #define RESULT_EXAMPLES(X) \
@@ -128,8 +134,10 @@
     X(result_enqueue)      \
     X(result_claim)        \
     X(result_moved)        \
+    X(result_actions)      \
     X(result_heartbeat)    \
     X(result_job)          \
+    X(result_job_4)        \
     X(result_queues)       \
     X(result_sessions)     \
     X(result_workers)      \
@@ -165,6 +173,7 @@
     X(result_batch)        \
     X(result_change)       \
     X(result_user_set)     \
+    X(result_users_2)      \
     X(result_users)
 
 #define X(name) void example_##name(struct buffer *to);

@@ -57,3 +57,45 @@ void example_result_users(struct buffer *to)
     buffer_put_slice16(to, slice_text("mailer"));
     result_end(to, begin);
 }
+
+/* ---- The monitor permission ---- */
+
+static const uint8_t monitor_rights[] = {COMMAND_VERB_MONITOR, 1, '*'};
+
+void example_user_set_2(struct buffer *to)
+{
+    const struct command_user_set set = {
+        .what = USER_SET_RIGHTS,
+        .right_count = 1,
+        .name = slice_text("prometheus"),
+        .rights = slice_of(monitor_rights, sizeof(monitor_rights)),
+    };
+    command_encode_user_set(to, &set);
+    command_allow_monitor(to);
+}
+
+void example_query_users_2(struct buffer *to)
+{
+    example_query_users(to);
+    command_allow_monitor(to);
+}
+
+void example_result_users_2(struct buffer *to)
+{
+    const struct user_row row = {
+        .name = slice_text("prometheus"),
+        .right_count = 1,
+        .rights = slice_of(monitor_rights, sizeof(monitor_rights)),
+    };
+    size_t begin = result_begin(to, QUERY_USERS);
+    buffer_put_u16(to, 1);
+    user_row_encode(to, &row);
+    buffer_put_slice16(to, slice_text(""));
+    result_end(to, begin);
+}
+
+void example_query_queues_2(struct buffer *to)
+{
+    const struct query_page page = {.limit = 50, .cursor = slice_text("mail")};
+    command_encode_inspectable_queues(to, &page);
+}

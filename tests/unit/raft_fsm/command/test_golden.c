@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "examples.h"
+#include "raft_fsm/command/layout.h"
 #include "tests/support/golden.h"
 #include "tests/support/test.h"
 
@@ -22,6 +23,33 @@ TEST(each_command_has_the_bytes_of_its_first_release)
     for (unsigned i = 0; i < command_example_count; i++) {
         check(&command_examples[i]);
     }
+}
+
+static bool has_example(uint16_t type, uint8_t version)
+{
+    bool is_found = false;
+    struct buffer bytes;
+    buffer_init(&bytes, KTH_COMMAND_BYTES_MAX);
+    for (unsigned i = 0; i < command_example_count && !is_found; i++) {
+        buffer_clear(&bytes);
+        command_examples[i].encode(&bytes);
+        is_found = command_type_peek(buffer_slice(&bytes)) == type &&
+                   bytes.data[HEADER_VERSION] == version;
+    }
+    buffer_release(&bytes);
+    return is_found;
+}
+
+static void require_example(const char *name, uint16_t type, uint8_t version, uint32_t level)
+{
+    if (level >= 6 && !has_example(type, version)) fail_msg("%s, version %u", name, version);
+}
+
+TEST(each_command_version_since_level_6_has_an_example)
+{
+#define V(type, version, level) require_example(#type, type, version, level);
+    VERSION_TABLE(V)
+#undef V
 }
 
 TEST(each_result_has_the_bytes_of_its_first_release)

@@ -3,6 +3,7 @@
 
 #include "examples.h"
 #include "examples_list.h"
+#include "raft_fsm/command/types/error_worker.h"
 #include "tests/support/prng.h"
 #include "tests/support/test.h"
 
@@ -13,6 +14,14 @@ static bool import_result_read(struct reader *body)
     struct import_row second;
     (void)read_u64(body);
     return import_row_next(body, &first) && import_row_next(body, &second) && reader_done(body);
+}
+
+/* Reads the result of two actions, of which the second was rejected. */
+static bool actions_result_read(struct reader *body)
+{
+    const struct result_header first = action_result_next(body);
+    const struct result_header second = action_result_next(body);
+    return first.status == KTH_OK && second.status == KTH_ERR_NOT_FOUND && reader_done(body);
 }
 
 /* Reads a page with one group. */
@@ -55,6 +64,7 @@ static bool decode_whole(struct slice result)
     uint32_t level;
     struct batch_row batch;
     struct kth_job job;
+    struct error_worker workers[KTH_ERRORS_MAX];
     struct user_row user;
     uint8_t set;
     if (result_decode(result, &header) != KTH_OK) return false;
@@ -78,7 +88,7 @@ static bool decode_whole(struct slice result)
         }
         break;
     case QUERY_BATCH: return batch_row_next(&body, &batch) && reader_done(&body);
-    case QUERY_JOB: return kth_job_decode(header.body.data, header.body.size, &job) == KTH_OK;
+    case QUERY_JOB: return job_decode_with_workers(header.body, &job, workers);
     case QUERY_QUEUES:
         for (uint16_t left = read_u16(&body); left > 0; left--) {
             if (!queue_row_next(&body, &queue)) return false;
@@ -86,6 +96,7 @@ static bool decode_whole(struct slice result)
         (void)read_slice16(&body);
         break;
     case QUERY_EXPORT: return job_export_decode(header.body, &(struct job_export){0}) == KTH_OK;
+    case COMMAND_ACTIONS: return actions_result_read(&body);
     case COMMAND_IMPORT: return import_result_read(&body);
     case QUERY_CAUSE: return cause_row_next(&body, &(struct cause_row){0}) && reader_done(&body);
     case QUERY_GROUPS: return groups_result_read(&body);
