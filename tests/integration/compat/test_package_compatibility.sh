@@ -44,7 +44,8 @@ run_javascript() {
 run_ruby() {
   export RUBYLIB=$1/lib PATH=$1/exe:/usr/bin:$PATH MT_NO_PLUGINS=1
   collide=(ruby "$collision.rb")
-  ruby "$api/api.rb" >api.txt && bounded ruby program.rb && cd shop && bounded ruby program.rb
+  ruby "$api/api.rb" >api.txt && bounded ruby program.rb || return 1
+  [ ! -d shop ] || { cd shop && bounded ruby program.rb; }
 }
 
 run_go() {

@@ -55,7 +55,8 @@ passed "today's relay delivers traced jobs to a node of $version"
 id=$(spool '{}')
 cp -r spool copy
 relay "$release/bin/kathikon" refused=0
-expect_trace "$id" null
+[[ $version != 0.[345].0 ]] || stored=null # These relays ignore the trace.
+expect_trace "$id" "$stored"
 [ -z "$(ls -A spool)" ] || fail "the relay of $version has left files: $(ls -A spool)"
 passed "the relay of $version delivers a traced job and leaves no file"
 
