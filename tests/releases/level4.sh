@@ -20,7 +20,7 @@ fails_over() {
   old_client=127.0.0.1:$port
   pick_port
   old_peer=127.0.0.1:$port
-  node_run "$2" --join yes --listen_peer "$old_peer" --listen_client "$old_client" --listen_http ''
+  node_run "$2" --join yes --listen_peer "$old_peer" --listen_client "$old_client" --listen_http '' --payload_max 1G
   old=$node
   "$kathikon" cluster add "$2" "$old_peer" || fail 'cluster add'
   "$kathikon" --yes cluster move "$2" || fail 'cluster move'

@@ -1,7 +1,7 @@
 # spool.sh - Writes the golden spool. tests/releases/golden sources this file.
 #
 # Each producer writes while no node runs: a plain job, a job with all options, and two delayed jobs of an ordered group that expire.
-# Each function takes the spool's directory.
+# Each function takes the spool's directory. The packages add the trace 00-LANGUAGE, for which the programs imitate OpenTelemetry.
 # shellcheck shell=bash disable=SC2154 # tests/releases/golden sets $root, $scratch and $kathikon
 
 spool_cli() {
@@ -20,8 +20,9 @@ spool_python() {
   PYTHONPATH=$root/client/python /usr/bin/python3 -B - "$1" <<'PYTHON'
 import sys
 from datetime import datetime, timezone
-from kathikon import Client, NewJob, Options, Spool
+from kathikon import Client, NewJob, Options, Spool, trace
 
+trace.here = lambda: "00-python"
 client = Client(spool=sys.argv[1], timeout=0.2)
 own = Options(queue="spool.python")
 plain = Spool(sys.argv[1]).enqueue(NewJob("plain", {}, own))
@@ -37,6 +38,8 @@ spool_javascript() {
   (cd "$root" && node --input-type=module - "$1") <<'JAVASCRIPT'
 import {Client, Spool} from "./client/javascript/lib/index.js";
 
+globalThis[Symbol.for("opentelemetry.js.api.1")] = {
+  context: {active() {}}, propagation: {inject: (_, carrier) => (carrier.traceparent = "00-javascript")}};
 const client = new Client({spool: process.argv[2], timeoutMs: 200});
 const queue = "spool.javascript";
 const plain = await new Spool(process.argv[2]).enqueue("plain", {}, {queue});
@@ -53,6 +56,7 @@ spool_ruby() {
   ruby -I "$root/client/ruby/lib" - "$1" <<'RUBY'
 require "kathikon"
 
+Kathikon::Tracing.define_singleton_method(:context) { "00-ruby" }
 client = Kathikon::Client.new(spool: ARGV[0], timeout: 0.2)
 queue = "spool.ruby"
 plain = Kathikon::Spool.new(ARGV[0]).enqueue("plain", {}, queue: queue)
@@ -106,6 +110,9 @@ GO
 
 spool_elixir() (
   cat >"$scratch/spool.exs" <<'ELIXIR'
+defmodule :opentelemetry, do: def(get_tracer(_), do: nil)
+defmodule :otel_propagator_text_map, do: def(inject(_, _), do: [{"traceparent", "00-elixir"}])
+
 alias Kathikon.Job
 queue = "spool.elixir"
 {:ok, plain} = Kathikon.Spool.insert(Job.build("plain", %{}, queue: queue), System.fetch_env!("KATHIKON_SPOOL"))

@@ -5,6 +5,8 @@
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
 # shellcheck source=tests/integration/shell/release.sh
 . "$root/tests/integration/shell/release.sh"
+# shellcheck source=tests/releases/session.sh
+. "$root/tests/releases/session.sh"
 cd "$root" || exit 1
 
 # serves DIRECTORY: starts a single node on it. Sets $node.
@@ -52,7 +54,7 @@ holds() {
   [ ! -s "$here/changed" ] || fail "lost or changed: $(head -n 3 "$here/changed")"
 }
 
-# has_level LEVEL: the release supports that feature level. Releases 0.1.0 to 0.5.0 each added one level.
+# has_level LEVEL: the release supports that feature level. Releases 0.1.0 to 0.6.0 each added one level.
 has_level() {
   [[ $version != 0.[0-$(($1 - 1))].* ]]
 }
@@ -249,6 +251,53 @@ notices_missing_lines() {
   expect_text "$scratch/out" 'the dump lacks members'
 }
 
+# ---- Feature level 6: the data of tests/releases/level6.sh ----
+
+# Pinned results outlast the default retention, and a removed nested batch does not count as a missing result.
+has_pins() { # PREFIX
+  local reader
+  for reader in "$(hex "$1.reader" 32)" "$(jq -r "select(.queue == \"$1.callback\") | .id" "$here/before")"; do
+    quietly "$kathikon" before "$reader"
+    expect_text "$scratch/said" kept
+  done
+}
+
+has_attempts() { # PREFIX
+  local name
+  for name in "$1".{reset,spared}; do shows '.attempts == 0 and (.errors | length) == 1' show "$(hex "$name" 32)"; done
+  shows '.attempts >= 20 and .max_attempts == 20 and .state != "discarded"' \
+    show "$(jq -r "select(.queue == \"$1-unlimited\") | .id" "$here/before")"
+}
+
+holds_level6() { # PREFIX
+  has_pins "$1"
+  has_attempts "$1"
+  session_open "$1.other" "o.$1"
+  claims "$1.other" "$1.postponed" 1
+  crashes "$1.other" "$1.postponed"
+  shows "(.errors[0] | [.worker_name, .host, .pid]) == [\"$1.crashing\", \"web3\", 4711] and
+    .errors[2].reason == \"the worker hangs; the job kept crashing its worker\"" show "$(hex "$1.postponed" 32)"
+  as "$1.monitor" shows '.counts.available == 4' queues show "$1.listed"
+  as "$1.monitor" "$kathikon" jobs --queue "$1.listed" >/dev/null 2>&1 && fail 'the monitor permission shows jobs'
+  runs_with "$1.listed" 31 32 33 34
+  "$kathikon" --json queues | jq -e "all(.queues[]; .name != \"$1-deleted\")" >/dev/null || fail 'a deleted queue is back'
+}
+
+# A process still holds an isolated job, and a prefetched lease still uses no attempt. Only a data directory keeps leases.
+has_leases() { # PREFIX
+  session_open "$1.sibling" "$1"
+  claims "$1.sibling" "$1.suspect" 0
+  crashes "$1.prefetch" "$1.ahead"
+  shows '.attempts == 0' show "$(hex "$1.ahead" 32)"
+}
+
+has_spooled_traces() {
+  local language
+  for language in python javascript ruby go elixir; do
+    matches "\"queue\":\"spool.$language\".*\"trace\":\"00-$language\"" "$here/after" || fail "the spool of $language has lost its trace"
+  done
+}
+
 # ---- Each release ----
 
 data_directory() {
@@ -271,6 +320,14 @@ data_directory() {
     holds_level5 first
     holds_level5 second
   fi
+  if has_level 6; then
+    holds_level6 first
+    holds_level6 second
+    has_leases first
+    has_leases second
+    shows '.usage | .evicted_jobs >= 4 and .evicted_pinned_jobs == 2' stats
+    shows '[.lost_members[].node] == [2, 3]' cluster status
+  fi
   # The release has relayed these files already. Today's relay must send the same bytes, or the node rejects them as other jobs.
   [ ! -d "$golden/spool" ] || relays
   "$kathikon" --yes cluster upgrade >/dev/null || fail 'the feature level does not rise' # so today's rules apply to these jobs
@@ -292,6 +349,10 @@ backup() {
     knows_split first
   fi
   if has_level 5; then holds_level5 first; fi
+  if has_level 6; then
+    holds_level6 first
+    shows '.usage | .evicted_jobs == 2 and .evicted_pinned_jobs == 1' stats
+  fi
   works
   stops
   passed "the backup of $version"
@@ -301,6 +362,7 @@ spool_and_dump() {
   serves "$here/new"
   if [ -d "$golden/spool" ]; then
     relays
+    if has_level 6; then has_spooled_traces; fi
     passed "the spool of $version"
   fi
   if has_level 5; then notices_missing_lines; fi
@@ -316,6 +378,7 @@ spool_and_dump() {
     shows '.counts.scheduled == 2' queues show second.downstream
     has_moved_message second
   fi
+  if has_level 6; then has_attempts second; fi
   works
   stops
   passed "the dump of $version"
