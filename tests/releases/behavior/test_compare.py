@@ -1,5 +1,6 @@
-"""Unit tests of compare.py."""
+"""Unit tests of compare.py, and a check that the comparison covers the changelog."""
 import io
+import re
 import tempfile
 import unittest
 from contextlib import redirect_stdout
@@ -87,6 +88,18 @@ class Compare(unittest.TestCase):
         ):
             with self.subTest(message):
                 self.expect(1, "differences.txt" + message, entries)
+
+
+class Changelog(unittest.TestCase):
+    def test_an_entry_cites_each_change_of_behavior_since_0_5_0(self):
+        here = Path(__file__).resolve().parent
+        phrases = [" ".join(phrase.split()) for path in here.rglob("differences.txt")
+                   for phrase in re.findall(r"^changelog (.+)", path.read_text(), re.MULTILINE)]
+        changelog = (here.parents[2] / "CHANGELOG.md").read_text().partition("\n## 0.5.0")[0]
+        lists = re.findall(r"^Changed behavior.*\n((?:\n.+)+)", changelog, re.MULTILINE)
+        changes = [" ".join(item.split()) for items in lists for item in items.split("\n- ")[1:]]
+        self.assertTrue(changes)
+        self.assertFalse([change for change in changes if not any(phrase in change for phrase in phrases)])
 
 
 if __name__ == "__main__":
