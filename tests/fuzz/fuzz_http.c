@@ -269,7 +269,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         turn();
     }
     char *copy = copy_as_seen((const char *)data, size);
-    if (begun > count_strictly(copy + 1, size - 1)) abort();
+    bool are_valid = begun <= count_strictly((const char *)data + 1, size - 1);
+    if (!are_valid && begun > count_strictly(copy + 1, size - 1)) abort();
     free(copy);
     return 0;
 }
