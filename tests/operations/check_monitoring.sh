@@ -7,15 +7,15 @@
 dashboard=$root/deploy/monitoring/grafana.json
 
 main() { kathikon "$@"; }
-other() { "$kathikon" --nodes 127.0.0.1:7500 --timeout $((30 * factor))s "$@"; }
-for cli in main other; do
+second() { "$kathikon" --nodes 127.0.0.1:7500 --timeout $((30 * factor))s "$@"; }
+for cli in main second; do
   for _ in 1 2 3; do $cli enqueue send --queue "$cli" >/dev/null || fail 'cannot enqueue a job'; done
   for command in true false; do $cli work --queue "$cli" --max-jobs 1 --exec "$command" 2>out || fail "$(cat out)"; done
   $cli cluster backup "$cli.kth" >out || fail "$(cat out)"
 done
 # A percentile needs a run between two scrapes.
 within 60 returns 'count(count by (kathikon_cluster) (kathikon_task_run_seconds_count))' 2 || fail 'a cluster has no task metrics'
-for cli in main other; do
+for cli in main second; do
   $cli enqueue send --queue "$cli" >/dev/null || fail 'cannot enqueue a job'
   $cli work --queue "$cli" --max-jobs 1 --exec true 2>out || fail "$(cat out)"
 done
@@ -35,7 +35,7 @@ check_panels() {
   [ "$count" -gt 20 ] || fail "the dashboard has only $count queries"
   passed "$count queries return data for the cluster '$1'"
 }
-check_panels jobs/kathikon '^other$|:7580$' '^$'
+check_panels jobs/kathikon '^second$|:7580$' '^$'
 # The unlabeled cluster has neither TLS nor followers.
 check_panels '' '^main$|/|:2....$' 'Certificate expiry|Replication lag'
 

@@ -78,7 +78,7 @@ passed 'a failed upload fails the run, deletes nothing from the store, and leave
 
 # shellcheck disable=SC2016 # the wrappers expand the variables
 {
-  replace kathikon damages_download 'printf damaged | dd of="$4" bs=1 seek=5000 conv=notrunc'
+  replace kathikon damages_download 'for file; do :; done; printf damaged | dd of="$file" bs=1 seek=5000 conv=notrunc'
   replace rclone damages_upload '[ "$1" != copyto ] || head -c 5000 "$2" | "$real" rcat "$3"'
 }
 fails_with 'damaged' PATH="$scratch/damages_download:$PATH"
