@@ -17,6 +17,13 @@ static bool is_outside(const struct sim *sim, uint64_t id)
     return (sim->nemesis.outside >> id & 1) != 0;
 }
 
+/* A node that has lost its data is connected, but ignores requests until it has rejoined. */
+static bool may_not_respond(const struct sim *sim, uint64_t id)
+{
+    return is_outside(sim, id) ||
+           (cluster_is_up(sim->cluster, id) && !cluster_replica(sim->cluster, id)->raft_started);
+}
+
 /* Returns how long the leader may hold a claim. A claim of a damaged payload also waits for a copy
  * from a member outside the healthy majority, until the repair times out. */
 static uint64_t hold_ms_max(const struct sim *sim, struct seen *seen, uint64_t leader)
@@ -27,10 +34,10 @@ static uint64_t hold_ms_max(const struct sim *sim, struct seen *seen, uint64_t l
     bool is_delayed = batch->repeats > 0 && batch->start_ms < sim->peace_ms;
     for (uint32_t i = 0; i < batch->asked.count; i++) {
         if ((batch->pending[i] & batch->missing) == 0) continue;
-        is_delayed |= is_outside(sim, batch->asked.at[i]);
+        is_delayed |= may_not_respond(sim, batch->asked.at[i]);
     }
     for (uint32_t i = 0; i < repair->silent.count; i++) {
-        is_delayed |= is_outside(sim, repair->silent.at[i]);
+        is_delayed |= may_not_respond(sim, repair->silent.at[i]);
     }
     /* The repairs that queued behind a delayed one still need their usual time. */
     if (is_delayed) seen->delayed_until_ms = sim_now_ms(sim) + HOLD_MS_MAX;
