@@ -41,6 +41,7 @@ check_pages() { # SUITE
 # node_works SYSTEM USER [NAME=VALUE...] COMMAND...: a node that starts so does a job, and ends when it is asked to.
 node_works() {
   local port id node
+  : >"$scratch/node.log" # The wait below could otherwise find the previous node's port.
   # Not by a function, whose shell would stand between us and the node.
   chroot --userspec="$2" "$scratch/$1" /usr/bin/env -i PATH=/usr/bin:/bin "${@:3}" --listen_client 127.0.0.1:0 --listen_http '' 2>"$scratch/node.log" &
   node=$!
