@@ -198,6 +198,17 @@ static bool is_line_end(const char *text, size_t size)
     return text[size - 1] == '\n';
 }
 
+/* Returns true if text[at] is the first colon of its line, and follows a name. */
+static bool ends_name(const char *text, size_t at)
+{
+    size_t start = at;
+    if (text[at] != ':') return false;
+    while (start > 1 && strchr(":\r\n", text[start - 1]) == NULL) {
+        start--;
+    }
+    return start < at && text[start - 1] == '\n';
+}
+
 /* In libmicrohttpd's memory zero bytes stand for CR, LF and the colon behind a name, so that others can pass for a part
  * of a line end: two or four such bytes in a row are a good one there. */
 static char *copy_as_seen(const char *data, size_t size)
@@ -209,6 +220,7 @@ static char *copy_as_seen(const char *data, size_t size)
         size_t used = 1;
         if (size - i >= 2 && is_line_end(data + i, 2)) used = 2;
         if (size - i >= 4 && is_line_end(data + i, 4)) used = 4;
+        if (ends_name(data, i)) used = 1;
         for (size_t at = 0; used > 1 && at < used; at++) {
             copy[i + at] = at % 2 == 0 ? '\r' : '\n';
         }
