@@ -20,7 +20,7 @@ machine=$root/tests/integration/machine
 system_base "$suite"
 system_new begin "$base"
 cp "${packages[@]}" "$scratch/begin/root"
-install_packages begin "${packages[@]/#*\//\/root\/}" openssl tzdata jq
+install_packages begin "${packages[@]/#*\//\/root\/}" openssl libcurl4 ca-certificates tzdata jq
 inside begin apt-get -qy purge kathikond kathikon >"$scratch/log" 2>&1 || fail "purge: $(tail -n 3 "$scratch/log")"
 rm "$scratch/begin/root"/*.deb
 cp "$machine"/* "$scratch/begin/usr/bin" # where apt lets the scripts of packages look, too
