@@ -93,6 +93,20 @@ bool fsm_batch_is_same(const struct fsm *fsm, const struct command_batch_open *o
     return slot != SLOT_NONE && is_same(fsm, batch_at(&fsm->batches, slot), open);
 }
 
+/* Returns true if the batch in @slot has failed or its callback job has not completed, and a new
+ * batch has taken the id of its removed outer batch. The new batch would succeed without it. */
+static bool is_left_from_earlier_batch(const struct fsm *fsm, uint32_t slot)
+{
+    const struct batch *batch = batch_at(&fsm->batches, slot);
+    if (kth_id_is_zero(&batch->outer) || !fsm_has(fsm, FEATURE_RETENTION_CLASSES)) return false;
+    uint32_t outer = batch_table_find(&fsm->batches, &batch->outer);
+    if (outer == SLOT_NONE || batch_at(&fsm->batches, outer)->number < batch->number) return false;
+    const struct kth_id id = batch_job_id(&batch->id);
+    uint32_t callback = job_table_find(&fsm->jobs, &id);
+    uint8_t state = callback == SLOT_NONE ? JOB_GONE : job_at(&fsm->jobs, callback)->state;
+    return batch->state == BATCH_FAILED || (state != KTH_JOB_COMPLETED && state != JOB_GONE);
+}
+
 /* Checks that the batch and its callback job can be stored. Returns KTH_OK, or an error with a
  * message in *@why. */
 static enum kth_status check_capacity(const struct fsm *fsm, const struct command_batch_open *open,
@@ -140,11 +154,15 @@ void apply_batch_open(struct fsm *fsm, const struct command *command, struct buf
     uint32_t outer = SLOT_NONE;
     uint32_t slot = batch_table_find(&fsm->batches, &open->id);
     if (slot != SLOT_NONE) {
-        if (is_same(fsm, batch_at(&fsm->batches, slot), open)) {
-            put_row(fsm, command->type, slot, out);
-        } else {
+        if (!is_same(fsm, batch_at(&fsm->batches, slot), open)) {
             result_encode_status(out, command->type, KTH_ERR_CONFLICT,
                                  "the id is already used by a different batch");
+        } else if (is_left_from_earlier_batch(fsm, slot)) {
+            result_encode_status(out, command->type, KTH_ERR_STATE,
+                                 "the batch or its callback job failed in an earlier outer batch "
+                                 "with this id; use a new key for the outer batch");
+        } else {
+            put_row(fsm, command->type, slot, out);
         }
         return;
     }

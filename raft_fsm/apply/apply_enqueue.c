@@ -230,6 +230,7 @@ static bool is_left_from_earlier_batch(const struct fsm *fsm, const struct job_s
     if (slot == SLOT_NONE || !fsm_has(fsm, FEATURE_RETENTION_CLASSES)) return false;
     const struct job *job = job_at(&fsm->jobs, slot);
     return job->state != KTH_JOB_COMPLETED && job->state != JOB_GONE &&
+           job_batch_find(spec->options, &batch) &&
            job_batch_find(job_payload(job).options, &batch) &&
            batch_table_find(&fsm->batches, &batch) != SLOT_NONE &&
            transition_batch_of_any(fsm, job) == SLOT_NONE;
@@ -247,9 +248,11 @@ static struct outcome enqueue_item(struct fsm *fsm, const struct job_spec *spec,
     if (outcome.status == KTH_ERR_CONFLICT && spec->args_raw != 0) {
         outcome = enqueue_job(fsm, spec, job_compare_hash(content, 1), by);
     }
-    if (outcome.status == KTH_ERR_EXISTS && is_left_from_earlier_batch(fsm, spec)) {
-        outcome.status = KTH_ERR_CONFLICT;
-        outcome.why = "an earlier batch with this id has the job, which has not completed";
+    /* The status is not a conflict, because Active Job ignores the conflicts of delayed members. */
+    bool is_known = outcome.status == KTH_ERR_EXISTS || outcome.status == KTH_ERR_CONFLICT;
+    if (is_known && is_left_from_earlier_batch(fsm, spec)) {
+        return rejection(KTH_ERR_STATE, "the job belongs to an earlier batch with this id, and has "
+                                        "not completed; retry the job, or use a new batch key");
     }
     return outcome;
 }

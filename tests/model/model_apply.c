@@ -234,9 +234,10 @@ static void apply_enqueue(struct model *model, uint16_t type, struct command_enq
             status = model_enqueue(model, &spec, content, inside, &state);
         }
         model->limits_waiting = false;
-        if (status == KTH_ERR_EXISTS && model->level >= 6 && state != KTH_JOB_COMPLETED &&
-            model_batch_was_replaced(model, model_find_any(model, &spec.id))) {
-            status = KTH_ERR_CONFLICT;
+        if ((status == KTH_ERR_EXISTS || status == KTH_ERR_CONFLICT) &&
+            model_batch_cannot_rejoin(model, &spec)) {
+            status = KTH_ERR_STATE;
+            state = 0;
         }
         if (status == KTH_ERR_EXISTS) adopt_call_time(model, &spec);
         item_result_encode(results, status, state, NULL);

@@ -209,10 +209,13 @@ enum kth_status model_batch_admits(const struct model *model, struct slice optio
     return job_batch_find(options, &id) ? admits(model, &id, inside) : KTH_OK;
 }
 
-bool model_batch_was_replaced(const struct model *model, const struct model_job *job)
+bool model_batch_cannot_rejoin(const struct model *model, const struct job_spec *spec)
 {
     struct kth_id id;
-    if (job->gone || !job_batch_find(model_slice(job->view.options), &id)) return false;
+    const struct model_job *job = model_job_find(model, &spec->id);
+    if (model->level < 6 || job == NULL || job->view.state == KTH_JOB_COMPLETED) return false;
+    if (!job_batch_find(spec->options, &id)) return false;
+    if (!job_batch_find(model_slice(job->view.options), &id)) return false;
     const struct model_batch *batch = find(model, &id);
     return batch != NULL && batch != job->batch;
 }
@@ -302,6 +305,20 @@ static struct model_batch *add(struct model *model, const struct command_batch_o
     return batch;
 }
 
+static bool inner_cannot_rejoin(const struct model *model, const struct model_batch *inner)
+{
+    const struct kth_id id = batch_job_id(&inner->row.id);
+    const struct model_job *callback = model_job_find(model, &id);
+    const struct model_batch *outer = find(model, &inner->row.outer);
+    bool outer_is_newer = false;
+    for (unsigned i = model->batch_count; model->batches[i - 1] != inner; i--) {
+        outer_is_newer = outer_is_newer || model->batches[i - 1] == outer;
+    }
+    return model->level >= 6 && outer_is_newer &&
+           (inner->row.state == BATCH_FAILED ||
+            (callback != NULL && callback->view.state != KTH_JOB_COMPLETED));
+}
+
 static void apply_open(struct model *model, const struct command_batch_open *open,
                        struct buffer *results)
 {
@@ -314,6 +331,7 @@ static void apply_open(struct model *model, const struct command_batch_open *ope
         bool other = batch->owner.size > 0 && open->owner.size > 0 &&
                      !slice_equal(batch->owner, open->owner);
         bool same = is_same(model, &batch->row, open) && batch->patient == open->patient && !other;
+        if (inner_cannot_rejoin(model, batch)) status = KTH_ERR_STATE;
         if (!same) status = KTH_ERR_CONFLICT;
     } else if (open->job.size > 0 && model_find_any(model, &job) != NULL) {
         status = KTH_ERR_CONFLICT;

@@ -215,8 +215,8 @@ enum kth_status model_batch_admits(const struct model *model, struct slice optio
 const struct model_batch *model_batch_inside(const struct model *model,
                                              const struct batch_member_lease *member_lease);
 
-/* Returns true if a later batch has the id of the batch that @job joined. */
-bool model_batch_was_replaced(const struct model *model, const struct model_job *job);
+/* Returns true if @spec repeats a member that has not completed, in a later batch with the same id. */
+bool model_batch_cannot_rejoin(const struct model *model, const struct job_spec *spec);
 
 /* A new job joins its batch; a job moved, which may be its end there, or its return. */
 void model_batch_join(struct model *model, struct model_job *job);
