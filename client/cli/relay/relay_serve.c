@@ -247,7 +247,8 @@ int relay_serve(struct cli *cli, const struct relay_source *source, const struct
             if (relay.backoff_ms > BACKOFF_MS_MAX) relay.backoff_ms = BACKOFF_MS_MAX;
         }
         log_counts(&relay, false);
-        bool is_settled = status == KTH_OK && relay.held.count == 0 && !relay.has_released;
+        bool is_settled = status == KTH_OK && !relay.round.has_rows && relay.held.count == 0 &&
+                          !relay.has_released;
         bool idle =
             times->idle_ms > 0 && is_settled && os_now_ms() - relay.busy_ms >= times->idle_ms;
         if (idle && relay.ends) break;
