@@ -10,12 +10,6 @@
 
 #include "tests/support/sanitizers.h"
 
-#if __has_include(<valgrind/valgrind.h>)
-#include <valgrind/valgrind.h>
-#else
-#define RUNNING_ON_VALGRIND 0
-#endif
-
 static _Noreturn void die(const char *what)
 {
     perror(what);
@@ -44,13 +38,14 @@ uint64_t instructions_of(void (*run)(void *context), void *context, uint64_t cou
     pid_t pid = fork();
     if (pid < 0) die("instructions: fork");
     if (pid == 0) {
+        valgrind_ignore_leaks_of_child();
         if (ptrace(PTRACE_TRACEME, 0, NULL, NULL) != 0) die("instructions: ptrace");
         (void)raise(SIGSTOP);
         run(context);
         _exit(0);
     }
     if (!wait_stop(pid, &stopped_by)) die("instructions: it was not stopped");
-    if (SANITIZED || RUNNING_ON_VALGRIND) {
+    if (SANITIZED) {
         if (ptrace(PTRACE_DETACH, pid, NULL, 0) != 0) die("instructions: ptrace");
         if (wait_stop(pid, &stopped_by)) die("instructions: it was stopped");
         return 0;

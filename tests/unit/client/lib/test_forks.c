@@ -11,6 +11,7 @@
 #include "client/lib/core/client.h"
 #include "tests/support/fake_server.h"
 #include "tests/support/hang.h"
+#include "tests/support/sanitizers.h"
 #include "tests/support/test.h"
 #include "tests/support/use_virtual_clock.h"
 #include "tests/unit/client/lib/handles.h"
@@ -43,6 +44,7 @@ static int in_child(int (*check)(void *argument), void *argument)
     pid_t child = fork();
     assert_true(child >= 0);
     if (child == 0) {
+        valgrind_ignore_leaks_of_child();
         (void)alarm(hang_ms() / 1000);
         _exit(check(argument));
     }
