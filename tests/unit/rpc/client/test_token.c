@@ -98,7 +98,7 @@ static void the_hello_has_the_token_until_it_was_sent(void **state)
 
     protocol_sent(&protocol, bytes.size);
     assert_int_equal(protocol_pending(&protocol).size, 0);
-    assert_null(memmem(protocol.out.data, protocol.out.capacity, TOKEN, 16));
+    assert_null(memmem(protocol.out.data, bytes.size, TOKEN, 16));
     protocol_release(&protocol);
 }
 

@@ -6,6 +6,7 @@
 
 #include "rpc/net/dns/loop_lookup.h"
 #include "tests/support/hang.h"
+#include "tests/support/sanitizers.h"
 #include "tests/support/test.h"
 
 static atomic_uint hanging_count;
@@ -53,7 +54,10 @@ static void expect_lookup_in_child(void)
         (void)usleep(1000);
     }
     pid_t child = fork();
-    if (child == 0) _exit(lookup_start(dead.host, 0, &why) != NULL ? 0 : 1);
+    if (child == 0) {
+        valgrind_ignore_leaks_of_child();
+        _exit(lookup_start(dead.host, 0, &why) != NULL ? 0 : 1);
+    }
     assert_int_equal(waitpid(child, &status, 0), child);
     assert_int_equal(status, 0);
 }
