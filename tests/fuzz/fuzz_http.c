@@ -126,7 +126,8 @@ static bool read_header(const char *line, size_t size, struct head *head)
     head->lengths++;
     head->body = 0;
     for (size_t i = 0; i < value_size; i++) {
-        if (value[i] < '0' || value[i] > '9' || head->body > SIZE_MAX / 100) return false;
+        if (value[i] < '0' || value[i] > '9') return false;
+        if (head->body > SIZE_MAX / 100) continue; /* The body is already longer than any input. */
         head->body = head->body * 10 + (size_t)(value[i] - '0');
     }
     return value_size > 0;
