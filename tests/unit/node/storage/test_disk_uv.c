@@ -231,15 +231,17 @@ static void files_are_opened_though_all_descriptors_are_taken(void **state)
     int taken[1024];
     char text[200] = "";
     struct disk_file *files[10];
+    /* The file exists already, because valgrind would create it before reporting the limit. */
+    rig->disk->ops->close(file_make(rig, "a"));
     assert_int_equal(getrlimit(RLIMIT_NOFILE, &before), 0);
     const struct rlimit low = {.rlim_cur = 256, .rlim_max = before.rlim_max};
     assert_int_equal(setrlimit(RLIMIT_NOFILE, &low), 0);
     int count = descriptors_take_all(taken);
     for (unsigned round = 0; round < 20; round++) { /* what is closed is kept for the next ones */
         for (unsigned i = 0; i < 10; i++) {
-            char name[8];
-            (void)snprintf(name, sizeof(name), "%u", round * 10 + i);
-            files[i] = file_make(rig, name);
+            assert_int_equal(
+                rig->disk->ops->open(rig->disk, "a", DISK_OPEN_WRITE, &files[i], &rig->err),
+                KTH_OK);
         }
         for (unsigned i = 0; i < 10; i++) {
             rig->disk->ops->close(files[i]);
