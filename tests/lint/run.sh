@@ -217,7 +217,7 @@ scripts() {
 python() {
   local bad=0
   { files -name '*.py' && files -name run | each awk 'FNR == 1 && /^#!.*python/ { print FILENAME }'; } | each pyflakes3 || bad=1
-  files -name '*.py' ! -path './tests/*' | sed -E 's|^(client/python/kathikon)/.*|\1|' | uniq |
+  files -name '*.py' ! -path './tests/*' ! -path '*/kathikon_tests/*' | sed -E 's|^(client/python/kathikon)/.*|\1|' | uniq |
     MYPYPATH=client/python each -n 1 mypy --strict --no-error-summary --cache-dir="$cache/mypy" || bad=1
   return "$bad"
 }

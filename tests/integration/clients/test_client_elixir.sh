@@ -12,16 +12,7 @@ package=$root/client/elixir
 export ERL_LIBS=$scratch/build/lib
 
 unit() {
-  cd "$root/tests/unit/client/elixir" && elixir ../../../integration/clients/elixir/start.exs ./*_test.exs
-}
-
-cluster() {
-  pick_port
-  "$kathikond" --data "$scratch/relayed" --listen_client "127.0.0.1:$port" 2>"$scratch/log" &
-  export RELAY_SPOOL=$scratch/spool RELAY_URL=http://127.0.0.1:$((port + 80))
-  KATHIKON_NODES=127.0.0.1:$port "$kathikon" relay --spool "$RELAY_SPOOL" 2>"$scratch/relay" &
-  within 30 test -d "$RELAY_SPOOL" || return 1
-  cd "$root/tests/integration/clients/elixir" && elixir start.exs ./*_test.exs
+  cd "$package" && MIX_BUILD_PATH=$scratch/build mix test --seed 1
 }
 
 # Its version is the server's.
@@ -131,7 +122,7 @@ has_lines() { # COUNT PATTERN
   [ "$(grep -c "$2" ledger)" -eq "$1" ]
 }
 
-[ $# -gt 0 ] || set -- unit cluster version tls page release
+[ $# -gt 0 ] || set -- unit version tls page release
 for part; do
   ("$part") >"$scratch/said" 2>&1 || fail "$part: $(cut -c 1-300 "$scratch/said" | tail -n 100)"
   passed "$part"

@@ -42,9 +42,7 @@ took=$(((${EPOCHREALTIME/./} - began) / 1000))
 grep -q 'hello sent to you@example.org' said || fail "no job was done: $(cat said)"
 passed "the page, from go mod init to the last test: $took ms"
 
-cp "$programs"/*_test.go .
-# The vet of Go 1.19 rejects the method Unwrap() []error.
-{ go vet -stdmethods=false . && go test .; } >said 2>&1 || fail "$(cat said)"
+(cd "$root/client/go" && GOWORK= go test -count=1 ./...) >said 2>&1 || fail "$(cat said)"
 passed 'calls and workers'
 
 # A released program imports the package as "kathikon", here with vendoring. test_package_compatibility.sh runs such programs.

@@ -9,11 +9,11 @@
 # The tests import the package from node_modules, as a program does.
 mkdir -p "$scratch/js/node_modules"
 cp -r "$root/client/javascript" "$scratch/js/node_modules/kathikon"
-cp "$root"/tests/unit/client/javascript/* "$root"/tests/integration/clients/{javascript,types}/*.m?s "$scratch/js"
+cp "$root"/tests/integration/clients/{javascript,types}/*.m?s "$scratch/js"
 cd "$scratch/js" || exit 1
 
 javascript() {
-  node --test ./*.test.mjs
+  cd "$root/client/javascript" && npm test --no-update-notifier
 }
 
 types() {

@@ -9,10 +9,7 @@ export PYTHONPATH=$root/client/python
 interpreter=${KTH_PYTHON:-/usr/bin/python3}
 
 python() {
-  local folder
-  for folder in unit/client/python integration/clients/python; do
-    (cd "$root/tests/$folder" && "$interpreter" -B -W error -m unittest discover 2>&1) || return 1
-  done
+  cd "$root/client/python" && env -u PYTHONPATH "$interpreter" -B -W error -m unittest
 }
 
 types() {
@@ -40,6 +37,7 @@ django() {
   blocks "$root/docs/guides/django.md" .
   mv worker.py shop/management/commands && mv checkout.py resend.py tests.py shop || return 1
   use_node django
+  "$interpreter" -B -W error "$root/tests/integration/clients/python/django_worker.py" || return 1
   unless_hung "$interpreter" -B manage.py test shop && unless_hung "$interpreter" -B manage.py migrate --run-syncdb || return 1
   "$interpreter" -B manage.py worker --concurrency 1 >emails &
   worker=$!

@@ -9,11 +9,7 @@ export KATHIKOND=$kathikond RUBYLIB=$package/lib TMPDIR=$scratch MT_NO_PLUGINS=1
 export KATHIKON_TIMEOUT=$((30 * factor))s KTH_TIME_FACTOR=$factor SEED=1 # the order of the tests
 
 unit() {
-  ruby -w -e 'ARGV.each { |file| require file }' "$root"/tests/unit/client/ruby/test_*.rb
-}
-
-worker() {
-  ruby -w "$root/tests/integration/clients/ruby/test_worker.rb"
+  cd "$package" && rake test
 }
 
 rails() {
@@ -26,10 +22,6 @@ rails_steps() {
 
 rails_queues() {
   ruby "$root/tests/integration/clients/ruby/test_rails_queues.rb"
-}
-
-forks() {
-  ruby -w "$root/tests/integration/clients/ruby/test_forks.rb"
 }
 
 # With the cluster's own certificates, which have no host names. Another client's is none of a node.
@@ -90,7 +82,7 @@ bundler() {
 }
 
 if [ $# -eq 0 ]; then
-  set -- unit worker forks tls page gem bundler
+  set -- unit tls page gem bundler
   if [ "$(command -v ruby)" -ef /usr/bin/ruby ] || ruby -e 'gem "railties"' 2>/dev/null; then
     set -- "$@" rails rails_steps rails_queues
   else

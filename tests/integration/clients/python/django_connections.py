@@ -12,7 +12,7 @@ from django.conf import settings
 from django.db import connection
 from kathikon import Worker, flags, task
 from kathikon.testing import node
-from test_worker import FACTOR, within
+from kathikon_tests.test_worker import FACTOR, within
 
 DATABASE = {"ENGINE": "django.db.backends.postgresql", "NAME": "postgres", "CONN_MAX_AGE": None}
 OPTIONS = {"queue": "database", "max_attempts": 1, "lease": 3600}

@@ -3,7 +3,7 @@
 require "digest"
 require "fileutils"
 require "open3"
-require_relative "worker_process"
+require_relative "../../../../client/ruby/test/worker_process"
 
 # Tests which queues the worker of a Rails application serves.
 class RailsQueuesTest < Minitest::Test

@@ -1,0 +1,131 @@
+// Tests steps, checkpoints and the options for groups and expiry, without a cluster.
+import assert from "node:assert/strict";
+import {test} from "node:test";
+import {Client, Invalid, defineJob} from "kathikon";
+import {recorded} from "kathikon/testing";
+import {Worker} from "kathikon/worker";
+import {clientOf, fakeNode} from "./fake_node.mjs";
+import {laterBody} from "../lib/job.js";
+import {Lease} from "../lib/lease.js";
+
+// Returns a running job whose node responds with `respond(request)`, and that node's requests.
+async function attemptOf(t, respond) {
+  const node = await fakeNode(t, respond);
+  const lease = new Lease({id: "a", token: "7"}, {client: clientOf(t, [node]), logJob: () => undefined});
+  return {lease, job: lease.toAttempt(), requests: node.requests};
+}
+
+test("options for groups and expiry become the API's fields", () => {
+  const options = {group: "acme", groupLimit: "2", groupOrdered: false, groupRate: {count: 5, periodMs: 1000}, expiresInMs: 0.6, expiresAt: new Date(7)};
+  assert.deepEqual(laterBody({worker: "w", ...options}), {
+    worker: "w", args: {}, group: "acme", group_limit: 2, group_ordered: false, group_rate_count: 5, group_rate_period_ms: 1000, expires_in_ms: 1, expires_at_ms: 7,
+  });
+  assert.deepEqual(laterBody({worker: "w", group: null, groupRate: null}), {worker: "w", args: {}});
+  const invalid = [[{group: 7}, /must be a string/], [{groupRate: [5, 1]}, /such as {count/], [{groupRate: {count: 5, period: 1}}, /periodMs\?/], [{expiresIn: 5}, /expiresInMs\?/]];
+  for (const [given, why] of invalid) assert.throws(() => defineJob("w", given), why);
+});
+
+test("an older node's rejection says what to upgrade", async (t) => {
+  const isAdvice = (error) => error instanceof Invalid && /does not support.*kathikon cluster upgrade/.test(error.message);
+  const node = await fakeNode(t, () => [400, {detail: "group: no such key; there are id, queue"}]);
+  await assert.rejects(clientOf(t, [node]).enqueue("w", {}, {group: "acme"}), isAdvice);
+  const {job} = await attemptOf(t, () => [404, {detail: "no such route"}]);
+  await assert.rejects(job.step("charge", assert.fail), isAdvice);
+  assert.ok(!job.signal.aborted);
+});
+
+test("concurrent steps keep each other's results, and every save has a new number", async (t) => {
+  const {job, requests} = await attemptOf(t, ({body}) => (body.number === 1 ? [400, {}] : [200, {checkpoint: {saved: {n: 1}}}]));
+  await assert.rejects(job.step("date", () => 1), {name: "Invalid"});
+  const steps = [job.step("saved", assert.fail), job.step("date", () => new Date(0)), job.step("__proto__", async () => undefined)];
+  const [saved, ...results] = await Promise.all(steps);
+  assert.deepEqual([saved, results], [{n: 1}, ["1970-01-01T00:00:00.000Z", null]]);
+  saved.n = 2; // the handler's copy
+  assert.deepEqual(await job.loadCheckpoint(), {saved: {n: 1}, date: results[0], ["__proto__"]: null});
+  assert.deepEqual(requests.map(({body}) => body.number), [undefined, 1, 2, 3]);
+  assert.deepEqual(requests[3].body.checkpoint, await job.loadCheckpoint());
+  for (const name of ["saved", "date"]) await assert.rejects(job.step(name, assert.fail), /already used in this attempt/);
+});
+
+test("a checkpoint must be JSON of limited size, and an object if it holds steps", async (t) => {
+  const {job, requests} = await attemptOf(t);
+  await assert.rejects(job.saveCheckpoint(new Date()), /the checkpoint is not JSON serializable/);
+  await assert.rejects(job.saveCheckpoint("x".repeat(32767)), /32769 bytes, and the limit is 32768/);
+  await job.saveCheckpoint([1]);
+  await assert.rejects(job.step("charge", assert.fail), /not a JSON object/);
+  await job.saveCheckpoint(null);
+  assert.deepEqual([await job.loadCheckpoint(), requests[1].body], [undefined, {token: "7", number: 2}]);
+});
+
+test("a lost lease stops the handler", async (t) => {
+  for (const problem of [[409, {type: "urn:kathikon:fenced"}], [404, {detail: "no job has that id"}]]) {
+    const {job} = await attemptOf(t, ({method}) => (method === "PUT" ? problem : [200, {}]));
+    for (const does of [() => 1, assert.fail]) await assert.rejects(job.step("charge", does), (error) => error === job.signal.reason && error.message === "lost");
+  }
+});
+
+test("only cleanup steps run after a cancellation, while the lease holds", async (t) => {
+  const {lease, job} = await attemptOf(t);
+  lease.stop("cancelled");
+  assert.ok(job.signal.aborted);
+  await assert.rejects(job.step("publish", assert.fail), {name: "Stopped"});
+  assert.equal(await job.step("refund", () => 1, {cleanup: true}), 1);
+  lease.presumeLost();
+  await assert.rejects(job.step("too late", assert.fail, {cleanup: true}), {name: "Stopped"});
+});
+
+test("a hook's next call gets the arguments with the hook's changes, but without the handler's", async (t) => {
+  const {job} = await attemptOf(t);
+  const [args, calls] = [{ids: [1, 2], rows: []}, []];
+  const around = async (attempt, next) => {
+    for (args.tenant of "ab") await next();
+  };
+  const handler = (given) => {
+    calls.push(structuredClone(given));
+    given.count = given.rows.push(given.ids.shift());
+  };
+  await new Worker({around})._attempt({handler}, args, job);
+  assert.deepEqual(calls, [..."ab"].map((tenant) => ({ids: [1, 2], rows: [], tenant})));
+});
+
+test("a loop that catches an interrupted step's error starts no further step", async (t) => {
+  const {lease, job} = await attemptOf(t);
+  const started = [];
+  for (const name of "abc") await job.step(name, () => started.push(name) && Promise.reject(lease.stop("cancelled"))).catch(String);
+  assert.deepEqual(started, ["a"]);
+});
+
+test("a hook's next call cannot start a step that is still running", async (t) => {
+  const {lease, job} = await attemptOf(t);
+  await job.step("charge", async () => {
+    lease.restart();
+    await assert.rejects(job.step("charge", assert.fail), /already used/);
+  });
+});
+
+test("middleware can copy a running job or replace its signal", () => {
+  const lease = new Lease({id: "a", token: "7"}, {stopping: true});
+  const job = lease.toAttempt();
+  lease.stop("cancelled");
+  const copy = {...job};
+  assert.deepEqual([copy.signal.reason.message, copy.stopping], ["cancelled", true]);
+  job.signal = new AbortController().signal;
+  assert.ok(!job.signal.aborted);
+});
+
+test("recorded() keeps the options, and keeps steps until the job completes", async () => {
+  const calls = [];
+  const post = defineJob("post", {groupOrdered: true});
+  const worker = new Worker().handle(post, async (args, job) => {
+    await job.step("charge", () => calls.push(`charge ${job.group}`));
+    await job.step("mail", () => assert.ok(calls.push("mail") > 2, "no mail server"));
+  });
+  await recorded(async (jobs) => {
+    await new Client().enqueue(post, {}, {group: "acme", expiresInMs: 5});
+    assert.deepEqual([jobs[0].groupOrdered, jobs[0].expiresInMs], [true, 5]);
+    await assert.rejects(jobs.run(worker), /no mail server/);
+    await jobs.run(worker);
+    await jobs.run(worker);
+  });
+  assert.deepEqual(calls, ["charge acme", "mail", "mail", "charge acme", "mail"]);
+});

@@ -1,0 +1,111 @@
+// Tests how a worker's pool handles unexpected responses, without a cluster.
+import assert from "node:assert/strict";
+import {test} from "node:test";
+import {setImmediate} from "node:timers/promises";
+import {Invalid, OutcomeUnknown} from "kathikon";
+import {now} from "../lib/clock.js";
+import {Pool} from "../lib/pool.js";
+import {WatchedSession} from "../lib/watched_session.js";
+
+const ignore = () => undefined;
+const poolOf = (options) => new Pool({queues: ["q"], ended: ignore, log: ignore, longLease: ignore, opened: ignore, tell: ignore, ...options});
+
+// Runs a pool whose claims get these answers in turn, until none are left. A leading number sets the concurrency.
+async function claims(...answers) {
+  const concurrency = typeof answers[0] === "number" ? answers.shift() : 2;
+  const sent = [];
+  const call = async (method, path, body, {inspect} = {}) => {
+    if (method === "PUT") return {number: 1};
+    if (path.endsWith("/heartbeat")) return {jobs: [{id: "a", token: "1"}, {id: "b", token: "2"}]};
+    sent.push([path, body]);
+    if (path === "/v1/jobs/release") inspect({jobs: [{}, {}]});
+    if (path !== "/v1/jobs/claim") return {};
+    const answer = answers.shift();
+    if (answers.length === 0) pool.over = true;
+    if (answer instanceof Error) throw answer;
+    inspect(answer, 1, 0);
+    return answer;
+  };
+  const client = {transport: {call, settings: {nodes: [{}]}}};
+  const does = () => ({run: async () => ({outcome: ["complete", {}]}), timeLimitMs: Infinity});
+  const pool = poolOf({client, name: "", concurrency, does});
+  await pool.run();
+  return sent;
+}
+
+test("a claim keeps its number and its count until it is answered", async () => {
+  const job = {id: "a", token: "1", worker: "w", lease_ms: 30000, attempt: 1};
+  const sent = await claims(new OutcomeUnknown("cut"), {jobs: [job]}, {jobs: []});
+  const asked = sent.filter(([path]) => path === "/v1/jobs/claim").map(([, {number, count}]) => [number, count]);
+  assert.deepEqual(asked.slice(0, 2), [[1, 2], [1, 2]]);
+  assert.equal(asked[2][0], 2);
+});
+
+test("jobs that cannot be read go back, and come one by one", async () => {
+  const sent = await claims(new SyntaxError("Unexpected token"), new SyntaxError("Unexpected token"), {jobs: []});
+  const paths = sent.map(([path, {count}]) => (count ? `${path} ${count}` : path));
+  assert.deepEqual(paths.slice(0, 3), ["/v1/jobs/claim 2", "/v1/jobs/release", "/v1/jobs/claim 1"]);
+  assert.deepEqual(sent[3], ["/v1/jobs/a/snooze", {token: "1", delay_ms: 10007}]);
+});
+
+test("a refusal at the start ends it at once", async () => {
+  await assert.rejects(claims(new Invalid("no such queue"), {jobs: []}), /no such queue/);
+});
+
+test("a claim asks for at most 1,000 jobs", async () => {
+  assert.equal((await claims(2000, {jobs: []}))[0][1].count, 1000);
+});
+
+test("a rejected report never discards a job", async () => {
+  const sent = [];
+  const call = async (method, path, body) => (sent.push([path, body]) % 2 === 1 ? Promise.reject(new Invalid("too deep")) : {});
+  const pool = poolOf({client: {transport: {call, settings: {nodes: []}}}});
+  await pool.reporter.report("a", "1", ["complete", {result: 1}]);
+  await pool.reporter.report("a", "1", ["snooze", {delay_ms: 1}]);
+  assert.deepEqual(sent[1], ["/v1/jobs/a/complete", {token: "1"}]);
+  assert.deepEqual(sent[3], ["/v1/jobs/a/fail", {token: "1", reason: "the cluster rejected the outcome: too deep"}]);
+});
+
+test("a stopped handler's job is released only after its pending save", async () => {
+  const events = [];
+  const call = async (method) => {
+    await setImmediate();
+    events.push(method);
+  };
+  const run = async (args, job) => {
+    job.saveCheckpoint(1); // a handler module's save continues after its thread has been terminated
+    return {outcome: ["release", {}]};
+  };
+  const client = {transport: {call, settings: {nodes: []}}};
+  const pool = poolOf({client, concurrency: 1, does: () => ({run, timeLimitMs: Infinity})});
+  pool.reporter.report = async (id, token, [verb]) => events.push(verb);
+  await pool._job(pool._hold({id: "a", token: "1", worker: "w", lease_ms: 300000}, now()));
+  assert.deepEqual(events, ["PUT", "release"]);
+});
+
+test("the worker logs a time limit that the watchdog has enforced", () => {
+  const lines = [];
+  const transport = {call: async () => ({})};
+  const pool = poolOf({client: {transport}, concurrency: 1, log: (text) => lines.push(text)});
+  const watched = new WatchedSession(transport, (fields) => pool.onWatchdogMessage(fields), () => 5000);
+  Object.assign(watched, {beatAt: Infinity, controlPollAt: Infinity}).receive({limit: {id: "a", token: "1", at: 0}});
+  watched.tick();
+  assert.match(lines.join(), /job a: its time limit passed while the event loop was blocked/);
+});
+
+for (const isRenewed of [true, false]) {
+  test(`an overdue lease ${isRenewed ? "lasts if the watchdog has renewed it" : "ends if the watchdog does not answer"}`, async () => {
+    const leaseMs = 3600000;
+    const verbs = [];
+    const tell = ({echo}) => echo && isRenewed && setImmediate().then(() => {
+      pool.onWatchdogMessage({id: "s", sent: now(), jobs: [{token: "1"}, {token: "2"}]});
+      pool.onWatchdogMessage({echo});
+    });
+    const does = () => ({run: async () => ({outcome: ["complete", {}]}), timeLimitMs: Infinity});
+    const pool = Object.assign(poolOf({client: {transport: {settings: {nodes: []}}}, concurrency: 2, tell, does}), {session: {id: "s"}});
+    pool.reporter.report = async (id, token, [verb]) => verbs.push(verb);
+    const [running, unstarted] = ["1", "2"].map((token) => pool._hold({id: token, token, worker: "w", lease_ms: leaseMs}, now() - 2 * leaseMs));
+    await Promise.all([pool.expiry._check(), pool._job(unstarted)]);
+    assert.deepEqual([running.signal.aborted, verbs, pool.busy], [!isRenewed, [isRenewed ? "complete" : "release"], 0]);
+  });
+}

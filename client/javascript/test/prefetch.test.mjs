@@ -1,0 +1,130 @@
+// Tests batched outcomes and prefetching, with a fake node that has an endless backlog.
+import assert from "node:assert/strict";
+import process from "node:process";
+import {test} from "node:test";
+import {Worker} from "kathikon/worker";
+import {clientOf, fakeNode, never, until} from "./fake_node.mjs";
+import {Prefetch} from "../lib/prefetch.js";
+
+// Starts a worker, whose clock stands still until `run.passMs()` moves it. `respond(request)` can replace the node's
+// response. `run.outcomes` lists the outcomes that the node has accepted, as [id, verb].
+async function begin(t, options, handler, respond = () => undefined) {
+  const time = process.hrtime();
+  t.mock.method(process, "hrtime", () => time);
+  const run = {claimed: 0, claims: [], outcomes: [], started: [], warnings: [], passMs: (ms) => (time[1] += ms * 1e6)};
+  run.gate = new Promise((resolve) => (run.go = resolve));
+  const newJob = () => ({id: String((run.claimed += 1)), token: String(run.claimed), worker: "w", lease_ms: 3600000, attempt: 1});
+  t.after(() => {
+    run.go();
+    return run.worker.end();
+  }); // registered first, so that it runs before the node stops
+  run.node = await fakeNode(t, async (request) => {
+    const {path, body} = request;
+    const replaced = await respond(request);
+    if (replaced) return replaced;
+    if (path === "/v1/jobs/claim") {
+      run.claims.push(body);
+      return [200, {jobs: Array.from({length: body.count + (body.prefetch || 0)}, newJob)}];
+    }
+    if (!path.startsWith("/v1/jobs/")) return [200, {number: 1}];
+    const rows = body.jobs || [{id: path.split("/")[3]}];
+    run.outcomes.push(...rows.map(({id}) => [id, path.split("/").pop()]));
+    return [200, {jobs: rows.map(({id}) => ({id}))}];
+  });
+  const log = (text, level) => level === "info" || text.includes("KATHIKON_SESSION_TTL_MS") || run.warnings.push(text);
+  run.worker = new Worker({client: clientOf(t, [run.node]), graceMs: Infinity, log, ...options});
+  run.worker.handle("w", (args, job) => run.started.push(job.id) && handler(job, run)).start();
+  return run;
+}
+
+const idsWith = ({outcomes}, wanted) => outcomes.filter(([, verb]) => verb === wanted).map(([id]) => id);
+
+// Starts a prefetching worker whose handlers hang after 200 jobs until `run.go()`, and waits until it has unstarted jobs.
+async function beginStuck(t) {
+  const run = await begin(t, {concurrency: 2, prefetch: 20}, (job, {started, gate}) => (started.length > 200 ? gate : undefined));
+  const [pool] = run.worker.engine.pools;
+  await until(() => run.started.length === 202 && pool.prefetch.leases.length >= 10 && pool.claims.open.length === 0);
+  return Object.assign(run, {unstarted: pool.prefetch.leases.map(({id}) => id)});
+}
+
+test("completions share a request, and a rejected row goes through the single route", async (t) => {
+  const rejectSecond = ({path, body}) => path === "/v1/jobs/complete" && [207, {jobs: body.jobs.map(({id}) => (id === "2" ? {status: 400} : {id}))}];
+  const completed = [];
+  const run = await begin(t, {concurrency: 300}, (job, {worker}) => worker.stop(), rejectSecond);
+  run.worker.on("completed", ({id}) => completed.push(id));
+  await run.worker.running;
+  const sent = run.node.requests.filter(({path}) => path.endsWith("/complete")).map(({path, body}) => (body.jobs ? body.jobs.length : path));
+  assert.deepEqual(sent.sort(), ["/v1/jobs/2/complete", 256, 44]);
+  assert.equal(completed.length, 300);
+  assert.ok(run.claims.every((claim) => !("prefetch" in claim)));
+});
+
+test("prefetching respects its limit and the concurrency, and a shutdown releases the unstarted jobs", async (t) => {
+  const run = await beginStuck(t);
+  assert.equal(Math.max(...run.claims.map(({prefetch = 0}) => prefetch)), 20);
+  assert.ok(run.unstarted.length <= 20);
+  const ended = run.worker.end();
+  await until(() => idsWith(run, "release").length === run.unstarted.length);
+  run.go();
+  await ended;
+  assert.deepEqual([idsWith(run, "release"), idsWith(run, "complete").length, run.started.length], [run.unstarted, 202, 202]);
+});
+
+test("a shutdown fetches and releases the jobs of a prefetching claim that it interrupts", async (t) => {
+  const isInterrupted = ({body}) => body.prefetch && body.number === 9;
+  let sent = 0;
+  const run = await begin(t, {concurrency: 1, prefetch: 20}, () => undefined, (request) => isInterrupted(request) && (sent += 1) === 1 && never);
+  await until(() => sent === 1);
+  const {claimed, worker} = run;
+  const [pool] = worker.engine.pools;
+  pool.stopClaiming();
+  await until(() => run.claimed > claimed && pool.held.size === 0 && pool.claims.open.length === 0);
+  const fetched = Array.from({length: run.claimed - claimed}, (nothing, i) => String(claimed + i + 1));
+  assert.deepEqual([idsWith(run, "release").filter((id) => id > claimed), run.claims.at(-1).number, sent], [fetched, 9, 2]);
+});
+
+test("jobs that have waited too long are released, by the timer or instead of starting", async (t) => {
+  for (const isSlotFreed of [false, true]) {
+    await t.test(`a slot is freed: ${isSlotFreed}`, async (inner) => {
+      const run = await beginStuck(inner);
+      run.passMs(101);
+      if (isSlotFreed) run.go();
+      await until(() => run.unstarted.every((id) => idsWith(run, "release").includes(id) || run.started.includes(id)));
+      assert.deepEqual(run.unstarted.filter((id) => run.started.includes(id)), []);
+    });
+  }
+});
+
+test("a prefetched job that was cancelled or lost does not start", async (t) => {
+  const run = await beginStuck(t);
+  const [pool] = run.worker.engine.pools;
+  const [cancelled, lost, next] = run.unstarted;
+  const listed = [...pool.held.keys()].filter((token) => token !== lost).map((token) => ({token, cancel_requested: token === cancelled}));
+  pool.onWatchdogMessage({id: pool.session.id, jobs: listed, sent: Number.MAX_SAFE_INTEGER});
+  run.go();
+  await until(() => run.started.includes(next) && idsWith(run, "fail").length > 0);
+  assert.ok(!run.started.includes(cancelled) && !run.started.includes(lost));
+  assert.deepEqual(run.outcomes.filter(([id]) => id === cancelled || id === lost), [[cancelled, "fail"]]);
+});
+
+test("an older cluster turns prefetching off with one warning", async (t) => {
+  const run = await begin(t, {concurrency: 2, prefetch: 20}, () => undefined, ({body}) => body.prefetch && [400, {type: "urn:kathikon:version"}]);
+  await until(() => run.started.length > 20);
+  assert.equal(run.node.requests.filter(({body}) => body.prefetch).length, 1);
+  assert.deepEqual(run.claims.map(({number}) => number), run.claims.map((claim, i) => i + 1));
+  assert.match(run.warnings.join("\n"), /^kathikon: prefetching is off, .*kathikon cluster upgrade`$/);
+});
+
+test("the buffer is bounded by the handlers' time and by bytes, and shrinks after a short claim", () => {
+  const targetAfter = (handlerMs, jobBytes, missing = 0) => {
+    const prefetch = new Prefetch({limit: 500, concurrency: 10});
+    prefetch.noteHandler(handlerMs);
+    for (let i = 20; i >= 0; i--) {
+      const jobs = 10 + prefetch.wanted - (i === 0 ? missing : 0);
+      prefetch.noteClaim({count: 10, prefetch: prefetch.wanted}, jobs, jobs * jobBytes);
+    }
+    return prefetch.target;
+  };
+  assert.deepEqual([targetAfter(0, 100), targetAfter(1, 100), targetAfter(60, 100), targetAfter(0, 1 << 18), targetAfter(0, 100, 1)], [500, 50, 0, 16, 0]);
+  assert.throws(() => new Worker({prefetch: -1}), /prefetch must be at least 0, not -1/);
+});
