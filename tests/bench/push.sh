@@ -6,9 +6,7 @@
 cd "$scratch" || exit 1
 budget=250000
 
-pick_port
-export KATHIKON_NODES=127.0.0.1:$port
-start_node
+start_node node
 pick_port
 cat >nginx.conf <<EOF
 daemon off; master_process off; pid nginx.pid; events {}

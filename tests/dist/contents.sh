@@ -42,6 +42,6 @@ passed "the build accepts the release's source archive of libraft"
 
 # `make debcheck` tests the packages' dependencies and scripts.
 for package in "$dist"/*.deb; do quietly dpkg-deb -x "$package" debian; done
-kathikond=debian/usr/bin/kathikond port=7600 start_node
-runs_job debian/usr/bin/kathikon --timeout $((30 * factor))s || fail "the Debian packages ran no job: $(cat log)"
+kathikond=debian/usr/bin/kathikond start_node node --listen_client 127.0.0.1:7600
+runs_job debian/usr/bin/kathikon --timeout $((30 * factor))s || fail "the Debian packages ran no job: $(cat node.log)"
 passed 'the programs of the Debian packages run a job'

@@ -9,7 +9,7 @@ quietly "$native/bin/kathikon-make-certs" certs client worker
 echo "whsec_$(openssl rand -base64 32)" >secret
 /usr/bin/python3 -B "$root/tests/dist/push_servers.py" 2>servers.log &
 within 30 listens 443 || fail "the endpoint did not start: $(cat servers.log)"
-port=7600 start_node
+start_node node --listen_client 127.0.0.1:7600
 export KATHIKON_TIMEOUT=$((30 * factor))s
 unset {https,all,no}_proxy {HTTPS,ALL,NO}_PROXY SSL_CERT_FILE
 

@@ -93,7 +93,7 @@ passed 'the store keeps the newest backups, and all other objects'
 # A restored cluster has a new id, so the dumps are compared without the id.
 dump() { kathikon --nodes "$1" cluster dump | jq -c 'del(.cluster)'; }
 dump "$nodes_original" >original.jsonl || fail 'cannot dump the original cluster'
-for node in 1 2 3; do node_stop original "$node"; done
+for node in 1 2 3; do stop_node "original/$node"; done
 rm -r original
 cluster_make empty 1
 cluster_start empty 1

@@ -20,12 +20,12 @@ kathikon() {
 }
 
 start_main() {
-  for node in 1 2 3; do node_start main "$node"; done
+  for node in 1 2 3; do start_node "main/$node"; done
   kathikon cluster wait >/dev/null || fail "the cluster does not serve: $(tail -qn 3 main/*.log)"
 }
 
 stop_main() {
-  for node in 1 2 3; do node_stop main "$node"; done
+  for node in 1 2 3; do stop_node "main/$node"; done
 }
 
 # query EXPRESSION: prints the result of an instant query as JSON.

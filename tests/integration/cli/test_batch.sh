@@ -4,15 +4,13 @@
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
 cd "$root" || exit 1
 
-pick_port
-export KATHIKON_NODES=127.0.0.1:$port kathikon
+export kathikon
 
 is() { # ID FILTER VALUE
   [ "$("$kathikon" --json batch show "$1" | jq -r "$2")" = "$3" ]
 }
 
-start_node
-within 10 "$kathikon" stats >/dev/null || fail 'the node does not answer'
+start_node node
 
 # ---- in pieces, over a kill of the node ----
 batch=$("$kathikon" batch open --then report --args '{"of":"march"}' --queue ends --note 'march') || fail 'batch open'
@@ -24,8 +22,8 @@ seq 1500 | sed 's/.*/{"worker":"page","args":&}/' >"$scratch/lines"
 "$kathikon" enqueue --batch "$batch" --jsonl "$scratch/lines" >"$scratch/out" 2>/dev/null || fail 'enqueue --jsonl --batch'
 "$kathikon" enqueue page --batch "$batch" >/dev/null || fail 'enqueue --batch'
 is "$batch" .members 1501 || fail 'the members are not counted'
-kill -KILL "$node" && wait "$node" 2>/dev/null
-start_node
+stop_node node KILL
+start_node node
 within 10 is "$batch" .members 1501 || fail 'the batch did not outlive a kill'
 "$kathikon" batch close "$batch" >/dev/null || fail 'batch close'
 "$kathikon" enqueue page --batch "$batch" >"$scratch/out" 2>&1 && fail 'a closed batch took a job'

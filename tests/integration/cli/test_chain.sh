@@ -4,9 +4,6 @@
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
 cd "$root" || exit 1
 
-pick_port
-export KATHIKON_NODES=127.0.0.1:$port
-
 state() {
   "$kathikon" --json show "$1" | jq -r .state
 }
@@ -15,8 +12,7 @@ is() { # ID STATE
   [ "$(state "$1")" = "$2" ]
 }
 
-start_node
-within 10 "$kathikon" stats >/dev/null || fail 'the node does not answer'
+start_node node
 
 # ---- fetch, three parts, join ----
 fetch=$("$kathikon" enqueue fetch --queue first) || fail 'enqueue'
@@ -27,8 +23,8 @@ is "$join" scheduled || fail 'it does not wait'
 unless_hung "$kathikon" work --queue first --max-jobs 1 --exec true >/dev/null 2>&1 || fail 'work'
 within 10 is "${parts%%,*}" available || fail 'the parts still wait'
 is "$join" scheduled || fail 'it does not wait any more'
-kill -KILL "$node" && wait "$node" 2>/dev/null
-start_node
+stop_node node KILL
+start_node node
 within 10 is "$join" scheduled || fail 'it did not outlive a kill'
 # shellcheck disable=SC2016
 unless_hung "$kathikon" work --max-jobs 4 --exec 'printf %s "$KATHIKON_WORKER"' >/dev/null 2>&1 || fail 'work'

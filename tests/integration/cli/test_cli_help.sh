@@ -120,7 +120,7 @@ passed 'on a terminal it says what it waits for, and goes on'
 
 # ---- One node of three ----
 cluster_make most 3 'listen_http ='
-node_start most 1
+start_node most/1
 # shellcheck disable=SC2154 # set by cluster_make
 alone() { "$kathikon" --nodes "$nodes_most" cluster status >"$scratch/out" 2>"$said" && contains "$said" 'node 1 cannot reach a majority: it reaches 1 of 3 voters, and 2 are required'; }
 within 20 alone || fail "cluster status says: $(cat "$said" "$scratch/out")"
@@ -131,7 +131,7 @@ passed 'a missing majority is named'
 cluster_make joining 2 'listen_http ='
 peer=$(sed -n 's/^members = .* 2=//p' "$scratch/joining/2.conf")
 sed -i "s/^members = .*/join = yes\nlisten_peer = $peer/" "$scratch/joining/2.conf"
-node_start joining 2
+start_node joining/2
 # shellcheck disable=SC2154 # set by cluster_make
 unjoined() { "$kathikon" --nodes "${nodes_joining#*,}" cluster status >"$scratch/out" 2>"$said" && contains "$said" 'is not in a cluster yet'; }
 within 20 unjoined || fail "cluster status says: $(cat "$said" "$scratch/out")"

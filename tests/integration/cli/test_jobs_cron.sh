@@ -8,9 +8,6 @@
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
 cd "$root" || exit 1
 
-pick_port
-export KATHIKON_NODES=127.0.0.1:$port
-
 # The value of a field of a schedule: field NAME FILTER.
 field() {
   "$kathikon" --json cron show "$1" | jq -r "$2"
@@ -24,8 +21,7 @@ has_due_time() {
   [ "$(field "$1" .due_at_ms)" != null ]
 }
 
-start_node
-within 10 "$kathikon" stats >/dev/null || fail 'the node does not answer'
+start_node node
 
 # ---- set, show, list ----
 "$kathikon" cron set every-minute '* * * * *' --worker tick --args '[1]' --queue cron --overlap skip >"$scratch/out" ||
@@ -66,8 +62,8 @@ is berlin .due_at_ms null || fail 'a paused schedule is due'
 within 5 has_due_time berlin || fail 'a resumed schedule is not due'
 
 # ---- a kill of the node ----
-kill -KILL "$node" && wait "$node" 2>/dev/null
-start_node
+stop_node node KILL
+start_node node
 within 10 is berlin .jobs 1 || fail 'jobs changed over a kill'
 is every-minute .queue cron || fail 'the schedule was lost'
 passed 'schedules outlive a kill of their node'

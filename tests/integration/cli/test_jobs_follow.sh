@@ -5,16 +5,13 @@
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
 cd "$root" || exit 1
 
-pick_port
-export KATHIKON_NODES=127.0.0.1:$port
-
 work() { # COMMAND: runs one job
   unless_hung "$kathikon" work --exec "$1" --queue follow --max-jobs 1 >/dev/null 2>&1
 }
 
 # Succeeds if a client is connected to the node.
 is_connected() {
-  ss -Htn state established "dport = :$port" | grep -q .
+  ss -Htn state established "dport = :${KATHIKON_NODES#*:}" | grep -q .
 }
 
 # ends_with CODE COMMAND...: the command ends with that exit code.
@@ -25,8 +22,7 @@ ends_with() {
   [ "$code" -eq "$wanted" ]
 }
 
-start_node
-within 10 "$kathikon" stats >/dev/null || fail 'the node does not answer'
+start_node node
 
 # ---- wait: how it ended is the exit code, and the result is written as it is ----
 id=$("$kathikon" enqueue job --queue follow)
@@ -50,9 +46,8 @@ id=$("$kathikon" enqueue job --queue follow --in 1h)
 env "$mark=1" "$kathikon" wait "$id" --for $((60 * factor))s >/dev/null 2>"$scratch/words" &
 waiting=$!
 within 5 is_connected || fail 'the wait does not connect'
-kill -KILL "$node"
-wait "$node" 2>/dev/null
-start_node
+stop_node node KILL
+start_node node
 within 10 "$kathikon" stats >/dev/null || fail 'the node does not come back'
 "$kathikon" cancel "$id" >/dev/null || fail 'cancel after the kill'
 ends_with 6 wait "$waiting" || fail "a wait did not outlive its node: $(cat "$scratch/words")"

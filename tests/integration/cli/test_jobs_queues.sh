@@ -4,9 +4,6 @@
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
 cd "$root" || exit 1
 
-pick_port
-export KATHIKON_NODES=127.0.0.1:$port
-
 start_worker() {
   env "$mark=1" "$kathikon" work "$@" >"$scratch/worker" 2>&1 &
   worker=$!
@@ -30,8 +27,7 @@ enqueue() {
   "$kathikon" enqueue job --queue "$1" "${@:2}" >/dev/null || fail "enqueue: $1"
 }
 
-start_node
-"$kathikon" stats >/dev/null || fail 'the node does not answer'
+start_node node
 
 # ---- C84: a paused queue loses nothing, and a claim that waits for it wakes with the resume ----
 
@@ -45,9 +41,8 @@ has early .paused true || fail 'a queue could not be paused before its first job
 start_worker --exec true --queue c84,early
 enqueue early
 within 5 has early .counts.available 1 || fail 'a paused queue does not take jobs'
-kill -KILL "$node"
-wait "$node" 2>/dev/null
-start_node
+stop_node node KILL
+start_node node
 within 10 has c84 .paused true || fail 'the pause did not survive the node'
 has c84 .counts.available 2 || fail 'a job of a paused queue was handed out'
 said=$("$kathikon" queues resume --all 2>&1 >/dev/null) || fail 'resume --all'

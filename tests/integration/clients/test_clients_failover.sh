@@ -45,9 +45,9 @@ within 60 all_work || fail "$(tail -n 20 "$scratch"/*.log)"
 for ((i = 0; i < kills; i++)); do
   cluster_completes "$nodes_c" 100 || fail "no jobs are completed after $i kills: $(tail -n 20 "$scratch"/*.log)"
   leader=$(cluster_leader "$nodes_c")
-  node_stop c "$leader" KILL
+  stop_node "c/$leader" KILL
   within 30 cluster_serves "$nodes_c" || fail "nobody leads after node $leader was killed"
-  node_start c "$leader"
+  start_node "c/$leader"
   within 30 cluster_serves "$nodes_c" || fail "the cluster does not serve after $((i + 1)) kills"
 done
 : >"$scratch/until"

@@ -129,7 +129,7 @@ ids=$(for nodes in "$nodes_old" "$nodes_fresh"; do grep -ho 'cluster=[0-9a-f]*' 
 passed 'a new cluster of three begins with the backup, while the old one goes on'
 
 # ---- Verifying whole data directories ----
-node_stop fresh 1
+stop_node fresh/1
 "$kathikond" --verify "$scratch/fresh/1" >"$scratch/out" || fail 'verify a folder'
 expect_text "$scratch/out" intact
 "$kathikond" --verify "$scratch/fresh/2" >"$scratch/out" 2>&1 && fail 'a folder in use was read'
@@ -158,7 +158,7 @@ int unlinkat(int folder, const char *name, int flags)
 END
 cc -D_GNU_SOURCE -DHANG="\"$scratch/hang\"" -shared -fPIC "$scratch/hang.c" -o "$scratch/hang.so" || fail 'cannot build hang.so'
 cluster_make slow 1
-LD_PRELOAD=$scratch/hang.so ASAN_OPTIONS=verify_asan_link_order=0 node_start slow 1
+LD_PRELOAD=$scratch/hang.so ASAN_OPTIONS=verify_asan_link_order=0 start_node slow/1
 # shellcheck disable=SC2154
 export KATHIKON_NODES=$nodes_slow
 within 30 cluster_serves "$KATHIKON_NODES" || fail 'the node does not serve'

@@ -11,7 +11,7 @@ pick_port
 echo "advertise_client = 127.0.0.1:$port" >>"$scratch/blocked/1.conf"
 pick_port
 echo "listen_http = 127.0.0.1:$port" >>"$scratch/blocked/2.conf"
-for node in 1 2 3; do node_start blocked "$node"; done
+for node in 1 2 3; do start_node "blocked/$node"; done
 
 enqueue() {
   curl -sf -o /dev/null -H 'Content-Type: application/json' -d '{"worker":"w"}' "http://127.0.0.1:$port/v1/jobs?timeout_ms=1000"

@@ -23,7 +23,7 @@ start() {
 
 stop() { # NAME
   contains "$disk/1.log" event=space_short && fail 'the node has rejected jobs'
-  node_stop "$1" 1
+  stop_node "$1/1"
   umount "$disk"
 }
 
@@ -155,6 +155,6 @@ warns_if_full() {
 within 30 warns_if_full 'of the disk limit is needed' stats || fail "stats omits the disk limit: $(cat "$scratch/out")"
 within 30 warns_if_full 'node 1 rejects new jobs' stats || fail 'stats omits the full disk'
 within 30 warns_if_full 'node 1 rejects new jobs' cluster status || fail 'cluster status omits the full disk'
-node_stop full 1 KILL
+stop_node full/1 KILL
 umount "$disk"
 passed 'both commands warn about a full disk'

@@ -18,7 +18,7 @@ printf '%s\n' 'node_id = 4' 'join = yes' "listen_peer = $peer" "data = $scratch/
 cluster_start r 3
 # shellcheck disable=SC2154 # cluster_make sets it
 old=$nodes_r
-node_start r 4
+start_node r/4
 within 20 "$kathikon" --nodes "$old" cluster add 4 "$peer" >"$scratch/out" 2>&1 || fail "cluster add: $(cat "$scratch/out")"
 "$kathikon" --nodes "$old" cluster role 4 standby >"$scratch/out" 2>&1 || fail "cluster role: $(cat "$scratch/out")"
 
@@ -36,7 +36,7 @@ within 20 has_all || fail 'the standby does not keep up'
 force() {
   "$kathikond" --config "$scratch/r/4.conf" --force-new-cluster "$1" >"$scratch/out" 2>&1
 }
-node_stop r 4
+stop_node r/4
 force ask && fail 'a cluster was forced by asking'
 id=$(sed -n 's/.* --force-new-cluster \([0-9a-f]*\)$/\1/p' "$scratch/out")
 cp "$scratch/r/4/identity" "$scratch/identity"
@@ -47,23 +47,23 @@ passed 'no new cluster is forced while most of the old voters answer'
 
 # ---- Jobs that the standby lacks; then the region is lost ----
 enqueue "$old" 7 >"$scratch/late" || fail enqueue
-for node in 1 2 3; do node_stop r "$node" KILL; done
+for node in 1 2 3; do stop_node "r/$node" KILL; done
 force "$id" || fail "the cluster is not forced: $(cat "$scratch/out")"
 
 # ---- One old node restarts alone, and cannot apply its log ----
-node_start r 1
+start_node r/1
 "$kathikon" --nodes "${old%%,*}" cluster dump --stale >/dev/null 2>"$scratch/out"
 expect_text "$scratch/out" 'has loaded its log only up to change'
 "$kathikon" --nodes "${old%%,*}" cluster backup --stale "$scratch/empty" >"$scratch/out" 2>&1 && fail 'an empty backup was written'
 expect_text "$scratch/out" 'the backup would be empty'
 [ ! -e "$scratch/empty" ] || fail 'the rejected backup left a file'
-node_stop r 1
+stop_node r/1
 passed '--stale does not pass off an unapplied log as an empty cluster'
 
 # ---- Both clusters serve: the old nodes cannot reach the peer port of the forced node ----
 pick_port
 sed -i "s/^listen_peer .*/listen_peer = 127.0.0.1:$port/" "$scratch/r/4.conf"
-for node in 1 2 3 4; do node_start r "$node"; done
+for node in 1 2 3 4; do start_node "r/$node"; done
 within 30 cluster_serves "$new" || fail "the forced node does not serve: $(tail -n 3 "$scratch/r/4.log")"
 within 30 cluster_serves "$old" || fail "the old cluster does not serve: $(tail -qn 2 "$scratch"/r/[123].log)"
 
@@ -81,7 +81,7 @@ expect_backup() { # JOBS NODES [FLAG...]
   cluster_start copy 1
   # shellcheck disable=SC2154 # cluster_make sets it
   [ "$(stored "$nodes_copy")" = "$1" ] || fail "cluster backup ${*:2}: $(stored "$nodes_copy") jobs instead of $1"
-  node_stop copy 1
+  stop_node copy/1
 }
 expect_no_backup() { # EXIT_CODE MESSAGE NODES [FLAG...]
   local code=0
@@ -109,9 +109,9 @@ expect_text "$scratch/out" 'belongs to cluster'
 passed 'cluster commands use the new cluster, even if the old nodes do not know about it'
 
 # ---- The old nodes reach the forced node, and a producer knows all addresses ----
-node_stop r 4
+stop_node r/4
 sed -i "s/^listen_peer .*/listen_peer = $peer/" "$scratch/r/4.conf"
-node_start r 4
+start_node r/4
 is_behind() { # NODE
   "$kathikon" --nodes "$1" --json cluster status 2>/dev/null | jq -e '.members[] | select(.self) | .state == "left behind"' >/dev/null
 }
@@ -125,8 +125,8 @@ passed 'a lost region that comes back takes no job from a producer that knows al
 
 # ---- What people see, also after a restart ----
 first=${old%%,*}
-node_stop r 1
-node_start r 1
+stop_node r/1
+start_node r/1
 within 20 is_behind "$first" || fail 'a restart has made it forget'
 http=127.0.0.1:$((${first#*:} + 80))
 within 20 curl -s -o "$scratch/ready" "http://$http/readyz" || fail 'no HTTP port'
@@ -170,7 +170,7 @@ done <"$scratch/late"
 passed 'a dump of the old cluster gives the new one what it lacks, once'
 
 # ---- A second forced recovery ----
-node_stop r 1
+stop_node r/1
 cp "$scratch/r/1/identity" "$scratch/identity"
 "$kathikond" --config "$scratch/r/1.conf" --force-new-cluster "$id" >"$scratch/out" 2>&1 && fail 'a second cluster was forced'
 expect_text "$scratch/out" 'node 4 already runs a recovered cluster'
@@ -180,7 +180,7 @@ passed 'no second cluster is forced while the recovered node responds'
 # ---- Home again ----
 "$kathikond" --config "$scratch/r/1.conf" --rejoin >"$scratch/out" 2>&1 || fail "rejoin: $(cat "$scratch/out")"
 expect_text "$scratch/out" 'they can hold the only copy of a job'
-node_start r 1
+start_node r/1
 within 20 "$kathikon" --nodes "$new" cluster add 1 "$(sed -n 's/^members = 1=\([^ ]*\).*/\1/p' "$scratch/r/1.conf")" >"$scratch/out" 2>&1 ||
   fail "cluster add: $(cat "$scratch/out")"
 "$kathikon" --nodes "$first" show "$(head -n 1 "$scratch/after")" >/dev/null || fail 'the old node does not serve the new cluster'

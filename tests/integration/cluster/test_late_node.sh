@@ -25,7 +25,7 @@ within 20 wait_is_rejected || fail "cluster wait accepts the nodes of two cluste
 expect_text "$scratch/out" 'cannot tell which cluster to wait for'
 passed 'cluster wait fails if the listed nodes belong to unrelated clusters'
 
-node_stop replace 3
+stop_node replace/3
 rm -r "$scratch/replace/3"
 
 # The exit code is 4 only if the command times out before a leader has received the request.
@@ -46,8 +46,8 @@ for name in add replace; do
 done
 expect_text "$scratch/add.out" "node 2 does not respond at $peer"
 
-node_start add 2
-node_start replace 3
+start_node add/2
+start_node replace/3
 within 60 contains "$scratch/add.out" 'the node is a member' || fail "cluster add: $(cat "$scratch/add.out")"
 within 60 contains "$scratch/replace.out" 'the node has rejoined' || fail "cluster replace: $(cat "$scratch/replace.out")"
 wait "$adding" || fail "cluster add failed: $(cat "$scratch/add.out")"
@@ -62,7 +62,7 @@ pick_port
 sed -i "s/^members = .*/members = 1=$advertised\nlisten_peer = 127.0.0.1:$port/" "$scratch/cut/1.conf"
 sed -i "s/^members = .*/join = yes\nlisten_peer = $peer/" "$scratch/cut/2.conf"
 cluster_start cut 1
-node_start cut 2
+start_node cut/2
 is_outside() { "$kathikon" --nodes "${nodes_cut#*,}" cluster status >"$scratch/out" 2>&1 && contains "$scratch/out" 'is not in a cluster yet'; }
 within 20 is_outside || fail "cluster status on a new node: $(cat "$scratch/out")"
 passed 'cluster status explains that a new node is not in a cluster yet'

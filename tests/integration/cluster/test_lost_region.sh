@@ -12,8 +12,8 @@ offline() { "$kathikond" --config "r/$1.conf" "${@:2}"; }                       
 logs() { within 30 contains "r/$1.log" "$2" || fail "node $1 does not log '$2': $(tail -n 3 "r/$1.log")"; }
 lost_are() { [ "$(on 4 --json cluster status | jq -c '[.lost_members[].node]')" = "$1" ]; }
 warns() { on 4 cluster status >out 2>&1 && contains out 'now belongs to the unrelated cluster'; }
-wipe_region() { for node in 1 2; do node_stop r $node KILL && rm -r r/$node; done; }
-start_region() { for node in 1 2; do node_start r $node; done; }
+wipe_region() { for node in 1 2; do stop_node "r/$node" KILL && rm -r r/$node; done; }
+start_region() { for node in 1 2; do start_node "r/$node"; done; }
 
 export KATHIKON_TLS_CA=$scratch/tls/ca.crt
 works "$root/deploy/tls/make-certs" tls ca
@@ -25,18 +25,18 @@ for node in 1 2 3 4 5; do
   client[node]=$(sed -n 's/^listen_client = //p' r/$node.conf)
   sed -i '/^members/s/ 3=.*//' r/$node.conf
   [ $node -le 2 ] || sed -i "s/^members.*/join = yes\nlisten_peer = ${peer[node]}/" r/$node.conf
-  node_start r $node
+  start_node "r/$node"
 done
 for node in 3 4 5; do works on 1 cluster add --standby $node "${peer[node]}"; done
 works on 1 cluster wait
 
-for node in 1 2 3 4 5; do node_stop r $node KILL; done
+for node in 1 2 3 4 5; do stop_node "r/$node" KILL; done
 works offline 3 --force-new-cluster "$(offline 3 --force-new-cluster ask --json 2>/dev/null | jq -r .cluster)"
 : >r/3.log
-node_start r 3
+start_node r/3
 for node in 4 5; do
   works offline $node --rejoin
-  node_start r $node
+  start_node "r/$node"
   works on 3 cluster add $node "${peer[node]}"
 done
 works on 3 cluster wait
@@ -44,7 +44,7 @@ lost_are '[1,2]' || fail "the lost members: $(on 4 --json cluster status)"
 [[ $(on 4 --json cluster status) != *"${peer[1]}"* ]] || fail "the chart's setup.sh would take a lost node for a member"
 ! sed '1,/event=leader_ready/d' r/3.log | grep 'event=peer_unreachable peer=[12] ' || fail 'a lost member causes warnings'
 works on 3 cluster backup backup.kth
-node_stop r 3
+stop_node r/3
 passed 'the new cluster names its lost members, and does not wait for them'
 
 start_region
@@ -61,10 +61,10 @@ logs 4 event=second_cluster
 passed 'a backup can be restored on the lost machines, which the new cluster reports'
 
 wipe_region
-for node in 1 2; do node_start r $node && logs $node 'kathikon cluster add instead. For a new cluster, stop all nodes before you empty them, and any recovered copy too"'; done
+for node in 1 2; do start_node "r/$node" && logs $node 'kathikon cluster add instead. For a new cluster, stop all nodes before you empty them, and any recovered copy too"'; done
 passed 'the reinstalled region forms no second cluster'
 
-node_start r 3
+start_node r/3
 works on 4 cluster add --standby 1 "${peer[1]}"
 works on 4 cluster remove 2
 works on 4 cluster wait

@@ -30,11 +30,11 @@ shows() { # NODE METRIC VALUE
 }
 
 # ---- C85: probes tell the truth ----
-node_start c 1
+start_node c/1
 within 10 answers 1 /healthz 200 || fail 'a node alone is alive'
 answers 1 /readyz 503 || fail 'a node without the others says that it is ready'
-node_start c 2
-node_start c 3
+start_node c/2
+start_node c/3
 for node in 1 2 3; do within 20 answers "$node" /readyz 200 || fail "node $node: $(cat "$scratch/page")"; done
 # shellcheck disable=SC2154 # cluster_make sets it
 export KATHIKON_NODES=$nodes_c
@@ -42,18 +42,18 @@ leader=$(cluster_leader "$nodes_c")
 one=$((leader % 3 + 1))
 other=$((one % 3 + 1))
 within 20 answers "$leader" '/readyz?spare=true' 200 || fail "no voter may stop: $(cat "$scratch/page")"
-node_stop c "$one" KILL
+stop_node "c/$one" KILL
 within 20 answers "$leader" '/readyz?spare=true' 503 '2 of 3 voters' || fail "a second voter may stop: $(cat "$scratch/page")"
 within 20 answers "$leader" /readyz 200 || fail 'two of three are enough'
 within 20 shows "$leader" kathikon_voters_unavailable 1 || fail 'the stopped voter is not counted'
 "$kathikon" cluster wait "$leader" >"$scratch/out" 2>&1 || fail "cluster wait: $(cat "$scratch/out")"
 expect_text "$scratch/out" 'do not stop another voter'
-node_stop c "$other" KILL
+stop_node "c/$other" KILL
 within 20 answers "$leader" /readyz 503 majority || fail "one of three does not report the lost majority: $(cat "$scratch/page")"
 within 20 grep -q 'event=health state=no_leader' "$scratch/c/$leader.log" || fail 'the log does not report the lost majority'
 within 20 answers "$leader" /healthz 200 || fail 'a node without a majority must not be killed'
-node_start c "$one" --grace 600000
-node_start c "$other"
+start_node "c/$one" --grace 600000
+start_node "c/$other"
 for node in 1 2 3; do within 20 answers "$node" /readyz 200 || fail "node $node: $(cat "$scratch/page")"; done
 passed 'healthz and readyz tell of the node and of the majority'
 
@@ -71,15 +71,15 @@ PYTHON
 upload=$!
 within 20 contains "$scratch/upload" '100 Continue' || fail "the upload has not begun: $(cat "$scratch/upload")"
 within 20 answers "$other" '/readyz?spare=true' 200 || fail "no voter may stop: $(cat "$scratch/page")"
-pid=pid_c_$one
-kill "${!pid}"
+pid=${node_pid[c/$one]}
+kill "$pid"
 for node in "$leader" "$other"; do
   within 20 answers "$node" '/readyz?spare=true' 503 '2 of 3 voters' || fail "node $node counts a stopping voter: $(cat "$scratch/page")"
   within 20 shows "$node" "kathikon_member_connected{member=\"$one\"}" 1 || fail 'the upload has not delayed the shutdown'
 done
 kill "$upload"
-wait "${!pid}" || fail 'the node has not shut down gracefully'
-node_start c "$one"
+wait "$pid" || fail 'the node has not shut down gracefully'
+start_node "c/$one"
 for node in 1 2 3; do within 20 answers "$node" '/readyz?spare=true' 200 || fail "node $node: $(cat "$scratch/page")"; done
 passed 'a voter that is shutting down is not counted as available'
 
@@ -143,20 +143,20 @@ lags_by_metric() { # TEST: of the seconds that the leader tells, whichever of th
     awk "{ lag = \$1; told = 1 } END { exit !(told && lag $1) }"
 }
 within 20 lags_by_metric '== 0' || fail 'a member that has everything is behind'
-pid=pid_c_$behind
-kill -STOP "${!pid}"
+pid=${node_pid[c/$behind]}
+kill -STOP "$pid"
 "$kathikon" enqueue w >/dev/null || fail 'enqueue without one of three'
 within 30 lags_by_metric '> 2' || fail 'the member that stands still is not behind'
 within 30 lags '. > 2000' || fail 'cluster status does not tell that it is behind'
-kill -CONT "${!pid}"
+kill -CONT "$pid"
 within 30 lags_by_metric '== 0' || fail 'the member is still behind'
 within 30 lags '. == 0' || fail 'cluster status still says that it is behind'
 passed 'how far a member is behind'
 
 # ---- An edited members setting ----
 grep -q event=members_differ "$scratch"/c/?.log && fail 'a node warns about an unchanged members setting'
-node_stop c 1
+stop_node c/1
 sed -i '/^members/s/ 2=127.0.0.1/ 2=127.0.0.2/' "$scratch/c/1.conf"
-node_start c 1
+start_node c/1
 within 20 grep -q 'event=members_differ peer=2 configured=127.0.0.2' "$scratch/c/1.log" || fail 'the edit is ignored silently'
 passed 'a node logs that its members setting differs from the cluster'

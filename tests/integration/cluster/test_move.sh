@@ -73,19 +73,19 @@ passed 'the same command goes on after a kill'
 
 leader=$(cluster_leader "$nodes_c")
 begin 1,2,3 'node 1 is being promoted to voter'
-node_stop c "$leader" KILL # it is to lose its vote, and not needed
+stop_node "c/$leader" KILL # it is to lose its vote, and not needed
 wait "$moving" || fail "without the old leader: $(cat "$scratch/out")"
-node_start c "$leader"
+start_node "c/$leader"
 expect_voters '1 2 3'
 "$kathikon" cluster wait --for $((30 * factor))s >"$scratch/out" 2>&1 || fail "node $leader does not come back: $(cat "$scratch/out")"
 begin 4,5,6 'node 4 is now the leader'
-node_stop c 4 KILL
-node_start c 4
+stop_node c/4 KILL
+start_node c/4
 wait "$moving" || fail "after the new leader was killed: $(cat "$scratch/out")"
 expect_voters '4 5 6'
 passed 'it bears the loss of the old leader, and of the new one'
 
-node_stop c 2 KILL
+stop_node c/2 KILL
 "$kathikon" --yes cluster move 1,2,3 >"$scratch/out" 2>&1 && fail 'a dead node is to vote'
 expect_text "$scratch/out" 'node 2 is not responding'
 expect_voters '4 5 6'

@@ -22,7 +22,7 @@ address_of() { cut -d , -f "$1" <<<"$nodes_big"; }
 noise 3000000 1 | fold -w 10000 | jq -cR '{queue: "big", worker: "w", args: .}' >"$scratch/jobs"
 expected=$(args_hash <"$scratch/jobs")
 late=$(($(cluster_leader "$nodes_big") % 3 + 1))
-node_stop big "$late" KILL
+stop_node "big/$late" KILL
 # The log keeps at least 16 entries, so the follower needs a snapshot only after more than that.
 split -l 16 "$scratch/jobs" "$scratch/part-"
 for part in "$scratch"/part-*; do
@@ -33,12 +33,12 @@ done
   fail "stats has the wrong payload figures: $("$kathikon" stats)"
 "$kathikon" stats | grep -q '^args on disk  *39[0-9][0-9] KiB of ' || fail "stats lacks the args on disk: $("$kathikon" stats)"
 "$kathikon" cluster snapshot >/dev/null || fail 'snapshot'
-node_start big "$late"
+start_node "big/$late"
 within 30 contains "$scratch/big/$late.log" 'event=snapshot_installed' || fail 'the follower has installed no snapshot'
 within 30 has_all --stale --nodes "$(address_of "$late")" || fail 'a stale dump of the follower lacks args'
 passed 'a follower receives the args and serves them from its disk'
 
-for node in 1 2 3; do node_stop big "$node" KILL; done
+for node in 1 2 3; do stop_node "big/$node" KILL; done
 "$kathikond" --verify "$scratch/big/$late" >"$scratch/out" 2>&1 || fail "verify: $(cat "$scratch/out")"
 force=("$kathikond" --config "$scratch/big/$late.conf" --force-new-cluster)
 "${force[@]}" ask >"$scratch/out" 2>&1
@@ -78,7 +78,7 @@ within 30 contains "$scratch/big/$late.log" 'event=payload_damaged' || fail 'the
 passed 'the args survive a restart, and damaged args are repaired'
 
 "$kathikon" cluster backup "$scratch/backup" --from "$(address_of "$late")" >/dev/null || fail 'backup'
-for node in 1 2 3; do node_stop big "$node"; done
+for node in 1 2 3; do stop_node "big/$node"; done
 "$kathikond" --verify "$scratch/backup" >"$scratch/out" 2>&1 || fail "verify: $(cat "$scratch/out")"
 cluster_make restored 1 "${settings[@]}"
 restore=("$kathikond" --config "$scratch/restored/1.conf" --restore "$scratch/backup")
@@ -94,7 +94,7 @@ has_all --nodes "$nodes_restored" || fail 'the restored cluster lacks args'
 passed 'a backup carries the args'
 
 # Release 0.3.0 does not remove the marker of an unfinished restore when it starts.
-node_stop restored 1
+stop_node restored/1
 for damage in 'echo >identity' 'rm identity' 'rm identity wal-*'; do
   rm -r "$scratch/copy" && cp -a "$scratch/restored/1" "$scratch/copy"
   (cd "$scratch/copy" && eval "$damage" && touch restore.tmp) || fail "cannot run '$damage'"

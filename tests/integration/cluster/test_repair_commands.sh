@@ -31,7 +31,7 @@ passed 'a cluster of one is not emptied to be rebuilt by nobody'
 
 # ---- Two of three are lost: the command that is printed works, on whichever node is left ----
 cluster_make c 3
-for i in 1 2 3; do node_start c "$i"; done
+for i in 1 2 3; do start_node "c/$i"; done
 # shellcheck disable=SC2154 # cluster_make sets it
 within 20 "$kathikon" --nodes "$nodes_c" stats >/dev/null 2>&1 || fail 'no cluster'
 enqueued=$(date +%s)
@@ -45,7 +45,7 @@ all_have_it() { # as the leader sees it
   return 1
 }
 within 10 all_have_it || fail 'a node lacks the job'
-for i in 1 2 3; do node_stop c "$i" KILL; done
+for i in 1 2 3; do stop_node "c/$i" KILL; done
 "$kathikond" --config "$scratch/c/2.conf" --force-new-cluster ask >"$scratch/out" 2>&1 && fail 'a cluster was forced by asking'
 ! contains "$scratch/out" 'has diverged' || fail "an intact node is reported as diverged: $(cat "$scratch/out")"
 said=$(sed -n 's/.* the last change was at \(.*\)\.$/\1/p' "$scratch/out")
@@ -87,7 +87,7 @@ passed "the chart deletes the files of a cancelled restore"
 
 # shellcheck disable=SC2086
 "$kathikond" $command >"$scratch/out" 2>&1 || fail "the command that it names: $(cat "$scratch/out")"
-node_start c 2
+start_node c/2
 within 20 "$kathikon" --nodes "$nodes_c" --timeout 1s show "$id" >/dev/null 2>&1 || fail 'node 2 does not go on alone'
 passed 'a lost majority is left behind with the command that is printed'
 
@@ -131,7 +131,7 @@ expect_text "$scratch/out" 'not empty'
 "${restore[@]}" "$scratch/b" >"$scratch/out" 2>&1 || fail "restore: $(cat "$scratch/out")"
 expect_text "$scratch/out" 'kathikon cluster add 4'
 [ "$(ls "$scratch/c/4")" = LOCK ] || fail "the joining node has files: $(ls "$scratch/c/4")"
-node_start c 4
+start_node c/4
 unless_hung "$kathikon" --nodes "$nodes_c" cluster add --standby 4 "$peer" >"$scratch/out" 2>&1 || fail "cluster add: $(cat "$scratch/out")"
 passed 'a restore leaves a joining node empty, so that it can be added'
 
@@ -143,14 +143,14 @@ admin() {
 force() { # ID
   "$kathikond" --config "$scratch/c/4.conf" --force-new-cluster "$1" --json >"$scratch/json" 2>"$scratch/out"
 }
-node_start c 3
+start_node c/3
 admin add 3 "$(sed -n 's/^members = .* 3=//p' "$scratch/c/3.conf")"
 id=$("$kathikon" --nodes "$nodes_c" enqueue w) || fail enqueue
 has_job() { "$kathikon" --nodes "127.0.0.1:$port" cluster dump --stale 2>/dev/null | matches -F "$id"; }
 within 20 has_job || fail 'node 4 does not keep up'
-node_stop c 4
+stop_node c/4
 admin remove 3
-node_stop c 3
+stop_node c/3
 force ask
 cluster=$(jq -r .cluster "$scratch/json")
 cp "$scratch/c/4/identity" "$scratch/identity"
@@ -158,9 +158,9 @@ force "$cluster"
 [[ $? -eq 73 && $(jq .new_cluster "$scratch/json") == null ]] || fail "an outdated node was recovered: $(cat "$scratch/out")"
 expect_text "$scratch/out" 'node 2 has a newer list of members'
 cmp -s "$scratch/c/4/identity" "$scratch/identity" || fail 'the rejected recovery changed the identity file'
-node_stop c 2
+stop_node c/2
 rm -r "$scratch/c/2"
-node_start c 2
+start_node c/2
 force "$cluster" || fail "an emptied member prevents the recovery: $(cat "$scratch/out")"
 expect_text "$scratch/out" "as cluster $(jq -r .new_cluster "$scratch/json"),"
 passed 'a member with a newer configuration prevents a forced recovery, but an emptied member does not'

@@ -20,7 +20,7 @@ prints() { # PATTERN COMMAND...
   grep -qE "$1" "$scratch/out"
 }
 expect() { within 30 prints "$@" || fail "${*:2} does not print '$1': $(cat "$scratch/out")"; }
-wipe() { node_stop c "$1" KILL && rm -r "$scratch/c/$1"; }
+wipe() { stop_node "c/$1" KILL && rm -r "$scratch/c/$1"; }
 
 expect 'all 5 nodes are ready' "$kathikon" cluster wait
 "$kathikon" --yes cluster transfer 1 >/dev/null || fail 'cannot make node 1 the leader'
@@ -30,26 +30,26 @@ is_quiet() { [ -z "$(status 2>&1 >/dev/null)" ]; }
 within 30 is_quiet || fail "a healthy cluster causes warnings: $(status 2>&1)"
 passed "the table is the leader's view, unless only one node is listed"
 
-node_stop c 5
+stop_node c/5
 node_mark_diverged c 5
-node_start c 5
+start_node c/5
 expect '^5 +diverged' status
 expect 'node 5 is not ready: .* differs .*dump --stale.*--rejoin' status
 status --json | jq -e '[.members[] | select(.problem != null) | [.id, .state]] == [[5, "diverged"]]' >/dev/null || fail "$(status --json)"
 passed 'a diverged node is shown with its next commands'
 
-node_stop c 4 KILL
+stop_node c/4 KILL
 wipe 5
-node_start c 5
+start_node c/5
 expect 'node 5 is not ready: .*lost its data.*cluster replace 5' status
 expect 'node 4 is down or unreachable' status
-node_stop c 5
-node_start c 5 --auto_rejoin yes
+stop_node c/5
+start_node c/5 --auto_rejoin yes
 expect 'node 5 is not ready: .*without a command' status
 expect 'until node 5 has been rebuilt. That waits for node 4' status
 expect 'node 5 is not ready: .*without a command' "$kathikon" cluster wait 5 --for 1s
 expect '^503' readyz 1 '?spare=true'
-node_start c 4
+start_node c/4
 expect 'all 5 nodes are ready' "$kathikon" cluster wait
 passed 'a rebuild names the voter that it waits for'
 
@@ -57,7 +57,7 @@ for node in 5 4; do "$kathikon" --yes cluster remove "$node" >/dev/null 2>&1 || 
 expect '^5 \* +removed' status --nodes "$(address 5)"
 for _ in {1..10}; do prints '^[123] \* +leader' status || fail "a removed node supplies the table: $(cat "$scratch/out")"; done
 expect "the node at $(address 5) is not ready: this node was removed" status
-for node in 4 5; do node_stop c "$node"; done
+for node in 4 5; do stop_node "c/$node"; done
 passed 'a removed node does not hide the leader'
 
 expect_lost_majority() {
@@ -71,12 +71,12 @@ expect_lost_majority() {
 }
 for node in 2 3; do wipe "$node"; done
 sed -i -E '/^members/s/ 4=.*//' "$scratch"/c/[23].conf
-for node in 2 3; do node_start c "$node"; done
+for node in 2 3; do start_node "c/$node"; done
 expect_lost_majority
 expect '2 of its 3 voters have lost their data' status
 # After a restart, the survivor cannot apply its log, so it knows no users either.
-node_stop c 1 KILL
+stop_node c/1 KILL
 : >"$scratch/c/1.log"
-node_start c 1
+start_node c/1
 expect_lost_majority
 passed 'every node explains an emptied majority'

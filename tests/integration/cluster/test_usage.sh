@@ -32,7 +32,7 @@ expect_text "$scratch/out" 'no job has that id; the job may have finished and be
 count_expired() { curl -fsS "$url/metrics" | grep -x "kathikon_messages_expired_total $1" >/dev/null; }
 quietly "$kathikon" enqueue task --queue messages --meta '{"sqs":{"sender":"a"}}' --expires-in 1ms
 within 30 count_expired 1 || fail 'the expired message is not counted'
-node_stop c 1 KILL
+stop_node c/1 KILL
 cluster_start c 1
 within 30 count_expired 0 || fail 'the replayed log has counted the message again'
 passed 'a restart does not report old expiries'

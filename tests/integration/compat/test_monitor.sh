@@ -38,7 +38,7 @@ chart_grants() { # PERMISSION
 sed "s|/etc/kathikon/users|.|; s|/etc/kathikon|.|" "$root/deploy/helm/kathikon/scripts/setup.sh" >setup.sh
 "$kathikon" token >prometheus
 cluster_make one 1
-kathikond_1=$release/sbin/kathikond cluster_start one 1
+kathikond=$release/sbin/kathikond cluster_start one 1
 export KATHIKON_NODES=${nodes_one:?} KATHIKON_TIMEOUT=$((30 * factor))s
 url=http://127.0.0.1:$((${nodes_one##*:} + 80))
 has_level_5() { "$kathikon" --json stats | jq -e '.level == 5' >/dev/null; }
@@ -46,8 +46,8 @@ within 30 has_level_5 || fail 'the released node does not reach level 5'
 
 chart_grants 'inspect:*'
 fails 'cluster upgrade' "$kathikon" user set prometheus 'monitor:*'
-node_stop one 1
-node_start one 1 --audit_log "$scratch/audit"
+stop_node one/1
+start_node one/1 --audit_log "$scratch/audit"
 chart_grants 'inspect:*'
 within 30 grep -q 'user_set.*"ok"' audit || fail "the change is not audited: $(cat audit)"
 [ "$(grep -c user_set audit)" = 1 ] || fail "one change has several audit events: $(cat audit)"
@@ -68,8 +68,8 @@ fails 'has the monitor permission' "$released" user set prometheus 'inspect:*'
 works "$released" user token team
 works "$released" --token-file prometheus stats
 works http admin v1/cluster/snapshot --json '{}'
-node_stop one 1
-node_start one 1
+stop_node one/1
+start_node one/1
 expect_rights "$kathikon" team 'monitor:* monitor,manage:shop'
 for path in users users/team whoami; do
   works http team "v1/$path"

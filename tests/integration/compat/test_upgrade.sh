@@ -21,12 +21,11 @@ ours=$scratch/kathikond
 
 # runs N PROGRAM: stops the node as a package's upgrade does, and starts that release.
 runs() {
-  node_stop c "$1"
+  stop_node "c/$1"
   starts "$@"
 }
 starts() {
-  declare -g "kathikond_$1=$2"
-  node_start c "$1"
+  kathikond=$2 start_node "c/$1"
   within 30 is_joined "$1" || fail "node $1 does not come back: $(tail -n 3 "$scratch/c/$1.log")"
 }
 # The leader is connected to it, and it has what the others have.
@@ -67,7 +66,7 @@ are_equal() {
 leads_and_sends() {
   for _ in {1..5}; do
     "$kathikon" cluster transfer "$1" >/dev/null 2>&1
-    node_stop c "$2"
+    stop_node "c/$2"
     for _ in {1..10}; do "$kathikon" enqueue w --queue large --args-file "$scratch/large" >/dev/null || fail 'enqueue'; done
     "$kathikon" cluster snapshot >/dev/null || fail 'snapshot'
     starts "$2" "$3"
@@ -163,8 +162,7 @@ relay_late() {
 }
 
 # ---- Back and forth ----
-for node in 1 2 3; do declare "kathikond_$node=$before"; done
-cluster_start c 3
+kathikond=$before cluster_start c 3
 # A build that knows no feature level above those of the earlier release pretends to, so that there is one to switch on.
 known=$("$kathikon" --json stats | jq .level_known)
 level=$(sed -n 's/^#define FSM_LEVEL \([0-9]*\)u$/\1/p' raft_fsm/fsm.h)
@@ -235,19 +233,18 @@ expect_text "$scratch/out" 'kathikon cluster upgrade'
 within 10 grep -q "event=upgrade_possible level=$level" "$scratch"/c/?.log || fail 'no leader says that the cluster could rise'
 "$kathikon" cluster upgrade >"$scratch/out" 2>&1 </dev/null && fail 'the level was raised without being asked'
 expect_text "$scratch/out" 'no node can be downgraded'
-node_stop c 3
+stop_node c/3
 "$kathikon" --yes --timeout $((2 * factor))s cluster upgrade >"$scratch/out" 2>&1 && fail 'the level was raised while a node was away'
 expect_text "$scratch/out" 'cannot read the feature level of node 3'
 starts 3 "$ours"
 upgrade_says "feature level $level, was $known"
-node_stop c 3
-kathikond_3=$before node_start c 3
-# shellcheck disable=SC2154 # node_start sets it
+stop_node c/3
+kathikond=$before start_node c/3
 has_ended() {
-  ! kill -0 "$pid_c_3" 2>/dev/null
+  ! kill -0 "${node_pid[c/3]}" 2>/dev/null
 }
 within 20 has_ended || fail 'a release that does not know the level goes on'
-wait "$pid_c_3" && fail 'it ended with 0'
+wait "${node_pid[c/3]}" && fail 'it ended with 0'
 grep -qE "feature level $level, (and|but) this kathikond (knows only|supports only level) $known" "$scratch/c/3.log" ||
   fail "the earlier release does not name the feature levels: $(tail -n 3 "$scratch/c/3.log")"
 starts 3 "$ours"

@@ -21,8 +21,8 @@ cluster_make timed 2 'metrics_queues = zoo, team.*, team.1' # test_tasks.py star
 export KTH_TIMED=$scratch/timed KTH_NODE_PROGRAM=$kathikond KTH_CLI_PROGRAM=$kathikon
 cluster_make lost 3
 cluster_make tenants 3
-for node in 1 2 3; do node_start tenants "$node"; done
-for node in 1 2 3; do node_start lost "$node"; done
+for node in 1 2 3; do start_node "tenants/$node"; done
+for node in 1 2 3; do start_node "lost/$node"; done
 cluster_start empty 1
 cluster_start busy 1
 cluster_start shop 1
@@ -39,7 +39,7 @@ knows_job() {
 }
 within 30 knows_job || fail 'node 1 did not receive the job'
 disown -a # Keeps the shell from reporting the killed processes.
-kill -KILL "${pid_lost_2:?}" "${pid_lost_3:?}"
+kill -KILL "${node_pid[lost/2]}" "${node_pid[lost/3]}"
 
 http_of() {
   printf 'http://127.0.0.1:%d' $((${1##*:} + 80))

@@ -19,7 +19,7 @@ export KTH_JOINS=127.0.0.1:$port
 pick_port
 printf '%s\n' 'node_id = 2' 'join = yes' "listen_peer = $KTH_JOINS" "listen_client = 127.0.0.1:$port" "data = $scratch/api/2" \
   "election_timeout = $election_timeout" >"$scratch/api/2.conf"
-node_start api 2
+start_node api/2
 
 # A separate node with little memory, which a test fills.
 cluster_make small 1 'state_max = 16M'

@@ -16,7 +16,7 @@ printf '%s\n' 'node_id = 4' 'join = yes' "listen_peer = $joins" "listen_client =
 cluster_start c 3
 disown -a # the tests kill them, which is no news
 
-export KTH_CLUSTER=$scratch/c KTH_DAEMON=$kathikond KTH_PIDS="${pid_c_1:?} ${pid_c_2:?} ${pid_c_3:?}"
+export KTH_CLUSTER=$scratch/c KTH_DAEMON=$kathikond KTH_PIDS="${node_pid[c/1]} ${node_pid[c/2]} ${node_pid[c/3]}"
 clients=${nodes_c:?}
 export KTH_HTTP=127.0.0.1:$((${clients##*:} + 80))
 [ $# -gt 0 ] || set -- discover

@@ -18,9 +18,9 @@ ledger=$!
 for ((i = 0; i < kills; i++)); do
   cluster_completes "$nodes_c" 100 || fail "no jobs are completed after $i kills: $(cat "$scratch/ledger")"
   leader=$(cluster_leader "$nodes_c")
-  node_stop c "$leader" KILL
+  stop_node "c/$leader" KILL
   within 30 cluster_serves "$nodes_c" || fail "nobody leads after node $leader was killed"
-  node_start c "$leader"
+  start_node "c/$leader"
 done
 cluster_completes "$nodes_c" 100 || fail "no jobs are completed after the last kill: $(cat "$scratch/ledger")"
 : >"$scratch/until"

@@ -71,7 +71,6 @@ LIBRAFT_SOURCE=$scratch/original make -C "$root" BUILD="$scratch/build" CPPFLAGS
   >out 2>&1 || fail "$(tail -n 20 out)"
 expect_text out "$scratch/build/raft/libraft.a"
 ! nm build/raft/libraft.a | matches __assert_fail || fail "libraft has assertions, which Debian's build lacks, and which stop healthy nodes"
-pick_port
-kathikond=$scratch/build/release/kathikond start_node
-"$kathikon" --nodes "127.0.0.1:$port" --timeout $((30 * factor))s enqueue check >out || fail "the node accepts no job: $(cat log)"
+kathikond=$scratch/build/release/kathikond start_node node
+"$kathikon" --timeout $((30 * factor))s enqueue check >out || fail "the node accepts no job: $(cat node.log)"
 passed 'with an old libraft and old headers, make builds a node that works'

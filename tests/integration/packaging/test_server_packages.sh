@@ -73,13 +73,11 @@ quietly unless_hung env -C / node "$scratch/job.mjs"
 KATHIKOND=other/kathikond uses_other_node node job.mjs
 passed 'JavaScript prefers KATHIKOND, then the npm package, and then the PATH'
 
-pick_port
-kathikond=node_modules/.bin/kathikon-server start_node
-export KATHIKON_NODES=127.0.0.1:$port
-id=$(npx --no kathikon enqueue answer) || fail "npx enqueued no job: $(cat log)"
+kathikond=node_modules/.bin/kathikon-server start_node node
+id=$(npx --no kathikon enqueue answer) || fail "npx enqueued no job: $(cat node.log)"
 quietly unless_hung venv/bin/kathikon work --exec 'echo 42' --max-jobs 1
 [ "$(unless_hung venv/bin/kathikon wait "$id")" = 42 ] || fail 'the job has the wrong result'
-[[ $(readlink "/proc/$node/exe") == */kathikond ]] || fail 'the launcher is still running, so SIGKILL would not reach the node'
+[[ $(readlink "/proc/${node_pid[node]}/exe") == */kathikond ]] || fail 'the launcher is still running, so SIGKILL would not reach the node'
 passed "the packages' commands run a job"
 
 rm -r node_modules/kathikon-server/linux-*

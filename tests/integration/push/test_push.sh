@@ -10,8 +10,7 @@ unset {http,https,all,no}_proxy {HTTP,HTTPS,ALL,NO}_PROXY SSL_CERT_FILE
 quietly ip link set lo up
 quietly ip address add 192.0.2.1 dev lo
 
-port=7600
-start_node
+start_node node --listen_client 127.0.0.1:7600
 quietly "$root/deploy/tls/make-certs" certs ca
 quietly "$root/deploy/tls/make-certs" certs node 1 localhost
 quietly "$root/deploy/tls/make-certs" certs client worker

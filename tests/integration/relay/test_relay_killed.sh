@@ -14,7 +14,7 @@ cd "$scratch" || exit 1
 orders=${1:-10000}
 
 cluster_make c 3
-for node in 1 2 3; do node_start c "$node"; done
+for node in 1 2 3; do start_node "c/$node"; done
 postgres_make
 postgres_start
 postgres_database
@@ -72,8 +72,8 @@ until [ "$count" -ge "$orders" ] && [ "$kills" -ge 8 ]; do
     ;;
   *)
     node=$((node % 3 + 1))
-    node_stop c "$node" KILL
-    node_start c "$node"
+    stop_node "c/$node" KILL
+    start_node "c/$node"
     within 30 cluster_serves "$nodes_c" || fail 'the cluster does not serve'
     ;;
   esac

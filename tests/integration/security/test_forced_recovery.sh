@@ -31,7 +31,7 @@ start_without_node_1() {
   sed -i "/^members/s/127.0.0.1/$2/g" "$scratch/$1"/*.conf
   cluster_start "$1" 3
   "$kathikon" --nodes "${!nodes}" --timeout $((30 * factor))s cluster wait >/dev/null || fail "the cluster $1 is not healthy"
-  node_stop "$1" 1
+  stop_node "$1/1"
 }
 
 # force NAME CERTIFICATES ID: runs the command on node 1, with the given certificates or "none", and no other settings.
@@ -79,26 +79,26 @@ expect_rejection plain none 'a majority of voters is available'
 printf '%s\n' '127.0.0.1 localhost' '10.0.0.1 queue' >"$scratch/hosts"
 passed 'a silent address does not hide the next one'
 
-for node in 2 3; do node_stop plain "$node"; done
+for node in 2 3; do stop_node "plain/$node"; done
 old_cluster=$(cluster_id plain)
 force plain none "$old_cluster" || fail "the forced recovery failed without a majority: $(cat "$scratch/out")"
-for node in 2 3; do node_start plain "$node"; done
+for node in 2 3; do start_node "plain/$node"; done
 # shellcheck disable=SC2154 # cluster_make sets it
 within 30 cluster_serves "$nodes_plain" || fail 'the old majority does not serve'
 expect_rejection plain none 'the old voters are running again'
 passed 'a repeated recovery finds a majority that has returned'
 
 # Each recovery raises the id by a random amount. Of two nodes, the one with the higher id must still recognize the other.
-for node in 2 3; do node_stop plain "$node"; done
+for node in 2 3; do stop_node "plain/$node"; done
 "$kathikond" --config "$scratch/plain/2.conf" --force-new-cluster "$old_cluster" >"$scratch/out" 2>&1 || fail "$(cat "$scratch/out")"
 if [[ $(sed -n 's/.* as cluster \([0-9a-f]*\),.*/\1/p' "$scratch/out") > $(cluster_id plain) ]]; then lower=1; else lower=2; fi
-node_start plain "$lower"
+start_node "plain/$lower"
 within 30 cluster_serves "$nodes_plain" || fail 'the recovered node does not serve'
 higher=$scratch/plain/$((3 - lower)).conf
 id=$("$kathikond" --config "$higher" --force-new-cluster ask 2>&1 | sed -n 's/.* of cluster \([0-9a-f]*\) .*/\1/p')
 "$kathikond" --config "$higher" --force-new-cluster "$id" >"$scratch/out" 2>&1 && fail 'the recovery overlooked a recovered node'
 expect_text "$scratch/out" 'already runs a recovered cluster'
-node_stop plain "$lower"
+stop_node "plain/$lower"
 passed 'a repeated recovery finds a node that was recovered in the meantime'
 
 # ---- A cluster with TLS ----
@@ -118,9 +118,8 @@ expect_text "$scratch/out" 'a majority of voters may be running, so nothing was 
 passed 'a forced recovery finds a majority with which TLS fails'
 
 # ---- A lost majority. The port of a frozen node accepts connections, as a proxy in front of a dead node does. ----
-node_stop tls 2
-# shellcheck disable=SC2154 # node_start sets it
-kill -STOP "$pid_tls_3"
+stop_node tls/2
+kill -STOP "${node_pid[tls/3]}"
 force tls none "$(cluster_id tls)" || fail "the forced recovery failed without a majority: $(cat "$scratch/out")"
-node_stop tls 3 KILL
+stop_node tls/3 KILL
 passed 'a forced recovery needs no TLS settings, and ignores a port that only accepts connections'

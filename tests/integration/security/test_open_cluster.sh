@@ -27,11 +27,11 @@ nodes_c=
 start_reachable c
 leader=$(cluster_leader "$nodes_c")
 follower=$((leader % 3 + 1))
-node_stop c "$follower"
-node_start c "$follower"
+stop_node "c/$follower"
+start_node "c/$follower"
 "$kathikon" --nodes "$nodes_c" --timeout $((30 * factor))s cluster wait >"$scratch/said" 2>&1 || fail "$(cat "$scratch/said")"
 within 20 grep -q ' event=open_to_all ' "$scratch"/c/*.log || fail "no leader warns: $(cat "$scratch"/c/*.log)"
-for node in 1 2 3; do node_stop c "$node" KILL; done
+for node in 1 2 3; do stop_node "c/$node" KILL; done
 
 warnings=$(lines_of open_to_all) leaders=$(lines_of leader_ready)
 [ "$warnings" -le "$leaders" ] || fail "$leaders leaders have warned $warnings times"
@@ -39,6 +39,6 @@ passed 'each leader of an open cluster warns once'
 
 "$kathikon" token >"$scratch/token"
 KATHIKON_TOKEN_FILE=$scratch/token start_reachable closed "first_admin = $scratch/token"
-for node in 1 2 3; do node_stop closed "$node" KILL; done
+for node in 1 2 3; do stop_node "closed/$node" KILL; done
 grep -E ' event=(open_to_all|no_first_admin) ' "$scratch"/closed/*.log && fail 'a new cluster with first_admin reports a problem'
 passed 'a new cluster with first_admin logs neither that it is open nor that it has no administrator'

@@ -1,5 +1,6 @@
 # Clusters of real nodes for shell tests. Source this file after common.sh. Each cluster has a directory $scratch/NAME with
 # N.conf, N.log and the data directory N for each node. The variable nodes_NAME holds its client addresses.
+# For start_node and stop_node, a node is called NAME/N.
 # shellcheck shell=bash
 
 # A busy machine must not cause elections that the test did not ask for.
@@ -23,22 +24,6 @@ cluster_make() {
   declare -g "nodes_$name=$clients"
 }
 
-# node_start NAME N [ARGUMENT...]: with another program if kathikond_N is set.
-node_start() {
-  local name=$1 node=$2 program=kathikond_$2
-  shift 2
-  env "$mark=1" "${!program:-$kathikond}" --config "$scratch/$name/$node.conf" "$@" 2>>"$scratch/$name/$node.log" &
-  declare -g "pid_${name}_$node=$!"
-}
-
-# node_stop NAME N [SIGNAL]: and waits; it must end with 0, unless it was killed.
-node_stop() {
-  local pid=pid_$1_$2 code=0
-  kill -"${3:-TERM}" "${!pid}"
-  wait "${!pid}" 2>/dev/null || code=$?
-  [ "${3:-TERM}" = KILL ] || [ "$code" -eq 0 ] || fail "node $2 of $1 ended with $code: $(tail -n 3 "$scratch/$1/$2.log")"
-}
-
 # node_mark_diverged NAME N: marks a stopped node as diverged at log index 7. See node/storage/identity.c for the layout of the file.
 node_mark_diverged() {
   /usr/bin/python3 - "$scratch/$1/$2/identity" <<'PYTHON' || fail 'cannot edit the identity file'
@@ -60,7 +45,7 @@ cluster_serves() {
 # cluster_start NAME COUNT: all, until they serve.
 cluster_start() {
   local node nodes=nodes_$1
-  for ((node = 1; node <= $2; node++)); do node_start "$1" "$node"; done
+  for ((node = 1; node <= $2; node++)); do start_node "$1/$node"; done
   within 30 cluster_serves "${!nodes}" || fail "the cluster $1 does not serve: $(tail -qn 3 "$scratch/$1"/*.log)"
 }
 

@@ -131,10 +131,41 @@ pick_port() {
   fail 'this test has used up its ports'
 }
 
-# Starts a single node on $port in the background, with its data in $scratch/node and its log in $scratch/log. Sets node to its pid.
+declare -A node_pid node_address node_http
+
+# start_node NAME [FLAG...]: starts or restarts $kathikond, appends its log to $scratch/NAME.log, and sets node_pid[NAME].
+# If $scratch/NAME.conf exists, as it does for the nodes of cluster.sh, the node uses that file, and the function returns at once.
+# Any other node gets the data directory $scratch/NAME and a free port, unless the flags override them. The function waits until that
+# node listens, sets node_address[NAME] and node_http[NAME] to its HOST:PORT, and points KATHIKON_NODES to it.
 start_node() {
-  env "$mark=1" "$kathikond" --data "$scratch/node" --listen_client "127.0.0.1:$port" 2>>"$scratch/log" &
-  node=$!
+  local name=$1 path=$scratch/$1 defaults=(--config "$scratch/$1.conf") port log_size
+  if [ ! -e "$path.conf" ]; then
+    [ -n "${node_address[$name]:-}" ] || { pick_port && node_address[$name]=127.0.0.1:$port; }
+    defaults=(--data "$path" --listen_client "${node_address[$name]}")
+  fi
+  log_size=$(stat -c %s "$path.log" 2>/dev/null)
+  env "$mark=1" "$kathikond" "${defaults[@]}" "${@:2}" 2>>"$path.log" &
+  node_pid[$name]=$!
+  [ ! -e "$path.conf" ] || return 0
+  within 30 read_node_ports "$name" "${log_size:-0}" || fail "node $name does not start: $(tail -n 20 "$path.log")"
+  export KATHIKON_NODES=${node_address[$name]}
+}
+
+# read_node_ports NAME OFFSET: succeeds once the node has logged its ports after that offset. Fails the test if the node has exited.
+read_node_ports() {
+  kill -0 "${node_pid[$1]}" 2>/dev/null || fail "node $1 exited during its start: $(tail -n 20 "$scratch/$1.log")"
+  [[ $(tail -c "+$(($2 + 1))" "$scratch/$1.log" 2>/dev/null) =~ event=ready\ .*\ port=([0-9]+)\ http_port=([0-9]+) ]] || return 1
+  # shellcheck disable=SC2034 # The tests read node_http.
+  node_address[$1]=127.0.0.1:${BASH_REMATCH[1]} node_http[$1]=127.0.0.1:${BASH_REMATCH[2]}
+}
+
+# stop_node NAME [SIGNAL]: signals the node and waits for it. Unless the signal is KILL, the node must exit with 0, which under the
+# sanitizers also shows that it has no leaks.
+stop_node() {
+  local code=0
+  kill -"${2:-TERM}" "${node_pid[$1]}"
+  wait "${node_pid[$1]}" 2>/dev/null || code=$?
+  [ "${2:-TERM}" = KILL ] || [ "$code" -eq 0 ] || fail "node $1 exited with $code: $(tail -n 20 "$scratch/$1.log")"
 }
 
 # listens PORT: a process listens on this TCP port.

@@ -9,13 +9,6 @@ export PATH=$build:/usr/bin:$PATH HOME=$scratch PYTHONDONTWRITEBYTECODE=1 KATHIK
 
 # start_open_node [FLAG...]: starts a node without users at $SQS_ENDPOINT.
 start_open_node() {
-  "$kathikond" --data "$scratch/node" --election_timeout 100 "$@" 2>>"$scratch/log" &
-  node=$!
-  within 30 curl -sf -o /dev/null "$SQS_ENDPOINT/readyz" || fail "the node is not ready: $(tail -n 3 "$scratch/log")"
-}
-
-# Stops that node, which must exit cleanly. Under the sanitizers, this also checks for leaks.
-stop_node() {
-  kill "$node"
-  wait "$node" || fail "the node exited with $?: $(tail -n 20 "$scratch/log")"
+  start_node node --listen_client 127.0.0.1:7600 --election_timeout 100 "$@"
+  within 30 curl -sf -o /dev/null "$SQS_ENDPOINT/readyz" || fail "the node is not ready: $(tail -n 3 "$scratch/node.log")"
 }

@@ -3,12 +3,12 @@
 # shellcheck source=tests/integration/sqs/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/common.sh"
 
-export AUDIT_LOG=$scratch/audit NODE_LOG=$scratch/log
+export AUDIT_LOG=$scratch/audit NODE_LOG=$scratch/node.log
 start_open_node --audit_log "$AUDIT_LOG"
 cd "$here" || exit 1
 [ $# -gt 0 ] || set -- test_actions test_frameworks test_keys
 python3 -m unittest "$@" || fail 'see above'
-stop_node
+stop_node node
 passed 'the SQS API in both protocols'
 
 form() { curl -s -d "$1" "$SQS_ENDPOINT/queue/a"; }
@@ -24,7 +24,7 @@ send_fifo 2
 expect_text "$scratch/sent" '<SequenceNumber>'
 commits=$(($(last_index) - before))
 [ "$commits" = 1 ] || fail "the send took $commits commits"
-stop_node
+stop_node node
 passed 'a FIFO send after a quiet second takes one commit'
 
 rm -r "$scratch/node"
@@ -34,7 +34,7 @@ for declared in yes no; do
   form 'Action=GetQueueAttributes&AttributeName.1=SqsManagedSseEnabled' >"$scratch/$declared"
   form 'Action=SendMessage&MessageBody=a' >/dev/null
   form 'Action=ReceiveMessage&VisibilityTimeout=3600' >/dev/null
-  [ "$declared" = no ] || stop_node
+  [ "$declared" = no ] || stop_node node
 done
 expect_text "$scratch/yes" '<Value>true'
 expect_text "$scratch/no" '<Value>false'
@@ -44,14 +44,14 @@ curl -sf -o /dev/null -X PUT --json '{"name":"native","ttl_ms":3600000}' "$SQS_E
 rows=$(kathikon workers --limit 1 | awk 'NR > 1 { printf "%s:%s ", $2, $4 }')
 [ "$rows" = 'native:0 http:2 ' ] || fail "$(kathikon workers --limit 1)"
 [ "$(kathikon --json workers | jq '.workers | length')" = 3 ] || fail 'the JSON does not list every session'
-stop_node
+stop_node node
 passed 'consumers share one row in the list of workers, and do not fill its page'
 
 rm -r "$scratch/node"
 KTH_PRETEND_LEVEL=3 start_open_node
 curl -s -d 'Action=CreateQueue&QueueName=a' "$SQS_ENDPOINT" >"$scratch/response"
 expect_text "$scratch/response" 'UnsupportedOperation</Code><Message>the SQS API needs feature level 4'
-stop_node
+stop_node node
 passed 'a cluster below feature level 4 names the upgrade'
 
 rm -r "$scratch/node"
@@ -65,5 +65,5 @@ AWS_SECRET_ACCESS_KEY=$(KATHIKON_TLS_CA=$certs/ca.crt kathikon user set mailer '
 AWS_ACCESS_KEY_ID=$(KATHIKON_TOKEN=$AWS_SECRET_ACCESS_KEY kathikon token --access-key)
 export AWS_ACCESS_KEY_ID AWS_SECRET_ACCESS_KEY
 unless_hung python3 https_client.py || fail 'boto3 over HTTPS'
-stop_node
+stop_node node
 passed 'signed requests over HTTPS'

@@ -12,7 +12,8 @@ fi
 . "$here/common.sh"
 
 page=$root/docs/guides/sqs.md
-start_open_node --log-level error
+# shellcheck disable=SC2119 # The node needs no flags.
+start_open_node
 cd "$scratch" || exit 1
 blocks "$page" .
 [ "$(unless_hung python3 hello.py)" = hello ] || fail 'the first example does not work with dummy credentials'
@@ -52,4 +53,4 @@ passed 'Symfony Messenger, with standard and FIFO queues'
 
 NODE_PATH=$sdk/node_modules unless_hung node "$here/javascript/client.js" || fail 'the SDK for JavaScript'
 passed 'the SDK for JavaScript'
-stop_node
+stop_node node

@@ -29,9 +29,9 @@ client=$!
 for round in 1 2 3 4; do
   cluster_completes "$nodes" 30 || fail "no progress before kill $round: $(tail -n 5 client.log)"
   leader=$(cluster_leader "$nodes") || fail 'there is no leader'
-  node_stop a "$leader" KILL
+  stop_node "a/$leader" KILL
   cluster_completes "$nodes" 30 || fail "no progress after kill $round: $(tail -n 5 client.log)"
-  node_start a "$leader"
+  start_node "a/$leader"
 done
 touch stop
 wait "$client" || fail "$(tail -n 20 client.log)"

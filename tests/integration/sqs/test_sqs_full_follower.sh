@@ -50,7 +50,7 @@ send_later
 expect_text "$scratch/sent" 'NonExistentQueue'
 [ "$(metric "$follower" log_last_index)" -lt "$(metric "$leader" log_last_index)" ] || fail 'the follower is not behind'
 for n in 1 2 3; do
-  node_stop a "$n" KILL
+  stop_node "a/$n" KILL
   umount --lazy "$scratch/a/$n"
 done
 passed 'a full follower uses the current settings of a queue'

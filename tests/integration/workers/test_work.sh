@@ -5,9 +5,6 @@
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
 cd "$root" || exit 1
 
-pick_port
-export KATHIKON_NODES=127.0.0.1:$port
-
 # start_worker OPTION...: in the background, its words in the file worker.
 start_worker() {
   : >"$scratch/worker"
@@ -34,8 +31,7 @@ expect_job() { # ID STATE WORDS-OF-RESULT-OR-REASON
     fail "job $1 does not say '$3': $(field "$1" '.result, .errors')"
 }
 
-start_node
-"$kathikon" stats >/dev/null || fail 'the node does not answer'
+start_node node
 
 # ---- More output than a result holds: the work is done, and it is said ----
 
@@ -78,11 +74,10 @@ within 10 has_state "$lost" executing || fail 'the job was not claimed'
 [ "$("$kathikon" workers --json | jq ".workers[] | select(.pid == $worker) | .jobs")" = 1 ] ||
   fail "the worker is not listed with its job: $("$kathikon" workers)"
 within 10 test -e "$scratch/running" || fail 'the command does not run'
-kill -KILL "$node"
-wait "$node" 2>/dev/null
+stop_node node KILL
 touch "$scratch/lost"
 within 30 contains "$scratch/worker" 'report: ' || fail "the worker does not say that its report failed: $(cat "$scratch/worker")"
-start_node
+start_node node
 expect_job "$lost" completed 'done'
 [ "$(field "$lost" .attempts)" -eq 1 ] || fail "the job took $(field "$lost" .attempts) attempts"
 kill -TERM "$worker"

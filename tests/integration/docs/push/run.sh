@@ -133,7 +133,7 @@ check_failover() { # LANGUAGE
   kill -STOP "$victim"
   addresses 201 280 >&"$input"
   within 60 has_unread_request "$victim_port" || fail "$1: the backend received no job"
-  node_stop "$1" "$leader" KILL
+  stop_node "$1/$leader" KILL
   kill -KILL "$victim"
   addresses 281 300 >&"$input"
   exec {input}>&-

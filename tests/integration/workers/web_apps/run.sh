@@ -46,8 +46,8 @@ kill_one() { # KIND
     leader=$(cluster_leader "$nodes")
     node=$leader
     [ "$1" = leader ] || node=$((leader % 3 + 1))
-    node_stop c "$node" KILL
-    node_start c "$node"
+    stop_node "c/$node" KILL
+    start_node "c/$node"
     ;;
   fastapi | express)
     within 30 shop_listens "$1" || fail "the shop does not start: $(tail -n 20 "$scratch/$1.log")"
