@@ -37,6 +37,7 @@ struct cli {
     int argc;                  /* Number of entries in argv. */
     char **argv;            /* Everything after the command name. cli_flags() removes the flags. */
     uint64_t given;         /* Bit i is set if flag i of the command's table was given. */
+    uint64_t repeated;      /* Like `given`, for the flags that were given more than once. */
     char config_nodes[512]; /* Holds the `nodes` string if it came from the configuration file. */
     /* True if --nodes lists both a cluster created by a forced recovery and the old cluster that it
      * replaced. */
@@ -73,8 +74,11 @@ struct cli_flag {
     int *state; /* Receives a job state. */
     /* Custom parser. Prints an error and returns false if the value is invalid. */
     bool (*take)(const char *text);
-    /* The name cannot be abbreviated, so it does not make released abbreviations ambiguous. */
+    const char *alias; /* A second name, which cannot be abbreviated, or NULL. */
+    /* The name cannot be abbreviated, so it does not make released abbreviations ambiguous. Set
+     * this for every flag that you add to a released command. */
     bool is_exact;
+    bool is_repeatable; /* @take collects all values. Otherwise, the last value applies. */
 };
 #define CLI_FLAGS_END \
     {                 \
@@ -104,6 +108,9 @@ bool cli_begin_with_id(struct cli *cli, struct kth_id *id_out);
 
 /* Returns true if --@name was given. Call this after parsing, with a flag that the command has. */
 bool cli_given(const struct cli *cli, const char *name);
+
+/* Prints a usage error and returns false if --@name was given more than once. */
+bool cli_once(const struct cli *cli, const char *name);
 
 /* Prints a usage error and returns false if --@name was given without --@other. */
 bool cli_needs(const struct cli *cli, const char *name, const char *other);

@@ -5,7 +5,7 @@
 #include "raft_fsm/base/suggest.h"
 
 #define CLI_COMMAND_ENTRY(name) &command_##name,
-const struct cli_command *const commands[] = {CLI_COMMANDS(CLI_COMMAND_ENTRY) NULL};
+const struct cli_command *const commands[] = {CLI_COMMANDS(CLI_NO_HEADING, CLI_COMMAND_ENTRY) NULL};
 #undef CLI_COMMAND_ENTRY
 
 /* Indexed by enum cli_global. */

@@ -1,4 +1,4 @@
-/* commands.h - The table of CLI commands, in the order in which the help lists them.
+/* commands.h - The table of CLI commands, grouped and ordered as in the help.
  *
  * Register a new command here, and define `command_NAME` in the cmd_*.c file that implements it. */
 #ifndef KTH_CLIENT_CLI_COMMANDS_H
@@ -6,84 +6,95 @@
 
 #include "client/cli/cli.h"
 
-#define CLI_COMMANDS(X) \
-    X(enqueue)          \
-    X(work)             \
-    X(relay)            \
-    X(show)             \
-    X(wait)             \
-    X(events)           \
-    X(before)           \
-    X(checkpoint)       \
-    X(jobs)             \
-    X(cancel)           \
-    X(retry)            \
-    X(rerun)            \
-    X(delete)           \
-    X(change)           \
-    X(dead_list)        \
-    X(dead_retry)       \
-    X(dead_delete)      \
-    X(purge)            \
-    X(queues)           \
-    X(queues_show)      \
-    X(queues_pause)     \
-    X(queues_resume)    \
-    X(queues_set)       \
-    X(queues_redrive)   \
-    X(queues_delete)    \
-    X(queues_purge)     \
-    X(groups)           \
-    X(group_cancel)     \
-    X(group_move)       \
-    X(cron_list)        \
-    X(cron_show)        \
-    X(cron_set)         \
-    X(cron_pause)       \
-    X(cron_resume)      \
-    X(cron_run)         \
-    X(cron_delete)      \
-    X(workers)          \
-    X(workers_quiet)    \
-    X(workers_stop)     \
-    X(batch_open)       \
-    X(batch_enqueue)    \
-    X(batch_close)      \
-    X(batch_cancel)     \
-    X(batch_list)       \
-    X(batch_show)       \
-    X(batch_wait)       \
-    X(batch_delete)     \
-    X(stats)            \
-    X(tasks)            \
-    X(top)              \
-    X(users)            \
-    X(user_set)         \
-    X(user_token)       \
-    X(user_revoke)      \
-    X(user_delete)      \
-    X(whoami)           \
-    X(token)            \
-    X(cluster_status)   \
-    X(cluster_wait)     \
-    X(cluster_add)      \
-    X(cluster_remove)   \
-    X(cluster_replace)  \
-    X(cluster_role)     \
-    X(cluster_move)     \
-    X(cluster_transfer) \
-    X(cluster_snapshot) \
-    X(cluster_upgrade)  \
-    X(cluster_backup)   \
-    X(cluster_dump)     \
-    X(cluster_load)     \
-    X(sandbox)          \
-    X(chaos)            \
-    X(bench)            \
+#define CLI_COMMANDS(HEADING, X)  \
+    HEADING("everyday commands")  \
+    X(enqueue)                    \
+    X(work)                       \
+    X(show)                       \
+    X(jobs)                       \
+    X(queues)                     \
+    X(workers)                    \
+    X(top)                        \
+    HEADING("fix jobs")           \
+    X(retry)                      \
+    X(rerun)                      \
+    X(cancel)                     \
+    X(change)                     \
+    X(delete)                     \
+    X(dead_list)                  \
+    X(dead_retry)                 \
+    X(dead_delete)                \
+    X(purge)                      \
+    HEADING("follow jobs")        \
+    X(wait)                       \
+    X(events)                     \
+    X(before)                     \
+    X(checkpoint)                 \
+    X(tasks)                      \
+    X(stats)                      \
+    HEADING("queues and groups")  \
+    X(queues_show)                \
+    X(queues_pause)               \
+    X(queues_resume)              \
+    X(queues_set)                 \
+    X(queues_redrive)             \
+    X(queues_delete)              \
+    X(queues_purge)               \
+    X(groups)                     \
+    X(group_cancel)               \
+    X(group_move)                 \
+    HEADING("recurring jobs")     \
+    X(cron_list)                  \
+    X(cron_show)                  \
+    X(cron_set)                   \
+    X(cron_pause)                 \
+    X(cron_resume)                \
+    X(cron_run)                   \
+    X(cron_delete)                \
+    HEADING("batches")            \
+    X(batch_open)                 \
+    X(batch_enqueue)              \
+    X(batch_close)                \
+    X(batch_cancel)               \
+    X(batch_list)                 \
+    X(batch_show)                 \
+    X(batch_wait)                 \
+    X(batch_delete)               \
+    HEADING("workers and relays") \
+    X(workers_quiet)              \
+    X(workers_stop)               \
+    X(relay)                      \
+    HEADING("access control")     \
+    X(users)                      \
+    X(user_set)                   \
+    X(user_token)                 \
+    X(user_revoke)                \
+    X(user_delete)                \
+    X(whoami)                     \
+    X(token)                      \
+    HEADING("cluster operations") \
+    X(cluster_status)             \
+    X(cluster_wait)               \
+    X(cluster_add)                \
+    X(cluster_remove)             \
+    X(cluster_replace)            \
+    X(cluster_role)               \
+    X(cluster_move)               \
+    X(cluster_transfer)           \
+    X(cluster_snapshot)           \
+    X(cluster_upgrade)            \
+    X(cluster_backup)             \
+    X(cluster_dump)               \
+    X(cluster_load)               \
+    HEADING("development")        \
+    X(sandbox)                    \
+    X(chaos)                      \
+    X(bench)                      \
     X(completion)
 
+#define CLI_NO_HEADING(text)
 #define CLI_COMMAND_DECLARE(name) extern const struct cli_command command_##name;
-CLI_COMMANDS(CLI_COMMAND_DECLARE)
+CLI_COMMANDS(CLI_NO_HEADING, CLI_COMMAND_DECLARE)
 #undef CLI_COMMAND_DECLARE
 
 /* All commands, terminated by NULL. */

@@ -11,7 +11,7 @@
 #include "raft_fsm/base/assert.h"
 #include "raft_fsm/base/suggest.h"
 
-#define FLAGS_MAX 48u
+#define FLAGS_MAX 64u
 
 /* For a long flag, getopt_long() returns OWN (a command's flag) or GLOBAL plus the flag's index in
  * its table. The sums cannot collide with a short option or '?'. */
@@ -42,10 +42,15 @@ static bool is_spelled_out(const struct cli *cli, const char *name)
 static size_t options_add(const struct cli *cli, struct option *options, size_t count,
                           const struct cli_flag *flags, int first)
 {
-    for (; flags->name != NULL && count < FLAGS_MAX; flags++, first++) {
-        if (flags->is_exact && !is_spelled_out(cli, flags->name)) continue;
+    for (; flags->name != NULL; flags++, first++) {
         int has = flags->value == NULL ? no_argument : required_argument;
-        options[count++] = (struct option){flags->name, has, NULL, first};
+        KTH_ASSERT(count + 2 <= FLAGS_MAX);
+        if (!flags->is_exact || is_spelled_out(cli, flags->name)) {
+            options[count++] = (struct option){flags->name, has, NULL, first};
+        }
+        if (flags->alias != NULL && is_spelled_out(cli, flags->alias)) {
+            options[count++] = (struct option){flags->alias, has, NULL, first};
+        }
     }
     return count;
 }
@@ -144,6 +149,7 @@ static bool flag_apply(struct cli *cli, int key, const char *text)
     }
     unsigned index = (unsigned)(key - OWN) % FLAGS_MAX; /* A table has at most FLAGS_MAX flags. */
     const struct cli_flag *flag = &flags_of(cli)[index];
+    cli->repeated |= cli->given & (uint64_t)1 << index;
     cli->given |= (uint64_t)1 << index;
     return !is_missing(flag, text) && value_parse(flag, text);
 }
@@ -154,6 +160,7 @@ static void suggest_flags(struct suggest *nearest, const struct cli_flag *flags)
 {
     for (; flags->name != NULL; flags++) {
         suggest_consider(nearest, flags->name);
+        if (flags->alias != NULL) suggest_consider(nearest, flags->alias);
     }
 }
 
@@ -195,7 +202,7 @@ bool cli_flags(struct cli *cli)
     return good;
 }
 
-bool cli_given(const struct cli *cli, const char *name)
+static uint64_t flag_bit(const struct cli *cli, const char *name)
 {
     const struct cli_flag *flags = flags_of(cli);
     size_t at = 0;
@@ -203,7 +210,19 @@ bool cli_given(const struct cli *cli, const char *name)
         at++;
     }
     KTH_ASSERT(flags[at].name != NULL);
-    return (cli->given >> at & 1) != 0;
+    return (uint64_t)1 << at;
+}
+
+bool cli_given(const struct cli *cli, const char *name)
+{
+    return (cli->given & flag_bit(cli, name)) != 0;
+}
+
+bool cli_once(const struct cli *cli, const char *name)
+{
+    if ((cli->repeated & flag_bit(cli, name)) == 0) return true;
+    (void)cli_usage(cli, "--%s can be given only once", name);
+    return false;
 }
 
 bool cli_needs(const struct cli *cli, const char *name, const char *other)

@@ -24,11 +24,13 @@ static void command_line(const struct cli_command *command)
 void help_print(void)
 {
     (void)puts("usage: kathikon [FLAG...] COMMAND [FLAG...] [ARGUMENT...]\n\n"
-               "The CLI for Kathikon, a replicated job queue. "
-               "Run `kathikon COMMAND --help` for details.\n\ncommands:");
-    for (size_t i = 0; commands[i] != NULL; i++) {
-        command_line(commands[i]);
-    }
+               "The CLI for Kathikon, a replicated job queue.\n"
+               "Run `kathikon COMMAND --help` for a command's arguments, flags and examples.");
+#define HEADING(text) (void)puts("\n" text ":");
+#define COMMAND(name) command_line(&command_##name);
+    CLI_COMMANDS(HEADING, COMMAND)
+#undef HEADING
+#undef COMMAND
     (void)puts("\nglobal flags:");
     flags_print(global_flags);
     (void)puts(

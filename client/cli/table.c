@@ -9,10 +9,14 @@
 #include "client/cli/output.h"
 #include "raft_fsm/base/text.h"
 #include "raft_fsm/command/job_label.h"
+#include "rpc/client/os.h"
+#include "rpc/json/frameworks/envelope.h"
 
-#define COLUMN_MIN  6u /* A truncated column keeps at least this width. */
-#define GAP         2u
-#define ESCAPE_SIZE sizeof("\\u0000")
+#define COLUMN_MIN      6u  /* A truncated column keeps at least this width. */
+#define COLUMN_READABLE 16u /* Optional columns are omitted to leave the others this width. */
+#define ARGS_WIDTH      100u
+#define GAP             2u
+#define ESCAPE_SIZE     sizeof("\\u0000")
 
 static bool colored;
 static size_t columns_max; /* Terminal width, or 0 for no limit. */
@@ -43,6 +47,11 @@ void output_set(bool colors, size_t columns)
 {
     colored = colors;
     columns_max = columns;
+}
+
+size_t output_columns(void)
+{
+    return columns_max;
 }
 
 const char *output_paint(enum output_color color)
@@ -201,18 +210,42 @@ void columns_cut(const char *text, size_t columns, char *cut)
     (void)snprintf(cut + out, 4, "%s", fits || columns == 0 ? "" : "…");
 }
 
+const char *relative_text(uint64_t ms, uint64_t now_ms, char text[RELATIVE_TEXT_SIZE])
+{
+    static const struct {
+        uint64_t ms;
+        char name;
+    } units[] = {{86400000, 'd'}, {3600000, 'h'}, {60000, 'm'}, {1000, 's'}};
+    uint64_t span_ms = ms > now_ms ? ms - now_ms : now_ms - ms;
+    size_t unit = 0;
+    while (units[unit].name != 's' && span_ms < 2 * units[unit].ms) {
+        unit++;
+    }
+    unsigned long long count = (span_ms / (units[unit].ms / 2) + 1) / 2; /* Rounds to nearest. */
+    if (count == 0) {
+        (void)snprintf(text, RELATIVE_TEXT_SIZE, "now");
+    } else {
+        (void)snprintf(text, RELATIVE_TEXT_SIZE, ms > now_ms ? "in %llu%c" : "%llu%c ago", count,
+                       units[unit].name);
+    }
+    return text;
+}
+
 void table_init(struct table *table, const char *names)
 {
-    *table = (struct table){.columns = 0};
-    while (*names != '\0') {
-        bool right = names[0] == '>';
-        bool whole = right || names[0] == '!';
-        size_t size = strcspn(names, ",");
-        table_cell(table, "%.*s", (int)(size - whole), names + whole);
+    *table = (struct table){.now_ms = os_wall_ms()};
+    for (; *names != '\0'; table->columns++) {
+        for (; strspn(names, "!>?") > 0; names++) {
+            table->right[table->columns] |= *names == '>';
+            table->whole[table->columns] |= *names != '?';
+            table->optional[table->columns] |= *names == '?';
+        }
+        size_t piped_size = strcspn(names, "|,");
+        if (columns_max != 0 && names[piped_size] == '|') names += piped_size + 1;
+        table_cell(table, "%.*s", (int)strcspn(names, "|,"), names);
         table_color(table, COLOR_BOLD);
-        table->right[table->columns] = right;
-        table->whole[table->columns++] = whole;
-        names += size + (names[size] == ',');
+        names += strcspn(names, ",");
+        names += *names == ',';
     }
 }
 
@@ -258,8 +291,33 @@ void table_id(struct table *table, const struct kth_id *id)
 
 void table_time(struct table *table, uint64_t ms)
 {
-    char text[TIME_TEXT_SIZE];
-    table_cell(table, "%s", time_text(ms, text));
+    char exact[TIME_TEXT_SIZE];
+    char relative[RELATIVE_TEXT_SIZE];
+    bool is_exact = columns_max == 0 || ms == 0;
+    table_cell(table, "%s",
+               is_exact ? time_text(ms, exact) : relative_text(ms, table->now_ms, relative));
+}
+
+void table_args(struct table *table, const struct kth_job *job)
+{
+    struct envelope envelope;
+    struct kth_bytes args = job->args;
+    envelope_init(&envelope, slice_of(job->options.data, job->options.size),
+                  slice_of(args.data, args.size));
+    if (envelope.args.size > 0) args = (struct kth_bytes){envelope.args.data, envelope.args.size};
+    table_bytes(table, args.size == 0 ? &(struct kth_bytes){"-", 1} : &args, ARGS_WIDTH);
+    envelope_release(&envelope);
+}
+
+void table_size(struct table *table, uint64_t bytes)
+{
+    static const char *const units[] = {"B", "KiB", "MiB", "GiB", "TiB", "PiB", "EiB"};
+    size_t unit = 0;
+    for (uint64_t left = bytes; left >= 1024; left /= 1024) {
+        unit++;
+    }
+    double amount = (double)bytes / (double)((uint64_t)1 << (10 * unit));
+    table_cell(table, "%.*f %s", unit == 0 ? 0 : 1, amount, units[unit]);
 }
 
 void table_duration(struct table *table, bool is_known, uint64_t ms)
@@ -282,15 +340,28 @@ void table_color(struct table *table, enum output_color color)
     table->colors[table->count - 1] = (uint8_t)color;
 }
 
-/* Narrows the widest truncatable column until the table fits the terminal or no column can
- * shrink. */
-static void widths_fit(const struct table *table, size_t widths[TABLE_COLUMNS_MAX])
+/* Returns the width of a row if the truncatable columns are at most @text_max wide. */
+static size_t row_width(const struct table *table, const size_t *widths, size_t text_max)
 {
     size_t sum = 0;
     for (size_t i = 0; i < table->columns; i++) {
-        sum += widths[i] + (i == 0 ? 0 : GAP);
+        if (widths[i] == 0) continue;
+        sum +=
+            (sum == 0 ? 0 : GAP) + (table->whole[i] || widths[i] < text_max ? widths[i] : text_max);
     }
-    while (columns_max != 0 && sum > columns_max) {
+    return sum;
+}
+
+/* Omits optional columns by setting their width to 0. Then narrows the widest truncatable column
+ * until the table fits the terminal or no column can shrink. */
+static void widths_fit(const struct table *table, size_t widths[TABLE_COLUMNS_MAX])
+{
+    for (size_t i = table->columns; i-- > 0;) {
+        if (table->optional[i] && row_width(table, widths, COLUMN_READABLE) > columns_max) {
+            widths[i] = 0;
+        }
+    }
+    while (row_width(table, widths, SIZE_MAX) > columns_max) {
         size_t widest = table->columns;
         for (size_t i = 0; i < table->columns; i++) {
             bool may = !table->whole[i] && widths[i] > COLUMN_MIN;
@@ -298,14 +369,12 @@ static void widths_fit(const struct table *table, size_t widths[TABLE_COLUMNS_MA
         }
         if (widest == table->columns) return;
         widths[widest]--;
-        sum--;
     }
 }
 
-static void cell_print(const struct table *table, size_t index, size_t width)
+static void cell_print(const struct table *table, size_t index, size_t width, bool last)
 {
     size_t column = index % table->columns;
-    bool last = column == table->columns - 1;
     char *cut = output_check_alloc(malloc(4 * width + 4));
     columns_cut(table->cells[index], width, cut);
     int pad = (int)(width - columns_of(cut));
@@ -321,12 +390,18 @@ void table_print(struct table *table)
 {
     size_t widths[TABLE_COLUMNS_MAX] = {0};
     for (size_t i = 0; i < table->count; i++) {
-        size_t width = columns_of(table->cells[i]);
-        if (width > widths[i % table->columns]) widths[i % table->columns] = width;
+        size_t column = i % table->columns;
+        size_t width = table->cells[column][0] == '\0' ? 0 : columns_of(table->cells[i]);
+        if (width > widths[column]) widths[column] = width;
     }
-    widths_fit(table, widths);
+    if (columns_max != 0) widths_fit(table, widths);
+    size_t last = 0;
+    for (size_t i = 0; i < table->columns; i++) {
+        if (widths[i] > 0) last = i;
+    }
     for (size_t i = 0; i < table->count; i++) {
-        cell_print(table, i, widths[i % table->columns]);
+        size_t column = i % table->columns;
+        if (widths[column] > 0) cell_print(table, i, widths[column], column == last);
         free(table->cells[i]);
     }
     free(table->cells);
