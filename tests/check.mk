@@ -240,7 +240,8 @@ $(call passed,libfuzzer): $(B)/tests/fuzz/fuzz_apply $(call texts,tests/fuzz/cor
 LINT_FIRST  := $(addprefix lint/,layers banned libraft markdown)
 LINT_BINARY := $(addprefix lint/,symbols circles binary)
 LINT_FAST   := $(LINT_FIRST) $(LINT_BINARY) $(addprefix lint/,areas slow cases commands size plants man pages calls)
-LINT_COSTLY := $(addprefix lint/,analyzer cppcheck scripts python elixir golang ruby javascript format phrases spelling headers asserts)
+LINT_COSTLY := $(addprefix lint/,analyzer cppcheck scripts python elixir golang ruby javascript typescript checkjs format phrases spelling \
+  headers asserts)
 $(B)/logs/lint/%.log: FORCE | $(PUBLIC) $(BUILD)/libraft.ok
 	@CC='$(CC)' BUILD=$(BUILD) $(COMPUTE) tests/lint/run.sh $*
 $(call passed,$(LINT_BINARY)): $(PROGRAMS)
@@ -248,7 +249,7 @@ $(call passed,lint/areas): FORCE
 	@KTH_TESTS='$(SELECTABLE)' $(TEST) $@ tests/changed.sh --lint
 $(call passed,lint/slow): FORCE
 	@$(TEST) $@ tests/slow.sh --stale
-$(call passed,lint/self_test): $(wildcard tests/lint/*) Makefile .clang-format .clang-tidy
+$(call passed,lint/self_test): $(call texts,tests/lint) Makefile .clang-format .clang-tidy
 	@$(COMPUTE) tests/lint/self_test.sh
 
 # ---- The goals ----

@@ -19,7 +19,7 @@ cores=$(nproc)
 include_flags="-I. -Iclient/include -I$build/include"
 only=${KTH_LINT_FILES:-} # The files to check, one per line. `make check-changed` sets this variable.
 
-all_checks='format layers headers banned libraft phrases markdown cases commands size spelling plants scripts python elixir golang ruby javascript man pages calls symbols circles binary asserts cppcheck analyzer'
+all_checks='format layers headers banned libraft phrases markdown cases commands size spelling plants scripts python elixir golang ruby javascript typescript checkjs man pages calls symbols circles binary asserts cppcheck analyzer'
 
 # Prints the project's files that match the given find arguments, one per line. A check that compares files with each other
 # clears `only`.
@@ -34,6 +34,18 @@ c_files() {
 product() {
   files -name "*.$1" | sed -nE '/^(raft_fsm|rpc|node|client)\//p'
 }
+# Copies the file names on stdin, except for the files that existed at the commit below, even if they have moved since. Those files
+# are exempt from the linters that the project adopted later.
+exempt_commit=905a58d384037e298a8381474977bd089007f399
+new_only() {
+  local added
+  if added=$(git diff -z --name-only --find-renames=30% -l0 --diff-filter=A "$exempt_commit" -- 2>/dev/null | tr '\0' '\n'); then
+    comm -12 - <({ echo "$added" && git ls-files -z -o --exclude-standard | tr '\0' '\n'; } | sort)
+  else
+    cat >/dev/null
+    printf '\nWARNING: the linters for new files did not run, because they need a clone with its history\n' >&2
+  fi
+}
 # Runs a command on the files listed on stdin. An empty list succeeds.
 each() {
   xargs -r -d '\n' "$@"
@@ -41,7 +53,7 @@ each() {
 
 # Calls a function on each file listed on stdin, using all cores.
 one_by_one() {
-  export cc include_flags analyzer_setup
+  export cc include_flags analyzer_setup header_filter
   export -f "${1?}"
   # shellcheck disable=SC2016 # The inner shell expands these.
   each -n 1 -P "$cores" bash -c 'set -o pipefail; "$0" "$1"' "$1"
@@ -147,7 +159,8 @@ cases() {
   local only='' named explained
   [ -e tests/CASES.md ] || return 0
   named=$({
-    files -path './tests/*' ! -path './tests/lint/*' ! -name '*.md' | each grep -hoE '\bC[0-9][0-9](\b|_)' | tr -d _
+    files -path './tests/*' ! -path './tests/lint/*' ! -name '*.md' | each grep -IhoE '\bC[0-9][0-9](\b|_)|\bc[0-9][0-9]_' |
+      tr -d _ | tr c C
     files -path './tests/scenario/cases/c[0-9][0-9]_*' | sed 's|.*/c\(..\)_.*|C\1|'
   } | sort -u)
   explained=$(sed -n 's/^| \(C[0-9][0-9]\) .*/\1/p' tests/CASES.md | sort -u)
@@ -207,6 +220,8 @@ scripts() {
   all=$(files -size -500k | each grep -lE -m1 '^#!.*\b(ba)?sh\b' | while IFS= read -r script; do
     head -1 "$script" | grep -qE '^#!.*\b(ba)?sh\b' && printf '%s\n' "$script"
   done)
+  # A sourced script has no shebang line.
+  all=$({ echo "$all" && files -name '*.sh' -o -name '*.bash' | new_only; } | sort -u | grep .)
   [ -n "$all" ] || return 0
   timed=$(grep -v '^tests/lint/' <<<"$all" | each grep -nHE '\bread( -[a-su-z]+)* -[a-su-z]*t *[^ 0]' | grep -v ':[0-9]*: *#')
   [ -z "$timed" ] || printf '%s\n  read -t with a timeout may hang; use sleep and then read -t 0\n' "$timed"
@@ -244,6 +259,29 @@ javascript() {
   for program in $(files -path './client/javascript/lib/*_program.js'); do
     sed '/String\.raw.$/d; /^.;$/d' "$program" | eslint "${options[@]}" --env node --global globalThis,structuredClone --stdin || return 1
   done
+}
+
+# Runs ESLint on the new TypeScript files. Debian has no TypeScript parser for ESLint, so this check uses pinned npm packages.
+typescript() {
+  local new modules
+  new=$(files -name '*.ts' -o -name '*.[cm]ts' -o -name '*.tsx' | new_only)
+  [ -n "$new" ] || return 0
+  modules=$(tests/support/npm-modules tests/lint/typescript) || return 1
+  NODE_PATH=$modules each "$modules/.bin/eslint" --max-warnings 0 -c tests/lint/typescript/eslint.config.cjs <<<"$new"
+}
+
+# Type-checks the new JavaScript sources. tsc also checks the older files that they import, so those files' errors are dropped.
+checkjs() {
+  local new modules errors
+  new=$(files \( -name '*.js' -o -name '*.[cm]js' \) ! -path '*/tests/*' ! -path '*/test/*' | new_only)
+  [ -n "$new" ] || return 0
+  modules=$(tests/support/npm-modules tests/lint/typescript) || return 1
+  errors=$(each "$modules/.bin/tsc" --checkJs --strict --noEmit --skipLibCheck --target es2022 --module preserve \
+    --typeRoots "$modules/@types" --types node <<<"$new" 2>&1) && return 0
+  awk -F '(' 'NR == FNR { new[$0]; next }
+    /^[^ ]/ { exempt = /js\([0-9]+,[0-9]+\): error / && !($1 in new) }
+    !exempt { print; bad = 1 }
+    END { exit bad }' <(echo "$new") - <<<"$errors"
 }
 
 # Checks formatting, and finds mistakes that Ruby would report only at run time.
@@ -413,14 +451,20 @@ analyzer_one() {
     xargs tail -v -c +1; } | sha256sum) || return 1
   [ ! -e "$passed/${hash%% *}" ] || return 0
   # shellcheck disable=SC2086
-  clang-tidy --quiet "$1" -- -std=c11 -D_GNU_SOURCE $include_flags -Xclang -analyzer-config -Xclang "$budget" 2>/dev/null || return 1
+  clang-tidy --quiet ${header_filter:+"--header-filter=$header_filter"} "$1" -- -std=c11 -D_GNU_SOURCE $include_flags \
+    -Xclang -analyzer-config -Xclang "$budget" 2>/dev/null || return 1
   { mkdir -p "$passed" && : >"$passed/${hash%% *}"; } 2>/dev/null || true # Without a cache, the file is analyzed every time.
 }
 analyzer() {
+  local bad=0 header_filter=
   is_tested_version clang-tidy || return $((${ANALYZER_NODES:-0} > 0)) # A skipped slow check must not be recorded as a pass.
   analyzer_setup=$(clang-tidy --version && only='' files -name .clang-tidy | each tail -v -c +1 && declare -f analyzer_one)
   find "${XDG_CACHE_HOME:-$HOME/.cache}/kathikon/analyzer" -type f -mtime +90 -delete 2>/dev/null
-  product c | one_by_one analyzer_one
+  product c | one_by_one analyzer_one || bad=1
+  # Findings in the older headers that a new test includes do not count.
+  header_filter="(^|/)($({ echo none && only='' files -path './tests/*.h' | new_only; } | paste -sd '|'))\$"
+  files -path './tests/*.c' | new_only | one_by_one analyzer_one || bad=1
+  return "$bad"
 }
 
 checks=()

@@ -9,12 +9,18 @@ unset MAKEFLAGS MFLAGS MAKELEVEL VARIANT BUILD DEVELOPER KTH_LINT_FILES
 work=$(mktemp -d "${TMPDIR:-/tmp}/kathikon-lint.XXXXXX") || exit 2
 trap 'rm -rf "$work"' EXIT
 trap 'exit 130' INT TERM
+# In a git hook, these variables would direct the commands for the project's repository to the contributor's repository.
+# shellcheck disable=SC2046 # The output is a list of names.
+unset $(git rev-parse --local-env-vars)
+# The caches start empty, except for the npm packages.
+modules=$(tests/support/npm-modules tests/lint/typescript) || exit 2
 export XDG_CACHE_HOME=$work/cache
+mkdir -p "$XDG_CACHE_HOME/kathikon" && ln -s "${modules%/*/*}" "$XDG_CACHE_HOME/kathikon/npm"
 
 clean=$work/clean
 mkdir -p "$clean"/{tests,raft_fsm/base,rpc/wire,node/replica,client/{include/kathikon,man,lib}}
 cp -R Makefile .clang-format .clang-tidy "$clean"
-cp -R --parents tests/lint tests/*.mk tests/bench/bench.mk "$clean"
+cp -R --parents tests/lint tests/*.mk tests/support/npm-modules tests/bench/bench.mk "$clean"
 mkdir "$clean/deploy" && cp deploy/install-deps "$clean/deploy"
 # This project calls nothing in libraft, so it links an empty archive.
 install /dev/null "$clean/deploy/libraft"
@@ -75,6 +81,19 @@ printf '.Dd January 1, 2025\n.Dt LIB 3\n.Os\n.Sh NAME\n.Nm lib\n.Nd sums\n.Bl -t
   >"$clean/client/man/libkathikon.3"
 printf '# Title\n\nSee [the list](tests/lint/layers.txt).\n' >"$clean/README.md"
 printf '.Dd January 1, 2025\n.Dt PAGE 1\n.Os\n.Sh NAME\n.Nm page\n.Nd nothing\n' >"$clean/node/page.1"
+
+# These files have findings, but are older than their linters. One has moved since, and new files use two others.
+printf '#pragma once\nstatic inline int old(int n)\n{\n    return n && n;\n}\n' >"$clean/tests/old.h"
+printf 'int f(int n)\n{\n    return n > 0 ? f(n - 1) : 0;\n}\n' >"$clean/tests/test_old.c"
+echo "rm \$1/x" >"$clean/tests/old.sh"
+echo 'var unused: any;' >"$clean/tests/old.ts"
+echo 'export const twice = (n) => 2 * n;' >"$clean/client/old.js"
+(
+  cd "$clean" && git init -q --template= && git add client tests &&
+    sed -i "s/^exempt_commit=.*/exempt_commit=$(git write-tree)/" tests/lint/run.sh && git mv tests/old.sh tests/moved.sh
+) || exit 2
+echo '#include "tests/old.h"' >"$clean/tests/test_new.c"
+echo 'export { twice } from "./old.js";' >"$clean/client/new.js"
 
 # Builds a tree's archive and program without -Werror, because the checks must find what the compiler accepts.
 build() {
@@ -162,6 +181,7 @@ fault size 'a large file' 'head -c 600000 /dev/zero >blob' 'blob: larger than'
 fault size 'a large dashboard' 'mkdir client/dashboard; seq 60000 >client/dashboard/a.js' 'more than 100,000'
 fault spelling 'a typing error' "add README.md 'Te''h end.'" 'README.md'
 fault cases 'a case that no page explains' "add tests/test_sum.c '/* C99: sums */'; echo '| C01 | x | y |' >tests/CASES.md" 'C01 C99'
+fault cases 'a case in the name of a test' "add tests/test_sum.c 'TEST(c98_sums)'; touch tests/CASES.md" 'C98'
 fault commands 'a command with an undocumented layout' \
   "mkdir raft_fsm/command; echo '    X(COMMAND_SUM, 7, sum, sum)' >raft_fsm/command/command_table.h; echo '| 6 OTHER |' >raft_fsm/command/README.md" \
   'missing 7 COMMAND_SUM'
@@ -171,6 +191,7 @@ fault commands 'a command with an undocumented result' \
 fault plants 'an injected bug that no longer applies' \
   "mkdir tests/sim; printf 'plant odd\nfile node/main.c\nfrom no such text\nto x\n' >tests/sim/plants.txt" 'odd: expected exactly one match in node/main.c'
 fault scripts 'an unquoted variable' "printf '#!/bin/sh\nrm \$1/x\n' >node/start" 'SC2086'
+fault scripts 'an unquoted variable in a new sourced script' "add tests/new.sh '# shellcheck shell=bash\ncat \$1'" 'SC2086'
 fault scripts 'a read that may hang' "printf '#!/bin/bash\nread -r -t 1 line\necho \"\$line\"\n' >node/start" 'read -t with a timeout'
 fault python 'an unused import' "add client/a.py 'import os'" "'os' imported but unused"
 fault python 'a function without types' "add client/a.py 'def f(a):\n    return a'" 'missing a type annotation'
@@ -178,6 +199,8 @@ fault golang 'a misformatted line' "add client/a.go 'package a\n\nvar  a = 1'" '
 fault golang 'a line that does nothing' \
   "mkdir client/go; cd client/go; add go.mod 'module a'; add a.go 'package a\n\nvar a int\n\nfunc f() { a = a }'" 'self-assignment'
 fault javascript 'an undefined name' "add client/a.mjs 'nothing();'" "'nothing' is not defined"
+fault typescript 'an unused variable' "add tests/new.mts 'const a: number = 1;'" 'no-unused-vars'
+fault checkjs 'a misspelled property' "add client/new.js 'export const size = [1].size;'" "Property 'size' does not exist"
 fault ruby 'an unused variable' "add client/a.rb 'a = 1'" 'Useless assignment'
 elixir_project="mkdir -p client/elixir/lib; cd client/elixir; echo '[]' >.formatter.exs"
 fault elixir 'a misformatted line' "$elixir_project; add lib/a.ex 'x  = 1'" 'client/elixir/lib/a.ex'
@@ -221,6 +244,9 @@ fault analyzer 'a null pointer from a header, in a file that passed before' \
   "sed -i 's/^uint32_t sum_capped.*/&\n#undef UINT32_MAX\n#define UINT32_MAX (*(uint32_t *)0)/' raft_fsm/base/sum.h" \
   'core.NullDereference'
 fault analyzer 'recursion' "add node/main.c 'int f(int n) { return n > 0 ? f(n - 1) : 0; }'" 'misc-no-recursion'
+fault analyzer 'recursion in a new test that git tracks' "cp tests/test_old.c tests/test_a.c; git add tests" 'tests/test_a.c:1:5'
+fault analyzer 'a redundant expression in a new header of the tests' \
+  "cp tests/old.h tests/new.h; sed -i s/old/new/ tests/test_new.c" 'misc-redundant-expression'
 fault analyzer 'a stricter configuration, for files that passed before' "sed -i 's/value: 70/value: 1/' .clang-tidy" 'readability-function-size'
 
 "$clean/tests/lint/run.sh" nonsense >/dev/null 2>&1 && say 'an unknown check is accepted'

@@ -3,11 +3,7 @@
 # Debian, and the AWS SDK for JavaScript from npm.
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 # npm needs the network, so it installs the locked SDK before the test isolates itself. No code of the SDK runs here.
-sdk=$(realpath -m "${KTH_BUILD:-$here/../../../build/release}/../sqs-sdk")
-if [ -z "${SQS_ISOLATED:-}" ] && ! cmp -s "$here/javascript/package-lock.json" "$sdk/installed.json"; then
-  (mkdir -p "$sdk" && cd "$sdk" && cp "$here"/javascript/package*.json . &&
-    npm ci --ignore-scripts --no-audit --no-fund --loglevel error && cp package-lock.json installed.json) || exit 1
-fi
+sdk=$("$here/../../support/npm-modules" "$here/javascript") || exit 1
 # shellcheck source=tests/integration/sqs/common.sh
 . "$here/common.sh"
 
@@ -51,6 +47,6 @@ unless_hung php "$here/symfony_client.php" "$dsn" >printed
 expect_text printed passed
 passed 'Symfony Messenger, with standard and FIFO queues'
 
-NODE_PATH=$sdk/node_modules unless_hung node "$here/javascript/client.js" || fail 'the SDK for JavaScript'
+NODE_PATH=$sdk unless_hung node "$here/javascript/client.js" || fail 'the SDK for JavaScript'
 passed 'the SDK for JavaScript'
 stop_node node
