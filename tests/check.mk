@@ -4,7 +4,7 @@
 # Every test has a name, and its output is kept in build/<variant>/logs: in NAME.log if it passed, and otherwise in NAME.failed.
 # NAME.log is also the test's target and its stamp, so a test that passed runs again only if something that it reads has changed.
 
-GOALS := test check unit integration lint sim asan tsan valgrind repetitions
+GOALS := test check unit integration lint sim asan tsan valgrind repetitions all-releases
 # Tests spend most of their time waiting, so several jobs per core keep the cores busy. Compilers, linters and the simulator run at a
 # lower priority, so that they do not delay the tests that have leases and election timeouts.
 JOBS_PER_CORE ?= 3
@@ -125,6 +125,7 @@ else
     $(RELEASES:%=compatibility@%) $(PACKAGES:%=package_compatibility@%) released_rows@quick spool_releases monitor)
 endif
 REPETITIONS := $(call scripts,relay_killed@100000 spool_killed@20 $(RELEASES:%=upgrade@%))
+ALL_RELEASES := $(call scripts,behavior@--all package_compatibility@--all)
 
 SCRIPTS := $(LONG_SCRIPTS) $(COMPATIBILITY) $(SHORT_SCRIPTS)
 # A script reruns when any file that it mentions by path changes.
@@ -135,7 +136,7 @@ define script_rule
 $(call passed,$(1)): $(2) $(PROGRAMS) $(call texts,tests/integration/shell tests/integration/http $(call paths_in,$(2)))
 	@$$(TEST) $$@ $(2) $(call argument_of,$(1))
 endef
-$(foreach s,$(sort $(SCRIPTS) $(REPETITIONS)),$(eval $(call script_rule,$s,$(call script_of,$s))))
+$(foreach s,$(sort $(SCRIPTS) $(REPETITIONS) $(ALL_RELEASES)),$(eval $(call script_rule,$s,$(call script_of,$s))))
 
 # The conformance rows of one runtime, which are a part of test_workers.sh.
 ROW_TESTS := $(addprefix rows/,$(PACKAGES) work libkathikon)
@@ -154,9 +155,10 @@ $(call passed,deb): $(PROGRAMS) $(LIBKATHIKON)
 INSTALLED := $(PAGES) $(if $(filter release,$(VARIANT)),$(B)/$(LIBREAL))
 $(call passed,$(INTEGRATION)): $(PROGRAMS)
 $(call passed,$(filter-out $(FIRST_SCRIPTS),$(SCRIPTS))): $(EXAMPLES)
-$(call passed,$(LONG_SCRIPTS) $(COMPATIBILITY) $(REPETITIONS) $(ROW_TESTS) web_apps new_machine deb): $(INSTALLED) \
+$(call passed,$(LONG_SCRIPTS) $(COMPATIBILITY) $(REPETITIONS) $(ALL_RELEASES) $(ROW_TESTS) web_apps new_machine deb): $(INSTALLED) \
   $(call texts,README.md client deploy docs node tests/integration tests/unit/client)
-$(call passed,$(COMPATIBILITY) $(REPETITIONS)): CHANGELOG.md $(call texts,tests/releases) $(wildcard tests/releases/*.[ch] tests/releases/*/*/*.c)
+$(call passed,$(COMPATIBILITY) $(REPETITIONS) $(ALL_RELEASES)): CHANGELOG.md \
+  $(call texts,tests/releases) $(wildcard tests/releases/*.[ch] tests/releases/*/*/*.c)
 $(call passed,$(wildcard tests/integration/checks/test_*)): $(wildcard Makefile .ci/run tests/*.* tests/integration/checks/*)
 $(B)/logs/tests/integration/packaging/test_readme.sh.log: $(call texts,client/python)
 $(B)/logs/tests/integration/http/test_http_api.sh.log: rpc/api/README.md docs/reference/http.md

@@ -5,7 +5,8 @@ check-slow:
 
 # ---- Repetitions of the tests in check.mk ----
 
-ready-repetitions: $(NODE_TEST_PROGRAMS) $(RELEASED)
+ready-repetitions ready-all-releases: $(NODE_TEST_PROGRAMS) $(RELEASED)
+run-all-releases: $(call passed,$(ALL_RELEASES))
 run-repetitions: $(call passed,$(REPETITIONS) failover-20)
 $(call passed,failover-20): $(B)/tests/integration/cluster/test_failover $(PROGRAMS)
 	@$(TEST) $@ $< 20

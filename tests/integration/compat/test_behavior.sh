@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
-# Compares today's behavior with that of each release. tests/releases/behavior/README.md describes the programs and their differences.
+# Compares today's behavior with that of the newest release, or with --all, of every release. tests/releases/behavior/README.md
+# describes the programs and their differences.
 #
-#   tests/integration/compat/test_behavior.sh [SUBJECT...]
+#   tests/integration/compat/test_behavior.sh [--all] [SUBJECT...]
 #
 # A subject is a directory in tests/releases/behavior, or `self` for the comparer's unit test. The default is all of them.
 # shellcheck source=tests/integration/shell/common.sh
@@ -9,8 +10,10 @@
 behavior=$root/tests/releases/behavior
 export KATHIKOND=$kathikond KATHIKON=$kathikon KTH_BUILD=$build KTH_TIME_FACTOR=$factor PYTHONDONTWRITEBYTECODE=1
 declare -A trees=([today]=$root)
+releases=$("$root/tests/releases/build" --list)
+if [ "${1:-}" = --all ]; then compared=$releases && shift; else compared=${releases##*$'\n'}; fi
 
-# Takes each release's client directory from git, and adds it to `trees`.
+# Takes each compared release's client directory from git, and adds it to `trees`.
 extract_releases() {
   local version commit
   while read -r version commit; do
@@ -18,14 +21,14 @@ extract_releases() {
     mkdir -p "${trees[$version]}"
     git -C "$root" archive "$commit" client | tar -x -C "${trees[$version]}" ||
       fail "cannot take the packages of $version from git; in a shallow clone, run git fetch --unshallow"
-  done < <("$root/tests/releases/build" --list)
+  done <<<"$compared"
 }
 
 # compare SUBJECT [OUTPUTS]: runs compare.py with the subject's differences.
 compare() { /usr/bin/python3 "$behavior/compare.py" "$behavior/$1/differences.txt" "$root/CHANGELOG.md" "${@:2}"; }
 
 # observe SUBJECT: writes $scratch/SUBJECT/VERSION.txt for each version, and today-VALUE.txt for each value of KATHIKON_COMPAT that a
-# conflict needs. The runs are concurrent, because they mostly wait.
+# conflict needs. A release that is not compared gets an empty VERSION.skipped. The runs are concurrent, because they mostly wait.
 observe() {
   local name names=("${!trees[@]}") version setting settings here code=0
   local -A runs=()
@@ -39,6 +42,7 @@ observe() {
       timeout -k 5 $((600 * factor)) "$behavior/$1/run" "$version" "${trees[$version]}" >"$here.txt" 2>"$here.log" </dev/null &
     runs[$name]=$!
   done
+  while read -r version _; do [ -n "${trees[$version]:-}" ] || touch "$scratch/$1/$version.skipped"; done <<<"$releases"
   for name in "${!runs[@]}"; do
     wait "${runs[$name]}" && continue
     echo "FAILED: $1/run $name exited with code $?:"

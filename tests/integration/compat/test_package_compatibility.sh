@@ -2,13 +2,16 @@
 # Backward compatibility of the language packages, for each release that has programs in tests/releases/programs:
 #
 # - The release's public names and signatures are all in today's package.
-# - The programs pass against today's node with the release's package, which comes from git, and with today's package. So a program
-#   cannot be adapted to a breaking change: it would then fail with the release's package.
+# - The programs pass with today's package and node.
+#
+# The packages of the oldest and the newest of those releases also run against today's node, and with --all, those of every release:
+#
+# - The programs pass with the release's package, which comes from git. So a program cannot be adapted to a breaking change.
 # - The release's package still finds its job when another team has used the job's idempotency key (tests/releases/collision).
 #
 # The programs of the upcoming release, which tests/releases/build does not list yet, run only with today's package.
 #
-#   tests/integration/compat/test_package_compatibility.sh [LANGUAGE...]      python, javascript, ruby, go, elixir; the default is all
+#   tests/integration/compat/test_package_compatibility.sh [--all] [LANGUAGE...]   python, javascript, ruby, go, elixir; default: all five
 #
 # The scripts in tests/releases/api print one fact per line, beginning with a public name. Today's package may add facts, but no
 # "NAME requires ..." for a name that the release has. A name may change only if the release's own source marks it as internal, which the
@@ -24,48 +27,57 @@ bounded() {
   timeout -k 5 $((60 * factor)) "$@"
 }
 
-# Each function below runs in a copy of the programs. It writes the API of the package in $1 to api.txt, and runs the programs. It
-# also sets the array `collide` to the command that runs the collision program with that package.
+# These functions run in a copy of the programs. use_LANGUAGE selects the package in $1, and sets the arrays `list_api` and `collide`
+# to the commands that print its API and that run the collision program. run_LANGUAGE then runs the programs.
 
-run_python() {
+use_python() {
   export PYTHONPATH=$1
-  collide=(/usr/bin/python3 -B "$collision.py")
-  /usr/bin/python3 -B "$api/api.py" >api.txt && bounded /usr/bin/python3 -B -m unittest -v test_program
+  list_api=(/usr/bin/python3 -B "$api/api.py") collide=(/usr/bin/python3 -B "$collision.py")
+}
+run_python() {
+  bounded /usr/bin/python3 -B -m unittest -v test_program
 }
 
+use_javascript() {
+  list_api=(env NODE_PATH=/usr/share/nodejs:/usr/lib/nodejs node api.mjs) collide=(node collision.mjs)
+  mkdir node_modules && cp -r "$1" node_modules/kathikon && cp "$api/api.mjs" "$collision.mjs" .
+}
 run_javascript() {
-  mkdir node_modules
-  cp -r "$1" node_modules/kathikon
-  cp "$api/api.mjs" "$collision.mjs" .
-  collide=(node collision.mjs)
-  NODE_PATH=/usr/share/nodejs:/usr/lib/nodejs node api.mjs >api.txt && bounded node program.mjs | tee printed && contains printed 'all passed'
+  bounded node program.mjs | tee printed && contains printed 'all passed'
 }
 
-run_ruby() {
+use_ruby() {
   export RUBYLIB=$1/lib PATH=$1/exe:/usr/bin:$PATH MT_NO_PLUGINS=1
-  collide=(ruby "$collision.rb")
-  ruby "$api/api.rb" >api.txt && bounded ruby program.rb || return 1
-  [ ! -d shop ] || { cd shop && bounded ruby program.rb; }
+  list_api=(ruby "$api/api.rb") collide=(ruby "$collision.rb")
+}
+run_ruby() {
+  bounded ruby program.rb || return 1
+  [ ! -d shop ] || (cd shop && bounded ruby program.rb)
 }
 
-run_go() {
+use_go() {
   export HOME=$scratch GOCACHE=${build%/*}/go GOPROXY=off GOFLAGS='' GOTOOLCHAIN=local GOWORK=off
   # Programs import the package by its full path since 0.4.0. The collision program uses the short path, which every release has.
   local module=kathikon.example/kathikon.git/client/go
   grep -qF "$module" ./*.go || module=kathikon
-  collide=(go run -modfile=collision.mod "$collision.go")
+  list_api=(go run "$api/api.go" "$1" "$1/kathikontest") collide=(go run -modfile=collision.mod "$collision.go")
   go mod init program && cp go.mod collision.mod && go mod edit -require=kathikon@v0.0.0 -replace=kathikon="$1" collision.mod &&
-    go mod edit -require="$module@v0.0.0" -replace="$module=$1" &&
-    go run "$api/api.go" "$1" "$1/kathikontest" >api.txt && go test -vet=off -c -o program . && bounded ./program -test.v
+    go mod edit -require="$module@v0.0.0" -replace="$module=$1"
+}
+run_go() {
+  go test -vet=off -c -o program . && bounded ./program -test.v
 }
 
-run_elixir() {
-  # Each package is compiled only once. The Erlang VM's busy waiting costs CPU time that other tests need.
-  export HOME=$scratch MIX_HOME=$scratch/mix MIX_BUILD_PATH=$scratch/compiled$1 ERL_FLAGS='+sbwt none +sbwtdcpu none +sbwtdio none'
-  (cd "$1" && mix compile) || return 1
+use_elixir() {
+  # The Erlang VM's busy waiting and the compiler's optimizations cost CPU time that other tests need.
+  export ERL_FLAGS='+sbwt none +sbwtdcpu none +sbwtdio none' ERL_COMPILER_OPTIONS='[no_ssa_opt]'
+  export HOME=$scratch MIX_HOME=$scratch/mix MIX_BUILD_PATH=$scratch/compiled$1
+  [ -d "$MIX_BUILD_PATH" ] || (cd "$1" && mix compile --no-protocol-consolidation) || return 1
   export ERL_LIBS=$MIX_BUILD_PATH/lib
-  collide=(elixir "$collision.exs")
-  elixir "$api/api.exs" >api.txt && bounded elixir program.exs
+  list_api=(elixir "$api/api.exs") collide=(elixir "$collision.exs")
+}
+run_elixir() {
+  bounded elixir program.exs
 }
 
 # survives_collision LANGUAGE: runs the collision program on a new node, where another team has used the program's key.
@@ -86,18 +98,25 @@ survives_collision() (
   } | diff - <(printf '%s\n' 'new exists new' available 2)
 )
 
-# passes LANGUAGE NAME TREE: the programs of $version pass with the package in that tree.
-passes() {
-  local here=$scratch/$version/$1-$2
+# check_package LANGUAGE NAME TREE: writes the API of the package in that tree to $scratch/LANGUAGE-NAME.api. If NAME is one of
+# $running, the programs of $version must also pass with that package.
+check_package() {
+  local here=$scratch/$version/$1-$2 runs=
+  [[ " $running " != *" $2 "* ]] || runs=yes
   cp -r "$root/tests/releases/programs/$version/$1" "$here"
-  (cd "$here" && "run_$1" "$3/client/$1" && { [ "$2" = today ] || survives_collision "$1"; }) >"$here.log" 2>&1 </dev/null ||
-    fail "$1: the programs of $version fail with the package of $2:"$'\n'"$(tail -n 60 "$here.log" | cut -c 1-300)"
-  passed "$1: the programs of $version pass with the package of $2"
+  (
+    cd "$here" && "use_$1" "$3/client/$1" || exit 1
+    [ -e "$scratch/$1-$2.api" ] || "${list_api[@]}" >"$scratch/$1-$2.api" || exit 1
+    [ -n "$runs" ] || exit 0
+    "run_$1" && { [ "$2" = today ] || survives_collision "$1"; }
+  ) >"$here.log" 2>&1 </dev/null ||
+    fail "$1: the checks of $version fail with the package of $2:"$'\n'"$(tail -n 60 "$here.log" | cut -c 1-300)"
+  [ -z "$runs" ] || passed "$1: the programs of $version pass with the package of $2"
 }
 
 # keeps_api LANGUAGE
 keeps_api() {
-  local before=$scratch/$version/$1-$version/api.txt now=$scratch/$version/$1-today/api.txt broken
+  local before=$scratch/$1-$version.api now=$scratch/$1-today.api broken
   [ "$(wc -l <"$before")" -ge 50 ] || fail "$1: the API of $version is too short to be complete: $(cat "$before")"
   # Release 0.4.0 added fields to these Go structs, which cannot be undone. It also renamed these Python parameters, whose positions now
   # have two names. Never extend this list.
@@ -113,6 +132,9 @@ keeps_api() {
   passed "$1: all $(sort -u "$before" | wc -l) facts about the API of $version hold"
 }
 
+releases=$("$root/tests/releases/build" --list | cut -d ' ' -f 1 | xargs)
+running="today 0.3.0 ${releases##* }" # 0.3.0 is the oldest release with programs.
+if [ "${1:-}" = --all ]; then running="today $releases" && shift; fi
 [ $# -gt 0 ] || set -- python javascript ruby go elixir
 for programs in "$root"/tests/releases/programs/*; do
   version=${programs##*/}
@@ -121,14 +143,14 @@ for programs in "$root"/tests/releases/programs/*; do
   if [ -z "$commit" ]; then
     upcoming=$("$kathikond" --version)
     [ "${upcoming%%~*}" = "kathikond $version" ] || fail "tests/releases/build does not list $version, but this is already $upcoming"
-    for language; do passes "$language" today "$root"; done
+    for language; do check_package "$language" today "$root"; done
     continue
   fi
   git -C "$root" archive "$commit" "${@/#/client/}" | tar -x -C "$scratch/$version" ||
     fail "cannot take the packages of $version from git; in a shallow clone, run git fetch --unshallow"
   for language; do
-    passes "$language" "$version" "$scratch/$version"
-    passes "$language" today "$root"
+    check_package "$language" "$version" "$scratch/$version"
+    check_package "$language" today "$root"
     keeps_api "$language"
   done
 done

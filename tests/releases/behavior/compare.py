@@ -4,7 +4,8 @@
     compare.py DIFFERENCES CHANGELOG
 
 The second form prints the values of KATHIKON_COMPAT that the listed conflicts need. OUTPUTS is a directory with today.txt,
-today-VALUE.txt for each of these values, and VERSION.txt for each release. README.md describes the formats.
+today-VALUE.txt for each of these values, and VERSION.txt for each release. A release that did not run has VERSION.skipped instead, and
+its entries are checked only against today's results. README.md describes the formats.
 """
 import itertools
 import sys
@@ -84,14 +85,15 @@ def conflict_problems(entries: list[Entry], restored: dict[str, dict[str, str]])
                        f"  expected: {change.was}\n  printed:  {result}")
 
 
-def entry_problems(entries, releases, today):
+def entry_problems(entries, releases, skipped, today):
     """Yields a message for each listed difference that is stale or repeated."""
     seen = set()
     for entry in entries:
         for release, change in itertools.product(entry.releases, entry.changes):
-            was, now = releases.get(release, {}).get(change.case), today.get(change.case)
-            if release not in releases:
-                yield f"{entry.place}: {release} is not a release; the releases are {' '.join(releases)}"
+            was = change.was if release in skipped else releases.get(release, {}).get(change.case)
+            now = today.get(change.case)
+            if release not in releases and release not in skipped:
+                yield f"{entry.place}: {release} is not a release; the releases are {' '.join([*skipped, *releases])}"
             elif (release, change.case) in seen:
                 yield f"{entry.place}: {change.case!r} is listed twice for {release}"
             elif was == now or (was, now) != (change.was, change.now):
@@ -135,7 +137,8 @@ def main(differences, changelog, outputs):
             print(f"known regression of {subject}, compared with {' '.join(entry.releases)}: {entry.regression}")
     if any(entry.regression for entry in entries):
         print(f"WARNING: tests/releases/behavior/{subject}/differences.txt lists known regressions")
-    problems = [*entry_problems(entries, releases, today), *conflict_problems(entries, restored),
+    skipped = sorted(path.stem for path in outputs.glob("*.skipped"))
+    problems = [*entry_problems(entries, releases, skipped, today), *conflict_problems(entries, restored),
                 *output_problems(entries, releases, today, differences)]
     for problem in problems:
         print(f"FAILED: {subject}: {problem}")

@@ -17,7 +17,7 @@ class Compare(unittest.TestCase):
     def expect(self, code, text, entries="", older="", old="step: runs: 1\n", today="step: runs: 2\n", restored=""):
         """Checks the comparer's exit code and a part of its report, and returns the report."""
         files = {"differences.txt": entries, "changelog": "- A step runs\n  again.\n", "0.3.0.txt": older, "0.4.0.txt": old, "today.txt": today,
-                 "today-0.4.txt": restored}
+                 "today-0.4.txt": restored, "0.2.0.skipped": ""}
         with tempfile.TemporaryDirectory() as directory, redirect_stdout(io.StringIO()) as report:
             for name, content in files.items():
                 Path(directory, name).write_text(content)
@@ -56,6 +56,12 @@ class Compare(unittest.TestCase):
 
     def test_an_entry_covers_only_its_releases(self):
         self.expect(1, "releases   0.3.0\n", CORRECTION, older="step: runs: 1\n")
+
+    def test_the_entries_of_a_skipped_release_are_checked_against_today(self):
+        entry, changed = CONFLICT.replace("0.4.0", "0.2.0"), "step: runs: 3\n"
+        self.expect(0, "of which 0 differ", entry, old="step: runs: 2\n", restored="step: runs: 1\n")
+        self.expect(1, "does not restore", entry, old="step: runs: 2\n", restored=changed)
+        self.expect(1, "'step' is stale", entry, old=changed, today=changed, restored="step: runs: 1\n")
 
     def test_stale_entries_fail(self):
         stale = "differences.txt:1: 'step' is stale"
