@@ -7,11 +7,9 @@
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
 cd "$scratch" || exit 1
 
-pick_port
-export KATHIKON_NODES=127.0.0.1:$port KATHIKON_TIMEOUT=$((30 * factor))s PATH=$build:$PATH
-url=http://127.0.0.1:$((port + 80))
-env "$mark=1" "$kathikond" --data node --payload_max 16M --listen_client "$KATHIKON_NODES" 2>>log &
-within 10 kathikon stats >/dev/null || fail 'the node does not respond'
+export KATHIKON_TIMEOUT=$((30 * factor))s PATH=$build:$PATH
+start_node node --payload_max 16M
+url=http://${node_http[node]}
 count=40 singly=0
 
 ordered_jobs() { # QUEUE COUNT
@@ -164,10 +162,8 @@ jq -e '[.errors[].line] == [range(.new; 37)] and (.errors[-1].detail | test("an 
   fail "the import responded with $(head -c 600 imported)"
 passed 'an import into a full cluster rejects the rest of an ordered group, but no other job'
 
-pick_port
-KATHIKON_NODES=127.0.0.1:$port url=http://127.0.0.1:$((port + 80))
-env "$mark=1" KTH_PRETEND_LEVEL=4 "$kathikond" --data older --listen_client "$KATHIKON_NODES" 2>>log &
-within 10 kathikon stats >/dev/null || fail 'the older node does not respond'
+KTH_PRETEND_LEVEL=4 start_node older
+url=http://${node_http[older]}
 head -n 3 chain.jsonl | jq -cs '.[1].after = [.[0].id] | .[]' | upload /v1/jobs >/dev/null
 ids=$(jq -cs '{jobs: .[:3] | map({id})}' chain.jsonl)
 { post cancel "$ids" && post retry "$ids"; } >/dev/null || fail 'cancel and retry'

@@ -4,12 +4,8 @@
 # shellcheck source=tests/integration/shell/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
 
-pick_port
-export KATHIKON_NODES=127.0.0.1:$port
-pick_port
-page=http://127.0.0.1:$port
-env "$mark=1" "$kathikond" --data "$scratch/node" --listen_client "$KATHIKON_NODES" --listen_http "127.0.0.1:$port" 2>"$scratch/log" &
-"$kathikon" stats >/dev/null || fail "the node does not answer: $(tail -n 3 "$scratch/log")"
+start_node node
+page=http://${node_http[node]}
 cd "$scratch" || exit 1
 
 # waiting QUEUE: how many jobs of it are available.

@@ -73,18 +73,12 @@ passed "examples of $(wc -l <"$scratch/commands") commands"
 deploy/tls/make-certs "$scratch/certs" ca >/dev/null || fail 'no authority'
 deploy/tls/make-certs "$scratch/certs" node 1 >/dev/null || fail 'no certificate'
 ca=$scratch/certs/ca.crt
-ports=()
-for _ in 1 2 3 4 5; do
-  pick_port
-  ports+=("127.0.0.1:$port")
-done
-client=${ports[0]} peers=${ports[1]} page=${ports[2]} secured=${ports[3]} nobody=${ports[4]}
-env "$mark=1" "$kathikond" --data "$scratch/plain" --listen_client "$client" --listen_peer "$peers" --listen_http "$page" 2>"$scratch/log" &
-env "$mark=1" "$kathikond" --data "$scratch/tls" --listen_client "$secured" --listen_http '' --tls_ca "$ca" \
-  --tls_cert "$scratch/certs/node-1.crt" --tls_key "$scratch/certs/node-1.key" 2>"$scratch/log2" &
-secured_pid=$!
-"$kathikon" --nodes "$client" stats >/dev/null || fail "the node does not answer: $(tail -n 3 "$scratch/log")"
-KATHIKON_TLS_CA=$ca "$kathikon" --nodes "$secured" stats >/dev/null || fail "the one with TLS does not answer: $(tail -n 3 "$scratch/log2")"
+pick_port && peers=127.0.0.1:$port
+pick_port && nobody=127.0.0.1:$port
+start_node plain --listen_peer "$peers"
+start_node tls --listen_http '' --tls_ca "$ca" --tls_cert "$scratch/certs/node-1.crt" --tls_key "$scratch/certs/node-1.key"
+client=${node_address[plain]} page=${node_http[plain]} secured=${node_address[tls]}
+KATHIKON_TLS_CA=$ca quietly "$kathikon" stats
 
 # Waiting is of no use: with an hour to wait, the answer is there all the same.
 says 4 "an HTTP port; use the node's client port instead (7600" --nodes "$page" --timeout 1h stats
@@ -93,11 +87,11 @@ says 4 "stats: $secured requires TLS; set KATHIKON_TLS_CA" --nodes "$secured" --
 KATHIKON_TLS_CA=$ca says 4 "stats: $client does not use TLS, but KATHIKON_TLS_CA is set" --nodes "$client" --timeout 1h stats
 passed 'a port that never serves this client is named at once'
 
-kill -STOP "$secured_pid"
+kill -STOP "${node_pid[tls]}"
 unless_hung "$kathikon" --nodes "$secured" --timeout 1h stats 2>"$scratch/slow" &
 waits=$!
 within 20 contains "$scratch/slow" 'waiting for a node' || fail "no message about the frozen node: $(cat "$scratch/slow")"
-kill -CONT "$secured_pid"
+kill -CONT "${node_pid[tls]}"
 wait "$waits"
 [ $? -eq 4 ] || fail "the CLI did not give up: $(cat "$scratch/slow")"
 expect_text "$scratch/slow" "stats: $secured requires TLS"
@@ -113,7 +107,7 @@ passed 'the trouble that tells most is named'
 env "$mark=1" script -qefc "'$kathikon' --nodes $nobody --timeout 1h stats" "$scratch/screen" >/dev/null </dev/null &
 waits=$!
 within 20 contains "$scratch/screen" "waiting for a node: $nobody: cannot connect: Connection refused" || fail "a terminal has: $(cat "$scratch/screen")"
-env "$mark=1" "$kathikond" --data "$scratch/late" --listen_client "$nobody" --listen_http '' 2>"$scratch/log" &
+start_node late --listen_client "$nobody" --listen_http ''
 wait "$waits" || fail "the node came, and the tool ended with $?: $(cat "$scratch/screen")"
 expect_text "$scratch/screen" 'feature level'
 passed 'on a terminal it says what it waits for, and goes on'
@@ -138,6 +132,7 @@ within 20 unjoined || fail "cluster status says: $(cat "$said" "$scratch/out")"
 passed 'a node that has not joined a cluster does not report a missing majority'
 
 # ---- KATHIKON_CONFIG, which both programs read ----
+unset KATHIKON_NODES
 printf '%s\n' '# a node' 'election_timeout = 500' "data = $scratch/plain" >"$scratch/node.conf"
 KATHIKON_CONFIG=$scratch/node.conf "$kathikon" --nodes "$client" stats >/dev/null || fail "the tool does not pass over a node's file"
 printf '\xef\xbb\xbfnodes = "%s"\r\ntimeout = 10m\r\n' "$client" >"$scratch/config"

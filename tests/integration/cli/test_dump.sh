@@ -5,23 +5,9 @@
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
 cd "$root" || exit 1
 
-start() { # NAME [LEVEL]: sets nodes_NAME
-  pick_port
-  env "$mark=1" KTH_PRETEND_LEVEL="${2:-0}" "$kathikond" --data "$scratch/$1" --listen_client "127.0.0.1:$port" 2>"$scratch/$1.log" &
-  declare -g "nodes_$1=127.0.0.1:$port"
-  within 10 "$kathikon" --nodes "127.0.0.1:$port" stats >/dev/null 2>&1 || fail "$(cat "$scratch/$1.log")"
-}
-http() { # NODE
-  echo "127.0.0.1:$(sed -n 's/.* event=ready .*http_port=\([0-9]*\).*/\1/p' "$scratch/$1.log")/v1/jobs"
-}
-start old
-start fresh
-
-# shellcheck disable=SC2154 # start sets them
-{
-  export KATHIKON_NODES=$nodes_old
-  new=(--nodes "$nodes_fresh")
-}
+start_node fresh
+new=(--nodes "$KATHIKON_NODES")
+start_node old
 "$kathikon" queues set mail --executing-max 3 --keep-completed 2d >/dev/null || fail 'queues set'
 "$kathikon" queues set slow --executing-max 1 >/dev/null || fail 'queues set'
 "$kathikon" queues pause slow --reason 'the disk is full' >/dev/null || fail 'queues pause'
@@ -72,10 +58,8 @@ expect_text "$scratch/out" "job $later has finished or was cancelled in the dump
 passed 'a job that was cancelled between two dumps is named'
 
 # ---- Jobs that wait for others go on waiting for those that have not ended ----
-start one
-start two
-# shellcheck disable=SC2154 # start sets them
-export KATHIKON_NODES=$nodes_one
+start_node two
+start_node one
 over=$("$kathikon" enqueue over --queue over)
 "$kathikon" work --queue over --exec true --max-jobs 1 >/dev/null 2>&1 || fail 'work'
 printf 'a\000b' >"$scratch/nul"
@@ -87,8 +71,7 @@ batch=$("$kathikon" --json batch open | jq -r .id)
 "$kathikon" cluster dump >"$scratch/dump" 2>"$scratch/out" || fail "dump: $(cat "$scratch/out")"
 expect_text "$scratch/out" '1 of the jobs belong to batches'
 { sort -r "$scratch/dump" && printf '\n \n'; } >"$scratch/turned" # The order of the lines and blank lines do not matter.
-# shellcheck disable=SC2154
-export KATHIKON_NODES=$nodes_two
+export KATHIKON_NODES=${node_address[two]}
 "$kathikon" cluster load "$scratch/turned" 2>"$scratch/out" || fail "load: $(cat "$scratch/out")"
 expect_text "$scratch/out" '1 jobs were loaded without their batch'
 "$kathikon" cluster load "$scratch/dump" 2>"$scratch/out" || fail "load again: $(cat "$scratch/out")"
@@ -102,7 +85,7 @@ cmp "$scratch/nul" "$scratch/came" || fail 'text with a NUL came as another'
 "$kathikon" work --queue a --exec true --max-jobs 2 >/dev/null 2>&1 || fail work
 [ "$("$kathikon" --json show "$third" | jq -r .state)" = completed ] || fail 'the chain did not go on'
 jq -c --arg id "$first" 'select(.id != $id)' "$scratch/dump" >"$scratch/cut"
-"$kathikon" --nodes "$nodes_old" cluster load "$scratch/cut" 2>"$scratch/out" && fail 'a job without the one that it waits for was taken'
+"$kathikon" --nodes "${node_address[old]}" cluster load "$scratch/cut" 2>"$scratch/out" && fail 'a job without the one that it waits for was taken'
 expect_text "$scratch/out" 'a dependency was not found'
 for id in "$second" "$third"; do expect_text "$scratch/out" "$id"; done # all that are missing are named
 passed 'jobs wait for the same jobs after a load'
@@ -110,8 +93,8 @@ passed 'jobs wait for the same jobs after a load'
 # ---- A long dependency chain that alternates between queues takes one extra pass, and not one pass for each job ----
 jq -nc 'def id: "c" * 28 + tostring; range(1000; 1450) |
   {id: id, worker: "link", queue: "chain\(. % 2)", after: (if . > 1000 then [. - 1 | id] else [] end)}' |
-  "$kathikon" --nodes "$nodes_one" enqueue --jsonl - >/dev/null 2>&1 || fail 'enqueue of a chain'
-"$kathikon" --nodes "$nodes_one" cluster dump 2>/dev/null | jq -c 'select(.worker == "link")' >"$scratch/chain"
+  "$kathikon" --nodes "${node_address[one]}" enqueue --jsonl - >/dev/null 2>&1 || fail 'enqueue of a chain'
+"$kathikon" --nodes "${node_address[one]}" cluster dump 2>/dev/null | jq -c 'select(.worker == "link")' >"$scratch/chain"
 jq -c 'select(.id | endswith("1100") | not)' "$scratch/chain" >"$scratch/cut"
 "$kathikon" cluster load --dry-run "$scratch/cut" 2>"$scratch/out" && fail 'a dry run accepted a broken chain'
 expect_text "$scratch/out" ' 100 jobs; 0 jobs already existed'
@@ -126,10 +109,8 @@ done
 passed 'a long dependency chain is loaded with few requests'
 
 # ---- Also for one that has failed, until it is retried; and two jobs that had one key after each other both come ----
-start three
-start four
-# shellcheck disable=SC2154
-export KATHIKON_NODES=$nodes_three
+start_node four
+start_node three
 dead=$("$kathikon" enqueue dead --max-attempts 3 --queue a --unique dead)
 "$kathikon" work --queue a --exec 'exit 100' --max-jobs 1 >/dev/null 2>&1
 waiting=$("$kathikon" enqueue waiting --after "$dead" --if-failed wait --queue a) || fail 'enqueue after a discarded job'
@@ -139,8 +120,7 @@ for _ in 1 2; do
   within 10 "$kathikon" enqueue once --unique once --unique-until 100ms --queue b >/dev/null 2>&1 || fail 'the key is not free'
 done
 "$kathikon" cluster dump >"$scratch/dump" 2>/dev/null || fail dump
-# shellcheck disable=SC2154
-export KATHIKON_NODES=$nodes_four
+export KATHIKON_NODES=${node_address[four]}
 "$kathikon" cluster load "$scratch/dump" 2>"$scratch/out" || fail "load: $(cat "$scratch/out")"
 expect_text "$scratch/out" '6 jobs; 0 jobs already existed, 0 finished jobs were skipped'
 "$kathikon" cluster load "$scratch/dump" 2>"$scratch/out" || fail "load again: $(cat "$scratch/out")"
@@ -158,9 +138,7 @@ expect_text "$scratch/out" '3 jobs were skipped because this cluster has recentl
 passed 'a load warns about the jobs that it cannot bring back yet'
 
 # Below feature level 4, a load enqueues the jobs. It completes an interrupted load, and a key that is held keeps no job out.
-start five 3
-# shellcheck disable=SC2154
-export KATHIKON_NODES=$nodes_five
+KTH_PRETEND_LEVEL=3 start_node five
 jq -c --arg id "$dead" 'select(.id == $id) | .state = "scheduled" | .available_at_ms = 253402300799999 | .attempts = 0' "$scratch/dump" >"$scratch/half"
 "$kathikon" cluster load "$scratch/half" 2>"$scratch/out" || fail "load: $(cat "$scratch/out")"
 "$kathikon" enqueue other --unique solid >/dev/null || fail enqueue
@@ -184,37 +162,34 @@ expect_text "$scratch/out" '0 jobs; 6 jobs already existed'
 
 # A dump of an earlier release has no records. Two of its jobs can have the same key, because different teams enqueued them.
 jq -c 'del(.record, .cluster) | .unique_until = 2' "$scratch/both" >"$scratch/earlier"
-"$kathikon" --nodes "$nodes_four" cluster load "$scratch/earlier" 2>"$scratch/out" || fail "load: $(cat "$scratch/out")"
+"$kathikon" --nodes "${node_address[four]}" cluster load "$scratch/earlier" 2>"$scratch/out" || fail "load: $(cat "$scratch/out")"
 expect_text "$scratch/out" '2 jobs; 0 jobs already existed'
 expect_text "$scratch/out" 'without its unique key'
 passed 'a load goes on where another one ended'
 
 # ---- An attempt that was running counts as made: the job gets as many runs as it may have, and a person decides on more ----
-start six
-start seven
-# shellcheck disable=SC2154
-export KATHIKON_NODES=$nodes_six
+start_node seven
+start_node six
 more=$("$kathikon" enqueue more --max-attempts 3)
 once=$("$kathikon" enqueue once --max-attempts 1)
 stopped=$("$kathikon" enqueue stopped)
-curl -sf --json '{"count":3,"lease_ms":600000}' "$(http six)/claim" >/dev/null || fail 'claim'
+curl -sf --json '{"count":3,"lease_ms":600000}' "${node_http[six]}/v1/jobs/claim" >/dev/null || fail 'claim'
 "$kathikon" cancel "$stopped" --request >/dev/null || fail 'cancel --request'
 "$kathikon" cluster dump >"$scratch/dump" 2>/dev/null || fail dump
 states() { # NODES: prints the state, attempts and max_attempts of the three jobs
   for id in "$more" "$once" "$stopped"; do "$kathikon" --nodes "$1" --json show "$id"; done | jq -j '"\(.state) \(.attempts)/\(.max_attempts) "'
 }
-"$kathikon" --nodes "$nodes_five" cluster load "$scratch/dump" 2>"$scratch/out" || fail "load at level 3: $(cat "$scratch/out")"
-[ "$(states "$nodes_five")" = 'available 0/2 cancelled 0/1 cancelled 0/20 ' ] || fail "at level 3, the jobs are $(states "$nodes_five")"
+"$kathikon" --nodes "${node_address[five]}" cluster load "$scratch/dump" 2>"$scratch/out" || fail "load at level 3: $(cat "$scratch/out")"
+[ "$(states "${node_address[five]}")" = 'available 0/2 cancelled 0/1 cancelled 0/20 ' ] || fail "at level 3, the jobs are $(states "${node_address[five]}")"
 # An import over HTTP falls back to enqueueing too.
-curl -sf -H 'Accept: application/x-ndjson' "$(http six)?whole=true&state=executing" | jq -c '.id |= "abcdef" + .[6:]' |
-  curl -sf -H 'Content-Type: application/x-ndjson' --data-binary @- "$(http five)?import=true" >"$scratch/out"
+curl -sf -H 'Accept: application/x-ndjson' "${node_http[six]}/v1/jobs?whole=true&state=executing" | jq -c '.id |= "abcdef" + .[6:]' |
+  curl -sf -H 'Content-Type: application/x-ndjson' --data-binary @- "${node_http[five]}/v1/jobs?import=true" >"$scratch/out"
 [ "$(jq -c '[.new, (.cancelled | length)]' "$scratch/out")" = '[3,2]' ] || fail "an HTTP import at level 3: $(cat "$scratch/out")"
-# shellcheck disable=SC2154
-export KATHIKON_NODES=$nodes_seven
+export KATHIKON_NODES=${node_address[seven]}
 "$kathikon" cluster load "$scratch/dump" 2>"$scratch/out" || fail "load: $(cat "$scratch/out")"
 expect_text "$scratch/out" '3 jobs; 0 jobs already existed, 0 finished jobs were skipped'
 expect_text "$scratch/out" "kathikon retry $once"
-[ "$(states "$nodes_seven")" = 'available 1/3 cancelled 1/1 cancelled 1/20 ' ] || fail "the jobs are $(states "$nodes_seven")"
+[ "$(states "${node_address[seven]}")" = 'available 1/3 cancelled 1/1 cancelled 1/20 ' ] || fail "the jobs are $(states "${node_address[seven]}")"
 "$kathikon" retry "$once" >/dev/null || fail retry
 "$kathikon" cluster load "$scratch/dump" 2>"$scratch/out" || fail "load again: $(cat "$scratch/out")"
 expect_text "$scratch/out" '0 jobs; 3 jobs already existed'
@@ -222,7 +197,7 @@ expect_text "$scratch/out" '0 jobs; 3 jobs already existed'
 passed 'jobs that were running get no attempt too many'
 
 # ---- What cannot be read is named, and a dump of a moving cluster is known as one ----
-export KATHIKON_NODES=$nodes_old
+export KATHIKON_NODES=${node_address[old]}
 printf '%s\n' '{"kind":"job","id":"x","state":"available"}' >"$scratch/bad"
 "$kathikon" cluster load "$scratch/bad" 2>"$scratch/out" && fail 'a line without a job was taken'
 expect_text "$scratch/out" 'line 1:'
@@ -235,9 +210,9 @@ passed 'bad lines are named'
 "$kathikon" cluster dump 2>/dev/null | jq -c 'select(.kind == "schedule") | .name = "team"' >"$scratch/plain"
 record=$({ jq -r .record "$scratch/plain" | base64 -d && printf '\376\000\002\000d*'; } | base64 -w 0) # Adds the namespace d*.
 jq -c --arg record "$record" '.record = $record' "$scratch/plain" | "$kathikon" cluster load - 2>"$scratch/out" || fail "load: $(cat "$scratch/out")"
-curl -sf -H 'Accept: application/x-ndjson' "$(http old | sed 's/jobs$/schedules/')?whole=true" |
-  curl -sf -H 'Content-Type: application/x-ndjson' --data-binary @- "$(http seven | sed 's/jobs$/schedules/')?import=true" >"$scratch/out"
-"$kathikon" --nodes "$nodes_seven" cluster dump 2>/dev/null | jq -r 'select(.name == "team") | .record' >"$scratch/out"
+curl -sf -H 'Accept: application/x-ndjson' "${node_http[old]}/v1/schedules?whole=true" |
+  curl -sf -H 'Content-Type: application/x-ndjson' --data-binary @- "${node_http[seven]}/v1/schedules?import=true" >"$scratch/out"
+"$kathikon" --nodes "${node_address[seven]}" cluster dump 2>/dev/null | jq -r 'select(.name == "team") | .record' >"$scratch/out"
 expect_text "$scratch/out" "$record"
 "$kathikon" --yes cron delete team >/dev/null || fail 'cron delete'
 jq -c '.record = "YwABAHg="' "$scratch/plain" | "$kathikon" cluster load - 2>"$scratch/out" && fail 'an unknown option was dropped'
@@ -245,9 +220,9 @@ expect_text "$scratch/out" 'line 1: record: '
 passed 'a schedule keeps all options of its job'
 
 # ---- A trace comes along, and queues and schedules of the new cluster stay as they are, if that is wanted ----
-traced=$(curl -sf --json '{"worker":"w","queue":"slow","trace":"00-t é"}' "$(http old)" | jq -r .id)
+traced=$(curl -sf --json '{"worker":"w","queue":"slow","trace":"00-t é"}' "${node_http[old]}/v1/jobs" | jq -r .id)
 "$kathikon" "${new[@]}" queues resume slow >/dev/null || fail 'queues resume'
-[ "$(curl -sf "$(http fresh | sed 's|/jobs$||')/schedules/nightly" | jq .job.unique_replace)" = true ] || fail 'the schedule lost --replace'
+[ "$(curl -sf "${node_http[fresh]}/v1/schedules/nightly" | jq .job.unique_replace)" = true ] || fail 'the schedule lost --replace'
 "$kathikon" "${new[@]}" --yes cron delete nightly >/dev/null || fail 'cron delete'
 "$kathikon" cluster dump >"$scratch/dump" 2>/dev/null || fail dump
 paused() {
@@ -257,7 +232,7 @@ before=$(paused)
 "$kathikon" "${new[@]}" cluster load --jobs-only "$scratch/dump" 2>"$scratch/out" || fail "load: $(cat "$scratch/out")"
 expect_text "$scratch/out" ': 0 queues and schedules, '
 [ "$(paused)" = "$before" ] || fail 'a queue is paused again'
-[ "$(curl -sf "$(http fresh)/$traced" | jq -r .trace)" = '00-t é' ] || fail 'the trace is lost'
+[ "$(curl -sf "${node_http[fresh]}/v1/jobs/$traced" | jq -r .trace)" = '00-t é' ] || fail 'the trace is lost'
 "$kathikon" "${new[@]}" cluster load "$scratch/dump" 2>"$scratch/out" || fail "load: $(cat "$scratch/out")"
 [ "$(paused)" != "$before" ] || fail 'a queue does not get its settings'
 jq -c --arg id "$traced" 'select(.id == $id) | .trace = "t" * 641' "$scratch/dump" >"$scratch/bad"
@@ -279,22 +254,20 @@ done >"$scratch/late"
 cat <&3 >"$scratch/dump"
 wait "$dumper" || fail "a dump beside a producer: $(cat "$scratch/out")"
 while read -r id; do grep -q "\"id\":\"$id\"" "$scratch/dump" || fail 'a job that came during the dump is missing'; done <"$scratch/late"
-"$kathikon" --nodes "$nodes_fresh" cluster load "$scratch/dump" 2>"$scratch/out" || fail "load: $(cat "$scratch/out")"
-while read -r id; do "$kathikon" --nodes "$nodes_fresh" show "$id" >/dev/null || fail 'a job that came during the dump is not loaded'; done <"$scratch/late"
+"$kathikon" --nodes "${node_address[fresh]}" cluster load "$scratch/dump" 2>"$scratch/out" || fail "load: $(cat "$scratch/out")"
+while read -r id; do "$kathikon" --nodes "${node_address[fresh]}" show "$id" >/dev/null || fail 'a job that came during the dump is not loaded'; done <"$scratch/late"
 passed 'producers go on during a dump'
 
 # A retry whose time comes goes to the front of its list, which no event tells.
-start eight
-# shellcheck disable=SC2154
-export KATHIKON_NODES=$nodes_eight
+start_node eight
 first=$("$kathikon" enqueue first --priority 9) || fail enqueue
 for _ in {1..1000}; do echo '{"worker":"w"}'; done | "$kathikon" enqueue --jsonl - >/dev/null 2>&1 || fail enqueue
 claim() { # COUNT MS: claims so many, and prints what makes them retryable for so long
-  curl -sf --json "{\"count\":$1,\"lease_ms\":600000}" "$(http eight)/claim" | jq -c "{jobs: [.jobs[] | {id, token, retry_in_ms: $2}]}"
+  curl -sf --json "{\"count\":$1,\"lease_ms\":600000}" "${node_http[eight]}/v1/jobs/claim" | jq -c "{jobs: [.jobs[] | {id, token, retry_in_ms: $2}]}"
 }
 claim 1 3000 >"$scratch/later"
 claim 1000 0 >"$scratch/soon"
-for file in soon later; do curl -sf --json @"$scratch/$file" "$(http eight)/fail" >/dev/null || fail 'jobs do not fail'; done
+for file in soon later; do curl -sf --json @"$scratch/$file" "${node_http[eight]}/v1/jobs/fail" >/dev/null || fail 'jobs do not fail'; done
 "$kathikon" cluster dump >"$scratch/pipe" 2>"$scratch/out" &
 dumper=$!
 exec 3<"$scratch/pipe"
@@ -307,7 +280,7 @@ cat <&3 >"$scratch/dump"
 wait "$dumper" || fail "dump: $(cat "$scratch/out")"
 grep -q "\"id\":\"$first\"" "$scratch/dump" || fail 'a job whose retry was due during the dump is missing'
 [ "$(grep -c '"kind":"job"' "$scratch/dump")" = 1001 ] || fail "a due retry is listed twice: $(cat "$scratch/out")"
-export KATHIKON_NODES=$nodes_old
+export KATHIKON_NODES=${node_address[old]}
 passed 'a retry that is due during a dump is listed once'
 
 # ---- Workers do not: a job that they end would run again ----
@@ -323,18 +296,14 @@ expect_text "$scratch/out" 'stop the workers'
 passed 'a dump beside a worker says so'
 
 # ---- A dump of the cluster that a forced recovery replaced is merged ----
-# start_pair NAME LEVEL: starts two voters at the ports in $peers, and points the CLI at them. Sets pids.
+# start_pair NAME LEVEL: starts two voters at the ports in $peers, and points the CLI at them.
 start_pair() {
-  local node addresses=''
-  pids=()
+  local node
   for node in 1 2; do
-    pick_port
-    addresses+=127.0.0.1:$port,
-    env "$mark=1" KTH_PRETEND_LEVEL="$2" "$kathikond" --data "$scratch/$1$node" --node_id "$node" --listen_client "127.0.0.1:$port" \
-      --members "1=127.0.0.1:${peers[0]},2=127.0.0.1:${peers[1]}" --election_timeout 300 --segment_size 8M 2>>"$scratch/$1.log" &
-    pids+=($!)
+    KTH_PRETEND_LEVEL=$2 start_node "$1$node" --node_id "$node" --members "1=127.0.0.1:${peers[0]},2=127.0.0.1:${peers[1]}" \
+      --election_timeout 300 --segment_size 8M
   done
-  export KATHIKON_NODES=${addresses%,}
+  KATHIKON_NODES=${node_address[${1}1]},${node_address[${1}2]}
 }
 
 # recover NAME LEVEL: dumps a cluster that went on after its node 1 was copied, and points the CLI at the recovered copy.
@@ -342,8 +311,8 @@ recover() {
   local force=("$kathikond" --data "$scratch/$1" --node_id 1 --segment_size 8M --force-new-cluster)
   pick_port && peers=("$port") && pick_port && peers+=("$port")
   start_pair "$@"
-  inherited=$("$kathikon" enqueue inherited) || fail "enqueue: $(cat "$scratch/$1.log")"
-  kill -KILL "${pids[@]}" && wait "${pids[@]}" 2>/dev/null
+  inherited=$("$kathikon" enqueue inherited) || fail "enqueue: $(cat "$scratch/$1"?.log)"
+  stop_node "${1}1" KILL && stop_node "${1}2" KILL
   cp -a "$scratch/${1}1" "$scratch/$1"
   "${force[@]}" "$("${force[@]}" ask 2>&1 | sed -n 's/.* of cluster \([0-9a-f]*\) .*/\1/p')" >/dev/null || fail 'no forced recovery'
   start_pair "$@"
@@ -353,13 +322,12 @@ recover() {
   ended=$("$kathikon" enqueue ended) || fail enqueue
   "$kathikon" cancel "$ended" >/dev/null || fail cancel
   "$kathikon" cluster dump >"$scratch/dump" 2>/dev/null || fail dump
-  curl -sf -H 'Accept: application/x-ndjson' "127.0.0.1:$((port + 80))/v1/jobs?whole=true&state=available" >"$scratch/export" || fail 'HTTP export'
-  kill -KILL "${pids[@]}" && wait "${pids[@]}" 2>/dev/null
-  start "$1"
-  export KATHIKON_NODES=127.0.0.1:$port
+  curl -sf -H 'Accept: application/x-ndjson' "${node_http[${1}2]}/v1/jobs?whole=true&state=available" >"$scratch/export" || fail 'HTTP export'
+  stop_node "${1}1" KILL && stop_node "${1}2" KILL
+  start_node "$1"
 }
 import() { # NAME: imports the HTTP export, and prints the number of new, existing and rejected jobs
-  curl -s -H 'Content-Type: application/x-ndjson' --data-binary @"$scratch/export" "$(http "$1")?import=true" |
+  curl -s -H 'Content-Type: application/x-ndjson' --data-binary @"$scratch/export" "${node_http[$1]}/v1/jobs?import=true" |
     tee "$scratch/out" | jq -c '[.new, .exists, .refused]'
 }
 state() { "$kathikon" --json show "$1" 2>/dev/null | jq -r .state; }

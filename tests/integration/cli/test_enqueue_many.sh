@@ -5,12 +5,7 @@
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
 cd "$root" || exit 1
 
-pick_port
-export KATHIKON_NODES=127.0.0.1:$port
-first_node=$KATHIKON_NODES
-env "$mark=1" "$kathikond" --data "$scratch/node" --listen_client "127.0.0.1:$port" 2>"$scratch/log" &
-node=$!
-"$kathikon" stats >/dev/null || fail 'the node does not answer'
+start_node node
 
 lines=100000
 seq "$lines" | sed 's/.*/{"worker":"w","queue":"many","args":{"n":&},"schedule_in_ms":9000000}/' >"$scratch/jobs"
@@ -45,10 +40,10 @@ about() { # ID: queue, priority, tags, whether it waits for more than a day
 passed 'flags hold for all lines'
 
 # ---- No answer: what may be stored can be sent again without making second jobs ----
-kill -STOP "$node"
+kill -STOP "${node_pid[node]}"
 "$kathikon" --timeout 1s enqueue --jsonl "$scratch/two" --queue again >"$scratch/ids" 2>"$scratch/said"
 code=$?
-kill -CONT "$node"
+kill -CONT "${node_pid[node]}"
 [ "$code" -eq 5 ] || [ "$code" -eq 4 ] || fail "exit code $code without an answer"
 [ ! -s "$scratch/ids" ] || fail 'an id was printed as if the job were stored'
 sed -n 's/.*line [0-9]*: the job may or may not have been enqueued.*"id":"\([0-9a-f-]*\)".*/\1/p' "$scratch/said" >"$scratch/open"
@@ -62,9 +57,7 @@ done
 passed 'lines whose outcome is open are named with their ids'
 
 # ---- No room: each line is stored or refused, and nobody has to guess ----
-pick_port
-export KATHIKON_NODES=127.0.0.1:$port
-env "$mark=1" "$kathikond" --data "$scratch/small" --listen_client "127.0.0.1:$port" --state_max 16M --payload_max 0 2>"$scratch/small.log" &
+start_node small --state_max 16M --payload_max 0
 within 20 contains "$scratch/small.log" 'event=state_max' || fail "$(cat "$scratch/small.log")"
 words=$(noise 3000 1)
 for _ in {1..6000}; do echo "{\"worker\":\"w\",\"args\":\"$words\"}"; done >"$scratch/large"
@@ -83,9 +76,7 @@ expect_text "$scratch/said" 'it was saved in'
 passed 'lines for which there is no room are refused'
 
 # ---- At payload_max, only the large jobs are rejected ----
-pick_port
-export KATHIKON_NODES=127.0.0.1:$port
-env "$mark=1" "$kathikond" --data "$scratch/limited" --listen_client "127.0.0.1:$port" --payload_max 10K 2>"$scratch/limited.log" &
+start_node limited --payload_max 10K
 within 20 contains "$scratch/limited.log" 'event=payload_max' || fail "$(cat "$scratch/limited.log")"
 has_limit() { [ "$("$kathikon" --json stats | jq .payload_bytes_max)" = "$1" ]; }
 within 20 has_limit 10240 || fail 'stats does not show payload_max'
@@ -97,9 +88,7 @@ expect_text "$scratch/said" 'it was saved in'
 passed 'payload_max rejects only large jobs'
 
 # ---- A backlog at payload_max drains, even if each job enqueues another ----
-pick_port
-export KATHIKON_NODES=127.0.0.1:$port
-env "$mark=1" "$kathikond" --data "$scratch/backlog" --listen_client "127.0.0.1:$port" --payload_max 64K 2>"$scratch/backlog.log" &
+start_node backlog --payload_max 64K
 within 20 has_limit 65536 || fail 'stats does not show payload_max'
 head -n 30 "$scratch/large" | "$kathikon" enqueue --jsonl - --max-attempts 1000 >"$scratch/ids" 2>/dev/null && fail 'the backlog does not reach payload_max'
 KATHIKON_JOB_ID=$(head -n 1 "$scratch/ids") KATHIKON_TOKEN=1 "$kathikon" enqueue w --args "\"$words\"" --spool "$scratch/spool" >/dev/null 2>"$scratch/said"
@@ -112,7 +101,7 @@ kill $!
 passed 'a backlog at payload_max drains'
 
 # ---- A job follows its dependency, even if the two do not fit in one request ----
-export KATHIKON_NODES=$first_node
+export KATHIKON_NODES=${node_address[node]}
 for i in {1..40}; do
   printf '{"worker":"w","queue":"chain","id":"%032x","args":"%s"%s}\n' "$i" "$(noise 60000 "$i")" \
     "$([ "$i" = 1 ] || printf ',"after":["%032x"]' $((i - 1)))"

@@ -5,10 +5,8 @@
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
 cd "$scratch" || exit 1
 
-pick_port
-export KATHIKON_NODES=127.0.0.1:$port KATHIKON_TIMEOUT=$((30 * factor))s PATH=$build:$PATH
-env "$mark=1" "$kathikond" --data node --listen_client "$KATHIKON_NODES" 2>>log &
-within 10 kathikon stats >/dev/null || fail 'the node does not answer'
+export KATHIKON_TIMEOUT=$((30 * factor))s PATH=$build:$PATH
+start_node node
 
 rejected() { # CODE MESSAGE COMMAND...
   kathikon "${@:3}" >/dev/null 2>said </dev/null
@@ -63,9 +61,7 @@ passed 'the CLI ranks groups, names a missing worker, and says what a filter has
 
 # ---- A dump keeps the order and the checkpoint ----
 kathikon cluster dump >jobs.jsonl 2>>log || fail 'dump'
-pick_port
-KATHIKON_NODES=127.0.0.1:$port
-env "$mark=1" "$kathikond" --data other --listen_client "$KATHIKON_NODES" 2>>log &
+start_node other
 kathikon cluster load jobs.jsonl >/dev/null 2>said || fail "$(cat said)"
 prints '"order"' '.blocked_by' show "${ids[1]}"
 prints 3600000 '.expires_at_ms - .inserted_at_ms' show "$id"
@@ -76,9 +72,7 @@ work ledger 3 'echo "$(cat) $(kathikon checkpoint "$KATHIKON_JOB_ID")" >>ran'
 passed 'a dump keeps groups, their order, expiry and checkpoints'
 
 # ---- A load without the permission to import names what it loses ----
-pick_port
-KATHIKON_NODES=127.0.0.1:$port
-env "$mark=1" "$kathikond" --data third --listen_client "$KATHIKON_NODES" 2>>log &
+start_node third
 kathikon user set admin cluster >admin.token 2>>log || fail 'user set admin'
 kathikon --token-file admin.token --yes user set anonymous 'enqueue,claim,inspect,manage:*' >/dev/null 2>>log || fail 'user set anonymous'
 kathikon cluster load jobs.jsonl >/dev/null 2>said || fail "$(cat said)"
@@ -91,7 +85,7 @@ passed 'a load without the cluster permission keeps groups and expiry, and warns
 
 # ---- Empty groups fill more than a page ----
 jq -nc 'range(20001) | {worker: "w", queue: "daily", group: tostring}' | kathikon enqueue --jsonl - --group-rate 1/1d >/dev/null 2>&1
-jobs_url=http://127.0.0.1:$((port + 80))/v1/jobs
+jobs_url=http://${node_http[third]}/v1/jobs
 for _ in {1..20}; do
   curl -sSf --json '{"queues": ["daily"], "count": 1000}' "$jobs_url/claim" | jq -c '{jobs: .jobs | map({id, token})}' |
     curl -sSf --json @- "$jobs_url/complete" >/dev/null || fail 'claim and complete'

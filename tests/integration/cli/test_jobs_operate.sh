@@ -4,9 +4,7 @@
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
 cd "$root" || exit 1
 
-pick_port
-export KATHIKON_NODES=127.0.0.1:$port
-env "$mark=1" "$kathikond" --data "$scratch/node" --listen_client "127.0.0.1:$port" 2>>"$scratch/log" &
+start_node node
 
 enqueue() {
   "$kathikon" enqueue job --max-attempts 1 "$@" || fail "enqueue: $*"

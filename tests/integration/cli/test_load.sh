@@ -4,16 +4,9 @@
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
 cd "$scratch" || exit 1
 
-declare -A ports
-on() { "$kathikon" --nodes "127.0.0.1:${ports[$1]}" "${@:2}"; }
-start() { # NAME [LEVEL]
-  pick_port
-  ports[$1]=$port
-  env "$mark=1" KTH_PRETEND_LEVEL="${2:-0}" "$kathikond" --data "$1" --listen_client "127.0.0.1:$port" --segment_size 8M 2>"$1.log" &
-  within 10 on "$1" stats >/dev/null 2>&1 || fail "$(cat "$1.log")"
-}
+on() { "$kathikon" --nodes "${node_address[$1]}" "${@:2}"; }
 api() { # NAME PATH [BODY]
-  curl -fsS ${3:+--json "$3"} "127.0.0.1:$((ports[$1] + 80))/v1/$2"
+  curl -fsS ${3:+--json "$3"} "${node_http[$1]}/v1/$2"
 }
 # finish NAME QUEUE: completes the queue's available jobs in reverse order, with their args as results.
 finish() {
@@ -27,9 +20,9 @@ rejects() {
   load "$@"
   [ $? -eq 1 ]
 }
-start new
-start low 3
-start old
+start_node new
+KTH_PRETEND_LEVEL=3 start_node low
+start_node old
 
 # ---- Upstream results ----
 unneeded=$(part 0)
@@ -82,7 +75,7 @@ load low dump || fail "$(cat out)"
 expect_text out "job $available cannot read all of its upstream results in this cluster, because importing jobs requires feature level 4"
 passed 'a load keeps the upstream results of every job that can run, or names the job'
 
-start merged
+start_node merged
 split=$(api old "jobs/$available" | jq .inserted_at_ms)
 jq -c --arg id "$available" "if .id == \$id then . else .inserted_at_ms = $split - 60000 end" dump >edited
 load merged --run --split-at "$(jq -nr "$split / 1000 | floor | todate")" edited || fail "$(cat out)"
@@ -98,7 +91,7 @@ for id in "$first" "$second"; do on old retry "$id" >/dev/null || fail retry; do
 on old cluster dump 2>/dev/null | load new - || fail "$(cat out)"
 [ "$(api new "jobs/$second" | jq -c '[.state, (.errors | length)]')" = '["scheduled",1]' ] || fail 'the retried job does not wait'
 finish new first
-unless_hung "$kathikon" --nodes "127.0.0.1:${ports[new]}" work --queue second --exec true --max-jobs 1 >/dev/null 2>&1 || fail work
+unless_hung "$kathikon" --nodes "${node_address[new]}" work --queue second --exec true --max-jobs 1 >/dev/null 2>&1 || fail work
 passed 'a retried job still waits for its dependency after a load'
 
 # ---- Different jobs with the same id ----
@@ -122,7 +115,7 @@ has_results merged "$rerun"
 passed 'a load fails for a different job with the same id, but not for a job that has changed'
 
 # ---- Truncated and filtered dumps ----
-start empty
+start_node empty
 [ "$(jq -r '.id // .name | strings' dump | sort -u | wc -l)" = "$(wc -l <dump)" ] || fail 'the dump has extra lines'
 head -n 100 dump >at-line
 head -c -30 dump >in-line
@@ -171,10 +164,10 @@ passed 'a filtered dump is loaded, and so is a truncated dump on request'
 load_confined() {
   # shellcheck disable=SC2016 # The inner shell expands the arguments.
   TMPDIR=/tmp unshare --map-root-user --mount sh -c 'mount -t tmpfs -o "$1" tmp /tmp && mount -t tmpfs -o "$2" tmp /var/tmp &&
-    exec /proc/self/fd/3 --nodes "127.0.0.1:$3" cluster load -' - "$1" "$2" "${ports[confined]}" 3<"$kathikon" 2>out
+    exec /proc/self/fd/3 --nodes "$3" cluster load -' - "$1" "$2" "${node_address[confined]}" 3<"$kathikon" 2>out
 }
 while read -r tmp var_tmp location; do
-  start confined
+  start_node confined
   ! head -n 100 dump | load_confined "$tmp" "$var_tmp" || fail 'a truncated dump was accepted'
   expect_text out 'truncated after line 100'
   tac dump | load_confined "$tmp" "$var_tmp" || fail "$(cat out)"

@@ -4,12 +4,6 @@
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
 cd "$scratch" || exit 1
 
-start() { # NAME: starts a cluster, and points the CLI at it.
-  pick_port
-  env "$mark=1" "$kathikond" --data "$1" --listen_client "127.0.0.1:$port" --segment_size 8M 2>"$1.log" &
-  export KATHIKON_NODES=127.0.0.1:$port
-  within 10 "$kathikon" stats >/dev/null 2>&1 || fail "$(cat "$1.log")"
-}
 cli() { "$kathikon" "$@" 2>out || fail "kathikon $*: $(cat out)"; }
 expect_jobs() { # 'TASK:STATE...'
   local found
@@ -17,7 +11,7 @@ expect_jobs() { # 'TASK:STATE...'
   [ "$found" = "$1" ] || fail "expected the jobs '$1', but found '$found'"
 }
 
-start source
+start_node source
 {
   cli queues set mail --executing-max 1
   cli enqueue sent --queue mail
@@ -30,7 +24,7 @@ start source
   cli cluster dump --stale | jq -c --arg id "$dependent" 'select(.id != $id)' >newer
 } >/dev/null
 
-start plain
+start_node plain
 head -c -20 older >truncated
 "$kathikon" cluster load newer truncated 2>out && fail 'a truncated dump was loaded'
 expect_text out ' of truncated: '
@@ -49,18 +43,18 @@ expect_jobs 'dependent:scheduled late:available waiting:available'
 [ "$(cli cluster dump | jq 'select(.name == "mail").executing_max')" = 2 ] || fail 'the older settings won'
 passed 'an older dump adds only the jobs that the newer dump lacks'
 
-start merged
+start_node merged
 cli cluster load --split-at 2020-01-01T00:00:00Z --run - newer <older
 expect_jobs 'dependent:scheduled late:available sent:completed waiting:available'
 passed 'a merge keeps the outcome from the newer dump'
 
-start deposed
+start_node deposed
 jq -c '.applied_index += 1000' older >longer
 cli cluster load longer newer
 expect_jobs 'dependent:scheduled late:available waiting:available'
 passed "a deposed leader's longer log does not revive a finished job"
 
-start unordered
+start_node unordered
 jq -c 'del(.applied_index)' newer >unmarked
 cli cluster load unmarked older
 expect_text out 'unmarked does not record how recent it is'

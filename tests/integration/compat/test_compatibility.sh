@@ -23,13 +23,10 @@ declare -A nodes pages
 fills=()
 fill_build "$release" "$version"
 for prefix in "$release" "$ours"; do
-  pick_port
-  pages[$prefix]=127.0.0.1:$port
-  pick_port
-  nodes[$prefix]=127.0.0.1:$port
-  env "$mark=1" "$prefix/sbin/kathikond" --data "$scratch/node$port" --segment_size 8M --listen_client "${nodes[$prefix]}" \
-    --listen_http "${pages[$prefix]}" 2>"$scratch/log" &
-  KATHIKON_NODES=${nodes[$prefix]} LD_LIBRARY_PATH=$release/lib "$scratch/fill" first >"$scratch/fill$port" 2>&1 &
+  name=${prefix##*/}-node
+  kathikond=$prefix/sbin/kathikond start_node "$name" --segment_size 8M
+  nodes[$prefix]=$KATHIKON_NODES pages[$prefix]=${node_http[$name]}
+  LD_LIBRARY_PATH=$release/lib "$scratch/fill" first >"$scratch/fill-$name" 2>&1 &
   fills+=($!)
 done
 
@@ -163,7 +160,7 @@ END
   curl -fsS "http://${pages[$1]}/healthz" "http://${pages[$1]}/readyz" >/dev/null && echo 'healthz and readyz'
   curl -fsS "http://${pages[$1]}/metrics" | sed -n 's/="[^"]*"/=/g; s/^\([a-z].*\) .*/\1/p'
 }
-for fill in "${fills[@]}"; do wait "$fill" || fail "$(cat "$scratch"/fill[0-9]*)"; done
+for fill in "${fills[@]}"; do wait "$fill" || fail "$(cat "$scratch"/fill-*)"; done
 kept answers
 
 # ---- The release's CLI keeps working when another team has taken its id ----

@@ -9,20 +9,11 @@
 . "$root/tests/releases/session.sh"
 cd "$root" || exit 1
 
-# serves DIRECTORY: starts a single node on it. Sets $node.
+# serves DIRECTORY: starts a single node on it.
 serves() {
-  pick_port
-  export KATHIKON_URL=http://127.0.0.1:$port
-  pick_port
-  export KATHIKON_NODES=127.0.0.1:$port
-  env "$mark=1" "$kathikond" --data "$1" --segment_size 8M --listen_client "$KATHIKON_NODES" --listen_http "${KATHIKON_URL#*//}" \
-    --disks_encrypted yes 2>"$scratch/log" &
-  node=$!
-  within 30 "$kathikon" --timeout 2s stats >/dev/null 2>&1 || fail "the node does not serve $1: $(tail -n 3 "$scratch/log")"
-}
-stops() {
-  kill "$node"
-  wait "$node" || fail "the node has failed: $(tail -n 3 "$scratch/log")"
+  start_node node --data "$1" --segment_size 8M --disks_encrypted yes
+  export KATHIKON_URL=http://${node_http[node]}
+  within 30 "$kathikon" --timeout 2s stats >/dev/null 2>&1 || fail "the node does not serve $1: $(tail -n 3 "$scratch/node.log")"
 }
 
 # work QUEUE COUNT COMMAND: runs that many jobs.
@@ -332,7 +323,7 @@ data_directory() {
   [ ! -d "$golden/spool" ] || relays
   "$kathikon" --yes cluster upgrade >/dev/null || fail 'the feature level does not rise' # so today's rules apply to these jobs
   works
-  stops
+  stop_node node
   "$kathikond" --verify "$here/node" >"$here/verified" 2>&1 || fail "the data directory after use: $(cat "$here/verified")"
   passed "the data directory of $version: $(grep -c '"job"' "$here/before") jobs"
 }
@@ -354,7 +345,7 @@ backup() {
     shows '.usage | .evicted_jobs == 2 and .evicted_pinned_jobs == 1' stats
   fi
   works
-  stops
+  stop_node node
   passed "the backup of $version"
 }
 
@@ -380,7 +371,7 @@ spool_and_dump() {
   fi
   if has_level 6; then has_attempts second; fi
   works
-  stops
+  stop_node node
   passed "the dump of $version"
 }
 
@@ -409,5 +400,5 @@ done
 serves "$scratch/payloads"
 work default 3 "cat >>'$scratch/ran'; echo >>'$scratch/ran'"
 diff <(noise 3000 1 | fold -w 1000 | sed 2d | sort) <(sort "$scratch/ran") || fail 'the restored jobs have other args'
-stops
+stop_node node
 passed 'a backup with payloads'

@@ -82,12 +82,9 @@ run_elixir() {
 
 # survives_collision LANGUAGE: runs the collision program on a new node, where another team has used the program's key.
 survives_collision() (
-  pick_port
-  export KATHIKON_URL=http://127.0.0.1:$port
-  pick_port
-  export KATHIKON_NODES=127.0.0.1:$port
-  "$kathikond" --data "$scratch/node-$version-$1" --segment_size 8M --listen_client "$KATHIKON_NODES" --listen_http "${KATHIKON_URL#*//}" 2>node.log &
+  start_node "node-$version-$1" --segment_size 8M
   trap 'kill $!' EXIT
+  export KATHIKON_URL=http://${node_http[node-$version-$1]}
   local shop mail taken
   shop=$("$kathikon" user set shop 'enqueue:shop.*') && mail=$("$kathikon" user set mail 'enqueue,manage:mail.*') &&
     taken=$(KATHIKON_TOKEN=$shop "$kathikon" enqueue pay --queue shop.pay --key "$1") || exit 1

@@ -10,12 +10,8 @@ release_choose "$@"
 cd "$scratch" || exit 1
 trace=00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01
 
-pick_port
-http=127.0.0.1:$port
-pick_port
-export KATHIKON_NODES=127.0.0.1:$port KATHIKON_TIMEOUT=$((30 * factor))s
-env "$mark=1" "$release/sbin/kathikond" --data node --segment_size 8M --listen_client "$KATHIKON_NODES" --listen_http "$http" 2>log &
-within 30 "$kathikon" --timeout 1s stats >/dev/null 2>&1 || fail "the node does not start: $(tail -n 3 log)"
+export KATHIKON_TIMEOUT=$((30 * factor))s
+kathikond=$release/sbin/kathikond start_node node --segment_size 8M
 mkdir spool
 
 # spool OPTIONS: spools a traced job with these options in JSON, and prints its id.
@@ -38,7 +34,7 @@ relay() {
 
 # expect_trace ID TRACE
 expect_trace() {
-  [ "$(curl -fsS "http://$http/v1/jobs/$1" | jq -r .trace)" = "$2" ] || fail "job $1 does not have the trace $2"
+  [ "$(curl -fsS "http://${node_http[node]}/v1/jobs/$1" | jq -r .trace)" = "$2" ] || fail "job $1 does not have the trace $2"
 }
 
 # A delayed job has a call time, which the relay must remove for the nodes before 0.4.0. The nodes of 0.2.0 store no traces.
