@@ -71,6 +71,7 @@ void command_note_version(struct command *command, uint16_t type, uint8_t versio
         command->queue_purge.may_be_executing = version >= 2;
         command->queue_purge.closes_queue = version == 3;
         break;
+    case QUERY_CAUSES: command->query_causes.unknown_tasks = version == 2; break;
     case COMMAND_EXTEND: command->extend.is_visibility = version == 2; break;
     case COMMAND_SNOOZE: command->snooze.resets_attempts = version == 2; break;
     case COMMAND_RETRY: command->retry.is_strict = version == 2; break;
@@ -173,6 +174,13 @@ void command_encode_inspectable_queues(struct buffer *to, const struct query_pag
 {
     size_t begin = to->size;
     command_encode_query_page(to, QUERY_QUEUES, page);
+    if (!to->failed) to->data[begin + HEADER_VERSION] = 2;
+}
+
+void command_encode_unknown_tasks(struct buffer *to, const struct query_causes *query)
+{
+    size_t begin = to->size;
+    command_encode_query_causes(to, query);
     if (!to->failed) to->data[begin + HEADER_VERSION] = 2;
 }
 

@@ -1314,6 +1314,8 @@ paths:
       tags: [queues]
       summary: Explain why the oldest due job of each queue waits
       parameters:
+        - {name: unknown_tasks, in: query, schema: {type: boolean},
+          description: 'Reports instead whether a recently delayed job has the cause `unknown_task`. The read is always stale'}
         - {name: queue, in: query, description: Only this queue, example: mail, schema: {type: string}}
         - {$ref: '#/components/parameters/Limit'}
         - {$ref: '#/components/parameters/Cursor'}
@@ -2904,7 +2906,7 @@ components:
         cause: {type: string, description: 'A name such as `queue_rate` or `no_worker`. The monitoring guide lists them, and releases may add more'}
         message: {type: string, description: The cause as a sentence}
         until_at_ms: {type: integer, format: int64, description: When the delay ends or the rate limit allows the next start}
-        job: {$ref: '#/components/schemas/Id', description: The job that must finish first}
+        job: {$ref: '#/components/schemas/Id', description: 'The job that must finish first or, with `unknown_tasks`, the job that waits'}
     Group:
       description: A group with the rules of its first job
       allOf: [{$ref: '#/components/schemas/GroupRules'}]

@@ -26,8 +26,14 @@ struct query_causes {
     uint32_t limit;     /* 1 to KTH_PAGE_MAX. */
     struct slice queue; /* Selects this queue, unless empty. */
     struct slice cursor;
+    bool unknown_tasks; /* Set by the decoder for version 2. */
 };
 #define FIELDS_query_causes(F) F(u32, limit), F(slice16, queue), F(slice16, cursor)
+
+/* Encodes version 2 of QUERY_CAUSES, which looks at the most recently delayed jobs instead of the due
+ * ones. A row has CAUSE_UNKNOWN_TASK and the oldest such job, or CAUSE_NONE. Any node can answer, but
+ * release 0.6.0 and older return a status for which status_is_unsupported() is true. */
+void command_encode_unknown_tasks(struct buffer *to, const struct query_causes *query);
 
 /* X(NAME, number, name). The numbers are sent over the network, and readers accept unknown ones. */
 #define CAUSE_TABLE(X)                \

@@ -15,6 +15,10 @@
 #define OLDER_SNOOZE_MS 10000u
 #define AT_ONCE_MS      2000u
 
+/* The search for unknown tasks visits this many jobs per state, in one queue and in a whole page. */
+#define QUEUE_VISITS_MAX 2000u
+#define PAGE_VISITS_MAX  20000u
+
 /* ---- Jobs that are not due ---- */
 
 /* Returns true if @reason is how one of the worker packages reports a task without a handler. */
@@ -45,6 +49,28 @@ static struct cause_row delay_of(const struct job *job)
         row.count = delay_ms == OLDER_SNOOZE_MS && last->at_ms < job->started_ms + AT_ONCE_MS;
     }
     if (row.cause == CAUSE_UNKNOWN_TASK) row.name = job_worker(job);
+    return row;
+}
+
+/* Names the oldest job with an unknown task among the last @visits_max jobs that entered each delayed
+ * state. Workers requeue such a job every ten seconds, which returns it to the end of its list. */
+static struct cause_row unknown_task_in(const struct fsm *fsm, uint32_t queue, uint32_t visits_max)
+{
+    static const uint8_t states[] = {KTH_JOB_SCHEDULED, KTH_JOB_RETRYABLE};
+    const struct job *oldest = NULL;
+    for (size_t i = 0; i < sizeof states; i++) {
+        uint32_t slot = queue_side_at(&fsm->queues, queue)->in_state[states[i]].last;
+        for (uint32_t visits = 0; visits < visits_max && slot != SLOT_NONE; visits++) {
+            const struct job *job = job_at(&fsm->jobs, slot);
+            bool is_older = oldest == NULL || job->seq < oldest->seq;
+            if (is_older && delay_of(job).cause == CAUSE_UNKNOWN_TASK) oldest = job;
+            slot = slot_link_at(job_state_links(&fsm->jobs), slot)->prev;
+            fsm_step(fsm, 1);
+        }
+    }
+    if (oldest == NULL) return (struct cause_row){.cause = CAUSE_NONE};
+    struct cause_row row = delay_of(oldest);
+    row.job = oldest->id;
     return row;
 }
 
@@ -232,23 +258,40 @@ void view_cause(const struct fsm *fsm, const struct query_cause *query,
 }
 
 struct cause_page {
+    const struct query_causes *query;
     const struct fsm_visibility *visible;
     struct worker_survey survey;
 };
 
-/* Writes the cause of the queue's oldest due job. If a group holds that job while other jobs have no
+/* Returns the cause of the queue's oldest due job. If a group holds that job while other jobs have no
  * worker at all, the missing worker matters more. */
-static void put_queue(const struct fsm *fsm, uint32_t queue, void *context, struct buffer *out)
+static struct cause_row backlog_cause(const struct fsm *fsm, uint32_t queue,
+                                      struct worker_survey *survey)
 {
-    struct cause_page *page = context;
-    struct worker_survey *survey = &page->survey;
-    const struct fsm_visibility *visible = page->visible;
     struct cause_row row = {.cause = CAUSE_NONE};
     uint32_t next = group_turns_next_job(fsm, queue);
     uint32_t oldest = view_oldest_job(fsm, queue);
-    fsm_step(fsm, 1);
     if (next != SLOT_NONE) row = due_cause(fsm, next, survey);
     if (oldest != next && row.cause != CAUSE_NO_WORKER) row = due_cause(fsm, oldest, survey);
+    return row;
+}
+
+/* Returns each queue's share of the visits of a page. */
+static uint32_t visits_per_queue(const struct fsm *fsm, const struct query_causes *query)
+{
+    uint32_t rows = query->queue.size > 0 ? 1 : queue_table_count(&fsm->queues);
+    if (rows > query->limit) rows = query->limit;
+    return rows > PAGE_VISITS_MAX / QUEUE_VISITS_MAX ? PAGE_VISITS_MAX / rows : QUEUE_VISITS_MAX;
+}
+
+static void put_queue(const struct fsm *fsm, uint32_t queue, void *context, struct buffer *out)
+{
+    struct cause_page *page = context;
+    const struct fsm_visibility *visible = page->visible;
+    struct cause_row row = page->query->unknown_tasks
+                               ? unknown_task_in(fsm, queue, visits_per_queue(fsm, page->query))
+                               : backlog_cause(fsm, queue, &page->survey);
+    fsm_step(fsm, 1);
     row.queue = queue_name(&fsm->queues, queue);
     if (visible != NULL && !visible->sees(visible, row.queue, COMMAND_VERB_INSPECT)) {
         row.name = slice_of(NULL, 0);
@@ -260,7 +303,7 @@ static void put_queue(const struct fsm *fsm, uint32_t queue, void *context, stru
 void view_causes(const struct fsm *fsm, const struct query_causes *query,
                  const struct fsm_visibility *visible, struct buffer *out)
 {
-    struct cause_page page = {.visible = visible};
+    struct cause_page page = {.query = query, .visible = visible};
     if (query->queue.size == 0) {
         const struct queue_listing listing = {
             .type = QUERY_CAUSES,

@@ -47,12 +47,25 @@ void job_cause(struct api_request *request)
     api_call(request, on_cause);
 }
 
+static struct query_causes query_of(const struct list *list)
+{
+    return (struct query_causes){
+        .limit = list->limit, .queue = api_text(list->request, "queue"), .cursor = list->cursor};
+}
+
 static void encode_causes(struct list *list, struct buffer *to)
 {
-    const struct query_causes query = {
-        .limit = list->limit, .queue = api_text(list->request, "queue"), .cursor = list->cursor};
+    const struct query_causes query = query_of(list);
     if (list->older) list->request->stale = true;
     command_encode_query_causes(to, &query);
+}
+
+/* Always reads this node's state, because the leader knows no more and may run an older release. */
+static void encode_unknown_tasks(struct list *list, struct buffer *to)
+{
+    const struct query_causes query = query_of(list);
+    list->request->stale = true;
+    command_encode_unknown_tasks(to, &query);
 }
 
 static bool put_row(struct list *list, struct reader *reader)
@@ -64,5 +77,10 @@ void causes_list(struct api_request *request)
 {
     static const struct list_kind causes = {
         .name = "causes", .encode = encode_causes, .put_row = put_row};
-    list_show(request, &causes);
+    static const struct list_kind unknown_tasks = {
+        .name = "causes", .encode = encode_unknown_tasks, .put_row = put_row};
+    struct field_error fault = {.status = KTH_OK};
+    bool wants_unknown = api_flag(request, "unknown_tasks", &fault);
+    if (api_reject_if_invalid(request, &fault)) return;
+    list_show(request, wants_unknown ? &unknown_tasks : &causes);
 }

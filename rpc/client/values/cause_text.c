@@ -56,6 +56,7 @@ const char *cause_text(const struct cause_row *row, char text[CAUSE_TEXT_SIZE])
         return "The job was snoozed for 10 s. Workers of release 0.4.0 or older also do that if "
                "they do not know the task.";
     case CAUSE_UNKNOWN_TASK:
+        if (size == 0) return "The worker has no handler for a job's task or arguments.";
         return FORMAT("The worker has no handler for task '%.*s' with these arguments.", size,
                       name);
     case CAUSE_BACKOFF: return "The last attempt failed, and the retry delay has not passed yet.";

@@ -155,6 +155,46 @@ TEST(a_delay_is_told_apart_from_an_unknown_task)
     assert_int_equal(why(9).count, 0);
 }
 
+static struct cause_row unknown_task(const struct fsm_visibility *visible)
+{
+    command_encode_unknown_tasks(fx_query(fx), &(struct query_causes){.limit = 1});
+    return answer(visible);
+}
+
+static bool only_monitors(const struct fsm_visibility *visible, struct slice name, uint8_t verbs)
+{
+    (void)visible;
+    (void)name;
+    return (verbs & COMMAND_VERB_MONITOR) != 0;
+}
+
+TEST(a_queue_reports_its_oldest_unknown_task_despite_other_waiting_jobs)
+{
+    ENQUEUE(1, 4, 0);
+    (void)fx_snooze(fx, 1, fx_claim_one(fx, WORKER, 1), 10000);
+    assert_int_equal(unknown_task(NULL).cause, CAUSE_NONE);
+    uint64_t token = fx_claim_one(fx, WORKER, 2);
+    (void)fx_snooze(fx, 3, fx_claim_one(fx, WORKER, 3), UNKNOWN_TASK_SNOOZE_MS);
+    ENQUEUE(10, 500, .delay_ms = 10000);
+    assert_int_equal(blocker(unknown_task(NULL)), 3);
+    assert_int_equal(queue_cause(), CAUSE_BUSY_WORKERS);
+    (void)fx_fail(fx, 2, token, "no handler for task a");
+    assert_int_equal(blocker(unknown_task(NULL)), 2);
+
+    const struct cause_row row = unknown_task(&(struct fsm_visibility){.sees = only_monitors});
+    assert_int_equal(row.cause, CAUSE_UNKNOWN_TASK);
+    assert_int_equal(row.name.size, 0);
+    assert_int_equal(blocker(row), 0);
+}
+
+TEST(the_search_for_unknown_tasks_is_bounded)
+{
+    ENQUEUE(1, 2100, .delay_ms = 10000);
+    uint64_t before = fsm_steps(fx->fsm);
+    assert_int_equal(unknown_task(NULL).cause, CAUSE_NONE);
+    assert_in_range(fsm_steps(fx->fsm) - before, 2000, 2010);
+}
+
 static bool sees_default(const struct fsm_visibility *visible, struct slice name, uint8_t verbs)
 {
     (void)visible;

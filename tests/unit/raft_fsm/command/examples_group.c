@@ -101,6 +101,11 @@ void example_query_causes(struct buffer *to)
     command_encode_query_causes(to, &query);
 }
 
+void example_query_causes_2(struct buffer *to)
+{
+    command_encode_unknown_tasks(to, &(struct query_causes){.limit = 50});
+}
+
 void example_result_cause(struct buffer *to)
 {
     const struct cause_row row = {slice_text("mail"), CAUSE_GROUP_RATE, slice_text(KEY), 100, 60000,

@@ -75,6 +75,7 @@
     X(query_job_row)        \
     X(query_cause)          \
     X(query_causes)         \
+    X(query_causes_2)       \
     X(query_preview)        \
     X(query_holder)         \
     X(query_export)         \
