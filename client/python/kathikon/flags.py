@@ -1,17 +1,36 @@
 """A worker's command-line flags, for `python3 -m kathikon` and for an application's own command."""
 from __future__ import annotations
 
-from argparse import ArgumentParser, ArgumentTypeError
+import sys
+from argparse import Action, ArgumentParser, ArgumentTypeError, Namespace
 from collections.abc import Mapping
+from contextlib import suppress
+from functools import partial
 from typing import Any
 
 from .plan import CONCURRENCY
 from .worker import GRACE
 
 
+class _LastValue(Action):
+    """Store a flag's last value, and warn once if it replaces a different value of the same command line."""
+
+    _namespace: Namespace | None = None  # The command line that had this flag most recently.
+    _has_warned = False
+
+    def __call__(self, parser: ArgumentParser, namespace: Namespace, values: Any, option_string: str | None = None) -> None:
+        if namespace is not self._namespace:
+            self._namespace, self._has_warned = namespace, False
+        elif values != getattr(namespace, self.dest) and not self._has_warned:
+            self._has_warned = True
+            with suppress(OSError, ValueError):  # A closed stderr must not stop the worker.
+                print(f"kathikon: warning: {option_string} was given more than once, so only its last value is used", file=sys.stderr)
+        setattr(namespace, self.dest, values)
+
+
 def add_to(parser: ArgumentParser) -> None:
     """Add the worker's flags to a parser."""
-    add = parser.add_argument
+    add = partial(parser.add_argument, action=_LastValue)
     add("--queue", action="append", dest="queues", metavar="NAME[=WEIGHT]", help="a queue to serve; repeatable (default: the tasks' queues)")
     add("--concurrency", type=_concurrency, default=CONCURRENCY, metavar="N|QUEUE=N,...",
         help="maximum number of concurrent jobs, in total or per queue (default: 4)")

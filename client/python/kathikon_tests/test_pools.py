@@ -1,11 +1,13 @@
 """Tests how a worker divides its queues into pools, and how jobs and leases stay in their clusters."""
 import argparse
 import enum
+import io
 import os
 import subprocess
 import sys
 import tempfile
 import unittest
+from contextlib import redirect_stderr
 from contextvars import Context
 from pathlib import Path
 from unittest import mock
@@ -89,6 +91,14 @@ class PlanTest(Case):
         flags.add_to(parser)
         for text in "mail", "mail=x", "mail=1,2", "mail=1,mail=2":
             self.assertRaisesRegex(argparse.ArgumentError, text, parser.parse_args, ["--concurrency", text])
+
+    def test_a_flag_that_loses_a_value_gets_one_warning(self):
+        flags.add_to(parser := argparse.ArgumentParser())
+        with redirect_stderr(io.StringIO()) as output:
+            parser.parse_args("--concurrency 2 --queue a --queue b --grace 1 --grace 1.0".split())
+            parsed = parser.parse_args("--grace 2 --concurrency 4 --conc a=1 --concurrency b=2".split())
+        self.assertEqual(output.getvalue(), "kathikon: warning: --concurrency was given more than once, so only its last value is used\n")
+        self.assertEqual(parsed.concurrency, {"b": 2})
 
 
 class RoutingTest(Case):

@@ -398,6 +398,12 @@ class WorkerTest < Minitest::Test
     end
   end
 
+  def test_the_command_warns_once_about_each_flag_that_loses_a_value
+    flags = %w[--concurrency a=1 --conc b=2 --concurrency 3 --url a --url b --queue a --queue b --grace 1 --grace 1.0]
+    output = IO.popen([RbConfig.ruby, "#{__dir__}/../exe/kathikon-ruby", *flags, "missing.rb"], err: %i[child out], &:read)
+    assert_equal %w[--concurrency --url], output.scan(/(\S+) was given more than once/).flatten
+  end
+
   def test_at_exit_ensure_blocks_run_and_a_stuck_handler_does_not_keep_the_program
     package = File.expand_path("..", __dir__)
     output, theirs = IO.pipe
