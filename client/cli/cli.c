@@ -104,10 +104,23 @@ static bool cluster_pin(struct cli *cli)
     return true;
 }
 
+#define URL_IGNORED                                                                          \
+    "the CLI does not use the HTTP ports in KATHIKON_URL; set KATHIKON_NODES to the client " \
+    "ports of those nodes (7600 by default)"
+
+static bool has_url(void)
+{
+    const char *url = getenv("KATHIKON_URL"); /* NOLINT(concurrency-mt-unsafe): one thread */
+    return url != NULL && url[0] != '\0';
+}
+
 bool cli_connect(struct cli *cli)
 {
     const char *why = "";
     token_file_check_mode();
+    if (cli->nodes == NULL && has_url() && isatty(STDERR_FILENO) == 1) {
+        cli_message("warning: using the default node 127.0.0.1:7600, because " URL_IGNORED);
+    }
     if (cli_open(cli->nodes, cli->timeout_ms, "kathikon", &cli->client, &why) == KTH_OK) {
         diagnose_begin(cli);
         return cluster_pin(cli);
@@ -130,11 +143,8 @@ int cli_exit_of(enum kth_status status)
 /* Prints a hint for a user who listed no nodes and has no node running on this machine. */
 static void print_no_local_node(void)
 {
-    const char *url = getenv("KATHIKON_URL"); /* NOLINT(concurrency-mt-unsafe): one thread */
-    if (url != NULL && url[0] != '\0') {
-        cli_message(
-            "the CLI does not use the HTTP ports in KATHIKON_URL; set KATHIKON_NODES to the client "
-            "ports of those nodes (7600 by default)");
+    if (has_url()) {
+        cli_message(URL_IGNORED);
     } else {
         cli_message(
             "no node is running on this machine; set --nodes or KATHIKON_NODES, or start a node "

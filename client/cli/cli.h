@@ -24,6 +24,14 @@ enum cli_color { CLI_COLOR_AUTO, CLI_COLOR_ALWAYS, CLI_COLOR_NEVER };
 
 struct cli_command;
 
+#define CLI_FLAGS_MAX 64u /* For one command, including aliases and the global flags. */
+
+/* The values of the flags of one table, which reveal that a repeated flag has lost a value. */
+struct cli_values {
+    const char *last[CLI_FLAGS_MAX];
+    uint64_t lost; /* Bit i is set if a value of flag i was replaced with a different value. */
+};
+
 struct cli {
     const struct cli_command *command;
     const char *nodes;   /* NULL selects the library's default. */
@@ -35,9 +43,11 @@ struct cli {
     bool version;              /* --version was given. */
     struct kth_client *client; /* Opened by cli_connect(). */
     int argc;                  /* Number of entries in argv. */
-    char **argv;            /* Everything after the command name. cli_flags() removes the flags. */
-    uint64_t given;         /* Bit i is set if flag i of the command's table was given. */
-    uint64_t repeated;      /* Like `given`, for the flags that were given more than once. */
+    char **argv;       /* Everything after the command name. cli_flags() removes the flags. */
+    uint64_t given;    /* Bit i is set if flag i of the command's table was given. */
+    uint64_t repeated; /* Like `given`, for the flags that were given more than once. */
+    struct cli_values own_values;
+    struct cli_values global_values;
     char config_nodes[512]; /* Holds the `nodes` string if it came from the configuration file. */
     /* True if --nodes lists both a cluster created by a forced recovery and the old cluster that it
      * replaced. */
@@ -78,7 +88,7 @@ struct cli_flag {
     /* The name cannot be abbreviated, so it does not make released abbreviations ambiguous. Set
      * this for every flag that you add to a released command. */
     bool is_exact;
-    bool is_repeatable; /* @take collects all values. Otherwise, the last value applies. */
+    bool is_repeatable; /* @take collects all values. Otherwise, a lost value is reported. */
 };
 #define CLI_FLAGS_END \
     {                 \
@@ -105,6 +115,11 @@ bool cli_read(struct cli *cli);
 bool cli_begin(struct cli *cli); /* Calls cli_read(), then cli_connect(). */
 /* Like cli_begin(), but also parses argv[0] as an id. */
 bool cli_begin_with_id(struct cli *cli, struct kth_id *id_out);
+
+/* Checks that all arguments are ids, connects, and calls @run for each id, whose text is then in
+ * argv[0]. Continues after a failure, unless it is a timeout. Returns the first failure's exit
+ * code, or CLI_OK. Call cli_read() first. */
+int cli_for_each_id(struct cli *cli, int (*run)(struct cli *cli, const struct kth_id *id));
 
 /* Returns true if --@name was given. Call this after parsing, with a flag that the command has. */
 bool cli_given(const struct cli *cli, const char *name);
@@ -154,6 +169,13 @@ bool value_number(const char *option, const char *text, uint64_t low, uint64_t h
  * NULL. */
 bool value_duration(const char *option, const char *text, uint64_t low_ms, uint64_t high_ms,
                     uint64_t *ms_out);
+/* Parses a rate limit such as "100/1m", "10/s" or "100 per minute". */
+struct cli_rate {
+    uint32_t count;
+    uint64_t period_ms;
+};
+bool value_rate(const char *option, const char *text, struct cli_rate high,
+                struct cli_rate *rate_out);
 /* Parses a time such as "2026-11-25T12:00:00Z". Fractional seconds and offsets such as "+01:00" are
  * allowed. A time without a zone, or a bare number, is rejected as ambiguous (case C22). */
 bool value_time(const char *option, const char *text, uint64_t *ms_out);

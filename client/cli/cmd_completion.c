@@ -9,6 +9,7 @@ static void words_print(const struct cli_flag *flags)
 {
     for (; flags != NULL && flags->name != NULL; flags++) {
         (void)printf(" --%s", flags->name);
+        if (flags->alias != NULL) (void)printf(" --%s", flags->alias);
     }
 }
 
@@ -18,7 +19,9 @@ static void values_print(const char *name, const struct cli_flag *flags)
 {
     for (; flags != NULL && flags->name != NULL; flags++) {
         if (flags->value == NULL) continue;
-        (void)printf("    '%s --%s') ", name, flags->name);
+        (void)printf("    '%s --%s'", name, flags->name);
+        if (flags->alias != NULL) (void)printf(" | '%s --%s'", name, flags->alias);
+        (void)fputs(") ", stdout);
         if (flags->choice != NULL) {
             (void)fputs("words='", stdout);
             for (const char *at = flags->choice; *at != '\0'; at++) {
@@ -96,7 +99,7 @@ static void script_print(void)
         }
     }
     (void)puts("    esac\n  done\n  case $command in");
-    (void)fputs("    '') words='", stdout);
+    (void)fputs("    '') words='help version ", stdout);
     for (size_t i = 0; commands[i] != NULL; i++) {
         if (word_is_first(i)) {
             (void)printf("%.*s ", (int)strcspn(commands[i]->name, " "), commands[i]->name);

@@ -2,8 +2,6 @@
 
 #include <string.h>
 
-#include "raft_fsm/base/suggest.h"
-
 #define CLI_COMMAND_ENTRY(name) &command_##name,
 const struct cli_command *const commands[] = {CLI_COMMANDS(CLI_NO_HEADING, CLI_COMMAND_ENTRY) NULL};
 #undef CLI_COMMAND_ENTRY
@@ -21,16 +19,6 @@ const struct cli_flag global_flags[] = {
     {"help", .help = "print this help"},
     {"version", .help = "print the version"},
     CLI_FLAGS_END};
-
-const char *commands_nearest(const char *words)
-{
-    struct suggest nearest;
-    suggest_init(&nearest, slice_text(words));
-    for (size_t i = 0; commands[i] != NULL; i++) {
-        suggest_consider(&nearest, commands[i]->name);
-    }
-    return nearest.name;
-}
 
 /* Returns the number of words in @name if @argv starts with those words, and 0 otherwise. */
 static int words_match(const char *name, int argc, char **argv)

@@ -5,6 +5,7 @@
 #define KTH_CLIENT_CLI_COMMANDS_H
 
 #include "client/cli/cli.h"
+#include "raft_fsm/base/bytes.h"
 
 #define CLI_COMMANDS(HEADING, X)  \
     HEADING("everyday commands")  \
@@ -108,6 +109,16 @@ const struct cli_command *commands_find(int argc, char **argv, int *words_out);
  * close. */
 const char *commands_nearest(const char *words);
 
+/* Returns the command that lists the things named @noun, such as `cron list` for "schedules", or
+ * NULL. commands_is_listing() returns true for these commands. */
+const struct cli_command *commands_listing_of(const char *noun);
+bool commands_is_listing(const struct cli_command *command);
+bool commands_is_list_verb(const char *word); /* Returns true for "list" and "ls". */
+
+/* Returns advice for a user who guessed that @command has the flag @name, or NULL. @command is NULL
+ * for a flag in front of the command's name. */
+const char *commands_flag_hint(const struct cli_command *command, struct slice name);
+
 /* Indexes into global_flags. Every command accepts these flags, before or after its name. */
 enum cli_global {
     CLI_GLOBAL_NODES,
@@ -134,6 +145,9 @@ void examples_print(const struct cli_command *command);
 bool enqueue_connect(struct cli *cli, const char *spool);
 const char *enqueue_outcome(enum kth_status status);
 const char *enqueue_state(enum kth_status status, uint8_t state);
+
+/* Reports that @job was not enqueued or that the outcome is unknown, and returns the exit code. */
+int enqueue_failed(const struct cli *cli, const struct kth_new_job *job, enum kth_status status);
 
 /* Runs `enqueue --jsonl` on the file @path and returns the exit code. @common supplies the defaults
  * for each job, including its batch and dependencies. @spool may be NULL. */

@@ -7,11 +7,10 @@
 
 #include "client/cli/commands.h"
 #include "client/cli/global_settings.h"
+#include "client/cli/service_log.h"
 #include "client/cli/table.h"
 #include "raft_fsm/base/assert.h"
 #include "raft_fsm/base/suggest.h"
-
-#define FLAGS_MAX 64u
 
 /* For a long flag, getopt_long() returns OWN (a command's flag) or GLOBAL plus the flag's index in
  * its table. The sums cannot collide with a short option or '?'. */
@@ -19,7 +18,7 @@ enum { OWN = 256, GLOBAL = 512 };
 
 /* The input for getopt_long(). */
 struct flag_parser {
-    struct option options[FLAGS_MAX + 1];
+    struct option options[CLI_FLAGS_MAX + 1];
     char *argv[]; /* The program name, then the arguments, then NULL. */
 };
 
@@ -44,7 +43,7 @@ static size_t options_add(const struct cli *cli, struct option *options, size_t 
 {
     for (; flags->name != NULL; flags++, first++) {
         int has = flags->value == NULL ? no_argument : required_argument;
-        KTH_ASSERT(count + 2 <= FLAGS_MAX);
+        KTH_ASSERT(count + 2 <= CLI_FLAGS_MAX);
         if (!flags->is_exact || is_spelled_out(cli, flags->name)) {
             options[count++] = (struct option){flags->name, has, NULL, first};
         }
@@ -138,19 +137,38 @@ static bool is_missing(const struct cli_flag *flag, const char *text)
     return true;
 }
 
+/* Records @text as the value of flags[@index], and warns once if it replaces a different value. The
+ * warning omits the values, because a URL can contain a password. */
+static void value_record(struct cli_values *values, const struct cli_flag *flags, unsigned index,
+                         const char *text)
+{
+    const char *earlier = values->last[index];
+    uint64_t bit = (uint64_t)1 << index;
+    if (text == NULL || flags[index].is_repeatable || (values->lost & bit) != 0) return;
+    values->last[index] = text;
+    if (earlier == NULL || strcmp(earlier, text) == 0) return;
+    values->lost |= bit;
+    if (!service_log_is_writable()) return;
+    bool takes_list = strchr(flags[index].value, ',') != NULL;
+    cli_message("warning: --%s was given more than once, so only its last value is used%s",
+                flags[index].name, takes_list ? "; separate several values with commas" : "");
+}
+
 /* Handles the flag for which getopt_long() returned @key. Returns false if parsing should stop. */
 static bool flag_apply(struct cli *cli, int key, const char *text)
 {
     if (key >= GLOBAL) {
-        int flag = key - GLOBAL;
+        unsigned flag = (unsigned)(key - GLOBAL) % CLI_FLAGS_MAX;
+        value_record(&cli->global_values, global_flags, flag, text);
         if (is_missing(&global_flags[flag], text)) return false;
         if (!cli_global_set(cli, (enum cli_global)flag, text)) return false;
         return !cli->help || cli->command == NULL; /* --help skips the remaining flags. */
     }
-    unsigned index = (unsigned)(key - OWN) % FLAGS_MAX; /* A table has at most FLAGS_MAX flags. */
+    unsigned index = (unsigned)(key - OWN) % CLI_FLAGS_MAX;
     const struct cli_flag *flag = &flags_of(cli)[index];
     cli->repeated |= cli->given & (uint64_t)1 << index;
     cli->given |= (uint64_t)1 << index;
+    value_record(&cli->own_values, flags_of(cli), index, text);
     return !is_missing(flag, text) && value_parse(flag, text);
 }
 
@@ -164,12 +182,18 @@ static void suggest_flags(struct suggest *nearest, const struct cli_flag *flags)
     }
 }
 
-/* Prints a "did you mean" hint after getopt has reported the unknown flag @text. */
+/* Prints a hint after getopt has reported the unknown flag @text. */
 static void print_suggestion(const struct cli *cli, const char *text)
 {
     struct suggest nearest;
     if (strncmp(text, "--", 2) != 0) return;
-    suggest_init(&nearest, slice_of(text + 2, strcspn(text + 2, "=")));
+    const struct slice name = slice_of(text + 2, strcspn(text + 2, "="));
+    const char *hint = commands_flag_hint(cli->command, name);
+    if (hint != NULL) {
+        cli_message("%s", hint);
+        return;
+    }
+    suggest_init(&nearest, name);
     suggest_flags(&nearest, flags_of(cli));
     suggest_flags(&nearest, global_flags);
     if (nearest.name != NULL && nearest.distance > 0) {
@@ -251,8 +275,8 @@ bool cli_arguments(const struct cli *cli, int low, int high)
         (void)snprintf(words, sizeof(words), "%s %s", cli->command->name, cli->argv[0]);
         const char *meant = commands_nearest(words);
         (void)cli_usage(cli, "unexpected argument '%s'%s%s%s", cli->argv[0],
-                        meant == NULL ? "" : " (did you mean '", meant == NULL ? "" : meant,
-                        meant == NULL ? "" : "'?)");
+                        meant == NULL ? "" : " (did you mean the command '",
+                        meant == NULL ? "" : meant, meant == NULL ? "" : "'?)");
     } else {
         (void)cli_usage(cli, "expected %s, but got %d argument(s)", cli->command->arguments,
                         cli->argc);
@@ -274,6 +298,12 @@ bool cli_read(struct cli *cli)
         high = list ? INT_MAX : high + 1;
         at += size;
     }
+    /* Only a surplus word is dropped, because `groups list` lists the groups of the queue "list". */
+    if (cli->argc > high && commands_is_listing(cli->command) &&
+        commands_is_list_verb(cli->argv[0])) {
+        cli->argv++;
+        cli->argc--;
+    }
     return cli_arguments(cli, low, high);
 }
 
@@ -285,4 +315,23 @@ bool cli_begin(struct cli *cli)
 bool cli_begin_with_id(struct cli *cli, struct kth_id *id_out)
 {
     return cli_read(cli) && value_id("ID", cli->argv[0], id_out) && cli_connect(cli);
+}
+
+int cli_for_each_id(struct cli *cli, int (*run)(struct cli *cli, const struct kth_id *id))
+{
+    struct kth_id id;
+    int first_failure = CLI_OK;
+    for (int i = 0; i < cli->argc; i++) {
+        if (!value_id("ID", cli->argv[i], &id)) return CLI_USAGE;
+    }
+    if (!cli_connect(cli)) return CLI_USAGE;
+    for (; cli->argc > 0 && kth_id_parse(cli->argv[0], &id); cli->argv++, cli->argc--) {
+        int code = run(cli, &id);
+        if (first_failure == CLI_OK) first_failure = code;
+        if (code != CLI_UNREACHABLE && code != CLI_UNKNOWN) continue;
+        if (cli->argc > 1)
+            cli_message("skipped the %d id(s) after %s", cli->argc - 1, cli->argv[0]);
+        break;
+    }
+    return first_failure;
 }

@@ -6,6 +6,7 @@
 
 #include "client/cli/commands.h"
 #include "client/cli/global_settings.h"
+#include "client/cli/table.h"
 #include "rpc/net/std_fds.h"
 
 static bool is_help(const char *text)
@@ -40,7 +41,6 @@ static int command_missing(const struct cli *cli)
     char words[128];
     const char *word = cli->argv[0];
     bool help = help_requested(cli->argc, cli->argv);
-    if (help && help_group(word)) return CLI_OK;
     bool two = cli->argc > 1 && !help && cli->argv[1][0] != '-';
     (void)snprintf(words, sizeof(words), "%s%s%s", word, two ? " " : "", two ? cli->argv[1] : "");
     return command_unknown(words, word);
@@ -61,10 +61,23 @@ static int help_run(int argc, char **argv)
     return CLI_OK;
 }
 
+/* Returns the listing for a noun that stands alone or with `list`, or NULL. */
+static const struct cli_command *listing_find(const struct cli *cli, int *words_out)
+{
+    bool has_verb = cli->argc > 1 && commands_is_list_verb(cli->argv[1]);
+    if (cli->argc > 1 && !has_verb && cli->argv[1][0] != '-') return NULL;
+    *words_out = has_verb ? 2 : 1;
+    return commands_listing_of(cli->argv[0]);
+}
+
 static int command_run(struct cli *cli)
 {
     int words;
     const struct cli_command *command = commands_find(cli->argc, cli->argv, &words);
+    if (command == NULL && help_requested(cli->argc, cli->argv) && help_group(cli->argv[0])) {
+        return CLI_OK;
+    }
+    if (command == NULL) command = listing_find(cli, &words);
     if (command == NULL) return command_missing(cli);
     cli->command = command;
     cli->argc -= words;
@@ -80,13 +93,14 @@ static int command_run(struct cli *cli)
 
 static int cli_run(struct cli *cli)
 {
+    output_begin(CLI_COLOR_NEVER); /* The help needs the width before any flag is parsed. */
     /* Help must work even if the configuration is invalid. */
     if (cli->argc > 0 && is_help(cli->argv[0])) return help_run(0, NULL);
     if (cli->argc > 0 && strcmp(cli->argv[0], "help") == 0) {
         return help_run(cli->argc - 1, cli->argv + 1);
     }
     if (!config_start(cli) || !cli_flags(cli)) return CLI_USAGE;
-    if (cli->version) {
+    if (cli->version || (cli->argc > 0 && strcmp(cli->argv[0], "version") == 0)) {
         (void)puts("kathikon " KTH_VERSION);
         return CLI_OK;
     }

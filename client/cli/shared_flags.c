@@ -1,17 +1,11 @@
 #include "client/cli/shared_flags.h"
 
-#define PAGE_MAX    1000u
 #define WAIT_MS_MAX (30ull * 24 * 3600 * 1000)
 
-struct page page = {.limit = PAGE_MAX};
+struct page page = {.limit = PAGE_LIMIT_MAX};
 uint32_t waiting_ms = 30000;
 
-const struct cli_flag page_flags[] = {{"limit", "N", "page size (default and maximum: 1000)",
-                                       .number = {INTO(page.limit), 1, PAGE_MAX}},
-                                      {"cursor", "CURSOR",
-                                       "continue from the cursor printed with the previous page",
-                                       .text = &page.cursor},
-                                      CLI_FLAGS_END};
+const struct cli_flag page_flags[] = {PAGE_LIMIT_FLAG, PAGE_CURSOR_FLAG, CLI_FLAGS_END};
 
 const struct cli_flag waiting_flags[] = {{"for", "DURATION", "timeout for the wait (default: 30s)",
                                           .ms = {INTO(waiting_ms), 0, WAIT_MS_MAX}},

@@ -19,4 +19,14 @@ extern uint32_t waiting_ms;
 /* --stale, for commands that can read from a node without a leader. */
 extern const struct cli_flag stale_flags[];
 
+/* The entries of page_flags, for a command that has further flags. */
+#define PAGE_LIMIT_MAX 1000u
+/* clang-format off */
+#define PAGE_LIMIT_FLAG {"limit", "N", "page size (default and maximum: 1000)", \
+                         .number = {INTO(page.limit), 1, PAGE_LIMIT_MAX}}
+#define PAGE_CURSOR_FLAG {"cursor", "CURSOR", \
+                          "continue from the cursor printed with the previous page", \
+                          .text = &page.cursor}
+/* clang-format on */
+
 #endif

@@ -231,6 +231,18 @@ const char *relative_text(uint64_t ms, uint64_t now_ms, char text[RELATIVE_TEXT_
     return text;
 }
 
+const char *size_text(uint64_t bytes, char text[SIZE_TEXT_SIZE])
+{
+    static const char *const units[] = {"B", "KiB", "MiB", "GiB", "TiB", "PiB", "EiB"};
+    size_t unit = 0;
+    for (uint64_t left = bytes; left >= 1024; left /= 1024) {
+        unit++;
+    }
+    double amount = (double)bytes / (double)((uint64_t)1 << (10 * unit));
+    (void)snprintf(text, SIZE_TEXT_SIZE, "%.*f %s", unit == 0 ? 0 : 1, amount, units[unit]);
+    return text;
+}
+
 void table_init(struct table *table, const char *names)
 {
     *table = (struct table){.now_ms = os_wall_ms()};
@@ -311,13 +323,8 @@ void table_args(struct table *table, const struct kth_job *job)
 
 void table_size(struct table *table, uint64_t bytes)
 {
-    static const char *const units[] = {"B", "KiB", "MiB", "GiB", "TiB", "PiB", "EiB"};
-    size_t unit = 0;
-    for (uint64_t left = bytes; left >= 1024; left /= 1024) {
-        unit++;
-    }
-    double amount = (double)bytes / (double)((uint64_t)1 << (10 * unit));
-    table_cell(table, "%.*f %s", unit == 0 ? 0 : 1, amount, units[unit]);
+    char text[SIZE_TEXT_SIZE];
+    table_cell(table, "%s", size_text(bytes, text));
 }
 
 void table_duration(struct table *table, bool is_known, uint64_t ms)
@@ -352,13 +359,34 @@ static size_t row_width(const struct table *table, const size_t *widths, size_t 
     return sum;
 }
 
-/* Omits optional columns by setting their width to 0. Then narrows the widest truncatable column
- * until the table fits the terminal or no column can shrink. */
+/* Returns true if the table has rows, and each has @text in @column. */
+static bool has_only(const struct table *table, size_t column, const char *text)
+{
+    for (size_t i = table->columns + column; i < table->count; i += table->columns) {
+        if (strcmp(table->cells[i], text) != 0) return false;
+    }
+    return table->count > table->columns;
+}
+
+/* What a reader loses if a column is omitted, in ascending order. */
+enum loss { LOSS_NOTHING, LOSS_ZEROS, LOSS_DETAIL, LOSS_ESSENTIAL };
+
+static enum loss loss_of(const struct table *table, size_t column)
+{
+    if (has_only(table, column, "-")) return LOSS_NOTHING;
+    if (!table->optional[column]) return LOSS_ESSENTIAL;
+    return has_only(table, column, "0") ? LOSS_ZEROS : LOSS_DETAIL;
+}
+
+/* Omits columns by setting their width to 0. Then narrows the widest truncatable column until the
+ * table fits the terminal or no column can shrink. */
 static void widths_fit(const struct table *table, size_t widths[TABLE_COLUMNS_MAX])
 {
-    for (size_t i = table->columns; i-- > 0;) {
-        if (table->optional[i] && row_width(table, widths, COLUMN_READABLE) > columns_max) {
-            widths[i] = 0;
+    for (enum loss loss = LOSS_NOTHING; loss < LOSS_ESSENTIAL; loss++) {
+        size_t text_max = loss == LOSS_DETAIL ? COLUMN_READABLE : SIZE_MAX;
+        for (size_t i = table->columns;
+             i-- > 0 && row_width(table, widths, text_max) > columns_max;) {
+            if (loss_of(table, i) == loss) widths[i] = 0;
         }
     }
     while (row_width(table, widths, SIZE_MAX) > columns_max) {

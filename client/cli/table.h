@@ -58,6 +58,10 @@ enum output_color output_state_color(int job_state);
 #define RELATIVE_TEXT_SIZE 32
 const char *relative_text(uint64_t ms, uint64_t now_ms, char text[RELATIVE_TEXT_SIZE]);
 
+/* Formats a rounded size, such as "512 B" or "1.5 GiB", and returns @text. */
+#define SIZE_TEXT_SIZE 32
+const char *size_text(uint64_t bytes, char text[SIZE_TEXT_SIZE]);
+
 /* A table is filled cell by cell, row by row. Each column is as wide as its widest cell, unless the
  * table must be narrowed to fit the terminal. The text of every cell is sanitized. */
 #define TABLE_COLUMNS_MAX 16
@@ -78,7 +82,8 @@ struct table {
  *
  *   !   The column is never truncated.
  *   >   The column is numeric, so it is right-aligned and never truncated.
- *   ?   A narrow terminal omits the column. The last such column goes first.
+ *   ?   A narrow terminal omits the column. Columns that have only "-" go even earlier, whether
+ *       marked or not. Of the marked columns, those with only "0" go first, and then the last.
  *
  * "WISH|STATE" is the heading WISH in a pipe and STATE on a terminal. An empty heading hides the
  * column, so "|ARGS" appears only on a terminal. Append the cells of hidden columns too. */
@@ -98,7 +103,7 @@ void table_task(struct table *table, const struct kth_job *job, size_t width);
  * envelope. */
 void table_args(struct table *table, const struct kth_job *job);
 
-/* Appends a rounded size, such as "512 B" or "1.5 GiB". */
+/* Appends a cell with size_text(). */
 void table_size(struct table *table, uint64_t bytes);
 
 /* Appends a rounded duration, such as "240ms" or "2.4s", or "-" unless @is_known. */

@@ -1,4 +1,5 @@
 /* values.c - Strict parsers for flag values. Errors name the flag and the valid range. */
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -46,6 +47,47 @@ bool value_duration(const char *option, const char *text, uint64_t low_ms, uint6
     if (option == NULL) return false;
     cli_message("%s: '%s' is not a duration from %llums to %llums (units: ms, s, m, h, d)", option,
                 text, (unsigned long long)low_ms, (unsigned long long)high_ms);
+    return false;
+}
+
+/* Parses the period of a rate: a duration whose number may be missing, and whose unit may be a
+ * word. */
+static bool period_read(const char *text, uint64_t *ms_out)
+{
+    static const char *const words[] = {"second", "seconds", "secs",  "minute", "minutes",
+                                        "mins",   "hour",    "hours", "hr",     "day",
+                                        "days",   "week",    "weeks"};
+    char span[64];
+    uint64_t number = 1;
+    if (user_input_span(text, ms_out)) return true;
+    text += strspn(text, " ");
+    (void)digits_read(&text, &number);
+    text += strspn(text, " ");
+    int unit_size = 32;
+    for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++) {
+        if (strcmp(text, words[i]) == 0) unit_size = 1; /* The first letter is the unit. */
+    }
+    (void)snprintf(span, sizeof(span), "%llu %.*s", (unsigned long long)number, unit_size, text);
+    return user_input_span(span, ms_out);
+}
+
+bool value_rate(const char *option, const char *text, struct cli_rate high,
+                struct cli_rate *rate_out)
+{
+    uint64_t count = 0;
+    uint64_t ms = 0;
+    const char *at = text;
+    (void)digits_read(&at, &count);
+    at += strspn(at, " ");
+    bool has_period = (*at == '/' && period_read(at + 1, &ms)) ||
+                      (strncmp(at, "per ", 4) == 0 && period_read(at + 4, &ms));
+    if (has_period && count >= 1 && count <= high.count && ms >= 1 && ms <= high.period_ms) {
+        *rate_out = (struct cli_rate){(uint32_t)count, ms};
+        return true;
+    }
+    cli_message("%s: invalid rate limit '%s'; expected N/DURATION, such as 10/s, 100/min or 1/5s, "
+                "with 1 to %u jobs in up to %llud",
+                option, text, high.count, (unsigned long long)high.period_ms / 86400000);
     return false;
 }
 

@@ -35,7 +35,7 @@ static int queues_print(const struct cli *cli, const struct kth_queue_list *list
         return output_close() ? CLI_OK : CLI_REFUSED;
     }
     struct table table;
-    table_init(&table, "QUEUE,>SCHEDULED,>AVAILABLE,>EXECUTING,>RETRYABLE,>COMPLETED,>CANCELLED,"
+    table_init(&table, "QUEUE,>SCHEDULED,>AVAILABLE,>EXECUTING,>RETRYABLE,?>COMPLETED,?>CANCELLED,"
                        ">DISCARDED,PAUSED");
     for (size_t i = 0; i < list->count; i++) {
         table_cell(&table, "%s", list->queues[i].name);
@@ -100,6 +100,21 @@ static int stats_json(const struct kth_stats *stats, const struct payload_report
     return output_close() ? CLI_OK : CLI_REFUSED;
 }
 
+/* Prints a line with a size, and with its limit unless that is 0. A pipe gets both in KiB. */
+static void line_size(const char *name, uint64_t bytes, uint64_t bytes_max)
+{
+    (void)printf("%-16s", name);
+    if (output_columns() == 0) {
+        (void)printf("%" PRIu64 " KiB", bytes / 1024);
+        if (bytes_max != 0) (void)printf(" of %" PRIu64 " KiB", bytes_max / 1024);
+    } else {
+        char text[SIZE_TEXT_SIZE];
+        (void)fputs(size_text(bytes, text), stdout);
+        if (bytes_max != 0) (void)printf(" of %s", size_text(bytes_max, text));
+    }
+    (void)putchar('\n');
+}
+
 static void stats_print(const struct kth_stats *stats, const struct payload_report *payloads)
 {
     for (int state = 1; state < KTH_JOB_STATE_COUNT; state++) {
@@ -108,18 +123,13 @@ static void stats_print(const struct kth_stats *stats, const struct payload_repo
     (void)printf("%-16s%" PRIu64 "\n%-16s%" PRIu64 "\n%-16s%" PRIu64 "\n%-16s%" PRIu64 "\n",
                  "queues", stats->queues, "sessions", stats->sessions, "enqueued ever",
                  stats->enqueued, "applied index", stats->applied_index);
-    (void)printf("%-16s%" PRIu64 " KiB\n", "memory", stats->state_bytes / 1024);
-    if (payloads->bytes_max != 0) {
-        (void)printf("%-16s%" PRIu64 " KiB of %" PRIu64 " KiB\n", "args on disk",
-                     payloads->bytes / 1024, payloads->bytes_max / 1024);
-    } else if (payloads->bytes != 0) {
-        (void)printf("%-16s%" PRIu64 " KiB\n", "args on disk", payloads->bytes / 1024);
+    line_size("memory", stats->state_bytes, 0);
+    if (payloads->bytes_max != 0 || payloads->bytes != 0) {
+        line_size("args on disk", payloads->bytes, payloads->bytes_max);
     }
     (void)printf("%-16s%016" PRIx64 "\n%-16s%" PRIu32 "\n", "digest", stats->digest,
                  "feature level", stats->level);
-    if (payloads->allocated != 0) {
-        (void)printf("%-16s%" PRIu64 " KiB\n", "payload files", payloads->allocated / 1024);
-    }
+    if (payloads->allocated != 0) line_size("payload files", payloads->allocated, 0);
 }
 
 /* Warns about a full disk, which only the leader knows about. */

@@ -219,7 +219,9 @@ static void number_or_dash(struct table *table, bool known, uint64_t number, con
 static void members_print(const struct kth_member_list *list, const struct member_report *reports)
 {
     struct table table;
-    table_init(&table, "NODE,ROLE,CONNECTED,>LAST,PEERS,CLIENTS,>BEHIND,RELEASE");
+    table_init(&table,
+               "!NODE,!ROLE,!CONNECTED,>LAST|LOG INDEX,?!PEERS|PEER ADDRESS,CLIENTS|CLIENT ADDRESS,"
+               ">BEHIND,RELEASE");
     for (size_t i = 0; i < list->count; i++) {
         const struct kth_member *member = &list->members[i];
         const char *clients = member->client_address;

@@ -48,7 +48,8 @@ static bool print_tasks(struct slice body)
     struct table table;
     reader_init(&reader, body);
     if (!tasks_head_next(&reader, &head)) return false;
-    table_init(&table, "TASK,>RUNS,>FAILED,>P50,>P99,>CHANGE,>SLOWDOWN");
+    table_init(&table,
+               "TASK,>RUNS,>FAILED,>P50|P50 TIME,>P99|P99 TIME,>CHANGE|P50 CHANGE,>SLOWDOWN");
     for (uint16_t left = read_u16(&reader); left > 0 && task_row_next(&reader, &row); left--) {
         add_row(&table, &row, head.tasks_max);
     }
@@ -68,12 +69,14 @@ static bool print_tasks(struct slice body)
 static struct {
     uint32_t period_ms;
     const char *queue;
-} given = {.period_ms = TASKS_PERIOD_MS_DEFAULT, .queue = ""};
+    const char *task;
+} given = {.period_ms = TASKS_PERIOD_MS_DEFAULT, .queue = "", .task = ""};
 
 static const struct cli_flag flags[] = {
     {"period", "DURATION", "the period to show, from 1m to 24h (default: 1h)",
      .ms = {INTO(given.period_ms), TASKS_PERIOD_MS_MIN, TASKS_PERIOD_MS_MAX}},
     {"queue", "NAME", "only the runs in this queue", .text = &given.queue},
+    {"task", "NAME", "only this task", .text = &given.task, .is_exact = true},
     CLI_FLAGS_END};
 
 static int tasks_run(struct cli *cli)
@@ -81,7 +84,8 @@ static int tasks_run(struct cli *cli)
     struct call call;
     if (!cli_read(cli) || !cli_connect(cli)) return CLI_USAGE;
     const struct query_tasks query = {.period_ms = given.period_ms,
-                                      .queue = slice_text(given.queue)};
+                                      .queue = slice_text(given.queue),
+                                      .worker = slice_text(given.task)};
     call_init(&call, KTH_COMMAND_BYTES_MAX);
     call.any_node = true;
     command_encode_query_tasks(&call.command, &query);

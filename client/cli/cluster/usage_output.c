@@ -29,6 +29,8 @@ static void amount_cell(struct table *table, unsigned limit, uint64_t amount)
 {
     if (limit >= USAGE_JOBS && limit != USAGE_LIMIT_DISK) {
         table_cell(table, "%" PRIu64, amount);
+    } else if (output_columns() != 0) {
+        table_size(table, amount);
     } else {
         table_cell(table, "%.1f MiB", (double)amount / (1024 * 1024));
     }
@@ -59,7 +61,7 @@ static void limits_print(const struct usage_report *report)
     static const char *const titles[USAGE_LIMIT_COUNT] = {"state_max", "payload_max", "Jobs",
                                                           "Batches",   "Queues",      "Disk"};
     struct table table;
-    table_init(&table, "!LIMIT,>USED,>MAX,>NEEDED,CONTENTS");
+    table_init(&table, "!LIMIT,>USED,>MAX,>NEEDED|NOT EVICTABLE,CONTENTS");
     for (unsigned i = 0; i < USAGE_LIMIT_COUNT; i++) {
         const struct limit_usage *limit = &report->limits[i];
         if (limit->max == 0) continue;

@@ -40,6 +40,17 @@ static bool is_marked_json(struct slice file, struct slice text, struct slice *j
            json_check(user_input_bare(text), JSON_DEPTH_MAX, json_out, &ignored) == KTH_OK;
 }
 
+void args_warn_if_mistyped(const char *option, struct slice args)
+{
+    struct slice value;
+    struct error err;
+    /* The shell of Windows passes single quotes on, so look inside quotes too. */
+    if (!user_input_begins(user_input_plain(args), "{")) return;
+    if (json_check(args, JSON_DEPTH_MAX, &value, &err) == KTH_OK) return;
+    cli_message("warning: %s starts like a JSON object, but is sent as plain text: %s", option,
+                err.text);
+}
+
 bool args_file_read(const char *path, struct buffer *args_out)
 {
     struct buffer text;
@@ -57,6 +68,7 @@ bool args_file_read(const char *path, struct buffer *args_out)
         *args_out = text;
         return true;
     }
+    args_warn_if_mistyped("--args-file", buffer_slice(&text));
     buffer_release(&text);
     return true;
 }

@@ -1,4 +1,4 @@
-/* args_file.h - Reads a job's arguments from a file. */
+/* args_file.h - Reads a job's arguments from a file, and detects mistyped JSON. */
 #ifndef KTH_CLIENT_CLI_JOBS_ARGS_FILE_H
 #define KTH_CLIENT_CLI_JOBS_ARGS_FILE_H
 
@@ -10,5 +10,9 @@
  * converted to plain UTF-8. Any other content is left unchanged. On success the caller must release
  * @args_out. On failure, prints an error and returns false. */
 bool args_file_read(const char *path, struct buffer *args_out);
+
+/* Warns if the job arguments @args from the flag @option start like a JSON object, but are not
+ * JSON. args_file_read() does this itself. */
+void args_warn_if_mistyped(const char *option, struct slice args);
 
 #endif

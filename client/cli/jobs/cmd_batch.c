@@ -95,6 +95,7 @@ static int batch_write(const struct cli *cli, const struct kth_batch *batch)
         return output_close() ? CLI_OK : CLI_REFUSED;
     }
     batch_print(batch);
+    if (cli->argc > 1) (void)putchar('\n'); /* Another batch follows. */
     return CLI_OK;
 }
 
@@ -113,7 +114,7 @@ static int list_print(const struct cli *cli, const struct kth_batch_list *list)
         return output_close() ? CLI_OK : CLI_REFUSED;
     }
     struct table table;
-    table_init(&table, "!ID,STATE,OPENED,>MEMBERS,>LEFT,>COMPLETED,>FAILED,NOTE");
+    table_init(&table, "!ID,!STATE,?!OPENED,>MEMBERS|JOBS,>LEFT,?>COMPLETED,>FAILED,NOTE");
     for (size_t i = 0; i < list->count; i++) {
         const struct kth_batch *batch = &list->batches[i];
         table_id(&table, &batch->id);
@@ -148,64 +149,74 @@ const struct cli_command command_batch_list = {"batch list", "", "list batches, 
 
 /* ---- show, close, cancel, delete, wait ---- */
 
-static int show_run(struct cli *cli)
+static int show_one(struct cli *cli, const struct kth_id *id)
 {
     struct kth_batch_list *found = NULL;
-    struct kth_id id;
-    if (!cli_begin_with_id(cli, &id)) return CLI_USAGE;
-    enum kth_status status = kth_batch(cli->client, &id, &found);
+    enum kth_status status = kth_batch(cli->client, id, &found);
     if (status != KTH_OK) return cli_failed(cli, cli->argv[0], status);
     int code = batch_write(cli, &found->batches[0]);
     kth_batch_list_free(found);
     return code;
 }
 
-const struct cli_command command_batch_show = {
-    "batch show", "ID", "show a batch and its most recently failed jobs", NULL, show_run};
-
-static int close_run(struct cli *cli)
+static int show_run(struct cli *cli)
 {
-    struct kth_id id;
-    if (!cli_begin_with_id(cli, &id)) return CLI_USAGE;
-    enum kth_status status = kth_batch_close(cli->client, &id);
+    return cli_read(cli) ? cli_for_each_id(cli, show_one) : CLI_USAGE;
+}
+
+const struct cli_command command_batch_show = {
+    "batch show", "ID...", "show a batch and its most recently failed jobs", NULL, show_run};
+
+static int close_one(struct cli *cli, const struct kth_id *id)
+{
+    enum kth_status status = kth_batch_close(cli->client, id);
     return output_done(cli, "id", status, "closed");
 }
 
-const struct cli_command command_batch_close = {
-    "batch close", "ID", "close a batch to new jobs, so that it can finish", NULL, close_run};
-
-static int cancel_run(struct cli *cli)
+static int close_run(struct cli *cli)
 {
-    struct kth_id id;
-    if (!cli_begin_with_id(cli, &id)) return CLI_USAGE;
-    enum kth_status status = kth_batch_cancel(cli->client, &id);
+    return cli_read(cli) ? cli_for_each_id(cli, close_one) : CLI_USAGE;
+}
+
+const struct cli_command command_batch_close = {
+    "batch close", "ID...", "close a batch to new jobs, so that it can finish", NULL, close_run};
+
+static int cancel_one(struct cli *cli, const struct kth_id *id)
+{
+    enum kth_status status = kth_batch_cancel(cli->client, id);
     return output_done(cli, "id", status, "cancelled");
 }
 
+static int cancel_run(struct cli *cli)
+{
+    return cli_read(cli) ? cli_for_each_id(cli, cancel_one) : CLI_USAGE;
+}
+
 const struct cli_command command_batch_cancel = {
-    "batch cancel", "ID",
+    "batch cancel", "ID...",
     "cancel a batch and its jobs\n"
     "The callback job is not created. Workers are asked to stop the batch's running jobs. Nested\n"
     "batches are not cancelled.\n",
     NULL, cancel_run};
 
-static int delete_run(struct cli *cli)
+static int delete_one(struct cli *cli, const struct kth_id *id)
 {
-    struct kth_id id;
-    if (!cli_begin_with_id(cli, &id)) return CLI_USAGE;
-    enum kth_status status = kth_batch_delete(cli->client, &id);
+    enum kth_status status = kth_batch_delete(cli->client, id);
     return output_done(cli, "id", status, "deleted");
 }
 
-const struct cli_command command_batch_delete = {
-    "batch delete", "ID", "delete a finished batch, but keep its jobs", NULL, delete_run};
-
-static int wait_run(struct cli *cli)
+static int delete_run(struct cli *cli)
 {
-    struct kth_id id;
+    return cli_read(cli) ? cli_for_each_id(cli, delete_one) : CLI_USAGE;
+}
+
+const struct cli_command command_batch_delete = {
+    "batch delete", "ID...", "delete a finished batch, but keep its jobs", NULL, delete_run};
+
+static int wait_one(struct cli *cli, const struct kth_id *id)
+{
     struct kth_batch_list *found = NULL;
-    if (!cli_begin_with_id(cli, &id)) return CLI_USAGE;
-    enum kth_status status = kth_batch_wait(cli->client, &id, waiting_ms, &found);
+    enum kth_status status = kth_batch_wait(cli->client, id, waiting_ms, &found);
     if (status != KTH_OK) return cli_failed(cli, cli->argv[0], status);
     int code = batch_write(cli, &found->batches[0]);
     if (code == CLI_OK && found->batches[0].state == KTH_BATCH_FAILED) code = CLI_DISCARDED;
@@ -213,8 +224,13 @@ static int wait_run(struct cli *cli)
     return code;
 }
 
+static int wait_run(struct cli *cli)
+{
+    return cli_read(cli) ? cli_for_each_id(cli, wait_one) : CLI_USAGE;
+}
+
 const struct cli_command command_batch_wait = {
-    "batch wait", "ID",
+    "batch wait", "ID...",
     "wait for a batch to finish, then show it\n"
     "The exit code is 0 if the batch succeeded, 7 if it failed, and 4 on timeout.\n",
     waiting_flags, wait_run};

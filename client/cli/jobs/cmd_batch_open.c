@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include "client/cli/commands.h"
+#include "client/cli/jobs/args_file.h"
 #include "client/cli/jobs/rule_flags.h"
 #include "client/cli/output.h"
 
@@ -62,7 +63,7 @@ static bool duplicates_parse(const char *text)
 static const struct cli_flag flags[] = {
     {"duplicates", "RULE", "what to do if a job's unique key is in use (default: warn)",
      "warn|error", .take = duplicates_parse},
-    {"then", "WORKER", "when the batch finishes, enqueue a callback job with this task name",
+    {"then", "TASK", "when the batch finishes, enqueue a callback job with this task name",
      .text = &given.job.worker},
     {"when", "OUTCOME", "enqueue the callback only for this outcome (see above)",
      "ended|succeeded|failed", .take = when_parse},
@@ -104,6 +105,7 @@ static bool begin(struct cli *cli)
     if (!is_lease_valid && !kth_id_is_zero(&given.outer)) return false;
     given.job.args = job_args;
     if (job_args != NULL) given.job.args_size = strlen(job_args);
+    args_warn_if_mistyped("--args", slice_of(job_args, given.job.args_size));
     return cli_connect(cli);
 }
 

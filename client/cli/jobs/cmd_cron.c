@@ -114,14 +114,18 @@ static int list_print(const struct cli *cli, const struct kth_schedule_list *lis
         return output_close() ? CLI_OK : CLI_REFUSED;
     }
     struct table table;
-    table_init(&table, "NAME,CRON,ZONE,NEXT,QUEUE,WORKER,>JOBS");
+    table_init(&table, "NAME,CRON,ZONE,!NEXT|NEXT RUN,?QUEUE,WORKER|TASK,?>JOBS|RUNS");
     for (size_t i = 0; i < list->count; i++) {
         const struct kth_schedule *schedule = &list->schedules[i];
         char due[TIME_TEXT_SIZE];
         table_cell(&table, "%s", schedule->name);
         table_cell(&table, "%s", schedule->cron);
         table_cell(&table, "%s", schedule->zone);
-        table_cell(&table, "%s", due_text(schedule, due));
+        if (schedule->paused || schedule->due_at_ms == KTH_NEVER) {
+            table_cell(&table, "%s", due_text(schedule, due));
+        } else {
+            table_time(&table, schedule->due_at_ms);
+        }
         table_cell(&table, "%s", schedule->queue);
         table_cell(&table, "%s", schedule->worker);
         table_cell(&table, "%" PRIu64, schedule->jobs);
@@ -254,7 +258,8 @@ static bool overlap_parse(const char *text)
 }
 
 static const struct cli_flag set_flags[] = {
-    {"worker", "NAME", "task name of the jobs (required)", .text = &job_given.job.worker},
+    {"worker", "NAME", "task name of the jobs (required)", .text = &job_given.job.worker,
+     .alias = "task"},
     JOB_FLAGS,
     RULE_FLAGS,
     {"zone", "ZONE", "time zone, such as Europe/Berlin (default: UTC)", .text = &given.zone},

@@ -47,20 +47,19 @@ static int list_json(const struct job_pages *found)
     return output_close() ? CLI_OK : CLI_REFUSED;
 }
 
-static int list_print(const struct job_pages *found)
+static void add_cells(struct table *table, const struct kth_job *job)
 {
-    struct table table;
-    table_init(&table, "!ID,QUEUE,WORKER,DISCARDED,ERROR");
-    for (size_t i = 0; i < found->count; i++) {
-        const struct kth_job *job = found->jobs[i];
-        struct kth_bytes error = strip_final_newline(last_error(job));
-        table_id(&table, &job->id);
-        table_bytes(&table, &job->queue, 32);
-        table_task(&table, job, 32);
-        table_time(&table, job->discarded_at_ms);
-        table_bytes(&table, &error, 80);
-    }
-    table_print(&table);
+    struct kth_bytes error = strip_final_newline(last_error(job));
+    table_id(table, &job->id);
+    table_bytes(table, &job->queue, 32);
+    table_task(table, job, 32);
+    table_time(table, job->discarded_at_ms);
+    table_bytes(table, &error, 80);
+}
+
+static int list_print(const struct cli *cli, const struct job_pages *found)
+{
+    job_pages_print(cli, found, "!ID,?QUEUE,WORKER|TASK,!DISCARDED,ERROR,?|ARGS", add_cells);
     if (found->cursor != NULL) {
         cli_message("there may be more results: repeat the command with --cursor %s",
                     found->cursor);
@@ -81,7 +80,7 @@ static int list_all(struct cli *cli, const struct dead *dead)
     struct job_pages found = {.cursor = dead->cursor};
     enum kth_status status = job_pages_fetch(cli, dead_page, dead, (uint32_t)dead->limit, &found);
     if (status != KTH_OK) return cli_failed(cli, "dead list", status);
-    int code = cli->json ? list_json(&found) : list_print(&found);
+    int code = cli->json ? list_json(&found) : list_print(cli, &found);
     job_pages_free(&found);
     return code;
 }
@@ -143,7 +142,8 @@ static struct dead given = {.limit = LIMIT_DEFAULT};
 
 #define FILTER_FLAGS                                                                            \
     {"queue", "NAME", "only jobs in this queue", .text = &given.filter.queue},                  \
-        {"worker", "NAME", "only jobs with this task name", .text = &given.filter.worker},      \
+        {"worker", "NAME", "only jobs with this task name", .text = &given.filter.worker,       \
+         .alias = "task"},                                                                      \
         {"group", "KEY", "only jobs of this group", .text = &given.group},                      \
         {"error", "WORDS", "only jobs whose last error contains this text",                     \
          .text = &given.filter.error},                                                          \

@@ -11,31 +11,43 @@
 #define DELAY_MAX (10ull * 365 * 86400000)
 
 static struct {
+    const char *task;
     const char *args_file;
     const char *jsonl;
     const char *spool;
     struct kth_id after[KTH_AFTER];
 } given;
 
-/* Parses the comma-separated ids of --after. Prints an error and returns false if they are
- * invalid. */
+static bool is_dependency(const struct kth_id *id, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        if (memcmp(&given.after[i], id, sizeof(*id)) == 0) return true;
+    }
+    return false;
+}
+
+/* Adds the comma-separated ids of one --after, except those that an earlier --after has named.
+ * Prints an error and returns false if they are invalid. */
 static bool after_parse(const char *text)
 {
-    char id[64];
-    size_t count = 0;
+    struct kth_new_job *job = &job_given.job;
+    const size_t earlier_count = job->after_count;
     do {
+        char word[64];
+        struct kth_id id;
         size_t size = strcspn(text, ",");
-        if (count == KTH_AFTER) {
+        (void)snprintf(word, sizeof(word), "%.*s",
+                       (int)(size < sizeof(word) ? size : sizeof(word) - 1), text);
+        text += size;
+        if (!value_id("--after", word, &id)) return false;
+        if (is_dependency(&id, earlier_count)) continue;
+        if (job->after_count == KTH_AFTER) {
             cli_message("--after: a job can have at most %d dependencies", KTH_AFTER);
             return false;
         }
-        (void)snprintf(id, sizeof(id), "%.*s", (int)(size < sizeof(id) ? size : sizeof(id) - 1),
-                       text);
-        if (!value_id("--after", id, &given.after[count++])) return false;
-        text += size;
+        given.after[job->after_count++] = id;
     } while (*text++ == ',');
-    job_given.job.after = given.after;
-    job_given.job.after_count = count;
+    job->after = given.after;
     return true;
 }
 
@@ -66,10 +78,12 @@ static bool expires_at_parse(const char *text)
 }
 
 static const struct cli_flag flags[] = {
+    {"task", "NAME", "the task name, instead of the argument TASK", .text = &given.task,
+     .is_exact = true},
     JOB_FLAGS,
     {"args-file", "FILE", "read the arguments from a file (- for stdin)", .text = &given.args_file},
     {"in", "DURATION", "delay the job by this duration",
-     .ms = {INTO(job_given.job.schedule_in_ms), 0, DELAY_MAX}},
+     .ms = {INTO(job_given.job.schedule_in_ms), 0, DELAY_MAX}, .alias = "delay"},
     {"at", "TIME", "schedule the job for this time, such as 2026-11-25T12:00:00Z",
      .time_ms = &job_given.job.schedule_at_ms},
     RULE_FLAGS,
@@ -79,8 +93,8 @@ static const struct cli_flag flags[] = {
      .id = &job_given.job.id},
     {"key", "KEY", "idempotency key, from which the job id is derived", .take = key_parse},
     {"batch", "ID", "add the job to this batch", .take = batch_parse},
-    {"after", "ID,...", "dependencies: run only after these jobs complete (at most 64)",
-     .take = after_parse},
+    {"after", "ID,...", "dependencies: run only after these jobs complete (repeatable, at most 64)",
+     .take = after_parse, .is_repeatable = true},
     {"if-failed", "RULE", "what to do if a dependency fails or is cancelled (see above)",
      "cancel|run|wait", .take = if_failed_parse},
     {"spool", "DIR", "if the cluster is down, save the job in DIR; a relay sends it later",
@@ -101,6 +115,22 @@ static int job_print(const struct cli *cli, const struct kth_new_job *job)
     return output_close() ? CLI_OK : CLI_REFUSED;
 }
 
+int enqueue_failed(const struct cli *cli, const struct kth_new_job *job, enum kth_status status)
+{
+    int code = cli_failed(cli, cli->command->name, status);
+    if (status == KTH_ERR_DUPLICATE && !kth_id_is_zero(&job->batch)) {
+        cli_message("the batch does not wait for the job that holds the unique key");
+    }
+    if (status == KTH_ERR_UNKNOWN) {
+        char text[KTH_ID_TEXT_SIZE];
+        kth_id_format(&job->id, text);
+        cli_message("to retry safely, run the command again with --id %s; this cannot create "
+                    "a second job",
+                    text);
+    }
+    return code;
+}
+
 static int enqueue_one(struct cli *cli, struct kth_new_job *job)
 {
     struct buffer args;
@@ -119,17 +149,7 @@ static int enqueue_one(struct cli *cli, struct kth_new_job *job)
                         given.spool);
             status = KTH_OK;
         }
-        code = status == KTH_OK ? job_print(cli, job) : cli_failed(cli, "enqueue", status);
-        if (status == KTH_ERR_DUPLICATE && !kth_id_is_zero(&job->batch)) {
-            cli_message("the batch does not wait for the job that holds the unique key");
-        }
-        if (status == KTH_ERR_UNKNOWN) {
-            char text[KTH_ID_TEXT_SIZE];
-            kth_id_format(&job->id, text);
-            cli_message("to retry safely, run the command again with --id %s; this cannot create "
-                        "a second job",
-                        text);
-        }
+        code = status == KTH_OK ? job_print(cli, job) : enqueue_failed(cli, job, status);
     }
     buffer_release(&args);
     return code;
@@ -141,7 +161,8 @@ static bool flags_check(const struct cli *cli)
     return cli_excludes(cli, "in", "at") && cli_excludes(cli, "args", "args-file") &&
            cli_excludes(cli, "jsonl", "args-file") && cli_excludes(cli, "jsonl", "id") &&
            cli_excludes(cli, "jsonl", "key") && cli_excludes(cli, "id", "key") &&
-           cli_needs(cli, "if-failed", "after") && cli_excludes(cli, "expires-in", "expires-at") &&
+           cli_excludes(cli, "jsonl", "task") && cli_needs(cli, "if-failed", "after") &&
+           cli_excludes(cli, "expires-in", "expires-at") &&
            rule_flags_end(cli, given.jsonl == NULL);
 }
 
@@ -164,15 +185,16 @@ static int enqueue_run(struct cli *cli)
                          "pass the job's arguments with --args: kathikon enqueue %s --args '%s'",
                          cli->argv[0], cli->argv[1]);
     }
-    if (!cli_arguments(cli, 1, 1) || !job_flags_check(cli)) return CLI_USAGE;
-    job->worker = cli->argv[0];
+    int count = given.task == NULL ? 1 : 0;
+    if (!cli_arguments(cli, count, count) || !job_flags_check(cli)) return CLI_USAGE;
+    job->worker = given.task == NULL ? cli->argv[0] : given.task;
     return enqueue_one(cli, job);
 }
 
 const struct cli_command command_enqueue = {
-    "enqueue", "WORKER",
+    "enqueue", "TASK",
     "enqueue jobs and print their ids\n"
-    "WORKER is the task name, which tells the worker process what to do.\n\n"
+    "TASK is the task name, which tells the worker process what to do.\n\n"
     "With --jsonl, each line is a JSON object with these keys: worker (required), args, queue,\n"
     "priority, max_attempts, lease_ms, schedule_at_ms, schedule_in_ms, tags, meta, unique_key,\n"
     "unique_until, unique_replace, after, if_failed, batch, id, group, group_limit, "

@@ -48,7 +48,7 @@ static int list_print(const struct kth_group_list *list)
 {
     struct table table;
     char text[RULES_TEXT_SIZE];
-    table_init(&table, "GROUP,>WAITING,>EXECUTING,BLOCKED BY,RULES,!FIRST JOB");
+    table_init(&table, "GROUP,>WAITING,>EXECUTING,!BLOCKED BY,?RULES,!FIRST JOB");
     for (size_t i = 0; i < list->count; i++) {
         const struct kth_group *group = &list->groups[i];
         const char *block = group_block_name(group->blocked_by);
@@ -139,6 +139,9 @@ static int list_run(struct cli *cli)
         struct kth_group_list *empty = list;
         status = kth_groups(cli->client, queue, given.limit, empty->cursor, &list);
         kth_group_list_free(empty);
+    }
+    if (status == KTH_ERR_NOT_FOUND && commands_is_list_verb(queue)) {
+        cli_message("groups belong to a queue; list them with kathikon groups QUEUE");
     }
     if (status != KTH_OK) return cli_failed(cli, queue, status);
     int code = cli->json ? list_json(list, NULL) : list_print(list);

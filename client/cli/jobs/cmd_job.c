@@ -313,17 +313,16 @@ static struct kth_bytes *checkpoint_fetch(struct kth_client *client, const struc
     return NULL;
 }
 
-static int show_run(struct cli *cli)
+static int show_one(struct cli *cli, const struct kth_id *id)
 {
-    struct kth_id id;
     struct kth_job *job = NULL;
     int code = CLI_OK;
-    if (!cli_begin_with_id(cli, &id)) return CLI_USAGE;
-    enum kth_status status = kth_get(cli->client, &id, &job);
+    enum kth_status status = kth_get(cli->client, id, &job);
     if (status != KTH_OK) return cli_failed(cli, cli->argv[0], status);
     struct kth_bytes *checkpoint = checkpoint_fetch(cli->client, job);
     if (!cli->json) {
         job_print(cli->client, job, checkpoint);
+        if (cli->argc > 1) (void)putchar('\n');
     } else {
         output_open();
         job_put(job);
@@ -337,8 +336,26 @@ static int show_run(struct cli *cli)
     return code;
 }
 
-const struct cli_command command_show = {"show", "ID", "show a job with its errors and history",
+static int show_run(struct cli *cli)
+{
+    return cli_read(cli) ? cli_for_each_id(cli, show_one) : CLI_USAGE;
+}
+
+const struct cli_command command_show = {"show", "ID...", "show a job with its errors and history",
                                          NULL, show_run};
+
+static void add_cells(struct table *table, const struct kth_job *job)
+{
+    uint64_t run_ms = 0;
+    bool has_run = job_run_ms(job, &run_ms);
+    table_id(table, &job->id);
+    table_task(table, job, 40);
+    table_cell(table, "%u", job->priority);
+    table_cell(table, "%u/%u", job->attempts, job->max_attempts);
+    table_time(table, job->inserted_at_ms);
+    table_cell(table, "%s", kth_job_state_text(job->state));
+    table_duration(table, has_run, run_ms);
+}
 
 /* Prints the jobs and returns the exit code. If @mixed is set, the table has a STATE column. */
 static int jobs_print(const struct cli *cli, const struct job_pages *found, bool mixed)
@@ -355,22 +372,11 @@ static int jobs_print(const struct cli *cli, const struct job_pages *found, bool
         output_text("cursor", found->cursor);
         return output_close() ? CLI_OK : CLI_REFUSED;
     }
-    struct table table;
-    table_init(&table, mixed ? "!ID,WORKER,>PRIORITY,>ATTEMPTS,INSERTED,STATE,>DURATION"
-                             : "!ID,WORKER,>PRIORITY,>ATTEMPTS,INSERTED,>DURATION");
-    for (size_t i = 0; i < found->count; i++) {
-        const struct kth_job *job = found->jobs[i];
-        table_id(&table, &job->id);
-        table_task(&table, job, 40);
-        table_cell(&table, "%u", job->priority);
-        table_cell(&table, "%u/%u", job->attempts, job->max_attempts);
-        table_time(&table, job->inserted_at_ms);
-        if (mixed) table_cell(&table, "%s", kth_job_state_text(job->state));
-        uint64_t run_ms = 0;
-        bool has_run = job_run_ms(job, &run_ms);
-        table_duration(&table, has_run, run_ms);
-    }
-    table_print(&table);
+    char headings[128];
+    (void)snprintf(headings, sizeof(headings),
+                   "!ID,WORKER|TASK,?>PRIORITY,?>ATTEMPTS,!INSERTED|ENQUEUED,%s,?>DURATION,|ARGS",
+                   mixed ? "!STATE" : "|");
+    job_pages_print(cli, found, headings, add_cells);
     if (found->cursor != NULL) {
         cli_message("more results: repeat the command with --cursor %s", found->cursor);
     }

@@ -1,4 +1,4 @@
-/* cmd_job_admin.c - `kathikon retry`, `rerun`, `delete` and `change`: operator actions on
+/* cmd_job_admin.c - `kathikon retry`, `delete` and `change`: operator actions on
  * individual jobs. */
 #include <stdio.h>
 
@@ -90,35 +90,6 @@ const struct cli_command command_retry = {
     "is reset to 0 unless --keep-attempts is given.\n",
     retry_flags, retry_run};
 
-static int rerun_run(struct cli *cli)
-{
-    int code = CLI_OK;
-    if (!cli_begin(cli)) return CLI_USAGE;
-    for (int i = 0; i < cli->argc && code == CLI_OK; i++) {
-        struct kth_id of;
-        struct kth_id id = {{0}};
-        char text[KTH_ID_TEXT_SIZE];
-        if (!value_id("ID", cli->argv[i], &of)) return CLI_USAGE;
-        enum kth_status status = kth_rerun(cli->client, &of, &id, NULL);
-        if (status != KTH_OK) return cli_failed(cli, cli->argv[i], status);
-        kth_id_format(&id, text);
-        if (!cli->json) {
-            (void)puts(text);
-        } else {
-            output_open();
-            output_text("id", text);
-            output_id("rerun_of", &of);
-            if (!output_close()) code = CLI_REFUSED;
-        }
-    }
-    return code;
-}
-
-const struct cli_command command_rerun = {"rerun", "ID...",
-                                          "enqueue copies of finished jobs and print the new ids\n"
-                                          "The original jobs are not changed.\n",
-                                          NULL, rerun_run};
-
 static int delete_one(struct cli *cli, const char *text)
 {
     struct kth_id id;
@@ -173,32 +144,35 @@ static const struct cli_flag change_flags[] = {
     {"at", "TIME", "reschedule the job for this time, such as 2026-11-25T12:00:00Z",
      .time_ms = &given.schedule_at_ms},
     {"in", "DURATION", "reschedule the job to run after this delay",
-     .ms = {INTO(in_ms), 1, DELAY_MAX_MS}},
+     .ms = {INTO(in_ms), 1, DELAY_MAX_MS}, .alias = "delay"},
     {"now", .help = "make the job available immediately"},
     CLI_FLAGS_END};
 
-static int change_run(struct cli *cli)
+static int change_one(struct cli *cli, const struct kth_id *id)
 {
-    struct kth_id id;
     uint8_t state = 0;
-    kth_change_init(&given);
-    if (!cli_read(cli) || !cli_excludes(cli, "at", "in") || !cli_excludes(cli, "at", "now") ||
-        !cli_excludes(cli, "in", "now") || !value_id("ID", cli->argv[0], &id) ||
-        !cli_connect(cli)) {
-        return CLI_USAGE;
-    }
-    given.priority_set = cli_given(cli, "priority");
-    given.schedule_set = cli_given(cli, "at") || cli_given(cli, "in") || cli_given(cli, "now");
     enum kth_status status = KTH_OK;
     if (in_ms > 0) {
         status = cluster_time_fetch(cli, &given.schedule_at_ms);
         given.schedule_at_ms += in_ms;
     }
-    if (status == KTH_OK) status = kth_change_job(cli->client, &id, &given, &state);
+    if (status == KTH_OK) status = kth_change_job(cli->client, id, &given, &state);
     if (status != KTH_OK) return cli_failed(cli, cli->argv[0], status);
-    return state_print(cli, &id, state);
+    return state_print(cli, id, state);
+}
+
+static int change_run(struct cli *cli)
+{
+    kth_change_init(&given);
+    if (!cli_read(cli) || !cli_excludes(cli, "at", "in") || !cli_excludes(cli, "at", "now") ||
+        !cli_excludes(cli, "in", "now")) {
+        return CLI_USAGE;
+    }
+    given.priority_set = cli_given(cli, "priority");
+    given.schedule_set = cli_given(cli, "at") || cli_given(cli, "in") || cli_given(cli, "now");
+    return cli_for_each_id(cli, change_one);
 }
 
 const struct cli_command command_change = {
-    "change", "ID", "reschedule a waiting job, or change its priority or queue", change_flags,
+    "change", "ID...", "reschedule a waiting job, or change its priority or queue", change_flags,
     change_run};

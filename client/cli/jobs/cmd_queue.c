@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "client/cli/commands.h"
 #include "client/cli/jobs/queue_rules.h"
@@ -188,13 +189,20 @@ static int set_one(struct cli *cli, const char *queue, uint32_t mask,
     return code;
 }
 
-/* Pauses or resumes one queue and returns the exit code. Pausing a queue that does not exist
- * creates it, and prints a notice in case the name was mistyped. */
-static int set_named(struct cli *cli, const char *queue, const struct kth_queue_settings *settings)
+/* Returns KTH_OK if @queue exists. */
+static enum kth_status look_up(const struct cli *cli, const char *queue)
 {
     struct kth_queue_info *info = NULL;
     enum kth_status status = kth_queue(cli->client, queue, &info);
     kth_queue_info_free(info);
+    return status;
+}
+
+/* Pauses or resumes one queue and returns the exit code. Pausing a queue that does not exist
+ * creates it, and prints a notice in case the name was mistyped. */
+static int set_named(struct cli *cli, const char *queue, const struct kth_queue_settings *settings)
+{
+    enum kth_status status = look_up(cli, queue);
     bool is_new = status == KTH_ERR_NOT_FOUND;
     bool may_be_new = is_new && settings->paused != 0;
     if (status != KTH_OK && !may_be_new) return cli_failed(cli, queue, status);
@@ -292,21 +300,15 @@ static struct kth_queue_settings given;
 /* Parses a rate limit such as "100/1m", or "none". */
 static bool rate_parse(const char *text)
 {
-    char count[32];
-    const char *slash = strchr(text, '/');
-    uint64_t number = 0;
-    given.rate_count = 0;
-    given.rate_period_ms = 0;
-    if (strcmp(text, "none") == 0) return true;
-    if (slash == NULL || (size_t)(slash - text) >= sizeof(count)) {
-        cli_message("--rate: invalid rate limit '%s'; expected N/DURATION, such as 100/1m, or none",
-                    text);
+    const struct cli_rate high = {1000000, DAY_MS};
+    struct cli_rate rate = {0, 0};
+    if (strcmp(text, "none") != 0 && !value_rate("--rate", text, high, &rate)) {
+        cli_message("to remove the limit, pass --rate none");
         return false;
     }
-    (void)snprintf(count, sizeof(count), "%.*s", (int)(slash - text), text);
-    if (!value_number("--rate", count, 1, 1000000, &number)) return false;
-    given.rate_count = (uint32_t)number;
-    return value_duration("--rate", slash + 1, 1, DAY_MS, &given.rate_period_ms);
+    given.rate_count = rate.count;
+    given.rate_period_ms = rate.period_ms;
+    return true;
 }
 
 static bool backoff_parse(const char *text)
@@ -371,9 +373,15 @@ static int set_run(struct cli *cli)
         return cli_usage(cli, "specify at least one setting to change, such as --rate 100/1m");
     }
     if (!cli_connect(cli)) return CLI_USAGE;
+    const char *queue = cli->argv[0];
+    enum kth_status found = isatty(STDERR_FILENO) == 1 ? look_up(cli, queue) : KTH_OK;
+    if (cli_exit_of(found) == CLI_UNREACHABLE) return cli_failed(cli, queue, found);
     int code = rule_mask == 0 ? CLI_OK : rules_set(cli, rule_mask);
-    if (code != CLI_OK) return code;
-    return mask == 0 ? show(cli) : set_one(cli, cli->argv[0], mask, &given);
+    if (code == CLI_OK) code = mask == 0 ? show(cli) : set_one(cli, queue, mask, &given);
+    if (code == CLI_OK && found == KTH_ERR_NOT_FOUND) {
+        cli_message("%s: the queue did not exist and was created", queue);
+    }
+    return code;
 }
 
 const struct cli_command command_queues_set = {

@@ -12,6 +12,8 @@
 
 /* ---- wait ---- */
 
+static bool has_several_ids;
+
 static int job_write(const struct cli *cli, const struct kth_job *job)
 {
     int code = CLI_OK;
@@ -23,18 +25,18 @@ static int job_write(const struct cli *cli, const struct kth_job *job)
         if (!output_close()) code = CLI_REFUSED;
     } else if (fwrite(job->result.data, 1, job->result.size, stdout) != job->result.size) {
         code = CLI_REFUSED;
+    } else if (has_several_ids && strip_final_newline(job->result).size == job->result.size) {
+        (void)putchar('\n');
     }
     if (code != CLI_OK) return code;
     if (job->state == KTH_JOB_CANCELLED) return CLI_CANCELLED;
     return job->state == KTH_JOB_DISCARDED ? CLI_DISCARDED : CLI_OK;
 }
 
-static int wait_run(struct cli *cli)
+static int wait_one(struct cli *cli, const struct kth_id *id)
 {
-    struct kth_id id;
     struct kth_job *job = NULL;
-    if (!cli_begin_with_id(cli, &id)) return CLI_USAGE;
-    enum kth_status status = kth_wait(cli->client, &id, waiting_ms, &job);
+    enum kth_status status = kth_wait(cli->client, id, waiting_ms, &job);
     if (status == KTH_ERR_NOT_FOUND) {
         cli_message("%s: %s; the job may have finished and been removed", cli->argv[0],
                     kth_client_error(cli->client));
@@ -46,11 +48,19 @@ static int wait_run(struct cli *cli)
     return code;
 }
 
+static int wait_run(struct cli *cli)
+{
+    if (!cli_read(cli)) return CLI_USAGE;
+    has_several_ids = cli->argc > 1;
+    return cli_for_each_id(cli, wait_one);
+}
+
 const struct cli_command command_wait = {
-    "wait", "ID",
+    "wait", "ID...",
     "wait for a job to finish and print its result\n"
     "The exit code is 0 if the job completed, 6 if it was cancelled, 7 if it was discarded, and\n"
-    "4 on timeout.\n",
+    "4 on timeout. With several ids, --for applies to each job, each result ends with a newline,\n"
+    "and the first job that did not complete decides the exit code.\n",
     waiting_flags, wait_run};
 
 /* ---- events ---- */

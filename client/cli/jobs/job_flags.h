@@ -14,7 +14,8 @@
          .number = {INTO(job_given.job.max_attempts), 1, UINT16_MAX}},                             \
         {"lease", "DURATION", "time allowed between heartbeats (default: the queue's, or 30s)",    \
          .ms = {INTO(job_given.job.lease_ms), 1000, 86400000}},                                    \
-        {"tag", "TAG", "tag to search by; can be given up to 16 times", .take = job_tag_parse},    \
+        {"tag", "TAG", "tag to search by; can be given up to 16 times", .take = job_tag_parse,     \
+         .is_repeatable = true},                                                                   \
         {"meta", "TEXT", "metadata passed to the handler, up to 4 KiB", .text = &job_given.meta},  \
         {"unique", "KEY", "unique key: reject the job while another job holds this key",           \
          .text = &job_given.job.unique_key},                                                       \

@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "client/cli/output.h"
+#include "client/lib/calls/job_details.h"
 
 #define PAGE_JOBS 20000u /* The most jobs that a page scans. See kth_find(). */
 
@@ -68,4 +69,51 @@ void job_pages_free(struct job_pages *found)
     }
     free(found->lists);
     free(found->jobs);
+}
+
+struct job_rows {
+    struct table table;
+    const struct job_pages *found;
+    job_cells_fn *add_cells;
+    size_t count;
+};
+
+/* Appends the rows up to that of @full, or all remaining rows if @full is NULL. The arguments of
+ * the other jobs could not be fetched. */
+static void rows_add(struct job_rows *rows, const struct kth_job *full)
+{
+    while (rows->count < rows->found->count) {
+        const struct kth_job *job = rows->found->jobs[rows->count++];
+        rows->add_cells(&rows->table, job);
+        if (full != NULL && kth_id_equal(&job->id, &full->id)) {
+            table_args(&rows->table, full);
+            return;
+        }
+        table_cell(&rows->table, "?");
+    }
+}
+
+static enum kth_status on_details(void *rows, const struct job_export *export)
+{
+    rows_add(rows, &export->job);
+    return KTH_OK;
+}
+
+void job_pages_print(const struct cli *cli, const struct job_pages *found, const char *headings,
+                     job_cells_fn *add_cells)
+{
+    struct job_rows rows = {.found = found, .add_cells = add_cells};
+    table_init(&rows.table, headings);
+    if (output_columns() != 0 && found->count > 0) {
+        struct kth_id *ids = output_check_alloc(calloc(found->count, sizeof(*ids)));
+        for (size_t i = 0; i < found->count; i++) {
+            ids[i] = found->jobs[i]->id;
+        }
+        if (job_details_get(cli->client, ids, found->count, on_details, &rows) != KTH_OK) {
+            cli_message("warning: cannot show all arguments: %s", kth_client_error(cli->client));
+        }
+        free(ids);
+    }
+    rows_add(&rows, NULL);
+    table_print(&rows.table);
 }

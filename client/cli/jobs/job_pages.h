@@ -5,7 +5,7 @@
 #ifndef KTH_CLIENT_CLI_JOBS_JOB_PAGES_H
 #define KTH_CLIENT_CLI_JOBS_JOB_PAGES_H
 
-#include "client/cli/cli.h"
+#include "client/cli/table.h"
 
 struct job_pages {
     size_t count;
@@ -25,5 +25,11 @@ typedef enum kth_status job_pages_fn(struct kth_client *client, const void *filt
 enum kth_status job_pages_fetch(const struct cli *cli, job_pages_fn *page, const void *filter,
                                 uint32_t limit, struct job_pages *found_inout);
 void job_pages_free(struct job_pages *found);
+
+/* Prints a table of the jobs. @add_cells appends all cells of a row except the last, which has the
+ * job's arguments. Lists omit the arguments, so they are fetched, but only for a terminal. */
+typedef void job_cells_fn(struct table *table, const struct kth_job *job);
+void job_pages_print(const struct cli *cli, const struct job_pages *found, const char *headings,
+                     job_cells_fn *add_cells);
 
 #endif

@@ -3,7 +3,6 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
 #include "client/cli/output.h"
 #include "rpc/json/job_format.h"
@@ -12,23 +11,11 @@ struct kth_job_rules rules_given;
 
 bool rule_rate_parse(const char *text)
 {
-    char count_text[24];
-    uint64_t count = 0;
-    uint64_t period_ms = 0;
-    size_t length = strcspn(text, "/");
-    if (text[length] != '/' || length >= sizeof count_text) {
-        cli_message("--group-rate: invalid rate limit '%s'; expected N/DURATION, such as 100/1m",
-                    text);
-        return false;
-    }
-    (void)snprintf(count_text, sizeof count_text, "%.*s", (int)length, text);
-    if (!value_number("--group-rate", count_text, 1, KTH_GROUP_RATE_COUNT_MAX, &count) ||
-        !value_duration("--group-rate", text + length + 1, 1, KTH_GROUP_RATE_PERIOD_MS_MAX,
-                        &period_ms)) {
-        return false;
-    }
-    rules_given.group_rate_count = (uint32_t)count;
-    rules_given.group_rate_period_ms = (uint32_t)period_ms;
+    const struct cli_rate high = {KTH_GROUP_RATE_COUNT_MAX, KTH_GROUP_RATE_PERIOD_MS_MAX};
+    struct cli_rate rate;
+    if (!value_rate("--group-rate", text, high, &rate)) return false;
+    rules_given.group_rate_count = rate.count;
+    rules_given.group_rate_period_ms = (uint32_t)rate.period_ms;
     return true;
 }
 
@@ -60,11 +47,14 @@ const char *rules_text(const struct kth_job_rules *rules, char text[RULES_TEXT_S
     if (rules->group_limit != 0) {
         used = snprintf(text, RULES_TEXT_SIZE, "limit %" PRIu32, rules->group_limit);
     }
-    if (rules->group_rate_count != 0) {
-        (void)snprintf(text + used, RULES_TEXT_SIZE - (size_t)used,
-                       "%srate %" PRIu32 " in %" PRIu32 " ms", used > 0 ? ", " : "",
-                       rules->group_rate_count, rules->group_rate_period_ms);
-    }
+    if (rules->group_rate_count == 0) return text;
+    used += snprintf(text + used, RULES_TEXT_SIZE - (size_t)used, "%srate %" PRIu32,
+                     used > 0 ? ", " : "", rules->group_rate_count);
+    uint32_t ms = rules->group_rate_period_ms;
+    bool in_seconds = output_columns() != 0 && ms % 1000 == 0;
+    (void)snprintf(text + used, RULES_TEXT_SIZE - (size_t)used,
+                   in_seconds ? "/%" PRIu32 "s" : " in %" PRIu32 " ms",
+                   in_seconds ? ms / 1000 : ms);
     return text;
 }
 

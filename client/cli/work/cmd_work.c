@@ -397,7 +397,8 @@ static bool queues_parse(const char *text)
 static const struct cli_flag flags[] = {
     {"exec", "COMMAND", "command to run with /bin/sh for each job", .text = &given.command},
     {"queue", "NAME[=N][,...]",
-     "queues to take jobs from, in order or by weight (default: default)", .take = queues_parse},
+     "queues to take jobs from, in order or by weight (default: default)", .take = queues_parse,
+     .is_repeatable = true},
     {"concurrency", "N", "how many jobs this worker runs at once, 1 to 256 (default: 1)",
      .number = {INTO(given.slots_max), 1, SLOTS_MAX}},
     {"lease", "DURATION", "override each job's lease timeout",

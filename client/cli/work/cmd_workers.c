@@ -2,6 +2,7 @@
  * quiet and stop. */
 #include <errno.h>
 #include <inttypes.h>
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -9,6 +10,7 @@
 #include "client/cli/commands.h"
 #include "client/cli/output.h"
 #include "client/cli/shared_flags.h"
+#include "client/cli/work/served_queues.h"
 #include "raft_fsm/command/types/pooled_session.h"
 
 /* --- list --- */
@@ -17,6 +19,22 @@ static const char *wish_text(int wish)
 {
     if (wish == KTH_WISH_QUIET) return "quiet";
     return wish == KTH_WISH_STOP ? "stop" : NULL;
+}
+
+static struct served_queues served;
+
+static void queues_put(const struct kth_id *session)
+{
+    const char *name;
+    if (!served.is_known) {
+        output_text("queues", NULL);
+        return;
+    }
+    output_array("queues");
+    for (size_t at = 0; (name = served_queues_next(&served, session, &at)) != NULL;) {
+        output_text(NULL, name);
+    }
+    output_array_end();
 }
 
 static int print_json(const struct kth_session_list *list)
@@ -35,6 +53,7 @@ static int print_json(const struct kth_session_list *list)
         output_number("jobs", session->leases);
         output_number("opened_at_ms", session->opened_at_ms);
         output_text("wish", wish_text(kth_session_wish(list, i)));
+        queues_put(&session->id);
         output_object_end();
     }
     output_array_end();
@@ -48,6 +67,25 @@ static bool is_pooled(const struct kth_session *session)
            session->ttl_ms == SESSION_POOLED_TTL_MS;
 }
 
+/* Appends the queues of @session. A busy worker may not have claimed from this leader yet, so its
+ * queues can be unknown. */
+static void queues_cell(struct table *table, const struct kth_session *session)
+{
+    struct buffer names;
+    const char *name;
+    buffer_init(&names, INT_MAX);
+    for (size_t at = 0; (name = served_queues_next(&served, &session->id, &at)) != NULL;) {
+        if (names.size > 0) buffer_put_u8(&names, ',');
+        buffer_put(&names, name, strlen(name));
+    }
+    if (names.size > 0) {
+        table_cell(table, "%.*s", (int)names.size, (const char *)names.data);
+    } else {
+        table_cell(table, "%s", served.is_complete && session->leases == 0 ? "-" : "(unknown)");
+    }
+    buffer_release(&names);
+}
+
 static void add_row(struct table *table, const struct kth_session *session, const char *wish)
 {
     table_cell(table, "%" PRIu64, session->number);
@@ -57,7 +95,10 @@ static void add_row(struct table *table, const struct kth_session *session, cons
     table_cell(table, "%" PRIu32, session->leases);
     table_time(table, session->opened_at_ms);
     table_cell(table, "%s", wish == NULL ? "-" : wish);
+    queues_cell(table, session);
 }
+
+#define HEADINGS ">SESSION,NAME,HOST,?>PID,>JOBS|RUNNING,?!SINCE|STARTED,!WISH|REQUESTED,"
 
 /* Prints the page *@list. Pooled sessions share one row and do not count toward the page's limit,
  * so this function replaces *@list with further pages until the table is full. */
@@ -66,7 +107,7 @@ static int print_table(const struct cli *cli, struct kth_session_list **list)
     struct table table;
     struct kth_session pool = {.leases = 0};
     enum kth_status status = KTH_OK;
-    table_init(&table, ">SESSION,NAME,HOST,>PID,>JOBS,!SINCE,WISH");
+    table_init(&table, cli_given(cli, "queues") ? HEADINGS "!QUEUES" : HEADINGS "|QUEUES");
     while (status == KTH_OK) {
         struct kth_session_list *last = *list;
         uint32_t pooled_count = 0;
@@ -74,6 +115,7 @@ static int print_table(const struct cli *cli, struct kth_session_list **list)
             const struct kth_session *session = &last->sessions[i];
             if (is_pooled(session)) {
                 uint32_t leases = pool.leases + session->leases;
+                served_queues_merge(&served, &pool.id, &session->id);
                 pool = *session;
                 pool.leases = leases;
                 pooled_count++;
@@ -103,14 +145,24 @@ static int workers_run(struct cli *cli)
     struct kth_session_list *list = NULL;
     enum kth_status status = kth_sessions(cli->client, page.limit, page.cursor, &list);
     if (status != KTH_OK) return cli_failed(cli, "workers", status);
+    if (cli->json || output_columns() != 0 || cli_given(cli, "queues")) {
+        served_queues_fetch(cli->client, &served);
+    }
     int code = cli->json ? print_json(list) : print_table(cli, &list);
+    served_queues_release(&served);
     kth_session_list_free(list);
     return code;
 }
 
+static const struct cli_flag flags[] = {
+    {"queues", .help = "show all queues of each worker, even in a pipe or a narrow terminal",
+     .is_exact = true},
+    PAGE_LIMIT_FLAG,
+    PAGE_CURSOR_FLAG,
+    CLI_FLAGS_END};
+
 const struct cli_command command_workers = {
-    "workers", "", "list workers and the number of jobs that each is running", page_flags,
-    workers_run};
+    "workers", "", "list workers; --queues shows the queues that each serves", flags, workers_run};
 
 /* --- quiet, stop --- */
 

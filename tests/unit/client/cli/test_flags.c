@@ -1,4 +1,4 @@
-/* test_flags.c - Tests abbreviated, aliased and repeated flags. Runs in the root of the source
+/* test_flags.c - Tests abbreviated, aliased and repeated flags, and rates. Runs in the root of the source
  * tree. */
 #include <stdio.h>
 #include <string.h>
@@ -118,4 +118,37 @@ TEST(a_command_can_reject_a_repeated_flag)
     assert_true(parse(&sample, "--task mail --tag red --worker sms", &cli));
     assert_true(cli_once(&cli, "tag"));
     assert_false(cli_once(&cli, "worker"));
+}
+
+TEST(rates_are_accepted_as_people_write_them)
+{
+    static const struct {
+        const char *text;
+        uint64_t period_ms; /* 0 if the rate is invalid. */
+    } cases[] = {{"7/1m", 60000},
+                 {"7/s", 1000},
+                 {"7/min", 60000},
+                 {"7/250ms", 250},
+                 {"7/ms", 1},
+                 {"7/hour", 3600000},
+                 {"7 per day", 86400000},
+                 {"7 / 10 seconds", 10000},
+                 {"7", 0},
+                 {"7/", 0},
+                 {"/s", 0},
+                 {"7/60", 0},
+                 {"7/month", 0},
+                 {"7/2d", 0},
+                 {"7/0s", 0},
+                 {"0/s", 0},
+                 {"8/s", 0},
+                 {"0.5/s", 0},
+                 {"7/1.5s", 0},
+                 {"7/99999999999999999999s", 0}};
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        struct cli_rate rate = {0, 0};
+        bool is_valid = value_rate("--rate", cases[i].text, (struct cli_rate){7, 86400000}, &rate);
+        assert_int_equal(rate.period_ms, cases[i].period_ms);
+        assert_int_equal(rate.count, is_valid ? 7 : 0);
+    }
 }

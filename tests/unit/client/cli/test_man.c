@@ -62,6 +62,9 @@ static bool flag_exists(const struct cli_flag *flags, const char *name, size_t l
 {
     for (; flags != NULL && flags->name != NULL; flags++) {
         if (strlen(flags->name) == length && strncmp(flags->name, name, length) == 0) return true;
+        if (flags->alias != NULL && slice_equal(slice_text(flags->alias), slice_of(name, length))) {
+            return true;
+        }
     }
     return false;
 }
@@ -78,6 +81,9 @@ TEST(every_command_is_described_with_every_flag)
         for (const struct cli_flag *f = commands[i]->flags; f != NULL && f->name != NULL; f++) {
             if (!flag_is_named(text, f->name)) {
                 fail_msg("%s: 'Fl Fl %s' is missing", commands[i]->name, f->name);
+            }
+            if (f->alias != NULL && !flag_is_named(text, f->alias)) {
+                fail_msg("%s: 'Fl Fl %s' is missing", commands[i]->name, f->alias);
             }
         }
     }

@@ -62,6 +62,18 @@ TEST(a_narrow_terminal_omits_optional_columns_from_the_right)
                                        "mail  {\"to\":\"…\n");
 }
 
+TEST(a_narrow_terminal_first_omits_columns_without_information)
+{
+    struct table table;
+    output_set(false, 14);
+    table_init(&table, "PAUSED,?>CANCELLED,>WAITING,?>DONE");
+    table_cell(&table, "-");
+    table_cell(&table, "0");
+    table_cell(&table, "0");
+    table_cell(&table, "3");
+    assert_string_equal(printed(&table), "WAITING  DONE\n      0     3\n");
+}
+
 TEST(relative_times_are_rounded_to_one_unit)
 {
     char text[RELATIVE_TEXT_SIZE];

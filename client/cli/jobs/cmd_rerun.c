@@ -1,0 +1,176 @@
+/* cmd_rerun.c - `kathikon rerun`: enqueues a copy of a finished job.
+ *
+ * The cluster creates an exact copy itself. A copy with corrected arguments is an ordinary enqueue. */
+#include <kathikon/checkpoint.h>
+#include <kathikon/groups.h>
+#include <stdio.h>
+
+#include "client/cli/commands.h"
+#include "client/cli/jobs/args_file.h"
+#include "client/cli/output.h"
+#include "raft_fsm/base/limits.h"
+
+static struct {
+    const char *args;
+    const char *args_file;
+    struct kth_id id;
+} given;
+
+static const struct cli_flag flags[] = {
+    {"args", "TEXT", "corrected arguments, which replace all of the job's arguments",
+     .text = &given.args, .is_exact = true},
+    {"args-file", "FILE", "read the corrected arguments from a file (- for stdin)",
+     .text = &given.args_file, .is_exact = true},
+    {"id", "ID", "id of the copy, used as an idempotency key", .id = &given.id, .is_exact = true},
+    CLI_FLAGS_END};
+
+/* A new job, with the memory for its strings. */
+struct job_copy {
+    struct kth_new_job job;
+    struct kth_job_rules rules;
+    char queue[KTH_QUEUE_NAME_MAX + 1];
+    char task[KTH_WORKER_NAME_MAX + 1];
+    char group[KTH_GROUP_SIZE];
+    char tag_texts[KTH_JOB_TAGS_MAX][KTH_TAG_MAX + 1];
+    const char *tags[KTH_JOB_TAGS_MAX];
+};
+
+static const char *string_of(struct kth_bytes bytes, char *text, size_t size)
+{
+    (void)snprintf(text, size, "%.*s", (int)bytes.size, (const char *)bytes.data);
+    return text;
+}
+
+/* Describes a copy of @original that has @args. The copy borrows both. */
+static void copy_init(struct job_copy *copy, const struct kth_job *original, struct slice args)
+{
+    struct kth_new_job *job = &copy->job;
+    struct kth_bytes tags[KTH_JOB_TAGS_MAX];
+    const struct kth_bytes meta = kth_job_meta(original);
+    kth_new_job_init(job);
+    job->id = given.id;
+    job->queue = string_of(original->queue, copy->queue, sizeof(copy->queue));
+    job->worker = string_of(original->worker, copy->task, sizeof(copy->task));
+    job->args = args.data;
+    job->args_size = args.size;
+    job->priority = original->priority;
+    job->max_attempts = original->max_attempts;
+    job->lease_ms = original->lease_ms;
+    job->meta = meta.data;
+    job->meta_size = meta.size;
+    job->tags = copy->tags;
+    job->tag_count = kth_job_tags(original, tags);
+    for (size_t i = 0; i < job->tag_count; i++) {
+        copy->tags[i] = string_of(tags[i], copy->tag_texts[i], sizeof(copy->tag_texts[i]));
+    }
+    kth_job_rules(original, &copy->rules, copy->group);
+    copy->rules.expires_at_ms = 0;
+    copy->rules.expires_in_ms = 0;
+}
+
+static void report_omission(bool is_omitted, const char *what)
+{
+    if (is_omitted) cli_message("the copy leaves out the original job's %s", what);
+}
+
+static void report_omissions(struct kth_client *client, const struct kth_job *original)
+{
+    struct kth_unique unique;
+    struct kth_id ids[KTH_AFTER];
+    struct kth_job_rules rules;
+    struct kth_bytes *checkpoint = NULL;
+    char group[KTH_GROUP_SIZE];
+    kth_job_rules(original, &rules, group);
+    bool is_loaded = kth_checkpoint_load(client, &original->id, &checkpoint) == KTH_OK;
+    report_omission(kth_job_unique(original, &unique), "unique key");
+    report_omission(kth_job_batch(original, ids), "batch");
+    report_omission(kth_job_after(original, ids, NULL) > 0, "dependencies");
+    report_omission(rules.expires_at_ms != 0 || rules.expires_in_ms != 0, "expiry");
+    report_omission(is_loaded && checkpoint->size > 0, "checkpoint");
+    kth_checkpoint_free(checkpoint);
+}
+
+/* Prints the id of the copy and returns the exit code. */
+static int copy_print(const struct cli *cli, const struct kth_id *id, const struct kth_id *of)
+{
+    if (cli->json) {
+        output_open();
+        output_id("id", id);
+        output_id("rerun_of", of);
+        return output_close() ? CLI_OK : CLI_REFUSED;
+    }
+    char text[KTH_ID_TEXT_SIZE];
+    kth_id_format(id, text);
+    (void)puts(text);
+    return CLI_OK;
+}
+
+static int copy_enqueue(const struct cli *cli, const struct kth_job *original, struct slice args)
+{
+    struct job_copy copy;
+    uint8_t state = original->state;
+    if (state != KTH_JOB_COMPLETED && state != KTH_JOB_CANCELLED && state != KTH_JOB_DISCARDED) {
+        cli_message(
+            "the job is still %s, so both it and the copy could run; first run kathikon cancel %s",
+            kth_job_state_text(state), cli->argv[0]);
+        return CLI_REFUSED;
+    }
+    copy_init(&copy, original, args);
+    enum kth_status status = kth_enqueue_with(cli->client, &copy.job, &copy.rules);
+    if (status != KTH_OK) return enqueue_failed(cli, &copy.job, status);
+    int code = copy_print(cli, &copy.job.id, &original->id);
+    report_omissions(cli->client, original);
+    return code;
+}
+
+static int rerun_corrected(struct cli *cli, struct slice args)
+{
+    struct kth_id of;
+    struct kth_job *original = NULL;
+    if (!value_id("ID", cli->argv[0], &of) || !cli_connect(cli)) return CLI_USAGE;
+    enum kth_status status = kth_get(cli->client, &of, &original);
+    if (status != KTH_OK) return cli_failed(cli, cli->argv[0], status);
+    int code = copy_enqueue(cli, original, args);
+    kth_job_free(original);
+    return code;
+}
+
+static int rerun_unchanged(struct cli *cli)
+{
+    int code = cli_connect(cli) ? CLI_OK : CLI_USAGE;
+    for (int i = 0; i < cli->argc && code == CLI_OK; i++) {
+        struct kth_id of;
+        struct kth_id id = given.id;
+        if (!value_id("ID", cli->argv[i], &of)) return CLI_USAGE;
+        enum kth_status status = kth_rerun(cli->client, &of, &id, NULL);
+        code = status == KTH_OK ? copy_print(cli, &id, &of) : cli_failed(cli, cli->argv[i], status);
+    }
+    return code;
+}
+
+static int rerun_run(struct cli *cli)
+{
+    struct buffer args;
+    if (!cli_read(cli) || !cli_excludes(cli, "args", "args-file")) return CLI_USAGE;
+    if (cli->given != 0 && cli->argc > 1) {
+        return cli_usage(cli, "--args, --args-file and --id apply to one job, but %d were given",
+                         cli->argc);
+    }
+    if (given.args != NULL) {
+        args_warn_if_mistyped("--args", slice_text(given.args));
+        return rerun_corrected(cli, slice_text(given.args));
+    }
+    if (given.args_file == NULL) return rerun_unchanged(cli);
+    if (!args_file_read(given.args_file, &args)) return CLI_USAGE;
+    int code = rerun_corrected(cli, buffer_slice(&args));
+    buffer_release(&args);
+    return code;
+}
+
+const struct cli_command command_rerun = {
+    "rerun", "ID...",
+    "run a finished job again; --args corrects its arguments\n"
+    "The command enqueues a copy of each job and prints its id. The original is not changed.\n\n"
+    "A copy with corrected arguments keeps the task, queue, group, priority, tags, metadata,\n"
+    "attempt limit and lease. It has no unique key, batch, dependencies, expiry or checkpoint.\n",
+    flags, rerun_run};

@@ -1,0 +1,156 @@
+#!/usr/bin/env bash
+# Tests everyday use of the CLI: repeated flags, first guesses, corrected jobs, the queues of workers, and output on a terminal.
+# shellcheck source=tests/integration/shell/common.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
+start_node node
+cd "$scratch" || exit 1
+
+# run CODE ARGUMENT...: checks the CLI's exit code, and keeps its output in the files `out` and `err`.
+run() {
+  unless_hung "$kathikon" "${@:2}" >out 2>err </dev/null
+  [ $? -eq "$1" ] || fail "${*:2}: the exit code is not $1: $(cat err)"
+}
+expect_messages() { [ "$(wc -l <err)" -eq "$1" ] || fail "expected $1 message(s): $(cat err)"; }
+# has_json FILTER ARGUMENT...: succeeds if the jq filter is true for the command's output.
+has_json() { run 0 --json "${@:2}" && jq -e "$1" out >/dev/null; }
+expect_json() { has_json "$@" || fail "${*:2}: expected $1: $(cat out)"; }
+# on_terminal ARGUMENTS: runs the CLI on a terminal of 80 columns, and keeps all output in the file `screen`.
+on_terminal() { unless_hung script -qec "stty cols 80; NO_COLOR=1 '$kathikon' $1" /dev/null </dev/null | tr -d '\r' >screen; }
+
+first=$("$kathikon" enqueue step --queue steps --args one)
+second=$("$kathikon" enqueue step --queue steps --args two)
+run 0 enqueue last --after "$first" --after "$second" --after "$second" --tag a --tag b --queue last --queue last
+expect_messages 0
+expect_json ".after == [\"$first\", \"$second\"]" show "$(cat out)"
+run 2 enqueue last --after "$first" --after "$(seq -s , -f %032g 64)"
+expect_text err 'at most 64 dependencies'
+run 0 --timeout 1h enqueue task --queue a --que b --queue=c --timeout 9m
+expect_messages 2
+expect_text err '--queue was given more than once'
+expect_text err '--timeout was given more than once'
+expect_json '.queue == "c"' show "$(cat out)"
+passed 'a repeated flag accumulates, or warns and keeps its last value'
+
+echo '{"to":"ada",}' >mistyped
+for command in 'enqueue task --args {to:ada}' "enqueue task --args '{}'" 'enqueue task --args-file mistyped' \
+  'batch open --then task --args {' 'cron set yearly @yearly --task report --args {'; do
+  read -ra words <<<"$command"
+  run 0 "${words[@]}"
+  expect_text err 'invalid JSON'
+done
+for args in hello '' '[1,' ' {"order":123456789012345678901234567890}'; do
+  run 0 enqueue task --args "$args"
+  expect_messages 0
+done
+passed 'only arguments that start like a JSON object but are invalid get a warning'
+
+on_terminal 'queues set typo --rate 10/s'
+expect_text screen 'typo: the queue did not exist and was created'
+on_terminal 'queues set typo --waiting-max 5'
+contains screen created && fail 'an existing queue is reported as new'
+expect_json '.rate_count == 100 and .rate_period_ms == 60000' queues set scripted --rate '100 per minute'
+expect_messages 0
+# The missing certificate stops the CLI before it can contact the default node.
+KATHIKON_TLS_CA=missing KATHIKON_URL=http://${node_http[node]} KATHIKON_NODES='' on_terminal whoami
+expect_text screen 'using the default node'
+KATHIKON_TLS_CA=missing KATHIKON_URL=http://${node_http[node]} KATHIKON_NODES='' run 2 whoami
+contains err KATHIKON_URL && fail 'a script gets the warning about KATHIKON_URL'
+KATHIKON_URL=http://${node_http[node]} on_terminal whoami
+contains screen KATHIKON_URL && fail 'the CLI warns although KATHIKON_NODES is set'
+passed 'a terminal gets notices about a new queue and about the default node'
+
+for pair in {job,jobs,dead}:jobs {queue,queues}:queues {cron,schedules}:schedules {batch,batches}:batches workers:workers user:users \
+  tasks:tasks cluster:members; do
+  expect_json ".${pair#*:}" "${pair%:*}"
+  expect_json ".${pair#*:}" "${pair%:*}" list
+done
+run 3 groups list
+expect_text err 'kathikon groups QUEUE'
+run 0 enqueue --task later --delay 1h --queue list --group tenant --group-rate 5/min
+later=$(cat out)
+expect_json '.worker == "later" and .state == "scheduled" and .group_rate_period_ms == 60000' show "$later"
+expect_json .groups groups list
+expect_json .groups groups list steps
+run 2 enqueue one --task other
+run 0 version
+expect_text out "$("$kathikon" --version)"
+run 2 job show "$first"
+expect_text err "did you mean 'show'"
+run 2 retry "$first" --args '{}'
+expect_text err 'kathikon rerun ID --args'
+run 0 queues --help
+expect_text out 'queues pause'
+# shellcheck disable=SC1090 # The CLI generates the script.
+. <("$kathikon" completion bash)
+COMP_WORDS=(kathikon enqueue --del) COMP_CWORD=2
+_kathikon
+[ "${COMPREPLY[*]}" = --delay ] || fail "--del is completed to: ${COMPREPLY[*]}"
+passed 'first guesses work or get a hint'
+
+run 2 change "$first" mistyped --priority 9
+expect_json '.priority == 0' show "$first"
+run 3 change "$first" "$(printf %032d 1)" "$second" --priority 9
+expect_json '[., input] | map(.priority) == [9, 9]' show "$first" "$second"
+run 0 work --queue steps --max-jobs 2 --exec cat
+run 0 wait "$first" "$second"
+[ "$(cat out)" = $'one\ntwo' ] || fail "wrong results: $(cat out)"
+batches=("$("$kathikon" batch open)" "$("$kathikon" batch open)")
+for action in show close wait delete; do
+  expect_json "input.id == \"${batches[1]}\"" batch "$action" "${batches[@]}"
+done
+passed 'commands take several ids'
+
+failed=$("$kathikon" enqueue charge --queue payments --args '{"order":"7"}' --priority 3 --max-attempts 1 --lease 1h --tag a --tag b \
+  --meta note --group tenant --group-ordered --unique order-7 --after "$first" --batch "$("$kathikon" batch open)" --expires-in 1d)
+run 1 rerun "$failed" --args '{"order":7}'
+expect_text err "kathikon cancel $failed"
+run 0 work --queue payments --max-jobs 1 --exec "'$kathikon' checkpoint \$KATHIKON_JOB_ID --save - && exit 1"
+expect_json '.jobs | length == 1' dead --task charge
+expect_json '.jobs == []' dead --task other
+expect_json '.tasks | length == 1' tasks --task charge
+run 2 rerun "$failed" "$first" --args '{}'
+run 0 rerun "$failed" --args '{"order":7}'
+copy=$(cat out)
+for omitted in 'unique key' batch dependencies expiry checkpoint; do
+  expect_text err "leaves out the original job's $omitted"
+done
+kept='[.worker, .queue, .priority, .max_attempts, .lease_ms, .tags, .meta, .group, .group_ordered]'
+expect_json "$kept == (input | $kept)" show "$failed" "$copy"
+expect_json '.args == "{\"order\":7}" and ([.unique_key, .batch, .after, .expires_at_ms, .checkpoint] | any | not)' show "$copy"
+printf '{"order":7}' >corrected
+expect_json ".id == \"$copy\" and .rerun_of == \"$failed\"" rerun "$failed" --args-file corrected --id "$copy"
+expect_json '.counts | .available == 1 and .discarded == 1' queues show payments
+run 0 rerun "$first" --args ''
+expect_messages 0
+expect_json '.args == ""' show "$(cat out)"
+passed 'a job runs again with corrected arguments'
+
+env "$mark=1" "$kathikon" work --queue video --queue audio --exec true 2>worker.log &
+within 20 has_json 'any(.workers[]; .queues == ["audio", "video"])' workers || fail "wrong queues: $(cat out)"
+contains worker.log 'more than once' && fail 'work warns about its repeatable --queue'
+run 0 enqueue task --queue pooled
+quietly curl -sSf --json '{"queues":["pooled"]}' "http://${node_http[node]}/v1/jobs/claim"
+run 0 workers --queues
+expect_text out ' audio,video'
+matches ' http .* pooled$' <out || fail "the HTTP workers have no queue: $(cat out)"
+run 0 workers
+matches -E '^SESSION +NAME +HOST +PID +JOBS +SINCE +WISH$' <out || fail "the piped table has changed: $(cat out)"
+passed 'workers are listed with their queues'
+
+while IFS='|' read -r command pattern; do
+  on_terminal "$command"
+  matches -E "$pattern" <screen || fail "$command does not show $pattern: $(cat screen)"
+  [ "$(LC_ALL=C.UTF-8 wc -L <screen)" -le 80 ] || fail "$command is too wide: $(cat screen)"
+done <<'END'
+jobs --queue payments|charge .*(now|ago) +\{"order":7\}
+dead|TASK
+workers|audio,video
+queues|^payments
+batch|JOBS
+cron|NEXT RUN
+cluster|LOG INDEX
+stats|^memory +[0-9]+\.[0-9] [KM]iB
+--help|^everyday commands:
+work --help|^  --exec
+END
+passed 'tables and the help fit a terminal'
