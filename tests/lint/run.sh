@@ -13,7 +13,9 @@ export LC_ALL=C.UTF-8
 
 build=${BUILD:-build}
 programs=$build/release
-cache=$build/lint
+# All clones share the cache. If it is not writable, the build directory takes its place.
+cache=${XDG_CACHE_HOME:-$HOME/.cache}/kathikon/lint
+{ mkdir -p "$cache" && [ -w "$cache" ]; } 2>/dev/null || cache=$build/lint
 cc=${CC:-gcc}
 cores=$(nproc)
 include_flags="-I. -Iclient/include -I$build/include"
@@ -53,10 +55,27 @@ each() {
 
 # Calls a function on each file listed on stdin, using all cores.
 one_by_one() {
-  export cc include_flags analyzer_setup header_filter
+  export cc include_flags
   export -f "${1?}"
   # shellcheck disable=SC2016 # The inner shell expands these.
   each -n 1 -P "$cores" bash -c 'set -o pipefail; "$0" "$1"' "$1"
+}
+
+# unless_passed FUNCTION SETUP: calls the function on each C file listed on stdin, except for the files that have passed before. A stamp
+# records each pass, under a hash of the file, all its headers, the function and the text SETUP.
+unless_passed() {
+  local -x checker=$1 stamps=$cache/passed setup
+  setup="$2 $(declare -f "$1")"
+  export -f "${1?}"
+  mkdir -p "$stamps" && find "$stamps" -type f -mtime +90 -delete 2>/dev/null
+  one_by_one unless_passed_one
+}
+unless_passed_one() {
+  local hash
+  # shellcheck disable=SC2086
+  hash=$({ echo "$setup" && $cc -std=c11 -D_GNU_SOURCE $include_flags -M "$1" | sed 's/^[^ ]*://; s/\\$//' |
+    xargs tail -v -c +1; } | sha256sum) || return 1
+  [ -e "$stamps/${hash%% *}" ] || { "$checker" "$1" && : >"$stamps/${hash%% *}"; }
 }
 
 # Formatting and clang-tidy's checks differ between versions, and two versions can demand conflicting changes. So these checks run
@@ -233,7 +252,7 @@ python() {
   local bad=0
   { files -name '*.py' && files -name run | each awk 'FNR == 1 && /^#!.*python/ { print FILENAME }'; } | each pyflakes3 || bad=1
   files -name '*.py' ! -path './tests/*' ! -path '*/kathikon_tests/*' | sed -E 's|^(client/python/kathikon)/.*|\1|' | uniq |
-    MYPYPATH=client/python each -n 1 mypy --strict --no-error-summary --cache-dir="$cache/mypy" || bad=1
+    MYPYPATH=client/python each -n 1 mypy --strict --no-error-summary --cache-dir="$build/lint/mypy" || bad=1
   return "$bad"
 }
 
@@ -293,7 +312,7 @@ ruby() {
 # minutes.
 elixir() {
   local bad=0 made beams
-  made=$(realpath -m "$cache/elixir")
+  made=$(realpath -m "$build/lint/elixir")
   export MIX_HOME=$made MIX_BUILD_PATH=$made/build
   files -name '*.ex' -o -name '*.exs' | each mix format --check-formatted --dot-formatter client/elixir/.formatter.exs || bad=1
   [ -e client/elixir/mix.exs ] && [ -n "$(files -path './client/elixir/*')" ] || return "$bad"
@@ -426,44 +445,40 @@ asserts_one() {
   return 1
 }
 asserts() {
-  { product c | each grep -l KTH_ASSERT || true; } | one_by_one asserts_one
+  { product c | each grep -l KTH_ASSERT || true; } | unless_passed asserts_one "$($cc --version)"
 }
 
 # Both checks for uninitialized variables are disabled, because they are wrong about variables that another file's function fills
 # in. The compilers, valgrind and the asan variant cover those bugs. The check for unused members is disabled because it is wrong
 # about headers.
 cppcheck() {
-  mkdir -p "$cache/cppcheck"
+  # cppcheck reuses the results of unchanged files. A run for a few files must not wait for another clone's lock.
+  local results=$cache/cppcheck
+  [ -z "$only" ] || results=$build/lint/cppcheck
+  mkdir -p "$results"
   # shellcheck disable=SC2086
-  product c | each env cppcheck --quiet --std=c11 -j "$cores" --enable=warning,style,performance,portability \
+  product c | each flock "$results" cppcheck --quiet --std=c11 -j "$cores" --enable=warning,style,performance,portability \
     --inline-suppr --suppress=missingIncludeSystem --suppress=uninitvar --suppress=ctuuninitvar \
-    --suppress=unusedStructMember --error-exitcode=1 --cppcheck-build-dir="$cache/cppcheck" \
+    --suppress=unusedStructMember --error-exitcode=1 --cppcheck-build-dir="$results" \
     -D_GNU_SOURCE $include_flags
 }
 
 # Runs clang-tidy, including the path-sensitive analyzer. The analyzer spends most of its time on the few functions whose paths it
-# cannot exhaust with any budget. ANALYZER_NODES is that budget for each function; a slow check raises it to clang's default. A stamp
-# outside the clone records each file that passed, under a hash of the file, all its headers and the analyzer's setup.
+# cannot exhaust with any budget. ANALYZER_NODES is that budget for each function; a slow check raises it to clang's default.
 analyzer_one() {
-  local passed=${XDG_CACHE_HOME:-$HOME/.cache}/kathikon/analyzer budget=max-nodes=${ANALYZER_NODES:-30000} hash
-  # shellcheck disable=SC2086
-  hash=$({ echo "$analyzer_setup $budget" && $cc -std=c11 -D_GNU_SOURCE $include_flags -M "$1" | sed 's/^[^ ]*://; s/\\$//' |
-    xargs tail -v -c +1; } | sha256sum) || return 1
-  [ ! -e "$passed/${hash%% *}" ] || return 0
   # shellcheck disable=SC2086
   clang-tidy --quiet ${header_filter:+"--header-filter=$header_filter"} "$1" -- -std=c11 -D_GNU_SOURCE $include_flags \
-    -Xclang -analyzer-config -Xclang "$budget" 2>/dev/null || return 1
-  { mkdir -p "$passed" && : >"$passed/${hash%% *}"; } 2>/dev/null || true # Without a cache, the file is analyzed every time.
+    -Xclang -analyzer-config -Xclang "$budget" 2>/dev/null
 }
 analyzer() {
-  local bad=0 header_filter=
+  local bad=0 settings
+  local -x budget=max-nodes=${ANALYZER_NODES:-30000} header_filter=
   is_tested_version clang-tidy || return $((${ANALYZER_NODES:-0} > 0)) # A skipped slow check must not be recorded as a pass.
-  analyzer_setup=$(clang-tidy --version && only='' files -name .clang-tidy | each tail -v -c +1 && declare -f analyzer_one)
-  find "${XDG_CACHE_HOME:-$HOME/.cache}/kathikon/analyzer" -type f -mtime +90 -delete 2>/dev/null
-  product c | one_by_one analyzer_one || bad=1
+  settings=$(echo "$budget" && clang-tidy --version && only='' files -name .clang-tidy | each tail -v -c +1)
+  product c | unless_passed analyzer_one "$settings" || bad=1
   # Findings in the older headers that a new test includes do not count.
   header_filter="(^|/)($({ echo none && only='' files -path './tests/*.h' | new_only; } | paste -sd '|'))\$"
-  files -path './tests/*.c' | new_only | one_by_one analyzer_one || bad=1
+  files -path './tests/*.c' | new_only | unless_passed analyzer_one "$settings" || bad=1
   return "$bad"
 }
 

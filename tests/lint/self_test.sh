@@ -235,6 +235,7 @@ fault asserts 'an assertion with a side effect' \
   "cp '$PWD/raft_fsm/base/assert.h' raft_fsm/base; add node/main.c '#include \"raft_fsm/base/assert.h\"\nvoid g(int *n);\nvoid g(int *n) { KTH_ASSERT(++*n > 0); }'" \
   'node/main.c: an assertion has a side effect'
 fault cppcheck 'a read past the end' "add node/main.c 'int f(void) { int a[2] = {0}; return a[2]; }'" 'arrayIndexOutOfBounds'
+fault cppcheck 'the same read again, from the cache' "add node/main.c 'int f(void) { int a[2] = {0}; return a[2]; }'" 'arrayIndexOutOfBounds'
 fault analyzer 'an assertion with a side effect' \
   "add node/main.c '#define KTH_ASSERT(c) ((c) ? (void)0 : f(0))\nvoid f(int n);\nvoid f(int n) { KTH_ASSERT(n++ > 0); }'" \
   'bugprone-assert-side-effect'
