@@ -329,8 +329,9 @@ int cli_for_each_id(struct cli *cli, int (*run)(struct cli *cli, const struct kt
         int code = run(cli, &id);
         if (first_failure == CLI_OK) first_failure = code;
         if (code != CLI_UNREACHABLE && code != CLI_UNKNOWN) continue;
-        if (cli->argc > 1)
+        if (cli->argc > 1) {
             cli_message("skipped the %d id(s) after %s", cli->argc - 1, cli->argv[0]);
+        }
         break;
     }
     return first_failure;

@@ -117,11 +117,11 @@ static int list_print(const struct cli *cli, const struct kth_schedule_list *lis
     table_init(&table, "NAME,CRON,ZONE,!NEXT|NEXT RUN,?QUEUE,WORKER|TASK,?>JOBS|RUNS");
     for (size_t i = 0; i < list->count; i++) {
         const struct kth_schedule *schedule = &list->schedules[i];
-        char due[TIME_TEXT_SIZE];
         table_cell(&table, "%s", schedule->name);
         table_cell(&table, "%s", schedule->cron);
         table_cell(&table, "%s", schedule->zone);
         if (schedule->paused || schedule->due_at_ms == KTH_NEVER) {
+            char due[TIME_TEXT_SIZE];
             table_cell(&table, "%s", due_text(schedule, due));
         } else {
             table_time(&table, schedule->due_at_ms);

@@ -100,25 +100,25 @@ for action in show close wait delete; do
 done
 passed 'commands take several ids'
 
-failed=$("$kathikon" enqueue charge --queue payments --args '{"order":"7"}' --priority 3 --max-attempts 1 --lease 1h --tag a --tag b \
+original=$("$kathikon" enqueue charge --queue payments --args '{"order":"7"}' --priority 3 --max-attempts 1 --lease 1h --tag a --tag b \
   --meta note --group tenant --group-ordered --unique order-7 --after "$first" --batch "$("$kathikon" batch open)" --expires-in 1d)
-run 1 rerun "$failed" --args '{"order":7}'
-expect_text err "kathikon cancel $failed"
+run 1 rerun "$original" --args '{"order":7}'
+expect_text err "kathikon cancel $original"
 run 0 work --queue payments --max-jobs 1 --exec "'$kathikon' checkpoint \$KATHIKON_JOB_ID --save - && exit 1"
 expect_json '.jobs | length == 1' dead --task charge
 expect_json '.jobs == []' dead --task other
 expect_json '.tasks | length == 1' tasks --task charge
-run 2 rerun "$failed" "$first" --args '{}'
-run 0 rerun "$failed" --args '{"order":7}'
+run 2 rerun "$original" "$first" --args '{}'
+run 0 rerun "$original" --args '{"order":7}'
 copy=$(cat out)
 for omitted in 'unique key' batch dependencies expiry checkpoint; do
   expect_text err "leaves out the original job's $omitted"
 done
 kept='[.worker, .queue, .priority, .max_attempts, .lease_ms, .tags, .meta, .group, .group_ordered]'
-expect_json "$kept == (input | $kept)" show "$failed" "$copy"
+expect_json "$kept == (input | $kept)" show "$original" "$copy"
 expect_json '.args == "{\"order\":7}" and ([.unique_key, .batch, .after, .expires_at_ms, .checkpoint] | any | not)' show "$copy"
 printf '{"order":7}' >corrected
-expect_json ".id == \"$copy\" and .rerun_of == \"$failed\"" rerun "$failed" --args-file corrected --id "$copy"
+expect_json ".id == \"$copy\" and .rerun_of == \"$original\"" rerun "$original" --args-file corrected --id "$copy"
 expect_json '.counts | .available == 1 and .discarded == 1' queues show payments
 run 0 rerun "$first" --args ''
 expect_messages 0
