@@ -8,7 +8,7 @@
 [ $# -gt 0 ] || set -- 200000 2000000
 
 cpu_ms() {
-  awk '{ printf "%d", $1 / 1e6 }' "/proc/$node/schedstat"
+  awk '{ printf "%d", $1 / 1e6 }' "/proc/${node_pid[node]}/schedstat"
 }
 
 # Runs the action $1 on all available jobs of the group $2, and prints a table cell. $3 has further keys of the request.
@@ -26,11 +26,8 @@ measure() {
 
 printf '| Jobs | Cancel | Move | Delete |\n|---|---|---|---|\n'
 for jobs; do
-  pick_port
-  url=http://127.0.0.1:$((port + 80))/v1/jobs
-  env "$mark=1" "$kathikond" --data "$scratch/node" --listen_client "127.0.0.1:$port" 2>>"$scratch/log" &
-  node=$!
-  within 30 "$kathikon" --nodes "127.0.0.1:$port" stats >/dev/null || fail 'the node does not respond'
+  start_node node
+  url=http://${node_http[node]}/v1/jobs
   seq "$jobs" | awk '{ printf "{\"worker\":\"w\",\"group\":\"%d\"}\n", $1 % 10 }' |
     curl -sSf -H 'Content-Type: application/x-ndjson' --data-binary @- "$url" >/dev/null || fail 'enqueue'
   printf '| %d |' "$jobs"
@@ -38,6 +35,6 @@ for jobs; do
   measure change 2 ', "queue": "other"'
   measure delete 3
   echo
-  kill "$node" && wait "$node"
+  stop_node node
   rm -r "$scratch/node"
 done

@@ -12,10 +12,7 @@ cd "$scratch" || exit 1
 rows=${1:-100000}
 orders=${2:-500}
 
-pick_port
-export KATHIKON_NODES=127.0.0.1:$port
-"$kathikond" --data "$scratch/node" --listen_client "$KATHIKON_NODES" 2>>"$scratch/log" &
-node=$!
+start_node node
 postgres_make 'fsync = on'
 postgres_start
 postgres_database
@@ -30,10 +27,10 @@ cpu_us() {
 # measure COMMAND...: sets database_us, node_us (processor) and wall_us, each for a row.
 measure() {
   local database node_before begin
-  database=$(cpu_us "$postgres_pid") node_before=$(cpu_us "$node") begin=${EPOCHREALTIME/./}
+  database=$(cpu_us "$postgres_pid") node_before=$(cpu_us "${node_pid[node]}") begin=${EPOCHREALTIME/./}
   "$@" || fail "$*"
   wall_us=$(((${EPOCHREALTIME/./} - begin) / rows))
-  database_us=$((($(cpu_us "$postgres_pid") - database) / rows)) node_us=$((($(cpu_us "$node") - node_before) / rows))
+  database_us=$((($(cpu_us "$postgres_pid") - database) / rows)) node_us=$((($(cpu_us "${node_pid[node]}") - node_before) / rows))
 }
 line() { # NAME DATABASE RELAY NODE WALL
   printf '| %-44s | %8s | %5s | %4s | %9s |\n' "$@"

@@ -7,7 +7,7 @@
 
 quietly "$native/bin/kathikon-make-certs" certs ca
 quietly "$native/bin/kathikon-make-certs" certs node 1 localhost 127.0.0.1
-"$kathikond" --data node --tls_ca certs/ca.crt --tls_cert certs/node-1.crt --tls_key certs/node-1.key 2>log &
+start_node node --tls_ca certs/ca.crt --tls_cert certs/node-1.crt --tls_key certs/node-1.key
 export KATHIKON_TLS_CA=certs/ca.crt KATHIKON_TIMEOUT=$((30 * factor))s
 
 postgres_make "listen_addresses = '127.0.0.1'" 'ssl = on'

@@ -6,11 +6,8 @@ needs nginx oauth2-proxy
 site=https://jobs.example.org
 
 (umask 077 && kathikon token >admin.token)
-start_node() { # OPTION...
-  background node.log "$kathikond" --data node --first_admin admin.token --http_hosts jobs.example.org --audit_log "$scratch/audit.json" "$@"
-  node=$!
-}
-start_node
+flags=(--listen_client 127.0.0.1:7600 --first_admin admin.token --http_hosts jobs.example.org --audit_log "$scratch/audit.json")
+start_node node "${flags[@]}"
 admin() { kathikon --token-file admin.token --timeout $((30 * factor))s "$@"; }
 admin cluster wait >out 2>&1 || fail "the node does not serve: $(cat out node.log)"
 token=$(admin user set ada 'manage:*' 2>out) || fail "cannot create a user: $(cat out)"
@@ -69,13 +66,13 @@ admin --yes user delete ada >out 2>&1 || fail "$(cat out)"
 expect 401 /v1/queues
 passed 'signing out, or deleting the user, ends the access'
 
-kill "$node" "$nginx"
-wait "$node" "$nginx"
+kill "$nginx" && wait "$nginx"
+stop_node node
 for arguments in ca 'node 1'; do
   # shellcheck disable=SC2086 # The words are separate arguments.
   "$root/deploy/tls/make-certs" certs $arguments >out 2>&1 || fail "$(cat out)"
 done
-start_node --http_tls yes --tls_ca certs/ca.crt --tls_cert certs/node-1.crt --tls_key certs/node-1.key
+start_node node "${flags[@]}" --http_tls yes --tls_ca certs/ca.crt --tls_cert certs/node-1.crt --tls_key certs/node-1.key
 KATHIKON_TLS_CA=certs/ca.crt admin cluster wait >out 2>&1 || fail "the node does not serve with TLS: $(cat out node.log)"
 sed -i "s|/etc/kathikon/|$scratch/certs/|" node_tls.conf
 sed -i -e 's|http://127.0.0.1:7680|https://127.0.0.1:7680|' -e '/^server {/r node_tls.conf' sso.conf

@@ -41,7 +41,8 @@ returns() {
 
 start_main
 kathikon user set prometheus 'monitor:*' >prometheus.token 2>out || fail "$(cat out)"
-background other.log "$kathikond" --data other --listen_client 127.0.0.1:7500
+start_node other --listen_client 127.0.0.1:7500
+unset KATHIKON_NODES
 cat >prometheus.yml <<YAML
 global: {scrape_interval: 1s, evaluation_interval: 2s}
 rule_files: [$root/deploy/monitoring/alerts.yaml]

@@ -15,24 +15,22 @@ old_jobs() {
 # fails_over PREFIX OLD_NODE_ID: stores a split and imported jobs. A second node becomes the only voter, and accepts jobs after node 1
 # has stopped. Node 1 is then recovered by force, and merges those jobs. One finished job is left in PREFIX-region.jsonl, unmerged.
 fails_over() {
-  local recovered=$node old old_client old_peer id
-  pick_port
-  old_client=127.0.0.1:$port
+  local old=node$2 old_peer id
   pick_port
   old_peer=127.0.0.1:$port
-  node_run "$2" --join yes --listen_peer "$old_peer" --listen_client "$old_client" --listen_http '' --payload_max 1G
-  old=$node
+  start_node "$old" "${node_flags[@]}" --node_id "$2" --join yes --listen_peer "$old_peer" --listen_http '' --payload_max 1G
+  KATHIKON_NODES=${node_address[node]}
   "$kathikon" cluster add "$2" "$old_peer" || fail 'cluster add'
   "$kathikon" --yes cluster move "$2" || fail 'cluster move'
   "$kathikon" cluster wait || fail 'cluster wait'
-  node_stop "$recovered"
+  stop_node node
 
-  KATHIKON_NODES=$old_client old_jobs "$1" || fail 'the jobs of the old region'
-  node_stop "$old"
+  KATHIKON_NODES=${node_address[$old]} old_jobs "$1" || fail 'the jobs of the old region'
+  stop_node "$old"
 
   id=$("$kathikond" --verify "$scratch/node" | sed -n 's/^node .* of cluster //p')
   "$kathikond" --data "$scratch/node" --force-new-cluster "$id" || fail 'the forced recovery'
-  node_start
+  start_golden_node
   grep -F "\"queue\":\"$1.unmerged\"" "$scratch/region" >"$to/$1-region.jsonl" || fail 'the dump of the old region'
   grep -F "\"queue\":\"$1.merged\"" "$scratch/region" | "$kathikon" cluster load --run - || fail 'the merge'
 }

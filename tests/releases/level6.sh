@@ -56,11 +56,11 @@ evictions() {
   named_job "$1.history" --queue "$1.pinned" --args "$(noise 900 3)"
   named_job "$1.evicted" --queue "$1.pinned" --args "$(noise 900 4)" --unique "$1.evicted" --unique-until 30d
   completes "$1.pinned" 2
-  node_stop "$node"
-  node_start 1024
+  stop_node node
+  start_golden_node 1024
   within 30 is_removed "$1.evicted" || fail 'a pinned job is not evicted'
-  node_stop "$node"
-  node_start
+  stop_node node
+  start_golden_node
 }
 
 # ---- Leases ----

@@ -7,26 +7,21 @@
 cd "$root" || exit 1
 
 # ---- A cluster of one has nobody to rebuild it ----
-pick_port
-alone=127.0.0.1:$port
-start_alone() {
-  env "$mark=1" "$kathikond" --data "$scratch/alone" --listen_client "$alone" 2>>"$scratch/log" &
-  node=$!
-  within 10 "$kathikon" --nodes "$alone" stats >/dev/null 2>&1 || fail "$(tail -n 3 "$scratch/log")"
-}
-start_alone
-id=$("$kathikon" --nodes "$alone" enqueue w) || fail enqueue
-kill -KILL "$node" && wait "$node" 2>/dev/null
+start_node alone
+id=$("$kathikon" --nodes "${node_address[alone]}" enqueue w) || fail enqueue
+stop_node alone KILL
 "$kathikond" --data "$scratch/alone" --rejoin >"$scratch/out" 2>&1 && fail 'the only copy was put aside'
 expect_text "$scratch/out" 'no other node can rebuild it'
 "$kathikond" --data "$scratch/new" --rejoin >"$scratch/out" 2>&1 && fail 'an empty folder is to be rebuilt by nobody'
 [ -z "$(find "$scratch/new" -name 'wal*')" ] || fail 'it has begun a log where there was none'
-start_alone
-"$kathikon" --nodes "$alone" show "$id" >/dev/null || fail 'the job is gone'
-kill -KILL "$node" && wait "$node" 2>/dev/null
+start_node alone
+"$kathikon" --nodes "${node_address[alone]}" show "$id" >/dev/null || fail 'the job is gone'
+stop_node alone KILL
 "$kathikond" --data "$scratch/alone" --join yes --listen_peer 127.0.0.1:1 --rejoin >"$scratch/out" 2>&1 &&
   fail 'the only copy was put aside, because join = yes was left in its settings'
-start_alone
+start_node alone
+quietly "$kathikon" stats
+unset KATHIKON_NODES
 passed 'a cluster of one is not emptied to be rebuilt by nobody'
 
 # ---- Two of three are lost: the command that is printed works, on whichever node is left ----
@@ -112,10 +107,10 @@ passed 'a repeated --rejoin saves exactly the original files'
 # ---- A backup that another one writes to is left alone ----
 exec 9>"$scratch/b.part"
 flock 9
-"$kathikon" --nodes "$alone" cluster backup "$scratch/b" >"$scratch/out" 2>&1 && fail 'two backups write to one file'
+"$kathikon" --nodes "${node_address[alone]}" cluster backup "$scratch/b" >"$scratch/out" 2>&1 && fail 'two backups write to one file'
 expect_text "$scratch/out" 'another backup'
 exec 9>&-
-"$kathikon" --nodes "$alone" cluster backup "$scratch/b" >"$scratch/out" 2>&1 || fail "backup: $(cat "$scratch/out")"
+"$kathikon" --nodes "${node_address[alone]}" cluster backup "$scratch/b" >"$scratch/out" 2>&1 || fail "backup: $(cat "$scratch/out")"
 "$kathikond" --verify "$scratch/b" >/dev/null || fail 'the backup is damaged'
 passed 'a backup has its file for itself'
 

@@ -8,16 +8,6 @@ if [ "$(id -u)" -ne 0 ] || ! install -d -m 700 -o nobody service service/{empty,
   echo 'skipped: only root can create files for another user'
   exit 0
 fi
-pick_port
-export KATHIKON_NODES=127.0.0.1:$port
-start() { # DIRECTORY
-  env "$mark=1" "$kathikond" --data "$1" --listen_client "$KATHIKON_NODES" 2>>log &
-  node=$!
-  "$kathikon" enqueue w >/dev/null || fail "$(tail -n 3 log)"
-}
-stop() {
-  kill -KILL "$node" && wait "$node" 2>/dev/null
-}
 rejoin() { # DIRECTORY
   rm -f "$1"/{wal,snap}* # They would show that the node is the only member.
   "$kathikond" --data "$1" --join yes --listen_peer "$KATHIKON_NODES" --rejoin &>out || fail "$(cat out)"
@@ -27,9 +17,10 @@ expect_owner() { # USER DIRECTORY WHAT
   passed "$3 leaves only files that belong to $1"
 }
 
-start service/private
+start_node node --data service/private
+quietly "$kathikon" enqueue w
 "$kathikon" cluster backup backup.kth >out || fail 'cannot take a backup'
-stop
+stop_node node KILL
 rejoin service/private
 expect_owner root service/private 'the repair of a node that has always run as root'
 
@@ -41,9 +32,10 @@ done
 
 job='{"id": "0123456789abcdef0123456789abcdef", "worker": "w"}'
 printf '%s\n' "$job" invalid >"service/spool/$(date +%s%3N)-0123456789abcdef.jobs"
-start service/node
+start_node node --data service/node
+quietly "$kathikon" enqueue w
 unless_hung "$kathikon" relay --spool service/spool --exit-when-idle 100ms 2>out || fail "$(cat out)"
-stop
+stop_node node KILL
 expect_owner nobody service/node 'a node that is started by hand'
 expect_text out 'refused=1'
 expect_owner nobody service/spool 'a relay that rejects a job'

@@ -62,11 +62,10 @@ prepare() { # NAME
     start_sandbox
     return
   fi
-  pick_port
-  export KATHIKON_NODES=127.0.0.1:$port KATHIKON_HTTP=127.0.0.1:$((port + 80)) PATH=$HOME/tutorial/venv/bin:$PATH
+  start_node "$1-node" --data node --election_timeout 100
+  export KATHIKON_HTTP=${node_http[$1-node]} PATH=$HOME/tutorial/venv/bin:$PATH
   # Debian's package replaces this page's `pip install cryptography`.
   if [ "$1" = security ]; then export PYTHONPATH=/usr/lib/python3/dist-packages; fi
-  "$kathikond" --data node --listen_client "$KATHIKON_NODES" --election_timeout 100 2>node.log &
 }
 
 run_page() { # PAGE NAME

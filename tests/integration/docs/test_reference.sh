@@ -17,15 +17,11 @@ expect_listed() {
   [ "$count" -ge 10 ] || fail "found only $count names to look for in docs/reference/$1"
 }
 
-start_node() { # NAME
-  pick_port
-  env "$mark=1" "$kathikond" --data "$scratch/$1" --listen_client "127.0.0.1:$port" 2>"$scratch/$1.log" &
-  "$kathikon" --nodes "127.0.0.1:$port" --timeout "$((30 * factor))s" cluster wait >"$scratch/out" 2>&1 || fail "$(cat "$scratch/out")"
-  http=127.0.0.1:$((port + 80))
-}
-start_node new
-new=$http
-start_node old
+for name in new old; do
+  start_node "$name"
+  quietly "$kathikon" --timeout "$((30 * factor))s" cluster wait
+done
+new=${node_http[new]} http=${node_http[old]}
 
 expect_listed configuration.md < <("$kathikond" --help | sed -n '/^Settings/,$s/^  --\([a-z_]*\)$/\1/p')
 expect_listed errors.md < <(grep -oE 'X\(ERR_\w+' raft_fsm/base/status.h | sed 's/X(/KTH_/')

@@ -24,7 +24,7 @@ for language in py mjs; do
   KATHIKON_HTTP=127.0.0.1:1,$web produce "$language" "one-$language" '[1, 2, 3]' >"$scratch/id.$language" &
   producers+=("$!")
 done
-env "$mark=1" "$kathikond" --data "$scratch/node" --listen_client "127.0.0.1:$port" 2>"$scratch/log" &
+start_node node --listen_client "$KATHIKON_NODES"
 wait "${producers[@]}" || fail 'a producer gave up'
 for language in py mjs; do
   env "$mark=1" "./worker.$language" "$language" >"$scratch/worker.$language" 2>&1 &

@@ -4,52 +4,46 @@
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
 
 ulimit -n "$(ulimit -Hn)"
-pick_port
-env "$mark=1" "$kathikond" --data "$scratch/node" --listen_client "127.0.0.1:$port" 2>"$scratch/log" &
-node=$!
-ready() { curl -sf -o /dev/null --max-time 5 "http://127.0.0.1:$((port + 80))/readyz"; }
-within 30 ready || fail "the node is not ready: $(tail -n 3 "$scratch/log")"
-words=$(/usr/bin/python3 "$root/tests/integration/http/slow_clients.py" "127.0.0.1:$((port + 80))" 1500 2000 2>&1) || fail "$words"
+start_node node
+http=${node_http[node]}
+ready() { curl -sf -o /dev/null --max-time 5 "http://$http/readyz"; }
+within 30 ready || fail "the node is not ready: $(tail -n 3 "$scratch/node.log")"
+words=$(/usr/bin/python3 "$root/tests/integration/http/slow_clients.py" "$http" 1500 2000 2>&1) || fail "$words"
 passed "$words"
 
-measured=("$node")
+measured=("${node_pid[node]}")
 [ "${build##*/}" != asan ] || measured=() # The sanitizer keeps freed memory.
-words=$(/usr/bin/python3 "$root/tests/integration/http/large_responses.py" "127.0.0.1:$((port + 80))" "${measured[@]}" 2>&1) || fail "$words"
+words=$(/usr/bin/python3 "$root/tests/integration/http/large_responses.py" "$http" "${measured[@]}" 2>&1) || fail "$words"
 passed "$words"
 
 # ---- It stops while claims wait: they are answered with nothing, and the node ends well ----
 
-curl -s --max-time $((60 * factor)) --json '{"queues":["never"],"wait_ms":600000}' "http://127.0.0.1:$((port + 80))/v1/jobs/claim" >"$scratch/claim" &
+curl -s --max-time $((60 * factor)) --json '{"queues":["never"],"wait_ms":600000}' "http://$http/v1/jobs/claim" >"$scratch/claim" &
 claim=$!
-waits() { curl -s --max-time 5 "http://127.0.0.1:$((port + 80))/metrics" | matches '^kathikon_claims_waiting [^0]'; }
+waits() { curl -s --max-time 5 "http://$http/metrics" | matches '^kathikon_claims_waiting [^0]'; }
 within 10 waits || fail 'no claim waits'
-kill -TERM "$node"
-wait "$node" || fail "the node ended with $?: $(tail -n 3 "$scratch/log")"
+stop_node node
 wait "$claim" || fail "the claim that waited was cut: curl ended with $?"
 [ "$(jq -c . "$scratch/claim")" = '{"jobs":[]}' ] || fail "the claim that waited got $(cat "$scratch/claim")"
 passed 'a node that stops answers claims that wait'
 
 # ---- What it has too little of ----
 
-pick_port
-(
-  ulimit -n 400
-  exec env "$mark=1" "$kathikond" --data "$scratch/few" --listen_client "127.0.0.1:$port" --connections_max 100 \
-    --http_idle 20000 2>"$scratch/few.log"
-) &
-few=$!
+printf '#!/bin/sh\nulimit -n 400 && exec "%s" "$@"\n' "$kathikond" >"$scratch/limited" && chmod +x "$scratch/limited"
+kathikond=$scratch/limited start_node few --connections_max 100 --http_idle 20000
+http=${node_http[few]}
 within 30 ready || fail "a node with few descriptors is not ready: $(tail -n 3 "$scratch/few.log")"
 within 30 grep -q 'event=few_descriptors limit=400 .*connections_max=100 http_connections=23' "$scratch/few.log" ||
   fail "it does not say how many it takes: $(cat "$scratch/few.log")"
-curl -s --max-time $((30 * factor)) "http://127.0.0.1:$((port + 80))/metrics" >"$scratch/metrics"
+curl -s --max-time $((30 * factor)) "http://$http/metrics" >"$scratch/metrics"
 expect_text "$scratch/metrics" 'kathikon_client_connections_max 100'
-curl -si --max-time $((30 * factor)) "http://127.0.0.1:$((port + 80))/healthz" >"$scratch/head"
+curl -si --max-time $((30 * factor)) "http://$http/healthz" >"$scratch/head"
 expect_text "$scratch/head" 'Keep-Alive: timeout=18' # a little less than http_idle
-words=$(KTH_HTTP="127.0.0.1:$((port + 80))" /usr/bin/python3 -B "$root/tests/integration/http/wait_slots.py" 2>&1) || fail "$words"
+words=$(KTH_HTTP="$http" /usr/bin/python3 -B "$root/tests/integration/http/wait_slots.py" 2>&1) || fail "$words"
 passed 'a request whose result is ready needs no wait slot'
 short_of=(files memory)
 [ "${build##*/}" != asan ] || short_of=(files) # the sanitizer ends a process whose memory is short
-words=$(/usr/bin/python3 "$root/tests/integration/http/resource_limits.py" "127.0.0.1:$((port + 80))" "$few" "${short_of[@]}" 2>&1) || fail "$words"
+words=$(/usr/bin/python3 "$root/tests/integration/http/resource_limits.py" "$http" "${node_pid[few]}" "${short_of[@]}" 2>&1) || fail "$words"
 passed "$words"
 for limit in long_polls connections; do
   within 30 grep -q "event=http_limit limit=$limit count=" "$scratch/few.log" || fail "the limit on $limit is not logged"

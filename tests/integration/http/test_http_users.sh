@@ -23,11 +23,8 @@ for what in ca 'node 1 127.0.0.1' 'client mailer'; do
   # shellcheck disable=SC2086 # words
   "$root/deploy/tls/make-certs" "$certs" $what >/dev/null 2>&1 || fail 'no certificates'
 done
-pick_port
-env "$mark=1" "$kathikond" --data "$scratch/secret" --listen_client "127.0.0.1:$port" --tls_ca "$certs/ca.crt" --tls_cert "$certs/node-1.crt" \
-  --tls_key "$certs/node-1.key" --http_tls yes --http_hsts 7 2>"$scratch/log" &
-node=$!
-site=https://127.0.0.1:$((port + 80))
+start_node secret --tls_ca "$certs/ca.crt" --tls_cert "$certs/node-1.crt" --tls_key "$certs/node-1.key" --http_tls yes --http_hsts 7
+site=https://${node_http[secret]}
 ask() { # PATH [CURL'S OPTION...]
   curl -s --max-time $((10 * factor)) --cacert "$certs/ca.crt" "${@:2}" "$site$1"
 }
@@ -44,7 +41,7 @@ named() { # NAME COMMAND...: who that is
 set_rights() { # USER RIGHTS
   ask "/v1/users/$1" -f -X PUT --json "{\"rights\":$2}" -H "Authorization: Bearer $token" >/dev/null || fail "no rights for $1"
 }
-within 20 is_ready || fail "no node with TLS: $(tail -n 3 "$scratch/log")"
+within 20 is_ready || fail "no node with TLS: $(tail -n 3 "$scratch/secret.log")"
 named anonymous mailer /v1/whoami
 ask /healthz -D - | tr -d '\r' | matches -ix 'strict-transport-security: max-age=604800' || fail 'browsers are not told to stay with TLS'
 curl -sD - "http://$KTH_HTTP/healthz" | matches -i strict-transport && fail 'plain HTTP sends what is for TLS alone'
@@ -60,7 +57,7 @@ named anonymous ask /v1/whoami
 named admin mailer /v1/whoami -H "Authorization: Bearer $token"
 ask /v1/login -D - --json "{\"token\":\"$token\"}" >"$scratch/login"
 grep -qi '^set-cookie: __Host-kathikon=[0-9a-f]*; .*; Secure' "$scratch/login" || fail "the cookie is no secret: $(cat "$scratch/login")"
-kill -HUP "$node"
+kill -HUP "${node_pid[secret]}"
 named mailer mailer /v1/whoami
 set_rights mailer '[]'
 named urn:kathikon:not_signed_in mailer /v1/whoami

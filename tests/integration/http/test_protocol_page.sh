@@ -3,9 +3,8 @@
 # shellcheck source=tests/integration/shell/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
 
-pick_port
-env "$mark=1" "$kathikond" --data "$scratch/node" --listen_client "127.0.0.1:$port" 2>"$scratch/log" &
-export KATHIKON_NODES=127.0.0.1:$port KATHIKON_HTTP=127.0.0.1:$((port + 80))
+start_node node
+export KATHIKON_HTTP=${node_http[node]}
 "$kathikon" --timeout "$((30 * factor))s" cluster wait >"$scratch/said" 2>&1 || fail "no node: $(cat "$scratch/said")"
 
 awk '/^```sh run/ { on = 1; next } /^```/ { on = 0 } on' "$root/client/writing-a-client.md" >"$scratch/run.sh"

@@ -4,10 +4,7 @@
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
 cd "$root" || exit 1
 
-pick_port
-export KATHIKON_NODES=127.0.0.1:$port
-env "$mark=1" "$kathikond" --data "$scratch/node" --listen_client "127.0.0.1:$port" 2>"$scratch/log" &
-"$kathikon" stats >/dev/null || fail 'the node does not answer'
+start_node node
 examples=$build/examples
 [ -x "$examples/push" ] || fail "$examples holds no examples: make integration builds them"
 

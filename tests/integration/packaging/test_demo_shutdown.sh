@@ -15,11 +15,10 @@ export JOBS=$scratch/jobs
 
 sleep 600 &
 bystander=$!
-pick_port
-"$kathikond" --data "$scratch/own" --listen_client "127.0.0.1:$port" 2>"$scratch/own.log" &
-own=$!
+mark=KTH_BYSTANDER start_node own # With the usual mark, the node would count as a leftover of the demo.
+unset KATHIKON_NODES
 own_answers() {
-  kill -0 "$own" "$bystander" 2>/dev/null && "$kathikon" --nodes "127.0.0.1:$port" --timeout $((30 * factor))s stats >/dev/null
+  kill -0 "${node_pid[own]}" "$bystander" 2>/dev/null && "$kathikon" --nodes "${node_address[own]}" --timeout $((30 * factor))s stats >/dev/null
 }
 within 20 own_answers || fail "the node of this test does not answer: $(tail -n 3 "$scratch/own.log")"
 
@@ -96,5 +95,5 @@ contains "$out" 'node 1 exited unexpectedly' || fail "no words about the death o
 expect_folder_kept
 passed 'a node that dies by itself is a failure with words'
 
-kill -TERM "$own" "$bystander"
-wait "$own" || fail "the node of this test ended with $? after SIGTERM: $(tail -n 3 "$scratch/own.log")"
+kill -TERM "$bystander"
+stop_node own

@@ -15,17 +15,13 @@ for file in deploy/config/*.conf; do
 done
 
 # Uses a shipped configuration, changing only the ports and the data directory.
-pick_port
-env "$mark=1" "$kathikond" --config deploy/config/single.conf --data "$scratch/single" \
-  --listen_client "127.0.0.1:$port" --listen_http 127.0.0.1:0 2>"$scratch/single.log" &
-single=$!
+start_node single --config deploy/config/single.conf --listen_http 127.0.0.1:0
 stats_answer() {
   "$kathikon" --nodes "$1" --timeout 2s stats >/dev/null 2>&1
 }
-within 20 stats_answer "127.0.0.1:$port" || fail "single.conf: $(cat "$scratch/single.log")"
+within 20 stats_answer "$KATHIKON_NODES" || fail "single.conf: $(cat "$scratch/single.log")"
 [ "$(stat -c %a "$scratch/single")" = 700 ] || fail 'the data folder is not 0700'
-kill -TERM "$single"
-wait "$single" || fail "exit code $? after SIGTERM instead of 0"
+stop_node single
 
 members='' nodes=''
 for node in 1 2 3; do
@@ -34,11 +30,8 @@ for node in 1 2 3; do
 done
 pids=()
 for node in 1 2 3; do
-  pick_port
-  nodes+="${nodes:+,}127.0.0.1:$port"
-  env "$mark=1" "$kathikond" --config "deploy/config/node$node.conf" --data "$scratch/node$node" --members "$members" \
-    --listen_client "127.0.0.1:$port" --listen_http 127.0.0.1:0 2>"$scratch/node$node.log" &
-  pids+=($!)
+  start_node "node$node" --config "deploy/config/node$node.conf" --members "$members" --listen_http 127.0.0.1:0
+  nodes+=${nodes:+,}$KATHIKON_NODES pids+=("${node_pid[node$node]}")
 done
 within 30 stats_answer "$nodes" || fail "node1..3.conf: $(tail -n 3 "$scratch"/node?.log)"
 "$kathikon" --nodes "$nodes" --json cluster status >"$scratch/out" || fail 'cluster status'
@@ -74,33 +67,27 @@ expect_end 78 '' --data "$scratch/x" --listen_client 0.0.0.0:7600
 expect_end 78 '' --data "$scratch/x" --members '1=10.0.0.1:7700 2=10.0.0.2:7700 3=10.0.0.3:7700'
 expect_end 73 data_folder_refused --data "$scratch/no/such/folder"
 expect_end 73 data_folder_refused --data "$scratch/single" --node_id 2
-pick_port
-env "$mark=1" "$kathikond" --data "$scratch/busy" --listen_client "127.0.0.1:$port" 2>"$scratch/busy.log" &
-busy=$!
-within 20 contains "$scratch/busy.log" 'event=ready' || fail "the node does not start: $(cat "$scratch/busy.log")"
+start_node busy
 expect_end 73 data_folder_refused --data "$scratch/busy"
-expect_end 69 client_port_refused --data "$scratch/x" --listen_client "127.0.0.1:$port"
-expect_end 69 http_port_refused --data "$scratch/x" --listen_client 127.0.0.1:0 --listen_http "127.0.0.1:$port"
-kill -TERM "$busy"
-wait "$busy" || fail "exit code $? after SIGTERM instead of 0"
+expect_end 69 client_port_refused --data "$scratch/x" --listen_client "${node_address[busy]}"
+expect_end 69 http_port_refused --data "$scratch/x" --listen_client 127.0.0.1:0 --listen_http "${node_address[busy]}"
+stop_node busy
 
 # A killed process holds its data directory and ports until its last thread exits, and the next process may start before that.
 for end in folder port; do
-  rm -f "$scratch/busy.log" "$scratch/next.log" # what the last ones said
-  env "$mark=1" "$kathikond" --data "$scratch/busy" --listen_client "127.0.0.1:$port" 2>"$scratch/busy.log" &
-  busy=$!
-  within 20 contains "$scratch/busy.log" 'event=ready' || fail "the node does not start: $(cat "$scratch/busy.log")"
+  rm -f "$scratch/next.log"
+  start_node busy
   data=$scratch/busy
   [ "$end" = folder ] || data=$scratch/next
-  env "$mark=1" "$kathikond" --data "$data" --listen_client "127.0.0.1:$port" 2>"$scratch/next.log" &
+  env "$mark=1" "$kathikond" --data "$data" --listen_client "${node_address[busy]}" 2>"$scratch/next.log" &
   next=$!
   within 20 contains "$scratch/next.log" 'event=waiting' || fail "the $end is not waited for: $(cat "$scratch/next.log")"
-  kill -KILL "$busy"
+  stop_node busy KILL
   within 20 contains "$scratch/next.log" 'event=ready' || fail "the $end is given up: $(cat "$scratch/next.log")"
   kill -TERM "$next"
   wait "$next" || fail "exit code $? after SIGTERM instead of 0"
-  wait "$busy" 2>/dev/null
 done
+unset KATHIKON_NODES
 
 # The documented log events must match those in the sources, where each name follows "event=".
 grep -rhoE --include='*.c' '"event=[a-z_]+' node rpc | sed 's/"event=//' | sort -u >"$scratch/logged"

@@ -72,9 +72,8 @@ quietly make -C "$scratch/elsewhere/kathikon-$version" -n all tests install
 quietly make -C "$scratch/elsewhere/kathikon-$version" build/release/tests/unit/raft_fsm/base/test_job_id.o
 passed 'the sources are complete, without git'
 
-pick_port
-env "$mark=1" "$kathikond" --data "$scratch/node" --listen_client "127.0.0.1:$port" 2>"$scratch/log" &
-export KATHIKON_NODES=127.0.0.1:$port KATHIKON_TIMEOUT=$((30 * factor))s
+start_node node
+export KATHIKON_TIMEOUT=$((30 * factor))s
 quietly /usr/bin/python3 -m venv "$scratch/python"
 quietly "$scratch/python/bin/pip" install --no-index "$dist"/*.whl
 cd "$scratch/elsewhere" || exit 1

@@ -38,14 +38,13 @@ expect_exit() {
   grep -q "^| $want |" docs/reference/cli.md || fail "docs/reference/cli.md does not list exit code $want"
   [ "$want" -eq 0 ] || [ -s "$scratch/err" ] || fail "kathikon $* ended with $got and said nothing"
 }
-pick_port
-env "$mark=1" "$kathikond" --data "$scratch/node" --listen_client "127.0.0.1:$port" 2>"$scratch/log" &
-expect_exit 0 --nodes "127.0.0.1:$port" stats
-expect_exit 1 --nodes "127.0.0.1:$port" enqueue x --queue 'no such name'
-expect_exit 2 --nodes "127.0.0.1:$port" enqueue
-expect_exit 2 --nodes "127.0.0.1:$port" show tomorrow
-expect_exit 2 --nodes "127.0.0.1:$port" enqueue x --at tomorrow
-expect_exit 3 --nodes "127.0.0.1:$port" show 0123456789abcdef0123456789abcdef
+start_node node
+expect_exit 0 stats
+expect_exit 1 enqueue x --queue 'no such name'
+expect_exit 2 enqueue
+expect_exit 2 show tomorrow
+expect_exit 2 enqueue x --at tomorrow
+expect_exit 3 show 0123456789abcdef0123456789abcdef
 pick_port # No node listens on this port.
 expect_exit 4 --nodes "127.0.0.1:$port" --timeout 300ms stats
 passed 'the exit codes of the CLI'

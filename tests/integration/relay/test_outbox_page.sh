@@ -22,9 +22,7 @@ rows() {
   [ "$(sql "SELECT count(*) FROM kathikon_outbox")" -eq "$1" ]
 }
 
-pick_port
-export KATHIKON_NODES=127.0.0.1:$port
-env "$mark=1" "$kathikond" --data "$scratch/node" --listen_client "$KATHIKON_NODES" 2>>"$scratch/log" &
+start_node node
 postgres_make
 postgres_start
 postgres_database

@@ -9,10 +9,7 @@
 cd "$root" || exit 1
 
 pick_port && front=$port
-pick_port
-export KATHIKON_NODES=127.0.0.1:$port
-env "$mark=1" "$kathikond" --data "$scratch/node" --listen_client "$KATHIKON_NODES" 2>>"$scratch/log" &
-node=$!
+start_node node
 postgres_make
 postgres_start
 postgres_database
@@ -169,14 +166,14 @@ holder() {
     AND query LIKE '%SET LOCAL idle_in_transaction_session_timeout = 15000%'")
   [ -n "$pid" ]
 }
-kill -STOP "$node"
+kill -STOP "${node_pid[node]}"
 id=$(sql "SELECT kathikon_enqueue('patient')")
 within 10 holder || fail 'no relay has the row, or it may hang for ever'
 hung=$(sql "SELECT application_name FROM pg_stat_activity WHERE pid = $pid")
 [ "$hung" = kathikon-first ] && hung=$first || hung=$second
 kill -STOP "$hung"
 sql "SELECT pg_terminate_backend($pid)" >/dev/null # what it does after that time
-kill -CONT "$node"
+kill -CONT "${node_pid[node]}"
 within 20 rows outbox 0 || fail 'the other relay does not go on'
 [ "$(field "$id" .state)" = available ] || fail 'the row is no job'
 kill -CONT "$hung"
@@ -190,12 +187,12 @@ within 10 contains "$scratch/away" event=connected || fail 'the relay does not c
 postgres_stop
 within 10 contains "$scratch/away" event=db_away || fail "it does not say that the database is away: $(cat "$scratch/away")"
 postgres_start
-kill -STOP "$node"
+kill -STOP "${node_pid[node]}"
 id=$(sql "SELECT kathikon_enqueue('later')")
 within 20 contains "$scratch/away" event=cluster_away || fail "it does not say that the cluster is away: $(cat "$scratch/away")"
 # Others may be back: the relay does not wait until PostgreSQL has synced that a row is gone.
 rows "outbox WHERE id = '$id'" 1 || fail 'the row did not stay'
-kill -CONT "$node"
+kill -CONT "${node_pid[node]}"
 within 20 rows outbox 0 || fail 'the row does not go on'
 [ "$(field "$id" .state)" = available ] || fail 'the row is no job'
 relay_stop "$relay"
@@ -377,7 +374,7 @@ sql "INSERT INTO kathikon_outbox (worker) VALUES ('served')"
   # shellcheck source=deploy/systemd/relay.conf
   . deploy/systemd/relay.conf
   # shellcheck disable=SC2034 # for eval
-  KATHIKON_NODES=127.0.0.1:$port DATABASE=$database
+  KATHIKON_NODES=${node_address[node]} DATABASE=$database
   eval "'$kathikon' $start --exit-when-idle 100ms" 2>"$scratch/said"
 ) || fail "the settings of the service are refused: $start: $(cat "$scratch/said")"
 expect_text "$scratch/said" 'new=1'

@@ -6,14 +6,7 @@ cd "$scratch" || exit 1
 spool=$scratch/spool
 
 pick_port
-http=$port
-pick_port
-export KATHIKON_NODES=127.0.0.1:$port KATHIKON_URL=http://127.0.0.1:$http KATHIKON_TIMEOUT=$((30 * factor))s
-node_start() {
-  env "$mark=1" "$kathikond" --data node --listen_client "$KATHIKON_NODES" --listen_http "127.0.0.1:$http" 2>>log &
-  node=$!
-  within 30 "$kathikon" --timeout 1s stats >/dev/null 2>&1 || fail "the node does not serve: $(tail -n 3 log)"
-}
+export KATHIKON_NODES=127.0.0.1:$port KATHIKON_URL=http://127.0.0.1:$((port + 80)) KATHIKON_TIMEOUT=$((30 * factor))s
 # once [OPTION...]: what is there is relayed, and the words are in the file said.
 once() {
   "$kathikon" relay --spool "$spool" --exit-when-idle 100ms "$@" 2>said || fail "relay: $(cat said)"
@@ -38,7 +31,7 @@ has() { # NUMBER
 expect_text said 'run kathikon relay --spool DIR to create it'
 "$kathikon" relay --spool "$spool" --status 2>said
 [ $? -eq 4 ] || fail "there is no folder, and --status says $(cat said)"
-node_start
+start_node node --listen_client "$KATHIKON_NODES"
 once
 expect_text said "event=connected spool=$spool"
 [ "$(stat -c %a "$spool")" = 700 ] || fail "the folder has the rights $(stat -c %a "$spool")"
@@ -53,7 +46,7 @@ passed 'the relay makes the folder'
 
 before=$("$kathikon" enqueue w --spool "$spool") || fail 'enqueue'
 "$kathikon" show "$before" >/dev/null || fail 'the cluster is there, and has no job'
-kill "$node" && wait "$node"
+stop_node node
 id=$("$kathikon" --timeout 300ms enqueue w --in 1h --unique k --unique-until 10m --spool "$spool" 2>said) || fail "enqueue: $(cat said)"
 expect_text said 'it was saved in'
 printf '%s\n' "{\"worker\":\"a\",\"tags\":[\"x\",\"y\"],\"after\":[\"$before\"]}" '{"worker":"b"}' |
@@ -67,7 +60,7 @@ echo '{"worker":"w","queue":"two words"}' | "$kathikon" --timeout 300ms enqueue 
 expect_text said 'invalid queue name'
 [ "$(status .waiting)" = 2 ] || fail "two calls wrote $(ls "$spool")"
 [ "$(stat -c %a "$spool"/*.jobs | sort -u)" = 640 ] || fail 'a relay of the group may not read the files'
-node_start
+start_node node --listen_client "$KATHIKON_NODES"
 once
 expect_text said 'event=did new=3 known=0 duplicate=0 refused=0'
 [ "$("$kathikon" --json show "$id" | jq -r .state)" = scheduled ] || fail 'the delay is lost'
@@ -259,7 +252,7 @@ passed 'the page, the service and the manifest'
 
 # ---- A disk that is nearly full: the call fails as without a spool, and what is there is handed over ----
 
-kill "$node" && wait "$node"
+stop_node node
 # shellcheck disable=SC2016 # for the inner shell
 unshare --map-root-user --mount bash -c '
   mount -t tmpfs -o size=1m none "$2" && head -c 1000000 /dev/zero >"$2/filler" &&

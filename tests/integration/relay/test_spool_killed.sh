@@ -10,9 +10,7 @@ rounds=${1:-1}
 spool=$scratch/spool
 
 pick_port
-http=$port
-pick_port
-export KATHIKON_NODES=127.0.0.1:$port KATHIKON_URL=http://127.0.0.1:$http
+export KATHIKON_NODES=127.0.0.1:$port KATHIKON_URL=http://127.0.0.1:$((port + 80))
 
 # start NAME COMMAND...: in the background, as pid_NAME; its words are appended to NAME.log.
 start() {
@@ -64,7 +62,6 @@ start_javascript() { start javascript node producer.mjs; }
 start_tool() { start tool bash -c "$(cat producer.sh)" "$kathikon"; }
 start_first() { start first "$kathikon" relay --spool spool; }
 start_second() { start second "$kathikon" relay --spool spool; }
-start_node() { start node "$kathikond" --data node --listen_client "$KATHIKON_NODES" --listen_http "127.0.0.1:$http"; }
 
 start_first
 within 10 test -d spool || fail "the relay makes no spool: $(cat first.log)"
@@ -93,21 +90,21 @@ again() { # NAME...
 }
 
 go_on 'there is no node'
-start_node
+start_node node --listen_client "$KATHIKON_NODES"
 for ((round = 1; round <= rounds; round++)); do
   go_on 'the node is there'
   again first "${producers[@]}"
   go_on 'the node is there again'
-  end node
+  stop_node node KILL
   go_on 'the node is dead'
   again second "${producers[@]}"
-  start_node
+  start_node node --listen_client "$KATHIKON_NODES"
   go_on 'the node comes back'
   # What it was sent meanwhile it does later: then the job is there when the relay comes.
   # shellcheck disable=SC2154 # start() sets it
-  kill -STOP "$pid_node"
+  kill -STOP "${node_pid[node]}"
   go_on 'the node hangs'
-  kill -CONT "$pid_node"
+  kill -CONT "${node_pid[node]}"
 done
 
 # ---- The ledger ----

@@ -3,6 +3,8 @@
 # certificates are rejected, and certificates are rotated while the nodes run.
 # shellcheck source=tests/integration/shell/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
+# shellcheck source=tests/integration/shell/cluster.sh
+. "$root/tests/integration/shell/cluster.sh"
 cd "$root" || exit 1
 
 certs=$scratch/certs
@@ -16,22 +18,10 @@ passed 'the commands of docs/operations/tls.md'
 deploy/tls/make-certs "$scratch/other" ca >/dev/null
 deploy/tls/make-certs "$scratch/other" node 1 >/dev/null
 
-peers=() clients=() nodes=()
-for i in 1 2 3; do
-  pick_port && peers[i]=$port
-  pick_port && clients[i]=$port
-done
-members="1=127.0.0.1:${peers[1]} 2=127.0.0.1:${peers[2]} 3=127.0.0.1:${peers[3]}"
-all=127.0.0.1:${clients[1]},127.0.0.1:${clients[2]},127.0.0.1:${clients[3]}
+cluster_make c 3 "tls_ca = $certs/ca.crt"
+for i in 1 2 3; do printf '%s\n' "tls_cert = $certs/node-$i.crt" "tls_key = $certs/node-$i.key" >>"$scratch/c/$i.conf"; done
+all=${nodes_c:?}
 
-start_node() { # ID [SETTING...]
-  local id=$1
-  shift
-  env "$mark=1" "$kathikond" --data "$scratch/node$id" --node_id "$id" --members "$members" \
-    --listen_client "127.0.0.1:${clients[id]}" --tls_ca "$certs/ca.crt" --tls_cert "$certs/node-$id.crt" \
-    --tls_key "$certs/node-$id.key" "$@" 2>>"$scratch/log$id" &
-  nodes[id]=$!
-}
 tool() {
   KATHIKON_NODES=$all KATHIKON_TLS_CA=$certs/ca.crt unless_hung "$kathikon" "$@"
 }
@@ -39,8 +29,8 @@ serves() {
   tool stats >/dev/null 2>&1
 }
 
-for i in 1 2 3; do start_node "$i"; done
-within 20 serves || fail "no cluster under TLS: $(tail -n 3 "$scratch/log1")"
+for i in 1 2 3; do start_node "c/$i"; done
+within 20 serves || fail "no cluster under TLS: $(tail -n 3 "$scratch/c/1.log")"
 id=$(tool enqueue mail --args '"hello"') || fail 'enqueue under TLS'
 tool work --exec cat --max-jobs 1 >/dev/null 2>&1 || fail 'work under TLS'
 [ "$(tool --json show "$id" | jq -r .state)" = completed ] || fail 'the job did not end'
@@ -63,16 +53,15 @@ refused '/nowhere' KATHIKON_TLS_CA=/nowhere
 passed 'clients without TLS or with another authority are refused'
 
 # ---- A node with another's certificate, and one that wants clients to have their own ----
-kill -TERM "${nodes[3]}"
-wait "${nodes[3]}" || fail 'node 3 did not stop well'
-start_node 3 --tls_cert "$certs/node-2.crt" --tls_key "$certs/node-2.key"
+stop_node c/3
+start_node c/3 --tls_cert "$certs/node-2.crt" --tls_key "$certs/node-2.key"
 code=0
-wait "${nodes[3]}" || code=$?
+wait "${node_pid[c/3]}" || code=$?
 [ "$code" = 78 ] || fail "node 3 with the certificate of node 2 ends with $code"
-expect_text "$scratch/log3" 'is not a valid certificate for node-3.kathikon'
+expect_text "$scratch/c/3.log" 'is not a valid certificate for node-3.kathikon'
 pick_port && web=$port
-start_node 3 --tls_clients yes --http_tls yes --listen_http "127.0.0.1:$web"
-all=127.0.0.1:${clients[3]}
+start_node c/3 --tls_clients yes --http_tls yes --listen_http "127.0.0.1:$web"
+all=${node_address[c/3]}
 mailer() {
   KATHIKON_TLS_CERT=$certs/mailer.crt KATHIKON_TLS_KEY=$certs/mailer.key tool "$@"
 }
@@ -86,12 +75,12 @@ passed 'certificates say which node it is, and who may be a client'
 # ---- Who has a certificate for "mailer" is the user of that name, once there is one ----
 is_named() { [ "$(mailer --json whoami | jq -r .name)" = "$1" ]; }
 is_named anonymous || fail "without users he is $(mailer whoami)"
-all=127.0.0.1:${clients[1]} tool user set mailer 'enqueue:mail' --no-token 2>"$scratch/out" || fail "no user: $(cat "$scratch/out")"
+all=${node_address[c/1]} tool user set mailer 'enqueue:mail' --no-token 2>"$scratch/out" || fail "no user: $(cat "$scratch/out")"
 within 10 is_named mailer || fail "his certificate makes him $(mailer whoami)"
 mailer enqueue letter --queue mail >/dev/null || fail 'mailer may not enqueue'
 mailer enqueue letter --queue other >/dev/null 2>"$scratch/out" && fail 'mailer may do what his user may not'
 expect_text "$scratch/out" "user 'mailer' may not"
-all=127.0.0.1:${clients[1]} tool user delete mailer --yes 2>/dev/null || fail 'mailer stays'
+all=${node_address[c/1]} tool user delete mailer --yes 2>/dev/null || fail 'mailer stays'
 within 10 is_named anonymous || fail "without his user he is $(mailer whoami)"
 passed 'a client is the user whom his certificate names'
 
@@ -131,18 +120,18 @@ passed 'monitoring under TLS, for clients alone if so set'
 # ---- Other certificates while the node runs ----
 mv "$certs/node-1.key" "$certs/node-1.kept"
 echo nonsense >"$certs/node-1.key"
-kill -HUP "${nodes[1]}"
-within 10 contains "$scratch/log1" event=certificates_kept || fail 'a bad key was not told of'
+kill -HUP "${node_pid[c/1]}"
+within 10 contains "$scratch/c/1.log" event=certificates_kept || fail 'a bad key was not told of'
 mv "$certs/node-1.kept" "$certs/node-1.key"
 cp -a "$certs" "$scratch/kept"
 # Prints how often node 1 has logged the event $1.
-events() { grep -c "event=$1" "$scratch/log1"; }
+events() { grep -c "event=$1" "$scratch/c/1.log"; }
 more_than() { [ "$(events "$1")" -gt "$2" ]; }
 cp "$certs/node-2.crt" "$certs/node-1.crt" && cp "$certs/node-2.key" "$certs/node-1.key"
-within 10 contains "$scratch/log1" 'name in the certificate does not match' || fail 'the certificate of another node is taken'
+within 10 contains "$scratch/c/1.log" 'name in the certificate does not match' || fail 'the certificate of another node is taken'
 cp "$scratch/other/node-1.crt" "$scratch/other/node-1.key" "$certs/"
-within 10 grep -qE 'issuer is unknown|signature in the certificate is invalid' "$scratch/log1" || fail 'the certificate of another CA is taken'
-grep -q 'is not a valid certificate for node-1.kathikon' "$scratch/log1" || fail 'nobody says what is wrong'
+within 10 grep -qE 'issuer is unknown|signature in the certificate is invalid' "$scratch/c/1.log" || fail 'the certificate of another CA is taken'
+grep -q 'is not a valid certificate for node-1.kathikon' "$scratch/c/1.log" || fail 'nobody says what is wrong'
 "$kathikond" --data "$scratch/x" --listen_client 127.0.0.1:1 --listen_peer 127.0.0.1:2 --tls_ca "$certs/ca.crt" --tls_cert "$certs/node-1.crt" \
   --tls_key "$certs/node-1.key" --check-config >/dev/null 2>"$scratch/out" && fail 'a node would refuse to start, and the check does not'
 expect_text "$scratch/out" 'is not a valid certificate for node-1.kathikon'
@@ -154,18 +143,13 @@ check_fails() {
 }
 within 10 check_fails || fail 'an expired certificate passes the check' # it is valid for the rest of this second
 expect_text "$scratch/out" 'expired'
-pick_port
-lone_http=127.0.0.1:$port
-pick_port
-env "$mark=1" "$kathikond" --data "$scratch/lone" --listen_client "127.0.0.1:$port" --listen_http "$lone_http" --http_tls yes \
-  --tls_ca "$certs/ca.crt" --tls_cert "$certs/node-1.crt" --tls_key "$certs/node-1.key" 2>"$scratch/lone.log" &
-lone=$!
+start_node lone --http_tls yes --tls_ca "$certs/ca.crt" --tls_cert "$certs/node-1.crt" --tls_key "$certs/node-1.key"
 within 10 contains "$scratch/lone.log" 'event=certificate_expired setting=tls_cert' || fail 'an expired certificate is not logged'
-lone_is() { curl -sk --noproxy '*' "https://$lone_http/readyz" | grep -q "$1"; }
+lone_is() { curl -sk --noproxy '*' "https://${node_http[lone]}/readyz" | grep -q "$1"; }
 within 10 lone_is 'has expired' || fail 'a node with an expired certificate is ready'
 cp "$scratch/kept/node-1.crt" "$scratch/kept/node-1.key" "$certs/"
 within 30 lone_is '^ready' || fail 'the node is not ready after its certificate was renewed'
-kill "$lone" && wait "$lone"
+stop_node lone
 
 # Root can read every file, but the owner of the data directory cannot.
 user=$(id -un)
@@ -187,8 +171,8 @@ chown "$user" "$certs/node-1.key" && chmod 400 "$certs/node-1.key"
 check_home || fail "the owner may not read the key: $(cat "$scratch/out")"
 passed 'a check reads the files as the service does'
 before=$(events certificates_read)
-kill -HUP "${nodes[1]}"
+kill -HUP "${node_pid[c/1]}"
 within 10 more_than certificates_read "$before" || fail 'the certificates were not read again'
-all=127.0.0.1:${clients[1]}
+all=${node_address[c/1]}
 within 20 serves || fail 'node 1 does not serve after a reload'
 passed 'certificates are read again while the node runs'

@@ -4,14 +4,6 @@
 # shellcheck source=tests/integration/shell/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
 
-# node NAME [LEVEL]: starts a node that supports feature levels only up to LEVEL, and points the CLI at it.
-node() {
-  pick_port
-  env "$mark=1" ${2:+KTH_PRETEND_LEVEL=$2} "$kathikond" --data "$scratch/$1.data" --listen_client "127.0.0.1:$port" \
-    --log_level debug 2>"$scratch/$1.log" &
-  export KATHIKON_NODES=127.0.0.1:$port
-  "$kathikon" stats >/dev/null || fail 'the node does not answer'
-}
 # refused CODE TEXT COMMAND...: checks that the CLI exits with CODE, prints TEXT to stderr and prints nothing to stdout.
 refused() {
   local wanted=$1 words=$2 code=0
@@ -34,11 +26,7 @@ umask 022 # as most people have it
 cd "$root" || exit 1
 
 # ---- An administrator before the first start: nobody else ever comes in ----
-pick_port
-env "$mark=1" "$kathikond" --data "$scratch/closed.data" --listen_client "127.0.0.1:$port" --first_admin "$scratch/first" \
-  --audit_log "$scratch/audit" 2>"$scratch/closed.log" &
-closed=$!
-export KATHIKON_NODES=127.0.0.1:$port
+start_node closed --first_admin "$scratch/first" --audit_log "$scratch/audit"
 told() { grep -q 'event=no_first_admin' "$scratch/closed.log"; }
 within 20 told || fail "a node without its administrator does not say so: $(tail -n 3 "$scratch/closed.log")"
 "$kathikon" --timeout "${factor}s" enqueue w >"$scratch/out" 2>&1 && fail 'whoever comes first is let in'
@@ -51,20 +39,18 @@ within 20 grep -q 'event=did.*command=user_set name=admin status=ok' "$scratch/c
 
 # ---- first_admin on a backup from feature level 1, which has no users ----
 (
-  pick_port
-  "$kathikond" --data "$scratch/level1.data" --restore tests/golden/0.1.0/backup.bin >"$scratch/level1.log" 2>&1 || fail 'the restore failed'
-  env "$mark=1" "$kathikond" --data "$scratch/level1.data" --listen_client "127.0.0.1:$port" --first_admin "$scratch/first" 2>"$scratch/level1.log" &
-  export KATHIKON_NODES=127.0.0.1:$port
+  "$kathikond" --data "$scratch/level1" --restore tests/golden/0.1.0/backup.bin >"$scratch/out" 2>&1 || fail 'the restore failed'
+  start_node level1 --first_admin "$scratch/first"
   within 20 grep -q 'event=no_first_admin.*cluster upgrade' "$scratch/level1.log" || fail "the log names no remedy: $(cat "$scratch/level1.log")"
-  "$kathikon" --token-file "$scratch/level1.data/pass" --yes cluster upgrade >/dev/null || fail 'the remedy does not work'
+  "$kathikon" --token-file "$scratch/level1/pass" --yes cluster upgrade >/dev/null || fail 'the remedy does not work'
   "$kathikon" --token-file "$scratch/first" --timeout $((30 * factor))s stats >/dev/null || fail 'the administrator was not created'
-  kill $!
+  stop_node level1
 ) || exit 1
 
 # ---- The audit log: also of what comes over HTTP, and through a rotation ----
 http_enqueue() { # QUEUE: prints the port that the request came from
   curl -s -o /dev/null -w '%{local_port}' -H "Authorization: Bearer $(cat "$scratch/first")" --json "{\"worker\":\"w\",\"queue\":\"$1\"}" \
-    "http://127.0.0.1:$((port + 80))/v1/jobs"
+    "http://${node_http[closed]}/v1/jobs"
 }
 audited() { # FILE QUEUE PORT
   jq -e -s --arg queue "$2" --arg client "127.0.0.1:$3" 'any(.user == "admin" and .command == "enqueue" and .queues == [$queue] and
@@ -74,7 +60,7 @@ from=$(http_enqueue before)
 within 20 audited "$scratch/audit" before "$from" || fail "no line for a job over HTTP from $from: $(cat "$scratch/audit")"
 jq -e -s 'any(.command == "user_set" and .name == "admin" and .rights == ["cluster"])' "$scratch/audit" >/dev/null || fail "no first user: $(cat "$scratch/audit")"
 from=$(curl -s -o /dev/null -w '%{local_port}' -H "Authorization: Bearer $(cat "$scratch/first")" --json '{"queues":["before"]}' \
-  "http://127.0.0.1:$((port + 80))/v1/jobs/claim")
+  "http://${node_http[closed]}/v1/jobs/claim")
 jq -e -s --arg client "127.0.0.1:$from" 'any(.command == "claim" and .client == $client)' "$scratch/audit" >/dev/null ||
   fail "the audit log has no claim from port $from: $(cat "$scratch/audit")"
 
@@ -91,7 +77,7 @@ last_audited() { # COMMAND CONDITION
     "$scratch/audit" >/dev/null || fail "the last $1 does not satisfy $2: $(tail -n 3 "$scratch/audit")"
 }
 post_as() { # TEAM PATH BODY
-  curl -s -o /dev/null -H "Authorization: Bearer $(cat "$scratch/$1.token")" --json "$3" "http://127.0.0.1:$((port + 80))/v1/$2"
+  curl -s -o /dev/null -H "Authorization: Bearer $(cat "$scratch/$1.token")" --json "$3" "http://${node_http[closed]}/v1/$2"
 }
 # shellcheck disable=SC2016 # jq expands these variables.
 {
@@ -114,16 +100,15 @@ post_as crew jobs/cancel "$rows"
 jq -r 'select(.user == "crew" and .job) | .command, .job[:6], .status' "$scratch/audit" | xargs >"$scratch/out"
 expect_text "$scratch/out" 'change 555555 refused change 6f776e ok cancel 555555 ok cancel 6f776e ok'
 mv "$scratch/audit" "$scratch/audit.1"
-kill -HUP "$closed"
+kill -HUP "${node_pid[closed]}"
 within 20 test -e "$scratch/audit" || fail 'after a rotation there is no new file'
 from=$(http_enqueue after)
 within 20 audited "$scratch/audit" after "$from" || fail "no line after the rotation: $(cat "$scratch/audit")"
 passed 'the audit log has what came over HTTP, and goes on after a rotation'
-kill "$closed"
-wait "$closed" || fail "the node ended with $?"
+stop_node closed
 passed 'a cluster begins with its administrator'
 
-node new
+start_node new --log_level debug
 [ "$("$kathikon" --json whoami)" = '{"name":"anonymous","rights":["cluster"],"token":null}' ] || fail "at first: $("$kathikon" whoami)"
 "$kathikon" user set admin cluster >"$scratch/admin" 2>"$scratch/out" || fail "user set: $(cat "$scratch/out")"
 is_token "$scratch/admin"
@@ -181,7 +166,7 @@ refused 2 'invalid token id' user revoke mailer "$(cat "$scratch/mailer")"
 passed 'what is mistyped is told'
 
 # ---- The page, on a cluster of its own ----
-node page
+start_node manual --log_level debug
 mkdir "$scratch/page"
 awk '/^```sh run/ { on = 1; next } /^```/ { on = 0 } on' docs/operations/users.md >"$scratch/page/blocks"
 [ "$(wc -l <"$scratch/page/blocks")" -ge 11 ] || fail 'docs/operations/users.md has lost its blocks'
@@ -232,7 +217,7 @@ found=$(grep -rlFf "$scratch/secrets" "$scratch" | sed "s|^$scratch/||" | LC_ALL
   fail "tokens are found in: $found"
 passed 'tokens are found in their files alone'
 
-node old 1
+KTH_PRETEND_LEVEL=1 start_node old --log_level debug
 refused 1 'kathikon cluster upgrade' user set admin cluster
 passed 'at feature level 1 the operator is told what to do'
 for _ in 1 2; do

@@ -1,6 +1,6 @@
 # Clusters of real nodes for shell tests. Source this file after common.sh. Each cluster has a directory $scratch/NAME with
 # N.conf, N.log and the data directory N for each node. The variable nodes_NAME holds its client addresses.
-# For start_node and stop_node, a node is called NAME/N.
+# For start_node, stop_node, node_pid and node_address, a node is called NAME/N.
 # shellcheck shell=bash
 
 # A busy machine must not cause elections that the test did not ask for.
@@ -17,6 +17,7 @@ cluster_make() {
   done
   for ((node = 1; node <= count; node++)); do
     pick_port
+    node_address[$name/$node]=127.0.0.1:$port
     clients+="${clients:+,}127.0.0.1:$port"
     printf '%s\n' "node_id = $node" "members = $members" "data = $scratch/$name/$node" "listen_client = 127.0.0.1:$port" \
       "election_timeout = $election_timeout" "$@" >"$scratch/$name/$node.conf"

@@ -139,12 +139,13 @@ declare -A node_pid node_address node_http
 # node listens, sets node_address[NAME] and node_http[NAME] to its HOST:PORT, and points KATHIKON_NODES to it.
 start_node() {
   local name=$1 path=$scratch/$1 defaults=(--config "$scratch/$1.conf") port log_size
+  local -x "$mark=1"
   if [ ! -e "$path.conf" ]; then
     [ -n "${node_address[$name]:-}" ] || { pick_port && node_address[$name]=127.0.0.1:$port; }
     defaults=(--data "$path" --listen_client "${node_address[$name]}")
   fi
   log_size=$(stat -c %s "$path.log" 2>/dev/null)
-  env "$mark=1" "$kathikond" "${defaults[@]}" "${@:2}" 2>>"$path.log" &
+  "$kathikond" "${defaults[@]}" "${@:2}" 2>>"$path.log" &
   node_pid[$name]=$!
   [ ! -e "$path.conf" ] || return 0
   within 30 read_node_ports "$name" "${log_size:-0}" || fail "node $name does not start: $(tail -n 20 "$path.log")"

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Tests that a shell test which exits early counts as failed.
+# Tests that a shell test counts as failed if it exits early, or if its node fails.
 # shellcheck source=tests/integration/shell/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
 
@@ -19,3 +19,10 @@ ends 1 'fail "as it should"'
 ends 3 'exit 3'
 ends 0 'passed one' 'passed two'
 passed 'a test that ends early has failed'
+
+ends 0 'start_node a' 'grep -q . <(marked) || exit' 'stop_node a KILL' 'start_node a' 'stop_node a'
+ends 1 'start_node a' 'stop_node a' 'start_node a --no-such-flag'
+expect_text "$scratch/said" "unknown option '--no-such-flag'"
+ends 1 'start_node a' 'stop_node a ALRM'
+expect_text "$scratch/said" 'node a exited with 142'
+passed 'a node that does not restart or does not shut down gracefully fails its test'

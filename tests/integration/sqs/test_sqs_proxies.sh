@@ -18,15 +18,13 @@ cat jobs.crt jobs.key >jobs.pem
 
 start_cluster() {
   local n
-  nodes=()
   for n in 1 2 3; do
     mkdir "$scheme$n" && tar -xf "prod/node-$n.tar" -C "$scheme$n" || exit 1
     sed -Ei "s,/(etc|var/lib)/kathikon,$scratch/$scheme$n," "$scheme$n/kathikond.conf"
     [ "$scheme" = https ] || sed -i -e '/^tls_/d' -e 's/^http_tls.*/insecure = yes/' "$scheme$n/kathikond.conf"
-    "$kathikond" --config "$scheme$n/kathikond.conf" --http_hosts jobs.example.org --segment_size 8M 2>>log &
-    nodes+=($!)
+    start_node "$scheme$n/kathikond" --http_hosts jobs.example.org --segment_size 8M
   done
-  kathikon cluster wait >out 2>&1 || fail "$(cat out log)"
+  kathikon cluster wait >out 2>&1 || fail "$(cat out "$scheme"?/kathikond.log)"
   AWS_SECRET_ACCESS_KEY=$(kathikon user set app 'enqueue,claim,manage:*' 2>out) || fail "$(cat out)"
   AWS_ACCESS_KEY_ID=$(KATHIKON_TOKEN=$AWS_SECRET_ACCESS_KEY kathikon token --access-key) || exit 1
 }
@@ -73,7 +71,6 @@ for scheme in https http; do
   check $site/queue sqs,native run_nginx site.nginx
   check $site/queue sqs,native caddy run --adapter caddyfile --config site.caddy
   check $site native run_nginx sso.conf # This proxy replaces the header that holds an SQS signature.
-  kill -KILL "${nodes[@]}"
-  wait "${nodes[@]}" 2>/dev/null
+  for n in 1 2 3; do stop_node "$scheme$n/kathikond" KILL; done
   unset KATHIKON_TLS_CA
 done

@@ -4,10 +4,7 @@
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
 cd "$scratch" || exit 1
 
-pick_port
-export KATHIKON_NODES=127.0.0.1:$port
-env "$mark=1" "$kathikond" --data node --listen_client "$KATHIKON_NODES" 2>>log &
-"$kathikon" stats >/dev/null || fail 'the node does not respond'
+start_node node
 
 mkfifo pipe
 exec 3<>pipe

@@ -5,11 +5,7 @@
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
 cd "$root" || exit 1
 
-pick_port
-export KATHIKON_NODES=127.0.0.1:$port
-env "$mark=1" "$kathikond" --data "$scratch/node" --listen_client "$KATHIKON_NODES" 2>>"$scratch/log" &
-node=$!
-"$kathikon" stats >/dev/null || fail 'the node does not answer'
+start_node node
 
 # start_worker OPTION...: in the background, its words in the file worker.
 start_worker() {
@@ -91,10 +87,10 @@ passed 'SIGHUP, and a second SIGTERM, give the job back at once and without an a
 job=$(enqueue away --lease $((2 * factor))s)
 start_worker --exec "[ \$KATHIKON_ATTEMPT = 1 ] && [ ! -e '$scratch/away' ] || exit 0; $long" --queue away
 within 20 sleepers 3 || fail 'the command does not run'
-kill -STOP "$node"
+kill -STOP "${node_pid[node]}"
 touch "$scratch/away"
 within 10 sleepers 0 || fail 'the command outlives its lease'
-kill -CONT "$node"
+kill -CONT "${node_pid[node]}"
 expect_state "$job" completed
 expect_text "$scratch/worker" "job $job: the lease was lost, so the command was killed"
 kill -TERM "$worker"
@@ -104,11 +100,11 @@ passed 'a lease that is over ends the command without a word of the cluster, and
 job=$(enqueue stopped --lease $((2 * factor))s)
 start_worker --exec "$long" --queue stopped
 within 20 sleepers 3 || fail 'the command does not run'
-kill -STOP "$node" "$worker"
+kill -STOP "${node_pid[node]}" "$worker"
 within 10 sleepers 0 || fail 'the command of a worker that was stopped outlives its lease'
 kill -CONT "$worker"
 within 10 contains "$scratch/worker" "job $job: the lease was lost" || fail "the job is not requeued: $(cat "$scratch/worker")"
-kill -CONT "$node"
+kill -CONT "${node_pid[node]}"
 kill -KILL "$worker"
 wait "$worker" 2>/dev/null
 passed 'so it does when the worker was stopped, as by Ctrl-Z'
@@ -180,7 +176,7 @@ job=$(enqueue default --args served)
   set -a
   # shellcheck source=deploy/systemd/work.conf
   . deploy/systemd/work.conf
-  KATHIKON_NODES=127.0.0.1:$port
+  KATHIKON_NODES=${node_address[node]}
   eval "'$kathikon' $start --max-jobs 1"
 ) || fail "the settings of the service are refused: $start"
 [ "$(field "$job" .result)" = served ] || fail 'the service does not do its job'

@@ -4,18 +4,6 @@
 # shellcheck source=tests/integration/shell/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
 
-# node NAME [LEVEL]: starts a node that supports feature levels only up to LEVEL, and points the CLI at it. Sets web.
-node() {
-  local client
-  pick_port
-  client=$port
-  pick_port
-  web=http://127.0.0.1:$port
-  env "$mark=1" ${2:+KTH_PRETEND_LEVEL=$2} "$kathikond" --data "$scratch/$1" --listen_client "127.0.0.1:$client" \
-    --listen_http "127.0.0.1:$port" 2>"$scratch/$1.log" &
-  export KATHIKON_NODES=127.0.0.1:$client
-  "$kathikon" stats >/dev/null || fail 'the node does not answer'
-}
 # refused CODE TEXT COMMAND...: checks that the CLI exits with CODE and reports TEXT.
 refused() {
   local wanted=$1 words=$2 code=0
@@ -33,7 +21,8 @@ wishes() {
 }
 one=0a6a2c6c3f7b4f0e9b1d2c3e4f5a6b7c two=1a6a2c6c3f7b4f0e9b1d2c3e4f5a6b7c
 
-node new
+start_node new
+web=http://${node_http[new]}
 number=$(open "$one") || fail 'no session'
 open "$two" >/dev/null || fail 'no second session'
 [ "$(wishes)" = '[null,null]' ] || fail "at first: $(wishes)"
@@ -53,7 +42,8 @@ code=$(curl -sS -o "$scratch/out" -w '%{http_code}' -X POST "$web/v1/sessions/2a
 [ "$code" = 409 ] || fail "HTTP answers $code: $(cat "$scratch/out")"
 passed 'who is not there cannot be steered'
 
-node old 1
+KTH_PRETEND_LEVEL=1 start_node old
+web=http://${node_http[old]}
 number=$(open "$one") || fail 'no session'
 refused 1 'kathikon cluster upgrade' workers quiet "$number"
 curl -sS -X POST "$web/v1/sessions/$one/quiet" >"$scratch/out"

@@ -11,9 +11,8 @@ env "$mark=1" KTH_BUILD="$build" TMPDIR="$scratch" /usr/bin/python3 -B tests/int
 
 # ---- As a service: each program that the settings name works with the unit's command ----
 
-pick_port
-export KATHIKON_NODES=127.0.0.1:$port KATHIKON_TIMEOUT=$((30 * factor))s
-env "$mark=1" "$kathikond" --data "$scratch/node" --listen_client "$KATHIKON_NODES" 2>"$scratch/log" &
+export KATHIKON_TIMEOUT=$((30 * factor))s
+start_node node
 unit=deploy/systemd/kathikon-app@.service
 start=$(sed -n 's/^ExecStart=//p' "$unit")
 mkdir "$scratch/srv"
@@ -31,7 +30,7 @@ while IFS= read -r program; do
     # shellcheck disable=SC2034 # for the worker
     PYTHONPATH=$root/client/python RUBYLIB=$root/client/ruby/lib PATH=$root/client/ruby/exe:$PATH
     # shellcheck disable=SC2034 # as above
-    KATHIKON_URL=http://127.0.0.1:$((port + 80)) PROGRAM=$program
+    KATHIKON_URL=http://${node_http[node]} PROGRAM=$program
     unset KATHIKON_NODES
     eval "exec env $mark=1 $start"
   ) 2>"$scratch/worker" &
