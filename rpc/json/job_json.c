@@ -2,6 +2,7 @@
 
 #include "raft_fsm/base/text.h"
 #include "raft_fsm/command/types/schedule_commands.h"
+#include "rpc/client/values/job_match.h"
 #include "rpc/client/values/payload.h"
 #include "rpc/json/frameworks/envelope.h"
 #include "rpc/json/job_dump.h"
@@ -99,19 +100,6 @@ static void put_work(struct json_out *out, const struct kth_job *job)
     json_add_u64(out, "percent", job->percent);
     json_add_text(out, "note", slice_from(job->note));
     json_close_object(out);
-}
-
-uint64_t job_since_ms(const struct kth_job *job)
-{
-    if (job->history_count > 0) return job->history[job->history_count - 1].at_ms;
-    /* A job drops all its events while memory is full, but keeps its timestamps. */
-    switch (job->state) {
-    case KTH_JOB_AVAILABLE: return job->available_at_ms;
-    case KTH_JOB_COMPLETED: return job->completed_at_ms;
-    case KTH_JOB_CANCELLED: return job->cancelled_at_ms;
-    case KTH_JOB_DISCARDED: return job->discarded_at_ms;
-    default: return job->started_at_ms != 0 ? job->started_at_ms : job->inserted_at_ms;
-    }
 }
 
 bool job_run_ms(const struct kth_job *job, uint64_t *ms_out)

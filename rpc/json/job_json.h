@@ -8,9 +8,6 @@
 #include "raft_fsm/command/types/error_worker.h"
 #include "rpc/json/json_write.h"
 
-/* Returns the time at which the job entered its current state. */
-uint64_t job_since_ms(const struct kth_job *job);
-
 /* Stores the duration of the job's last attempt. Returns false if the job is running or has not run. */
 bool job_run_ms(const struct kth_job *job, uint64_t *ms_out);
 

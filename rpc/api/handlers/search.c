@@ -7,27 +7,22 @@
 #include "raft_fsm/base/limits.h"
 #include "raft_fsm/command/command.h"
 #include "raft_fsm/command/result.h"
-#include "rpc/api/handlers/job_list.h"
+#include "rpc/api/bulk/job_list.h"
 #include "rpc/api/routes.h"
+#include "rpc/client/bulk/job_ranking.h"
 #include "rpc/client/os.h"
+#include "rpc/client/values/job_match.h"
 #include "rpc/json/job_json.h"
 
 #define ROWS_MAX   100u
 #define MARK_BYTES 17u
 
-struct search_hit {
-    uint64_t at_ms;
-    uint64_t seq;
-    struct buffer record;
-};
-
 struct search {
     struct api_request *request;
     struct job_filter filter; /* State 0 matches any state. */
-    bool newest;
     bool counts;
     bool has_mark;
-    struct search_hit mark; /* The last row of the previous page. */
+    struct job_rank mark; /* The last row of the previous page. */
     uint64_t until_ms;
 
     /* The scan position: a page of queues, the current queue, and the current state. */
@@ -42,57 +37,32 @@ struct search {
     uint8_t cursor[CURSOR_BYTES_MAX];
 
     uint64_t matches[KTH_JOB_STATE_COUNT];
-    uint32_t limit;
-    uint32_t count;
-    struct search_hit best[ROWS_MAX]; /* The best rows so far, in the order of the response. */
+    struct job_ranking ranking;
 };
 
 static void search_free(void *handler_state)
 {
     struct search *search = handler_state;
-    for (uint32_t i = 0; i < ROWS_MAX; i++) {
-        buffer_release(&search->best[i].record);
-    }
+    job_ranking_release(&search->ranking);
     buffer_release(&search->page);
     free(search);
 }
 
 /* ---- Merging results ---- */
 
-/* Returns true if @a sorts before @b. Ties are broken by enqueue order. */
-static bool is_before(const struct search *search, const struct search_hit *a,
-                      const struct search_hit *b)
-{
-    if (a->at_ms != b->at_ms) return search->newest == (a->at_ms > b->at_ms);
-    return a->seq != b->seq && search->newest == (a->seq > b->seq);
-}
-
 static void keep(struct search *search, const struct kth_job *job, struct slice record)
 {
-    struct search_hit one = {.at_ms = job_since_ms(job), .seq = job->seq};
-    uint32_t at = search->count;
-    if (search->has_mark && !is_before(search, &search->mark, &one)) return;
-    if (at == search->limit) {
-        if (!is_before(search, &one, &search->best[--at])) return;
-    } else {
-        search->count++;
-    }
-    one.record = search->best[at].record;
-    buffer_clear(&one.record);
-    buffer_put(&one.record, record.data, record.size);
-    for (; at > 0 && is_before(search, &one, &search->best[at - 1]); at--) {
-        search->best[at] = search->best[at - 1];
-    }
-    search->best[at] = one;
+    const struct job_rank rank = {job_since_ms(job), job->seq};
+    if (search->has_mark && !job_ranking_is_before(&search->ranking, search->mark, rank)) return;
+    job_ranking_add(&search->ranking, job, rank.at_ms, record);
 }
 
 /* Returns true if the result is full and a job with time @at_ms sorts after its last row. The
  * search can then skip the remaining jobs of the current queue and state. */
 static bool is_past_last(const struct search *search, uint64_t at_ms)
 {
-    if (search->count < search->limit) return false;
-    uint64_t last_ms = search->best[search->count - 1].at_ms;
-    return search->newest ? at_ms < last_ms : at_ms > last_ms;
+    const struct job_rank *last = job_ranking_last(&search->ranking);
+    return last != NULL && (search->ranking.newest ? at_ms < last->at_ms : at_ms > last->at_ms);
 }
 
 /* ---- Response ---- */
@@ -108,26 +78,23 @@ static void put_counts(const struct search *search, struct json_out *out)
 
 static void put_mark(const struct search *search, struct json_out *out)
 {
-    uint8_t mark[MARK_BYTES] = {search->newest ? 1 : 0};
-    bool is_full = search->count == search->limit;
-    if (is_full) {
-        const struct search_hit *last = &search->best[search->count - 1];
+    uint8_t mark[MARK_BYTES] = {search->ranking.newest ? 1 : 0};
+    const struct job_rank *last = job_ranking_last(&search->ranking);
+    if (last != NULL) {
         put_u64(mark + 1, last->at_ms);
         put_u64(mark + 9, last->seq);
     }
-    api_put_cursor(out, slice_of(mark, is_full ? sizeof mark : 0));
+    api_put_cursor(out, slice_of(mark, last != NULL ? sizeof mark : 0));
 }
 
 static void respond(struct search *search, bool is_whole)
 {
     struct json_out *out = api_object(search->request);
     json_add_array(out, "jobs");
-    for (uint32_t i = 0; i < search->count; i++) {
+    for (uint32_t i = 0; i < search->ranking.count; i++) {
         struct kth_job job;
-        const struct slice record = buffer_slice(&search->best[i].record);
-        if (search->best[i].record.failed ||
-            kth_job_decode(record.data, record.size, &job) != KTH_OK) {
-            out->to->failed = true; /* Out of memory; the record was valid earlier. */
+        if (!job_ranking_get(&search->ranking, i, &job)) {
+            out->to->failed = true;
             break;
         }
         (void)job_json(out, &job, (struct job_json_form){.row = true, .found = true}, NULL);
@@ -214,9 +181,9 @@ static void on_found(struct api_request *request)
 static void query_list(struct search *search)
 {
     struct query_find query = {.search = search->filter.by};
-    query.search.limit = search->counting ? 0 : search->limit;
+    query.search.limit = search->counting ? 0 : search->ranking.limit;
     query.search.state = search->state;
-    query.search.newest = search->newest;
+    query.search.newest = search->ranking.newest;
     query.search.queue = search->queue.name;
     query.search.cursor = slice_of(search->cursor, search->cursor_size);
     uint64_t mark_ms = search->mark.at_ms;
@@ -224,9 +191,9 @@ static void query_list(struct search *search)
      * returned. */
     if (search->has_mark && !search->counting) {
         uint64_t until_ms = query.search.until_ms;
-        if (search->newest && (until_ms == 0 || mark_ms < until_ms)) {
+        if (search->ranking.newest && (until_ms == 0 || mark_ms < until_ms)) {
             query.search.until_ms = mark_ms + 1;
-        } else if (!search->newest && mark_ms > query.search.since_ms) {
+        } else if (!search->ranking.newest && mark_ms > query.search.since_ms) {
             query.search.since_ms = mark_ms;
         }
     }
@@ -329,12 +296,12 @@ static void advance(struct search *search)
 static void read_order(struct search *search, struct slice cursor, struct field_error *fault)
 {
     struct slice order = api_text(search->request, "order");
-    search->newest = !slice_equal(order, slice_text("oldest"));
-    if (order.size > 0 && search->newest && !slice_equal(order, slice_text("newest"))) {
+    search->ranking.newest = !slice_equal(order, slice_text("oldest"));
+    if (order.size > 0 && search->ranking.newest && !slice_equal(order, slice_text("newest"))) {
         field_error_set(fault, KTH_ERR_INVALID, "order", "order: expected newest or oldest");
     }
     if (cursor.size == 0) return;
-    if (cursor.size != MARK_BYTES || cursor.data[0] != (search->newest ? 1 : 0)) {
+    if (cursor.size != MARK_BYTES || cursor.data[0] != (search->ranking.newest ? 1 : 0)) {
         field_error_set(fault, KTH_ERR_INVALID, "cursor",
                         "cursor: expected the cursor of the previous page of this search");
         return;
@@ -348,18 +315,20 @@ void jobs_search(struct api_request *request)
 {
     struct field_error fault = {.status = KTH_OK};
     struct slice cursor;
+    uint32_t limit;
     struct search *search = api_state_alloc(request, sizeof *search, search_free);
     if (search == NULL) return;
     search->request = request;
-    for (uint32_t i = 0; i < ROWS_MAX; i++) {
-        buffer_init(&search->best[i].record, KTH_RESULT_BYTES_MAX);
-    }
     buffer_init(&search->page, KTH_RESULT_BYTES_MAX);
     job_filter_read(request, &search->filter, &fault);
-    api_page(request, &search->limit, &cursor, &fault);
-    if (search->limit > ROWS_MAX) search->limit = ROWS_MAX;
+    api_page(request, &limit, &cursor, &fault);
+    if (limit > ROWS_MAX) limit = ROWS_MAX;
     search->counts = api_flag(request, "counts", &fault);
     read_order(search, cursor, &fault);
+    if (fault.status == KTH_OK &&
+        !job_ranking_init(&search->ranking, limit, search->ranking.newest)) {
+        field_error_set(&fault, KTH_ERR_NOMEM, NULL, "out of memory");
+    }
     if (api_reject_if_invalid(request, &fault)) return;
     search->until_ms = api_run_until(request, API_RUN_MS);
     query_queues(search, slice_of(NULL, 0));

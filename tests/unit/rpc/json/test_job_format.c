@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "rpc/client/values/job_match.h"
 #include "rpc/json/job_format.h"
 #include "rpc/json/job_json.h"
 #include "tests/support/test.h"

@@ -5,10 +5,10 @@
  * failover. Jobs that entered the filter's state after the first request are skipped. Each job is
  * therefore processed once, and newer jobs are unaffected. With `"dry": true`, the request only
  * counts the jobs. */
-#ifndef KTH_RPC_API_HANDLERS_JOB_ACTION_FILTER_H
-#define KTH_RPC_API_HANDLERS_JOB_ACTION_FILTER_H
+#ifndef KTH_RPC_API_BULK_JOB_ACTION_FILTER_H
+#define KTH_RPC_API_BULK_JOB_ACTION_FILTER_H
 
-#include "rpc/api/handlers/job_actions.h"
+#include "rpc/api/bulk/job_actions.h"
 
 /* Returns true if @body contains a filter or a continuation token. */
 bool job_action_filter_is_requested(struct slice body);

@@ -1,6 +1,6 @@
 /* job_actions.h - The table of actions on a job, shared by the single-job and bulk routes. */
-#ifndef KTH_RPC_API_HANDLERS_JOB_ACTIONS_H
-#define KTH_RPC_API_HANDLERS_JOB_ACTIONS_H
+#ifndef KTH_RPC_API_BULK_JOB_ACTIONS_H
+#define KTH_RPC_API_BULK_JOB_ACTIONS_H
 
 #include "raft_fsm/command/result.h"
 #include "rpc/api/request.h"

@@ -3,8 +3,8 @@
  * A scan lists one queue after another, so it can retry only a few links of a chain that alternates
  * between queues. In enqueue order, dependencies come first, and one pass retries the whole chain.
  * Imported jobs can deviate from that order, so the caller must still check each dependency. */
-#ifndef KTH_RPC_API_BULK_RETRY_WINDOW_H
-#define KTH_RPC_API_BULK_RETRY_WINDOW_H
+#ifndef KTH_RPC_CLIENT_BULK_RETRY_WINDOW_H
+#define KTH_RPC_CLIENT_BULK_RETRY_WINDOW_H
 
 #include "rpc/client/action_plan.h"
 

@@ -1,32 +1,14 @@
-/* job_list.c - GET /v1/jobs, which lists the jobs in one state or the members of one batch. */
-#include "rpc/api/handlers/job_list.h"
+#include "rpc/api/bulk/job_list.h"
 
 #include <string.h>
 
 #include "raft_fsm/base/limits.h"
 #include "raft_fsm/command/command.h"
-#include "raft_fsm/command/job_label.h"
-#include "raft_fsm/command/job_rules.h"
 #include "raft_fsm/command/result.h"
 #include "raft_fsm/command/types/dead_commands.h"
 #include "rpc/api/bulk/list_export.h"
-#include "rpc/api/routes.h"
+#include "rpc/client/values/job_match.h"
 #include "rpc/json/job_json.h"
-
-bool job_filter_may_match(const struct job_filter *filter, const struct kth_job *job)
-{
-    const struct query_search *by = &filter->by;
-    const struct slice queue = slice_of(job->queue.data, job->queue.size);
-    const struct slice worker = slice_of(job->worker.data, job->worker.size);
-    const struct slice options = slice_of(job->options.data, job->options.size);
-    if (by->state != 0 && job->state != by->state) return false;
-    if (by->queue.size > 0 && !slice_equal(by->queue, queue)) return false;
-    bool is_of_task = by->matches_label ? job_has_task(options, worker, by->worker)
-                                        : slice_equal(by->worker, worker);
-    if (by->worker.size > 0 && !is_of_task) return false;
-    if (by->group.size > 0 && !job_is_in_group(options, by->group)) return false;
-    return by->tag.size == 0 || job_option_has_tag(options, by->tag);
-}
 
 static bool take_errors(struct list *list, struct slice body, struct slice *cursor_out)
 {
@@ -61,7 +43,7 @@ static bool put_rows(struct list *list, struct slice body, struct slice *cursor_
         if (kth_job_decode(record.data, record.size, &job) != KTH_OK) return false;
         /* The cluster returns the members of a batch unfiltered, and an older leader ignores labels. */
         bool needs_check = !kth_id_is_zero(&list->jobs.batch) || list->jobs.by.matches_label;
-        if (needs_check && !job_filter_may_match(&list->jobs, &job)) continue;
+        if (needs_check && !job_may_match(&list->jobs.by, &job)) continue;
         if (list->take_job != NULL) {
             list->take_job(list, &job);
             continue;
@@ -357,18 +339,4 @@ bool job_list_filter(struct api_request *request, struct job_filter *filter_out)
     }
     job_filter_check(filter_out, &fault);
     return !api_reject_if_invalid(request, &fault);
-}
-
-void jobs_list(struct api_request *request)
-{
-    struct job_filter filter;
-    if (!job_list_filter(request, &filter)) return;
-    struct list *list = list_new(request);
-    if (list == NULL) return;
-    if (job_list_set(list, &filter)) {
-        list_run(list);
-    } else {
-        api_reject(request, KTH_ERR_INVALID, "cursor",
-                   "cursor: expected the cursor of the previous page of this list");
-    }
 }

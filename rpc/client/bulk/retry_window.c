@@ -1,4 +1,4 @@
-#include "rpc/api/bulk/retry_window.h"
+#include "rpc/client/bulk/retry_window.h"
 
 #include <stdlib.h>
 #include <string.h>

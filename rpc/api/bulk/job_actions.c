@@ -1,4 +1,4 @@
-#include "rpc/api/handlers/job_actions.h"
+#include "rpc/api/bulk/job_actions.h"
 
 #include <string.h>
 

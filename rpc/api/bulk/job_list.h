@@ -1,6 +1,6 @@
 /* job_list.h - Filtered job lists, used for listing jobs and for acting on all matching jobs. */
-#ifndef KTH_RPC_API_HANDLERS_JOB_LIST_H
-#define KTH_RPC_API_HANDLERS_JOB_LIST_H
+#ifndef KTH_RPC_API_BULK_JOB_LIST_H
+#define KTH_RPC_API_BULK_JOB_LIST_H
 
 #include "rpc/api/bulk/list.h"
 
@@ -15,9 +15,6 @@ bool job_list_filter(struct api_request *request, struct job_filter *filter_out)
 /* Sets @fault if @filter combines a batch with a search by text, error, session or time. The query
  * for batch members does not support those conditions. */
 void job_filter_check(const struct job_filter *filter, struct field_error *fault);
-
-/* Returns true if @job has the state, queue, worker, group and tag that @filter requires. */
-bool job_filter_may_match(const struct job_filter *filter, const struct kth_job *job);
 
 /* Configures @list to return the jobs that match @filter. Returns false if the list's cursor is
  * invalid for this filter. */

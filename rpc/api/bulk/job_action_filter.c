@@ -1,0 +1,466 @@
+#include "rpc/api/bulk/job_action_filter.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "raft_fsm/base/features.h"
+#include "raft_fsm/base/limits.h"
+#include "raft_fsm/command/command.h"
+#include "raft_fsm/command/result.h"
+#include "rpc/api/api_internal.h"
+#include "rpc/api/auth.h"
+#include "rpc/api/bulk/filter_body.h"
+#include "rpc/client/bulk/retry_scan.h"
+#include "rpc/client/os.h"
+#include "rpc/client/values/job_match.h"
+#include "rpc/json/json_read.h"
+
+#define CALL_SLOTS 64u
+#define REASON_MAX 200u
+
+struct filter_run;
+
+struct call_slot {
+    struct node_call upstream;
+    struct filter_run *run;
+    struct kth_id job;
+    size_t dependent; /* During a lookup: the row of the job that has the dependency. */
+    bool cancels;     /* An unfinished job is cancelled before it is deleted. */
+};
+
+struct filter_run {
+    struct api_request *request;
+    /* Saves the user's client while the request temporarily acts as the node. NULL otherwise. */
+    struct api_client *user_client;
+    struct filter_body body;
+    /* A job that has dropped all its events does not show when it was changed, so the scan can
+     * reach it again. Delays then count from the cutoff time, so that the job stops moving. */
+    bool may_repeat;
+    bool is_cut; /* The run time has ended within the current page. */
+    uint64_t until_ms;
+    uint64_t done;
+    uint64_t refused;
+    uint64_t refused_before; /* Before the current page. */
+    enum kth_status failure; /* The error that interrupted the current page, or KTH_OK. */
+    char why[REASON_MAX];    /* The message of `failure`, or the error of the first rejected job. */
+    struct list list;
+    uint8_t before_bytes[CURSOR_BYTES_MAX];
+    size_t before_size; /* Size of the cursor that starts the current page. */
+    size_t next;
+    size_t open;
+    /* The pages in the scan's window count as one page if the next request must repeat them. */
+    struct retry_scan scan;
+    uint64_t fetched_ms; /* When the first of those pages was requested. */
+    uint64_t merge_until_ms;
+    uint64_t done_before;
+    struct call_slot slots[CALL_SLOTS];
+};
+
+static void run_free(void *handler_state)
+{
+    struct filter_run *run = handler_state;
+    if (run->user_client != NULL) api_client_unref(run->user_client);
+    for (size_t i = 0; i < CALL_SLOTS; i++) {
+        node_conn_cancel(&run->slots[i].upstream);
+        call_release(&run->slots[i].upstream.call);
+    }
+    filter_body_release(&run->body);
+    buffer_release(&run->list.body);
+    retry_scan_release(&run->scan);
+    free(run);
+}
+
+bool job_action_filter_is_requested(struct slice body)
+{
+    struct json_cursor cursor;
+    struct slice key;
+    struct slice value;
+    if (json_type(body) != JSON_OBJECT) return false;
+    json_members(body, &cursor);
+    while (json_next_member(&cursor, &key, &value)) {
+        if (json_key_is(key, "where") || json_key_is(key, "next")) return true;
+    }
+    return false;
+}
+
+/* ---- Response ---- */
+
+static void respond(struct filter_run *run)
+{
+    bool more = !run->list.ended;
+    struct json_out *out = api_object(run->request);
+    json_add_u64(out, "done", run->done);
+    json_add_u64(out, "refused", run->refused);
+    if (run->why[0] != '\0') json_add_text(out, "detail", slice_text(run->why));
+    if (run->body.dry) json_add_u64(out, "until_ms", run->scan.cutoff_ms + 1);
+    json_add_bool(out, "more", more);
+    if (more) filter_body_put_next(&run->body, out);
+    api_respond_object(run->request, 200);
+}
+
+/* ---- Processing pages ---- */
+
+static void page_fetch(struct filter_run *run)
+{
+    struct slice cursor = run->list.cursor;
+    run->before_size = cursor.size;
+    run->refused_before = run->refused;
+    run->done_before = run->done;
+    run->fetched_ms = os_now_ms();
+    run->merge_until_ms = api_run_until(run->request, API_RUN_MS / 2);
+    if (cursor.size > 0) memcpy(run->before_bytes, cursor.data, cursor.size);
+    list_run(&run->list);
+}
+
+/* Responds before the current page is finished. The next request repeats the current page, but
+ * does not process any job twice. A job that was already processed is either in another state now,
+ * or has changed after the cutoff time. */
+static void stop_early(struct filter_run *run)
+{
+    if (run->failure != KTH_OK && run->done + run->refused == 0) {
+        api_reject(run->request, run->failure, NULL, run->why);
+        return;
+    }
+    list_set_cursor(&run->list, slice_of(run->before_bytes, run->before_size));
+    run->list.ended = false;
+    respond(run);
+}
+
+static void page_start(struct filter_run *run);
+
+static void page_done(struct filter_run *run)
+{
+    retry_scan_end_page(&run->scan);
+    run->next = 0;
+    if (run->failure == KTH_OK && !retry_window_is_empty(&run->scan.window)) {
+        if (os_now_ms() < run->until_ms) page_start(run);
+        if (run->open > 0) return;
+        /* Without progress, the next request would fill the same window. */
+        if (run->done == run->done_before) retry_scan_stop_merging(&run->scan);
+        run->is_cut = true;
+    }
+    if (run->is_cut) run->refused = run->refused_before; /* The next request counts the others. */
+    if (run->failure != KTH_OK || run->is_cut) {
+        stop_early(run);
+        return;
+    }
+    if (run->list.ended && retry_scan_next(&run->scan)) run->list.ended = false;
+    if (run->list.ended || os_now_ms() >= run->until_ms) {
+        respond(run);
+    } else {
+        page_fetch(run);
+    }
+}
+
+static void record_message(struct filter_run *run, const char *message)
+{
+    (void)snprintf(run->why, sizeof run->why, "%.*s", (int)sizeof run->why - 1, message);
+}
+
+/* Records a temporary error and skips the rest of the page. */
+static void record_failure(struct filter_run *run, enum kth_status status, const char *message)
+{
+    run->next = run->scan.plan.count;
+    if (run->failure != KTH_OK) return;
+    run->failure = status;
+    record_message(run, message);
+}
+
+static void slot_next(struct call_slot *slot);
+
+/* Sends the command that has been encoded into @slot. */
+static void slot_send(struct call_slot *slot, void (*done)(struct call *call))
+{
+    struct filter_run *run = slot->run;
+    if (api_call_parallel(run->request, &slot->upstream, slot, done)) {
+        run->open++;
+    } else {
+        record_failure(run, KTH_ERR_OVERLOADED, "out of memory");
+    }
+}
+
+/* Counts the outcome of one job. @code is its HTTP status. */
+static void count(struct filter_run *run, unsigned code, const struct call *call)
+{
+    if (code == 200) {
+        run->done++;
+        retry_scan_progress(&run->scan);
+        /* Jobs that wait for each other take several writes, so a page can exceed the run time. */
+        bool can_cut = call->order.sequence != NULL && run->next < run->scan.plan.count &&
+                       (!run->may_repeat || call->type == COMMAND_RETRY);
+        if (can_cut && os_now_ms() >= run->until_ms) {
+            run->is_cut = true;
+            run->next = run->scan.plan.count;
+        }
+    } else if (code == 503 || code == 504) {
+        record_failure(run, call->status, call->message);
+    } else if (run->refused++ == 0) {
+        record_message(run, call->message);
+    }
+}
+
+static void on_done(struct call *call)
+{
+    struct call_slot *slot = call->owner;
+    struct filter_run *run = slot->run;
+    struct buffer ignored;
+    const struct kth_id no_id = {{0}};
+    node_conn_finished(&slot->upstream);
+    run->open--;
+    api_note_progress(run->request, call);
+    buffer_init(&ignored, REQUEST_RESPONSE_MAX);
+    unsigned code = job_action_write_result(call, &no_id, &ignored);
+    buffer_release(&ignored);
+    if (code == 200 && slot->cancels) {
+        slot->cancels = false;
+        command_encode_delete(node_conn_reset(&slot->upstream),
+                              &(struct command_delete){.id = slot->job});
+        slot_send(slot, on_done);
+    } else {
+        count(run, code, call);
+        slot_next(slot);
+    }
+    if (run->open == 0 && run->next == run->scan.plan.count) page_done(run);
+}
+
+static void slot_next(struct call_slot *slot)
+{
+    struct filter_run *run = slot->run;
+    struct api_request *request = run->request;
+    struct field_error ignored = {.status = KTH_OK}; /* The fields were validated earlier. */
+    if (run->next == run->scan.plan.count) return;
+    const struct planned_job *job = &run->scan.plan.jobs[run->next++];
+    slot->job = job->id;
+    slot->cancels = run->body.purges;
+    struct buffer *command = node_conn_reset(&slot->upstream);
+    struct job_action_row row = {.request = request, .job = slot->job};
+    if (run->may_repeat) row.start_ms = run->scan.cutoff_ms;
+    buffer_clear(&request->texts);
+    if (slot->cancels) {
+        command_encode_cancel(command, &(struct command_cancel){.id = slot->job});
+    } else {
+        job_action_encode(run->body.action, buffer_slice(&run->body.action_fields), &row, command,
+                          &ignored);
+        (void)command_set_strict(command, job->is_strict);
+    }
+    uint64_t group = run->body.purges ? 0 : job->group; /* Deleted jobs have no order to keep. */
+    call_sequence_add_action(&request->sequence, &slot->upstream.call, group, job->wave);
+    slot_send(slot, on_done);
+}
+
+/* Returns a bit mask of the job states that the action applies to. Returns 0 if the action does not
+ * support filters, because it needs a lease token or is not idempotent. */
+static unsigned states_of(const struct job_action *action)
+{
+    static const struct {
+        const char *name;
+        unsigned states;
+    } actions[] = {
+        {"cancel", 1u << KTH_JOB_SCHEDULED | 1u << KTH_JOB_AVAILABLE | 1u << KTH_JOB_EXECUTING |
+                       1u << KTH_JOB_RETRYABLE},
+        {"retry", 1u << KTH_JOB_RETRYABLE | 1u << KTH_JOB_CANCELLED | 1u << KTH_JOB_DISCARDED},
+        {"change", 1u << KTH_JOB_SCHEDULED | 1u << KTH_JOB_AVAILABLE | 1u << KTH_JOB_RETRYABLE},
+        {"delete", 1u << KTH_JOB_COMPLETED | 1u << KTH_JOB_CANCELLED | 1u << KTH_JOB_DISCARDED},
+    };
+    for (size_t i = 0; i < sizeof actions / sizeof actions[0]; i++) {
+        if (strcmp(action->name, actions[i].name) == 0) return actions[i].states;
+    }
+    return 0;
+}
+
+static bool applies_to(const struct filter_run *run, const struct kth_job *job)
+{
+    if (run->list.jobs.by.state == 0 && (states_of(run->body.action) & 1u << job->state) == 0) {
+        return false;
+    }
+    return job_since_ms(job) <= run->scan.cutoff_ms;
+}
+
+static void take_job(struct list *list, const struct kth_job *job)
+{
+    struct filter_run *run = list->request->handler_state;
+    if (!applies_to(run, job) || run->scan.plan.count == ACTION_PLAN_JOBS_MAX) return;
+    if (job->history_count == 0) run->may_repeat = true;
+    if (!retry_scan_add(&run->scan, job)) record_failure(run, KTH_ERR_OVERLOADED, "out of memory");
+}
+
+static void page_send(struct filter_run *run)
+{
+    if (run->next == 0 && run->failure == KTH_OK) action_plan_sort(&run->scan.plan);
+    for (size_t i = 0; i < CALL_SLOTS && run->next < run->scan.plan.count; i++) {
+        slot_next(&run->slots[i]);
+    }
+}
+
+static void on_lookup(struct call *call);
+
+/* Queries the next dependency that is not in the current page, if any is left. */
+static void look_up_next(struct call_slot *slot)
+{
+    struct filter_run *run = slot->run;
+    if (run->failure != KTH_OK) return;
+    const struct planned_dependency *dependency = retry_scan_next_lookup(&run->scan);
+    if (dependency == NULL) return;
+    slot->dependent = dependency->dependent;
+    slot->upstream.call.order.sequence = NULL;
+    command_encode_query_job_row(node_conn_reset(&slot->upstream),
+                                 &(struct query_job_row){.id = dependency->id});
+    slot_send(slot, on_lookup);
+}
+
+static void on_lookup(struct call *call)
+{
+    struct call_slot *slot = call->owner;
+    struct filter_run *run = slot->run;
+    struct kth_job job;
+    node_conn_finished(&slot->upstream);
+    api_note_progress(run->request, call);
+    if (call->status != KTH_OK) {
+        if (call->status != KTH_ERR_NOT_FOUND) record_failure(run, call->status, call->message);
+    } else if (kth_job_decode(call->body.data, call->body.size, &job) == KTH_OK) {
+        bool is_selected = applies_to(run, &job) && job_may_match(&run->list.jobs.by, &job);
+        retry_scan_found(&run->scan, slot->dependent, &job, is_selected);
+    }
+    look_up_next(slot);
+    if (--run->open == 0) page_send(run);
+    if (run->open == 0) page_done(run);
+}
+
+static void page_start(struct filter_run *run)
+{
+    if (run->failure == KTH_OK) retry_window_take(&run->scan.window, &run->scan.plan);
+    for (size_t i = 0; i < CALL_SLOTS; i++) {
+        look_up_next(&run->slots[i]);
+    }
+    if (run->open == 0) page_send(run);
+}
+
+/* Requests another page for the window and returns true, or sorts the window and returns false. */
+static bool merge_pages(struct filter_run *run)
+{
+    uint64_t now_ms = os_now_ms();
+    if (!run->list.ended && !retry_window_is_full(&run->scan.window) &&
+        now_ms < run->merge_until_ms) {
+        list_run(&run->list);
+        return true;
+    }
+    /* The next request lists the remaining jobs again, so retrying gets as much time as listing. */
+    uint64_t until_ms = api_run_until(run->request, now_ms - run->fetched_ms);
+    if (run->until_ms != 0 && run->until_ms < until_ms) run->until_ms = until_ms;
+    retry_window_sort(&run->scan.window);
+    return false;
+}
+
+static void on_page(struct list *list, bool good)
+{
+    struct filter_run *run = list->request->handler_state;
+    const struct call *call = &list->request->upstream.call;
+    if (!good && call->status == KTH_OK) {
+        api_reject_bad_result(list->request);
+        return;
+    }
+    if (!good) {
+        run->scan.plan.count = 0;
+        record_failure(run, call->status, call->message);
+    }
+    if (run->body.dry) {
+        run->done += run->scan.plan.count;
+        run->next = run->scan.plan.count;
+    }
+    if (run->failure == KTH_OK && !retry_window_is_empty(&run->scan.window) && merge_pages(run))
+        return;
+    page_start(run);
+    if (run->open == 0) page_done(run);
+}
+
+/* ---- Starting ---- */
+
+static void on_clock(struct api_request *request)
+{
+    struct filter_run *run = request->handler_state;
+    struct stats_result stats;
+    api_client_unref(request->api_client);
+    request->api_client = run->user_client;
+    run->user_client = NULL;
+    if (api_reject_if_bad_result(request,
+                                 stats_result_decode(request->upstream.call.body, &stats))) {
+        return;
+    }
+    run->scan.cutoff_ms = stats.wall_ms;
+    if (run->scan.plan.dependencies != NULL && !run->body.dry &&
+        stats.level >= FEATURE_RETRY_WAITS) {
+        retry_scan_start(&run->scan);
+    }
+    page_fetch(run);
+}
+
+static void query_clock(struct api_request *request)
+{
+    command_encode_query_plain(api_command(request), QUERY_STATS);
+    api_call(request, on_clock);
+}
+
+/* Makes the current page the last one, because the port is closing. */
+static void on_stop(struct api_request *request)
+{
+    struct filter_run *run = request->handler_state;
+    run->until_ms = run->merge_until_ms = 0;
+}
+
+static struct filter_run *run_new(struct api_request *request, const struct job_action *action,
+                                  struct field_error *fault)
+{
+    struct filter_run *run = api_state_alloc(request, sizeof *run, run_free);
+    if (run == NULL) return NULL;
+    uint64_t run_ms = api_number(request, "run_ms", API_RUN_MS, API_RUN_MS, fault);
+    run->request = request;
+    run->body = (struct filter_body){
+        .request = request, .action = action, .list = &run->list, .scan = &run->scan};
+    if (!retry_scan_init(&run->scan, strcmp(action->name, "retry") == 0)) {
+        field_error_set(fault, KTH_ERR_NOMEM, NULL, "out of memory");
+    }
+    run->until_ms = api_run_until(request, run_ms);
+    run->list = (struct list){
+        .request = request, .limit = KTH_PAGE_MAX, .take_job = take_job, .on_page = on_page};
+    buffer_init(&run->list.body, REQUEST_RESPONSE_MAX);
+    for (size_t i = 0; i < CALL_SLOTS; i++) {
+        call_init(&run->slots[i].upstream.call, KTH_COMMAND_BYTES_MAX);
+        run->slots[i].run = run;
+    }
+    request->list = &run->list;
+    request->on_stop = on_stop;
+    return run;
+}
+
+void job_action_filter_begin(struct api_request *request, const struct job_action *action)
+{
+    static const char *const keys[] = {"next"};
+    struct field_error fault = {.status = KTH_OK};
+    struct slice next = {NULL, 0};
+    struct error err;
+    if (states_of(action) == 0) {
+        api_reject(request, KTH_ERR_INVALID, "where",
+                   "where: only cancel, retry, change and delete accept a filter; list the jobs "
+                   "in \"jobs\" instead");
+        return;
+    }
+    struct filter_run *run = run_new(request, action, &fault);
+    if (run == NULL || api_reject_if_invalid(request, &fault)) return;
+    (void)json_pick(request->body, keys, 1, &next, &err); /* Duplicate keys are detected later. */
+    bool is_continuation = next.size > 0 && json_type(next) != JSON_NULL;
+    filter_body_read(&run->body, is_continuation, &fault);
+    if (api_reject_if_invalid(request, &fault)) return;
+    if (is_continuation) {
+        /* The token is untrusted. */
+        if (run->scan.plan.dependencies == NULL || run->body.dry) run->scan.flags = 0;
+        page_fetch(run);
+        return;
+    }
+    /* Query the cluster time with the node's own permissions. The time is part of the cluster
+     * statistics, and a user who manages only some queues is not allowed to read those
+     * statistics. */
+    run->user_client = request->api_client;
+    request->api_client = NULL;
+    auth_as_node(request, query_clock);
+}

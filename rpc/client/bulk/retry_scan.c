@@ -1,0 +1,101 @@
+#include "rpc/client/bulk/retry_scan.h"
+
+#include "rpc/client/values/job_match.h"
+
+/* Continuation tokens carry these flags between nodes of different releases, so never change them. */
+#define SCAN_MAY_DEFER    1u
+#define SCAN_HAS_DEFERRED 2u
+#define SCAN_HAS_PROGRESS 4u
+#define SCAN_IS_REPEAT    8u
+#define SCAN_MERGES       16u /* Only dependents are left, and they pass through the window. */
+
+static bool has(const struct retry_scan *scan, unsigned flag)
+{
+    return (scan->flags & flag) != 0;
+}
+
+bool retry_scan_init(struct retry_scan *scan, bool is_retry)
+{
+    retry_window_init(&scan->window);
+    return action_plan_init(&scan->plan, is_retry);
+}
+
+void retry_scan_release(struct retry_scan *scan)
+{
+    action_plan_release(&scan->plan);
+    retry_window_release(&scan->window);
+}
+
+void retry_scan_start(struct retry_scan *scan)
+{
+    scan->flags = SCAN_MAY_DEFER;
+}
+
+bool retry_scan_add(struct retry_scan *scan, const struct kth_job *job)
+{
+    struct action_plan *plan = &scan->plan;
+    size_t dependencies = plan->dependency_count;
+    if (has(scan, SCAN_MERGES)) return retry_window_add(&scan->window, job);
+    action_plan_set(plan, plan->count, job);
+    struct planned_job *planned = &plan->jobs[plan->count];
+    /* The job that blocks an ordered group is cancelled last, but must be retried first. The ordered
+     * jobs that have never started therefore wait for the second scan. */
+    bool is_follower = planned->group != 0 && job->started_at_ms == 0;
+    bool is_first_scan = !has(scan, SCAN_IS_REPEAT);
+    if (is_follower && is_first_scan && has(scan, SCAN_MAY_DEFER)) {
+        planned->is_deferred = true;
+        scan->flags |= SCAN_HAS_DEFERRED | SCAN_HAS_PROGRESS;
+    }
+    /* The first scan has handled all other jobs. */
+    if (is_first_scan || is_follower || plan->dependency_count > dependencies) plan->count++;
+    return true;
+}
+
+const struct planned_dependency *retry_scan_next_lookup(struct retry_scan *scan)
+{
+    const struct action_plan *plan = &scan->plan;
+    while (scan->flags != 0 && scan->next_lookup < plan->dependency_count) {
+        const struct planned_dependency *dependency = &plan->dependencies[scan->next_lookup++];
+        if (action_plan_find(plan, &dependency->id) == plan->count) return dependency;
+    }
+    return NULL;
+}
+
+void retry_scan_found(struct retry_scan *scan, size_t dependent, const struct kth_job *dependency,
+                      bool is_selected)
+{
+    struct planned_job *planned = &scan->plan.jobs[dependent];
+    if (is_selected || job_since_ms(dependency) > scan->cutoff_ms) planned->is_strict = true;
+    if (is_selected && has(scan, SCAN_MAY_DEFER)) {
+        planned->is_deferred = true;
+        scan->flags |= SCAN_HAS_DEFERRED;
+    }
+}
+
+void retry_scan_progress(struct retry_scan *scan)
+{
+    if (scan->flags != 0) scan->flags |= SCAN_HAS_PROGRESS;
+}
+
+void retry_scan_end_page(struct retry_scan *scan)
+{
+    scan->plan.count = scan->plan.dependency_count = scan->next_lookup = 0;
+}
+
+void retry_scan_stop_merging(struct retry_scan *scan)
+{
+    scan->flags &= (uint8_t)~SCAN_MERGES;
+}
+
+bool retry_scan_next(struct retry_scan *scan)
+{
+    if (!has(scan, SCAN_HAS_DEFERRED)) return false;
+    uint8_t next = SCAN_IS_REPEAT;
+    /* If a scan has made no progress, the remaining dependencies will not be retried. */
+    if (has(scan, SCAN_HAS_PROGRESS)) {
+        next |= SCAN_MAY_DEFER;
+        if (has(scan, SCAN_IS_REPEAT)) next |= SCAN_MERGES;
+    }
+    scan->flags = next;
+    return true;
+}
