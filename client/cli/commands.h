@@ -9,6 +9,10 @@
 
 #define CLI_COMMANDS(HEADING, X)  \
     HEADING("everyday commands")  \
+    X(status)                     \
+    X(search)                     \
+    X(errors)                     \
+    X(running)                    \
     X(enqueue)                    \
     X(work)                       \
     X(show)                       \
@@ -20,6 +24,7 @@
     X(retry)                      \
     X(rerun)                      \
     X(cancel)                     \
+    X(move)                       \
     X(change)                     \
     X(delete)                     \
     X(dead_list)                  \

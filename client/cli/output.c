@@ -188,6 +188,18 @@ void output_ids(const char *key, const struct kth_id *ids, size_t count)
     output_array_end();
 }
 
+const char *counts_text(const uint64_t counts[KTH_JOB_STATE_COUNT], char text[COUNTS_TEXT_SIZE])
+{
+    size_t size = 0;
+    for (int state = 1; state < KTH_JOB_STATE_COUNT; state++) {
+        if (counts[state] == 0) continue;
+        size += (size_t)snprintf(text + size, COUNTS_TEXT_SIZE - size, "%s%llu %s",
+                                 size == 0 ? "" : ", ", (unsigned long long)counts[state],
+                                 kth_job_state_text(state));
+    }
+    return size == 0 ? "none" : text;
+}
+
 const char *time_text(uint64_t ms, char text[TIME_TEXT_SIZE])
 {
     struct tm parts;

@@ -60,6 +60,11 @@ int output_done(const struct cli *cli, const char *key, enum kth_status status, 
 #define TIME_TEXT_SIZE 32
 const char *time_text(uint64_t ms, char text[TIME_TEXT_SIZE]);
 
+/* Formats the jobs in each state as "2 available, 1 executing" in @text and returns it. Returns "none"
+ * if there are no jobs. */
+#define COUNTS_TEXT_SIZE 256
+const char *counts_text(const uint64_t counts[KTH_JOB_STATE_COUNT], char text[COUNTS_TEXT_SIZE]);
+
 /* Returns @memory. If it is NULL, prints "out of memory" and exits. */
 void *output_check_alloc(void *memory);
 

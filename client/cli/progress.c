@@ -9,13 +9,13 @@
 #define DRAW_MS   100u
 #define BAR_WIDTH 30u
 
-void progress_begin(struct progress *progress, uint64_t total)
+void progress_begin(struct progress *progress, uint64_t total, bool prints_meanwhile)
 {
-    bool shown = isatty(STDERR_FILENO) == 1 && isatty(STDOUT_FILENO) != 1;
+    bool shown = isatty(STDERR_FILENO) == 1 && !(prints_meanwhile && isatty(STDOUT_FILENO) == 1);
     *progress = (struct progress){.shown = shown, .total = total, .began_ms = os_now_ms()};
 }
 
-void progress_show(struct progress *progress, uint64_t bytes, uint64_t items)
+void progress_show(struct progress *progress, uint64_t part, uint64_t items)
 {
     if (!progress->shown) return;
     uint64_t now = os_now_ms();
@@ -27,8 +27,8 @@ void progress_show(struct progress *progress, uint64_t bytes, uint64_t items)
                       items * 1000 / ms);
     } else {
         char bar[BAR_WIDTH + 1];
-        if (bytes > progress->total) bytes = progress->total; /* The file has grown. */
-        uint64_t percent = bytes * 100 / progress->total;
+        if (part > progress->total) part = progress->total; /* The work has grown. */
+        uint64_t percent = part * 100 / progress->total;
         for (unsigned i = 0; i < BAR_WIDTH; i++) {
             bar[i] = i < percent * BAR_WIDTH / 100 ? '#' : '.';
         }

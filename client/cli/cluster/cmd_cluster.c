@@ -141,12 +141,12 @@ static void disk_check(const struct cli *cli)
     if (kth_cluster(cli->client, &list) != KTH_OK) return;
     const struct kth_member *leader = member_leader(list);
     if (leader != NULL && leader->self) {
-        usage_warn_full_disk(cli->client, leader->id);
+        usage_warn_full_disk(cli->client, leader->id, problem_warn);
     } else if (leader != NULL && leader->client_address[0] != '\0' && !cli_given(cli, "stale") &&
                cli_open(leader->client_address, LEADER_TIMEOUT_MS, "kathikon", &second, &why) ==
                    KTH_OK) {
         pin_set(second, pin_get(cli->client));
-        usage_warn_full_disk(second, leader->id);
+        usage_warn_full_disk(second, leader->id, problem_warn);
         kth_client_close(second, 0);
     }
     kth_member_list_free(list);

@@ -75,22 +75,31 @@ static void limits_print(const struct usage_report *report)
     table_print(&table);
 }
 
-static void warnings_print(const struct usage_report *report)
+void problem_warn(const char *text)
 {
+    cli_message("warning: %s", text);
+}
+
+void usage_problems(const struct usage_report *report, problem_fn *warn)
+{
+    char text[512];
     bool threatens_pins = false;
     for (unsigned i = 0; i < USAGE_LIMIT_COUNT; i++) {
         const struct limit_usage *limit = &report->limits[i];
         if (!usage_is_high(limit)) continue;
         const struct usage_kind_info *cause = usage_kind_info(usage_largest(limit->kinds));
-        cli_message("warning: %.0f%% of the %s limit is needed, mostly by %s: %s%s",
-                    percent(limit->needed, limit->max), usage_limit_key(i), cause->description,
-                    cause->remedy, i == USAGE_LIMIT_DISK ? ", or free disk space" : "");
+        (void)snprintf(text, sizeof text, "%.0f%% of the %s limit is needed, mostly by %s: %s%s",
+                       percent(limit->needed, limit->max), usage_limit_key(i), cause->description,
+                       cause->remedy, i == USAGE_LIMIT_DISK ? ", or free disk space" : "");
+        warn(text);
         if (usage_limit_has(i, USAGE_PINNED)) threatens_pins = true;
     }
     if (!threatens_pins || report->evicted.pinned_jobs == 0) return;
-    cli_message("warning: pinned jobs are given up at 75%% (%" PRIu64 " so far), so their results "
-                "are lost, and their unique keys no longer prevent duplicates",
-                report->evicted.pinned_jobs);
+    (void)snprintf(text, sizeof text,
+                   "pinned jobs are given up at 75%% (%" PRIu64 " so far), so their results "
+                   "are lost, and their unique keys no longer prevent duplicates",
+                   report->evicted.pinned_jobs);
+    warn(text);
 }
 
 void usage_output_text(const struct usage_result *usage)
@@ -115,14 +124,17 @@ void usage_output_text(const struct usage_result *usage)
         (void)printf("Open batches: %" PRIu64 ", the oldest since %s.\n", usage->open_batches,
                      time_text(usage->oldest_open_ms, at));
     }
-    warnings_print(&usage->report);
+    usage_problems(&usage->report, problem_warn);
 }
 
-void usage_warn_full_disk(struct kth_client *leader, uint64_t id)
+void usage_warn_full_disk(struct kth_client *leader, uint64_t id, problem_fn *warn)
 {
+    char text[256];
     struct payload_report report;
     if (node_report_payloads(leader, &report) != KTH_OK || !report.lacks_space) return;
-    cli_message("warning: node %" PRIu64 " rejects new jobs, because its disk or the other voters' "
-                "disks are nearly full: follow the runbook for a full disk",
-                id);
+    (void)snprintf(text, sizeof text,
+                   "node %" PRIu64 " rejects new jobs, because its disk or the other voters' "
+                   "disks are nearly full: follow the runbook for a full disk",
+                   id);
+    warn(text);
 }

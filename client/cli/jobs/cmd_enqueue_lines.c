@@ -300,7 +300,7 @@ static int file_run(struct cli *cli, int fd)
     reader->cli = cli;
     object_reader_init(&reader->in, fd, LINE_MAX_BYTES);
     bool sized = fstat(fd, &info) == 0 && S_ISREG(info.st_mode);
-    progress_begin(&reader->progress, sized ? (uint64_t)info.st_size : 0);
+    progress_begin(&reader->progress, sized ? (uint64_t)info.st_size : 0, true);
     struct call_sequence sequence;
     call_sequence_init(&sequence, 0);
     cli->client->bulk_sequence = &sequence;

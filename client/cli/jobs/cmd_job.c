@@ -1,8 +1,9 @@
-/* cmd_job.c - `kathikon show`, `jobs` and `cancel`. */
+/* cmd_job.c - `kathikon show` and `jobs`. */
 #include <kathikon/checkpoint.h>
 #include <stdio.h>
 
 #include "client/cli/commands.h"
+#include "client/cli/jobs/cmd_job.h"
 #include "client/cli/jobs/job_cause.h"
 #include "client/cli/jobs/job_pages.h"
 #include "client/cli/jobs/rule_flags.h"
@@ -134,7 +135,7 @@ static void history_put(const struct kth_job *job)
     output_number("history_dropped", job->history_dropped);
 }
 
-static void job_put(const struct kth_job *job)
+void job_output(const struct kth_job *job)
 {
     output_id("id", &job->id);
     output_text("state", kth_job_state_text(job->state));
@@ -325,7 +326,7 @@ static int show_one(struct cli *cli, const struct kth_id *id)
         if (cli->argc > 1) (void)putchar('\n');
     } else {
         output_open();
-        job_put(job);
+        job_output(job);
         details_put(cli->client, job);
         job_cause_put(cli->client, job);
         if (checkpoint != NULL) output_bytes("checkpoint", checkpoint);
@@ -365,7 +366,7 @@ static int jobs_print(const struct cli *cli, const struct job_pages *found, bool
         output_array("jobs");
         for (size_t i = 0; i < found->count; i++) {
             output_object(NULL);
-            job_put(found->jobs[i]);
+            job_output(found->jobs[i]);
             output_object_end();
         }
         output_array_end();
@@ -427,9 +428,10 @@ static void explain_scope(struct cli *cli, bool is_empty)
         cli_given(cli, "tag") || given.filter.jobs.worker != NULL || cli_given(cli, "group");
     bool has_scope = cli_given(cli, "batch") || (queue != NULL && cli_given(cli, "state"));
     if (cli->json || has_scope || !(has_filter || is_empty)) return;
-    cli_message(
-        "searched only the %s jobs of the queue '%s'; choose others with --state and --queue",
-        kth_job_state_text((uint8_t)given.filter.jobs.state), queue == NULL ? "default" : queue);
+    cli_message("searched only the %s jobs of the queue '%s'; choose others with --state and "
+                "--queue, or use kathikon search",
+                kth_job_state_text((uint8_t)given.filter.jobs.state),
+                queue == NULL ? "default" : queue);
 }
 
 static int jobs_run(struct cli *cli)
@@ -448,6 +450,10 @@ static int jobs_run(struct cli *cli)
         of_batch ? job_pages_fetch(cli, batch_page, &given.batch, given.limit, &found)
                  : job_pages_fetch(cli, jobs_page, &filter, given.limit, &found);
     if (status == KTH_ERR_NOT_FOUND) explain_scope(cli, true);
+    if (status == KTH_ERR_NOT_FOUND && !of_batch && !cli_given(cli, "queue")) {
+        cli_message("jobs: the queue 'default' does not exist; kathikon search lists all jobs");
+        return CLI_NOT_FOUND;
+    }
     if (status != KTH_OK) return cli_failed(cli, "jobs", status);
     int code = jobs_print(cli, &found, of_batch);
     explain_scope(cli, found.count == 0);
@@ -457,31 +463,3 @@ static int jobs_run(struct cli *cli)
 
 const struct cli_command command_jobs = {"jobs", "", "list jobs by queue and state", jobs_flags,
                                          jobs_run};
-
-static const struct cli_flag cancel_flags[] = {
-    {"request", .help = "if the job is running, ask its worker to stop it"}, CLI_FLAGS_END};
-
-static int cancel_run(struct cli *cli)
-{
-    struct kth_id id;
-    uint8_t state = 0;
-    if (!cli_begin_with_id(cli, &id)) return CLI_USAGE;
-    enum kth_status status = kth_cancel(cli->client, &id, cli_given(cli, "request"), &state);
-    if (status == KTH_ERR_EXECUTING) {
-        int code = cli_failed(cli, cli->argv[0], status);
-        cli_message("the job is running; pass --request to ask its worker to stop it");
-        return code;
-    }
-    if (status != KTH_OK) return cli_failed(cli, cli->argv[0], status);
-    if (cli->json) {
-        output_open();
-        output_id("id", &id);
-        output_text("state", kth_job_state_text(state));
-        return output_close() ? CLI_OK : CLI_REFUSED;
-    }
-    (void)puts(state == KTH_JOB_CANCELLED ? "cancelled" : "cancel requested");
-    return CLI_OK;
-}
-
-const struct cli_command command_cancel = {"cancel", "ID", "cancel a job", cancel_flags,
-                                           cancel_run};

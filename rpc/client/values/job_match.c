@@ -16,6 +16,13 @@ uint64_t job_since_ms(const struct kth_job *job)
     }
 }
 
+struct slice job_last_error(const struct kth_job *job)
+{
+    if (job->error_count == 0) return slice_of(NULL, 0);
+    const struct kth_bytes *reason = &job->errors[job->error_count - 1].reason;
+    return slice_of(reason->data, reason->size);
+}
+
 bool job_may_match(const struct query_search *by, const struct kth_job *job)
 {
     const struct slice queue = slice_of(job->queue.data, job->queue.size);

@@ -51,6 +51,9 @@ actions_keep_order() {
   keeps_order e post retry '{"where": {"state": "cancelled", "queue": "e"}}'
   post cancel "$ids" >/dev/null
   keeps_order e post retry "$ids"
+  keeps_order f kathikon move --queue e --to f --yes
+  quietly kathikon cancel --queue f --yes
+  keeps_order f kathikon retry --queue f --state cancelled --yes
 }
 
 actions_keep_order
@@ -124,6 +127,7 @@ retries_chain() { # COMMAND...
 retries_chain post retry "$(jq -cs '{jobs: map({id})}' chain.jsonl)"
 retries_chain post retry "$(jq -cs '{jobs: map({id}) | reverse}' chain.jsonl)"
 retries_chain retry_where '{"state": "cancelled", "worker": "chain"}'
+retries_chain kathikon retry --task chain --state cancelled --yes
 retries_chain kathikon retry "${backward[@]}"
 passed 'a bulk retry handles dependencies first'
 
@@ -136,6 +140,9 @@ post cancel "$(available links1 '{jobs: map({id})}')" >/dev/null
 within 10 has_links cancelled 1200 || fail 'the chain was not cancelled'
 retry_where '{"state": "cancelled", "worker": "links"}' >/dev/null || fail 'the retry takes a request for each link'
 has_links scheduled 1199 || fail 'the retry did not restore the chain'
+quietly kathikon cancel --task links --yes
+quietly kathikon retry --task links --state cancelled --yes
+has_links scheduled 1199 || fail 'the CLI did not restore the chain'
 passed 'a retry by filter needs few scans for a chain that alternates between queues'
 
 charge=$(kathikon enqueue pay --queue charges --unique k) && ship=$(kathikon enqueue pay --queue ships --after "$charge")
@@ -143,6 +150,10 @@ charge=$(kathikon enqueue pay --queue charges --unique k) && ship=$(kathikon enq
 post retry "{\"jobs\": [{\"id\": \"$charge\"}, {\"id\": \"$ship\"}]}" >/dev/null || fail 'retry'
 retry_where '{"state": "cancelled", "worker": "pay"}' >/dev/null || fail 'retry by filter'
 [ "$(available ships length)" = 0 ] || fail 'a job runs although its dependency was not retried'
+quietly kathikon cancel "$ship"
+kathikon retry --task pay --state cancelled --yes &>said && fail 'the CLI ignored a rejected job'
+expect_text said "not retried, starting with $charge"
+[ "$(available ships length)" = 0 ] || fail 'the CLI overrode a dependency'
 passed 'a bulk retry does not override a dependency that it could not retry'
 
 ordered_jobs long 100 | upload /v1/jobs >/dev/null
@@ -152,6 +163,14 @@ kathikon group cancel long g --yes >/dev/null
 [ "$(retry_where '{"state": "cancelled", "queue": "long"}' | xargs)" = '1 64 35' ] || fail 'the retry did not stop within its page'
 [ "$(available long 'map(.tags[0] | tonumber) == [range(100)]')" = true ] || fail 'the retry changed the order'
 passed 'a retry by filter starts with the job that blocked its group, and stops when its run time ends'
+
+kathikon work --queue long --max-jobs 1 --exec false 2>/dev/null
+quietly kathikon move --queue long --to longer --yes
+kathikon groups longer --json | jq -e '.groups[0].blocked_by == "order"' >/dev/null || fail 'the failed job no longer blocks its group'
+quietly kathikon cancel --queue longer --yes
+quietly kathikon retry --queue longer --state cancelled --yes
+[ "$(available longer 'map(.tags[0] | tonumber) == [range(100)]')" = true ] || fail 'the CLI changed the order'
+passed 'the job that blocks a group stays first when the CLI moves, cancels and retries the group'
 
 head -c 600000 /dev/urandom | base64 -w0 >noise
 ordered_jobs large 1 | jq -c --rawfile noise noise '.args = [$noise]' | upload /v1/jobs >/dev/null

@@ -43,6 +43,7 @@ wipe 5
 start_node c/5
 expect 'node 5 is not ready: .*lost its data.*cluster replace 5' status
 expect 'node 4 is down or unreachable' status
+expect '^  node 4 is down or unreachable' "$kathikon" status
 stop_node c/5
 start_node c/5 --auto_rejoin yes
 expect 'node 5 is not ready: .*without a command' status
@@ -74,6 +75,7 @@ sed -i -E '/^members/s/ 4=.*//' "$scratch"/c/[23].conf
 for node in 2 3; do start_node "c/$node"; done
 expect_lost_majority
 expect '2 of its 3 voters have lost their data' status
+expect '^  There is no leader' "$kathikon" status
 # After a restart, the survivor cannot apply its log, so it knows no users either.
 stop_node c/1 KILL
 : >"$scratch/c/1.log"

@@ -1,12 +1,12 @@
-/* cmd_job_admin.c - `kathikon retry`, `delete` and `change`: operator actions on
- * individual jobs. */
+/* cmd_actions.c - `kathikon cancel`, `retry`, `move` and `delete`, which take either ids or a filter,
+ * and `change`, which takes ids. */
 #include <stdio.h>
 
 #include "client/cli/commands.h"
 #include "client/cli/output.h"
+#include "client/cli/search/bulk_command.h"
 #include "client/lib/core/client.h"
-#include "raft_fsm/command/command.h"
-#include "rpc/client/action_plan.h"
+#include "raft_fsm/base/text.h"
 
 #define DELAY_MAX_MS (10ull * 365 * 24 * 60 * 60 * 1000)
 
@@ -25,8 +25,51 @@ static int state_print(const struct cli *cli, const struct kth_id *id, uint8_t s
     return CLI_OK;
 }
 
+/* ---- cancel ---- */
+
+static const struct cli_flag cancel_flags[] = {
+    {"request", .help = "if the job is running, ask its worker to stop it"},
+    BULK_FLAGS("all unfinished"),
+    CLI_FLAGS_END};
+
+static bool has_several_ids;
+
+static int cancel_one(struct cli *cli, const struct kth_id *id)
+{
+    const char *text = cli->argv[0];
+    uint8_t state = 0;
+    enum kth_status status = kth_cancel(cli->client, id, cli_given(cli, "request"), &state);
+    if (status != KTH_OK) {
+        int code = cli_failed(cli, text, status);
+        if (status == KTH_ERR_EXECUTING)
+            cli_message("the job is running; pass --request to ask its worker to stop it");
+        return code;
+    }
+    if (cli->json) return state_print(cli, id, state);
+    if (has_several_ids) (void)printf("%s: ", text);
+    (void)puts(state == KTH_JOB_CANCELLED ? "cancelled" : "cancel requested");
+    return CLI_OK;
+}
+
+static int cancel_run(struct cli *cli)
+{
+    if (!cli_flags(cli)) return CLI_USAGE;
+    if (bulk_command_is_requested(cli)) return bulk_command_run(cli, BULK_CANCEL, NULL);
+    has_several_ids = cli->argc > 1;
+    return cli_for_each_id(cli, cancel_one);
+}
+
+const struct cli_command command_cancel = {
+    "cancel", "[ID...]",
+    "cancel jobs, by id or by filter\n" BULK_HELP
+    "With filters, running jobs are asked to stop even without --request.\n",
+    cancel_flags, cancel_run};
+
+/* ---- retry ---- */
+
 static const struct cli_flag retry_flags[] = {
     {"keep-attempts", .help = "keep the attempt count instead of resetting it to 0"},
+    BULK_FLAGS("discarded"),
     CLI_FLAGS_END};
 
 /* Sorts the jobs from argument @first on, so that dependencies come first. A job that cannot be looked up keeps
@@ -71,7 +114,9 @@ static int retry_run(struct cli *cli)
 {
     static struct action_plan plan; /* Too large for the stack. */
     int code = CLI_OK;
-    if (!cli_begin(cli)) return CLI_USAGE;
+    if (!cli_flags(cli)) return CLI_USAGE;
+    if (bulk_command_is_requested(cli)) return bulk_command_run(cli, BULK_RETRY, NULL);
+    if (!cli_connect(cli)) return CLI_USAGE;
     if (!action_plan_init(&plan, true)) return cli_failed(cli, "retry", KTH_ERR_NOMEM);
     for (int first = 0; first < cli->argc && code == CLI_OK; first += (int)plan.count) {
         retry_plan(cli, first, &plan);
@@ -84,41 +129,13 @@ static int retry_run(struct cli *cli)
 }
 
 const struct cli_command command_retry = {
-    "retry", "ID...",
-    "retry failed or cancelled jobs now\n"
-    "A retryable job skips its backoff delay. For a discarded or cancelled job, the attempt count\n"
-    "is reset to 0 unless --keep-attempts is given.\n",
+    "retry", "[ID...]",
+    "retry failed or cancelled jobs now, by id or by filter\n" BULK_HELP
+    "A retryable job skips its backoff delay. For a discarded or cancelled job, the\n"
+    "attempt count is reset to 0 unless --keep-attempts is given.\n",
     retry_flags, retry_run};
 
-static int delete_one(struct cli *cli, const char *text)
-{
-    struct kth_id id;
-    if (!value_id("ID", text, &id)) return CLI_USAGE;
-    enum kth_status status = kth_delete(cli->client, &id);
-    if (status != KTH_OK) return cli_failed(cli, text, status);
-    if (cli->json) {
-        output_open();
-        output_id("deleted", &id);
-        return output_close() ? CLI_OK : CLI_REFUSED;
-    }
-    (void)printf("%s: deleted\n", text);
-    return CLI_OK;
-}
-
-static int delete_run(struct cli *cli)
-{
-    if (!cli_read(cli)) return CLI_USAGE;
-    int code = cli_confirm(cli, "this will permanently delete %d job(s)", cli->argc);
-    if (code != CLI_OK) return code;
-    if (!cli_connect(cli)) return CLI_USAGE;
-    for (int i = 0; i < cli->argc && code == CLI_OK; i++) {
-        code = delete_one(cli, cli->argv[i]);
-    }
-    return code;
-}
-
-const struct cli_command command_delete = {"delete", "ID...", "delete finished jobs", NULL,
-                                           delete_run};
+/* ---- change and move ---- */
 
 /* Reads the cluster's clock, which decides when jobs are due and may differ from the local clock.
  * kth_stats() only returns the time of the last write. To make that time current, this function
@@ -176,3 +193,63 @@ static int change_run(struct cli *cli)
 const struct cli_command command_change = {
     "change", "ID...", "reschedule a waiting job, or change its priority or queue", change_flags,
     change_run};
+
+static const struct cli_flag move_flags[] = {
+    {"to", "NAME", "the new queue (required)", .text = &given.queue},
+    BULK_FLAGS("all waiting"),
+    CLI_FLAGS_END};
+
+static int move_run(struct cli *cli)
+{
+    kth_change_init(&given);
+    if (!cli_flags(cli)) return CLI_USAGE;
+    if (given.queue == NULL) return cli_usage(cli, "name the new queue with --to");
+    if (!text_is_queue_name(slice_text(given.queue))) {
+        return cli_usage(cli, "invalid queue name: expected 1 to 128 bytes of [A-Za-z0-9._:/-]");
+    }
+    if (bulk_command_is_requested(cli)) return bulk_command_run(cli, BULK_MOVE, given.queue);
+    return cli_for_each_id(cli, change_one);
+}
+
+const struct cli_command command_move = {
+    "move", "[ID...]",
+    "move waiting jobs to another queue, by id or by filter\n" BULK_HELP
+    "A group's limits and order apply within one queue, so pause the old queue\n"
+    "before you move a group.\n",
+    move_flags, move_run};
+
+/* ---- delete ---- */
+
+static const struct cli_flag delete_flags[] = {BULK_FLAGS("all finished"), CLI_FLAGS_END};
+
+static int delete_one(struct cli *cli, const char *text)
+{
+    struct kth_id id;
+    if (!value_id("ID", text, &id)) return CLI_USAGE;
+    enum kth_status status = kth_delete(cli->client, &id);
+    if (status != KTH_OK) return cli_failed(cli, text, status);
+    if (cli->json) {
+        output_open();
+        output_id("deleted", &id);
+        return output_close() ? CLI_OK : CLI_REFUSED;
+    }
+    (void)printf("%s: deleted\n", text);
+    return CLI_OK;
+}
+
+static int delete_run(struct cli *cli)
+{
+    if (!cli_flags(cli)) return CLI_USAGE;
+    if (bulk_command_is_requested(cli)) return bulk_command_run(cli, BULK_DELETE, NULL);
+    int code = cli_confirm(cli, "this will permanently delete %d job(s)", cli->argc);
+    if (code != CLI_OK) return code;
+    if (!cli_connect(cli)) return CLI_USAGE;
+    for (int i = 0; i < cli->argc && code == CLI_OK; i++) {
+        code = delete_one(cli, cli->argv[i]);
+    }
+    return code;
+}
+
+const struct cli_command command_delete = {"delete", "[ID...]",
+                                           "delete finished jobs, by id or by filter\n" BULK_HELP,
+                                           delete_flags, delete_run};

@@ -1,0 +1,292 @@
+#include "client/cli/search/bulk_action.h"
+
+#include <string.h>
+
+#include "client/cli/output.h"
+#include "client/lib/core/client.h"
+#include "rpc/client/call_sequence.h"
+#include "rpc/client/values/job_match.h"
+
+/* ---- The order of the states ---- */
+
+/* One scan of one state. A list of passes ends with the state 0. */
+struct bulk_pass {
+    uint8_t state;
+    bool (*only)(const struct kth_job *job); /* NULL selects all matches. */
+};
+
+static bool has_started(const struct kth_job *job)
+{
+    return job->started_at_ms != 0;
+}
+
+static bool is_dependent(const struct kth_job *job)
+{
+    struct kth_id ids[KTH_AFTER];
+    return !has_started(job) && kth_job_after(job, ids, NULL) > 0;
+}
+
+/* Cancelling a job can start its dependents and the next job of its group, so those jobs go first. The
+ * repeated passes find the jobs that became due, failed or snoozed in the meantime. */
+static const struct bulk_pass cancel_passes[] = {
+    {KTH_JOB_SCHEDULED, is_dependent}, {KTH_JOB_AVAILABLE, NULL},
+    {KTH_JOB_SCHEDULED, NULL},         {KTH_JOB_RETRYABLE, NULL},
+    {KTH_JOB_AVAILABLE, NULL},         {KTH_JOB_EXECUTING, NULL},
+    {KTH_JOB_SCHEDULED, NULL},         {KTH_JOB_RETRYABLE, NULL},
+    {KTH_JOB_AVAILABLE, NULL},         {0, NULL}};
+
+/* A job that has snoozed or failed leads its group. The other scheduled jobs would overtake the available
+ * ones if they became due in the new queue. The last pass finds those that became due in the old queue. */
+static const struct bulk_pass move_passes[] = {
+    {KTH_JOB_SCHEDULED, has_started}, {KTH_JOB_RETRYABLE, NULL}, {KTH_JOB_AVAILABLE, NULL},
+    {KTH_JOB_SCHEDULED, NULL},        {KTH_JOB_AVAILABLE, NULL}, {0, NULL}};
+
+/* For a retry and a delete. The filter excludes the states to which the action does not apply. */
+static const struct bulk_pass other_passes[] = {{KTH_JOB_RETRYABLE, NULL},
+                                                {KTH_JOB_COMPLETED, NULL},
+                                                {KTH_JOB_DISCARDED, NULL},
+                                                {KTH_JOB_CANCELLED, NULL},
+                                                {0, NULL}};
+
+static const struct bulk_pass *const passes[] = {[BULK_CANCEL] = cancel_passes,
+                                                 [BULK_RETRY] = other_passes,
+                                                 [BULK_MOVE] = move_passes,
+                                                 [BULK_DELETE] = other_passes};
+
+/* ---- Selecting and counting ---- */
+
+/* Returns true if the action's jobs can change their state and still need the action. */
+static bool follows_jobs(const struct bulk_action *action)
+{
+    return action->verb == BULK_CANCEL || action->verb == BULK_MOVE;
+}
+
+static bool needs_action(const struct bulk_action *action, const struct kth_job *job)
+{
+    if (action->verb == BULK_CANCEL)
+        return job->state != KTH_JOB_EXECUTING || !job->cancel_requested;
+    return action->verb != BULK_MOVE ||
+           !slice_equal(action->to, slice_of(job->queue.data, job->queue.size));
+}
+
+static bool is_before_cutoff(const struct bulk_action *action, const struct kth_job *job)
+{
+    return job->seq <= action->seq_max &&
+           (follows_jobs(action) || job_since_ms(job) <= action->order.cutoff_ms);
+}
+
+static void find_blocker(void *context, const struct kth_job *job, struct slice record)
+{
+    struct bulk_action *action = context;
+    (void)record;
+    if (call_sequence_group(job) != 0 && needs_action(action, job)) action->rejected = job->id;
+}
+
+static enum kth_status check_move(struct bulk_action *action)
+{
+    char id[KTH_ID_TEXT_SIZE];
+    struct scan running = action->scan;
+    if (action->verb != BULK_MOVE || action->matched == 0) return KTH_OK;
+    running.filter.states = STATE(EXECUTING);
+    running.take = find_blocker;
+    enum kth_status status = scan_all(&running);
+    if (status != KTH_OK || kth_id_is_zero(&action->rejected)) return status;
+    kth_id_format(&action->rejected, id);
+    return client_fail(
+        running.client, KTH_ERR_EXECUTING,
+        "job %s of an ordered group is running, and the moved jobs could overtake it; "
+        "pause its queue, and wait until the job has finished",
+        id);
+}
+
+static void count_job(void *context, const struct kth_job *job, struct slice record)
+{
+    struct bulk_action *action = context;
+    (void)record;
+    if (job->seq <= action->counted_seq || !needs_action(action, job)) return;
+    action->counts[job->state]++;
+    action->matched++;
+    if (job->seq > action->seq_max) action->seq_max = job->seq;
+    if (job_since_ms(job) > action->order.cutoff_ms) action->order.cutoff_ms = job_since_ms(job);
+}
+
+enum kth_status bulk_action_count(struct bulk_action *action)
+{
+    action->scan.page_size = ACTION_PLAN_JOBS_MAX;
+    action->scan.context = action;
+    action->scan.take = count_job;
+    enum kth_status status = scan_all(&action->scan);
+    /* If the newest job has slipped into a state that was already scanned, the cutoff is too early. */
+    action->counted_seq = action->seq_max;
+    if (status == KTH_OK && follows_jobs(action)) status = scan_all(&action->scan);
+    return status == KTH_OK ? check_move(action) : status;
+}
+
+/* ---- Sending a plan ---- */
+
+/* Fetches the dependencies that are outside the plan, so that the retry can defer their dependents. */
+static enum kth_status look_up_dependencies(struct bulk_action *action)
+{
+    struct kth_client *client = action->scan.client;
+    enum kth_status status = KTH_OK;
+    uint32_t dependents[BULK_CALLS_MAX];
+    size_t count;
+    do {
+        for (count = 0; count < BULK_CALLS_MAX; count++) {
+            const struct planned_dependency *next = retry_scan_next_lookup(&action->order);
+            if (next == NULL) break;
+            dependents[count] = next->dependent;
+            client_query(client, &action->calls[count]);
+            command_encode_query_job_row(&action->calls[count].command,
+                                         &(struct query_job_row){.id = next->id});
+        }
+        client_run_all(client, action->calls, count, client_deadline_ms(client, 0));
+        for (size_t i = 0; i < count; i++) {
+            struct call *call = &action->calls[i];
+            struct kth_job job;
+            if (call->status == KTH_OK &&
+                kth_job_decode(call->body.data, call->body.size, &job) == KTH_OK) {
+                bool is_selected =
+                    is_before_cutoff(action, &job) && filter_may_match(&action->scan.filter, &job);
+                retry_scan_found(&action->order, dependents[i], &job, is_selected);
+            } else if (call->status == KTH_OK) {
+                status = client_fail_format(client, "a job request");
+            } else if (call->status != KTH_ERR_NOT_FOUND && call->status != KTH_ERR_REFUSED) {
+                status = client_fail(client, call->status, "%s", call->message);
+            }
+            call_release(call);
+        }
+    } while (status == KTH_OK && count == BULK_CALLS_MAX);
+    return status;
+}
+
+static void encode(const struct bulk_action *action, const struct planned_job *job,
+                   struct buffer *to)
+{
+    const uint8_t retry_flags = action->keeps_attempts ? RETRY_KEEP_ATTEMPTS : 0;
+    /* A job that has just started keeps running if --state excludes the running jobs. */
+    const uint8_t cancel_flags =
+        (action->scan.filter.states & STATE(EXECUTING)) != 0 ? CANCEL_REQUEST : 0;
+    switch (action->verb) {
+    case BULK_CANCEL:
+        command_encode_cancel(to, &(struct command_cancel){.id = job->id, .flags = cancel_flags});
+        break;
+    case BULK_RETRY:
+        command_encode_retry(to, &(struct command_retry){.id = job->id, .flags = retry_flags});
+        (void)command_set_strict(to, job->is_strict);
+        break;
+    case BULK_MOVE:
+        command_encode_change(
+            to, &(struct command_change){.id = job->id, .mask = CHANGE_QUEUE, .queue = action->to});
+        break;
+    case BULK_DELETE: command_encode_delete(to, &(struct command_delete){.id = job->id}); break;
+    }
+}
+
+/* Records the outcome of @call for @job. Returns false if the action must stop. */
+static bool record_outcome(struct bulk_action *action, const struct planned_job *job,
+                           const struct call *call)
+{
+    if (call->status == KTH_OK) {
+        struct moved_result moved;
+        bool is_running =
+            moved_result_decode(call->body, &moved) == KTH_OK && moved.state == KTH_JOB_EXECUTING;
+        action->stopping += is_running;
+        action->done += !is_running;
+        retry_scan_progress(&action->order);
+        return true;
+    }
+    bool is_rejected = call->status == KTH_ERR_REFUSED || call->status == KTH_ERR_DUPLICATE;
+    if (is_rejected && kth_id_is_zero(&action->rejected)) {
+        action->rejected = job->id;
+        memcpy(action->reason, call->message, sizeof action->reason);
+    }
+    bool has_moved_on = call->status == KTH_ERR_EXECUTING || call->status == KTH_ERR_STATE ||
+                        call->status == KTH_ERR_NOT_FOUND;
+    return is_rejected || has_moved_on;
+}
+
+static enum kth_status send_jobs(struct bulk_action *action, const struct planned_job *jobs,
+                                 size_t count)
+{
+    struct kth_client *client = action->scan.client;
+    struct call_sequence sequence;
+    enum kth_status status = KTH_OK;
+    call_sequence_init(&sequence, client->timeout_ms);
+    for (size_t i = 0; i < count; i++) {
+        call_init(&action->calls[i], KTH_COMMAND_BYTES_MAX);
+        encode(action, &jobs[i], &action->calls[i].command);
+        call_sequence_add_action(&sequence, &action->calls[i], jobs[i].group, jobs[i].wave);
+    }
+    client_run_all(client, action->calls, count, client_deadline_ms(client, 0));
+    call_sequence_release(&sequence);
+    for (size_t i = 0; i < count; i++) {
+        struct call *call = &action->calls[i];
+        if (!record_outcome(action, &jobs[i], call) && status == KTH_OK) {
+            status = client_fail(client, call->status, "%s", call->message);
+        }
+        call_release(call);
+    }
+    uint64_t handled = action->done + action->stopping;
+    progress_show(&action->progress, handled, handled);
+    return status;
+}
+
+/* Sends the jobs in the plan, and then the jobs in the window. */
+static enum kth_status flush(struct bulk_action *action)
+{
+    struct retry_scan *order = &action->order;
+    enum kth_status status;
+    retry_window_sort(&order->window);
+    do {
+        retry_window_take(&order->window, &order->plan);
+        status = look_up_dependencies(action);
+        action_plan_sort(&order->plan);
+        for (size_t at = 0; at < order->plan.count && status == KTH_OK; at += BULK_CALLS_MAX) {
+            size_t left = order->plan.count - at;
+            status = send_jobs(action, &order->plan.jobs[at],
+                               left < BULK_CALLS_MAX ? left : BULK_CALLS_MAX);
+        }
+        retry_scan_end_page(order);
+    } while (status == KTH_OK && !retry_window_is_empty(&order->window));
+    return status;
+}
+
+/* ---- Running the passes ---- */
+
+static void plan_job(void *context, const struct kth_job *job, struct slice record)
+{
+    struct bulk_action *action = context;
+    (void)record;
+    if (!needs_action(action, job) || !is_before_cutoff(action, job)) return;
+    if (action->pass->only != NULL && !action->pass->only(job)) return;
+    if (!retry_scan_add(&action->order, job)) (void)output_check_alloc(NULL);
+}
+
+static enum kth_status end_page(void *context)
+{
+    struct bulk_action *action = context;
+    bool is_due = action->order.plan.count > 0 || retry_window_is_full(&action->order.window);
+    return is_due ? flush(action) : KTH_OK;
+}
+
+enum kth_status bulk_action_run(struct bulk_action *action)
+{
+    enum kth_status status = check_move(action);
+    if (!retry_scan_init(&action->order, action->verb == BULK_RETRY))
+        (void)output_check_alloc(NULL);
+    if (action->verb == BULK_RETRY) retry_scan_start(&action->order);
+    action->scan.take = plan_job;
+    action->scan.end_page = end_page;
+    progress_begin(&action->progress, action->matched, false);
+    do {
+        action->pass = passes[action->verb];
+        for (; action->pass->state != 0 && status == KTH_OK; action->pass++) {
+            status = scan_state(&action->scan, action->pass->state);
+        }
+        if (status == KTH_OK) status = flush(action);
+    } while (status == KTH_OK && retry_scan_next(&action->order));
+    progress_clear(&action->progress);
+    retry_scan_release(&action->order);
+    return status;
+}

@@ -1,0 +1,51 @@
+/* bulk_action.h - Cancels, retries, moves or deletes all jobs that match a filter.
+ *
+ * The action counts the matches first. The count also sets a cutoff, so that the action spares the
+ * jobs that arrive later, and does not retry a job again that fails meanwhile. The cutoff comes from
+ * the jobs themselves, because a user with one queue may not read the cluster's clock. */
+#ifndef KTH_CLIENT_CLI_SEARCH_BULK_ACTION_H
+#define KTH_CLIENT_CLI_SEARCH_BULK_ACTION_H
+
+#include "client/cli/progress.h"
+#include "client/cli/search/scan.h"
+#include "rpc/client/bulk/retry_scan.h"
+#include "rpc/client/call.h"
+
+#define BULK_CALLS_MAX 250u /* Commands in flight. */
+
+enum bulk_verb { BULK_CANCEL, BULK_RETRY, BULK_MOVE, BULK_DELETE };
+
+/* The struct is large. Zero it, and set the first three fields and the scan's client and filter. */
+struct bulk_action {
+    enum bulk_verb verb;
+    struct slice to; /* The new queue of a move. */
+    bool keeps_attempts;
+    struct scan scan;
+
+    /* Results. */
+    uint64_t counts[KTH_JOB_STATE_COUNT];
+    uint64_t matched;
+    uint64_t done;
+    uint64_t stopping;      /* Running jobs that were asked to stop. They are not `done`. */
+    struct kth_id rejected; /* The first job that the cluster has rejected, or zero. */
+    char reason[CALL_ERROR_SIZE];
+
+    /* Private. */
+    uint64_t seq_max;
+    uint64_t counted_seq; /* The count skips the jobs up to this position in the enqueue order. */
+    const struct bulk_pass *pass;
+    struct progress progress;
+    struct retry_scan order;
+    struct call calls[BULK_CALLS_MAX];
+};
+
+/* These functions return a status, and set the client's error message on failure. A move fails while
+ * a matching job of an ordered group is running, because the moved jobs would overtake that job. */
+
+/* Sets `counts` and `matched`, and changes no job. */
+enum kth_status bulk_action_count(struct bulk_action *action);
+
+/* Acts on the counted jobs. Continues after a rejected job, and stops at any other error. */
+enum kth_status bulk_action_run(struct bulk_action *action);
+
+#endif

@@ -1,0 +1,113 @@
+#include "client/cli/search/bulk_command.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "client/cli/output.h"
+
+#define SUMMARY_SIZE 400u
+
+static const struct verb {
+    const char *name;
+    const char *done;
+    unsigned states;       /* The default, as in the language packages. */
+    unsigned other_states; /* --state also accepts these. */
+} verbs[] = {
+    [BULK_CANCEL] = {"cancel", "cancelled", STATES_WAITING | STATE(EXECUTING), 0},
+    [BULK_RETRY] = {"retry", "retried", STATE(DISCARDED), STATE(RETRYABLE) | STATE(CANCELLED)},
+    [BULK_MOVE] = {"move", "moved", STATES_WAITING, 0},
+    [BULK_DELETE] = {"permanently delete", "deleted", STATES_FINISHED, 0},
+};
+
+bool bulk_command_is_requested(const struct cli *cli)
+{
+    return cli->argc == 0 || filter_is_given(cli) || cli_given(cli, "dry-run");
+}
+
+/* Describes the counted action, as in "cancel 3 jobs (2 available, 1 executing)", and returns @text. */
+static const char *summary_text(const struct bulk_action *action, char text[SUMMARY_SIZE])
+{
+    char counts[COUNTS_TEXT_SIZE];
+    (void)snprintf(text, SUMMARY_SIZE, "%s %" PRIu64 " job%s (%s)", verbs[action->verb].name,
+                   action->matched, action->matched == 1 ? "" : "s",
+                   counts_text(action->counts, counts));
+    return text;
+}
+
+static bool result_print(const struct cli *cli, const struct bulk_action *action)
+{
+    const char *done = verbs[action->verb].done;
+    if (cli->json) {
+        output_open();
+        output_number("matched", action->matched);
+        output_number(done, action->done);
+        if (action->verb == BULK_CANCEL) output_number("cancel_requested", action->stopping);
+        return output_close();
+    }
+    if (cli_given(cli, "dry-run") && action->matched > 0) {
+        char summary[SUMMARY_SIZE];
+        (void)printf("would %s\n", summary_text(action, summary));
+    } else if (action->stopping > 0) {
+        (void)printf("%" PRIu64 " %s, %" PRIu64 " asked to stop\n", action->done, done,
+                     action->stopping);
+    } else {
+        (void)printf("%" PRIu64 " %s\n", action->done, done);
+    }
+    return fflush(stdout) == 0;
+}
+
+static int confirm_and_run(const struct cli *cli, struct bulk_action *action)
+{
+    const char *done = verbs[action->verb].done;
+    char summary[SUMMARY_SIZE];
+    int code = cli_confirm(cli, "this will %s", summary_text(action, summary));
+    if (code != CLI_OK) return code;
+    enum kth_status status = bulk_action_run(action);
+    uint64_t handled = action->done + action->stopping;
+    if (status != KTH_OK) {
+        code = cli_failed(cli, cli->command->name, status);
+        if (handled == 0) return code;
+        cli_message("at least %" PRIu64 " of %" PRIu64
+                    " jobs were %s; repeat the command to continue",
+                    handled, action->matched, done);
+        return code == CLI_UNREACHABLE ? CLI_UNKNOWN : code; /* The former promises no change. */
+    }
+    if (!result_print(cli, action)) return CLI_REFUSED;
+    if (!kth_id_is_zero(&action->rejected)) {
+        char id[KTH_ID_TEXT_SIZE];
+        kth_id_format(&action->rejected, id);
+        cli_message("some jobs were not %s, starting with %s: %s", done, id, action->reason);
+        return CLI_REFUSED;
+    }
+    if (handled < action->matched) {
+        cli_message("%" PRIu64 " of the counted jobs had changed in the meantime",
+                    action->matched - handled);
+    }
+    return CLI_OK;
+}
+
+int bulk_command_run(struct cli *cli, enum bulk_verb verb, const char *to)
+{
+    static struct bulk_action action; /* Too large for the stack. */
+    const unsigned states = verbs[verb].states;
+    if (cli->argc > 0) return cli_usage(cli, "ids cannot be combined with filters or --dry-run");
+    if (!filter_is_given(cli))
+        return cli_usage(cli, "expected ids, or a filter such as --queue, --task or --tag");
+    if (!filter_read(cli, states, states | verbs[verb].other_states, &action.scan.filter) ||
+        !cli_connect(cli)) {
+        return CLI_USAGE;
+    }
+    action.verb = verb;
+    action.scan.client = cli->client;
+    action.keeps_attempts = verb == BULK_RETRY && cli_given(cli, "keep-attempts");
+    if (to != NULL) action.to = slice_text(to);
+    enum kth_status status = bulk_action_count(&action);
+    if (status != KTH_OK) return cli_failed(cli, cli->command->name, status);
+    if (action.matched > 0 && !cli_given(cli, "dry-run")) return confirm_and_run(cli, &action);
+    if (action.matched == 0) {
+        char text[STATES_TEXT_SIZE];
+        cli_message("found no %s jobs to %s; kathikon search looks in all states",
+                    states_text(action.scan.filter.states, text), cli->command->name);
+    }
+    return result_print(cli, &action) ? CLI_OK : CLI_REFUSED;
+}

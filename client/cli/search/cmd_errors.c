@@ -1,0 +1,125 @@
+/* cmd_errors.c - `kathikon errors`: counts the failed jobs by task and error message. */
+#include <inttypes.h>
+
+#include "client/cli/commands.h"
+#include "client/cli/output.h"
+#include "client/cli/search/scan.h"
+#include "raft_fsm/base/text.h"
+#include "raft_fsm/command/job_label.h"
+#include "raft_fsm/view/error_kind.h"
+#include "rpc/client/bulk/error_ranking.h"
+#include "rpc/client/values/job_match.h"
+#include "rpc/json/reports/error_json.h"
+
+#define LIMIT_MAX    (ERROR_RANKING_MAX / 2)
+#define PREFIX_BYTES 2u /* The "2:" of an error_pattern(). */
+
+struct errors {
+    struct error_ranking ranking;
+    bool has_dropped;
+};
+
+/* Counts the job's last error. The leader could add up the errors itself, but it would need a separate
+ * scan for the messages of each exception type. */
+static void take(void *context, const struct kth_job *job, struct slice record)
+{
+    struct errors *errors = context;
+    uint8_t label[KTH_WORKER_NAME_MAX];
+    uint8_t pattern[KTH_ERROR_KIND_MAX];
+    (void)record;
+    if (job->error_count == 0) return;
+    const struct slice reason = job_last_error(job);
+    const struct slice line = error_line(reason);
+    const uint64_t at_ms = job->errors[job->error_count - 1].at_ms;
+    const struct error_row row = {
+        .worker = job_label(slice_of(job->options.data, job->options.size),
+                            slice_of(job->worker.data, job->worker.size), label),
+        .error = slice_of(pattern + PREFIX_BYTES, error_pattern(reason, pattern) - PREFIX_BYTES),
+        .count = 1,
+        .first_ms = at_ms,
+        .last_ms = at_ms,
+        .job = job->id,
+        .text = slice_of(line.data, text_cut(line, KTH_SEARCH_TEXT_MAX)),
+    };
+    if (error_ranking_add(&errors->ranking, &row)) return;
+    /* Drop the rarest errors, so that they cannot hide a frequent error that the scan reaches later. */
+    errors->has_dropped = true;
+    error_ranking_sort(&errors->ranking, LIMIT_MAX);
+    (void)error_ranking_add(&errors->ranking, &row);
+}
+
+static void errors_print(const struct error_ranking *ranking)
+{
+    struct table table;
+    table_init(&table, ">JOBS,TASK,!LATEST,ERROR");
+    for (size_t i = 0; i < ranking->count; i++) {
+        const struct error_row *row = &ranking->top[i]->row;
+        const struct slice error = row->count == 1 ? row->text : row->error;
+        table_cell(&table, "%" PRIu32, row->count);
+        table_bytes(&table, &(struct kth_bytes){row->worker.data, row->worker.size},
+                    KTH_WORKER_NAME_MAX);
+        table_time(&table, row->last_ms);
+        table_bytes(&table, &(struct kth_bytes){error.data, error.size}, KTH_SEARCH_TEXT_MAX);
+    }
+    table_print(&table);
+}
+
+static bool errors_put(const struct error_ranking *ranking, bool has_more)
+{
+    output_open();
+    output_array("errors");
+    for (size_t i = 0; i < ranking->count; i++) {
+        error_row_json(output_writer(), &ranking->top[i]->row);
+    }
+    output_array_end();
+    output_bool("more", has_more);
+    return output_close();
+}
+
+static uint32_t limit = 20;
+
+static const struct cli_flag flags[] = {FILTER_FLAGS("retryable,discarded"),
+                                        {"limit", "N",
+                                         "number of errors to show, up to 500 (default: 20)",
+                                         .number = {INTO(limit), 1, LIMIT_MAX}},
+                                        CLI_FLAGS_END};
+
+static int errors_run(struct cli *cli)
+{
+    static struct errors errors; /* Too large for the stack. */
+    struct scan scan = {.page_size = KTH_PAGE_MAX, .context = &errors, .take = take};
+    if (!cli_read(cli) ||
+        !filter_read(cli, STATE(RETRYABLE) | STATE(DISCARDED), STATES_ALL, &scan.filter) ||
+        !cli_connect(cli)) {
+        return CLI_USAGE;
+    }
+    scan.client = cli->client;
+    enum kth_status status = scan_all(&scan);
+    if (status != KTH_OK) return cli_failed(cli, "errors", status);
+    size_t count = errors.ranking.count;
+    error_ranking_sort(&errors.ranking, limit);
+    if (cli->json) {
+        if (!errors_put(&errors.ranking, count > limit)) return CLI_REFUSED;
+    } else if (count > 0) {
+        errors_print(&errors.ranking);
+    } else {
+        char text[STATES_TEXT_SIZE];
+        cli_message("found no %s jobs with an error", states_text(scan.filter.states, text));
+    }
+    if (errors.has_dropped) {
+        cli_message("the counts can be too low, because there are more than %u different errors; "
+                    "narrow the filter",
+                    ERROR_RANKING_MAX);
+    } else if (count > limit) {
+        cli_message("there are %zu different errors; raise --limit, or narrow the filter", count);
+    }
+    return CLI_OK;
+}
+
+const struct cli_command command_errors = {
+    "errors", "",
+    "show which tasks fail most, and with which errors\n"
+    "Each job counts once, with its last error. * replaces numbers, ids, addresses\n"
+    "and paths. To list or retry the jobs of a row, pass its message to\n"
+    "kathikon search --error or kathikon retry --error.\n",
+    flags, errors_run};

@@ -1,0 +1,82 @@
+/* test_bulk.c - Merging search results, adding up errors, and the scans of a retry by filter. */
+#include "rpc/client/bulk/error_ranking.h"
+#include "rpc/client/bulk/job_ranking.h"
+#include "rpc/client/bulk/retry_scan.h"
+#include "tests/support/test.h"
+
+/* Ranks @jobs, in which each id is a letter and each time a digit, and keeps three of them. */
+static void expect_top(const char *jobs, bool newest, const char *wanted)
+{
+    struct job_ranking ranking;
+    char top[4] = "";
+    assert_true(job_ranking_init(&ranking, 3, newest));
+    for (; *jobs != '\0'; jobs += 2) {
+        const struct kth_job job = {.id = {{(uint8_t)jobs[0]}}, .seq = (uint8_t)jobs[0]};
+        job_ranking_add(&ranking, &job, (uint8_t)jobs[1], slice_of(jobs, 1));
+    }
+    for (uint32_t i = 0; i < ranking.count; i++) {
+        top[i] = (char)ranking.top[i].record.data[0];
+    }
+    job_ranking_release(&ranking);
+    assert_string_equal(top, wanted);
+}
+
+TEST(jobs_are_ranked_by_time_and_then_by_enqueue_order)
+{
+    expect_top("a5b1c9d5e2", true, "cda");
+    expect_top("a5b1c9d5e2", false, "bea");
+}
+
+TEST(a_job_that_is_found_again_is_listed_once)
+{
+    expect_top("a1b2c3b4", true, "bca");
+}
+
+static bool add_error(struct error_ranking *ranking, uint32_t key, uint64_t at_ms, const char *text)
+{
+    const struct error_row row = {.error = slice_of(&key, sizeof key),
+                                  .count = 1,
+                                  .first_ms = at_ms,
+                                  .last_ms = at_ms,
+                                  .text = slice_text(text)};
+    return error_ranking_add(ranking, &row);
+}
+
+TEST(a_frequent_error_keeps_its_sum_when_the_other_rows_are_replaced)
+{
+    static struct error_ranking ranking;
+    for (uint32_t key = 0; key < ERROR_RANKING_MAX; key++) {
+        assert_true(add_error(&ranking, key, 5, "middle"));
+    }
+    assert_false(add_error(&ranking, ERROR_RANKING_MAX, 5, "new"));
+    assert_true(add_error(&ranking, 1, 9, "latest"));
+    assert_true(add_error(&ranking, 1, 2, "earliest"));
+    error_ranking_sort(&ranking, 1);
+    assert_true(add_error(&ranking, ERROR_RANKING_MAX, 5, "new"));
+    const struct error_row *row = &ranking.top[0]->row;
+    assert_int_equal(row->count, 3);
+    assert_int_equal(row->first_ms, 2);
+    assert_true(slice_equal(row->text, slice_text("latest")));
+}
+
+TEST(the_flags_of_a_retry_keep_the_values_of_released_continuation_tokens)
+{
+    static const uint8_t at_start[] = {1, 9, 25};
+    static struct retry_scan scan;
+    const struct kth_job dependency = {.state = KTH_JOB_DISCARDED};
+    retry_scan_start(&scan);
+    for (size_t i = 0; i < sizeof at_start; i++) {
+        assert_int_equal(scan.flags, at_start[i]);
+        retry_scan_found(&scan, 0, &dependency, true);
+        assert_int_equal(scan.flags, at_start[i] + 2);
+        retry_scan_progress(&scan);
+        assert_int_equal(scan.flags, at_start[i] + 6);
+        assert_true(retry_scan_next(&scan));
+    }
+    /* A scan without progress is followed by a final scan that defers nothing. */
+    retry_scan_found(&scan, 0, &dependency, true);
+    assert_true(retry_scan_next(&scan));
+    retry_scan_found(&scan, 0, &dependency, true);
+    assert_int_equal(scan.flags, 8);
+    assert_false(retry_scan_next(&scan));
+}
