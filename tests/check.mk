@@ -161,6 +161,7 @@ $(call passed,$(COMPATIBILITY) $(REPETITIONS) $(ALL_RELEASES)): CHANGELOG.md \
   $(call texts,tests/releases) $(wildcard tests/releases/*.[ch] tests/releases/*/*/*.c)
 $(call passed,$(wildcard tests/integration/checks/test_*)): $(wildcard Makefile .ci/run tests/*.* tests/integration/checks/*)
 $(B)/logs/tests/integration/packaging/test_readme.sh.log: $(call texts,client/python)
+$(B)/logs/tests/integration/http/test_http_cluster.sh.log: tests/integration/harness/harness.py
 $(B)/logs/tests/integration/http/test_http_api.sh.log: rpc/api/README.md docs/reference/http.md
 $(B)/logs/tests/integration/sqs/test_sqs_moves.sh.log \
 $(B)/logs/tests/integration/sqs/test_sqs_full_follower.sh.log \
@@ -193,7 +194,8 @@ $(B)/logs/chaos/%.log: $(PROGRAMS) $(CHAOS)
 	@SOAK_RATE=500 SOAK_EVERY=5 SOAK_DISK=768 $(TEST) $@ $(firstword $(CHAOS)) --seed 1 $(CHAOS_$*)
 $(B)/logs/tests/integration/cluster/test_usage.sh.log: docs/runbooks/limits.md
 $(call passed,chaos/region): docs/runbooks/lost-region.md
-$(B)/logs/product/%.log: $(PROGRAMS) $(CHAOS) $(call texts,tests/chaos/product tests/integration/workers $(PACKAGES:%=client/%))
+$(B)/logs/product/%.log: $(PROGRAMS) $(CHAOS) $(call texts,tests/chaos/product tests/integration/harness tests/integration/workers \
+  $(PACKAGES:%=client/%))
 	@$(TEST) $@ tests/chaos/product/main.py $*
 $(call passed,product/checks product/worker_checks): $(B)/logs/product/%.log: $(addprefix tests/chaos/product/,test_%.py %.py history.py taps.py)
 	@$(TEST) $@ $<

@@ -7,22 +7,19 @@ CPU. The loss is scaled back to the period.
 """
 import argparse
 import json
-import os
 import pathlib
-import socket
 import statistics
 import subprocess
 import sys
-import tempfile
 import time
 import urllib.request
 import uuid
 
 sys.dont_write_bytecode = True
-sys.path.insert(0, str(pathlib.Path(__file__).parents[1] / "integration/dashboard"))
+sys.path += [str(pathlib.Path(__file__).resolve().parents[1] / "integration" / name) for name in ("dashboard", "harness")]
 from chromium import open_browser  # noqa: E402
+from harness import BUILD, Cluster  # noqa: E402
 
-BUILD = pathlib.Path(os.environ.get("KTH_BUILD", "build/release"))
 PAGES = {"Overview": "", "Queue": "queues/imports", "Tasks": "tasks", "Errors": "errors"}
 PERIOD_S = 60  # Covers the rest of the Errors page after a scan of two million jobs.
 SLICE_S = 0.4
@@ -92,35 +89,25 @@ def loss(url, requests):
     return statistics.median(losses)
 
 
-def free_address():
-    with socket.create_server(("127.0.0.1", 0)) as server:
-        return f"127.0.0.1:{server.getsockname()[1]}"
-
-
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
     for name, default in ("jobs", 2000000), ("groups", 100000), ("failed", 200000):
         parser.add_argument("--" + name, type=int, default=default)
     size = parser.parse_args()
-    client, http = free_address(), free_address()
-    url, cli = "http://" + http, [BUILD / "kathikon", "--nodes", client, "--timeout", "5m"]
-    with tempfile.TemporaryDirectory() as data:
-        children = [subprocess.Popen([BUILD / "kathikond", "--data", data + "/node", "--listen_client", client, "--listen_http", http,
-                                      "--state_max", "6G", "--log-level", "error"])]
+    with Cluster(1, members=None, listen_peer=None, state_max="6G", log_level="error") as [node]:
+        url, cli = node.url, [BUILD / "kathikon", "--nodes", node.client, "--timeout", "5m"]
+        fill(url, cli, size)
+        with open_browser() as browser:
+            seen = {name: watch(browser, f"{url}/#/{page}", node.process.pid) for name, page in PAGES.items()}
+        producers = subprocess.Popen([*cli, "bench", "--jobs", "10000000", "--concurrency", "64", "--args-size", "8"])
         try:
-            subprocess.run([*cli, "stats"], check=True, capture_output=True)
-            fill(url, cli, size)
-            with open_browser() as browser:
-                seen = {name: watch(browser, f"{url}/#/{page}", children[0].pid) for name, page in PAGES.items()}
-            children.append(subprocess.Popen([*cli, "bench", "--jobs", "10000000", "--concurrency", "64", "--args-size", "8"]))
             time.sleep(1)
             print("| Page | Node's CPU time, of one core | Producers' loss of throughput |\n|---|---|---|")
             for name, (cpu, requests) in seen.items():
                 print(f"| {name} | {cpu:.1%} | {loss(url, requests):.1%} |", flush=True)
         finally:
-            for child in reversed(children):
-                child.kill()
-                child.wait()
+            producers.kill()
+            producers.wait()
 
 
 main()

@@ -11,7 +11,7 @@ import time
 from collections import Counter
 from pathlib import Path
 
-from nodes import BUILD, Nodes, servers
+from nodes import BUILD, enable_tls, servers, three_nodes
 
 GENERATOR = BUILD / "tests/bench/fleet/load_main"
 GENERATOR_WORKERS = 2000
@@ -24,10 +24,11 @@ Figures = dict[str, float]
 
 class Fleet:
     def __init__(self, stack: contextlib.ExitStack, program: Path, tls: bool, settings: dict[str, str]) -> None:
-        self.stack, self.nodes = stack, Nodes(stack)
-        self.tls = self.nodes.create_certificates() if tls else None
-        self.nodes.start(program, lambda node: {"election_timeout": 1000, **(self.nodes.tls_settings(node) if tls else {}), **settings})
-        self.connections = [stack.enter_context(contextlib.closing(self.connect(port))) for port in self.nodes.http]
+        self.stack, self.nodes = stack, three_nodes(stack, program, **{"election_timeout": 1000, **settings})
+        self.tls = enable_tls(self.nodes) if tls else None
+        stack.enter_context(self.nodes)
+        self.leader, self.ports = self.nodes.index(self.nodes.leader()), [node.http_port for node in self.nodes]
+        self.connections = [stack.enter_context(contextlib.closing(self.connect(port))) for port in self.ports]
         self.alive, self.workers, self.cluster_id, self.failed_at = [0, 1, 2], 0, "", 0.0
         self.generators: list[subprocess.Popen[bytes]] = []
         for node in self.alive:
@@ -55,11 +56,11 @@ class Fleet:
 
     def waiting(self) -> float:
         """Returns the number of claims that wait on the leader, or NaN if no leader responds."""
-        for node in sorted(self.alive * 2, key=lambda node: node != self.nodes.leader):  # A full node closes idle connections.
+        for node in sorted(self.alive * 2, key=lambda node: node != self.leader):  # A full node closes idle connections.
             with contextlib.suppress(OSError):
                 metrics = dict(re.findall(r"(?m)^kathikon_(\w+) (\d+)$", self.call(node, "GET", "/metrics")))
                 if metrics["is_leader"] == "1":
-                    self.nodes.leader = node
+                    self.leader = node
                     return int(metrics["claims_waiting"])
         return math.nan
 
@@ -69,15 +70,15 @@ class Fleet:
         return sum(map(read_counters, self.generators), Counter())
 
     def memory_kib(self) -> int:
-        return sum(int(Path(f"/proc/{node.pid}/status").read_text().split("RssAnon:")[1].split()[0]) for node in self.nodes.processes)
+        return sum(int(Path(f"/proc/{node.process.pid}/status").read_text().split("RssAnon:")[1].split()[0]) for node in self.nodes)
 
     def grow(self, workers: int) -> None:
         """Adds workers up to this total. They start during whole poll periods, so that their polls are spread evenly."""
         jobs = '{"worker":"hold","queue":"held"}\n' * math.ceil((workers - self.workers) / 10)
-        servers.wait_for("an enqueue", lambda: self.call(self.nodes.leader, "POST", "/v1/jobs", jobs))
+        servers.wait_for("an enqueue", lambda: self.call(self.leader, "POST", "/v1/jobs", jobs))
         while count := min(workers - self.workers, GENERATOR_WORKERS):
             ramp = POLL_SECONDS * math.ceil(count / (500 if self.tls else 2000))
-            command = [GENERATOR, self.workers + 1, count, round(1000 * ramp), "https" if self.tls else "http", self.cluster_id, *self.nodes.http]
+            command = [GENERATOR, self.workers + 1, count, round(1000 * ramp), "https" if self.tls else "http", self.cluster_id, *self.ports]
             self.generators.append(self.stack.enter_context(servers.process(command, stdout=subprocess.PIPE)))
             read_counters(self.generators[-1])
             self.workers += count
@@ -87,7 +88,7 @@ class Fleet:
     def measure_idle(self, seconds: float) -> Figures:
         def totals() -> Figures:
             return {"connects": self.counters()["connects"], "time": time.monotonic(),
-                    "cpu": sum(servers.cpu_us(node.pid) for node in self.nodes.processes) / self.workers,
+                    "cpu": sum(servers.cpu_us(node.process.pid) for node in self.nodes) / self.workers,
                     "generator_cpu": sum(servers.cpu_us(generator.pid) for generator in self.generators) / self.workers}
 
         before = totals()
@@ -98,8 +99,8 @@ class Fleet:
 
     def fail_leader(self, fault: signal.Signals) -> None:
         self.waiting()  # Leadership may have moved.
-        self.alive.remove(self.nodes.leader)
-        self.nodes.processes[self.nodes.leader].send_signal(fault)
+        self.alive.remove(self.leader)
+        self.nodes[self.leader].process.send_signal(fault)
         self.failed_at = time.monotonic()
         for generator in self.generators:
             generator.send_signal(signal.SIGUSR2)

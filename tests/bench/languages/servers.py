@@ -1,25 +1,23 @@
 """The servers that the language benchmark runs against: three Kathikon nodes, or a Redis that persists nothing."""
 import contextlib
-import http.client
 import json
 import os
 import re
 import signal
 import socket
 import subprocess
+import sys
 import tempfile
 import time
 from pathlib import Path
 
-ROOT = Path(__file__).resolve().parents[3]
-BUILD = Path(os.environ.get("KTH_BUILD") or ROOT / "build/release").resolve()
+sys.path.append(str(Path(__file__).resolve().parents[2] / "integration/harness"))
+import harness
+
+ROOT, BUILD, Failure = harness.ROOT, harness.BUILD, harness.Failure
 QUEUE = "bench"
 JOB = json.dumps({"worker": "noop", "queue": QUEUE, "args": {"t": 0, "pad": "x" * 84}}).encode() + b"\n"
 FILL_JOBS = 5000  # Jobs per request when the benchmark fills the queue.
-
-
-class Failure(Exception):
-    """The benchmark cannot continue."""
 
 
 def wait_for(what, condition, seconds=60):
@@ -30,11 +28,6 @@ def wait_for(what, condition, seconds=60):
                 return
         time.sleep(0.02)
     raise Failure(f"waited {seconds} s for {what}")
-
-
-def free_ports(count):
-    with contextlib.ExitStack() as stack:
-        return [stack.enter_context(socket.create_server(("127.0.0.1", 0))).getsockname()[1] for _ in range(count)]
 
 
 def cpu_us(pid):
@@ -63,33 +56,13 @@ class Cluster:
     """Three nodes with default settings. The packages talk to the two followers, and libkathikon talks to the leader."""
 
     def __init__(self, stack):
-        folder = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="kathikon-bench-")))
-        ports = free_ports(9)
-        peers, clients, https = ports[:3], ports[3:6], ports[6:]
-        members = " ".join(f"{node + 1}=127.0.0.1:{port}" for node, port in enumerate(peers))
-        self.processes = [stack.enter_context(process(
-            [BUILD / "kathikond", "--data", folder / str(node), "--node_id", node + 1, "--members", members,
-             "--listen_client", f"127.0.0.1:{clients[node]}", "--listen_http", f"127.0.0.1:{https[node]}"],
-            stderr=subprocess.DEVNULL)) for node in range(3)]
-        for port in https:
-            wait_for("a node to be ready", lambda port=port: self.call(port, "GET", "/readyz"))
-        leader = json.loads(self.call(https[0], "GET", "/v1/cluster"))["groups"][0]["leader"] - 1
-        self.leader, self.followers = https[leader], https[:leader] + https[leader + 1:]
-        self.leader_address = f"127.0.0.1:{clients[leader]}"
-        self.environment = {"KATHIKON_URL": ",".join(f"http://127.0.0.1:{port}" for port in self.followers)}
-
-    @staticmethod
-    def call(port, method, path, lines=None):
-        with contextlib.closing(http.client.HTTPConnection("127.0.0.1", port, timeout=60)) as connection:
-            connection.request(method, path, lines, {"Content-Type": "application/x-ndjson"} if lines else {})
-            response = connection.getresponse()
-            body = response.read()
-        if response.status != 200:
-            raise OSError(f"{method} {path}: {response.status} {body[:300]!r}")
-        return body
+        nodes = stack.enter_context(harness.Cluster(3, new_session=True))
+        self.processes, self.leader = [node.process for node in nodes], nodes.leader()
+        self.followers = [node for node in nodes if node is not self.leader]
+        self.environment = {"KATHIKON_URL": ",".join(node.url for node in self.followers)}
 
     def status(self):
-        return json.loads(self.call(self.leader, "GET", "/v1/cluster"))
+        return self.leader.call("GET", "/v1/cluster")
 
     def waiting(self):
         return self.status()["counts"]["available"]
@@ -99,15 +72,17 @@ class Cluster:
 
     def requests(self):
         """Returns the commands that the followers have received. Each HTTP request of the benchmark is one command."""
-        pages = (self.call(port, "GET", "/metrics") for port in self.followers)
-        return sum(int(re.search(rb"(?m)^kathikon_client_requests_total (\d+)", page)[1]) for page in pages)
+        pages = (node.call("GET", "/metrics") for node in self.followers)
+        return sum(int(re.search(r"(?m)^kathikon_client_requests_total (\d+)", page)[1]) for page in pages)
 
     def fill(self, count):
         for _ in range(0, count, FILL_JOBS):
-            self.call(self.leader, "POST", "/v1/jobs", JOB * FILL_JOBS)
+            status, result = self.leader.request("POST", "/v1/jobs", JOB * FILL_JOBS, {"Content-Type": "application/x-ndjson"})
+            if status != 200:
+                raise Failure(f"cannot fill the queue: {status} {result}")
 
     def open_queue(self, is_open):
-        self.call(self.leader, "POST", f"/v1/queues/{QUEUE}/{'resume' if is_open else 'pause'}")
+        self.leader.call("POST", f"/v1/queues/{QUEUE}/{'resume' if is_open else 'pause'}")
 
 
 class Redis:
@@ -115,7 +90,7 @@ class Redis:
 
     def __init__(self, stack, system):
         folder = stack.enter_context(tempfile.TemporaryDirectory(prefix="kathikon-bench-"))
-        (self.port,) = free_ports(1)
+        self.port = stack.enter_context(harness.reserve_port()).getsockname()[1]
         self.list = self.LISTS[system]
         self.environment = {"REDIS_PORT": str(self.port)}
         self.processes = [stack.enter_context(process(

@@ -203,7 +203,7 @@ class Native:
     def measure(self, seconds):
         jobs = max(int(self.rate * seconds), 10 * self.concurrency)
         output = subprocess.run([BUILD / "kathikon", "bench", "--json", f"--jobs={jobs}", f"--concurrency={self.concurrency}",
-                                 "--batch=1", "--nodes", self.server.leader_address], capture_output=True, check=True, timeout=300)
+                                 "--batch=1", "--nodes", self.server.leader.client], capture_output=True, check=True, timeout=300)
         self.rate = next(phase["jobs_per_second"] for phase in json.loads(output.stdout)["phases"] if phase["phase"] == self.phase)
         return {"value": self.rate}
 

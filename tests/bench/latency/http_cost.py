@@ -10,7 +10,7 @@ import statistics
 from dataclasses import dataclass
 from pathlib import Path
 
-from nodes import BUILD, Nodes, body_size, print_table, request, sqs_request
+from nodes import BUILD, body_size, enable_tls, print_table, request, sqs_request, three_nodes
 
 TURNS = 7
 JOB = {"worker": "noop", "args": {"text": "x" * 89}}
@@ -55,18 +55,18 @@ class Subject:
     """A cluster of one program, with open connections to its leader."""
 
     def __init__(self, stack, program, load):
-        self.load, self.nodes = load, Nodes(stack)
-        self.tls = self.nodes.create_certificates(load.client_certificate) if load.tls else None
-        self.nodes.start(program, lambda node: self.nodes.tls_settings(node, load.client_certificate) if load.tls else {})
+        self.stack, self.load, nodes = stack, load, three_nodes(stack, program)
+        self.tls = enable_tls(nodes, load.client_certificate) if load.tls else None
+        self.leader = stack.enter_context(nodes).leader()
         for _ in range(load.long_polls):
             self.connect().sendall(request("POST", "/v1/jobs/claim", {"queues": ["empty"], "wait_ms": 300000}))
         self.connections = [self.connect() for _ in range(load.connections)]
         self.send_round(sqs_request("CreateQueue", QueueName="messages"))
 
     def connect(self):
-        connection = socket.create_connection(("127.0.0.1", self.nodes.http[self.nodes.leader]), 60)
+        connection = socket.create_connection(("127.0.0.1", self.leader.http_port), 60)
         connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-        return self.nodes.stack.enter_context(self.tls.wrap_socket(connection, server_hostname="127.0.0.1") if self.tls else connection)
+        return self.stack.enter_context(self.tls.wrap_socket(connection, server_hostname="127.0.0.1") if self.tls else connection)
 
     def send_round(self, message):
         for connection in self.connections:
@@ -76,7 +76,7 @@ class Subject:
 
     def measure(self):
         """Returns the microseconds per job of the HTTP thread, which is the busiest one beside the event loop, and of that loop."""
-        pid = self.nodes.processes[self.nodes.leader].pid
+        pid = self.leader.process.pid
         before = cpu_us_by_thread(pid)
         for _ in range(self.load.rounds):
             self.send_round(self.load.message)

@@ -4,37 +4,33 @@ import contextlib
 import json
 import os
 import signal
-import socket
 import struct
 from collections import defaultdict
 from pathlib import Path
 
-from nodes import BUILD, Nodes, address, body_size, members, request, sqs_request
+from nodes import BUILD, body_size, request, sqs_request, three_nodes
 
 SYNC_US_OFFSET = 12  # Of sync_us in struct shim_control, in tests/chaos/shim/control.h.
 
 
 class SlowCluster:
     def __init__(self, stack, slow_step, step_s):
-        self.nodes, self.slow_step, self.step_s = Nodes(stack), slow_step, step_s
+        self.stack, self.slow_step, self.step_s = stack, slow_step, step_s
         self.idle, self.tasks, self.ports = defaultdict(list), set(), []
 
     async def start(self):
         """Starts the nodes. Afterwards, `ports` has their HTTP ports for a client in the leader's zone, with the leader first."""
-        nodes = self.nodes
-        with contextlib.ExitStack() as reserved:  # No proxy may take a port that a node is about to use.
-            for port in nodes.peer + nodes.native + nodes.http:
-                reserved.enter_context(socket.create_server(("127.0.0.1", port)))
-            peer = [await self.link(port, "peer") for port in nodes.peer]
-            native = [await self.link(port, "peer") for port in nodes.native]
-        shim, control = nodes.folder / "shim.so", nodes.folder / "control"
+        nodes = three_nodes(self.stack, BUILD / "kathikond", io_uring="no")
+        shim, control = nodes.directory / "shim.so", nodes.directory / "control"
         shim.symlink_to(BUILD / "tests/chaos/shim.so")
         sync_us = int(self.step_s * 1e6) if self.slow_step == "sync" else 0
         control.write_bytes((bytes(SYNC_US_OFFSET) + struct.pack("I", sync_us)).ljust(4096, b"\0"))
-        await asyncio.to_thread(nodes.start, BUILD / "kathikond",
-                                lambda node: {"members": members(peer), "advertise_client": address(native[node]), "io_uring": "no"},
-                                {"LD_PRELOAD": shim, "KTH_CHAOS_SHIM": control})
-        leader, *followers = nodes.http[nodes.leader:] + nodes.http[:nodes.leader]
+        members = ",".join([f"{node.id}=127.0.0.1:{await self.link(node.peer_port, 'peer')}" for node in nodes])
+        for node in nodes:
+            node.settings.update(members=members, advertise_client=f"127.0.0.1:{await self.link(node.client_port, 'peer')}")
+            node.environment.update(LD_PRELOAD=shim, KTH_CHAOS_SHIM=control)
+        first = nodes.index(await asyncio.to_thread(lambda: self.stack.enter_context(nodes).leader()))
+        leader, *followers = (node.http_port for node in nodes[first:] + nodes[:first])
         self.ports = [await self.link(leader, "client")] + [await self.link(port, "client", "peer") for port in followers]
 
     def spawn(self, coroutine):
@@ -82,7 +78,7 @@ class SlowCluster:
     @contextlib.asynccontextmanager
     async def driver(self, *arguments, addresses=1):
         """Runs driver.mjs, and yields a function that reads its next line of JSON."""
-        urls = ",".join(f"http://{address(port)}" for port in self.ports[:addresses])
+        urls = ",".join(f"http://127.0.0.1:{port}" for port in self.ports[:addresses])
         process = await asyncio.create_subprocess_exec("node", Path(__file__).with_name("driver.mjs"), *map(str, arguments),
                                                        env={"PATH": os.environ["PATH"], "KATHIKON_URL": urls},
                                                        stdout=asyncio.subprocess.PIPE)

@@ -7,13 +7,13 @@ import time
 
 import api
 from api import NODES
-from rig import BUILD, environment
+from harness import BUILD, Node
 from waiting import Failure, wait_for
 
 
 class Cluster:
     def __init__(self, directory, disk, **settings):
-        self.directory, self.processes, self.clock_step_ms = directory, {}, 0
+        self.directory, self.running, self.clock_step_ms = directory, {}, 0
         self.settings = {"members": " ".join(f"{node}=127.0.0.1:{api.PEER + node}" for node in NODES),
                          "segment_size": "8M", "snapshot_min": "4M", "log_keep": "2M", **settings}
         (directory / "control").write_bytes(bytes(4096))
@@ -25,39 +25,35 @@ class Cluster:
     def disk(self, node):
         return self.directory / f"disk-{node}"
 
-    def _launch(self, node, **more):
-        settings = {"data": self.disk(node) / "data", "node_id": node, "listen_client": f"127.0.0.1:{api.CLIENT + node}",
-                    "advertise_client": f"127.0.0.1:{api.PROXIED_CLIENT + node}", **self.settings, **more}
-        flags = [word for name, value in settings.items() for word in (f"--{name}", str(value))]
-        env = environment(LD_PRELOAD=self.directory / "shim.so", KTH_CHAOS_SHIM=self.directory / "control")
-        with open(self.directory / f"node-{node}.log", "ab") as log:
-            return subprocess.Popen([BUILD / "kathikond", *flags], stdout=log, stderr=log, env=env)
+    def _node(self, node):
+        return Node(self.directory, node, ports=(api.PEER + node, api.CLIENT + node, api.HTTP + node),
+                    environment={"LD_PRELOAD": self.directory / "shim.so", "KTH_CHAOS_SHIM": self.directory / "control"},
+                    data=self.disk(node) / "data", advertise_client=f"127.0.0.1:{api.PROXIED_CLIENT + node}", **self.settings)
 
     def start(self):
         """Starts the nodes that the run has stopped."""
-        if not self.processes:
+        if not self.running:
             self._advance_clock()
-        for node in set(NODES) - set(self.processes):
-            self.processes[node] = self._launch(node)
+        for node in map(self._node, set(NODES) - set(self.running)):
+            node.launch()
+            self.running[node.id] = node
 
     def check_alive(self):
-        for node, process in self.processes.items():
-            if process.poll() is not None:
-                raise Failure(f"node {node} exited with {process.returncode}")
+        for node in self.running.values():
+            node.check_alive()
 
     def wait_ready(self):
         for node in NODES:
-            wait_for(f"node {node} to be ready", lambda: self.check_alive() or api.request("GET", "/readyz", port=api.HTTP + node)[0] == 200)
+            wait_for(f"node {node} to be ready", lambda: self.check_alive() or self.running[node].is_ready())
 
     def signal(self, nodes, number):
         for node in nodes:
-            self.processes[node].send_signal(number)
+            self.running[node].process.send_signal(number)
 
     def kill(self, nodes):
         self.check_alive()
         for node in nodes:
-            self.processes[node].kill()
-            self.processes.pop(node).wait()
+            self.running.pop(node).kill()
 
     def erase(self, node):
         shutil.rmtree(self.disk(node) / "data")
@@ -67,7 +63,7 @@ class Cluster:
         self.kill(NODES)
         for node in NODES:
             self.erase(node)
-            if backup and self._launch(node, restore=backup).wait() != 0:
+            if backup and self._node(node).launch(restore=backup).wait() != 0:
                 raise Failure(f"node {node} cannot restore the backup")
         self.start()
         self.wait_ready()

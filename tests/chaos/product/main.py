@@ -11,7 +11,7 @@ import traceback
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-sys.path.append(str(Path(__file__).resolve().parents[2] / "integration/workers"))  # for rig.py
+sys.path += [str(Path(__file__).resolve().parents[2] / "integration" / name) for name in ("harness", "workers")]
 
 import checks
 import worker_checks

@@ -1,6 +1,7 @@
 """Upgrades a cluster to the build in argv[1], while a release's workers and producers keep running. Start it with upgrade.sh."""
 import json
 import os
+import signal
 import subprocess
 import sys
 import threading
@@ -9,14 +10,14 @@ from collections import Counter
 from collections.abc import Iterator
 from pathlib import Path
 
-sys.path.append(str(Path(__file__).resolve().parents[2] / "integration/workers"))  # for rig.py and nodes.py
+sys.path += [str(Path(__file__).resolve().parents[2] / "integration" / name) for name in ("harness", "workers")]
 
 import api
 import checks
 import producers
+from harness import BUILD, FACTOR
 from history import SLOTS, History, checksum
 from network import Link
-from nodes import BUILD, FACTOR
 from programs import LANGUAGES, Agent
 from run import QUEUE_DEFAULTS, Run
 from user import User
@@ -115,10 +116,8 @@ class Upgrade(Run):
         self.cluster.wait_ready()
 
     def restart(self, node: int) -> None:
-        process = self.cluster.processes.pop(node)
-        process.terminate()
-        if process.wait(HANG_S) != 0:
-            raise Failure(f"node {node} exited with {process.returncode}")
+        if code := self.cluster.running.pop(node).kill(signal.SIGTERM):
+            raise Failure(f"node {node} exited with {code}")
         self.cluster.start()
         new_cli("cluster", "wait")
 

@@ -1,14 +1,9 @@
 """Waits for conditions and threads. Real time serves only to detect a hang."""
-import os
 import threading
 import time
 from concurrent.futures import Future
 
-HANG_S = 120 * int(os.environ.get("KTH_TIME_FACTOR") or 1)
-
-
-class Failure(Exception):
-    """The product has misbehaved in a way that ends the run."""
+from harness import HANG_S, Failure
 
 
 def tries(goal, pause_max=1):

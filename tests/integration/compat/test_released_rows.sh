@@ -10,7 +10,7 @@ suite=tests/integration/workers
 
 # rows_pass VERSION [ARGUMENT...]
 rows_pass() {
-  local tree=$scratch/$1 commit
+  local tree=$scratch/$1 commit options=()
   commit=$(tests/releases/build --list | awk -v version="$1" '$1 == version { print $2 }')
   mkdir "$tree"
   git archive "$commit" tests | tar -x -C "$tree" || fail "cannot read release $1: in a shallow clone, run git fetch --unshallow"
@@ -22,8 +22,9 @@ rows_pass() {
     jq 'map(select(.name | IN("end refused", "a job unreadable") | not))' >"$tree/$suite/rows.json"
   # This row expects that an outage costs an attempt, which 0.6.0 corrected.
   [ "$1" != 0.5.0 ] || git show "$commit:$suite/rows.json" | jq 'map(select(.name != "lease presumed lost"))' >"$tree/$suite/rows.json"
-  pick_port
-  env -C "$tree" "$mark=1" KTH_BUILD="$build" TMPDIR="$scratch" /usr/bin/python3 -B "$suite/rig.py" --port "$port" "${@:2}" ||
+  # A suite without the harness does not reserve its node's port.
+  [ -e "$tree/tests/integration/harness/harness.py" ] || { pick_port && options=(--port "$port"); }
+  env -C "$tree" "$mark=1" KTH_BUILD="$build" TMPDIR="$scratch" /usr/bin/python3 -B "$suite/rig.py" "${options[@]}" "${@:2}" ||
     failed=1
 }
 

@@ -17,8 +17,7 @@ cluster_make shop 1
 cluster_make club 1
 cluster_make crowd 1
 cluster_make fleet 1
-cluster_make timed 2 'metrics_queues = zoo, team.*, team.1' # test_tasks.py starts these nodes.
-export KTH_TIMED=$scratch/timed KTH_NODE_PROGRAM=$kathikond KTH_CLI_PROGRAM=$kathikon
+export KTH_TIMED=$scratch/timed KTH_BUILD=$build PYTHONPATH=../harness
 cluster_make lost 3
 cluster_make tenants 3
 for node in 1 2 3; do start_node "tenants/$node"; done

@@ -7,15 +7,19 @@ import json
 import os
 import pathlib
 import re
+import signal
 import subprocess
 import time
 import urllib.request
 
 from browser import WAIT_S, BrowserTest, ask
+from harness import BUILD, ELECTION_MS, Cluster
 
 HOME = pathlib.Path(os.environ["KTH_TIMED"])
-PORTS = {node: int(re.search(r"listen_client = .*:(\d+)", (HOME / f"{node}.conf").read_text())[1]) for node in (1, 2)}
-NODES = {node: f"http://127.0.0.1:{port + 80}" for node, port in PORTS.items()}
+CLUSTER = Cluster(2, HOME, election_timeout=ELECTION_MS, metrics_queues="zoo, team.*, team.1", environment={
+    "LD_PRELOAD": glob.glob("/usr/lib/*/faketime/libfaketimeMT.so.1")[0], "FAKETIME_TIMESTAMP_FILE": HOME / "clock",
+    "FAKETIME_NO_CACHE": "1", "FAKETIME_DONT_FAKE_MONOTONIC": "1", "NO_FAKE_STAT": "1", "TZ": "UTC"})
+NODES = {node.id: node.url for node in CLUSTER}
 NODE = NODES[1]
 MARKUP = '<img src=x onerror="window.hit=1">\\/?#\u202e'
 NAMES = ["".join(parts) for parts in itertools.product(("bo", "ki", "mi", "na", "ru"), repeat=3)]
@@ -43,7 +47,7 @@ def invoice():
 
 
 def cli(*arguments):
-    return subprocess.check_output([os.environ["KTH_CLI_PROGRAM"], "--nodes", f"127.0.0.1:{PORTS[1]}", "--timeout", f"{WAIT_S}s", *arguments],
+    return subprocess.check_output([BUILD / "kathikon", "--nodes", CLUSTER[0].client, "--timeout", f"{WAIT_S}s", *arguments],
                                    text=True, stderr=subprocess.DEVNULL)
 
 
@@ -77,27 +81,12 @@ def run_traffic():
 
 
 class TasksTest(BrowserTest):
-    processes = {}
-
-    @classmethod
-    def start(cls, node):
-        clock = {"LD_PRELOAD": glob.glob("/usr/lib/*/faketime/libfaketimeMT.so.1")[0], "FAKETIME_TIMESTAMP_FILE": str(HOME / "clock"),
-                 "FAKETIME_NO_CACHE": "1", "FAKETIME_DONT_FAKE_MONOTONIC": "1", "NO_FAKE_STAT": "1", "TZ": "UTC"}
-        with open(HOME / f"{node}.log", "ab") as log:
-            cls.processes[node] = subprocess.Popen([os.environ["KTH_NODE_PROGRAM"], "--config", HOME / f"{node}.conf"], env=os.environ | clock, stderr=log)
-
-    @classmethod
-    def stop(cls, node):
-        cls.processes[node].terminate()
-        cls.processes[node].wait()
-
     @classmethod
     def setUpClass(cls):
         super().setUpClass()
         set_clock(0)
-        for node in NODES:
-            cls.start(node)
-            cls.addClassCleanup(cls.stop, node)
+        for node in cls.enterClassContext(CLUSTER):
+            cls.addClassCleanup(node.kill, signal.SIGTERM)
         cli("cluster", "wait")
         run_traffic()
 
@@ -183,8 +172,8 @@ class TasksTest(BrowserTest):
         leader = ask(NODE, "GET", "cluster")["groups"][0]["leader"]
         total = 'kathikon_task_run_seconds_count{worker="invoice.pdf"} %d\n'
         ask(NODE, "POST", "cluster/transfer", {"node": 3 - leader})
-        self.stop(leader)
-        self.start(leader)
+        CLUSTER[leader - 1].kill(signal.SIGTERM)
+        CLUSTER[leader - 1].start()
         cli("cluster", "wait")
         for node, address in NODES.items():
             self.until(lambda address=address: ask(address, "GET", "tasks")["tasks"] == before)

@@ -12,9 +12,10 @@ from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 from pathlib import Path
 
+sys.path.append(str(Path(__file__).resolve().parents[1] / "harness"))
+from harness import ROOT, Cluster
 from push_rig import HANG_S, Request, Rig, api, reaches, secret, until
 
-ROOT = Path(__file__).parents[3]
 TRACE = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01"
 
 
@@ -314,22 +315,18 @@ def test_a_lost_lease_closes_the_connection(rig: Rig) -> None:
 
 
 def test_the_retry_after_a_cluster_outage_waits_for_the_deadline(rig: Rig) -> None:
-    nodes = "--nodes=127.0.0.1:7601"
-    with subprocess.Popen(["kathikond", "--data", rig.directory / "node", "--listen_client", "127.0.0.1:7601", "--listen_http", "127.0.0.1:7681"],
-                          stderr=subprocess.DEVNULL) as node:
-        try:
-            job = subprocess.check_output(["kathikon", nodes, f"--timeout={HANG_S}s", "enqueue", "task", "--queue", rig.queue], text=True)
-            rig.on_job = Request.hang
-            rig.work(nodes, "--lease", "15s", "--grace", "0s")
-            until(lambda: rig.seen)
-            node.send_signal(signal.SIGSTOP)
-            until(lambda: rig.hangups)
-            node.send_signal(signal.SIGCONT)
-            until(lambda: len(rig.seen) > 1 or b'"scheduled"' in subprocess.check_output(["kathikon", nodes, "--json", "show", job.strip()]))
-            assert len(rig.seen) == 1
-            rig.stop()
-        finally:
-            node.kill()
+    with Cluster(1, rig.directory) as [node]:
+        nodes = f"--nodes={node.client}"
+        job = subprocess.check_output(["kathikon", nodes, f"--timeout={HANG_S}s", "enqueue", "task", "--queue", rig.queue], text=True)
+        rig.on_job = Request.hang
+        rig.work(nodes, "--lease", "15s", "--grace", "0s")
+        until(lambda: rig.seen)
+        node.process.send_signal(signal.SIGSTOP)
+        until(lambda: rig.hangups)
+        node.process.send_signal(signal.SIGCONT)
+        until(lambda: len(rig.seen) > 1 or b'"scheduled"' in subprocess.check_output(["kathikon", nodes, "--json", "show", job.strip()]))
+        assert len(rig.seen) == 1
+        rig.stop()
 
 
 # ---- Credentials and TLS ----

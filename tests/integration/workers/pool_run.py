@@ -6,7 +6,7 @@ import subprocess
 from collections import Counter
 from pathlib import Path
 
-from nodes import PATIENCE, one_node, within
+from nodes import PATIENCE, cluster, within
 from proxy import Proxy
 from worker_run import HOUR, LEASE, Run
 
@@ -130,7 +130,7 @@ class ClustersRun(PoolRun):
         return self.second_proxy.audit.fault or await super().fault_of_rest(proxy, worker)
 
     async def play(self):
-        async with (one_node(self.folder, "--segment_size", "8M") as self.second,
+        async with (cluster(1, self.folder, segment_size="8M") as [self.second],
                     Proxy(self.second.http, self.second.port, self.row["second"], None, False) as self.second_proxy):
             self.env["SECOND_URL"] = f"http://{self.second_proxy.host}:{self.second_proxy.http}"
             return await super().play()

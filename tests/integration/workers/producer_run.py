@@ -9,7 +9,7 @@ import time
 
 import spool_jobs
 from links import Link, NameServer
-from nodes import BUILD, FACTOR, PATIENCE, Node, environment, reserve_port, within
+from nodes import BUILD, FACTOR, PATIENCE, cluster, environment, reserve_port, within
 
 STORED = "new|exists"  # A busy machine can make the client repeat any request.
 ERLANG_FLAGS = "+S 1 +sbwt none +sbwtdcpu none +sbwtdio none"  # With busy waiting, a VM can need minutes to start on a busy machine.
@@ -78,12 +78,8 @@ class ProducerRun:
     async def cluster(self, name):
         """Returns the node of the named cluster, which starts on first use."""
         if name not in self.clusters:
-            client, http = (self.cleanup.enter_context(reserve_port()).getsockname()[1] for _ in range(2))
-            (self.folder / name).mkdir()
-            node = self.clusters[name] = Node(client, self.folder / name, http_port=http)
-            self.cleanup.callback(node.process.wait)
-            self.cleanup.callback(node.process.kill)
-            expect(await within(PATIENCE, node.is_ready), "the node does not start")
+            [node] = await self.cleanup.enter_async_context(cluster(1, self.folder / name))
+            self.clusters[name] = node
             await node.call("PATCH", f"/v1/queues/{self.queue}", {"backoff": "fixed"})  # creates the queue
         return self.clusters[name]
 

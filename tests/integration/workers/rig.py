@@ -12,7 +12,7 @@ import time
 from pathlib import Path
 
 from management_run import ManagementRun
-from nodes import AT_ONCE, BUILD, HERE, ROOT, Node, environment, free_port, within
+from nodes import AT_ONCE, BUILD, HERE, ROOT, cluster, environment
 from pool_run import ClustersRun, PoolRun
 from producer_run import ProducerRun
 from tester_run import TesterRun
@@ -104,7 +104,6 @@ async def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("rows", nargs="*", metavar="ROW", help="the names of rows; all without one")
     parser.add_argument("--runtime", action="append", choices=list(RUNTIMES), help="only this one; may be repeated")
-    parser.add_argument("--port", type=int, help="of the node that is started; the one 80 above has HTTP")
     parser.add_argument("--keep", action="store_true", help="keep the logs of all workers, and say where")
     chosen = parser.parse_args()
     rows = chosen_rows(chosen.rows)
@@ -117,22 +116,18 @@ async def main():
                 compiles(PRODUCERS[name], folder / f"{name}-producer")
             if any("helper" in row and concerns(name, row) for row in rows):
                 compiles(TESTERS[name], folder / f"{name}-tester")
-    node = Node(chosen.port or free_port(), folder)
     bad = 0
     try:
-        if not await within(20, node.is_ready):
-            sys.exit(f"the node does not serve: {(folder / 'node.log').read_text()[-600:]}")
-        gate, waiting_gate = asyncio.Semaphore(AT_ONCE), asyncio.Semaphore(AT_ONCE)
-        runs = [judge(node, variant, row, folder, waiting_gate if row.get("waits") else gate)
-                for row in rows for runtime in chosen.runtime or RUNTIMES if concerns(runtime, row) for variant in variants(runtime, row)]
-        for run in asyncio.as_completed(runs):
-            runtime, name, fault, took = await run
-            word = "FAILED" if fault else "ok"
-            bad += bool(fault)
-            print(f"{word:8}{runtime:17}{name:28}{took:5.1f} s  {fault}", flush=True)
+        async with cluster(1, folder) as [node]:
+            gate, waiting_gate = asyncio.Semaphore(AT_ONCE), asyncio.Semaphore(AT_ONCE)
+            runs = [judge(node, variant, row, folder, waiting_gate if row.get("waits") else gate)
+                    for row in rows for runtime in chosen.runtime or RUNTIMES if concerns(runtime, row) for variant in variants(runtime, row)]
+            for run in asyncio.as_completed(runs):
+                runtime, name, fault, took = await run
+                word = "FAILED" if fault else "ok"
+                bad += bool(fault)
+                print(f"{word:8}{runtime:17}{name:28}{took:5.1f} s  {fault}", flush=True)
     finally:
-        node.process.kill()
-        node.process.wait()
         if chosen.keep or bad:
             print(f"kept: {folder}")
         else:

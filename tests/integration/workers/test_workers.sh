@@ -5,8 +5,7 @@
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
 cd "$root" || exit 1
 
-pick_port
-env "$mark=1" KTH_BUILD="$build" TMPDIR="$scratch" /usr/bin/python3 -B tests/integration/workers/rig.py --port "$port" "$@" || fail 'see above'
+env "$mark=1" KTH_BUILD="$build" TMPDIR="$scratch" /usr/bin/python3 -B tests/integration/workers/rig.py "$@" || fail 'see above'
 [ $# -eq 0 ] || exit 0
 
 # ---- As a service: each program that the settings name works with the unit's command ----

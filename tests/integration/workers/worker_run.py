@@ -8,7 +8,7 @@ import signal
 import subprocess
 from pathlib import Path
 
-from nodes import BUILD, FACTOR, HERE, PATIENCE, environment, one_node, three_nodes, within
+from nodes import BUILD, ELECTION_MS, FACTOR, HERE, PATIENCE, cluster, environment, within
 from proxy import Proxy
 
 HOW = {  # what runs a runtime's file
@@ -373,16 +373,14 @@ class BacklogRun(Run):
             if not await within(PATIENCE, polls_alone):
                 raise AssertionError("the idle worker keeps several claims open")
         elif step == "kill leader":
-            self.first_leader.process.kill()
+            self.first_leader.server.process.kill()
         else:
             await super().step(step, worker, proxy)
 
     async def play(self):
         if "kill leader" not in self.row.get("then", []):
             return await super().play()
-        async with three_nodes(self.folder) as nodes:
-            self.first_leader = nodes[await within(PATIENCE, nodes[0].leader) - 1]
-            self.node = next(node for node in nodes if node is not self.first_leader)
+        async with cluster(3, self.folder, election_timeout=ELECTION_MS) as [self.first_leader, self.node, _]:
             return await super().play()
 
 
@@ -406,7 +404,7 @@ class FullRun(Run):
 
     async def play(self):
         async def has_limit():
-            return "event=state_max" in (self.folder / "node.log").read_text()
+            return "event=state_max" in self.node.server.log.read_text()
 
-        async with one_node(self.folder, "--state_max", "16M", "--payload_max", "0") as self.node:
+        async with cluster(1, self.folder, state_max="16M", payload_max=0) as [self.node]:
             return await super().play() if await within(PATIENCE, has_limit) else "the node has no memory limit"

@@ -6,10 +6,9 @@ from collections import Counter
 from itertools import product
 from pathlib import Path
 
-from processes import HANG_SECONDS, Node, start, until
+from processes import CLOSED_PORT, HANG_SECONDS, Node, start, until
 from version import FACTOR
 
-CLOSED_PORT = int(os.environ["KTH_FIRST_PORT"]) + 9
 # A worker notices most events in a heartbeat, after a third of the lease. After an outage, it must also reconnect within the lease.
 SHORT_LEASE_MS = 15_000
 TIMEOUT = "15s"  # In an outage, a Go worker may notice an expired lease only after a request has timed out.
@@ -144,7 +143,7 @@ def drive(command, hooks=(), uses=(), ends=(), has_task_clients=False, can_shut_
         os.mkdir(directory)
     node, remote = Node(), []
     os.environ.update(KATHIKON_TIMEOUT=TIMEOUT, HOOKS=" ".join(hooks[1:]),
-                      CLOSED_URL=f"http://127.0.0.1:{CLOSED_PORT}", TIME_LIMIT=str(1 + FACTOR))
+                      CLOSED_URL=f"http://127.0.0.1:{CLOSED_PORT.getsockname()[1]}", TIME_LIMIT=str(1 + FACTOR))
     for hook in hooks:
         node.call("PATCH", f"/v1/queues/{hook}", {"backoff": "fixed", "backoff_base_ms": 1, "backoff_cap_ms": 1})
     if has_task_clients:

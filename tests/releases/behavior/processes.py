@@ -1,17 +1,18 @@
 """Nodes and other child processes, which end when the program exits."""
 import atexit
-import http.client
 import json
 import os
 import subprocess
 import sys
 import time
-from contextlib import closing, suppress
 from pathlib import Path
 
+sys.path.append(str(Path(__file__).resolve().parents[2] / "integration/harness"))
+import harness
 from version import FACTOR
 
 HANG_SECONDS = 180 * FACTOR  # on a very busy machine, loading Rails alone can take a minute
+CLOSED_PORT = harness.reserve_port()
 _started = []
 
 
@@ -47,41 +48,24 @@ def output(*command, **environment):
     return subprocess.check_output(command, env=os.environ | environment, text=True, timeout=HANG_SECONDS)
 
 
-class Node:
+class Node(harness.Node):
     """A cluster of one node. Node 0 is the default cluster of all child processes."""
 
     def __init__(self, number=0):
-        port = int(os.environ["KTH_FIRST_PORT"]) + 3 * number
-        self._http, client, peer = (f"127.0.0.1:{port + offset}" for offset in range(3))
-        self.url, self._audit_path, self._audit = f"http://{self._http}", Path(f"audit-{number}").absolute(), []
-        self._flags = ["--data", f"node-{number}", "--segment_size", "8M", "--audit_log", self._audit_path,
-                       "--listen_http", self._http, "--listen_client", client, "--listen_peer", peer]
+        self._audit_path, self._audit = Path(f"audit-{number}").absolute(), []
+        super().__init__(Path(f"cluster-{number}").absolute(), segment_size="8M", audit_log=self._audit_path)
         if number == 0:
-            os.environ.update(KATHIKON_URL=self.url, KATHIKON_NODES=client, KATHIKON_TIMEOUT=f"{HANG_SECONDS}s")
+            os.environ.update(KATHIKON_URL=self.url, KATHIKON_NODES=self.client, KATHIKON_TIMEOUT=f"{HANG_SECONDS}s")
         self.start()
 
     def start(self):
-        self._process = start(os.environ["KATHIKOND"], *self._flags)
-        until("the node", self._is_ready)
+        super().start()
+        _started.append(self.process)
 
-    def _is_ready(self):
-        with suppress(OSError):
-            return self.call("GET", "/v1/queues")
-
-    def kill(self):
-        self._process.kill()
-        self._process.wait()
-
-    def call(self, method, path, body=None):
-        """Returns the JSON response, or None for 404."""
-        with closing(http.client.HTTPConnection(self._http, timeout=HANG_SECONDS)) as connection:
-            connection.request(method, path, body and json.dumps(body), {"Content-Type": "application/json"})
-            response = connection.getresponse()
-            if response.status == 404:
-                return None
-            if response.status >= 300:
-                raise OSError(f"{method} {path}: {response.status} {response.read()}")
-            return json.load(response)
+    def request(self, *arguments):
+        """Makes call() return None for 404."""
+        status, result = super().request(*arguments)
+        return (200, None) if status == 404 else (status, result)
 
     def enqueue(self, task, args, **options):
         return self.call("POST", "/v1/jobs", {"worker": task, "args": args, **options})["id"]

@@ -4,7 +4,8 @@ import signal
 import threading
 
 from api import FOREVER_MS, LINES, get, store
-from nodes import NODES, NodesTest, within
+from harness import wait_for
+from nodes import NODES, NodesTest
 
 COUNT = 40000  # enough to stop a node in the middle of a run
 
@@ -19,7 +20,7 @@ class RunsTest(NodesTest):
         answers = []
         run = threading.Thread(target=lambda: answers.append(self.ask(node, "POST", "/v1/jobs/cancel", {"next": first["next"]})))
         run.start()
-        within(lambda: self.counts(other)["cancelled"] > first["done"], "nothing is done")
+        wait_for(lambda: self.counts(other)["cancelled"] > first["done"], "nothing is done")
         node.kill(signal.SIGTERM)
         run.join()
         node.start()
@@ -61,7 +62,7 @@ class RunsTest(NodesTest):
         node = self.others(leader)[0]
         run = threading.Thread(target=move, args=[{"where": {"state": "available", "queue": self.queue}, "queue": self.queue + ".new"}])
         run.start()
-        within(lambda: self.counts(node) != {"available": len(before)}, "no job has moved")
+        wait_for(lambda: self.counts(node) != {"available": len(before)}, "no job has moved")
         leader.kill()
         run.join()
         leader.start()

@@ -17,7 +17,7 @@ class ClaimTimeoutTest(NodesTest):
 
     def claim_from(self, queue, timeout_ms=600000, wait_ms=0):
         body = {"queues": [queue], "wait_ms": wait_ms}
-        return send("POST", f"/v1/jobs/claim?timeout_ms={timeout_ms}", body, address=self.first_leader.address)
+        return send("POST", f"/v1/jobs/claim?timeout_ms={timeout_ms}", body, address=self.first_leader.http)
 
     def assert_released(self):
         self.assertEqual(self.good(self.claim_from("empty"))["jobs"], [])
@@ -31,7 +31,7 @@ class ClaimTimeoutTest(NodesTest):
 
     def test_the_job_is_released_if_the_client_disconnects_while_there_is_no_leader(self):
         with self.without_majority(self.first_leader):
-            with contextlib.closing(http.client.HTTPConnection(self.first_leader.address)) as connection:
+            with contextlib.closing(http.client.HTTPConnection(self.first_leader.http)) as connection:
                 connection.request("POST", "/v1/jobs/claim?timeout_ms=5000", json.dumps({"queues": [self.queue]}), {"Content-Type": JSON})
                 time.sleep(4)  # the leader steps down
             time.sleep(2)  # the request's timeout passes

@@ -16,7 +16,7 @@ class DeclareTest(NodesTest):
         declare(range(1000))
         with ThreadPoolExecutor() as pool:
             changes = pool.submit(declare, range(1000, 2000))
-            while not changes.done() and send("GET", "/v1/schedules/failover.1000", address=leader.address).status != 200:
+            while not changes.done() and send("GET", "/v1/schedules/failover.1000", address=leader.http).status != 200:
                 pass
             leader.kill()
         leader.start()

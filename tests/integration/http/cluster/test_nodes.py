@@ -1,6 +1,7 @@
 """Tests adding nodes, changing their roles and removing them."""
 from api import FOREVER_MS
-from nodes import NODES, Node, NodesTest, within
+from harness import ELECTION_MS, Node, wait_for
+from nodes import NODES, NodesTest
 
 
 class MembersTest(NodesTest):
@@ -8,23 +9,21 @@ class MembersTest(NodesTest):
         return {node["id"]: node["role"] for node in self.ask(NODES[0], "GET", "/v1/cluster")["nodes"]}
 
     def test_a_node_joins_and_votes_stands_by_and_leaves(self):
-        node = Node(4)
-        node.start_only()
-        self.addCleanup(node.kill)
-        added = {"address": node.setting("listen_peer")}
+        node = self.enterContext(Node(NODES.directory, 4, join="yes", election_timeout=ELECTION_MS).running())
+        added = {"address": node.peer}
         self.assertEqual(self.ask(NODES[0], "PUT", f"/v1/nodes/4?wait_ms={FOREVER_MS}", added), {"changed": True, "voter": True})
         self.assertEqual(self.ask(NODES[1], "PUT", "/v1/nodes/4", added), {"changed": False})
         self.assertEqual(self.ask(node, "GET", "/v1/cluster")["enqueued"], self.ask(NODES[0], "GET", "/v1/cluster")["enqueued"])
         self.assertEqual(self.ask(NODES[2], "PATCH", "/v1/nodes/4", {"role": "standby"}), {"changed": True})
-        within(lambda: self.roles()[4] == "standby", "it is no standby")
+        wait_for(lambda: self.roles()[4] == "standby", "it is no standby")
         self.assertEqual(self.ask(NODES[1], "DELETE", "/v1/nodes/4"), {"changed": True})
-        within(lambda: self.roles().keys() == {1, 2, 3}, "it is still a member")
+        wait_for(lambda: self.roles().keys() == {1, 2, 3}, "it is still a member")
         self.assertEqual(self.ask(NODES[1], "DELETE", "/v1/nodes/4"), {"changed": False})
 
     def test_another_node_leads_if_it_is_told_to(self):
         next_one = self.others(self.leader())[0]
         for changed in (True, False):
-            told = self.ask(NODES[0], "POST", "/v1/cluster/transfer", {"node": next_one.number})
+            told = self.ask(NODES[0], "POST", "/v1/cluster/transfer", {"node": next_one.id})
             self.assertEqual(told, {"changed": changed})
         self.assertIs(self.leader(), next_one)
 
@@ -38,7 +37,7 @@ class MembersTest(NodesTest):
             return all(row["vitals"] and row["lag_ms"] is not None for row in rows) and {row["id"]: row["vitals"] for row in rows}
 
         for node in NODES:
-            vitals = within(lambda node=node: all_heard(node), f"node {node.number} has not heard of all")
+            vitals = wait_for(lambda node=node: all_heard(node), f"node {node.id} has not heard of all")
             self.assertEqual(vitals.keys(), {1, 2, 3})
             for told in vitals.values():
                 self.assertLess(0, told["disk_free_bytes"])

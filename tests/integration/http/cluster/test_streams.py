@@ -12,13 +12,13 @@ class StreamsTest(NodesTest):
         leader = self.leader()
         other = self.others(leader)[0]
         jobs = [self.ask(other, "POST", "/v1/jobs", {"worker": "test", "queue": self.queue}, 201)["id"]]
-        with Stream(target, address=leader.address) as stream:
+        with Stream(target, address=leader.http) as stream:
             seen = [stream.next_event()]
             leader.kill()
             with self.assertRaises(OSError):
                 stream.next_event()
         jobs += [self.ask(other, "POST", "/v1/jobs", {"worker": "test", "queue": self.queue}, 201)["id"] for _ in range(2)]
-        with Stream(target, seen[0].id, other.address) as stream:
+        with Stream(target, seen[0].id, other.http) as stream:
             seen += [stream.next_event() for _ in range(2)]
         leader.start()
         self.assertEqual([event.data["job"] for event in seen], jobs)
@@ -27,7 +27,7 @@ class StreamsTest(NodesTest):
         node = NODES[0]
         for other in self.others(node):
             other.kill()
-        with Stream(f"/v1/events?queue={self.queue}", address=node.address) as stream:  # 200: browsers come once
+        with Stream(f"/v1/events?queue={self.queue}", address=node.http) as stream:  # 200: browsers come once
             for other in self.others(node):
                 other.start()
             job = self.ask(node, "POST", "/v1/jobs", {"worker": "test", "queue": self.queue}, 201)["id"]

@@ -28,7 +28,7 @@ class UploadTest(NodesTest):
         leader = self.leader()
 
         def upload(timeout_ms):
-            return send("POST", f"/v1/jobs?timeout_ms={timeout_ms}{query}", lines, {"Content-Type": LINES}, leader.address)
+            return send("POST", f"/v1/jobs?timeout_ms={timeout_ms}{query}", lines, {"Content-Type": LINES}, leader.http)
 
         with self.without_majority(leader):
             self.assertIn(upload(400).status, (503, 504))

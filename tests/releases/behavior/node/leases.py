@@ -96,11 +96,11 @@ def frozen_worker(node: Node, scale: int) -> str | None:
     with subprocess.Popen(["kathikon", "work", "--queue", queue, "--concurrency", str(len(ids)), "--exec", script], env=node.environment) as worker:
         try:
             wait_for(lambda: len(pids()) == len(ids) or "discarded" in node.counts(queue))
-            for process in (node.process, worker):
+            for process in (node.server.process, worker):
                 process.send_signal(signal.SIGSTOP)
             froze_in_time = running() == len(ids)
             wait_for(lambda: not running())
-            for process in (worker, node.process):
+            for process in (worker, node.server.process):
                 process.send_signal(signal.SIGCONT)
             if not froze_in_time:
                 return None

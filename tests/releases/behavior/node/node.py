@@ -1,23 +1,20 @@
 """A single-node cluster of any release, with its HTTP API and its CLI."""
 import base64
 import contextlib
-import http.client
 import itertools
-import json
 import os
 import random
 import shlex
 import subprocess
-import tempfile
-import time
 from collections.abc import Callable, Iterator
+
+from harness import ENVIRONMENT, Cluster, wait_for
 
 Results = Iterator[tuple[str, object]]  # Combinations and their results.
 HANG_S = 60 * int(os.environ["KTH_TIME_FACTOR"])
 DAY_MS = 86_400_000  # Leases and delays of this length never end during a run.
 ORDERED = {"group": "tenant", "group_ordered": True}
-ENVIRONMENT = {name: value for name, value in os.environ.items() if not name.startswith("KATHIKON_")}
-free_ports = [int(os.environ["KTH_FIRST_PORT"]) + offset for offset in (0, 3, 6)]
+SETTINGS = {"segment_size": "8M", "log_level": "error"}
 numbers = itertools.count(1)
 
 
@@ -34,15 +31,6 @@ def noise(size: int) -> str:
     return base64.b64encode(random.Random(next(numbers)).randbytes(size))[:size].decode()
 
 
-def wait_for(condition):
-    deadline = time.monotonic() + HANG_S
-    while not (value := condition()):
-        if time.monotonic() > deadline:
-            raise TimeoutError(f"the condition is still false after {HANG_S} s")
-        time.sleep(0.05)
-    return value
-
-
 def conclusive(trial: Callable[["Node", int], str | None], node: "Node") -> str:
     """Returns the result of a trial that must act within a window. A trial that misses it returns None, and is repeated at twice the scale."""
     for scale in (1, 2, 4, 8, 16, 32):
@@ -52,20 +40,10 @@ def conclusive(trial: Callable[["Node", int], str | None], node: "Node") -> str:
 
 
 class Node:
-    def __init__(self, programs, port):
-        self.programs, self.port, self.process = programs, port, None
-        self.connection = http.client.HTTPConnection("127.0.0.1", port + 1, timeout=HANG_S)
-        self.environment = {**ENVIRONMENT, "PATH": f"{programs}:{os.environ['PATH']}", "KATHIKON_CONFIG": os.devnull,
-                            "KATHIKON_NODES": f"127.0.0.1:{port}", "KATHIKON_TIMEOUT": f"{HANG_S}s"}
-
-    def request(self, method, path, body=None, headers=None):
-        """Returns the status and the body of the response. A body is either JSON or a string."""
-        text = json.dumps(body) if isinstance(body, dict) else body
-        with contextlib.closing(self.connection):
-            self.connection.request(method, path, text, {"Content-Type": "application/json", **(headers or {})})
-            response = self.connection.getresponse()
-            text = response.read().decode()
-        return response.status, json.loads(text) if "json" in response.getheader("Content-Type", "") else text
+    def __init__(self, server):
+        self.server, self.programs, self.request = server, server.program.parent, server.request
+        self.environment = {**ENVIRONMENT, "PATH": f"{self.programs}:{os.environ['PATH']}", "KATHIKON_CONFIG": os.devnull,
+                            "KATHIKON_NODES": server.client, "KATHIKON_TIMEOUT": f"{HANG_S}s"}
 
     def call(self, method, path, **body):
         """Returns the body of a response that must be successful."""
@@ -115,28 +93,8 @@ class Node:
 
 
 @contextlib.contextmanager
-def started(programs, *flags):
+def started(programs, **settings):
     """Starts a new cluster, and yields its node."""
-    port = free_ports.pop(0)
-    node = Node(programs, port)
-    with tempfile.TemporaryDirectory() as directory, subprocess.Popen(
-            [programs / "kathikond", "--data", f"{directory}/data", "--segment_size", "8M", "--log_level", "error",
-             "--listen_client", f"127.0.0.1:{port}", "--listen_http", f"127.0.0.1:{port + 1}", "--members", f"1=127.0.0.1:{port + 2}", *flags],
-            env=ENVIRONMENT) as process:
-        node.process = process
-
-        def is_at_highest_level():
-            if process.poll() is not None:
-                raise RuntimeError(f"the node exited with code {process.returncode}")
-            try:
-                cluster = node.call("GET", "/v1/cluster")
-            except OSError:
-                return False
-            return cluster["level"] == cluster["level_known"]
-
-        try:
-            wait_for(is_at_highest_level)
-            yield node
-        finally:
-            process.kill()
-    free_ports.append(port)
+    with Cluster(1, program=programs / "kathikond", **SETTINGS, **settings) as [server]:
+        wait_for(lambda: (cluster := server.call("GET", "/v1/cluster"))["level"] == cluster["level_known"])
+        yield Node(server)

@@ -3,34 +3,23 @@ import contextlib
 import json
 import re
 import shutil
-import subprocess
 import tempfile
 from collections.abc import Iterator
 from pathlib import Path
 
-from node import ENVIRONMENT, HANG_S, Node, free_ports, wait_for
+import harness
+from node import HANG_S, SETTINGS, Node, wait_for
 
 
 class Machine(Node):
     def __init__(self, programs: Path, directory: str, node_id: int) -> None:
-        port = free_ports[node_id - 1]
-        super().__init__(programs, port)
-        self.data, self.peer = Path(directory, str(node_id)), f"127.0.0.1:{port + 2}"
-        self.command = [programs / "kathikond", f"--node_id={node_id}", f"--data={self.data}", "--segment_size=8M", "--log_level=error",
-                        f"--listen_client=127.0.0.1:{port}", f"--listen_http=127.0.0.1:{port + 1}", f"--listen_peer={self.peer}",
-                        f"--members=1={self.peer}" if node_id == 1 else "--join=yes"]
-
-    @contextlib.contextmanager
-    def running(self, *flags: str) -> Iterator[None]:
-        with subprocess.Popen([*self.command, *flags], env=ENVIRONMENT) as process:
-            try:
-                yield
-            finally:
-                process.kill()
+        super().__init__(harness.Node(Path(directory), node_id, program=programs / "kathikond", **SETTINGS))
+        self.peer, self.running = self.server.peer, self.server.running
+        self.server.settings |= {"members": f"1={self.peer}"} if node_id == 1 else {"join": "yes"}
 
     def force(self, cluster: str) -> str:
-        return subprocess.run([*self.command, "--force-new-cluster", cluster], env=ENVIRONMENT, text=True, timeout=HANG_S,
-                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT, check=False).stdout
+        self.server.launch(**{"force-new-cluster": cluster}).wait(HANG_S)
+        return self.server.log.read_text()
 
     def outcome(self) -> str | None:
         with contextlib.suppress(OSError):
@@ -42,9 +31,9 @@ class Machine(Node):
         return None
 
     def reinstall(self, cluster: Node) -> str | None:
-        shutil.rmtree(self.data)
+        shutil.rmtree(self.server.settings["data"])
         if json.loads(cluster.cli("--json cluster status", check=True).stdout).get("lost_members"):
-            with self.running("--bootstrap=no"):  # On a busy machine, the cluster may need more time to connect.
+            with self.running(bootstrap="no"):  # On a busy machine, the cluster may need more time to connect.
                 wait_for(self.outcome)
         with self.running():
             wait_for(self.outcome)

@@ -69,6 +69,6 @@ def needed_jobs(node: Node) -> Results:
 def observe(node: Node) -> Results:
     yield from nested_batch(node)
     yield from repeated_batch(node)
-    for part, limit in ((cancelled_jobs, "--payload_max=1M"), (needed_jobs, "--state_max=16M")):
-        with started(node.programs, limit) as small:
+    for part, limit in ((cancelled_jobs, {"payload_max": "1M"}), (needed_jobs, {"state_max": "16M"})):
+        with started(node.programs, **limit) as small:
             yield from part(small)

@@ -30,7 +30,7 @@ def open_pooled_session() -> bytes:
 def observe(node: Node) -> Results:
     node.enqueue("mail")
     job, = node.claim("mail")
-    with socket.create_connection(("127.0.0.1", node.port), HANG_S) as connection, connection.makefile("rwb") as stream:
+    with socket.create_connection(("127.0.0.1", node.server.client_port), HANG_S) as connection, connection.makefile("rwb") as stream:
         exchange(stream, HELLO, [b"KHTK" + struct.pack("<4H", 1, 1, 0, 0)])
         for _ in range(SESSIONS_MAX // PIPELINE):
             exchange(stream, REQUEST, [open_pooled_session() for _ in range(PIPELINE)])

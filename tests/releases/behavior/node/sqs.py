@@ -119,7 +119,7 @@ def receive_limits(node: Node) -> Results:
 
 def move_during_deletion(node: Node, scale: int) -> str | None:
     """Moves a job into a queue after its deletion has begun. Returns None if the deletion had already finished."""
-    queue = Queue(Node(node.programs, node.port), "standard")
+    queue = Queue(node, "standard")
     job_id, deleted_first = node.enqueue(new_queue()), node.enqueue(queue.name, schedule_in_ms=DAY_MS)
     for _ in range(2 * scale):
         node.call("POST", "/v1/jobs/enqueue", jobs=[{"worker": "task", "queue": queue.name}] * 1000)
