@@ -60,7 +60,7 @@ contains screen KATHIKON_URL && fail 'the CLI warns although KATHIKON_NODES is s
 passed 'a terminal gets notices about a new queue and about the default node'
 
 for pair in {job,jobs,dead}:jobs {queue,queues}:queues {cron,schedules}:schedules {batch,batches}:batches workers:workers user:users \
-  tasks:tasks cluster:members; do
+  tasks:tasks cluster:members errors:errors running:jobs; do
   expect_json ".${pair#*:}" "${pair%:*}"
   expect_json ".${pair#*:}" "${pair%:*}" list
 done
