@@ -1,6 +1,6 @@
 defmodule Charge do
   use Kathikon.Worker, queue: :charges, client: &__MODULE__.billing/0
-  def billing, do: Kathikon.Client.new(url: System.fetch_env!("RELAY_URL"))
+  def billing, do: Kathikon.Client.new(url: System.fetch_env!("SECOND_URL"))
 
   @impl true
   def perform(%{args: %{"n" => n}}), do: {:ok, n}
@@ -48,13 +48,6 @@ defmodule PoolsTest do
   # Tests the parts of pools, routing and the final-failure hook that the conformance rows cannot express.
   use ExUnit.Case, async: false
   alias Kathikon.{Admin, Client, Job, Jobs, Routing, Spool, Testing, WorkerPools}
-
-  # Registers the second cluster as a test node. Its port is closed, so the default client does not move to it.
-  setup_all do
-    port = Port.open({:spawn, "cat"}, [])
-    Port.close(port)
-    Kathikon.Sandbox.add_nodes(Charge.billing().nodes, port)
-  end
 
   setup do
     :persistent_term.put(Doomed, self())
@@ -157,7 +150,7 @@ defmodule PoolsTest do
       assert_raise ArgumentError, ~r/task Charge belongs to the cluster at/, call
     end
 
-    spool = System.fetch_env!("RELAY_SPOOL")
+    spool = System.tmp_dir!()
     Application.put_env(:kathikon, :spool, spool)
     on_exit(fn -> Application.delete_env(:kathikon, :spool) end)
     assert {Charge.billing().spool, Routing.of_task(Charge).spool} == {spool, nil}

@@ -1,7 +1,7 @@
 defmodule SpoolTest do
   # Tests the spool against a closed port, and its files against a real relay.
   use ExUnit.Case, async: true
-  alias Kathikon.{Client, Error, Job, Spool}
+  alias Kathikon.{Client, Error, Job, Spool, Subprocess}
 
   @factor String.to_integer(System.get_env("KTH_TIME_FACTOR", "1"))
 
@@ -19,13 +19,18 @@ defmodule SpoolTest do
   defp files(directory), do: Enum.sort(Path.wildcard("#{directory}/*.jobs"))
   defp lines(file), do: file |> File.read!() |> String.split("\n", trim: true)
 
-  # The test script runs the relay for RELAY_SPOOL, with the node at RELAY_URL.
-  test "a relay delivers spooled jobs, and a direct repeat is the same job", %{offline: offline} do
-    directory = System.fetch_env!("RELAY_SPOOL")
-    online = Client.new(url: System.fetch_env!("RELAY_URL"), spool: directory)
+  defp start_relay(directory) do
+    address = System.fetch_env!("SECOND_NODES")
+    cli = Path.expand("../kathikon", System.fetch_env!("KATHIKOND"))
+    start_supervised!({Task, fn -> Subprocess.run(cli, ["--nodes", address, "relay", "--spool", directory]) end})
+  end
+
+  test "a relay delivers spooled jobs, and a direct repeat is the same job", %{directory: directory, offline: offline} do
+    online = Client.new(url: System.fetch_env!("SECOND_URL"), spool: directory)
+    start_relay(directory)
     options = [queue: :spooled, key: "spooled", meta: %{by: "ada"}, tags: ["a"], group: "ada", expires_in: 3600]
     job = Job.build(MyWorker, %{text: "a\n"}, options)
-    assert {:ok, %{outcome: :spooled} = spooled} = Kathikon.insert(job, client: %{offline | spool: directory})
+    assert {:ok, %{outcome: :spooled} = spooled} = Kathikon.insert(job, client: offline)
     assert {:error, %Error{reason: :timeout}} = Kathikon.result(spooled, timeout: 0, client: offline)
     assert {:ok, later} = Spool.insert(Job.build(MyWorker, %{}, queue: :spooled, schedule_in: 0.01), directory)
     start_supervised!({Kathikon, workers: [MyWorker], queues: [:spooled], grace: 1, client: online})

@@ -38,5 +38,19 @@ end
 Logger.configure(level: :warning)
 for handler <- :logger.get_handler_ids(), do: :logger.remove_handler(handler)
 :ok = :logger.add_handler(:tests, Logs, %{})
+
+# The package turns the spool off under `mix test`, unless the tests have their own cluster.
+Application.put_env(:kathikon, :test_cluster, true)
+
+directory = Path.join(System.tmp_dir!(), "kathikon-tests-#{Kathikon.Job.new_id()}")
+File.mkdir!(directory)
+System.put_env("TMPDIR", directory)
+System.at_exit(fn _ -> File.rm_rf(directory) end)
+
+# Clients use the newest test node, so this one is a second cluster. Only its log has the port for the CLI.
+url = Kathikon.Testing.node()
+[log] = Path.wildcard("#{directory}/*/log")
+[_, port] = Regex.run(~r/ event=ready .* port=(\d+)/, File.read!(log))
+System.put_env(%{"SECOND_URL" => url, "SECOND_NODES" => "127.0.0.1:#{port}"})
 Kathikon.Testing.node()
 ExUnit.start(timeout: 120_000 * factor, assert_receive_timeout: 60_000 * factor)

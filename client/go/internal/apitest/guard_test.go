@@ -65,10 +65,13 @@ func (h *hiding) Error() string { return h.text }
 func (h *hiding) Unwrap() error { return h.cause }
 
 // group has the form of the result of errors.Join, which Go 1.19 lacks.
-type group []error
+type group struct{ members }
 
-func (group) Error() string     { return "several errors" }
-func (g group) Unwrap() []error { return g }
+// members is a separate type, because the vet of Go 1.19 rejects this Unwrap method on an error.
+type members []error
+
+func (group) Error() string       { return "several errors" }
+func (m members) Unwrap() []error { return m }
 
 func testGuard(t *testing.T, client *kathikon.Client) {
 	ctx, log, queue := soon(t), &lines{}, kathikon.Options{Queue: "guard"}
@@ -93,9 +96,9 @@ func testGuard(t *testing.T, client *kathikon.Client) {
 		"backoff panics":   {do: returning(nil, plain), backoff: func(int) time.Duration { panic("boom") }, reason: "plain"},
 		"negative backoff": {do: returning(nil, plain), backoff: func(int) time.Duration { return -time.Hour }, reason: "plain"},
 		"cycle":            {do: returning(nil, cycle), reason: "cycle"},
-		"causes": {do: returning(nil, fmt.Errorf("import: %w", group{&hiding{"row 7", plain}, errors.New("row 9")})),
+		"causes": {do: returning(nil, fmt.Errorf("import: %w", group{members{&hiding{"row 7", plain}, errors.New("row 9")}})),
 			reason: "import: several errors\ncaused by: row 7\ncaused by: plain\ncaused by: row 9"},
-		"joined discard": {do: returning(nil, group{plain, kathikon.Discard(plain)}), state: "discarded", reason: "several errors\ncaused by: plain"},
+		"joined discard": {do: returning(nil, group{members{plain, kathikon.Discard(plain)}}), state: "discarded", reason: "several errors\ncaused by: plain"},
 	}
 	for name, one := range cases {
 		first := one.do
