@@ -31,3 +31,8 @@ for module <- Application.spec(:kathikon, :modules),
     end
   end
 end
+
+# A running worker starts its watchdog's VM with this function, even after the package was upgraded.
+if Code.ensure_loaded?(Kathikon.Watchdog) and function_exported?(Kathikon.Watchdog, :main, 0) do
+  IO.puts("Kathikon.Watchdog.main/0 is a function")
+end

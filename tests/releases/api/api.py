@@ -1,12 +1,24 @@
 """Prints the public API of the Python package on PYTHONPATH, in the format that test_package_compatibility.sh describes."""
 import dataclasses
+import importlib
 import inspect
+import logging
+import pkgutil
 import re
 
 import kathikon
 import kathikon.testing
 
 PROTOCOLS = re.compile(r"__(init|call|iter|a?enter|a?exit)__")
+PUBLIC = {name: getattr(module, name, None) for module in (kathikon, kathikon.testing)
+          for name in getattr(module, "__all__", ("Recorded", "node", "recorded"))}
+# Programs import these modules, and pickles and logged errors contain the paths of their classes.
+IMPORTED = {"attempt", "batch", "client", "declaration", "errors", "job", "recorder", "results", "sandbox", "selection", "spool", "task",
+            "testing", "worker"}
+# Release 0.3.0 defined these classes in these modules, which must keep importing them.
+MOVED = {("client", "Batch"), ("testing", "Recorded")}
+# These definitions are named in the documentation or in logs, or a running worker loads them after its package was upgraded.
+NAMED = {"__main__": "main", "child": "main", "django": None, "django_tasks": "Backend", "flags": None, "keeper": None, "outcome": "Failed"}
 
 
 def function(name, value):
@@ -47,7 +59,21 @@ def show(name, value):
                 show(f"{name}.{member}", found)
 
 
-for public in kathikon.__all__:
-    show(public, getattr(kathikon, public))
-for public in getattr(kathikon.testing, "__all__", ("Recorded", "node", "recorded")):
-    show(public, getattr(kathikon.testing, public, None))
+def show_module(name):
+    path = f"kathikon.{name}"
+    print(path, "is a module")
+    if name in IMPORTED:
+        for member, value in vars(importlib.import_module(path)).items():
+            if member in PUBLIC and (getattr(value, "__module__", None) == path or (name, member) in MOVED):
+                print(path, "defines", member)
+    # The source is searched, because some of these modules cannot be imported without a Django project.
+    elif NAMED[name] and re.search(rf"^(def|class) {NAMED[name]}\b", pkgutil.get_data("kathikon", f"{name}.py").decode(), re.MULTILINE):
+        print(path, "defines", NAMED[name])
+
+
+for module in pkgutil.iter_modules(kathikon.__path__):
+    if module.name in IMPORTED or module.name in NAMED:
+        show_module(module.name)
+print("kathikon logs to", *sorted(name for name in logging.root.manager.loggerDict if name.startswith("kathikon")))
+for public in PUBLIC.items():
+    show(*public)

@@ -47,6 +47,10 @@ def show_module(name)
   owner.constants(false).each { |constant| show_name("#{name}::#{constant}", owner.const_source_location(constant)) }
 end
 
+# The documentation names the first three files. A running worker of 0.4.0 loads keeper.rb after its gem was upgraded.
+%w[worker testing active_job keeper].each do |file|
+  puts "kathikon/#{file} can be required" if $LOAD_PATH.resolve_feature_path("kathikon/#{file}")
+end
 MODULES.each { |name| show_module(name) }
 Kathikon.constants.map { |name| Kathikon.const_get(name) }.grep(Class).select { |found| found < Exception }.each do |error|
   show_module(error.name)
