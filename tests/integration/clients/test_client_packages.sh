@@ -3,14 +3,15 @@
 # installation runs a job.
 # shellcheck source=tests/integration/shell/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
+# shellcheck source=tests/integration/packaging/contents.sh
+. "$root/tests/integration/packaging/contents.sh"
 export HOME=$scratch/home npm_config_cache=$scratch/npm npm_config_audit=false npm_config_fund=false npm_config_update_notifier=false
 export GIT_CONFIG_COUNT=1 GIT_CONFIG_KEY_0=safe.directory GIT_CONFIG_VALUE_0='*'
 export PIP_NO_INDEX=1 npm_config_offline=true # what asks a registry fails, as without a network
 mkdir "$HOME"
 
-pick_port
-env "$mark=1" "$kathikond" --data "$scratch/node" --listen_client "127.0.0.1:$port" 2>"$scratch/log" &
-export KATHIKON_NODES=127.0.0.1:$port KATHIKON_TIMEOUT=$((10 * factor))s
+start_node node
+export KATHIKON_TIMEOUT=$((10 * factor))s
 
 # The tree as it is committed: what people clone.
 quietly git clone -q "file://$root" "$scratch/tree"
@@ -18,8 +19,9 @@ quietly git clone -q "file://$root" "$scratch/tree"
 # runs_python NAME WHAT...: installs it in a new environment, then a worker does a task there.
 runs_python() {
   local environment=$scratch/$1
-  quietly /usr/bin/python3 -m venv "$environment"
-  quietly "$environment/bin/pip" install "${@:2}"
+  # A copy of pip in each environment would take longer than the installation.
+  quietly /usr/bin/python3 -m venv --without-pip "$environment"
+  quietly /usr/bin/python3 -m pip --python "$environment/bin/python" install "${@:2}"
   mkdir -p "$scratch/python"
   printf '%s\n' 'from kathikon import task' '@task("add", queue="python")' 'def add(a: int, b: int) -> int:' '    return a + b' \
     >"$scratch/python/tasks.py"
@@ -65,6 +67,10 @@ runs_javascript archive "$(echo "$scratch"/kathikon-*.tgz)"
 runs_javascript git "git+file://$scratch/tree"
 [ ! -e "$scratch/git/node_modules/kathikon/raft_fsm" ] || fail 'npm installs the whole tree'
 
+# test_dist.sh checks the packages of a release in the same way.
+for package in "$scratch"/kathikon-*.{tar.gz,tgz} "$scratch/tree/client/elixir/mix.exs"; do expect_no_tests "$package"; done
+passed "Python's source archive, npm's archive and the files for Hex contain no tests"
+
 # compiles TYPE OPTION...: a program of such a package.
 compiles() {
   echo "{\"private\": true, \"type\": \"$1\"}" >"$scratch/git/package.json"
@@ -85,7 +91,7 @@ esac
 # The tree's package.json is what npm reads in a clone, the inner one what `npm pack` reads. They say the same.
 (cd "$root" && quietly node -e '
   const [outer, inner] = ["./package.json", "./client/javascript/package.json"].map(require);
-  const {type, files, ...same} = JSON.parse(JSON.stringify(inner).replaceAll("\"./lib/", "\"./client/javascript/lib/"));
+  const {type, files, scripts, ...same} = JSON.parse(JSON.stringify(inner).replaceAll("\"./lib/", "\"./client/javascript/lib/"));
   const own = {private: true, files: ["lib", "package.json", "README.md"].map((file) => "client/javascript/" + file)};
   require("node:assert/strict").deepEqual(outer, {...same, ...own});') || exit 1
 passed 'both package.json say the same'

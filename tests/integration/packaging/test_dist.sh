@@ -5,6 +5,8 @@
 #   test_dist.sh [DIST]      Without a release, the test builds one that lacks the static programs.
 # shellcheck source=tests/integration/shell/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
+# shellcheck source=tests/integration/packaging/contents.sh
+. "$root/tests/integration/packaging/contents.sh"
 cd "$root" || exit 1
 export HOME=$scratch npm_config_cache=$scratch/npm npm_config_update_notifier=false
 version=$(sed -n 's/^#define KTH_VERSION "\(.*\)"/\1/p' client/include/kathikon/kathikon.h)
@@ -25,6 +27,10 @@ for file in "$dist"/{kathikon-*.{tar.gz,whl,tgz,gem},{kathikon,container/kathiko
   [ -s "$file" ] || fail "there is no $file"
 done
 passed 'a release is complete, and its sums hold'
+
+# The Go module's zip file is exempt, because its checksum must be that of the whole directory in git.
+for file in "$dist"/kathikon-{*.{whl,tgz,gem},{elixir,go}-*.tar.gz}; do expect_no_tests "$file"; done
+passed 'the language packages contain no tests'
 
 tar -xzOf "$dist/helm/kathikon-chart-${version/\~/-}.tgz" kathikon/monitoring/alerts.yaml >"$scratch/alerts" || fail 'the chart has no alert rules'
 git show HEAD:deploy/monitoring/alerts.yaml | cmp - "$scratch/alerts" || fail "the chart's alert rules are not those of deploy/monitoring"
@@ -67,7 +73,7 @@ passed 'the SBOM names the system, the libraries with their source packages, and
 mkdir "$scratch/elsewhere"
 tar -xzf "$dist/kathikon-$version.tar.gz" -C "$scratch/elsewhere"
 (cd "$scratch/elsewhere" && tar -xzf "$dist/kathikon-elixir-$version.tar.gz") || exit 1
-diff -r -x README.md "$scratch/elsewhere"/kathikon-{"elixir-$version","$version/client/elixir"} || fail 'the package for Elixir is another one'
+diff -r -x README.md -x test "$scratch/elsewhere"/kathikon-{"elixir-$version","$version/client/elixir"} || fail 'the package for Elixir is another one'
 quietly make -C "$scratch/elsewhere/kathikon-$version" -n all tests install
 quietly make -C "$scratch/elsewhere/kathikon-$version" build/release/tests/unit/raft_fsm/base/test_job_id.o
 passed 'the sources are complete, without git'
@@ -114,7 +120,7 @@ func main() {
 	}
 }
 GO
-export GOCACHE=${build%/*}/go GOPROXY=off GOTOOLCHAIN=local
+export GOPROXY=off GOTOOLCHAIN=local
 quietly go mod init sums
 quietly go mod edit -require=kathikon@v0.0.0 -replace="kathikon=$PWD/kathikon-go-$version"
 quietly timeout $((60 * factor)) go run sum.go
