@@ -156,7 +156,7 @@ INSTALLED := $(PAGES) $(if $(filter release,$(VARIANT)),$(B)/$(LIBREAL))
 $(call passed,$(INTEGRATION)): $(PROGRAMS)
 $(call passed,$(filter-out $(FIRST_SCRIPTS),$(SCRIPTS))): $(EXAMPLES)
 $(call passed,$(LONG_SCRIPTS) $(COMPATIBILITY) $(REPETITIONS) $(ALL_RELEASES) $(ROW_TESTS) web_apps new_machine deb): $(INSTALLED) \
-  $(call texts,README.md client deploy docs node tests/integration tests/unit/client)
+  $(call texts,README.md client deploy docs node tests/integration)
 $(call passed,$(COMPATIBILITY) $(REPETITIONS) $(ALL_RELEASES)): CHANGELOG.md \
   $(call texts,tests/releases) $(wildcard tests/releases/*.[ch] tests/releases/*/*/*.c)
 $(call passed,$(wildcard tests/integration/checks/test_*)): $(wildcard Makefile .ci/run tests/*.* tests/integration/checks/*)

@@ -262,10 +262,9 @@ golang() {
   [ -n "$(files -name '*.go')" ] || return 0
   odd=$(files -name '*.go' | each gofmt -l)
   [ -z "$odd" ] || { printf '%s: not formatted with gofmt\n' "$odd"; bad=1; }
-  GOCACHE=$(realpath -m "$build/go")
+  GOCACHE=$(tests/support/go-cache)
   export GOCACHE GOPROXY=off
-  # The generated client/go/kathikontest builds only in a program that imports the module as "kathikon".
-  [ ! -e client/go ] || (cd client/go && go list -e ./... | grep -v '/go/kathikontest$' | xargs go vet) || bad=1
+  [ ! -e client/go ] || (cd client/go && go vet ./...) || bad=1
   return "$bad"
 }
 
@@ -305,7 +304,7 @@ checkjs() {
 
 # Checks formatting, and finds mistakes that Ruby would report only at run time.
 ruby() {
-  files -name '*.rb' -o -name '*.gemspec' -o -path '*/exe/*' | each rubocop --config tests/lint/rubocop.yml --cache false --format emacs
+  files -name '*.rb' -o -name '*.gemspec' -o -name Rakefile -o -path '*/exe/*' | each rubocop --config tests/lint/rubocop.yml --cache false --format emacs
 }
 
 # Checks formatting, compiler warnings and type specs. Dialyzer loads only the most used modules, because all of OTP takes

@@ -7,7 +7,7 @@
 # DIRECTORY has one conda environment for each language. A missing environment is created, and an existing one is updated.
 # conda-forge has no Rails. To include the Rails tests, run `DIRECTORY/ruby/bin/gem install rails sqlite3` after the first run.
 set -uo pipefail
-declare -A packages=([python]='python django' [javascript]='nodejs bun deno' [ruby]=ruby [go]=go-nocgo [elixir]=elixir)
+declare -A packages=([python]='python django pytest' [javascript]='nodejs bun deno' [ruby]=ruby [go]=go-nocgo [elixir]=elixir)
 declare -A versions=([python]='python3 --version' [javascript]='node --version' [ruby]='ruby --version' [go]='go version'
   [elixir]='elixir --short-version')
 
@@ -39,6 +39,7 @@ install_runtime() {
 run_tests() (
   local status=0
   export PATH=$directory/$1/bin:$PATH KTH_PYTHON=$directory/python/bin/python3
+  [ "$1" != go ] || export CGO_ENABLED=1 CC=gcc # The race detector needs cgo, here with the system's compiler.
   [ -x "$directory/$1/bin/${versions[$1]%% *}" ] || die "$directory/$1 has no ${versions[$1]%% *}: remove that directory"
   echo "== $1: $(${versions[$1]})"
   "tests/integration/clients/test_client_$1.sh" || status=1

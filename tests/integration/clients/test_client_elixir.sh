@@ -1,74 +1,65 @@
 #!/usr/bin/env bash
-# Tests the Elixir package: its unit tests, a real node, TLS, its documented examples in a fresh `mix new` project, and a
+# Tests the Elixir package: its own tests, TLS, its documented examples in a fresh `mix new` project, and a
 # Mix release. It uses the first Elixir on PATH.
 # Arguments select parts by name.
-# shellcheck source=tests/integration/shell/common.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
-export KATHIKOND=$kathikond KTH_TIME_FACTOR=$factor KATHIKON_TIMEOUT=$((30 * factor))s HOME=$scratch MIX_HOME=$scratch/mix "$mark=1"
+# shellcheck source=tests/integration/clients/parts.sh
+. "$(dirname "${BASH_SOURCE[0]}")/parts.sh"
+export HOME=$scratch MIX_HOME=$scratch/mix
 # The Erlang VM's busy waiting costs CPU time that other tests need.
 export ERL_FLAGS='+sbwt none +sbwtdcpu none +sbwtdio none'
 package=$root/client/elixir
-(cd "$package" && MIX_BUILD_PATH=$scratch/build mix compile --warnings-as-errors) >"$scratch/said" 2>&1 || fail "$(cat "$scratch/said")"
-export ERL_LIBS=$scratch/build/lib
 
-unit() {
-  cd "$package" && MIX_BUILD_PATH=$scratch/build mix test --seed 1
+# The suite and the TLS programs share one compilation.
+compile() {
+  export MIX_ENV=test MIX_BUILD_PATH=$scratch/build
+  [ -d "$MIX_BUILD_PATH" ] || (cd "$package" && mix compile --warnings-as-errors)
 }
 
-# Its version is the server's.
-version() {
-  local version
-  version=$(sed -n 's/^#define KTH_VERSION "\(.*\)"/\1/p' "$root/client/include/kathikon/kathikon.h")
+suite() {
+  compile && run_suite elixir mix test --seed 1
+}
+
+# The package has the server's version, in Mix's notation.
+versions() {
   grep -qF "version: \"${version/\~/-}\"" "$package/mix.exs"
 }
 
-# With the cluster's own certificates, which have no host names: a node's are taken, and a client's are none of a node. No token goes there in
-# clear text. A worker that kills itself has failed its job, also there.
+# Also checks that no access token reaches a TLS port in clear text, and that the watchdog reports a crash over TLS.
 tls() {
-  local certs=$scratch/certs who one='{:ok, _} = Application.ensure_all_started(:kathikon); IO.inspect(Kathikon.insert(:w, %{}))'
-  "$root/deploy/tls/make-certs" "$certs" ca && "$root/deploy/tls/make-certs" "$certs" node 1 &&
-    "$root/deploy/tls/make-certs" "$certs" client app || return 1
-  pick_port
-  "$kathikond" --data "$scratch/secret" --listen_client "127.0.0.1:$port" --tls_ca "$certs/ca.crt" --tls_cert "$certs/node-1.crt" \
-    --tls_key "$certs/node-1.key" --tls_clients yes --http_tls yes 2>"$scratch/log" &
-  export KATHIKON_TLS_CA=$certs/ca.crt KATHIKON_TLS_CERT=$certs/app.crt KATHIKON_TLS_KEY=$certs/app.key
-  for who in "KATHIKON_NODES=127.0.0.1:$port" "KATHIKON_URL=https://localhost:$((port + 80))"; do
-    env "$who" elixir -e "$one" | tee -a "$scratch/made" | grep -F 'outcome: :new' || return 1
-  done
-  KATHIKON_URL=http://127.0.0.1:$((port + 80)) KATHIKON_TOKEN=kth_secret KATHIKON_TIMEOUT=$((2 * factor))s elixir -e "$one" |
-    grep -F 'so the access token was not sent; if it uses TLS, specify https://' || return 1
-  export KATHIKON_NODES=127.0.0.1:$port
+  local id enqueue='{:ok, _} = Application.ensure_all_started(:kathikon)
+    case Kathikon.insert(:w, %{}, queue: :unserved) do
+      {:ok, job} -> IO.puts(job.outcome)
+      {:error, error} -> raise "#{error.reason}: #{inspect(error.message)}"
+    end'
+  compile && export ERL_LIBS=$scratch/build/lib && check_tls 'unavailable: .*key.*usage' elixir -e "$enqueue" || return 1
+  KATHIKON_URL=http://${node_http[secret]} KATHIKON_TOKEN=kth_secret KATHIKON_TIMEOUT=$((2 * factor))s elixir -e "$enqueue" 2>"$scratch/refused"
+  expect_text "$scratch/refused" 'so the access token was not sent; if it uses TLS, specify https://'
+  id=$("$kathikon" enqueue w --args '{}') || return 1
   elixir -e 'defmodule :w do
     use Kathikon.Worker
     def perform(_), do: System.cmd("kill", ["-KILL", System.pid()])
   end
   {:ok, _} = Application.ensure_all_started(:kathikon)
   Kathikon.run(workers: [:w], concurrency: 1)'
-  within 60 has_failed "$(grep -oEm 1 '[0-9a-f]{32}' "$scratch/made")" || return 1
-  pick_port
-  openssl s_server -quiet -accept "127.0.0.1:$port" -cert "$certs/app.crt" -key "$certs/app.key" </dev/zero >/dev/null 2>&1 &
-  within 30 listens "$port" || return 1
-  KATHIKON_URL=https://localhost:$port KATHIKON_TIMEOUT=$((2 * factor))s elixir -e "$one" | tee "$scratch/refused"
-  grep -q 'reason: :unavailable' "$scratch/refused" && grep -qi 'key.*usage' "$scratch/refused"
+  within 60 has_failed "$id"
 }
 
 has_failed() { # JOB
   "$kathikon" show "$1" | grep -F "the worker's process ended"
 }
 
-# The blocks of the page in a new project, which finds the package by its path alone. Says how long it takes to the first job.
-page() {
-  local since=$EPOCHREALTIME
-  pick_port
-  "$kathikond" --data "$scratch/node" --listen_client "127.0.0.1:$port" 2>"$scratch/log" &
-  export KATHIKON_NODES=127.0.0.1:$port
-  unset ERL_LIBS
+# Runs the README's examples in a new project, which finds the package by its path and must not write there. The project's environments
+# share a build directory, so that the package is compiled once.
+pages() {
+  local files
+  files=$(find "$package")
+  export MIX_BUILD_PATH=$scratch/shop/_build/shared
+  start_node node
   cd "$scratch" && mix new shop && cd shop || return 1
-  awk '/^```/ { file = /^```(sh run|elixir [^ ]+)$/ ? ($2 == "run" ? "run.sh" : $2) : ""; next } file { print >file }' "$package/README.md"
+  blocks "$package/README.md" .
   sed -i "s|/path/to/kathikon|$root|" mix.exs
   head -n 4 run.sh >first.sh
   bash -e first.sh >said && grep -x 'hello sent to you@example.org' said || return 1
-  awk -v since="$since" -v now="$EPOCHREALTIME" 'BEGIN { printf "first job after %.1f s\n", now - since }' >"$scratch/took"
   # The tests must leave this job alone, and must not add one.
   local id
   id=$("$kathikon" enqueue Shop.Mail --args '{"to": "customer@example.org"}' --queue mail) || return 1
@@ -76,21 +67,18 @@ page() {
   mkdir spool
   KATHIKON_SPOOL=$PWD/spool mix test test/isolation_test.exs && rm test/isolation_test.exs && rmdir spool || return 1
   tail -n +5 run.sh | bash -e >said 2>&1 || { cat said; return 1; }
+  find "$package" | diff <(echo "$files") - || return 1
   ! grep -F 'warning' said && "$kathikon" show "$id" --json | jq -e '.state == "available" and .attempts == 0'
 }
 
 # A Mix release with three workers, which installs the package from a Git URL.
 release() {
-  local repository=$scratch/repository app id long=() queue
-  unset ERL_LIBS
-  mkdir -p "$repository/client" && cp -r "$package" "$repository/client" && git -C "$repository" init -q && git -C "$repository" add . &&
-    git -C "$repository" -c user.name=test -c user.email=test@example.org commit -qm package || return 1
+  local app id long=() queue
+  make_repository elixir || return 1
   cp -r "$root/tests/integration/clients/elixir/billing" "$scratch" && cd "$scratch/billing" || return 1
   export REPOSITORY=file://$repository MIX_ENV=prod RELEASE_DISTRIBUTION=none GRACE=$((600 * factor))
   mix deps.get && mix release || return 1
-  pick_port
-  "$kathikond" --data "$scratch/billing-node" --listen_client "127.0.0.1:$port" 2>"$scratch/log" &
-  export KATHIKON_NODES=127.0.0.1:$port
+  start_node billing-node
   _build/prod/rel/billing/bin/billing start > >(tee printed) 2>&1 &
   app=$!
   # The first attempt is killed while it fills its batch.
@@ -122,10 +110,5 @@ has_lines() { # COUNT PATTERN
   [ "$(grep -c "$2" ledger)" -eq "$1" ]
 }
 
-[ $# -gt 0 ] || set -- unit version tls page release
-for part; do
-  ("$part") >"$scratch/said" 2>&1 || fail "$part: $(cut -c 1-300 "$scratch/said" | tail -n 100)"
-  passed "$part"
-done
-[ ! -e "$scratch/took" ] || cat "$scratch/took"
-[ -z "$(cd "$package" && git status --porcelain --ignored . 2>/dev/null | grep '^!!')" ] || fail 'a build leaves files in the tree'
+[ $# -gt 0 ] || set -- versions suite tls pages release
+run_parts "$@"

@@ -1,19 +1,19 @@
 #!/usr/bin/env bash
-# Tests the JavaScript package: its unit tests, a real node, its documented examples, and its type declarations. Arguments select
+# Tests the JavaScript package: its own tests, TLS, bundlers, its documented examples, and its type declarations. Arguments select
 # parts by name.
 # shellcheck source=tests/integration/clients/parts.sh
 . "$(dirname "${BASH_SOURCE[0]}")/parts.sh"
 # shellcheck source=tests/integration/clients/javascript/service/check.sh
 . "$root/tests/integration/clients/javascript/service/check.sh"
 
-# The tests import the package from node_modules, as a program does.
+# The programs below import the package from node_modules, as a program does.
 mkdir -p "$scratch/js/node_modules"
 cp -r "$root/client/javascript" "$scratch/js/node_modules/kathikon"
 cp "$root"/tests/integration/clients/{javascript,types}/*.m?s "$scratch/js"
 cd "$scratch/js" || exit 1
 
-javascript() {
-  cd "$root/client/javascript" && npm test --no-update-notifier
+suite() {
+  run_suite javascript npm test --no-update-notifier
 }
 
 types() {
@@ -25,7 +25,7 @@ recipes() {
   mkdir recipes && cd recipes || return 1
   ln -sfn /usr/share/nodejs/express ../node_modules/express
   blocks "$root/client/javascript/README.md" .
-  use_node shop
+  start_node shop
   pick_port
   NODE_PATH=/usr/share/nodejs:/usr/lib/nodejs node express_shop.mjs "$port" &
   sends_order --json '{"email": "ada@example.org"}' "127.0.0.1:$port/orders"
@@ -36,13 +36,14 @@ pages() {
 }
 
 tls() {
-  check_tls node --input-type=module -e "import {Client} from 'kathikon'; console.log((await new Client().enqueue('w', {})).outcome)"
+  check_tls 'Unavailable: .*unsuitable certificate purpose' \
+    node --input-type=module -e "import {Client} from 'kathikon'; console.log((await new Client().enqueue('w', {})).outcome)"
 }
 
 # Bundles the TypeScript service with esbuild, and runs each bundle without node_modules.
 bundled() {
   local options
-  use_node bundled
+  start_node bundled
   cp -r "$root/tests/integration/clients/javascript/service" .
   for options in '--format=esm --minify --out-extension:.js=.mjs' '--format=cjs --minify --keep-names --out-extension:.js=.cjs'; do
     rm -rf "$scratch/dist"
@@ -55,9 +56,9 @@ bundled() {
 # The worker trusts the node only through an option in NODE_OPTIONS, which the watchdog needs too.
 trust() {
   "$root/deploy/tls/make-certs" certs ca && "$root/deploy/tls/make-certs" certs node 1 127.0.0.1 || return 1
-  use_node trust --tls_ca certs/ca.crt --tls_cert certs/node-1.crt --tls_key certs/node-1.key --http_tls yes
+  start_node trust --tls_ca certs/ca.crt --tls_cert certs/node-1.crt --tls_key certs/node-1.key --http_tls yes
   unset NODE_EXTRA_CA_CERTS
-  NODE_OPTIONS=--use-openssl-ca SSL_CERT_FILE=certs/ca.crt KATHIKON_URL=https://127.0.0.1:$((port + 80)) unless_hung node heartbeat.mjs
+  NODE_OPTIONS=--use-openssl-ca SSL_CERT_FILE=certs/ca.crt KATHIKON_URL=https://${node_http[trust]} unless_hung node heartbeat.mjs
 }
 
 # Runs the service, and a watchdog over mutual TLS, with the command in KTH_JAVASCRIPT. newest.sh uses this part for Bun and Deno.
@@ -65,18 +66,18 @@ runtime() {
   local command
   read -ra command <<<"$KTH_JAVASCRIPT"
   echo '{"type": "module", "dependencies": {"kathikon": "*"}}' >package.json
-  use_node runtime
+  start_node runtime
   esbuild "$root"/tests/integration/clients/javascript/service/{main,invoice}.ts --bundle --platform=node --format=esm --external:kathikon \
     --log-level=error --outdir=plain &&
     check_service "$PWD/plain/invoice.js" "${command[@]}" plain/main.js || return 1
   "$root/deploy/tls/make-certs" mutual ca && "$root/deploy/tls/make-certs" mutual node 1 && "$root/deploy/tls/make-certs" mutual client app || return 1
-  use_node secure --tls_ca mutual/ca.crt --tls_cert mutual/node-1.crt --tls_key mutual/node-1.key --tls_clients yes --http_tls yes
+  start_node secure --tls_ca mutual/ca.crt --tls_cert mutual/node-1.crt --tls_key mutual/node-1.key --tls_clients yes --http_tls yes
   KATHIKON_TLS_CA=mutual/ca.crt KATHIKON_TLS_CERT=mutual/app.crt KATHIKON_TLS_KEY=mutual/app.key unless_hung "${command[@]}" heartbeat.mjs
 }
 
 ipv6() {
   pick_port
-  "$kathikond" --data "$scratch/ipv6" --listen_client "[::1]:$port" 2>"$scratch/log" &
+  start_node ipv6 --listen_client "[::1]:$port"
   KATHIKON_NODES="[::1]:$port" unless_hung node heartbeat.mjs
 }
 
@@ -90,5 +91,5 @@ versions() {
   grep -qF "\"version\": \"${version/\~/-}\"" "$root/client/javascript/package.json"
 }
 
-[ $# -gt 0 ] || set -- versions generated javascript tls trust ipv6 pages recipes bundled types
+[ $# -gt 0 ] || set -- versions generated suite tls trust ipv6 pages recipes bundled types
 run_parts "$@"

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Tests the Python package: its unit tests, a real node, its documented examples, and its type declarations. Arguments select
-# parts by name. KTH_PYTHON selects the interpreter, which needs Django.
+# Tests the Python package: its own tests, TLS, web frameworks, its documented examples, and its type declarations. Arguments select
+# parts by name. KTH_PYTHON selects the interpreter, which needs Django and pytest.
 # shellcheck source=tests/integration/clients/parts.sh
 . "$(dirname "${BASH_SOURCE[0]}")/parts.sh"
 # shellcheck source=tests/integration/shell/postgres.sh
@@ -8,8 +8,13 @@
 export PYTHONPATH=$root/client/python
 interpreter=${KTH_PYTHON:-/usr/bin/python3}
 
-python() {
-  cd "$root/client/python" && env -u PYTHONPATH "$interpreter" -B -W error -m unittest
+suite() {
+  run_suite python "$interpreter" -B -W error -m unittest
+}
+
+# pytest collects the whole suite, but repeats only one test, which needs a node and a child process.
+pytest() {
+  run_suite python "$interpreter" -B -m pytest -q -p no:cacheprovider -k test_gallery
 }
 
 types() {
@@ -20,7 +25,7 @@ types() {
 recipes() {
   mkdir "$scratch/recipes" && cd "$scratch/recipes" || return 1
   blocks "$root/docs/guides/django.md" .
-  use_node shop
+  start_node shop
   unless_hung /usr/bin/python3 -B -c 'from fastapi.testclient import TestClient
 from fastapi_shop import app
 from kathikon import Client
@@ -36,7 +41,7 @@ django() {
   cp -r "$root/tests/integration/clients/python/django_project" "$scratch" && cd "$scratch/django_project" || return 1
   blocks "$root/docs/guides/django.md" .
   mv worker.py shop/management/commands && mv checkout.py resend.py tests.py shop || return 1
-  use_node django
+  start_node django
   "$interpreter" -B -W error "$root/tests/integration/clients/python/django_worker.py" || return 1
   unless_hung "$interpreter" -B manage.py test shop && unless_hung "$interpreter" -B manage.py migrate --run-syncdb || return 1
   "$interpreter" -B manage.py worker --concurrency 1 >emails &
@@ -57,7 +62,7 @@ connections() {
 django_tasks() {
   cp -r "$root/tests/integration/clients/python/django_tasks" "$scratch" && cd "$scratch/django_tasks" || return 1
   blocks "$root/docs/guides/django.md" .
-  use_node tasks
+  start_node tasks
   DJANGO_SETTINGS_MODULE=settings "$interpreter" -B -m unittest backend_tests
 }
 
@@ -74,7 +79,7 @@ serves_own_responses() {
 
 # Runs the servers that fork after they have loaded the application.
 servers() {
-  use_node servers
+  start_node servers
   cd "$root/tests/integration/clients/python" || return 1
   pick_port
   serves_own_responses uwsgi_python3 --master --die-on-term --processes 4 --http-socket "127.0.0.1:$port" --module forking_app || return 1
@@ -87,7 +92,8 @@ pages() {
 }
 
 tls() {
-  check_tls "$interpreter" -B -c 'from kathikon import *; print(Client().enqueue(NewJob("w", {})).outcome)'
+  check_tls 'Unavailable: .*unsuitable certificate purpose' \
+    "$interpreter" -B -c 'from kathikon import *; print(Client().enqueue(NewJob("w", {})).outcome)'
 }
 
 # The package has the server's version, in Python's notation.
@@ -95,5 +101,5 @@ versions() {
   grep -qxF "__version__ = \"${version/\~dev/.dev0}\"" "$root/client/python/kathikon/__init__.py"
 }
 
-[ $# -gt 0 ] || set -- versions python tls pages servers recipes django connections types
+[ $# -gt 0 ] || set -- versions suite pytest tls pages servers recipes django connections types
 run_parts "$@"

@@ -56,7 +56,7 @@ run_ruby() {
 }
 
 use_go() {
-  export HOME=$scratch GOCACHE=${build%/*}/go GOPROXY=off GOFLAGS='' GOTOOLCHAIN=local GOWORK=off
+  export HOME=$scratch GOPROXY=off GOFLAGS='' GOTOOLCHAIN=local GOWORK=off
   # Programs import the package by its full path since 0.4.0. The collision program uses the short path, which every release has.
   local module=kathikon.example/kathikon.git/client/go
   grep -qF "$module" ./*.go || module=kathikon

@@ -183,6 +183,10 @@ done < <(grep -rhoE 'docs/[a-zA-Z/-]+\.md' deploy | sort -u)
 "$to/bin/kathikon-setup" create "$scratch/prod" queue1 >/dev/null || fail 'kathikon-setup or kathikon-make-certs does not run'
 passed 'the installed pages have no dead links'
 
+# The Debian packages hold exactly the installed files, and a link to a directory would install all of it.
+! find "$to"/share/doc/kathikon/client/{python,javascript,ruby,go,elixir} -type f ! -name '*.md' | grep . ||
+  fail 'the sources or tests of a language package are installed'
+
 # ---- The units, which `make vmcheck` runs under systemd ----
 
 for unit in "$to"/lib/systemd/system/{kathikond,*@}.service; do

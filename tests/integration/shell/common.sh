@@ -23,6 +23,9 @@ while IFS= read -r name; do unset "$name"; done < <(compgen -e KATHIKON_)
 # In a git hook, these variables would direct the commands for a test's own repository to the contributor's repository.
 # shellcheck disable=SC2046 # The output is a list of names.
 unset $(git rev-parse --local-env-vars 2>/dev/null)
+# Go would otherwise start with an empty cache in each test that changes HOME.
+GOCACHE=$("$root/tests/support/go-cache")
+export GOCACHE
 
 # The ids of the processes that carry the mark.
 marked() {
@@ -176,5 +179,6 @@ listens() {
 
 # blocks PAGE DIRECTORY: writes each code block that names a file into DIRECTORY. Blocks marked `sh run` go to run.sh.
 blocks() {
-  awk -v to="$2/" '/^```/ { file = /^```[a-z]+ [A-Za-z_.]+$/ ? ($2 == "run" ? "run.sh" : $2) : ""; next } file { print >(to file) }' "$1"
+  awk -v to="$2/" '/^```/ { file = /^```[a-z]+ [A-Za-z_.][A-Za-z_.\/]*$/ ? ($2 == "run" ? "run.sh" : $2) : ""
+    if (match(file, /.*\//)) system("mkdir -p \"" to substr(file, 1, RLENGTH) "\""); next } file { print >(to file) }' "$1"
 }

@@ -35,7 +35,8 @@ def compile_c(path, program):
 
 def compile_go(path, program):
     """With the package of this tree, and no network."""
-    env = environment(GOCACHE=BUILD.parent / "go", GOFLAGS="-mod=mod", GOPROXY="off", GOTOOLCHAIN="local", GOWORK="off")
+    cache = subprocess.check_output(ROOT / "tests/support/go-cache", text=True).strip()
+    env = environment(GOCACHE=cache, GOFLAGS="-mod=mod", GOPROXY="off", GOTOOLCHAIN="local", GOWORK="off")
     subprocess.run(["go", "build", "-o", program, path], check=True, cwd=ROOT / "client/go", env=env)
 
 

@@ -8,8 +8,8 @@ cd "$scratch" && cp "$root"/tests/integration/clients/generated/*.ts . && echo '
 quietly npm install --ignore-scripts --no-audit --no-fund openapi-typescript@7.13 openapi-fetch@0.17 @hey-api/openapi-ts@0.95 \
   swagger-typescript-api@13.14 typescript@5.9 @types/node@20
 
-use_node node
-export KTH_URL=http://127.0.0.1:$((port + 80)) KTH_TOKEN
+start_node node
+export KTH_URL=http://${node_http[node]} KTH_TOKEN
 KTH_TOKEN=$("$kathikon" user set app cluster) || fail 'cannot create the user'
 quietly curl -fsS --noproxy '*' -O "$KTH_URL/openapi.yaml"
 

@@ -54,5 +54,5 @@ graceful_shutdown() {
     "$kathikon" show "$id" --json | jq -e '.state == "completed" and .errors == []'
 }
 
-use_node node
+start_node node
 run_parts with_jest graceful_shutdown

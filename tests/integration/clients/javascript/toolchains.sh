@@ -18,7 +18,7 @@ else
 fi || fail "cannot install the packages: $(cat "$scratch/said")"
 cp -r "$root/client/javascript" node_modules/kathikon
 cp -r "$root/tests/integration/clients/javascript/"{service,traces.mjs,jest.spec.js} .
-use_node node
+start_node node
 
 with_esbuild() {
   local format options

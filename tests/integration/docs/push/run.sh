@@ -154,8 +154,8 @@ sed -i '/^.result = /i echo "A handler may print.";' endpoint.php
 expect_text endpoint.php 'may print'
 old=whsec_$(noise 32 1) new=whsec_$(noise 32 2)
 (umask 077 && printf '%s\n' "$old" "$new" >both)
-use_node single
-single=http://127.0.0.1:$((port + 80))
+start_node single
+single=http://${node_http[single]}
 check_commands
 check_signatures
 quietly javac -d classes ./*.java
