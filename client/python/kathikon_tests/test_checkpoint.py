@@ -84,7 +84,7 @@ class StepTest(unittest.TestCase):
         self.assertIn("kathikon cluster upgrade", str(errors.from_response(400, {"detail": "group: no such key; there are id, worker"})))
 
     def test_the_recorder_resumes_a_job_that_failed(self):
-        self.addCleanup(tasks.clear)
+        self.enterContext(mock.patch.dict(tasks, clear=True))
         charge, send = mock.Mock(return_value="r_1"), mock.Mock(side_effect=[OSError, None])
 
         @task("post")

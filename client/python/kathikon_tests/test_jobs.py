@@ -8,6 +8,7 @@ import unittest
 from datetime import datetime, timedelta, timezone
 from enum import Enum
 from typing import get_type_hints
+from unittest import mock
 from uuid import uuid4
 
 import kathikon
@@ -38,8 +39,8 @@ class JobTest(unittest.TestCase):
         self.assertEqual(hints(kathikon.OptionArguments), hints(kathikon.Options))
 
     def setUp(self):
+        self.enterContext(mock.patch.dict(tasks, clear=True))
         self.task = kathikon.task("mail.send", queue="mail")(send_mail)
-        self.addCleanup(tasks.clear)
 
     def test_arguments_get_the_names_of_parameters(self):
         self.assertEqual(self.task.job("ada", template="bye", age=3).args, {"to": "ada", "template": "bye", "age": 3})
@@ -154,7 +155,7 @@ print(len(jobs))
 
 class RecordedTest(unittest.TestCase):
     def setUp(self):
-        self.addCleanup(tasks.clear)
+        self.enterContext(mock.patch.dict(tasks, clear=True))
 
     def test_enqueues_are_written_down_and_run_with_what_they_enqueue(self):
         done = []

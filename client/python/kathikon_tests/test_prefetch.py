@@ -42,7 +42,7 @@ class PrefetchTest(unittest.TestCase):
 class SlotsTest(unittest.IsolatedAsyncioTestCase):
     @mock.patch("kathikon.slots.WAIT_MAX", 3600)
     async def test_a_waiting_job_has_no_time_limit_yet_and_does_not_start_once_cancelled_or_lost(self):
-        self.addCleanup(tasks.clear)
+        self.enterContext(mock.patch.dict(tasks, clear=True))
         task("w", time_limit=3600)(lambda: None)
         outcomes = asyncio.Queue()
         slots = Slots(asyncio.get_running_loop(), 1, 10, do=lambda attempt: ("complete", {}), on_error=print, on_hung=print,
