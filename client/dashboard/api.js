@@ -2,9 +2,10 @@
 // relative, because a proxy may serve the dashboard under any path.
 
 import {write} from "./place.js";
+import {hex} from "./words.js";
 
 // Creates the error for a failed request. Its message is shown to the user.
-const problem = (message, status) => Object.assign(new Error(message), {status});
+const problem = (message, status, code) => Object.assign(new Error(message), {status, code});
 
 let skew_ms = 0;
 
@@ -54,7 +55,7 @@ async function request(method, url, body, signal, accept = "application/json") {
   if (response.ok) return response;
   const told = await response.json().catch(() => ({}));
   const words = told.detail || told.title || "The node returned HTTP status " + response.status;
-  throw problem(words.charAt(0).toUpperCase() + words.slice(1) + (/[.!?]$/.test(words) ? "" : "."), response.status);
+  throw problem(words.charAt(0).toUpperCase() + words.slice(1) + (/[.!?]$/.test(words) ? "" : "."), response.status, told.type?.split(":").pop());
 }
 
 const SETTLES_MS = 3000;
@@ -111,6 +112,8 @@ export async function save(url, download) {
   const href = localStorage.getItem("session") ? URL.createObjectURL(await (await request("GET", url)).blob()) : url;
   Object.assign(document.createElement("a"), {href, download}).click();
 }
+
+export const new_id = () => hex(crypto.getRandomValues(new Uint8Array(16)));
 
 export async function send(method, path, body, query) {
   const answer = await (await request(method, address(path, query), body)).json();

@@ -1,6 +1,6 @@
 // The application shell: routing, the layout that all pages share, and the polling of cluster-wide data.
-import {ask, clock, clock_text, draw, el, get, get_text, go, held, keep, link, may, may_open, now, place, say, send, sign, site, STATES,
-  zone_name} from "./kit.js";
+import {ask, clock, clock_text, draw, el, get, get_text, go, held, keep, link, may, may_open, now, place, release_rows, say, send, sign, site,
+  STATES, zone_name} from "./kit.js";
 import {batch, batches} from "./batches.js";
 import {sum} from "./chart.js";
 import cluster from "./cluster.js";
@@ -11,18 +11,18 @@ import jobs from "./jobs.js";
 import {help} from "./keys.js";
 import now_page from "./now.js";
 import {poll} from "./poll.js";
-import {failing, incident, judge, read_metrics} from "./problems.js";
+import {failing, incident, judge, read_metrics, recent} from "./problems.js";
 import queue from "./queue.js";
 import queues, {add_notes, load_queues} from "./queues.js";
 import {run_bar} from "./run.js";
 import {schedule, schedules} from "./schedules.js";
-import {add_causes} from "./serving.js";
+import {add_causes, load_unknown_tasks} from "./serving.js";
 import {task, tasks} from "./tasks.js";
 import users from "./users.js";
 import workers from "./workers.js";
 
 // A page has title(at, data) and view(at, data), where `at` comes from place(). These members are optional:
-//   load(at, signal)  fetches the data, every pace_ms or only once if pace_ms is 0
+//   load(at, signal)  fetches the data, every pace_ms; see poll()
 //   kind              the label above the title of a detail page
 //   for_all           shows the page in the menu only to users who can monitor all queues
 const PAGES = {"": now_page, queues, jobs, tasks, errors, schedules, batches, workers, cluster, events, users};
@@ -41,12 +41,15 @@ let signing;
 let trouble = ""; // The error to show instead of the page.
 let page_poll = null;
 let is_new = false; // True until the title of a newly opened page has received the focus.
+let is_refreshing = false; // True from site.again() until the page has its new data.
 let menu_is_open = false;
 
 // ---- Cluster-wide data ----
 
 const past = [];
-const began = {};
+const began = recent(JSON.parse(sessionStorage.getItem("problems")) ?? {}, Date.now());
+sessionStorage.removeItem("problems");
+addEventListener("pagehide", () => sessionStorage.setItem("problems", JSON.stringify(began))); // Start times survive a reload.
 let looked_ms = 0;
 
 // Builds a substitute for GET /v1/cluster from the visible queues, for a user who cannot monitor all queues.
@@ -81,14 +84,14 @@ async function load_tasks(history, signal) {
   Object.assign(history, {workers: Array.from(rows.values())});
 }
 
-function take(rows, history, text) {
+function take(rows, unknown, history, text) {
   const metrics = read_metrics(text);
   looked_ms = now();
   if (!may("monitor", "*")) site.cluster = sum_up(rows);
   site.queues = rows;
   site.history = history;
   site.metrics = metrics;
-  site.problems = judge({now_ms: looked_ms, cluster: site.cluster, queues: rows, history, metrics, tasks: site.tasks}, past, began);
+  site.problems = judge({now_ms: looked_ms, cluster: site.cluster, queues: rows, unknown, history, metrics, tasks: site.tasks}, past, began);
   past.push({at_ms: looked_ms, metrics});
   while (looked_ms - past[0].at_ms > PAST_MS) past.shift();
 }
@@ -133,10 +136,10 @@ async function look(signal) {
     if (sees_all) site.cluster = await get(["cluster"], null, signal);
     if (page === now_page || now() - looked_ms >= SLOW_MS) {
       const [rows, history, metrics] = await Promise.all([load_queues(signal), get(["history"], null, signal), sees_all ? get_text("metrics?brief=true", signal) : ""]);
-      const [queues_seen] = await Promise.all([add_notes(rows, signal).then((noted) => add_causes(noted, signal)),
-        look_back(history, signal).then(() => load_tasks(history, signal))]);
+      const [queues_seen, unknown] = await Promise.all([add_notes(rows, signal).then((noted) => add_causes(noted, signal)),
+        load_unknown_tasks(signal), look_back(history, signal).then(() => load_tasks(history, signal))]);
       const is_first = !site.history;
-      take(queues_seen, history, metrics);
+      take(queues_seen, unknown, history, metrics);
       if (is_first && page === now_page) page_poll.again(); // The Now page loads its data by queue.
     }
     site.lost_ms = 0;
@@ -169,9 +172,15 @@ function open_page() {
   site.redraw();
 }
 
+function show(at, data) {
+  if (at !== shown?.at || is_refreshing) release_rows(at !== shown?.at);
+  is_refreshing = false;
+  shown = {at, data};
+}
+
 async function load(at, signal) {
   try {
-    shown = {at, data: await page.load(at, signal)};
+    show(at, await page.load(at, signal));
     trouble = "";
   } catch (error) {
     if (error.name === "AbortError") return;
@@ -266,6 +275,7 @@ window.addEventListener("hashchange", open_page);
 open_page();
 const frame_poll = poll(look);
 site.again = () => {
+  is_refreshing = true;
   looked_ms = 0;
   frame_poll.again();
   if (page_poll) page_poll.again();

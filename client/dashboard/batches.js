@@ -2,7 +2,7 @@
 import {act, ask, bar, button, changed_ms, count, drop, el, facts, find_members, get, get_known, go, headline, lead_in, link, load_list, many,
   may_change, next_page, note, quiet, section, send, short, span, state, STATES, table, to, under, when} from "./kit.js";
 import {parts} from "./chart.js";
-import {attempts} from "./job.js";
+import {attempts, job_title} from "./job.js";
 import {tabs} from "./jobs.js";
 import {load_preview} from "./preview.js";
 import {start_run} from "./run.js";
@@ -63,7 +63,7 @@ function outcome(job) {
 }
 
 const MEMBER_COLUMNS = [
-  ["Job", (job) => [to(job.worker, ["jobs", job.id], null, "lead"), under(job.preview.args || short(job.id))], "wide half"],
+  ["Job", (job) => [job_title(job), under(job.preview.args || short(job.id))], "wide half"],
   ["State", (job) => state(job.state)],
   ["Result or last error", outcome, "wide half"],
   ["Attempts", attempts, "n low"],

@@ -62,8 +62,8 @@ function chart(title, times, lines, top, show) {
       drawing("lines", el("path.grid", {d: "M0 1H100M0 15.5H100M0 30H100"}), lines.map((line) => [el("path", {class: line.kind, d: path(line.values, top)}),
         el("path", {class: "dots " + line.kind, d: path(isolated(line.values), top)})])),
       el("p.axis", when(times[0]), times.length > 1 && [el("span.low", when((times[0] + last(times)) / 2)), when(last(times))])),
-    el("details", el("summary", "Show as a table"), table({label: title, rows: times.map((_, i) => i).reverse(), key: (i) => i,
-      columns: [["From", (i) => when(times[i])], ...lines.map((line) => [line.name, (i) => text(line.values[i]), "n"])]})));
+    el("details", el("summary", "Show as a table"), table({label: title, rows: times.map((at_ms, i) => ({at_ms, i})).reverse(), key: ({i}) => i,
+      columns: [["From", ({at_ms}) => when(at_ms)], ...lines.map((line) => [line.name, ({i}) => text(line.values[i] ?? null), "n"])]})));
 }
 
 const step_times = ({from_ms, step_ms}, lines) => lines[0].values.map((_, i) => from_ms + i * step_ms);

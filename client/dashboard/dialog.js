@@ -1,7 +1,7 @@
 // Forms and confirmations, shown in a native <dialog>.
 import {draw, el} from "./dom.js";
 import {send} from "./api.js";
-import {act, button as put_button, done} from "./site.js";
+import {act, button as put_button, done, is_first_click} from "./site.js";
 
 // Returns a labeled form control. `kind` is text, select, check or area. A select takes `options` as [value, text] pairs. `props`
 // holds extra attributes for the control.
@@ -64,7 +64,7 @@ export function ask({title, button, is_danger, is_wide, fields = [], body, submi
       el("p.problem-text", {role: "alert", key: "problem"}, problem),
       el("div.buttons", {key: "buttons"},
         el("button", {type: "button", onclick: () => box.close()}, "Back"),
-        el("button", {type: "submit", class: is_danger ? "danger" : "main",
+        el("button", {type: "submit", class: is_danger ? "danger" : "main", onclick: is_first_click,
           disabled: busy || !ready(values)}, typeof button === "string" ? button : button()))));
     async function go(event) {
       event.preventDefault();

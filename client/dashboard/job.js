@@ -1,11 +1,13 @@
 // The page for one job: its status, errors, payloads, history and actions.
-import {act, ask, bar, button, count, drop, el, facts, get, go, headline, hex, lead_in, many, may, note, now, quiet, read_figure, section, send,
+import {act, ask, bar, button, count, drop, el, facts, get, go, headline, lead_in, many, may, new_id, note, now, quiet, read_figure, section, send,
   sign, site, span, table, to, until, when} from "./kit.js";
 import {last, parts, sum} from "./chart.js";
+import {copy_button} from "./enqueue.js";
 import {EVENT} from "./events.js";
 import {group_link, rules} from "./groups.js";
 import {indent} from "./json.js";
 import {get_cause, worker_name} from "./serving.js";
+import {load_upstream, upstream} from "./upstream.js";
 import {find_worker} from "./workers.js";
 
 const FOLDED_LINES = 24;
@@ -22,11 +24,18 @@ export function cause_box({cause, message, job, until_at_ms}) {
   const kind = ["no_worker", "unknown_task", "disk_full", "crashes"].includes(cause) ? "warning" : "info";
   return el("div", {key: "cause", class: "problem " + kind}, sign(kind),
     el("p.words", message, cause.endsWith("_rate") && until_at_ms > now() + 1000 && ` The next job can start in ${until(until_at_ms)}.`),
-    job && to("View that job", ["jobs", job], null, "button"));
+    job && cause !== "dependency" && to("View that job", ["jobs", job], null, "button"));
 }
 
 // Formats the number of attempts. The API counts only finished attempts, so this adds the one in progress.
 export const attempts = (job) => `${job.attempts + (job.state === "executing" ? 1 : 0)} of ${job.max_attempts}`;
+
+// Returns the progress of an executing job, for a row of a list.
+const progress_of = ({state, progress}) => state === "executing" && progress && el("span.progress",
+  el("progress", {max: 100, value: progress.percent, "aria-label": "Progress"}), ` ${progress.percent}% `, progress.note);
+
+// Returns the link to a job and its progress. They share a line, so that the first report does not change the height of a row.
+export const job_title = (job, after = progress_of(job)) => el("span.job-title", to(job.task ?? job.worker, ["jobs", job.id], null, "lead"), after);
 
 function next(job) {
   const attempt = (number) => `attempt ${number} of ${job.max_attempts}`;
@@ -139,10 +148,6 @@ async function rerun(job) {
   if (made) go(["jobs", made.id]);
 }
 
-export function new_id() {
-  return hex(crypto.getRandomValues(new Uint8Array(16)));
-}
-
 const remove = (job) => drop("Delete this job?", "Delete", "Its arguments, result and errors are deleted permanently.", ["jobs", job.id],
   () => go(["jobs"], {state: job.state}));
 
@@ -156,13 +161,13 @@ function buttons(job) {
     has_ended && put("Run a copy", () => rerun(job)),
     job.state === "executing" && !job.cancel_requested && verb("Request cancellation", "cancel", "The worker was asked to cancel the job.", {request: true}),
     !has_ended && job.state !== "executing" && [put("Edit…", () => change(job)), verb("Cancel", "cancel", "The job was cancelled.")],
+    copy_button(job, has_ended),
     has_ended && put("Delete…", () => remove(job), "careful"));
 }
 
 // ---- The page ----
 
 function about(job) {
-  const job_link = (id) => to(id, ["jobs", id], null, "id");
   return facts([
     ["Queue", to(job.queue, ["queues", job.queue])],
     job.moved_from && ["Dead letter from", to(job.moved_from, ["queues", job.moved_from])],
@@ -175,8 +180,7 @@ function about(job) {
     job.tags.length > 0 && ["Tags", job.tags.map((tag) => to(tag, ["jobs"], {state: job.state, tag}, "tag")).flatMap((one) => [one, " "])],
     job.unique_key !== undefined && ["Unique key", job.unique_key],
     job.batch && ["Batch", to(job.batch, ["batches", job.batch], null, "id")],
-    job.after && job.after.length > 0 && ["Dependencies", job.after.map(job_link)],
-    job.rerun_of && ["Copy of", job_link(job.rerun_of)],
+    job.rerun_of && ["Copy of", to(job.rerun_of, ["jobs", job.rerun_of], null, "id")],
     job.task_id && [FRAMEWORKS[job.framework] + " id", el("span.id", job.task_id)],
     ["Id", el("span.id", job.id)],
   ]);
@@ -207,6 +211,7 @@ export default {
     if (job.started_at_ms && job.state !== "completed") {
       Object.assign(job, await get(["jobs", job.id, "checkpoint"], {payloads: "text"}, signal).catch(() => null));
     }
+    await load_upstream(job);
     return job;
   },
   view(at, job) {
@@ -220,6 +225,7 @@ export default {
         note(`${count(job.progress.percent)}% `, job.progress.note)),
       buttons(job),
       errors(job),
+      upstream(job),
       about(job),
       args(job), payload(job, "result", "Result"), payload(job, "checkpoint", "Checkpoint"), payload(job, "meta", "Meta"),
       history(job), shell(job),

@@ -1,12 +1,13 @@
-// The Jobs page: a filtered list with actions for the selected jobs or for all matching jobs. The list does not refresh
-// automatically, because jobs change too quickly to be read.
-import {allowed_link, ask, brief, button, clock_text, count, duration, el, error_text, get, headline, many, may, may_change, note, now, refine, say, send, short, sign, site, state,
-  STATES, table, to, under, until, when} from "./kit.js";
-import {attempts, job_texts} from "./job.js";
+// The Jobs page: a filtered list with actions for the selected jobs or for all matching jobs.
+import {allowed_link, ask, bar, brief, button, clock_text, count, duration, el, error_text, get, headline, held_rows, many, may, may_change, note, now,
+  refine, say, send, short, sign, site, state, STATES, table, tag, to, under, until, when} from "./kit.js";
+import {enqueue_button} from "./enqueue.js";
+import {attempts, job_texts, job_title} from "./job.js";
 import {unwrap_previews} from "./preview.js";
 import {sample, say_outcome, start_run} from "./run.js";
 
 const PAGE = 50;
+const REST_FACTOR = 20; // A filter can scan every job, so the page then rests this many times as long.
 const FILTERS = ["queue", "worker", "tag", "group", "text", "error", "session", "since_ms", "until_ms"];
 
 // The actions for each state, most common first, as [API verb, button label, extra request fields]. In a label, * is replaced by the
@@ -31,6 +32,7 @@ const SINCE = {scheduled: "Enqueued", available: "Available since", executing: "
 const picked = new Set(); // The ids of the selected jobs.
 const opened = new Map(); // Maps the id of each expanded row to the full job, or to null while it loads.
 let shown = ""; // The filter that `picked` and `opened` belong to.
+let next_cursor = null; // The position after the rows on screen.
 let counted = null; // The last response that included counts.
 
 const state_of = (at) => (STATES[at.query.state] ? at.query.state : "");
@@ -84,6 +86,7 @@ async function do_picked(verb, extra, rows) {
     const refused = answer.jobs.filter((row) => row.type);
     const [{detail, title} = {}] = refused;
     say_outcome({verb, done: jobs.length - refused.length, refused: refused.length, detail: detail || title});
+    opened.clear();
     picked.clear();
     site.again();
   } catch (error) {
@@ -96,14 +99,14 @@ function actions(where, total, rows) {
   const verbs = VERBS[where.state];
   const some = picked.size > 0;
   const whom = some ? count(picked.size) + " selected" : total === null ? "all matching jobs" : (total === 1 ? "" : "all ") + many(total, "job");
-  return el("div.buttons", {key: "actions"},
+  return [
     verbs.map(([verb, label, extra]) => button(label.replace("*", whom) + (some && verb !== "delete" ? "" : "…"),
       () => (some ? do_picked(verb, extra, rows) : start_run(verb, where, extra)),
       {key: verb, class: verb === "delete" && "careful"})),
     some && el("button.plain", {key: "none", onclick: () => {
       picked.clear();
       site.redraw();
-    }}, "Clear selection"));
+    }}, "Clear selection")];
 }
 
 async function open(job) {
@@ -126,13 +129,14 @@ function columns(where, at_ms) {
   const last = (job) => job.errors[job.errors.length - 1];
   return [
     ["Job", (job) => [
-      to(job.task ?? job.worker, ["jobs", job.id], null, "lead"),
+      job.has_left ? job_title(job, tag("has changed")) : job_title(job),
       last(job) && under(headline(last(job).reason)), under(job.args_start || short(job.id))], "wide"],
-    where.state ? TIMES[where.state] && [...TIMES[where.state], "n"] : ["State", (job) => state(job.state)],
+    where.state ? TIMES[where.state] && [...TIMES[where.state], "n"] : ["State", (job) => (job.has_left ? "–" : state(job.state))],
     ["Queue", (job) => to(job.queue, ["queues", job.queue]), "low"],
     where.state && ["Attempts", attempts, "n low"],
     !["scheduled", "available"].includes(where.state) &&
-      ["Duration", (job) => duration(job.state === "executing" ? Math.max(0, at_ms - job.started_at_ms) : job.run_ms), where.state === "completed" ? "n" : "n low"],
+      ["Duration", (job) => duration(job.state === "executing" && !job.has_left ? Math.max(0, at_ms - job.started_at_ms) : job.run_ms),
+        where.state === "completed" ? "n" : "n low"],
     [SINCE[where.state] || STATES[where.state] || "Since", (job) => [when(job.since_at_ms), under(brief(now() - job.since_at_ms), " ago")], "n", (job) => job.since_at_ms],
     ["", (job) => el("button.unfold", {"aria-expanded": String(opened.has(job.id)),
       "aria-label": "Arguments and errors of " + (job.task ?? job.worker), onclick: () => open(job)})],
@@ -147,28 +151,56 @@ function show(where, page) {
   shown = JSON.stringify(where);
 }
 
+const label_of = (where) => (STATES[where.state] || "All") + " jobs";
+
+// Returns the current values of the held rows that newer jobs have pushed off the page.
+async function load_displaced(where, page, search) {
+  const missing = (held_rows(label_of(where)) ?? []).filter((row) => !row.has_left && !page.jobs.some(({id}) => id === row.id));
+  if (missing.length === 0 || !page.cursor) return [];
+  return (await search({until_ms: Math.max(...missing.map((row) => row.since_at_ms)) + 1, limit: 2 * PAGE})).jobs;
+}
+
+// Updates a held row. A first error would add a line to the row, and a search that timed out says nothing about a missing job.
+function refresh_row(row, {jobs, displaced, whole}) {
+  const job = jobs.concat(displaced).find(({id}) => id === row.id);
+  if (!job) return {...row, has_left: row.has_left || whole};
+  return {...job, args_start: row.args_start, errors: row.errors.length > 0 ? job.errors : []};
+}
+
+const status = (at_ms, is_held) => el("div.pages.status", {key: "status"},
+  note("Updated at ", clock_text(at_ms), ".", is_held && " Rows stay in place while you use them."),
+  el("button.small", {onclick: site.again}, "Refresh"));
+
 export default {
   title: () => "Jobs",
-  pace_ms: 0,
+  pace_ms: (took_ms) => Math.min(Math.max(2000, REST_FACTOR * took_ms), 60000),
   async load(at, signal) {
     const where = where_of(at);
-    const page = await get(["jobs", "search"], {...where, worker: undefined, task: where.worker, order: at.query.order, cursor: at.query.cursor, limit: PAGE,
-      counts: shown !== JSON.stringify(where) || !at.query.cursor || undefined}, signal);
+    const is_same = shown === JSON.stringify(where);
+    const search = (more) => get(["jobs", "search"],
+      {...where, worker: undefined, task: where.worker, order: at.query.order, cursor: at.query.cursor, limit: PAGE, ...more}, signal);
+    const page = await search({counts: !is_same || !at.query.cursor || !is_narrow(where)});
+    const displaced = is_same ? await load_displaced(where, page, search) : [];
     await unwrap_previews(page.jobs, signal);
     show(where, page);
-    return {...page, at_ms: now()};
+    return {...page, displaced, at_ms: now()};
   },
-  view(at, {jobs, cursor, at_ms, whole}) {
+  view(at, page) {
+    const {at_ms, whole} = page;
     const where = where_of(at);
+    const held = held_rows(label_of(where));
+    const rows = held ? held.map((row) => refresh_row(row, page)) : page.jobs;
+    if (!held) next_cursor = page.cursor;
     const {counts} = counted;
     const cols = columns(where, at_ms);
     const by = cols.find((column) => column[3])[0];
     return [
       tabs(counts, at.query, where.state, "jobs", ["", ...Object.keys(STATES)]),
       filter_line(at),
-      actions(where, counted.whole ? counts[where.state] : null, jobs),
+      bar(enqueue_button(where.queue, where.worker), actions(where, counted.whole ? counts[where.state] : null, rows)),
+      status(at_ms, held),
       table({
-        label: (STATES[where.state] || "All") + " jobs", columns: cols, rows: jobs, name: (job) => job.task ?? job.worker,
+        label: label_of(where), columns: cols, rows, name: (job) => job.task ?? job.worker,
         sort: at.query.order === "oldest" ? by : "-" + by,
         on_sort: (sort) => refine({order: sort.startsWith("-") ? "" : "oldest", cursor: null}),
         picked: where.state && may("manage") && may_change(where.queue) && picked,
@@ -183,10 +215,9 @@ export default {
         empty: is_narrow(where) || where.queue ? "No jobs match." : where.state ? `There are no ${where.state} jobs.` : "There are no jobs.",
       }),
       el("div.pages",
-        note("Loaded at ", clock_text(at_ms), ".", !whole && " The search timed out, so the list is incomplete. Filter by queue to narrow it."),
-        el("button", {onclick: site.again}, "Refresh"),
+        note(!whole && "The search timed out, so the list is incomplete. Filter by queue to narrow it."),
         at.query.cursor && to("First page", ["jobs"], {...at.query, cursor: null}, "button"),
-        cursor && to("Next page", ["jobs"], {...at.query, cursor}, "button")),
+        next_cursor && to("Next page", ["jobs"], {...at.query, cursor: next_cursor}, "button")),
     ];
   },
 };

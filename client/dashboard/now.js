@@ -2,6 +2,8 @@
 import {act, allowed_link, brief, button, count, el, get, many, may, may_open, note, now, only_monitors, quiet, section, sign, site,
   span, table, to, under, when} from "./kit.js";
 import {last, points, spark, sum} from "./chart.js";
+import {job_title} from "./job.js";
+import {load_preview} from "./preview.js";
 import {QUEUE} from "./queues.js";
 import {worker_name} from "./serving.js";
 import {find_worker} from "./workers.js";
@@ -74,12 +76,12 @@ async function load_long(signal) {
   const pages = await Promise.all(busy.map(({name}) => get(["jobs"], {state: "executing", queue: name, limit: 3}, signal)));
   const jobs = pages.flatMap((page) => page.jobs).filter((job) => now() - job.started_at_ms > LONG_MS)
     .sort((a, b) => a.started_at_ms - b.started_at_ms).slice(0, SHOWN);
-  if (!may("monitor", "*")) return jobs; // The list of workers requires access to all queues.
-  return Promise.all(jobs.map(async (job) => ({...job, by: await find_worker(job.session, signal)})));
+  return Promise.all(jobs.map(async (job) => ({...job, preview: await load_preview(job, signal),
+    by: may("monitor", "*") && await find_worker(job.session, signal)}))); // The list of workers requires access to all queues.
 }
 
 const LONG = [
-  ["Job", (job) => [to(job.task ?? job.worker, ["jobs", job.id], null, "lead"),
+  ["Job", (job) => [job_title(job), under(job.preview.args),
     under(usual_ms(job) > 0 && `usually ${span(usual_ms(job))}`)], "wide"],
   ["Worker", (job) => (job.by ? to(worker_name(job.by), ["workers"]) : "–"), "low"],
   ["Duration", (job) => span(now() - job.started_at_ms), "n"],

@@ -4,7 +4,6 @@ const PACE_MS = 2000;
 const PACE_MS_MAX = 30000;
 const BEAT_MS = 1000;
 const SLEPT_MS = 5000;
-const OLD_MS = 60000; // A page without automatic refresh reloads when it becomes visible with data older than this.
 
 // Detects that the computer has slept. Its pending requests will never complete, and the browser may not fire visibilitychange.
 let beat_ms = Date.now();
@@ -14,14 +13,13 @@ setInterval(() => {
   if (has_slept) document.dispatchEvent(new Event("visibilitychange"));
 }, BEAT_MS);
 
-// Calls task(signal) every pace_ms until stop() is called. again() calls the task immediately. If pace_ms is 0, the task is repeated
-// only until it succeeds. pace_ms can also be a function of the time that the last call took.
+// Calls task(signal) every pace_ms until stop() is called. again() calls the task immediately. pace_ms can also be a function
+// of the time that the last call took.
 export function poll(task, pace_ms = PACE_MS) {
   let timer = 0;
   let asked = null; // The AbortController of the pending call.
   let failures = 0;
   let is_over = false;
-  let done_ms = 0;
 
   function turn() {
     clearTimeout(timer);
@@ -36,13 +34,11 @@ export function poll(task, pace_ms = PACE_MS) {
   function rest(good, took_ms) {
     asked = null;
     failures = good ? 0 : failures + 1;
-    if (good) done_ms = Date.now();
-    if (good && pace_ms === 0) return;
-    const rest_ms = typeof pace_ms === "function" ? pace_ms(took_ms) : pace_ms || PACE_MS;
+    const rest_ms = typeof pace_ms === "function" ? pace_ms(took_ms) : pace_ms;
     timer = setTimeout(turn, good ? rest_ms : Math.min(rest_ms * 2 ** failures, PACE_MS_MAX));
   }
   function on_seen() {
-    if (document.hidden || (pace_ms === 0 && Date.now() - done_ms < OLD_MS)) return;
+    if (document.hidden) return;
     failures = 0;
     turn();
   }

@@ -24,9 +24,11 @@ export async function load_preview(row, signal) {
   return found;
 }
 
-// Replaces args_start with the real arguments in each row whose arguments are a framework's envelope. Returns the rows.
+// Replaces args_start with the real arguments in each row whose arguments are a framework's envelope. Also adds them to
+// executing jobs, for which a search omits compressed or binary arguments. Returns the rows.
 export async function unwrap_previews(rows, signal) {
-  await Promise.all(rows.filter((row) => row.task || /^\s*\{\s*"job_class"/.test(row.args_start || "")).map(async (row) => {
+  const needs_job = (row) => row.task || (row.args_start ? /^\s*\{\s*"job_class"/.test(row.args_start) : row.state === "executing");
+  await Promise.all(rows.filter(needs_job).map(async (row) => {
     const {args} = await load_preview(row, signal);
     if (args) Object.assign(row, {args_start: args});
   }));

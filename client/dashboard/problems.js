@@ -3,13 +3,14 @@
 import {bytes, count, duration, many, span} from "./words.js";
 
 const MINUTE = 60000;
-const SAME_MS = 5000; // A start time that moves by less than this between two responses is treated as unchanged.
+const SAME_MS = 5000; // A start time that moves back by less than this between two responses is treated as unchanged.
 export const DIVERGED = "This node is fenced off because its data differs from the majority's. Follow the runbook for a diverged node.";
 
 // A rule has find(), which returns its problems, and these optional members:
 //   severity       "warning" by default
 //   for_ms         how long the problem must last before the alert fires; see severity_of()
 //   warns_at_once  shows a warning even before for_ms has passed
+//   has_gaps       keeps the start time of a problem that disappears for less than a minute
 //   limit          the threshold
 //   within_ms      the time window that the threshold applies to
 export const rules = {
@@ -89,6 +90,7 @@ export const rules = {
   KathikonUpgradeNotFinished: {severity: "info", for_ms: 7 * 24 * 60 * MINUTE, find: ({metrics, cluster}) =>
     one(metrics, "feature_level_possible") > cluster.level && {words: "All nodes support a higher feature level. Run kathikon cluster upgrade to enable it."}},
   // The remaining rules have no matching alert.
+  UnknownTask: {has_gaps: true, find: unknown_tasks}, // A job has this cause only between two claims.
   Failing: {limit: 0.5, find: failing_workers},
   Slow: {find: slow_tasks},
   Held: {severity: "info", find: held_queues},
@@ -98,8 +100,8 @@ for (const name in rules) rules[name].severity = rules[name].severity || "warnin
 // Alerts that cannot be evaluated with the data of a single node.
 export const elsewhere = ["KathikonSeveralLeaders", "KathikonNoBackup", "KathikonNeverBackedUp", "KathikonBackupFailed", "KathikonRestartLoop"];
 
-// Evaluates all rules and returns the problems, most severe first. `facts` is {now_ms, cluster, queues, history, metrics, tasks}.
-// `past` is [{at_ms, metrics}] for the last 15 minutes, oldest first. `began` holds the previous problems by key, and is updated in
+// Evaluates all rules and returns the problems, most severe first. `facts` is {now_ms, cluster, queues, unknown, history, metrics, tasks}.
+// `past` is [{at_ms, metrics}] for the last 15 minutes, oldest first. `began` holds the start times by key, and is updated in
 // place.
 // A problem has `key`, `severity`, `words` (the message) and `since_ms`, and optionally:
 //   is_older  true if the problem may have begun before since_ms
@@ -117,18 +119,22 @@ export function judge(facts, past, began) {
       {by: read(facts.metrics, metric, le) - read(first.metrics, metric, le), in_ms: facts.now_ms - first.at_ms} : {by: 0, in_ms: 0});
     for (const problem of [rule.find(facts, rule, grown) || []].flat()) {
       const key = name + " " + (problem.about || "");
-      const before = began[key] || {first_ms: facts.now_ms, since_ms: 0};
-      const {first_ms} = before;
-      const told_ms = problem.since_ms || first_ms;
-      const since_ms = Math.abs(told_ms - before.since_ms) < SAME_MS ? before.since_ms : told_ms;
-      const severity = severity_of(rule, problem, facts.now_ms - since_ms);
-      const is_older = !problem.since_ms && past.length > 0 && first_ms <= past[0].at_ms;
-      found.push({fix: open("Cluster"), is_older, ...problem, key, severity, since_ms, first_ms});
+      const {since_ms, is_older} = start_of(problem, began[key], facts.now_ms, past.length === 0);
+      began[key] = {since_ms, is_older, seen_ms: facts.now_ms, gap_ms: rule.has_gaps ? MINUTE : 0};
+      found.push({fix: open("Cluster"), ...problem, key, severity: severity_of(rule, problem, facts.now_ms - since_ms), since_ms, is_older});
     }
   }
-  for (const key in began) delete began[key];
-  for (const problem of found) began[problem.key] = problem;
+  for (const key in began) if (facts.now_ms - began[key].seen_ms > began[key].gap_ms) delete began[key];
   return found.sort((a, b) => SEVERITIES.indexOf(a.severity) - SEVERITIES.indexOf(b.severity));
+}
+
+// Returns the entries of `began` whose problems were seen within the last minute.
+export const recent = (began, now_ms) => Object.fromEntries(Object.entries(began).filter(([, {seen_ms}]) => now_ms - seen_ms < MINUTE));
+
+// Returns {since_ms, is_older}. A start time never advances while its problem is watched, even if the oldest job or sample is gone.
+function start_of({since_ms, is_older = false}, before, now_ms, is_first_look) {
+  if (!since_ms) return before ?? {since_ms: now_ms, is_older: is_first_look};
+  return before && now_ms - before.seen_ms < MINUTE && since_ms > before.since_ms - SAME_MS ? before : {since_ms, is_older};
 }
 
 const SEVERITIES = ["critical", "warning", "info"];
@@ -256,12 +262,13 @@ const MANY_ATTEMPTS = 20;
 export const failing = ({workers, queues}) => (workers.length > 0 ? workers : queues || []).map((row) => ({...row, all: row.failed + row.completed}))
   .filter((row) => row.all >= MANY_ATTEMPTS && row.failed / row.all > rules.Failing.limit);
 
-// Returns {since_ms, is_older} for the current run of failures, which begins after the last gap of QUIET_MS. is_older is true if the
+// Returns {since_ms, is_older} for the latest run of failures, which begins after the last gap of quiet_ms. is_older is true if the
 // failures reach back to known_ms, the start of this node's history, so they may have begun earlier.
 const QUIET_MS = 5 * MINUTE;
-export function incident({from_ms, step_ms, failed, known_ms = from_ms}) {
-  let first = failed.length;
-  for (let i = first - 1; i >= 0 && (first - i) * step_ms <= QUIET_MS + step_ms; i--) if (failed[i] > 0) first = i;
+export function incident({from_ms, step_ms, failed, known_ms = from_ms}, quiet_ms = QUIET_MS) {
+  let first = failed.findLastIndex((failures) => failures > 0);
+  if (first < 0) return {};
+  for (let i = first - 1; i >= 0 && (first - i) * step_ms <= quiet_ms + step_ms; i--) if (failed[i] > 0) first = i;
   return {since_ms: from_ms + first * step_ms, is_older: first === 0 && from_ms <= known_ms + step_ms};
 }
 
@@ -299,6 +306,11 @@ function unserved_queues({now_ms, queues}) {
   return fold(backlogs(queues.filter(is_unserved), now_ms), {sort: "-Longest wait"}, "have waiting jobs and no worker.");
 }
 
+function unknown_tasks({unknown = []}) {
+  return fold(unknown.map(({queue, message, job}) => ({about: queue, words: `Queue ${queue} has jobs that cannot run. ${message}`,
+    fix: job ? open("job", null, ["jobs", job]) : fix_of({name: queue})})), null, "have jobs with an unknown task.");
+}
+
 function jobs_wait({now_ms, queues}, {limit}) {
   const late = queues.filter((queue) => !queue.paused && !is_unserved(queue) && waits_ms(queue, now_ms) > limit * 1000);
   return fold(backlogs(late, now_ms), {sort: "-Longest wait"}, `have jobs waiting for more than ${span(limit * 1000)}.`);
@@ -332,7 +344,8 @@ function slow_tasks({tasks = []}) {
 
 function jobs_discarded({history}, {limit, within_ms}) {
   const failed = history.discarded.slice(-within_ms / history.step_ms).reduce((sum, step) => sum + step, 0);
-  return failed > limit && {fix: open("Errors", {state: "discarded"}), ...incident({...history, failed: history.discarded}), words: `${many(failed, "job was", "jobs were")} discarded in the last ${span(within_ms)}.`};
+  return failed > limit && {fix: open("Errors", {state: "discarded"}), ...incident({...history, failed: history.discarded}, within_ms),
+    words: `${many(failed, "job was", "jobs were")} discarded in the last ${span(within_ms)}.`};
 }
 
 function messages_expired({metrics}, {limit}, grown) {

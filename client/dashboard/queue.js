@@ -2,6 +2,7 @@
 import {ask, bar, brief, button, count, drop, el, exact_span, facts, get, go, lead_in, many, now, pause_button, quiet, read_figure,
   section, send, span, to} from "./kit.js";
 import {duration_chart, rate_chart} from "./chart.js";
+import {enqueue_button} from "./enqueue.js";
 import {groups_of, load_groups} from "./groups.js";
 import {cause_box} from "./job.js";
 import {tabs} from "./jobs.js";
@@ -117,6 +118,7 @@ export default {
       is_unserved(queue) && cause_box(queue),
       bar(
         pause_button("queues", queue, {class: queue.paused && "main"}),
+        enqueue_button(queue.name),
         button("Settings…", () => change(queue), {on: queue.name}),
         queue.counts.available > 0 && button("Cancel available jobs…", () => start_run("cancel", where), {on: queue.name}),
         queue.counts.discarded + queue.counts.retryable > 0 && to("View errors", ["errors"], {queue: queue.name}, "button"),

@@ -2,7 +2,8 @@
 import {act, ask, bar, button, count, drop, el, facts, get, get_known, go, in_zone, lead_in, link, may, next_page, note,
   pause_button, quiet, section, send, sign, state, table, tag, to, under, until, when} from "./kit.js";
 import {last} from "./chart.js";
-import {is_held, new_id} from "./job.js";
+import {new_id} from "./api.js";
+import {is_held} from "./job.js";
 
 const MISSED = [["once", "run the latest one"], ["skip", "skip them"], ["all", "run all, up to 100"]];
 

@@ -75,12 +75,16 @@ export const allowed_link = (path, query) => may_open(path, query) && link(path,
 // Returns true if the user can manage `queue`, or every queue with visible jobs if `queue` is not given.
 export const may_change = (queue) => (queue ? may("manage", queue) : site.queues.every(({name}) => may("manage", name) || only_monitors(name)));
 
+// The second click of a double click must not repeat a change, or press a button that has just appeared under the pointer.
+export const is_first_click = (event) => event.detail < 2;
+
 // Returns a button for a change, or null if the user lacks the permission `needs` on `on`. While changes are disabled, the button is
 // disabled and its tooltip gives the reason. `whom` distinguishes identical buttons for screen readers.
 export function button(text, onclick, {needs = "manage", on, whom, ...props} = {}) {
   if (!may(needs, on)) return null;
   const why = held();
-  return el("button", {type: "button", onclick, disabled: why !== null, title: why, key: text, "aria-label": whom && `${text}: ${whom}`, ...props}, text);
+  return el("button", {type: "button", onclick: (event) => is_first_click(event) && onclick(event), disabled: why !== null, title: why, key: text,
+    "aria-label": whom && `${text}: ${whom}`, ...props}, text);
 }
 
 // Pagination for simple lists, with 1,000 rows per page.

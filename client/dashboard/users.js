@@ -1,7 +1,7 @@
 // The Users page, which manages permissions and access tokens.
 import {ask, bar, button, done, drop, el, facts, hex, lead_in, load_list, may, next_page, note, now, read_figure, send, sign,
   site, span, tag} from "./kit.js";
-import {new_id} from "./job.js";
+import {new_id} from "./api.js";
 
 const DAY_MS = 86400000;
 const TOKENS_MAX = 4; // Per user. Expired tokens do not count.

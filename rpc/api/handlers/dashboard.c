@@ -26,6 +26,7 @@
     PART(dialog, "dialog.js", SCRIPT)       \
     PART(dom, "dom.js", SCRIPT)             \
     PART(tasks, "tasks.js", SCRIPT)         \
+    PART(enqueue, "enqueue.js", SCRIPT)     \
     PART(errors, "errors.js", SCRIPT)       \
     PART(events, "events.js", SCRIPT)       \
     PART(job, "job.js", SCRIPT)             \
@@ -47,6 +48,7 @@
     PART(site, "site.js", SCRIPT)           \
     PART(table, "table.js", SCRIPT)         \
     PART(time, "time.js", SCRIPT)           \
+    PART(upstream, "upstream.js", SCRIPT)   \
     PART(users, "users.js", SCRIPT)         \
     PART(message, "words.js", SCRIPT)       \
     PART(workers, "workers.js", SCRIPT)

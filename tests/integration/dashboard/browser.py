@@ -15,6 +15,7 @@ from selenium.webdriver.common.keys import Keys
 from selenium.webdriver.support.wait import WebDriverWait
 
 EMPTY, BUSY, SHOP, CLUB, CROWD, LOST, FLEET = (os.environ["KTH_" + name] for name in ("EMPTY", "BUSY", "SHOP", "CLUB", "CROWD", "LOST", "FLEET"))
+DESK = os.environ["KTH_DESK"]
 PICTURES = os.environ.get("KTH_PICTURES")
 WAIT_S = 60 * int(os.environ.get("KTH_TIME_FACTOR", "1"))  # Anything slower counts as a hang.
 LOOK = "return (" + pathlib.Path(__file__).with_name("look.js").read_text().rstrip(";\n") + ")"
@@ -130,4 +131,4 @@ class BrowserTest(unittest.TestCase):
         pathlib.Path(PICTURES, name + ".png").write_bytes(base64.b64decode(data))
 
 
-__all__ = ["BUSY", "BrowserTest", "CLUB", "CROWD", "EMPTY", "FLEET", "Keys", "LOST", "PICTURES", "SHOP", "WAIT_S", "ask"]
+__all__ = ["BUSY", "BrowserTest", "CLUB", "CROWD", "DESK", "EMPTY", "FLEET", "Keys", "LOST", "PICTURES", "SHOP", "WAIT_S", "ask"]

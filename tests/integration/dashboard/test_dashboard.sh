@@ -17,6 +17,7 @@ cluster_make shop 1
 cluster_make club 1
 cluster_make crowd 1
 cluster_make fleet 1
+cluster_make desk 1
 export KTH_TIMED=$scratch/timed KTH_BUILD=$build PYTHONPATH=../harness
 cluster_make lost 3
 cluster_make tenants 3
@@ -28,6 +29,7 @@ cluster_start shop 1
 cluster_start club 1
 cluster_start crowd 1
 cluster_start fleet 1
+cluster_start desk 1
 
 # Kill two of three nodes, which leaves a node that has data but no leader.
 within 30 cluster_serves "${nodes_lost:?}" || fail 'the cluster lost does not serve'
@@ -49,8 +51,9 @@ KTH_SHOP=$(http_of "${nodes_shop:?}")
 KTH_CLUB=$(http_of "${nodes_club:?}")
 KTH_CROWD=$(http_of "${nodes_crowd:?}")
 KTH_FLEET=$(http_of "${nodes_fleet:?}")
+KTH_DESK=$(http_of "${nodes_desk:?}")
 KTH_LOST=$(http_of "$first")
-export KTH_EMPTY KTH_BUSY KTH_SHOP KTH_CLUB KTH_CROWD KTH_FLEET KTH_LOST HOME=$scratch
+export KTH_EMPTY KTH_BUSY KTH_SHOP KTH_CLUB KTH_CROWD KTH_FLEET KTH_DESK KTH_LOST HOME=$scratch
 within 30 cluster_serves "${nodes_tenants:?}" || fail 'the cluster tenants does not serve'
 KTH_TENANTS=$(for node in ${nodes_tenants//,/ }; do http_of "$node" && echo; done)
 export KTH_TENANTS

@@ -135,11 +135,25 @@ class ProblemsTest(BrowserTest):
     def test_an_incident_begins_with_its_first_failure_and_not_with_the_page(self):
         self.open(EMPTY)
         for failed, since, is_older in (([0] * 40 + [3, 0, 0, 5], 40, False), ([2] + [0] * 40 + [1], 41, False), ([1] * 50, 0, True),
-                                        ([0] * 40 + [3] + [0] * 20, 40, False)):
+                                        ([0] * 40 + [3] + [0] * 20, 40, False), ([0] * 40 + [4] + [0] * 60, 40, False)):
             found = self.browser.execute_async_script(
                 "import(location.origin + '/ui/problems.js').then((m) => arguments[1](m.incident({from_ms: 0, step_ms: 10000, failed: arguments[0]})))",
                 failed)
             self.assertEqual(found, {"since_ms": since * 10000, "is_older": is_older}, failed)
+
+    def test_a_start_time_stays_put_until_its_problem_ends(self):
+        self.open(EMPTY)
+        script = """const [looks, done] = arguments, began = {};
+            import(location.origin + "/ui/problems.js").then(({judge}) => done(looks.map((facts) => judge(facts, [], began)[0]?.since_ms)));"""
+
+        def starts(*looks):
+            facts = {"cluster": cluster(), "queues": [], "history": history(), "metrics": {}}
+            return self.browser.execute_async_script(script, [{**facts, "now_ms": NOW + 25000 * i, **look} for i, look in enumerate(looks)])
+
+        older, newer = ({"queues": [queue(waits_ms=ms)]} for ms in (900000, 700000))
+        self.assertEqual(starts(older, newer, {}, newer), [NOW - 900000, NOW - 900000, None, NOW - 700000])
+        unknown = {"unknown": [{"queue": "q", "message": ""}]}
+        self.assertEqual(starts(unknown, {}, unknown, {}, {}, {}, unknown), [NOW, None, NOW, None, None, None, NOW + 150000])
 
     def test_an_unreachable_node_is_a_warning_at_once_and_critical_after_two_minutes(self):
         self.open(EMPTY)

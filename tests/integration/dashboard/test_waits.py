@@ -91,8 +91,16 @@ class WaitsTest(BrowserTest):
     def test_the_overview_names_the_limit_behind_a_long_wait(self):
         self.open(self.node)
         self.until_text("Group 'example.org' is at its concurrency limit of 1 job.")
-        self.assertNotIn("worker", self.find(".problems").text)
+        self.assertNotIn("worker", self.find(".problem:has([href$='queues/crawl'])").text)
         self.check("waits-now")
+
+    def test_an_unknown_task_is_a_problem_whose_start_survives_a_reload(self):
+        start = f".problem.warning:has([href$='{self.held['mail']}']) time"
+        self.open(self.node)
+        self.until_text("Queue mail has jobs that cannot run. The worker has no handler for task '<b>mail.sned</b>'")
+        since = self.until(lambda: self.find(start).get_attribute("datetime"))
+        self.browser.refresh()
+        self.assertEqual(self.until(lambda: self.find(start).get_attribute("datetime")), since)
 
     def test_an_error_names_its_worker(self):
         job, session = self.enqueue("blamed", max_attempts=1), "b1" * 16
@@ -102,6 +110,7 @@ class WaitsTest(BrowserTest):
         ask(self.node, "DELETE", "sessions/" + session)
         self.open(self.node, "jobs/" + job)
         self.until_text("Worker images on web-17 (pid 47)")
+        self.browser.get("about:blank")  # The page would request the deleted job.
         ask(self.node, "DELETE", "jobs/" + job)
 
     def test_text_copied_from_the_page_of_a_job_finds_the_job(self):
