@@ -59,6 +59,7 @@ ROUNDS_manifest := 2000
 ROUNDS_sqs_request := 20000
 ROUNDS_sqs_signature := 20000
 ROUNDS_envelope := 50000
+ROUNDS_sandbox_control := 20000
 ROUNDS_sqs_job := 20000
 $(call passed,$(FUZZ_REPLAY)): $(B)/logs/tests/fuzz/replay_%.log: $(B)/tests/fuzz/replay_% $(call texts,tests/fuzz/corpus)
 	@$(TEST) $@ $< -n $(or $(ROUNDS_$*),100) -s 1 tests/fuzz/corpus/$*

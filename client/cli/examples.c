@@ -107,6 +107,8 @@ static const char *const examples[] = {
     "cluster load --jobs-only jobs.jsonl",
     "cluster load --jobs-only --dry-run old-region.jsonl",
     "sandbox",
+    "sandbox --faults 'twice,delay 80ms' -- phpunit",
+    "sandbox --port 7600",
     "sandbox --json --settings 'state_max = 16M'",
     "chaos --for 10m --every 20s --transfer",
     "bench --jobs 100000 --batch 100",

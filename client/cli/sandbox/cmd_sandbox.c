@@ -1,225 +1,232 @@
 /* cmd_sandbox.c - `kathikon sandbox`: a temporary cluster for an application's failover tests.
  *
- * It reads one command per line, and responds to each once the cluster has settled. The test helpers
- * of the language packages and deploy/run-demo use it with --json. */
-#include <poll.h>
-#include <signal.h>
-#include <stdio.h>
+ * It either runs a test command, or reads one command per line and responds to each. The test helpers
+ * of the language packages and deploy/run-demo use the second form with --json. */
+#include <errno.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "client/cli/commands.h"
-#include "client/cli/output.h"
-#include "client/cli/sandbox/sandbox.h"
+#include "client/cli/sandbox/control.h"
+#include "client/cli/sandbox/suite.h"
 #include "rpc/client/os.h"
 
-#define SETTLE_MS      120000u
-#define SETTLE_POLL_MS 10
-#define IDLE_POLL_MS   100
-#define LINE_SIZE      128u
-#define LIST_SIZE      (SANDBOX_NODES * (sizeof("http://") + SANDBOX_ADDRESS_SIZE))
-#define COMMANDS       "kill NODE, stop NODE, start NODE, status or quit"
-#define TARGETS        "1, 2, 3, leader or all"
+#define IDLE_POLL_MS 100
+#define FAULTS_MAX   16u
 
-struct session {
-    struct sandbox sandbox;
-    bool json;
-    pid_t caller;
-    unsigned leader; /* When the cluster last settled, or 0 without a majority. */
-};
+static struct sandbox_options options = {.settings = ""};
+static struct action faults[FAULTS_MAX];
+static size_t fault_count;
 
+static struct sandbox_session session;
+static struct control control;
+static struct suite suite;
+static pid_t caller;
 static volatile sig_atomic_t stop_requested;
 
-static void on_stop_signal(int number)
+/* ---- Signals ---- */
+
+static void on_signal(int number, siginfo_t *info, void *context)
 {
-    (void)number;
-    stop_requested = 1;
+    int saved = errno;
+    (void)context;
+    if (suite.supervisor == 0) {
+        stop_requested = 1;
+    } else if (info->si_code != SI_KERNEL || number == SIGHUP) {
+        (void)kill(suite.supervisor, number); /* Ctrl-C has already reached the command. */
+    }
+    errno = saved;
+}
+
+static void signals_handle(bool has_suite)
+{
+    static const int passed_on[] = {SIGHUP, SIGQUIT, SIGUSR1, SIGUSR2};
+    const struct sigaction action = {.sa_sigaction = on_signal,
+                                     .sa_flags = SA_RESTART | SA_SIGINFO};
+    (void)sigaction(SIGINT, &action, NULL);
+    (void)sigaction(SIGTERM, &action, NULL);
+    for (size_t i = 0; has_suite && i < sizeof(passed_on) / sizeof(passed_on[0]); i++) {
+        if (signal(passed_on[i], SIG_IGN) != SIG_IGN) (void)sigaction(passed_on[i], &action, NULL);
+    }
+    /* In the background, reading the terminal would suspend the proxy. Now it ends the input. */
+    if (!has_suite && options.port != 0) (void)signal(SIGTTIN, SIG_IGN);
 }
 
 /* A process that the caller has forked can keep the input open, so this also watches the caller. */
-static bool should_exit(const struct session *session)
+static bool should_exit(void)
 {
-    return stop_requested != 0 || getppid() != session->caller;
+    return stop_requested != 0 || session.has_quit || getppid() != caller;
 }
 
-/* ---- Commands ---- */
+/* ---- The two forms ---- */
 
-static bool settle(struct session *session)
+/* Waits briefly, reports the nodes that have exited, and serves the control port. Returns true if
+ * @input, which may be -1, is readable. */
+static bool events_wait(int input)
 {
-    struct sandbox *sandbox = &session->sandbox;
-    uint64_t until_ms = os_now_ms() + SETTLE_MS;
-    while (sandbox_reap(sandbox)) {
-        if (sandbox_is_settled(sandbox, &session->leader)) return true;
-        if (should_exit(session)) return sandbox_fail(sandbox, "interrupted");
-        if (os_now_ms() >= until_ms) break;
-        (void)poll(NULL, 0, SETTLE_POLL_MS);
-    }
-    return false;
+    struct pollfd polls[1 + CONTROL_POLLS_MAX] = {{.fd = input, .events = POLLIN}};
+    (void)poll(polls, 1 + control_watch(&control, polls + 1), IDLE_POLL_MS);
+    if (!sandbox_session_refresh(&session)) cli_message("%s", session.sandbox.error);
+    control_serve(&control, &session, os_now_ms());
+    return polls[0].revents != 0;
 }
 
-/* Sends signal @number to the nodes that @target names, or starts them if @number is 0. */
-static bool nodes_change(struct session *session, const char *target, int number)
+/* Runs the command in @line and prints the response. Returns false if the command has failed. */
+static bool line_run(const struct action_line *line, bool is_json)
 {
-    struct sandbox *sandbox = &session->sandbox;
-    unsigned id = 0;
-    if (strcmp(target, "leader") == 0) {
-        if (!settle(session)) return false;
-        id = session->leader;
-        if (id == 0) return sandbox_fail(sandbox, "there is no leader, because a majority is down");
-    } else if (strcmp(target, "all") != 0) {
-        id = (unsigned)(target[0] - '0');
-        if (id < 1 || id > SANDBOX_NODES || target[1] != '\0') {
-            return sandbox_fail(sandbox, "invalid node '%s'; expected " TARGETS, target);
+    struct action action;
+    char *error = session.sandbox.error;
+    bool is_done = action_parse(*line, &action, error) && sandbox_session_run(&session, &action);
+    if (!session.has_quit) report_status(&session, is_done ? NULL : error, is_json);
+    return is_done;
+}
+
+/* Runs the commands on standard input, and returns the exit code. Unlike line_reader_next(), this
+ * loop does not block on an incomplete line. */
+static int input_run(bool is_json)
+{
+    struct action_line line = {0};
+    int input = STDIN_FILENO;
+    int code = CLI_OK;
+    if (!is_json) report_introduction(&session);
+    report_status(&session, NULL, is_json);
+    while (!should_exit() && (input >= 0 || options.port != 0)) {
+        char byte = '\n';
+        if (!events_wait(input)) continue;
+        if (read(STDIN_FILENO, &byte, 1) != 1) input = -1;
+        if (byte != '\n') {
+            action_line_add(&line, byte);
+        } else if (line.size > 0) {
+            if (!line_run(&line, is_json)) code = CLI_REFUSED;
+            line = (struct action_line){0};
         }
     }
-    for (unsigned i = 0; i < SANDBOX_NODES; i++) {
-        struct sandbox_node *node = &sandbox->nodes[i];
-        if (id != 0 && id != node->id) continue;
-        if (number != 0) sandbox_signal(node, number);
-        if (number == 0 && !sandbox_start(sandbox, node)) return false;
-    }
-    return settle(session);
+    return code;
 }
 
-static bool command_run(struct session *session, const char *line)
+/* Runs the test command, and returns the exit code. */
+static int suite_run(void)
 {
-    static const struct {
-        const char *verb;
-        int signal;
-    } changes[] = {{"kill ", SIGKILL}, {"stop ", SIGTERM}, {"start ", 0}};
-    if (strcmp(line, "status") == 0) return settle(session);
-    for (size_t i = 0; i < sizeof(changes) / sizeof(changes[0]); i++) {
-        size_t size = strlen(changes[i].verb);
-        if (strncmp(line, changes[i].verb, size) != 0) continue;
-        return nodes_change(session, line + size + strspn(line + size, " "), changes[i].signal);
+    const struct report_addresses addresses = report_addresses(&session);
+    if (!suite_start(&suite, &addresses)) {
+        /* NOLINTNEXTLINE(concurrency-mt-unsafe): the proxy's thread does not call it */
+        cli_message("cannot start a process: %s", strerror(errno));
+        return CLI_REFUSED;
     }
-    return sandbox_fail(&session->sandbox, "invalid command '%s'; expected " COMMANDS, line);
-}
-
-/* Waits for input, and meanwhile reports the nodes that exit. Returns false if the session is over. */
-static bool input_wait(struct session *session)
-{
-    struct pollfd input = {.fd = STDIN_FILENO, .events = POLLIN};
-    while (!should_exit(session)) {
-        bool is_readable = poll(&input, 1, IDLE_POLL_MS) > 0;
-        if (!sandbox_reap(&session->sandbox)) cli_message("%s", session->sandbox.error);
-        if (is_readable) return true;
+    while (!suite_has_exited(&suite)) {
+        if (should_exit()) return CLI_REFUSED;
+        (void)events_wait(-1);
     }
-    return false;
+    return suite.exit_code;
 }
 
-/* Reads the next line that is not blank, trims it, and truncates it if it is too long. Returns false
- * if the session is over. Unlike line_reader_next(), it does not block on an incomplete line. */
-static bool command_read(struct session *session, char line[LINE_SIZE])
+/* ---- Arguments and startup ---- */
+
+static bool faults_parse(const char *text)
 {
-    size_t size = 0;
-    for (;;) {
-        char byte;
-        if (!input_wait(session)) return false;
-        if (read(STDIN_FILENO, &byte, 1) != 1 || (byte == '\n' && size > 0)) break;
-        if (byte < ' ' || byte > '~') byte = ' ';
-        if (size < LINE_SIZE - 1 && (byte != ' ' || size > 0)) line[size++] = byte;
-    }
-    while (size > 0 && line[size - 1] == ' ') {
-        size--;
-    }
-    line[size] = '\0';
-    return size > 0 && strcmp(line, "quit") != 0;
+    do {
+        struct action_line line = {0};
+        struct action action;
+        char error[ACTION_ERROR_SIZE];
+        for (; *text != ',' && *text != '\0'; text++) {
+            action_line_add(&line, *text);
+        }
+        if (!action_parse(line, &action, error)) {
+            cli_message("--faults: %s", error);
+            return false;
+        }
+        if (fault_count == FAULTS_MAX || action.verb == VERB_QUIT) {
+            cli_message("--faults: expected at most %u commands, other than quit", FAULTS_MAX);
+            return false;
+        }
+        faults[fault_count++] = action;
+    } while (*text++ == ',');
+    return true;
 }
-
-/* ---- Output ---- */
-
-static const char *list_of(const struct sandbox *sandbox, enum sandbox_port port,
-                           char list[LIST_SIZE])
-{
-    const char *scheme = port == SANDBOX_HTTP ? "http://" : "";
-    const struct sandbox_node *nodes = sandbox->nodes;
-    (void)snprintf(list, LIST_SIZE, "%s%.15s,%s%.15s,%s%.15s", scheme, nodes[0].addresses[port],
-                   scheme, nodes[1].addresses[port], scheme, nodes[2].addresses[port]);
-    return list;
-}
-
-static void introduction_print(const struct sandbox *sandbox)
-{
-    char list[LIST_SIZE];
-    (void)printf("export KATHIKON_NODES=%s\n", list_of(sandbox, SANDBOX_CLIENT, list));
-    (void)printf("export KATHIKON_URL=%s\n\n", list_of(sandbox, SANDBOX_HTTP, list));
-    (void)printf("Each URL also serves the dashboard. Logs and data are in %s.\n"
-                 "Enter " COMMANDS ". NODE is " TARGETS ".\n"
-                 "The cluster and its data are removed when the input ends.\n\n",
-                 sandbox->directory);
-}
-
-static void status_json(const struct session *session)
-{
-    const struct sandbox *sandbox = &session->sandbox;
-    char list[LIST_SIZE];
-    output_text("url", list_of(sandbox, SANDBOX_HTTP, list));
-    output_text("nodes", list_of(sandbox, SANDBOX_CLIENT, list));
-    output_text("directory", sandbox->directory);
-    output_known("leader", session->leader != 0, session->leader);
-    output_array("pids");
-    for (unsigned i = 0; i < SANDBOX_NODES; i++) {
-        output_known(NULL, sandbox->nodes[i].pid != 0, (uint64_t)sandbox->nodes[i].pid);
-    }
-    output_array_end();
-}
-
-static void status_text(const struct session *session)
-{
-    for (unsigned id = 1; id <= SANDBOX_NODES; id++) {
-        const char *state = session->sandbox.nodes[id - 1].pid != 0 ? "up" : "down";
-        (void)printf("node %u: %s%s", id, id == session->leader ? "leader" : state,
-                     id < SANDBOX_NODES ? ", " : "\n");
-    }
-}
-
-/* Prints the status or the error, and returns @has_succeeded. */
-static bool respond(const struct session *session, bool has_succeeded)
-{
-    if (session->json) {
-        output_open();
-        if (has_succeeded) status_json(session);
-        if (!has_succeeded) output_text("error", session->sandbox.error);
-        (void)output_close();
-    } else if (has_succeeded) {
-        status_text(session);
-    } else {
-        cli_message("%s", session->sandbox.error);
-    }
-    (void)fflush(stdout);
-    return has_succeeded;
-}
-
-/* ---- The session ---- */
-
-static const char *settings = "";
 
 static const struct cli_flag flags[] = {
-    {"settings", "TEXT", "extra lines for each node's configuration file", .text = &settings},
+    {"faults", "LIST", "commands to run at startup, separated by commas", .take = faults_parse,
+     .is_exact = true, .is_repeatable = true},
+    {"port", "PORT", "use fixed ports: PORT for clients, PORT+80 for HTTP, PORT+90 for control",
+     .number = {INTO(options.port), 1, UINT16_MAX - SANDBOX_CONTROL_OFFSET}, .is_exact = true},
+    {"listen", "HOST", "also open the HTTP and control ports on this address; requires --port",
+     .text = &options.host, .is_exact = true},
+    {"settings", "TEXT", "extra lines for each node's configuration file",
+     .text = &options.settings},
     CLI_FLAGS_END};
+
+/* Parses the flags, which leaves the test command in cli->argv. Returns false on a usage error. */
+static bool arguments_read(struct cli *cli)
+{
+    int after_dashes = 0;
+    for (int i = cli->argc - 1; i >= 0; i--) {
+        if (strcmp(cli->argv[i], "--") == 0) after_dashes = cli->argc - 1 - i;
+    }
+    if (!cli_flags(cli) || !cli_needs(cli, "listen", "port")) return false;
+    if (cli->argc > after_dashes) {
+        (void)cli_usage(cli, "unexpected argument '%s'; put -- in front of a command",
+                        cli->argv[0]);
+        return false;
+    }
+    options.is_proxied = cli->argc > 0 || fault_count > 0 || options.port != 0;
+    if (options.is_proxied && strstr(options.settings, "tls_cert") != NULL) {
+        (void)cli_usage(cli, "faults do not work with TLS; remove tls_cert from --settings");
+        return false;
+    }
+    return true;
+}
+
+static bool cluster_start(void)
+{
+    if (!sandbox_session_open(&session, &options, should_exit)) return false;
+    if (options.is_proxied && !control_open(&control, &session)) return false;
+    if (options.host != NULL) {
+        cli_message("warning: ports %d and %d of %s accept requests without authentication",
+                    options.port + SANDBOX_HTTP_OFFSET, session.control_port, options.host);
+    }
+    const struct action start = {.verb = VERB_START, .target = TARGET_ALL};
+    bool is_up = sandbox_session_run(&session, &start);
+    for (size_t i = 0; is_up && i < fault_count; i++) {
+        is_up = sandbox_session_run(&session, &faults[i]);
+    }
+    return is_up;
+}
 
 static int sandbox_main(struct cli *cli)
 {
-    const struct sigaction action = {.sa_handler = on_stop_signal, .sa_flags = SA_RESTART};
-    char line[LINE_SIZE];
-    if (!cli_read(cli)) return CLI_USAGE;
-    struct session session = {.json = cli->json, .caller = getppid()};
-    (void)sigaction(SIGINT, &action, NULL);
-    (void)sigaction(SIGTERM, &action, NULL);
-    bool is_up = sandbox_open(&session.sandbox, settings) && command_run(&session, "start all");
-    if (is_up && !cli->json) introduction_print(&session.sandbox);
-    int code = respond(&session, is_up) ? CLI_OK : CLI_REFUSED;
-    while (is_up && command_read(&session, line)) {
-        if (!respond(&session, command_run(&session, line))) code = CLI_REFUSED;
+    if (!arguments_read(cli)) return CLI_USAGE;
+    bool has_suite = cli->argc > 0;
+    int code = CLI_REFUSED;
+    caller = getppid();
+    suite_init(&suite, cli->argc, cli->argv);
+    signals_handle(has_suite);
+    if (cluster_start()) {
+        code = has_suite ? suite_run() : input_run(cli->json);
+        report_faults(&session);
+    } else {
+        report_status(&session, session.sandbox.error, cli->json && !has_suite);
     }
-    sandbox_close(&session.sandbox);
+    suite_release(&suite);
+    control_close(&control);
+    sandbox_session_close(&session);
     return code;
 }
 
 const struct cli_command command_sandbox = {
-    "sandbox", "",
-    "run a temporary three-node cluster whose nodes you can kill and restart\n"
-    "Each line of standard input is " COMMANDS ".\n"
-    "NODE is " TARGETS ". The cluster and its data are removed when the input ends.\n",
+    "sandbox", "[-- COMMAND...]",
+    "run a temporary three-node cluster, and test an application under faults\n"
+    "COMMAND runs with KATHIKON_URL, KATHIKON_NODES and KATHIKON_SANDBOX set, and its exit code "
+    "is\n"
+    "passed on. Without COMMAND, each line of standard input is one of these commands:\n\n"
+    "  kill NODE, stop NODE, start NODE   NODE is " ACTION_TARGETS "\n"
+    "  freeze NODE                        make the node hang\n"
+    "  delay DURATION                     lengthen each round trip\n"
+    "  mute                               commit requests, but lose their responses\n"
+    "  twice                              deliver every job twice\n"
+    "  heal                               end these four faults\n"
+    "  reset                              restart with empty data\n"
+    "  status, quit\n\n"
+    "COMMAND, --faults or --port enables delay, mute, twice and the control port, which takes the\n"
+    "same commands: curl -X POST \"$KATHIKON_SANDBOX/freeze/leader\"\n"
+    "The cluster is removed when COMMAND exits, or when the input ends unless --port is given.\n",
     flags, sandbox_main};

@@ -2,24 +2,21 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <limits.h>
-#include <netinet/in.h>
+#include <ftw.h>
 #include <signal.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/prctl.h>
-#include <sys/socket.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "client/cli/cluster/ready.h"
+#include "client/cli/sandbox/configuration.h"
+#include "client/cli/sandbox/ports.h"
 #include "client/lib/core/spawn.h"
 
-#define PROBE_MS 1000u
-
-/* NOLINTBEGIN(concurrency-mt-unsafe): the command is single-threaded */
+/* NOLINTBEGIN(concurrency-mt-unsafe): the proxy's thread calls none of these functions */
 
 bool sandbox_fail(struct sandbox *sandbox, const char *format, ...)
 {
@@ -30,8 +27,8 @@ bool sandbox_fail(struct sandbox *sandbox, const char *format, ...)
     return false;
 }
 
-static const char *path_of(const struct sandbox *sandbox, const struct sandbox_node *node,
-                           const char *suffix, char path[PATH_MAX])
+const char *sandbox_path(const struct sandbox *sandbox, const struct sandbox_node *node,
+                         const char *suffix, char path[PATH_MAX])
 {
     (void)snprintf(path, PATH_MAX, "%s/node%u%s", sandbox->directory, node->id, suffix);
     return path;
@@ -80,56 +77,50 @@ static bool directory_create(struct sandbox *sandbox)
     return sandbox_fail(sandbox, "cannot start /bin/sh: %s", strerror(code));
 }
 
-/* Binds a free port without listening on it. A node can still listen there, but the kernel does not
- * assign the port to another program while the node is down. */
-static bool port_reserve(struct sandbox *sandbox, char address_out[SANDBOX_ADDRESS_SIZE])
+static bool ports_reserve(struct sandbox *sandbox, uint16_t *ports, unsigned count)
 {
-    struct sockaddr_in address = {.sin_family = AF_INET, .sin_addr = {htonl(INADDR_LOOPBACK)}};
-    socklen_t size = sizeof(address);
-    int on = 1;
-    int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-    if (fd < 0 || setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on)) != 0 ||
-        bind(fd, (struct sockaddr *)&address, size) != 0 ||
-        getsockname(fd, (struct sockaddr *)&address, &size) != 0) {
-        return sandbox_fail(sandbox, "cannot reserve a port on 127.0.0.1: %s", strerror(errno));
+    for (unsigned i = 0; i < count; i++) {
+        ports[i] = port_reserve();
+        if (ports[i] != 0) continue;
+        return sandbox_fail(sandbox, "cannot reserve a port on " PORTS_HOST ": %s",
+                            strerror(errno));
     }
-    (void)snprintf(address_out, SANDBOX_ADDRESS_SIZE, "127.0.0.1:%hu", ntohs(address.sin_port));
     return true;
 }
 
-static bool configuration_write(struct sandbox *sandbox, const struct sandbox_node *node,
-                                const char *settings)
+uint16_t sandbox_shared_port(const struct sandbox *sandbox, enum sandbox_port port)
+{
+    uint16_t first = sandbox->options.port;
+    return first != 0 && port == SANDBOX_HTTP ? (uint16_t)(first + SANDBOX_HTTP_OFFSET) : first;
+}
+
+static bool configuration_write(struct sandbox *sandbox, const struct sandbox_node *node)
 {
     char path[PATH_MAX];
-    FILE *file = fopen(path_of(sandbox, node, ".conf", path), "we");
+    FILE *file = fopen(sandbox_path(sandbox, node, ".conf", path), "we");
     if (file == NULL) return sandbox_fail(sandbox, "cannot create %s: %s", path, strerror(errno));
-    (void)fprintf(file, "node_id = %u\nlisten_client = %s\nlisten_http = %s\nmembers =", node->id,
-                  node->addresses[SANDBOX_CLIENT], node->addresses[SANDBOX_HTTP]);
-    for (unsigned i = 0; i < SANDBOX_NODES; i++) {
-        (void)fprintf(file, " %u=%s", i + 1, sandbox->nodes[i].addresses[SANDBOX_PEER]);
-    }
-    /* These defaults shorten the startup. A node rejects a key that is set twice. */
-    if (strstr(settings, "segment_size") == NULL) (void)fputs("\nsegment_size = 8M", file);
-    if (strstr(settings, "election_timeout") == NULL) (void)fputs("\nelection_timeout = 300", file);
-    bool is_written = fprintf(file, "\n%s\n", settings) > 0;
+    sandbox_configuration_print(sandbox, node, file);
+    bool is_written = ferror(file) == 0;
     if (fclose(file) == 0 && is_written) return true;
     return sandbox_fail(sandbox, "cannot write %s: %s", path, strerror(errno));
 }
 
-bool sandbox_open(struct sandbox *sandbox, const char *settings)
+bool sandbox_open(struct sandbox *sandbox, const struct sandbox_options *options)
 {
-    *sandbox = (struct sandbox){.cleaner_pipe = -1};
+    *sandbox = (struct sandbox){.options = *options, .cleaner_pipe = -1};
     environment_clear();
     (void)signal(SIGCHLD, SIG_DFL); /* If the caller ignored it, waitpid() would fail. */
     if (!directory_create(sandbox)) return false;
     for (unsigned i = 0; i < SANDBOX_NODES; i++) {
-        sandbox->nodes[i].id = i + 1;
-        for (unsigned port = 0; port < SANDBOX_PORTS; port++) {
-            if (!port_reserve(sandbox, sandbox->nodes[i].addresses[port])) return false;
-        }
+        struct sandbox_node *node = &sandbox->nodes[i];
+        node->id = i + 1;
+        if (!ports_reserve(sandbox, node->ports, SANDBOX_PORTS)) return false;
+        memcpy(node->public_ports, node->ports, sizeof(node->public_ports));
+        if (!options->is_proxied) continue;
+        if (!ports_reserve(sandbox, node->public_ports, SANDBOX_PROXIED_PORTS)) return false;
     }
     for (unsigned i = 0; i < SANDBOX_NODES; i++) {
-        if (!configuration_write(sandbox, &sandbox->nodes[i], settings)) return false;
+        if (!configuration_write(sandbox, &sandbox->nodes[i])) return false;
     }
     return true;
 }
@@ -143,6 +134,25 @@ void sandbox_close(struct sandbox *sandbox)
     }
     if (sandbox->cleaner_pipe >= 0) (void)close(sandbox->cleaner_pipe);
     if (sandbox->cleaner != 0) (void)waitpid(sandbox->cleaner, NULL, 0);
+}
+
+static int entry_remove(const char *path, const struct stat *status, int type, struct FTW *place)
+{
+    (void)status;
+    (void)type;
+    (void)place;
+    return remove(path);
+}
+
+bool sandbox_erase(struct sandbox *sandbox)
+{
+    for (unsigned i = 0; i < SANDBOX_NODES; i++) {
+        char path[PATH_MAX];
+        (void)sandbox_path(sandbox, &sandbox->nodes[i], "", path);
+        if (nftw(path, entry_remove, 8, FTW_DEPTH | FTW_PHYS) == 0 || errno == ENOENT) continue;
+        return sandbox_fail(sandbox, "cannot remove %s: %s", path, strerror(errno));
+    }
+    return true;
 }
 
 /* ---- Node processes ---- */
@@ -171,12 +181,12 @@ static _Noreturn void node_exec(const struct sandbox *sandbox, const struct sand
     (void)setpgid(0, 0); /* Ctrl-C reaches only the parent. */
     if (prctl(PR_SET_PDEATHSIG, SIGKILL) != 0 || getppid() != parent) _exit(126);
     if (freopen("/dev/null", "r", stdin) == NULL ||
-        freopen(path_of(sandbox, node, ".log", path), "a", stderr) == NULL ||
+        freopen(sandbox_path(sandbox, node, ".log", path), "a", stderr) == NULL ||
         dup2(sandbox->cleaner_pipe, STDOUT_FILENO) < 0) {
         _exit(126);
     }
-    (void)execlp(program, program, "--config", path_of(sandbox, node, ".conf", path), "--data",
-                 path_of(sandbox, node, "", data), (char *)NULL);
+    (void)execlp(program, program, "--config", sandbox_path(sandbox, node, ".conf", path), "--data",
+                 sandbox_path(sandbox, node, "", data), (char *)NULL);
     (void)dprintf(STDERR_FILENO, "cannot run %s: %s; install kathikond, or set KATHIKOND\n",
                   program, strerror(errno));
     _exit(127);
@@ -191,14 +201,24 @@ bool sandbox_start(struct sandbox *sandbox, struct sandbox_node *node)
     if (pid == 0) node_exec(sandbox, node, parent);
     (void)setpgid(pid, pid); /* The child may not have run yet. */
     node->pid = pid;
+    node->state = sandbox->options.is_proxied ? SANDBOX_STARTING : SANDBOX_UP;
     return true;
 }
 
 void sandbox_signal(struct sandbox_node *node, int number)
 {
+    siginfo_t info;
     if (node->pid == 0) return;
+    if (number == SIGSTOP && node->state != SANDBOX_UP) return;
+    if (number == SIGCONT && node->state != SANDBOX_FROZEN) return;
     (void)kill(-node->pid, number);
-    node->is_stopping = true;
+    if (number == SIGSTOP) {
+        (void)waitid(P_PID, (id_t)node->pid, &info, WSTOPPED | WEXITED | WNOWAIT);
+        node->state = SANDBOX_FROZEN;
+        return;
+    }
+    if (number == SIGTERM && node->state == SANDBOX_FROZEN) (void)kill(-node->pid, SIGCONT);
+    node->state = number == SIGCONT ? SANDBOX_UP : SANDBOX_STOPPING;
 }
 
 static bool exit_report(struct sandbox *sandbox, const struct sandbox_node *node, int how)
@@ -208,7 +228,7 @@ static bool exit_report(struct sandbox *sandbox, const struct sandbox_node *node
     if (WIFSIGNALED(how)) {
         return sandbox_fail(sandbox, "node %u was killed by signal %d", node->id, WTERMSIG(how));
     }
-    FILE *log = fopen(path_of(sandbox, node, ".log", path), "re");
+    FILE *log = fopen(sandbox_path(sandbox, node, ".log", path), "re");
     while (log != NULL && fgets(line, sizeof(line), log) != NULL) {
         line[strcspn(line, "\n")] = '\0';
     }
@@ -217,85 +237,38 @@ static bool exit_report(struct sandbox *sandbox, const struct sandbox_node *node
                         line);
 }
 
+static bool is_listening(const struct sandbox_node *node)
+{
+    for (unsigned port = 0; port < SANDBOX_PROXIED_PORTS; port++) {
+        int fd = port_connect(node->ports[port], 0);
+        if (fd < 0) return false;
+        (void)close(fd);
+    }
+    return true;
+}
+
 bool sandbox_reap(struct sandbox *sandbox)
 {
     bool is_expected = true;
     for (unsigned i = 0; i < SANDBOX_NODES; i++) {
         struct sandbox_node *node = &sandbox->nodes[i];
         int how = 0;
+        if (node->state == SANDBOX_STARTING && is_listening(node)) node->state = SANDBOX_UP;
         if (node->pid == 0 || waitpid(node->pid, &how, WNOHANG) == 0) continue;
-        if (!node->is_stopping) is_expected = exit_report(sandbox, node, how);
+        if (node->state != SANDBOX_STOPPING) is_expected = exit_report(sandbox, node, how);
         node->pid = 0;
-        node->is_stopping = false;
+        node->state = SANDBOX_DOWN;
     }
     return is_expected;
 }
 
-/* ---- Readiness ---- */
-
-/* Returns the member list of @node, or NULL. Uses the node's local admin token, because the test
- * may have created users. */
-static struct kth_member_list *node_ask(struct sandbox *sandbox, const struct sandbox_node *node,
-                                        struct health_report *health_out)
+bool sandbox_has_majority(const struct sandbox_node nodes[SANDBOX_NODES])
 {
-    char path[PATH_MAX];
-    struct kth_client *client = NULL;
-    struct kth_member_list *list = NULL;
-    const char *why = "";
-    (void)setenv("KATHIKON_TOKEN_FILE", path_of(sandbox, node, "/pass", path), 1);
-    if (cli_open(node->addresses[SANDBOX_CLIENT], PROBE_MS, "kathikon sandbox", &client, &why) ==
-        KTH_OK) {
-        if (kth_cluster(client, &list) == KTH_OK) members_fetch_health(client, list, health_out);
-        why = kth_client_error(client);
-    }
-    if (list == NULL) (void)sandbox_fail(sandbox, "node %u does not respond: %s", node->id, why);
-    kth_client_close(client, 0);
-    environment_clear();
-    return list;
-}
-
-/* Returns the leader in @list, or 0 unless the sender is connected to exactly the running nodes, and
- * all of them vote. */
-static unsigned leader_of(const struct sandbox *sandbox, const struct kth_member_list *list)
-{
-    unsigned leader = 0;
-    for (unsigned id = 1; id <= SANDBOX_NODES; id++) {
-        const struct kth_member *member = member_find(list, id);
-        bool is_present = member != NULL && member->voter && (member->self || member->connected);
-        if (is_present != (sandbox->nodes[id - 1].pid != 0)) return 0;
-        if (is_present && member->leader) leader = id;
-    }
-    return leader;
-}
-
-bool sandbox_is_settled(struct sandbox *sandbox, unsigned *leader_out)
-{
-    unsigned running = 0;
-    unsigned leader = 0;
+    unsigned up = 0;
     for (unsigned i = 0; i < SANDBOX_NODES; i++) {
-        const struct sandbox_node *node = &sandbox->nodes[i];
-        if (node->is_stopping) return sandbox_fail(sandbox, "node %u has not exited", node->id);
-        if (node->pid != 0) running++;
+        up += nodes[i].state == SANDBOX_UP;
     }
-    for (unsigned i = 0; i < SANDBOX_NODES; i++) {
-        const struct sandbox_node *node = &sandbox->nodes[i];
-        struct health_report health;
-        char why[WHY_SIZE];
-        if (node->pid == 0) continue;
-        struct kth_member_list *list = node_ask(sandbox, node, &health);
-        if (list == NULL) return false;
-        bool is_ready = ready_evaluate(list, node->id, 0, &health, why) <= READY_DEGRADED;
-        unsigned seen = leader_of(sandbox, list);
-        kth_member_list_free(list);
-        if (running == 1) break;
-        if (!is_ready) return sandbox_fail(sandbox, "node %u is not ready: %s", node->id, why);
-        if (seen == 0 || (leader != 0 && seen != leader)) {
-            return sandbox_fail(sandbox, "the nodes disagree about the leader or the voters");
-        }
-        leader = seen;
-    }
-    *leader_out = leader;
-    return true;
+    return up > SANDBOX_NODES / 2;
 }
 
 /* NOLINTEND(concurrency-mt-unsafe) */

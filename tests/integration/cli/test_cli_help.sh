@@ -60,7 +60,7 @@ while IFS= read -r command; do
   # shellcheck disable=SC2086 # it may have two words
   "$kathikon" help $command >"$scratch/help" || fail "help $command"
   grep -q '^usage: .* COMMAND$' "$scratch/help" && continue # the first of two words
-  sed '1,/^examples:$/d; s/ [|>].*//' "$scratch/help" >"$scratch/examples"
+  sed '1,/^examples:$/d; s/ [|>].*//; s/ -- .*//' "$scratch/help" >"$scratch/examples"
   [ -s "$scratch/examples" ] || fail "$command has no example: client/cli/examples.c"
   while IFS= read -r example; do
     eval "words=(${example#  kathikon })"
