@@ -38,7 +38,7 @@ observe() {
     IFS=- read -r version setting <<<"$name"
     here=$scratch/$1/$name
     mkdir -p "$here" "$here.tmp"
-    env -C "$here" "$mark=1" TMPDIR="$here.tmp" KTH_FIRST_PORT=$((ports_first + ${#runs[@]} * 10)) ${setting:+"KATHIKON_COMPAT=$setting"} \
+    env -C "$here" "$mark=1" TMPDIR="$here.tmp" ${setting:+"KATHIKON_COMPAT=$setting"} \
       timeout -k 5 $((600 * factor)) "$behavior/$1/run" "$version" "${trees[$version]}" >"$here.txt" 2>"$here.log" </dev/null &
     runs[$name]=$!
   done
@@ -57,7 +57,7 @@ if [ $# -eq 0 ]; then
   set -- self
   for program in "$behavior"/*/run; do set -- "$@" "$(basename "${program%/run}")"; done
 fi
-[ "$*" = self ] || { extract_releases && take_ports; }
+[ "$*" = self ] || extract_releases
 for subject; do
   if [ "$subject" = self ]; then
     /usr/bin/python3 "$behavior/test_compare.py" || failed=1
