@@ -1,5 +1,6 @@
 #include "client/cli/search/bulk_action.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #include "client/cli/output.h"
@@ -26,7 +27,7 @@ static bool is_dependent(const struct kth_job *job)
     return !has_started(job) && kth_job_after(job, ids, NULL) > 0;
 }
 
-/* Cancelling a job can start its dependents and the next job of its group, so those jobs go first. The
+/* Cancelling a job affects its dependents and the next job of its group, so those jobs go first. The
  * repeated passes find the jobs that became due, failed or snoozed in the meantime. */
 static const struct bulk_pass cancel_passes[] = {
     {KTH_JOB_SCHEDULED, is_dependent}, {KTH_JOB_AVAILABLE, NULL},
@@ -69,34 +70,27 @@ static bool needs_action(const struct bulk_action *action, const struct kth_job 
            !slice_equal(action->to, slice_of(job->queue.data, job->queue.size));
 }
 
-static bool is_before_cutoff(const struct bulk_action *action, const struct kth_job *job)
+/* Returns true if the matching @job needs the action, and the cutoff does not spare it. */
+static bool is_target(const struct bulk_action *action, const struct kth_job *job)
 {
-    return job->seq <= action->seq_max &&
+    return needs_action(action, job) && job->seq <= action->seq_max &&
            (follows_jobs(action) || job_since_ms(job) <= action->order.cutoff_ms);
 }
 
-static void find_blocker(void *context, const struct kth_job *job, struct slice record)
+static void add_to_count(struct bulk_action *action, const struct kth_job *job)
 {
-    struct bulk_action *action = context;
-    (void)record;
-    if (call_sequence_group(job) != 0 && needs_action(action, job)) action->rejected = job->id;
+    action->counts[job->state]++;
+    action->matched++;
+    if (action->verb == BULK_MOVE) move_check_job(&action->move_check, &action->scan, job);
 }
 
-static enum kth_status check_move(struct bulk_action *action)
+static enum kth_status count_all(struct bulk_action *action)
 {
-    char id[KTH_ID_TEXT_SIZE];
-    struct scan running = action->scan;
-    if (action->verb != BULK_MOVE || action->matched == 0) return KTH_OK;
-    running.filter.states = STATE(EXECUTING);
-    running.take = find_blocker;
-    enum kth_status status = scan_all(&running);
-    if (status != KTH_OK || kth_id_is_zero(&action->rejected)) return status;
-    kth_id_format(&action->rejected, id);
-    return client_fail(
-        running.client, KTH_ERR_EXECUTING,
-        "job %s of an ordered group is running, and the moved jobs could overtake it; "
-        "pause its queue, and wait until the job has finished",
-        id);
+    struct move_check *check = &action->move_check;
+    *check = (struct move_check){.status = KTH_OK};
+    enum kth_status status = scan_all(&action->scan);
+    if (check->status == KTH_OK) return status;
+    return client_fail(action->scan.client, check->status, "%s", check->reason);
 }
 
 static void count_job(void *context, const struct kth_job *job, struct slice record)
@@ -104,8 +98,7 @@ static void count_job(void *context, const struct kth_job *job, struct slice rec
     struct bulk_action *action = context;
     (void)record;
     if (job->seq <= action->counted_seq || !needs_action(action, job)) return;
-    action->counts[job->state]++;
-    action->matched++;
+    add_to_count(action, job);
     if (job->seq > action->seq_max) action->seq_max = job->seq;
     if (job_since_ms(job) > action->order.cutoff_ms) action->order.cutoff_ms = job_since_ms(job);
 }
@@ -115,11 +108,25 @@ enum kth_status bulk_action_count(struct bulk_action *action)
     action->scan.page_size = ACTION_PLAN_JOBS_MAX;
     action->scan.context = action;
     action->scan.take = count_job;
-    enum kth_status status = scan_all(&action->scan);
+    enum kth_status status = count_all(action);
     /* If the newest job has slipped into a state that was already scanned, the cutoff is too early. */
     action->counted_seq = action->seq_max;
-    if (status == KTH_OK && follows_jobs(action)) status = scan_all(&action->scan);
-    return status == KTH_OK ? check_move(action) : status;
+    return status == KTH_OK && follows_jobs(action) ? count_all(action) : status;
+}
+
+static void recount_job(void *context, const struct kth_job *job, struct slice record)
+{
+    (void)record;
+    if (is_target(context, job)) add_to_count(context, job);
+}
+
+enum kth_status bulk_action_recount(struct bulk_action *action)
+{
+    if (!follows_jobs(action)) return KTH_OK;
+    memset(action->counts, 0, sizeof action->counts);
+    action->matched = 0;
+    action->scan.take = recount_job;
+    return count_all(action);
 }
 
 /* ---- Sending a plan ---- */
@@ -147,7 +154,7 @@ static enum kth_status look_up_dependencies(struct bulk_action *action)
             if (call->status == KTH_OK &&
                 kth_job_decode(call->body.data, call->body.size, &job) == KTH_OK) {
                 bool is_selected =
-                    is_before_cutoff(action, &job) && filter_may_match(&action->scan.filter, &job);
+                    is_target(action, &job) && filter_may_match(&action->scan.filter, &job);
                 retry_scan_found(&action->order, dependents[i], &job, is_selected);
             } else if (call->status == KTH_OK) {
                 status = client_fail_format(client, "a job request");
@@ -252,13 +259,79 @@ static enum kth_status flush(struct bulk_action *action)
     return status;
 }
 
+/* ---- Cancelling cleanup jobs ----
+ *
+ * A cleanup job runs even if its dependency is cancelled (`--if-failed run`), so it must be cancelled
+ * before that dependency. A dependency is older than its dependents, so the newest job goes first. */
+
+#define CLEANUPS_MAX 100000u /* Any further jobs are sorted separately. */
+
+struct cleanup {
+    uint64_t seq;
+    struct kth_id id;
+};
+
+/* Leaves an ordered job to the passes, because a retry restores the order of the cancels. */
+static void take_cleanup(void *context, const struct kth_job *job, struct slice record)
+{
+    struct bulk_action *action = context;
+    struct kth_id ids[KTH_AFTER];
+    uint8_t if_failed = 0;
+    (void)record;
+    if (!is_target(action, job) || call_sequence_group(job) != 0) return;
+    if (kth_job_after(job, ids, &if_failed) == 0 || if_failed != KTH_IF_FAILED_RUN) return;
+    action->cleanups[action->cleanup_count++] = (struct cleanup){job->seq, job->id};
+}
+
+static int oldest_first(const void *left, const void *right)
+{
+    const struct cleanup *a = left;
+    const struct cleanup *b = right;
+    return (a->seq > b->seq) - (a->seq < b->seq);
+}
+
+static enum kth_status send_cleanups(struct bulk_action *action)
+{
+    struct planned_job *jobs = action->order.plan.jobs;
+    enum kth_status status = KTH_OK;
+    qsort(action->cleanups, action->cleanup_count, sizeof(struct cleanup), oldest_first);
+    while (status == KTH_OK && action->cleanup_count > 0) {
+        size_t count = 0;
+        while (count < BULK_CALLS_MAX && action->cleanup_count > 0) {
+            /* The jobs of a wave share one command, so a failover cannot reorder them. */
+            jobs[count++] =
+                (struct planned_job){.id = action->cleanups[--action->cleanup_count].id, .wave = 1};
+        }
+        status = send_jobs(action, jobs, count);
+    }
+    return status;
+}
+
+static enum kth_status end_cleanup_page(void *context)
+{
+    struct bulk_action *action = context;
+    bool is_full = action->cleanup_count + action->scan.page_size > CLEANUPS_MAX;
+    return is_full ? send_cleanups(action) : KTH_OK;
+}
+
+static enum kth_status cancel_cleanups(struct bulk_action *action)
+{
+    action->cleanups = output_check_alloc(calloc(CLEANUPS_MAX, sizeof(struct cleanup)));
+    action->scan.take = take_cleanup;
+    action->scan.end_page = end_cleanup_page;
+    enum kth_status status = scan_state(&action->scan, KTH_JOB_SCHEDULED);
+    if (status == KTH_OK) status = send_cleanups(action);
+    free(action->cleanups);
+    return status;
+}
+
 /* ---- Running the passes ---- */
 
 static void plan_job(void *context, const struct kth_job *job, struct slice record)
 {
     struct bulk_action *action = context;
     (void)record;
-    if (!needs_action(action, job) || !is_before_cutoff(action, job)) return;
+    if (!is_target(action, job)) return;
     if (action->pass->only != NULL && !action->pass->only(job)) return;
     if (!retry_scan_add(&action->order, job)) (void)output_check_alloc(NULL);
 }
@@ -272,13 +345,13 @@ static enum kth_status end_page(void *context)
 
 enum kth_status bulk_action_run(struct bulk_action *action)
 {
-    enum kth_status status = check_move(action);
     if (!retry_scan_init(&action->order, action->verb == BULK_RETRY))
         (void)output_check_alloc(NULL);
     if (action->verb == BULK_RETRY) retry_scan_start(&action->order);
+    progress_begin(&action->progress, action->matched, false);
+    enum kth_status status = action->verb == BULK_CANCEL ? cancel_cleanups(action) : KTH_OK;
     action->scan.take = plan_job;
     action->scan.end_page = end_page;
-    progress_begin(&action->progress, action->matched, false);
     do {
         action->pass = passes[action->verb];
         for (; action->pass->state != 0 && status == KTH_OK; action->pass++) {

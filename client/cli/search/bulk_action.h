@@ -7,6 +7,7 @@
 #define KTH_CLIENT_CLI_SEARCH_BULK_ACTION_H
 
 #include "client/cli/progress.h"
+#include "client/cli/search/move_check.h"
 #include "client/cli/search/scan.h"
 #include "rpc/client/bulk/retry_scan.h"
 #include "rpc/client/call.h"
@@ -34,16 +35,23 @@ struct bulk_action {
     uint64_t seq_max;
     uint64_t counted_seq; /* The count skips the jobs up to this position in the enqueue order. */
     const struct bulk_pass *pass;
+    struct move_check move_check;
+    struct cleanup *cleanups;
+    size_t cleanup_count;
     struct progress progress;
     struct retry_scan order;
     struct call calls[BULK_CALLS_MAX];
 };
 
-/* These functions return a status, and set the client's error message on failure. A move fails while
- * a matching job of an ordered group is running, because the moved jobs would overtake that job. */
+/* These functions return a status, and set the client's error message on failure. The count of a
+ * move also fails if move_check.h rejects a job. */
 
 /* Sets `counts` and `matched`, and changes no job. */
 enum kth_status bulk_action_count(struct bulk_action *action);
+
+/* Updates the count, and keeps the cutoff. A cancel or move follows the jobs that change, so older jobs
+ * can come to match its filter, for example by failing. */
+enum kth_status bulk_action_recount(struct bulk_action *action);
 
 /* Acts on the counted jobs. Continues after a rejected job, and stops at any other error. */
 enum kth_status bulk_action_run(struct bulk_action *action);

@@ -56,11 +56,25 @@ static bool result_print(const struct cli *cli, const struct bulk_action *action
     return fflush(stdout) == 0;
 }
 
+/* Asks until the user has confirmed at least as many jobs as match. Returns the exit code. */
+static int confirm(const struct cli *cli, struct bulk_action *action)
+{
+    for (;;) {
+        char summary[SUMMARY_SIZE];
+        const uint64_t confirmed = action->matched;
+        int code = cli_confirm(cli, "this will %s", summary_text(action, summary));
+        if (code != CLI_OK) return code;
+        enum kth_status status = bulk_action_recount(action);
+        if (status != KTH_OK) return cli_failed(cli, cli->command->name, status);
+        if (action->matched <= confirmed) return CLI_OK;
+        cli_message("more jobs match now");
+    }
+}
+
 static int confirm_and_run(const struct cli *cli, struct bulk_action *action)
 {
     const char *done = verbs[action->verb].done;
-    char summary[SUMMARY_SIZE];
-    int code = cli_confirm(cli, "this will %s", summary_text(action, summary));
+    int code = cli->yes ? CLI_OK : confirm(cli, action);
     if (code != CLI_OK) return code;
     enum kth_status status = bulk_action_run(action);
     uint64_t handled = action->done + action->stopping;

@@ -215,7 +215,7 @@ const struct cli_command command_move = {
     "move", "[ID...]",
     "move waiting jobs to another queue, by id or by filter\n" BULK_HELP
     "A group's limits and order apply within one queue, so pause the old queue\n"
-    "before you move a group.\n",
+    "before you move a group. For ordered groups, a move by filter requires that.\n",
     move_flags, move_run};
 
 /* ---- delete ---- */

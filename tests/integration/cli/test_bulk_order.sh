@@ -51,6 +51,7 @@ actions_keep_order() {
   keeps_order e post retry '{"where": {"state": "cancelled", "queue": "e"}}'
   post cancel "$ids" >/dev/null
   keeps_order e post retry "$ids"
+  quietly kathikon queues pause e
   keeps_order f kathikon move --queue e --to f --yes
   quietly kathikon cancel --queue f --yes
   keeps_order f kathikon retry --queue f --state cancelled --yes
@@ -145,6 +146,15 @@ quietly kathikon retry --task links --state cancelled --yes
 has_links scheduled 1199 || fail 'the CLI did not restore the chain'
 passed 'a retry by filter needs few scans for a chain that alternates between queues'
 
+step=$(kathikon enqueue step --queue step0)
+for queue in step1 step2 step2 step1; do
+  step=$(kathikon enqueue step --queue $queue --after "$step" --if-failed run) || fail 'enqueue'
+done
+quietly kathikon cancel --task step --yes
+kathikon search --task step --json | jq -e '[.jobs | sort_by(.id)[].cancelled_at_ms] | all and . == (sort | reverse)' >/dev/null ||
+  fail 'a job could start, because its dependency was cancelled first'
+passed 'a cancel by filter handles dependents first'
+
 charge=$(kathikon enqueue pay --queue charges --unique k) && ship=$(kathikon enqueue pay --queue ships --after "$charge")
 { kathikon cancel "$charge" && kathikon enqueue rival --queue charges --unique k; } >/dev/null || fail 'cancel'
 post retry "{\"jobs\": [{\"id\": \"$charge\"}, {\"id\": \"$ship\"}]}" >/dev/null || fail 'retry'
@@ -165,6 +175,9 @@ kathikon group cancel long g --yes >/dev/null
 passed 'a retry by filter starts with the job that blocked its group, and stops when its run time ends'
 
 kathikon work --queue long --max-jobs 1 --exec false 2>/dev/null
+kathikon move --queue long --to longer --yes &>said && fail 'the CLI moved a group that a worker could claim'
+expect_text said 'first run kathikon queues pause long'
+quietly kathikon queues pause long
 quietly kathikon move --queue long --to longer --yes
 kathikon groups longer --json | jq -e '.groups[0].blocked_by == "order"' >/dev/null || fail 'the failed job no longer blocks its group'
 quietly kathikon cancel --queue longer --yes

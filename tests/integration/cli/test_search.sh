@@ -89,7 +89,10 @@ post jobs/claim "{\"queues\": [\"video\"], \"session\": \"$session\", \"number\"
 quietly post jobs/progress "$(jq '{jobs: [.jobs[] | {id, token, percent: 40}]}' claimed)"
 gives 'encode encoder 40' '.jobs[] | .worker, .worker_name, .progress.percent' running
 says 0 '42@box (encoder)' running
+quietly kathikon queues pause video
 says 1 'could overtake it' move --group v --to other --yes
+says 1 'could overtake it' move --task next --to other --yes
+quietly kathikon queues resume video
 passed 'running names the worker and the progress, and a move does not overtake a running job'
 
 quietly kathikon queues pause many
@@ -141,6 +144,17 @@ answer 'cancel --queue later' change_jobs || fail "$(cat screen)"
 expect_text screen '#] 100%'
 gives 'remind cancelled late available' '.jobs[] | .worker, .state' search --queue later
 passed 'an action follows the counted jobs, and spares those that arrive during the question'
+
+older=$(kathikon enqueue older --queue growing --in 1h)
+add '{worker: "counted", queue: "growing"}'
+add_match() {
+  quietly kathikon change --now "$older"
+  printf 'y\nn\n'
+}
+answer 'cancel --queue growing --state available' add_match && fail 'the cancel exceeded the confirmed count'
+expect_text screen 'this will cancel 2 jobs'
+finds 'older counted' --queue growing --state available
+passed 'an action asks again if more jobs match after the question'
 
 first=$(kathikon enqueue one --queue ids) second=$(kathikon enqueue two --queue ids)
 says 0 "$second: available" move "$first" "$second" --to moved
