@@ -8,7 +8,7 @@
 #include "client/cli/commands.h"
 #include "client/cli/global_settings.h"
 #include "client/cli/service_log.h"
-#include "client/cli/table.h"
+#include "client/cli/terminal.h"
 #include "raft_fsm/base/assert.h"
 #include "raft_fsm/base/suggest.h"
 

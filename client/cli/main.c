@@ -6,7 +6,7 @@
 
 #include "client/cli/commands.h"
 #include "client/cli/global_settings.h"
-#include "client/cli/table.h"
+#include "client/cli/terminal.h"
 #include "rpc/net/std_fds.h"
 
 static bool is_help(const char *text)

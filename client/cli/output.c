@@ -209,3 +209,36 @@ const char *time_text(uint64_t ms, char text[TIME_TEXT_SIZE])
     (void)snprintf(text + used, TIME_TEXT_SIZE - used, ".%03uZ", (unsigned)(ms % 1000));
     return text;
 }
+
+const char *relative_text(uint64_t ms, uint64_t now_ms, char text[RELATIVE_TEXT_SIZE])
+{
+    static const struct {
+        uint64_t ms;
+        char name;
+    } units[] = {{86400000, 'd'}, {3600000, 'h'}, {60000, 'm'}, {1000, 's'}};
+    uint64_t span_ms = ms > now_ms ? ms - now_ms : now_ms - ms;
+    size_t unit = 0;
+    while (units[unit].name != 's' && span_ms < 2 * units[unit].ms) {
+        unit++;
+    }
+    unsigned long long count = (span_ms / (units[unit].ms / 2) + 1) / 2; /* Rounds to nearest. */
+    if (count == 0) {
+        (void)snprintf(text, RELATIVE_TEXT_SIZE, "now");
+    } else {
+        (void)snprintf(text, RELATIVE_TEXT_SIZE, ms > now_ms ? "in %llu%c" : "%llu%c ago", count,
+                       units[unit].name);
+    }
+    return text;
+}
+
+const char *size_text(uint64_t bytes, char text[SIZE_TEXT_SIZE])
+{
+    static const char *const units[] = {"B", "KiB", "MiB", "GiB", "TiB", "PiB", "EiB"};
+    size_t unit = 0;
+    for (uint64_t left = bytes; left >= 1024; left /= 1024) {
+        unit++;
+    }
+    double amount = (double)bytes / (double)((uint64_t)1 << (10 * unit));
+    (void)snprintf(text, SIZE_TEXT_SIZE, "%.*f %s", unit == 0 ? 0 : 1, amount, units[unit]);
+    return text;
+}

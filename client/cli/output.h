@@ -68,4 +68,12 @@ const char *counts_text(const uint64_t counts[KTH_JOB_STATE_COUNT], char text[CO
 /* Returns @memory. If it is NULL, prints "out of memory" and exits. */
 void *output_check_alloc(void *memory);
 
+/* Formats the time @ms relative to @now_ms, as in "5m ago", "now" or "in 2h", and returns @text. */
+#define RELATIVE_TEXT_SIZE 32
+const char *relative_text(uint64_t ms, uint64_t now_ms, char text[RELATIVE_TEXT_SIZE]);
+
+/* Formats a rounded size, such as "512 B" or "1.5 GiB", and returns @text. */
+#define SIZE_TEXT_SIZE 32
+const char *size_text(uint64_t bytes, char text[SIZE_TEXT_SIZE]);
+
 #endif

@@ -14,9 +14,9 @@
 #include "client/cli/commands.h"
 #include "client/cli/input/job_line.h"
 #include "client/cli/input/object_reader.h"
+#include "client/cli/jobs/progress.h"
 #include "client/cli/jobs/rule_flags.h"
 #include "client/cli/output.h"
-#include "client/cli/progress.h"
 #include "client/lib/calls/enqueue.h"
 #include "client/lib/core/client.h"
 

@@ -6,7 +6,7 @@
 #ifndef KTH_CLIENT_CLI_SEARCH_BULK_ACTION_H
 #define KTH_CLIENT_CLI_SEARCH_BULK_ACTION_H
 
-#include "client/cli/progress.h"
+#include "client/cli/jobs/progress.h"
 #include "client/cli/search/move_check.h"
 #include "client/cli/search/scan.h"
 #include "rpc/client/bulk/retry_scan.h"

@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "client/cli/output.h"
 #include "client/cli/table.h"
 #include "tests/support/test.h"
 

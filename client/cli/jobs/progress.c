@@ -1,4 +1,4 @@
-#include "client/cli/progress.h"
+#include "client/cli/jobs/progress.h"
 
 #include <inttypes.h>
 #include <stdio.h>

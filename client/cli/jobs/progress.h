@@ -1,6 +1,6 @@
 /* progress.h - A progress bar on stderr. It is shown only if stderr is a terminal. */
-#ifndef KTH_CLIENT_CLI_PROGRESS_H
-#define KTH_CLIENT_CLI_PROGRESS_H
+#ifndef KTH_CLIENT_CLI_JOBS_PROGRESS_H
+#define KTH_CLIENT_CLI_JOBS_PROGRESS_H
 
 #include "client/cli/cli.h"
 
