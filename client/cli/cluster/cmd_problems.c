@@ -164,8 +164,9 @@ static void cause_report(const struct cause_row *row, const struct backlog *back
                        backlog->available, relative_text(backlog->since_ms, os_wall_ms(), age));
     }
     if (!problem_open("%.*s%s: %s", (int)row->queue.size, (const char *)row->queue.data, waiting,
-                      cause_text(row, cause)))
+                      cause_text(row, cause))) {
         return;
+    }
     output_bytes("queue", &(struct kth_bytes){row->queue.data, row->queue.size});
     output_text("cause", cause_name(row->cause));
     output_id("job", &row->job);
@@ -241,8 +242,9 @@ static void task_report(const struct task_row *row)
 {
     const struct slice name = row->worker.size > 0 ? row->worker : slice_text("(other tasks)");
     if (!problem_open("%.*s: %" PRIu64 " of %" PRIu64 " attempts failed.", (int)name.size,
-                      (const char *)name.data, row->current.failed, row->current.runs))
+                      (const char *)name.data, row->current.failed, row->current.runs)) {
         return;
+    }
     output_bytes("worker", &(struct kth_bytes){row->worker.data, row->worker.size});
     output_number("runs", row->current.runs);
     output_number("failed", row->current.failed);
@@ -281,8 +283,9 @@ static enum kth_status tasks_report(const struct cli *cli)
     command_encode_query_tasks(&call.command,
                                &(struct query_tasks){.period_ms = PERIOD_MINUTES * 60000});
     enum kth_status status = client_request(cli->client, &call);
-    if (status == KTH_OK && !failures_report(cli, call.body))
+    if (status == KTH_OK && !failures_report(cli, call.body)) {
         status = client_fail_format(cli->client, "a list request");
+    }
     call_release(&call);
     return status;
 }

@@ -64,8 +64,9 @@ static bool follows_jobs(const struct bulk_action *action)
 
 static bool needs_action(const struct bulk_action *action, const struct kth_job *job)
 {
-    if (action->verb == BULK_CANCEL)
+    if (action->verb == BULK_CANCEL) {
         return job->state != KTH_JOB_EXECUTING || !job->cancel_requested;
+    }
     return action->verb != BULK_MOVE ||
            !slice_equal(action->to, slice_of(job->queue.data, job->queue.size));
 }
@@ -345,8 +346,9 @@ static enum kth_status end_page(void *context)
 
 enum kth_status bulk_action_run(struct bulk_action *action)
 {
-    if (!retry_scan_init(&action->order, action->verb == BULK_RETRY))
+    if (!retry_scan_init(&action->order, action->verb == BULK_RETRY)) {
         (void)output_check_alloc(NULL);
+    }
     if (action->verb == BULK_RETRY) retry_scan_start(&action->order);
     progress_begin(&action->progress, action->matched, false);
     enum kth_status status = action->verb == BULK_CANCEL ? cancel_cleanups(action) : KTH_OK;

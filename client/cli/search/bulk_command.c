@@ -105,8 +105,9 @@ int bulk_command_run(struct cli *cli, enum bulk_verb verb, const char *to)
     static struct bulk_action action; /* Too large for the stack. */
     const unsigned states = verbs[verb].states;
     if (cli->argc > 0) return cli_usage(cli, "ids cannot be combined with filters or --dry-run");
-    if (!filter_is_given(cli))
+    if (!filter_is_given(cli)) {
         return cli_usage(cli, "expected ids, or a filter such as --queue, --task or --tag");
+    }
     if (!filter_read(cli, states, states | verbs[verb].other_states, &action.scan.filter) ||
         !cli_connect(cli)) {
         return CLI_USAGE;

@@ -41,8 +41,9 @@ static int cancel_one(struct cli *cli, const struct kth_id *id)
     enum kth_status status = kth_cancel(cli->client, id, cli_given(cli, "request"), &state);
     if (status != KTH_OK) {
         int code = cli_failed(cli, text, status);
-        if (status == KTH_ERR_EXECUTING)
+        if (status == KTH_ERR_EXECUTING) {
             cli_message("the job is running; pass --request to ask its worker to stop it");
+        }
         return code;
     }
     if (cli->json) return state_print(cli, id, state);
