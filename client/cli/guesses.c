@@ -40,6 +40,8 @@ static const struct {
     {&command_retry, "args", CORRECT_ARGS},
     {&command_change, "args", CORRECT_ARGS},
     {&command_dead_retry, "args", CORRECT_ARGS},
+    {&command_move, "from", "did you mean --queue?"},
+    {&command_jobs, "all", "kathikon search lists the jobs of all queues and states"},
     {&command_batch_open, "task", CALLBACK_TASK},
     {&command_batch_enqueue, "task", CALLBACK_TASK},
     {&command_purge, "task", DELETE_TASK},
@@ -47,6 +49,7 @@ static const struct {
     {&command_work, "task", "a worker runs every task of its queues; choose them with --queue"},
     {&command_queues_set, "concurrency", "did you mean --executing-max?"},
     {&command_queues_set, "rate-limit", "did you mean --rate?"},
+    {NULL, "older-than", "search, cancel, retry, move and delete select old jobs with --until 7d"},
     {NULL, "url", "pass the nodes' client ports (7600 by default) with --nodes HOST:PORT"},
 };
 

@@ -94,8 +94,9 @@ static int confirm_and_run(const struct cli *cli, struct bulk_action *action)
         return CLI_REFUSED;
     }
     if (handled < action->matched) {
-        cli_message("%" PRIu64 " of the counted jobs had changed in the meantime",
-                    action->matched - handled);
+        cli_message("%" PRIu64 " of the counted jobs had changed in the meantime%s",
+                    action->matched - handled,
+                    action->verb == BULK_CANCEL ? ", or were cancelled with a dependency" : "");
     }
     return CLI_OK;
 }

@@ -75,7 +75,9 @@ static int search_end(const struct cli *cli, struct search *search)
     bool has_more = search->ranking.count > search->count;
     job_ranking_release(&search->ranking);
     if (has_more) {
-        cli_message("more than %" PRIu32 " jobs match; raise --limit, or narrow the filter", limit);
+        cli_message("more jobs match than the %" PRIu32
+                    " shown; raise --limit, or narrow the filter",
+                    limit);
     }
     if (!cli->json) {
         if (search->count == 0) cli_message("%s: found no jobs", cli->command->name);

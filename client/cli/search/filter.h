@@ -44,7 +44,7 @@ extern struct filter_flags {
         FILTER_FLAG(since, "since", "TIME",                                                  \
                     "only jobs changed since this time or age, such as 1h"),                 \
         FILTER_FLAG(until, "until", "TIME",                                                  \
-                    "only jobs unchanged since this time or age, such as 7d")
+                    "only jobs last changed before this time or age, such as 7d")
 
 struct filter {
     unsigned states;

@@ -16,9 +16,10 @@ add() { # JQ_PROGRAM
   quietly kathikon enqueue --jsonl jobs.jsonl
 }
 
-# Discards up to 1,000 jobs, each with its arguments as the error.
-discard() { # QUEUE
-  post jobs/claim "{\"queues\": [\"$1\"], \"count\": 1000}" | jq '{jobs: [.jobs[] | {id, token, reason: .args, permanent: true}]}' >failures
+# Fails up to 1,000 jobs, each with its arguments as the error. By default, the jobs are discarded.
+fail_jobs() { # QUEUE [FIELD]
+  post jobs/claim "{\"queues\": [\"$1\"], \"count\": 1000, \"lease_ms\": 3600000}" |
+    jq "{jobs: [.jobs[] | {id, token, reason: .args, ${2:-permanent: true}}]}" >failures
   quietly post jobs/fail @failures
 }
 
@@ -47,7 +48,7 @@ answer() { # ARGUMENTS COMMAND...
 says 0 'The node is healthy.' status
 says 0 'found no jobs' search
 add '{worker: "pay", queue: "pay", args: ("Timeout: order 7", "Timeout: order 8", "Timeout: \u001b[2Jbank")}'
-discard pay
+fail_jobs pay
 add '{worker: "mail", queue: "mail", tags: ["order-7"], args: {to: "Ada"}}'
 add '{worker: "remind", queue: "later", tags: ["order-7"], group: "g", schedule_in_ms: 3600000}'
 finds 'remind mail' --tag order-7
@@ -69,8 +70,8 @@ passed 'search finds jobs in all queues and states'
 gives '2 Timeout: order * true' '(.errors[] | .count, .error), .more' errors --limit 1
 finds 'pay pay' --error 'Timeout: order *'
 add 'range(1100) | {worker: "rare\(.)", queue: "errors", args: "rare"}'
-discard errors
-discard errors
+fail_jobs errors
+fail_jobs errors
 gives 'pay 2' '.errors[0] | .worker, .count' errors
 expect_text said 'the counts can be too low'
 passed 'errors ranks the messages, and many rare errors do not hide a frequent one'
@@ -78,7 +79,7 @@ passed 'errors ranks the messages, and many rare errors do not hide a frequent o
 add 'range(1100) | {worker: "urgent", queue: "many", priority: 9}'
 add '{worker: "newest", queue: "many"}'
 gives 'newest urgent true' '.jobs[].worker, .more' search --limit 2
-expect_text said 'more than 2 jobs match'
+expect_text said 'more jobs match than the 2 shown'
 gives false .more search --tag order-7 --limit 2
 passed 'search shows the newest jobs of any priority, and says when it omits matches'
 
@@ -95,11 +96,11 @@ says 1 'could overtake it' move --task next --to other --yes
 quietly kathikon queues resume video
 passed 'running names the worker and the progress, and a move does not overtake a running job'
 
-quietly kathikon queues pause many
-gives 'mail no_worker many paused video group_order' '.queues[] | .queue, .cause' status
+quietly kathikon queues pause many mail
+gives 'mail paused many paused video group_order' '.queues[] | .queue, .cause' status
 says 0 'pay: 3 of 3 attempts failed.' status
-add '{worker: "typo", queue: "unknown"}'
-quietly post jobs/snooze "$(post jobs/claim '{"queues": ["unknown"]}' | jq '{jobs: [.jobs[] | {id, token, delay_ms: 10007}]}')"
+add '{worker: "typo", queue: "unknown", args: "no handler for task typo"}'
+fail_jobs unknown 'retry_in_ms: 3600000'
 says 0 "no handler for task 'typo'" status
 passed 'status explains the waiting queues, and names the failing tasks'
 
@@ -131,7 +132,7 @@ gives 'available 1' '.jobs[] | .state, .attempts' search bank
 passed 'each action takes its default states'
 
 fail_again() {
-  discard pay && echo y
+  fail_jobs pay && echo y
 }
 answer 'retry --task pay' fail_again || fail "$(cat screen)"
 gives '"Timeout: \u001b[2Jbank"' '.jobs[].args_start' search --task pay --state discarded
@@ -165,7 +166,7 @@ gives 'cancelled 3 available 3' '.jobs[] | .state, .priority' search --queue mov
 passed 'cancel, move and change take several ids'
 
 add 'range(1001) | {worker: "spread", queue: "spread\(.)"}'
-gives 1001 .cancelled cancel --task spread --yes
+gives 1001 .matched cancel --task spread --dry-run
 passed 'an action covers more than one page of queues'
 
 KATHIKON_TOKEN=$(kathikon user set admin cluster 2>said) && export KATHIKON_TOKEN
