@@ -43,11 +43,11 @@ static bool read_states(const struct cli *cli, unsigned allowed, unsigned *state
     if (at == NULL) return true;
     do {
         char name[32];
-        char text[STATES_TEXT_SIZE];
         int size = (int)strcspn(at, ",");
         (void)snprintf(name, sizeof name, "%.*s", size, at);
         states |= 1u << kth_job_state_parse(name);
         if ((states & ~allowed) != 0) {
+            char text[STATES_TEXT_SIZE];
             (void)cli_usage(cli, "--state must be %s, but is '%s'", states_text(allowed, text),
                             name);
             return false;

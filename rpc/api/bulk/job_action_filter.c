@@ -368,8 +368,9 @@ static void on_page(struct list *list, bool good)
         run->done += run->scan.plan.count;
         run->next = run->scan.plan.count;
     }
-    if (run->failure == KTH_OK && !retry_window_is_empty(&run->scan.window) && merge_pages(run))
+    if (run->failure == KTH_OK && !retry_window_is_empty(&run->scan.window) && merge_pages(run)) {
         return;
+    }
     page_start(run);
     if (run->open == 0) page_done(run);
 }

@@ -44,8 +44,8 @@ void job_ranking_add(struct job_ranking *ranking, const struct kth_job *job, uin
                      struct slice record)
 {
     struct ranked_job added = {.rank = {at_ms, job->seq}, .id = job->id};
-    const struct job_rank *last = job_ranking_last(ranking);
-    if (last != NULL && !job_ranking_is_before(ranking, added.rank, *last)) return;
+    bool is_full = ranking->count == ranking->limit;
+    if (is_full && !job_ranking_is_before(ranking, added.rank, *job_ranking_last(ranking))) return;
     free_place(ranking, &job->id);
     buffer_init(&added.record, KTH_RESULT_BYTES_MAX);
     buffer_put(&added.record, record.data, record.size);
