@@ -54,7 +54,6 @@ async function showModule(path, declarations) {
 const {exports} = JSON.parse(readFileSync("node_modules/kathikon/package.json", "utf8"));
 for (const [path, conditions] of Object.entries(exports)) {
   const name = `kathikon${path.slice(1)}`;
-  await showModule(path.slice(1), conditions.types);
-  console.log(name, "can be imported");
+  showModule(path.slice(1), conditions.types);
   if (conditions.require && createRequire(import.meta.url)(name)) console.log(name, "can be required");
 }
