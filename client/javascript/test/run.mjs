@@ -2,6 +2,7 @@
 import {spawnSync} from "node:child_process";
 import {existsSync, readdirSync} from "node:fs";
 import {resolve} from "node:path";
+import process from "node:process";
 import {fileURLToPath} from "node:url";
 
 const here = fileURLToPath(new URL(".", import.meta.url));
