@@ -21,9 +21,15 @@ def main() -> int:
                         help="node HTTP addresses, such as http://queue1:7680,http://queue2:7680 (default: KATHIKON_URL)")
     flags.add_to(parser)
     chosen = parser.parse_args()
-    logging.basicConfig(level=logging.INFO, format=logs.FORMAT)
+    handler = logging.StreamHandler()
+    handler.setFormatter(logs.UserCodeFirst(logs.FORMAT))
+    logging.basicConfig(level=logging.INFO, handlers=[handler])
     django.set_up()
     for module in chosen.modules:
+        if module.endswith(".py") and os.path.isfile(module):
+            name = os.path.relpath(module).removesuffix(".py").replace(os.sep, ".")
+            print(f"kathikon: {module} is a file; specify the module's import name, such as {name.lstrip('.')}", file=sys.stderr)
+            return 1
         importlib.import_module(module)
     try:
         Worker(Client(chosen.url), name=" ".join(chosen.modules), around=django.for_each_job, **flags.worker_options(vars(chosen))).run()

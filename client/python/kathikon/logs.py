@@ -10,6 +10,26 @@ from contextlib import suppress
 from typing import Any
 
 FORMAT = "%(asctime)s %(levelname)s %(name)s: %(message)s"
+PLUMBING = {__package__, "asyncio", "collections", "concurrent", "contextlib"}  # the packages through which a worker calls a handler
+
+
+def _package(module: object) -> str:
+    return str(module).partition(".")[0]
+
+
+class UserCodeFirst(logging.Formatter):
+    """The worker command's formatter, which starts a stack trace at the application's code. The exception is unchanged,
+    because error trackers group exceptions by their frames.
+    """
+
+    def formatException(self, info: Any) -> str:
+        kind, error, trace = info
+        if trace is None and _package(type(error).__module__) == __package__:  # such as mismatched arguments, where no handler ran
+            return "".join(traceback.format_exception_only(kind, error)).rstrip()
+        first = trace
+        while first is not None and _package(first.tb_frame.f_globals.get("__name__")) in PLUMBING:
+            first = first.tb_next
+        return super().formatException((kind, error, first or trace))
 
 
 class GuardedLogger(logging.LoggerAdapter):  # type: ignore[type-arg]

@@ -3,7 +3,7 @@ from __future__ import annotations
 
 import asyncio
 import json
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Coroutine, Iterable, Iterator
 from contextlib import contextmanager
 from contextvars import copy_context
 from dataclasses import dataclass, replace
@@ -47,6 +47,7 @@ class Recorded(list[NewJob[Any]]):
         self._failures: list[type[Exception]] = []  # the errors of the next enqueues
         self._deduplicates = False
         self._attempts = 1  # how often the current run() runs each job
+        self._wait: Callable[[Coroutine[Any, Any, Any]], Any] = asyncio.run  # how the current run() awaits a handler
 
     @property
     def callbacks(self) -> list[NewJob[Any]]:
@@ -79,7 +80,17 @@ class Recorded(list[NewJob[Any]]):
         With `twice`, each job that succeeds runs again, as if its worker had died before it reported the result. Attempt 2
         has the same id and checkpoint. Use it to test that handlers are idempotent.
         """
-        self._attempts = 2 if twice else 1
+        self._run_all(asyncio.run, callbacks, twice)
+
+    async def run_async(self, *, callbacks: bool = False, twice: bool = False) -> None:
+        """Async version of `run()`. As with `async with Worker():`, async handlers run on the caller's event loop, and
+        other handlers run in a thread.
+        """
+        loop = asyncio.get_running_loop()
+        await asyncio.to_thread(self._run_all, lambda handler: asyncio.run_coroutine_threadsafe(handler, loop).result(), callbacks, twice)
+
+    def _run_all(self, wait: Callable[[Coroutine[Any, Any, Any]], Any], callbacks: bool, twice: bool) -> None:
+        self._wait, self._attempts = wait, 2 if twice else 1
         if twice:
             self._deduplicate()
         with self._recording():
@@ -122,6 +133,9 @@ class Recorded(list[NewJob[Any]]):
         def enqueue_many(sender: object, jobs: Iterable[NewJob[Any]], names: object = None) -> Made:
             return self._enqueue([_as_received(checked(sender.transport, job) if isinstance(sender, Client) else job) for job in jobs])
 
+        async def enqueue_many_async(client: Client, jobs: Iterable[NewJob[Any]]) -> Made:
+            return enqueue_many(client, jobs)
+
         async def ask(transport: Transport, pool: Pool, method: str, path: str, body: Any = None, **more: Any) -> Any:
             return self._respond(method, path, body)
 
@@ -134,8 +148,9 @@ class Recorded(list[NewJob[Any]]):
                 recorded.callback = _as_received(replace(member, id=opened.job_id))
             return opened
 
-        with (mock.patch.multiple(Client, _enqueue=enqueue, enqueue_many=enqueue_many, batch=batch), mock.patch.object(Transport, "ask", ask),
-              mock.patch.object(Spool, "write", enqueue_many), mock.patch.object(Worker, "_is_disabled", True)):
+        with (mock.patch.multiple(Client, _enqueue=enqueue, enqueue_many=enqueue_many, enqueue_many_async=enqueue_many_async, batch=batch),
+              mock.patch.object(Transport, "ask", ask), mock.patch.object(Spool, "write", enqueue_many),
+              mock.patch.object(Worker, "_is_disabled", True)):
             yield
 
     def _respond(self, method: str, path: str, body: Any) -> dict[str, Any]:
@@ -168,13 +183,13 @@ class Recorded(list[NewJob[Any]]):
         task, outside = tasks[job.worker], copy_context()
         token = running.set(attempt)
         try:
-            value = call(task, args, asyncio.run)
+            value = call(task, args, self._wait)
             if is_reported:
                 self._finished[job.id] = {**facts, "state": "completed", "errors": [], **of_result(value, attempt)[1]}
                 del self._stores[job.id]
         except Exception as error:
             if isinstance(error, (Discard, *task.manner.discard_on)):
-                outside.run(task._call_on_discard, attempt, error, asyncio.run)
+                outside.run(task._call_on_discard, attempt, error, self._wait)
             if not (may_discard and isinstance(error, Discard)):
                 raise
             self._finished[job.id] = {**facts, "state": "discarded", "errors": [{"reason": str(error) or "Discard"}]}

@@ -2,10 +2,9 @@
 from __future__ import annotations
 
 import os
-import re
 
 from .process_local import ProcessLocal
-from .secret import plain
+from .settings import environment_ms
 
 TTL_MS, TTL_MS_MIN, TTL_MS_MAX = 60_000, 2000, 86_400_000  # the cluster's default and limits
 
@@ -15,7 +14,4 @@ process_header = ProcessLocal(lambda: {"Kathikon-Process": f"{int.from_bytes(os.
 
 def ttl_ms() -> int:
     """Return the lifetime of a session. Raises ValueError if KATHIKON_SESSION_TTL_MS is invalid."""
-    text = plain(os.environ.get("KATHIKON_SESSION_TTL_MS", "")) or str(TTL_MS)
-    if not re.fullmatch("[0-9]{1,20}", text) or not TTL_MS_MIN <= int(text) <= TTL_MS_MAX:
-        raise ValueError(f"KATHIKON_SESSION_TTL_MS must be a number of milliseconds from {TTL_MS_MIN} to {TTL_MS_MAX}, not {text!r}")
-    return int(text)
+    return environment_ms("KATHIKON_SESSION_TTL_MS", TTL_MS, TTL_MS_MIN, TTL_MS_MAX)

@@ -8,6 +8,7 @@ from dataclasses import dataclass, field
 from datetime import timedelta
 from urllib.parse import urlsplit
 
+from .arguments import wrong_type
 from .errors import Invalid
 from .secret import Secret, plain
 from .tls import TlsFiles
@@ -93,6 +94,14 @@ def parse_duration(text: str, name: str) -> float:
     return int(found[1]) * UNITS[found[2]]
 
 
+def environment_ms(name: str, default: int, low: int, high: int) -> int:
+    """Return the milliseconds in an environment variable. Raises ValueError if they are invalid."""
+    text = plain(os.environ.get(name, "")) or str(default)
+    if not re.fullmatch("[0-9]{1,20}", text) or not low <= int(text) <= high:
+        raise ValueError(f"{name} must be a number of milliseconds from {low} to {high}, not {text!r}")
+    return int(text)
+
+
 def parse_url(text: str, port: int = CLIENT_PORT + HTTP_PORT_OFFSET) -> tuple[Node, ...]:
     """Parse a list such as `http://a:7680,http://b:7680`. An address without a scheme defaults to HTTP and `port`."""
     nodes = []
@@ -137,6 +146,9 @@ def settings(
     authority = tls_ca or environment.get("KATHIKON_TLS_CA") or None
     certificate = tls_cert or environment.get("KATHIKON_TLS_CERT") or None
     key = tls_key or environment.get("KATHIKON_TLS_KEY") or None
+    for name, given in ("url", url), ("token", token), ("token_file", None if token else token_file):
+        if given and (isinstance(given, bytes) or not hasattr(given, "strip")):  # Django has lazy strings
+            raise wrong_type(name, "a string", given)
     named = bool(url)
     url = url or environment.get("KATHIKON_URL")
     native = environment.get("KATHIKON_NODES")

@@ -40,6 +40,7 @@ TIMEOUT_MAX = 600.0  # the longest timeout that a node accepts
 # the request had no effect.
 TRANSIT_MARGIN = 0.5
 PROBE_TIMEOUT = 2.0  # timeout for the probe of a silent node
+LOGIN_ADVICE = "; the access token may be missing or wrong"  # a node delays its response to a failed login
 JSON = {"Content-Type": "application/json"}
 
 # Encodes a value that is known to be JSON. For an application's values, use to_json().
@@ -127,6 +128,28 @@ def _with_times(method: str, path: str, query: Mapping[str, Any] | None, body: A
 
 def to_json(value: Any) -> bytes:
     """Encode compact JSON, as JavaScript does. Raises TypeError rather than silently converting a value to a string."""
+    try:
+        return _strict_json(value)
+    except TypeError as error:
+        job = value.get("job", value) if isinstance(value, dict) else None
+        if isinstance(job, dict) and "worker" in job:
+            error.args = (f"{error}{_culprit(job)}",)
+        raise
+
+
+def _culprit(job: dict[str, Any]) -> str:
+    """Return the end of an error message, which names the job's first argument or option that is not JSON."""
+    args = job["args"] if isinstance(job.get("args"), dict) else {}
+    for kind, values, advice in ("argument", args, "; pass a JSON value, or use @task(..., pydantic=True)"), ("option", job, ""):
+        for name, value in values.items():
+            try:
+                _strict_json({name: value})
+            except TypeError:
+                return f", in the {kind} {name!r} of task {job['worker']}{advice}"
+    return ""
+
+
+def _strict_json(value: Any) -> bytes:
     try:
         _check_keys(value)
         return encode(value).encode()
@@ -262,7 +285,8 @@ class Transport:
                 delivery.may_be_applied = True
                 if isinstance(error, Stale) and self._clock() < policy.until:
                     continue
-                failure = errors.Unavailable(f"{nodes[at]}: {error}")
+                is_silent = self.settings.cluster.id is None and self._clock() - moment >= held + response_timeout
+                failure = errors.Unavailable(f"{nodes[at]}: {error}{LOGIN_ADVICE if is_silent else ''}")
             else:
                 if response.status < 300:
                     self._note_success(response, len(nodes), at, policy.failed > 0)

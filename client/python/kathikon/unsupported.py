@@ -5,9 +5,15 @@ import time
 
 from .logs import Throttled
 from .outcome import Outcome
+from .settings import environment_ms
 
 SNOOZE = 10.007  # such a job is snoozed for exactly this many seconds, which the node recognizes
-SNOOZE_MAX = 600.0  # such jobs start to fail after this many seconds, which leaves time to deploy a newer worker
+DEPLOY_WAIT_MS, DEPLOY_WAIT_MS_MAX = 600_000, 86_400_000
+
+
+def deploy_wait() -> float:
+    """Return the seconds after which such jobs start to fail. Raises ValueError if KATHIKON_DEPLOY_WAIT_MS is invalid."""
+    return environment_ms("KATHIKON_DEPLOY_WAIT_MS", DEPLOY_WAIT_MS, 0, DEPLOY_WAIT_MS_MAX) / 1000
 
 
 class Unsupported:
@@ -16,13 +22,14 @@ class Unsupported:
     def __init__(self) -> None:
         self._first_seen: dict[str, float] = {}  # when each reason first occurred
         self._warnings = Throttled()
+        self._wait = deploy_wait()
 
     def outcome(self, reason: str) -> Outcome:
         """Return a snooze, or an ordinary failure if the same reason has occurred for too long."""
         now = time.monotonic()
         if len(self._first_seen) >= 1000:
             self._first_seen.clear()
-        if now >= self._first_seen.setdefault(reason, now) + SNOOZE_MAX:
+        if now >= self._first_seen.setdefault(reason, now) + self._wait:
             return "fail", {"reason": reason}
         self._warnings.warn(reason, 60, "%s. Requeuing such jobs for another worker", reason)
         return "snooze", {"delay_ms": round(SNOOZE * 1000)}

@@ -13,7 +13,7 @@ from functools import partial
 from types import TracebackType
 from typing import Any
 
-from . import compat, django, results, session, signals
+from . import compat, django, results, session, signals, unsupported
 from .attempt import Attempt, running
 from .beside import WATCHDOG_MARKER
 from .checkpoint import ClusterStore
@@ -25,6 +25,7 @@ from .health import HealthFile
 from .logs import log, warn_once
 from .outcome import Failed, Outcome, is_deliberate, of_call, of_error
 from .plan import CONCURRENCY, PoolPlan, check_count, plan_pools
+from .pydantic_codec import codecs
 from .settings import seconds
 from .task import Task, tasks
 from .trace import span
@@ -92,8 +93,9 @@ class Worker:
             check_count("max_jobs_per_process", max_jobs_per_process)
         if shared_connections is not None:
             check_count("shared_connections", shared_connections, 0)
-        compat.release()  # these two calls report an invalid value now
+        compat.release()  # these calls report an invalid value now
         session.ttl_ms()
+        unsupported.deploy_wait()
         if isinstance(queues, str):
             raise TypeError("queues must be a list of names, not a single string")
         self.client = client or default()
@@ -106,6 +108,8 @@ class Worker:
         for task in tasks.values():
             if task.manner.process and task.function.__module__ == "__main__":
                 raise ValueError(f"task {task.name}: process=True requires an importable module, not __main__")
+            if task.name in codecs:
+                codecs[task.name].resolve()
         self.health_file = health_file
         self.max_jobs_per_process = max_jobs_per_process
         self.shared_connections = shared_connections

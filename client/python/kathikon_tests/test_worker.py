@@ -184,8 +184,8 @@ class WorkerTest(unittest.TestCase):
         job = self.client.enqueue(NewJob("py.typo", {}).with_options(queue="python", max_attempts=1))
         self.assertTrue(within(20, lambda: self.client.get(job.id)["state"] == "scheduled"))
         self.assertEqual(self.client.get(job.id)["attempts"], 0)
-        with mock.patch("kathikon.unsupported.SNOOZE_MAX", 0):
-            job = self.client.enqueue(NewJob("py.typo", {}).with_options(queue="python", max_attempts=1))
+        with mock.patch.dict(os.environ, KATHIKON_DEPLOY_WAIT_MS="0"), Worker(queues=["impatient"]):
+            job = self.client.enqueue(NewJob("py.typo", {}).with_options(queue="impatient", max_attempts=1))
             self.assertRegex(self.failure(job)["errors"][0]["reason"], "unknown task 'py.typo'; this worker has: .*py.greet")
 
 
