@@ -2,7 +2,7 @@
 import process from "node:process";
 import {attemptOn, checkClient} from "./clusters.js";
 import {Conflict, TimeoutError} from "./errors.js";
-import {Job, hasOwnId, idOfKey, laterBody, newId, parseEnqueueArgs, withId} from "./job.js";
+import {Job, hasOwnId, idOfKey, laterBody, newId, parseEnqueueArgs, whole, withId} from "./job.js";
 import {checkFunctions, warnNames} from "./options.js";
 import {members, paged} from "./results.js";
 import {numberOf} from "./typed.js";
@@ -37,7 +37,7 @@ export async function openBatch(client, options, fill) {
   if (!["warn", "error"].includes(duplicates)) throw new TypeError(`duplicates must be "warn" or "error", not ${JSON.stringify(duplicates)}`);
   const isKeyed = key !== undefined;
   const id = isKeyed ? idOfKey(key) : newId(); // the id that the node would derive from an Idempotency-Key
-  const body = {id, when, if_failed: ifFailed, note, job: then && laterBody(checkClient(then, client))};
+  const body = {id, when, if_failed: ifFailed, note, job: then && laterBody(checkClient(whole(then, "then"), client))};
   if (need !== undefined) body.need = numberOf(need, "need");
   if (outer) Object.assign(body, {outer}, membership(client, outer));
   const stored = await client.transport.call("POST", "/v1/batches", body, {headers: leaseHeader(client), signal});
@@ -115,7 +115,7 @@ export class Batch {
     const found = await this.client._waitFinished(`/v1/batches/${this.id}`, options);
     if (["succeeded", "failed"].includes(found.state)) return found;
     const done = `${found.completed} of ${found.members} jobs are completed`;
-    throw new TimeoutError(`batch ${this.id} has not finished yet: it is ${found.state}, and ${done}`);
+    throw new TimeoutError(`batch ${this.id} has not finished yet: it is ${found.state}, and ${done}; see \`kathikon batch show ${this.id}\``);
   }
 
   // Returns the members' current outcomes, without waiting for them to finish.

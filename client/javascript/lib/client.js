@@ -60,6 +60,8 @@ function noteId(made, job, id) {
 
 const rejectsTraces = (text) => /^trace: no such key/.test(text);
 
+const causeOfWait = (id, {errors = []}) => (errors.length > 0 ? `last error: ${errors.at(-1).reason.split("\n")[0]}` : `see \`kathikon show ${id}\``);
+
 const jobPath = (id, verb = "") => `/v1/jobs/${encodeURIComponent(id)}${verb}`;
 
 export class Client extends Management {
@@ -254,7 +256,7 @@ export class Client extends Management {
     }
     const job = await this._waitFinished(jobPath(id), {...options, timeoutMs: Math.max(0, until - performance.now())});
     if (job.state === "completed") return payload(job, "result");
-    if (!ended.includes(job.state)) throw new TimeoutError(`job ${id} has not finished yet: it is ${job.state}`);
+    if (!ended.includes(job.state)) throw new TimeoutError(`job ${id} has not finished yet: it is ${job.state}; ${causeOfWait(id, job)}`);
     const last = job.errors.length > 0 ? `: ${job.errors[job.errors.length - 1].reason}` : "";
     throw new JobFailed(`job ${id} was ${job.state}${last}`, job);
   }

@@ -183,6 +183,8 @@ export class Endpoint {
     }
     if (flags.silent) this.closeIdle(); // they lead to the same silent machine
     const stale = isReused && (error.code === "ECONNRESET" || error.code === "EPIPE");
-    return {error: new KathikonError(`${where}: ${error.message || error.code}`), ...flags, stale, refused: error.code === "ECONNREFUSED"};
+    // A node delays its response to a failed login.
+    const advice = flags.sent && flags.silent && !this.knowsCluster() ? "; the access token may be missing or wrong" : "";
+    return {error: new KathikonError(`${where}: ${error.message || error.code}${advice}`), ...flags, stale, refused: error.code === "ECONNREFUSED"};
   }
 }

@@ -2,7 +2,7 @@
 import {Buffer} from "node:buffer";
 import {createHash, randomUUID} from "node:crypto";
 import {check} from "./json.js";
-import {checkNames} from "./options.js";
+import {checkNames, wrongType} from "./options.js";
 import {numberOf, timeOf} from "./typed.js";
 
 export function newId() {
@@ -11,6 +11,7 @@ export function newId() {
 
 // Returns the id that a node derives from an `Idempotency-Key`: the first 16 bytes of its SHA-256, as a UUIDv8.
 export function idOfKey(key) {
+  if (typeof key !== "string" && !ArrayBuffer.isView(key)) throw wrongType("key", "a string", key);
   const size = Buffer.byteLength(key);
   if (size < 1 || size > 255) throw new RangeError(`key must be 1 to 255 bytes long, not ${size}`);
   const digest = createHash("sha256").update(key).digest().subarray(0, 16);
@@ -64,7 +65,7 @@ function rateOf(rate) {
 }
 
 function valueOf(option, value) {
-  if (option === "group" && typeof value !== "string") throw new TypeError(`group must be a string, not a value of type ${typeof value}`);
+  if (option === "group" && typeof value !== "string") throw wrongType(option, "a string", value);
   if (option === "expiresInMs") return Math.round(numberOf(value, option));
   if (option === "at" || option === "expiresAt") return timeOf(value, option);
   if (option === "after") return idsOf(value);
@@ -85,7 +86,10 @@ export class DefinedJob {
 export const taskClient = Symbol.for("kathikon.client");
 
 // Returns the job with its task's name and options.
-export const whole = (job) => (job.worker instanceof DefinedJob ? {...job.worker.options, ...job, worker: job.worker.name} : job);
+export function whole(job, name = "job") {
+  if (Object(job) !== job) throw wrongType(name, "an object, such as newJob(task, args)", job);
+  return job.worker instanceof DefinedJob ? {...job.worker.options, ...job, worker: job.worker.name} : job;
+}
 
 // Returns a job's body without an id, as a schedule or a batch's callback job needs. Throws on an unknown option.
 export function laterBody(given, body = {}) {

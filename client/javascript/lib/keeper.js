@@ -4,6 +4,7 @@ import process from "node:process";
 import {Worker as Thread} from "node:worker_threads";
 import {now} from "./clock.js";
 import {lastKnown} from "./lookup.js";
+import {networkOptions} from "./node_options.js";
 import {watchdogProgram} from "./watchdog_bundle.js";
 
 // Set in the environment of helper processes. In a single-executable application, starting a helper runs the
@@ -11,12 +12,6 @@ import {watchdogProgram} from "./watchdog_bundle.js";
 export const mark = "KTH_JS_SECOND";
 const startTimeoutMs = 15000;
 const restartMs = 500; // delay before restarting the watchdog
-
-// Node.js options that decide how the worker reaches and verifies the nodes, so the watchdog needs them too.
-const networkOption = /^--(use-\w+-ca|use-env-proxy|openssl-[\w-]+|tls-[\w.-]+|dns-result-order)(=|$)/;
-const takesValue = /^--(openssl-config|tls-cipher-list|tls-keylog|dns-result-order)$/;
-
-const networkOptions = (all) => all.filter((one, i) => networkOption.test(one) || takesValue.test(all[i - 1]));
 
 // Starts the watchdog of the pools, and restarts it if it exits. A message to or from a pool has the pool's index in
 // `pool`. If no process can be started, the watchdog runs in a thread. `ready` rejects if that fails too.
@@ -84,7 +79,7 @@ export class Keeper {
         this._sendState();
         this.isReady();
       } else if (fields.ask) this.send({heard: true, ...this._routes()});
-      else this.pools[fields.pool].onWatchdogMessage(fields);
+      else if ("pool" in fields) this.pools[fields.pool].onWatchdogMessage(fields); // `node --watch` sends other messages
     });
     one.on("exit", (code, signal) => ended(signal || `exit code ${code}`));
     one.on("error", (error) => {

@@ -3,6 +3,12 @@ import process from "node:process";
 
 const warningsMax = 100;
 const warned = new Set();
+// Advice for the option names of other job queues, by the kind of option and its name.
+const foreignNames = new Map([
+  ["job attempts", "did you mean maxAttempts?"],
+  ["job timeout", "to limit a job's run time, pass timeLimitMs to worker.handle()."],
+  ["handler timeout", "did you mean timeLimitMs?"],
+]);
 
 // Returns the Levenshtein distance between two strings.
 function distance(from, to) {
@@ -20,7 +26,8 @@ const unknownNames = (options, known) => Object.keys(options).filter((one) => op
 function describeUnknown(name, known, kind) {
   const given = name.slice(0, 64).toLowerCase();
   const near = known.find((one) => one.toLowerCase() === `${given}ms`) || known.find((one) => distance(given, one.toLowerCase()) <= 2);
-  return `${name} is not a ${kind} option; ${near ? `did you mean ${near}? Valid` : "valid"} options: ${known.join(", ")}`;
+  const advice = foreignNames.get(`${kind} ${name}`) || (near && `did you mean ${near}?`);
+  return `${name} is not a ${kind} option; ${advice ? `${advice} Valid` : "valid"} options: ${known.join(", ")}`;
 }
 
 // Warns about an ignored option, once for each topic. `describe` returns the reason.
@@ -42,9 +49,12 @@ export function warnNames(options, known, kind) {
   else for (const name of unknownNames(options, known)) warnIgnored(`${kind} ${name}`, () => describeUnknown(name, known, kind));
 }
 
+// Returns the error for an argument of the wrong type. It omits the value, which may be a secret.
+export const wrongType = (name, expected, value) => new TypeError(`${name} must be ${expected}, not ${value === null ? "null" : `a value of type ${typeof value}`}`);
+
 // Throws TypeError if one of the values is set but is not a function.
 export function checkFunctions(values) {
   for (const [name, value] of Object.entries(values)) {
-    if (value && typeof value !== "function") throw new TypeError(`${name} must be a function, not a value of type ${typeof value}`);
+    if (value && typeof value !== "function") throw wrongType(name, "a function", value);
   }
 }

@@ -6,21 +6,11 @@ import process from "node:process";
 import {Worker as Thread} from "node:worker_threads";
 import {executorProgram} from "./executor_program.js";
 import {mark} from "./keeper.js";
+import {handlerOptions} from "./node_options.js";
 import {shared} from "./shared.js";
 import {descendantsOf, kill, killSession} from "./subprocesses.js";
 
 const checkpointMethods = ["load", "save", "beginStep", "finishStep", "abandonStep"];
-
-// Returns this process's Node.js options, except those for inline scripts, debugging, tests and watch mode.
-function optionsOfNode() {
-  const left = [];
-  for (let i = 0; i < process.execArgv.length; i++) {
-    const option = process.execArgv[i];
-    if (/^(-e|-p|-pe|--eval|--print)$/.test(option)) i += 1;
-    else if (!/^(--eval=|--print=|--input-type|--inspect|--test|--watch)/.test(option)) left.push(option);
-  }
-  return left;
-}
 
 // Rebuilds an error, with its causes, from the copy that a thread or process sent.
 function errorOf({cause, errors, ...fields}) {
@@ -33,7 +23,7 @@ class Executor {
   constructor(module, asProcess, {tell, onLateError}) {
     Object.assign(this, {module, asProcess, tell, alive: true, task: null, jobs: 0});
     if (asProcess) {
-      this.runner = spawn(process.execPath, [...optionsOfNode(), "-e", executorProgram], {
+      this.runner = spawn(process.execPath, [...handlerOptions(process.execArgv), "-e", executorProgram], {
         detached: true, stdio: ["ignore", "inherit", "inherit", "ipc"], serialization: "advanced", env: {...process.env, [mark]: "1"},
       });
       if (this.runner.channel && this.runner.channel.unref) this.runner.channel.unref();

@@ -15,6 +15,7 @@ export function authorization(secret = {}) {
       text = fs.readFileSync(file, "utf8");
     }
     if (text === undefined) return {};
+    if (!text.replace) throw new Error(`${where} must be a string`);
     // Never send anything but an access token, because the value could be an unrelated secret.
     if (!tokenPattern.test(plain(text))) throw new Error(`${file || where} does not contain a valid access token`);
     secret.good = {Authorization: `Bearer ${plain(text)}`};

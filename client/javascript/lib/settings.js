@@ -2,7 +2,7 @@
 import process from "node:process";
 import {Certificates} from "./certificates.js";
 import {Invalid} from "./errors.js";
-import {warnNames} from "./options.js";
+import {warnNames, wrongType} from "./options.js";
 import {authorization, secretOf} from "./secret.js";
 import {shared} from "./shared.js";
 import {addressOf, numberOf, plain} from "./typed.js";
@@ -67,6 +67,7 @@ export function settings(options = {}, variables = process.env) {
     cert: tls.cert || environment.KATHIKON_TLS_CERT,
     key: tls.key || environment.KATHIKON_TLS_KEY,
   };
+  if (url && !url.replace) throw wrongType("url", "a string of comma-separated addresses", url);
   const given = url || environment.KATHIKON_URL;
   const nodes = given ? parseUrl(given) : parseNative(environment.KATHIKON_NODES || "127.0.0.1", Boolean(files.ca));
   const text = environment.KATHIKON_TIMEOUT;

@@ -1,6 +1,7 @@
 // Task definitions, which can name their client. index.d.ts is the API reference.
 import {Client} from "./client.js";
 import {DefinedJob, laterBody, taskClient} from "./job.js";
+import {warnIgnored} from "./options.js";
 
 let defaultClient; // created on first use, because a program can load its environment after it has defined its tasks
 
@@ -11,7 +12,10 @@ class Task extends DefinedJob {
   }
 }
 
-export function defineJob(name, given) {
+export function defineJob(name, given, extra) {
+  if (typeof given === "function" || typeof extra === "function") {
+    warnIgnored(`${name}: defineJob() does not take a handler; register it with worker.handle(task, handler)`);
+  }
   const {client, ...options} = given || {};
   laterBody({worker: name, ...options}); // validates the options early
   if (client === undefined) return new Task(name, options);

@@ -107,7 +107,7 @@ port.on("message", (fields) => {
 });
 if (!parentPort) {
   process.on("disconnect", gone).on("error", gone); // Deno emits an error if the worker left a message unread
-  for (const name of ["SIGTERM", "SIGINT", "SIGHUP"]) process.on(name, () => undefined);
+  for (const name of ["SIGTERM", "SIGINT", "SIGHUP", "SIGUSR2"]) process.on(name, () => undefined); // nodemon sends SIGUSR2
 }
 setInterval(tick, 200);
 notify({ready: true});

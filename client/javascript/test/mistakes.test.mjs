@@ -1,0 +1,43 @@
+// Tests that the errors for common mistakes lead to their causes.
+import assert from "node:assert/strict";
+import process from "node:process";
+import {test} from "node:test";
+import {inspect} from "node:util";
+import {Client, defineJob} from "kathikon";
+import {Worker} from "kathikon/worker";
+import {clientOf, factor, fakeNode} from "./fake_node.mjs";
+
+test("a wrong type names its argument", async (t) => {
+  const client = clientOf(t, [await fakeNode(t)]);
+  assert.throws(() => new Client({url: ["a"]}), /url must be a string/);
+  assert.throws(() => new Client({token: 7}), /token must be a string/);
+  await assert.rejects(client.enqueue("a", {}, {key: 7}), /key must be a string/);
+  await assert.rejects(client.batch({then: "a"}), /then must be an object/);
+  await assert.rejects(client.schedule("a", "* * * * *", "a"), /job must be an object/);
+});
+
+test("the habits of other queues get advice", (t) => {
+  const warnings = [];
+  t.mock.method(process, "emitWarning", (text) => warnings.push(text));
+  new Worker().handle(defineJob("a", () => 1), () => 1, {timeout: 5});
+  assert.match(warnings.join("\n"), /defineJob\(\) does not take a handler.*\n.*did you mean timeLimitMs/);
+  assert.throws(() => defineJob("a", {timeout: 5}), /pass timeLimitMs to worker.handle/);
+});
+
+test("a wait that times out names its cause without another request", async (t) => {
+  const record = {id: "7", state: "available", errors: []};
+  const node = await fakeNode(t, () => [200, record]);
+  const client = clientOf(t, [node]);
+  await assert.rejects(client.result("7", {timeoutMs: 0}), /it is available; see `kathikon show 7`$/);
+  record.errors.push({reason: "old"}, {reason: "busy\n  at mail.js"});
+  await assert.rejects(client.result("7", {timeoutMs: 0}), /it is available; last error: busy$/);
+  assert.equal(node.requests.length, 2);
+  const batch = await client.batch();
+  assert.equal(inspect(batch), "Batch { id: '7' }");
+  await assert.rejects(batch.wait({timeoutMs: 0}), /see `kathikon batch show 7`$/);
+});
+
+test("a node that never answers suggests the access token", async (t) => {
+  const node = Object.assign(await fakeNode(t), {isSilent: true});
+  await assert.rejects(clientOf(t, [node], {timeoutMs: 1000 * factor}).get("7"), /the access token may be missing or wrong$/);
+});
