@@ -255,9 +255,9 @@ func (u undecodableArgs) Unwrap() error { return u.error }
 
 // leaveForNewerWorker returns the outcome for a job with an unknown task or undecodable arguments.
 // During a deploy, new jobs can arrive before the workers that handle them, so such jobs are
-// snoozed for the first 10 minutes. After that, their attempts fail.
+// snoozed for KATHIKON_DEPLOY_WAIT_MS. After that, their attempts fail.
 func (e *engine) leaveForNewerWorker(jobs string, why error) *outcome {
-	if time.Since(e.firstSeen(jobs)) > 10*time.Minute {
+	if time.Since(e.firstSeen(jobs)).Milliseconds() >= int64(e.environment.deployWaitMS) {
 		return &outcome{"fail", nil, why}
 	}
 	e.warnEvery("requeuing "+jobs, time.Minute, why)

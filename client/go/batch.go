@@ -28,6 +28,12 @@ type Batch struct {
 	fillDone          chan struct{} // closed when the fill function has returned
 }
 
+// String returns the exported fields, like [Job.String].
+func (b Batch) String() string {
+	return fmt.Sprintf("{ID:%s State:%s Members:%d Completed:%d Cancelled:%d Discarded:%d JobID:%s}",
+		b.ID, b.State, b.Members, b.Completed, b.Cancelled, b.Discarded, b.JobID)
+}
+
 // memberKeys generates the keys for the members of a batch that has a key.
 type memberKeys struct {
 	batchID string
@@ -265,7 +271,7 @@ func (b *Batch) Cancel(ctx context.Context) error {
 // Wait blocks until the batch is closed and all its jobs have finished, and updates State and the
 // counts. It returns [ErrNotEnded] if the context is done first.
 func (b *Batch) Wait(ctx context.Context) error {
-	return b.client.waitUntilFinished(ctx, b.path(""), b, &b.State)
+	return b.client.waitUntilFinished(ctx, b.path(""), b, &b.State, func() string { return "see `kathikon batch show " + b.ID + "`" })
 }
 
 // Results calls the function each once per job in the batch, and stops at the first error. It skips

@@ -93,6 +93,11 @@ type Job[R any] struct {
 	client  *Client
 }
 
+// String returns the exported fields. Without it, the verb %s would print the client's access token.
+func (j Job[R]) String() string {
+	return fmt.Sprintf("{ID:%s State:%s Outcome:%s}", j.ID, j.State, j.Outcome)
+}
+
 func jobPath(id, verb string) string { return "/v1/jobs/" + url.PathEscape(id) + verb }
 
 // Get returns the full record of a job, or [ErrNotFound].
@@ -105,10 +110,17 @@ func (c *Client) Get(ctx context.Context, id string) (*Info, error) {
 // context is done first.
 func (c *Client) Wait(ctx context.Context, id string) (*Info, error) {
 	found := &Info{}
-	return found, c.waitUntilFinished(ctx, jobPath(id, ""), found, &found.State)
+	return found, c.waitUntilFinished(ctx, jobPath(id, ""), found, &found.State, func() string {
+		if len(found.Errors) == 0 {
+			return "see `kathikon show " + id + "`"
+		}
+		headline, _, _ := strings.Cut(found.LastError(), "\n")
+		return "last error: " + headline
+	})
 }
 
-func (c *Client) waitUntilFinished(ctx context.Context, path string, found any, state *string) error {
+// waitUntilFinished decodes a job or batch into found. advice returns the end of a timeout's message.
+func (c *Client) waitUntilFinished(ctx context.Context, path string, found any, state *string, advice func() string) error {
 	wait := 30 * time.Second // short enough for the idle timeouts of proxies
 	if len(c.nodes) > 1 {
 		// Use a short poll, because detecting a hung node takes the poll time plus nodeTimeout.
@@ -121,7 +133,7 @@ func (c *Client) waitUntilFinished(ctx context.Context, path string, found any, 
 			return err
 		}
 		if ctx.Err() != nil {
-			return &Error{Kind: ErrNotEnded, Detail: fmt.Sprintf("%s has not finished yet: it is %s", path, or(*state, "unknown")), cause: ctx.Err()}
+			return &Error{Kind: ErrNotEnded, Detail: fmt.Sprintf("%s has not finished yet: it is %s; %s", path, or(*state, "unknown"), advice()), cause: ctx.Err()}
 		} else if err != nil {
 			return err
 		}

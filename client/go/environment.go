@@ -11,12 +11,16 @@ import (
 // The cluster's limits and its default for the lifetime of a session.
 const minSessionMS, maxSessionMS, defaultSessionMS = 2000, 86_400_000, 60_000
 
+// The default and the limit of KATHIKON_DEPLOY_WAIT_MS.
+const defaultDeployWaitMS, maxDeployWaitMS = 600_000, 86_400_000
+
 var compatRelease = regexp.MustCompile(`^(0\.[45](\.0)?)?$`)
 
 // environment has the worker's settings that only environment variables provide.
 type environment struct {
-	compat    string // the release whose behavior the worker keeps: "0.4", "0.5" or ""
-	sessionMS int    // 0 for the cluster's default
+	compat       string // the release whose behavior the worker keeps: "0.4", "0.5" or ""
+	sessionMS    int    // 0 for the cluster's default
+	deployWaitMS int    // how long to snooze the jobs that the worker cannot run
 }
 
 func readEnvironment() (found environment, err error) {
@@ -25,12 +29,24 @@ func readEnvironment() (found environment, err error) {
 		return found, invalid("KATHIKON_COMPAT", "expected 0.4 or 0.5, not %q", compat)
 	}
 	found.compat = strings.TrimSuffix(compat, ".0")
-	if text := strings.TrimSpace(os.Getenv("KATHIKON_SESSION_TTL_MS")); text != "" {
-		if found.sessionMS, err = strconv.Atoi(text); err != nil || found.sessionMS < minSessionMS || found.sessionMS > maxSessionMS {
-			return found, invalid("KATHIKON_SESSION_TTL_MS", "expected an integer from %d to %d, not %q", minSessionMS, maxSessionMS, text)
-		}
+	if found.sessionMS, err = readMilliseconds("KATHIKON_SESSION_TTL_MS", 0, minSessionMS, maxSessionMS); err != nil {
+		return found, err
 	}
-	return found, nil
+	found.deployWaitMS, err = readMilliseconds("KATHIKON_DEPLOY_WAIT_MS", defaultDeployWaitMS, 0, maxDeployWaitMS)
+	return found, err
+}
+
+// readMilliseconds returns the number in an environment variable, or unset if the variable is empty.
+func readMilliseconds(name string, unset, least, most int) (int, error) {
+	text := strings.TrimSpace(os.Getenv(name))
+	if text == "" {
+		return unset, nil
+	}
+	ms, err := strconv.Atoi(text)
+	if err != nil || ms < least || ms > most {
+		return 0, invalid(name, "expected an integer from %d to %d, not %q", least, most, text)
+	}
+	return ms, nil
 }
 
 func (v environment) sessionLifetime() time.Duration {

@@ -126,9 +126,31 @@ func (j NewJob) encodeWith(body fields) ([]byte, error) {
 	}
 	text, err := encode(body)
 	if err != nil {
-		err = fmt.Errorf("cannot encode the arguments or meta of %s: %w", j.Task, err)
+		err = fmt.Errorf("cannot encode the arguments or meta of %s: %w%s", j.Task, err, culprit(j.Args))
 	}
 	return text, err
+}
+
+// culprit returns the end of an error message, which names a field or key of args that is not JSON.
+func culprit(args any) string {
+	parts := map[string]reflect.Value{}
+	if all := reflect.Indirect(reflect.ValueOf(args)); all.Kind() == reflect.Map {
+		for _, key := range all.MapKeys() {
+			parts[fmt.Sprint(key)] = all.MapIndex(key)
+		}
+	} else if all.Kind() == reflect.Struct {
+		for i := 0; i < all.NumField(); i++ {
+			if field := all.Type().Field(i); field.IsExported() && field.Tag.Get("json") != "-" {
+				parts[field.Name] = all.Field(i)
+			}
+		}
+	}
+	for name, part := range parts {
+		if _, err := encode(part.Interface()); err != nil {
+			return fmt.Sprintf(", in the argument %q", name)
+		}
+	}
+	return ""
 }
 
 // Info is the cluster's record of a job.

@@ -216,6 +216,9 @@ func (c *Client) try(ctx context.Context, node *node, r request, header http.Hea
 		if isSilent || ctx.Err() != context.Canceled && c.mayHaveSeveralAddresses(node) {
 			c.abandon(message.URL.Hostname(), link)
 		}
+		if isSilent && link.isOpen.Load() && cluster == "" { // a node delays its response to a failed login
+			err = fmt.Errorf("%w; the access token may be missing or wrong", err)
+		}
 		return nil, link.isOpen.Load(), err
 	}
 	// Use the content type to distinguish a node's response from a proxy's page. Every /v1 route

@@ -1,6 +1,7 @@
 #include "rpc/client/call_engine.h"
 
 #include <stdio.h>
+#include <string.h>
 
 #include "raft_fsm/command/command.h"
 #include "rpc/client/call_events.h"
@@ -46,6 +47,12 @@ static bool expire_one(struct call_engine *calls, uint64_t end_ms, uint64_t now_
         call->message, sizeof call->message, "%s%s%s",
         sent ? "the node did not respond in time" : "no node accepted the request in time",
         node_error != NULL ? "; last error: " : "", node_error != NULL ? node_error : "");
+    /* A node delays its response to a failed login, so a short timeout ends the call first. */
+    if (calls->dial.state == DIAL_HANDSHAKE || calls->dial.handshake_timed_out) {
+        size_t size = strlen(call->message);
+        (void)snprintf(call->message + size, sizeof call->message - size,
+                       "; the access token may be missing or wrong");
+    }
     call_engine_finish(calls, call, unknown ? KTH_ERR_UNKNOWN : KTH_ERR_TIMEOUT);
     return true;
 }

@@ -117,7 +117,7 @@ defmodule Kathikon do
 
   defp done(result), do: with({:ok, _} <- result, do: :ok)
   defp path(%{id: id}), do: path(id)
-  defp path(id), do: "/v1/jobs/" <> URI.encode_www_form(id)
+  defp path(id), do: "/v1/jobs/" <> URI.encode_www_form(Options.check!(id, :job, "a job or its id", &is_binary/1))
 
   @doc """
   Waits for a job to finish and returns `{:ok, result}` with the result of its `perform/1`.
@@ -134,7 +134,7 @@ defmodule Kathikon do
       cond do
         job.state == :completed -> {:ok, job.result}
         ended -> {:error, %{Error.new(:failed, Results.failure_message(job)) | job: job}}
-        true -> {:error, %{Error.new(:timeout, "job #{job.id} has not finished yet: it is #{job.state}") | job: job}}
+        true -> {:error, %{Error.new(:timeout, Results.timeout_message(job)) | job: job}}
       end
     end
   end
@@ -222,7 +222,7 @@ defmodule Kathikon do
   def wait(batch, opts \\ []) do
     with {:ok, found, ended} <- wait_until_finished("/v1/batches/#{batch}", opts, false) do
       message = "batch #{batch} has not finished yet: #{found["completed"]} of #{found["members"]} jobs are completed"
-      if ended, do: {:ok, found}, else: {:error, Error.new(:timeout, message)}
+      if ended, do: {:ok, found}, else: {:error, Error.new(:timeout, "#{message}; see `kathikon batch show #{batch}`")}
     end
   end
 

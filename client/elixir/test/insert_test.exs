@@ -183,7 +183,7 @@ defmodule InsertTest do
     hung = Client.new(url: "http://127.0.0.1:#{port}", timeout: 1.5 * @factor)
     job = Job.build(MyWorker, %{})
     assert {:error, %Error{reason: :unknown, job: ^job, message: message}} = Kathikon.insert(job, client: hung)
-    assert message =~ ~r/last error: 127.0.0.1:#{port}: no response/
+    assert message =~ ~r/last error: 127.0.0.1:#{port}: no response; the access token may be missing or wrong/
     # This socket does not listen, so it refuses connections, and no other test can take its port.
     {:ok, socket} = :socket.open(:inet, :stream)
     :ok = :socket.bind(socket, %{family: :inet, addr: :loopback, port: 0})

@@ -329,8 +329,11 @@ enum kth_status kth_batch_wait(struct kth_client *client, const struct kth_id *i
         }
         kth_batch_list_free(list);
         if (os_now_ms() >= wait.until_ms) {
-            return client_fail(client, KTH_ERR_TIMEOUT,
-                               "timed out waiting for the batch to finish");
+            char text[KTH_ID_TEXT_SIZE];
+            kth_id_format(id, text);
+            return client_fail(
+                client, KTH_ERR_TIMEOUT,
+                "timed out waiting for the batch to finish; see 'kathikon batch show %s'", text);
         }
     }
 }

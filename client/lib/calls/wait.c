@@ -7,6 +7,8 @@
 #include "raft_fsm/base/text.h"
 #include "rpc/client/os.h"
 
+#define HEADLINE_BYTES_MAX 400u /* Of a job's error, so that it fits in the client's message. */
+
 struct follow {
     uint64_t until_ms; /* On the os_now_ms() clock. */
     struct query_wait wait;
@@ -37,6 +39,36 @@ static bool has_ended(const struct kth_job *job)
            job->state == KTH_JOB_DISCARDED;
 }
 
+/* Returns the start of the job's last error, up to its first control character. Callers print the
+ * message, so it must not control a terminal. */
+static struct slice last_headline(const struct kth_job *job)
+{
+    if (job->error_count == 0) return slice_text("");
+    struct kth_bytes reason = job->errors[job->error_count - 1].reason;
+    const uint8_t *text = reason.data;
+    size_t end = text_cut(slice_of(text, reason.size), HEADLINE_BYTES_MAX);
+    size_t size = 0;
+    for (; size < end; size++) {
+        bool is_c1 = text[size] == 0xc2 && size + 1 < end && text[size + 1] < 0xa0;
+        if (text[size] < ' ' || text[size] == 0x7f || is_c1) break;
+    }
+    return slice_of(text, size);
+}
+
+/* Sets the message for a wait that has timed out, and returns KTH_ERR_TIMEOUT. */
+static enum kth_status fail_unfinished(struct kth_client *client, const struct kth_job *job)
+{
+    const char *opening = "timed out waiting for the job to finish";
+    struct slice headline = last_headline(job);
+    if (headline.size > 0) {
+        return client_fail(client, KTH_ERR_TIMEOUT, "%s; last error: %.*s", opening,
+                           (int)headline.size, (const char *)headline.data);
+    }
+    char id[KTH_ID_TEXT_SIZE];
+    kth_id_format(&job->id, id);
+    return client_fail(client, KTH_ERR_TIMEOUT, "%s; see 'kathikon show %s'", opening, id);
+}
+
 enum kth_status kth_wait(struct kth_client *client, const struct kth_id *id, uint32_t wait_ms,
                          struct kth_job **job_out)
 {
@@ -62,10 +94,9 @@ enum kth_status kth_wait(struct kth_client *client, const struct kth_id *id, uin
             *job_out = job;
             return KTH_OK;
         }
+        if (os_now_ms() >= follow.until_ms) status = fail_unfinished(client, job);
         kth_job_free(job);
-        if (os_now_ms() >= follow.until_ms) {
-            return client_fail(client, KTH_ERR_TIMEOUT, "timed out waiting for the job to finish");
-        }
+        if (status != KTH_OK) return status;
     }
 }
 

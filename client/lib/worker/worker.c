@@ -14,6 +14,8 @@
 #include "raft_fsm/base/limits.h"
 #include "rpc/client/os.h"
 
+#define DEPLOY_WAIT_MS      600000u
+#define DEPLOY_WAIT_MS_MAX  86400000u
 #define CONCURRENCY_DEFAULT 4u
 #define GRACE_MS_DEFAULT    25000u
 /* Timeout of one request. Claims, outcome reports and releases are retried after a timeout. */
@@ -47,20 +49,17 @@ static const char *fault_of(const struct kth_worker_options *options)
     return client_claim_read(&claim, &command, &why) == KTH_OK ? NULL : why;
 }
 
-/* Reads KATHIKON_SESSION_TTL_MS, where 0 stands for the default. Returns false if it is invalid. */
-static bool read_session_ttl(uint32_t *ttl_ms_out)
+/* Reads the milliseconds in an environment variable, and leaves *@ms_out unchanged if the variable
+ * is empty. Returns false if the value is invalid. */
+static bool read_variable_ms(const char *name, uint32_t ms_min, uint32_t ms_max, uint32_t *ms_out)
 {
     /* NOLINTNEXTLINE(concurrency-mt-unsafe): the library never changes the environment */
-    const char *text = getenv("KATHIKON_SESSION_TTL_MS");
-    unsigned long ttl_ms = 0;
-    if (text != NULL && text[0] != '\0') {
-        if (text[strspn(text, "0123456789")] != '\0') return false;
-        ttl_ms = strtoul(text, NULL, 10);
-        if (ttl_ms < KTH_SESSION_TTL_MS_MIN || ttl_ms > (unsigned long)KTH_SESSION_TTL_MS_MAX) {
-            return false;
-        }
-    }
-    *ttl_ms_out = (uint32_t)ttl_ms;
+    const char *text = getenv(name);
+    if (text == NULL || text[0] == '\0') return true;
+    if (text[strspn(text, "0123456789")] != '\0') return false;
+    unsigned long ms = strtoul(text, NULL, 10);
+    if (ms < ms_min || ms > ms_max) return false;
+    *ms_out = (uint32_t)ms;
     return true;
 }
 
@@ -108,8 +107,13 @@ enum kth_status kth_worker_open(const struct kth_worker_options *options,
     }
     kth_client_options_init(&plain);
     const char *fault = fault_of(options);
-    if (!read_session_ttl(&plain.session_ttl_ms)) {
+    if (!read_variable_ms("KATHIKON_SESSION_TTL_MS", KTH_SESSION_TTL_MS_MIN, KTH_SESSION_TTL_MS_MAX,
+                          &plain.session_ttl_ms)) {
         fault = "KATHIKON_SESSION_TTL_MS must be a number of milliseconds from 2000 to 86400000";
+    }
+    uint32_t deploy_wait_ms = DEPLOY_WAIT_MS;
+    if (!read_variable_ms("KATHIKON_DEPLOY_WAIT_MS", 0, DEPLOY_WAIT_MS_MAX, &deploy_wait_ms)) {
+        fault = "KATHIKON_DEPLOY_WAIT_MS must be a number of milliseconds from 0 to 86400000";
     }
     if (fault != NULL) {
         *error_out = fault;
@@ -121,6 +125,7 @@ enum kth_status kth_worker_open(const struct kth_worker_options *options,
         return KTH_ERR_NOMEM;
     }
     keep_options(worker, options);
+    worker->deploy_wait_ms = deploy_wait_ms;
     plain.nodes = options->nodes;
     plain.name = options->name;
     plain.timeout_ms = CALL_MS;

@@ -209,8 +209,9 @@ struct kth_worker {
     uint32_t thread_count; /* Exceeds `concurrency` after handlers have hung. Locked. */
     uint32_t lease_ms;
     uint32_t grace_ms;
-    uint32_t lease_shortest_ms;      /* Shortest lease time among the tasks. Locked. */
-    uint64_t task_number;            /* The last assigned task number. Locked. */
+    uint32_t deploy_wait_ms;    /* How long the jobs of a task without a handler are snoozed. */
+    uint32_t lease_shortest_ms; /* Shortest lease time among the tasks. Locked. */
+    uint64_t task_number;       /* The last assigned task number. Locked. */
     struct worker_releases releases; /* Locked, like the next two fields. */
     struct worker_backoff backoff;
     struct worker_limits end;

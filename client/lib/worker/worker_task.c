@@ -12,10 +12,7 @@
 #define PAUSE_MS     1000u /* Initial pause after kth_task_back_off(). */
 #define PAUSE_MS_MAX 60000u
 
-/* A job without a handler is snoozed. Such jobs fail once UNKNOWN_MS have passed since the worker
- * first saw their task name. */
-#define UNKNOWN_MS     600000u
-#define UNKNOWN_LOG_MS 60000u
+#define UNKNOWN_LOG_MS 60000u /* Interval between warnings about a task without a handler. */
 
 /* ---- Functions for handlers ---- */
 
@@ -407,10 +404,10 @@ static struct worker_unknown *find_or_add_unknown(struct kth_worker *worker, con
  * another worker, or a newer deployment of this worker, run the job. */
 static uint32_t unknown_snooze_ms(struct kth_worker *worker, const char *name)
 {
-    uint64_t now_ms = os_now_ms();
     (void)pthread_mutex_lock(&worker->lock);
+    uint64_t now_ms = os_now_ms(); /* Read under the lock, so that no record is from the future. */
     struct worker_unknown *unknown = find_or_add_unknown(worker, name, now_ms);
-    bool fails = now_ms - unknown->first_seen_ms >= UNKNOWN_MS;
+    bool fails = now_ms - unknown->first_seen_ms >= worker->deploy_wait_ms;
     bool logs = unknown->logged_at_ms == 0 || now_ms - unknown->logged_at_ms >= UNKNOWN_LOG_MS;
     if (logs) unknown->logged_at_ms = now_ms;
     /* A snoozed job does not count toward the worker's jobs_max limit. */

@@ -491,9 +491,9 @@ defmodule Kathikon.Engine do
         start(%{s | running: s.running + 1}, {:job, token}, fn -> Attempt.run(module, job, around, trace) end)
 
       true ->
-        why = "this worker has had no handler for #{name} for #{Trouble.pass_on_minutes()} minutes"
-        s = warn(s, "no handler for task #{name}", "requeuing its jobs", @refused_ms)
-        pass_on(s, {:task, name}, job.id, token, why)
+        action = if s.trouble.deploy_wait_ms == 0, do: "failing", else: "requeuing"
+        s = warn(s, "no handler for task #{name}", "#{action} its jobs", @refused_ms)
+        pass_on(s, {:task, name}, job.id, token, Trouble.no_handler(s.trouble, name))
     end
   end
 

@@ -30,6 +30,11 @@ defmodule Kathikon.Job do
   require Logger
   alias Kathikon.Options
 
+  # IEx omits these fields while they have their default values.
+  @derive {Inspect,
+           optional:
+             ~w(available_at cancelled_at completed_at inserted_at scheduled_at started_at group meta result outcome)a ++
+               ~w(lease attempts errors max_attempts priority tags options)a}
   defstruct [:id, :worker, :available_at, :cancelled_at, :completed_at, :inserted_at, :scheduled_at, :started_at] ++
               [:group, :meta, :result, :outcome, :lease] ++
               [args: %{}, attempts: 0, errors: [], max_attempts: 20, priority: 0] ++
@@ -168,7 +173,12 @@ defmodule Kathikon.Job do
     do: send_with(job, :unique_until, if(is_atom(until), do: until, else: Options.ms!(until, :unique_until)))
 
   defp option({:replace, replace}, job), do: send_with(job, :unique_replace, replace)
-  defp option({:after, jobs}, job), do: send_with(job, :after, Enum.map(jobs, &if(is_binary(&1), do: &1, else: &1.id)))
+
+  defp option({:after, jobs}, job) do
+    jobs = Options.check!(jobs, :after, "a list of jobs or job ids", &Enumerable.impl_for/1)
+    send_with(job, :after, Enum.map(jobs, &if(is_binary(&1), do: &1, else: &1.id)))
+  end
+
   defp option({name, value}, job) when name in [:if_failed, :batch], do: send_with(job, name, value)
 
   # Unset options are not sent, because nodes before release 0.4 reject their keys.

@@ -41,6 +41,7 @@ defmodule Kathikon.Options do
   def unknown(name, known, what) do
     {similarity, nearest} = known |> Enum.map(&{String.jaro_distance("#{name}", "#{&1}"), &1}) |> Enum.max()
     hint = if similarity > 0.75, do: "did you mean #{nearest}?", else: "the options are #{Enum.join(known, ", ")}"
+    hint = if name == :timeout and :lease in known, do: "to limit a job's run time, use time_limit", else: hint
     "#{name} is not #{what}; #{hint}"
   end
 

@@ -68,4 +68,11 @@ defmodule Kathikon.Results do
       reason -> "job #{job.id} was #{job.state}: #{reason}"
     end
   end
+
+  @spec timeout_message(Job.t()) :: String.t()
+  def timeout_message(job) do
+    reason = error(job)
+    cause = if reason, do: "last error: #{hd(String.split(reason, "\n"))}", else: "see `kathikon show #{job.id}`"
+    "job #{job.id} has not finished yet: it is #{job.state}; #{cause}"
+  end
 end

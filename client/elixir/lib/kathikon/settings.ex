@@ -3,7 +3,7 @@ defmodule Kathikon.Settings do
   # Validates a worker's options at startup, and converts them to the coordinator's settings.
   require Logger
   import Kathikon.Options, only: [check!: 4]
-  alias Kathikon.{HealthFile, Job, JSON, Options, WorkerPools}
+  alias Kathikon.{HealthFile, Job, JSON, Options, Trouble, WorkerPools}
 
   @defaults [name: "elixir", prefetch: 0, grace: 8, lasts: true]
   @options [:workers, :queues, :client, :around, :concurrency, :health_file] ++ Keyword.keys(@defaults)
@@ -11,6 +11,7 @@ defmodule Kathikon.Settings do
   @grace_seconds_max 4_000_000
   # The cluster's limits on a session's lifetime.
   @ttl_ms 2000..86_400_000
+  @deploy_wait_ms 0..86_400_000
 
   @spec new!(keyword()) :: keyword()
   def new!(options) do
@@ -26,7 +27,8 @@ defmodule Kathikon.Settings do
       pools: WorkerPools.plan!(options, compat),
       compat: compat,
       health_file: if(options[:health_file], do: HealthFile.check!(options[:health_file])),
-      who: Map.merge(who, lifetime!(variable("KATHIKON_SESSION_TTL_MS"))),
+      who: Map.merge(who, milliseconds!(:ttl_ms, "KATHIKON_SESSION_TTL_MS", @ttl_ms)),
+      trouble: struct!(Trouble, milliseconds!(:deploy_wait_ms, "KATHIKON_DEPLOY_WAIT_MS", @deploy_wait_ms)),
       workers: Map.new(workers, &{Job.name(&1), &1}),
       prefetch: check!(options[:prefetch], :prefetch, "a number of jobs", &(is_integer(&1) and &1 >= 0)),
       around: around!(options[:around]),
@@ -54,12 +56,12 @@ defmodule Kathikon.Settings do
   defp compat!(text),
     do: text |> check!("KATHIKON_COMPAT", "0.4 or 0.5", &(&1 in ~w(0.4 0.4.0 0.5 0.5.0))) |> binary_part(0, 3)
 
-  defp lifetime!(""), do: %{}
-
-  defp lifetime!(text) do
+  # Returns a map from `key` to the variable's value, or an empty map if the variable is not set.
+  defp milliseconds!(key, name, range) do
+    text = variable(name)
     ms = with {ms, ""} <- Integer.parse(text), do: ms, else: (_ -> text)
-    expected = "an integer from #{@ttl_ms.first} to #{@ttl_ms.last}"
-    %{ttl_ms: check!(ms, "KATHIKON_SESSION_TTL_MS", expected, &(&1 in @ttl_ms))}
+    expected = "an integer from #{range.first} to #{range.last}"
+    if text == "", do: %{}, else: %{key => check!(ms, name, expected, &(&1 in range))}
   end
 
   defp grace_ms(seconds) do

@@ -19,6 +19,8 @@ defmodule Kathikon.Transport do
   # The timeout sent to the node is this much shorter than the client's timeout, so that the node
   # has time to report that the request had no effect.
   @response_margin_ms 500
+  # A node delays its response to a failed login.
+  @login_advice "; the access token may be missing or wrong"
 
   def now, do: System.monotonic_time(:millisecond)
 
@@ -113,8 +115,11 @@ defmodule Kathikon.Transport do
     {node_ms, if(upload, do: upload_ms, else: node_ms)}
   end
 
-  defp handle_result({:error, message, sent}, call, node),
-    do: retry(%{call | met_silence: call.met_silence or message == HTTP.describe(:timeout)}, node, message, sent, 0)
+  defp handle_result({:error, message, sent}, call, node) do
+    silent = message == HTTP.describe(:timeout)
+    advice = if silent and sent and Nodes.get({:cluster, call.client.nodes}) == nil, do: @login_advice
+    retry(%{call | met_silence: call.met_silence or silent}, node, "#{message}#{advice}", sent, 0)
+  end
 
   defp handle_result({:ok, status, _, headers, body}, call, node) when status >= 300 do
     error = Error.from_response(status, with({:ok, problem} <- JSON.decode(body), do: problem, else: (_ -> %{})))

@@ -6,14 +6,14 @@ defmodule Kathikon.Trouble do
   alias Kathikon.{Attempt, Outcome}
   import Kathikon.Transport, only: [now: 0]
 
-  @pass_on_minutes 10
   # The node recognizes an unknown task by this exact delay.
   @pass_on_ms 10_007
   @subjects_max 1000
 
   # - warned: when each subject was last logged
   # - first_seen: when each unknown task name, or undecodable job, was first seen
-  defstruct warned: %{}, first_seen: %{}
+  # - deploy_wait_ms: how long such jobs are passed on before they fail
+  defstruct warned: %{}, first_seen: %{}, deploy_wait_ms: 600_000
   @type t() :: %__MODULE__{}
 
   # Logs a problem and emits a telemetry event, at most once per interval for each subject.
@@ -28,17 +28,19 @@ defmodule Kathikon.Trouble do
     end
   end
 
-  @spec pass_on_minutes() :: pos_integer()
-  def pass_on_minutes, do: @pass_on_minutes
+  # Returns the failure reason for a job with an unknown task.
+  @spec no_handler(t(), String.t()) :: String.t()
+  def no_handler(t, name) do
+    minutes = div(t.deploy_wait_ms, 60_000)
+    "this worker has had no handler for #{name}#{if minutes > 1, do: " for #{minutes} minutes"}"
+  end
 
   # Returns the outcome for a job that this worker cannot run. During a deploy a newer worker may be
   # able to, so at first the job is snoozed without using an attempt.
   @spec pass_on(t(), term(), String.t()) :: {Outcome.t(), t()}
   def pass_on(t, subject, why) do
     since = Map.get(t.first_seen, subject, now())
-
-    outcome =
-      if now() < since + @pass_on_minutes * 60_000, do: {:snooze, %{delay_ms: @pass_on_ms}}, else: Outcome.fail(why)
+    outcome = if now() < since + t.deploy_wait_ms, do: {:snooze, %{delay_ms: @pass_on_ms}}, else: Outcome.fail(why)
 
     {outcome, %{t | first_seen: put_bounded(t.first_seen, subject, since)}}
   end

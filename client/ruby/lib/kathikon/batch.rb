@@ -27,6 +27,12 @@ module Kathikon
       raise Conflict.new("batch #{@id} (key #{@key.inspect}) was cancelled; use another key to start again", type: "state", status: 409)
     end
 
+    def inspect = "#<#{self.class} #{@id}>"
+
+    # Returns the id and `callback_id`, such as for `render json: batch`.
+    def as_json(_options = nil) = { "id" => @id, "callback_id" => @callback_id }
+    def to_json(...) = as_json.to_json(...)
+
     # Works like Client#enqueue, but adds the job to this batch. The same applies to `enqueue_many`.
     def enqueue(job, args = {}, **options)
       job = member(job, args, **options)
@@ -35,7 +41,7 @@ module Kathikon
     end
 
     def enqueue_many(jobs, &on_stored)
-      members = jobs.lazy.map { |job| member(job) }
+      members = Settings.responding(jobs, :lazy, "jobs", "an Enumerable").lazy.map { |job| member(job) }
       return Made.new(0, members.map { |job| on_stored&.call(job, job.id) }.count, {}) if @filled
       @client.enqueue_many(members, &on_stored).tap { |made| reject_duplicate(made.duplicates.values.first) if made.duplicates.any? }
     end
@@ -91,7 +97,8 @@ module Kathikon
     def wait(timeout: nil)
       found = @client.wait_until_finished("/v1/batches/#{@id}", timeout)
       return found if Client::ENDED.include?(found["state"])
-      raise NotYet, "batch #{@id} has not finished yet: it is #{found["state"]}, and #{found["completed"]} of #{found["members"]} jobs are completed"
+      raise NotYet, "batch #{@id} has not finished yet: it is #{found["state"]}, and #{found["completed"]} of #{found["members"]} " \
+                    "jobs are completed; see `kathikon batch show #{@id}`"
     end
 
     # Returns the current Results of the batch's jobs, without waiting for them to finish. If some

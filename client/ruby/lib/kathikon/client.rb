@@ -38,6 +38,8 @@ module Kathikon
       @producer = Producer.new(self, settings[:spool] ? open_spool.call : Warnings.if_invalid("ignoring KATHIKON_SPOOL", &open_spool))
     end
 
+    def inspect = "#<#{self.class} #{@transport.settings.nodes.join(",")}>"
+
     # Closes idle connections. The client reconnects when needed.
     def close = @transport.close
 
@@ -51,7 +53,7 @@ module Kathikon
     # cluster rejects a job, the other jobs in that request are still stored. This method then
     # raises an error that names the rejected job, and sends no further requests. An optional block
     # receives each NewJob that was stored or spooled and its id, even if the call then raises.
-    def enqueue_many(jobs, &on_stored) = @producer.enqueue_many(jobs, &on_stored)
+    def enqueue_many(jobs, &on_stored) = @producer.enqueue_many(Settings.responding(jobs, :lazy, "jobs", "an Enumerable"), &on_stored)
 
     # Returns the full record of a job as a Hash. Raises NotFound if the job does not exist.
     def get(id) = @transport.call("GET", path(:jobs, id))
@@ -67,7 +69,7 @@ module Kathikon
       job = wait_until(path(:jobs, id), limit) while (id = Results.successor(job))
       id = job["id"]
       return Kathikon.payload(job, "result") if job["state"] == "completed"
-      raise NotYet, "job #{id} has not finished yet: it is #{job["state"]}" unless ENDED.include?(job["state"])
+      raise NotYet, "job #{id} has not finished yet: it is #{job["state"]}; #{cause_of_wait(job)}" unless ENDED.include?(job["state"])
       raise JobFailed.new(["job #{id} was #{job["state"]}", job["errors"].last&.fetch("reason")].compact.join(": "), job: job)
     end
 
@@ -145,6 +147,8 @@ module Kathikon
 
     def path(*segments) = "/v1/#{segments.map { |segment| URI.encode_www_form_component(segment) }.join("/")}"
     def deadline(timeout) = Kathikon.now + (timeout ? Settings.delay_ms(timeout, "timeout") / 1000.0 : Float::INFINITY)
+
+    def cause_of_wait(job) = (error = job["errors"]&.last) ? "last error: #{error["reason"][/.*/]}" : "see `kathikon show #{job["id"]}`"
 
     def wait_until(path, limit)
       loop do

@@ -45,6 +45,7 @@ module Kathikon
     def initialize(worker, args = {}, **options)
       Settings.check_options(options, NAMES, "job", "Pass the job's arguments in braces")
       @worker, @args, @options, @random_id = worker, args, options, !options[:id] && !options[:key]
+      Settings.responding(options[:id], :delete, "id", "a String") if options[:id]
       @id = options[:id]&.delete("-") || (options[:key] ? NewJob.id_of(options[:key]) : NewJob.new_id)
     end
 
@@ -67,7 +68,7 @@ module Kathikon
       def ids_of(jobs)
         (jobs.is_a?(Array) ? jobs : [jobs].compact).map do |job|
           next job if job.is_a?(String)
-          job.respond_to?(:provider_job_id) ? job.provider_job_id || job.job_id : job.id
+          job.respond_to?(:provider_job_id) ? job.provider_job_id || job.job_id : Settings.responding(job, :id, "after", "jobs or job ids").id
         end
       end
 
@@ -172,6 +173,12 @@ module Kathikon
     def cancel = client.cancel(id)
 
     def inspect = "#<#{self.class} #{id} #{outcome}>"
+    alias_method :to_s, :inspect
+    def pretty_print(printer) = printer.text(inspect)
+
+    # Returns the id, state and outcome, such as for `render json: job`.
+    def as_json(_options = nil) = { "id" => id, "state" => state, "outcome" => outcome }
+    def to_json(...) = as_json.to_json(...)
   end
 
   # The summary of a bulk enqueue. `new` counts the jobs that were created, and `exists` counts the

@@ -29,7 +29,6 @@ module Kathikon
     HEARTBEAT_MAX = 20.0 # longest interval between heartbeats
     REJECTION_LIMIT = 60.0 # a standalone worker exits after its only cluster has rejected it for this long
     UNKNOWN_SNOOZE = 10.007 # the node recognizes an unknown task by this exact snooze time
-    UNKNOWN_LIMIT = 600.0 # fail such jobs after this long; until then, a deploy may add the handler
     CLEANUP = 2.0 # final part of the grace period, after handlers are asked to stop
     EXIT_TIMEOUT = 1.0 # how long to wait for the cluster at exit
     TICK = 0.5 # interval of progress updates, and the time that handlers get in a forced shutdown
@@ -46,7 +45,7 @@ module Kathikon
       @worker, settings = engine.worker, plan.client.transport.settings
       @transport = Transport.new(settings, @secret = settings.secret.kept)
       @identity = { name: Endings.cut(@worker.name, 64), host: Endings.cut(Socket.gethostname, 64), pid: Process.pid, ttl_ms: Session.ttl_ms }
-      @ttl, @process_header = @identity[:ttl_ms] / 1000.0, Session.process_header
+      @ttl, @process_header, @deploy_wait = @identity[:ttl_ms] / 1000.0, Session.process_header, Session.deploy_wait
       @queues = ClaimQueues.new(plan.queues, plan.optional_queues, equal_weights: @worker.equal_weights, order: @worker.queues)
       @optional = plan.queues.empty? && @worker.plans.any? { |other| other.queues.any? } # the worker is useful without this pool
       @lock, @claims = Monitor.new, Claims.new(@claimers = Claims.most(plan.concurrency, @worker.prefetch))
@@ -401,7 +400,8 @@ module Kathikon
       @unknown.clear if @unknown.size >= 1000
       why = "task #{name.inspect}: #{problem}" if problem
       why ||= "unknown task #{name.inspect}#{Task.names.keys.sort.join(", ").sub(/\A(?=.)/, "; this worker has: ")}"
-      return Endings.failed(why) if Kathikon.now >= (@unknown[[name, problem]] ||= Kathikon.now) + UNKNOWN_LIMIT
+      since = @unknown[[name, problem]] ||= Kathikon.now
+      return Endings.failed(why) if Kathikon.now >= since + @deploy_wait
       @warnings.log(name, 60, "#{why}. Requeuing its jobs for another worker")
       ["snooze", { delay_ms: (UNKNOWN_SNOOZE * 1000).round }]
     end

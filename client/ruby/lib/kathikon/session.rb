@@ -1,18 +1,25 @@
 # frozen_string_literal: true
 
 module Kathikon
-  # The settings with which a worker opens its sessions. Internal to the package.
+  # The settings of a worker's sessions. Internal to the package.
   module Session
     TTL_MS, TTL_RANGE = 60_000, 2000..86_400_000 # the cluster's default and limits
+    DEPLOY_WAIT_MS, DEPLOY_WAIT_RANGE = 600_000, 0..86_400_000
 
     @lock = Mutex.new
 
     # Returns the lifetime of a session. Raises ArgumentError if KATHIKON_SESSION_TTL_MS is invalid.
-    def self.ttl_ms
-      text = ENV.fetch("KATHIKON_SESSION_TTL_MS", "")
-      return TTL_MS if text.empty?
-      return text.to_i if text.match?(/\A\d+\z/) && TTL_RANGE.cover?(text.to_i)
-      raise ArgumentError, "KATHIKON_SESSION_TTL_MS must be a number of milliseconds from #{TTL_RANGE.min} to #{TTL_RANGE.max}, not #{text.inspect}"
+    def self.ttl_ms = milliseconds("KATHIKON_SESSION_TTL_MS", TTL_MS, TTL_RANGE)
+
+    # Returns the seconds for which a worker snoozes the jobs that it cannot run, before it fails them. Raises
+    # ArgumentError if KATHIKON_DEPLOY_WAIT_MS is invalid.
+    def self.deploy_wait = milliseconds("KATHIKON_DEPLOY_WAIT_MS", DEPLOY_WAIT_MS, DEPLOY_WAIT_RANGE) / 1000.0
+
+    private_class_method def self.milliseconds(name, default, range)
+      text = ENV.fetch(name, "")
+      return default if text.empty?
+      return text.to_i if text.match?(/\A\d+\z/) && range.cover?(text.to_i)
+      raise ArgumentError, "#{name} must be a number of milliseconds from #{range.min} to #{range.max}, not #{text.inspect}"
     end
 
     # Returns the header that identifies this process, because containers can share a host name and a pid.

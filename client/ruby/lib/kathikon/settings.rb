@@ -14,6 +14,9 @@ module Kathikon
     TIMEOUT = 10.0
     SECONDS_MAX = 315_360_000 # the cluster's limit on a delay, which is 10 years
     UNITS = { "ms" => 0.001, "s" => 1.0, "sec" => 1.0, "m" => 60.0, "min" => 60.0, "h" => 3600.0, "d" => 86_400.0, "w" => 604_800.0 }.freeze
+    # Advice for the job and task options of other job queues.
+    FOREIGN_OPTIONS = { wait: "Did you mean delay?", wait_until: "Did you mean at?",
+                        timeout: "To limit a job's run time, pass time_limit to `task`." }.freeze
 
     # `named` is true if the URL came from an argument instead of the environment.
     attr_reader :nodes, :timeout, :tls, :secret, :named, :spool, :cluster
@@ -34,6 +37,11 @@ module Kathikon
       unread = @tls.values.compact.find { |file| !File.readable?(file) } if @nodes.any?(&:tls)
       raise Invalid.new("cannot read the TLS file: #{unread}", field: "tls") if unread
       @cluster = Cluster.new(@nodes, @tls)
+    end
+
+    # Returns an argument if it has the method that the caller needs. Otherwise raises a TypeError that names the argument.
+    def self.responding(value, method, name, expected)
+      value.respond_to?(method) ? value : raise(TypeError, "#{name}: expected #{expected}, not an instance of #{value.class}")
     end
 
     # Validates a number or an ActiveSupport::Duration and returns it as seconds.
@@ -58,7 +66,8 @@ module Kathikon
       return if unknown.empty?
       advice ||= "The options are #{known.join(", ")}"
       nearest = DidYouMean::SpellChecker.new(dictionary: known).correct(unknown.first).first if defined?(DidYouMean::SpellChecker)
-      raise ArgumentError, "unknown #{owner} option: #{unknown.join(", ")}. #{"Did you mean #{nearest}? " if nearest}#{advice}"
+      foreign = FOREIGN_OPTIONS[unknown.first] if %w[job task].include?(owner)
+      raise ArgumentError, "unknown #{owner} option: #{unknown.join(", ")}. #{foreign || "#{"Did you mean #{nearest}? " if nearest}#{advice}"}"
     end
 
     private
@@ -115,7 +124,7 @@ module Kathikon
       environment = environment.reject { |name, text| name == "KATHIKON_TOKEN" && text.match?(/\A\d+\z/) }
       given = { "token" => token, "file" => file, **environment.slice("KATHIKON_TOKEN", "KATHIKON_TOKEN_FILE", "KATHIKON_USER_TOKEN") }
       @where, @token = given.find { |_, text| text }
-      @where = @file = @token if @where&.match?(/file/i)
+      @where = @file = Settings.responding(@token, :match?, "token_file", "a String") if @where&.match?(/file/i)
       headers # report an invalid token now, not on first use
     end
 
@@ -137,6 +146,10 @@ module Kathikon
 
     # Hides the token, so that it cannot end up in a log.
     def inspect = "#<#{self.class}>"
+
+    # Keeps the token out of YAML too. A restored client takes its token from the environment.
+    def encode_with(coder) = coder["file"] = @file
+    def init_with(coder) = initialize(coder["file"] ? nil : coder["token"], coder["file"], ENV.to_h.reject { |_, text| text.empty? })
 
     private
 

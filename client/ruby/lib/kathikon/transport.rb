@@ -8,6 +8,26 @@ module Kathikon
   # Returns compact JSON. Raises TypeError for a value that JSON cannot represent, instead of
   # silently converting it to a string.
   def self.to_json(value)
+    strict_json(value)
+  rescue TypeError => e
+    job = value.fetch(:job, value) if value.is_a?(Hash)
+    raise unless job.is_a?(Hash) && job.key?("worker")
+    raise e.exception("#{e.message}#{culprit(job)}"), cause: e.cause
+  end
+
+  # Returns the end of an error message, which names the job's first argument or option that is not JSON.
+  def self.culprit(job)
+    { "argument" => job["args"].is_a?(Hash) ? job["args"] : {}, "option" => job }.each do |kind, values|
+      values.each do |name, value|
+        strict_json({ name => value })
+      rescue TypeError
+        return ", in the #{kind} #{name.to_s[0, 200].inspect} of task #{job["worker"]}"
+      end
+    end
+    nil
+  end
+
+  def self.strict_json(value)
     JSON.generate(check_json(value))
   rescue JSON::JSONError => e
     raise TypeError, "not JSON serializable: #{e.message}"
@@ -26,7 +46,7 @@ module Kathikon
     else raise TypeError, "not JSON serializable: an instance of #{value.class}"
     end
   end
-  private_class_method :check_json
+  private_class_method :check_json, :culprit, :strict_json
 
   # Retries and failover: sends a request to one node after another until a node responds. Every
   # request is idempotent. The cluster recognizes a repeated creation by its id, a repeated claim by
@@ -43,6 +63,7 @@ module Kathikon
     NAME_UPLOAD_SHARE = 0.8 # probes cannot detect a silent address of a name, so an upload leaves time for another address
     TIMEOUT_MAX = 600.0 # the longest timeout that a node accepts
     PAUSE, PAUSE_MAX = 0.05, 1.0 # delay after all nodes have failed; doubles up to the maximum
+    LOGIN_ADVICE = "; the access token may be missing or wrong" # a node delays its response to a failed login
     RETRIED = [503, 504].freeze # the statuses that another node may not return
 
     class << self
@@ -53,7 +74,7 @@ module Kathikon
     end
 
     def initialize(settings, secret = settings.secret)
-      @settings, @secret = settings, secret
+      @settings, @secret, @for_test = settings, secret, Transport.test_nodes&.intersect?(settings.nodes)
     end
 
     def settings = (Transport.override if follows_tests?) || @settings
@@ -85,7 +106,8 @@ module Kathikon
           maybe_done ||= response.status == 504
           endpoint.leave_address if RETRIED.include?(response.status)
         rescue Unreached, Unanswered => e
-          error = "#{endpoint.node}: #{e.message}"
+          silent = e.is_a?(Unanswered) && !cluster.id && Kathikon.now - began >= held + try_timeout
+          error = "#{endpoint.node}: #{e.message}#{LOGIN_ADVICE if silent}"
           maybe_done ||= e.is_a?(Unanswered)
         end
         last_error = error if last_error.nil? || Kathikon.now - began < held + try_timeout # an earlier error is more useful than a timeout
@@ -93,7 +115,7 @@ module Kathikon
         pause = (cluster.follow(foreign) && foreign.clear) || timer.alternative ? 0 : pause(failed, retry_after)
         next sleep(pause) if Kathikon.now + pause < wait_until + timeout
         cluster.first = cluster.after(first) if failed >= cluster.endpoints.size # the later nodes got little time in this call
-        raise (maybe_done && method != "GET" ? OutcomeUnknown : Unavailable), "request timed out; last error: #{last_error}"
+        raise (maybe_done && method != "GET" ? OutcomeUnknown : Unavailable), "request timed out; last error: #{last_error}#{test_advice}"
       end
     end
 
@@ -117,6 +139,11 @@ module Kathikon
 
     # A task's client keeps the URL of a test node, so that a test can use several clusters.
     def follows_tests? = !@settings.named || (@settings.cluster.named_by_task && !Transport.test_nodes&.intersect?(@settings.nodes))
+
+    def test_advice
+      return if !@for_test || overridden? || Transport.test_nodes&.intersect?(@settings.nodes)
+      "; this client was created for a test node that has ended, so use Kathikon::Testing.node again"
+    end
 
     def check_isolation(method, path)
       return unless Transport.isolated && follows_tests? && !Transport.override

@@ -1,0 +1,57 @@
+package kathikon_test
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	kathikon "kathikon.example/kathikon.git/client/go"
+)
+
+func expectEnding(t *testing.T, value any, ending string) {
+	t.Helper()
+	if text := fmt.Sprintf("%s", value); !strings.HasSuffix(text, ending) {
+		t.Errorf("%q does not end in %q", text, ending)
+	}
+}
+
+func TestJobsPrintBrieflyAndWaitsNameTheirCauses(t *testing.T) {
+	ctx, stop := context.WithCancel(context.Background())
+	defer stop()
+	var polls atomic.Int32
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/v1/jobs/7" && polls.Add(1) == 2 {
+			stop()
+		}
+		w.Header().Set("Content-Type", "application/json")
+		fmt.Fprint(w, `{"id":"7","state":"available","outcome":"new","errors":[{"reason":"busy\n  mail.go:1"}]}`)
+	}))
+	defer server.Close()
+	client := must(kathikon.NewClient(kathikon.Config{URL: server.URL, Token: "kth_secret"}))
+	expectEnding(t, must(client.Enqueue(ctx, kathikon.NewJob{Task: "mail"})), "{ID:7 State:available Outcome:new}")
+	batch := must(client.Batch(ctx, kathikon.NewBatch{}, func(*kathikon.Batch) error { return nil }))
+	expectEnding(t, batch, "Discarded:0 JobID:}")
+	for _, args := range []any{map[string]any{"To": 1, "Done": stop}, struct{ To, Done any }{1, stop}} {
+		_, err := client.Enqueue(ctx, kathikon.NewJob{Task: "mail", Args: args})
+		expectEnding(t, err, `in the argument "Done"`)
+	}
+	_, err := client.Wait(ctx, "7")
+	expectEnding(t, err, "it is available; last error: busy")
+	_, err = client.Wait(ctx, "8")
+	expectEnding(t, err, "see `kathikon show 8`")
+	expectEnding(t, batch.Wait(ctx), "see `kathikon batch show 7`")
+}
+
+func TestANodeThatNeverAnswersSuggestsTheAccessToken(t *testing.T) {
+	silent := must(net.Listen("tcp", "127.0.0.1:0"))
+	defer silent.Close()
+	client := must(kathikon.NewClient(kathikon.Config{URL: "http://" + silent.Addr().String(), Timeout: scaled(time.Second / 2)}))
+	_, err := client.Get(context.Background(), "7")
+	expectEnding(t, err, "the access token may be missing or wrong")
+}

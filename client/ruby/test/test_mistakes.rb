@@ -1,0 +1,52 @@
+# frozen_string_literal: true
+
+require "kathikon/testing"
+require "minitest/autorun"
+require "yaml"
+
+# Tests that jobs print briefly, and that the errors for common mistakes lead to their causes.
+class MistakesTest < Minitest::Test
+  def assert_error(kind, pattern, &) = assert_match(pattern, assert_raises(kind, &).message)
+
+  def test_a_job_prints_briefly_and_hides_the_access_token
+    job = Kathikon::Job.new("7", "available", "new", Kathikon::Client.new("127.0.0.1:1", token: "kth_secret"))
+    assert_output("#<Kathikon::Job 7 new>\n#<Kathikon::Client 127.0.0.1:1>\n") { pp(job, job.client) }
+    assert_equal '[{"id":"7","state":"available","outcome":"new"}]', JSON.generate([job])
+    refute_includes job.to_yaml, "kth_secret"
+    assert_equal job.as_json, YAML.unsafe_load(job.to_yaml).as_json
+  end
+
+  def test_an_error_names_the_argument_or_the_replacement
+    Kathikon::Testing.recorded do
+      client = Kathikon::Client.new
+      assert_error(TypeError, /an instance of Time, in the argument "at" of task mail/) { client.enqueue("mail", { to: 1, at: [Time.now] }) }
+      assert_error(TypeError, /\Aid: /) { client.enqueue("mail", {}, id: 7) }
+      assert_error(TypeError, /\Aafter: /) { client.enqueue("mail", {}, after: [7]) }
+      assert_error(TypeError, /\Ajobs: /) { client.enqueue_many(7) }
+      assert_error(ArgumentError, /wait\. Did you mean delay\?\z/) { client.enqueue("mail", {}, wait: 5) }
+      assert_error(ArgumentError, /time_limit/) { client.enqueue("mail", {}, timeout: 5) }
+    end
+  end
+
+  def test_a_timeout_names_its_cause
+    outlived = Kathikon::Testing.node do
+      client = Kathikon::Client.new
+      job, batch = client.enqueue("mail"), client.batch
+      assert_output("#<Kathikon::Batch #{batch.id}>\n") { pp(batch) }
+      assert_error(Kathikon::NotYet, /it is available; see `kathikon show #{job.id}`\z/) { job.result(timeout: 0) }
+      assert_error(Kathikon::NotYet, /see `kathikon batch show #{batch.id}`\z/) { batch.wait(timeout: 0) }
+      token = client.request("POST", "/v1/jobs/claim", { queues: ["default"] }).dig("jobs", 0, "token")
+      client.request("POST", "/v1/jobs/#{job.id}/fail", { token: token, reason: "busy\n  mail.rb:1" })
+      assert_error(Kathikon::NotYet, /; last error: busy\z/) { job.result(timeout: 0) }
+      Kathikon::Client.new(timeout: 0.01)
+    end
+    assert_error(Kathikon::Unavailable, /a test node that has ended/) { outlived.get("7") }
+  end
+
+  def test_a_node_that_never_answers_suggests_the_access_token
+    TCPServer.open("127.0.0.1", 0) do |silent|
+      client = Kathikon::Client.new("127.0.0.1:#{silent.addr[1]}", timeout: 0.5 * Integer(ENV.fetch("KTH_TIME_FACTOR", 1)))
+      assert_error(Kathikon::Unavailable, /the access token may be missing or wrong\z/) { client.get("7") }
+    end
+  end
+end
