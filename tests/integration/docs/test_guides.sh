@@ -56,6 +56,15 @@ with_typed_input() { # PAGE
   } 1' "$1"
 }
 
+# Provides the collector, and an API that answers 429.
+provide_recipes() {
+  local port
+  pick_port
+  export PYTHONPATH=$examples PYTHONDONTWRITEBYTECODE=1 API_URL=http://127.0.0.1:$port no_proxy=127.0.0.1
+  /usr/bin/python3 "$root/tests/integration/docs/busy_api.py" "$port" &
+  within 60 listens "$port"
+}
+
 # Provides what a page assumes the reader has.
 prepare() { # NAME
   if [ "$1" = getting-started ]; then
@@ -64,6 +73,7 @@ prepare() { # NAME
   fi
   start_node "$1-node" --data node --election_timeout 100
   export KATHIKON_HTTP=${node_http[$1-node]} PATH=$HOME/tutorial/venv/bin:$PATH
+  if [ "$1" = recipes ]; then provide_recipes || return 1; fi
   # Debian's package replaces this page's `pip install cryptography`.
   if [ "$1" = security ]; then export PYTHONPATH=/usr/lib/python3/dist-packages; fi
 }
@@ -103,8 +113,8 @@ install_as_in_tutorial
   docs/operations/security.md
 for page; do
   name=$(basename "$page" .md)
-  # The tests in tests/integration/{relay,clients,sqs,docs/push} run these pages.
-  case $name in outbox | spool | rails | nestjs | sqs | push) continue ;; esac
+  # The tests in tests/integration/{relay,clients,sqs,docs/push,development} run these pages.
+  case $name in outbox | spool | rails | nestjs | sqs | push | development | typed-tasks) continue ;; esac
   check_block_kinds "$page" || fail "$page has an untested block"
   if [ "$name" = django ]; then
     check_tested_elsewhere "$page" tests/integration/clients/test_client_python.sh

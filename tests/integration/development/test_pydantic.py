@@ -1,0 +1,116 @@
+"""Tests tasks with pydantic=True."""
+import asyncio
+import pickle
+import traceback
+from datetime import date, datetime
+from typing import Annotated, Any, Literal
+from uuid import UUID, uuid4
+from zoneinfo import ZoneInfo
+
+import orders
+import pytest
+from kathikon import Client, JobFailed, NewJob, Worker, task
+from orders import ORDER
+from pydantic import AfterValidator, BaseModel, Field, SecretStr, create_model
+
+STORED = {"id": str(UUID(int=7)), "day": "2030-01-02", "lines": {"tea": {"price": "1.10", "size": "s"}}, "tags": list("abcdef")}
+Base = create_model("Base", a=(int, 0))
+Cat, Dog = (create_model(name, kind=(Literal[name], name)) for name in ("cat", "dog"))
+
+
+class Closed(BaseModel, extra="forbid"):
+    pass
+
+
+def task_of(annotation):
+    def handler(value):
+        pass
+
+    handler.__annotations__ = {"value": annotation}
+    return task("sample", pydantic=True)(handler)
+
+
+def model(field, **values):
+    kind = create_model("Model", x=field)
+    return kind, kind(**values)
+
+
+@pytest.mark.parametrize("annotation, value, stored", [
+    (orders.Order, ORDER, STORED),
+    (Annotated[Cat | Dog, Field(discriminator="kind")], Dog(), {"kind": "dog"}),
+    (*model((int, Field(0, serialization_alias="X")), x=1), {"x": 1}),
+    (*model((int, Field(default_factory=lambda: 4))), {"x": 4}),
+    (dict[int, set[str]], {1: set("dcab")}, {"1": list("abcd")}),
+    (datetime, datetime(2026, 10, 25, 2, 30, tzinfo=ZoneInfo("Europe/Berlin")), "2026-10-25T02:30:00+02:00"),
+])
+def test_equal_values_become_the_same_plain_json(annotation, value, stored):
+    assert task_of(annotation).options(priority=1).job(value).args == {"value": stored}
+
+
+@pytest.mark.parametrize("annotation, value, message", [
+    (*model(SecretStr, x="private"), "value.x (SecretStr) would change"),
+    (*model((int, Field(0, exclude=True)), x=1), "value.x (int) would change"),
+    (Base, create_model("Derived", __base__=Base, b=int)(b=1), "value (Derived) would change"),
+    (Annotated[int, AfterValidator(lambda n: n * 100)], 1, "value (int) would change"),
+    (dict[str, Any], {"private": uuid4()}, "value.* (UUID) would change"),
+    (float, float("nan"), "value"),
+    (UUID, "private", "value is invalid (uuid_parsing)"),
+    (dict[int, int], {"private": 1}, "value.*.* is invalid (int_parsing)"),
+    (Closed, {"private": 1}, "value.* is invalid (extra_forbidden)"),
+    (bytes, b"private\xff", "value cannot be stored as JSON"),
+    (Any, object(), "value cannot be stored as JSON"),
+])
+def test_the_producer_rejects_a_value_without_revealing_it(annotation, value, message):
+    with pytest.raises(TypeError) as caught:
+        task_of(annotation).job(value)
+    assert str(caught.value).startswith(f"task sample: {message}")
+    assert "private" not in "".join(traceback.format_exception(caught.value, limit=0))
+
+
+@pytest.mark.parametrize("annotation", ["Missing", Worker, create_model("Unfinished", x=("Missing", ...))])
+def test_a_worker_does_not_start_with_an_unusable_annotation(annotation):
+    task_of(annotation)
+    with pytest.raises(ValueError, match="task sample: pydantic=True cannot use the annotation"):
+        Worker()
+    task_of(int)
+
+
+def test_a_recorded_job_converts_only_its_annotated_arguments(jobs):
+    seen = []
+
+    @task("days", pydantic=True)
+    def days(plain, **more: date):
+        seen.append((plain, more))
+
+    days.enqueue("2030-01-02", first=ORDER.day)
+    jobs.run(twice=True)
+    assert jobs[0].args == {"plain": "2030-01-02", "first": "2030-01-02"}
+    assert seen == [("2030-01-02", {"first": ORDER.day})] * 2
+
+
+def test_every_kind_of_handler_and_producer_converts_both_ways(worker):
+    async def produce():
+        return await (await orders.on_loop.enqueue_async(ORDER)).result_async()
+
+    assert asyncio.run(produce()) == ORDER
+    assert orders.in_process.enqueue(ORDER).result() == ORDER
+    for _ in range(2):  # The second pass finds the batch closed.
+        with Client().batch(key="typed") as batch:
+            member = batch.enqueue(pickle.loads(pickle.dumps(orders.in_thread.job(ORDER))))
+        assert (member.result(), Client().result(member.id)) == (ORDER, STORED)
+    assert orders.untyped.enqueue(STORED["id"]).result() == "str"
+
+
+def test_an_invalid_result_is_dropped(worker, caplog):
+    with pytest.raises(TypeError, match="task wrong: result is invalid"):
+        orders.wrong_result.enqueue().result()
+    assert "completed without its result" in caplog.text and "private" not in caplog.text
+
+
+def test_invalid_arguments_wait_for_a_newer_worker_and_then_fail(monkeypatch, caplog):
+    monkeypatch.setenv("KATHIKON_DEPLOY_WAIT_MS", "1")
+    invalid = NewJob("thread", {"order": STORED | {"lines": {"private": {"price": "1", "size": "private"}}}})
+    job = Client().enqueue(invalid.with_options(max_attempts=1))
+    with Worker(), pytest.raises(JobFailed, match=r"order\.lines\.\*\.size is invalid \(enum\)$"):
+        job.result()
+    assert "Requeuing such jobs" in caplog.text and "private" not in caplog.text

@@ -1,0 +1,15 @@
+"""A mock API on the given port, for the recipe about HTTP 429. It rejects two requests, and then serves the third."""
+import sys
+from http.server import BaseHTTPRequestHandler, HTTPServer
+
+statuses = [429, 429, 200]
+
+
+class Handler(BaseHTTPRequestHandler):
+    def do_GET(self):
+        self.send_response(statuses.pop(0))
+        self.send_header("Retry-After", "1")
+        self.end_headers()
+
+
+HTTPServer(("127.0.0.1", int(sys.argv[1])), Handler).serve_forever()
