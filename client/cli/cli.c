@@ -117,6 +117,7 @@ static bool has_url(void)
 bool cli_connect(struct cli *cli)
 {
     const char *why = "";
+    if (cli->client != NULL) return true;
     token_file_check_mode();
     if (cli->nodes == NULL && has_url() && isatty(STDERR_FILENO) == 1) {
         cli_message("warning: using the default node 127.0.0.1:7600, because " URL_IGNORED);

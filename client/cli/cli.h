@@ -148,7 +148,7 @@ int cli_usage(const struct cli *cli, const char *format, ...) __attribute__((for
 int cli_confirm(const struct cli *cli, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 
-/* Opens cli->client. For `cluster` commands, also pins the client to one cluster (see
+/* Opens cli->client unless it is open. A `cluster` command is also pinned to one cluster (see
  * cluster_pin.h). Prints an error and returns false on failure. */
 bool cli_connect(struct cli *cli);
 

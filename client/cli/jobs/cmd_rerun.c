@@ -120,6 +120,11 @@ static int copy_enqueue(const struct cli *cli, const struct kth_job *original, s
     if (status != KTH_OK) return enqueue_failed(cli, &copy.job, status);
     int code = copy_print(cli, &copy.job.id, &original->id);
     report_omissions(cli->client, original);
+    if (state == KTH_JOB_DISCARDED) {
+        cli_message("a bulk retry would still run the original job; to prevent that, run "
+                    "kathikon delete %s",
+                    cli->argv[0]);
+    }
     return code;
 }
 
@@ -157,6 +162,10 @@ static int rerun_run(struct cli *cli)
                          cli->argc);
     }
     if (given.args != NULL) {
+        if (given.args[0] == '\0') {
+            return cli_usage(
+                cli, "--args is empty; to remove the arguments, pass --args-file /dev/null");
+        }
         args_warn_if_mistyped("--args", slice_text(given.args));
         return rerun_corrected(cli, slice_text(given.args));
     }

@@ -119,6 +119,10 @@ int bulk_command_run(struct cli *cli, enum bulk_verb verb, const char *to)
     if (to != NULL) action.to = slice_text(to);
     enum kth_status status = bulk_action_count(&action);
     if (status != KTH_OK) return cli_failed(cli, cli->command->name, status);
+    if (action.matched > 1 && !cli->yes && cli_given(cli, "text")) {
+        cli_message("--text matches any part of a field, so 7 also matches 70; to see the jobs, "
+                    "give the same filters to kathikon search");
+    }
     if (action.matched > 0 && !cli_given(cli, "dry-run")) return confirm_and_run(cli, &action);
     if (action.matched == 0) {
         char text[STATES_TEXT_SIZE];

@@ -132,6 +132,7 @@ static int retry_run(struct cli *cli)
 const struct cli_command command_retry = {
     "retry", "[ID...]",
     "retry failed or cancelled jobs now, by id or by filter\n" BULK_HELP
+    "Filters select only discarded jobs, unless --state names retryable or cancelled.\n"
     "A retryable job skips its backoff delay. For a discarded or cancelled job, the\n"
     "attempt count is reset to 0 unless --keep-attempts is given.\n",
     retry_flags, retry_run};
@@ -207,6 +208,15 @@ static int move_run(struct cli *cli)
     if (given.queue == NULL) return cli_usage(cli, "name the new queue with --to");
     if (!text_is_queue_name(slice_text(given.queue))) {
         return cli_usage(cli, "invalid queue name: expected 1 to 128 bytes of [A-Za-z0-9._:/-]");
+    }
+    if (!cli_connect(cli)) return CLI_USAGE;
+    struct kth_queue_info *info = NULL;
+    enum kth_status status = kth_queue(cli->client, given.queue, &info);
+    kth_queue_info_free(info);
+    if (status == KTH_ERR_NOT_FOUND) {
+        cli_message("the queue '%s' does not exist yet, so a move creates it", given.queue);
+    } else if (status != KTH_OK && status != KTH_ERR_REFUSED) {
+        return cli_failed(cli, "move", status);
     }
     if (bulk_command_is_requested(cli)) return bulk_command_run(cli, BULK_MOVE, given.queue);
     return cli_for_each_id(cli, change_one);

@@ -75,12 +75,16 @@ static int search_end(const struct cli *cli, struct search *search)
     bool has_more = search->ranking.count > search->count;
     job_ranking_release(&search->ranking);
     if (has_more) {
-        cli_message("more jobs match than the %" PRIu32
-                    " shown; raise --limit, or narrow the filter",
-                    limit);
+        cli_message("more jobs match than the %" PRIu32 " shown; %snarrow the filter", limit,
+                    limit < KTH_PAGE_MAX ? "raise --limit, or " : "");
     }
     if (!cli->json) {
         if (search->count == 0) cli_message("%s: found no jobs", cli->command->name);
+        if (search->count == 0 && filter_flags.text != NULL) {
+            cli_message(
+                "the text must occur as one phrase, such as '\"order\":7' in JSON arguments; "
+                "try a shorter text, or --tag");
+        }
         return CLI_OK;
     }
     output_array_end();

@@ -66,6 +66,11 @@ static bool read_text(const struct cli *cli, const char *name, const char *text,
         (void)cli_usage(cli, "the %s must not be blank or longer than %zu bytes", name, size_max);
         return false;
     }
+    /* After an empty shell variable, the filter would swallow the next flag, such as --dry-run. */
+    if (strncmp(text, "--", 2) == 0) {
+        (void)cli_usage(cli, "--%s needs a value, but '%s' looks like a flag", name, text);
+        return false;
+    }
     *text_out = slice_text(text);
     return true;
 }

@@ -111,6 +111,7 @@ expect_json '.tasks | length == 1' tasks --task charge
 run 2 rerun "$original" "$first" --args '{}'
 run 0 rerun "$original" --args '{"order":7}'
 copy=$(cat out)
+expect_text err "kathikon delete $original"
 for omitted in 'unique key' batch dependencies expiry checkpoint; do
   expect_text err "leaves out the original job's $omitted"
 done
@@ -120,7 +121,8 @@ expect_json '.args == "{\"order\":7}" and ([.unique_key, .batch, .after, .expire
 printf '{"order":7}' >corrected
 expect_json ".id == \"$copy\" and .rerun_of == \"$original\"" rerun "$original" --args-file corrected --id "$copy"
 expect_json '.counts | .available == 1 and .discarded == 1' queues show payments
-run 0 rerun "$first" --args ''
+run 2 rerun "$first" --args ''
+run 0 rerun "$first" --args-file /dev/null
 expect_messages 0
 expect_json '.args == ""' show "$(cat out)"
 passed 'a job runs again with corrected arguments'

@@ -63,6 +63,7 @@ finds '' --until 1d
 finds '' --until 99999d
 finds '' --since 9999-01-01T00:00:00Z
 says 0 '\x1b[2Jbank' search bank
+says 0 'try a shorter text' search 'to ada'
 says 3 'no queue has that name' search --queue typo
 says 3 "the queue 'default' does not exist; kathikon search" jobs
 passed 'search finds jobs in all queues and states'
@@ -109,11 +110,14 @@ for command in cancel retry delete 'move --to=other'; do
   says 2 'expected ids, or a filter' "${words[@]}"
   says 2 'the value is empty' "${words[@]}" --tag ''
   says 2 'must not be blank' "${words[@]}" --text ' '
+  says 2 'looks like a flag' "${words[@]}" --text --dry-run
   says 2 'only once' "${words[@]}" --error smtp --error timeout
   says 2 'cannot be combined' "${words[@]}" --dry-run "$(printf %032d 1)"
 done
 says 2 'must be completed, cancelled or discarded' delete --state available --yes
 says 1 'this will cancel 2 jobs (1 scheduled, 1 available); pass --yes' cancel --tag order-7
+says 1 "the queue 'typo' does not exist yet" move --tag order-7 --to typo
+says 1 'any part of a field' cancel --text order-7
 says 0 'would retry 3 jobs (3 discarded)' retry --task pay --dry-run --yes
 answer 'delete --task pay' echo n && fail 'a declined action succeeded'
 gives 'scheduled available' '.jobs[].state' search --tag order-7
