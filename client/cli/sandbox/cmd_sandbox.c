@@ -21,8 +21,9 @@ static size_t fault_count;
 static struct sandbox_session session;
 static struct control control;
 static struct suite suite;
-static pid_t caller;
+static pid_t caller; /* 0 if the sandbox is a server, which outlives the script that starts it. */
 static volatile sig_atomic_t stop_requested;
+static volatile sig_atomic_t was_interrupted;
 
 /* ---- Signals ---- */
 
@@ -30,6 +31,7 @@ static void on_signal(int number, siginfo_t *info, void *context)
 {
     int saved = errno;
     (void)context;
+    if (number == SIGINT) was_interrupted = 1;
     if (suite.supervisor == 0) {
         stop_requested = 1;
     } else if (info->si_code != SI_KERNEL || number == SIGHUP) {
@@ -52,10 +54,19 @@ static void signals_handle(bool has_suite)
     if (!has_suite && options.port != 0) (void)signal(SIGTTIN, SIG_IGN);
 }
 
+/* After Ctrl-C, a shell continues its script unless SIGINT has ended the child. So this process ends
+ * that way if the signal has prevented or ended the test command. */
+static void interrupt_pass_on(void)
+{
+    if (was_interrupted == 0 || (stop_requested == 0 && suite.exit_code != 128 + SIGINT)) return;
+    (void)signal(SIGINT, SIG_DFL);
+    (void)raise(SIGINT);
+}
+
 /* A process that the caller has forked can keep the input open, so this also watches the caller. */
 static bool should_exit(void)
 {
-    return stop_requested != 0 || session.has_quit || getppid() != caller;
+    return stop_requested != 0 || session.has_quit || (caller != 0 && getppid() != caller);
 }
 
 /* ---- The two forms ---- */
@@ -197,7 +208,7 @@ static int sandbox_main(struct cli *cli)
     if (!arguments_read(cli)) return CLI_USAGE;
     bool has_suite = cli->argc > 0;
     int code = CLI_REFUSED;
-    caller = getppid();
+    if (has_suite || options.port == 0) caller = getppid();
     suite_init(&suite, cli->argc, cli->argv);
     signals_handle(has_suite);
     if (cluster_start()) {
@@ -209,6 +220,7 @@ static int sandbox_main(struct cli *cli)
     suite_release(&suite);
     control_close(&control);
     sandbox_session_close(&session);
+    if (has_suite) interrupt_pass_on();
     return code;
 }
 

@@ -64,3 +64,10 @@ begin setsid
 kill -KILL -- "-$pid"
 within 30 is_clean || fail 'SIGKILL to the process group leaves something behind'
 passed 'nothing is left after SIGTERM or SIGKILL'
+
+# Prints the exit code, or the negated number of the fatal signal. A shell cannot tell the two apart.
+status_of() { /usr/bin/python3 -c 'import subprocess, sys; print(subprocess.call(sys.argv[1:], start_new_session=True))' "$@"; }
+[ "$(status_of "${sandbox[@]}" -- sh -c 'kill -INT 0')" = -2 ] || fail 'a script would continue after Ctrl-C'
+[ "$(status_of "${sandbox[@]}" -- sh -c 'trap "" INT; kill -INT 0; exit 3')" = 3 ] || fail 'Ctrl-C hides the exit code'
+is_clean || fail 'Ctrl-C leaves something behind'
+passed 'Ctrl-C ends the sandbox as it ends the command'

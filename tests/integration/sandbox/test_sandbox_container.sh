@@ -46,8 +46,15 @@ post "http://$host:7690/quit"
 wait "$pid" || fail "the exit code is $?"
 passed 'two ports serve another namespace through the loss of each node and a reset'
 
-begin --port 7600
+# Like a step of a CI job, the subshell exits once the sandbox is ready.
+(
+  "${inside[@]}" "$kathikon" sandbox --port 7600 </dev/null >step 2>messages &
+  within 60 contains step ': leader'
+) || fail "the sandbox did not start: $(cat messages)"
 [ -z "$(exposed)" ] || fail "without --listen, these ports are exposed: $(exposed)"
 unless_hung "${inside[@]}" "$kathikon" sandbox --port 7600 -- true 2>second && fail 'two sandboxes share a port'
 expect_text second 127.0.0.1:7600
-passed 'the ports are on loopback by default, and a port in use is an error'
+for command in reset quit; do
+  quietly unless_hung "${inside[@]}" curl -sS --fail-with-body -X POST "http://127.0.0.1:7690/$command"
+done
+passed 'the ports are on loopback by default and outlive the parent, and a port in use is an error'
