@@ -119,6 +119,7 @@ static int input_run(bool is_json)
 static int suite_run(void)
 {
     const struct report_addresses addresses = report_addresses(&session);
+    const struct faults initial = session.faults;
     if (!suite_start(&suite, &addresses)) {
         /* NOLINTNEXTLINE(concurrency-mt-unsafe): the proxy's thread does not call it */
         cli_message("cannot start a process: %s", strerror(errno));
@@ -127,6 +128,11 @@ static int suite_run(void)
     while (!suite_has_exited(&suite)) {
         if (should_exit()) return CLI_REFUSED;
         (void)events_wait(-1);
+    }
+    if ((initial.twice && !session.faults.twice) ||
+        (initial.delay_ms > 0 && session.faults.delay_ms == 0)) {
+        cli_message("warning: a test ended the faults of --faults, so any later tests ran without "
+                    "them; POST those faults again after heal");
     }
     return suite.exit_code;
 }

@@ -16,6 +16,7 @@ struct fault_counts {
     uint64_t delayed;      /* Requests. */
     uint64_t lost;         /* Responses. */
     uint64_t repeated;     /* Jobs. */
+    uint64_t ran_again;    /* Repeated jobs whose second completion has arrived. */
     uint64_t skipped;      /* Jobs that `twice` left alone, because they could not run again. */
     uint64_t while_frozen; /* Requests and handshakes that began while a node was frozen. */
 };

@@ -158,6 +158,11 @@ void report_faults(const struct sandbox_session *session)
     if (used->twice && (counts.repeated > 0 || counts.skipped == 0)) {
         effect_print("twice", "repeated", counts.repeated, "job", "");
     }
+    if (counts.ran_again < counts.repeated) {
+        cli_message("warning: twice saw no second completion for %" PRIu64 " of those jobs; a test "
+                    "must wait until its jobs have completed, and not only for their effects",
+                    counts.repeated - counts.ran_again);
+    }
     if (counts.skipped > 0) {
         effect_print("twice", "skipped", counts.skipped, "job",
                      " that would have been discarded, dead-lettered, cancelled or expired");

@@ -52,7 +52,10 @@ static void on_job(struct held_job *held, struct slice body, struct fault_counts
     if (job->state != KTH_JOB_EXECUTING || job->token != held->token) return;
     for (uint32_t i = 0; i < job->error_count; i++) {
         const struct kth_bytes *reason = &job->errors[i].reason;
-        if (slice_equal(slice_of(reason->data, reason->size), slice_text(REASON))) return;
+        if (slice_equal(slice_of(reason->data, reason->size), slice_text(REASON))) {
+            counts->ran_again++;
+            return;
+        }
     }
     if (job->cancel_requested || job->attempts + 1 >= job->max_attempts) {
         counts->skipped++;

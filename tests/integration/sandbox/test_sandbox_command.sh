@@ -43,7 +43,13 @@ KATHIKON_CONFIG=config KATHIKON_TOKEN=kth_other KATHIKON_TLS_CA=missing KATHIKON
     exit 42' --help <<<input
 [ "$(cat printed)" = 'input --help kept none 500' ] || fail "the command printed: $(cat printed)"
 expect_text messages 'twice skipped 1 job'
+contains messages 'kathikon: warning' && fail "a complete run gets a warning: $(cat messages)"
 passed 'the command gets its input and arguments, but no settings of another cluster'
+
+exits_with 0 'no second completion for 1 of those jobs' --faults twice -- sh -ec '
+  kathikon enqueue a; kathikon work --exec true --max-jobs 1; curl -fsX POST "$KATHIKON_SANDBOX/heal"'
+expect_text messages 'a test ended the faults of --faults'
+passed 'the report warns if the tests have escaped a fault'
 
 # begin [LAUNCHER...]: starts a command that has a daemon, and sets pid.
 begin() {
