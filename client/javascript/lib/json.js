@@ -7,6 +7,14 @@ export function isPlain(value) {
   return kind === null || (Object.getPrototypeOf(kind) === null && Object.hasOwn(kind, "isPrototypeOf"));
 }
 
+// Describes a value that is not JSON, with its usual conversion.
+function describe(value) {
+  if (typeof value === "bigint") return `${value}n, a BigInt; convert it with String()`;
+  if (typeof value === "function") return "a function";
+  if (typeof value !== "object") return String(value);
+  return `a ${(value.constructor || Object).name}${value.toISOString ? "; convert it with toISOString()" : ""}`;
+}
+
 // Throws TypeError if the value cannot be represented in JSON.
 export function check(value, path, parents = []) {
   if (value === null || typeof value === "string" || typeof value === "boolean" || Number.isFinite(value)) return;
@@ -18,8 +26,7 @@ export function check(value, path, parents = []) {
     parents.pop();
     return;
   }
-  const what = typeof value === "object" ? `a ${(value.constructor || Object).name}` : typeof value === "function" ? "a function" : String(value);
-  throw new TypeError(`${path} is not JSON serializable: it is ${what}`);
+  throw new TypeError(`${path} is not JSON serializable: it is ${describe(value)}`);
 }
 
 // Encodes a value as JSON. The cluster cannot store a lone surrogate, which `text.slice(0, 20)` can leave behind, so

@@ -12,6 +12,8 @@ test("a wrong type names its argument", async (t) => {
   assert.throws(() => new Client({url: ["a"]}), /url must be a string/);
   assert.throws(() => new Client({token: 7}), /token must be a string/);
   await assert.rejects(client.enqueue("a", {}, {key: 7}), /key must be a string/);
+  await assert.rejects(client.enqueue("a", {at: new Date()}), /args.at .* a Date; convert it with toISOString/);
+  await assert.rejects(client.enqueue("a", {id: 1n}), /args.id .* a BigInt; convert it with String/);
   await assert.rejects(client.batch({then: "a"}), /then must be an object/);
   await assert.rejects(client.schedule("a", "* * * * *", "a"), /job must be an object/);
 });

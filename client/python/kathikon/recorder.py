@@ -17,6 +17,7 @@ from .client import Client
 from .errors import Discard, OutcomeUnknown, Unavailable
 from .job import Job, Made, NewJob, new_id
 from .outcome import call, of_result
+from .pydantic_codec import codecs
 from .pool import Pool
 from .routing import checked
 from .spool import Spool
@@ -184,6 +185,8 @@ class Recorded(list[NewJob[Any]]):
         token = running.set(attempt)
         try:
             value = call(task, args, self._wait)
+            if task.name in codecs:
+                codecs[task.name].encode_result(value)  # a worker only warns about an invalid result, but a test must fail
             if is_reported:
                 self._finished[job.id] = {**facts, "state": "completed", "errors": [], **of_result(value, attempt)[1]}
                 del self._stores[job.id]

@@ -23,6 +23,7 @@ from .logs import log
 from .nearest import Nearest
 from .pool import Blocking, Pool, Streams
 from .process_local import ProcessLocal
+from .pydantic_codec import codecs
 from .resolver import confirm_rejection, may_have_several_addresses
 from .settings import HTTP_PORT_OFFSET, Node, Settings
 from .silence import Probes, Watch
@@ -140,11 +141,14 @@ def to_json(value: Any) -> bytes:
 def _culprit(job: dict[str, Any]) -> str:
     """Return the end of an error message, which names the job's first argument or option that is not JSON."""
     args = job["args"] if isinstance(job.get("args"), dict) else {}
-    for kind, values, advice in ("argument", args, "; pass a JSON value, or use @task(..., pydantic=True)"), ("option", job, ""):
+    remedy = "annotate the parameter" if str(job["worker"]) in codecs else "use @task(..., pydantic=True)"
+    for kind, values in ("argument", args), ("option", job):
         for name, value in values.items():
             try:
                 _strict_json({name: value})
-            except TypeError:
+            except TypeError as error:
+                is_convertible = values is args and not isinstance(error.__context__, (ValueError, RecursionError))  # unlike NaN or a cycle
+                advice = f"; pass a JSON value, or {remedy}" if is_convertible else ""
                 return f", in the {kind} {name!r} of task {job['worker']}{advice}"
     return ""
 
@@ -179,6 +183,10 @@ class _Connections:
         self.loops: dict[asyncio.AbstractEventLoop, Streams] = {}
         self.probes = Probes(partial(_responds, self.blocking))
         self.nearest = Nearest()
+
+    def __deepcopy__(self, memo: object) -> _Connections:
+        """Explain why the locks cannot be copied. FastAPI tries, through dataclasses.asdict(), when a handler returns a Job."""
+        raise TypeError("cannot pickle or copy a Client's connections; to return a job from a web handler, use job.to_dict()")
 
     def disown(self) -> None:
         """Close a child's copies of the blocking connections. Closing an async stream would remove it from the parent's loop."""
@@ -225,7 +233,9 @@ class Transport:
             except RuntimeError:
                 pass  # the loop has closed, and its connections with it
 
-    __del__ = close
+    def __del__(self) -> None:
+        if hasattr(self, "_local"):  # a failed copy has no attributes
+            self.close()
 
     def call(self, method: str, path: str, body: Any = None, **more: Any) -> Any:
         """Send a request, blocking, and return the decoded response. See `ask()` for the arguments."""

@@ -5,6 +5,7 @@ import subprocess
 import sys
 import tempfile
 import unittest
+from dataclasses import asdict
 from pathlib import Path
 from types import SimpleNamespace
 from unittest import mock
@@ -38,6 +39,9 @@ class MistakesTest(unittest.TestCase):
         mail, client = self.mail, self.client
         for call, pattern in [
             (lambda: mail.enqueue([uuid4()]), "^Object of type UUID is not JSON serializable, in the argument 'to' .*pydantic=True"),
+            (lambda: mail.enqueue(float("inf")), "in the argument 'to' of task mistakes.mail$"),
+            (lambda: mail.enqueue(too=1), "^missing a required argument: 'to'; task mistakes.mail has no parameter 'too'"),
+            (lambda: asdict(mail.enqueue(1)), r"^cannot pickle .*job\.to_dict\(\)"),
             (lambda: client.batch(mail.job({1})), "in the argument 'to' of task mistakes.mail"),
             (lambda: mail.options(group=uuid4()).enqueue(1), "in the option 'group'"),
             (lambda: mail.options(key=7).enqueue(1), "^key: expected a string"),

@@ -30,7 +30,7 @@ recipes() {
 from fastapi_shop import app
 from kathikon import Client
 with TestClient(app) as web:
-    job = web.post("/orders", params={"email": "ada@example.org"}).json()["job"]
+    job = web.post("/orders", params={"email": "ada@example.org"}).json()["id"]
     assert Client().result(job) == "confirmed to ada@example.org"'
 }
 

@@ -13,7 +13,7 @@ from pydantic import BaseModel, Field
 
 @task("thread", pydantic=True)
 def in_thread(order: Order) -> Order:
-    assert order == ORDER and "note" not in order.model_fields_set
+    assert order == ORDER
     return order
 
 

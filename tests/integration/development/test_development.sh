@@ -7,7 +7,7 @@
 python() {
   local prefix
   prefix=$(environment from_conda_forge 'python>=3.11' "pydantic${KTH_PYDANTIC:->=2.14,<3}" pytest freezegun) || return 1
-  cp "$here"/*.py "$root/client/examples/collector.py" . &&
+  cp "$here"/*.py "$root/client/examples/collector.py" . && cat frozen.py >>conftest.py &&
     [ "$(unless_hung "$prefix/bin/python" shipping.py)" = 2030 ] &&
     unless_hung "$prefix/bin/python" -m pytest -q
 }
@@ -18,7 +18,7 @@ zod() {
   valid=$("$kathikon" enqueue remind --args '{"at": "2030-01-02T00:00:00Z"}')
   invalid=$("$kathikon" enqueue remind --args '{"at": "soon"}')
   node reminders.mjs &
-  within 60 job_is "$valid" '.result == "2030"' && within 60 job_is "$invalid" '.state == "retryable" and (.errors[0].reason | test("ZodError"))' &&
+  within 60 job_is "$valid" '.result == "2030"' && within 60 job_is "$invalid" '.state == "retryable" and (.errors[0].reason | test("^TypeError: at: Invalid"))' &&
     kill $! && wait $!
 }
 

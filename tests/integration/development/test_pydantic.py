@@ -9,17 +9,21 @@ from zoneinfo import ZoneInfo
 
 import orders
 import pytest
-from kathikon import Client, JobFailed, NewJob, Worker, task
+from kathikon import Client, JobFailed, NewJob, Worker, current, task
 from orders import ORDER
-from pydantic import AfterValidator, BaseModel, Field, SecretStr, create_model
+from pydantic import AfterValidator, BaseModel, Field, PrivateAttr, SecretStr, create_model
 
-STORED = {"id": str(UUID(int=7)), "day": "2030-01-02", "lines": {"tea": {"price": "1.10", "size": "s"}}, "tags": list("abcdef")}
+STORED = {"id": str(UUID(int=7)), "day": "2030-01-02", "lines": {"tea": {"price": "1.10", "size": "s"}}, "tags": list("abcdef"), "note": None}
 Base = create_model("Base", a=(int, 0))
 Cat, Dog = (create_model(name, kind=(Literal[name], name)) for name in ("cat", "dog"))
 
 
 class Closed(BaseModel, extra="forbid"):
     pass
+
+
+class Hidden(BaseModel):
+    _id: UUID = PrivateAttr(default_factory=uuid4)
 
 
 def task_of(annotation):
@@ -53,6 +57,7 @@ def test_equal_values_become_the_same_plain_json(annotation, value, stored):
     (Base, create_model("Derived", __base__=Base, b=int)(b=1), "value (Derived) would change"),
     (Annotated[int, AfterValidator(lambda n: n * 100)], 1, "value (int) would change"),
     (dict[str, Any], {"private": uuid4()}, "value.* (UUID) would change"),
+    (Hidden, Hidden(), "value._id (UUID) would change"),
     (float, float("nan"), "value"),
     (UUID, "private", "value is invalid (uuid_parsing)"),
     (dict[int, int], {"private": 1}, "value.*.* is invalid (int_parsing)"),
@@ -88,6 +93,57 @@ def test_a_recorded_job_converts_only_its_annotated_arguments(jobs):
     assert seen == [("2030-01-02", {"first": ORDER.day})] * 2
 
 
+def test_a_field_keeps_the_default_of_the_producer(jobs):
+    old, new = (create_model("Price", currency=(str, currency)) for currency in ("USD", "EUR"))
+    seen = []
+    for kind in old, new:
+        @task("price", pydantic=True)
+        def price(value: kind):
+            seen.append(value.currency)
+
+        price.enqueue(kind())
+    jobs.run()
+    assert seen == ["USD", "EUR"]
+
+
+@pytest.mark.filterwarnings("error::UserWarning")
+def test_a_parameter_takes_its_default_and_constraints_from_a_field(jobs):
+    seen = []
+
+    @task("fields", pydantic=True)
+    def fields(size: int = Field(gt=0), count: int = Field(3), id: UUID = Field(default_factory=uuid4)):
+        seen.append((count, id))
+
+    fields.enqueue(1)
+    Client().enqueue(NewJob("fields", {"size": 1, "id": STORED["id"]}))
+    jobs.run(twice=True)
+    assert seen == [(3, UUID(jobs[0].args["id"]))] * 2 + [(3, ORDER.id)] * 2
+    for args, problem in ([], "missing"), ([0], "greater_than"):
+        with pytest.raises(TypeError, match=f"size is invalid .{problem}"):
+            fields.job(*args)
+
+
+def test_steps_and_results_without_an_annotation_become_json(request):
+    @task("loose", pydantic=True, max_attempts=1)
+    def loose():
+        for name, value in ("secret", SecretStr("private")), ("unknown", request):
+            with pytest.raises(TypeError, match=f"step '{name}' cannot be saved"):
+                current().step(name, lambda value=value: value)
+        assert current().step("order", lambda: ORDER) == STORED
+        return {"values": (Base(), ORDER.day)}
+
+    with Worker():
+        assert loose.enqueue().result() == {"values": [{"a": 0}, "2030-01-02"]}
+    with pytest.raises(TypeError, match="or annotate the parameter$"):
+        task("bare", pydantic=True)(lambda order: None).enqueue(ORDER)
+
+
+def test_an_invalid_result_fails_a_recorded_run(jobs):
+    orders.wrong_result.enqueue()
+    with pytest.raises(TypeError, match="task wrong: result is invalid"):
+        jobs.run()
+
+
 def test_every_kind_of_handler_and_producer_converts_both_ways(worker):
     async def produce():
         return await (await orders.on_loop.enqueue_async(ORDER)).result_async()
@@ -102,7 +158,7 @@ def test_every_kind_of_handler_and_producer_converts_both_ways(worker):
 
 
 def test_an_invalid_result_is_dropped(worker, caplog):
-    with pytest.raises(TypeError, match="task wrong: result is invalid"):
+    with pytest.raises(TypeError, match="task wrong: the job completed without a result"):
         orders.wrong_result.enqueue().result()
     assert "completed without its result" in caplog.text and "private" not in caplog.text
 
