@@ -434,12 +434,10 @@ binary() {
 # Assertions must have no side effects. With KTH_PROVE_ASSERTS_PURE, the optimizer removes a pure condition together with its
 # reference to an undefined variable (see assert.h). Functions in the condition must therefore be static or inline.
 asserts_one() {
-  local found
-  # Count the matches instead of using grep -q, which would close the pipe early and kill the compiler.
+  local assembly
   # shellcheck disable=SC2086
-  found=$($cc -std=c11 -D_GNU_SOURCE $include_flags -w -O2 -DKTH_PROVE_ASSERTS_PURE -S -o - "$1" |
-    grep -c kth_assert_has_a_side_effect)
-  [ "${found:-0}" -eq 0 ] && return 0
+  assembly=$($cc -std=c11 -D_GNU_SOURCE $include_flags -w -O2 -DKTH_PROVE_ASSERTS_PURE -S -o - "$1") || return 1
+  grep -q kth_assert_has_a_side_effect <<<"$assembly" || return 0
   printf '%s: an assertion has a side effect, or calls a function that might\n' "$1"
   return 1
 }

@@ -234,6 +234,7 @@ fault binary 'an executable stack' "sed -i 's/noexecstack/execstack/' Makefile" 
 fault asserts 'an assertion with a side effect' \
   "cp '$PWD/raft_fsm/base/assert.h' raft_fsm/base; add node/main.c '#include \"raft_fsm/base/assert.h\"\nvoid g(int *n);\nvoid g(int *n) { KTH_ASSERT(++*n > 0); }'" \
   'node/main.c: an assertion has a side effect'
+fault asserts 'a failed compilation' "add node/main.c 'KTH_ASSERT(1);'" 'node/main.c'
 fault cppcheck 'a read past the end' "add node/main.c 'int f(void) { int a[2] = {0}; return a[2]; }'" 'arrayIndexOutOfBounds'
 fault cppcheck 'the same read again, from the cache' "add node/main.c 'int f(void) { int a[2] = {0}; return a[2]; }'" 'arrayIndexOutOfBounds'
 fault analyzer 'an assertion with a side effect' \
