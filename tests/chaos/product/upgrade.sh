@@ -11,12 +11,11 @@ cd "$root" || exit 1
 
 commit=${2:-$(tests/releases/build --list | awk -v version="$version" '$1 == version { print $2 }')}
 git archive "$commit" client | tar -x -C "$scratch" || fail "cannot read commit $commit"
-cp -r --parents tests/chaos/product tests/integration/{harness,workers} "$scratch"
+cp -r --parents tests/chaos/product tests/integration/{harness,workers} tests/support/go-cache "$scratch"
 product=$scratch/tests/chaos/product
 installed=$scratch/build/release
-mkdir -p "$installed/tests/chaos" "$scratch/run" "$build/../go"
+mkdir -p "$installed/tests/chaos" "$scratch/run"
 ln -s "$release/bin/kathikon" "$release/sbin/kathikond" "$installed"
-ln -s "$build/../go" "$scratch/build" # Go's build cache
 cp "$build/tests/chaos/shim.so" "$installed/tests/chaos" || fail "run make ${build#"$root"/}/tests/chaos/shim.so first"
 
 # In 0.4.0, Go has no pools, and JavaScript hides the lease token. The test needs neither.

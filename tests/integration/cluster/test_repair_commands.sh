@@ -120,7 +120,8 @@ peer=127.0.0.1:$port
 pick_port
 printf '%s\n' 'node_id = 4' 'join = yes' "listen_peer = $peer" "data = $scratch/c/4" "listen_client = 127.0.0.1:$port" >"$scratch/c/4.conf"
 restore=("$kathikond" --config "$scratch/c/4.conf" --restore)
-"${restore[@]}" "$scratch/log" >"$scratch/out" 2>&1 && fail 'a joining node accepted a file that is not a backup'
+"${restore[@]}" "$scratch/alone.log" >"$scratch/out" 2>&1 && fail 'a joining node accepted a file that is not a backup'
+expect_text "$scratch/out" 'is damaged at offset 0'
 "${restore[@]}" "$scratch/b" --data "$scratch/c/1" >"$scratch/out" 2>&1 && fail 'a joining node accepted a directory with data'
 expect_text "$scratch/out" 'not empty'
 "${restore[@]}" "$scratch/b" >"$scratch/out" 2>&1 || fail "restore: $(cat "$scratch/out")"

@@ -2,7 +2,7 @@
 import os
 import subprocess
 
-from harness import BUILD, ROOT
+from harness import ROOT
 from test_clients import ClientTest
 
 SCRATCH = os.environ["TMPDIR"]
@@ -10,7 +10,7 @@ SCRATCH = os.environ["TMPDIR"]
 
 class CompiledClients(ClientTest):
     def test_go(self):
-        subprocess.run(["env", f"GOCACHE={BUILD.parent}/go", "GOPROXY=off", "go", "build", "-o", f"{SCRATCH}/client",
+        subprocess.run(["env", "GOPROXY=off", "go", "build", "-o", f"{SCRATCH}/client",
                         os.path.abspath("clients/go.go")], cwd=ROOT / "client/go", check=True)
         self.check(f"{SCRATCH}/client")
 
