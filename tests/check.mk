@@ -46,7 +46,7 @@ $(B)/logs/tests/%.log: $(B)/tests/%
 # ---- Unit tests, scenarios, model ----
 
 FAST := $(UNIT) $(NEXT_TEST) $(MODEL) $(SCENARIO) $(FUZZ_REPLAY)
-$(call passed,$(FAST)): $(call texts,tests/golden node/man client/man deploy/monitoring docs/reference)
+$(call passed,$(FAST)): $(call texts,tests/golden tests/releases/cli_flags.txt node/man client/man deploy/monitoring docs/reference)
 
 $(call passed,$(SCENARIO)): $(SCENARIO) $(SCENARIOS)
 	@$(TEST) $@ $< $(SCENARIOS)
@@ -105,7 +105,7 @@ FIRST_PROGRAMS := $(addprefix $(B)/tests/integration/,cluster/test_failover libr
 LONG_SCRIPTS := $(call scripts,workers dashboard client_ruby runbooks released_runbooks client_python client_javascript \
   clients_failover client_elixir client_go relay_killed spool_killed client_packages relay outbox_page http_proxy syscall_filters demo \
   demo_shutdown deploy dist manifests sqs_clients sqs_failover sqs_proxies setup setup_directory install_deps libraft server_packages \
-  push static_names notify migrating)
+  push static_names notify migrating development)
 SHORT_SCRIPTS := $(filter-out $(LONG_SCRIPTS) $(call scripts,upgrade behavior compatibility package_compatibility released_rows spool_releases monitor), \
   $(sort $(wildcard tests/integration/*/test_*.sh)))
 
@@ -168,6 +168,7 @@ $(B)/logs/tests/integration/sqs/test_sqs_moves.sh.log \
 $(B)/logs/tests/integration/sqs/test_sqs_full_follower.sh.log \
 $(B)/logs/tests/integration/sqs/test_sqs_api.sh.log: $(call texts,tests/integration/sqs)
 $(B)/logs/tests/integration/sqs/test_sqs_delivery.sh.log: $(call texts,tests/integration/sqs) docs/runbooks/expired-messages.md
+$(B)/logs/tests/integration/sandbox/test_sandbox_faults.sh.log: $(call texts,client tests/integration/harness)
 $(B)/logs/tests/integration/docs/test_reference.sh.log: $(call texts,docs)
 $(B)/logs/tests/integration/cluster/test_disk_full.log: $(B)/tests/chaos/shim.so
 $(B)/logs/tests/integration/cluster/test_failover.log: private ARGUMENTS := $(if $(filter release,$(VARIANT)),5,2)
