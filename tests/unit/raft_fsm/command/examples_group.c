@@ -103,7 +103,8 @@ void example_query_causes(struct buffer *to)
 
 void example_query_causes_2(struct buffer *to)
 {
-    command_encode_unknown_tasks(to, &(struct query_causes){.limit = 50});
+    const struct query_causes query = {.limit = 50, .queue = slice_text("mail")};
+    command_encode_unknown_tasks(to, &query);
 }
 
 void example_result_cause(struct buffer *to)
