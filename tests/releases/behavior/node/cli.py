@@ -68,6 +68,17 @@ def settings(node: Node) -> Results:
         yield f"a setting with {name} in a node's file", f"exit {run.returncode}; warnings {run.stderr.count('node.conf')}"
 
 
+def repeated_flags(node: Node) -> Results:
+    queue = new_queue()
+    done, waiting = node.enqueue(queue), node.enqueue(new_queue())
+    node.report(*node.claim(queue), "complete")
+    for name, flags in (("two dependencies", f"--after {waiting} --after {done}"), ("one dependency twice", f"--after {done} --after {done}"),
+                        ("an overridden queue", "--queue unused")):
+        queue = new_queue()
+        run = node.cli(f"enqueue task {flags} --queue {queue}")
+        yield f"repeated flags, {name}", f"exit {run.returncode}; claims {len(node.claim(queue))}"
+
+
 def observe(node):
-    for part in (dumps, actions, workers, settings):
+    for part in (dumps, actions, workers, settings, repeated_flags):
         yield from part(node)
