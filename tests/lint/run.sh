@@ -284,7 +284,7 @@ typescript() {
   local new modules
   new=$(files -name '*.ts' -o -name '*.[cm]ts' -o -name '*.tsx' | new_only)
   [ -n "$new" ] || return 0
-  modules=$(tests/support/npm-modules tests/lint/typescript) || return 1
+  modules=$(tests/support/environment locked tests/lint/typescript)/node_modules || return 1
   NODE_PATH=$modules each "$modules/.bin/eslint" --max-warnings 0 -c tests/lint/typescript/eslint.config.cjs <<<"$new"
 }
 
@@ -293,7 +293,7 @@ checkjs() {
   local new modules errors
   new=$(files \( -name '*.js' -o -name '*.[cm]js' \) ! -path '*/tests/*' ! -path '*/test/*' | new_only)
   [ -n "$new" ] || return 0
-  modules=$(tests/support/npm-modules tests/lint/typescript) || return 1
+  modules=$(tests/support/environment locked tests/lint/typescript)/node_modules || return 1
   errors=$(each "$modules/.bin/tsc" --checkJs --strict --noEmit --skipLibCheck --target es2022 --module preserve \
     --typeRoots "$modules/@types" --types node <<<"$new" 2>&1) && return 0
   awk -F '(' 'NR == FNR { new[$0]; next }

@@ -13,14 +13,14 @@ trap 'exit 130' INT TERM
 # shellcheck disable=SC2046 # The output is a list of names.
 unset $(git rev-parse --local-env-vars)
 # The caches start empty, except for the npm packages.
-modules=$(tests/support/npm-modules tests/lint/typescript) || exit 2
+modules=$(tests/support/environment locked tests/lint/typescript)/node_modules || exit 2
 export XDG_CACHE_HOME=$work/cache
-mkdir -p "$XDG_CACHE_HOME/kathikon" && ln -s "${modules%/*/*}" "$XDG_CACHE_HOME/kathikon/npm"
+mkdir -p "$XDG_CACHE_HOME/kathikon" && ln -s "${modules%/*/*}" "$XDG_CACHE_HOME/kathikon/environments"
 
 clean=$work/clean
 mkdir -p "$clean"/{tests,raft_fsm/base,rpc/wire,node/replica,client/{include/kathikon,man,lib}}
 cp -R Makefile .clang-format .clang-tidy "$clean"
-cp -R --parents tests/lint tests/*.mk tests/support/{go-cache,npm-modules} tests/bench/bench.mk "$clean"
+cp -R --parents tests/lint tests/*.mk tests/support/{go-cache,environment} tests/bench/bench.mk "$clean"
 mkdir "$clean/deploy" && cp deploy/install-deps "$clean/deploy"
 # This project calls nothing in libraft, so it links an empty archive.
 install /dev/null "$clean/deploy/libraft"

@@ -1,9 +1,6 @@
 # Creates an application with the files of the development guides, enters its directory, and starts its node.
 # shellcheck shell=bash source=tests/integration/clients/parts.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../clients/parts.sh"
-here=$root/tests/integration/development
-# shellcheck source=tests/integration/development/environments.sh
-. "$here/environments.sh"
 
 mkdir -p "$scratch/app/node_modules" && cd "$scratch/app" || exit 1
 cp -r "$root/client/javascript" node_modules/kathikon

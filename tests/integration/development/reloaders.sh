@@ -2,9 +2,8 @@
 # A slow check of the reload commands in the guide "Local development", with the real watchfiles, nodemon and pm2. The tools run in a
 # network namespace, because they would look for updates.
 if [ -z "${KTH_RELOADERS:-}" ]; then
-  # shellcheck source=tests/integration/development/environments.sh
-  . "$(dirname "${BASH_SOURCE[0]}")/environments.sh"
-  conda=$(environment from_conda_forge python=3.13 watchfiles) && npm=$(environment from_npm nodemon@3 pm2@6) || exit 1
+  environment=$(dirname "${BASH_SOURCE[0]}")/../../support/environment
+  conda=$("$environment" conda python=3.13 watchfiles) && npm=$("$environment" npm nodemon@3 pm2@6) || exit 1
   KTH_RELOADERS=$conda/bin:$npm/node_modules/.bin exec unshare -rn "$0" "$@"
 fi
 ip link set lo up || exit 1

@@ -3,10 +3,11 @@
 # recipes. It needs micromamba and npm. Arguments select parts by name, and KTH_PYDANTIC selects Pydantic's version.
 # shellcheck source=tests/integration/development/application.sh
 . "$(dirname "${BASH_SOURCE[0]}")/application.sh"
+here=$root/tests/integration/development
 
 python() {
   local prefix
-  prefix=$(environment from_conda_forge 'python>=3.11' "pydantic${KTH_PYDANTIC:->=2.14,<3}" pytest freezegun) || return 1
+  prefix=$("$root/tests/support/environment" conda 'python>=3.11' "pydantic${KTH_PYDANTIC:->=2.14,<3}" pytest freezegun) || return 1
   cp "$here"/*.py "$root/client/examples/collector.py" . && cat frozen.py >>conftest.py &&
     [ "$(unless_hung "$prefix/bin/python" shipping.py)" = 2030 ] &&
     unless_hung "$prefix/bin/python" -m pytest -q
@@ -14,7 +15,7 @@ python() {
 
 zod() {
   local prefix valid invalid
-  prefix=$(environment from_npm zod@4) && ln -s "$prefix/node_modules/zod" node_modules || return 1
+  prefix=$("$root/tests/support/environment" npm zod@4) && ln -s "$prefix/node_modules/zod" node_modules || return 1
   valid=$("$kathikon" enqueue remind --args '{"at": "2030-01-02T00:00:00Z"}')
   invalid=$("$kathikon" enqueue remind --args '{"at": "soon"}')
   node reminders.mjs &

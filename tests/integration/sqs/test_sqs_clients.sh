@@ -3,7 +3,7 @@
 # Debian, and the AWS SDK for JavaScript from npm.
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 # npm needs the network, so it installs the locked SDK before the test isolates itself. No code of the SDK runs here.
-sdk=$("$here/../../support/npm-modules" "$here/javascript") || exit 1
+sdk=$("$here/../../support/environment" locked "$here/javascript") || exit 1
 # shellcheck source=tests/integration/sqs/common.sh
 . "$here/common.sh"
 
@@ -47,6 +47,6 @@ unless_hung php "$here/symfony_client.php" "$dsn" >printed
 expect_text printed passed
 passed 'Symfony Messenger, with standard and FIFO queues'
 
-NODE_PATH=$sdk unless_hung node "$here/javascript/client.js" || fail 'the SDK for JavaScript'
+NODE_PATH=$sdk/node_modules unless_hung node "$here/javascript/client.js" || fail 'the SDK for JavaScript'
 passed 'the SDK for JavaScript'
 stop_node node
