@@ -33,6 +33,7 @@ const PAST_MS = 15 * 60000;
 const FULL_HOUR_MS = 59 * 60000; // A shorter history has nothing older.
 const TWO_DAYS_MS = 48 * 60 * 60000;
 const FAILING_MAX = 5;
+const NOT_REFRESHED = "This page could not be refreshed. ";
 
 let page = null;
 let asked = null; // The current location; see place().
@@ -182,9 +183,12 @@ async function load(at, signal) {
   try {
     show(at, await page.load(at, signal));
     trouble = "";
+    if (site.said?.text.startsWith(NOT_REFRESHED)) say("");
   } catch (error) {
     if (error.name === "AbortError") return;
-    if (error.status !== 0) trouble = error.message;
+    const is_temporary = error.status === 429 || error.status >= 500;
+    if (is_temporary && shown?.at === at) site.said = site.said ?? {text: NOT_REFRESHED + error.message, is_bad: true};
+    else if (error.status !== 0) trouble = error.message;
     site.redraw();
     throw error;
   }

@@ -61,6 +61,26 @@ class LiveListsTest(BrowserTest):
         self.point_at("h1")
         self.until(lambda: "abandoned" not in self.text())
 
+    def test_growing_counts_do_not_move_the_rows(self):
+        start("counted", 1)
+        self.screen(1280, "light")
+        self.open(DESK, "jobs?queue=counted")
+        rows = self.js(ROWS)
+        self.assertEqual(self.js("for (const count of document.querySelectorAll('.tabs .count')) count.textContent = '10,000,000';" + ROWS), rows)
+
+    def test_a_failed_refresh_keeps_the_rows(self):
+        start("overload", 1)
+        self.browser.get("about:blank")
+        self.addCleanup(self.browser.get, "about:blank")
+        self.open(DESK, "jobs?queue=overload")
+        rows = self.js(ROWS)
+        self.js("window.real = fetch; window.fetch = async () => new Response('', {status: 503})")
+        self.until(lambda: "HTTP status 503" in self.find("body").text)
+        self.assertEqual(self.js(ROWS), rows)
+        self.js("window.fetch = real")
+        self.button("Refresh").click()
+        self.until(lambda: "HTTP status 503" not in self.find("body").text)
+
     def test_the_list_rests_after_a_slow_search(self):
         self.open(DESK, "jobs")
         script = "import(location.origin + '/ui/jobs.js').then((page) => arguments[0]([5, 2000].map(page.default.pace_ms)))"
