@@ -120,3 +120,27 @@ export async function send(method, path, body, query) {
   changed_ms = Date.now();
   return answer;
 }
+
+const UNCERTAIN = [0, 500, 502, 503, 504]; // After these statuses, a change may have taken effect. 0 means that no response arrived.
+const REPEAT_MS = 10 * 60000; // The cluster remembers an id at least this long. A later identical request means a new job.
+let unconfirmed = []; // {key, id, sent_ms} for each recent request whose job may exist.
+
+// Sends a request that creates a job, and chooses the job's id. A repeated request keeps its id until the cluster has confirmed the
+// job, which makes it idempotent. Calls with the same `intent` object also share an id if their bodies differ.
+export async function create_job(path, body = {}, intent = {}) {
+  const key = JSON.stringify([path, body]);
+  unconfirmed = unconfirmed.filter(({sent_ms}) => Date.now() - sent_ms < REPEAT_MS);
+  const id = intent.id ?? unconfirmed.findLast((sent) => sent.key === key)?.id ?? new_id();
+  intent.id = id;
+  const forget = () => unconfirmed = unconfirmed.filter((sent) => sent.id !== id);
+  unconfirmed.push({key, id, sent_ms: Date.now()});
+  try {
+    const answer = await send("POST", path, {...body, id});
+    forget();
+    return answer;
+  } catch (error) {
+    if (error.code === "conflict") forget();
+    if (!UNCERTAIN.includes(error.status ?? 0)) throw error;
+    throw problem(`${error.message} The job may have been enqueued. To avoid a second job, try again without reloading this page.`, error.status);
+  }
+}

@@ -1,7 +1,7 @@
 // Forms and confirmations, shown in a native <dialog>.
 import {draw, el} from "./dom.js";
 import {send} from "./api.js";
-import {act, button as put_button, done, is_first_click} from "./site.js";
+import {act, button as put_button, done, is_first_click, say} from "./site.js";
 
 // Returns a labeled form control. `kind` is text, select, check or area. A select takes `options` as [value, text] pairs. `props`
 // holds extra attributes for the control.
@@ -76,6 +76,7 @@ export function ask({title, button, is_danger, is_wide, fields = [], body, submi
         if (said) done(said(result));
       } catch (error) {
         problem = error.message;
+        if (!box.open) say(problem, true);
         busy = false;
         redraw();
       }

@@ -1,6 +1,6 @@
 // The form that enqueues a new job, or a corrected copy of an existing one. Payloads are never converted to JavaScript values, which
 // would round large integers.
-import {ask, button, go, may, new_id, note, read_figure, send} from "./kit.js";
+import {ask, button, create_job, go, may, note, read_figure} from "./kit.js";
 
 /** @typedef {Record<string, any>} Job A job of the HTTP API, read with payloads=text. */
 /** @typedef {Record<string, string>} Values The contents of the form's fields. */
@@ -9,7 +9,6 @@ const FORMATS = [["json", "JSON"], ["text", "Text"], ["base64", "Binary, as base
 const GROUP_RULES = ["group_limit", "group_ordered", "group_rate_count", "group_rate_period_ms"];
 const LEFT_OUT = {unique_key: "unique key", batch: "batch", after: "dependencies", expires_at_ms: "expiry",
   checkpoint_text: "checkpoint", checkpoint_base64: "checkpoint"};
-const UNCERTAIN = [0, 500, 502, 503, 504]; // After these statuses, the job may exist. 0 means that no response arrived.
 
 /** Returns why the text is not JSON, or "" if it is. @param {string} text */
 function json_error(text) {
@@ -72,12 +71,11 @@ function request_of(values, job) {
   };
 }
 
-/** Enqueues a job, and opens its page if the user may see it. Returns the job's id. @param {Job} request */
-async function enqueue(request) {
-  const {id} = await send("POST", ["jobs"], request, null).catch((error) => {
+/** Enqueues a job, and opens its page if the user may see it. Returns the job's id. @param {Job} request @param {object} intent */
+async function enqueue(request, intent) {
+  const {id} = await create_job(["jobs"], request, intent).catch((error) => {
     if (error.code === "conflict") throw new Error("Your earlier attempt has already enqueued the job, without your latest edits.");
-    if (!UNCERTAIN.includes(error.status ?? 0)) throw error;
-    throw new Error(`${error.message} The job may have been enqueued. Try again in this form, which never creates a second job.`);
+    throw error;
   });
   if (may("inspect", request.queue)) go(["jobs", id], null);
   return id;
@@ -85,9 +83,9 @@ async function enqueue(request) {
 
 /** Opens the form. All its attempts use one job id, which makes them idempotent. @param {string} title @param {Job} job @param {string} [text] */
 function open_form(title, job, text) {
-  const id = new_id();
+  const intent = {};
   ask(/** @type {any} */ ({title, button: "Enqueue", is_wide: true, body: text && (() => note(text)), fields: fields_of(job),
-    submit: (/** @type {Values} */ values) => enqueue({id, ...request_of(values, job)}),
+    submit: (/** @type {Values} */ values) => enqueue(request_of(values, job), intent),
     said: (/** @type {string} */ created) => `Job ${created} was enqueued.`}));
 }
 

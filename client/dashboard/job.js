@@ -1,6 +1,6 @@
 // The page for one job: its status, errors, payloads, history and actions.
-import {act, ask, bar, button, count, drop, el, facts, get, go, headline, lead_in, many, may, new_id, note, now, quiet, read_figure, section, send,
-  sign, site, span, table, to, until, when} from "./kit.js";
+import {act, ask, bar, button, count, create_job, drop, el, facts, get, go, headline, lead_in, many, may, note, now, quiet, read_figure, report, section,
+  send, sign, site, span, table, to, until, when} from "./kit.js";
 import {last, parts, sum} from "./chart.js";
 import {copy_button} from "./enqueue.js";
 import {EVENT} from "./events.js";
@@ -144,7 +144,7 @@ function change(job) {
 }
 
 async function rerun(job) {
-  const made = await act("A copy of the job was enqueued.", "POST", ["jobs", job.id, "rerun"], {id: new_id()});
+  const made = await report("A copy of the job was enqueued.", create_job(["jobs", job.id, "rerun"]));
   if (made) go(["jobs", made.id]);
 }
 

@@ -1,8 +1,7 @@
 // The Schedules page, the page for one schedule, and the edit form, which previews the next runs as the user types.
-import {act, ask, bar, button, count, drop, el, facts, get, get_known, go, in_zone, lead_in, link, may, next_page, note,
-  pause_button, quiet, section, send, sign, state, table, tag, to, under, until, when} from "./kit.js";
+import {ask, bar, button, count, create_job, drop, el, facts, get, get_known, go, in_zone, lead_in, link, may, next_page, note,
+  pause_button, quiet, report, section, send, sign, state, table, tag, to, under, until, when} from "./kit.js";
 import {last} from "./chart.js";
-import {new_id} from "./api.js";
 import {is_held} from "./job.js";
 
 const MISSED = [["once", "run the latest one"], ["skip", "skip them"], ["all", "run all, up to 100"]];
@@ -30,7 +29,7 @@ function end_of(event) {
   return job ? el("a", {href: link(["jobs", job.id])}, state(job.state)) : quiet("no longer retained");
 }
 
-const run_now = (schedule) => act(`${schedule.name} enqueued a job.`, "POST", ["schedules", schedule.name, "run"], {id: new_id()});
+const run_now = (schedule) => report(`${schedule.name} enqueued a job.`, create_job(["schedules", schedule.name, "run"]));
 
 // ---- The form ----
 

@@ -40,10 +40,10 @@ export function done(words) {
   site.again();
 }
 
-// Sends a change, shows the success message or the error, and refreshes the page. Returns the response, or null on failure.
-export async function act(words, method, path, body) {
+// Waits for a change, shows the success message or the error, and refreshes the page. Returns the response, or null on failure.
+export async function report(words, change) {
   try {
-    const answer = await send(method, path, body);
+    const answer = await change;
     done(words);
     return answer;
   } catch (error) {
@@ -51,6 +51,8 @@ export async function act(words, method, path, body) {
     return null;
   }
 }
+
+export const act = (words, method, path, body) => report(words, send(method, path, body));
 
 const IMPLIED = {manage: ["inspect", "monitor"], inspect: ["monitor"]};
 

@@ -95,6 +95,30 @@ class EnqueueTest(BrowserTest):
         self.submit()
         self.assertEqual(len(jobs_in("lost")), 2)
 
+    def test_a_button_creates_no_second_job_after_a_lost_response(self):
+        job = enqueue("original")
+        ask(DESK, "POST", f"jobs/{job}/cancel")
+        ask(DESK, "PUT", "schedules/payout", {"cron": "0 0 29 2 *", "job": {"worker": "payout", "queue": "original"}})
+        for page, label in (("jobs/" + job, "Run a copy"), ("schedules/payout", "Run now")):
+            before = len(jobs_in("original"))
+            for is_lost, created in ((True, 1), (False, 1), (False, 2)):
+                self.open(DESK, "queues")
+                self.open(DESK, page)
+                self.js("document.querySelector('.said button')?.click();" + (LOSE_RESPONSE if is_lost else ""))
+                self.record_messages()
+                self.button(label).click()
+                self.until_message("not responding" if is_lost else "enqueued")
+                self.assertEqual(len(jobs_in("original")) - before, created, label)
+
+    def test_a_form_that_is_closed_in_mid_request_reports_the_failure_and_can_be_repeated(self):
+        self.copy(enqueue("closed", args=1))
+        self.js(LOSE_RESPONSE.replace("throw", "document.querySelector('dialog').close(); throw"))
+        self.submit()
+        self.assertIn("The job may have been enqueued.", self.find(".said").text)
+        self.button("Copy and edit").click()
+        self.submit()
+        self.assertEqual(len(jobs_in("closed")), 2)
+
     def test_the_form_follows_the_permissions_of_the_user(self):
         hidden, token = enqueue("drop"), "kth_" + secrets.token_hex(32)
         job = enqueue("team", after=[hidden])
