@@ -28,12 +28,6 @@ type Batch struct {
 	fillDone          chan struct{} // closed when the fill function has returned
 }
 
-// String returns the exported fields, like [Job.String].
-func (b Batch) String() string {
-	return fmt.Sprintf("{ID:%s State:%s Members:%d Completed:%d Cancelled:%d Discarded:%d JobID:%s}",
-		b.ID, b.State, b.Members, b.Completed, b.Cancelled, b.Discarded, b.JobID)
-}
-
 // memberKeys generates the keys for the members of a batch that has a key.
 type memberKeys struct {
 	batchID string

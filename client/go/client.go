@@ -25,7 +25,7 @@ import (
 // nodes until a node responds, the context is done or [Config.Timeout] expires, so callers do not
 // normally notice a node failure. A failed request returns an *[Error].
 type Client struct {
-	config    Config
+	config    *Config // a pointer, like token, so that fmt cannot reach the access token through a Job or Batch
 	nodes     []*node
 	nodeIndex atomic.Int32 // index of the node to use
 	surveyAt  atomic.Int64 // the uptime at which to look for a nearer node; 0 before the first response
@@ -33,7 +33,7 @@ type Client struct {
 	cluster   clusterID
 	enqueues  *coalescer
 	http      http.Client
-	token     atomic.Value // last valid access token, in case the token file is briefly empty
+	token     atomic.Pointer[[]string] // last valid access token, in case the token file is briefly empty
 	log       Logger
 	spool     *Spool      // nil if none is configured
 	ownsSpool bool        // false if the spool is from the environment, but the addresses are not
@@ -52,7 +52,7 @@ func NewClient(config Config) (*Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &Client{config: config, log: guardLogger(config.Log), ownsSpool: isSpoolGiven || !isURLGiven}
+	c := &Client{config: &config, log: guardLogger(config.Log), ownsSpool: isSpoolGiven || !isURLGiven}
 	for _, address := range strings.Split(config.URL, ",") {
 		c.nodes = append(c.nodes, &node{url: address})
 	}
@@ -91,11 +91,6 @@ type Job[R any] struct {
 	// the unique key) or "spooled" (the job is in the local spool, and State is empty).
 	Outcome string
 	client  *Client
-}
-
-// String returns the exported fields. Without it, the verb %s would print the client's access token.
-func (j Job[R]) String() string {
-	return fmt.Sprintf("{ID:%s State:%s Outcome:%s}", j.ID, j.State, j.Outcome)
 }
 
 func jobPath(id, verb string) string { return "/v1/jobs/" + url.PathEscape(id) + verb }

@@ -125,7 +125,10 @@ var tokenForm = regexp.MustCompile(`^kth[!-~]{1,509}$`)
 // authorization returns the value of the Authorization header, or nil if there is no access token.
 // The token is sent only in this header.
 func (c *Client) authorization() ([]string, error) {
-	good, _ := c.token.Load().([]string)
+	var good []string
+	if last := c.token.Load(); last != nil {
+		good = *last
+	}
 	text, file := c.config.Token, c.config.TokenFile
 	if text+file == "" || text != "" && good != nil { // only a file can change
 		return good, nil
@@ -136,7 +139,7 @@ func (c *Client) authorization() ([]string, error) {
 	}
 	if text = strings.TrimSpace(text); tokenForm.MatchString(text) {
 		good = []string{"Bearer " + text}
-		c.token.Store(good)
+		c.token.Store(&good)
 	} else if good == nil && c.config.Token+file != "" {
 		// Never send text that is not an access token, because it may be an unrelated secret.
 		return nil, invalid("Token", "%s does not contain a valid access token", or(file, "the setting"))

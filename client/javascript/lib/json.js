@@ -32,7 +32,13 @@ export function check(value, path, parents = []) {
 // Encodes a value as JSON. The cluster cannot store a lone surrogate, which `text.slice(0, 20)` can leave behind, so
 // each one becomes U+FFFD.
 export function textOf(value) {
-  const text = JSON.stringify(value);
+  let text;
+  try {
+    text = JSON.stringify(value);
+  } catch (error) {
+    if (error instanceof TypeError) check(value, "request"); // names the option, such as a BigInt
+    throw error;
+  }
   if (!text.includes("\\ud")) return text;
   return text.replace(/\\(\\|ud[89a-f][0-9a-f]{2})/g, (all, what) => (what === "\\" ? all : "\ufffd"));
 }

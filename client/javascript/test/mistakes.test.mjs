@@ -14,6 +14,7 @@ test("a wrong type names its argument", async (t) => {
   await assert.rejects(client.enqueue("a", {}, {key: 7}), /key must be a string/);
   await assert.rejects(client.enqueue("a", {at: new Date()}), /args.at .* a Date; convert it with toISOString/);
   await assert.rejects(client.enqueue("a", {id: 1n}), /args.id .* a BigInt; convert it with String/);
+  await assert.rejects(client.enqueue("a", {}, {unique: 5n}), /unique_key .* a BigInt/);
   await assert.rejects(client.batch({then: "a"}), /then must be an object/);
   await assert.rejects(client.schedule("a", "* * * * *", "a"), /job must be an object/);
 });

@@ -21,9 +21,11 @@ def main() -> int:
                         help="node HTTP addresses, such as http://queue1:7680,http://queue2:7680 (default: KATHIKON_URL)")
     flags.add_to(parser)
     chosen = parser.parse_args()
-    handler = logging.StreamHandler()
-    handler.setFormatter(logs.UserCodeFirst(logs.FORMAT))
+    handler, formatter = logging.StreamHandler(), logs.UserCodeFirst(logs.FORMAT)
+    handler.setFormatter(formatter)
     logging.basicConfig(level=logging.INFO, handlers=[handler])
+    if sys.excepthook is sys.__excepthook__:  # an error tracker may have installed its own
+        sys.excepthook = lambda *info: print(formatter.formatException(info), file=sys.stderr)
     django.set_up()
     for module in chosen.modules:
         if module.endswith(".py") and os.path.isfile(module):

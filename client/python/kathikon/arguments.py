@@ -1,4 +1,7 @@
-"""Type errors that name the caller's argument. These checks reject only what the call could not use anyway."""
+"""Errors that name an argument of the wrong type.
+
+These checks reject only what the call could not use anyway, and raise the class that using it would, because programs catch that class.
+"""
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
@@ -8,9 +11,9 @@ from urllib.parse import quote
 T = TypeVar("T")
 
 
-def wrong_type(name: str, expected: str, value: object) -> TypeError:
+def wrong_type(name: str, expected: str, value: object, kind: type[Exception] = TypeError) -> Exception:
     """Return the error for an argument. It omits the value, which may be a secret."""
-    return TypeError(f"{name}: expected {expected}, not a value of type {type(value).__name__}")
+    return kind(f"{name}: expected {expected}, not a value of type {type(value).__name__}")
 
 
 def items(values: Iterable[T], name: str, expected: str) -> Iterator[T]:

@@ -10,7 +10,8 @@ from contextlib import suppress
 from typing import Any
 
 FORMAT = "%(asctime)s %(levelname)s %(name)s: %(message)s"
-PLUMBING = {__package__, "asyncio", "collections", "concurrent", "contextlib"}  # the packages through which a worker calls a handler
+# The packages through which the worker command imports a module or calls a handler.
+PLUMBING = {__package__, "__main__", "asyncio", "collections", "concurrent", "contextlib", "importlib", "runpy"}
 
 
 def _package(module: object) -> str:
@@ -29,7 +30,7 @@ class UserCodeFirst(logging.Formatter):
         first = trace
         while first is not None and _package(first.tb_frame.f_globals.get("__name__")) in PLUMBING:
             first = first.tb_next
-        return super().formatException((kind, error, first or trace))
+        return super().formatException((kind, error, first if first or isinstance(error, (ImportError, SyntaxError)) else trace))
 
 
 class GuardedLogger(logging.LoggerAdapter):  # type: ignore[type-arg]

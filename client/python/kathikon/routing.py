@@ -52,7 +52,7 @@ def _reaches(transport: Transport, nodes: Sequence[str]) -> bool:
 def checked(transport: Transport, job: NewJob[Any], argument: str = "job") -> NewJob[Any]:
     """Return the job. Raises Invalid if its task belongs to another cluster, because no worker would claim the job."""
     if not hasattr(job, "body") and not hasattr(job, "later"):
-        raise wrong_type(argument, "a NewJob, such as send_mail.job(...)", job)
+        raise wrong_type(argument, "a NewJob, such as send_mail.job(...)", job, AttributeError)
     owner = task_clients.get(job.worker) if task_clients else None
     if owner is not None and owner.transport is not transport and not _reaches(transport, addresses(owner.transport)):
         raise Invalid(f"task {job.worker} belongs to the cluster at {addresses(owner.transport)[0]}, not {addresses(transport)[0]}; "

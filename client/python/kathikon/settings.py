@@ -148,7 +148,7 @@ def settings(
     key = tls_key or environment.get("KATHIKON_TLS_KEY") or None
     for name, given in ("url", url), ("token", token), ("token_file", None if token else token_file):
         if given and (isinstance(given, bytes) or not hasattr(given, "strip")):  # Django has lazy strings
-            raise wrong_type(name, "a string", given)
+            raise wrong_type(name, "a string", given, TypeError if isinstance(given, bytes) or name == "token_file" else AttributeError)
     named = bool(url)
     url = url or environment.get("KATHIKON_URL")
     native = environment.get("KATHIKON_NODES")

@@ -184,10 +184,6 @@ class _Connections:
         self.probes = Probes(partial(_responds, self.blocking))
         self.nearest = Nearest()
 
-    def __deepcopy__(self, memo: object) -> _Connections:
-        """Explain why the locks cannot be copied. FastAPI tries, through dataclasses.asdict(), when a handler returns a Job."""
-        raise TypeError("cannot pickle or copy a Client's connections; to return a job from a web handler, use job.to_dict()")
-
     def disown(self) -> None:
         """Close a child's copies of the blocking connections. Closing an async stream would remove it from the parent's loop."""
         self.blocking.close()

@@ -13,7 +13,7 @@ from uuid import uuid4
 
 from kathikon import Client, JobFailed, NewJob, Unavailable, task
 from kathikon.task import tasks
-from kathikon.testing import node
+from kathikon.testing import node, recorded
 
 FAILING_TASKS = """from kathikon import task
 @task("plain")
@@ -44,15 +44,9 @@ class MistakesTest(unittest.TestCase):
             (lambda: asdict(mail.enqueue(1)), r"^cannot pickle .*job\.to_dict\(\)"),
             (lambda: client.batch(mail.job({1})), "in the argument 'to' of task mistakes.mail"),
             (lambda: mail.options(group=uuid4()).enqueue(1), "in the option 'group'"),
-            (lambda: mail.options(key=7).enqueue(1), "^key: expected a string"),
             (lambda: mail.options(tags=7).enqueue(1), "^tags: "),
-            (lambda: mail.options(after=[7]).enqueue(1), "^after: "),
-            (lambda: client.enqueue(mail), "^job: expected a NewJob"),
-            (lambda: client.batch().enqueue(mail), "^job: "),
-            (lambda: client.batch(then=mail), "^then: "),
             (lambda: client.enqueue_many(mail.job(1)), "^jobs: "),
             (lambda: client.get(uuid4()), "^id: "),
-            (lambda: Client([self.url]), "^url: "),
             (lambda: Client(token=b"kth_secret"), "^token: expected a string, not a value of type bytes$"),
             (lambda: task(send), r'replace the bare @task with @task\("send"\)'),
             (lambda: task("slow", timeout=5), "time_limit="),
@@ -60,8 +54,24 @@ class MistakesTest(unittest.TestCase):
         ]:
             with self.subTest(pattern), self.assertRaisesRegex(TypeError, pattern):
                 call()
-        with self.assertRaisesRegex(AttributeError, r"use \.enqueue"):
-            mail.delay(1)
+
+    def test_an_attribute_error_keeps_its_class_and_names_the_argument(self):
+        mail, client = self.mail, self.client
+        for call, pattern in [
+            (lambda: mail.options(key=7).enqueue(1), "^key: expected a string"),
+            (lambda: mail.options(after=[7]).enqueue(1), "^after: "),
+            (lambda: client.enqueue(mail), "^job: expected a NewJob"),
+            (lambda: client.batch().enqueue(mail), "^job: "),
+            (lambda: client.batch(then=mail), "^then: "),
+            (lambda: Client([self.url]), "^url: "),
+            (lambda: mail.delay(1), r"use \.enqueue"),
+        ]:
+            with self.subTest(pattern), self.assertRaisesRegex(AttributeError, pattern):
+                call()
+
+    def test_a_recorded_job_can_be_copied(self):
+        with recorded():
+            self.assertEqual(asdict(Client().enqueue(NewJob("copied", {})))["outcome"], "new")
 
     def test_a_missing_or_old_pydantic_is_explained(self):
         for module, pattern in (None, "cannot be imported"), (SimpleNamespace(VERSION="2.9.2"), "not 2.9.2"):
@@ -89,6 +99,8 @@ class MistakesTest(unittest.TestCase):
         command = [sys.executable, "-B", "-m", "kathikon", "--url", self.url]
         options = {"cwd": directory, "stderr": subprocess.PIPE, "text": True, "env": {**os.environ, "KATHIKON_DEPLOY_WAIT_MS": "0"}}
         self.assertRegex(subprocess.run([*command, "./failing.py"], **options).stderr, "import name, such as failing$")
+        Path(directory, "broken.py").write_text("import absent")
+        self.assertRegex(subprocess.run([*command, "broken"], **options).stderr, r'^Traceback .*\n  File ".*broken.py", line 1')
         with subprocess.Popen([*command, "failing"], **options) as worker:
             try:
                 for name, args in ("plain", {}), ("awaited", {}), ("plain", {"typo": 1}):

@@ -20,9 +20,10 @@ class MistakesTest < Minitest::Test
     Kathikon::Testing.recorded do
       client = Kathikon::Client.new
       assert_error(TypeError, /an instance of Time, in the argument "at" of task mail/) { client.enqueue("mail", { to: 1, at: [Time.now] }) }
-      assert_error(TypeError, /\Aid: /) { client.enqueue("mail", {}, id: 7) }
-      assert_error(TypeError, /\Aafter: /) { client.enqueue("mail", {}, after: [7]) }
-      assert_error(TypeError, /\Ajobs: /) { client.enqueue_many(7) }
+      assert_error(NoMethodError, /\Aid: /) { client.enqueue("mail", {}, id: 7) }
+      assert_error(NoMethodError, /\Aafter: /) { client.enqueue("mail", {}, after: [7]) }
+      assert_error(NoMethodError, /\Ajobs: /) { client.enqueue_many(7) }
+      assert_error(TypeError, /\Aspool: /) { Kathikon::Client.new(spool: 5) }
       assert_error(ArgumentError, /wait\. Did you mean delay\?\z/) { client.enqueue("mail", {}, wait: 5) }
       assert_error(ArgumentError, /time_limit/) { client.enqueue("mail", {}, timeout: 5) }
     end

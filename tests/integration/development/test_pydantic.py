@@ -93,6 +93,11 @@ def test_a_recorded_job_converts_only_its_annotated_arguments(jobs):
     assert seen == [("2030-01-02", {"first": ORDER.day})] * 2
 
 
+def test_a_default_of_none_is_omitted_only_if_its_type_rejects_null():
+    kind = create_model("Loose", text=(str, None), items=(list[int], None), optional=(str | None, None), anything=(Any, None))
+    assert task_of(kind).job(kind()).args == {"value": {"optional": None, "anything": None}}
+
+
 def test_a_field_keeps_the_default_of_the_producer(jobs):
     old, new = (create_model("Price", currency=(str, currency)) for currency in ("USD", "EUR"))
     seen = []
@@ -136,6 +141,21 @@ def test_steps_and_results_without_an_annotation_become_json(request):
         assert loose.enqueue().result() == {"values": [{"a": 0}, "2030-01-02"]}
     with pytest.raises(TypeError, match="or annotate the parameter$"):
         task("bare", pydantic=True)(lambda order: None).enqueue(ORDER)
+
+
+def test_a_dict_result_becomes_json_but_a_model_loses_no_field():
+    @task("summary", pydantic=True)
+    def summary() -> dict:
+        return {"id": ORDER.id, "orders": [ORDER]}
+
+    @task("derived", pydantic=True)
+    def derived() -> Base:
+        return create_model("Derived", __base__=Base, b=int)(b=1)
+
+    with Worker():
+        assert summary.enqueue().result() == {"id": STORED["id"], "orders": [STORED]}
+        with pytest.raises(TypeError, match="completed without a result"):
+            derived.enqueue().result()
 
 
 def test_an_invalid_result_fails_a_recorded_run(jobs):

@@ -21,7 +21,7 @@ func expectEnding(t *testing.T, value any, ending string) {
 	}
 }
 
-func TestJobsPrintBrieflyAndWaitsNameTheirCauses(t *testing.T) {
+func TestJobsHideTheAccessTokenAndWaitsNameTheirCauses(t *testing.T) {
 	ctx, stop := context.WithCancel(context.Background())
 	defer stop()
 	var polls atomic.Int32
@@ -34,9 +34,18 @@ func TestJobsPrintBrieflyAndWaitsNameTheirCauses(t *testing.T) {
 	}))
 	defer server.Close()
 	client := must(kathikon.NewClient(kathikon.Config{URL: server.URL, Token: "kth_secret"}))
-	expectEnding(t, must(client.Enqueue(ctx, kathikon.NewJob{Task: "mail"})), "{ID:7 State:available Outcome:new}")
+	job := must(client.Enqueue(ctx, kathikon.NewJob{Task: "mail"}))
 	batch := must(client.Batch(ctx, kathikon.NewBatch{}, func(*kathikon.Batch) error { return nil }))
-	expectEnding(t, batch, "Discarded:0 JobID:}")
+	for _, verb := range []string{"%v", "%+v", "%#v", "%s", "%q"} {
+		for _, value := range []any{job, batch} {
+			if text := fmt.Sprintf(verb, value); strings.Contains(text, "kth_secret") {
+				t.Errorf("%s shows the access token: %s", verb, text)
+			}
+			if _, ok := value.(fmt.Stringer); ok {
+				t.Errorf("%T has a String method, which hides the other fields of a struct that embeds it", value)
+			}
+		}
+	}
 	for _, args := range []any{map[string]any{"To": 1, "Done": stop}, struct{ To, Done any }{1, stop}} {
 		_, err := client.Enqueue(ctx, kathikon.NewJob{Task: "mail", Args: args})
 		expectEnding(t, err, `in the argument "Done"`)

@@ -39,9 +39,10 @@ module Kathikon
       @cluster = Cluster.new(@nodes, @tls)
     end
 
-    # Returns an argument if it has the method that the caller needs. Otherwise raises a TypeError that names the argument.
+    # Returns an argument if it has the method that the caller needs. Otherwise raises NoMethodError, as the call would, but names the argument.
     def self.responding(value, method, name, expected)
-      value.respond_to?(method) ? value : raise(TypeError, "#{name}: expected #{expected}, not an instance of #{value.class}")
+      return value if value.respond_to?(method)
+      raise NoMethodError, "#{name}: expected #{expected}, not an instance of #{value.class}", caller
     end
 
     # Validates a number or an ActiveSupport::Duration and returns it as seconds.

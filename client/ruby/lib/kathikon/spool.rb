@@ -33,6 +33,8 @@ module Kathikon
       @directory = File.expand_path(directory)
       return if File.directory?(@directory) && File.writable?(@directory) && File.executable?(@directory)
       raise Invalid.new("spool: #{directory} is not a writable directory; kathikon relay --spool creates it", field: "spool")
+    rescue TypeError => e
+      raise TypeError, "spool: #{e.message}"
     end
 
     # Writes a job to the spool, and returns its id once the job is on disk. The arguments are those

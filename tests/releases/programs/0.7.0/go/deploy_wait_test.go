@@ -4,7 +4,6 @@ package program
 import (
 	"context"
 	"errors"
-	"strings"
 	"testing"
 
 	kathikon "kathikon.example/kathikon.git/client/go"
@@ -20,8 +19,8 @@ func TestAMistypedArgumentFailsWithoutTheDeployWait(t *testing.T) {
 	ctx, stop := context.WithCancel(context.Background())
 	defer stop()
 	job, err := client.Enqueue(ctx, kathikon.NewJob{Task: "note", Args: "seven", Options: kathikon.Options{MaxAttempts: 1}})
-	if err != nil || !strings.Contains(job.String(), job.ID) {
-		t.Fatal(job, err)
+	if err != nil {
+		t.Fatal(err)
 	}
 	worker := kathikon.NewWorker(client, kathikon.WorkerConfig{})
 	kathikon.NewTask[int, int]("note", kathikon.Options{}).Handle(worker, func(_ context.Context, number int) (int, error) { return number, nil })
