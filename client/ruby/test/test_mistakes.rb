@@ -9,11 +9,16 @@ class MistakesTest < Minitest::Test
   def assert_error(kind, pattern, &) = assert_match(pattern, assert_raises(kind, &).message)
 
   def test_a_job_prints_briefly_and_hides_the_access_token
-    job = Kathikon::Job.new("7", "available", "new", Kathikon::Client.new("127.0.0.1:1", token: "kth_secret"))
+    job = Kathikon::Job.new("7", "available", "new", Kathikon::Client.new("127.0.0.1:1", environment: { "KATHIKON_TOKEN" => "kth_secret" }))
     assert_output("#<Kathikon::Job 7 new>\n#<Kathikon::Client 127.0.0.1:1>\n") { pp(job, job.client) }
     assert_equal '[{"id":"7","state":"available","outcome":"new"}]', JSON.generate([job])
     refute_includes job.to_yaml, "kth_secret"
     assert_equal job.as_json, YAML.unsafe_load(job.to_yaml).as_json
+  end
+
+  def test_a_client_that_is_restored_from_yaml_keeps_an_explicit_token
+    restored = YAML.unsafe_load(Kathikon::Client.new("127.0.0.1:1", token: "kth_secret").to_yaml)
+    assert_equal "Bearer kth_secret", restored.transport.settings.secret.headers["Authorization"]
   end
 
   def test_an_error_names_the_argument_or_the_replacement

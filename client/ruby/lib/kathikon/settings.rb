@@ -148,8 +148,8 @@ module Kathikon
     # Hides the token, so that it cannot end up in a log.
     def inspect = "#<#{self.class}>"
 
-    # Keeps the token out of YAML too. A restored client takes its token from the environment.
-    def encode_with(coder) = coder["file"] = @file
+    # Keeps the token out of YAML if a restored client can read it again, from its file or the environment.
+    def encode_with(coder) = coder.map = { "file" => @file, "token" => (@token if @where == "token") }
     def init_with(coder) = initialize(coder["file"] ? nil : coder["token"], coder["file"], ENV.to_h.reject { |_, text| text.empty? })
 
     private
