@@ -5,6 +5,7 @@
 
 #include "client/cli/output.h"
 #include "client/lib/core/client.h"
+#include "raft_fsm/base/word_hash.h"
 #include "rpc/client/call_sequence.h"
 #include "rpc/client/values/job_match.h"
 
@@ -263,39 +264,60 @@ static enum kth_status flush(struct bulk_action *action)
 /* ---- Cancelling cleanup jobs ----
  *
  * A cleanup job runs even if its dependency is cancelled (`--if-failed run`), so it must be cancelled
- * before that dependency. A dependency is older than its dependents, so the newest job goes first. */
+ * before that dependency. A dependency is older than its dependents, so the newest job goes first.
+ * Siblings, which have the same dependencies, stay oldest first, because a retry gives an ordered group
+ * the order of the cancels. */
 
 #define CLEANUPS_MAX 100000u /* Any further jobs are sorted separately. */
 
 struct cleanup {
     uint64_t seq;
+    uint64_t family; /* A hash of the dependencies, and after sorting the oldest sibling's `seq`. */
     struct kth_id id;
 };
 
-/* Leaves an ordered job to the passes, because a retry restores the order of the cancels. */
 static void take_cleanup(void *context, const struct kth_job *job, struct slice record)
 {
     struct bulk_action *action = context;
     struct kth_id ids[KTH_AFTER];
     uint8_t if_failed = 0;
     (void)record;
-    if (!is_target(action, job) || call_sequence_group(job) != 0) return;
-    if (kth_job_after(job, ids, &if_failed) == 0 || if_failed != KTH_IF_FAILED_RUN) return;
-    action->cleanups[action->cleanup_count++] = (struct cleanup){job->seq, job->id};
+    bool leads_group = call_sequence_group(job) != 0 && has_started(job);
+    if (!is_target(action, job) || leads_group) return;
+    size_t count = kth_job_after(job, ids, &if_failed);
+    if (count == 0 || if_failed != KTH_IF_FAILED_RUN) return;
+    uint64_t family = 0;
+    for (size_t i = 0; i < count; i++) {
+        family += word_hash_mix(word_hash_mix(get_u64(ids[i].bytes)) + get_u64(ids[i].bytes + 8));
+    }
+    action->cleanups[action->cleanup_count++] = (struct cleanup){job->seq, family, job->id};
 }
 
-static int oldest_first(const void *left, const void *right)
+static int compare_cleanups(const void *left, const void *right)
 {
     const struct cleanup *a = left;
     const struct cleanup *b = right;
-    return (a->seq > b->seq) - (a->seq < b->seq);
+    if (a->family != b->family) return a->family > b->family ? 1 : -1;
+    return (a->seq < b->seq) - (a->seq > b->seq);
+}
+
+/* Sorts @jobs so that the job to cancel first is at the end. */
+static void sort_cleanups(struct cleanup *jobs, size_t count)
+{
+    struct cleanup oldest = {.seq = 0};
+    qsort(jobs, count, sizeof *jobs, compare_cleanups);
+    for (size_t i = count; i > 0; i--) {
+        if (i == count || jobs[i - 1].family != oldest.family) oldest = jobs[i - 1];
+        jobs[i - 1].family = oldest.seq;
+    }
+    qsort(jobs, count, sizeof *jobs, compare_cleanups);
 }
 
 static enum kth_status send_cleanups(struct bulk_action *action)
 {
     struct planned_job *jobs = action->order.plan.jobs;
     enum kth_status status = KTH_OK;
-    qsort(action->cleanups, action->cleanup_count, sizeof(struct cleanup), oldest_first);
+    sort_cleanups(action->cleanups, action->cleanup_count);
     while (status == KTH_OK && action->cleanup_count > 0) {
         size_t count = 0;
         while (count < BULK_CALLS_MAX && action->cleanup_count > 0) {

@@ -155,6 +155,16 @@ kathikon search --task step --json | jq -e '[.jobs | sort_by(.id)[].cancelled_at
   fail 'a job could start, because its dependency was cancelled first'
 passed 'a cancel by filter handles dependents first'
 
+# Job 0 waits for the gate, jobs 1 to 3 wait for job 0, and job 4 waits for job 1.
+links=("$(kathikon enqueue gate --queue gate)")
+for after in 0 1 1 1 2; do
+  links+=("$(kathikon enqueue link --queue tree --group g --group-ordered --tag $((${#links[@]} - 1)) --after "${links[after]}" --if-failed run)")
+done
+quietly kathikon cancel --queue tree --yes
+order=$(kathikon jobs --queue tree --state cancelled --json | jq -j '.jobs[].tags[0]')
+[ "$order" = 41230 ] || fail "the jobs were cancelled in the order $order"
+passed 'in an ordered group, a cancel also handles dependents first, and keeps the order of siblings'
+
 charge=$(kathikon enqueue pay --queue charges --unique k) && ship=$(kathikon enqueue pay --queue ships --after "$charge")
 { kathikon cancel "$charge" && kathikon enqueue rival --queue charges --unique k; } >/dev/null || fail 'cancel'
 post retry "{\"jobs\": [{\"id\": \"$charge\"}, {\"id\": \"$ship\"}]}" >/dev/null || fail 'retry'
