@@ -141,6 +141,11 @@ int cli_exit_of(enum kth_status status)
     return CLI_REFUSED;
 }
 
+int cli_exit_after(bool has_changed, int code)
+{
+    return has_changed && code == CLI_UNREACHABLE ? CLI_UNKNOWN : code;
+}
+
 /* Prints a hint for a user who listed no nodes and has no node running on this machine. */
 static void print_no_local_node(void)
 {
@@ -163,6 +168,8 @@ int cli_failed(const struct cli *cli, const char *what, enum kth_status status)
         print_no_local_node();
     } else if (code == CLI_UNREACHABLE) {
         diagnose_leader(cli);
+    } else if (status == KTH_ERR_FORMAT) {
+        cli_message("a node may be too old for this request; upgrade it to the CLI's release");
     }
     return code;
 }

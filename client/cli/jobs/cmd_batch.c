@@ -175,7 +175,7 @@ static int close_one(struct cli *cli, const struct kth_id *id)
 
 static int close_run(struct cli *cli)
 {
-    return cli_read(cli) ? cli_for_each_id(cli, close_one) : CLI_USAGE;
+    return cli_read(cli) ? cli_change_each_id(cli, close_one) : CLI_USAGE;
 }
 
 const struct cli_command command_batch_close = {
@@ -189,7 +189,7 @@ static int cancel_one(struct cli *cli, const struct kth_id *id)
 
 static int cancel_run(struct cli *cli)
 {
-    return cli_read(cli) ? cli_for_each_id(cli, cancel_one) : CLI_USAGE;
+    return cli_read(cli) ? cli_change_each_id(cli, cancel_one) : CLI_USAGE;
 }
 
 const struct cli_command command_batch_cancel = {
@@ -207,7 +207,7 @@ static int delete_one(struct cli *cli, const struct kth_id *id)
 
 static int delete_run(struct cli *cli)
 {
-    return cli_read(cli) ? cli_for_each_id(cli, delete_one) : CLI_USAGE;
+    return cli_read(cli) ? cli_change_each_id(cli, delete_one) : CLI_USAGE;
 }
 
 const struct cli_command command_batch_delete = {

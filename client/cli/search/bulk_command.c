@@ -84,7 +84,7 @@ static int confirm_and_run(const struct cli *cli, struct bulk_action *action)
         cli_message("at least %" PRIu64 " of %" PRIu64
                     " jobs were %s; repeat the command to continue",
                     handled, action->matched, done);
-        return code == CLI_UNREACHABLE ? CLI_UNKNOWN : code; /* The former promises no change. */
+        return cli_exit_after(true, code);
     }
     if (!result_print(cli, action)) return CLI_REFUSED;
     if (!kth_id_is_zero(&action->rejected)) {

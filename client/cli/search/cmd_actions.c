@@ -57,7 +57,7 @@ static int cancel_run(struct cli *cli)
     if (!cli_flags(cli)) return CLI_USAGE;
     if (bulk_command_is_requested(cli)) return bulk_command_run(cli, BULK_CANCEL, NULL);
     has_several_ids = cli->argc > 1;
-    return cli_for_each_id(cli, cancel_one);
+    return cli_change_each_id(cli, cancel_one);
 }
 
 const struct cli_command command_cancel = {
@@ -189,7 +189,7 @@ static int change_run(struct cli *cli)
     }
     given.priority_set = cli_given(cli, "priority");
     given.schedule_set = cli_given(cli, "at") || cli_given(cli, "in") || cli_given(cli, "now");
-    return cli_for_each_id(cli, change_one);
+    return cli_change_each_id(cli, change_one);
 }
 
 const struct cli_command command_change = {
@@ -219,7 +219,7 @@ static int move_run(struct cli *cli)
         return cli_failed(cli, "move", status);
     }
     if (bulk_command_is_requested(cli)) return bulk_command_run(cli, BULK_MOVE, given.queue);
-    return cli_for_each_id(cli, change_one);
+    return cli_change_each_id(cli, change_one);
 }
 
 const struct cli_command command_move = {

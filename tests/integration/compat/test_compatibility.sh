@@ -184,3 +184,12 @@ as_mail cancel "$taken" >/dev/null || fail 'the job cannot be cancelled by the r
 [ "$(as_mail --json show "$taken" | jq -r '.queue + " " + .state')" = 'mail.first cancelled' ] || fail 'the wrong job is shown'
 [ "$("$kathikon" --json show "$taken" | jq -r .state)" = available ] || fail "the other team's job was cancelled"
 passed "the CLI of $version finds its job after a collision"
+
+# ---- Today's CLI works with the release's node, or reports that the node is too old ----
+for command in status 'search order' errors running 'cancel --task w --dry-run'; do
+  # shellcheck disable=SC2086 # The command is a list of words.
+  "$kathikon" --nodes "${nodes[$release]}" $command &>"$scratch/said" && continue
+  [[ $version == 0.[1-4].0 ]] || fail "$command: $(cat "$scratch/said")"
+  expect_text "$scratch/said" 'a node may be too old'
+done
+passed "the search commands work with a node of $version, or ask for an upgrade"
